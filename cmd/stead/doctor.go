@@ -68,6 +68,11 @@ func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
 		config.Members = append(config.Members, base)
 	}
 	findings := doctor.Examine(doctor.Gather(client.WithConsistency(s.command.Context(), "stale"), config))
+	for i, finding := range findings {
+		if finding.Level > doctor.OK {
+			findings[i].Do = adviceInSetup(s.command, finding.What, finding.Do)
+		}
+	}
 	worst := doctor.Worst(findings)
 	err = s.print(doctorReport{worst, findings}, func(t *table) {
 		for _, finding := range findings {

@@ -40,7 +40,8 @@ Data goes to stdout, messages to stderr. The exit codes are these, unless a comm
   0   success
   1   failure
   2   wrong usage
-  78  do not restart this member, node or sidecar: it was removed from the cluster, or its directory is damaged beyond repair`
+  78  do not restart this member, node or sidecar: it was removed from the cluster, its directory is damaged beyond repair, or
+      a program of --try-first has failed`
 
 // environmentCommand returns a topic of the help. It is a command, so that the manual has a page for it.
 func environmentCommand() *cobra.Command {

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/peers"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // Exit codes.
@@ -63,14 +64,14 @@ func afterDamage(ctx context.Context, config nodesvc.Config, err error) error {
 }
 
 // markFinal returns a finalError if the cluster has removed a server or is for another service, or if the server's directory is
-// damaged. Everything else may pass, or can be corrected while the server is restarted again and again: an address that
+// damaged, or its trial has failed. Everything else may pass, or can be corrected while the server is restarted again and again: an address that
 // is missing, a file, a setting.
 func markFinal(err error) error {
 	switch api.CodeOf(err) {
 	case api.CodeNodeRemoved, api.CodeNotAMember, api.CodeServiceMismatch, api.CodeStorageFailed:
 		return finalError{err}
 	}
-	if errors.Is(err, peers.ErrRecovered) {
+	if errors.Is(err, peers.ErrRecovered) || errors.Is(err, sidecar.ErrTrial) {
 		return finalError{err}
 	}
 	if nodesvc.IsDamaged(err) {
@@ -121,7 +122,7 @@ func report(stderr io.Writer, command *cobra.Command, err error) int {
 		return int(found)
 	}
 	fmt.Fprintf(stderr, "stead: %v\n", err)
-	if next := nextStep(err); next != "" {
+	if next := adviceInSetup(command, err.Error(), nextStep(err)); next != "" {
 		fmt.Fprintf(stderr, "next:  %s\n", next)
 	}
 	if errors.As(err, new(usageError)) {

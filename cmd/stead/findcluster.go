@@ -75,6 +75,7 @@ func (o *clientFlags) findCluster(command *cobra.Command) (err error) {
 		}
 	}
 	command.PrintErrln("using " + description)
+	rememberSetup(command, found.directory)
 	if o.control, o.found = strings.Split(found.Control, ","), found; !found.ownTLS {
 		o.tls.files = files
 	}

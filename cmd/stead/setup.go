@@ -22,9 +22,10 @@ reach it by ssh unless they have a route. They also work as root on each machine
 const setupApplyLong = `Make the machines equal to stead.toml, with your own ssh: install, add and remove machines, change settings, and
 upgrade. The login must be root, or have sudo without a password. Secrets that this directory lacks come from the machines.
 
-The command checks the machines, shows its plan, restarts one process at a time, and ends with a scratch key on each
-machine and stead doctor. It asks only before it removes a machine or replicas, or undoes an earlier apply. After an
-interruption or a failure, run it again.`
+The command checks the machines, shows its plan, and restarts one process at a time. A node tries the programs before it
+gets its tenants back. If a process fails, it gets its former settings, and the command stops. It ends with a scratch key on
+each machine and stead doctor. It asks only before it removes a machine or replicas, undoes an earlier apply, or installs a
+build that is not newer. After an interruption or a failure, run it again.`
 
 const setupFilesLong = `Write the settings and certificates of each machine to a new directory, for tools such as Ansible. It contacts no
 machine, so it assumes that their kernels can confine programs. The files have secrets.`
@@ -53,7 +54,7 @@ func setupApplyCommand() *cobra.Command {
 	}
 	flags := command.Flags()
 	flags.BoolVar(&options.DryRun, "dry-run", false, "check and show the plan, but change nothing")
-	flags.BoolVar(&yes, "yes", false, "do not ask before machines or replicas are removed, or an earlier apply is undone")
+	flags.BoolVar(&yes, "yes", false, "do not ask before machines or replicas are removed, an earlier apply is undone, or a build is installed that is not newer")
 	flags.BoolVar(&options.Recover, "recover", false, "machines that the cluster needs are lost for good: continue with what the others and the archive have")
 	flags.BoolVar(&options.RenewCertificates, "renew-certificates", false, "renew all certificates within the cluster now")
 	flags.BoolVar(&options.NewCluster, "new-cluster", false, "all machines were lost: found an empty cluster, for stead archive rebuild or stead restore")
@@ -75,6 +76,8 @@ func applySetup(command *cobra.Command, options setup.Options) error {
 	if err := checkCredentials(directory); err != nil {
 		return err
 	}
+	rememberSetup(command, directory)
+	options.Build = thisBuild()
 	options.Archive = archiveOf(directory.Sections[spec.Archive])
 	return directory.Apply(command.Context(), options)
 }

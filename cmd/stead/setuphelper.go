@@ -9,9 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/build"
 	"github.com/stead-io/stead/cmd/stead/backup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
+	"github.com/stead-io/stead/controlplane/fsm"
 )
 
 // setupHelperCommands run as root on the machines of stead setup. Later versions call them, so their arguments must stay.
@@ -30,8 +32,16 @@ func setupHelperCommands() []*cobra.Command {
 	recovery := &cobra.Command{Use: "recover {give-up SURVIVOR... | fill}", Hidden: true, Args: cobra.MinimumNArgs(1)}
 	o := newOperator(recovery)
 	recovery.RunE = o.run(o.recoverNodes)
-	return []*cobra.Command{setupProbeCommand(), setupTryCommand(), tunnel, snapshot, recovery}
+	describe := &cobra.Command{
+		Use: "build", Hidden: true, Args: cobra.NoArgs,
+		RunE: func(command *cobra.Command, _ []string) error { return writeJSON(command.OutOrStdout(), thisBuild()) },
+	}
+	try := scratchCommand("try", scratchKeys.tryNew)
+	working := scratchCommand("working", scratchKeys.listWorking)
+	return []*cobra.Command{setupProbeCommand(), describe, try, working, tunnel, snapshot, recovery}
 }
+
+func thisBuild() plan.Build { return plan.Build{Info: build.This(), Level: fsm.LevelSupported} }
 
 func keepSnapshot(s *clientCommand, _ []string) error {
 	machine, err := setup.ThisMachine()

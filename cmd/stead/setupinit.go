@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -20,8 +21,9 @@ import (
 )
 
 const setupInitLong = `Write stead.toml and the directory stead-secrets, which git ignores, to the current directory. It contacts no machine;
-stead setup apply does. The command and its flags are those of stead dev, but paths are on the machines. Without a command,
-the nodes are key-value nodes. With --per-key, programs get --sandbox, and --confine where the kernel allows.
+stead setup apply does. The command and its flags are those of stead dev, but paths are on the machines. With --per-key,
+programs get --sandbox, and --confine where the kernel allows. With --per-key --allow-deploy, you can leave the command out, and
+bring all programs with stead deploy. Without a command and --per-key, the nodes are key-value nodes.
 
 A machine is [USER@]HOST[:PORT], or an alias of your ssh. If the other machines reach it at another address, add =ADDRESS.`
 
@@ -105,7 +107,7 @@ func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
 	for _, named := range plan.NamedPaths(&f.spec) {
 		f.notes = append(f.notes, "apply lets programs read "+named+" if the machines have it; for files beside it, list their directory in shared")
 	}
-	for _, note := range f.notes {
+	for _, note := range slices.Concat(f.notes, nextSteps(&f.spec, runtime.GOOS)) {
 		command.PrintErrln(note)
 	}
 	_, err := fmt.Fprintf(command.OutOrStdout(), "wrote %s and %s; next: stead setup apply\n", spec.FileName, setup.SecretsDir)
@@ -202,4 +204,26 @@ func (f *setupInitFlags) setDefault(section, name, value string) {
 	if value != "" {
 		f.spec.Sections[section] = f.spec.Sections[section].WithDefault(name, value)
 	}
+}
+
+// nextSteps says what a new cluster lacks on the way to a program with HTTPS. system is that of this computer.
+func nextSteps(s *spec.Spec, system string) (notes []string) {
+	if system != "linux" && s.Package == "" {
+		notes = append(notes, "this stead does not run on Linux: set package in stead.toml to a .deb or a binary that does; see docs/operating/install.md#from-a-mac")
+	}
+	if s.HasSidecar() && len(s.Command) == 0 {
+		notes = append(notes, "after apply, bring a program with stead deploy NAME, and give it to new keys with stead programs default NAME")
+	}
+	control := s.Sections[spec.Control]
+	for _, rule := range control.Find("keys").Values {
+		domain, isHost := strings.CutPrefix(rule, "host:{key}.")
+		if !isHost || strings.HasSuffix(domain, "localhost") {
+			continue
+		}
+		if !control.Has("acme-email") {
+			notes = append(notes, `HTTPS needs acme-email = "ADDRESS" below [control] in stead.toml, or your own certificates`)
+		}
+		return append(notes, fmt.Sprintf("for HTTPS, point *.%s at the machines, and add each tenant's host: stead domains add acme.%[1]s acme", domain))
+	}
+	return notes
 }

@@ -21,7 +21,7 @@ import (
 // checkSpec checks each section of stead.toml with the flags of its command, as far as that is possible away from the machines.
 func checkSpec(s *spec.Spec) error {
 	sections := map[string]func() spec.Command{spec.Control: controlSection, spec.Node: sidecarSection, spec.Proxy: proxySection, spec.Archive: archiveSection}
-	if len(s.Command) == 0 {
+	if !s.HasSidecar() {
 		sections[spec.Node] = nodeSection
 	}
 	return s.Check(func(name string) spec.Command { return sections[name]() })

@@ -3,9 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,76 +14,162 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/cmd/stead/internal/deploy"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/trial"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const (
-	scratchPrefix   = "stead-trial-"
 	scratchAttempts = 10_000 // to find a name for a node
 	scratchLogLines = 15
 	scratchCleanup  = time.Minute
 )
 
-// setupTryCommand shows that tenants work on a machine, as a client would see it.
-func setupTryCommand() *cobra.Command {
-	command := &cobra.Command{Use: "try NODE PROXY_ADDRESS...", Hidden: true, Args: cobra.MinimumNArgs(2)}
+// scratchKeys tries keys on a machine, as a client would see them.
+type scratchKeys struct {
+	*clientCommand
+	keys  keyclient.Client
+	node  api.NodeID
+	proxy trial.Proxy
+}
+
+// noResponse is the error of a scratch key that was created, and has not responded.
+type noResponse struct {
+	error
+	lines []api.KeyLogLine
+}
+
+func (e noResponse) Unwrap() error { return e.error }
+
+func scratchCommand(name string, run func(scratchKeys) error) *cobra.Command {
+	command := &cobra.Command{Use: name + " NODE PROXY_ADDRESS...", Hidden: true, Args: cobra.MinimumNArgs(2)}
 	var proxy trial.Proxy
 	command.Flags().BoolVar(&proxy.NeedsHeader, "proxy-protocol", false, "begin with a PROXY header")
 	command.RunE = newOperator(command).withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
 		proxy.Addresses, s.record.cause = args[1:], "try a scratch key on "+args[0]
-		return tryScratchKey(s, keys, api.NodeID(args[0]), proxy)
+		return run(scratchKeys{s, keys, api.NodeID(args[0]), proxy})
 	})
 	return command
 }
 
-func tryScratchKey(s *clientCommand, keys keyclient.Client, node api.NodeID, proxy trial.Proxy) (err error) {
-	ctx, view := s.command.Context(), keys.Nodes.View()
-	cluster, err := s.Cluster(ctx)
+// tryNew shows that a new tenant works.
+func (s scratchKeys) tryNew() error {
+	response, err := s.try(slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath})
+	if failed, isSilent := errors.AsType[noResponse](err); isSilent {
+		for _, line := range failed.lines {
+			s.say("the program says: %s", escapeControls(line.Text))
+		}
+	}
+	switch {
+	case releasecall.IsNoProgram(err):
+		s.say("%s: no scratch key is tried, because new keys get no program yet", s.node)
+		return nil
+	case err == nil:
+		s.say("%s: a scratch key on node %s responds through the proxy, with %d", s.node, response.Node, response.Status)
+	}
+	return err
+}
+
+// listWorking prints the value of --try-first: the programs that keys use, and that work for a scratch key now. A change cannot be
+// blamed for the others, which may need a tenant's data or variables.
+func (s scratchKeys) listWorking() error {
+	list, err := s.Programs(client.WithConsistency(s.command.Context(), "linearizable"))
 	if err != nil {
 		return err
 	}
+	var working []string
+	for _, choice := range s.choices(list) {
+		response, err := s.try(creationOf(choice, list))
+		switch {
+		case err == nil, releasecall.IsNoProgram(err): // a node without a command checks that no key needs one
+			working = append(working, choice.String())
+		case response.Problem != nil, api.CodeOf(err) == api.CodeStateUnusable:
+			s.say("warning: %s is not tried, because it fails for a scratch key already: %v", choice.Describe(), err)
+		default:
+			return err
+		}
+	}
+	_, err = fmt.Fprint(s.stdout(), strings.Join(working, ","))
+	return err
+}
+
+// choices returns the sidecars' command, and the releases that keys run or will get.
+func (s scratchKeys) choices(list api.ProgramList) []releasecall.Choice {
+	choices := []releasecall.Choice{{}}
+	if len(list.Programs) == 0 {
+		return choices
+	}
+	nodes := deploy.Nodes{Client: s.keys.Nodes, Revision: list.Revision, Progress: newProgressLine(io.Discard).draw}
+	census, incomplete := nodes.Census(s.command.Context())
+	for _, program := range list.Programs {
+		for _, release := range program.Releases {
+			count := census.Counts.Of(program.Name, release.Number)
+			isCurrent := release.Number == program.Last(api.Release.IsForAll).Number
+			mayBeUsed := isCurrent || count.Keys+count.Due > 0 || incomplete != nil
+			if release.CanRun() && mayBeUsed {
+				choices = append(choices, releasecall.Choice{Program: program.Name, Release: release.Number})
+			}
+		}
+	}
+	return choices
+}
+
+// creationOf returns the request that creates a key with a program.
+func creationOf(choice releasecall.Choice, list api.ProgramList) slotclient.Request {
+	if len(list.Programs) == 0 { // the nodes may take no settings
+		return slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath + "?force=true"}
+	}
+	change := api.KeySettingsChange{Program: &choice.Program, Release: &choice.Release, Force: true}
+	return slotclient.Request{Method: http.MethodPut, Target: sidecar.KeySettingsPath, Body: change}
+}
+
+// try sends a request for a new key, and deletes the key.
+func (s scratchKeys) try(creation slotclient.Request) (response trial.Response, err error) {
+	ctx, view := s.command.Context(), s.keys.Nodes.View()
+	cluster, err := s.Cluster(ctx)
+	if err != nil {
+		return response, err
+	}
 	rules, problem := view.Settings.KeyRules()
 	if problem != nil {
-		return problem
+		return response, problem
 	}
-	key := scratchKey(view, node)
+	key := scratchKey(view, s.node)
 	hasPrograms := slices.ContainsFunc(cluster.Kinds, func(kind api.Kind) bool { return strings.HasPrefix(string(kind), "per-key") })
 	if hasPrograms {
-		if _, err := keys.Change(ctx, slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}, []byte(key)); err != nil {
-			return fmt.Errorf("cannot create the key %s: %w", key, err)
+		if _, err := s.keys.Change(ctx, creation, []byte(key)); err != nil {
+			return response, fmt.Errorf("cannot create the key %s: %w", key, err)
 		}
 	}
 	if view.Settings.State == api.StateManaged {
-		defer func() { err = errors.Join(err, deleteScratchKey(s, key, hasPrograms)) }()
+		defer func() { err = errors.Join(err, deleteScratchKey(s.clientCommand, key, hasPrograms)) }()
 	}
-	response, err := proxy.Ask(ctx, rules[0], key)
+	response, err = s.proxy.Ask(ctx, rules[0], key)
 	if err == nil && response.Problem != nil && (hasPrograms || response.Status >= http.StatusInternalServerError) {
 		err = fmt.Errorf("the proxy responds with %d: %w", response.Status, response.Problem)
 	}
 	if err != nil {
 		log, _ := s.KeyLog(ctx, []byte(key), "", scratchLogLines) // only programs have one
-		for _, line := range log.Lines {
-			s.say("the program says: %s", escapeControls(line.Text))
-		}
-		return err
+		return response, noResponse{err, log.Lines}
 	}
-	s.say("%s: a scratch key on node %s responds through the proxy, with %d", node, response.Node, response.Status)
-	return nil
+	return response, nil
 }
 
 // scratchKey returns a name that no tenant has, on a node if that serves any slot.
-func scratchKey(view *ring.View, node api.NodeID) (key string) {
+func scratchKey(view *ring.View, node api.NodeID) string {
+	var key []byte
 	for range scratchAttempts {
-		key = scratchPrefix + strings.ToLower(rand.Text()[:16])
-		if _, _, primary, _ := view.Locate([]byte(key)); primary.ID == node {
+		key = releasecall.NewScratchKey()
+		if _, _, primary, _ := view.Locate(key); primary.ID == node {
 			break
 		}
 	}
-	return key
+	return string(key)
 }
 
 // deleteScratchKey accepts that a service which runs once has stored nothing, or cannot delete keys.

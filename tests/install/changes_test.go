@@ -56,7 +56,8 @@ func TestSetupChanges(t *testing.T) {
 	l.edit(t, "# package = ", `package = "stead-{arch}" # `)
 	certificate := filepath.Join(l.machines[1].root, "etc/stead/tls/node-m2.pem")
 	before := readFile(t, certificate)
-	l.apply(t, "upgrading and renewing", "--renew-certificates")
+	l.refuses(t, "stead setup apply", "NOT NEWER", "add --yes")
+	l.apply(t, "upgrading and renewing", "--renew-certificates", "--yes")
 	if readFile(t, certificate) == before {
 		t.Error("the certificate is the same")
 	}

@@ -42,7 +42,7 @@ func TestSetup(t *testing.T) {
 	l.fetch(t, todaysPackage)
 	for _, m := range l.machines {
 		m.installNotes(t)
-		m.run(t, "echo 10.0.0.2 shop.acme.com >>/etc/hosts")
+		m.run(t, "echo 10.0.0.2 shop.acme.com acme.example.com >>/etc/hosts")
 	}
 	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --allow-deploy --allow-exec --package "+todaysPackage,
 		"pocketbase serve --http 127.0.0.1:{port} --dir {data}", notesCommand).Replace(section(t, "operating/install.md", "A new cluster")[0])
@@ -52,11 +52,12 @@ func TestSetup(t *testing.T) {
 	l.apply(t, "three machines")
 	said := l.run(t, rest)
 	l.await(t, `[ "$(curl -sSf --cacert root.pem --resolve shop.acme.com:443:10.0.0.3 'https://shop.acme.com/?hello')" = saved ]`)
+	l.await(t, `[ "$(curl -sSf --cacert root.pem --resolve acme.example.com:443:10.0.0.1 https://acme.example.com/)" = hello ]`)
 	t.Logf("%s\nHTTPS after %.0f s and %d commands", said, time.Since(begun).Seconds(), strings.Count("\n"+script, "\nstead "))
 
 	l.await(t, "stead doctor")
 	l.run(t, `stead archive status | grep -E '^state +on'
-		[ "$(curl -s -o /dev/null -w '%{http_code}' -H 'Host: acme.example.com' http://10.0.0.1/.stead/alarms)" = 403 ]`)
+		[ "$(curl -s -o /dev/null -w '%{http_code}' --cacert root.pem --resolve acme.example.com:443:10.0.0.1 https://acme.example.com/.stead/alarms)" = 403 ]`)
 	l.machines[0].run(t, `test -s /etc/stead/private/seal.key && test ! -e /var/lib/stead-setup &&
 		test ! -e /proc/$(systemctl show --value -p MainPID stead-program@m1)/root/etc/stead/private/seal.key`)
 	t.Run("private keys", l.machines[0].hidesKeysFromServices)

@@ -14,9 +14,17 @@ var escapes = strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\"`, `"`, `\$`, "$", 
 
 // ReadVariables returns NAME=VALUE for each variable in a file such as .env. It expands no $NAME, since passwords have such text. No
 // error quotes the file.
-func ReadVariables(path string) (variables []string, err error) {
+func ReadVariables(path string) ([]string, error) {
 	text, err := readText(path)
-	for line := 1; err == nil && text != ""; {
+	if err != nil {
+		return nil, err
+	}
+	return ParseVariables(text, path)
+}
+
+// ParseVariables is ReadVariables for the text of a file, whose lines end with \n.
+func ParseVariables(text, path string) (variables []string, err error) {
+	for line := 1; text != ""; {
 		match := assignment.FindStringSubmatch(text)
 		if match == nil {
 			return nil, fmt.Errorf("line %d of %s is not NAME=VALUE, or its quotes do not match", line, path)
@@ -25,5 +33,5 @@ func ReadVariables(path string) (variables []string, err error) {
 		}
 		text, line = text[len(match[0]):], line+strings.Count(match[0], "\n")
 	}
-	return variables, err
+	return variables, nil
 }

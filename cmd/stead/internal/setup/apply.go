@@ -26,6 +26,7 @@ const (
 type Options struct {
 	Archive           api.ArchiveEnable // the file's section of that name
 	Person            string            // who applies
+	Build             plan.Build        // of this binary
 	DryRun            bool
 	RenewCertificates bool                        // also those that are far from their end
 	NewCluster        bool                        // found a cluster although there was one
@@ -101,13 +102,7 @@ func (a *applier) converge(ctx context.Context, after plan.Stage) (p plan.Plan, 
 	if err := a.begin(ctx, p); err != nil {
 		return p, err
 	}
-	for i, step := range p.Steps {
-		a.say("[%d/%d] %s", i+1, len(p.Steps), step.Title)
-		if err := a.follow(ctx, step); err != nil {
-			return p, fmt.Errorf("stopped at step %d (%s): %w\nthe same command continues from here", i+1, step.Title, err)
-		}
-	}
-	return p, nil
+	return p, a.followPlan(ctx, p)
 }
 
 // begin records what a plan is about to do.
@@ -123,22 +118,6 @@ func (a *applier) begin(ctx context.Context, p plan.Plan) error {
 		return err
 	}
 	return a.renewOperator(a.RenewCertificates)
-}
-
-func (a *applier) follow(ctx context.Context, step plan.Step) error {
-	for _, script := range step.Scripts {
-		if _, err := a.run(ctx, step.Machine, script, step.Input); err != nil {
-			return err
-		}
-		if said := a.sessions[step.Machine].said; step.Warns && said != "" {
-			a.say("%s", said)
-		}
-	}
-	if !step.Founds {
-		return nil
-	}
-	a.record.Founded = true
-	return a.saveRecord(ctx)
 }
 
 // run runs a script on a machine until it no longer asks to be repeated.
@@ -173,7 +152,7 @@ func (a *applier) finish(ctx context.Context, done plan.Plan) error {
 		return err
 	}
 	for _, trial := range done.Trials {
-		if err := a.follow(ctx, trial); err != nil {
+		if _, err := a.runAll(ctx, trial, trial.Scripts); err != nil {
 			return fmt.Errorf("all steps are done, but this has failed: %s: %w", trial.Title, err)
 		}
 	}

@@ -23,6 +23,7 @@ func (d *Directory) WriteFiles(target string, out, warnings io.Writer) error {
 	if err := makePrivateDirectory(target); err != nil {
 		return err
 	}
+	warnOfVariables(warnings, layout)
 	for _, named := range plan.NamedPaths(d.Spec) {
 		fmt.Fprintf(warnings, "warning: if %s is a file or directory, programs need it in the setting shared\n", named)
 	}

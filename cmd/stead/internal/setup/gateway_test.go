@@ -105,8 +105,8 @@ func TestUsersSSHSettingsWin(t *testing.T) {
 	}
 	f("", "ConnectTimeout=8 -o ServerAliveInterval=40", "ServerAliveCountMax")
 	f("connecttimeout 60", "ServerAlive", "ConnectTimeout")
-	f("proxyjump bastion", "ServerAlive", "ConnectTimeout")
-	f("proxycommand cloud connect %h", "ServerAlive", "ConnectTimeout")
+	f("proxyjump bastion", "ConnectTimeout=150 -o ServerAlive", "ConnectTimeout=8")
+	f("proxycommand cloud connect %h", "ConnectTimeout=150 -o ServerAlive", "ConnectTimeout=8")
 	f("serveraliveinterval 60", "ConnectTimeout", "ServerAlive")
 	f("controlpersist 10", "ConnectTimeout", "ControlPersist")
 	f("controlpath /a\ncontrolpersist 10", "ConnectTimeout", "Control")

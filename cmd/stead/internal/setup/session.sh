@@ -19,5 +19,5 @@ while read -r size script; do
 	head -c "$size" >input && [ "$(wc -c <input)" = "$size" ] && printf %s "$script" | base64 -d >script || exit
 	sh script </dev/null >stdout 2>stderr 9>&-
 	code=$?
-	printf '\nstead-setup:%s:%s:%s\n' $code "$(base64 -w0 stdout)" "$(tail -c 4000 stderr | base64 -w0)"
+	printf '\nstead-setup:%s:%s:%s\n' $code "$(base64 -w0 stdout)" "$(tail -c 20000 stderr | base64 -w0)"
 done

@@ -62,8 +62,11 @@ func (c sshConfig) hasProxy() bool { return c.has("proxyjump") || c.has("proxyco
 
 // defaults returns options for what the user has left open. Options on the command line would win over the user's files.
 func (c sshConfig) defaults() (options []string) {
-	// The time that a proxy takes to ask for a second factor would count against the timeout.
-	if !c.has("connecttimeout") && !c.hasProxy() {
+	switch {
+	case c.has("connecttimeout"):
+	case c.hasProxy(): // its wait for a second factor counts too, for which sshd allows two minutes
+		options = append(options, "-o", "ConnectTimeout=150")
+	default:
 		options = append(options, "-o", "ConnectTimeout=8")
 	}
 	// Three intervals also limit the wait for a second factor, for which sshd allows two minutes.

@@ -45,6 +45,11 @@ func (a *applier) survey(ctx context.Context) (err error) {
 	if err := cmp.Or(a.readArchiveKey(), a.readPackages(), a.updateCA()); err != nil {
 		return err
 	}
+	if err := a.describePackages(ctx); err != nil {
+		return err
+	}
+	a.input.IsClone = !a.hasRootKey()
+	warnOfVariables(a.Stderr, a.input.Layout)
 	return a.handOutCertificates(ctx)
 }
 

@@ -143,11 +143,32 @@ func (p *planner) listChanges() {
 			p.Undoes = true
 			text += fmt.Sprintf("; UNDOES what %s applied at %s", cmp.Or(was.By, "someone"), was.Time.UTC().Format(time.RFC3339))
 		}
-		former := slices.DeleteFunc(slices.Clone(was.Former), func(digest string) bool { return digest == p.digest(was.Value) })
+		former := slices.Clone(was.Former)
 		if !was.Trying {
+			former = slices.DeleteFunc(former, func(digest string) bool { return digest == p.digest(was.Value) })
 			former = append(former[max(0, len(former)-formerMax+1):], p.digest(was.Value))
 		}
 		p.Changes, p.Settings[name] = append(p.Changes, text), Applied{w.value, p.Person, p.Now, true, former}
+	}
+}
+
+// listUntried names the settings that differ from the last apply that has ended well, with their lines.
+func (p *planner) listUntried() {
+	lines := map[string]int{"[node] command": p.CommandLine}
+	for name, section := range p.Sections {
+		for _, s := range section {
+			lines["["+name+"] "+s.Name] = s.Line
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Settings)) {
+		s := p.Settings[name]
+		if !s.Trying || len(s.Former) == 0 || s.Former[len(s.Former)-1] == p.digest(s.Value) {
+			continue
+		}
+		if lines[name] > 0 {
+			name = fmt.Sprintf("%s (%s:%d)", name, spec.FileName, lines[name])
+		}
+		p.Untried = append(p.Untried, name)
 	}
 }
 
@@ -160,6 +181,9 @@ func (p *planner) undoes(name string, was Applied, w wish) bool {
 	case w.value == "" && (kind == "machine" || kind == "package"):
 		return false
 	case w.value == "" && kind == "variable":
+		if was.By != p.Person || p.IsClone { // git does not pass that file on, so a new one may lack what others have set
+			return true
+		}
 		w.file = VariablesFile
 	case w.value == "":
 		w.file = spec.FileName

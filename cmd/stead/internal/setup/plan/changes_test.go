@@ -110,3 +110,49 @@ func TestParseVariables(t *testing.T) {
 	f("A=\"1\\\"\nB=2\"\nC=3\\\nD=4\n", "map[A:\"1\\\"\nB=2\" C:3\\\nD=4] <nil>")
 	f("A=1\nexport B=2\nC=3", "map[A:1 C:3] line 2 is not NAME=VALUE, without export")
 }
+
+func TestRemovingAnotherPersonsVariableAsks(t *testing.T) {
+	f := func(person string, isClone, asks bool) {
+		t.Helper()
+		in := perKey("")
+		in.Person, in.Now, in.Variables = "ann", time.Unix(1, 0), "A=1"
+		founded := expectPlan(t, in).Settings.Completed()
+
+		in = perKey("")
+		in.Applied, in.Person, in.IsClone, in.Variables = founded, person, isClone, "B=2"
+		in.Modified = func(string) time.Time { return time.Unix(2, 0) }
+		if p := expectPlan(t, in, "variable A: is removed"); p.Undoes != asks {
+			t.Errorf("%s, in a clone: %v: the plan is %v", person, isClone, p)
+		}
+	}
+	f("ann", false, false)
+	f("bob", false, true)
+	f("ann", true, true)
+}
+
+func TestBuildThatIsNotNewerAsks(t *testing.T) {
+	f := func(running, wanted, digest string, asks bool) {
+		t.Helper()
+		in := applied(1)
+		in.Facts["m1"].lines["build"] = []string{running}
+		in.Facts["m1"].lines["build-digest"] = []string{"same"}
+		in.Packages["m1"] = Package{Digest: "new", Build: ParseBuild("build " + wanted + "\nbuild-digest " + digest)}
+		if p := expectPlan(t, in, "m1: install"); (p.Question() != "") != asks {
+			t.Errorf("from %s to %s: the question is %q", running, wanted, p.Question())
+		}
+	}
+	const (
+		released = `{"version":"0.1.0"}`
+		undated  = `{"version":"0.1.0","level":14}`
+		monday   = `{"version":"0.1.0","level":14,"time":"2027-01-04T10:00:00Z"}`
+		tuesday  = `{"version":"0.1.0","level":14,"time":"2027-01-05T10:00:00Z"}`
+	)
+	f(released, undated, "other", false)
+	f(monday, tuesday, "other", false)
+	f(tuesday, `{"version":"0.2.0","level":14}`, "other", false)
+	f(monday, monday, "same", false)
+	f(monday, monday, "other", true)
+	f(tuesday, monday, "other", true)
+	f(undated, monday, "other", true)
+	f(monday, released, "other", true)
+}

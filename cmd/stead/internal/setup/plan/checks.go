@@ -53,7 +53,7 @@ func (p *planner) checkMachine(m spec.Machine) error {
 	check(p.Package == "" && compareVersions(strings.TrimPrefix(f.get("version"), "stead "), build.Version) > 0,
 		"has a later stead than this computer: upgrade yours, or name a package to go back")
 	check(f.skew > skewMax, "has a clock that is %v from this computer's", f.skew.Round(time.Second))
-	check(f.get("missing") != "", "lacks %s: install it for all users, outside /home, /root and /tmp, in PATH or with an absolute path", f.get("missing"))
+	check(f.get("missing") != "", "lacks %s: correct it in stead.toml, or install it for all users, outside /home, /root and /tmp, in PATH or with an absolute path", f.get("missing"))
 	check(f.get("unreachable") != "", "cannot reach %s: check the addresses in %s, and the firewalls", f.get("unreachable"), spec.FileName)
 	check(m.HasPrivateAddress() && f.get("address") != "" && !f.has("address", m.Address), "does not have the address %s, but %s", m.Address, f.get("address"))
 	if node.IsOn("sandbox") {
@@ -86,7 +86,7 @@ func (p *planner) checkMachine(m spec.Machine) error {
 // addressesOf returns those on which a machine's processes listen.
 func (p *planner) addressesOf(m spec.Machine) []string {
 	addresses := []string{listen(m, PortNode), listen(m, p.adminPort(spec.Proxy))}
-	if len(p.Command) > 0 {
+	if p.HasSidecar() {
 		addresses = append(addresses, listen(m, p.adminPort(spec.Node)), fmt.Sprint(":", portService))
 	}
 	if spec.Includes(p.Members, m.Name) {

@@ -2,6 +2,7 @@
 # end even if the connection breaks, and every function can be repeated.
 set -eu
 state=/etc/stead/setup
+former=/etc/stead/root/former
 again=75
 helper=/usr/local/lib/stead/stead
 
@@ -10,6 +11,23 @@ has() { command -v "$1" >/dev/null; }
 units() { systemctl list-units --plain --no-legend "$@" 'stead-*.service' | sed 's/\.service .*//'; }
 data() { ls /var/lib/stead | grep -xE 'control|proxy|(node|program|service|sidecar)-.*'; }
 binary() { stat --format '%n %s %Y' "$(command -v stead)"; }
+
+# supports STEAD COMMAND succeeds if that binary has such a command below setup.
+supports() { "$1" setup "$2" --help 2>&1 | grep -q "setup $2"; }
+
+describe_build() {
+	if supports "$1" build; then echo "build $("$1" setup build)"; else echo "build $("$1" version --output json)"; fi
+	echo "build-digest $(sha256sum <"$1" | cut -c 1-64)"
+}
+
+# describe_package runs the binary of the input, and installs nothing. /var may forbid programs.
+describe_package() {
+	place=$(mktemp -d /usr/local/lib/stead-package.XXXXXX)
+	trap 'rm -rf "$place"' EXIT
+	if [ "$1" = true ]; then dpkg-deb --extract input "$place"; else install -D input "$place/usr/bin/stead"; fi
+	check_binary "$place/usr/bin/stead"
+	describe_build "$place/usr/bin/stead"
+}
 
 contents() { for file; do [ ! -f "$file" ] || echo "content $file $(base64 -w0 "$file")"; done; }
 
@@ -21,6 +39,7 @@ facts() (
 	echo "kernel $(uname -r)"
 	echo "identity $(cat $state/machine)"
 	echo "version $(stead version)"
+	describe_build "$(command -v stead)"
 	[ "$(binary)" = "$(cat $state/binary)" ] && echo "installed $(cat $state/package)"
 	for program in apt-get bwrap; do has $program && echo "has $program"; done
 	[ -d /run/systemd/system ] && echo 'has systemd'
@@ -31,6 +50,7 @@ facts() (
 	units --state=active | sed 's/^/active /'
 	data | sed 's/^/data /'
 	ls $state/pending | sed 's/^/pending /'
+	ls $former | sed 's/^/former /'
 	find /etc/stead/ /etc/systemd/system/stead-* -type f -exec sha256sum {} + | sed 's/^/file /'
 	for file in /etc/stead/tls/*.pem; do
 		case $file in *-key.pem) ;; *) echo "${file##*/} $(sed -n '/^-----END/q; /^-/!p' "$file" | tr -d '\n')" ;; esac
@@ -114,6 +134,25 @@ put() {
 	mv "$1.new" "$1"
 }
 
+# keep_former UNIT PATH keeps the file with which a unit has last worked. A file that was absent needs no removal: no former one names it.
+keep_former() {
+	mkdir -p "$former/$1${2%/*}"
+	[ ! -e "$2" ] || [ -e "$former/$1$2" ] || copy "$2" "$former/$1$2"
+}
+
+put_back() { find "$former/$1" -type f ! -name '*.new' | while read -r kept; do copy "$kept" "${kept#"$former/$1"}"; done; }
+forget_former() { rm -rf "${former:?}/$1"; }
+copy() { cp -p "$1" "$2.new" && sync "$2.new" && mv "$2.new" "$2"; }
+
+# From begin_trial to end_trial, a node registers only after the programs of the input have started. Earlier releases ignore the variable.
+begin_trial() { put "/etc/systemd/system/$1.service.d/30-trial.conf" "$(printf '[Service]\nEnvironment=STEAD_TRY_FIRST=%s\n' "$(cat input)" | base64 -w0)"; }
+
+end_trial() {
+	[ -e "/etc/systemd/system/$1.service.d/30-trial.conf" ] || return 0
+	rm "/etc/systemd/system/$1.service.d/30-trial.conf"
+	systemctl daemon-reload
+}
+
 # issue signs with the machine's intermediate.
 issue() {
 	rm -rf issued
@@ -122,7 +161,7 @@ issue() {
 }
 
 # A machine that returns to a release without the commands that setup runs on it keeps the later binary for these.
-is_helper() { "$1" setup tunnel --help 2>&1 | grep -q 'setup tunnel'; }
+is_helper() { supports "$1" tunnel; }
 keep_helper() { if is_helper stead; then mkdir -p ${helper%/*} && { ln -f "$(command -v stead)" $helper || cp "$(command -v stead)" $helper; }; fi; }
 helper() { PATH=${helper%/*}:$PATH stead "$@"; }
 
@@ -130,7 +169,7 @@ has_helper() { [ -e $helper ] || is_helper stead; }
 needs_helper() { has_helper || fail "this release of Stead cannot: name a later one as the package, or see docs/operating/backup.md"; }
 
 if_supported() {
-	if has_helper; then helper setup "$@"; else echo "this release of Stead has no setup $1: that is left out" >&2; fi
+	if supports helper "$1"; then helper setup "$@"; else echo "this release of Stead has no setup $1: that is left out" >&2; fi
 }
 
 check_input() { [ "$(sha256sum <input)" = "$1  -" ] || fail 'the package was damaged on its way'; }
@@ -192,7 +231,15 @@ replace() {
 	failed "$1" 'was not replaced, and continues as before'
 }
 
-failed() { fail "$(echo "$1 $2; its log ends with:" && journalctl --no-pager --quiet --output=cat --lines=8 "_SYSTEMD_UNIT=$1.service")"; }
+# last_words prints a unit's last error, or else the end of its log.
+last_words() {
+	journalctl --no-pager --quiet --output=cat --lines=80 "_SYSTEMD_INVOCATION_ID=$(show "$1" InvocationID)" >log || true
+	[ -s log ] || journalctl --no-pager --quiet --output=cat --lines=8 "_SYSTEMD_UNIT=$1.service" >log
+	first=$(grep -n '^stead: ' log | tail -n 1 | cut -d : -f 1)
+	if [ -n "$first" ]; then tail -n "+$first" log | head -n 42; else tail -n 8 log; fi | cut -c 1-450
+}
+
+failed() { fail "$(echo "$1 $2; its log ends with:" && last_words "$1")"; }
 
 # runs fails if a unit keeps ending.
 runs() {
@@ -254,7 +301,7 @@ retire() {
 	for role in member intermediate node proxy; do rm -f "tls/$role-$name.pem" "tls/$role-$name-key.pem"; done
 	rm -f tls/ca.pem private/seal.key private/control-* private/proxy-* copies/node-* archive.key proxy.conf \
 		control.env founding.env node.env program.env proxy.env service.env /etc/systemd/system/stead-*.service.d/10-setup.conf \
-		/etc/systemd/system/stead-*.service.d/20-keys.conf
+		/etc/systemd/system/stead-*.service.d/20-keys.conf /etc/systemd/system/stead-*.service.d/30-trial.conf
 	rm -rf root /etc/systemd/system/stead-snapshot.*
 	systemctl daemon-reload
 	rm $state/machine

@@ -63,6 +63,7 @@ type process struct {
 	files      []File
 	before     []string // scripts that wait until it may stop
 	ready      []string // scripts that wait until it works
+	isTried    bool     // it is a node that tries the programs before it registers
 }
 
 // update writes the files of a process that differ, and starts, restarts or replaces it if it needs that. It reports whether it does.
@@ -94,12 +95,52 @@ func (p *planner) update(m spec.Machine, wanted process) bool {
 	default:
 		return false
 	}
-	change := Call("mark", mark(unit, effect)) + Put(files) + Call(string(effect), unit)
-	marks := []string{mark(unit, restart), mark(unit, replace)}
-	p.add(m, title, slices.Concat(wanted.before, []string{change}, wanted.ready, []string{Call("unmark", marks[0], marks[1])})...)
+	p.addChange(m, title, wanted, files, effect)
+	marks := marksOf(unit)
 	f.lines["active"] = append(f.lines["active"], unit)
 	f.lines["pending"] = slices.DeleteFunc(f.lines["pending"], func(name string) bool { return slices.Contains(marks, name) })
 	return true
+}
+
+func marksOf(unit string) []string { return []string{mark(unit, restart), mark(unit, replace)} }
+
+// addChange adds the step that gives a process some files. A process that runs gets its former ones back if that fails.
+func (p *planner) addChange(m spec.Machine, title string, wanted process, files []File, effect Effect) {
+	f, unit := p.Facts[m.Name], wanted.unit
+	isRepair := p.Stage != StageLast || p.Recovers || f.hasMoved(m) // the former files cannot work
+	isResumed := f.has("former", unit) && !isRepair
+	isRunning := f.has("active", unit) && !isRepair
+	keepsFormer := isResumed || isRunning
+
+	change := Call("mark", mark(unit, effect))
+	if keepsFormer {
+		for _, file := range files {
+			change += Call("keep_former", unit, file.Path)
+		}
+	}
+	if wanted.isTried {
+		change += Call("begin_trial", unit)
+	} else if !isResumed {
+		change += Call("end_trial", unit) // of an apply that has failed
+	}
+	start := Call(string(effect), unit)
+	step := p.add(m, title, slices.Concat([]string{change + Put(files) + start}, wanted.ready)...)
+	step.Before = wanted.before
+	step.NeedsSurvey = wanted.isTried
+	step.After = []string{Call("end_trial", unit) + Call("forget_former", unit) + Call(append([]string{"unmark"}, marksOf(unit)...)...)}
+
+	var undo string
+	replacesFiles := isRunning && len(files) > 0
+	if isResumed || replacesFiles {
+		undo = Call("put_back", unit)
+	}
+	mayFailTrial := wanted.isTried || isResumed
+	if keepsFormer && mayFailTrial && !p.hasSpareReplica() { // one program that keeps failing must not stop the others
+		undo += Call("end_trial", unit)
+	}
+	if undo != "" {
+		step.Undo = slices.Concat([]string{undo + start}, wanted.ready)
+	}
 }
 
 // updateProxies begins with the proxies that do not run: if a setting has stopped one, it must not stop another.

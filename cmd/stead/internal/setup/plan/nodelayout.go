@@ -13,7 +13,7 @@ import (
 )
 
 func (l *Layout) nodeUnit(m spec.Machine) string {
-	if len(l.Command) == 0 {
+	if !l.HasSidecar() {
 		return "stead-node@" + m.Name
 	}
 	return "stead-program@" + m.Name
@@ -35,7 +35,7 @@ func (l *Layout) nodeFiles(m spec.Machine, members []spec.Machine, defaults reso
 			unit += writable(directory) + "RestrictSUIDSGID=no\n"
 		}
 	}
-	if len(l.Command) == 0 {
+	if !l.HasSidecar() {
 		variables, args := environment(settings)
 		unit += execStart("stead-node@") + execWords(args) + "\n"
 		return append(files, File{"/etc/stead/node.env", notice + variables, restart}, dropIn(l.nodeUnit(m), unit))

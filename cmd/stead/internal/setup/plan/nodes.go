@@ -37,7 +37,8 @@ func (p *planner) node(m spec.Machine) process {
 	unit := p.nodeUnit(m)
 	return process{
 		role: "node", unit: unit, files: p.nodeFiles(m, p.Members, p.resolve(m)),
-		ready: []string{Call("runs", unit) + p.ask("probe", "node", m.Name)},
+		ready:   []string{Call("runs", unit) + p.ask("probe", "node", m.Name)},
+		isTried: p.Survey.Machine != "",
 	}
 }
 
@@ -51,7 +52,11 @@ func (p *planner) startNodes() {
 			p.note("node %s is drained; to give it slots again: stead nodes undrain %[1]s", m.Name)
 		}
 		p.notePlacement(m)
-		if wanted := p.node(m); !p.nodeServes(m.Name) && !p.update(m, wanted) {
+		wanted := p.node(m)
+		if p.Cluster.node(m.Name) != nil && p.Cluster.Slots[api.SlotStranded]+p.Cluster.Slots[api.SlotRecovering] > 0 {
+			wanted.isTried = false // keys are waiting for it, and a scratch key might wait too
+		}
+		if !p.nodeServes(m.Name) && !p.update(m, wanted) {
 			p.add(m, "wait until the node is up", wanted.ready...)
 		}
 	}
@@ -74,9 +79,13 @@ func (p *planner) notePlacement(m spec.Machine) {
 func (p *planner) restartNode(m spec.Machine) {
 	wanted := p.node(m)
 	wanted.before = []string{p.ask("may_restart", m.Name, strconv.Itoa(p.replicas))}
-	if p.update(m, wanted) && p.replicas <= max(1, p.Cluster.Settings.MinInSync, p.Sections[spec.Control].Number("min-in-sync")) {
+	if p.update(m, wanted) && !p.hasSpareReplica() {
 		p.note("slots have no spare replica, so their requests wait or fail while their node restarts")
 	}
+}
+
+func (p *planner) hasSpareReplica() bool {
+	return p.replicas > max(1, p.Cluster.Settings.MinInSync, p.Sections[spec.Control].Number("min-in-sync"))
 }
 
 func (p *planner) awaitReplicas() string { return p.ask("probe", "replicas", strconv.Itoa(p.replicas)) }

@@ -1,8 +1,8 @@
 // Package plan decides which files the machines get, and which steps make them equal to stead.toml. It does no I/O.
 //
 // A plan follows only from what the machines and the cluster report, so an interrupted one is simply made again. A machine gets a new
-// binary or setting just before the process that needs it restarts, so a bad one stops the plan at the first machine. No step deletes
-// data, or forces what the control plane refuses.
+// binary or setting just before the process that needs it restarts, so a bad one stops the plan at the first machine, whose process gets its
+// former settings back. No step deletes data, or forces what the control plane refuses.
 package plan
 
 import (
@@ -33,6 +33,7 @@ type Package struct {
 	Name, Digest string
 	IsDeb        bool
 	Content      []byte
+	Build        Build // zero unless it would replace another one
 }
 
 // Input is all that a plan follows from.
@@ -52,18 +53,23 @@ type Input struct {
 	FormerMembers []spec.Machine              // at the last apply
 	Applied       Settings                    // empty if there is no record of them
 	Modified      func(file string) time.Time // when a file beside stead.toml was written
+	IsClone       bool                        // the directory is not the founder's, so its secrets may be incomplete
 	Person        string                      // who applies
 	Now           time.Time
 }
 
 // Step is one line of a plan.
 type Step struct {
-	Title   string
-	Machine string   // that runs the scripts
-	Scripts []string // in order; each is repeated while it ends with ExitAgain
-	Input   []byte   // for the scripts
-	Warns   bool     // what the scripts write to stderr is shown
-	Founds  bool     // the cluster exists afterwards
+	Title       string
+	Machine     string   // that runs the scripts
+	Before      []string // scripts that change nothing, and come first
+	Scripts     []string // in order; each is repeated while it ends with ExitAgain
+	Undo        []string // if one of Scripts fails, these give the process its former settings
+	After       []string // scripts that follow Scripts or Undo
+	Input       []byte   // for the scripts
+	NeedsSurvey bool     // the input is what Plan.Survey has printed
+	Warns       bool     // what the scripts write to stderr is shown
+	Founds      bool     // the cluster exists afterwards
 }
 
 // Stage says how far a plan gets. Unless it is the last one, the plan for a later stage follows.
@@ -78,16 +84,19 @@ const (
 
 // Plan says what to do.
 type Plan struct {
-	Steps    []Step
-	Trials   []Step   // that must succeed afterwards
-	Changes  []string // of settings
-	Notes    []string
-	Settings Settings       // while the plan is followed
-	Members  []spec.Machine // afterwards
-	Removes  bool           // the cluster loses a node, a member or replicas
-	Undoes   bool           // a setting returns to an earlier value
-	Exposes  bool           // programs get variables that an earlier release has kept from them
-	Stage    Stage
+	Steps      []Step
+	Survey     Step     // prints the programs that work; it runs once, before the first step that needs it
+	Trials     []Step   // that must succeed afterwards
+	Changes    []string // of settings
+	Untried    []string // the settings that a failure may be due to
+	Notes      []string
+	Settings   Settings       // while the plan is followed
+	Members    []spec.Machine // afterwards
+	Removes    bool           // the cluster loses a node, a member or replicas
+	Undoes     bool           // a setting returns to an earlier value
+	Downgrades bool           // a machine gets another build, which is not newer
+	Exposes    bool           // programs get variables that an earlier release has kept from them
+	Stage      Stage
 }
 
 // Question returns what the operator must confirm, if anything.
@@ -95,6 +104,9 @@ func (p Plan) Question() string {
 	var risks []string
 	if p.Undoes {
 		risks = append(risks, "undoes an earlier apply (are your files outdated?)")
+	}
+	if p.Downgrades {
+		risks = append(risks, "replaces the running build by one that is not newer")
 	}
 	if p.Exposes {
 		risks = append(risks, "gives tenants further variables")
@@ -151,6 +163,8 @@ func Make(in Input) (Plan, error) {
 		return Plan{}, err
 	}
 	p.listChanges()
+	p.listUntried()
+	p.checkBuilds()
 	p.updateCA()
 	err := p.addSteps(givesUp)
 	return p.Plan, err
@@ -191,6 +205,7 @@ func (p *planner) converge() {
 	p.removeLost()
 	p.updateMembers()
 	serving := filter(p.Machines, p.nodeServes)
+	p.planSurvey(serving)
 	p.startNodes()
 	p.setReplicas(max(p.replicas, p.Replicas(p.replicas)))
 	lacksNodes := p.replicas > len(p.Machines)+len(filter(p.Leaving, p.Cluster.isUp))

@@ -11,23 +11,40 @@ import (
 // listTrials has each machine try a key on its own node through its own proxy, and save a snapshot.
 func (p *planner) listTrials() {
 	for _, m := range p.Machines {
-		words := []string{"if_supported", "try", m.Name}
-		for _, listener := range p.listeners() {
-			host, port, err := net.SplitHostPort(listener.Get())
-			if host == "" || net.ParseIP(host).IsUnspecified() {
-				host = "127.0.0.1"
-			}
-			if err == nil {
-				words = append(words, net.JoinHostPort(host, port))
-			}
-			if p.needsProxyHeader(host) {
-				words = append(words, "--proxy-protocol")
-			}
-		}
+		words := p.scratchWords("try", m)
 		p.Trials = append(p.Trials,
 			Step{Title: m.Name + ": save a snapshot", Machine: m.Name, Scripts: []string{Ask(p.Members, "if_supported", "snapshot")}},
 			Step{Title: m.Name + ": try a scratch key", Machine: m.Name, Scripts: []string{Ask(p.Members, words...)}, Warns: true})
 	}
+}
+
+// planSurvey has a machine that serves find the programs that work. Each node that starts must then pass a trial of these.
+func (p *planner) planSurvey(serving []spec.Machine) {
+	serving = filter(serving, func(name string) bool { return p.Facts[name].has("active", proxyUnit) })
+	if !p.Sections[spec.Node].IsOn("per-key") || len(serving) == 0 || p.Rebuilds || p.Recovers {
+		return
+	}
+	m := serving[0]
+	script := p.ask(p.scratchWords("working", m)...)
+	p.Survey = Step{Title: m.Name + ": see which programs work", Machine: m.Name, Scripts: []string{script}, Warns: true}
+}
+
+// scratchWords returns a command that sends requests to a machine's own proxy.
+func (p *planner) scratchWords(command string, m spec.Machine) []string {
+	words := []string{"if_supported", command, m.Name}
+	for _, listener := range p.listeners() {
+		host, port, err := net.SplitHostPort(listener.Get())
+		if host == "" || net.ParseIP(host).IsUnspecified() {
+			host = "127.0.0.1"
+		}
+		if err == nil {
+			words = append(words, net.JoinHostPort(host, port))
+		}
+		if p.needsProxyHeader(host) {
+			words = append(words, "--proxy-protocol")
+		}
+	}
+	return words
 }
 
 // needsProxyHeader reports whether the proxy takes a connection from its own address for a balancer's.

@@ -24,8 +24,12 @@ type Command struct {
 var reserved = map[string]string{
 	"":      "id name data-dir control advertise insecure tls-dir tls-cert tls-key tls-ca seal-key stop-timeout log-format",
 	Control: "listen raft-listen raft-advertise join expect",
-	Node:    "listen replace archive-key-file",
+	Node:    "listen replace archive-key-file try-first",
 	Proxy:   "config insecure-clients",
+}
+
+func isReserved(section, flag string) bool {
+	return slices.Contains(strings.Fields(reserved[""]+" "+reserved[section]), flag)
 }
 
 // Check checks the settings against the flags of their commands, and completes them. commandOf returns new flags at each call.
@@ -39,7 +43,7 @@ func (s *Spec) Check(commandOf func(section string) Command) error {
 		line := 0 // since which the section has had that mistake
 		for i := range s.Sections[name] {
 			setting := &s.Sections[name][i]
-			if slices.Contains(strings.Fields(reserved[""]+" "+reserved[name]), setting.Name) {
+			if isReserved(name, setting.Name) {
 				return Mistake(setting.Line, "%s cannot be set: stead setup decides it", setting.Name)
 			}
 			if command.Flags.Lookup(setting.Name) == nil {
@@ -120,6 +124,8 @@ func (s *Spec) checkTogether() error {
 		}
 	}
 	switch kind, replicas := s.Kind(), s.Replicas(0); {
+	case s.HasSidecar() && len(s.Command) == 0 && !node.IsOn("allow-deploy"):
+		return Mistake(node.Find("per-key").Line, "without a command, per-key needs allow-deploy: the cluster then only runs releases")
 	case kind.Validate() != nil:
 		return Mistake(node[0].Line, "a node cannot run with %s: docs/services/README.md lists the modes", kind)
 	case !kind.RunsWith(s.State()):

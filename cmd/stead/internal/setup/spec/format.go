@@ -18,7 +18,7 @@ const head = `# A Stead cluster. After each change, run: stead setup apply
 
 var sectionComments = map[string]string{
 	Control: "Flags of stead control.",
-	Node:    "The service's command, which the machines must have and run in /, and flags of stead sidecar.\n# Without a command, flags of stead node.",
+	Node:    "The service's command, which the machines must have and run in /, and flags of stead sidecar.\n# Without a command or per-key, flags of stead node.",
 	Proxy:   "Flags of stead proxy. It listens on the ports 80 and 443, and refuses the alarms of clients.",
 	Archive: "The url and flags of stead archive enable.",
 }

@@ -147,7 +147,7 @@ func (p *parser) readSetting(section string, e entry) error {
 	case !setting.IsList || len(values) == 0 || values[0] == "" || slices.ContainsFunc(values, isNoText):
 		return errors.New(`command is a list of words in quotes, such as ["app", "--port", "{port}"]`)
 	default:
-		p.Command = setting.Values
+		p.Command, p.CommandLine = setting.Values, setting.Line
 	}
 	return checkText(setting.Values...)
 }

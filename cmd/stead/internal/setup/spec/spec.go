@@ -33,10 +33,11 @@ var sectionNames = []string{Control, Node, Proxy, Archive}
 
 // Spec describes a cluster.
 type Spec struct {
-	Package  string // the path of a .deb or a binary, in which {arch} is a machine's architecture; empty: the running binary
-	Machines []Machine
-	Command  []string // of the service; without one, nodes run the key-value store
-	Sections map[string]Section
+	Package     string // the path of a .deb or a binary, in which {arch} is a machine's architecture; empty: the running binary
+	Machines    []Machine
+	Command     []string // of the service; see HasSidecar
+	CommandLine int      // in the file
+	Sections    map[string]Section
 }
 
 // Setting is a flag and its value.
@@ -88,6 +89,9 @@ func (s Section) WithDefault(name, value string) Section {
 	return append(slices.Clip(s), Setting{Name: name, Values: []string{value}})
 }
 
+// HasSidecar reports whether the nodes run a service. Otherwise they are key-value nodes.
+func (s *Spec) HasSidecar() bool { return len(s.Command) > 0 || s.Sections[Node].IsOn("per-key") }
+
 // Kind returns the kind of the nodes.
 func (s *Spec) Kind() api.Kind {
 	node := s.Sections[Node]
@@ -98,7 +102,7 @@ func (s *Spec) Kind() api.Kind {
 		}
 	}
 	switch {
-	case len(s.Command) == 0:
+	case !s.HasSidecar():
 		return api.KindKV
 	case len(parts) == 0:
 		return api.KindPlain
