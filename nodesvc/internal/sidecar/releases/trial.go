@@ -1,10 +1,8 @@
 package releases
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
@@ -34,15 +32,11 @@ func (h *Host) BeginTrial(ctx context.Context, choice releasecall.Choice) (*Run,
 func (h *Host) KeyWithoutProgram() ([]byte, error) {
 	for number := range 1 << h.node.View().Settings.SlotBits {
 		slot := api.Slot(number)
-		var key []byte
-		for name, err := range h.Store.Names(slot) {
-			if err != nil {
-				return nil, err
-			}
-			if bytes.Equal(name.Key, key) || releasecall.IsPieceKey(name.Key) {
-				continue
-			}
-			key = slices.Clone(name.Key)
+		keys, err := h.Store.DirectoryKeys(slot)
+		if err != nil {
+			return nil, err
+		}
+		for _, key := range keys {
 			settings, err := h.load(slot, key)
 			if err != nil || settings.Program == "" {
 				return key, err
