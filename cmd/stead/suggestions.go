@@ -43,6 +43,9 @@ func addSuggestions(root *cobra.Command) {
 		if command.HasSubCommands() {
 			command.Args = subcommandOnly
 		}
+		if command.Name() == "keys" {
+			command.SuggestFor = []string{"logs", "exec", "shell"}
+		}
 	}
 }
 

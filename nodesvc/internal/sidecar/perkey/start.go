@@ -35,7 +35,7 @@ const (
 
 var (
 	errStranger = errors.New("another process listens on its port")
-	errDaemon   = errors.New("it has ended with status 0 before it was ready; it must stay in the foreground")
+	errDaemon   = errors.New("it has ended with status 0 before it was ready; it must stay in the foreground, and listen at {port} or {socket}")
 )
 
 // badStatus is the error of a health check that has got a response.

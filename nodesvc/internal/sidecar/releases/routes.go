@@ -3,6 +3,7 @@ package releases
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -86,7 +87,11 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if err != nil && ctx.Err() == nil {
-		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err)
+		problem := api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err)
+		if errors.Is(err, exec.ErrNotFound) {
+			return problem.WithNext("install it on all machines; if it is among the release's files, write ./%s", api.Truncate(release.Command[0]))
+		}
+		return problem
 	}
 	prepared := releasecall.Prepared{IsDone: err == nil}
 	prepared.Warning = strings.Join(h.warningsOf(release, placed != nil), "; ")
