@@ -18,14 +18,17 @@ type slip struct {
 	named      string // in the output of apply
 }
 
+// slipsByDefault is how many of the slips run without -setup-mishaps.
+const slipsByDefault = 3
+
 var slips = []slip{
 	{"flag of the program", "stead.toml", `s/"-f"/"-f", "-Z"/`, "invalid option"},
+	{"command that keys need", "stead.toml", `/^command = /d`, "runs it; first give such keys a program"},
+	{"variable of a release", "stead-secrets/service.env", `s/httpd/htpd/`, "release 1 of notes"},
 	{"directory of the program", "stead.toml", `s|/opt/notes|/opt/ntoes|`, "can't change directory to '/opt/ntoes'"},
 	{"name of the program", "stead.toml", `s/"busybox"/"busybux"/`, "m1 lacks busybux"},
 	{"port of the program", "stead.toml", `s/:{port}/:8000/`, "[node] command (stead.toml:"},
 	{"health check", "stead.toml", `s|^\[node\]|&\nhealth = "/helth"|`, "GET /helth"},
-	{"command that keys need", "stead.toml", `/^command = /d`, "runs it; first give such keys a program"},
-	{"variable of a release", "stead-secrets/service.env", `s/httpd/htpd/`, "release 1 of notes"},
 	{"name of a setting", "stead.toml", `s/^idle/idel/`, "has no flag --idel"},
 	{"file of the members", "stead.toml", `s|^\[control\]|&\ntoken-file = "/etc/stead/nowhere"|`, "/etc/stead/nowhere"},
 	{"directory of the proxies", "stead.toml", `s|"builtin"|"/opt/nopages"|`, "/opt/nopages"},
@@ -60,7 +63,11 @@ func TestSetupSlips(t *testing.T) {
 
 	const processes = "systemctl show -p MainPID stead-control stead-proxy stead-program@m2"
 	before := l.machines[1].run(t, processes)
-	for _, s := range slips {
+	chosen := slips[:slipsByDefault]
+	if *mishaps {
+		chosen = slips
+	}
+	for _, s := range chosen {
 		t.Run(s.name, func(t *testing.T) {
 			l.run(t, fmt.Sprintf("sed -i.good '%s' %s", s.edit, s.file))
 			defer l.run(t, fmt.Sprintf("cp %s.good %[1]s && rm %[1]s.good", s.file))

@@ -16,7 +16,7 @@ import (
 type Build struct {
 	build.Info
 	Level  int    `json:"level"` // the highest that it supports; builds below level 14 do not say it
-	Digest string `json:"-"`     // of the binary
+	Digest string `json:"-"`     // of the binary, or of the package from which a machine has it
 }
 
 // DescribeScript returns a script that takes the package as its input, and whose output ParseBuild reads.
@@ -24,11 +24,11 @@ func (p Package) DescribeScript() string {
 	return Call("check_input", p.Digest) + Call("describe_package", strconv.FormatBool(p.IsDeb))
 }
 
-// ParseBuild reads what the function describe_build in machine.sh has printed.
+// ParseBuild reads what the function describe_package in machine.sh has printed.
 func ParseBuild(output string) Build { return ParseFacts(output, time.Time{}, time.Time{}).build() }
 
 func (f *Facts) build() Build {
-	b := Build{Digest: f.get("build-digest")}
+	b := Build{Digest: cmp.Or(f.get("build-digest"), f.get("installed"))}
 	_ = json.Unmarshal([]byte(f.get("build")), &b) // the machine may have no binary
 	return b
 }

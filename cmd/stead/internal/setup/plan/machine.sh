@@ -17,8 +17,9 @@ supports() { "$1" setup "$2" --help 2>&1 | grep -q "setup $2"; }
 
 describe_build() {
 	if supports "$1" build; then echo "build $("$1" setup build)"; else echo "build $("$1" version --output json)"; fi
-	echo "build-digest $(sha256sum <"$1" | cut -c 1-64)"
 }
+
+digest_build() { echo "build-digest $(sha256sum <"$1" | cut -c 1-64)"; }
 
 # describe_package runs the binary of the input, and installs nothing. /var may forbid programs.
 describe_package() {
@@ -27,6 +28,7 @@ describe_package() {
 	if [ "$1" = true ]; then dpkg-deb --extract input "$place"; else install -D input "$place/usr/bin/stead"; fi
 	check_binary "$place/usr/bin/stead"
 	describe_build "$place/usr/bin/stead"
+	digest_build "$place/usr/bin/stead"
 }
 
 contents() { for file; do [ ! -f "$file" ] || echo "content $file $(base64 -w0 "$file")"; done; }
@@ -40,7 +42,7 @@ facts() (
 	echo "identity $(cat $state/machine)"
 	echo "version $(stead version)"
 	describe_build "$(command -v stead)"
-	[ "$(binary)" = "$(cat $state/binary)" ] && echo "installed $(cat $state/package)"
+	if [ "$(binary)" = "$(cat $state/binary)" ]; then echo "installed $(cat $state/package)"; else digest_build "$(command -v stead)"; fi
 	for program in apt-get bwrap; do has $program && echo "has $program"; done
 	[ -d /run/systemd/system ] && echo 'has systemd'
 	try_sandbox && echo 'has namespaces'
