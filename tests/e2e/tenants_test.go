@@ -62,6 +62,8 @@ func TestProgramFillsTheDisk(t *testing.T) {
 	defer c.sidecar.Stop() // with its programs, which keep the disk busy
 	c.await("bob", `kept.append(os.mkdir("cache", 0))`, "None")
 	const fill = "cp /dev/zero cache"
+	// The node may take more than the margin between stat and fallocate.
+	const fillAtOnce = "for _ in 1 2 3 4 5; do fallocate -l $(($(stat -f -c '%a * %S' .) - 100000)) cache && break; done"
 	atStart := func(script string) func(string) {
 		return func(key string) {
 			c.eval(key, fmt.Sprintf(`open("start", "w").write(%q)`, script))
@@ -79,9 +81,9 @@ func TestProgramFillsTheDisk(t *testing.T) {
 			}
 		},
 		"hanging": atStart(fill + "; sleep 1000"),
-		"failing": atStart("fallocate -l $(($(stat -f -c '%a * %S' .) - 100000)) cache; exit 1"),
+		"failing": atStart(fillAtOnce + "; exit 1"),
 		"ending": func(key string) {
-			c.eval(key, `threading.Timer(0.1, lambda: (os.system("fallocate -l $(($(stat -f -c '%a * %S' .) - 100000)) cache"), os._exit(0))).start()`)
+			c.eval(key, `threading.Timer(0.1, lambda: (os.system("`+fillAtOnce+`"), os._exit(0))).start()`)
 		},
 	} {
 		c.await(key, "1", "1")
