@@ -90,7 +90,8 @@ func (l *laptop) setsUpOtherModes(t *testing.T) {
 		stead setup files out && tar -C out/m1 -c etc | ssh root@10.0.0.3 \
 			'tar -C / -x && chgrp -R stead /etc/stead && systemctl daemon-reload && systemctl enable --now --no-block stead-control stead-program@m1 stead-proxy'`)
 	l.await(t, "curl -sSf -H 'Tenant: a' 'http://10.0.0.3/?hello' | grep saved")
-	t.Log(l.run(t, "cd once && stead setup apply"))
+	l.refuses(t, "cd once && stead setup apply", "NOT NEWER") // the machine has kept the build of its former cluster
+	t.Log(l.run(t, "cd once && stead setup apply --yes"))
 
 	l.machines[3] = l.boot(t, 4)
 	l.machines[3].installNotes(t)
