@@ -35,7 +35,7 @@ var notRun = map[string][]string{
 	"docs/operating/keys/see.md":        {"needs a cluster with tenants"},
 	"docs/operating/keys/sql.md":        {"it needs a service with these tables"},
 	"docs/services/other-keys.md":       {"needs a service behind a sidecar"},
-	"docs/operating/kubernetes.md":      slices.Repeat([]string{"needs a Kubernetes cluster"}, 6),
+	"docs/operating/kubernetes.md":      slices.Repeat([]string{"needs a Kubernetes cluster"}, 5),
 	"docs/operating/members.md":         {"needs another machine"},
 	"docs/operating/monitoring.md":      {"does not end"},
 	"docs/operating/nodes.md":           {"needs several machines with systemd", "needs a cluster of state managed"},
