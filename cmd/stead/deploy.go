@@ -38,7 +38,7 @@ type deployFlags struct {
 func deployCommand() *cobra.Command {
 	f := &deployFlags{variables: variableFlags{isOfRelease: true}}
 	command := &cobra.Command{
-		Use: "deploy PROGRAM [flags] [-- COMMAND...]", Short: "Give keys a new version of their program; stead programs rolls it back", Long: deployLong,
+		Use: "deploy PROGRAM [flags] [-- COMMAND...]", Short: "Give keys a new version of their program", Long: deployLong,
 		Example: "  stead deploy notes --dir ./dist --env 'SECRET={secret}' -- node {release}/app.js {port} {data}\n  stead deploy notes --dir ./dist --canary 5%",
 		PreRunE: f.parse,
 	}

@@ -41,6 +41,16 @@ func groupFlags(command *cobra.Command, groups ...flagGroup) {
 	})
 }
 
+// groupSubcommands has the help of a command list some of its subcommands under a title. Their names are separated by spaces.
+func groupSubcommands(command *cobra.Command, title, names string) {
+	command.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, sub := range command.Commands() {
+		if slices.Contains(strings.Fields(names), sub.Name()) {
+			sub.GroupID = title
+		}
+	}
+}
+
 // printUsage prints the help below a command's description. After the groups come the flags that no group names, and then those of
 // all commands that use the control API.
 func printUsage(command *cobra.Command, groups ...flagGroup) error {
@@ -57,9 +67,7 @@ func printUsage(command *cobra.Command, groups ...flagGroup) error {
 	if command.HasExample() {
 		command.Printf("\nExamples:\n%s\n", command.Example)
 	}
-	if command.HasAvailableSubCommands() {
-		printCommands(command, "Commands", command.Commands())
-	}
+	printSubcommands(command)
 	for _, group := range completeGroups(command, groups) {
 		printFlags(command, group)
 	}
@@ -67,6 +75,16 @@ func printUsage(command *cobra.Command, groups ...flagGroup) error {
 		command.Printf("\nUse \"%s [command] --help\" for more information about a command.\n", command.CommandPath())
 	}
 	return nil
+}
+
+// printSubcommands lists the subcommands of a command: by their groups, and then those that have none.
+func printSubcommands(command *cobra.Command) {
+	for _, group := range append(slices.Clone(command.Groups()), &cobra.Group{Title: "Commands"}) {
+		isOutside := func(sub *cobra.Command) bool { return sub.GroupID != group.ID || !sub.IsAvailableCommand() }
+		if members := slices.DeleteFunc(slices.Clone(command.Commands()), isOutside); len(members) > 0 {
+			printCommands(command, group.Title, members)
+		}
+	}
 }
 
 // completeGroups adds groups for all flags of a command that its own groups leave out.

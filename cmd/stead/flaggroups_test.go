@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -48,6 +49,31 @@ func TestRootHelp(t *testing.T) {
 		named := regexp.MustCompile(`(?m)(^  |^More commands:.* |"stead help )` + command.Name() + `\b`)
 		if !command.Parent().HasParent() && !named.MatchString(out.String()) {
 			t.Errorf("the help lacks %s", command.Name())
+		}
+	}
+}
+
+// TestRootHelpBeginsLikeReadme: both say in the same words what Stead is.
+func TestRootHelpBeginsLikeReadme(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if sentence := strings.Join(strings.Fields(rootLong), " "); !strings.HasPrefix(string(readme), "# Stead\n\n**"+sentence+"**") {
+		t.Errorf("the README does not begin with %q", sentence)
+	}
+}
+
+// TestKeysHelp: each subcommand of keys is in a group, and is listed once.
+func TestKeysHelp(t *testing.T) {
+	keys := keysCommand()
+	var help strings.Builder
+	keys.SetOut(&help)
+	printSubcommands(keys)
+	for _, sub := range keys.Commands() {
+		listed := strings.Count(help.String(), "\n  "+sub.Name()+" ")
+		if sub.IsAvailableCommand() && (sub.GroupID == "" || listed != 1) {
+			t.Errorf("%s is in the group %q, and is listed %d times", sub.Name(), sub.GroupID, listed)
 		}
 	}
 }

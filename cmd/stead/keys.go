@@ -42,6 +42,11 @@ func keysCommand() *cobra.Command {
 	command.AddCommand(keysSuspendCommand(o), keysLimitCommand(o))
 	command.AddCommand(keysErasuresCommand(o))
 	command.AddCommand(keysPinCommand(o), keysUnpinCommand(o))
+	groupSubcommands(command, "Look at keys", "show logs usage sql settings")
+	groupSubcommands(command, "Create and delete keys", "create copy delete erasures")
+	groupSubcommands(command, "Run their programs", "set restart exec each")
+	groupSubcommands(command, "Restrict and place them", "limit suspend suspended resume pin unpin")
+	groupSubcommands(command, "Get files back", "kept put-back")
 	return command
 }
 
