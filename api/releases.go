@@ -55,6 +55,10 @@ type Release struct {
 	Change  ChangeID      `json:"change"`           // that has staged it
 	Created time.Time     `json:"created"`
 	Message string        `json:"message,omitempty"` // says what is new
+	// Image is nil unless the release is a container image. Pieces are then those of its layers, and Command is what ImageSettings gives.
+	Image *Image `json:"image,omitempty"`
+	// Overrides are the settings that the operator has given in place of the image's.
+	Overrides ImageSettings `json:"overrides,omitzero"`
 	// Attempt is how often it was promoted. A key tries to start it once in each attempt.
 	Attempt int `json:"attempt,omitempty"`
 	// Failures has ReleaseFailure.Tag of the keys for which it has not started in this attempt.
@@ -154,6 +158,15 @@ type NewRelease struct {
 	Message string   `json:"message,omitempty"` // is not taken from an earlier release; it needs PipelineLevel
 	// Own replaces Release.Own unless it is nil. It needs PipelineLevel.
 	Own *[]string `json:"own,omitempty"`
+	// Image says that Pieces are the layers of a container image. Command then replaces only the words after its entrypoint.
+	// It needs ImageLevel, like the next three fields.
+	Image *Image `json:"image,omitempty"`
+	// Overrides are added to Release.Overrides.
+	Overrides ImageSettings `json:"overrides,omitzero"`
+	// Reset first removes the overrides of the earlier release.
+	Reset bool `json:"reset,omitempty"`
+	// Force allows a release that no longer shows the keys some of their data, as when it lacks a volume of the earlier one.
+	Force bool `json:"force,omitempty"`
 	VariableChange
 }
 
@@ -165,21 +178,31 @@ var (
 
 // Validate returns a problem that names the first invalid field.
 func (n NewRelease) Validate() *Problem {
+	hasTooManyPieces := n.Image == nil && len(n.Pieces) > ReleaseSizeMax/ReleasePieceSize
 	switch line := strings.Join(n.Command, " "); {
 	case !programName.MatchString(n.Program):
 		return NewProblem(CodeInvalid, "a name has 1 to 63 of a-z, 0-9, - and _, and begins with a letter or digit").InField("program")
 	case len(line) > ReleaseCommandMax || !isArgument(line) || len(n.Command) > 0 && n.Command[0] == "":
 		return NewProblem(CodeInvalid, "a command has a name, and at most %d bytes of UTF-8", ReleaseCommandMax).InField("command")
-	case len(n.Message) > ReleaseMessageMax || !utf8.ValidString(n.Message) || strings.ContainsFunc(n.Message, unicode.IsControl):
+	case len(n.Message) > ReleaseMessageMax || !isLine(n.Message):
 		return NewProblem(CodeInvalid, "a message is one line, with at most %d bytes of UTF-8", ReleaseMessageMax).InField("message")
 	case n.Health != nil && !healthPath.MatchString(*n.Health):
 		return NewProblem(CodeInvalid, "a path begins with /, and has at most 256 bytes of ASCII without spaces").InField("health")
 	case n.Own != nil && (len(*n.Own) > ReleaseOwnMax || slices.ContainsFunc(*n.Own, isBadOwn)):
 		return NewProblem(CodeInvalid, "there are at most %d, each a relative path such as uploads, with at most 256 bytes", ReleaseOwnMax).InField("own")
-	case len(n.Pieces) > ReleaseSizeMax/ReleasePieceSize || slices.ContainsFunc(n.Pieces, func(p string) bool { return !pieceDigest.MatchString(p) }):
+	case hasTooManyPieces || slices.ContainsFunc(n.Pieces, func(p string) bool { return !pieceDigest.MatchString(p) }):
 		return NewProblem(CodeInvalid, "there are at most %d, each a SHA-256 in hex", ReleaseSizeMax/ReleasePieceSize).InField("pieces")
 	}
-	return cmp.Or(validateShare(n.Share), n.VariableChange.Validate())
+	if n.Image != nil {
+		if problem := n.Image.validate(len(n.Pieces)); problem != nil {
+			return problem
+		}
+	}
+	return cmp.Or(validateShare(n.Share), n.VariableChange.Validate(), n.Overrides.validate("overrides."))
+}
+
+func isLine(text string) bool {
+	return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
 func isBadOwn(dir string) bool {

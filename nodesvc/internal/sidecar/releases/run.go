@@ -50,6 +50,7 @@ type Run struct {
 	Use
 	Release     api.Release // zero: the key has the sidecar's own command
 	Files       string      // the directory of the release; empty: it has none
+	Layers      []string    // the directories of the layers of Release.Image, the lowest first, each once; Files is empty then
 	Env         []string    // of the release, and then of the key
 	AlwaysAwake bool
 	Alarms      *keyalarms.Draft // takes the changes of an upgrade; nil: the run is none
