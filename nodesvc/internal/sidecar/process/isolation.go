@@ -25,6 +25,8 @@ type Isolation struct {
 	Sandbox bool
 	// Confine limits its ports by Landlock, and without a sandbox its files and signals.
 	Confine bool
+	// Root gives a sandbox the files of an image. nil: it has the machine's.
+	Root *Root
 
 	Data    string   // the key's directory
 	Run     string   // another one that it may write; may be empty

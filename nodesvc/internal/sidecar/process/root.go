@@ -1,0 +1,20 @@
+package process
+
+import "syscall"
+
+// Root is the file system of a container image, which a sandbox has in place of the machine's files. The command's path, its working
+// directory and its variables are those in the image; a path without a slash is looked up in its PATH there.
+type Root struct {
+	// Layers are directories in the format of overlayfs with userxattr, the lowest first. Nothing writes to them. What the program
+	// writes outside of Volumes goes to Isolation.Run, which must be empty at the start.
+	Layers []string
+	// Volumes are absolute and clean paths, of which none is below another. The volume /srv/notes is the directory srv/notes of
+	// Isolation.Data, which must exist, and must not be reached by a symbolic link.
+	Volumes []string
+	// Files replace those of the image, by their absolute paths.
+	Files map[string]string
+	// UID and GID are the ids as which the program sees the sidecar's user. Calls that would change an id or an owner succeed, and do nothing.
+	UID, GID int
+	// StopSignal asks the command to end. 0: SIGTERM.
+	StopSignal syscall.Signal
+}
