@@ -149,4 +149,5 @@ const (
 	KeyLogUpgraded KeyLogEvent = "upgraded"
 	KeyLogDropped  KeyLogEvent = "dropped" // lines are missing here
 	KeyLogFailed   KeyLogEvent = "failed"  // a request has got an error of Stead
+	KeyLogNetwork  KeyLogEvent = "network" // a connection of the program was refused, or has failed
 )

@@ -44,8 +44,10 @@ func (f *perKeyFlags) add(flags *pflag.FlagSet) {
 	own.BoolVar(&s.Sandbox, "sandbox", false, "with --per-key, give each program its own files and processes, with its directory at /data; needs bubblewrap")
 	own.BoolVar(&s.Confine, "confine", false, "with --per-key, keep each program from the files, ports and processes of others; needs Linux 6.12")
 	own.StringArrayVar(&s.Shared, "shared", nil, "with --sandbox or --confine, a `path` that programs may read besides /usr, /etc and /opt, such as that of their code; can be repeated")
-	own.IntSliceVar(&s.AllowPorts, "allow-port", nil, "with --confine, TCP `ports` to which programs may connect, such as 443")
+	own.IntSliceVar(&s.AllowPorts, "allow-port", nil, "with --confine or --own-network, TCP `ports` to which programs may connect, such as 443")
 	own.BoolVar(&s.MorePorts, "more-ports", false, "with --sandbox and --confine, let programs bind and connect to the ports from 32768 on, also to those of other keys")
+	own.BoolVar(&s.OwnNetwork, "own-network", false, "with --sandbox, give each program a network of its own, as images have: it reaches only DNS, the sidecar and public addresses")
+	own.StringArrayVar(&s.AllowNets, "allow-net", nil, "for images and with --own-network, a private `range` to which programs may connect, such as 10.0.0.5:5432 or 10.1.0.0/16; can be repeated")
 	flags.AddFlagSet(own)
 }
 

@@ -66,7 +66,8 @@ func (s *Sidecar) openPrograms(localPort string) error {
 		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace, Leaving: s.stopping,
 		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, Releases: s.releases, LocalPort: localPort,
 		Auditor: s.auditor, Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
-		Reserve: func(size uint64) uint64 { return fulldisk.Reserve(s.config.Node.DiskReserve, size) },
+		Machines: (&machineList{node: s.node}).list,
+		Reserve:  func(size uint64) uint64 { return fulldisk.Reserve(s.config.Node.DiskReserve, size) },
 	})
 	s.forwarder.programs = s.programs
 	s.reported.Store(s.programs)

@@ -29,16 +29,20 @@ const (
 
 var native = binary.NativeEndian
 
+func ownSocket(domain, kind, protocol int) (descriptor int, err error) {
+	return unix.Socket(domain, kind|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, protocol)
+}
+
 // roomAt returns how many more connections may wait at a listener. If several share a port, the emptiest counts, so that a busy worker
 // does not hold up the others. A listener that the kernel does not show always has room.
-func roomAt(address string) int {
+func (s Sockets) roomAt(address string) int {
 	var rooms []int
 	if path, isUnix := strings.CutPrefix(address, "unix:"); isUnix {
-		rooms = roomsAtPath(path)
+		rooms = s.roomsAtPath(path)
 	} else if parsed, err := netip.ParseAddrPort(address); err == nil {
-		rooms = roomsAtPort(unix.AF_INET, parsed.Port())
+		rooms = s.roomsAtPort(unix.AF_INET, parsed.Port())
 		if len(rooms) == 0 {
-			rooms = roomsAtPort(unix.AF_INET6, parsed.Port())
+			rooms = s.roomsAtPort(unix.AF_INET6, parsed.Port())
 		}
 	}
 	if len(rooms) == 0 {
@@ -53,12 +57,12 @@ func roomOf(queue []byte) int {
 	return min(backlog+1, lengthMax) - length
 }
 
-func roomsAtPort(family byte, port uint16) (rooms []int) {
+func (s Sockets) roomsAtPort(family byte, port uint16) (rooms []int) {
 	request := make([]byte, inetRequestSize)
 	request[0], request[1] = family, unix.IPPROTO_TCP
 	native.PutUint32(request[4:], listeningStates)
 	binary.BigEndian.PutUint16(request[8:], port)
-	eachSocket(request, func(message []byte) {
+	s.eachSocket(request, func(message []byte) {
 		if len(message) >= inetMessageSize && binary.BigEndian.Uint16(message[4:]) == port {
 			rooms = append(rooms, roomOf(message[inetQueueOffset:]))
 		}
@@ -67,7 +71,7 @@ func roomsAtPort(family byte, port uint16) (rooms []int) {
 }
 
 // roomsAtPath finds the listener by its file, because a program in a sandbox knows it by another path.
-func roomsAtPath(path string) (rooms []int) {
+func (s Sockets) roomsAtPath(path string) (rooms []int) {
 	var stat unix.Stat_t
 	if unix.Lstat(path, &stat) != nil {
 		return nil
@@ -78,7 +82,7 @@ func roomsAtPath(path string) (rooms []int) {
 	request[0] = unix.AF_UNIX
 	native.PutUint32(request[4:], listeningStates)
 	native.PutUint32(request[12:], unixShown)
-	eachSocket(request, func(message []byte) {
+	s.eachSocket(request, func(message []byte) {
 		queue := attributeOf(message, unixQueueAttribute)
 		if len(queue) >= 8 && slices.Equal(attributeOf(message, unixFileAttribute), file) {
 			rooms = append(rooms, roomOf(queue))
@@ -103,8 +107,8 @@ func attributeOf(message []byte, kind uint16) []byte {
 }
 
 // eachSocket calls do for the sockets that match a request, until the first error. It never waits: the kernel responds within each call.
-func eachSocket(request []byte, do func(message []byte)) {
-	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_SOCK_DIAG)
+func (s Sockets) eachSocket(request []byte, do func(message []byte)) {
+	socket, err := s(unix.AF_NETLINK, unix.SOCK_RAW, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
 		return
 	}

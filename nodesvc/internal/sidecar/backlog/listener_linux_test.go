@@ -23,7 +23,7 @@ func TestRoomOfListeners(t *testing.T) {
 		address := listener.Addr()
 		awaitRoom := func(want int) {
 			t.Helper()
-			wait.For(t, "the room at "+address.String(), func() bool { return roomAt(prefix+address.String()) == want })
+			wait.For(t, "the room at "+address.String(), func() bool { return Sockets(ownSocket).roomAt(prefix+address.String()) == want })
 		}
 		for range 3 {
 			conn, err := net.Dial(address.Network(), address.String())
@@ -51,6 +51,6 @@ func TestRoomOfListeners(t *testing.T) {
 func BenchmarkLook(b *testing.B) {
 	address := listen(b, "tcp", "127.0.0.1:0").Addr().String()
 	for b.Loop() {
-		roomAt(address)
+		Sockets(ownSocket).roomAt(address)
 	}
 }

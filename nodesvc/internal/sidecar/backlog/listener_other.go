@@ -2,4 +2,8 @@
 
 package backlog
 
-func roomAt(string) int { return lengthMax }
+import "errors"
+
+func ownSocket(int, int, int) (int, error) { return 0, errors.ErrUnsupported }
+
+func (Sockets) roomAt(string) int { return lengthMax }

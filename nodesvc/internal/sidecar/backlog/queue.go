@@ -36,8 +36,14 @@ type Queue struct {
 }
 
 // New returns the Queue for a listener on this machine: host:port, or unix: with a path.
-func New(address string) *Queue {
-	return &Queue{look: func() int { return roomAt(address) }, dialed: make(chan struct{}, 1)}
+func New(address string) *Queue { return NewIn(ownSocket, address) }
+
+// Sockets makes sockets of a network. They do not block, and are closed on exec.
+type Sockets func(domain, kind, protocol int) (descriptor int, err error)
+
+// NewIn is New for a listener in another network.
+func NewIn(sockets Sockets, address string) *Queue {
+	return &Queue{look: func() int { return sockets.roomAt(address) }, dialed: make(chan struct{}, 1)}
 }
 
 // Dial calls dial when the listener has room, unless ctx ends before.

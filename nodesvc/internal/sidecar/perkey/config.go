@@ -1,6 +1,7 @@
 package perkey
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -70,10 +72,14 @@ type Settings struct {
 	Confine bool
 	// Shared are files and directories that isolated programs may read, besides those of the system. Hidden are left out of all these.
 	Shared, Hidden []string
-	// AllowPorts are the TCP ports to which confined programs may connect.
+	// AllowPorts are the TCP ports to which programs may connect that are confined, or have a network of their own.
 	AllowPorts []int
 	// MorePorts lets confined programs in a sandbox bind and connect to the ports from which the kernel picks.
 	MorePorts bool
+	// OwnNetwork gives each program in a sandbox a network of its own, as those of images have.
+	OwnNetwork bool
+	// AllowNets are addresses that such programs may reach although they are not public, as ADDRESS[/BITS][:PORT].
+	AllowNets []string
 }
 
 // NewSettings returns Settings with every default filled in.
@@ -96,6 +102,10 @@ func (s Settings) Validate() error {
 			return fmt.Errorf("--try-first: %w", err)
 		}
 	}
+	if _, err := reach.ParseExceptions(s.AllowNets); err != nil {
+		return fmt.Errorf("--allow-net: %w", err)
+	}
+	mayHaveNetworks := s.OwnNetwork || s.Sandbox && s.AllowDeploy // images have them
 	isKeepInRange := KeepDeletedMin <= s.KeepDeleted && s.KeepDeleted <= KeepDeletedMax
 	switch {
 	case len(s.Env) > envMax:
@@ -114,8 +124,12 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("--keep-deleted %v is not between 1m and 12h", s.KeepDeleted)
 	case !s.Confine && !s.Sandbox && len(s.Shared) > 0:
 		return errors.New("--shared needs --sandbox or --confine; without them, programs read everything that the sidecar does")
-	case !s.Confine && len(s.AllowPorts) > 0:
-		return errors.New("--allow-port needs --confine; without it, programs reach all ports")
+	case s.OwnNetwork && !s.Sandbox:
+		return errors.New("--own-network needs --sandbox")
+	case !mayHaveNetworks && len(s.AllowNets) > 0:
+		return errors.New("--allow-net is for images and for --own-network; other programs reach all addresses")
+	case !s.Confine && !s.OwnNetwork && len(s.AllowPorts) > 0:
+		return errors.New("--allow-port needs --confine or --own-network; without them, programs reach all ports")
 	case s.MorePorts && !(s.Sandbox && s.Confine):
 		return errors.New("--more-ports needs --sandbox and --confine")
 	case slices.ContainsFunc(s.AllowPorts, func(port int) bool { return port < 1 || port > 65535 }):
@@ -149,6 +163,8 @@ type Config struct {
 	Releases *releases.Host
 	// LocalPort is where the sidecar serves Keeper.Local, as host:port.
 	LocalPort string
+	// Machines lists those of the cluster, one call at a time.
+	Machines func(context.Context) reach.Machines
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
 	Warn func(api.FileWarning)
 	// Auditor has the directories audited.

@@ -77,6 +77,9 @@ func (k *Keeper) checkIsolation() error {
 	if err == nil {
 		err = k.family.CheckSandbox(k.config.isolation(empty, 0))
 	}
+	if err == nil && k.config.OwnNetwork {
+		err = k.checkNetwork(empty)
+	}
 	if err != nil {
 		return fmt.Errorf("cannot run programs in a sandbox: %w", err)
 	}

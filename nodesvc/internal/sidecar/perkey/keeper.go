@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyusage"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/network"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
@@ -40,6 +41,7 @@ type Keeper struct {
 	dirs         *keydir.Host
 	audits       *audit.Queue
 	family       *process.Family
+	networks     *network.Host
 	trash        *safedir.Trash
 	recent       recentCounts
 	lateSaves    lateSaves
@@ -81,6 +83,7 @@ func Open(config Config) (*Keeper, error) {
 		activations: make(map[string]*activation), tokens: make(map[string]*activation), ports: make(map[int]bool), backoffs: make(map[string]backoff),
 		awaited: make(map[string]int), recent: recentCounts{byKey: make(map[string]*recent)},
 		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
+		networks: network.NewHost(config.Machines),
 	}
 	var err error
 	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
@@ -156,6 +159,7 @@ func (k *Keeper) Close() {
 	k.mu.Unlock()
 	k.running.Wait()
 	k.abandon()
+	k.networks.Close()
 	k.dirs.Close()
 	k.config.Releases.Close()
 }

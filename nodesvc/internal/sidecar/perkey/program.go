@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/backlog"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/network"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
@@ -53,7 +54,8 @@ type program struct {
 	token   string
 	target  upstream.Target
 	backlog *backlog.Queue
-	output  *output // nil: it goes to an operator
+	network *network.Network // nil: it is in the machine's
+	output  *output          // nil: it goes to an operator
 }
 
 // hasEndedWell reports whether the program has ended with status 0, or after it was told to. It must have ended.
@@ -122,6 +124,9 @@ func (a *activation) launch(port int, prepare func(*exec.Cmd)) error {
 	child.Dir, child.Env = seen.release, a.environment(p, seen, parts)
 	prepare(child)
 	isolation, err := a.isolate(p)
+	if err == nil {
+		err = a.giveNetwork(p, &isolation)
+	}
 	resolver := isolation.Resolver()
 	if err = cmp.Or(err, a.recipe.checkKey(a.key)); err == nil {
 		a.register(p)
@@ -184,6 +189,9 @@ func (a *activation) release(p *program) {
 	delete(a.ports, p.port)
 	a.mu.Unlock()
 	a.config.Forget(p.target)
+	if p.network != nil {
+		p.network.Close()
+	}
 	a.discard(p.run, a.key)
 }
 

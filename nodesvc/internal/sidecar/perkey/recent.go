@@ -26,6 +26,7 @@ type recent struct {
 	lines   window
 	// Failed requests for pages count apart, so that scripts and images do not use up their share of the log.
 	failedPages, failedOthers window
+	connections               window // that were refused, or have failed
 }
 
 // window counts events for some time, and then begins again.

@@ -14,7 +14,6 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/backlog"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/stall"
 )
 
@@ -84,26 +83,29 @@ func (k *Keeper) unresponsive() *api.FailedKeys {
 	return &api.FailedKeys{Count: len(keys), Examples: keys[:min(len(keys), api.FailedKeysNamed)]}
 }
 
-// Dial calls dial, which connects to the program at a target, when the program's listener has room.
+// Dial connects to the program at a target when its listener has room. It calls dial, unless the port is in the program's own network.
 func (k *Keeper) Dial(ctx context.Context, to upstream.Target, dial func() (net.Conn, error)) (net.Conn, error) {
-	queue := k.backlogOf(to)
-	if queue == nil {
+	p := k.programAt(to)
+	if p == nil {
 		return nil, errCrashed
 	}
-	return queue.Dial(ctx, func() (net.Conn, error) {
-		if k.backlogOf(to) == nil { // another key's program may have the port by now
+	return p.backlog.Dial(ctx, func() (net.Conn, error) {
+		if k.programAt(to) == nil { // another key's program may have the port by now
 			return nil, errCrashed
+		}
+		if p.hasOwnPort() {
+			return p.network.Dial(ctx, to.Address)
 		}
 		return dial()
 	})
 }
 
-// backlogOf returns nil if the program has ended.
-func (k *Keeper) backlogOf(to upstream.Target) *backlog.Queue {
+// programAt returns nil if the program has ended.
+func (k *Keeper) programAt(to upstream.Target) *program {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if a := k.tokens[string(to.Node)]; a != nil {
-		return a.program.backlog
+		return a.program
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (a *activation) startOnce() error {
 		return err
 	}
 	defer output.writer.Close()
-	port, err := a.pickPort(a.recipe)
+	port, err := a.choosePort()
 	if err == nil {
 		err = a.launch(port, func(child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
 	}
@@ -78,11 +78,20 @@ func (a *activation) startOnce() error {
 	return a.awaitReady()
 }
 
-// pickPort returns a port that is free, or 0 if the program listens on a socket.
-func (k *Keeper) pickPort(r recipe) (int, error) {
-	if r.mentions(socketPart) && !r.mentions(portPart) {
+// choosePort returns the port of the key's program, or 0 if it listens on a socket.
+func (a *activation) choosePort() (int, error) {
+	switch {
+	case a.recipe.mentions(socketPart) && !a.recipe.mentions(portPart):
 		return 0, nil
+	case a.hasOwnNetwork():
+		return ownPort, nil
+	default:
+		return a.pickPort()
 	}
+}
+
+// pickPort returns a port that is free in the machine's network.
+func (k *Keeper) pickPort() (int, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for range portTries {
@@ -116,7 +125,7 @@ func (a *activation) awaitReady() error {
 		switch {
 		case err == nil || errors.Is(err, errStranger):
 			return err
-		case p.HasEnded() && p.port != 0 && !isFree(p.port) && !errors.Is(p.Exit(), process.ErrEndedWell):
+		case p.HasEnded() && p.sharesPorts() && !isFree(p.port) && !errors.Is(p.Exit(), process.ErrEndedWell):
 			return errStranger
 		case p.HasEnded() && errors.Is(p.Exit(), process.ErrEndedWell):
 			return errDaemon
@@ -141,7 +150,7 @@ func (a *activation) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _ = conn.Close(); p.HasEnded() || p.port != 0 && !p.Listens(p.port) {
+	if _ = conn.Close(); p.HasEnded() || p.sharesPorts() && !p.Listens(p.port) {
 		if p.awaitEnd(endDelay); p.HasEnded() && errors.Is(p.Exit(), process.ErrEndedWell) {
 			return errDaemon
 		}
@@ -156,6 +165,9 @@ func (a *activation) probe(ctx context.Context) error {
 func (p *program) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	if socket, isSocket := strings.CutPrefix(p.target.Address, "unix:"); isSocket {
 		return process.DialSocket(ctx, socket)
+	}
+	if p.hasOwnPort() {
+		return p.network.Dial(ctx, p.target.Address)
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", p.target.Address)
 }

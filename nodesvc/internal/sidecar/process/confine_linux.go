@@ -51,6 +51,10 @@ func (i Isolation) confine(child *exec.Cmd) (rules *os.File, err error) {
 			list = append(list, landlock.RWFiles("/dev/tty", input.Name()).WithIoctlDev())
 		}
 	}
+	if i.Network != nil { // it says which ports a program has
+		config.HandledAccessNet = 0
+		i.Listen, i.Connect, i.MorePorts = 0, nil, false
+	}
 	if i.Listen != 0 {
 		list = append(list, landlock.BindTCP(uint16(i.Listen)))
 	}
@@ -66,7 +70,7 @@ func (i Isolation) confine(child *exec.Cmd) (rules *os.File, err error) {
 	}
 	filter, err := detourFilter()
 	port := i.Listen
-	if i.MorePorts {
+	if i.MorePorts || i.Network != nil {
 		port = reaper.AnyPort
 	}
 	child.Path, child.Args = self, reaper.ConfinedArguments(filter, port, child.Path, child.Args)

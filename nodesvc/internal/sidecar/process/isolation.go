@@ -1,6 +1,7 @@
 package process
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,6 +39,17 @@ type Isolation struct {
 	Listen    int   // a TCP port; 0: none
 	Connect   []int // TCP ports, of any host
 	MorePorts bool  // it may bind and connect to all ports that the kernel picks from
+
+	// Network is the sandbox's own, and decides on ports in place of Confine. Nil: the program is in the machine's network.
+	Network Network
+}
+
+// Network is the sidecar's side of a sandbox's own network.
+type Network interface {
+	// ReaperEnd returns the file that the reaper gets as reaper.SocketsDescriptor.
+	ReaperEnd() *os.File
+	// SetUp is called after the reaper's start. The reaper starts the program only if it succeeds.
+	SetUp() error
 }
 
 // Resolver identifies the file that a program has as /etc/resolv.conf. It is zero if the program would see one that replaces it.

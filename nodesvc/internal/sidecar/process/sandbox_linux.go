@@ -71,6 +71,9 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 		"--cap-add", "CAP_SYS_RESOURCE", // only for the reaper, which sets the quotas of the namespace
 		"--symlink", "/proc/self/fd/" + strconv.Itoa(reaper.BinaryDescriptor), link, "--chdir", cmp.Or(child.Dir, v.workingDir),
 	}, v.options...)
+	if i.Network != nil {
+		options = append(options, "--unshare-net")
+	}
 	for _, variable := range child.Env {
 		name, value, _ := strings.Cut(variable, "=")
 		options = append(options, "--setenv", name, value)

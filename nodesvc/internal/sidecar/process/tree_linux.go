@@ -48,12 +48,16 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 	if err := startReaper(child, isolation, mark, os.NewFile(uintptr(ends[1]), "sidecar")); err != nil {
 		return nil, errors.Join(err, t.socket.Close())
 	}
+	networkErr := isolation.setUpNetwork()
 	pid, err := t.receive()
 	if err != nil || pid < 0 {
 		_, ended := t.socket.Close(), child.Wait()
 		if err != nil {
 			killMarked(mark) // the command may have begun
 			return nil, fmt.Errorf("%s has failed: %v", child.Args[0], ended)
+		}
+		if networkErr != nil {
+			return nil, networkErr
 		}
 		return nil, &fs.PathError{Op: "exec", Path: path, Err: syscall.Errno(-pid)}
 	}
@@ -92,6 +96,7 @@ func startReaper(child *exec.Cmd, isolation Isolation, mark string, socket *os.F
 	if isolation.Sandbox && err == nil {
 		more, err = isolation.enclose(child, mark)
 	}
+	isolation.passNetwork(child)
 	if child.WaitDelay, child.SysProcAttr = outputDelay, (&syscall.SysProcAttr{Setpgid: true}); err == nil {
 		err = timerslack.WithOriginal(child.Start)
 	}

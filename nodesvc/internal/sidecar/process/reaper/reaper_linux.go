@@ -61,6 +61,9 @@ func start(path string, argv []string) (pid int, err error) {
 		return 0, errno
 	}
 	syscall.CloseOnExec(Descriptor)
+	if err := awaitNetwork(); err != nil {
+		return 0, err
+	}
 	files := []uintptr{0, 1, 2}
 	// The runtime may have opened a file with that number, but none that would be inherited.
 	if flags, _, errno := syscall.RawSyscall(syscall.SYS_FCNTL, Descriptor+1, syscall.F_GETFD, 0); errno == 0 && flags == 0 {

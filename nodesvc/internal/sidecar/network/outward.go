@@ -1,0 +1,145 @@
+package network
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// connectionsMax is how many connections one program can have through the sidecar. Each takes two of the sidecar's descriptors.
+	connectionsMax = 256
+	dialTimeout    = 30 * time.Second
+	bufferSize     = 16 << 10 // bytes, for each direction
+	// acceptPause follows an error such as a lack of descriptors.
+	acceptPause = 100 * time.Millisecond
+)
+
+// serveExit takes the program's connections to other hosts. The local address of each is its destination.
+func (n *Network) serveExit() error {
+	config := net.ListenConfig{Control: n.reaper.replaceByTransparent}
+	return n.listen(config, "tcp4", exitAddress.String(), func(inner *net.TCPConn) {
+		to := localAddressOf(inner)
+		if to.Port() == dnsPort {
+			n.answerStream(inner)
+		} else if err := n.check(to); err != nil {
+			n.refuse(inner, err)
+		} else {
+			n.carry(inner, to.String())
+		}
+	})
+}
+
+func (n *Network) check(to netip.AddrPort) error {
+	return n.config.Rules.Check(to, n.config.Host.machinesWithin(n.alive))
+}
+
+func (n *Network) serveSidecar() error {
+	if n.config.Sidecar == "" {
+		return nil
+	}
+	config := net.ListenConfig{Control: n.reaper.replaceSocket}
+	return n.listen(config, "tcp", n.config.Sidecar, func(inner *net.TCPConn) { n.carry(inner, n.config.Sidecar) })
+}
+
+// listen has each connection to an address in the network served, and then closes the connection.
+func (n *Network) listen(config net.ListenConfig, network, address string, serve func(*net.TCPConn)) error {
+	listener, err := config.Listen(n.open, network, address)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(n.open, func() { _ = listener.Close() })
+	n.running.Go(func() {
+		for {
+			inner, err := listener.(*net.TCPListener).AcceptTCP()
+			if errors.Is(err, net.ErrClosed) {
+				return
+			} else if err != nil {
+				time.Sleep(acceptPause)
+			} else {
+				n.admit(inner, serve)
+			}
+		}
+	})
+	return nil
+}
+
+func (n *Network) admit(inner *net.TCPConn, serve func(*net.TCPConn)) {
+	if !n.connections.take() {
+		n.refuse(inner, fmt.Errorf("the program has %d connections already", connectionsMax))
+		return
+	}
+	if !n.config.Host.connections.take() {
+		n.connections.give()
+		n.refuse(inner, fmt.Errorf("the node's programs have %d connections already", hostConnectionsMax))
+		return
+	}
+	n.running.Go(func() {
+		defer n.connections.give()
+		defer n.config.Host.connections.give()
+		defer inner.Close()
+		defer context.AfterFunc(n.alive, func() { reset(inner) })()
+		serve(inner)
+	})
+}
+
+func (n *Network) refuse(inner *net.TCPConn, reason error) {
+	n.config.Report(fmt.Errorf("a connection to %s was refused: %w", localAddressOf(inner), reason))
+	reset(inner)
+}
+
+// carry connects to an address from the machine's network, and copies in both directions until both have ended.
+func (n *Network) carry(inner *net.TCPConn, address string) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	conn, err := dialer.DialContext(n.alive, "tcp", address)
+	if err != nil {
+		n.config.Report(fmt.Errorf("a connection has failed: %w", err)) // the program sees only a reset
+		reset(inner)
+		return
+	}
+	outer := conn.(*net.TCPConn)
+	defer outer.Close()
+	defer context.AfterFunc(n.alive, func() { reset(outer) })()
+	var receiving sync.WaitGroup
+	var isBroken atomic.Bool
+	receiving.Go(func() { copyStream(inner, outer, &isBroken) })
+	copyStream(outer, inner, &isBroken)
+	defer context.AfterFunc(n.open, func() { _ = outer.Close() })() // all is sent, and no program is left to receive
+	receiving.Wait()
+}
+
+// copyStream passes on bytes, and how they end: a stream that was broken must not look complete. If the receiver takes no more, the
+// other direction still passes on its last reply.
+func copyStream(to, from *net.TCPConn, isBroken *atomic.Bool) {
+	buffer := make([]byte, bufferSize) // io.Copy would take a pipe for each direction
+	for {
+		size, err := from.Read(buffer)
+		if err == io.EOF && !isBroken.Load() {
+			_ = to.CloseWrite()
+			return
+		} else if err != nil {
+			reset(to)
+			return
+		}
+		if _, err := to.Write(buffer[:size]); err != nil {
+			isBroken.Store(true) // the kernel reports a reset only once, so the reader of that connection gets a plain end
+			return
+		}
+	}
+}
+
+func reset(conn *net.TCPConn) {
+	_ = conn.SetLinger(0)
+	_ = conn.Close()
+}
+
+func localAddressOf(conn *net.TCPConn) netip.AddrPort {
+	address := conn.LocalAddr().(*net.TCPAddr).AddrPort()
+	return netip.AddrPortFrom(address.Addr().Unmap(), address.Port())
+}
