@@ -32,7 +32,9 @@ func NewFamily(name string, logger *slog.Logger) (*Family, error) {
 func (f *Family) Start(child *exec.Cmd, isolation Isolation) (*Process, error) {
 	name, mark := child.Args[0], f.name+"/"+strconv.FormatUint(f.started.Add(1), 10)+"/"
 	child.Env = append(child.Env, markVariable+"="+mark) // last: programs that set their title overwrite the first variables
-	isolation.Shared = append(slices.Clip(isolation.Shared), child.Path)
+	if isolation.Root == nil {
+		isolation.Shared = append(slices.Clip(isolation.Shared), child.Path)
+	}
 	p, err := startTree(child, isolation, mark)
 	if err != nil {
 		return nil, fmt.Errorf("cannot start command %s: %w", name, err)

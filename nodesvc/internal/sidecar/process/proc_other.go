@@ -55,5 +55,11 @@ func CheckConfinement() error { return errLinux }
 // CheckSandbox returns an error.
 func (*Family) CheckSandbox(Isolation) error { return errLinux }
 
+// CheckRoot returns an error.
+func (*Family) CheckRoot(Isolation) error { return errLinux }
+
+// StartGuest returns an error.
+func (*Process) StartGuest(context.Context, *exec.Cmd) (*Guest, error) { return nil, errLinux }
+
 // PickedPorts returns an error.
 func PickedPorts() (first, last int, err error) { return 0, 0, errLinux }

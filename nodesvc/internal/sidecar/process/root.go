@@ -1,6 +1,11 @@
 package process
 
-import "syscall"
+import (
+	"path/filepath"
+	"syscall"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process/reaper"
+)
 
 // Root is the file system of a container image, which a sandbox has in place of the machine's files. The command's path, its working
 // directory and its variables are those in the image; a path without a slash is looked up in its PATH there.
@@ -18,3 +23,6 @@ type Root struct {
 	// StopSignal asks the command to end. 0: SIGTERM.
 	StopSignal syscall.Signal
 }
+
+// UpperDir returns the directory in an Isolation.Run that has what the program of an image has written outside of its volumes.
+func UpperDir(run string) string { return filepath.Join(run, reaper.UpperName) }

@@ -19,6 +19,7 @@ import (
 const (
 	// temporaryMax is how many bytes each of inMemory takes.
 	temporaryMax = 256 << 20
+	sharedMemory = "/dev/shm"
 	// inodeCost is about how many bytes of the kernel's memory an empty file takes there.
 	inodeCost = 1 << 10
 	// optionsDescriptor is where bwrap finds its options. They have the program's variables, which no command line may show.
@@ -29,7 +30,7 @@ const (
 )
 
 // inMemory are the directories of a sandbox that a program can write, and that are on no disk.
-var inMemory = []string{SandboxTemporary, "/dev/shm"}
+var inMemory = []string{SandboxTemporary, sharedMemory}
 
 // CheckSandbox returns an error unless a program can run with an isolation.
 func (f *Family) CheckSandbox(isolation Isolation) error {
@@ -74,6 +75,9 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 	if i.Network != nil {
 		options = append(options, "--unshare-net")
 	}
+	if i.Root != nil {
+		options = append(options, i.Root.options()...)
+	}
 	for _, variable := range child.Env {
 		name, value, _ := strings.Cut(variable, "=")
 		options = append(options, "--setenv", name, value)
@@ -82,15 +86,22 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 	if err != nil {
 		return nil, err
 	}
-	descriptor, err := unix.MemfdCreate("options", unix.MFD_CLOEXEC)
-	if err != nil {
-		return []*os.File{binary}, err
-	}
-	files = []*os.File{binary, os.NewFile(uintptr(descriptor), "options")}
-	_, err = files[1].WriteAt([]byte(strings.Join(options, "\x00")+"\x00"), 0)
+	listed, err := memoryFile("options", []byte(strings.Join(options, "\x00")+"\x00"))
+	files = []*os.File{binary, listed}
 	child.Args = append([]string{"bwrap", "--args", strconv.Itoa(optionsDescriptor), link}, child.Args[1:]...)
 	child.Path, child.Dir, child.Env, child.ExtraFiles = bwrap, "", []string{markVariable + "=" + mark}, append(child.ExtraFiles, files...)
 	return files, err
+}
+
+// memoryFile returns a file that is on no disk. The caller closes it, also after an error.
+func memoryFile(name string, content []byte) (*os.File, error) {
+	descriptor, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, err
+	}
+	file := os.NewFile(uintptr(descriptor), name)
+	_, err = file.WriteAt(content, 0)
+	return file, err
 }
 
 // idOutside returns the id here of a process in the sandbox below bwrap, or 0 if it has ended.
@@ -103,9 +114,9 @@ func idOutside(bwrap, inside int) int {
 	return 0
 }
 
-// temporaryBytes returns how much memory the files take that the sandbox of a process has in inMemory.
-func temporaryBytes(pid int) (sum uint64) {
-	for _, dir := range inMemory {
+// temporaryBytes returns how much memory the files take that the sandbox of a process has in some directories.
+func temporaryBytes(pid int, dirs []string) (sum uint64) {
+	for _, dir := range dirs {
 		var space unix.Statfs_t
 		if unix.Statfs("/proc/"+strconv.Itoa(pid)+"/root"+dir, &space) == nil {
 			sum += (space.Blocks-space.Bfree)*uint64(space.Bsize) + (space.Files-space.Ffree)*inodeCost

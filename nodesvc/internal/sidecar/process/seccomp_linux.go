@@ -14,7 +14,9 @@ var architectures = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": 
 // detourFilter keeps a program from connecting in the ways that Landlock does not check: by Multipath TCP or SMC, which fall back to
 // TCP, by TCP Fast Open, and by io_uring or the calls of another architecture, which the filter cannot read. Programs take the errors
 // for those of a kernel without these features. It also refuses keyrings, which all programs of a user share.
-func detourFilter() ([]byte, error) {
+//
+// The calls with the numbers in pretended succeed, and do nothing.
+func detourFilter(pretended ...uint32) ([]byte, error) {
 	const x32Calls, protocolSMC = 0x40000000, 256
 	load := func(offset uint32) bpf.Instruction { return bpf.LoadAbsolute{Off: offset, Size: 4} }
 	call, architecture := load(0), load(4)
@@ -35,6 +37,9 @@ func detourFilter() ([]byte, error) {
 	for _, number := range []uint32{unix.SYS_ADD_KEY, unix.SYS_REQUEST_KEY, unix.SYS_KEYCTL} {
 		filter = append(filter, bpf.JumpIf{Cond: bpf.JumpEqual, Val: number, SkipFalse: 1}, refuse(unix.ENOSYS))
 	}
+	for _, number := range pretended {
+		filter = append(filter, bpf.JumpIf{Cond: bpf.JumpEqual, Val: number, SkipFalse: 1}, refuse(0))
+	}
 	filter = append(filter, refuseIf(unix.SYS_SOCKET, 0, bpf.JumpEqual, unix.AF_SMC, unix.EAFNOSUPPORT)...)
 	filter = append(filter, refuseIf(unix.SYS_SOCKET, 2, bpf.JumpEqual, protocolSMC, unix.EPROTONOSUPPORT)...)
 	filter = append(filter, refuseIf(unix.SYS_SOCKET, 2, bpf.JumpEqual, unix.IPPROTO_MPTCP, unix.EPROTONOSUPPORT)...)
@@ -46,4 +51,19 @@ func detourFilter() ([]byte, error) {
 		return nil, err
 	}
 	return binary.Append(nil, binary.NativeEndian, raw)
+}
+
+// identityCalls returns the calls that change an owner, a user, a group or capabilities. An image has one user, but its entrypoint may
+// give files to another one, and then become that.
+func identityCalls() []uint32 {
+	const chownOfAMD64, lchownOfAMD64 = 92, 94
+	calls := []uint32{
+		unix.SYS_FCHOWN, unix.SYS_FCHOWNAT, unix.SYS_SETGROUPS, unix.SYS_CAPSET,
+		unix.SYS_SETUID, unix.SYS_SETREUID, unix.SYS_SETRESUID, unix.SYS_SETFSUID,
+		unix.SYS_SETGID, unix.SYS_SETREGID, unix.SYS_SETRESGID, unix.SYS_SETFSGID,
+	}
+	if runtime.GOARCH == "amd64" {
+		calls = append(calls, chownOfAMD64, lchownOfAMD64)
+	}
+	return calls
 }

@@ -24,7 +24,8 @@ const self = "/proc/self/exe"
 type tree struct {
 	group     int // of the command; 0: it has ended before its id was known
 	reaper    int
-	isSandbox bool          // the reaper is the first process of one
+	isolation Isolation // with a sandbox, the reaper is its first process
+	mark      string
 	socket    *os.File      // to the reaper
 	gone      chan struct{} // closed after the reaper's end
 	cpuTime   time.Duration // of all members; written before gone is closed
@@ -44,31 +45,32 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 		return nil, err
 	}
 	_ = syscall.SetNonblock(ends[0], true) // so that no thread waits for it
-	t, path := &tree{isSandbox: isolation.Sandbox, socket: os.NewFile(uintptr(ends[0]), "reaper"), gone: make(chan struct{})}, child.Path
+	t, path := &tree{isolation: isolation, mark: mark, socket: os.NewFile(uintptr(ends[0]), "reaper"), gone: make(chan struct{})}, child.Path
 	if err := startReaper(child, isolation, mark, os.NewFile(uintptr(ends[1]), "sidecar")); err != nil {
 		return nil, errors.Join(err, t.socket.Close())
 	}
 	networkErr := isolation.setUpNetwork()
-	pid, err := t.receive()
+	pid, err := receive(t.socket)
 	if err != nil || pid < 0 {
+		failure := receiveFailure(t.socket, path, pid)
 		_, ended := t.socket.Close(), child.Wait()
 		if err != nil {
 			killMarked(mark) // the command may have begun
 			return nil, fmt.Errorf("%s has failed: %v", child.Args[0], ended)
 		}
-		if networkErr != nil {
-			return nil, networkErr
-		}
-		return nil, &fs.PathError{Op: "exec", Path: path, Err: syscall.Errno(-pid)}
+		return nil, cmp.Or(networkErr, failure)
 	}
-	if t.reaper, t.group = child.Process.Pid, int(pid); t.isSandbox {
+	if t.reaper, t.group = child.Process.Pid, int(pid); isolation.Sandbox {
 		t.reaper, t.group = cmp.Or(idOutside(t.reaper, 1), t.reaper), idOutside(t.reaper, t.group)
 	}
 	p := &Process{pid: t.group, members: t, ended: make(chan struct{})}
+	if isolation.Root != nil {
+		p.stopSignal = cmp.Or(isolation.Root.StopSignal, syscall.SIGTERM)
+	}
 	go func() {
 		defer close(t.gone)
 		defer t.socket.Close()
-		status, err := t.receive()
+		status, err := receive(t.socket)
 		if err != nil { // the reaper was killed, and the kernel kills the command
 			status = int32(syscall.SIGKILL)
 		}
@@ -87,9 +89,11 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 
 // startReaper makes a command that of its reaper, and starts it. It closes socket.
 func startReaper(child *exec.Cmd, isolation Isolation, mark string, socket *os.File) (err error) {
-	var rules *os.File
+	var rules, plan *os.File
 	var more []*os.File
-	if isolation.Confine {
+	if isolation.Root != nil {
+		plan, err = isolation.plan(child)
+	} else if isolation.Confine {
 		rules, err = isolation.confine(child)
 	}
 	child.Path, child.Args, child.ExtraFiles = self, append([]string{reaper.Name, child.Path}, child.Args...), []*os.File{socket, rules}
@@ -97,18 +101,40 @@ func startReaper(child *exec.Cmd, isolation Isolation, mark string, socket *os.F
 		more, err = isolation.enclose(child, mark)
 	}
 	isolation.passNetwork(child)
+	if plan != nil {
+		passFile(child, reaper.PlanDescriptor, plan)
+	}
 	if child.WaitDelay, child.SysProcAttr = outputDelay, (&syscall.SysProcAttr{Setpgid: true}); err == nil {
 		err = timerslack.WithOriginal(child.Start)
 	}
-	for _, file := range append(more, socket, rules) {
+	for _, file := range append(more, socket, rules, plan) {
 		_ = file.Close() // it may be nil
 	}
 	return err
 }
 
-func (t *tree) receive() (int32, error) {
+// passFile gives a command a file as a descriptor after stderr.
+func passFile(child *exec.Cmd, descriptor int, file *os.File) {
+	const first = 3
+	for len(child.ExtraFiles) <= descriptor-first {
+		child.ExtraFiles = append(child.ExtraFiles, nil)
+	}
+	child.ExtraFiles[descriptor-first] = file
+}
+
+// receiveFailure returns why a reaper has sent a negative number for the command with a path.
+func receiveFailure(socket io.Reader, path string, number int32) error {
+	const stepMax = 4 << 10
+	step, _ := io.ReadAll(io.LimitReader(socket, stepMax)) // without it, the number says enough
+	if len(step) > 0 {
+		return fmt.Errorf("cannot %s: %w", step, syscall.Errno(-number))
+	}
+	return &fs.PathError{Op: "exec", Path: path, Err: syscall.Errno(-number)}
+}
+
+func receive(socket io.Reader) (int32, error) {
 	var number [reaper.NumberSize]byte
-	_, err := io.ReadFull(t.socket, number[:])
+	_, err := io.ReadFull(socket, number[:])
 	return int32(binary.NativeEndian.Uint32(number[:])), err
 }
 

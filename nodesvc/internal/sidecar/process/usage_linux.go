@@ -15,8 +15,8 @@ import (
 // changed, or is above limit.
 func (p *Process) Usage(limit uint64) Usage {
 	pids, temporary := p.members.list(), uint64(0)
-	if t, isTree := p.members.(*tree); isTree && t.isSandbox {
-		temporary = temporaryBytes(t.reaper)
+	if t, isTree := p.members.(*tree); isTree && t.isolation.Sandbox {
+		temporary = temporaryBytes(t.reaper, t.isolation.inMemory())
 	}
 	measure := func(isExact bool) (u Usage) {
 		var shared uint64

@@ -49,7 +49,9 @@ func (i Isolation) view() *view {
 	if i.Run != "" {
 		v.add("--bind", i.Run, SandboxRun)
 	}
-	if i.Release != "" {
+	if i.Root != nil {
+		v.add("--ro-bind", i.Root.layersDir(), SandboxRelease)
+	} else if i.Release != "" {
 		v.add("--ro-bind", i.Release, SandboxRelease)
 	}
 	for _, own := range i.Own {

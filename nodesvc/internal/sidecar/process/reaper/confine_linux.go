@@ -11,12 +11,11 @@ const noNewPrivileges = 38 // for prctl
 
 // confine restricts this thread, and has it execute a program. filter is a seccomp filter, with two letters from a to p for each byte.
 func confine(filter, path string, argv []string) error {
-	const setSeccomp, modeFilter, restrictSelf, instructionSize = 22, 2, 446, 8
+	const restrictSelf = 446
 	code := make([]byte, len(filter)/2)
 	for i := range code {
 		code[i] = (filter[2*i]-'a')<<4 | (filter[2*i+1] - 'a')
 	}
-	program := syscall.SockFprog{Len: uint16(len(code) / instructionSize), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
 	_, _, errno := syscall.RawSyscall6(syscall.SYS_PRCTL, noNewPrivileges, 1, 0, 0, 0, 0)
 	if errno == 0 {
 		errno = dropCapabilities() // with those of root, the variables of other processes stay readable
@@ -25,13 +24,21 @@ func confine(filter, path string, argv []string) error {
 		_, _, errno = syscall.RawSyscall(restrictSelf, Descriptor, 0, 0)
 	}
 	if errno == 0 {
-		_, _, errno = syscall.RawSyscall(syscall.SYS_PRCTL, setSeccomp, modeFilter, uintptr(unsafe.Pointer(&program)))
+		errno = installFilter(code)
 	}
 	if errno != 0 {
 		return errno
 	}
 	syscall.CloseOnExec(Descriptor)
 	return syscall.Exec(path, argv, os.Environ())
+}
+
+// installFilter gives this thread a seccomp filter. The thread must have given up new privileges, as in each sandbox.
+func installFilter(code []byte) syscall.Errno {
+	const setSeccomp, modeFilter, instructionSize = 22, 2, 8
+	program := syscall.SockFprog{Len: uint16(len(code) / instructionSize), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
+	_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setSeccomp, modeFilter, uintptr(unsafe.Pointer(&program)))
+	return errno
 }
 
 // dropCapabilities drops those of this thread.

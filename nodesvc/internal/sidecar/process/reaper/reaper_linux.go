@@ -37,19 +37,30 @@ func init() {
 
 func run(path string, argv []string) {
 	program, err := start(path, argv)
-	if errno, isErrno := err.(syscall.Errno); isErrno {
-		tell(-int32(errno))
+	if err != nil {
+		tellFailure(Descriptor, err)
 		return
 	}
 	setAction(actionIgnore, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // these may reach all processes of a service
-	tell(int32(program))
-	go killAfterSidecar()
-	for err != syscall.ECHILD {
+	tell(Descriptor, int32(program))
+	g := &guests{sockets: make(map[int]int)}
+	go collect(program, g)
+	g.serve()
+	killAll()
+}
+
+// collect waits for all processes, and ends the reaper after the last one.
+func collect(program int, g *guests) {
+	for {
 		var status syscall.WaitStatus
-		var ended int
-		if ended, err = syscall.Wait4(-1, &status, syscall.WALL, nil); ended == program {
-			tell(int32(status))
+		switch ended, err := syscall.Wait4(-1, &status, syscall.WALL, nil); {
+		case err == syscall.ECHILD:
+			syscall.Exit(0)
+		case ended == program:
+			tell(Descriptor, int32(status))
 			program = 0 // another process may get its id
+		default:
+			g.ended(ended, status)
 		}
 	}
 }
@@ -70,34 +81,60 @@ func start(path string, argv []string) (pid int, err error) {
 		syscall.CloseOnExec(Descriptor + 1)
 		files = append(files, Descriptor+1)
 	}
-	if own, err := os.ReadFile(scorePath); err == nil && os.WriteFile(scorePath, []byte(programScore), 0) == nil {
-		defer os.WriteFile(scorePath, own, 0)
+	plan := Plan{Path: path, Args: argv, Env: os.Environ()}
+	if path == Planned {
+		if plan, err = readPlan(PlanDescriptor); err != nil {
+			return 0, err
+		}
 	}
+	defer raiseScore()()
 	if inverted, err := syscall.Getpriority(syscall.PRIO_PROCESS, 0); err == nil {
 		_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, 20-inverted+niceness) // anybody may lower it
 	}
 	if os.Getpid() == 1 {
-		if err := guardSandbox(); err != nil {
+		if err := guardSandbox(plan); err != nil {
 			return 0, err
 		}
 	}
-	if len(argv) > 2 && argv[0] == confineName {
+	if path != Planned && len(argv) > 2 && argv[0] == confineName {
 		port, _ := strconv.Atoi(argv[2])
 		guardListening(port)
 	}
+	return spawn(plan, files, false)
+}
+
+// raiseScore gives programScore to the processes that start until the caller restores the reaper's own.
+func raiseScore() (restore func()) {
+	own, err := os.ReadFile(scorePath)
+	if err != nil || os.WriteFile(scorePath, []byte(programScore), 0) != nil {
+		return func() {}
+	}
+	return func() { _ = os.WriteFile(scorePath, own, 0) }
+}
+
+// spawn starts a command as the leader of a process group, or of a session.
+func spawn(plan Plan, files []uintptr, hasSession bool) (pid int, err error) {
+	path, err := plan.executable()
+	if err != nil {
+		return 0, err
+	}
 	// Only an operator's shell has a terminal as its input. It gets a session of its own, which that terminal controls.
-	_, _, errno := syscall.RawSyscall(syscall.SYS_IOCTL, 0, syscall.TCGETS, uintptr(unsafe.Pointer(new(syscall.Termios))))
+	_, _, errno := syscall.RawSyscall(syscall.SYS_IOCTL, files[0], syscall.TCGETS, uintptr(unsafe.Pointer(new(syscall.Termios))))
 	hasTerminal := errno == 0
 	if hasTerminal { // a sidecar that a script has started in the background ignores Ctrl-C, and the shell would inherit that
 		setAction(actionDefault, syscall.SIGINT)
+		defer setAction(actionIgnore, syscall.SIGINT)
 	}
-	return syscall.ForkExec(path, argv, &syscall.ProcAttr{
-		Env: os.Environ(), Files: files, Sys: &syscall.SysProcAttr{Setpgid: !hasTerminal, Setsid: hasTerminal, Setctty: hasTerminal, Pdeathsig: syscall.SIGKILL},
+	hasSession = hasSession || hasTerminal
+	return syscall.ForkExec(path, plan.Args, &syscall.ProcAttr{
+		Dir: plan.Dir, Env: plan.Env, Files: files,
+		Sys: &syscall.SysProcAttr{Setpgid: !hasSession, Setsid: hasSession, Setctty: hasTerminal, Pdeathsig: syscall.SIGKILL},
 	})
 }
 
 // guardSandbox limits the processes and the inotify watches of a sandbox, and keeps them from the reaper's memory and descriptors, and from its binary.
-func guardSandbox() error {
+// It enters the plan's root, if that has one.
+func guardSandbox(plan Plan) error {
 	const setDumpable, limitOfTasks = 4, 6
 	syscall.CloseOnExec(BinaryDescriptor)
 	for _, name := range []string{"watches", "instances"} { // a security module may refuse it
@@ -106,8 +143,19 @@ func guardSandbox() error {
 			_ = os.WriteFile("/proc/sys/user/max_inotify_"+name, []byte(strconv.Itoa(max(1, quota/inotifyShare))), 0)
 		}
 	}
+	isImage := len(plan.Root.Layers) > 0
+	if isImage {
+		if err := plan.Root.enter(plan.Dir); err != nil {
+			return err
+		}
+	}
 	if errno := dropCapabilities(); errno != 0 {
 		return errno
+	}
+	if isImage { // last, because it turns a change of capabilities into nothing
+		if errno := installFilter([]byte(plan.Root.Filter)); errno != 0 {
+			return failed("install a filter with seccomp", errno)
+		}
 	}
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setDumpable, 0, 0); errno != 0 {
 		return errno
@@ -117,8 +165,8 @@ func guardSandbox() error {
 	return syscall.Setrlimit(limitOfTasks, &syscall.Rlimit{Cur: min(limit.Cur, tasksMax), Max: min(limit.Max, tasksMax)})
 }
 
-func tell(number int32) {
-	_ = syscall.Sendto(Descriptor, (*[NumberSize]byte)(unsafe.Pointer(&number))[:], syscall.MSG_NOSIGNAL, nil) // the sidecar may be gone
+func tell(socket int, number int32) {
+	_ = syscall.Sendto(socket, (*[NumberSize]byte)(unsafe.Pointer(&number))[:], syscall.MSG_NOSIGNAL, nil) // the sidecar may be gone
 }
 
 const actionDefault, actionIgnore = 0, 1
@@ -132,11 +180,8 @@ func setAction(handler uint64, signals ...syscall.Signal) {
 	}
 }
 
-// killAfterSidecar kills all processes once the sidecar has shut its end of the socket down.
-func killAfterSidecar() {
-	for err := error(syscall.EINTR); err == syscall.EINTR; {
-		_, err = syscall.Read(Descriptor, make([]byte, 1))
-	}
+// killAll kills all processes, and does not return.
+func killAll() {
 	if os.Getpid() == 1 {
 		syscall.Exit(0) // the kernel kills all at once
 	}

@@ -1,0 +1,158 @@
+package reaper
+
+import (
+	"os"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"unsafe"
+)
+
+// Numbers of Linux, which package syscall lacks.
+const (
+	callOpenTree, callMoveMount = 428, 429
+	cloneTree, withSubmounts    = 1, 0x8000
+	fromDescriptor, followLinks = 0x4, 0x10
+	workingDirectory            = ^uintptr(99) // AT_FDCWD
+	onlyPath                    = 0x200000
+)
+
+// systemMounts are what an image keeps of its sandbox. /proc is the last, because its links lead out of any root.
+var systemMounts = []string{"/dev", "/sys", "/proc"}
+
+// enter gives this thread and its children the root, and makes a working directory there. Whatever the image and the volumes have at a
+// path, no link leads outside: paths of the image are used only when nothing else is left. The reaper ends after an error.
+func (r Root) enter(workingDir string) error {
+	runtime.LockOSThread() // so that no other thread descends from this one
+	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
+		return failed("make a namespace for mounts", err)
+	}
+	volumes, err := openTrees(r.Data, r.Volumes)
+	if err != nil {
+		return err
+	}
+	system, err := openTrees("", systemMounts)
+	if err != nil {
+		return err
+	}
+	if err := r.mountOverlay(); err != nil {
+		return failed("mount the image's layers with overlayfs", err)
+	}
+	if err := pivot(r.Scratch + "/root"); err != nil {
+		return failed("change the root", err)
+	}
+	for i := 0; i < len(r.Files); i += 2 {
+		if err := replaceFile(r.Files[i], r.Files[i+1]); err != nil {
+			return failed("write "+r.Files[i], err)
+		}
+	}
+	if err := attach(volumes); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(workingDir, 0o755); err != nil {
+		return failed("make the working directory "+workingDir, err)
+	}
+	if err := attach(system); err != nil {
+		return err
+	}
+	return failed("drop capabilities", dropBoundingSet())
+}
+
+// mountOverlay names the layers by descriptors, because the options of a mount have only 4 KiB. With the option volatile, the end of the
+// mount does not sync the whole disk.
+func (r Root) mountOverlay() error {
+	for _, name := range []string{UpperName, "work", "root"} {
+		if err := syscall.Mkdir(r.Scratch+"/"+name, 0o755); err != nil {
+			return err
+		}
+	}
+	lower := make([]string, len(r.Layers))
+	for i, layer := range r.Layers {
+		descriptor, err := syscall.Open(layer, onlyPath|syscall.O_DIRECTORY|syscall.O_CLOEXEC, 0)
+		if err != nil {
+			return err
+		}
+		defer syscall.Close(descriptor)
+		lower[len(lower)-1-i] = strconv.Itoa(descriptor)
+	}
+	if err := syscall.Chdir("/proc/self/fd"); err != nil {
+		return err
+	}
+	options := "userxattr,volatile,upperdir=" + r.Scratch + "/" + UpperName + ",workdir=" + r.Scratch + "/work,lowerdir=" + strings.Join(lower, ":")
+	return syscall.Mount("overlay", r.Scratch+"/root", "overlay", syscall.MS_NOSUID|syscall.MS_NODEV, options)
+}
+
+// pivot makes a mount the root, and lets go of all others.
+func pivot(root string) error {
+	if err := syscall.Chdir(root); err != nil {
+		return err
+	}
+	if err := syscall.PivotRoot(".", "."); err != nil {
+		return err
+	}
+	if err := syscall.Unmount(".", syscall.MNT_DETACH); err != nil {
+		return err
+	}
+	return syscall.Chdir("/")
+}
+
+// replaceFile also replaces a link, such as a resolv.conf that leads to nothing.
+func replaceFile(path, content string) error {
+	if err := os.MkdirAll(path[:strings.LastIndex(path, "/")+1], 0o755); err != nil {
+		return err
+	}
+	if err := syscall.Unlink(path); err != nil && err != syscall.ENOENT {
+		return err
+	}
+	return os.WriteFile(path, []byte(content), 0o644)
+}
+
+// tree is a copy of the mounts at a path, which is not attached yet.
+type tree struct {
+	path       string
+	descriptor uintptr
+}
+
+// openTrees returns those of some paths below a directory.
+func openTrees(dir string, paths []string) (trees []tree, err error) {
+	for _, path := range paths {
+		name := append([]byte(dir+path), 0)
+		descriptor, _, errno := syscall.Syscall(callOpenTree, workingDirectory, uintptr(unsafe.Pointer(&name[0])), cloneTree|withSubmounts|syscall.O_CLOEXEC)
+		if errno != 0 {
+			return nil, failed("open "+path, errno)
+		}
+		trees = append(trees, tree{path, descriptor})
+	}
+	return trees, nil
+}
+
+// attach mounts each tree at its path, and closes it.
+func attach(trees []tree) error {
+	for _, t := range trees {
+		if err := os.MkdirAll(t.path, 0o755); err != nil {
+			return failed("make the directory "+t.path, err)
+		}
+		empty, name := []byte{0}, append([]byte(t.path), 0)
+		_, _, errno := syscall.Syscall6(callMoveMount, t.descriptor, uintptr(unsafe.Pointer(&empty[0])),
+			workingDirectory, uintptr(unsafe.Pointer(&name[0])), fromDescriptor|followLinks, 0)
+		if errno != 0 {
+			return failed("mount "+t.path, errno)
+		}
+		_ = syscall.Close(int(t.descriptor))
+	}
+	return nil
+}
+
+// dropBoundingSet keeps a program that runs as user 0 from getting the reaper's capabilities.
+func dropBoundingSet() error {
+	for capability := uintptr(0); ; capability++ {
+		switch _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_CAPBSET_DROP, capability, 0); errno {
+		case 0:
+		case syscall.EINVAL: // the kernel has no further one
+			return nil
+		default:
+			return errno
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package process
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process/reaper"
+)
+
+// A sandbox with a Root begins as any other, with the layers at SandboxRelease. Its reaper then mounts them, and leaves all else behind.
+
+const rootRemedy = "images need Linux 5.14 with the module overlay, and a --data-dir on a file system with extended attributes, such as ext4 or XFS"
+
+// CheckRoot returns an error unless a sandbox can have a Root. Isolation.Run is an empty directory on the disk that programs will use.
+func (f *Family) CheckRoot(isolation Isolation) error {
+	const missing = "/missing"
+	layer := filepath.Join(isolation.Run, "layer")
+	if err := os.Mkdir(layer, 0o755); err != nil {
+		return err
+	}
+	isolation.Root = &Root{Layers: []string{layer}}
+	p, err := f.Start(&exec.Cmd{Path: missing, Args: []string{missing}, Env: []string{}}, isolation)
+	if err == nil {
+		p.Kill()
+		return nil
+	}
+	if failure, isOfPath := errors.AsType[*os.PathError](err); isOfPath && failure.Path == missing && os.IsNotExist(failure) {
+		return nil // all steps before the execution have succeeded
+	}
+	return fmt.Errorf("%w; %s", errors.Unwrap(err), rootRemedy)
+}
+
+// options returns those of bwrap. Only the reaper keeps the capabilities.
+func (r *Root) options() []string {
+	return []string{
+		"--uid", strconv.Itoa(r.UID), "--gid", strconv.Itoa(r.GID),
+		"--cap-add", "CAP_SYS_ADMIN", "--cap-add", "CAP_DAC_OVERRIDE", "--cap-add", "CAP_SETPCAP",
+	}
+}
+
+// layersDir returns a directory above all layers. One mount of it costs less than one for each.
+func (r *Root) layersDir() string {
+	dir := r.Layers[0]
+	for _, layer := range r.Layers {
+		for !isBelow(layer, dir) {
+			dir = filepath.Dir(dir)
+		}
+	}
+	return dir
+}
+
+// plan moves a command into a file for its reaper. The caller closes that after the start.
+func (i Isolation) plan(child *exec.Cmd) (*os.File, error) {
+	switch {
+	case !i.Sandbox:
+		return nil, errors.New("an image needs --sandbox")
+	case architectures[runtime.GOARCH] == 0:
+		return nil, fmt.Errorf("images run on amd64 and arm64, not on %s", runtime.GOARCH)
+	}
+	filter, err := detourFilter(identityCalls()...)
+	if err != nil {
+		return nil, err
+	}
+	root := reaper.Root{Scratch: SandboxRun, Data: SandboxData, Volumes: i.Root.Volumes, Filter: string(filter)}
+	above := i.Root.layersDir()
+	for _, layer := range i.Root.Layers {
+		root.Layers = append(root.Layers, filepath.Join(SandboxRelease, layer[len(above):]))
+	}
+	for _, path := range slices.Sorted(maps.Keys(i.Root.Files)) {
+		root.Files = append(root.Files, path, i.Root.Files[path])
+	}
+	plan := reaper.Plan{Path: child.Path, Dir: cmp.Or(child.Dir, "/"), Args: child.Args, Env: child.Environ(), Root: root}
+	child.Path, child.Dir, child.Env = reaper.Planned, "/", nil
+	return memoryFile("plan", plan.Encode())
+}
+
+// inMemory returns the directories of a sandbox whose files count as its memory.
+func (i Isolation) inMemory() []string {
+	if i.Root != nil {
+		return []string{sharedMemory}
+	}
+	return inMemory
+}
