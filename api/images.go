@@ -42,6 +42,7 @@ type Image struct {
 type Layer struct {
 	Digest string `json:"digest"` // the SHA-256 of the archive before it is compressed, in hex
 	Size   int64  `json:"size"`   // bytes after it is compressed, without the padding
+	Room   int64  `json:"room"`   // bytes that its files take on a disk at most
 }
 
 // PieceCount returns how many pieces hold the layer.
@@ -90,6 +91,9 @@ func (r Release) ImageSettings() ImageSettings {
 	return r.Image.Settings.With(r.Overrides)
 }
 
+// HasItsLayers reports whether the release has no image, or one that is valid with its pieces.
+func (r Release) HasItsLayers() bool { return r.Image == nil || r.Image.validate(len(r.Pieces)) == nil }
+
 // LayerPieces returns the pieces of the layer with an index in the release's image.
 func (r Release) LayerPieces(index int) []string {
 	first := 0
@@ -108,7 +112,7 @@ var (
 func (i *Image) validate(pieces int) *Problem {
 	var size int64
 	for _, layer := range i.Layers {
-		if !pieceDigest.MatchString(layer.Digest) || layer.Size < 1 || layer.Size > ImageSizeMax {
+		if !pieceDigest.MatchString(layer.Digest) || layer.Size < 1 || layer.Size > ImageSizeMax || layer.Room < 0 {
 			return NewProblem(CodeInvalid, "a layer has a SHA-256 in hex, and 1 to %d bytes", ImageSizeMax).InField("image.layers")
 		}
 		size += layer.Size
@@ -164,10 +168,8 @@ func checkVolume(volume string, others []string) *Problem {
 	if !isImagePath(volume) {
 		return NewProblem(CodeInvalid, "%q is no absolute path with at most %d bytes", Truncate(volume), imagePathMax)
 	}
-	for _, reserved := range []string{"/dev", "/proc", "/sys"} {
-		if IsInside(volume, reserved) || volume == "/" {
-			return NewProblem(CodeInvalid, "%q cannot be a volume", volume)
-		}
+	if !CanBeVolume(volume) {
+		return NewProblem(CodeInvalid, "%q cannot be a volume", volume)
 	}
 	for _, other := range others {
 		if IsInside(volume, other) || IsInside(other, volume) {
@@ -175,6 +177,11 @@ func checkVolume(volume string, others []string) *Problem {
 		}
 	}
 	return nil
+}
+
+// CanBeVolume reports whether a clean, absolute directory is neither the root nor the kernel's.
+func CanBeVolume(dir string) bool {
+	return dir != "/" && !IsInside(dir, "/dev") && !IsInside(dir, "/proc") && !IsInside(dir, "/sys")
 }
 
 // IsInside reports whether a path in an image is a directory other than /, or is below it. Both are clean and absolute.

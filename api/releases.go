@@ -106,6 +106,11 @@ func (p Program) Last(matches func(Release) bool) Release {
 	return Release{}
 }
 
+// Base returns the release from which a new one takes what it leaves out, which is zero if there is none.
+func (p Program) Base() Release {
+	return p.Last(func(r Release) bool { return r.CanRun() && !r.Status.IsRolledBack() })
+}
+
 // Before returns the release that keys get in place of another one, which is zero if there is none.
 func (p Program) Before(number int) Release {
 	return p.Last(func(r Release) bool { return r.Number < number && r.IsForAll() })

@@ -14,8 +14,12 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 )
 
-const deployLong = `Give the keys of a program a new release: a command and its files. The sidecars need --per-key and --allow-deploy. The command
-returns when the nodes have the release. Each key without a fixed release gets it from its next request on.
+const deployLong = `Give the keys of a program a new release: a command and its files, or a container image. The sidecars need --per-key and
+--allow-deploy, and for an image --sandbox. The command returns when the nodes have the release. Each key without a fixed release
+gets it from its next request on.
+
+This command pulls an image itself, with your Docker login, and sends the layers that the cluster lacks. The image's volumes are
+each key's replicated directory; other writes vanish. A COMMAND follows the image's entrypoint.
 
 If the release does not start for a key, its writes are undone, and the key goes on with its former release. After 3 such keys
 the rollout stops. "stead programs" shows it.
@@ -32,14 +36,20 @@ type deployFlags struct {
 	variables   variableFlags
 	dir, health string
 	own         []string
+	image       imageFlags
 	waits       bool
+	// isForNewKeys makes the program the default. It is for commands that start a cluster, and give their own advice.
+	isForNewKeys bool
 }
 
-func deployCommand() *cobra.Command {
-	f := &deployFlags{variables: variableFlags{isOfRelease: true}}
+func deployCommand() *cobra.Command { return newDeployCommand(new(deployFlags)) }
+
+func newDeployCommand(f *deployFlags) *cobra.Command {
+	f.variables.isOfRelease = true
 	command := &cobra.Command{
 		Use: "deploy PROGRAM [flags] [-- COMMAND...]", Short: "Give keys a new version of their program; stead programs rolls it back", Long: deployLong,
-		Example: "  stead deploy notes --dir ./dist --env 'SECRET={secret}' -- node {release}/app.js {port} {data}\n  stead deploy notes --dir ./dist --canary 5%",
+		Example: "  stead deploy notes --dir ./dist --env 'SECRET={secret}' -- node {release}/app.js {port} {data}\n  stead deploy notes --dir ./dist --canary 5%\n" +
+			"  stead deploy notes --image registry.example.com/notes:1.4 --wait",
 		PreRunE: f.parse,
 	}
 	flags := command.Flags()
@@ -48,6 +58,9 @@ func deployCommand() *cobra.Command {
 	flags.StringVar(&f.asked.Message, "message", "", "a `line` that says what is new; by default the last commit of git in --dir")
 	flags.StringArrayVar(&f.own, "own", nil, "in a sandbox, this `directory` of the files is each key's own, such as uploads; can be repeated, and replaces the former release's list")
 	flags.BoolVar(&f.waits, "wait", false, "start the release for three keys, and end with 1 if it fails, or crashes within "+releasecall.WatchTime.String())
+	f.image.add(flags)
+	flags.BoolVar(&f.asked.Reset, "reset", false, "use the image's own settings again, in place of the flags and the command of earlier deploys")
+	flags.BoolVar(&f.asked.Force, "force", false, "deploy although keys would not see some of their data: a volume is gone, or --image and --dir replace each other")
 	f.variables.add(flags, &f.asked.VariableChange, true)
 	addCanaryFlag(flags, &f.asked.Share)
 	omitVariables(flags)
@@ -55,12 +68,18 @@ func deployCommand() *cobra.Command {
 	return command
 }
 
-func (f *deployFlags) parse(command *cobra.Command, args []string) error {
+func (f *deployFlags) parse(command *cobra.Command, args []string) (err error) {
 	if dash := command.ArgsLenAtDash(); dash != 1 && (dash >= 0 || len(args) != 1) {
 		return usage("give the name of a PROGRAM; its command follows --")
 	}
 	if command.Flags().Changed("dir") && f.dir == "" {
 		return usage("--dir is empty")
+	}
+	if f.dir != "" && f.image.name != "" {
+		return usage("give --dir or --image, not both")
+	}
+	if f.asked.Overrides, err = f.image.read(); err != nil {
+		return err
 	}
 	if f.asked.Program, f.asked.Command = args[0], args[1:]; command.Flags().Changed("health") {
 		f.asked.Health = &f.health
@@ -90,6 +109,9 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 	if err := r.apply(api.ActivateRelease, release); err != nil {
 		return err
 	}
+	if f.isForNewKeys {
+		return r.changeProgram(api.SetDefault)
+	}
 	if release.Number == 1 {
 		r.say("to give it to a key: stead keys create KEY --program %[1]s, or stead keys set KEY --program %[1]s", r.name)
 	}
@@ -104,22 +126,39 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 
 // stage returns a new release when the nodes have its files.
 func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
-	ctx, bundle := r.command.Context(), new(deploy.Bundle)
-	finder := f.secretFinder(r)
+	ctx, finder := r.command.Context(), f.secretFinder(r)
 	if err = f.checkWords(finder); err != nil {
 		return release, err
 	}
-	if f.dir != "" {
-		if bundle, err = f.pack(r, finder); err != nil {
+	switch {
+	case f.image.name != "":
+		layers, err := f.packImage(r, finder)
+		if err != nil {
+			return release, err
+		}
+		defer layers.Close()
+		return f.stageWith(r, func(release api.Release) error { return r.uploadLayers(layers, release) })
+	case f.dir != "":
+		bundle, err := f.pack(r, finder)
+		if err != nil {
 			return release, err
 		}
 		defer bundle.Close()
-	}
-	if f.asked.Pieces = bundle.Pieces; f.dir != "" && !r.command.Flags().Changed("message") {
-		if cluster, err := r.Cluster(ctx); err == nil && cluster.Level >= api.PipelineLevel {
-			f.asked.Message = deploy.LastCommit(ctx, f.dir)
+		f.asked.Pieces = bundle.Pieces
+		if !r.command.Flags().Changed("message") {
+			if cluster, err := r.Cluster(ctx); err == nil && cluster.Level >= api.PipelineLevel {
+				f.asked.Message = deploy.LastCommit(ctx, f.dir)
+			}
 		}
+		return f.stageWith(r, func(api.Release) error { return r.nodes.Upload(ctx, bundle) })
+	default:
+		return f.stageWith(r, func(release api.Release) error { return r.nodes.CheckStored(ctx, release.Pieces) })
 	}
+}
+
+// stageWith is stage when the pieces are known. upload returns when the cluster has them.
+func (f *deployFlags) stageWith(r *rollout, upload func(api.Release) error) (release api.Release, err error) {
+	ctx := r.command.Context()
 	staged, err := r.StageRelease(ctx, f.asked)
 	if err == nil {
 		err = r.read()
@@ -130,19 +169,15 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 	if release = r.program.Last(func(r api.Release) bool { return r.Change == staged.Change }); release.Number == 0 {
 		return release, errors.New("another deploy has replaced it")
 	}
-	if f.dir != "" {
-		err = r.nodes.Upload(ctx, bundle)
-	} else {
-		err = r.nodes.CheckStored(ctx, release.Pieces)
+	if err := upload(release); err != nil {
+		return release, err
 	}
-	if err == nil {
-		var warning atomic.Pointer[string] // nodes are alike, so one is enough
-		r.nodes.Warn = func(node api.NodeID, text string) {
-			warning.Store(new(fmt.Sprintf("warning of node %s: %q", node, text)))
-		}
-		if _, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number}); warning.Load() != nil {
-			r.say("%s", *warning.Load())
-		}
+	var warning atomic.Pointer[string] // nodes are alike, so one is enough
+	r.nodes.Warn = func(node api.NodeID, text string) {
+		warning.Store(new(fmt.Sprintf("warning of node %s: %q", node, text)))
+	}
+	if _, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number}); warning.Load() != nil {
+		r.say("%s", *warning.Load())
 	}
 	return release, err
 }

@@ -41,7 +41,7 @@ func (f *deployFlags) secretFinder(r *rollout) *secrets.Finder {
 
 // checkWords returns an error if the command or a variable of the release has a secret.
 func (f *deployFlags) checkWords(finder *secrets.Finder) error {
-	if what := finder.In(strings.Join(f.asked.Command, " ")); what != "" {
+	if what := finder.In(strings.Join(slices.Concat(f.asked.Overrides.Entrypoint, f.asked.Command), " ")); what != "" {
 		return fmt.Errorf("the command contains %s, which every tenant would get", what)
 	}
 	for _, variable := range f.asked.Env {

@@ -33,9 +33,9 @@ replaced by the port on which it must listen, {data} by a directory for its file
 variables PORT, DATA and STEAD_ID have the same values.
 
 With --per-key, each key gets a process and a directory of its own, and Stead replicates the directory; the command can also
-have {socket} and {key}. With --sqlite, Stead replicates the SQLite databases of your service; with --memory-state, the
-state that it returns with its responses. With --hooks, the state moves with its slots. Without any of them, it stays where
-it is. --state follows from these flags.
+have {socket} and {key}. --image does the same with a container image, in a sandbox. With --sqlite, Stead replicates the
+SQLite databases of your service; with --memory-state, the state that it returns with its responses. With --hooks, the state
+moves with its slots. Without any of them, it stays where it is. --state follows from these flags.
 
 A process that ends is reported and not restarted, so you can try out failures with kill -9. With
 --replicas 2, no write is lost when one node fails.
@@ -53,10 +53,13 @@ type devFlags struct {
 	json      bool
 	perKey    perKeyFlags
 	slots     slotsFlag
+	image     imageFlags
+	deploy    []string // the flags of stead deploy; nil without an image
 }
 
 var devFlagGroups = []flagGroup{
 	{"Usual flags", "keys data-dir archive health verbose"},
+	{"Flags for a container image", imageFlagNames},
 	perKeyFlagGroup,
 	isolationFlagGroup,
 	sqliteFlagGroup,
@@ -71,6 +74,7 @@ func devCommand() *cobra.Command {
 		Short: "Run a whole cluster on this machine",
 		Long:  devLong,
 		Example: `  stead dev
+  stead dev --image notes.tar --keys 'host:{key}.localhost'
   stead dev --per-key --keys 'host:{key}.localhost' -- pocketbase serve --http 127.0.0.1:{port} --dir {data}
   stead dev --keys 'path:/notes/{key}' --sqlite '{key}.db' -- python3 app.py {port} {data}`,
 		Args: cobra.ArbitraryArgs,
@@ -121,7 +125,9 @@ func runDev(command *cobra.Command, flags devFlags) error {
 		return err
 	}
 	fmt.Fprintf(stderr, "data and logs are in %s\n\n", cluster.DataDir())
-	err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings().Keys, flags.json || flags.output == outputJSON, os.Args[0])
+	if err = flags.deployToDev(command, cluster.Summary()); err == nil {
+		err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings().Keys, flags.json || flags.output == outputJSON, os.Args[0])
+	}
 	if err == nil {
 		<-command.Context().Done()
 		fmt.Fprintln(stderr, "\nstopping")
@@ -199,11 +205,7 @@ func devHints(summary dev.Summary, keys []string, program string) string {
 		fmt.Fprintf(&hints, "curl -X PUT -d hello %s/kv/greeting\n", proxies[0].URL)
 		fmt.Fprintf(&hints, "curl %s/kv/greeting\n", proxies[len(proxies)-1].URL)
 	}
-	var members []string
-	for _, member := range summary.Control {
-		members = append(members, strings.TrimPrefix(member.API, "http://"))
-	}
-	fmt.Fprintf(&hints, "export STEAD_CONTROL=%s\n%s nodes\n", strings.Join(members, ","), program)
+	fmt.Fprintf(&hints, "export STEAD_CONTROL=%s\n%s nodes\n", membersOf(summary), program)
 	if summary.IsPerKey && len(summary.Proxies) > 0 && len(keys) > 0 {
 		if rule, err := api.ParseKeyRule(keys[0]); err == nil {
 			fmt.Fprintf(&hints, "%s keys create acme\n%s\n", program, dev.CurlLine(rule, summary.Proxies[0].URL, "acme"))

@@ -25,20 +25,28 @@ func (f *devFlags) addService(command *cobra.Command) {
 	set.BoolVar(&service.Hooks, "hooks", false, "the service can export, import and delete slots")
 	set.BoolVar(&f.allowKeys, "allow-keys", false, allowKeysUsage)
 	f.perKey.add(set)
+	f.image.add(set)
 	completeWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
 }
 
 // readService reads the command of the service, and what state the cluster has.
 func (f *devFlags) readService(command *cobra.Command, args []string) error {
 	config, set := &f.config, command.Flags()
+	if err := f.readImage(command, args); err != nil {
+		return err
+	}
+	hasImage := f.deploy != nil
+	hasService := hasImage || len(args) > 0
 	if settings, err := f.perKey.read(); err != nil {
 		return err
-	} else if settings != nil && len(args) > 0 {
-		warnOfOverrides(command, settings.Env, "leave out --env")
+	} else if settings != nil && hasService {
+		if !hasImage {
+			warnOfOverrides(command, settings.Env, "leave out --env")
+		}
 		config.Service.PerKey = f.perKey.arguments()
 		config.Service.FoundingFlags = []string{"--keep-deleted=" + keepDeletedNew}
 	}
-	if len(args) == 0 {
+	if !hasService {
 		for _, name := range serviceFlags {
 			if sourceOf(set.Lookup(name)) == sourceFlag {
 				return usage("--%s needs the command of a service after --", name)
@@ -48,10 +56,13 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		config.State, config.Replicas = f.state.kind(command)
 		return nil
 	}
-	if command.ArgsLenAtDash() != 0 {
+	if len(args) > 0 && command.ArgsLenAtDash() != 0 {
 		return usage("the command to run must follow --, not %q", args[0])
 	}
-	config.Service.Command, config.NoKey = args, api.NoKey(f.noKey)
+	config.NoKey = api.NoKey(f.noKey)
+	if !hasImage {
+		config.Service.Command = args
+	}
 	if set.Changed("move-grace") {
 		config.Service.MoveGrace = &f.moveGrace
 	}

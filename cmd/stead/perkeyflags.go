@@ -89,8 +89,12 @@ func (f *perKeyFlags) read() (_ *sidecar.PerKey, err error) {
 
 // arguments returns the flags that were set, for the command line of a sidecar.
 func (f *perKeyFlags) arguments() []string {
-	args := []string{"--per-key"}
-	f.own.VisitAll(func(flag *pflag.Flag) {
+	return append([]string{"--per-key"}, changedFlags(f.own)...)
+}
+
+// changedFlags returns the flags that were set, as arguments.
+func changedFlags(flags *pflag.FlagSet) (args []string) {
+	flags.VisitAll(func(flag *pflag.Flag) {
 		values := []string{flag.Value.String()}
 		if list, isList := flag.Value.(pflag.SliceValue); isList {
 			values = list.GetSlice()

@@ -19,7 +19,7 @@ const programsLong = `List the releases that "stead deploy" has made, and why ke
   KEYS      have run the release last; PINNED of these stay on theirs
   DUE       try it at their next start
   FAILED    could not start it
-  COMMAND   and after #, the message of the deploy
+  COMMAND   follows the name and the ID of an image; after # is the message of the deploy
   ERRORS    responses with a status of 500 or more, and requests without a response, since the nodes have started`
 
 const programsPromoteLong = `Give the newest release of a program to all keys without a fixed release, or to another share of them. A rollout that has stopped
@@ -68,7 +68,7 @@ func listPrograms(r *rollout, _ []string) (incomplete error) {
 			row.IsDefault = program.IsDefault
 			rows = append(rows, row)
 			t.add(program.Name, release.Number, describeRelease(program, release), row.Keys, row.Pinned, row.Due, row.Failed, row.Requests,
-				percent(int(row.Errors), int(row.Requests)), formatTime(release.Created), strings.Join(release.Command, " ")+strings.TrimSuffix("  # "+release.Message, "  # "))
+				percent(int(row.Errors), int(row.Requests)), formatTime(release.Created), describeCommand(release))
 		}
 	}
 	err := r.print(map[string]any{"releases": rows}, func(drawn *table) { *drawn = t })
@@ -79,6 +79,14 @@ func listPrograms(r *rollout, _ []string) (incomplete error) {
 		fmt.Fprintf(r.stdout(), "\nNew keys get %s.\n", name)
 	}
 	return errors.Join(err, incomplete)
+}
+
+func describeCommand(release api.Release) string {
+	text := strings.Join(release.Command, " ")
+	if release.Image != nil {
+		text = fmt.Sprintf("%s (%.12s): %s", release.Image.Name, release.Image.ID, text)
+	}
+	return text + strings.TrimSuffix("  # "+release.Message, "  # ")
 }
 
 func (l listedRelease) writeProblems(to io.Writer) {

@@ -31,6 +31,9 @@ func (p *programs) check(*State) error {
 			if release.Number <= last || len(release.Command) == 0 {
 				return fmt.Errorf("release %d of program %q is out of order, or has no command", release.Number, program.Name)
 			}
+			if !release.HasItsLayers() {
+				return fmt.Errorf("release %d of program %q has other pieces than its layers", release.Number, program.Name)
+			}
 			last = release.Number
 		}
 	}
@@ -81,7 +84,7 @@ func (p *programs) begin(t *txn) *api.Problem {
 
 func (p *programs) checkRegistration(r api.Registration) *api.Problem {
 	if p.Revision == 0 || r.Meta[api.MetaDeploy] != "" {
-		return nil
+		return p.checkRunsImages(r)
 	}
 	return api.NewProblem(api.CodeServiceMismatch, "the cluster has releases or settings of keys, which need a node with --allow-deploy").
 		WithNext("start the node with this version of stead sidecar --per-key --allow-deploy")
@@ -131,6 +134,9 @@ type StageRelease struct {
 }
 
 func (c StageRelease) fieldLevel() int {
+	if c.UsesImages() {
+		return api.ImageLevel
+	}
 	if c.Message != "" || c.Own != nil {
 		return api.PipelineLevel
 	}
@@ -144,7 +150,7 @@ func (c StageRelease) apply(t *txn) *api.Problem {
 	}
 	program, _ := p.Program(c.Program)
 	release, problem := c.complete(program, t.state.Level)
-	if problem != nil {
+	if problem = cmp.Or(checkNodesRunImage(&t.state, c.Image), problem); problem != nil {
 		return problem
 	}
 	release.Change, release.Created = recordRelease(t, "stage", c.Program, release.Number).ID, t.state.Time()
@@ -158,7 +164,7 @@ func (c StageRelease) apply(t *txn) *api.Problem {
 
 // complete returns the release, with what it keeps of an earlier one.
 func (c StageRelease) complete(program api.Program, level int) (r api.Release, problem *api.Problem) {
-	base := program.Last(func(r api.Release) bool { return r.CanRun() && !r.Status.IsRolledBack() })
+	base := program.Base()
 	r = api.Release{
 		Number: program.Newest + 1, Status: api.ReleaseStaged, Share: c.Share, Command: base.Command, Health: *cmp.Or(c.Health, &base.Health), Pieces: base.Pieces,
 		Message: c.Message, Own: append([]string(nil), *cmp.Or(c.Own, &base.Own)...),
@@ -169,6 +175,13 @@ func (c StageRelease) complete(program api.Program, level int) (r api.Release, p
 	if len(c.Pieces) > 0 {
 		r.Pieces = c.Pieces
 	}
+	if problem = c.completeImage(&r, base); problem != nil {
+		return r, problem
+	}
+	filesFlag := "--dir"
+	if r.Image != nil {
+		filesFlag = "--image"
+	}
 	isBaseCurrent := base.IsForAll() && base.Number == program.Newest
 	r.Env, problem = c.Apply(base.Env)
 	words := strings.Join(slices.Concat(r.Command, r.Env), " ")
@@ -176,14 +189,18 @@ func (c StageRelease) complete(program api.Program, level int) (r api.Release, p
 		words = strings.ReplaceAll(words, "{{release}}", "")
 	}
 	switch {
+	case len(r.Command) == 0 && base.Image != nil:
+		problem = api.NewProblem(api.CodeInvalid, "a release with --dir does not keep the command of an image").WithNext("give it after --")
 	case len(r.Command) == 0:
 		problem = api.NewProblem(api.CodeInvalid, "%s is a new program, and needs a command", c.Program).WithNext("give it after --")
 	case c.Share < 100 && program.Before(r.Number).Number == 0:
 		problem = api.NewProblem(api.CodeInvalid, "the first release is for all keys").WithNext("leave out --canary")
+	case r.Image != nil && strings.Contains(words, "{release}"):
+		problem = api.NewProblem(api.CodeInvalid, "{release} stands for the files of --dir").WithNext("write the path that a file has in the image")
 	case len(r.Pieces) == 0 && strings.Contains(words, "{release}"):
 		problem = api.NewProblem(api.CodeInvalid, "{release} stands for files, and the release has none").WithNext("add --dir")
 	case len(c.Pieces) == 0 && len(r.Pieces) > 0 && !isBaseCurrent:
-		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which files to keep", program.Newest).WithNext("add --dir")
+		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which files to keep", program.Newest).WithNext("add " + filesFlag)
 	case len(c.Pieces) == 0 && len(c.Command) == 0 && !isBaseCurrent:
 		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which command to keep", program.Newest).WithNext("give it after --")
 	}

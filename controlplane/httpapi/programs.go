@@ -47,6 +47,11 @@ func (g *programRoutes) list(w http.ResponseWriter, _ *http.Request) error {
 		program.Releases = slices.Clone(program.Releases)
 		for i, release := range program.Releases {
 			program.Releases[i].Env = api.VariableNames(release.Env)
+			if release.Image != nil {
+				image := *release.Image
+				image.Env = api.VariableNames(image.Env)
+				program.Releases[i].Image = &image
+			}
 		}
 		if len(program.Releases) > 0 {
 			shown.Programs = append(shown.Programs, program)
@@ -64,6 +69,7 @@ func (g *programRoutes) stage(w http.ResponseWriter, r *http.Request) error {
 	if g.replica.State().Level >= api.PipelineLevel { // earlier nodes do not know doubled braces
 		command.Command = releasecall.KeepShellVariables(command.Command)
 		command.Env = releasecall.KeepShellVariables(command.Env)
+		command.Overrides.Entrypoint = releasecall.KeepShellVariables(command.Overrides.Entrypoint)
 	}
 	if problem := command.Validate(); problem != nil {
 		return problem

@@ -25,6 +25,17 @@ func KeepShellVariables(words []string) []string {
 	return kept
 }
 
+// KeepText doubles the braces of all placeholders, so that a node replaces none.
+func KeepText(words []string) []string {
+	kept := slices.Clone(words)
+	for i := range kept {
+		for _, placeholder := range Placeholders {
+			kept[i] = strings.ReplaceAll(kept[i], placeholder, "{"+placeholder+"}")
+		}
+	}
+	return kept
+}
+
 // ownVariables are those that a node sets for a program. A value with one of the placeholders still tells the program the same.
 var ownVariables = []struct {
 	name, tells  string
@@ -42,6 +53,9 @@ type Override struct {
 	Name    string
 	Warning string // has neither the value nor a remedy
 }
+
+// IsSteads reports whether only Stead can know the variable's value. An image has its own port and directories.
+func (o Override) IsSteads() bool { return strings.HasPrefix(o.Name, "STEAD_") }
 
 // Overrides returns the overrides among variables of the form NAME=VALUE. The last value of a name counts.
 func Overrides(variables []string) (overrides []Override) {

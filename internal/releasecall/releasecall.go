@@ -1,7 +1,8 @@
 // Package releasecall has the requests about releases that operators and nodes send to nodes, and the keys that hold the files of releases.
 //
 // The files are a tar archive, padded to whole pages and cut into pieces. Each piece is the state of a reserved key that is named after its
-// digest. So it is replicated, backed up and archived like any key, and whoever reads it can check it.
+// digest. So it is replicated, backed up and archived like any key, and whoever reads it can check it. Each layer of an image is
+// padded and cut separately, so releases with the same layer have the same pieces.
 package releasecall
 
 import (
@@ -38,6 +39,9 @@ type Started struct {
 
 // PageSize divides the size of each piece.
 const PageSize = 16 << 10
+
+// LayerWindow is the window with which the layers of images are compressed, in bytes. A node refuses a larger one.
+const LayerWindow = 8 << 20
 
 // piecePrefix is in stores and archives: never change it.
 const piecePrefix = "\x00stead-release\x00"

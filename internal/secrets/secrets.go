@@ -111,6 +111,12 @@ func (f *Finder) Write(w io.Writer, dir string) error {
 	return err
 }
 
+// Search searches one file. If it has a secret, the error is a *Found. After the last file, the caller calls Finish.
+func (f *Finder) Search(name string, content io.Reader) error { return f.searchFile(name, content) }
+
+// Finish returns a *Found for a secret that only several of the files together have shown.
+func (f *Finder) Finish() error { return f.certifiedKey() }
+
 func (f *Finder) searchArchive(archive *tar.Reader) error {
 	for {
 		header, err := archive.Next()

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -37,6 +38,7 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	s.releases = releases.New(releases.Config{
 		IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger,
 		HasSandbox: s.config.PerKey.Sandbox, IsWritable: os.Geteuid() == 0 && !s.config.PerKey.Sandbox && !s.config.PerKey.Confine,
+		Reserve: func(size uint64) uint64 { return fulldisk.Reserve(config.DiskReserve, size) },
 		Damaged: func(path string) {
 			s.auditor.ReportVanished(audit.Loser{Path: path, Name: filepath.Base(path)}, "this file of a release has changed, is gone, or cannot be read")
 		},
@@ -47,6 +49,9 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	}
 	if s.releases.IsAllowed {
 		meta := map[string]string{api.MetaDeploy: "true"}
+		if s.config.PerKey.Sandbox {
+			meta[api.MetaImages] = runtime.GOARCH
+		}
 		maps.Copy(meta, config.Meta)
 		config.Meta, config.KeySettings = meta, releases.Settings{Host: s.releases}
 	}

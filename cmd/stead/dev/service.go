@@ -27,7 +27,7 @@ const (
 // Service is an HTTP server that runs on each node, behind a sidecar.
 type Service struct {
 	// Command starts the server. In its words, {port}, {data} and {id} are replaced by the port on which to listen, a directory of
-	// the node's own and the node's id. The variables PORT, DATA and STEAD_ID have them, too.
+	// the node's own and the node's id. The variables PORT, DATA and STEAD_ID have them, too. With PerKey it may be empty: keys then run releases.
 	Command []string
 	// HealthPath is the path of the health check. If it is empty, the service is healthy if it accepts connections.
 	HealthPath string
@@ -59,7 +59,7 @@ type Service struct {
 // hasWarnings reports whether its sidecars warn of files and programs.
 func (s Service) hasWarnings() bool { return s.SQLite != "" || s.PerKey != nil }
 
-func (s Service) exists() bool { return len(s.Command) > 0 }
+func (s Service) exists() bool { return len(s.Command) > 0 || s.PerKey != nil }
 
 // State returns the kind of state that the cluster of this service needs.
 func (s Service) State() api.State {
@@ -75,7 +75,7 @@ func (s Service) State() api.State {
 
 func (s Service) validate(state api.State, nodes int) error {
 	switch {
-	case s.Command[0] == "":
+	case len(s.Command) > 0 && s.Command[0] == "":
 		return errors.New("the command of the service has no name")
 	case s.PerKey != nil && (s.SQLite != "" || s.MemoryState || s.Hooks):
 		return errors.New("--per-key replicates the whole directory of each key: leave out --sqlite, --memory-state and --hooks")
@@ -158,7 +158,9 @@ func (s Service) arguments(node processSpec, common []string) []string {
 	if s.Hooks {
 		args = append(args, "--hooks")
 	}
-	args = append(args, "--")
+	if len(s.Command) > 0 {
+		args = append(args, "--")
+	}
 	for _, word := range s.Command {
 		args = append(args, s.expand(word, node))
 	}
@@ -203,7 +205,7 @@ func (s Service) portHint() string {
 
 // dataHint does the same for the directory, if Stead needs to know it.
 func (s Service) dataHint() string {
-	if s.PerKey != nil && !s.mentions("{data}") {
+	if s.PerKey != nil && len(s.Command) > 0 && !s.mentions("{data}") {
 		return "the command has no {data}: only what the program stores in the directory in the variables DATA and HOME is replicated; " +
 			"to run it there, use -- sh -c 'cd {data} && exec COMMAND'"
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -65,9 +66,13 @@ func (n Nodes) each(ctx context.Context, count, limit int, format string, do fun
 
 // Upload returns when the files of a staged release are replicated.
 func (n Nodes) Upload(ctx context.Context, b *Bundle) error {
-	return n.each(ctx, len(b.Pieces), piecesAtOnce, "%d of %d pieces uploaded", func(ctx context.Context, i int) error {
-		return n.Client.Retry(ctx, n.slotOf(b.Pieces[i]), func(node ring.Node) error {
-			piece, target := b.piece(i), releasecall.PieceTarget(b.Pieces[i], n.Revision)
+	return n.upload(ctx, b.Pieces, b.piece)
+}
+
+func (n Nodes) upload(ctx context.Context, digests []string, content func(index int) *io.SectionReader) error {
+	return n.each(ctx, len(digests), piecesAtOnce, "%d of %d pieces uploaded", func(ctx context.Context, i int) error {
+		return n.Client.Retry(ctx, n.slotOf(digests[i]), func(node ring.Node) error {
+			piece, target := content(i), releasecall.PieceTarget(digests[i], n.Revision)
 			return n.Client.Call(ctx, node, slotclient.Request{Method: http.MethodPut, Target: target, Content: piece, Size: piece.Size()}, nil)
 		})
 	})
@@ -78,7 +83,7 @@ func (n Nodes) CheckStored(ctx context.Context, pieces []string) error {
 	return n.each(ctx, len(pieces), piecesAtOnce, "", func(ctx context.Context, i int) error {
 		census, err := n.count(ctx, []api.Slot{n.slotOf(pieces[i])}, "")
 		if err == nil && !slices.Contains(census.Pieces, pieces[i]) {
-			return errors.New("the cluster lacks the files of the last release; add --dir")
+			return errors.New("the cluster lacks the files of the last release; add --dir or --image")
 		}
 		return err
 	})

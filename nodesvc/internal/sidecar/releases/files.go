@@ -39,9 +39,10 @@ type files struct {
 	running *sync.WaitGroup
 	logger  *slog.Logger
 	damaged func(path, name string) // name is that of the release's directory
+	reserve func(diskSize uint64) uint64
 
 	mu     sync.Mutex
-	placed map[string]*placing // by directoryOf
+	placed map[string]*placing // by directoryOf or directoryOfLayer
 }
 
 // placing is an attempt to put files in place.
@@ -49,6 +50,7 @@ type placing struct {
 	name, dir  string
 	done       chan struct{}
 	err        error
+	isLayer    bool
 	secret     *secrets.Found // in the files; keys that have the release keep running it
 	manifest   manifest
 	restsUntil atomic.Pointer[time.Time]
@@ -76,7 +78,7 @@ func directoryOf(release api.Release) string {
 // get returns the files of a release when they are complete, or nil if it has none. The work goes on if ctx ends.
 func (f *files) get(ctx context.Context, release api.Release) (*placing, error) {
 	for began := time.Now(); len(release.Pieces) > 0; {
-		p := f.begin(release)
+		p := f.begin(directoryOf(release), func(p *placing) error { return f.placeRelease(p, release) })
 		select {
 		case <-p.done:
 			if p.err != nil {
@@ -91,9 +93,8 @@ func (f *files) get(ctx context.Context, release api.Release) (*placing, error) 
 	return nil, nil
 }
 
-// begin begins to put the files of a release in place, unless they are there or on their way.
-func (f *files) begin(release api.Release) *placing {
-	name := directoryOf(release)
+// begin begins to put files in a directory, unless they are there or on their way. place does that, and sets the manifest.
+func (f *files) begin(name string, place func(*placing) error) *placing {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p := f.placed[name]
@@ -102,17 +103,23 @@ func (f *files) begin(release api.Release) *placing {
 		f.placed[name] = p
 		f.running.Go(func() {
 			defer close(p.done)
-			if p.secret, p.err = f.place(filepath.Join(f.dir, name), release.Pieces); p.secret != nil {
-				f.logger.Error("a release contains a secret of Stead; if a key has run it, see docs/operating/security.md#after-a-secret-has-leaked",
-					"release", release.Number, "file", p.secret.File, "secret", p.secret.What)
-			}
-			if p.verifiedAt = time.Now(); p.err == nil {
-				p.restsUntil.Store(new(p.verifiedAt))
-				p.manifest, p.err = readManifest(p.dir)
-			}
+			p.err = place(p)
+			p.verifiedAt = time.Now()
+			p.restsUntil.Store(new(p.verifiedAt))
 		})
 	}
 	return p
+}
+
+func (f *files) placeRelease(p *placing, release api.Release) (err error) {
+	if p.secret, err = f.place(filepath.Join(f.dir, p.name), release.Pieces); p.secret != nil {
+		f.logger.Error("a release contains a secret of Stead; if a key has run it, see docs/operating/security.md#after-a-secret-has-leaked",
+			"release", release.Number, "file", p.secret.File, "secret", p.secret.What)
+	}
+	if err == nil {
+		p.manifest, err = readManifest(p.dir)
+	}
+	return err
 }
 
 // secretIn returns a file with one of Stead's secrets in a release that get has returned, or nil.
@@ -150,10 +157,9 @@ func (f *files) place(base string, digests []string) (*secrets.Found, error) {
 	return secret, os.WriteFile(sumPath, sum, 0o600)
 }
 
-// unpack leaves the files read-only, because all keys share them.
-func (f *files) unpack(dir string, digests []string) error {
+// join returns the bytes of some pieces.
+func (f *files) join(digests []string) io.ReadCloser {
 	reader, writer := io.Pipe()
-	defer reader.Close()
 	f.running.Go(func() {
 		var err error
 		for i := 0; i < len(digests) && err == nil; i++ {
@@ -164,6 +170,13 @@ func (f *files) unpack(dir string, digests []string) error {
 		}
 		writer.CloseWithError(err)
 	})
+	return reader
+}
+
+// unpack leaves the files read-only, because all keys share them.
+func (f *files) unpack(dir string, digests []string) error {
+	reader := f.join(digests)
+	defer reader.Close()
 	if err := dirtar.Extract(reader, dir); err != nil {
 		return err
 	}
@@ -208,7 +221,9 @@ func (f *files) sweep(current func() api.ProgramList) (err error) {
 	}
 	for _, program := range list.Programs {
 		for _, release := range program.Releases {
-			isNeeded[directoryOf(release)] = true
+			for _, name := range directoriesOf(release) {
+				isNeeded[name] = true
+			}
 		}
 	}
 	entries, _ := os.ReadDir(f.dir) // there may be none

@@ -2,7 +2,7 @@
 //
 //  1. stead deploy has the control plane stage the release. Nodes get the list of programs with their beats (host.go).
 //  2. The command uploads the files in pieces, which are reserved keys (pieces.go). It then has each node unpack and check them (routes.go,
-//     files.go, verify.go), and activates the release.
+//     files.go, layers.go, verify.go), and activates the release.
 //  3. Each node stops the programs of keys that would now start another release (Host.stopOutdated). Sleeping keys are not touched.
 //  4. At the key's next request, package perkey calls Host.Begin. Package keysettings chooses the release from the key's settings (run.go).
 //  5. When the program is ready, one record replicates its first writes, its alarms, and that the key has the release (upgrade.go). If it
@@ -50,6 +50,8 @@ type Config struct {
 	Security   transport.Security // of requests to other nodes
 	Logger     *slog.Logger
 	Damaged    func(path string) // tells the operator of a file that has changed on the disk, and is unpacked again
+	// Reserve returns how many bytes of a disk with some size must stay free.
+	Reserve func(diskSize uint64) uint64
 }
 
 // Host has the releases of a node. Its methods are safe for concurrent use.
@@ -79,7 +81,10 @@ func New(config Config) *Host {
 func (h *Host) Start(node *nodesvc.Node) {
 	h.node, h.pieces = node, newPieces(node, h.Config)
 	h.open, h.close = context.WithCancel(context.Background())
-	h.files = files{dir: h.Dir, read: h.pieces.fetch, open: h.open, running: &h.running, logger: h.Logger, damaged: h.stopDamaged, placed: make(map[string]*placing)}
+	h.files = files{
+		dir: h.Dir, read: h.pieces.fetch, open: h.open, running: &h.running, logger: h.Logger, damaged: h.stopDamaged, reserve: h.Reserve,
+		placed: make(map[string]*placing),
+	}
 	if h.IsAllowed {
 		h.running.Go(h.follow)
 		h.running.Go(h.keepFiles)
@@ -87,10 +92,11 @@ func (h *Host) Start(node *nodesvc.Node) {
 }
 
 // Close ends the work in the background. It verifies the files once more, because the next process takes missing ones for new ones.
+// It does not read the layers of images, which would delay each restart.
 func (h *Host) Close() {
 	h.close()
 	h.running.Wait()
-	h.Verify()
+	h.verifyAll(false)
 	h.pieces.nodes.Close()
 }
 
@@ -130,8 +136,8 @@ func (h *Host) keepFiles() {
 		changed, list := h.node.RestrictionsChanged(), h.node.Programs()
 		var retry <-chan time.Time
 		for _, program := range list.Programs {
-			for _, release := range []api.Release{program.Last(api.Release.IsForAll), program.Release(program.Newest)} {
-				if _, err := h.files.get(h.open, release); err != nil { // a key that needs them reports it
+			for _, release := range keptReady(program) {
+				if _, _, err := h.files.getAll(h.open, release); err != nil { // a key that needs them reports it
 					retry = time.After(5 * retryInterval)
 				}
 			}
@@ -147,6 +153,17 @@ func (h *Host) keepFiles() {
 		case <-h.open.Done():
 		}
 	}
+}
+
+// keptReady returns the releases whose files a node gets before a key needs them. An image takes too long for a request to wait, so they
+// include the one to which keys would fall back.
+func keptReady(program api.Program) []api.Release {
+	current := program.Last(api.Release.IsForAll)
+	releases := []api.Release{current, program.Release(program.Newest)}
+	if former := program.Before(current.Number); former.Image != nil {
+		releases = append(releases, former)
+	}
+	return releases
 }
 
 // awaitList reports whether the node has a list of programs that is good enough, or gets one within limit.

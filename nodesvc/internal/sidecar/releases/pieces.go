@@ -81,7 +81,7 @@ func readPiece(body io.Reader, digest string) ([]byte, error) {
 func (p pieces) read(digest string) ([]byte, error) {
 	stored, err := p.store.Database(p.nameOf(digest))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, api.NewProblem(api.CodeKeyUnknown, "the cluster lacks files of the release").WithNext("deploy them again with --dir")
+		return nil, api.NewProblem(api.CodeKeyUnknown, "the cluster lacks files of the release").WithNext("deploy them again with --dir or --image")
 	} else if err != nil {
 		return nil, err
 	}

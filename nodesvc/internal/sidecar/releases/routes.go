@@ -71,11 +71,11 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	program, _ := h.node.Programs().Program(asked.Program)
 	release := program.Release(asked.Release)
-	placed, err := h.files.get(ctx, release)
+	placed, _, err := h.files.getAll(ctx, release)
 	if secret := h.files.secretIn(release); err == nil && secret != nil { // a deploy without --dir, or by an earlier version of stead
 		err = fmt.Errorf("%w, and deploy that with --dir", secret)
 	}
-	if err == nil && release.Number > 0 {
+	if err == nil && release.Number > 0 && release.Image == nil {
 		dir := placed.path()
 		for _, own := range release.Own {
 			if problem := h.checkOwn(dir, own); problem != nil {
@@ -105,6 +105,9 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 // warningsOf also covers variables that a release has from an earlier one, whose values only nodes know.
 func (h *Host) warningsOf(release api.Release, hasFiles bool) (warnings []string) {
 	for _, override := range releasecall.Overrides(release.Env) {
+		if release.Image != nil && !override.IsSteads() {
+			continue
+		}
 		warnings = append(warnings, fmt.Sprintf("%s; to remove it, deploy with --unset %s", override.Warning, override.Name))
 	}
 	if h.IsWritable && hasFiles {

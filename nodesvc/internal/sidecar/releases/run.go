@@ -58,7 +58,8 @@ type Run struct {
 
 	host     *Host
 	hash     uint64
-	placed   *placing             // nil: the release has no files
+	placed   *placing // nil: the release has no files
+	layers   []*placing
 	traffic  *traffic             // nil without a release
 	settings keysettings.Settings // as they are stored; changed with the Host locked
 }
@@ -83,14 +84,17 @@ func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 		return r, err
 	case !h.awaitList(ctx, unknownWait, func(api.ProgramList) bool { return r.choose() }):
 		return nil, api.NewProblem(api.CodeStateUnusable, "the node knows no release of %s for the key, which has run release %d", s.Program, s.Release()).
-			WithNext("deploy the newest files with --dir until there is that number, or choose a release: stead keys set KEY --release N --force")
+			WithNext("deploy the newest files with --dir or --image until there is that number, or choose a release: stead keys set KEY --release N --force")
 	}
 	r.Env = environment(r.Release, s.Env)
 	if r.IsUpgrading() {
 		r.Alarms = new(keyalarms.Draft)
 	}
-	if r.placed, err = r.awaitFiles(ctx); err == nil {
+	if err = r.awaitFiles(ctx); err == nil {
 		r.Files = r.placed.path()
+		for _, layer := range r.layers {
+			r.Layers = append(r.Layers, layer.path())
+		}
 		return r, nil
 	}
 	if r.End(); r.CanFallBack && ctx.Err() == nil {
@@ -134,13 +138,14 @@ func (r *Run) narrow(choices []api.Release, due time.Time) []api.Release {
 }
 
 // awaitFiles gives up early if another release can serve the requests that wait.
-func (r *Run) awaitFiles(ctx context.Context) (*placing, error) {
+func (r *Run) awaitFiles(ctx context.Context) (err error) {
 	if r.CanFallBack {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, prepareWait)
 		defer cancel()
 	}
-	return r.host.files.get(ctx, r.Release)
+	r.placed, r.layers, err = r.host.files.getAll(ctx, r.Release)
+	return err
 }
 
 // End says that nothing uses the directory any more.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -119,12 +120,14 @@ func (f *files) isSound(p *placing, since time.Time) bool {
 }
 
 // Verify verifies the files of all releases, and returns a path of each that was damaged.
-func (h *Host) Verify() (differed []string) {
+func (h *Host) Verify() (differed []string) { return h.verifyAll(true) }
+
+func (h *Host) verifyAll(withLayers bool) (differed []string) {
 	var all []*placing
 	f := &h.files
 	f.mu.Lock()
 	for _, p := range f.placed {
-		if p.isPlaced() {
+		if p.isPlaced() && (withLayers || !p.isLayer) {
 			all = append(all, p)
 		}
 	}
@@ -143,7 +146,13 @@ func (h *Host) Verify() (differed []string) {
 
 // WasDamaged reports whether the files of the run's release were damaged, so that a start that has failed says nothing about it.
 func (r *Run) WasDamaged() bool {
-	return r.placed != nil && r.host.files.verify(r.placed, time.Now()) != ""
+	now, wasDamaged := time.Now(), false
+	for _, p := range append([]*placing{r.placed}, r.layers...) {
+		if p != nil && r.host.files.verify(p, now) != "" {
+			wasDamaged = true
+		}
+	}
+	return wasDamaged
 }
 
 // stopDamaged tells the operator of a damaged file, and stops the programs that may have read it.
@@ -152,7 +161,7 @@ func (h *Host) stopDamaged(path, name string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for r := range h.runs {
-		if r.Stop != nil && directoryOf(r.Release) == name {
+		if r.Stop != nil && slices.Contains(directoriesOf(r.Release), name) {
 			r.Stop()
 		}
 	}

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/image"
+)
+
+// imageFlagNames are those of imageFlags.
+const imageFlagNames = "image port volume user workdir entrypoint stop-signal"
+
+// imageFlags name a container image, and override its settings. stead deploy, stead dev and stead setup init have them.
+type imageFlags struct {
+	name                              string
+	port                              int
+	volumes                           []string
+	user, workDir, entrypoint, signal string
+	own                               *pflag.FlagSet
+}
+
+func (f *imageFlags) add(flags *pflag.FlagSet) {
+	own := pflag.NewFlagSet("", pflag.ContinueOnError)
+	own.StringVar(&f.name, "image", "", "container `image`: a reference to a registry, an archive of docker save or OCI, or - for an archive on stdin")
+	own.IntVar(&f.port, "port", 0, "`port` on which the image's program serves HTTP; by default the only one that the image exposes")
+	own.StringArrayVar(&f.volumes, "volume", nil, "`path` in the image of a directory that is replicated, or '' for none; can be repeated, and replaces the image's list")
+	own.StringVar(&f.user, "user", "", "`user` or user:group of the image's program; by default the image's, and 1000 if that is root")
+	own.StringVar(&f.workDir, "workdir", "", "`path` in the image at which its program starts")
+	own.StringVar(&f.entrypoint, "entrypoint", "", "`program` that replaces the image's entrypoint and its command; with '', the command after -- runs without one")
+	own.StringVar(&f.signal, "stop-signal", "", "`signal` that tells the image's program to stop, such as SIGQUIT")
+	omitVariables(own) // Kubernetes sets STEAD_PORT
+	flags.AddFlagSet(own)
+	f.own = own
+}
+
+// read returns the settings that the flags override.
+func (f *imageFlags) read() (overrides api.ImageSettings, err error) {
+	for name, value := range map[string]string{"image": f.name, "user": f.user, "workdir": f.workDir, "stop-signal": f.signal} {
+		if f.own.Changed(name) && value == "" {
+			return overrides, usage("--%s is empty", name)
+		}
+	}
+	if f.own.Changed("port") && (f.port < 1 || f.port > 65535) {
+		return overrides, usage("--port %d is not from 1 to 65535", f.port)
+	}
+	overrides.Port, overrides.User = f.port, f.user
+	if f.workDir != "" {
+		if overrides.WorkDir = path.Clean(f.workDir); !path.IsAbs(f.workDir) {
+			return overrides, usage("--workdir %q is no absolute path", f.workDir)
+		}
+	}
+	if f.own.Changed("entrypoint") {
+		overrides.Entrypoint = slices.DeleteFunc([]string{f.entrypoint}, func(word string) bool { return word == "" })
+	}
+	if f.signal != "" {
+		var isKnown bool
+		if overrides.StopSignal, isKnown = image.ParseSignal(f.signal); !isKnown {
+			return overrides, usage("--stop-signal %q is no signal of Linux, such as SIGQUIT", f.signal)
+		}
+	}
+	if overrides.Volumes, err = f.readVolumes(); err != nil {
+		return overrides, err
+	}
+	if problem := (api.NewRelease{Program: "any", Share: 100, Overrides: overrides}).Validate(); problem != nil {
+		return overrides, usageError{problem}
+	}
+	return overrides, nil
+}
+
+// readVolumes returns nil without the flag.
+func (f *imageFlags) readVolumes() ([]string, error) {
+	if !f.own.Changed("volume") {
+		return nil, nil
+	}
+	volumes := []string{}
+	for _, volume := range f.volumes {
+		switch {
+		case volume == "":
+		case !path.IsAbs(volume) || strings.Contains(volume, ":"):
+			return nil, usage("--volume %q is not only an absolute path in the image, such as /data; each key gets a directory of its own there", volume)
+		default:
+			volumes = append(volumes, path.Clean(volume))
+		}
+	}
+	return image.Outermost(volumes), nil
+}
+
+// arguments returns the flags that were set, for the command line of stead deploy.
+func (f *imageFlags) arguments() []string { return changedFlags(f.own) }

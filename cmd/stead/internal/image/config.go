@@ -1,0 +1,104 @@
+package image
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+)
+
+// takeConfig sets what the image says about its program. It leaves the port and the volumes unset if they are unclear.
+func (s *Source) takeConfig(config v1.Config) {
+	image, settings := &s.Image, &s.Image.Settings
+	for _, variable := range config.Env {
+		if strings.Index(variable, "=") > 0 { // Docker leaves others unset
+			image.Env = append(image.Env, variable)
+		}
+	}
+	if len(config.Entrypoint) > 0 && config.Entrypoint[0] != "" {
+		settings.Entrypoint = releasecall.KeepText(config.Entrypoint)
+	}
+	settings.Command = releasecall.KeepText(config.Cmd)
+	settings.User = strings.TrimSuffix(config.User, ":")
+	if config.WorkingDir != "" {
+		settings.WorkDir = path.Join("/", config.WorkingDir)
+	}
+	if config.StopSignal != "" {
+		var isKnown bool
+		if settings.StopSignal, isKnown = ParseSignal(config.StopSignal); !isKnown {
+			s.UnknownSignal = config.StopSignal
+		}
+	}
+	if image.Exposed = tcpPorts(config.ExposedPorts); len(image.Exposed) == 1 {
+		settings.Port = image.Exposed[0]
+	}
+	if volumes := usableVolumes(config.Volumes); len(volumes) <= api.ImageVolumesMax {
+		settings.Volumes = volumes
+	}
+}
+
+func tcpPorts(exposed map[string]struct{}) (ports []int) {
+	for name := range exposed {
+		if port, err := strconv.ParseUint(strings.TrimSuffix(strings.ToLower(name), "/tcp"), 10, 16); err == nil && port > 0 {
+			ports = append(ports, int(port))
+		}
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
+
+// usableVolumes leaves out those of the kernel, such as /sys/fs/cgroup.
+func usableVolumes(declared map[string]struct{}) (volumes []string) {
+	for _, name := range slices.Sorted(maps.Keys(declared)) {
+		if volume := path.Join("/", name); api.CanBeVolume(volume) {
+			volumes = append(volumes, volume)
+		}
+	}
+	return Outermost(volumes)
+}
+
+// Outermost returns clean directories in their order, each once, without those that are inside another.
+func Outermost(dirs []string) []string {
+	kept := dirs[:0:0]
+	for _, dir := range dirs {
+		isInner := slices.ContainsFunc(dirs, func(other string) bool { return other != dir && api.IsInside(dir, other) })
+		if !isInner && !slices.Contains(kept, dir) {
+			kept = append(kept, dir)
+		}
+	}
+	return kept
+}
+
+// signals are those of Linux, from number 1 on. The command may run on another system.
+var signals = strings.Fields(`HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ
+	VTALRM PROF WINCH IO PWR SYS`)
+
+// The real-time signals of the C library.
+const (
+	realTimeMin = 34
+	realTimeMax = 64
+)
+
+// ParseSignal returns the number that a signal such as SIGQUIT, QUIT, 3 or SIGRTMIN+3 has on Linux.
+func ParseSignal(text string) (number int, ok bool) {
+	name := strings.TrimPrefix(strings.ToUpper(text), "SIG")
+	if index := slices.Index(signals, name); index >= 0 {
+		return index + 1, true
+	}
+	first := 0
+	if offset, isRealTime := strings.CutPrefix(name, "RTMIN"); isRealTime {
+		first, name = realTimeMin, "0"+strings.TrimPrefix(offset, "+")
+	}
+	offset, err := strconv.ParseUint(name, 10, 8)
+	number = first + int(offset)
+	if err != nil || number < 1 || number > realTimeMax {
+		return 0, false
+	}
+	return number, true
+}
