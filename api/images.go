@@ -34,7 +34,7 @@ type Image struct {
 	Architecture string        `json:"architecture"`      // as in Go, such as amd64
 	Layers       []Layer       `json:"layers"`            // the lowest first
 	Env          []string      `json:"env,omitempty"`     // names of its own variables; only nodes get NAME=VALUE, which has no placeholders
-	Exposed      []int         `json:"exposed,omitempty"` // the TCP ports that it names
+	Exposed      []int         `json:"exposed,omitempty"` // the first TCP ports that it names
 	Settings     ImageSettings `json:"settings"`          // as it declares them
 }
 
@@ -113,7 +113,7 @@ func (i *Image) validate(pieces int) *Problem {
 	var size int64
 	for _, layer := range i.Layers {
 		if !pieceDigest.MatchString(layer.Digest) || layer.Size < 1 || layer.Size > ImageSizeMax || layer.Room < 0 {
-			return NewProblem(CodeInvalid, "a layer has a SHA-256 in hex, and 1 to %d bytes", ImageSizeMax).InField("image.layers")
+			return NewProblem(CodeInvalid, "a layer has a SHA-256 in hex, and 1 byte to %d MiB", ImageSizeMax>>20).InField("image.layers")
 		}
 		size += layer.Size
 		pieces -= layer.PieceCount()
