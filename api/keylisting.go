@@ -148,6 +148,7 @@ const (
 	KeyLogCrashed  KeyLogEvent = "crashed"
 	KeyLogUpgraded KeyLogEvent = "upgraded"
 	KeyLogDropped  KeyLogEvent = "dropped" // lines are missing here
+	KeyLogWarning  KeyLogEvent = "warning" // the program is about to lose data
 	KeyLogFailed   KeyLogEvent = "failed"  // a request has got an error of Stead
 	KeyLogNetwork  KeyLogEvent = "network" // a connection of the program was refused, or has failed
 )

@@ -70,6 +70,7 @@ const (
 type Exec struct {
 	Command []string `json:"command"`
 	Stdin   []byte   `json:"stdin,omitempty"`
+	Live    bool     `json:"live,omitempty"` // it runs beside the key's program, and its writes are never undone
 }
 
 // Times of a [Shell].
@@ -83,6 +84,7 @@ type Shell struct {
 	Command []string    `json:"command"`
 	Size    *WindowSize `json:"size,omitempty"` // of the command's terminal; without it, the command has pipes
 	Term    string      `json:"term,omitempty"` // the terminal's type
+	Live    bool        `json:"live,omitempty"` // as in [Exec]
 }
 
 // ShellInput is a further line of that body. If the body ends before the command does, the command is killed.

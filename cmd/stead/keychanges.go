@@ -34,7 +34,11 @@ The command can have {data}, {key} and {release}, and has the program's variable
 example by Ctrl-C, they are undone. ${data} is no placeholder: it is left to a shell.
 
 With -i, it gets the input as it comes, without a limit. With -t, it also has a terminal. Either is killed after 15 minutes without
-input, and if the key is deleted, restored or restarted.`
+input, and if the key is deleted, restored or restarted.
+
+With --live, the command runs beside the key's program instead, with its files and network, as "docker exec" does. The key wakes,
+stays awake, and keeps serving. The command's writes are the program's: they are replicated as they happen and before it ends, and
+killing it undoes none.`
 
 // keyChangeCommands returns the commands for keys that have programs of their own.
 func keyChangeCommands(o *clientFlags) []*cobra.Command {
@@ -76,6 +80,7 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 	}
 	exec.Flags().BoolVarP(&how.interactive, "interactive", "i", false, "pass the input on while the command runs")
 	exec.Flags().BoolVarP(&how.tty, "tty", "t", false, "give the command a terminal; implies -i")
+	exec.Flags().BoolVar(&how.live, "live", false, "run the command beside the key's program, without stopping that")
 	omitVariables(exec.Flags())
 	return []*cobra.Command{create, keysSetCommand(o), keysSettingsCommand(o), restart, exec}
 }
@@ -148,7 +153,7 @@ func (s *clientCommand) changeKeys(client keyclient.Client, request slotclient.R
 }
 
 // execFlags say how stead keys exec connects its command.
-type execFlags struct{ interactive, tty bool }
+type execFlags struct{ interactive, tty, live bool }
 
 func (f *execFlags) run(s *clientCommand, keys keyclient.Client, args []string) error {
 	if s.command.ArgsLenAtDash() != 1 || len(args) < 2 {
@@ -158,6 +163,9 @@ func (f *execFlags) run(s *clientCommand, keys keyclient.Client, args []string) 
 		return err
 	}
 	s.record.cause = fmt.Sprintf("keys exec %s -- %s", args[0], args[1]) // the arguments may be passwords
+	if f.live {
+		s.record.cause = fmt.Sprintf("keys exec --live %s -- %s", args[0], args[1])
+	}
 	status, err := f.exec(s, keys, args[0], args[1:])
 	if status == 0 {
 		return err
@@ -171,8 +179,8 @@ func (f *execFlags) run(s *clientCommand, keys keyclient.Client, args []string) 
 
 func (f *execFlags) exec(s *clientCommand, keys keyclient.Client, key string, argv []string) (status int, err error) {
 	input, stdout, stderr := s.command.InOrStdin(), terminal.ForData(s.stdout()), terminal.ForData(s.command.ErrOrStderr())
-	shell := keyclient.Shell{Command: argv, Stdin: input, Stdout: stdout, Stderr: stderr, Started: func() error { return nil }, Window: func() *api.WindowSize { return nil }}
-	request := api.Exec{Command: argv}
+	shell := keyclient.Shell{Command: argv, IsLive: f.live, Stdin: input, Stdout: stdout, Stderr: stderr, Started: func() error { return nil }, Window: func() *api.WindowSize { return nil }}
+	request := api.Exec{Command: argv, Live: f.live}
 	switch {
 	case f.tty:
 		return s.runInTerminal(keys, key, shell)

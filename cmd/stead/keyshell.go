@@ -39,10 +39,13 @@ func (s *clientCommand) runInTerminal(keys keyclient.Client, key string, shell k
 		columns, rows := terminal.Size(input)
 		return &api.WindowSize{Rows: uint16(rows), Columns: uint16(columns)}
 	}
+	greeting := "%s: requests and alarms wait until you exit. Then your writes are kept; a broken connection, a move or %.0f idle minutes undo them."
+	if shell.IsLive {
+		greeting = "%s: its program keeps serving, and your writes count at once. A move or %.0f idle minutes end this shell."
+	}
 	hasStarted := false
 	shell.Started = func() error {
-		s.say("%s: requests and alarms wait until you exit. Then your writes are kept; a broken connection, a move or %.0f idle minutes undo them.",
-			printableKey(api.EncodeKey([]byte(key))), api.ShellIdleMax.Minutes())
+		s.say(greeting, printableKey(api.EncodeKey([]byte(key))), api.ShellIdleMax.Minutes())
 		_, err := term.MakeRaw(local)
 		hasStarted = true
 		return err

@@ -1,5 +1,6 @@
 // Package dirtar writes a directory as a tar archive, and reads one into a directory: files, subdirectories and symbolic links, with their
-// modes and times. It is how the directory of a key enters and leaves a cluster. Neither way follows a link to outside.
+// modes and times. It is how the directory of a key enters and leaves a cluster. Neither way follows a link, and both refuse
+// one that leads to outside, unless it is text (textlinks.go).
 package dirtar
 
 import (
@@ -37,6 +38,10 @@ func Write(w io.Writer, dir string) error { return WriteExcept(w, dir, nil) }
 
 // WriteExcept is Write without the files and subdirectories for whose paths skip returns true. skip may be nil.
 func WriteExcept(w io.Writer, dir string, skip func(path string) bool) error {
+	return write(w, dir, skip, false)
+}
+
+func write(w io.Writer, dir string, skip func(path string) bool, allowsText bool) error {
 	root, err := safedir.Open(dir)
 	if err != nil {
 		return err
@@ -47,7 +52,7 @@ func WriteExcept(w io.Writer, dir string, skip func(path string) bool) error {
 		if isIndex(root, name) || skip != nil && skip(name) {
 			return fs.SkipDir
 		}
-		return writeEntry(archive, root, name, info)
+		return writeEntry(archive, root, name, info, allowsText)
 	})
 	if err != nil {
 		return err
@@ -74,22 +79,24 @@ func isIndex(root *safedir.Dir, name string) bool {
 	return err == nil && string(head) == mark
 }
 
-func writeEntry(archive *tar.Writer, root *safedir.Dir, name string, info fs.FileInfo) (err error) {
-	link := ""
+func writeEntry(archive *tar.Writer, root *safedir.Dir, name string, info fs.FileInfo, allowsText bool) (err error) {
+	header := Header(name, info.Mode(), info.ModTime(), info.Size(), "")
 	switch kind := info.Mode().Type(); {
 	case kind&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
 		return nil
 	case kind&fs.ModeDevice != 0:
 		return fmt.Errorf("%s is a device; remove it", name)
 	case kind&fs.ModeSymlink != 0:
-		if link, err = root.Readlink(name); err != nil {
+		if header.Linkname, err = root.Readlink(name); err != nil {
 			return err
 		}
-		if err := checkLink(root, name); err != nil {
+		if err := checkLink(root, name); err != nil && allowsText {
+			MarkAsText(header)
+		} else if err != nil {
 			return err
 		}
 	}
-	if err := archive.WriteHeader(Header(name, info.Mode(), info.ModTime(), info.Size(), link)); err != nil || !info.Mode().IsRegular() {
+	if err := archive.WriteHeader(header); err != nil || !info.Mode().IsRegular() {
 		return err
 	}
 	file, err := root.Open(name)
@@ -110,13 +117,15 @@ func checkLink(root *safedir.Dir, name string) error {
 		return target
 	}
 	if target := targetOf(name); safedir.LeadsOutside("", name, targetOf) {
-		return fmt.Errorf("%s is a symbolic link to %s, which is absolute or outside; replace it by a copy or by a relative link", name, target)
+		return &OutsideError{name, target}
 	}
 	return nil
 }
 
 // Extract reads an archive into an empty directory, which the caller removes after an error. Directories without an entry get mode 0755.
-func Extract(r io.Reader, dir string) error {
+func Extract(r io.Reader, dir string) error { return extract(r, dir, false) }
+
+func extract(r io.Reader, dir string, allowsText bool) error {
 	root, err := safedir.Open(dir)
 	if err != nil {
 		return err
@@ -142,7 +151,9 @@ func Extract(r io.Reader, dir string) error {
 		case tar.TypeDir:
 			dirs = append(dirs, h)
 		case tar.TypeSymlink, tar.TypeLink: // a symbolic link can have a hard link, too
-			links = append(links, h.Name)
+			if !allowsText || !isText(h) {
+				links = append(links, h.Name)
+			}
 		}
 	}
 	for _, name := range links { // a later link can change where an earlier one leads

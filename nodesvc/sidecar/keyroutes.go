@@ -189,11 +189,15 @@ func (s *Sidecar) startKey(w http.ResponseWriter, r *http.Request, key []byte) (
 
 func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
 	what := keydir.Import{Archive: r.Body}
-	for name, value := range map[string]*bool{"replace": &what.Replace, "dry_run": &what.DryRun, "put_back": &what.PutBack} {
+	switches := map[string]*bool{"replace": &what.Replace, "dry_run": &what.DryRun, "put_back": &what.PutBack, "text_links": &what.LinksAreText}
+	for name, value := range switches {
 		var err error
 		if *value, err = strconv.ParseBool(r.URL.Query().Get(name)); err != nil && r.URL.Query().Has(name) {
 			return "", api.NewProblem(api.CodeInvalid, "%s must be true or false", name).InField(name)
 		}
+	}
+	if what.LinksAreText && s.programs == nil {
+		return "", keydir.ErrTextLinks
 	}
 	if text := r.Header.Get(HeaderDigest); text != "" {
 		digest, err := hex.DecodeString(text)

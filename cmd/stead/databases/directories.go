@@ -69,21 +69,31 @@ func sizeOf(dir string) (size int64) {
 	return size
 }
 
-func digestOf(dir string) (string, error) {
+// directory is what the first reading of one has found.
+type directory struct {
+	digest  string
+	outside error // names its first link that leads to outside, which only the volumes of an image may have; nil: it has none
+}
+
+func readDirectory(dir string) (d directory, err error) {
 	digest := sha256.New()
-	err := dirtar.Write(digest, dir)
-	return hex.EncodeToString(digest.Sum(nil)), err
+	if err = dirtar.Write(digest, dir); errors.As(err, new(*dirtar.OutsideError)) {
+		digest.Reset()
+		d.outside, err = err, dirtar.WriteWithTextLinks(digest, dir)
+	}
+	d.digest = hex.EncodeToString(digest.Sum(nil))
+	return d, err
 }
 
 // importDirectory reads a directory twice: for its digest, and to send it. The node takes it only if both were the same.
 func (r *run) importDirectory(ctx context.Context, i item) (outcome, error) {
-	digest, err := digestOf(i.path)
+	d, err := readDirectory(i.path)
 	if err != nil {
 		return copied, err
 	}
 	var change api.KeyChange
 	send := func(isDryRun bool) error {
-		return r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.sendDirectory(ctx, node, i, digest, isDryRun, &change) })
+		return r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.sendDirectory(ctx, node, i, d, isDryRun, &change) })
 	}
 	if err = send(true); err == nil && change.Result != "equal" && !r.DryRun {
 		expected := change
@@ -93,7 +103,10 @@ func (r *run) importDirectory(ctx context.Context, i item) (outcome, error) {
 	} else {
 		r.advance(i.size)
 	}
+	problem, _ := errors.AsType[*api.Problem](err)
 	switch {
+	case problem != nil && problem.Field == "text_links":
+		return copied, fmt.Errorf("%w. If it leads into an image, first create the key with that program, and add --replace", d.outside)
 	case api.CodeOf(err) == api.CodePrecondition:
 		return copied, errKeyExists
 	case err == nil && change.Result == "equal":
@@ -106,10 +119,15 @@ func (r *run) importDirectory(ctx context.Context, i item) (outcome, error) {
 	return copied, err
 }
 
-func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, digest string, isDryRun bool, change *api.KeyChange) (err error) {
+func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, d directory, isDryRun bool, change *api.KeyChange) (err error) {
 	request := slotclient.Request{
-		Method: http.MethodPut, Header: http.Header{sidecar.HeaderDigest: {digest}}, IsWrite: !isDryRun,
+		Method: http.MethodPut, Header: http.Header{sidecar.HeaderDigest: {d.digest}}, IsWrite: !isDryRun,
 		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t&put_back=%t", slotclient.KeyTarget(sidecar.KeyFilesPath, i.key), r.Replace, isDryRun, r.isPutBack),
+	}
+	write := dirtar.Write
+	if d.outside != nil {
+		request.Target += "&text_links=true"
+		write = dirtar.WriteWithTextLinks
 	}
 	if isDryRun {
 		return keyclient.Client{Nodes: r.Nodes}.Call(ctx, node, request, change)
@@ -117,7 +135,7 @@ func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, digest 
 	reader, writer := io.Pipe()
 	written, counted := make(chan error, 1), &countingWriter{Writer: writer, run: r, left: i.size}
 	go func() {
-		err := dirtar.Write(counted, i.path)
+		err := write(counted, i.path)
 		writer.CloseWithError(err)
 		written <- err
 	}()
@@ -195,7 +213,7 @@ func (r *run) exportDirectory(ctx context.Context, i item) (outcome, error) {
 	if err != nil {
 		return copied, err
 	}
-	if existing, err := digestOf(path); err == nil && existing == digest {
+	if existing, err := readDirectory(path); err == nil && existing.digest == digest {
 		return equal, r.output.keep(path, i.key)
 	}
 	size := sizeOf(part)
@@ -221,7 +239,7 @@ func (r *run) downloadDirectory(ctx context.Context, node ring.Node, i item, dir
 	defer response.Body.Close()
 	hash := sha256.New()
 	archive := io.TeeReader(response.Body, hash)
-	if err = dirtar.Extract(archive, dir); err == nil {
+	if err = dirtar.ExtractWithTextLinks(archive, dir); err == nil {
 		_, err = io.Copy(io.Discard, archive)
 	}
 	if err != nil {

@@ -41,6 +41,9 @@ func (j *journal) isCommitted(dir string, alias Alias) bool {
 	if below, isBelow := strings.CutPrefix(j.super, alias.Path+"/"); isBelow && alias.Path != "" {
 		places = []string{filepath.Join(alias.Dir, below)}
 	}
+	if alias.Path != "" { // in an image, each volume has its own path below the directory
+		places = append([]string{filepath.Join(alias.Dir, filepath.Clean("/"+j.super))}, places...)
+	}
 	for _, super := range places {
 		if _, err := os.Lstat(super[:max(0, strings.LastIndex(super, "-mj"))]); err == nil && j.super != "" {
 			_, err = os.Lstat(super)

@@ -185,7 +185,7 @@ func (f *keyFiles) writeDirectory(store *keystate.Store) error {
 	}
 	f.bytes += state.Bytes + state.FreeBytes
 	return piped(func(w io.Writer) error { return sidecar.WriteDirectory(w, store, f.slot, f.key) },
-		func(r io.Reader) error { return dirtar.Extract(r, f.base) })
+		func(r io.Reader) error { return dirtar.ExtractWithTextLinks(r, f.base) })
 }
 
 // writeDatabase writes a database without a log, which can also be opened where SQLite cannot write.

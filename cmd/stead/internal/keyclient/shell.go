@@ -23,6 +23,7 @@ const silenceMax = time.Minute
 // Shell is a command that gets its input while it runs.
 type Shell struct {
 	Command        []string
+	IsLive         bool
 	Stdin          io.Reader // is read only after Started; the last read may outlast the command
 	Stdout, Stderr io.Writer
 	Started        func() error // is called before any output
@@ -66,6 +67,8 @@ func (c Client) attach(ctx context.Context, node ring.Node, key []byte, shell Sh
 		var event api.ExecEvent
 		err := events.Decode(&event)
 		switch silence.Stop(); {
+		case err != nil && shell.IsLive:
+			return 0, fmt.Errorf("the connection has ended (%v), and the command is killed; its writes are not undone", cmp.Or(context.Cause(ctx), err))
 		case err != nil:
 			return 0, fmt.Errorf("the connection has ended (%v); unless the command had ended before, its writes are undone", cmp.Or(context.Cause(ctx), err))
 		case event.IsElsewhere() && !hasStarted:
@@ -85,7 +88,7 @@ func (c Client) attach(ctx context.Context, node ring.Node, key []byte, shell Sh
 
 // beat sends the first line, and then the sizes of the window and signs of life.
 func (s Shell) beat(ctx context.Context, lines io.Writer) {
-	for line := any(api.Shell{Command: s.Command, Term: s.Term, Size: s.Window()}); json.NewEncoder(lines).Encode(line) == nil; {
+	for line := any(api.Shell{Command: s.Command, Term: s.Term, Size: s.Window(), Live: s.IsLive}); json.NewEncoder(lines).Encode(line) == nil; {
 		select {
 		case <-ctx.Done():
 		case <-s.Resized:

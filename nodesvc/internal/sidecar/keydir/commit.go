@@ -119,11 +119,20 @@ func (c *cut) differs(v *version) bool {
 
 // form returns that of the index after the cut. Only an import takes a directory out of the sandbox.
 func (c *cut) form() byte {
+	if c.keepsLinksAsText() {
+		return dirstore.FormImage
+	}
 	staysSandboxed := c.IsSandboxed() && c.Origin == (dirstore.Origin{})
 	if c.host.Config.Alias != "" || staysSandboxed {
 		return dirstore.FormSandboxed
 	}
 	return dirstore.FormPlain
+}
+
+// keepsLinksAsText reports whether the index has dirstore.FormImage after the cut. Only an import ends that.
+func (c *cut) keepsLinksAsText() bool {
+	staysText := c.index.Form == dirstore.FormImage && c.Origin == (dirstore.Origin{})
+	return c.LinksAreText || staysText
 }
 
 func (c *cut) send(draft *dirstore.Draft) error {

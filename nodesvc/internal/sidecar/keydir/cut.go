@@ -71,6 +71,8 @@ type Cut struct {
 	// Waits is called while the cut waits for the program to finish a file. It may be nil.
 	Waits  func()
 	Origin dirstore.Origin
+	// LinksAreText says that the directory has the volumes of an image, from now on: see dirstore.FormImage.
+	LinksAreText bool
 	// Witness is nil, unless one service has all directories.
 	Witness Witness
 	// Loses gets the files that such a service has removed, while the store still has them. It may be nil.

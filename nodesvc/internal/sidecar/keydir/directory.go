@@ -147,7 +147,9 @@ func (d *Directory) watchAll() (err error) {
 func (d *Directory) Path() string { return d.path }
 
 // IsSandboxed reports whether the directory was written in a sandbox. No cut runs.
-func (d *Directory) IsSandboxed() bool { return d.index.Form == dirstore.FormSandboxed }
+func (d *Directory) IsSandboxed() bool {
+	return d.index.Form == dirstore.FormSandboxed || d.index.Form == dirstore.FormImage
+}
 
 // Check returns site.ErrOutdated unless the store has what the directory was placed with, or its last cut.
 func (d *Directory) Check() error {

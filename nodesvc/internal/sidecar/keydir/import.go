@@ -16,13 +16,18 @@ import (
 // ErrExists is the problem for a key that has a directory, and should have none.
 var ErrExists = api.NewProblem(api.CodePrecondition, "the key exists")
 
+// ErrTextLinks is the problem for an Import with LinksAreText, unless the key runs an image.
+var ErrTextLinks = api.NewProblem(api.CodeInvalid, "only a key that runs an image can have links that lead out of its directory").InField("text_links")
+
 // Import is a key's directory as a tar archive.
 type Import struct {
 	Archive io.Reader
 	Digest  *dirstore.Origin // that the archive must have; nil: any
 	Replace bool             // a directory that exists. Otherwise that is ErrExists
 	PutBack bool             // the files are added to the directory: see Directory.PutBack
-	DryRun  bool             // only the key is checked
+	// LinksAreText allows the links that the archive marks as text, for the volumes of an image.
+	LinksAreText bool
+	DryRun       bool // only the key is checked
 }
 
 // Imported says what an import has done.
@@ -56,8 +61,12 @@ func (i Import) Unpack(dir string) (dirstore.Origin, error) {
 	digest := sha256.New()
 	archive := io.TeeReader(i.Archive, digest)
 	err := safedir.Trusted.Mkdir(dir, 0o700)
+	extract := dirtar.Extract
+	if i.LinksAreText {
+		extract = dirtar.ExtractWithTextLinks
+	}
 	if err == nil {
-		err = dirtar.Extract(archive, dir)
+		err = extract(archive, dir)
 	}
 	if err == nil {
 		_, err = io.Copy(io.Discard, archive)

@@ -87,7 +87,12 @@ func (c *cut) readLink(name string) (string, error) {
 	if len(target) > dirstore.PathMax {
 		return "", &site.Refusal{Path: name, Reason: fmt.Errorf("its target has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
 	}
-	return c.host.StoredTarget(c.path, target), nil
+	stored := c.host.StoredTarget(c.path, target)
+	isUnchanged := stored == c.index.Entries[name].Target
+	if c.keepsLinksAsText() && !isUnchanged {
+		return target, nil
+	}
+	return stored, nil
 }
 
 // checkLinks returns a site.Refusal if the cut has a symbolic link lead to outside. One link can change where all others lead.
@@ -96,7 +101,7 @@ func (c *cut) checkLinks() error {
 	for name, v := range c.next {
 		hasChanged = hasChanged || v.Target != c.index.Entries[name].Target
 	}
-	if !hasChanged {
+	if !hasChanged || c.keepsLinksAsText() {
 		return nil
 	}
 	before := func(name string) dirstore.Entry { return c.index.Entries[name].Entry }

@@ -55,7 +55,8 @@ type activation struct {
 	writes  writes
 	turns   turns
 	lull    lull
-	sleptAt time.Time // of a directory that an audit has opened
+	guests  atomic.Int32 // operators' commands that run beside the program
+	sleptAt time.Time    // of a directory that an audit has opened
 
 	// The Keeper's lock guards these.
 	alive         *process.Process // of the program; nil: none runs

@@ -95,7 +95,7 @@ func (a *activation) cutWhileRunning(isAnswering, isFirst bool) {
 		a.last = a.cut(keydir.Cut{
 			Program: a.program, IsFirst: isFirst, WritingSince: since, IsForWrite: isForWrite, IsAwaited: a.awaiting.Load() > 0, Waits: a.turns.release,
 		})
-		if a.last.isReplicated && unanswered != "" && !isFirst {
+		if a.last.isReplicated && unanswered != "" && !isFirst && a.guests.Load() == 0 {
 			a.noteUnanswered(unanswered)
 		}
 	}
@@ -139,6 +139,7 @@ func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 	if a.program != nil && a.serves { // no limit holds for what an operator brings
 		how.MayGrow = a.mayGrow
 	}
+	how.LinksAreText = how.LinksAreText || a.isImage()
 	how.Shrinks = func() { held = fulldisk.Freeing(held) }
 	how.Replicate = func(records [][]byte) error {
 		ctx := held // the update may run in another goroutine

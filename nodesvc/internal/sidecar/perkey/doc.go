@@ -16,6 +16,7 @@
 //   - A program runs only on the state that it has started from, with its own changes. Its files are never put back under it.
 //   - Whatever becomes of a key's program, the node stays healthy.
 //
+// A release may be a container image (image.go). An operator's command may also run beside the program (live.go).
 // Packages backlog and stall help a program that is overloaded or hangs (stalls.go).
 // Deleted files stay in the store until they expire (expiry.go) or return (undelete.go).
 package perkey

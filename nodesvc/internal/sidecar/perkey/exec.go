@@ -21,7 +21,9 @@ type Command struct {
 	Argv, Env             []string
 	Stdin, Stdout, Stderr *os.File // if Stdin is a terminal, it becomes the command's controlling one
 	// IsShell says that the command may wait for its operator. So other jobs for the key do not wait for it: they end it, or fail.
-	IsShell     bool
+	IsShell bool
+	// IsLive says that it runs beside the key's program, which keeps serving. Other jobs for the key then end it, and nothing is undone.
+	IsLive      bool
 	UsesRelease func(number int) // is called before the command starts, if the key has a release
 	Started     func()           // is called after that; it must not block
 }
@@ -31,7 +33,7 @@ var errShell = api.NewProblem(api.CodeConflict, "an operator has a shell in the 
 
 // Exec upgrades a key if that is due. It then stops the key's program, runs a command in its directory, and replicates the result. It returns
 // the command's exit status. If the command is killed, for example because ctx ends or the slot moves, what it has written is undone.
-// After a signal, the status is that of a shell: 128 and the signal's number.
+// After a signal, the status is that of a shell: 128 and the signal's number. For a live command, see execLive.
 func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status int, err error) {
 	if !k.config.AllowExec {
 		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
@@ -39,6 +41,9 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 	command.Argv = releasecall.KeepShellVariables(command.Argv)
 	if err := (recipe{command: command.Argv, env: k.config.Env}).checkKey(key); err != nil {
 		return 0, err
+	}
+	if command.IsLive {
+		return k.execLive(ctx, key, command)
 	}
 	if slot, err := k.slotOf(key); err == nil {
 		if settings, _ := k.config.Releases.Describe(slot, key); settings != nil && settings.Next > 0 && settings.Release > 0 {
@@ -75,10 +80,7 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	if a.run.Release.Number > 0 {
 		command.UsesRelease(a.run.Release.Number)
 	}
-	err = a.launch(0, func(child *exec.Cmd) {
-		child.Dir, child.Stdin, child.Stdout, child.Stderr = a.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
-		child.Env = append(child.Env, command.Env...)
-	})
+	err = a.launch(0, func(p *program, child *exec.Cmd) { a.connect(p, child, command) })
 	if err != nil {
 		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.finish(true))
 	}
@@ -96,10 +98,8 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 		}
 	case <-a.stopping.Done():
 		cause := *cmp.Or(a.stopReason.Load(), new("the node stops"))
-		if err := context.Cause(ctx); errors.Is(err, context.Canceled) {
-			cause = "the operator has gone"
-		} else if err != nil {
-			cause = err.Error()
+		if ctx.Err() != nil {
+			cause = reasonOf(ctx)
 		}
 		a.fail(fmt.Errorf("the command was killed: %v", cause), true)
 	}
@@ -110,6 +110,23 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	}
 	a.forget()
 	return status, nil
+}
+
+// connect gives a child the streams, variables and working directory of an operator's command.
+func (a *activation) connect(p *program, child *exec.Cmd, command Command) {
+	child.Stdin, child.Stdout, child.Stderr = command.Stdin, command.Stdout, command.Stderr
+	child.Env = append(child.Env, command.Env...)
+	if p.image == nil {
+		child.Dir = a.pathsOf(p).data
+	}
+}
+
+// reasonOf says why the context of an operator's command has ended.
+func reasonOf(ctx context.Context) string {
+	if err := context.Cause(ctx); !errors.Is(err, context.Canceled) {
+		return err.Error()
+	}
+	return "the operator has gone"
 }
 
 // noteExit says how an operator's command has ended.

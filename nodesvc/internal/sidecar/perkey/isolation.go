@@ -1,6 +1,7 @@
 package perkey
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -17,6 +18,9 @@ import (
 type paths struct{ data, socket, temporary, release string }
 
 func (a *activation) pathsOf(p *program) paths {
+	if p.image != nil {
+		return paths{data: p.image.data(), socket: socketPart}
+	}
 	if a.config.Sandbox {
 		seen := paths{process.SandboxData, filepath.Join(process.SandboxRun, socketName), process.SandboxTemporary, ""}
 		if a.run.Files != "" {
@@ -44,6 +48,10 @@ func (c Config) isolation(data string, port int) process.Isolation {
 // isolate makes the directory of a program's run if it needs one, and returns what the program may reach.
 func (a *activation) isolate(p *program) (i process.Isolation, err error) {
 	i = a.config.isolation(a.path(), p.port)
+	if p.image != nil {
+		i.Root, i.Run = p.image.root(), p.run
+		return i, cmp.Or(a.makeVolumes(p.image), safedir.Trusted.Mkdir(p.run, 0o700))
+	}
 	if i.Release, i.Own = a.run.Files, a.run.Release.Own; len(i.Own) > 0 {
 		if err := a.makeOwn(); err != nil && a.serves {
 			return i, err

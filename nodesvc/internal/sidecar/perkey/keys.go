@@ -24,6 +24,11 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 	if what.PutBack && !stored.Exists() {
 		return "", errUnknown()
 	}
+	if what.LinksAreText {
+		if err := k.checkRunsImage(key, stored.Exists()); err != nil {
+			return "", err
+		}
+	}
 	return what.Check(stored)
 }
 
@@ -73,7 +78,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		if result, err = k.checkNew(a.held, key, what); err != nil || result == keydir.Equal {
 			return err
 		}
-		how := keydir.Cut{Origin: origin}
+		how := keydir.Cut{Origin: origin, LinksAreText: what.LinksAreText}
 		if result == keydir.Created {
 			how.Value = k.config.Releases.Default(key)
 		}

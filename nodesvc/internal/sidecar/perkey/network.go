@@ -19,12 +19,13 @@ const (
 )
 
 // hasOwnNetwork reports whether the activation's program gets a network of its own.
-func (a *activation) hasOwnNetwork() bool { return a.config.OwnNetwork }
+func (a *activation) hasOwnNetwork() bool { return a.config.OwnNetwork || a.isImage() }
 
 // reach returns to what the activation's program may connect from its own network.
 func (a *activation) reach() reach.Rules {
 	exceptions, _ := reach.ParseExceptions(a.config.AllowNets) // Validate has checked them
-	return reach.Rules{Exceptions: exceptions, HasPortList: a.config.Confine || len(a.config.AllowPorts) > 0, Ports: a.config.AllowPorts}
+	isConfined := a.config.Confine && !a.isImage()
+	return reach.Rules{Exceptions: exceptions, HasPortList: isConfined || len(a.config.AllowPorts) > 0, Ports: a.config.AllowPorts}
 }
 
 // giveNetwork gives a program that is about to start a network of its own, if it is to have one. release closes it.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -55,6 +56,7 @@ type program struct {
 	target  upstream.Target
 	backlog *backlog.Queue
 	network *network.Network // nil: it is in the machine's
+	image   *image           // nil: it has the machine's files
 	output  *output          // nil: it goes to an operator
 }
 
@@ -106,23 +108,19 @@ func (k *Keeper) newRun() string {
 }
 
 // launch starts the command of the recipe in the key's directory. prepare completes the command. If launch succeeds, the caller calls endProgram.
-func (a *activation) launch(port int, prepare func(*exec.Cmd)) error {
-	p := &program{run: a.newRun(), port: port, token: rand.Text()}
-	socket, seen := filepath.Join(p.run, socketName), a.pathsOf(p)
+func (a *activation) launch(port int, prepare func(*program, *exec.Cmd)) error {
+	image, err := a.readImage()
+	if err != nil {
+		return err
+	}
+	p := &program{run: a.newRun(), port: port, token: rand.Text(), image: image}
+	socket := filepath.Join(p.run, socketName)
 	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
 		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	}
 	p.backlog = backlog.New(p.target.Address)
-	parts := newReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(a.key),
-		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(a.recipe.secret, releases.SecretPart))
-	var argv []string
-	for _, word := range a.recipe.command {
-		argv = append(argv, parts.Replace(word))
-	}
-	child := exec.Command(releases.Executable(argv[0], a.run.Env, a.run.Files, seen.release), argv[1:]...)
-	child.Path, _ = filepath.Abs(child.Path) // after an error, the start fails
-	child.Dir, child.Env = seen.release, a.environment(p, seen, parts)
-	prepare(child)
+	child := a.command(p, a.recipe)
+	prepare(p, child)
 	isolation, err := a.isolate(p)
 	if err == nil {
 		err = a.giveNetwork(p, &isolation)
@@ -142,6 +140,28 @@ func (a *activation) launch(port int, prepare func(*exec.Cmd)) error {
 	return nil
 }
 
+// command returns that of a recipe, with the paths and variables of a program.
+func (a *activation) command(p *program, r recipe) *exec.Cmd {
+	seen := a.pathsOf(p)
+	parts := newReplacer(portPart, strconv.Itoa(p.port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(a.key),
+		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(r.secret, releases.SecretPart))
+	var argv []string
+	for _, word := range r.command {
+		argv = append(argv, parts.Replace(word))
+	}
+	env := a.environment(p, seen)
+	for _, variable := range r.env {
+		env = append(env, parts.Replace(variable))
+	}
+	if p.image != nil {
+		return &exec.Cmd{Path: argv[0], Args: argv, Dir: cmp.Or(p.image.WorkDir, "/"), Env: env}
+	}
+	child := exec.Command(releases.Executable(argv[0], a.run.Env, a.run.Files, seen.release), argv[1:]...)
+	child.Path, _ = filepath.Abs(child.Path) // after an error, the start fails
+	child.Dir, child.Env = seen.release, env
+	return child
+}
+
 // newReplacer replaces placeholders by their values, and those with doubled braces by themselves.
 func newReplacer(pairs ...string) *strings.Replacer {
 	for _, placeholder := range releasecall.Placeholders {
@@ -150,19 +170,21 @@ func newReplacer(pairs ...string) *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-func (a *activation) environment(p *program, seen paths, parts *strings.Replacer) (variables []string) {
+// environment returns the variables of a program, except those of its recipe.
+func (a *activation) environment(p *program, seen paths) (variables []string) {
+	own := []string{"STEAD_KEY=" + api.EncodeKey(a.key), "STEAD_SIDECAR=http://" + a.config.LocalPort + "/" + p.token, process.Unbuffered}
+	if p.image != nil {
+		return slices.Concat(own, p.image.env)
+	}
 	for _, name := range inherited {
 		if value, isSet := os.LookupEnv(name); isSet {
 			variables = append(variables, name+"="+value)
 		}
 	}
-	variables = append(variables, "DATA="+seen.data, "HOME="+seen.data, "TMPDIR="+seen.temporary, "STEAD_KEY="+api.EncodeKey(a.key),
-		"STEAD_SIDECAR=http://"+a.config.LocalPort+"/"+p.token, process.Unbuffered)
+	variables = append(variables, "DATA="+seen.data, "HOME="+seen.data, "TMPDIR="+seen.temporary)
+	variables = append(variables, own...)
 	if p.port != 0 {
 		variables = append(variables, "PORT="+strconv.Itoa(p.port))
-	}
-	for _, variable := range a.recipe.env {
-		variables = append(variables, parts.Replace(variable))
 	}
 	return variables
 }
@@ -186,7 +208,9 @@ func (a *activation) release(p *program) {
 	a.mu.Lock()
 	a.alive = nil
 	delete(a.tokens, p.token)
-	delete(a.ports, p.port)
+	if p.sharesPorts() {
+		delete(a.ports, p.port)
+	}
 	a.mu.Unlock()
 	a.config.Forget(p.target)
 	if p.network != nil {

@@ -123,7 +123,7 @@ func (k *Keeper) guardDisk() {
 	var greediest *program
 	var most room
 	for a, p := range programs {
-		used := a.unreplicated(p.run)
+		used := a.unreplicated(p.written())
 		if used.hasMore = used.hasMore && k.shortLooks > suspectAfter; used.greed(allowed) >= max(1, most.greed(allowed)) {
 			greediest, most = p, used
 		}

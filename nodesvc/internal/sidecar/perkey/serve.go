@@ -60,6 +60,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	a.watchStalls()
 	close(a.ready)
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
+	a.warnOfDatabases()
 	a.watch()
 	a.noteRead()
 	a.finishRequests()
@@ -78,6 +79,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 			a.crashed(a.program.Cause(), time.Since(began))
 		}
 	}
+	a.warnOfDatabases()
 	if a.finish(false) == nil {
 		a.forgive(time.Since(began))
 	}

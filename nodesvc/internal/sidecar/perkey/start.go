@@ -66,7 +66,7 @@ func (a *activation) startOnce() error {
 	defer output.writer.Close()
 	port, err := a.choosePort()
 	if err == nil {
-		err = a.launch(port, func(child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
+		err = a.launch(port, func(_ *program, child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
 	}
 	if err != nil {
 		output.close()
@@ -81,6 +81,8 @@ func (a *activation) startOnce() error {
 // choosePort returns the port of the key's program, or 0 if it listens on a socket.
 func (a *activation) choosePort() (int, error) {
 	switch {
+	case a.isImage():
+		return a.run.Release.ImageSettings().Port, nil
 	case a.recipe.mentions(socketPart) && !a.recipe.mentions(portPart):
 		return 0, nil
 	case a.hasOwnNetwork():
@@ -156,10 +158,14 @@ func (a *activation) probe(ctx context.Context) error {
 		}
 		return errStranger
 	}
-	if a.recipe.healthPath == "" {
+	switch {
+	case a.recipe.healthPath != "":
+		return a.checkHealth(ctx)
+	case p.image != nil:
+		return a.checkFront(ctx)
+	default:
 		return nil
 	}
-	return a.checkHealth(ctx)
 }
 
 func (p *program) dial(ctx context.Context, _, _ string) (net.Conn, error) {

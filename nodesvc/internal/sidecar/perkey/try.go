@@ -13,7 +13,7 @@ const tryPatience = 20 * time.Second
 
 // Start returns when the key's program is ready, and so has tried the releases that are due. It stops a program that no request has used.
 func (k *Keeper) Start(ctx context.Context, key []byte) error {
-	a, err := k.joinReady(ctx, key)
+	a, err := k.joinReady(ctx, key, true)
 	if err == nil {
 		a.leave(false)
 	}
@@ -25,7 +25,7 @@ func (k *Keeper) Start(ctx context.Context, key []byte) error {
 func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedStart, error) {
 	starting, cancel := context.WithTimeout(ctx, tryPatience)
 	defer cancel()
-	a, err := k.joinReady(starting, key)
+	a, err := k.joinReady(starting, key, true)
 	if err != nil {
 		return nil, err
 	}
@@ -46,11 +46,11 @@ func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedS
 }
 
 // joinReady returns the key's activation when its program is ready. After a success, the caller leaves it.
-func (k *Keeper) joinReady(ctx context.Context, key []byte) (a *activation, err error) {
+func (k *Keeper) joinReady(ctx context.Context, key []byte, isJob bool) (a *activation, err error) {
 	slot, err := k.slotOf(key)
 	for isReady := false; err == nil && !isReady; {
 		var hasJoined bool
-		if a, hasJoined, err = k.joinActivation(key, slot, false, true); err == nil {
+		if a, hasJoined, err = k.joinActivation(key, slot, false, isJob); err == nil {
 			isReady, err = k.await(ctx, a, hasJoined, false)
 		}
 	}

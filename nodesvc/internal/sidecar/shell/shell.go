@@ -57,7 +57,7 @@ func Exec(ctx context.Context, w http.ResponseWriter, request api.Exec, run Run)
 		return err
 	}
 	feeding.Go(func() { s.feed(api.ShellInput{Stdin: request.Stdin, EOF: true}) })
-	last := s.run(ctx, perkey.Command{Argv: request.Command}, run)
+	last := s.run(ctx, perkey.Command{Argv: request.Command, IsLive: request.Live}, run)
 	if last.Problem != nil {
 		if last.Status = nil; !s.hasBegun && last.IsElsewhere() {
 			return last.Problem
@@ -82,14 +82,14 @@ func Serve(w http.ResponseWriter, r *http.Request, run Run) error {
 	} else if err := cmp.Or(check(api.Exec{Command: request.Command}), s.open(request.Size)); err != nil {
 		return err
 	}
-	command := perkey.Command{Argv: request.Command, IsShell: true}
+	command := perkey.Command{Argv: request.Command, IsShell: true, IsLive: request.Live}
 	if request.Size != nil { // HOME is the key's directory, which is no place for what an operator has typed
 		command.Env = []string{"TERM=" + cmp.Or(request.Term, "xterm"), "HISTFILE=", "SQLITE_HISTORY="}
 	}
 	ctx, kill := context.WithCancelCause(r.Context())
 	var running sync.WaitGroup
 	running.Go(func() { kill(s.receive(lines, kill, request.Size != nil)) })
-	running.Go(func() { s.beat(ctx, kill) })
+	running.Go(func() { s.beat(ctx, kill, request.Live) })
 	hangUp := time.AfterFunc(math.MaxInt64, func() { _, _ = conn.SetReadDeadline(time.Now()), conn.SetWriteDeadline(time.Now()) })
 	defer hangUp.Stop()
 	s.send(s.run(ctx, command, func(ctx context.Context, command perkey.Command) (status int, err error) {
@@ -170,7 +170,11 @@ func (s *session) feed(input api.ShellInput) {
 }
 
 // beat shows the client that the connection works, and finds a client that has gone while the command does not read its input.
-func (s *session) beat(ctx context.Context, kill context.CancelCauseFunc) {
+func (s *session) beat(ctx context.Context, kill context.CancelCauseFunc, isLive bool) {
+	warning := "\nstead: without input, the command is killed in a minute, and its writes are undone\n"
+	if isLive {
+		warning = "\nstead: without input, the command is killed in a minute\n"
+	}
 	ticker := time.NewTicker(api.ShellBeat)
 	defer ticker.Stop()
 	for warned := (*time.Time)(nil); ; {
@@ -181,7 +185,7 @@ func (s *session) beat(ctx context.Context, kill context.CancelCauseFunc) {
 		}
 		var event api.ExecEvent
 		if at := s.idleAt.Load(); at != nil && at != warned && time.Until(*at) <= idleWarning {
-			warned, event.Stderr = at, []byte("\nstead: without input, the command is killed in a minute, and its writes are undone\n")
+			warned, event.Stderr = at, []byte(warning)
 		}
 		if !s.send(event) {
 			kill(nil)

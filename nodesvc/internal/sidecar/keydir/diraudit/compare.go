@@ -41,7 +41,7 @@ func (s *step) compare(name string) (isDone bool, err error) {
 		return s.compareFile(wanted.Entry, info)
 	}
 	target, err := s.Root.Readlink(name)
-	if err == nil && s.Site.StoredTarget(s.path, target) == wanted.Target {
+	if err == nil && s.Site.IsTarget(s.path, target, wanted.Entry) {
 		return true, nil
 	}
 	return false, &audit.Difference{What: "the replicas do not have it"}

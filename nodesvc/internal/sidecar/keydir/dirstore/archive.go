@@ -12,18 +12,25 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 )
 
-// WriteArchive writes the directory as a tar archive, as dirtar.Write would. Absolute links become relative.
+// WriteArchive writes the directory as a tar archive, as dirtar.Write would. Absolute links become relative. With FormImage they stay as
+// they are, as dirtar.WriteWithTextLinks would write them.
 func (s *Stored) WriteArchive(w io.Writer) error {
 	buffered := bufio.NewWriterSize(w, 64<<10)
 	archive := tar.NewWriter(buffered)
 	paths := s.Index.Paths()
 	slices.SortFunc(paths, func(a, b string) int { return slices.Compare(strings.Split(a, "/"), strings.Split(b, "/")) })
+	targetOf := func(name string) string { return s.relativeTarget(s.Index.Entries[name].Entry) }
 	for _, name := range paths {
 		e := s.Index.Entries[name].Entry
 		mode := e.Mode | map[Kind]fs.FileMode{KindDirectory: fs.ModeDir, KindLink: fs.ModeSymlink}[e.Kind]
-		if err := archive.WriteHeader(dirtar.Header(name, mode, e.ModifiedAt(), e.Size, s.relativeTarget(e))); err != nil {
+		header := dirtar.Header(name, mode, e.ModifiedAt(), e.Size, s.relativeTarget(e))
+		if e.Kind == KindLink && s.Index.Form == FormImage && safedir.LeadsOutside("", name, targetOf) {
+			dirtar.MarkAsText(header)
+		}
+		if err := archive.WriteHeader(header); err != nil {
 			return err
 		}
 		if err := WriteContent(archive, s.Files, e); err != nil {
@@ -33,7 +40,7 @@ func (s *Stored) WriteArchive(w io.Writer) error {
 	return errors.Join(archive.Close(), buffered.Flush())
 }
 
-// relativeTarget returns the target of a link as one that stays inside of the directory, wherever that is unpacked.
+// relativeTarget returns the target of a link as one that stays inside of the directory, wherever that is unpacked. Text stays as it is.
 func (s *Stored) relativeTarget(link Entry) string {
 	dir := path.Dir(link.Path)
 	below, isAbsolute := strings.CutPrefix(link.Target, RootMark)
@@ -41,6 +48,8 @@ func (s *Stored) relativeTarget(link Entry) string {
 	entryAt := func(name string) Entry { return s.Index.Entries[name].Entry }
 	switch {
 	case isAbsolute:
+	case s.Index.Form == FormImage:
+		return link.Target
 	case strings.HasPrefix(full, "../"): // it leaves the directory, and returns
 		names := strings.Split(full, "/")
 		below = path.Join(names[min(2*strings.Count(full, "../"), len(names)):]...)

@@ -49,7 +49,7 @@ type Entry struct {
 	ID       keystate.FileID // an empty file has one, and no pages
 	Tag      uint64          // is random, and another one after each change of the content
 	Links    uint64          // is the same for hard links to one file; 0: it has none
-	Target   string          // of a symbolic link; it begins with RootMark if it is absolute
+	Target   string          // of a symbolic link; it begins with RootMark if it is absolute, except with FormImage
 }
 
 // RootMark stands for the key's directory, whose path may differ between nodes.

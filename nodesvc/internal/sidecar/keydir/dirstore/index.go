@@ -26,6 +26,9 @@ const usualEntrySize = 64
 const (
 	FormPlain     = 1
 	FormSandboxed = 2 // its files may name site.Config.Alias. Nodes below api.ProgramsLevel refuse it
+	// FormImage is FormSandboxed for the volumes of an image. Its links may lead into the image, so they are text that nobody follows or
+	// changes. Nodes below api.ImageLevel refuse it.
+	FormImage = 3
 )
 
 // Origin is the SHA-256 of the archive from which a directory was made. It is zero once the directory has changed.
@@ -91,7 +94,7 @@ func readIndex(stored *keystate.Directory) (*Index, error) {
 func readHead(index *keystate.Database) (head, error) {
 	page := make([]byte, PageSize)
 	err := index.ReadPage(1, page)
-	isKnownForm := page[0] == FormPlain || page[0] == FormSandboxed
+	isKnownForm := page[0] == FormPlain || page[0] == FormSandboxed || page[0] == FormImage
 	if err != nil || !isKnownForm {
 		return head{}, errors.Join(ErrIndex, err)
 	}

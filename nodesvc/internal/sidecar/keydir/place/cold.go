@@ -95,7 +95,7 @@ func (p *placement) prove(ctx context.Context, dir string) error {
 func (p *placement) isStored(wanted dirstore.Entry, info fs.FileInfo) bool {
 	if wanted.Kind == dirstore.KindLink {
 		target, err := p.root.Readlink(wanted.Path)
-		return err == nil && p.placer.StoredTarget(p.data, target) == wanted.Target
+		return err == nil && p.placer.IsTarget(p.data, target, wanted)
 	}
 	return wanted.Kind.HasContent() && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && p.hasBytes(wanted)
 }

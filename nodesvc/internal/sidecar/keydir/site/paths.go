@@ -104,4 +104,9 @@ func (s *Site) StoredTarget(dir, target string) string {
 	return target
 }
 
+// IsTarget reports whether a link in a key's directory has the target of an entry, which may be stored as text.
+func (s *Site) IsTarget(dir, target string, link dirstore.Entry) bool {
+	return target == link.Target || s.StoredTarget(dir, target) == link.Target
+}
+
 func isBelow(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
