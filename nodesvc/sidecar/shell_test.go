@@ -28,9 +28,14 @@ type openShell struct {
 
 func (p perKey) shell(size *api.WindowSize, script string) openShell {
 	p.t.Helper()
+	return p.attach(api.Shell{Command: []string{"sh", "-c", script}, Size: size})
+}
+
+func (p perKey) attach(shell api.Shell) openShell {
+	p.t.Helper()
 	body, input := io.Pipe()
 	p.t.Cleanup(func() { input.Close() })
-	go json.NewEncoder(input).Encode(api.Shell{Command: []string{"sh", "-c", script}, Size: size})
+	go json.NewEncoder(input).Encode(shell)
 	request, _ := http.NewRequest("POST", "http://"+p.sidecar.Addr()+KeyShellPath+"?key=acme", body)
 	request.Header.Set(api.HeaderActor, "ann")
 	request.Close = true

@@ -17,3 +17,17 @@ func TestSuperJournalBelowAlias(t *testing.T) {
 	f("main.db", true)
 	f("main.db-mj123456912", false)
 }
+
+// TestSuperJournalInVolume: the program of an image finds the directory's subdirectory srv at /srv.
+func TestSuperJournalInVolume(t *testing.T) {
+	for _, volume := range []string{"/srv", "/data"} {
+		dir, j := t.TempDir(), &journal{super: volume + "/main.db-mj123456912"}
+		_ = os.Mkdir(dir+volume, 0o700)
+		for _, name := range []string{"main.db", "main.db-mj123456912"} {
+			err := os.WriteFile(dir+volume+"/"+name, nil, 0o600)
+			if got := j.isCommitted(dir+"/other", Alias{dir, "/data"}); err != nil || got != (name == "main.db") {
+				t.Errorf("with %s/%s: %v, %v", volume, name, got, err)
+			}
+		}
+	}
+}

@@ -42,7 +42,7 @@ func (j *journal) isCommitted(dir string, alias Alias) bool {
 		places = []string{filepath.Join(alias.Dir, below)}
 	}
 	if alias.Path != "" { // in an image, each volume has its own path below the directory
-		places = append([]string{filepath.Join(alias.Dir, filepath.Clean("/"+j.super))}, places...)
+		places = append(places, filepath.Join(alias.Dir, filepath.Clean("/"+j.super)))
 	}
 	for _, super := range places {
 		if _, err := os.Lstat(super[:max(0, strings.LastIndex(super, "-mj"))]); err == nil && j.super != "" {

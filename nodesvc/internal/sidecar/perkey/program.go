@@ -143,7 +143,11 @@ func (a *activation) launch(port int, prepare func(*program, *exec.Cmd)) error {
 // command returns that of a recipe, with the paths and variables of a program.
 func (a *activation) command(p *program, r recipe) *exec.Cmd {
 	seen := a.pathsOf(p)
-	parts := newReplacer(portPart, strconv.Itoa(p.port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(a.key),
+	port := p.port
+	if p.image != nil { // also for an operator's command
+		port = p.image.Port
+	}
+	parts := newReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(a.key),
 		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(r.secret, releases.SecretPart))
 	var argv []string
 	for _, word := range r.command {
