@@ -146,7 +146,7 @@ func (c habitsCluster) carryLinks(a *lostArchive) {
 	c.run("export --key ann --directories " + out + "/live/{key}/")
 	c.run("export --key ann --directories " + out + "/live/{key}/")
 	a.awaitUploads(c.t, c.Cluster)
-	c.run("archive export ann --out " + out + "/archived --from " + a.URL + " --key-file " + a.keyFile)
+	c.run("archive export ann --out " + out + "/archived --from " + a.URL + " --archive-key-file " + a.keyFile)
 	for name, want := range map[string]string{"themes": "/usr/share/themes", "current": "../../usr/share/themes", "other": "/data/page"} {
 		links, _ := filepath.Glob(out + "/*/*/srv/files/" + name)
 		for _, link := range links {

@@ -28,6 +28,10 @@ const (
 	imagePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	// A front server is asked again after a frontShare-th part of the start's time so far. It logs each request that fails.
 	frontShare = 10
+	// searchDelayMin is the least time between two searches for databases outside of the volumes.
+	searchDelayMin = 5 * time.Second
+	// warnedMax is how many of these are named for one start of a program.
+	warnedMax = 5
 )
 
 // frontErrors are the statuses of a web server whose program does not respond yet.
@@ -131,15 +135,28 @@ func (a *activation) checkFront(ctx context.Context) error {
 	return err
 }
 
-// warnOfDatabases names each database once that the program has written outside of its volumes. An image without volumes has no state.
+// hasVolumes is false for an image without state, and for any other program.
+func (p *program) hasVolumes() bool { return p.image != nil && len(p.image.Volumes) > 0 }
+
+// searchForDatabases calls warnOfDatabases, and returns when to do that again: after as long as the program has run, because most programs
+// make their databases early.
+func (a *activation) searchForDatabases() <-chan time.Time {
+	if !a.program.hasVolumes() {
+		return nil
+	}
+	a.warnOfDatabases()
+	return time.After(max(searchDelayMin, time.Since(a.started)))
+}
+
+// warnOfDatabases names each database once that the program has written outside of its volumes.
 func (a *activation) warnOfDatabases() {
 	p := a.program
-	if p.image == nil || len(p.image.Volumes) == 0 {
+	if !p.hasVolumes() {
 		return
 	}
 	upper := process.UpperDir(p.run)
 	for _, name := range p.image.layers.WrittenDatabases(upper) {
-		if slices.Contains(p.image.warned, name) {
+		if len(p.image.warned) == warnedMax || slices.Contains(p.image.warned, name) {
 			continue
 		}
 		p.image.warned = append(p.image.warned, name)

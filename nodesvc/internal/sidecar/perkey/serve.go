@@ -60,7 +60,6 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	a.watchStalls()
 	close(a.ready)
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
-	a.warnOfDatabases()
 	a.watch()
 	a.noteRead()
 	a.finishRequests()
@@ -174,6 +173,7 @@ func (a *activation) watch() {
 	defer idle.Stop()
 	defer due.Stop()
 	restricted, check := a.stopIfSuspended(), a.checkTicks()
+	search := a.searchForDatabases()
 	for changed, warned := (<-chan struct{})(nil), false; ; {
 		select {
 		case <-restricted:
@@ -184,6 +184,8 @@ func (a *activation) watch() {
 			a.stop()
 		case <-check:
 			a.failIfOutdated()
+		case <-search:
+			search = a.searchForDatabases()
 		case <-idle.C:
 			idle.Reset(a.stopIfIdle())
 		case <-changed:

@@ -85,6 +85,16 @@ func (p *Process) IsEnding() bool {
 	return !exists || s.isZombie || s.flags&exitingFlag != 0 || p.HasEnded()
 }
 
+// handles reports whether the process runs, and catches a signal or waits for it. A shell that only wraps a server does neither.
+func (p *Process) handles(signal syscall.Signal) bool {
+	text := readProc(p.pid, "status")
+	has := func(field string) bool {
+		set, _ := strconv.ParseUint(append(fieldOf(text, field), "0")[0], 16, 64)
+		return set&(1<<(signal-1)) != 0
+	}
+	return !p.HasEnded() && (has("SigCgt") || has("SigBlk"))
+}
+
 // Listens reports whether the socket that listens on a TCP port is open in a member. It is also true if /proc does not say.
 func (p *Process) Listens(port int) bool {
 	sockets := listenersIn("/proc/net/tcp", port)

@@ -54,7 +54,7 @@ type Process struct {
 	members members
 	ended   chan struct{}
 	err     error // of Wait; written before ended is closed
-	// stopSignal is that of an image, and goes only to the process itself, which stops the others in its own order. 0: all get SIGTERM.
+	// stopSignal is that of an image. If the process handles it, it gets it alone, and stops the others in its own order. 0: there is none.
 	stopSignal syscall.Signal
 
 	terminated atomic.Bool // it was told to end
@@ -118,14 +118,14 @@ func (p *Process) Exit() error {
 func (p *Process) WasTerminated() bool { return p.terminated.Load() }
 
 // Terminate sends SIGTERM to all members, once. It returns when they have ended, after grace, or when ctx ends.
-// In an image, the process first gets its stop signal, and has to end. If the process has failed, it does nothing. It reports whether they have ended.
+// In an image, a process that handles its stop signal gets that first, and has to end. If the process has failed, it does nothing. It reports whether they have ended.
 func (p *Process) Terminate(ctx context.Context, grace time.Duration) (hasEnded bool) {
 	if !p.terminated.Load() {
 		if p.HasEnded() && p.err != nil {
 			return true
 		}
 		p.terminated.Store(true)
-		if p.stopSignal != 0 {
+		if p.stopSignal != 0 && p.handles(p.stopSignal) {
 			return p.terminateInOrder(ctx, grace)
 		}
 		p.Signal(syscall.SIGTERM)
@@ -133,13 +133,11 @@ func (p *Process) Terminate(ctx context.Context, grace time.Duration) (hasEnded 
 	return p.await(ctx, grace)
 }
 
-// terminateInOrder also gives the others their time, because a shell ends at the signal without passing it on.
+// terminateInOrder also gives the others their time, because a script may end without passing the signal on.
 func (p *Process) terminateInOrder(ctx context.Context, grace time.Duration) (haveEnded bool) {
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
-	if !p.HasEnded() && p.pid != 0 {
-		_ = syscall.Kill(p.pid, p.stopSignal) // it may just have ended
-	}
+	_ = syscall.Kill(p.pid, p.stopSignal) // it may just have ended
 	select {
 	case <-p.ended:
 		p.Signal(syscall.SIGTERM)

@@ -159,6 +159,23 @@ func TestStopSignal(t *testing.T) {
 	wantLine(t, lines, "second")
 }
 
+// TestStopSignalThatNobodyPassesOn: an image has inherited the signal of Apache, and a shell wraps its server.
+func TestStopSignalThatNobodyPassesOn(t *testing.T) {
+	i := imageOf(t, []string{"sh", "sleep"})
+	i.Root.StopSignal = unix.SIGWINCH
+	child := scriptInImage(`sh -c 'trap "echo saved; exit" TERM; echo ready; while :; do sleep 1 & wait; done'; :`)
+	lines := pipeOf(t, child)
+	p, err := startAlone(t, child, i)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantLine(t, lines, "ready")
+	if !p.Terminate(t.Context(), time.Minute) {
+		t.Error("it has not ended")
+	}
+	wantLine(t, lines, "saved")
+}
+
 // pipeOf gives a command an empty input, and returns the lines of its output.
 func pipeOf(t *testing.T, child *exec.Cmd) *bufio.Scanner {
 	input, inputErr := os.Open(os.DevNull)
