@@ -104,7 +104,7 @@ func (a *archive) copyFrom(input io.Reader, progress func(bytes int64)) error {
 		return err
 	}
 	defer plain.Close()
-	defer a.file.Close()
+	defer a.file.Close() // the one that it has now
 	if a.file, err = os.CreateTemp("", "stead-image-"); err != nil {
 		return err
 	}

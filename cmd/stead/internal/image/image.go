@@ -9,7 +9,7 @@ package image
 import (
 	"bufio"
 	"bytes"
-	"compress/flate"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -52,6 +52,7 @@ type Source struct {
 	// UnknownSignal is the image's stop signal if Linux has no such signal.
 	UnknownSignal string
 
+	ctx    context.Context
 	store  store
 	layers []v1.Descriptor
 }
@@ -69,7 +70,7 @@ func Open(ctx context.Context, name, architecture string, input io.Reader, progr
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{store: from, Image: api.Image{Name: shownName(name), Architecture: architecture}}
+	s := &Source{ctx: ctx, store: from, Image: api.Image{Name: shownName(name), Architecture: architecture}}
 	if err := s.describe(); err != nil {
 		s.Close()
 		return nil, err
@@ -130,16 +131,10 @@ func (s *Source) Read(index int, progress func(bytes int), use func(archive io.R
 		defer archive.Close()
 		err = use(archive)
 	}
-	if err == nil {
-		_, err = io.Copy(io.Discard, verified)
+	if s.ctx.Err() == nil { // also after an error, which may only follow from damage
+		_, _ = io.Copy(io.Discard, verified) // the verifier keeps the error
 	}
-	if verified.failure != nil { // other errors only follow from that
-		return verified.failure
-	}
-	if isCorrupt(err) {
-		return fmt.Errorf("it is damaged, and does not have its digest: %w", err)
-	}
-	return err
+	return cmp.Or(s.ctx.Err(), verified.failure, err)
 }
 
 // Close releases the Source.
@@ -166,11 +161,6 @@ var (
 	gzipMagic = []byte{0x1f, 0x8b}
 	zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
 )
-
-func isCorrupt(err error) bool {
-	_, isFlate := errors.AsType[flate.CorruptInputError](err)
-	return isFlate || errors.Is(err, gzip.ErrChecksum) || errors.Is(err, gzip.ErrHeader) || errors.Is(err, zstd.ErrCRCMismatch)
-}
 
 // readDocument returns a small part.
 func readDocument(from store, part v1.Descriptor) ([]byte, error) {

@@ -41,9 +41,6 @@ func directoriesOf(release api.Release) (names []string) {
 //
 // Unlike get, it verifies nothing, because no program can change a layer. Layers are verified each hour, and after a start has failed.
 func (f *files) getLayers(ctx context.Context, release api.Release) (layers []*placing, err error) {
-	if release.Image == nil {
-		return nil, nil
-	}
 	for i, l := range release.Image.Layers {
 		p := f.begin(directoryOfLayer(l), func(p *placing) (err error) {
 			p.isLayer = true
@@ -62,6 +59,13 @@ func (f *files) getLayers(ctx context.Context, release api.Release) (layers []*p
 		layers = append(layers, p)
 	}
 	return layers, nil
+}
+
+func pathsOf(layers []*placing) (paths []string) {
+	for _, p := range layers {
+		paths = append(paths, p.dir)
+	}
+	return paths
 }
 
 // placeLayer reads the files of a layer once if they are there, and otherwise unpacks them first.

@@ -91,10 +91,7 @@ func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 		r.Alarms = new(keyalarms.Draft)
 	}
 	if err = r.awaitFiles(ctx); err == nil {
-		r.Files = r.placed.path()
-		for _, layer := range r.layers {
-			r.Layers = append(r.Layers, layer.path())
-		}
+		r.Files, r.Layers = r.placed.path(), pathsOf(r.layers)
 		return r, nil
 	}
 	if r.End(); r.CanFallBack && ctx.Err() == nil {

@@ -21,11 +21,11 @@ func (h *Host) BeginTrial(ctx context.Context, choice releasecall.Choice) (*Run,
 	if !release.CanRun() {
 		return nil, nil
 	}
-	placed, err := h.files.get(ctx, release)
+	placed, layers, err := h.files.getAll(ctx, release)
 	if err != nil {
 		return nil, fmt.Errorf("cannot get its files: %w", err)
 	}
-	return &Run{Release: release, Files: placed.path(), Env: environment(release, nil)}, nil
+	return &Run{Release: release, Files: placed.path(), Layers: pathsOf(layers), Env: environment(release, nil)}, nil
 }
 
 // KeyWithoutProgram returns a key of this node's store that runs the sidecar's own command, or nil.

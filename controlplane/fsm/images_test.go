@@ -1,0 +1,96 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+var testDigest = strings.Repeat("ab", 32)
+
+func imageRelease(settings api.ImageSettings) api.NewRelease {
+	image := &api.Image{Name: "notes:1", ID: testDigest, Architecture: "arm64", Layers: []api.Layer{{Digest: testDigest, Size: 1}}, Settings: settings}
+	return api.NewRelease{Program: "p", Share: 100, Image: image, Pieces: []string{testDigest}}
+}
+
+func nodeFor(architecture string, boot uint64) Register {
+	r := onDisk("n1", 1, 'a', boot).Registration.WithKind(api.KindPerKey)
+	r.Meta[api.MetaDeploy], r.Meta[api.MetaImages] = "true", architecture
+	return Register{r}
+}
+
+func TestImagesNeedTheirNodesAndLevel(t *testing.T) {
+	h := managed(t, 2)
+	stage := StageRelease{imageRelease(api.ImageSettings{Command: []string{"app"}, Port: 80, Volumes: []string{}})}
+	h.must(nodeFor("", 1))
+	h.refuse(api.CodeUnsupported, stage)
+	h.must(nodeFor("amd64", 2))
+	h.refuse(api.CodeUnsupported, stage)
+	h.must(nodeFor("arm64", 3))
+	h.must(stage)
+	h.refuse(api.CodeServiceMismatch, nodeFor("", 4))
+	h.refuse(api.CodeServiceMismatch, nodeFor("amd64", 4))
+	h.must(nodeFor("arm64", 4))
+
+	stage.Pieces = append(stage.Pieces, testDigest)
+	h.refuse(api.CodeInvalid, stage)
+	for _, asked := range []api.NewRelease{stage.NewRelease, {Overrides: api.ImageSettings{Volumes: []string{}}}, {Reset: true}, {Force: true}} {
+		if level := LevelOf(Origin{}, StageRelease{asked}); level != api.ImageLevel {
+			t.Errorf("%+v needs level %d", asked, level)
+		}
+	}
+}
+
+func TestImageReleasesKeepOverrides(t *testing.T) {
+	h := managed(t, 2)
+	h.must(nodeFor("arm64", 1))
+	// f deploys, and expects the command, the user, the port and the volumes after a snapshot, or a text in the refusal.
+	f := func(asked api.NewRelease, change func(*api.NewRelease), want string) {
+		t.Helper()
+		asked.Program, asked.Share = "p", 100
+		change(&asked)
+		program, _ := ProgramsOf(h.state).Program("p")
+		if _, problem := (StageRelease{asked}).complete(program, api.ImageLevel); problem != nil {
+			if h.refuse(api.CodeInvalid, StageRelease{asked}); !strings.Contains(problem.Detail+problem.Next, want) {
+				t.Fatalf("got %v; %s, want %q", problem, problem.Next, want)
+			}
+			return
+		}
+		h.must(StageRelease{asked})
+		state, err := DecodeState(bytes.NewReader(encode(t, h.state)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		release := ProgramsOf(state).Programs[0].Release(program.Newest + 1)
+		h.must(ChangeRelease{api.ReleaseChange{Program: "p", Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
+		settings := release.ImageSettings()
+		if got := fmt.Sprintf("%v %s %d %#v", release.Command, settings.User, settings.Port, settings.Volumes); got != want {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
+	type n = api.NewRelease
+	same := func(*n) {}
+	bare := imageRelease(api.ImageSettings{Entrypoint: []string{"init"}, Command: []string{"serve"}, User: "root"})
+	whole := imageRelease(api.ImageSettings{Command: []string{"new"}, User: "app", Port: 8080, Volumes: []string{"/srv"}})
+
+	f(n{Command: []string{"app"}}, func(r *n) { r.Overrides.Port = 80 }, "add --image")
+	f(imageRelease(api.ImageSettings{}), same, "no command")
+	f(bare, same, "add --port with")
+	f(bare, func(r *n) { r.Overrides.Port = 80 }, "add --volume with")
+	f(whole, func(r *n) { r.Own = &[]string{"uploads"} }, "--own is for")
+	f(whole, func(r *n) { r.Command = []string{"{release}/app"} }, "in the image")
+	f(bare, func(r *n) { r.Overrides = api.ImageSettings{Port: 80, Volumes: []string{}} }, "[init serve] root 80 []string{}")
+	f(n{}, func(r *n) { r.Overrides.Volumes = []string{"/srv/a", "/b"} }, `[init serve] root 80 []string{"/srv/a", "/b"}`)
+	f(n{Command: []string{"debug"}}, same, `[init debug] root 80 []string{"/srv/a", "/b"}`)
+	f(whole, same, `[debug] app 80 []string{"/srv/a", "/b"}`)
+	f(n{}, func(r *n) { r.Overrides.Entrypoint = []string{"sh"} }, `[sh] app 80 []string{"/srv/a", "/b"}`)
+	f(n{Reset: true}, same, "has the volume /b")
+	f(n{Reset: true, Force: true}, same, `[new] app 8080 []string{"/srv"}`)
+	f(n{Pieces: []string{testDigest}}, same, "add --force")
+	f(n{Pieces: []string{testDigest}, Force: true}, same, "does not keep the command")
+	f(n{Pieces: []string{testDigest}, Force: true, Command: []string{"app"}}, same, "[app]  0 []string(nil)")
+	f(whole, same, "add --force")
+}
