@@ -38,7 +38,8 @@ type deployFlags struct {
 	own         []string
 	image       imageFlags
 	waits       bool
-	// isForNewKeys makes the program the default. It is for commands that start a cluster, and give their own advice.
+	relativeTo  string // the directory of an archive with a relative path; empty: the current one
+	// isForNewKeys makes the program the default, unless there is one. It is for commands that start a cluster, and give their own advice.
 	isForNewKeys bool
 }
 
@@ -109,8 +110,10 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 	if err := r.apply(api.ActivateRelease, release); err != nil {
 		return err
 	}
-	if f.isForNewKeys {
+	if f.isForNewKeys && r.list.Default() == "" {
 		return r.changeProgram(api.SetDefault)
+	} else if f.isForNewKeys {
+		return nil
 	}
 	if release.Number == 1 {
 		r.say("to give it to a key: stead keys create KEY --program %[1]s, or stead keys set KEY --program %[1]s", r.name)

@@ -18,7 +18,7 @@ func (f *deployFlags) packImage(r *rollout, finder *secrets.Finder) (*deploy.Lay
 	if err != nil {
 		return nil, err
 	}
-	source, err := image.Open(ctx, f.image.name, architecture, r.command.InOrStdin(), func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
+	source, err := image.Open(ctx, image.Locate(f.image.name, f.relativeTo), architecture, r.command.InOrStdin(), func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
 	if err != nil {
 		return nil, explainImage(f.image.name, err)
 	}

@@ -59,7 +59,7 @@ type devFlags struct {
 
 var devFlagGroups = []flagGroup{
 	{"Usual flags", "keys data-dir archive health verbose"},
-	{"Flags for a container image", imageFlagNames},
+	imageFlagGroup,
 	perKeyFlagGroup,
 	isolationFlagGroup,
 	sqliteFlagGroup,

@@ -45,12 +45,13 @@ func (f *devFlags) deployToDev(command *cobra.Command, summary dev.Summary) erro
 	if f.deploy == nil {
 		return nil
 	}
-	return deployAsDefault(command, append([]string{"--control=" + membersOf(summary)}, f.deploy...))
+	return deployAsDefault(command, new(deployFlags), append([]string{"--control=" + membersOf(summary)}, f.deploy...))
 }
 
 // deployAsDefault runs stead deploy for imageProgram, and gives that to new keys. It reads no variables as flags.
-func deployAsDefault(parent *cobra.Command, args []string) error {
-	command := newDeployCommand(&deployFlags{isForNewKeys: true})
+func deployAsDefault(parent *cobra.Command, f *deployFlags, args []string) error {
+	f.isForNewKeys = true
+	command := newDeployCommand(f)
 	command.SilenceUsage, command.SilenceErrors = true, true
 	command.SetArgs(append([]string{imageProgram}, args...))
 	command.SetIn(parent.InOrStdin())

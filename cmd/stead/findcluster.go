@@ -62,7 +62,7 @@ func (o *clientFlags) findCluster(command *cobra.Command) (err error) {
 		return nil
 	}
 	description := fmt.Sprintf("the cluster of %s at %s", origin, found.Control)
-	if named == "" {
+	if named == "" && setupOf(command) == nil { // stead setup apply has chosen its cluster already
 		switch local, address := localCluster(o.control[0]); {
 		case local == "":
 		case slices.Contains(readingCommands, strings.TrimPrefix(command.CommandPath(), "stead ")):

@@ -14,6 +14,8 @@ import (
 // imageFlagNames are those of imageFlags.
 const imageFlagNames = "image port volume user workdir entrypoint stop-signal"
 
+var imageFlagGroup = flagGroup{"Flags for a container image", imageFlagNames}
+
 // imageFlags name a container image, and override its settings. stead deploy, stead dev and stead setup init have them.
 type imageFlags struct {
 	name                              string

@@ -78,6 +78,9 @@ func applySetup(command *cobra.Command, options setup.Options) error {
 	}
 	rememberSetup(command, directory)
 	options.Build = thisBuild()
+	options.Deploy = func(flags []string) error {
+		return deployAsDefault(command, &deployFlags{relativeTo: directory.Path(".")}, flags)
+	}
 	options.Archive = archiveOf(directory.Sections[spec.Archive])
 	return directory.Apply(command.Context(), options)
 }

@@ -51,6 +51,11 @@ func TestSetupNamesMistakes(t *testing.T) {
 	f("[node]\nper-key = true", ":4: without a command")
 	f("[node]\ncommand = ['app']\nidle = '1m'", ":5: --idle needs --per-key")
 	f("[node]\ncommand = ['app']\nper-key = true\ntemplate = 'seed'", ":6: template: ")
+	f("[image]\nimage = 'notes.tar'", ":4: an image needs per-key")
+	f("[node]\nper-key = true\nallow-deploy = true\n[image]\nport = 80", ":7: the section needs image")
+	f("[image]\nimage = 'notes.tar'\nvolume = ['data']", `:5: --volume "data" is not`)
+	f("[image]\nimage = 'notes.tar'\ncommand = 'serve --all'", ":5: command is a list")
+	f("[node]\nper-key = true\nallow-deploy = true\n[image]\nport = 80\nimage = 'notes.tar'\nvolume = []\ncommand = ['a,b', '']", "<nil>")
 	f("[archive]\nurl = 's3://bucket/a'", ":4: a bucket needs")
 	f("[archive]\nkeep = '7d'", ":4: the archive needs url")
 

@@ -25,6 +25,8 @@ stead setup apply does. The command and its flags are those of stead dev, but pa
 programs get --sandbox, and --confine where the kernel allows. With --per-key --allow-deploy, you can leave the command out, and
 bring all programs with stead deploy. Without a command and --per-key, the nodes are key-value nodes.
 
+With --image, each key runs that container image. apply deploys it from this computer, as the program app.
+
 A machine is [USER@]HOST[:PORT], or an alias of your ssh. If the other machines reach it at another address, add =ADDRESS.`
 
 // The flags that init takes over from other commands, by the section to which it writes them.
@@ -37,6 +39,7 @@ const (
 
 var initSections = map[string][]string{
 	spec.Control: {"keys", initClusterFlags, initACMEFlags},
+	spec.Image:   {imageFlagNames},
 	spec.Node:    {perKeyFlagGroup.names, isolationFlagGroup.names, sqliteFlagGroup.names, initServiceFlags, initBucketFlags},
 }
 
@@ -57,6 +60,7 @@ func setupInitCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use: "init --machines LOGIN,... [flags] [-- COMMAND...]", Short: "Write stead.toml and the cluster's secrets", Long: setupInitLong,
 		Example: `  stead setup init --machines ann@web1=10.0.0.1
+  stead setup init --machines ann@web1=10.0.0.1 --keys 'host:{key}.example.com' --image registry.example.com/notes:1.4
   stead setup init --machines root@10.0.0.1,root@10.0.0.2,root@10.0.0.3 --keys 'host:{key}.example.com' \
     --acme-email ops@example.com --archive s3://bucket/prod --per-key -- pocketbase serve --http 127.0.0.1:{port} --dir {data}`,
 		Args: cobra.ArbitraryArgs, RunE: f.run,
@@ -67,12 +71,12 @@ func setupInitCommand() *cobra.Command {
 	flags.StringVar(&f.archive, "archive", "", "`URL` to which every change is archived: s3://BUCKET/PATH, or file:///PATH of a shared directory")
 	f.location = addLocationFlags(flags)
 	control, dev, node := controlCommand(), devCommand(), nodeCommand()
-	for name := range strings.FieldsSeq(strings.Join(slices.Concat(initSections[spec.Control], initSections[spec.Node]), " ")) {
+	for name := range strings.FieldsSeq(strings.Join(slices.Concat(initSections[spec.Control], initSections[spec.Node], initSections[spec.Image]), " ")) {
 		flags.AddFlag(cmp.Or(control.Flag(name), dev.Flag(name), node.Flag(name)))
 	}
 	groupFlags(command, flagGroup{"Usual flags", "machines keys package"}, flagGroup{"Flags for the certificates of domains", initACMEFlags},
-		flagGroup{"Flags for the archive", "archive endpoint region " + initBucketFlags}, perKeyFlagGroup, isolationFlagGroup, sqliteFlagGroup,
-		flagGroup{"Flags for the cluster", initClusterFlags})
+		flagGroup{"Flags for the archive", "archive endpoint region " + initBucketFlags}, imageFlagGroup, perKeyFlagGroup, isolationFlagGroup,
+		sqliteFlagGroup, flagGroup{"Flags for the cluster", initClusterFlags})
 	return command
 }
 
@@ -99,7 +103,7 @@ func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
 	if strings.Contains(f.spec.Sections[spec.Control].Get("keys"), ".localhost") {
 		f.notes = append(f.notes, "clients cannot reach the machines as .localhost: put your domain into the setting keys")
 	}
-	for _, word := range args {
+	for _, word := range f.spec.Command {
 		if info, err := os.Stat(word); err == nil && !info.IsDir() && !strings.HasPrefix(word, "/") {
 			f.notes = append(f.notes, word+" is not copied: put it on the machines, write its absolute path, and with per-key list it in shared")
 		}
@@ -149,11 +153,24 @@ func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
 			f.spec.Sections[section] = append(f.spec.Sections[section], spec.Setting{Name: name, Values: values})
 		}
 	}
+	if len(f.spec.Sections[spec.Image]) > 0 {
+		f.readImage()
+	}
 	if f.spec.Sections[spec.Node].IsOn("per-key") {
 		f.setDefault(spec.Node, "keep-deleted", keepDeletedNew)
 		f.setDefault(spec.Node, "idle", idleNew)
 	}
 	return nil
+}
+
+// readImage makes the nodes fit for an image, to which the command then belongs.
+func (f *setupInitFlags) readImage() {
+	f.setDefault(spec.Node, "per-key", "true")
+	f.setDefault(spec.Node, "allow-deploy", "true")
+	if len(f.spec.Command) > 0 {
+		command := spec.Setting{Name: "command", Values: f.spec.Command, IsList: true}
+		f.spec.Sections[spec.Image], f.spec.Command = append(f.spec.Sections[spec.Image], command), nil
+	}
 }
 
 // readVariables keeps the values of --env NAME among the secrets.
@@ -211,7 +228,7 @@ func nextSteps(s *spec.Spec, system string) (notes []string) {
 	if system != "linux" && s.Package == "" {
 		notes = append(notes, "this stead does not run on Linux: set package in stead.toml to a .deb or a binary that does; see docs/operating/install.md#from-a-mac")
 	}
-	if s.HasSidecar() && len(s.Command) == 0 {
+	if s.HasSidecar() && len(s.Command) == 0 && len(s.Sections[spec.Image]) == 0 {
 		notes = append(notes, "after apply, bring a program with stead deploy NAME, and give it to new keys with stead programs default NAME")
 	}
 	control := s.Sections[spec.Control]

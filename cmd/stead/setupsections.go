@@ -20,7 +20,9 @@ import (
 
 // checkSpec checks each section of stead.toml with the flags of its command, as far as that is possible away from the machines.
 func checkSpec(s *spec.Spec) error {
-	sections := map[string]func() spec.Command{spec.Control: controlSection, spec.Node: sidecarSection, spec.Proxy: proxySection, spec.Archive: archiveSection}
+	sections := map[string]func() spec.Command{
+		spec.Control: controlSection, spec.Node: sidecarSection, spec.Image: imageSection, spec.Proxy: proxySection, spec.Archive: archiveSection,
+	}
 	if !s.HasSidecar() {
 		sections[spec.Node] = nodeSection
 	}
@@ -73,6 +75,20 @@ func sidecarSection() spec.Command {
 			_, err = sqlite.ParsePattern(strings.NewReplacer("{data}", "/data", "{id}", "m1").Replace(pattern))
 		}
 		return cmp.Or(err, checkLogLevel(flags))
+	}}
+}
+
+func imageSection() spec.Command {
+	var image imageFlags
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	image.add(flags)
+	flags.StringArray("command", nil, "")
+	return spec.Command{Name: "for an image, stead deploy", Flags: flags, Validate: func() error {
+		if image.name == "" || image.name == "-" {
+			return errors.New(`the section needs image = "REFERENCE", or the path of an archive`)
+		}
+		_, err := image.read()
+		return err
 	}}
 }
 

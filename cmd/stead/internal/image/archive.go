@@ -39,13 +39,27 @@ var (
 	namedByDigest = regexp.MustCompile(`(?:^|[/:])([0-9a-f]{64})(?:\.json)?$`)
 )
 
-// isArchive is false for a directory with a program's source, which often has the name of its image.
-func isArchive(name string) bool {
+func isArchive(name string) bool { return existsAsArchive(name) || fileName.MatchString(name) }
+
+// existsAsArchive is false for a directory with a program's source, which often has the name of its image.
+func existsAsArchive(name string) bool {
 	info, err := os.Stat(name)
 	if err == nil && info.IsDir() {
 		_, err = os.Stat(filepath.Join(name, layoutName))
 	}
-	return err == nil || fileName.MatchString(name)
+	return err == nil
+}
+
+// Locate returns the name for Open of an image that a file in a directory names.
+func Locate(name, dir string) string {
+	if dir == "" || filepath.IsAbs(name) {
+		return name
+	}
+	inDir, err := filepath.Abs(filepath.Join(dir, name))
+	if err == nil && (existsAsArchive(inDir) || fileName.MatchString(name)) {
+		return inDir
+	}
+	return name
 }
 
 // shownName leaves the operator's directories out of the list of releases.

@@ -33,6 +33,7 @@ type Options struct {
 	Recover           bool                        // give up machines that the cluster cannot do without
 	Timeout           time.Duration               // for each script, with its repetitions
 	Confirm           func(question string) error // is called before a plan that removes or undoes something
+	Deploy            func(flags []string) error  // runs stead deploy for the file's image
 	Stdout, Stderr    io.Writer                   // for the plan and the doctor's report; for progress
 }
 

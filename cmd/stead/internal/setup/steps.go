@@ -39,6 +39,9 @@ func (a *applier) listWorking(ctx context.Context, survey plan.Step) (string, er
 }
 
 func (a *applier) follow(ctx context.Context, step plan.Step, survey func() (string, error)) error {
+	if step.Deploy != nil {
+		return a.Deploy(step.Deploy)
+	}
 	if _, err := a.runAll(ctx, step, step.Before); err != nil {
 		return err
 	}

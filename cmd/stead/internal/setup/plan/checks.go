@@ -77,7 +77,8 @@ func (p *planner) checkMachine(m spec.Machine) error {
 		isTaken := f.has("port", port) || f.has("loopback-port", port) && host != m.Address
 		check(isTaken, "has another program on port %s; below [proxy] and [node], listen or admin-listen can name other ports", port)
 	}
-	if node.IsOn("per-key") && !node.Has("confine") && !confines {
+	hasOnlyImage := len(p.Command) == 0 && len(p.Sections[spec.Image]) > 0 // which has a network of its own
+	if node.IsOn("per-key") && !node.Has("confine") && !confines && !hasOnlyImage {
 		p.note("the programs on %s are not confined, and can connect to each other; from Linux 6.12 on, you can set confine = true", m.Name)
 	}
 	return errors.Join(problems...)

@@ -70,6 +70,7 @@ type Step struct {
 	NeedsSurvey bool     // the input is what Plan.Survey has printed
 	Warns       bool     // what the scripts write to stderr is shown
 	Founds      bool     // the cluster exists afterwards
+	Deploy      []string // unless nil, this computer runs stead deploy with these flags, and no machine runs a script
 }
 
 // Stage says how far a plan gets. Unless it is the last one, the plan for a later stage follows.
@@ -239,6 +240,7 @@ func (p *planner) converge() {
 	if len(p.Steps) > 0 || p.Cluster.Slots[api.SlotDegraded] > 0 {
 		p.order("wait until all slots have their replicas", p.awaitReplicas())
 	}
+	p.deployImage()
 }
 
 // chooseMembers keeps the members where they are, and adds others in the order of the file.

@@ -98,6 +98,7 @@ func (s *Setting) set(flags *pflag.FlagSet, section string) error {
 			return errors.New("its values cannot have commas or double quotes")
 		case section == Proxy && (strings.Contains(value, "\n") || strings.Contains(value, `"`) && strings.Contains(value, "'")):
 			return errors.New("a proxy's setting has one line, and at most one kind of quotes")
+		case section == Image: // its paths are in the image
 		case s.Name == "error-pages" && value == "builtin":
 		case isRelative && (what == "directory" || s.Name == "shared" || s.Name == "access-log-file"):
 			return fmt.Errorf("%q must be an absolute path on the machines", api.Truncate(value))
@@ -110,7 +111,7 @@ func (s *Setting) set(flags *pflag.FlagSet, section string) error {
 
 // checkTogether checks what concerns several sections.
 func (s *Spec) checkTogether() error {
-	control, node, archive := s.Sections[Control], s.Sections[Node], s.Sections[Archive]
+	control, node, image, archive := s.Sections[Control], s.Sections[Node], s.Sections[Image], s.Sections[Archive]
 	for _, setting := range slices.Concat(control, s.Sections[Proxy]) {
 		isSecret := slices.Contains([]string{"client-tls-key", "token-file", "webhook-key-file"}, setting.Name)
 		if isSecret && node.IsOn("per-key") && path.IsAbs(setting.Values[0]) && !strings.HasPrefix(path.Clean(setting.Values[0]), "/etc/stead/") {
@@ -124,6 +125,8 @@ func (s *Spec) checkTogether() error {
 		}
 	}
 	switch kind, replicas := s.Kind(), s.Replicas(0); {
+	case len(image) > 0 && !(node.IsOn("per-key") && node.IsOn("allow-deploy") && node.IsOn("sandbox")):
+		return Mistake(image[0].Line, "an image needs per-key, allow-deploy and sandbox below [node]")
 	case s.HasSidecar() && len(s.Command) == 0 && !node.IsOn("allow-deploy"):
 		return Mistake(node.Find("per-key").Line, "without a command, per-key needs allow-deploy: the cluster then only runs releases")
 	case kind.Validate() != nil:

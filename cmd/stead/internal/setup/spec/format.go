@@ -20,6 +20,7 @@ var sectionComments = map[string]string{
 	Control: "Flags of stead control.",
 	Node:    "The service's command, which the machines must have and run in /, and flags of stead sidecar.\n# Without a command or per-key, flags of stead node.",
 	Proxy:   "Flags of stead proxy. It listens on the ports 80 and 443, and refuses the alarms of clients.",
+	Image:   "The container image of the program app, and flags of stead deploy for it. apply deploys it when this section changes.",
 	Archive: "The url and flags of stead archive enable.",
 }
 
@@ -43,6 +44,9 @@ func (s *Spec) Format() []byte {
 	}
 	for _, name := range sectionNames {
 		section := s.Sections[name]
+		if name == Image && len(section) == 0 {
+			continue
+		}
 		text = fmt.Appendf(text, "\n# %s\n[%s]\n", sectionComments[name], name)
 		if name == Node && len(s.Command) > 0 {
 			text = append(text, Setting{Name: "command", Values: s.Command, IsList: true}.format()...)
@@ -50,7 +54,7 @@ func (s *Spec) Format() []byte {
 		for _, setting := range section {
 			text = append(text, setting.format()...)
 		}
-		if section.IsOn("per-key") && !section.Has("confine") && !section.Has("allow-port") {
+		if section.IsOn("per-key") && !section.Has("confine") && !section.Has("allow-port") && len(s.Sections[Image]) == 0 {
 			text = append(text, confineComment...)
 		}
 	}

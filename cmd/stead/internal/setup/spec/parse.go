@@ -142,6 +142,8 @@ func (p *parser) readSetting(section string, e entry) error {
 		return fmt.Errorf("%s is already set in line %d", setting.Name, earlier.Line)
 	case setting.Name == "package":
 		return errPackageBelow
+	case section == Image && setting.Name == "command" && !setting.IsList:
+		return errors.New(`command is a list of words in quotes, such as ["serve", "--verbose"]`)
 	case section != Node || e.name != "command":
 		p.Sections[section] = append(p.Sections[section], setting)
 	case !setting.IsList || len(values) == 0 || values[0] == "" || slices.ContainsFunc(values, isNoText):

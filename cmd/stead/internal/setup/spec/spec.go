@@ -26,10 +26,11 @@ const (
 	Node    = "node"
 	Proxy   = "proxy"
 	Archive = "archive"
+	Image   = "image"
 )
 
 // sectionNames has them in the order of a new file.
-var sectionNames = []string{Control, Node, Proxy, Archive}
+var sectionNames = []string{Control, Node, Image, Proxy, Archive}
 
 // Spec describes a cluster.
 type Spec struct {

@@ -1,0 +1,41 @@
+package plan
+
+import (
+	"strings"
+
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// deployImage deploys the file's image if no apply with these settings of it has ended well. It leaves the image out if only other
+// settings have changed, because stead deploy may have brought a later one. A rebuilt cluster gets its releases from the lost one.
+func (p *planner) deployImage() {
+	section := p.Sections[spec.Image]
+	if len(section) == 0 || p.Rebuilds {
+		return
+	}
+	hasChanged := p.Settings["["+spec.Node+"] health"].Trying
+	for name, setting := range p.Settings {
+		hasChanged = hasChanged || setting.Trying && strings.HasPrefix(name, "["+spec.Image+"] ")
+	}
+	if !hasChanged {
+		return
+	}
+	isNewImage := p.Settings["["+spec.Image+"] image"].Trying
+	title, flags := "deploy the current image with its new settings", []string{"--reset", "--health=" + p.Sections[spec.Node].Get("health")}
+	if isNewImage {
+		title = "deploy " + section.Get("image") + ", and try it on each machine"
+	}
+	for _, setting := range section {
+		if setting.Name == "command" || setting.Name == "image" && !isNewImage {
+			continue
+		}
+		if len(setting.Values) == 0 { // an empty list
+			flags = append(flags, "--"+setting.Name+"=")
+		}
+		for _, value := range setting.Values {
+			flags = append(flags, "--"+setting.Name+"="+value)
+		}
+	}
+	flags = append(append(flags, "--"), section.Find("command").Values...)
+	p.Steps = append(p.Steps, Step{Title: title, Deploy: flags})
+}
