@@ -52,6 +52,7 @@ var importRules = []importRule{
 	{from: "", except: []string{"dataplane/floating/netif"}, to: "github.com/vishvananda/", direct: true, reason: "only dataplane/floating/netif changes the addresses of the host"},
 	{from: "", except: []string{"internal/archive/bucket"}, to: "github.com/minio/", direct: true, reason: "only internal/archive/bucket speaks S3; other packages use a Bucket"},
 	{from: "", except: []string{"controlplane/internal/issuer"}, to: "github.com/mholt/", direct: true, reason: "only the leader's issuer speaks ACME, so that no handshake can cause an order"},
+	{from: "", except: []string{"cmd/stead/internal/image", "tests"}, to: "github.com/google/go-containerregistry", direct: true, reason: "only the command reads images, so that no node depends on a registry"},
 	{from: "controlplane/dns", to: "controlplane/fsm", reason: "DNS responds from rosters and works without a leader; it does not need the replicated state"},
 	{from: "controlplane/dns", to: "controlplane/consensus", reason: "DNS responds from rosters and works without a leader; it does not need Raft"},
 	{from: "", except: []string{"dataplane/admin", "dataplane/inbound", "tests"}, to: "github.com/valyala/fasthttp", direct: true, reason: "fasthttp serves the proxy's two ports; other servers use net/http, which notices a client that disconnects"},

@@ -38,7 +38,8 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	s.releases = releases.New(releases.Config{
 		IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger,
 		HasSandbox: s.config.PerKey.Sandbox, IsWritable: os.Geteuid() == 0 && !s.config.PerKey.Sandbox && !s.config.PerKey.Confine,
-		Reserve: func(size uint64) uint64 { return fulldisk.Reserve(config.DiskReserve, size) },
+		Reserve:    func(size uint64) uint64 { return fulldisk.Reserve(config.DiskReserve, size) },
+		CheckImage: func(release api.Release, layers []string) error { return s.programs.CheckImage(release, layers) },
 		Damaged: func(path string) {
 			s.auditor.ReportVanished(audit.Loser{Path: path, Name: filepath.Base(path)}, "this file of a release has changed, is gone, or cannot be read")
 		},

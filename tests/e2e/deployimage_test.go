@@ -246,6 +246,7 @@ func TestBadImages(t *testing.T) {
 	if left, _ := os.ReadDir(outside); len(left) > 0 {
 		t.Errorf("outside is %v", left)
 	}
+	c.deploy(1, "--user nobody", "no key has got the release", "nobody", "--user")
 	c.want("ann/", "1||a|")
 }
 

@@ -50,6 +50,8 @@ type Config struct {
 	Security   transport.Security // of requests to other nodes
 	Logger     *slog.Logger
 	Damaged    func(path string) // tells the operator of a file that has changed on the disk, and is unpacked again
+	// CheckImage returns a problem if keys could not run an image with some layers on this node.
+	CheckImage func(release api.Release, layers []string) error
 	// Reserve returns how many bytes of a disk with some size must stay free.
 	Reserve func(diskSize uint64) uint64
 }

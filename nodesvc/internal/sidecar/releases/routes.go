@@ -71,11 +71,15 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	program, _ := h.node.Programs().Program(asked.Program)
 	release := program.Release(asked.Release)
-	placed, _, err := h.files.getAll(ctx, release)
+	placed, layers, err := h.files.getAll(ctx, release)
 	if secret := h.files.secretIn(release); err == nil && secret != nil { // a deploy without --dir, or by an earlier version of stead
 		err = fmt.Errorf("%w, and deploy that with --dir", secret)
 	}
-	if err == nil && release.Number > 0 && release.Image == nil {
+	if err == nil && release.Image != nil {
+		if problem := h.CheckImage(release, pathsOf(layers)); problem != nil {
+			return problem
+		}
+	} else if err == nil && release.Number > 0 {
 		dir := placed.path()
 		for _, own := range release.Own {
 			if problem := h.checkOwn(dir, own); problem != nil {
