@@ -51,9 +51,9 @@ func (f *devFlags) deployToDev(command *cobra.Command, summary dev.Summary) erro
 // deployAsDefault runs stead deploy for imageProgram, and gives that to new keys. It reads no variables as flags.
 func deployAsDefault(parent *cobra.Command, f *deployFlags, args []string) error {
 	f.isForNewKeys = true
-	command := newDeployCommand(f)
-	command.SilenceUsage, command.SilenceErrors = true, true
-	command.SetArgs(append([]string{imageProgram}, args...))
+	command := &cobra.Command{Use: "stead", SilenceUsage: true, SilenceErrors: true}
+	command.AddCommand(newDeployCommand(f))
+	command.SetArgs(append([]string{"deploy", imageProgram}, args...))
 	command.SetIn(parent.InOrStdin())
 	command.SetOut(io.Discard)
 	command.SetErr(parent.ErrOrStderr())

@@ -13,6 +13,9 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 )
 
+// exposedMax is how many ports a release lists. An image may expose a range of thousands.
+const exposedMax = 16
+
 // takeConfig sets what the image says about its program. It leaves the port and the volumes unset if they are unclear.
 func (s *Source) takeConfig(config v1.Config) {
 	image, settings := &s.Image, &s.Image.Settings
@@ -50,7 +53,8 @@ func tcpPorts(exposed map[string]struct{}) (ports []int) {
 		}
 	}
 	slices.Sort(ports)
-	return slices.Compact(ports)
+	ports = slices.Compact(ports)
+	return ports[:min(len(ports), exposedMax)]
 }
 
 // usableVolumes leaves out those of the kernel, such as /sys/fs/cgroup.

@@ -30,6 +30,9 @@ const (
 	sumName   = "sum" // the digest of the files when they were unpacked
 )
 
+// removedPrefix begins the name of a directory that is being removed.
+const removedPrefix = "removed-"
+
 // files keeps the files of releases on the disk. Nothing is synced: each process compares them with their sum before it uses them, which
 // also finds what a disk or a program has changed. Afterwards it keeps verifying them (verify.go).
 type files struct {
@@ -211,8 +214,20 @@ func examine(dir string) (sum []byte, secret *secrets.Found, err error) {
 	return digest.Sum(nil), secret, err
 }
 
-// sweep removes the files that no release has.
-func (f *files) sweep(current func() api.ProgramList) (err error) {
+// sweep removes the files that no release has. Keys can start meanwhile: a layer may take seconds.
+func (f *files) sweep(current func() api.ProgramList) error {
+	err := f.setAside(current)
+	entries, _ := os.ReadDir(f.dir) // there may be none
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), removedPrefix) {
+			err = errors.Join(err, safedir.RemoveAll(filepath.Join(f.dir, entry.Name())))
+		}
+	}
+	return err
+}
+
+// setAside renames the directories that no release has.
+func (f *files) setAside(current func() api.ProgramList) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	list, isNeeded := current(), make(map[string]bool)
@@ -228,9 +243,14 @@ func (f *files) sweep(current func() api.ProgramList) (err error) {
 	}
 	entries, _ := os.ReadDir(f.dir) // there may be none
 	for _, entry := range entries {
-		if p := f.placed[entry.Name()]; !isNeeded[entry.Name()] && (p == nil || chans.IsClosed(p.done)) {
-			delete(f.placed, entry.Name())
-			err = errors.Join(err, safedir.RemoveAll(filepath.Join(f.dir, entry.Name())))
+		name := entry.Name()
+		isBusy := f.placed[name] != nil && !chans.IsClosed(f.placed[name].done)
+		if isNeeded[name] || isBusy || strings.HasPrefix(name, removedPrefix) {
+			continue
+		}
+		delete(f.placed, name)
+		if path := filepath.Join(f.dir, name); os.Rename(path, filepath.Join(f.dir, removedPrefix+name)) != nil { // as on a full disk
+			err = errors.Join(err, safedir.RemoveAll(path))
 		}
 	}
 	return err
