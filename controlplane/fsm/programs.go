@@ -200,7 +200,7 @@ func (c StageRelease) complete(program api.Program, level int) (r api.Release, p
 	case len(r.Pieces) == 0 && strings.Contains(words, "{release}"):
 		problem = api.NewProblem(api.CodeInvalid, "{release} stands for files, and the release has none").WithNext("add --dir")
 	case len(c.Pieces) == 0 && len(r.Pieces) > 0 && !isBaseCurrent:
-		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which files to keep", program.Newest).WithNext("add " + filesFlag)
+		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which files to keep", program.Newest).WithNext("add %s", filesFlag)
 	case len(c.Pieces) == 0 && len(c.Command) == 0 && !isBaseCurrent:
 		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which command to keep", program.Newest).WithNext("give it after --")
 	}

@@ -22,6 +22,8 @@ const (
 	archiveMax = 32 << 30
 	// membersMax limits the files in an archive.
 	membersMax = 10_000
+	// tarBlockSize divides the size of a whole archive.
+	tarBlockSize = 512
 )
 
 // Names in an archive.
@@ -144,6 +146,10 @@ func (a *archive) list() error {
 	links, whole := make(map[string]string), io.NewSectionReader(a.file, 0, 1<<62)
 	for reader, count := tar.NewReader(whole), 0; count < membersMax; count++ {
 		header, err := reader.Next()
+		offset, _ := whole.Seek(0, io.SeekCurrent) // it never fails
+		if err == io.EOF && offset%tarBlockSize != 0 {
+			err = io.ErrUnexpectedEOF
+		}
 		if err == io.EOF {
 			for name, target := range links {
 				a.members[name] = a.members[target]
@@ -154,7 +160,6 @@ func (a *archive) list() error {
 		}
 		switch name := path.Clean(header.Name); header.Typeflag {
 		case tar.TypeReg:
-			offset, _ := whole.Seek(0, io.SeekCurrent) // it never fails
 			a.members[name] = io.NewSectionReader(a.file, offset, header.Size)
 		case tar.TypeSymlink:
 			links[name] = path.Join(path.Dir(name), header.Linkname)

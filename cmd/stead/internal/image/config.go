@@ -1,7 +1,6 @@
 package image
 
 import (
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -59,11 +58,12 @@ func tcpPorts(exposed map[string]struct{}) (ports []int) {
 
 // usableVolumes leaves out those of the kernel, such as /sys/fs/cgroup.
 func usableVolumes(declared map[string]struct{}) (volumes []string) {
-	for _, name := range slices.Sorted(maps.Keys(declared)) {
+	for name := range declared {
 		if volume := path.Join("/", name); api.CanBeVolume(volume) {
 			volumes = append(volumes, volume)
 		}
 	}
+	slices.Sort(volumes)
 	return Outermost(volumes)
 }
 
