@@ -65,6 +65,8 @@ func newDeployCommand(f *deployFlags) *cobra.Command {
 	f.variables.add(flags, &f.asked.VariableChange, true)
 	addCanaryFlag(flags, &f.asked.Share)
 	omitVariables(flags)
+	groupFlags(command, flagGroup{"Usual flags", "wait canary message health env env-file unset force"}, flagGroup{"Flags for files", "dir own"},
+		flagGroup{imageFlagGroup.title, imageFlagNames + " reset"})
 	command.RunE = newOperator(command).withRollout(f.run)
 	return command
 }

@@ -15,12 +15,14 @@ const environmentLong = `Each flag --foo-bar can also be set as STEAD_FOO_BAR in
 These flags have another variable, or none:
 
   archive history --before   STEAD_AFTER
-  deploy --canary --dir --env --env-file --health --message --own --unset --wait  none
+  deploy --canary --dir --env --env-file --force --health --message --own --reset --unset --wait  none
+  deploy --entrypoint --image --port --stop-signal --user --volume --workdir  none
+  dev --entrypoint --image --port --stop-signal --user --volume --workdir  none
   dev --output               none
   export --out               none
   keys create --always-awake --env --env-file --program --release --settings  none
   keys each --no-wait        STEAD_DETACH
-  keys exec --interactive --tty  none
+  keys exec --interactive --live --tty  none
   keys set --always-awake --env --env-file --force --program --release --settings --unset  none
   members add --timeout      STEAD_WAIT
   members replace --timeout  STEAD_WAIT
@@ -29,6 +31,7 @@ These flags have another variable, or none:
   programs rollback --key --release --undo --with-data  none
   proxy --keys               STEAD_KEY
   restore --replace          STEAD_OVER
+  setup init --entrypoint --image --port --stop-signal --user --volume --workdir  none
   slots check --timeout      STEAD_WAIT
   snapshot save --replace    STEAD_FORCE
 

@@ -186,7 +186,7 @@ func TestImagesCostWhatChanges(t *testing.T) {
 func (c *imageCluster) pieceSize(digest string) int {
 	list, err := c.Client.Nodes(c.t.Context())
 	for _, node := range list.Nodes {
-		if got := must(c.t, http.MethodGet, "http://"+node.Address+releasecall.PieceTarget(digest, 0), nil); got.status == http.StatusOK {
+		if got := must(c.t, http.MethodGet, "http://"+node.Address+releasecall.PieceTarget(digest, 0), nil, api.HeaderActor, "test"); got.status == http.StatusOK {
 			return len(got.body)
 		}
 	}
