@@ -77,7 +77,7 @@ func (u *unpacker) writeFile(entry Entry) error {
 func (u *unpacker) finish() error {
 	for _, entry := range u.removals {
 		if err := u.hideLower(entry.Path); err != nil {
-			return fmt.Errorf("cannot mark %q as removed, which needs Linux 5.11 and a file system such as ext4 or XFS: %w", entry.Path, err)
+			return fmt.Errorf("cannot mark %q as removed, which needs a file system such as ext4 or XFS, not overlayfs or NFS: %w", entry.Path, err)
 		}
 	}
 	for _, entry := range u.dirs {

@@ -28,6 +28,9 @@ func TestSetupImage(t *testing.T) {
 		return
 	}
 	l := startMachines(t, debian)
+	for _, m := range l.machines { // their roots are overlays, which cannot hold another one
+		m.run(t, "mkdir /var/lib/stead && mount -t tmpfs -o mode=755 disk /var/lib/stead")
+	}
 	allowOnlySSHAndWeb(t)
 	registry, program := tinyimage.StartRegistry(t), []byte(readFile(t, filepath.Join(os.Getenv(packagesVariable), "program")))
 	l.environment = append(l.environment, "DOCKER_CONFIG="+tinyimage.DockerConfig(t, registry.Address, tinyimage.Password))

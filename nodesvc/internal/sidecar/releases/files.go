@@ -241,7 +241,9 @@ func (f *files) setAside(current func() api.ProgramList) (err error) {
 			}
 		}
 	}
-	entries, _ := os.ReadDir(f.dir) // there may be none
+	root, _ := safedir.Open(f.dir) // there may be none
+	defer root.Close()
+	entries, _ := root.List(".")
 	for _, entry := range entries {
 		name := entry.Name()
 		isBusy := f.placed[name] != nil && !chans.IsClosed(f.placed[name].done)
@@ -249,8 +251,8 @@ func (f *files) setAside(current func() api.ProgramList) (err error) {
 			continue
 		}
 		delete(f.placed, name)
-		if path := filepath.Join(f.dir, name); os.Rename(path, filepath.Join(f.dir, removedPrefix+name)) != nil { // as on a full disk
-			err = errors.Join(err, safedir.RemoveAll(path))
+		if root.Rename(name, root, removedPrefix+name) != nil { // as on a full disk
+			err = errors.Join(err, safedir.RemoveAll(filepath.Join(f.dir, name)))
 		}
 	}
 	return err

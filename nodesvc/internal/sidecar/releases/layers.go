@@ -2,6 +2,7 @@ package releases
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -71,10 +72,11 @@ func pathsOf(layers []*placing) (paths []string) {
 // placeLayer reads the files of a layer once if they are there, and otherwise unpacks them first.
 func (f *files) placeLayer(base string, l api.Layer, pieces []string) (manifest, error) {
 	dir, sumPath := filepath.Join(base, filesName), filepath.Join(base, sumName)
-	stored, _ := os.ReadFile(sumPath) // without it, the layer is unpacked again
+	stored := make([]byte, sha256.Size)
+	_, err := safedir.Trusted.ReadStart(sumPath, stored)
+	wasComplete := err == nil
 	var former manifest
-	if stored != nil {
-		var err error
+	if wasComplete {
 		if former, err = readManifest(dir); err == nil && bytes.Equal(former.digest(), stored) {
 			return former, nil
 		}
@@ -83,15 +85,21 @@ func (f *files) placeLayer(base string, l api.Layer, pieces []string) (manifest,
 	if err != nil {
 		return now, errors.Join(err, safedir.RemoveAll(base))
 	}
-	if path := now.differingIn(former); stored != nil && path != "" {
+	if path := now.differingIn(former); wasComplete && path != "" {
 		f.damaged(filepath.Join(dir, path), filepath.Base(base))
 	}
-	return now, os.WriteFile(sumPath, now.digest(), 0o600)
+	sum, err := safedir.Trusted.OpenFile(sumPath, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return now, err
+	}
+	_, err = sum.Write(now.digest())
+	return now, errors.Join(err, sum.Close())
 }
 
 func (f *files) unpackLayer(base string, l api.Layer, pieces []string) (manifest, error) {
 	dir := filepath.Join(base, filesName)
-	if err := errors.Join(safedir.RemoveAll(base), os.MkdirAll(dir, 0o700)); err != nil {
+	_ = safedir.Trusted.Mkdir(f.dir, 0o700) // it may exist
+	if err := cmp.Or(safedir.RemoveAll(base), safedir.Trusted.Mkdir(base, 0o700), safedir.Trusted.Mkdir(dir, 0o700)); err != nil {
 		return manifest{}, err
 	}
 	if err := f.checkRoom(l.Room); err != nil {
@@ -119,7 +127,7 @@ func (f *files) checkRoom(needed int64) error {
 	size, free := disk.Blocks*uint64(disk.Bsize), disk.Bavail*uint64(disk.Bsize)
 	spare := free - min(free, f.reserve(size))
 	if uint64(needed) > spare {
-		return fmt.Errorf("it needs %s, and the disk has %s beyond its reserve", humanize.IBytes(uint64(needed)), humanize.IBytes(spare))
+		return fmt.Errorf("it needs %s, and the disk has %s beyond its reserve", humanize.Bytes(uint64(needed)), humanize.Bytes(spare))
 	}
 	return nil
 }
