@@ -52,8 +52,9 @@ func (p *planner) resolve(m spec.Machine) resolved {
 		return p.Applied[confineOn(m.Name)].Value
 	}
 	r := resolved{shared: slices.DeleteFunc(NamedPaths(p.Spec), func(named string) bool { return !f.has("named", named) })}
+	needsLandlock := node.Has("allow-port") && !node.IsOn("own-network")
 	switch choice := cmp.Or(node.Get("confine"), had(m)); {
-	case !node.Has("confine") && (node.Has("allow-port") || node.IsOn("more-ports")):
+	case !node.Has("confine") && (needsLandlock || node.IsOn("more-ports")):
 		r.confines = true
 	case choice != "":
 		r.confines = choice == "true"
