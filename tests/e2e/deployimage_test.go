@@ -125,6 +125,11 @@ func TestImagesNeedNoRegistry(t *testing.T) {
 	c.run("backup --out " + saved)
 	a.awaitUploads(t, c.Cluster)
 	awaitArchivedRelease(t, a, 4)
+	primary := c.awaitProcess("ann", isAwake).Replicas[0].Node
+	c.sidecars[slices.IndexFunc(c.sidecars, func(p *cluster.Process) bool { return p.Name == string(primary) })].Kill()
+	wait.For(t, "another node to serve the key", func() bool {
+		return string(must(t, http.MethodGet, c.url("ann/"), nil).body) == "4|three|a b c|pro|"
+	})
 	for _, sidecar := range c.sidecars {
 		sidecar.Kill()
 	}

@@ -219,6 +219,16 @@ func TestBadRegistries(t *testing.T) {
 
 	t.Setenv("DOCKER_CONFIG", tinyimage.DockerConfig(t, address, "wrong"))
 	f("/notes:1", address+" wants another login")
+
+	current.Store(nil)
+	dir := os.Getenv("DOCKER_CONFIG")
+	helper := fmt.Sprintf("#!/bin/sh\necho '{\"Username\": %q, \"Secret\": %q}'\n", tinyimage.User, tinyimage.Password)
+	t.Setenv("PATH", dir)
+	err := errors.Join(os.WriteFile(dir+"/docker-credential-test", []byte(helper), 0o700), os.WriteFile(dir+"/config.json", []byte(`{"credsStore": "test"}`), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f("/notes:1", "<nil>")
 }
 
 type transportFunc func(*http.Request) (*http.Response, error)
