@@ -85,14 +85,15 @@ func (p *Process) IsEnding() bool {
 	return !exists || s.isZombie || s.flags&exitingFlag != 0 || p.HasEnded()
 }
 
-// handles reports whether the process runs, and catches a signal or waits for it. A shell that only wraps a server does neither.
-func (p *Process) handles(signal syscall.Signal) bool {
+// heeds reports whether the process runs, and would not ignore a signal. A shell around a server ignores SIGWINCH, and bash also SIGQUIT.
+func (p *Process) heeds(signal syscall.Signal) bool {
 	text := readProc(p.pid, "status")
 	has := func(field string) bool {
 		set, _ := strconv.ParseUint(append(fieldOf(text, field), "0")[0], 16, 64)
 		return set&(1<<(signal-1)) != 0
 	}
-	return !p.HasEnded() && (has("SigCgt") || has("SigBlk"))
+	isIgnored := has("SigIgn") || signal == syscall.SIGWINCH && !has("SigCgt")
+	return len(text) > 0 && !p.HasEnded() && !isIgnored
 }
 
 // Listens reports whether the socket that listens on a TCP port is open in a member. It is also true if /proc does not say.

@@ -26,7 +26,7 @@ func startTree(*exec.Cmd, Isolation, string) (*Process, error) { return nil, err
 // IsEnding reports whether the process has ended.
 func (p *Process) IsEnding() bool { return p.HasEnded() }
 
-func (*Process) handles(syscall.Signal) bool { return false }
+func (*Process) heeds(syscall.Signal) bool { return false }
 
 // Listens returns true.
 func (*Process) Listens(int) bool { return true }

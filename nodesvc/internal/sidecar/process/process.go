@@ -54,7 +54,7 @@ type Process struct {
 	members members
 	ended   chan struct{}
 	err     error // of Wait; written before ended is closed
-	// stopSignal is that of an image. If the process handles it, it gets it alone, and stops the others in its own order. 0: there is none.
+	// stopSignal is that of an image. Unless the process ignores it, it gets it alone, and stops the others in its own order. 0: there is none.
 	stopSignal syscall.Signal
 
 	terminated atomic.Bool // it was told to end
@@ -118,14 +118,14 @@ func (p *Process) Exit() error {
 func (p *Process) WasTerminated() bool { return p.terminated.Load() }
 
 // Terminate sends SIGTERM to all members, once. It returns when they have ended, after grace, or when ctx ends.
-// In an image, a process that handles its stop signal gets that first, and has to end. If the process has failed, it does nothing. It reports whether they have ended.
+// In an image, a process that heeds its stop signal gets that first, and has to end. If the process has failed, it does nothing. It reports whether they have ended.
 func (p *Process) Terminate(ctx context.Context, grace time.Duration) (hasEnded bool) {
 	if !p.terminated.Load() {
 		if p.HasEnded() && p.err != nil {
 			return true
 		}
 		p.terminated.Store(true)
-		if p.stopSignal != 0 && p.handles(p.stopSignal) {
+		if p.stopSignal != 0 && p.heeds(p.stopSignal) {
 			return p.terminateInOrder(ctx, grace)
 		}
 		p.Signal(syscall.SIGTERM)
