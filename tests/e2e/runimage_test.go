@@ -52,7 +52,8 @@ func habitsImage(t *testing.T) string {
 	}
 	own := tinyimage.Layer(t,
 		tinyimage.File("app/start.sh", habitsEntrypoint), tinyimage.File("run/.keep", ""), tinyimage.Symlink("var/log/access.log", "/dev/stdout"),
-		tinyimage.File("etc/passwd", "root:x:0:0::/root:/bin/sh\napp:x:33:33::/home/app:/bin/sh\n"), tinyimage.File("etc/group", "root:x:0:\napp:x:33:\n"),
+		tinyimage.File("etc/passwd", "root:x:0:0::/root:/bin/sh\napp:x:33:33::/home/app:/bin/sh\nnobody:x:65534:65534::/:\n"),
+		tinyimage.File("etc/group", "root:x:0:\napp:x:33:\nnogroup:x:65534:\n"),
 		tinyimage.File("etc/front.conf", nginxWith("front", "listen 80; location / { proxy_pass http://localhost:8080; }")),
 		tinyimage.File("etc/back.conf", nginxWith("back", "listen 8080; root /srv/files; dav_methods PUT; rewrite ^/[^/]+(/.*) $1 break;")),
 		tinyimage.File("usr/share/themes/dark", "of the image"), tinyimage.File("data/page", "of the second volume"),
@@ -177,19 +178,31 @@ func (c habitsCluster) carryLinks(a *lostArchive) {
 	c.awaitLog("bob", "cannot use the volume /srv/files")
 }
 
+// upgradeTo deploys a release with flags, and returns when the key ann runs it.
+func (c habitsCluster) upgradeTo(release int, flags string) {
+	c.run("deploy files " + flags)
+	c.awaitProcess("ann", func(detail api.KeyDetail) bool {
+		c.wantPage("ann/seed", "sown")
+		return detail.Process.Settings.Release == release
+	})
+}
+
 func (c habitsCluster) changeUserAndLimits() {
-	c.run("deploy files --user app --env DATABASE=/app/notes.db")
+	c.upgradeTo(2, "--user app --env DATABASE=/app/notes.db")
 	c.wantOutput("--live", "echo $UID $HOME", "33 /home/app")
 	c.awaitLog("ann", `the database "/app/notes.db" is outside of the volumes`)
 	wait.For(c.t, "the doctor's finding", func() bool {
 		output, _ := steadTry(c.t, c.Cluster, "doctor")
 		return strings.Contains(output, "outside of its image's volumes")
 	})
-	c.run("deploy files --user 0 --unset DATABASE")
+	c.upgradeTo(3, "--user 0 --unset DATABASE")
 	c.wantOutput("--live", "echo $UID $HOME", "0 /root")
-	c.run("deploy files --user nobody")
+	c.run("deploy files --user ghost")
+	wait.For(c.t, "the release to fail", func() bool {
+		c.wantFiles("ann")
+		return strings.Contains(c.run("keys logs ann"), `the image has no "ghost"`)
+	})
 	c.wantFiles("ann")
-	c.awaitLog("ann", `the image has no "nobody"`)
 
 	c.run("keys limit ann --processes 2")
 	c.awaitLog("ann", "above its limit --processes 2")
