@@ -197,11 +197,7 @@ func (c habitsCluster) changeUserAndLimits() {
 	})
 	c.upgradeTo(3, "--user 0 --unset DATABASE")
 	c.wantOutput("--live", "echo $UID $HOME", "0 /root")
-	c.run("deploy files --user ghost")
-	wait.For(c.t, "the release to fail", func() bool {
-		c.wantFiles("ann")
-		return strings.Contains(c.run("keys logs ann"), `the image has no "ghost"`)
-	})
+	c.refuses("deploy files --user ghost", `the image has no "ghost"`)
 	c.wantFiles("ann")
 
 	c.run("keys limit ann --processes 2")

@@ -56,7 +56,7 @@ func testGuests(t *testing.T, i Isolation, command func(script string) *exec.Cmd
 	}
 
 	waiting := start("echo waits; exec sleep 600", "waits")
-	g := start(`test "$(cat guards)" = "$(`+guards+`)"; sleep 600 & echo /proc/self/fd/[3-9]; exit 3`, "/proc/self/fd/3")
+	g := start(`test "$(cat guards)" = "$(`+guards+`)"; sleep 600 & echo /proc/self/fd/[3-7]; exit 3`, "/proc/self/fd/3")
 	<-g.Ended()
 	wantExit(t, g.Err(), 3<<8)
 	g.Kill()

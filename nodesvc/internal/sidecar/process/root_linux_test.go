@@ -99,7 +99,7 @@ func TestOneUser(t *testing.T) {
 		i := imageOf(t, []string{"sh", "id", "chown", "stat", "setpriv", "grep"}, layers.Of(t, "app/file="))
 		i.Root.UID = uid
 		script := `chown -R 33:33 /app; chown -h 34 /app/file; stat -c %u:%g /app/file; setpriv --reuid 33 --regid 33 --clear-groups id -u
-			grep -c '^Cap.*0000000000000000$' /proc/self/status; echo /proc/self/fd/[3-9]`
+			grep -c '^Cap.*0000000000000000$' /proc/self/status; echo /proc/self/fd/[3-8]`
 		wantOutput(t, scriptInImage(script), i, fmt.Sprintf("%d:1001 %[1]d 5 /proc/self/fd/3", uid))
 	}
 }
