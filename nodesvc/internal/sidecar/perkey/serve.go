@@ -78,6 +78,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 			a.crashed(a.program.Cause(), time.Since(began))
 		}
 	}
+	a.warnOfDatabases()
 	if a.finish(false) == nil {
 		a.forgive(time.Since(began))
 	}
@@ -172,6 +173,7 @@ func (a *activation) watch() {
 	defer idle.Stop()
 	defer due.Stop()
 	restricted, check := a.stopIfSuspended(), a.checkTicks()
+	search := a.searchForDatabases()
 	for changed, warned := (<-chan struct{})(nil), false; ; {
 		select {
 		case <-restricted:
@@ -182,6 +184,8 @@ func (a *activation) watch() {
 			a.stop()
 		case <-check:
 			a.failIfOutdated()
+		case <-search:
+			search = a.searchForDatabases()
 		case <-idle.C:
 			idle.Reset(a.stopIfIdle())
 		case <-changed:

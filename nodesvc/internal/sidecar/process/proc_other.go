@@ -26,6 +26,8 @@ func startTree(*exec.Cmd, Isolation, string) (*Process, error) { return nil, err
 // IsEnding reports whether the process has ended.
 func (p *Process) IsEnding() bool { return p.HasEnded() }
 
+func (*Process) heeds(syscall.Signal) bool { return false }
+
 // Listens returns true.
 func (*Process) Listens(int) bool { return true }
 
@@ -54,6 +56,12 @@ func CheckConfinement() error { return errLinux }
 
 // CheckSandbox returns an error.
 func (*Family) CheckSandbox(Isolation) error { return errLinux }
+
+// CheckRoot returns an error.
+func (*Family) CheckRoot(Isolation) error { return errLinux }
+
+// StartGuest returns an error.
+func (*Process) StartGuest(context.Context, *exec.Cmd) (*Guest, error) { return nil, errLinux }
 
 // PickedPorts returns an error.
 func PickedPorts() (first, last int, err error) { return 0, 0, errLinux }

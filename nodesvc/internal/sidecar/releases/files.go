@@ -30,6 +30,9 @@ const (
 	sumName   = "sum" // the digest of the files when they were unpacked
 )
 
+// removedPrefix begins the name of a directory that is being removed.
+const removedPrefix = "removed-"
+
 // files keeps the files of releases on the disk. Nothing is synced: each process compares them with their sum before it uses them, which
 // also finds what a disk or a program has changed. Afterwards it keeps verifying them (verify.go).
 type files struct {
@@ -39,9 +42,10 @@ type files struct {
 	running *sync.WaitGroup
 	logger  *slog.Logger
 	damaged func(path, name string) // name is that of the release's directory
+	reserve func(diskSize uint64) uint64
 
 	mu     sync.Mutex
-	placed map[string]*placing // by directoryOf
+	placed map[string]*placing // by directoryOf or directoryOfLayer
 }
 
 // placing is an attempt to put files in place.
@@ -49,6 +53,7 @@ type placing struct {
 	name, dir  string
 	done       chan struct{}
 	err        error
+	isLayer    bool
 	secret     *secrets.Found // in the files; keys that have the release keep running it
 	manifest   manifest
 	restsUntil atomic.Pointer[time.Time]
@@ -76,7 +81,7 @@ func directoryOf(release api.Release) string {
 // get returns the files of a release when they are complete, or nil if it has none. The work goes on if ctx ends.
 func (f *files) get(ctx context.Context, release api.Release) (*placing, error) {
 	for began := time.Now(); len(release.Pieces) > 0; {
-		p := f.begin(release)
+		p := f.begin(directoryOf(release), func(p *placing) error { return f.placeRelease(p, release) })
 		select {
 		case <-p.done:
 			if p.err != nil {
@@ -91,9 +96,8 @@ func (f *files) get(ctx context.Context, release api.Release) (*placing, error) 
 	return nil, nil
 }
 
-// begin begins to put the files of a release in place, unless they are there or on their way.
-func (f *files) begin(release api.Release) *placing {
-	name := directoryOf(release)
+// begin begins to put files in a directory, unless they are there or on their way. place does that, and sets the manifest.
+func (f *files) begin(name string, place func(*placing) error) *placing {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p := f.placed[name]
@@ -102,17 +106,23 @@ func (f *files) begin(release api.Release) *placing {
 		f.placed[name] = p
 		f.running.Go(func() {
 			defer close(p.done)
-			if p.secret, p.err = f.place(filepath.Join(f.dir, name), release.Pieces); p.secret != nil {
-				f.logger.Error("a release contains a secret of Stead; if a key has run it, see docs/operating/security.md#after-a-secret-has-leaked",
-					"release", release.Number, "file", p.secret.File, "secret", p.secret.What)
-			}
-			if p.verifiedAt = time.Now(); p.err == nil {
-				p.restsUntil.Store(new(p.verifiedAt))
-				p.manifest, p.err = readManifest(p.dir)
-			}
+			p.err = place(p)
+			p.verifiedAt = time.Now()
+			p.restsUntil.Store(new(p.verifiedAt))
 		})
 	}
 	return p
+}
+
+func (f *files) placeRelease(p *placing, release api.Release) (err error) {
+	if p.secret, err = f.place(filepath.Join(f.dir, p.name), release.Pieces); p.secret != nil {
+		f.logger.Error("a release contains a secret of Stead; if a key has run it, see docs/operating/security.md#after-a-secret-has-leaked",
+			"release", release.Number, "file", p.secret.File, "secret", p.secret.What)
+	}
+	if err == nil {
+		p.manifest, err = readManifest(p.dir)
+	}
+	return err
 }
 
 // secretIn returns a file with one of Stead's secrets in a release that get has returned, or nil.
@@ -150,10 +160,9 @@ func (f *files) place(base string, digests []string) (*secrets.Found, error) {
 	return secret, os.WriteFile(sumPath, sum, 0o600)
 }
 
-// unpack leaves the files read-only, because all keys share them.
-func (f *files) unpack(dir string, digests []string) error {
+// join returns the bytes of some pieces.
+func (f *files) join(digests []string) io.ReadCloser {
 	reader, writer := io.Pipe()
-	defer reader.Close()
 	f.running.Go(func() {
 		var err error
 		for i := 0; i < len(digests) && err == nil; i++ {
@@ -164,6 +173,13 @@ func (f *files) unpack(dir string, digests []string) error {
 		}
 		writer.CloseWithError(err)
 	})
+	return reader
+}
+
+// unpack leaves the files read-only, because all keys share them.
+func (f *files) unpack(dir string, digests []string) error {
+	reader := f.join(digests)
+	defer reader.Close()
 	if err := dirtar.Extract(reader, dir); err != nil {
 		return err
 	}
@@ -198,8 +214,20 @@ func examine(dir string) (sum []byte, secret *secrets.Found, err error) {
 	return digest.Sum(nil), secret, err
 }
 
-// sweep removes the files that no release has.
-func (f *files) sweep(current func() api.ProgramList) (err error) {
+// sweep removes the files that no release has. Keys can start meanwhile: a layer may take seconds.
+func (f *files) sweep(current func() api.ProgramList) error {
+	err := f.setAside(current)
+	entries, _ := os.ReadDir(f.dir) // there may be none
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), removedPrefix) {
+			err = errors.Join(err, safedir.RemoveAll(filepath.Join(f.dir, entry.Name())))
+		}
+	}
+	return err
+}
+
+// setAside renames the directories that no release has.
+func (f *files) setAside(current func() api.ProgramList) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	list, isNeeded := current(), make(map[string]bool)
@@ -208,14 +236,23 @@ func (f *files) sweep(current func() api.ProgramList) (err error) {
 	}
 	for _, program := range list.Programs {
 		for _, release := range program.Releases {
-			isNeeded[directoryOf(release)] = true
+			for _, name := range directoriesOf(release) {
+				isNeeded[name] = true
+			}
 		}
 	}
-	entries, _ := os.ReadDir(f.dir) // there may be none
+	root, _ := safedir.Open(f.dir) // there may be none
+	defer root.Close()
+	entries, _ := root.List(".")
 	for _, entry := range entries {
-		if p := f.placed[entry.Name()]; !isNeeded[entry.Name()] && (p == nil || chans.IsClosed(p.done)) {
-			delete(f.placed, entry.Name())
-			err = errors.Join(err, safedir.RemoveAll(filepath.Join(f.dir, entry.Name())))
+		name := entry.Name()
+		isBusy := f.placed[name] != nil && !chans.IsClosed(f.placed[name].done)
+		if isNeeded[name] || isBusy || strings.HasPrefix(name, removedPrefix) {
+			continue
+		}
+		delete(f.placed, name)
+		if root.Rename(name, root, removedPrefix+name) != nil { // as on a full disk
+			err = errors.Join(err, safedir.RemoveAll(filepath.Join(f.dir, name)))
 		}
 	}
 	return err
