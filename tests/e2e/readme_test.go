@@ -32,8 +32,8 @@ func TestReadme(t *testing.T) {
 	if len(sessions) != 2 {
 		t.Fatalf("README starts %d clusters, want 2", len(sessions))
 	}
-	t.Run("basic uses", func(t *testing.T) { followReadme(t, sessions[0], expectSound) })
-	t.Run("tenants", func(t *testing.T) { followReadme(t, sessions[1], expectOneNodeDown) })
+	t.Run("tenants", func(t *testing.T) { followReadme(t, sessions[0], expectOneNodeDown) })
+	t.Run("basic uses", func(t *testing.T) { followReadme(t, sessions[1], expectFourNodesUp) })
 	t.Run("docs", runDocs)
 }
 

@@ -12,11 +12,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/api/durable"
 	devcluster "github.com/stead-io/stead/cmd/stead/dev"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
@@ -38,7 +40,7 @@ func readmeSessions(t *testing.T) (sessions [][]block) {
 			sessions[len(sessions)-1] = append(sessions[len(sessions)-1], step)
 		}
 	}
-	return sessions
+	return slices.DeleteFunc(sessions, func(session []block) bool { return len(session) == 1 }) // the quick start; a later session repeats it
 }
 
 // devArguments returns the arguments for dev, if a block starts stead dev. `make run` starts it without any.
@@ -88,18 +90,37 @@ func followReadme(t *testing.T, session []block, check func(*testing.T, *client.
 			pids[node.ID] = strconv.Itoa(node.PID)
 		}
 		replacements := append(devPorts(summary), "bin/stead", cluster.Binary(t), "127.0.0.1:7503", cluster.FreeAddress(t))
+		replacements = append(replacements, inBackground(t)...)
 		for _, step := range session[1:] {
 			output := runReadmeStep(t, step, strings.NewReplacer(replacements...), member)
 			if primary := primaryLine.FindStringSubmatch(output); primary != nil {
 				replacements = append(replacements, "PID", pids[primary[1]])
 			}
-			wait.For(t, "nodes without a process to expire", func() bool { // they do while the reader reads on
-				list, err := control.Nodes(t.Context())
-				return err == nil && !slices.ContainsFunc(list.Nodes, func(n api.Node) bool { return pids[string(n.ID)] == "" && n.Status != api.NodeDown })
-			})
+			if strings.Contains(step.script, " &\n") {
+				awaitChanges(t, control) // they end while the reader reads on
+			}
 		}
 		check(t, control)
 	}, arguments...)
+}
+
+// inBackground returns replacements for the node that README starts with &. They keep its files in the test's directory, and have the
+// node killed when the test ends.
+func inBackground(t *testing.T) []string {
+	dir := t.TempDir()
+	t.Cleanup(func() {
+		written, _ := os.ReadFile(dir + "/pid") // the session may have no such node
+		if pid, err := strconv.Atoi(strings.TrimSpace(string(written))); err == nil {
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+			wait.For(t, "the node to let go of its directory", func() bool { return isUnlocked(dir + "/data") })
+		}
+	})
+	return []string{"$(mktemp -d)", dir + "/data", "bin/n4.log", dir + "/log", " &\n", " & echo $! >" + dir + "/pid\n"}
+}
+
+func isUnlocked(dir string) bool {
+	lock, err := durable.LockDir(dir)
+	return err == nil && lock.Unlock() == nil
 }
 
 // runReadmeStep runs a block and returns its standard output. README must show all of that in order, and otherwise only lines of the
@@ -125,15 +146,13 @@ func runReadmeStep(t *testing.T, step block, replacer *strings.Replacer, member 
 
 // varying matches what differs between runs. Its group is the text before that, which stays.
 var varying = []*regexp.Regexp{
-	regexp.MustCompile(`()\d{4}-\d\d-\d\dT[\d:.]+Z`),                // a time
-	regexp.MustCompile(`("last_beat":")[^"]+`),                      // a duration
-	regexp.MustCompile(`(127\.0\.0\.1:)\d+`),                        // a port
-	regexp.MustCompile(`(primary +)n\d`),                            // the hash key is random
-	regexp.MustCompile(`(restore-|write |request )[0-9a-f]{24,}`),   // the id of a request
-	regexp.MustCompile(`(stays is )[\d.]+`),                         // the id of a key's change
-	regexp.MustCompile(`("session":"1-|"number":|"index":| 1-)\d+`), // positions in the log, and ring versions
-	regexp.MustCompile(`("level":)\d+`),                             // it rises with each release
-	regexp.MustCompile(`(,)\n`),                                     // README breaks long lines of JSON
+	regexp.MustCompile(`()\d{4}-\d\d-\d\dT[\d:.]+Z`),              // a time
+	regexp.MustCompile(`( )\d[\d.m]*s\b`),                         // how long a change took
+	regexp.MustCompile(`(127\.0\.0\.1:)\d+`),                      // a port
+	regexp.MustCompile(`(primary +)n\d`),                          // the hash key is random
+	regexp.MustCompile(`(restore-|write |request )[0-9a-f]{24,}`), // the id of a request
+	regexp.MustCompile(`(stays is )[\d.]+`),                       // the id of a key's change
+	regexp.MustCompile(`( 1-)\d+`),                                // a version of the ring
 }
 
 // maskedLines returns the lines of an output without what varies, and without the widths of its columns.
@@ -147,12 +166,18 @@ func maskedLines(output string) (lines []string) {
 	return lines
 }
 
-// expectSound waits until the cluster has just its three nodes, all up, and no unfinished change.
-func expectSound(t *testing.T, control *client.Client) {
-	wait.For(t, "three nodes that are up, and no unfinished change", func() bool {
+// awaitChanges returns when no change of the ring is unfinished.
+func awaitChanges(t *testing.T, control *client.Client) {
+	wait.For(t, "all changes to end", func() bool {
 		changes, err := control.Changes(t.Context(), 0, 100)
-		return err == nil && !slices.ContainsFunc(changes.Changes, func(c api.Change) bool { return c.Finished == nil }) &&
-			slices.Equal(nodeStatuses(t, control), []api.NodeStatus{api.NodeUp, api.NodeUp, api.NodeUp})
+		return err == nil && !slices.ContainsFunc(changes.Changes, func(c api.Change) bool { return c.Finished == nil })
+	})
+}
+
+// expectFourNodesUp makes sure that the steps have added a node.
+func expectFourNodesUp(t *testing.T, control *client.Client) {
+	wait.For(t, "four nodes that are up", func() bool {
+		return slices.Equal(nodeStatuses(t, control), slices.Repeat([]api.NodeStatus{api.NodeUp}, 4))
 	})
 }
 
