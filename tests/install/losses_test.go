@@ -200,7 +200,7 @@ func testSetupUpgrade(t *testing.T, release string, level int) {
 	l.run(t, fmt.Sprintf("stead cluster show | grep -E '^level +%d'", level))
 	l.edit(t, earlierPackage, todaysPackage)
 	l.apply(t, "upgrading again", "--yes")
-	l.run(t, "stead cluster set level=14")
+	l.run(t, "stead cluster set level=15")
 	load.stop()
 	first.stop()
 	load.check(t, 1)
