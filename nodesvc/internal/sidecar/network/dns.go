@@ -84,11 +84,11 @@ func (n *Network) answerPackets(packets *ipv4.PacketConn) {
 	for n.open.Err() == nil {
 		query := make([]byte, queryMax)
 		size, arrival, client, err := packets.ReadFrom(query)
-		if err != nil || arrival == nil || !n.queries.take() {
+		if err != nil || arrival == nil || n.take(n.queries) != nil {
 			continue
 		}
 		n.running.Go(func() {
-			defer n.queries.give()
+			defer n.give(n.queries)
 			if response, err := n.resolve("udp", query[:size]); err == nil {
 				_, _ = packets.WriteTo(response, &ipv4.ControlMessage{Src: arrival.Dst}, client) // the program may have left
 			}

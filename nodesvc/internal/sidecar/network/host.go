@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// hostConnectionsMax is how many connections all programs of a node can have through the sidecar.
+	// hostConnectionsMax is how many connections and queries all programs of a node can have through the sidecar.
 	hostConnectionsMax = 16384
 	// listInterval is how often the cluster's machines are listed. Only the first list delays connections.
 	listInterval = 10 * time.Second

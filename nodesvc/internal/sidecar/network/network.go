@@ -32,12 +32,27 @@ var (
 // ErrNoReaper says that the sandbox has ended, or has never started.
 var ErrNoReaper = errors.New("the sandbox has ended")
 
+// CheckPort returns an error if a program cannot listen on a port of its network.
+func CheckPort(port int) error {
+	if port == dnsPort || port == int(exitAddress.Port()) {
+		return fmt.Errorf("the sidecar itself uses port %d of a program's network", port)
+	}
+	return nil
+}
+
+// HostsFile returns an /etc/hosts for a program that does not see the machine's. With it, no request waits for a look-up of its client.
+func HostsFile(hostName string) string {
+	return fmt.Sprintf("127.0.0.1 localhost %s\n%s stead\n", hostName, ownAddress)
+}
+
 // Config configures a Network.
 type Config struct {
 	Host  *Host
 	Rules reach.Rules
 	// Sidecar is an address on the machine's loopback that the program finds on its own too, as host:port. It may be empty.
 	Sidecar string
+	// DialsAsGateway has connections to the program come from another address than 127.0.0.1, which images take for their operator.
+	DialsAsGateway bool
 	// Report is told of each connection that is refused or fails. It must not wait.
 	Report func(error)
 }
@@ -86,6 +101,9 @@ func (n *Network) SetUp() error {
 // Dial connects to a TCP address in the network.
 func (n *Network) Dial(ctx context.Context, address string) (net.Conn, error) {
 	dialer := net.Dialer{Control: n.reaper.replaceSocket}
+	if n.config.DialsAsGateway {
+		dialer = net.Dialer{Control: n.reaper.replaceByBound, LocalAddr: &net.TCPAddr{IP: ownAddress.AsSlice()}}
+	}
 	return dialer.DialContext(ctx, "tcp4", address)
 }
 
@@ -106,13 +124,24 @@ func (n *Network) Close() {
 // quota has an element for each thing in use.
 type quota chan struct{}
 
-func (q quota) take() (isLeft bool) {
+// take counts a connection or a query against one of the program's quotas, and against the node's.
+func (n *Network) take(own quota) error {
 	select {
-	case q <- struct{}{}:
-		return true
+	case own <- struct{}{}:
 	default:
-		return false
+		return fmt.Errorf("the program has %d connections already", cap(own))
+	}
+	select {
+	case n.config.Host.connections <- struct{}{}:
+		return nil
+	default:
+		<-own
+		return fmt.Errorf("the node's programs have %d connections already", hostConnectionsMax)
 	}
 }
 
-func (q quota) give() { <-q }
+// give undoes take.
+func (n *Network) give(own quota) {
+	<-own
+	<-n.config.Host.connections
+}

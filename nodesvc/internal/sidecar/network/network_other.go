@@ -15,6 +15,8 @@ func (*reaperSockets) replaceSocket(string, string, syscall.RawConn) error { ret
 
 func (*reaperSockets) replaceByTransparent(string, string, syscall.RawConn) error { return errLinux }
 
+func (*reaperSockets) replaceByBound(string, string, syscall.RawConn) error { return errLinux }
+
 func (*Network) openLowPorts() error { return errLinux }
 
 func (*Network) addRoutes() error { return errLinux }

@@ -71,18 +71,12 @@ func (n *Network) listen(config net.ListenConfig, network, address string, serve
 }
 
 func (n *Network) admit(inner *net.TCPConn, serve func(*net.TCPConn)) {
-	if !n.connections.take() {
-		n.refuse(inner, fmt.Errorf("the program has %d connections already", connectionsMax))
-		return
-	}
-	if !n.config.Host.connections.take() {
-		n.connections.give()
-		n.refuse(inner, fmt.Errorf("the node's programs have %d connections already", hostConnectionsMax))
+	if err := n.take(n.connections); err != nil {
+		n.refuse(inner, err)
 		return
 	}
 	n.running.Go(func() {
-		defer n.connections.give()
-		defer n.config.Host.connections.give()
+		defer n.give(n.connections)
 		defer inner.Close()
 		defer context.AfterFunc(n.alive, func() { reset(inner) })()
 		serve(inner)

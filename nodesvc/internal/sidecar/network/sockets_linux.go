@@ -37,6 +37,16 @@ func (r *reaperSockets) replaceByTransparent(network, address string, socket sys
 	return control(socket, func(descriptor int) error { return unix.SetsockoptInt(descriptor, unix.SOL_IP, unix.IP_TRANSPARENT, 1) })
 }
 
+// replaceByBound is replaceSocket for a dialer with a local address. connect picks the port, so that a closed connection does not block it.
+func (r *reaperSockets) replaceByBound(network, address string, socket syscall.RawConn) error {
+	if err := r.replaceSocket(network, address, socket); err != nil {
+		return err
+	}
+	return control(socket, func(descriptor int) error {
+		return unix.SetsockoptInt(descriptor, unix.SOL_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
+	})
+}
+
 func control(socket syscall.RawConn, do func(descriptor int) error) error {
 	var result error
 	err := socket.Control(func(descriptor uintptr) { result = do(int(descriptor)) })

@@ -7,12 +7,16 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/imagefs"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/network"
 )
 
 // CheckImage returns a problem if this machine cannot run images, or if a release with some layers lacks its user. It runs no code of the image.
 func (k *Keeper) CheckImage(release api.Release, layers []string) error {
 	if err := k.checkRunsImages(); err != nil {
 		return api.NewProblem(api.CodeInvalid, "it cannot run images: %v", err).WithNext("see docs/services/images.md#what-the-nodes-need")
+	}
+	if err := network.CheckPort(release.ImageSettings().Port); err != nil {
+		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("have the program listen on another one, and name it with --port")
 	}
 	if _, err := imagefs.Layers(layers).User(release.ImageSettings().User, release.Overrides.User != ""); err != nil {
 		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("give --user a user of the image, or a number")

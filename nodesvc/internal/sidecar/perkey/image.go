@@ -83,7 +83,7 @@ func (i *image) data() string {
 
 // root returns the file system of the image's program. Some programs do not start unless they can look up the machine's name.
 func (i *image) root() *process.Root {
-	files := map[string]string{"/etc/resolv.conf": string(network.ResolverFile()), "/etc/hosts": "127.0.0.1 localhost " + hostName() + "\n"}
+	files := map[string]string{"/etc/resolv.conf": string(network.ResolverFile()), "/etc/hosts": network.HostsFile(hostName())}
 	maps.Copy(files, i.user.Files)
 	return &process.Root{Layers: i.layers, Volumes: i.Volumes, Files: files, UID: i.user.UID, GID: i.user.GID, StopSignal: syscall.Signal(i.StopSignal)}
 }

@@ -33,7 +33,9 @@ func (a *activation) giveNetwork(p *program, isolation *process.Isolation) (err 
 	if !a.hasOwnNetwork() {
 		return nil
 	}
-	p.network, err = network.New(network.Config{Host: a.networks, Rules: a.reach(), Sidecar: a.config.LocalPort, Report: a.noteConnection})
+	p.network, err = network.New(network.Config{
+		Host: a.networks, Rules: a.reach(), Sidecar: a.config.LocalPort, DialsAsGateway: a.isImage(), Report: a.noteConnection,
+	})
 	if err != nil {
 		return err
 	}
