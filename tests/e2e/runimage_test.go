@@ -55,9 +55,10 @@ func habitsImage(t *testing.T) string {
 		tinyimage.File("etc/passwd", "root:x:0:0::/root:/bin/sh\napp:x:33:33::/home/app:/bin/sh\nnobody:x:65534:65534::/:\n"),
 		tinyimage.File("etc/group", "root:x:0:\napp:x:33:\nnogroup:x:65534:\n"),
 		tinyimage.File("etc/front.conf", nginxWith("front", "listen 80; location / { proxy_pass http://localhost:8080; }")),
-		tinyimage.File("etc/back.conf", nginxWith("back", "listen 8080; root /srv/files; dav_methods PUT; rewrite ^/[^/]+(/.*) $1 break;")),
+		tinyimage.File("etc/back.conf", nginxWith("back", "listen 8080; root /srv/files; dav_methods PUT DELETE; rewrite ^/[^/]+(/.*) $1 break;")),
 		tinyimage.File("usr/share/themes/dark", "of the image"), tinyimage.File("data/page", "of the second volume"),
-		tinyimage.File("srv/files/seed", "sown"), tinyimage.File("srv/files/gone", ""),
+		tinyimage.File("srv/files/seed", "sown"), tinyimage.File("srv/files/gone", ""), tinyimage.File("srv/files/deleted", ""),
+		tinyimage.File("srv/beside", "code"), tinyimage.Symlink("app/data", "/data"),
 		tinyimage.Symlink("srv/files/themes", "/usr/share/themes"), tinyimage.Symlink("srv/files/other", "/data/page"),
 	)
 	return tinyimage.Save(t, tinyimage.New(t, v1.Config{
@@ -103,7 +104,7 @@ func TestImageRuns(t *testing.T) {
 	t.Parallel()
 	needsBubblewrap(t)
 	a := newLostArchive(t, nil)
-	c := habitsCluster{startReleases(t, cluster.Options{NodeArgs: append(a.flags, "--sandbox")}, 2)}
+	c := habitsCluster{startReleases(t, cluster.Options{NodeArgs: append(a.flags, "--sandbox", "--exclude", "cache/")}, 2)}
 	a.enable(t, c.Cluster)
 	c.run("deploy files --env LEVEL=release --image " + habitsImage(t))
 	c.run("keys create ann --program files")
@@ -116,7 +117,10 @@ func TestImageRuns(t *testing.T) {
 	c.awaitLog("ann", "PUT /ann/note")
 	c.execInImage()
 	c.carryLinks(a)
-	c.changeUserAndLimits()
+	c.changeUser()
+	c.changeVolumes()
+	c.run("keys limit ann --processes 2")
+	c.awaitLog("ann", "above its limit --processes 2")
 	for _, sidecar := range c.sidecars {
 		if output := sidecar.Output(); strings.Contains(output, "set_aside") || strings.Contains(output, "damaged") {
 			t.Error(output)
@@ -187,7 +191,7 @@ func (c habitsCluster) upgradeTo(release int, flags string) {
 	})
 }
 
-func (c habitsCluster) changeUserAndLimits() {
+func (c habitsCluster) changeUser() {
 	c.upgradeTo(2, "--user app --env DATABASE=/app/notes.db")
 	c.wantOutput("--live", "echo $UID $HOME", "33 /home/app")
 	c.awaitLog("ann", `the database "/app/notes.db" is outside of the volumes`)
@@ -199,7 +203,22 @@ func (c habitsCluster) changeUserAndLimits() {
 	c.wantOutput("--live", "echo $UID $HOME", "0 /root")
 	c.refuses("deploy files --user ghost", `the image has no "ghost"`)
 	c.wantFiles("ann")
+}
 
-	c.run("keys limit ann --processes 2")
-	c.awaitLog("ann", "above its limit --processes 2")
+// changeVolumes: a wider volume gets the image's files around the former one, which stays as it is.
+func (c habitsCluster) changeVolumes() {
+	c.refuses("deploy files --volume /data --volume /srv/files --volume /app/data", "overlaps /data")
+	c.refuses("deploy files --volume /data --volume /srv/files --volume /var/cache/app", "--exclude covers all of it")
+	c.refuses("deploy files --volume /data --volume /srv/files --volume /etc/passwd", "no directory in the image")
+	if got := must(c.t, http.MethodDelete, c.url("ann/deleted"), nil); got.status != http.StatusNoContent {
+		c.t.Fatal(got.status, string(got.body))
+	}
+	c.upgradeTo(4, "--volume /data --volume /srv")
+	c.wantOutput("--live", "cat /srv/beside; test ! -e /srv/files/deleted", "code")
+	c.wantFiles("ann")
+	if log := c.run("keys logs ann"); strings.Contains(log, "in no volume") {
+		c.t.Error(log)
+	}
+	c.upgradeTo(5, "--volume /srv --force")
+	c.awaitLog("ann", `does not see the key's "data", which is in no volume`)
 }

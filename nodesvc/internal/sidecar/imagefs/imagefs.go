@@ -1,5 +1,5 @@
 // Package imagefs reads the layers of a container image as one file system, as overlayfs would show them, without a mount. It finds the
-// image's user (user.go), copies what a volume begins with (copy.go), and finds databases that a program has left outside of its volumes
+// image's user (user.go), checks volumes and copies what they begin with (volumes.go), and finds databases that a program has left outside of its volumes
 // (databases.go). Package process mounts the layers.
 //
 // The invariant: a symbolic link of the image leads only to another path of the image, never to a file of the machine.
@@ -29,6 +29,7 @@ type Layers []string
 
 // node is a file, directory or link of the image.
 type node struct {
+	name string      // its absolute path in the image, without links
 	info fs.FileInfo // nil: it is the root
 	// paths are those on the machine, the highest layer first. Only a directory has several. None leads through a link of the image.
 	paths []string
@@ -36,9 +37,9 @@ type node struct {
 
 func (n node) isDir() bool { return n.info == nil || n.info.IsDir() }
 
-// find returns what is at an absolute path, and follows links.
+// find returns what is at an absolute path, and follows links. With fs.ErrNotExist, the node has only the name that it would have.
 func (l Layers) find(name string) (node, error) {
-	root := node{paths: slices.Clone(l)}
+	root := node{name: "/", paths: slices.Clone(l)}
 	slices.Reverse(root.paths)
 	way, left := []node{root}, strings.Split(name, "/")
 	for links := 0; len(left) > 0; {
@@ -55,7 +56,7 @@ func (l Layers) find(name string) (node, error) {
 		}
 		found, err := here.child(next)
 		if err != nil {
-			return node{}, err
+			return node{name: path.Join(here.name, next, path.Join(left...))}, err
 		}
 		if found.info.Mode()&fs.ModeSymlink == 0 {
 			way = append(way, found)
@@ -79,6 +80,7 @@ func (l Layers) find(name string) (node, error) {
 
 // child returns what a directory has under a name, or fs.ErrNotExist.
 func (n node) child(name string) (found node, err error) {
+	found.name = path.Join(n.name, name)
 	for _, dir := range n.paths {
 		candidate := dir + "/" + name
 		info, err := os.Lstat(candidate)

@@ -63,6 +63,22 @@ func TestCopyDir(t *testing.T) {
 	f("/top", "it leads to the image's root")
 }
 
+func TestCheckVolumes(t *testing.T) {
+	image := Layers{layers.Of(t, "data/db/", "app/data->/data", "app/db->../data/db", "app/new->/var/new", "app/shm->/dev/shm", "file=")}
+	f := func(volumes, want string) {
+		t.Helper()
+		if got := fmt.Sprint(image.CheckVolumes(strings.Fields(volumes))); !strings.HasSuffix(got, want) {
+			t.Errorf("%s:\n got %s\nwant %s", volumes, got, want)
+		}
+	}
+	f("/app/data /app/new /missing", "<nil>")
+	f("/data /app/data", "/app/data: by a link of the image, it overlaps /data")
+	f("/app/db /data", "/data: by a link of the image, it overlaps /app/db")
+	f("/var /app/new/below", "overlaps /var")
+	f("/app/shm", "overlaps /dev")
+	f("/file", "/file: it is no directory in the image")
+}
+
 func TestCopyKeepsModesAndTimes(t *testing.T) {
 	layer, then := layers.Of(t, "v/script=#!"), time.Unix(1e9, 0)
 	_, _ = os.Chmod(layer+"/v", 0o750), os.Chtimes(layer+"/v/script", then, then)

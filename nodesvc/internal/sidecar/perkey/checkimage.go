@@ -10,7 +10,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/network"
 )
 
-// CheckImage returns a problem if this machine cannot run images, or if a release with some layers lacks its user. It runs no code of the image.
+// CheckImage returns a problem if this machine cannot run images, or if a release with some layers lacks its user or cannot have
+// its volumes. It runs no code of the image.
 func (k *Keeper) CheckImage(release api.Release, layers []string) error {
 	if err := k.checkRunsImages(); err != nil {
 		return api.NewProblem(api.CodeInvalid, "it cannot run images: %v", err).WithNext("see docs/services/images.md#what-the-nodes-need")
@@ -20,6 +21,9 @@ func (k *Keeper) CheckImage(release api.Release, layers []string) error {
 	}
 	if _, err := imagefs.Layers(layers).User(release.ImageSettings().User, release.Overrides.User != ""); err != nil {
 		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("give --user a user of the image, or a number")
+	}
+	if err := k.config.checkVolumes(layers, release.ImageSettings().Volumes); err != nil {
+		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("name each directory to replicate once, with --volume")
 	}
 	return nil
 }

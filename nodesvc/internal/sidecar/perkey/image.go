@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/network"
@@ -86,41 +84,6 @@ func (i *image) root() *process.Root {
 	files := map[string]string{"/etc/resolv.conf": string(network.ResolverFile()), "/etc/hosts": network.HostsFile(hostName())}
 	maps.Copy(files, i.user.Files)
 	return &process.Root{Layers: i.layers, Volumes: i.Volumes, Files: files, UID: i.user.UID, GID: i.user.GID, StopSignal: syscall.Signal(i.StopSignal)}
-}
-
-// makeVolumes gives the key each volume that it lacks, with the image's files. It refuses a symbolic link in a volume's path, which the
-// sandbox would follow out of the key's directory. No process of the key runs.
-func (a *activation) makeVolumes(i *image) error {
-	data, err := safedir.Open(a.path())
-	if err != nil {
-		return err
-	}
-	defer data.Close()
-	for _, volume := range i.Volumes {
-		info, err := data.Lstat(volume[1:])
-		if errors.Is(err, fs.ErrNotExist) {
-			err = a.fillVolume(data, i.layers, volume)
-		} else if err == nil && !info.IsDir() {
-			err = errors.New("the key has a file or a link in its place")
-		}
-		if err != nil {
-			return fmt.Errorf("cannot use the volume %s: %w", volume, err)
-		}
-	}
-	return nil
-}
-
-// fillVolume moves a whole copy into place, because a later start would not complete half of one.
-func (a *activation) fillVolume(data *safedir.Dir, layers imagefs.Layers, volume string) error {
-	copied := a.newRun()
-	defer a.discard(copied, a.key)
-	if err := layers.CopyDir(a.stopping, volume, copied); err != nil {
-		return err
-	}
-	if err := data.MkdirAll(path.Dir(volume[1:]), 0o755); err != nil {
-		return err
-	}
-	return safedir.Trusted.Rename(copied, data, volume[1:])
 }
 
 // checkFront returns nil if an image's program responds. Many images have a web server that listens before their program does.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -116,12 +115,21 @@ func TestLinksOfImageStayInside(t *testing.T) {
 	}
 }
 
+func TestLinksToDirectoriesThatDoNotExist(t *testing.T) {
+	i := imageOf(t, []string{"sh", "cat"}, layers.Of(t, "data->/var/lib/app", "app/work->../srv/new/../work/"))
+	i.Root.Volumes = []string{"/data"}
+	i.Data = layers.Of(t, "data/file=kept")
+	child := scriptInImage("pwd -P; cat /var/lib/app/file")
+	child.Dir = "/app/work/below"
+	wantOutput(t, child, i, "/srv/work/below kept")
+}
+
 func TestRootThatCannotStart(t *testing.T) {
 	f := func(path string, change func(*Root), want string) {
 		t.Helper()
-		i := imageOf(t, nil, layers.Of(t, "file="))
+		i := imageOf(t, nil, layers.Of(t, "file=", "loop->new/../loop"))
 		change(i.Root)
-		_ = os.Mkdir(filepath.Join(i.Data, "file"), 0o755)
+		i.Data = layers.Of(t, "file/", "loop/")
 		_, err := startAlone(t, &exec.Cmd{Path: path, Args: []string{path}, Env: []string{"PATH=/bin"}}, i)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
@@ -130,6 +138,7 @@ func TestRootThatCannotStart(t *testing.T) {
 	f("sh", func(*Root) {}, "cannot start command sh: cannot find it in PATH=/bin")
 	f("/file", func(*Root) {}, "exec /file: permission denied")
 	f("/file", func(r *Root) { r.Volumes = []string{"/file"} }, "cannot make the directory /file: not a directory")
+	f("/file", func(r *Root) { r.Volumes = []string{"/loop"} }, "cannot make the directory /loop: too many levels")
 }
 
 func TestCheckRoot(t *testing.T) {

@@ -18,3 +18,9 @@ func (h *Host) RunsImage(key []byte, exists bool) (runs bool, err error) {
 	}
 	return len(choices) > 0 && choices[0].Image != nil, err
 }
+
+// FormerVolumes returns those of the release that has last written the key's files.
+func (r *Run) FormerVolumes() []string {
+	program, _ := r.host.node.Programs().Program(r.settings.Program)
+	return program.Release(r.Former()).ImageSettings().Volumes
+}

@@ -50,7 +50,7 @@ func (r Root) enter(workingDir string) error {
 	if err := attach(volumes); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(workingDir, 0o755); err != nil {
+	if err := makeDirectory(workingDir); err != nil {
 		return failed("make the working directory "+workingDir, err)
 	}
 	if err := attach(system); err != nil {
@@ -97,9 +97,39 @@ func pivot(root string) error {
 	return syscall.Chdir("/")
 }
 
+// makeDirectory is os.MkdirAll, but also makes the target of a link that leads to nothing yet.
+func makeDirectory(path string) error {
+	switch info, err := os.Stat(path); {
+	case err == nil && info.IsDir():
+		return nil
+	case err == nil:
+		return syscall.ENOTDIR
+	case !os.IsNotExist(err): // that includes a loop of links
+		return err
+	}
+	path = strings.TrimRight(path, "/")
+	if err := makeDirectory(parentOf(path)); err != nil {
+		return err
+	}
+	if err := syscall.Mkdir(path, 0o755); err != syscall.EEXIST {
+		return err
+	}
+	target, err := os.Readlink(path)
+	if err != nil { // its last name is a dot or two
+		return nil
+	}
+	if !strings.HasPrefix(target, "/") {
+		target = parentOf(path) + target
+	}
+	return makeDirectory(target)
+}
+
+// parentOf returns an absolute path without its last name.
+func parentOf(path string) string { return path[:strings.LastIndex(path, "/")+1] }
+
 // replaceFile also replaces a link, such as a resolv.conf that leads to nothing.
 func replaceFile(path, content string) error {
-	if err := os.MkdirAll(path[:strings.LastIndex(path, "/")+1], 0o755); err != nil {
+	if err := makeDirectory(parentOf(path)); err != nil {
 		return err
 	}
 	if err := syscall.Unlink(path); err != nil && err != syscall.ENOENT {
@@ -130,7 +160,7 @@ func openTrees(dir string, paths []string) (trees []tree, err error) {
 // attach mounts each tree at its path, and closes it.
 func attach(trees []tree) error {
 	for _, t := range trees {
-		if err := os.MkdirAll(t.path, 0o755); err != nil {
+		if err := makeDirectory(t.path); err != nil {
 			return failed("make the directory "+t.path, err)
 		}
 		empty, name := []byte{0}, append([]byte(t.path), 0)

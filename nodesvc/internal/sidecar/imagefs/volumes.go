@@ -3,30 +3,64 @@ package imagefs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/safedir"
 )
 
+// systemDirs are mounted over whatever an image has there.
+var systemDirs = []string{"/dev", "/proc", "/sys"}
+
+// CheckVolumes returns an error unless each volume can be mounted, and covers no other one. Links of the image may join paths that differ.
+func (l Layers) CheckVolumes(volumes []string) error {
+	names := slices.Clone(systemDirs)
+	places := slices.Clone(systemDirs) // where each name leads
+	for _, volume := range volumes {
+		found, err := l.findVolume(volume)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("cannot use the volume %s: %w", volume, err)
+		}
+		for i, place := range places {
+			if found.name == "/" || api.IsInside(found.name, place) || api.IsInside(place, found.name) {
+				return fmt.Errorf("cannot use the volume %s: by a link of the image, it overlaps %s", volume, names[i])
+			}
+		}
+		names, places = append(names, volume), append(places, found.name)
+	}
+	return nil
+}
+
 // CopyDir makes a directory with what the image has below a path, which may be nothing. Links are copied as text, and hard links become
 // separate files. The caller removes the directory after an error.
 func (l Layers) CopyDir(ctx context.Context, name, to string) error {
-	source, err := l.find(name)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	source, err := l.findVolume(name)
+	if errors.Is(err, fs.ErrNotExist) {
 		return os.Mkdir(to, 0o755)
-	case err != nil:
+	} else if err != nil {
 		return err
-	case source.info == nil:
-		return errors.New("it leads to the image's root")
-	case !source.isDir():
-		return errors.New("it is no directory in the image")
 	}
 	return source.copy(ctx, to)
+}
+
+// findVolume is find for a path that must be a directory, if it exists.
+func (l Layers) findVolume(name string) (node, error) {
+	found, err := l.find(name)
+	switch {
+	case err != nil:
+		return found, err
+	case found.info == nil:
+		return node{}, errors.New("it leads to the image's root")
+	case !found.isDir():
+		return node{}, errors.New("it is no directory in the image")
+	}
+	return found, nil
 }
 
 func (n node) copy(ctx context.Context, to string) (err error) {
