@@ -84,6 +84,8 @@ func (f *imageFlags) readVolumes() ([]string, error) {
 		case volume == "":
 		case !path.IsAbs(volume) || strings.Contains(volume, ":"):
 			return nil, usage("--volume %q is not only an absolute path in the image, such as /data; each key gets a directory of its own there", volume)
+		case strings.Contains(volume, ",/"):
+			return nil, usage("--volume %q is a list; give the flag once for each directory", volume)
 		default:
 			volumes = append(volumes, path.Clean(volume))
 		}

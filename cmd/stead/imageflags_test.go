@@ -23,6 +23,7 @@ func TestImageFlagMistakes(t *testing.T) {
 	f(deploy+"--image a.tar --dir dist", "not both")
 	f(deploy+"--port 0", "--port 0 is not")
 	f(deploy+"--volume /srv/data:/data", "only an absolute path")
+	f(deploy+"--volume /data,/www", "once for each directory")
 	f(deploy+"--volume /proc/1", "cannot be a volume")
 	f(deploy+"--workdir app", "--workdir")
 	f(deploy+"--user a:b:c", "USER:GROUP")

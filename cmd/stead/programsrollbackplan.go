@@ -30,6 +30,9 @@ func drawCodePlan(t *table, program api.Program, release int, count releasecall.
 	t.add("returns", plural(max(changed, count.Keys-count.Pinned), "key")+" to older code")
 	pinned := len(slices.DeleteFunc(slices.Clone(details.Keys), func(d api.KeyDecision) bool { return d.Stays != api.StaysPinned }))
 	addKeys(t, "leaves", int64(max(pinned, count.Pinned)), " with a pin")
+	if hidden := program.Release(release).ImageSettings().VolumesOutside(program.Release(before).ImageSettings()); len(hidden) > 0 {
+		t.add("HIDES", fmt.Sprintf("the data in %s, which is no volume of release %d; it stays in the keys' directories", strings.Join(hidden, ", "), before))
+	}
 }
 
 func drawRollbackPlan(t *table, plan api.JobPlan, isUndo, isAgreed bool) {

@@ -251,7 +251,10 @@ func TestBadImages(t *testing.T) {
 	if left, _ := os.ReadDir(outside); len(left) > 0 {
 		t.Errorf("outside is %v", left)
 	}
-	c.deploy(1, "--user nobody", "no key has got the release", "nobody", "--user")
+	c.deploy(1, "--entrypoint /bin/typo", "no key has got the release", `no program "/bin/typo"`)
+	c.deploy(0, "--volume /data --volume /uplaods --workdir /bin --entrypoint ./notes", "the image has no directory /uplaods")
+	c.run("programs rollback notes --yes", "HIDES", "/uplaods")
+	c.deploy(1, "--image "+bare+" --user nobody", "no key has got the release", "nobody", "--user")
 	c.want("ann/", "1||a|")
 }
 

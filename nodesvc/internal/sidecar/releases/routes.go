@@ -78,6 +78,8 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	if err == nil && release.Image != nil {
 		if problem := h.CheckImage(release, pathsOf(layers)); problem != nil {
 			return problem
+		} else if problem := checkEntrypoint(release, pathsOf(layers)); problem != nil {
+			return problem
 		}
 	} else if err == nil && release.Number > 0 {
 		dir := placed.path()
@@ -98,7 +100,11 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 		return problem
 	}
 	prepared := releasecall.Prepared{IsDone: err == nil}
-	prepared.Warning = strings.Join(h.warningsOf(release, placed != nil), "; ")
+	warnings := h.warningsOf(release, placed != nil)
+	if len(layers) > 0 {
+		warnings = append(warnings, warningsOfVolumes(release, program.Base(), pathsOf(layers))...)
+	}
+	prepared.Warning = strings.Join(warnings, "; ")
 	if prepared.Warning != "" {
 		h.Logger.Warn(prepared.Warning, "program", asked.Program, "release", asked.Release)
 	}
