@@ -33,6 +33,9 @@ nginx -e stderr -c /etc/back.conf &
 wait
 `
 
+// slowRoot has the body of GET / take longer than any start may.
+const slowRoot = "location = / { root /bin; try_files /bash =404; output_buffers 1 1k; limit_rate 300; }"
+
 // nginxWith returns a configuration whose files begin with a name.
 func nginxWith(name, server string) string {
 	return strings.ReplaceAll(`daemon off; master_process off; pid NAME.pid; error_log NAME.log; events {}
@@ -54,11 +57,11 @@ func habitsImage(t *testing.T) string {
 		tinyimage.File("app/start.sh", habitsEntrypoint), tinyimage.File("run/.keep", ""), tinyimage.Symlink("var/log/access.log", "/dev/stdout"),
 		tinyimage.File("etc/passwd", "root:x:0:0::/root:/bin/sh\napp:x:33:33::/home/app:/bin/sh\nnobody:x:65534:65534::/:\n"),
 		tinyimage.File("etc/group", "root:x:0:\napp:x:33:\nnogroup:x:65534:\n"),
-		tinyimage.File("etc/front.conf", nginxWith("front", "listen 80; location / { proxy_pass http://localhost:8080; }")),
-		tinyimage.File("etc/back.conf", nginxWith("back", "listen 8080; root /srv/files; dav_methods PUT DELETE; rewrite ^/[^/]+(/.*) $1 break;")),
+		tinyimage.File("etc/front.conf", nginxWith("front", "listen 80; location / { proxy_buffering off; proxy_pass http://localhost:8080; }")),
+		tinyimage.File("etc/back.conf", nginxWith("back", "listen 8080; root /srv/files; dav_methods PUT DELETE; rewrite ^/[^/]+(/.*) $1 break;"+slowRoot)),
 		tinyimage.File("usr/share/themes/dark", "of the image"), tinyimage.File("data/page", "of the second volume"),
 		tinyimage.File("srv/files/seed", "sown"), tinyimage.File("srv/files/gone", ""), tinyimage.File("srv/files/deleted", ""),
-		tinyimage.File("srv/beside", "code"), tinyimage.Symlink("app/data", "/data"),
+		tinyimage.File("app/lose.sh", `printf 'SQLite format 3\0' > lost.db`), tinyimage.File("srv/beside", "code"), tinyimage.Symlink("app/data", "/data"),
 		tinyimage.Symlink("srv/files/themes", "/usr/share/themes"), tinyimage.Symlink("srv/files/other", "/data/page"),
 	)
 	return tinyimage.Save(t, tinyimage.New(t, v1.Config{
@@ -141,6 +144,7 @@ func (c habitsCluster) execInImage() {
 	}
 	c.wantOutput(alone, "test ! -e /app/lost; cat /srv/files/stopped; echo {port}; echo -n alone > /srv/files/alone", "by its signal 80")
 	c.wantPage("ann/alone", "alone")
+	c.run("keys exec ann -- bash /app/lose.sh", `the database "/app/lost.db" is outside of the volumes`)
 }
 
 // carryLinks takes the links into the image through a copy, both exports, and an import.

@@ -24,8 +24,9 @@ type Command struct {
 	IsShell bool
 	// IsLive says that it runs beside the key's program, which keeps serving. Other jobs for the key then end it, and nothing is undone.
 	IsLive      bool
-	UsesRelease func(number int) // is called before the command starts, if the key has a release
-	Started     func()           // is called after that; it must not block
+	UsesRelease func(number int)  // is called before the command starts, if the key has a release
+	Started     func()            // is called after that; it must not block
+	Warn        func(text string) // is called after the command's end; it must not block
 }
 
 var errShell = api.NewProblem(api.CodeConflict, "an operator has a shell in the key; nothing was changed").
@@ -102,6 +103,9 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 			cause = reasonOf(ctx)
 		}
 		a.fail(fmt.Errorf("the command was killed: %v", cause), true)
+	}
+	for _, warning := range a.warnOfDatabases() {
+		command.Warn(warning)
 	}
 	if err := a.finish(true); errors.As(err, new(*site.Refusal)) {
 		return 0, problemOf(fmt.Errorf("all writes of the command are undone, because %w", err))

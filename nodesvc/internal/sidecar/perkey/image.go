@@ -26,6 +26,8 @@ const (
 	imagePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	// A front server is asked again after a frontShare-th part of the start's time so far. It logs each request that fails.
 	frontShare = 10
+	// bodyWait is how long a check reads the body of a response. Some programs log an error if the client leaves before its end.
+	bodyWait = 250 * time.Millisecond
 	// searchDelayMin is the least time between two searches for databases outside of the volumes.
 	searchDelayMin = 5 * time.Second
 	// warnedMax is how many of these are named for one start of a program.
@@ -111,11 +113,11 @@ func (a *activation) searchForDatabases() <-chan time.Time {
 	return time.After(max(searchDelayMin, time.Since(a.started)))
 }
 
-// warnOfDatabases names each database once that the program has written outside of its volumes.
-func (a *activation) warnOfDatabases() {
+// warnOfDatabases names each database once that the program has written outside of its volumes. It returns the new warnings.
+func (a *activation) warnOfDatabases() (warnings []string) {
 	p := a.program
 	if !p.hasVolumes() {
-		return
+		return nil
 	}
 	upper := process.UpperDir(p.run)
 	for _, name := range p.image.layers.WrittenDatabases(upper) {
@@ -123,11 +125,13 @@ func (a *activation) warnOfDatabases() {
 			continue
 		}
 		p.image.warned = append(p.image.warned, name)
-		reason := fmt.Sprintf("the database %q is outside of the volumes, so it is lost when the program stops", name)
+		reason := fmt.Sprintf("the database %q is outside of the volumes, so it is lost when the program or the command ends", name)
 		remedy := fmt.Sprintf("have the program keep it in a volume, or deploy with a further --volume %q", path.Dir(name))
 		a.note(api.KeyLogWarning, "%s; %s", reason, remedy)
 		a.config.Warn(api.FileWarning{Kind: api.FileOutsideVolumes, Path: filepath.Join(upper, name), Reason: "key " + api.EncodeKey(a.key) + ": " + reason, Remedy: remedy})
+		warnings = append(warnings, reason)
 	}
+	return warnings
 }
 
 // written returns the directory with what the program writes outside of the key's. That of an image leaves out the directory of

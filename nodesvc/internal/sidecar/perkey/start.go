@@ -189,6 +189,8 @@ func (a *activation) checkHealth(ctx context.Context) error {
 
 // get sends the program a request that looks like a proxy's.
 func (a *activation) get(ctx context.Context, path string) (status int, host string, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+path, nil)
 	if err != nil {
 		return 0, "", err
@@ -200,6 +202,9 @@ func (a *activation) get(ctx context.Context, path string) (status int, host str
 		return 0, "", err
 	}
 	defer response.Body.Close()
+	if a.isImage() { // its path need not be meant for checks, and may be a stream
+		defer time.AfterFunc(bodyWait, cancel).Stop()
+	}
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10)
 	return response.StatusCode, request.Host, nil
 }
