@@ -118,6 +118,8 @@ func TestImageRuns(t *testing.T) {
 	c.wantFiles("ann")
 	c.awaitLog("ann", "started as stead in /app")
 	c.awaitLog("ann", "PUT /ann/note")
+	c.awaitLog("ann", `"GET / HTTP/1.1" 502`)
+	c.awaitLog("ann", `"GET / HTTP/1.1" 200`)
 	c.execInImage()
 	c.carryLinks(a)
 	c.changeUser()

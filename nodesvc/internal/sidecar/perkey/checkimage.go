@@ -23,7 +23,7 @@ func (k *Keeper) CheckImage(release api.Release, layers []string) error {
 		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("give --user a user of the image, or a number")
 	}
 	if err := k.config.checkVolumes(layers, release.ImageSettings().Volumes); err != nil {
-		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("name each directory to replicate once, with --volume")
+		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("name other directories with --volume; for --exclude, change the pattern on the nodes")
 	}
 	return nil
 }
