@@ -42,26 +42,31 @@ type perKeySide struct {
 
 // TestPerKey measures a program alone, behind the last release, and behind today's sidecars with each kind of isolation, in turns.
 func TestPerKey(t *testing.T) {
-	behind := func(name, binary string, flags ...string) *perKeySide {
+	side := func(name string, r perKeyRun) *perKeySide {
 		const key = "acme"
-		r := startPerKey(t, &tenantsRun{}, binary, flags...)
 		r.change(http.MethodPut, sidecar.KeyPath, key)
 		r.send(http.MethodPost, key)
 		return &perKeySide{name, r, r.urlOf(key), func() { r.change(http.MethodPost, sidecar.KeyRestartPath, key) }, func() { r.send(http.MethodGet, key) }}
+	}
+	behind := func(name, binary string, flags ...string) *perKeySide {
+		return side(name, startPerKey(t, &tenantsRun{}, binary, flags...))
 	}
 	today := cluster.Binary(t)
 	sides := []*perKeySide{
 		behind(*perKeyRelease, cluster.BinaryOf(t, *perKeyRelease)), behind("today", today), behind("--sandbox", today, "--sandbox"),
 		behind("and --confine", today, "--sandbox", "--confine"), behind("and --more-ports", today, "--sandbox", "--confine", "--more-ports"),
+		behind("--own-network", today, "--sandbox", "--own-network"), side("an image", newTenantImage(t).start()),
 	}
 	small := perKeyTable{sides: append(sides, startAlone(sides[0].run))}
 	small.addHead("p50 in ms")
 	small.compareSmall()
-	row := []any{"reaper and bwrap, KiB of PSS"}
+	helpers, kernel := []any{"reaper and bwrap, KiB of PSS"}, []any{"the kernel, KiB for an awake key"}
 	for _, side := range sides {
-		row = append(row, side.run.helperMemory())
+		kernel = append(kernel, side.run.wakeHelpedKeys())
+		helpers = append(helpers, side.run.helperMemory())
 	}
-	small.add(append(row, "")...)
+	small.add(append(helpers, "")...)
+	small.add(append(kernel, "")...)
 	small.print("A program behind a proxy and sidecars with two replicas; one client. Ratios are to the first column")
 	compareLargeFiles(sides[:3])
 }
@@ -119,12 +124,24 @@ func startAlone(r perKeyRun) *perKeySide {
 	return s
 }
 
+// wakeHelpedKeys returns by how many KiB each has raised the memory of the kernel that cannot be reclaimed.
+func (r perKeyRun) wakeHelpedKeys() int {
+	kernelMemory := func() (sum float64) {
+		for _, name := range []string{"SUnreclaim", "Percpu", "KernelStack", "PageTables"} {
+			sum += numberIn("/proc/meminfo", name)
+		}
+		return sum
+	}
+	before, woken := kernelMemory(), 0
+	for ; r.nodes[0].metric(r.t, awakeMetric) < helpedKeys; woken++ {
+		r.change(http.MethodPut, sidecar.KeyPath, tenantKey(woken))
+		r.send(http.MethodGet, tenantKey(woken))
+	}
+	return int(kernelMemory()-before) / woken
+}
+
 // helperMemory returns what the processes between the first sidecar and a program take.
 func (r perKeyRun) helperMemory() int {
-	for number := 0; r.nodes[0].metric(r.t, awakeMetric) < helpedKeys; number++ {
-		r.change(http.MethodPut, sidecar.KeyPath, tenantKey(number))
-		r.send(http.MethodGet, tenantKey(number))
-	}
 	sum, size := 0, regexp.MustCompile(`\nPss: +(\d+)`)
 	for pids := cluster.ChildrenOf(r.nodes[0].PID()); len(pids) > 0; pids = pids[1:] {
 		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pids[0]))
