@@ -7,13 +7,23 @@ MUTANT_TIME ?= 4m
 ORDINARY_TIME ?= 4m
 TWIN_TIME ?= 5m
 
-.PHONY: bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
+.PHONY: images debian-kernel bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
 .PHONY: twin-mutants audit-mutants damage damage-mutants fuzz
 
 ordinary: ORDINARY_BINARY ?= $(STEAD_TEST_BINARY)
 ordinary: ## programs that others wrote, without a fault: fails on any warning, and prints the costs; ORDINARY_TIME (4m), root on Linux
 	@cd tests/ordinary && STEAD_TEST_BINARY='$(abspath $(ORDINARY_BINARY))' go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 \
+		-run '^TestOrdinaryDay$$' \
 		-ordinary-time $(ORDINARY_TIME) -ordinary-programs '$(ORDINARY_PROGRAMS)' -ordinary-logs '$(abspath $(ORDINARY_LOGS))'
+
+images: ## such programs as container images, through a kill, a drain, a rollback, an import and a rebuild: ORDINARY_PROGRAMS, root on Linux
+	@cd tests/ordinary && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 45m -run '^TestLifeOfImages$$' -ordinary-programs '$(ORDINARY_PROGRAMS)'
+
+debian-kernel: e2e-binary ## the tests of images and of their networks on Debian's kernel, in qemu; root on Debian
+	@go test -tags $(TAGS),e2e -vet=off -c -o bin/e2e/tests ./tests/e2e
+	@tests/kernel/run 0 bin/e2e/stead tests/e2e bin/e2e/tests -test.v -test.run '^TestOwnNetwork$$'
+	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/sidecar/process
+	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/sidecar/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests'
 
 bad-days: ## a hung disk, a full disk, a pause and a lost machine, mended as the doctor says: about five minutes, root on Linux
 	@cd tests/baddays && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 45m

@@ -4,7 +4,7 @@ PYTHON ?= python3
 
 .PHONY: watchdog test-short test-race test-go test-packages test-js test-python test-long test-long-race e2e-binary e2e
 .PHONY: test-processes e2e-short e2e-long e2e-compat test-state test-release e2e-install e2e-kubernetes e2e-units test-programs
-.PHONY: ordinary-sample test-ordinary test-bad-days damage-sample test-stress
+.PHONY: test-images ordinary-sample test-ordinary test-bad-days damage-sample test-stress
 
 # Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
 REPORT = go run ./tests/internal/report $(if $(COMPLETE),-complete) $(if $(TIMES_FILE),-times '$(TIMES_FILE)')
@@ -121,7 +121,7 @@ e2e-binary: watchdog
 	@go build -o bin/e2e/stead ./cmd/stead
 
 e2e: ## all tests with real processes
-	@$(MAKE) --keep-going --jobs 1 test-processes test-release test-state test-programs test-ordinary test-bad-days damage-sample
+	@$(MAKE) --keep-going --jobs 1 test-processes test-release test-state test-programs test-ordinary test-images test-bad-days damage-sample
 
 test-processes: e2e-binary ## tests/e2e: kill -9, restarts, real input, the examples of the docs
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
@@ -149,10 +149,13 @@ test-programs: e2e-binary ## Fossil and DokuWiki behind sidecars
 	@set -o pipefail; $(GO_E2E) -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4 | $(REPORT)
 
 ordinary-sample: e2e-binary ## a hurried round of `make ordinary` for DokuWiki and Redis, about a minute
-	@set -o pipefail; $(GO_E2E) ./tests/ordinary -ordinary-programs 'dokuwiki redis' | $(REPORT)
+	@set -o pipefail; $(GO_E2E) -run '^TestOrdinaryDay$$' ./tests/ordinary -ordinary-programs 'dokuwiki redis' | $(REPORT)
 
-test-ordinary: e2e-binary ## one round of `make ordinary` for all programs, about five minutes
-	@set -o pipefail; $(GO_E2E) ./tests/ordinary -ordinary-time 1m | $(REPORT)
+test-images: e2e-binary ## `make images` without its progress
+	@set -o pipefail; $(GO_E2E) -run '^TestLifeOfImages$$' ./tests/ordinary | $(REPORT)
+
+test-ordinary: e2e-binary ## one round of `make ordinary` for all programs, about ten minutes
+	@set -o pipefail; $(GO_E2E) -run '^TestOrdinaryDay$$' ./tests/ordinary -ordinary-time 1m | $(REPORT)
 
 test-bad-days: e2e-binary ## `make bad-days` without its table
 	@set -o pipefail; $(GO_E2E) ./tests/baddays | $(REPORT)

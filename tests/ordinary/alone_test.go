@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -91,6 +92,10 @@ func (a *alone) exec(script string) error {
 		return fmt.Errorf("exit code %d of %s", code, script)
 	}
 	return nil
+}
+
+func (a *alone) execProgram(words ...string) error {
+	return a.exec(`"` + strings.Join(words, `" "`) + `"`)
 }
 
 func (a *alone) output() string { return a.log.all() }

@@ -31,6 +31,8 @@ type host interface {
 	address() string
 	// exec stops the program, and runs a script on its directory.
 	exec(script string) error
+	// execProgram is exec for a host that may have no shell. The words can have $DATA and $SHARED.
+	execProgram(words ...string) error
 	// output returns a text that contains all lines that the program has printed.
 	output() string
 }

@@ -50,11 +50,11 @@ func newDay(t *testing.T, p program, binary string, r *result) *day {
 		program: p,
 		result:  r,
 		alone:   newAlone(t, p, shared),
-		site:    startSite(t, p, shared, binary),
 		random:  rand.New(rand.NewPCG(1, 1)), // every run has the same notes
 		notes:   make(map[int]string),
 		step:    "install",
 	}
+	d.site, _ = startSite(t, p, shared, binary)
 	d.addCopy(d.alone, func(err error) { t.Fatalf("the program fails without Stead: %s: %v", d.step, err) })
 	d.siteClient = d.addCopy(d.site, func(err error) {
 		t.Logf("%s: %s: %v", p.name, d.step, err) // the report may be an hour away
@@ -160,7 +160,7 @@ func (d *day) edit(ids []int) {
 }
 
 func (d *day) write(id int, save func(u user, id int, text string)) {
-	text := d.newText()
+	text := newText(d.random, d.program.noteBytes)
 	d.notes[id] = text
 	d.both(func(u user) { save(u, id, text) })
 	pause()
@@ -203,11 +203,11 @@ func (d *day) pick(count int) []int {
 }
 
 // newText returns random letters and digits, which no program has to escape.
-func (d *day) newText() string {
+func newText(random *rand.Rand, averageBytes int) string {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-	text := make([]byte, d.program.noteBytes/2+d.random.IntN(d.program.noteBytes))
+	text := make([]byte, averageBytes/2+random.IntN(averageBytes))
 	for i := range text {
-		text[i] = alphabet[d.random.IntN(len(alphabet))]
+		text[i] = alphabet[random.IntN(len(alphabet))]
 	}
 	return string(text)
 }

@@ -13,5 +13,7 @@
 //
 // The test collects complaints (complaints_test.go), and fails at its end if there are any. So it also measures a binary that fails.
 //
+// Programs also run as container images (images_test.go). TestLifeOfImages takes those through faults, a rollback and a rebuild.
+//
 // To add a program, write a file like nginx_test.go, and add it to programs in program_test.go.
 package ordinary

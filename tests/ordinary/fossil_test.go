@@ -19,12 +19,14 @@ var fossil = program{
 
 type fossilUser struct{ *client }
 
-// install turns the backoffice off, which would outlive the copy that has no sidecar.
+// install turns the backoffice off, which would outlive the copy that has no sidecar. An image has no local clients, and names its
+// user in REMOTE_USER.
 func (u fossilUser) install() {
 	u.exec(`
 		export USER=ann
 		fossil init notes.fossil
-		fossil settings backoffice-disable on -R notes.fossil`)
+		fossil settings backoffice-disable on -R notes.fossil
+		fossil sql -R notes.fossil "REPLACE INTO config VALUES ('remote_user_ok', 1, now())" </dev/null`)
 	u.header.Set("Referer", "http://"+hostName+"/wikiedit")
 }
 

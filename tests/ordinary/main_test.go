@@ -34,9 +34,21 @@ func TestOrdinaryDay(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root, to read the counters of other processes")
 	}
-	chosen := choosePrograms(t)
+	var plain, withImages []program
+	for _, p := range choosePrograms(t) {
+		if p.image == nil {
+			plain = append(plain, p)
+		} else {
+			withImages = append(withImages, p)
+		}
+	}
 	binary := shareBinary(t)
-	var results []*result
+	results := slices.Concat(runDays(t, plain, binary), runDays(t, withImages, binary)) // together, they would be too many for two cores
+	printCosts(t.Output(), results)
+	printComplaints(t.Output(), results)
+}
+
+func runDays(t *testing.T, chosen []program, binary string) (results []*result) {
 	var days sync.WaitGroup
 	for i, p := range chosen {
 		r := &result{program: p.name}
@@ -55,8 +67,7 @@ func TestOrdinaryDay(t *testing.T) {
 		})
 	}
 	days.Wait()
-	printCosts(t.Output(), results)
-	printComplaints(t.Output(), results)
+	return results
 }
 
 func choosePrograms(t *testing.T) []program {

@@ -58,5 +58,5 @@ func (nginxUser) path(id int) string { return fmt.Sprint("/notes/", id) }
 func (u nginxUser) makeDirectory(path string) { u.send(request{method: "MKCOL", path: path}) }
 
 func (u nginxUser) transfer(method, from, to string) {
-	u.send(request{method: method, path: from, header: []string{"Destination", to}})
+	u.send(request{method: method, path: from, header: []string{"Destination", to, "Overwrite", "T"}})
 }

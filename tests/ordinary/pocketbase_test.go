@@ -16,7 +16,7 @@ import (
 var pocketBase = program{
 	name: "pocketbase",
 	prepare: func(t *testing.T, shared string) {
-		mustRun(t, "../programs/testdata/pocketbase", "go", "build", "-o", shared+"/pocketbase")
+		mustRun(t, "../programs/testdata/pocketbase", "env", "CGO_ENABLED=0", "go", "build", "-o", shared+"/pocketbase")
 	},
 	serve:     `exec $SHARED/pocketbase serve --dev=false --http 127.0.0.1:$PORT --dir $DATA`,
 	noteBytes: 64 << 10,
@@ -28,7 +28,9 @@ const pocketBaseRecords = "/api/collections/notes/records"
 type pocketBaseUser struct{ *client }
 
 func (u pocketBaseUser) install() {
-	u.exec(`$SHARED/pocketbase superuser upsert ann@example.com 'long enough' --dev=false --dir $DATA`)
+	if err := u.host.execProgram("$SHARED/pocketbase", "superuser", "upsert", "ann@example.com", "long enough", "--dev=false", "--dir", "$DATA"); err != nil {
+		u.fail(err)
+	}
 	var login struct{ Token string }
 	credentials := object{"identity": "ann@example.com", "password": "long enough"}
 	u.decode(u.postJSON("/api/collections/_superusers/auth-with-password", credentials), &login)

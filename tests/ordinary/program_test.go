@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-var programs = []program{pocketBase, dokuWiki, redis, victoriaMetrics, prometheus, etcd, fossil, radicale, nginx}
+var programs = append([]program{pocketBase, dokuWiki, redis, victoriaMetrics, prometheus, etcd, fossil, radicale, nginx}, imagePrograms...)
 
 // program says how to run a program that others wrote. Its scripts have the variables DATA, TMPDIR and SHARED.
 type program struct {
@@ -25,6 +25,7 @@ type program struct {
 	// savesLate says that the program responds before it has saved a write, so that the warning saved_late is true.
 	savesLate bool
 	newUser   func(*client) user
+	image     *image // nil: the nodes run the script serve
 }
 
 // user works with one copy of a program. The user's client records what fails.

@@ -22,49 +22,62 @@ import (
 // site is a host with Stead: three members, a proxy and three nodes, with TLS and an archive.
 type site struct {
 	*cluster.Cluster
-	t          *testing.T
-	binary     string
-	savesLate  bool
-	nodes      []*cluster.Process
-	nodeAdmins map[string]string // the addresses of metrics, by node
-	logs       []*logFile
-	moves      int
-	founding   map[*cluster.Process]cost // what each process has cost before the key existed
+	t               *testing.T
+	binary          string
+	settings        settings
+	shared, archive string   // directories
+	image           *image   // nil: the program has none
+	variables       []string // of the operator
+	savesLate       bool
+	nodes           []*cluster.Process
+	nodeAdmins      map[string]string // the addresses of metrics, by node
+	logs            []*logFile
+	moves           int
+	founding        map[*cluster.Process]cost // what each process has cost before the key existed
 }
 
 // foundingTurn lets one cluster start at a time. A start takes much CPU, and several would make members miss their deadlines.
 var foundingTurn sync.Mutex
 
-func startSite(t *testing.T, p program, shared, binary string) *site {
+// startSite also returns the repository of a program with an image.
+func startSite(t *testing.T, p program, shared, binary string) (*site, *repository) {
 	foundingTurn.Lock()
 	defer foundingTurn.Unlock()
-	archive := t.TempDir()
-	cluster.Give(t, archive)
-	settings := askSetup(t, binary, initArgs(p, shared, archive))
-	s := &site{
-		Cluster:    cluster.Start(t, cluster.Options{Members: 3, TLS: true, Binary: binary, ControlArgs: settings.member}),
-		t:          t,
-		binary:     binary,
-		savesLate:  p.savesLate,
-		nodeAdmins: make(map[string]string),
-		founding:   make(map[*cluster.Process]cost),
-	}
-	for _, id := range []string{"n1", "n2", "n3"} {
-		s.startNode(id, settings.node)
-	}
-	// The default number of connections needs the limit on open files that the proxy's unit sets.
-	s.AddProxy(append(settings.proxy, "--https-listen", cluster.FreeAddress(t), "--connections", "256")...)
+	s := &site{t: t, binary: binary, shared: shared, archive: t.TempDir(), savesLate: p.savesLate, founding: make(map[*cluster.Process]cost)}
+	cluster.Give(t, s.archive)
+	s.settings = askSetup(t, binary, initArgs(p, shared, s.archive))
+	s.found()
+	s.addProxy()
 	processes := slices.Concat(s.nodes, s.others())
 	for _, process := range processes {
 		s.logs = append(s.logs, keepLog(t, process))
 	}
 	s.Settle()
-	s.mustStead("archive", "enable", "file://"+archive)
+	s.mustStead("archive", "enable", "file://"+s.archive)
+	var r *repository
+	if p.image != nil {
+		r = newRepository(t, p, shared)
+		s.deploy(r)
+	}
 	for _, process := range processes {
 		s.founding[process] = costOfProcess(t, process.PID())
 	}
 	s.mustStead("keys", "create", key)
-	return s
+	return s, r
+}
+
+// found starts new members and nodes.
+func (s *site) found() {
+	s.Cluster = cluster.Start(s.t, cluster.Options{Members: 3, TLS: true, Binary: s.binary, ControlArgs: s.settings.member})
+	s.nodes, s.nodeAdmins = nil, make(map[string]string)
+	for _, id := range []string{"n1", "n2", "n3"} {
+		s.startNode(id, s.settings.node)
+	}
+}
+
+func (s *site) addProxy() {
+	// The default number of connections needs the limit on open files that the proxy's unit sets.
+	s.AddProxy(slices.Concat(s.settings.proxy, []string{"--https-listen", cluster.FreeAddress(s.t), "--connections", "256"})...)
 }
 
 // initArgs returns what an operator gives to stead setup init.
@@ -74,18 +87,19 @@ func initArgs(p program, shared, archive string) []string {
 		"--archive", "file://" + archive,
 		"--per-key",
 		"--allow-exec",
-		"--shared", shared,
-		"--env", "SHARED=" + shared,
 	}
 	idle := "30s" // with the time of stead setup, no key would sleep within a round
 	if isHurried() {
 		idle = "10s"
 	}
 	args = append(args, "--idle", idle)
+	if p.image != nil {
+		return slices.Concat(args, p.flags, []string{"--allow-deploy"})
+	}
 	if p.health != "" {
 		args = append(args, "--health", p.health)
 	}
-	return slices.Concat(args, p.flags, []string{"--", "sh", shared + "/serve"})
+	return slices.Concat(args, p.flags, []string{"--shared", shared, "--env", "SHARED=" + shared, "--", "sh", shared + "/serve"})
 }
 
 func (s *site) startNode(id string, settings []string) {
@@ -113,6 +127,19 @@ func (s *site) address() string { return s.ProxyAddrs[0] }
 
 func (s *site) exec(script string) error {
 	_, err := s.stead("keys", "exec", key, "--", "sh", "-c", script)
+	return err
+}
+
+func (s *site) execProgram(words ...string) error {
+	paths := strings.NewReplacer("$DATA", "{data}", "$SHARED", s.shared)
+	if s.image != nil {
+		paths = strings.NewReplacer("$DATA", s.image.data, "$SHARED", imageShared)
+	}
+	args := []string{"keys", "exec", key, "--"}
+	for _, word := range words {
+		args = append(args, paths.Replace(word))
+	}
+	_, err := s.stead(args...)
 	return err
 }
 
@@ -171,11 +198,15 @@ func (s *site) costOf(processes []*cluster.Process) (total cost) {
 
 // stead runs a command of the operator, and returns its standard output.
 func (s *site) stead(args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), stepMax)
+	limit := stepMax
+	if s.image != nil {
+		limit = imageStepMax
+	}
+	ctx, cancel := context.WithTimeout(s.t.Context(), limit)
 	defer cancel()
 	var messages bytes.Buffer
 	command := exec.CommandContext(ctx, s.binary, args...)
-	command.Env = append(os.Environ(), s.Environment()...)
+	command.Env = slices.Concat(os.Environ(), s.Environment(), s.variables)
 	command.Stderr = &messages
 	output, err := command.Output()
 	if err != nil {
