@@ -50,18 +50,19 @@ func (t *tree) askForGuest(child *exec.Cmd) (*net.UnixConn, error) {
 		isolation := t.isolation
 		isolation.Shared = append([]string{child.Path}, isolation.Shared...)
 		rules, err := isolation.confine(child)
-		defer rules.Close()
 		if err != nil {
+			_ = rules.Close() // it may be nil
 			return nil, err
 		}
+		defer rules.Close()
 		files = append(files, rules)
 	}
 	child.Env = append(child.Env, markVariable+"="+t.mark)
 	plan, err := memoryFile("plan", reaper.Plan{Path: child.Path, Dir: child.Dir, Args: child.Args, Env: child.Environ()}.Encode())
-	defer plan.Close()
 	if err != nil {
 		return nil, err
 	}
+	defer plan.Close()
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, err

@@ -93,15 +93,17 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 	return files, err
 }
 
-// memoryFile returns a file that is on no disk. The caller closes it, also after an error.
+// memoryFile returns a file that is on no disk. The caller closes it.
 func memoryFile(name string, content []byte) (*os.File, error) {
 	descriptor, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
 	if err != nil {
 		return nil, err
 	}
 	file := os.NewFile(uintptr(descriptor), name)
-	_, err = file.WriteAt(content, 0)
-	return file, err
+	if _, err := file.WriteAt(content, 0); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
 }
 
 // idOutside returns the id here of a process in the sandbox below bwrap, or 0 if it has ended.
