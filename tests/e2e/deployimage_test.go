@@ -125,6 +125,7 @@ func TestImagesNeedNoRegistry(t *testing.T) {
 	c.run("backup --out " + saved)
 	a.awaitUploads(t, c.Cluster)
 	awaitArchivedRelease(t, a, 4)
+	c.want("ann/", "4|three|a b c|pro|") // it sleeps if it has moved to the new node
 	primary := c.awaitProcess("ann", isAwake).Replicas[0].Node
 	c.sidecars[slices.IndexFunc(c.sidecars, func(p *cluster.Process) bool { return p.Name == string(primary) })].Kill()
 	wait.For(t, "another node to serve the key", func() bool {
