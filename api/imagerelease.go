@@ -56,7 +56,7 @@ func (n NewRelease) checkImage(image *Image, settings ImageSettings, base Releas
 		flags = append(flags, "--volume with each directory that has its data, or --volume '' if it has none")
 	}
 	if len(unclear) > 0 {
-		return NewProblem(CodeInvalid, "the image needs flags: %s", strings.Join(unclear, "; ")).WithNext("add " + strings.Join(flags, "; and "))
+		return NewProblem(CodeInvalid, "the image needs flags: %s", strings.Join(unclear, "; ")).WithNext("add %s", strings.Join(flags, "; and "))
 	}
 	if dropped := base.ImageSettings().VolumesOutside(settings); len(dropped) > 0 && !n.Force {
 		return NewProblem(CodeInvalid, "release %d has the volume %s, whose data the new release would not see", base.Number, dropped[0]).
