@@ -125,6 +125,7 @@ func TestImagesNeedNoRegistry(t *testing.T) {
 	c.run("backup --out " + saved)
 	a.awaitUploads(t, c.Cluster)
 	awaitArchivedRelease(t, a, 4)
+	c.want("ann/", "4|three|a b c|pro|") // it sleeps if it has moved to the new node
 	primary := c.awaitProcess("ann", isAwake).Replicas[0].Node
 	c.sidecars[slices.IndexFunc(c.sidecars, func(p *cluster.Process) bool { return p.Name == string(primary) })].Kill()
 	wait.For(t, "another node to serve the key", func() bool {
@@ -251,7 +252,10 @@ func TestBadImages(t *testing.T) {
 	if left, _ := os.ReadDir(outside); len(left) > 0 {
 		t.Errorf("outside is %v", left)
 	}
-	c.deploy(1, "--user nobody", "no key has got the release", "nobody", "--user")
+	c.deploy(1, "--entrypoint /bin/typo", "no key has got the release", `no program "/bin/typo"`)
+	c.deploy(0, "--volume /data --volume /uplaods --workdir /bin --entrypoint ./notes", "the image has no directory /uplaods")
+	c.run("programs rollback notes --yes", "HIDES", "/uplaods")
+	c.deploy(1, "--image "+bare+" --user nobody", "no key has got the release", "nobody", "--user")
 	c.want("ann/", "1||a|")
 }
 

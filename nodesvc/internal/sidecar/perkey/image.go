@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/network"
@@ -28,6 +26,8 @@ const (
 	imagePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	// A front server is asked again after a frontShare-th part of the start's time so far. It logs each request that fails.
 	frontShare = 10
+	// bodyWait is how long a check reads the body of a response. Some programs log an error if the client leaves before its end.
+	bodyWait = 250 * time.Millisecond
 	// searchDelayMin is the least time between two searches for databases outside of the volumes.
 	searchDelayMin = 5 * time.Second
 	// warnedMax is how many of these are named for one start of a program.
@@ -83,44 +83,9 @@ func (i *image) data() string {
 
 // root returns the file system of the image's program. Some programs do not start unless they can look up the machine's name.
 func (i *image) root() *process.Root {
-	files := map[string]string{"/etc/resolv.conf": string(network.ResolverFile()), "/etc/hosts": "127.0.0.1 localhost " + hostName() + "\n"}
+	files := map[string]string{"/etc/resolv.conf": string(network.ResolverFile()), "/etc/hosts": network.HostsFile(hostName())}
 	maps.Copy(files, i.user.Files)
 	return &process.Root{Layers: i.layers, Volumes: i.Volumes, Files: files, UID: i.user.UID, GID: i.user.GID, StopSignal: syscall.Signal(i.StopSignal)}
-}
-
-// makeVolumes gives the key each volume that it lacks, with the image's files. It refuses a symbolic link in a volume's path, which the
-// sandbox would follow out of the key's directory. No process of the key runs.
-func (a *activation) makeVolumes(i *image) error {
-	data, err := safedir.Open(a.path())
-	if err != nil {
-		return err
-	}
-	defer data.Close()
-	for _, volume := range i.Volumes {
-		info, err := data.Lstat(volume[1:])
-		if errors.Is(err, fs.ErrNotExist) {
-			err = a.fillVolume(data, i.layers, volume)
-		} else if err == nil && !info.IsDir() {
-			err = errors.New("the key has a file or a link in its place")
-		}
-		if err != nil {
-			return fmt.Errorf("cannot use the volume %s: %w", volume, err)
-		}
-	}
-	return nil
-}
-
-// fillVolume moves a whole copy into place, because a later start would not complete half of one.
-func (a *activation) fillVolume(data *safedir.Dir, layers imagefs.Layers, volume string) error {
-	copied := a.newRun()
-	defer a.discard(copied, a.key)
-	if err := layers.CopyDir(a.stopping, volume, copied); err != nil {
-		return err
-	}
-	if err := data.MkdirAll(path.Dir(volume[1:]), 0o755); err != nil {
-		return err
-	}
-	return safedir.Trusted.Rename(copied, data, volume[1:])
 }
 
 // checkFront returns nil if an image's program responds. Many images have a web server that listens before their program does.
@@ -148,11 +113,11 @@ func (a *activation) searchForDatabases() <-chan time.Time {
 	return time.After(max(searchDelayMin, time.Since(a.started)))
 }
 
-// warnOfDatabases names each database once that the program has written outside of its volumes.
-func (a *activation) warnOfDatabases() {
+// warnOfDatabases names each database once that the program has written outside of its volumes. It returns the new warnings.
+func (a *activation) warnOfDatabases() (warnings []string) {
 	p := a.program
 	if !p.hasVolumes() {
-		return
+		return nil
 	}
 	upper := process.UpperDir(p.run)
 	for _, name := range p.image.layers.WrittenDatabases(upper) {
@@ -160,11 +125,13 @@ func (a *activation) warnOfDatabases() {
 			continue
 		}
 		p.image.warned = append(p.image.warned, name)
-		reason := fmt.Sprintf("the database %q is outside of the volumes, so it is lost when the program stops", name)
+		reason := fmt.Sprintf("the database %q is outside of the volumes, so it is lost when the program or the command ends", name)
 		remedy := fmt.Sprintf("have the program keep it in a volume, or deploy with a further --volume %q", path.Dir(name))
 		a.note(api.KeyLogWarning, "%s; %s", reason, remedy)
 		a.config.Warn(api.FileWarning{Kind: api.FileOutsideVolumes, Path: filepath.Join(upper, name), Reason: "key " + api.EncodeKey(a.key) + ": " + reason, Remedy: remedy})
+		warnings = append(warnings, reason)
 	}
+	return warnings
 }
 
 // written returns the directory with what the program writes outside of the key's. That of an image leaves out the directory of
