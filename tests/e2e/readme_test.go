@@ -22,7 +22,8 @@ import (
 var notRunFirstPages = map[string][]string{
 	"README.md": {"needs machines"},
 	"docs/tutorial.md": slices.Concat(slices.Repeat([]string{"TestTutorialPerKey runs it"}, 9),
-		slices.Repeat([]string{"TestTutorialSQLite runs it"}, 2), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
+		slices.Repeat([]string{"TestTutorialSQLite runs it"}, 2)),
+	"docs/three-machines.md": slices.Repeat([]string{"TestTutorial runs it"}, 12),
 }
 
 // TestReadme: the shell blocks of README and docs work as they are, except for the ports. Those of README print what it shows.

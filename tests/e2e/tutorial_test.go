@@ -21,10 +21,15 @@ import (
 	"github.com/stead-io/stead/tests/tier"
 )
 
-const (
-	tutorialPage    = "docs/tutorial.md"
-	tutorialTimeout = 4 * time.Minute // ends a step that hangs
-)
+const tutorialTimeout = 4 * time.Minute // ends a step that hangs
+
+// tutorialPage returns the page that a test follows.
+func tutorialPage(t *testing.T) string {
+	if t.Name() == "TestTutorial" {
+		return "docs/three-machines.md"
+	}
+	return "docs/tutorial.md"
+}
 
 // TestTutorialPerKey runs the first two sections of the tutorial: stead dev in one terminal, and a restore and a rollback in another.
 func TestTutorialPerKey(t *testing.T) { followTutorialWithDev(t) }
@@ -47,7 +52,7 @@ func followTutorialWithDev(t *testing.T) {
 	}, arguments...)
 }
 
-// TestTutorial runs the last section in one shell: three machines, a node that is killed, one that joins, a backup and a restore.
+// TestTutorial runs the page that continues the tutorial in one shell: three machines, a node that is killed, one that joins, a backup and a restore.
 func TestTutorial(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -61,9 +66,9 @@ func TestTutorial(t *testing.T) {
 // tutorialSteps returns the blocks that are marked with the name of the test.
 func tutorialSteps(t *testing.T) []block {
 	t.Helper()
-	steps := slices.DeleteFunc(blocks(t, tutorialPage), func(b block) bool { return b.reason != t.Name()+" runs it" })
+	steps := slices.DeleteFunc(blocks(t, tutorialPage(t)), func(b block) bool { return b.reason != t.Name()+" runs it" })
 	if len(steps) == 0 {
-		t.Fatalf("%s has no block for %s", tutorialPage, t.Name())
+		t.Fatalf("%s has no block for %s", tutorialPage(t), t.Name())
 	}
 	return steps
 }
@@ -80,11 +85,11 @@ func followTutorial(t *testing.T, steps []block, replacements ...string) {
 	for _, step := range steps {
 		output, err := os.ReadFile(fmt.Sprintf("%s/%d.out", root, step.line))
 		if err != nil {
-			t.Errorf("%s:%d: the step was not reached", tutorialPage, step.line)
+			t.Errorf("%s:%d: the step was not reached", tutorialPage(t), step.line)
 			break
 		}
 		if got, want := stableLines(string(output)), stableLines(step.shown); !slices.Equal(got[max(0, len(got)-len(want)):], want) {
-			t.Errorf("%s:%d: the output is\n%s\nand should end with\n%s", tutorialPage, step.line, output, step.shown)
+			t.Errorf("%s:%d: the output is\n%s\nand should end with\n%s", tutorialPage(t), step.line, output, step.shown)
 		}
 	}
 	if failure != nil {
