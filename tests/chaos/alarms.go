@@ -61,7 +61,11 @@ func newAlarmLoad(e *experiment) *alarmLoad {
 func (l *alarmLoad) run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	ticker := time.NewTicker(alarmInterval)
+	interval := alarmInterval
+	if l.config.Service == ServicePerKey {
+		interval *= 2 // each alarm starts a program several times, and leaves a directory that moves with its slot
+	}
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for n := 0; ctx.Err() == nil; n++ {
 		in := alarmDueMin + time.Duration(l.random.Int64N(int64(alarmDueMax-alarmDueMin)))

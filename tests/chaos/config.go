@@ -65,7 +65,7 @@ func ReadConfig() (c Config, err error) {
 	}
 	c.Service = Service(variable("CHAOS_SERVICE", string(ServiceKV)))
 	rate := "CHAOS_RATE 200"
-	if c.Service == ServicePython {
+	if c.Service.hasSidecars() {
 		rate = "CHAOS_RATE 120" // more leaves two cores no time to recover from faults
 	}
 	for name, to := range map[string]*int{"CHAOS_REPLICAS 2": &c.Replicas, "CHAOS_SLOTS 256": &c.Slots, rate: &c.Rate} {

@@ -23,7 +23,7 @@
 //   - CHAOS_EXPECT: violation: the run succeeds only if a check fails; for nodes that are broken on purpose.
 //   - CHAOS_STATE, CHAOS_MOVES (managed, on): CHAOS_STATE=none CHAOS_EXPECT=violation make chaos shows that the checks can fail: slots move
 //     without their state.
-//   - CHAOS_SLOTS, CHAOS_RATE (256, 200): slots, requests per second; 120 with python.
+//   - CHAOS_SLOTS, CHAOS_RATE (256, 200): slots, requests per second; 120 with sidecars.
 //
 // The run continues in the background if make is interrupted. An archive's bucket stays in the run's directory, below s3.
 //
@@ -66,9 +66,9 @@
 // fourth client waits longer than a pause lasts, and so gets the late responses of a paused primary. After 200 operations, or 8 with
 // an unknown result, a new key replaces the old one.
 //
-// They also schedule five alarms a second, each for a key of its own and due within 8 s, and replace or delete some before their
-// time. The request of an alarm stores a value under the key. Clients read the key just before the alarm is due, and then until they
-// find the value. A value that has another ETag later shows that the alarm was sent again.
+// They also schedule five alarms a second, or half as many with per-key. Each is for a key of its own and due within 8 s, and some are
+// replaced or deleted before their time. The request of an alarm stores a value under the key. Clients read the key just before the
+// alarm is due, and then until they find the value. A value that has another ETag later shows that the alarm was sent again.
 //
 // # Releases
 //

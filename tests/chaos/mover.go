@@ -30,8 +30,9 @@ const (
 const (
 	// overlapping is how many changes, on average, follow each other whether or not their slots have moved.
 	overlapping = 3
-	// restMax is how long the mover then waits for the slots at most.
-	restMax = 20 * time.Second
+	// restMax is how long the mover then waits for the slots at most. If it goes on before they have moved, the changes pile up, and
+	// the moves take the time that the cluster needs to recover from faults.
+	restMax = time.Minute
 )
 
 // Range of the nodes' weights.
