@@ -105,10 +105,10 @@ func TestOneUser(t *testing.T) {
 
 // TestLinksOfImageStayInside: the reaper writes files and makes directories at paths that the image has turned into links.
 func TestLinksOfImageStayInside(t *testing.T) {
-	i := imageOf(t, []string{"sh", "cat"}, layers.Of(t, "etc->../../../data", "data/own=", "work->/data"))
+	i := imageOf(t, []string{"sh", "cat"}, layers.Of(t, "etc->../../../data", "data/own=", "job->/data"))
 	i.Root.Files = map[string]string{"/etc/hosts": "written"}
 	child := scriptInImage("cat /data/hosts")
-	child.Dir = "/work/here"
+	child.Dir = "/job/here"
 	wantOutput(t, child, i, "written")
 	if entries, _ := os.ReadDir(i.Data); len(entries) > 0 {
 		t.Errorf("the key's directory has %v", entries)
@@ -116,12 +116,12 @@ func TestLinksOfImageStayInside(t *testing.T) {
 }
 
 func TestLinksToDirectoriesThatDoNotExist(t *testing.T) {
-	i := imageOf(t, []string{"sh", "cat"}, layers.Of(t, "data->/var/lib/app", "app/work->../srv/new/../work/"))
+	i := imageOf(t, []string{"sh", "cat"}, layers.Of(t, "data->/var/lib/app", "app/job->../srv/new/../job/"))
 	i.Root.Volumes = []string{"/data"}
 	i.Data = layers.Of(t, "data/file=kept")
 	child := scriptInImage("pwd -P; cat /var/lib/app/file")
-	child.Dir = "/app/work/below"
-	wantOutput(t, child, i, "/srv/work/below kept")
+	child.Dir = "/app/job/below"
+	wantOutput(t, child, i, "/srv/job/below kept")
 }
 
 func TestRootThatCannotStart(t *testing.T) {
