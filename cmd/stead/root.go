@@ -18,7 +18,7 @@ and can return any tenant to any second.`
 
 // rootHelpEnd names the commands that no group lists.
 const rootHelpEnd = `
-More commands: jobs, proxies, explain, pki, snapshot, simulate, version, completion.
+More commands: jobs, alarms, proxies, explain, pki, snapshot, simulate, version, completion.
 Read on with "stead help COMMAND". For variables and exit codes: "stead help environment".
 `
 
@@ -32,7 +32,7 @@ type commandGroup struct {
 func commandGroups() []commandGroup {
 	return []commandGroup{
 		{"Start here", []*cobra.Command{devCommand(), setupCommand(), consoleCommand(), doctorCommand(), topCommand()}},
-		{"Work with keys", []*cobra.Command{keysCommand(), deployCommand(), programsCommand(), domainsCommand(), alarmsCommand()}},
+		{"Work with keys", []*cobra.Command{keysCommand(), deployCommand(), programsCommand(), domainsCommand()}},
 		{"Save and move data", []*cobra.Command{archiveCommand(), backupCommand(), restoreCommand(), importCommand(), exportCommand()}},
 		{"Manage the cluster", []*cobra.Command{nodesCommand(), clusterCommand(), ringCommand(), slotsCommand(), membersCommand()}},
 		{"Run on your machines", []*cobra.Command{controlCommand(), proxyCommand(), sidecarCommand(), nodeCommand()}},
@@ -85,7 +85,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	for _, group := range groups {
 		root.AddCommand(group.commands...)
 	}
-	root.AddCommand(jobsCommand(), proxiesCommand(), explainCommand(), pkiCommand())
+	root.AddCommand(jobsCommand(), alarmsCommand(), proxiesCommand(), explainCommand(), pkiCommand())
 	root.AddCommand(snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
 	root.SetUsageFunc(func(command *cobra.Command) error {
 		if command != root {
