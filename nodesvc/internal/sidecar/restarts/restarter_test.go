@@ -220,6 +220,7 @@ func TestRestartWaitsForRequests(t *testing.T) {
 		n.expectStops(time.Millisecond, 1)
 
 		poll := n.enter("bob")
+		synctest.Wait() // the first request of ann has waited for the same process, and must not meet the next change
 		n.change("ann")
 		if waited := n.request("ann"); waited < drainMax || !errors.As(poll.Settle(nil), new(gate.Repeatable)) {
 			t.Errorf("after %v the poll gets %v", waited, poll.Settle(nil))
