@@ -112,7 +112,8 @@ func explainImage(name string, err error) error {
 // uploadLayers returns when the layers of the staged release are replicated, and says what the release has of its image.
 func (r *rollout) uploadLayers(layers *deploy.Layers, release api.Release) error {
 	sent, err := r.nodes.UploadLayers(r.command.Context(), layers)
-	if r.line.end(); err != nil {
+	r.line.end()
+	if err != nil {
 		return err
 	}
 	settings, kept := release.ImageSettings(), "nothing is replicated"

@@ -77,7 +77,8 @@ func (s *search) visit(content []byte) error {
 		if !s.mayFit(child) {
 			continue
 		}
-		if s.read++; s.read > documentsMax {
+		s.read++
+		if s.read > documentsMax {
 			return fmt.Errorf("it has more than %d manifests", documentsMax)
 		}
 		content, err := readDocument(s.store, child)
