@@ -93,6 +93,7 @@ var nodeREDImage = nodeRED.asImage(image{
 		b.Copy("/usr/share/nodejs") // Debian's build loads parts of itself from there
 		b.EndLayer()
 		b.User("node-red", "1000")
+		b.Directory("/data", 0o755) // as in the published image; a deploy warns of a volume that the image lacks
 		b.Write("/app/entrypoint.sh", `#!/usr/bin/env bash
 			trap 'kill $child; wait $child' TERM
 			node node_modules/node-red/red.js --settings /app/settings.cjs --userDir /data "$@" &
