@@ -1,7 +1,7 @@
 // Package releasecall has the requests about releases that operators and nodes send to nodes, and the keys that hold the files of releases.
 //
 // The files are a tar archive, padded to whole pages and cut into pieces. Each piece is the state of a reserved key that is named after its
-// digest. So it is replicated, backed up and archived like any key, and whoever reads it can check it. Each layer of an image is
+// digest. So it is replicated, backed up and archived like any key, and each reader can check it. Each layer of an image is
 // padded and cut separately, so releases with the same layer have the same pieces.
 package releasecall
 

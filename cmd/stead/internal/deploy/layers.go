@@ -127,7 +127,7 @@ func (l *Layers) pack(ctx context.Context, source *image.Source, known map[strin
 	return finder.Finish()
 }
 
-// add checks a layer while it compresses it. It always compresses anew, so the pieces are the same from whatever source the layer comes.
+// add checks a layer while it compresses it. It always compresses the layer itself, so the pieces are the same from whatever source the layer comes.
 func (l *Layers) add(ctx context.Context, digest string, archive io.Reader, finder *secrets.Finder) (StoredLayer, error) {
 	stored, begin := StoredLayer{Layer: api.Layer{Digest: digest}}, l.size
 	out := newCutter(func(piece []byte) error {

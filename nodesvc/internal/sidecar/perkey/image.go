@@ -135,7 +135,7 @@ func (a *activation) warnOfDatabases() (warnings []string) {
 }
 
 // written returns the directory with what the program writes outside of the key's. That of an image leaves out the directory of
-// overlayfs itself, which nobody may read.
+// overlayfs itself, whose mode is 0.
 func (p *program) written() string {
 	if p.image != nil {
 		return process.UpperDir(p.run)
