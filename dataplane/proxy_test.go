@@ -232,6 +232,33 @@ func TestDrainIdleClient(t *testing.T) {
 	})
 }
 
+// TestDrainGivesWholeGrace checks that a proxy that stops keeps a connection for 250 ms, even if it was in use a moment before.
+func TestDrainGivesWholeGrace(t *testing.T) {
+	t.Parallel()
+	const idleGrace = 250 * time.Millisecond
+	node := startNode(t, func(conn net.Conn, _ int, _ received) bool {
+		_, err := io.WriteString(conn, okResponse)
+		return err == nil
+	})
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())))
+	conn := dial(t, proxy)
+	_, _ = io.WriteString(conn, getA)
+	if _, err := io.ReadFull(conn, make([]byte, len(okResponse))); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(idleGrace / 2) // the connection gives its worker back early in the drain
+	began := time.Now()
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	closing.Go(func() { _ = proxy.Close(t.Context()) })
+	if _, err := io.ReadAll(conn); err != nil {
+		t.Fatal(err)
+	}
+	if kept := time.Since(began); kept < idleGrace {
+		t.Errorf("the connection was closed after %v", kept)
+	}
+}
+
 // TestDrainAfterLongResponse checks that a client whose response began before the drain, and that keeps its connection
 // open, does not delay the drain after that response.
 func TestDrainAfterLongResponse(t *testing.T) {

@@ -77,12 +77,21 @@ func (s *Server) serve(c *Conn) {
 // waitIdle waits for requests on an idle connection. fasthttp serves them in the same goroutine.
 func (s *Server) waitIdle(c *Conn) {
 	for c.parked {
-		if c.awaitRequest(s.idleTimeout()-workerIdleMax, 0) != nil {
+		if c.awaitRequest(s.parkedTimeout(), 0) != nil {
 			s.end(c)
 			return
 		}
 		_ = s.workers.ServeConn(client{c})
 	}
+}
+
+// parkedTimeout returns how long a client may stay silent after its connection has given its worker back. A drain's grace is whole,
+// because the drain may only just have begun.
+func (s *Server) parkedTimeout() time.Duration {
+	if s.draining.Load() {
+		return s.idleTimeout()
+	}
+	return s.idleTimeout() - workerIdleMax
 }
 
 // end closes and removes a connection.
