@@ -47,6 +47,8 @@ var inherited = []string{
 	"LD_LIBRARY_PATH", "NODE_PATH", "PYTHONPATH", "VIRTUAL_ENV",
 }
 
+var errStuck = errors.New("the key's program has not ended after SIGKILL")
+
 // program is a process that runs in a key's directory.
 type program struct {
 	*process.Process
@@ -236,11 +238,25 @@ func (a *activation) endProgram() {
 	if p == nil {
 		return
 	}
-	if p.Kill(); p.output != nil {
+	p.Kill()
+	if !p.IsGone() {
+		a.awaitKilled()
+	}
+	if p.output != nil {
 		p.output.close()
 		a.watchCPU(nil)
 	}
 	a.release(p)
+}
+
+// awaitKilled waits for a program that is stuck in a system call, as on a hung disk. That call may still change a file, so neither
+// the last cut nor the key's next program may begin. If the sidecar has no time left, the writes are undone.
+func (a *activation) awaitKilled() {
+	a.config.Logger.Warn("a key's program was killed and has not ended; the key waits for it. Check whether a disk or a network file system hangs",
+		"key", string(a.key), "pid", a.program.PID())
+	if !a.program.AwaitAll(a.patient) {
+		a.fail(errStuck, false)
+	}
 }
 
 // watchCPU is keyusage.Meter.Watch. A scratch key has no usage.

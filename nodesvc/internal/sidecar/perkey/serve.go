@@ -145,7 +145,8 @@ func (a *activation) place(mayCreate bool) (err error) {
 // abortStart undoes what a program has written that did not become ready, and returns the error for the requests that have waited.
 func (a *activation) abortStart(cause error) error {
 	isInterrupted := errors.Is(cause, context.Canceled)
-	if !isInterrupted && a.failure.Load() == nil || errors.Is(cause, errCrashed) {
+	isBlameless := isInterrupted || keydir.IsFull(cause)
+	if !isBlameless && a.failure.Load() == nil || errors.Is(cause, errCrashed) {
 		cause = fmt.Errorf("%w: %w", errCrashed, cause)
 	}
 	a.failure.Store(&failure{cause, true})

@@ -154,12 +154,28 @@ func (p *Process) Stop(ctx context.Context, grace time.Duration) {
 	}
 }
 
-// Kill kills all members, and returns when they have ended.
+// Kill kills all members, and returns when they have ended, or after killDelay: a process that waits for a hung disk outlives SIGKILL.
 func (p *Process) Kill() {
 	if !p.killed.Swap(true) {
 		p.members.kill()
 		p.await(context.Background(), killDelay)
 	}
+}
+
+// AwaitAll returns when all members have ended, or ctx has. It reports whether they have ended.
+func (p *Process) AwaitAll(ctx context.Context) (haveEnded bool) {
+	select {
+	case <-p.ended:
+	case <-ctx.Done():
+	}
+	return p.HasEnded() && p.members.await(ctx.Done())
+}
+
+// IsGone reports whether all members have ended.
+func (p *Process) IsGone() bool {
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	return p.AwaitAll(now)
 }
 
 // Abort sends SIGKILL to all members, and has Exit return a cause. It reports whether the process had none before.
@@ -176,11 +192,7 @@ func (p *Process) Cause() error { return *cmp.Or(p.cause.Load(), new(error)) }
 func (p *Process) await(ctx context.Context, limit time.Duration) (haveEnded bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	select {
-	case <-p.ended:
-	case <-ctx.Done():
-	}
-	return p.HasEnded() && p.members.await(ctx.Done())
+	return p.AwaitAll(ctx)
 }
 
 // Signal sends a signal to all members. After Kill it does nothing: another process may have the id by then.
