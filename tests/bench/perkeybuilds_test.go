@@ -43,10 +43,8 @@ type perKeySide struct {
 // TestPerKey measures a program alone, behind the last release, and behind today's sidecars with each kind of isolation, in turns.
 func TestPerKey(t *testing.T) {
 	side := func(name string, r perKeyRun) *perKeySide {
-		const key = "acme"
-		r.change(http.MethodPut, sidecar.KeyPath, key)
-		r.send(http.MethodPost, key)
-		return &perKeySide{name, r, r.urlOf(key), func() { r.change(http.MethodPost, sidecar.KeyRestartPath, key) }, func() { r.send(http.MethodGet, key) }}
+		r.change(http.MethodPut, sidecar.KeyPath, "acme")
+		return r.sideOf(name, "acme")
 	}
 	behind := func(name, binary string, flags ...string) *perKeySide {
 		return side(name, startPerKey(t, &tenantsRun{}, binary, flags...))
@@ -69,6 +67,18 @@ func TestPerKey(t *testing.T) {
 	small.add(append(kernel, "")...)
 	small.print("A program behind a proxy and sidecars with two replicas; one client. Ratios are to the first column")
 	compareLargeFiles(sides[:3])
+}
+
+// sideOf returns the side of a key that exists.
+func (r perKeyRun) sideOf(name, key string) *perKeySide {
+	r.send(http.MethodPost, key)
+	return &perKeySide{
+		name:  name,
+		run:   r,
+		url:   r.urlOf(key),
+		sleep: func() { r.change(http.MethodPost, sidecar.KeyRestartPath, key) },
+		wake:  func() { r.send(http.MethodGet, key) },
+	}
 }
 
 func (p *perKeyTable) compareSmall() {
@@ -171,8 +181,10 @@ func (p *perKeyTable) addHead(unit string) {
 func (p *perKeyTable) compare(name string, turns, count int, prepare func(*perKeySide), do func(*perKeySide) error) {
 	fmt.Println(name)
 	times, errs := make([][]time.Duration, len(p.sides)), make([]error, len(p.sides))
+	random := rand.New(rand.NewPCG(1, 1))
 	for range turns {
-		for i, side := range p.sides {
+		for _, i := range random.Perm(len(p.sides)) { // a side that always followed another one would meet what that has left to do
+			side := p.sides[i]
 			if prepare != nil {
 				prepare(side)
 			}

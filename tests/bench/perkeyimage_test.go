@@ -56,6 +56,33 @@ func (i tenantImage) start() perKeyRun {
 	return r
 }
 
+// TestPerKeyImage measures an image beside a sandbox on the same node. Two clusters of one build differ by some percent, which would hide
+// so small a difference. The second sandbox shows how much two equal keys differ.
+func TestPerKeyImage(t *testing.T) {
+	r := startPerKey(t, &tenantsRun{}, cluster.Binary(t), "--sandbox", "--allow-deploy")
+	r.timeCommand("deploy", "tenant", "--image", newTenantImage(t).save())
+	keys := r.keysOfOneNode(3)
+	r.change(http.MethodPut, sidecar.KeyPath, keys[0])
+	r.createDeployed(keys[1])
+	r.change(http.MethodPut, sidecar.KeyPath, keys[2])
+	r.awaitQuietStores()
+	table := perKeyTable{sides: []*perKeySide{r.sideOf("--sandbox", keys[0]), r.sideOf("an image", keys[1]), r.sideOf("--sandbox again", keys[2])}}
+	table.addHead("p50 in ms")
+	table.compareSmall()
+	table.print("Three keys of one node; one client. Ratios are to the first column")
+}
+
+// keysOfOneNode returns keys that have the same primary.
+func (r perKeyRun) keysOfOneNode(count int) (keys []string) {
+	_, _, wanted, _ := r.view.Locate([]byte(tenantKey(0)))
+	for i := 0; len(keys) < count; i++ {
+		if _, _, primary, _ := r.view.Locate([]byte(tenantKey(i))); primary.Address == wanted.Address {
+			keys = append(keys, tenantKey(i))
+		}
+	}
+	return keys
+}
+
 // TestPerKeyImageDeploys deploys a large image, and then one that differs in a layer of 1 MB. It fails if that takes 5 MB for a copy.
 func TestPerKeyImageDeploys(t *testing.T) {
 	const changedBytes, copyMax = 1e6, 5e6
