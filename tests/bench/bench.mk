@@ -35,6 +35,7 @@ bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases 
 bench-per-key: TEST := TestPerKey(Image|ImageDeploys)? ## a program for each key, beside the program alone and the last release, with and without a sandbox, and as an image: starts, requests, large files, deploys
 bench-upload: TEST := TestUpload ## uploads of 1 MB to 1 GB, alone and beside small requests: the program alone, Stead, the last release, and SeaweedFS if it is installed
 bench-sessions: TEST := TestSessions ## bytes that nodes write while session files come and go, and while they are idle, beside the last release: about an hour
+bench-sizing: TEST := TestSizing ## memory, disk and CPU of a node for 100, 1,000 and 10,000 tenants of PocketBase: some minutes, and 20 GB of disk
 bench-sleeping: TEST := TestPerKeySleeping ## 1,000, 10,000 and 100,000 sleeping keys with a program for each
 bench-deploy: TEST := TestDeploy ## a start and a request with and without a release; deploys of 100 MB to 100,000 sleeping keys
 bench-greedy: TEST := TestGreedyTenant ## one program tries to take a node's memory, processes, CPU and /tmp, beside twenty that are served

@@ -41,12 +41,19 @@ func startTenantsCluster(t *testing.T, binary string, service serviceCommand, pe
 	})
 }
 
-func startTwoNodes(t *testing.T, binary string, perNode int, start func(*testing.T, *cluster.Cluster, string) *tenantsNode) *tenantsCluster {
+// nodeStarter starts the node with an id.
+type nodeStarter func(t *testing.T, c *cluster.Cluster, id string) *tenantsNode
+
+func startTwoNodes(t *testing.T, binary string, perNode int, start nodeStarter) *tenantsCluster {
+	return startTwoNodesWithRule(t, binary, perNode, "path:/tenants/{key}", start)
+}
+
+func startTwoNodesWithRule(t *testing.T, binary string, perNode int, keyRule string, start nodeStarter) *tenantsCluster {
 	c := &tenantsCluster{t: t, tenants: 2 * perNode, began: time.Now()}
 	c.client = &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{MaxIdleConnsPerHost: tenantsClients}}
 	t.Cleanup(c.client.CloseIdleConnections)
 	c.Cluster = cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
-		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
+		ControlArgs: []string{"--keys", keyRule, "--plan-delay", "1s"}})
 	for _, id := range []string{"n1", "n2"} {
 		node := start(t, c.Cluster, id)
 		c.Adopt(node.Process)
@@ -130,7 +137,14 @@ func (c *tenantsCluster) fill() int64 {
 
 // forEachTenant calls do for many keys at a time.
 func (c *tenantsCluster) forEachTenant(what string, do func(key string)) {
+	c.forEachTenantAfter(0, what, do)
+}
+
+// forEachTenantAfter is forEachTenant without the first keys.
+func (c *tenantsCluster) forEachTenantAfter(skipped int, what string, do func(key string)) {
 	var next, done atomic.Int64
+	next.Store(int64(skipped))
+	done.Store(int64(skipped))
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	for range tenantsClients {

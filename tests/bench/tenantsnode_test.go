@@ -111,13 +111,15 @@ func (n *tenantsNode) databases(t *testing.T) (count int) {
 
 // footprint returns the inodes and the bytes on disk below a directory.
 func footprint(dir string) (inodes, bytes float64) {
-	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+	counted := make(map[uint64]bool) // the log and the store share files
+	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 		if err != nil {
 			return nil // it was deleted in the meantime
 		}
-		if info, err := entry.Info(); err == nil {
+		if stat := info.Sys().(*syscall.Stat_t); !counted[stat.Ino] {
+			counted[stat.Ino] = true
 			inodes++
-			bytes += float64(info.Sys().(*syscall.Stat_t).Blocks * 512)
+			bytes += float64(stat.Blocks * 512)
 		}
 		return nil
 	})
