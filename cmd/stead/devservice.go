@@ -36,10 +36,13 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		return err
 	}
 	hasImage := f.deploy != nil
-	hasService := hasImage || len(args) > 0
-	if settings, err := f.perKey.read(); err != nil {
+	settings, err := f.perKey.read()
+	if err != nil {
 		return err
-	} else if settings != nil && hasService {
+	}
+	takesReleases := settings != nil && settings.AllowDeploy && sourceOf(set.Lookup("allow-deploy")) == sourceFlag
+	hasService := hasImage || takesReleases || len(args) > 0
+	if settings != nil && hasService {
 		if !hasImage {
 			warnOfOverrides(command, settings.Env, "leave out --env")
 		}
