@@ -24,6 +24,8 @@ type ProxyBeat struct {
 	Domains *ProxyDomains `json:"domains,omitempty"`
 	// Scheme is https if clients can use TLS, to the proxy or to a trusted one in front of it, and otherwise http.
 	Scheme string `json:"scheme,omitempty"`
+	// Entrance is the host:port at which clients use that scheme. It is missing if they come through a load balancer.
+	Entrance string `json:"entrance,omitempty"`
 	// Certificate is missing without TLS, and from proxies of earlier versions.
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 }
@@ -87,6 +89,10 @@ type Proxy struct {
 	FloatingStandby []StandbyAddress `json:"floating_standby,omitempty"`
 	// Domains is from its last beat.
 	Domains *ProxyDomains `json:"domains,omitempty"`
+	// Scheme is from its last beat.
+	Scheme string `json:"scheme,omitempty"`
+	// Entrance is from its last beat.
+	Entrance string `json:"entrance,omitempty"`
 	// Certificate is from its last beat.
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 	// Troubles is from its last beat; empty if the proxy is down.
