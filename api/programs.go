@@ -58,6 +58,8 @@ type KeyList struct {
 type KeyChange struct {
 	Key    string `json:"key"`    // as EncodeKey returns it
 	Result string `json:"result"` // created, replaced, equal, deleted, restarted or set
+	// Warning says that clients cannot reach a key that was created, and why.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Limits of an [Exec], in bytes.

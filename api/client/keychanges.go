@@ -16,6 +16,13 @@ import (
 // progressSilenceMax is how long a member may send nothing during long work. It sends progress twice a second.
 const progressSilenceMax = 15 * time.Second
 
+// CreateKey creates a key with its settings, limits and hosts, in a cluster with a program for each key. The key gets all of them, or
+// is not created. The error has the code key_exists if the name is taken. After outcome_unknown, repeat the call with the same
+// idempotency key.
+func (c *Client) CreateKey(ctx context.Context, asked api.KeyCreation) (api.KeyCreated, error) {
+	return callWithProgress[api.KeyCreated](ctx, c, post("create the key", "/v1/keys/create", asked), nil)
+}
+
 // CopyKey copies the state of a key to another one, however long that takes. progress may be nil. After an error with the code
 // outcome_unknown, or if ctx has ended, the copy may have been made.
 func (c *Client) CopyKey(ctx context.Context, asked api.KeyCopy, progress func(api.KeyProgress)) (api.KeyCopied, error) {
