@@ -228,6 +228,8 @@ type Cluster struct {
 	// Alarms are the cluster's warnings: conditions that need an operator. They are not the alarms of keys.
 	Alarms []string  `json:"alarms,omitempty"`
 	Time   time.Time `json:"time"`
+	// APIHosts are the listed hosts that lead to the control API.
+	APIHosts []string `json:"api_hosts,omitempty"`
 }
 
 // NodeCount has the number of nodes by status.

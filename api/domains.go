@@ -47,6 +47,8 @@ type Domain struct {
 	Added   time.Time `json:"added,omitzero"`    // when it was last added
 	// Redirect is the host to which its requests are redirected.
 	Redirect string `json:"redirect,omitempty"`
+	// API says that it leads to the control API, see DomainAdd.
+	API bool `json:"api,omitempty"`
 }
 
 // DomainList is the response to GET /v1/domains.
@@ -77,6 +79,8 @@ type DomainAdd struct {
 	Renew bool `json:"renew,omitempty"`
 	// Redirect is a host to which the proxies redirect all requests. Without it, a listed host keeps its redirect, unless Key is set.
 	Redirect string `json:"redirect,omitempty"`
+	// API makes the proxies pass the host's requests on to the control API: over HTTPS, and only the routes of the role tenants.
+	API bool `json:"api,omitempty"`
 }
 
 // DomainRemove is the body of POST /v1/domains/remove.
@@ -98,6 +102,8 @@ type ProxyDomains struct {
 	HTTPS    bool    `json:"https,omitempty"` // it has a port for TLS beside the plain one
 	// Redirects says that its version knows DomainRecord.Redirect.
 	Redirects bool `json:"redirects,omitempty"`
+	// API says that its version knows DomainRecord.API.
+	API bool `json:"api,omitempty"`
 }
 
 // DomainUpdate is the response to GET /v1/proxies/{id}/domains: what has changed in the table of hosts after a revision.
@@ -124,6 +130,8 @@ type DomainRecord struct {
 	IsOrdered bool `json:"is_ordered,omitempty"`
 	// Redirect is the host to which its requests are redirected.
 	Redirect string `json:"redirect,omitempty"`
+	// API says that it leads to the control API, see DomainAdd.
+	API bool `json:"api,omitempty"`
 }
 
 // SealedCertificate is a certificate whose private key is encrypted.

@@ -36,7 +36,8 @@ type request struct {
 	keyed   bool          // send an Idempotency-Key, even if the caller has not set one
 	cluster api.ClusterID // that issued the cursor in the query; "" without a cursor
 
-	conditions conditions
+	conditions   conditions
+	relayedToken *string // of another client; nil: the request is this client's own
 }
 
 // slow returns the request with a limit for each attempt that may exceed callTimeout. No new round of attempts begins after callTimeout.
@@ -138,7 +139,9 @@ func (c *Client) newRequest(ctx context.Context, member int, req request) (*http
 	if req.accept != "" {
 		sent.Header.Set("Accept", req.accept)
 	}
-	if c.token != nil {
+	if req.relayedToken != nil {
+		sent.Header.Set("Authorization", "Bearer "+*req.relayedToken)
+	} else if c.token != nil {
 		if token := c.token(); token != "" {
 			sent.Header.Set("Authorization", "Bearer "+token)
 		}

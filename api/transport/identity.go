@@ -22,7 +22,11 @@ const (
 	RoleClient   Role = "client"   // a program that sends requests to the nodes directly
 )
 
-// Roles lists all roles.
+// RoleTenants is the role of a program that creates and manages keys, but cannot reach their data. Only a token that the cluster keeps
+// has it, and no certificate.
+const RoleTenants Role = "tenants"
+
+// Roles lists the roles that certificates can have.
 var Roles = []Role{RoleMember, RoleProxy, RoleNode, RoleOperator, RoleReader, RoleClient}
 
 const organizationPrefix = "stead-"

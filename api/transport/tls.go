@@ -180,8 +180,14 @@ type ClientPolicy struct {
 	Internal bool
 	// Optional accepts clients without a certificate, too. They authenticate with a token.
 	Optional bool
+	// OptionalWhile, if not nil, is asked in each handshake whether to act as with Optional.
+	OptionalWhile interface{ AcceptsTokens() bool }
 	// Renewal accepts [ProtocolRenewal], also with an expired certificate. The server must pass such connections to [TLS.ServeRenewal].
 	Renewal bool
+}
+
+func (c ClientPolicy) isOptional() bool {
+	return c.Optional || c.OptionalWhile != nil && c.OptionalWhile.AcceptsTokens()
 }
 
 var errOtherRole = errors.New("certificates with this role are not accepted here")
@@ -202,7 +208,7 @@ func (t *TLS) serverConfig(clients ClientPolicy) *tls.Config {
 				SessionTicketsDisabled: true,
 				VerifyConnection:       clients.verify,
 			}
-			if clients.Optional {
+			if clients.isOptional() {
 				config.ClientAuth = tls.VerifyClientCertIfGiven
 			}
 			if clients.Renewal && slices.Contains(hello.SupportedProtos, ProtocolRenewal) {
