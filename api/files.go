@@ -52,6 +52,8 @@ type KeptFile struct {
 	Version    KeptVersion `json:"version"`
 	Time       time.Time   `json:"time"`
 	Bytes      int64       `json:"bytes"`
+	// Life is that of the key whose file it was. Empty: an earlier version has kept it, or the key has no program of its own.
+	Life Life `json:"life,omitempty"`
 }
 
 // KeptVersion says what a KeptFile has.

@@ -24,7 +24,7 @@ type UsagePage struct {
 	Next string `json:"next,omitempty"`
 }
 
-// KeyUsage is what a key has used. Each list has a number for each day in UTC, from UsagePage.From on. Days in the future have 0.
+// KeyUsage is what a key has used in one life. Each list has a number for each day in UTC, from UsagePage.From on. Days in the future have 0.
 type KeyUsage struct {
 	Key          string    `json:"key"` // encoded as in Stead-Key
 	Requests     []int64   `json:"requests"`
@@ -33,6 +33,8 @@ type KeyUsage struct {
 	AwakeSeconds []float64 `json:"awake_seconds"`
 	CPUSeconds   []float64 `json:"cpu_seconds"`
 	StoredBytes  []int64   `json:"stored_bytes"` // at the end of the day, or now
+	// Life tells the owners of one name apart. Their entries follow each other, the oldest first. Empty: LifeUnnamed.
+	Life Life `json:"life,omitempty"`
 }
 
 // UsageDays returns the first and the last day that the parameters month, or from and to, name. Without them it is the month of now.

@@ -5,11 +5,15 @@ import "time"
 // LivesLevel is the cluster level from which on keys have ids of their lives, and the cluster remembers what deleted keys had.
 const LivesLevel = 13
 
+// EveryLifeLevel is the cluster level from which on every new key of --per-key gets an id of its life, also without releases. Usage is
+// stored by life from then on, and the restore of a slot follows lives.
+const EveryLifeLevel = 15
+
 // Life identifies a key from its creation to its deletion. Another key with the same name has another one. Later lives sort last.
 type Life string
 
 const (
-	// LifeUnnamed is that of a key that has got no id: it is from an earlier version, or its cluster has no releases.
+	// LifeUnnamed is that of a key that has got no id: it is from an earlier version, or has no program of its own.
 	LifeUnnamed Life = "0"
 	// LifeUnknown ends when a key without state is deleted. No restore brings it back.
 	LifeUnknown Life = "-"
@@ -18,11 +22,29 @@ const (
 )
 
 // NewLife returns the id of a life that begins at a time.
-func NewLife(begins time.Time) Life { return Life(begins.UTC().Format("20060102T150405.000000Z")) }
+func NewLife(begins time.Time) Life { return Life(begins.UTC().Format(lifeLayout)) }
 
-// LifeChange is the body of POST /v1/nodes/{id}/lives. A deletion ends a life, and a creation or a restore begins one.
+const lifeLayout = "20060102T150405.000000Z"
+
+// Began returns when a life began, by the clock of the node that has created its key. It is zero for a life without an id.
+func (l Life) Began() time.Time {
+	began, _ := time.Parse(lifeLayout, string(l))
+	return began
+}
+
+// LifeChange says what has happened to a key. A deletion ends a life, and a creation or a restore begins one.
 type LifeChange struct {
 	Key   string `json:"key"` // as EncodeKey returns it
 	Ended Life   `json:"ended,omitempty"`
 	Begun Life   `json:"begun,omitempty"`
+}
+
+// LifeChangesMax is how many changes one LifeChanges has at most.
+const LifeChangesMax = 100
+
+// LifeChanges is the body of POST /v1/nodes/{id}/lives.
+type LifeChanges struct {
+	LifeChange
+	// More has the changes of further keys, when a slot is restored. It needs EveryLifeLevel.
+	More []LifeChange `json:"more,omitempty"`
 }

@@ -47,6 +47,14 @@ func (c *Client) ChangeLife(ctx context.Context, id api.NodeID, change api.LifeC
 	return err
 }
 
+// ChangeLives is ChangeLife for 1 to api.LifeChangesMax keys. It needs api.EveryLifeLevel.
+func (c *Client) ChangeLives(ctx context.Context, id api.NodeID, changes api.LifeChanges) error {
+	req := post("change the hosts and limits of keys", nodePath(id)+"/lives", changes)
+	req.once = true
+	_, err := call[api.ChangeResponse](ctx, c, req)
+	return err
+}
+
 // DomainUpdate returns what has changed in the table of hosts after the revision that a proxy has. It tries each member once.
 func (c *Client) DomainUpdate(ctx context.Context, id api.ProxyID, has api.Version) (api.DomainUpdate, error) {
 	query := url.Values{}
