@@ -159,7 +159,7 @@ type Config struct {
 	// CreateKey gives a key its first state, for a service whose keys must be created: see [Node.CreateKey]. It may be nil.
 	CreateKey func(ctx context.Context, key []byte) error
 
-	// KeySettings is for a sidecar that takes releases. Other services leave it nil.
+	// KeySettings is for a sidecar with a program for each key. Other services leave it nil.
 	KeySettings keyops.Settings
 	// Deprecated: Rollbacks has no effect. The sidecar sets KeySettings.
 	Rollbacks archiving.Rollbacks

@@ -89,6 +89,11 @@ func (s Settings) Encode(key []byte) []byte {
 // Exist reports whether the settings were stored.
 func (s Settings) Exist() bool { return s.Owner != "" }
 
+// AffectProgram reports whether the key's program would run differently without the settings.
+func (s Settings) AffectProgram() bool {
+	return s.Program != "" || s.Secret != "" || len(s.Env) > 0 || s.AlwaysAwake
+}
+
 // LifeID returns the life of the key.
 func (s Settings) LifeID() api.Life { return cmp.Or(s.Life, api.LifeUnnamed) }
 

@@ -54,8 +54,9 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 			meta[api.MetaImages] = runtime.GOARCH
 		}
 		maps.Copy(meta, config.Meta)
-		config.Meta, config.KeySettings = meta, releases.Settings{Host: s.releases}
+		config.Meta = meta
 	}
+	config.KeySettings = releases.Settings{Host: s.releases}
 	return err
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
-// Settings are those of the keys of a sidecar that takes releases. Each key has them as the value in its image.
+// Settings are those of the keys of a sidecar with a program for each key. Each key has them as the value in its image.
 type Settings interface {
 	// Of returns zero settings for a key that has none.
 	Of(slot api.Slot, key []byte) (keysettings.Settings, error)

@@ -42,7 +42,7 @@ var errNotAllowed = api.NewProblem(api.CodeForbidden, "the node takes no release
 
 // Config configures a Host.
 type Config struct {
-	IsAllowed  bool   // otherwise the Host refuses keys with settings
+	IsAllowed  bool   // otherwise the Host refuses keys with other settings than their lives
 	Dir        string // for the files of releases; absolute
 	HasSandbox bool
 	IsWritable bool // programs can change these files, whatever their modes

@@ -78,7 +78,7 @@ func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 	}
 	r := &Run{Use: use, Env: s.Env, AlwaysAwake: s.AlwaysAwake, host: h, settings: s}
 	switch {
-	case s.Exist() && !h.IsAllowed:
+	case s.AffectProgram() && !h.IsAllowed:
 		return nil, api.NewProblem(api.CodeStateUnusable, "the key has settings, and its node has no --allow-deploy")
 	case s.Program == "":
 		return r, err

@@ -49,6 +49,9 @@ func (h Settings) InstallEdited(slot api.Slot, key []byte, image io.Reader, edit
 
 // AwaitRollback implements keyops.Settings.
 func (h Settings) AwaitRollback(ctx context.Context, rollback api.Rollback) error {
+	if !h.IsAllowed {
+		return api.NewProblem(api.CodeUnsupported, "the node takes no releases")
+	}
 	if err := h.awaitRevision(ctx, rollback.Revision); err != nil {
 		return err
 	}
@@ -85,7 +88,9 @@ func (h *Host) each(slot api.Slot, do func(key []byte, s keysettings.Settings)) 
 
 // newLife is empty while a node may ignore or refuse the settings that would have it.
 func (h *Host) newLife() api.Life {
-	if !h.IsAllowed || h.node.Programs().Revision == 0 || h.node.Level() < api.LivesLevel {
+	level := h.node.Level()
+	hasReleases := h.IsAllowed && h.node.Programs().Revision > 0 && level >= api.LivesLevel
+	if level < api.EveryLifeLevel && !hasReleases {
 		return ""
 	}
 	return api.NewLife(time.Now())
