@@ -7,18 +7,26 @@ import (
 
 	"github.com/stead-io/stead/api/processmetrics"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/httpapi"
 )
 
 // listen opens the API for every client that can authenticate, and Raft for other members only.
 func (m *Member) listen() (err error) {
-	m.apiListener, err = m.config.Security.ListenFor(m.config.Listen, transport.ClientPolicy{Optional: m.config.Tokens != nil, Renewal: true})
+	clients := transport.ClientPolicy{Optional: m.config.Tokens != nil, OptionalWhile: keptTokens{m}, Renewal: true}
+	m.apiListener, err = m.config.Security.ListenFor(m.config.Listen, clients)
 	if err != nil {
 		return err
 	}
 	m.raftListener, err = m.config.Security.ListenFor(m.config.RaftListen, transport.ClientPolicy{Role: transport.RoleMember})
 	return err
 }
+
+// keptTokens tells the API's listener whether the cluster keeps tokens. Until it does, clients without a certificate fail in the handshake.
+type keptTokens struct{ member *Member }
+
+// AcceptsTokens is called only once the member serves.
+func (k keptTokens) AcceptsTokens() bool { return fsm.TokensOf(k.member.control.State()).IsUsed }
 
 // memberTransport connects to the API of other members. It accepts any member's certificate, because the names behind the
 // addresses in Join are not known yet.

@@ -57,7 +57,7 @@ func (x *exchange) respondForHost() bool {
 	if x.host == (hosttable.Match{}) {
 		return false
 	}
-	if !x.respondToChallenge() && !x.redirectToHTTPS() && !x.refuseOtherName() && !x.redirectToTarget() {
+	if !x.respondToChallenge() && !x.redirectToHTTPS() && !x.refuseOtherName() && !x.redirectToTarget() && !x.respondForAPI() {
 		return false
 	}
 	x.record()
@@ -81,6 +81,9 @@ func (x *exchange) respondToChallenge() bool {
 
 // redirectToHTTPS believes any peer that says that its client uses TLS. Behind a customer's CDN, the redirects would never end.
 func (x *exchange) redirectToHTTPS() bool {
+	if x.isForAPI() { // a client that followed the redirect would go on sending its token unencrypted
+		return false
+	}
 	if x.proxy.ports.https == nil || x.conn.IsTLS() || !x.host.HasCertificate() ||
 		forwarded.ClientUsesTLS(&x.head.Head, forwarded.Peer{Trusted: true}) || !bytes.HasPrefix(x.head.Target, []byte{'/'}) {
 		return false

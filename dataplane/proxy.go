@@ -3,8 +3,8 @@
 //
 // It composes its subpackages and owns the path of a request: admit it, route it, send it with retries, and relay the
 // response. It never decides which node owns a slot: the failures that it sees only decide how soon a request fails.
-// Its invariant: a request is sent only to addresses in the ring. It is sent again only if it may run twice, or
-// if no node has run it.
+// Its invariant: a request is sent only to addresses in the ring, or for a host of the control API to the members. It is sent
+// again only if it may run twice, or if no node has run it.
 package dataplane
 
 import (
@@ -41,6 +41,7 @@ type control interface {
 	routing.Control
 	ProxyBeat(context.Context, api.ProxyID, api.ProxyBeat) (api.ProxyBeatResponse, error)
 	DomainUpdate(context.Context, api.ProxyID, api.Version) (api.DomainUpdate, error)
+	Relay(context.Context, client.RelayedRequest) (client.RelayedResponse, error)
 	Close()
 }
 
@@ -73,6 +74,7 @@ type Proxy struct {
 	tunnels        *tunnels
 	pipes          *socket.PipePool // for long response bodies
 	nextNode       atomic.Uint64    // distributes requests without a key among the nodes
+	apiRequests    atomic.Int32     // that are passed on to the members now
 
 	ports                 ports
 	address, adminAddress string

@@ -26,7 +26,10 @@ const domainsAddLong = `Send all requests for a host to a key. The command ends 
 
 Add a host again to replace its certificate with your own, or to repeat a failed order now.
 
-With --redirect, the proxies redirect its requests to another host, with path and query. Add it again with KEY to end that.`
+With --redirect, the proxies redirect its requests to another host, with path and query. Add it again with KEY to end that.
+
+With --api, the proxies pass its requests on to the control API: only over HTTPS, with a token of stead tokens create, and for the routes
+of the role tenants.`
 
 var domainColumns = []string{"HOST", "KEY", "STATE", "SOURCE", "EXPIRES", "PROBLEM"}
 
@@ -56,6 +59,9 @@ func domainsTable(hosts ...api.Domain) table {
 		if host.Redirect != "" {
 			host.Host += " -> " + host.Redirect
 		}
+		if host.API {
+			host.Host += " -> control API"
+		}
 		t.add(host.Host, printableKey(cmp.Or(host.Key, "-")), host.State, cmp.Or(host.Source, "-"), cmp.Or(formatTime(host.Expires), "-"), host.Problem)
 	}
 	return t
@@ -78,9 +84,10 @@ func domainsAddCommand(o *clientFlags) *cobra.Command {
 	flags.StringVar(&f.cert, "cert", "", "PEM `file` with your own certificate, followed by its chain; you renew it")
 	flags.StringVar(&f.certKey, "cert-key", "", "PEM `file` with its private key, unless --cert has that too")
 	flags.StringVar(&f.Redirect, "redirect", "", "`host` to which all requests are redirected")
+	flags.BoolVar(&f.API, "api", false, "lead the host to the control API, for tokens of the role tenants")
 	flags.BoolVar(&f.Renew, "renew", false, "order a certificate now, also in place of your own, which serves until then")
 	flags.BoolVar(&f.SkipDNSCheck, "skip-dns-check", false, "order certificates even if the members' resolver does not lead to the proxies")
-	flags.BoolVar(&f.Force, "force", false, "add the host although no-key=any or sticky has served it so far, or redirect it although it leads to another key")
+	flags.BoolVar(&f.Force, "force", false, "add the host although no-key=any or sticky has served it so far, or take it from a key for --redirect or --api")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
 	return command
 }
@@ -104,7 +111,9 @@ func (f *domainsAddFlags) run(s *clientCommand, args []string) error {
 	if strings.Count(f.Certificate, "BEGIN CERTIFICATE") == 1 {
 		s.say("%s has no chain: only clients that trust its issuer itself accept it", f.cert)
 	}
-	if key, err := api.DecodeKey(added.Key); err != nil && added.Redirect != "" {
+	if key, err := api.DecodeKey(added.Key); added.API {
+		s.say("proxies pass requests for https://%s with a token on to the control API", added.Host)
+	} else if err != nil && added.Redirect != "" {
 		s.say("%s belongs to no key: it redirects until you remove it", added.Host)
 	} else if err != nil {
 		s.say("%s belongs to no key: the key rules decide for each request", added.Host)
@@ -167,6 +176,9 @@ func keyOfHost(s *clientCommand, host string) (string, error) {
 	listed := list.Domains[len(list.Domains)-1] // a wildcard comes first
 	if listed.Redirect != "" {
 		s.say("proxies redirect this host to %s", listed.Redirect)
+	}
+	if listed.API {
+		s.say("proxies lead this host to the control API")
 	}
 	return listed.Key, nil
 }

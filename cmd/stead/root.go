@@ -18,7 +18,7 @@ and can return any tenant to any second.`
 
 // rootHelpEnd names the commands that no group lists.
 const rootHelpEnd = `
-More commands: jobs, alarms, proxies, explain, pki, snapshot, simulate, version, completion.
+More commands: tokens, jobs, alarms, proxies, explain, pki, snapshot, simulate, version, completion.
 Read on with "stead help COMMAND". For variables and exit codes: "stead help environment".
 `
 
@@ -85,7 +85,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	for _, group := range groups {
 		root.AddCommand(group.commands...)
 	}
-	root.AddCommand(jobsCommand(), alarmsCommand(), proxiesCommand(), explainCommand(), pkiCommand())
+	root.AddCommand(tokensCommand(), jobsCommand(), alarmsCommand(), proxiesCommand(), explainCommand(), pkiCommand())
 	root.AddCommand(snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
 	root.SetUsageFunc(func(command *cobra.Command) error {
 		if command != root {

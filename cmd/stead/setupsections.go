@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/dataplane"
@@ -44,7 +46,11 @@ func controlSection() spec.Command {
 func proxySection() spec.Command {
 	f, command := proxyFlags{config: dataplane.NewConfig()}, &cobra.Command{}
 	f.add(command)
+	apiHost := command.Flags().String(plan.APIHostSetting, "", "")
 	return spec.Command{Name: "stead proxy", Flags: command.Flags(), Validate: func() (err error) {
+		if err := checkAPIHost(*apiHost); err != nil {
+			return err
+		}
 		config := f.settings()
 		config.Advertise, config.Security.Insecure, config.SecurityClients.Insecure = "m1:80", true, true
 		config.ID, config.AdminListen = "m1", ":8081"
@@ -53,6 +59,20 @@ func proxySection() spec.Command {
 		err = cmp.Or(err, f.check(), f.trail.complete(&config))
 		return cmp.Or(err, config.Validate())
 	}}
+}
+
+func checkAPIHost(text string) error {
+	if text == "" {
+		return nil
+	}
+	host, problem := domains.ParseHost(text)
+	if problem != nil {
+		return fmt.Errorf("%s: %s", plan.APIHostSetting, problem.Detail)
+	}
+	if domains.IsWildcard(host) {
+		return fmt.Errorf("%s cannot be a wildcard", plan.APIHostSetting)
+	}
+	return nil
 }
 
 func nodeSection() spec.Command {

@@ -2,7 +2,7 @@
 // request needs, and the tokens of people and processes without a certificate.
 //
 // It does not handle HTTP or certificates: a client's identity comes from package transport or from a token. Its invariants:
-// everyone who is authenticated may read, except programs that only use the service; everything else is for operators, unless the table
+// everyone who is authenticated may read, except programs that only use the service or manage tenants; everything else is for operators, unless the table
 // says otherwise; and
 // no log or error contains a token.
 package access
@@ -82,6 +82,8 @@ var Exceptions = map[string]Rule{
 
 	"GET /v1/jobs/{id}/failures": {Roles: operators}, // it has keys and responses
 
+	"GET /v1/tokens": {Roles: operators},
+
 	"GET /v1/programs":             {Roles: operators}, // a command may have a password
 	"POST /v1/nodes/{id}/releases": {Roles: operators, Self: transport.RoleNode},
 }
@@ -91,11 +93,15 @@ var Exceptions = map[string]Rule{
 var BetweenMembers = map[string]bool{"POST /v1/peers": true, "GET /v1/roster": true}
 
 // RuleOf returns the rule of a request. Unless it is an exception, all roles but clients may read, and operators may do everything else.
-// HEAD has the rule of GET.
+// The role tenants may send only tokens.Routes. HEAD has the rule of GET.
 func RuleOf(method, path string) Rule {
 	if method == "HEAD" {
 		method = "GET"
 	}
+	return listedRule(method, path).withTenants(method, path)
+}
+
+func listedRule(method, path string) Rule {
 	if rule, found := Exceptions[method+" "+path]; found {
 		return rule
 	}

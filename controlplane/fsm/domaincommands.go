@@ -19,6 +19,9 @@ type AddDomain struct {
 	SkipDNSCheck bool                 `json:"skip_dns_check,omitempty"`
 	Renew        bool                 `json:"renew,omitempty"`
 	Redirect     string               `json:"redirect,omitempty"` // from domains.ParseHost
+	API          bool                 `json:"api,omitempty"`
+	// ByToken says that a token of the role tenants has asked for it. Key is set then.
+	ByToken bool `json:"by_token,omitempty"`
 }
 
 func (c AddDomain) apply(t *txn) *api.Problem {
@@ -26,13 +29,20 @@ func (c AddDomain) apply(t *txn) *api.Problem {
 		return api.NewProblem(api.CodeBadKey, "%v", err).InField("key")
 	}
 	table := &t.state.parts.Domains
-	listed := Domain{DomainRecord: api.DomainRecord{Host: c.Host}}
+	if c.ByToken {
+		if problem := c.checkForToken(t.state.Settings, table); problem != nil {
+			return problem
+		}
+	}
+	listed := Domain{DomainRecord: api.DomainRecord{Host: c.Host, API: c.API}}
 	earlier := table.Find(c.Host)
 	if earlier != nil {
 		listed = *earlier
 	}
 	var problem *api.Problem
 	switch {
+	case c.API || listed.API:
+		problem = c.checkForAPI(t.state.Settings, table)
 	case c.Redirect != "":
 		listed.Redirect = c.Redirect
 		listed.Key, problem = c.chooseRedirectKey(t.state.Settings, table)
@@ -64,6 +74,9 @@ func (c AddDomain) apply(t *txn) *api.Problem {
 	change.Words, change.Key = "domains add", strings.TrimSpace(c.Host+" "+listed.Key)
 	if listed.Redirect != "" {
 		change.Detail = "a redirect"
+	}
+	if listed.API {
+		change.Detail = "for the control API"
 	}
 	return nil
 }
@@ -106,6 +119,9 @@ func hostTaken(listed *Domain) *api.Problem {
 	if listed.Key == "" {
 		how = "is listed without a key"
 	}
+	if listed.API {
+		how = "leads to the control API"
+	}
 	return api.NewProblem(api.CodeHostTaken, "%s %s", listed.Host, how).WithNext("to change that, first run: stead domains remove '%s'", listed.Host)
 }
 
@@ -128,10 +144,15 @@ func (d *Domains) ownBytes() (size int) {
 type RemoveDomains struct {
 	Host string `json:"host,omitempty"`
 	Key  string `json:"key,omitempty"` // encoded
+	// TokenPrefix is set if a token of the role tenants has asked for it. Hosts whose keys lack this prefix then count as not listed.
+	TokenPrefix *string `json:"token_prefix,omitempty"`
 }
 
 func (c RemoveDomains) apply(t *txn) *api.Problem {
-	removed := t.state.parts.Domains.remove(t, func(listed *Domain) bool { return listed.Host == c.Host || c.Key != "" && listed.Key == c.Key })
+	removed := t.state.parts.Domains.remove(t, func(listed *Domain) bool {
+		isNamed := listed.Host == c.Host || c.Key != "" && listed.Key == c.Key
+		return isNamed && c.mayRemove(listed)
+	})
 	if removed == 0 {
 		return api.NewProblem(api.CodeNotFound, "%s is not listed", cmp.Or(c.Host, "the key")).WithNext("stead domains")
 	}

@@ -50,6 +50,8 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"parts.Domains.Account": {taken, taken},
 	"parts.Domains.Edited":  {taken, taken}, "parts.Domains.Revision": {renewed, renewed}, "parts.Domains.LastRemoval": {renewed, renewed},
 
+	"parts.Tokens": {own, own}, // a snapshot may have revoked ones
+
 	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
 	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},
 	"parts.EndedLives": {taken, taken},
@@ -111,6 +113,7 @@ func usedCluster(t *testing.T) *history {
 		pinning.commit()
 		h.state = pinning.newState()
 	})
+	h.must(tokenNamed("sign-up"))
 	h.must(RecordBackup{})
 	return h
 }

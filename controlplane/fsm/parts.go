@@ -20,6 +20,7 @@ type parts struct {
 	Domains       Domains        `json:"domains,omitzero"`
 	Programs      programs       `json:"programs,omitzero"`
 	EndedLives    endedLives     `json:"ended_lives,omitzero"`
+	Tokens        Tokens         `json:"tokens,omitzero"`
 }
 
 // part is a pointer to a field of parts. A snapshot has the part as JSON, so an empty list must be nil.

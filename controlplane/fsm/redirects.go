@@ -8,6 +8,9 @@ import (
 )
 
 func (c AddDomain) fieldLevel() int {
+	if c.API || c.ByToken {
+		return api.TokensLevel
+	}
 	if c.Redirect != "" {
 		return api.VisitorsLevel
 	}

@@ -37,7 +37,8 @@ func callerOf(r *http.Request) (caller transport.Identity, known bool) {
 // authorize returns the request with its client in the context, or the reason why it is refused. The rule is that of the endpoint
 // that runs, whose method may not be the request's.
 func (d *authenticator) authorize(at Endpoint, r *http.Request) (*http.Request, *api.Problem) {
-	if d.disabled() || !d.identified && access.BetweenMembers[at.Method+" "+at.Path] {
+	isOpen := d.disabled() || !d.identified && access.BetweenMembers[at.Method+" "+at.Path]
+	if _, isKept := keptTokenOf(r); isOpen && !isKept { // such a token has its limits in every cluster
 		return r, nil
 	}
 	caller, problem := d.authenticate(r)
@@ -54,15 +55,19 @@ func (d *authenticator) authorize(at Endpoint, r *http.Request) (*http.Request, 
 // forward a request for a client that it has authenticated itself.
 func (d *authenticator) authenticate(r *http.Request) (transport.Identity, *api.Problem) {
 	caller, certified := transport.PeerIdentity(r.TLS)
-	if certified && caller.Role == transport.RoleMember {
+	_, isKept := keptTokenOf(r)
+	isMember := certified && caller.Role == transport.RoleMember
+	if isMember && !isKept {
 		return forwardedCaller(r, caller)
 	}
-	if d.identified {
+	if d.identified && !isMember {
 		r.Header.Del(api.HeaderForwarded) // only members forward requests
 	}
 	r.Header.Del(api.HeaderCaller)
 	token, shown := d.tokenOf(r)
 	switch {
+	case isKept:
+		return unconfirmed, nil
 	case shown:
 		if holder, known := d.tokens.Lookup(token); known {
 			return holder, nil
@@ -70,14 +75,19 @@ func (d *authenticator) authenticate(r *http.Request) (transport.Identity, *api.
 		return caller, unauthenticated("this cluster does not know the token")
 	case certified:
 		return caller, nil
+	case d.tokens == nil && r.Header.Get("Authorization") != "":
+		return caller, unauthenticated("this cluster does not know the token")
 	case d.tokens == nil:
 		return caller, unauthenticated("a certificate is required")
 	}
 	return caller, unauthenticated("a token or a certificate is required")
 }
 
-// tokenOf returns the token that a request shows, if this member accepts tokens.
+// tokenOf returns the token that a request shows, if it is one for this member's token file.
 func (d *authenticator) tokenOf(r *http.Request) (token string, shown bool) {
+	if _, isKept := keptTokenOf(r); isKept {
+		return "", false
+	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	return strings.TrimSpace(token), d.tokens != nil && strings.EqualFold(scheme, "Bearer")
 }

@@ -40,7 +40,7 @@ func (g *clusterRoutes) cluster() api.Cluster {
 		Cluster: state.Cluster, Settings: state.Settings, Version: state.Version(),
 		Change: state.NewestChange(), Level: state.Level, Kinds: state.Kinds(),
 		Leader: g.replica.Leader(), Term: g.replica.Term(), Members: g.members.Members(),
-		Time: time.Now().UTC(),
+		Time: time.Now().UTC(), APIHosts: fsm.DomainsOf(state).APIHosts(),
 	}
 	for _, node := range state.Nodes() {
 		switch node.Status {

@@ -53,7 +53,8 @@ func (g *domainRoutes) list(w http.ResponseWriter, r *http.Request) error {
 		above := domains.WildcardAbove(name)
 		hosts = slices.DeleteFunc(slices.Clone(hosts), func(listed *fsm.Domain) bool { return listed.Host != name && listed.Host != above })
 	}
-	return writeJSON(w, http.StatusOK, api.DomainList{Domains: g.survey().Describe(hosts...), Account: g.issuer.AccountURL()})
+	list := api.DomainList{Domains: g.survey().Describe(hosts...), Account: g.issuer.AccountURL()}
+	return writeJSON(w, http.StatusOK, scopeOf(r).hosts(list))
 }
 
 // showStatus answers GET /v1/domains/status.
@@ -85,6 +86,10 @@ func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
 		return problem
 	}
 	command := fsm.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck, Renew: asked.Renew}
+	command.API, command.ByToken = asked.API, scopeOf(r) != nil
+	if problem := g.survey().CheckAPIHosts(); asked.API && problem != nil {
+		return problem
+	}
 	if asked.Redirect != "" {
 		command.Redirect, problem = domains.ParseTarget(asked.Redirect)
 		if problem = cmp.Or(problem, g.survey().CheckRedirects()); problem != nil {
@@ -127,7 +132,7 @@ func (g *domainRoutes) remove(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	return g.change(w, r, host, fsm.RemoveDomains{Host: host})
+	return g.change(w, r, host, fsm.RemoveDomains{Host: host, TokenPrefix: scopeOf(r).prefix()})
 }
 
 // change proposes a command, and responds when the proxies know the result.
@@ -141,7 +146,7 @@ func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host strin
 		return err
 	}
 	response := api.DomainChanged{Domain: api.Domain{Host: host, State: api.DomainNone}, Change: result.Change}
-	if listed := g.table().Find(host); listed != nil {
+	if listed := g.table().Find(host); listed != nil && !scopeOf(r).hides(listed.Key) { // after a repetition, it may be another key's
 		if problem := g.survey().CheckProxies(); problem != nil { // none has confirmed
 			return problem
 		}
@@ -151,7 +156,7 @@ func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host strin
 	if len(down) > 0 {
 		notes = append(notes, "these proxies are down or cut off, and learn of it when they return: "+api.Truncate(strings.Join(down, ", ")))
 	}
-	if sources := g.table().RedirectingTo(host); len(sources) > 0 && g.table().Find(host) == nil {
+	if sources := g.table().RedirectingTo(host); len(sources) > 0 && g.table().Find(host) == nil && scopeOf(r) == nil {
 		notes = append(notes, "these hosts still redirect to it: "+api.Truncate(strings.Join(sources, ", ")))
 	}
 	response.Note = strings.Join(notes, "; ")

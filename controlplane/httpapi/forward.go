@@ -50,6 +50,9 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Path == keyCopyPath || r.URL.Path == keyDeletePath || r.URL.Path == keyErasePath || strings.HasPrefix(r.URL.Path, archivePrefix) {
 		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
 	}
+	if r.URL.Path == keyListPath || r.URL.Path == keyUsagePath { // the leader limits the time of a page
+		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
+	}
 	return f.send(w, r, f.http, base, bytes.NewReader(body), int64(len(body)))
 }
 
@@ -70,7 +73,9 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 	request.Header.Set(api.HeaderForwarded, string(f.replica.ID()))
 	if caller, known := callerOf(r); known && f.identified {
 		request.Header.Set(api.HeaderCaller, caller.String())
-		request.Header.Del("Authorization")
+		if caller != unconfirmed { // otherwise the leader needs the token
+			request.Header.Del("Authorization")
+		}
 	}
 	response, err := f.do(via, request)
 	if err != nil {

@@ -21,6 +21,12 @@ const (
 	firstSlots = 16
 )
 
+// Paths that respond with pages.
+const (
+	keyListPath  = "/v1/keys"
+	keyUsagePath = "/v1/keys/usage"
+)
+
 // keyListRoutes list and describe keys.
 type keyListRoutes struct {
 	hosts   *domainRoutes
@@ -31,10 +37,10 @@ type keyListRoutes struct {
 // Any member can list keys: the nodes confirm that they serve the slots, so an old ring cannot falsify a list.
 func (g *keyListRoutes) routes() []route {
 	return []route{
-		{"GET", "/v1/keys", anyMember, g.list},
+		{"GET", keyListPath, anyMember, g.list},
 		{"GET", "/v1/keys/show", onLeaderOrStale, g.show},
 		{"GET", "/v1/keys/logs", anyMember, g.logs},
-		{"GET", "/v1/keys/usage", anyMember, g.usage},
+		{"GET", keyUsagePath, anyMember, g.usage},
 	}
 }
 
@@ -42,6 +48,9 @@ func (g *keyListRoutes) routes() []route {
 func (g *keyListRoutes) list(w http.ResponseWriter, r *http.Request) error {
 	query, after, problem := parseKeyQuery(r.URL.Query(), g.replica.State().SlotCount())
 	if problem != nil {
+		return problem
+	}
+	if query.Prefix, problem = scopeOf(r).narrow(query.Prefix); problem != nil {
 		return problem
 	}
 	if problem := g.checkKeyed(); problem != nil {
@@ -64,7 +73,7 @@ func (g *keyListRoutes) list(w http.ResponseWriter, r *http.Request) error {
 	if search.covered == 0 && search.unsupported != nil {
 		return search.unsupported
 	}
-	return writeJSON(w, http.StatusOK, pageOf(search, limit))
+	return writeJSON(w, http.StatusOK, scopeOf(r).page(pageOf(search, limit)))
 }
 
 // checkKeyed refuses a cluster of sidecars without state. They would pass a request about keys on to the service.

@@ -55,7 +55,7 @@ func (g *keyListRoutes) show(w http.ResponseWriter, r *http.Request) error {
 	if !detail.HasState && len(detail.Domains) == 0 && len(detail.Alarms) == 0 && detail.Restriction == nil && limits.Own == (api.Limits{}) {
 		return api.NewProblem(api.CodeKeyUnknown, "the key has no state, alarms or limits").WithNext("list the keys: stead keys")
 	}
-	return writeJSON(w, http.StatusOK, detail)
+	return writeJSON(w, http.StatusOK, scopeOf(r).detail(detail))
 }
 
 // replicasOf returns the primary, the other in-sync replicas, and then the nodes that are yet to get the slot.

@@ -53,7 +53,7 @@ func (g *keyListRoutes) usage(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		for _, slot := range query.Slots {
-			page.Keys = append(page.Keys, result[slot]...)
+			page.Keys = append(page.Keys, scopeOf(r).usage(result[slot])...)
 		}
 	}
 	if first < end {

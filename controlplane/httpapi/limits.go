@@ -44,7 +44,7 @@ func (g *limitRoutes) list(w http.ResponseWriter, r *http.Request) error {
 	for i := range list.Keys {
 		list.Keys[i].Effective = list.Keys[i].Own.Or(list.Default)
 	}
-	return writeJSON(w, http.StatusOK, list)
+	return writeJSON(w, http.StatusOK, scopeOf(r).limits(list))
 }
 
 // listForNode answers GET /v1/nodes/{id}/restrictions.

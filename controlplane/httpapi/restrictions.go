@@ -34,8 +34,9 @@ func (g *restrictionRoutes) routes() []route {
 
 // listRestrictions answers GET /v1/keys/suspended.
 func (g *restrictionRoutes) listRestrictions(w http.ResponseWriter, r *http.Request) error {
-	list := g.replica.State().Restrictions(time.Now())
-	if !seesKeys(r) {
+	scope := scopeOf(r)
+	list := scope.restrictions(g.replica.State().Restrictions(time.Now()))
+	if scope == nil && !seesKeys(r) {
 		list = list.WithoutKeys()
 	}
 	return writeJSON(w, http.StatusOK, list)

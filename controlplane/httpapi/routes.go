@@ -82,6 +82,7 @@ func (s *Server) attachGroups(config Config) {
 		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
 		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, history: keyHistory{commands: commands, logger: logger}},
 		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
+		&tokenRoutes{replica: control, commands: commands},
 		&alarmRoutes{beats: control},
 		&loadRoutes{replica: control, beats: control},
 		&rosterRoutes{replica: control, roster: control},

@@ -260,6 +260,9 @@ func (s *Server) response(route route, w http.ResponseWriter, r *http.Request) e
 	default:
 		return api.NewProblem(api.CodeInvalid, "%q is not stale, default or linearizable", api.Truncate(consistency)).InField("consistency")
 	}
+	if _, isKept := keptTokenOf(r); isKept { // see confirmToken
+		route.at = onLeader
+	}
 	leaderless := route.at == onLeaderOrStale || route.at == onLeaderOrAlone
 	switch {
 	case route.at == anyMember && consistency != "linearizable" || leaderless && consistency == "stale":
@@ -306,6 +309,10 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 	withoutCluster := route.path == "/v1/peers" || route.path == whoamiPath
 	if !withoutCluster && (s.replica.State().Cluster == "" || consistency != "stale" && !s.replica.KnowsCluster()) {
 		return api.NewProblem(api.CodeNoLeader, "this member does not know the cluster yet: it is not founded, or the member has not caught up")
+	}
+	r, err := confirmToken(s.replica, Endpoint{route.method, route.path}, r)
+	if err != nil {
+		return err
 	}
 	r, problem := withConditions(r)
 	if problem != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/tokens"
 )
 
 const (
@@ -41,6 +42,7 @@ var signatures = []struct {
 	what string
 }{
 	{"stead-archive-key-1-", regexp.MustCompile(`^[0-9a-f]{80}`), "an archive's key"},
+	{tokens.SecretPrefix, regexp.MustCompile(`^[0-9a-f]{64}`), "a token of a cluster"},
 	{CredentialsHeading, bucketSecret, credentials},
 	{api.HashSipHash24, regexp.MustCompile(`(?s)^.{1,32}hash_key.{1,8}[0-9a-f]{32}`), "a cluster's hash key, as snapshots, backups and data directories do"},
 	{`{"owner":"`, regexp.MustCompile(`^[0-9a-f]{64}","secret":"[0-9a-f]{64}"`), "a key's secret, as exports and backups do"},

@@ -93,6 +93,14 @@ func (s *Survey) CheckRedirects() *api.Problem {
 	return nil
 }
 
+// CheckAPIHosts returns a problem if a proxy would send the requests for a host of the control API, with their tokens, to a node.
+func (s *Survey) CheckAPIHosts() *api.Problem {
+	if n := slices.IndexFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && !p.Domains.API }); n >= 0 {
+		return api.NewProblem(api.CodeUnsupported, "proxy %s runs a version that knows no hosts of the control API", s.proxies[n].ID).WithNext("upgrade all proxies")
+	}
+	return nil
+}
+
 // Unserved returns why no proxy would serve a certificate that this member seals, or "".
 func (s *Survey) Unserved() string {
 	switch {
@@ -173,7 +181,7 @@ func (s *Survey) Describe(hosts ...*fsm.Domain) []api.Domain {
 	for n, host := range hosts {
 		host = cmp.Or(s.table.Find(host.Host), host)
 		certified := s.withLimit(s.certified(host))
-		shown := api.Domain{Host: host.Host, Key: host.Key, Added: host.Added, Redirect: host.Redirect}
+		shown := api.Domain{Host: host.Host, Key: host.Key, Added: host.Added, Redirect: host.Redirect, API: host.API}
 		if shown.State, shown.Problem = s.judge(certified); certified.Order.Failure != "" && certified.Order.Retry.After(s.now) {
 			shown.Retry = certified.Order.Retry
 		}
@@ -279,6 +287,9 @@ func (s *Survey) Status() (status api.DomainStatus, unrenewed []api.Domain) {
 		warn("see: stead domains", "hosts that have failed: %d", failed)
 	}
 	if problem := s.CheckRedirects(); problem != nil && slices.ContainsFunc(s.table.Hosts, func(host *fsm.Domain) bool { return host.Redirect != "" }) {
+		warn(problem.Next, "%s", problem.Detail)
+	}
+	if problem := s.CheckAPIHosts(); problem != nil && len(s.table.APIHosts()) > 0 {
 		warn(problem.Next, "%s", problem.Detail)
 	}
 	for _, proxy := range s.proxies {

@@ -22,6 +22,7 @@ const (
 type savedTable struct {
 	api.DomainUpdate
 	HasRedirects bool `json:"has_redirects"` // false: an earlier version has dropped them
+	HasAPIHosts  bool `json:"has_api_hosts"` // the same
 }
 
 func load(dir string) (update api.DomainUpdate, err error) {
@@ -34,7 +35,7 @@ func load(dir string) (update api.DomainUpdate, err error) {
 		return update, errors.New("it is damaged")
 	}
 	var saved savedTable
-	if err = json.Unmarshal(body, &saved); !saved.HasRedirects {
+	if err = json.Unmarshal(body, &saved); !saved.HasRedirects || !saved.HasAPIHosts {
 		saved.Revision.Number = 0 // the members send all hosts again
 	}
 	return saved.DomainUpdate, err
@@ -45,7 +46,7 @@ func store(dir string, update api.DomainUpdate) error {
 	if update.Revision == (api.Version{}) { // a cluster that has never listed a host needs no file
 		return os.RemoveAll(path)
 	}
-	body, err := json.Marshal(savedTable{update, true})
+	body, err := json.Marshal(savedTable{update, true, true})
 	if err != nil {
 		return err
 	}

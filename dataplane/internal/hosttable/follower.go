@@ -163,7 +163,7 @@ func (f *Follower) save() (err error) {
 			f.saved = table
 		}
 	}
-	f.reported.Store(&api.ProxyDomains{Revision: cmp.Or(table, new(Table)).revision, Seal: f.config.Seal.ID(), HTTPS: f.config.HTTPS, Redirects: true})
+	f.reported.Store(&api.ProxyDomains{Revision: cmp.Or(table, new(Table)).revision, Seal: f.config.Seal.ID(), HTTPS: f.config.HTTPS, Redirects: true, API: true})
 	return err
 }
 

@@ -1,4 +1,4 @@
-// Package moment reads a time in the past as people type it. It refuses a text that could mean two moments, and says why.
+// Package moment reads a time as people type it. It refuses a text that could mean two moments, and says why.
 package moment
 
 import (

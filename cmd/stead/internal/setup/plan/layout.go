@@ -116,7 +116,7 @@ func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
 // proxyFiles has as much as possible in the configuration file: the proxy's successor reads that again, but inherits the variables.
 func (l *Layout) proxyFiles(m spec.Machine, members []spec.Machine) []File {
 	settings, files := l.section(spec.Proxy, replace)
-	_, settings = split(settings, "listen", "https-listen", "admin-listen")
+	_, settings = split(settings, "listen", "https-listen", "admin-listen", APIHostSetting)
 	listeners := l.listeners()
 	_, port, _ := net.SplitHostPort(listeners.Get("listen"))
 	listeners = slices.DeleteFunc(listeners, func(s spec.Setting) bool { return s.Values[0] == "" })

@@ -232,6 +232,7 @@ func (p *planner) converge() {
 	if p.Rebuilds {
 		p.note("proxies and archive stay off: run stead archive rebuild or stead restore, and then stead setup apply")
 	} else {
+		p.setAPIHost()
 		p.enableArchive()
 		p.keepSnapshots()
 		p.listTrials()
