@@ -151,6 +151,9 @@ type Config struct {
 
 	// AroundRestore is called when an operator restores a slot from a backup, and must call restore once. It may be nil.
 	AroundRestore func(ctx context.Context, slot api.Slot, restore func() error) error
+	// BeforeRestore is called within that restore with the service's state in the backup, when it is checked and nothing is changed yet.
+	// Its error ends the restore. It may be nil.
+	BeforeRestore func(ctx context.Context, slot api.Slot, state io.Reader) error
 
 	// CheckCopy can refuse the image of another key, see [Keyed], before a copy or a restore gives it to a key. It is not called if the
 	// operator forces that, and may be nil.

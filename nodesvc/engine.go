@@ -60,6 +60,8 @@ type engine interface {
 	Backup(ctx context.Context, slot api.Slot, begin func(api.Epoch, ownership.Seq) (io.Writer, error)) error
 	// Restore replaces the slot's state on all replicas. Unless over is true, the slot must be empty.
 	Restore(ctx context.Context, slot api.Slot, state io.Reader, over bool) error
+	// RestoreAfter is Restore that first gives the service's part of the checked state to prepare.
+	RestoreAfter(ctx context.Context, slot api.Slot, state io.Reader, over bool, prepare func(io.Reader) error) error
 	// CheckRestore returns why Restore would refuse a state now, and changes nothing.
 	CheckRestore(slot api.Slot, state io.Reader) error
 

@@ -39,7 +39,10 @@ const stallTimeout = time.Minute
 // sharding key, it is one of a client for the alarms of that key.
 func (n *Node) Internal() http.Handler {
 	peers := &peerAcceptor{slots: n.slots, responder: n.responder, logger: n.logger}
-	slots := &slotRoutes{slots: n.slots, life: n.life, responder: n.responder, logger: n.logger, aroundRestore: n.config.AroundRestore}
+	slots := &slotRoutes{
+		slots: n.slots, life: n.life, responder: n.responder, logger: n.logger,
+		aroundRestore: n.config.AroundRestore, beforeRestore: n.config.BeforeRestore,
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+peer.Path, peers.accept)
 	mux.HandleFunc("GET /.stead/slots", forOperators(slots.serveSlots))

@@ -44,7 +44,7 @@ func (n *Node) KeyCreated(ctx context.Context, key []byte) { n.keys.Created(ctx,
 func (n *Node) newKeyOperations() *keyops.Operations {
 	return keyops.New(keyops.Config{
 		Node: n, Open: n.slots.keyed, UpdateAlarms: n.slots.updateAlarms, AllowKeyRecords: n.membership.allowKeyRecords,
-		ChangeLife: n.changeLife, Settings: n.config.KeySettings,
+		ChangeLife: n.changeLife, ChangeLives: n.ChangeLives, Settings: n.config.KeySettings,
 		Deleted:         func(key []byte) { n.archive.ForgetPlan(key) },
 		AroundKeyChange: n.config.AroundKeyChange, CheckCopy: n.config.CheckCopy, CreateKey: n.config.CreateKey,
 		Restrictions: n.restrictions, Limiter: n.limiter, Security: n.config.Security, Dir: n.dir.path, Logger: n.logger,

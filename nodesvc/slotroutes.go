@@ -20,6 +20,7 @@ const stateType = "application/octet-stream"
 // slotRoutes serves the requests with which operators list, read, restore and check slots.
 type slotRoutes struct {
 	aroundRestore func(context.Context, api.Slot, func() error) error // see Config
+	beforeRestore func(context.Context, api.Slot, io.Reader) error
 	slots         *nodeSlots
 	life          *lifecycle
 	responder     *responder
@@ -111,6 +112,10 @@ func (s *slotRoutes) restoreState(r slotRequest) error {
 	}
 	in := &stallReader{Reader: r.Body, limits: http.NewResponseController(r.w)}
 	restore := func() error { return r.engine.Restore(r.Context(), r.slot, in, over) }
+	if s.beforeRestore != nil {
+		prepare := func(state io.Reader) error { return s.beforeRestore(r.Context(), r.slot, state) }
+		restore = func() error { return r.engine.RestoreAfter(r.Context(), r.slot, in, over, prepare) }
+	}
 	if s.aroundRestore != nil {
 		err = s.aroundRestore(r.Context(), r.slot, restore)
 	} else {

@@ -35,7 +35,7 @@ func keysDeleteCommand(o *clientFlags) *cobra.Command {
 		Example: "  stead keys delete acme\n  stead keys delete acme --erase\n  stead keys delete --file cancelled.txt --yes", ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	command.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
-	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node has a byte of the keys' state in its files, nor the archive")
+	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node and no archive has a byte of the keys' state or usage")
 	command.Flags().BoolVar(&f.isHex, "hex", false, "the keys are in hex")
 	command.Flags().StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
 	return command
@@ -51,6 +51,9 @@ func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
 		what = "key " + printableKey(keys[0])
 	} else if s.named || s.command.Flags().Changed("check-change") {
 		return usage("--idempotency-key and --check-change are for one key")
+	}
+	if f.erase && hasProgramPerKey(s) {
+		s.say("an erasure also removes the usage of %s, whether or not you have billed it; stead keys usage prints it until then", what)
 	}
 	if err := confirm(s.command, fmt.Sprintf("Delete the state and the alarms of %s?", what), f.yes); err != nil {
 		return err

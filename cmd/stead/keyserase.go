@@ -19,6 +19,9 @@ The deleted bytes leave the nodes' files some minutes later. With --erase the co
 removes files that were set aside. It accepts keys that were deleted before. Its exit code is 0 only if all nodes have confirmed the
 erasure. It is 3 if nodes are down: they erase when they return, see stead keys erasures. It is 1 if nothing shows that a key has existed.
 
+With --per-key, --erase also removes all usage of the name, of former owners too, whether or not you have billed it. Save it first:
+stead keys usage KEY -o csv.
+
 If the cluster has an archive, --erase also removes the key's history there, so that nothing can restore it. The exit code is 3 if
 the archive cannot do that now, or if former archives or versions of objects may still have the key.`
 

@@ -21,7 +21,8 @@ const keysKeptLong = `List the versions of a key's files that the nodes have set
   disk      what a node's disk had, before the replicas' version was put in its place
   unusable  only a part of a file, or a file whose path is not known any more; it cannot be put back
 
-If a node cannot be asked, it lists the files of the others, and the exit code is 1.
+It leaves out the files of other keys that have had the name. If a node cannot be asked, it lists the files of the others, and the
+exit code is 1.
 
 With --deleted, it lists instead what was deleted in the directory of a key's program. The replicas keep those files for the time of the
 sidecars' --keep-deleted. Their version is "deleted", or "replaced" if another file has the path by now.`
@@ -88,6 +89,7 @@ func listKept(s *clientCommand, keys keyclient.Client, key []byte, deleted delet
 		files, err = deleted.list(s.command.Context(), keys, key)
 	} else {
 		files, failures = databases.Kept(s.command.Context(), keys.Nodes, key)
+		files, _ = ofPresentLife(s, key, files) // the copies are needed most when the key cannot be asked
 	}
 	if err != nil {
 		return err
@@ -124,6 +126,10 @@ func keptFileName(file api.KeptFile) string {
 
 func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []string, yes bool) error {
 	kept, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
+	kept, err := ofPresentLife(s, key, kept)
+	if err != nil {
+		return fmt.Errorf("cannot find out whose the copies are, so nothing was put back: %w", err)
+	}
 	files, err := chooseKept(kept, names)
 	if err != nil || failures != nil && len(names) == 0 { // a node that has not responded may have another version
 		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want; for deleted files of --per-key, add --deleted"}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -19,11 +20,12 @@ import (
 const keysUsageLong = `Print what a key, or each key, has used on each day in UTC, in a cluster whose nodes run "stead sidecar --per-key".
 
 Nothing is counted twice. A planned move or stop loses nothing, and a killed node at most its last minute. Usage is kept
-for 13 months, also that of deleted keys. Days on which a key has used nothing are left out.
+for 13 months, also that of deleted keys. Days on which a key has used nothing are left out. If a name has had several
+owners, each has its own rows: the last column is the key's life, which "stead keys show" prints too.
 
 If a slot does not respond, the command fails. Do not use what it has printed until then.`
 
-var usageColumns = []string{"key", "day", "requests", "bytes_in", "bytes_out", "awake_seconds", "cpu_seconds", "stored_bytes"}
+var usageColumns = []string{"key", "day", "requests", "bytes_in", "bytes_out", "awake_seconds", "cpu_seconds", "stored_bytes", "life"}
 
 // notText matches the encoded keys that a spreadsheet could take for a formula, a number, a date or a truth value.
 var notText = regexp.MustCompile(`(?i)^([^a-z]|(true|false)$|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-.]?[0-9][-.0-9]*$)`)
@@ -62,8 +64,8 @@ func keysUsageCommand(o *clientFlags) *cobra.Command {
 	return command
 }
 
-// eachUsage calls print for each day on which a key has used something, with the numbers of usageColumns.
-func (s *clientCommand) eachUsage(query client.UsageQuery, print func(key, day string, numbers [6]float64) error) error {
+// eachUsage calls print for each day on which a life of a key has used something, with the numbers of usageColumns.
+func (s *clientCommand) eachUsage(query client.UsageQuery, print func(key, day string, numbers [6]float64, life api.Life) error) error {
 	var days []string
 	for day := query.From; !day.After(query.To); day = day.AddDate(0, 0, 1) {
 		days = append(days, day.Format(time.DateOnly))
@@ -77,7 +79,7 @@ func (s *clientCommand) eachUsage(query client.UsageQuery, print func(key, day s
 			for i := 0; i < len(days) && err == nil; i++ {
 				numbers := [...]float64{float64(u.Requests[i]), float64(u.BytesIn[i]), float64(u.BytesOut[i]), u.AwakeSeconds[i], u.CPUSeconds[i], float64(u.StoredBytes[i])}
 				if numbers != [6]float64{} {
-					err = print(u.Key, days[i], numbers)
+					err = print(u.Key, days[i], numbers, cmp.Or(u.Life, api.LifeUnnamed))
 				}
 			}
 		}
@@ -89,12 +91,12 @@ func (s *clientCommand) eachUsage(query client.UsageQuery, print func(key, day s
 
 func (s *clientCommand) printUsageTable(query client.UsageQuery) error {
 	t := table{header: strings.Fields(strings.ToUpper(strings.Join(usageColumns, " ")))}
-	err := s.eachUsage(query, func(key, day string, numbers [6]float64) error {
+	err := s.eachUsage(query, func(key, day string, numbers [6]float64, life api.Life) error {
 		row := []any{t.key(key), day}
 		for _, number := range numbers {
 			row = append(row, strconv.FormatFloat(number, 'f', -1, 64))
 		}
-		t.add(row...)
+		t.add(append(row, life)...)
 		return nil
 	})
 	if err == nil {
@@ -113,7 +115,7 @@ func (s *clientCommand) streamUsage(query client.UsageQuery, isJSON bool) error 
 		start = `{"usage":[`
 	}
 	_, _ = out.WriteString(start) // Flush returns the error
-	err := s.eachUsage(query, func(key, day string, numbers [6]float64) error {
+	err := s.eachUsage(query, func(key, day string, numbers [6]float64, life api.Life) error {
 		line := out.AvailableBuffer()
 		if isJSON && last != "" {
 			line = append(line, ',')
@@ -134,11 +136,12 @@ func (s *clientCommand) streamUsage(query client.UsageQuery, isJSON bool) error 
 			}
 			line = strconv.AppendFloat(line, number, 'f', -1, 64)
 		}
-		end := byte('\n')
 		if isJSON {
-			end = '}'
+			line = fmt.Appendf(line, `,"life":%q}`, life)
+		} else {
+			line = fmt.Appendf(line, ",%s\n", life)
 		}
-		_, err := out.Write(append(line, end))
+		_, err := out.Write(line)
 		return err
 	})
 	if isJSON && err == nil {

@@ -133,14 +133,18 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 		s.say("warning: erased after the backup, but there again: %s, such as %s. The restore erases them once more, with their new history; "+
 			"later backups then cannot bring them into this cluster. Export what you need first.", plural(len(again), "key"), printableKey(again[0].Key))
 	}
+	if !f.options.NewCluster && followsLives(s) {
+		s.say("keys that were created after the backup lose their hosts and limits; deleted keys get theirs back")
+	}
 	warnOfLaterHosts(s, manifest.Begun)
 	return confirm(s.command, "Restore it?", f.yes)
 }
 
-// warnOfLaterHosts is for a command that returns all keys to a moment, and leaves the hosts as they are.
+// warnOfLaterHosts is for a command that returns all keys to a moment. It leaves the hosts of keys without ids of lives as they are.
 func warnOfLaterHosts(s *clientCommand, moment time.Time) {
 	list, _ := s.Domains(s.command.Context(), "") // the command fails too if no member responds
 	later := slices.DeleteFunc(list.Domains, func(d api.Domain) bool { return d.Key == "" || !d.Added.After(moment) })
+	later = withoutLives(s, later)
 	if len(later) > 0 {
 		s.say("warning: added after that moment: %s, such as %s of key %s. If a key's name has got a new owner since, the new owner's host "+
 			"leads to the former one's data. Suspend such keys; stead domains -o json says when each host was added.",

@@ -68,7 +68,11 @@ func (s *State) lifeOf(key string, life api.Life) (e EndedLife, hasAny bool) {
 // KnowsOf reports whether a ChangeLife for an encoded key may change anything.
 func (s *State) KnowsOf(key string) bool {
 	_, hasAny := s.lifeOf(key, "")
-	return hasAny || slices.ContainsFunc(s.parts.EndedLives, func(e EndedLife) bool { return e.Key == key })
+	return hasAny || s.parts.EndedLives.hasKey(key)
+}
+
+func (e endedLives) hasKey(key string) bool {
+	return slices.ContainsFunc(e, func(ended EndedLife) bool { return ended.Key == key })
 }
 
 // ChangeLife ends one life of a key, and begins another one. The hosts and limits go at the end. A suspension stays until the next life
@@ -76,6 +80,14 @@ func (s *State) KnowsOf(key string) bool {
 type ChangeLife struct {
 	api.LifeChange
 	IsErased bool `json:"erased,omitempty"` // no life of the key comes back
+}
+
+// MayChange reports whether the command may change a state. The beginning of a life changes nothing unless an earlier one has ended.
+func (c ChangeLife) MayChange(s *State) bool {
+	if c.Ended == "" {
+		return s.parts.EndedLives.hasKey(c.Key)
+	}
+	return s.KnowsOf(c.Key)
 }
 
 func (c ChangeLife) apply(t *txn) *api.Problem {

@@ -24,19 +24,27 @@ func (g *lifeRoutes) routes() []route {
 
 // changeForNode answers both routes. Nodes below api.LivesLevel use the second one, and send only the key that they have deleted.
 func (g *lifeRoutes) changeForNode(w http.ResponseWriter, r *http.Request) error {
-	var asked api.LifeChange
+	var asked api.LifeChanges
 	if problem := decodeLenient(r, &asked); problem != nil {
 		return problem
 	}
-	key, problem := api.KeyDelete{Key: asked.Key}.Decode()
-	if problem != nil {
-		return problem
-	} else if len(asked.Ended)+len(asked.Begun) > api.RestoreTextMax {
-		return api.NewProblem(api.CodeInvalid, "the ids of the lives have more than %d bytes", api.RestoreTextMax)
-	} else if asked.Begun == "" {
-		asked.Ended = cmp.Or(asked.Ended, api.LifeUnknown)
+	if len(asked.More) >= api.LifeChangesMax {
+		return api.NewProblem(api.CodeInvalid, "a request changes at most %d lives", api.LifeChangesMax).InField("more")
 	}
-	if err := g.change(r, key, fsm.ChangeLife{LifeChange: asked}); err != nil {
+	var commands []fsm.ChangeLife
+	for _, change := range append([]api.LifeChange{asked.LifeChange}, asked.More...) {
+		key, problem := api.KeyDelete{Key: change.Key}.Decode()
+		if problem != nil {
+			return problem
+		} else if len(change.Ended)+len(change.Begun) > api.RestoreTextMax {
+			return api.NewProblem(api.CodeInvalid, "the ids of the lives have more than %d bytes", api.RestoreTextMax)
+		} else if change.Begun == "" {
+			change.Ended = cmp.Or(change.Ended, api.LifeUnknown)
+		}
+		change.Key = api.EncodeKey(key)
+		commands = append(commands, fsm.ChangeLife{LifeChange: change})
+	}
+	if err := g.changeAll(r, commands); err != nil {
 		return err
 	}
 	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: g.commands.replica.State().Version()})
@@ -48,13 +56,39 @@ func (g *lifeRoutes) hasLeftovers(key []byte) bool {
 	return len(g.hosts.table().HostsOf(api.EncodeKey(key))) > 0 || state.LimitsOf(key).Own != api.Limits{} || state.IsPinned(key)
 }
 
-// change returns when proxies and nodes know the result. Below api.LivesLevel, the cluster remembers nothing of a life.
-func (g *lifeRoutes) change(r *http.Request, key []byte, command fsm.ChangeLife) (err error) {
+// change returns when proxies and nodes know the result.
+func (g *lifeRoutes) change(r *http.Request, key []byte, command fsm.ChangeLife) error {
 	command.Key = api.EncodeKey(key)
-	before := g.commands.replica.State()
-	if !before.KnowsOf(command.Key) {
-		return nil
+	return g.changeAll(r, []fsm.ChangeLife{command})
+}
+
+// changeAll is change for several keys. It waits for proxies and nodes only once.
+func (g *lifeRoutes) changeAll(r *http.Request, commands []fsm.ChangeLife) (err error) {
+	revision := g.hosts.table().Revision
+	hasBegun := false
+	for _, command := range commands {
+		if err == nil && command.MayChange(g.commands.replica.State()) {
+			err = g.commit(r, command)
+			hasBegun = hasBegun || command.Begun != ""
+		}
 	}
+	if err == nil && g.hosts.table().Revision != revision {
+		_, err = g.hosts.awaitProxies(r.Context())
+	}
+	if err != nil {
+		return api.NewProblem(api.CodeAmbiguous, "the key's state is changed, but its hosts, limits or pin may be as before: %v", err).
+			WithNext("repeat a deletion; see stead domains, stead keys limit KEY and stead keys pin")
+	}
+	if hasBegun { // a key may be suspended no more
+		g.informed.await(r.Context(), g.commands.replica)
+	}
+	return nil
+}
+
+// commit changes the hosts, limits and pin of a key. Below api.LivesLevel, the cluster remembers nothing of a life.
+func (g *lifeRoutes) commit(r *http.Request, command fsm.ChangeLife) (err error) {
+	key, _ := api.DecodeKey(command.Key) // the caller has encoded it
+	before := g.commands.replica.State()
 	propose := func(command fsm.Command) error {
 		_, err := g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), command)
 		return err
@@ -73,15 +107,5 @@ func (g *lifeRoutes) change(r *http.Request, key []byte, command fsm.ChangeLife)
 	if pin := before.EndedLife(command.Key, command.Begun).Pin; err == nil && pin.Node != "" && before.CheckTarget(pin.Node) == nil {
 		err = changePins(r, g.commands, api.PlanRequest{Pin: []api.Pin{pin}})
 	}
-	if err == nil && g.hosts.table().Revision != fsm.DomainsOf(before).Revision {
-		_, err = g.hosts.awaitProxies(r.Context())
-	}
-	if err != nil {
-		return api.NewProblem(api.CodeAmbiguous, "the key's state is changed, but its hosts, limits or pin may be as before: %v", err).
-			WithNext("repeat a deletion; see stead domains, stead keys limit KEY and stead keys pin")
-	}
-	if command.Begun != "" { // the key may be suspended no more
-		g.informed.await(r.Context(), g.commands.replica)
-	}
-	return nil
+	return err
 }

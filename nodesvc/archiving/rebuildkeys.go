@@ -24,20 +24,20 @@ func (f *slotFill) fillKey(ctx context.Context, key []byte) error {
 	}
 	at, changed, err := f.keyPoint(ctx, f.result.Slot, key, f.last)
 	if errors.Is(err, archive.ErrErased) || err == nil && f.isErased(key, at) {
-		return nil
+		return f.followLife(ctx, key, at, nil, func() error { return nil })
 	}
 	f.mu.Lock()
 	f.listed[string(key)] = true
 	f.mu.Unlock()
 	hasState := false
 	if err == nil && !f.isWhole {
-		err = f.withImage(ctx, key, archive.State, at, func(image io.Reader) error {
+		err = f.withImage(ctx, key, archive.State, at, func(image *keyops.Spool) error {
 			hasState = image != nil
-			return f.installState(ctx, key, image)
+			return f.followLife(ctx, key, at, image, func() error { return f.installState(ctx, key, readerOf(image)) })
 		})
 	}
 	if err == nil {
-		err = f.withImage(ctx, key, archive.Alarms, at, func(image io.Reader) error { return f.installAlarms(ctx, key, image) })
+		err = f.withImage(ctx, key, archive.Alarms, at, func(image *keyops.Spool) error { return f.installAlarms(ctx, key, readerOf(image)) })
 	}
 	if err == nil && !f.isAnnex(key) {
 		f.note(changed, hasState)
@@ -101,7 +101,7 @@ func (f *slotFill) deleteKeys(ctx context.Context, isGone func(key []byte) bool)
 }
 
 // withImage calls install with the image of a part of a key, or with nil if the key does not have that part.
-func (f *slotFill) withImage(ctx context.Context, key []byte, part archive.Part, at archive.Point, install func(io.Reader) error) error {
+func (f *slotFill) withImage(ctx context.Context, key []byte, part archive.Part, at archive.Point, install func(*keyops.Spool) error) error {
 	stream, err := f.reader.Open(ctx, f.result.Slot, key, part, at)
 	if err != nil {
 		return err
@@ -122,7 +122,15 @@ func (f *slotFill) withImage(ctx context.Context, key []byte, part archive.Part,
 	case !exists:
 		return install(nil)
 	}
-	return install(bufio.NewReaderSize(image.Reader(), int(min(image.Size(), keyops.ImageBufferSize))))
+	return install(image)
+}
+
+// readerOf returns nil for a nil image.
+func readerOf(image *keyops.Spool) io.Reader {
+	if image == nil {
+		return nil
+	}
+	return bufio.NewReaderSize(image.Reader(), int(min(image.Size(), keyops.ImageBufferSize)))
 }
 
 func (f *slotFill) installState(ctx context.Context, key []byte, image io.Reader) error {

@@ -86,6 +86,9 @@ func (r *keyRestore) endLife(ctx context.Context) error {
 	if r.former == "" || r.former == r.restored || !r.changesLives() {
 		return nil
 	}
+	if err := keyops.EndLife(ctx); err != nil {
+		return err
+	}
 	return r.agent.Keys.ChangeLife(ctx, r.target, r.former, "")
 }
 

@@ -3,6 +3,7 @@ package keystate
 import (
 	"encoding/binary"
 	"errors"
+	"io"
 	"io/fs"
 	"iter"
 
@@ -155,7 +156,7 @@ func valueIn(slot slotstore.Reader, key []byte) (value []byte, err error) {
 // EachValue calls do for the keys of a slot that have values, until it returns an error. do must not keep the key.
 func (s *Store) EachValue(slot api.Slot, do func(key, value []byte) error) error {
 	for entry, err := range s.Slot(slot).Range([]byte{partValues}, []byte{partValues + 1}) {
-		if err == nil && reservedPrefix(entry.Key[1:]) == "" && !annexkey.Usage.Has(entry.Key[1:]) {
+		if err == nil && isOfKey(entry.Key[1:]) {
 			var value []byte
 			if value, err = unpackValue(entry.Value); err == nil {
 				err = do(entry.Key[1:], value)
@@ -167,6 +168,26 @@ func (s *Store) EachValue(slot api.Slot, do func(key, value []byte) error) error
 	}
 	return nil
 }
+
+// EachValueIn is Store.EachValue for the snapshot of a slot. It stops reading before the pages.
+func EachValueIn(snapshot io.Reader, do func(key, value []byte) error) error {
+	var failure error
+	err := format.Scan(snapshot, func(key, raw []byte) bool {
+		if key[0] != partValues || !isOfKey(key[1:]) {
+			return key[0] <= partValues
+		}
+		value, err := unpackValue(raw)
+		if err == nil {
+			err = do(key[1:], value)
+		}
+		failure = err
+		return err == nil
+	})
+	return errors.Join(err, failure)
+}
+
+// isOfKey reports whether a value belongs to the state of a key, rather than describing one.
+func isOfKey(key []byte) bool { return reservedPrefix(key) == "" && !annexkey.Usage.Has(key) }
 
 // ValueChange is the change of a value by a record. It is valid until the observer returns.
 type ValueChange struct {

@@ -133,6 +133,12 @@ func (a *applier) setPartialStart(first seq) {
 // Restore replaces the slot's state on all replicas by one that Backup wrote. Unless overwrite is set, the slot must never have
 // had a write.
 func (e *Engine) Restore(ctx context.Context, number api.Slot, state io.Reader, overwrite bool) error {
+	return e.RestoreAfter(ctx, number, state, overwrite, nil)
+}
+
+// RestoreAfter is Restore that calls prepare, unless that is nil, when the state is checked and nothing is changed yet. prepare gets the
+// service's part of the state, and its error ends the restore.
+func (e *Engine) RestoreAfter(ctx context.Context, number api.Slot, state io.Reader, overwrite bool, prepare func(service io.Reader) error) error {
 	s := e.slot(number)
 	op, err := s.beginOp(ctx)
 	if err != nil {
@@ -143,7 +149,7 @@ func (e *Engine) Restore(ctx context.Context, number api.Slot, state io.Reader, 
 		return err
 	}
 	defer s.endRestore()
-	checked, done, err := e.states.check(number, state)
+	checked, done, err := e.states.check(number, state, prepare)
 	if err != nil {
 		return err
 	}

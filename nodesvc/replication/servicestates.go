@@ -259,8 +259,8 @@ func (v spooledView) WriteTo(w io.Writer) (int64, error) {
 // check makes the service check a state before it goes into the log: every replica applies what is there, and a state that
 // the service refuses would leave the slot empty. It returns the state to be read again, and a function to call after
 // that. Without a Checker and without alarms it returns r itself.
-func (s *serviceStates) check(number api.Slot, r io.Reader) (checked io.Reader, done func() error, err error) {
-	if _, ok := s.service.(Checker); !ok && !s.keepsAlarms() {
+func (s *serviceStates) check(number api.Slot, r io.Reader, prepare func(io.Reader) error) (checked io.Reader, done func() error, err error) {
+	if _, ok := s.service.(Checker); !ok && !s.keepsAlarms() && prepare == nil {
 		return r, func() error { return nil }, nil
 	}
 	spool, err := s.log.Spool()
@@ -278,6 +278,9 @@ func (s *serviceStates) check(number api.Slot, r io.Reader) (checked io.Reader, 
 		refused := api.NewProblem(api.CodeInvalid, "%v; slot %d is unchanged", err, number)
 		return nil, nil, errors.Join(refused, spool.Close())
 	}
+	if err := readService(spool, prepare); err != nil {
+		return nil, nil, errors.Join(err, spool.Close())
+	}
 	if state, err = spool.Reader(); err != nil {
 		return nil, nil, errors.Join(err, spool.Close())
 	}
@@ -286,6 +289,23 @@ func (s *serviceStates) check(number api.Slot, r io.Reader) (checked io.Reader, 
 		return nil, nil, errors.Join(err, done())
 	}
 	return checked, done, nil
+}
+
+// readService calls read with the service's part of a state, unless read is nil.
+func readService(spool slotlog.Spool, read func(service io.Reader) error) error {
+	if read == nil {
+		return nil
+	}
+	state, err := spool.Reader()
+	if err != nil {
+		return err
+	}
+	defer state.Close()
+	service, err := skipAlarms(state)
+	if err != nil {
+		return err
+	}
+	return read(service)
 }
 
 // keepPaused returns the state to restore. If an operator has paused the slot's alarms, those in the state are paused too: otherwise the

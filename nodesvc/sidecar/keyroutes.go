@@ -188,7 +188,7 @@ func (s *Sidecar) startKey(w http.ResponseWriter, r *http.Request, key []byte) (
 }
 
 func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	what := keydir.Import{Archive: r.Body}
+	what := keydir.Import{Archive: r.Body, Life: api.Life(r.URL.Query().Get("life"))}
 	switches := map[string]*bool{"replace": &what.Replace, "dry_run": &what.DryRun, "put_back": &what.PutBack, "text_links": &what.LinksAreText}
 	for name, value := range switches {
 		var err error

@@ -36,7 +36,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 			s.checker.problem = errTrying
 		}
 		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, site.CheckCopy
-		config.AroundRestore = s.aroundRestore
+		config.AroundRestore, config.BeforeRestore = s.aroundRestore, s.beforeRestore
 		config.LongPurgeDelay = longPurgeDelay(s.config.PerKey.KeepDeleted)
 		if err := s.openReleases(config); err != nil {
 			return errors.Join(err, s.closeState())

@@ -57,6 +57,20 @@ func (f Format) Check(r io.Reader) error {
 	return err
 }
 
+// Scan calls do for the values of a snapshot in their order, until it returns false.
+func (f Format) Scan(r io.Reader, do func(key, value []byte) bool) error {
+	records, _, err := f.readState(bufio.NewReaderSize(r, 64<<10))
+	if err != nil {
+		return err
+	}
+	for {
+		key, value, err := records.next()
+		if err != nil || key == nil || !do(key, value) {
+			return err
+		}
+	}
+}
+
 // importState writes the records of a state to the store, in batches.
 func (s *Store) importState(slot api.Slot, in *bufio.Reader) (slotHeader, error) {
 	records, h, err := s.format.readState(in)

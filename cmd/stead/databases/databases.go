@@ -112,7 +112,8 @@ func reasonOf(err error) Reason {
 // run has the state of an import or export.
 type run struct {
 	Config
-	isPutBack bool // the node adds what is sent to the key, and keeps what that replaces
+	isPutBack bool     // the node adds what is sent to the key, and keeps what that replaces
+	life      api.Life // of the files that are put back; empty: it is not known
 
 	mu       sync.Mutex
 	progress Progress

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -123,6 +124,9 @@ func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, d direc
 	request := slotclient.Request{
 		Method: http.MethodPut, Header: http.Header{sidecar.HeaderDigest: {d.digest}}, IsWrite: !isDryRun,
 		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t&put_back=%t", slotclient.KeyTarget(sidecar.KeyFilesPath, i.key), r.Replace, isDryRun, r.isPutBack),
+	}
+	if r.life != "" {
+		request.Target += "&life=" + url.QueryEscape(string(r.life))
 	}
 	write := dirtar.Write
 	if d.outside != nil {

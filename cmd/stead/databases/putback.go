@@ -60,6 +60,7 @@ func PutBack(ctx context.Context, config Config, key []byte, files []api.KeptFil
 		if err != nil || !file.IsDatabase && !filepath.IsLocal(name) {
 			return fmt.Errorf("node %s lists a malformed path: %q", file.Node, file.File)
 		}
+		r.life = cmp.Or(file.Life, r.life)
 		i := item{slot: directory.slot, key: key, file: name, path: filepath.Join(directory.path, name)}
 		if file.IsDatabase {
 			i.path = filepath.Join(work, fmt.Sprint(n))

@@ -76,6 +76,8 @@ type Config struct {
 	AllowKeyRecords func(context.Context) error
 	// ChangeLife tells the control plane of a deletion, a creation or a restore. Of an operator's deletion, the leader knows already.
 	ChangeLife func(ctx context.Context, key []byte, ended, begun api.Life) error
+	// ChangeLives is nodesvc.Node.ChangeLives.
+	ChangeLives func(ctx context.Context, changes []api.LifeChange) error
 	// Deleted is called after a deletion, so that other parts of the node forget the key.
 	Deleted func(key []byte)
 

@@ -81,3 +81,18 @@ func (o *Operations) Created(ctx context.Context, key []byte) {
 		}
 	}
 }
+
+type lifeEndKey struct{}
+
+// WithLifeEnd is for Config.AroundKeyChange. end removes what the service keeps of the key's life outside of its state.
+func WithLifeEnd(held context.Context, end func(context.Context) error) context.Context {
+	return context.WithValue(held, lifeEndKey{}, end)
+}
+
+// EndLife calls the function of WithLifeEnd, if there is one. A change calls it before it replaces a key by another life.
+func EndLife(ctx context.Context) error {
+	if end, has := ctx.Value(lifeEndKey{}).(func(context.Context) error); has {
+		return end(ctx)
+	}
+	return nil
+}

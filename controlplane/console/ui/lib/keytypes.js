@@ -13,10 +13,10 @@
  *   replicas: { node: string, status: string, primary: boolean, in_sync: boolean }[], alarms: KeyAlarm[], more_alarms?: boolean,
  *   domains?: { host: string, redirect?: string, state: string, expires?: string, problem?: string }[],
  *   process?: { awake: boolean, pid?: number, started?: string, memory_bytes?: number, crashes: number,
- *     settings?: { program?: string, release?: number, next?: number, pinned?: number, env?: string[], always_awake?: boolean } },
+ *     settings?: { program?: string, release?: number, next?: number, pinned?: number, env?: string[], always_awake?: boolean, life?: string } },
  *   minutes: { start: string, requests: number, refused: number }[] }} KeyDetail
  * @typedef {{ time: string, text: string, release?: number, event?: string }} KeyLogLine
- * @typedef {Record<'requests' | 'bytes_in' | 'bytes_out' | 'awake_seconds' | 'cpu_seconds' | 'stored_bytes', number[]>} KeyUsage  by day
+ * @typedef {Record<'requests' | 'bytes_in' | 'bytes_out' | 'awake_seconds' | 'cpu_seconds' | 'stored_bytes', number[]> & { life?: string }} KeyUsage  by day
  *
  * @typedef {{ rate?: string, concurrency?: number, bytes?: number, memory?: number, processes?: number }} Limits
  *   "none" and -1: no limit, whatever the default

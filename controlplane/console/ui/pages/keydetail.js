@@ -76,7 +76,7 @@ export function keyDetail(app, _, query) {
         pending.view()),
       buttons(found),
       found && keyFigures(found, now),
-      usage.view(),
+      usage.view(found?.has_state ? found.process?.settings?.life ?? '0' : undefined),
       log.view(),
       h('div', { key: 'columns', class: 'columns' }, limits && section('Limits', limitList(limits)), found && replicaSection(found)),
       found && [hostSection(found), fileSection(found), alarmSection(found, now), processSection(found, now)],

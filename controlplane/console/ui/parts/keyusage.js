@@ -50,13 +50,14 @@ export function keyUsage(app, key) {
       if (hasFailed || state !== asked.state || monthsAgo === 0 && Date.now() - asked.at >= usageInterval) read(state)
     },
     close: () => usage.stop(),
-    view: () => isCounted() && section('Usage',
+    /** @param {string | undefined} life  of the key; undefined: no key has the name now */
+    view: life => isCounted() && section('Usage',
       h('p', { class: 'buttons' },
         h('span', { class: 'month', 'aria-live': 'polite' }, month().toLocaleDateString('en-GB', { month: 'long', year: 'numeric', timeZone: 'UTC' })),
         h('button', { disabled: monthsAgo === monthsKept, onclick: () => turn(1) }, 'Earlier'),
         h('button', { disabled: monthsAgo === 0, onclick: () => turn(-1) }, 'Later')),
       missingNote(app, usage.problem, 'usage'),
-      usage.value && h('div', { key: 'days', 'aria-busy': String(!month().toISOString().startsWith(usage.value.from)) }, describe(usage.value, app.live.now()))),
+      usage.value && h('div', { key: 'days', 'aria-busy': String(!month().toISOString().startsWith(usage.value.from)) }, describe(usage.value, life, app.live.now()))),
   }
 
   function month() {
@@ -78,9 +79,11 @@ export function keyUsage(app, key) {
 
 /**
  * @param {{ from: string, keys: KeyUsage[] }} page
+ * @param {string | undefined} life  undefined: the last one that has used something
  * @param {Date} now
  */
-function describe({ from, keys: [used] }, now) {
+function describe({ from, keys }, life, now) {
+  const used = keys.findLast(one => life === undefined || (one.life ?? '0') === life)
   if (!used) return h('p', { class: 'quiet' }, 'No usage is recorded for this month.')
   const dates = used.requests.map((_, i) => new Date(Date.parse(from) + i * 86_400_000))
   const names = dates.map(date => date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short', timeZone: 'UTC' }))

@@ -212,8 +212,9 @@ func (w *Writer[B]) DeleteIf(ctx context.Context, slot api.Slot, key []byte, isU
 	})
 }
 
-// AroundRestore calls restore, which replaces all of a slot by a backup. It then gives the annexes from before what Keep returns.
-func (w *Writer[B]) AroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
+// AroundRestore calls restore, which replaces all of a slot by a backup. It then gives the annexes from before what Keep returns, for
+// the keys that continue. If that function is nil, all keys do.
+func (w *Writer[B]) AroundRestore(ctx context.Context, slot api.Slot, continues func(key []byte) bool, restore func() error) error {
 	defer w.pause(slot)()
 	before, end, err := w.Store.ViewValues(slot, []byte(w.Kind))
 	if err != nil {
@@ -225,6 +226,9 @@ func (w *Writer[B]) AroundRestore(ctx context.Context, slot api.Slot, restore fu
 		return failure
 	}
 	err = before(func(name, value []byte) error {
+		if continues != nil && !continues(annexkey.Owner(name)) {
+			return nil
+		}
 		return w.Node.UpdateAnnex(ctx, slot, name, func(yield func([]byte, error) bool) {
 			live := decode(value)
 			restored, err := load(w.Store, slot, name)

@@ -19,6 +19,7 @@ const (
 type Loser struct {
 	Path   string         // of the file
 	Name   string         // its end, for filewarnings.StoredName
+	Life   api.Life       // of its key; empty: it is not known
 	Size   int64          // negative: the store had no such file
 	Before dbfile.Content // nil: the store had no pages
 	After  dbfile.Content // nil: it is not known

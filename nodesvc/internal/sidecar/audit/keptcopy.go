@@ -26,7 +26,7 @@ type keptCopy struct {
 // writeCopy writes up to room bytes of a loser. The caller calls syncCopies.
 func (a *Auditor) writeCopy(loser Loser, warning api.FileWarning, room int64) *keptCopy {
 	pathAt := func(at time.Time, isWhole bool) string {
-		return filepath.Join(a.config.Aside, filewarnings.StoredName(loser.Name, at, isWhole))
+		return filepath.Join(a.config.Aside, filewarnings.WithLife(filewarnings.StoredName(loser.Name, at, isWhole), loser.Life))
 	}
 	at := time.Now()
 	for exists(pathAt(at, true)) || exists(pathAt(at, false)) {

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/stead-io/stead/api"
 )
 
 // asideNameMax is how many bytes of a path are in the name of its copy.
@@ -28,6 +30,21 @@ func StoredName(path string, at time.Time, isWhole bool) string {
 		return nameWith(path, at, endingStored)
 	}
 	return nameWith(path, at, endingPart)
+}
+
+// WithLife adds the life of the file's key to the name of a copy, unless it is empty. A comma separates it from the path, which has none.
+func WithLife(name string, life api.Life) string {
+	if life == "" {
+		return name
+	}
+	pathEnd := len(name) - len("."+timeLayout+"."+endingStored)
+	return name[:pathEnd] + "," + string(life) + name[pathEnd:]
+}
+
+// cutLife splits what precedes the time in the name of a copy.
+func cutLife(front string) (path string, life api.Life) {
+	path, rest, _ := strings.Cut(front, ",")
+	return path, api.Life(rest)
 }
 
 func nameWith(path string, at time.Time, ending string) string {

@@ -60,7 +60,8 @@ func (l *List) Erase(owner Owner) error {
 			continue
 		}
 		path := filepath.Join(l.config.Aside, entry.Name())
-		has, isCertain := owner.hasName(parts[2])
+		escaped, _ := cutLife(parts[2])
+		has, isCertain := owner.hasName(escaped)
 		if origin := origins[parts[1]]; !isCertain && origin != "" {
 			has, isCertain = owner.has(origin), true
 		}

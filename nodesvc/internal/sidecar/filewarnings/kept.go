@@ -25,13 +25,14 @@ func (l *List) Kept(owner Owner) (kept []api.KeptFile, err error) {
 		if parts == nil || parts[5] != "" || !entry.Type().IsRegular() {
 			continue
 		}
-		file := api.KeptFile{Name: entry.Name(), File: origins[entry.Name()], Version: api.KeptOfDisk}
-		if path, err := url.PathUnescape(parts[2]); err == nil && len(parts[2]) <= asideNameMax {
+		escaped, life := cutLife(parts[2])
+		file := api.KeptFile{Name: entry.Name(), File: origins[entry.Name()], Version: api.KeptOfDisk, Life: life}
+		if path, err := url.PathUnescape(escaped); err == nil && len(escaped) <= asideNameMax {
 			file.File = owner.Root + path
 		} else if file.File == "" && parts[4] == endingStored {
 			file.File = originOf(filepath.Join(l.config.Aside, entry.Name()))
 		}
-		if mayHave, _ := owner.hasName(parts[2]); !mayHave || file.File != "" && !owner.has(file.File) {
+		if mayHave, _ := owner.hasName(escaped); !mayHave || file.File != "" && !owner.has(file.File) {
 			continue
 		}
 		if parts[4] == endingPart || file.File == "" {

@@ -25,6 +25,7 @@ type Import struct {
 	Digest  *dirstore.Origin // that the archive must have; nil: any
 	Replace bool             // a directory that exists. Otherwise that is ErrExists
 	PutBack bool             // the files are added to the directory: see Directory.PutBack
+	Life    api.Life         // that the key must have; empty: any
 	// LinksAreText allows the links that the archive marks as text, for the volumes of an image.
 	LinksAreText bool
 	DryRun       bool // only the key is checked

@@ -190,7 +190,7 @@ func TestRestoreDeletesKey(t *testing.T) {
 	n := newNode(t)
 	b := NewBook(n, n.store)
 	say(t, b, "a")
-	err := b.AroundRestore(t.Context(), 1, func() error {
+	err := b.AroundRestore(t.Context(), 1, nil, func() error {
 		_, err := n.store.Apply(1, keystate.ValueRecord(annexkey.Log.Of(key), nil))
 		return err
 	})

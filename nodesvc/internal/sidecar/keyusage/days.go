@@ -37,6 +37,8 @@ func firstKept(now time.Time) day {
 // row is what a key has used on a day, or a part of that. The data of an annex is rows, each as uvarints:
 //
 //	day, times 2; plus 1 if isFound | stored | counters
+//
+// From api.EveryLifeLevel on, each batch begins with a label, see lives.go.
 type row struct {
 	day    day
 	stored int64 // bytes. The key has this size until a later row
@@ -68,17 +70,19 @@ func (r rows) add(more row) rows {
 	return r
 }
 
-// sum adds the rows of some data up.
-func sum(data []byte) (r rows) {
+// sum adds the rows of some data up, whichever lives they belong to.
+func sum(data []byte) rows { return ledgerOf(data).total() }
+
+func decode(data []byte) (all []row) {
 	for in := annex.Fields(data); len(in) > 0; {
 		head := in.Number()
 		next := row{day: day(head >> 1), isFound: head&1 == 1, stored: int64(in.Number())}
 		for counter := range next.used {
 			next.used[counter] = int64(in.Number())
 		}
-		r = r.add(next)
+		all = append(all, next)
 	}
-	return r
+	return all
 }
 
 func encode(all []row) (data []byte) {

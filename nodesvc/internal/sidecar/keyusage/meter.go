@@ -1,8 +1,9 @@
-// Package keyusage counts what each key uses on each day, stores that in the key's annex, and reports it. A Meter counts while the key has
-// an activation. The size of a sleeping key is that of its last row, so it needs no writes.
+// Package keyusage counts what each life of a key uses on each day, stores that in the key's annex, and reports it. A Meter counts while
+// the key has an activation. The size of a sleeping key is that of its last row, so it needs no writes.
 package keyusage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -13,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/annex"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylife"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -39,13 +41,14 @@ type Book struct {
 func NewBook(node Node, store *keystate.Store) *Book {
 	return &Book{node: node, Writer: annex.NewWriter(annex.Config{
 		Node: node, Store: store, Kind: annexkey.Usage, SizeMax: sizeMax,
-		Fold: func(data []byte) []byte { return encode(sum(data).newest()) },
+		Fold: func(data []byte) []byte { return ledgerOf(data).trim().encode() },
 		Keep: func(slot api.Slot, key, before, restored []byte) []byte {
-			kept := sum(before).atLeast(sum(restored))
-			if state, err := stateOf(store, slot, key); err == nil && len(kept) > 0 && state.Bytes != kept[len(kept)-1].stored {
-				kept = kept.add(row{day: dayOf(time.Now()), stored: state.Bytes})
+			kept := ledgerOf(before)
+			kept.raiseTo(ledgerOf(restored))
+			if state, err := stateOf(store, slot, key); err == nil {
+				kept.resize(lifeOf(store, slot, state), state.Bytes, dayOf(time.Now()))
 			}
-			return encode(kept)
+			return kept.encode()
 		},
 	}, func() *tally { return new(tally) })}
 }
@@ -59,10 +62,20 @@ func stateOf(store *keystate.Store, slot api.Slot, key []byte) (nodesvc.KeyState
 	return state, err
 }
 
+// lifeOf returns "" for a key without state.
+func lifeOf(store *keystate.Store, slot api.Slot, state nodesvc.KeyState) api.Life {
+	if state.Bytes == 0 {
+		return ""
+	}
+	life, _ := keylife.Of(store, slot, state.Key) // a key with malformed settings counts as one without an id
+	return life
+}
+
 // tally has the rows of a key that are not stored yet. It implements annex.Buffer.
 type tally struct {
 	rows  []row
-	meter *Meter // nil: the key has no activation
+	life  api.Life // of the last label in rows; empty: there is none
+	meter *Meter   // nil: the key has no activation
 	due   time.Time
 }
 
@@ -91,18 +104,36 @@ func (t *tally) Data() []byte {
 	return encode(t.rows)
 }
 
-func (t *tally) Clear()    { t.rows = nil }
+func (t *tally) Clear()    { t.rows, t.life = nil, "" }
 func (t *tally) Size() int { return 64 * len(t.rows) }
+
+// turnTo says whose the next rows are.
+func (t *tally) turnTo(life api.Life) {
+	if life != t.life {
+		t.rows, t.life = append(t.rows, label(life)), life
+	}
+}
+
+func (t *tally) add(next row) {
+	last := len(t.rows) - 1
+	if last >= 0 && t.rows[last].day == next.day && !t.rows[last].isFound && !next.isFound && t.rows[last].life() == "" {
+		t.rows[last] = rows(t.rows[last:]).add(next)[0]
+	} else {
+		t.rows = append(t.rows, next)
+	}
+}
 
 // Meter counts for one activation of a key.
 type Meter struct {
 	traffic [bytesOut + 1]atomic.Int64 // since the last reading
 	book    *Book
 	entry   *annex.Entry[*tally]
-	state   func() (nodesvc.KeyState, error)
+	slot    api.Slot
+	key     []byte
 
 	// The entry's lock guards these.
 	last    nodesvc.KeyState // at the last reading
+	life    api.Life         // that the activation has begun with, or has created; empty: the key has had no state
 	hasRows bool
 	readAt  time.Time
 	cpuTime func() time.Duration // nil: no program runs
@@ -111,9 +142,9 @@ type Meter struct {
 
 // Meter returns the Meter of a key. held keeps its slot on this node until Close.
 func (b *Book) Meter(held context.Context, slot api.Slot, key []byte) *Meter {
-	m := &Meter{book: b, entry: b.Open(held, slot, key), readAt: time.Now()}
-	m.state = func() (nodesvc.KeyState, error) { return stateOf(b.Store, slot, key) }
-	m.last, _ = m.state() // after an error, the store has failed
+	m := &Meter{book: b, entry: b.Open(held, slot, key), slot: slot, key: key, readAt: time.Now()}
+	m.last, _ = stateOf(b.Store, slot, key) // after an error, the store has failed
+	m.life = lifeOf(b.Store, slot, m.last)
 	m.entry.Lock()
 	defer m.entry.Unlock()
 	m.entry.Buffer.meter, m.entry.Buffer.due = m, nextBatch(m.readAt)
@@ -151,22 +182,42 @@ func (m *Meter) read(now time.Time) {
 		total := max(m.cpuRead, m.cpuTime().Truncate(time.Millisecond))
 		next.used[cpuMillis], m.cpuRead = (total - m.cpuRead).Milliseconds(), total
 	}
-	state, err := m.state()
+	state, err := stateOf(m.book.Store, m.slot, m.key)
 	if err != nil {
 		state = m.last
 	}
 	if next.used == [counters]int64{} && state.Bytes == m.last.Bytes && state.Written.Equal(m.last.Written) {
 		return
 	}
+	m.record(next, state)
+	m.last, m.hasRows = state, true
+}
+
+// record adds a reading to the tally. Its counters are those of the activation's life, also if a restore has replaced that meanwhile.
+func (m *Meter) record(next row, state nodesvc.KeyState) {
+	present := lifeOf(m.book.Store, m.slot, state)
+	if m.life == "" && present != "" {
+		m.turnTo(api.LifeUnnamed) // so that the new life gets no rows of an earlier version
+		m.life = present
+	}
+	m.turnTo(cmp.Or(m.life, api.LifeUnnamed))
 	t := m.entry.Buffer
 	if !m.hasRows && m.last.Bytes > 0 {
-		t.rows = append(t.rows, found(m.last))
+		t.add(found(m.last))
 	}
-	next.stored, m.last, m.hasRows = state.Bytes, state, true
-	if n := len(t.rows) - 1; n >= 0 && t.rows[n].day == next.day && !t.rows[n].isFound {
-		t.rows[n] = rows(t.rows[n:]).add(next)[0]
-	} else {
-		t.rows = append(t.rows, next)
+	if present == m.life {
+		next.stored = state.Bytes
+	}
+	t.add(next)
+	if present != m.life && present != "" {
+		m.turnTo(present)
+		t.add(row{day: next.day, stored: state.Bytes})
+	}
+}
+
+func (m *Meter) turnTo(life api.Life) {
+	if m.book.node.Level() >= api.EveryLifeLevel {
+		m.entry.Buffer.turnTo(life)
 	}
 }
 

@@ -1,6 +1,7 @@
 package keyusage
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -59,7 +60,7 @@ func (b *Book) ServeReport(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// report returns the usage of a slot's keys in their order, and the deleted keys whose usage has expired.
+// report returns the usage of a slot's keys and their lives in their order, and the deleted keys whose usage has expired.
 func (b *Book) report(slot api.Slot, query keylist.UsageQuery, now time.Time) (keys []json.RawMessage, expired [][]byte, err error) {
 	states, err := b.statesOf(slot, query.Key)
 	if err != nil {
@@ -74,13 +75,35 @@ func (b *Book) report(slot api.Slot, query keylist.UsageQuery, now time.Time) (k
 		if hasExpired(data, now) && hasExpired(data, query.To) && state.Bytes == 0 { // the member may share a wrong clock
 			expired = append(expired, state.Key)
 		}
-		if usage, hasUsed := sum(data).add(found(state)).report(dayOf(query.From), dayOf(query.To), now); hasUsed {
+		used := ledgerOf(data)
+		used.complete(lifeOf(b.Store, slot, state), state)
+		for _, life := range used.lives() {
+			usage, hasUsed := used[life].report(dayOf(query.From), dayOf(query.To), now)
+			if !hasUsed {
+				continue
+			}
 			usage.Key = api.EncodeKey(state.Key)
+			if life != api.LifeUnnamed {
+				usage.Life = life
+			}
 			encoded, _ := json.Marshal(usage) // its types cannot fail
 			keys = append(keys, encoded)
 		}
 	}
 	return keys, expired, nil
+}
+
+// complete adds what the store shows of a key: the size of its present life, if it has one, and that the other lives have none.
+func (l ledger) complete(present api.Life, state nodesvc.KeyState) {
+	l.settle(cmp.Or(present, api.LifeUnnamed))
+	for life, all := range l {
+		if life != present {
+			l[life] = all.add(found(nodesvc.KeyState{}))
+		}
+	}
+	if present != "" {
+		l[present] = l[present].add(found(state))
+	}
 }
 
 // statesOf returns the keys that have state or usage, or only one, by the keys of their annexes.

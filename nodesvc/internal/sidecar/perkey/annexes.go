@@ -20,6 +20,9 @@ func recorded(isFreeing bool, job func(*activation) error) func(*activation) err
 		if err := a.storeLastCopy(); err != nil && !isFreeing {
 			return err
 		}
+		if err := a.awaitRestore(); err != nil {
+			return err
+		}
 		a.meter, a.log = a.Usage.Meter(a.held, a.slot, a.key), a.Logs.Log(a.held, a.slot, a.key)
 		// All keys are suspended during a rebuild, which installs the usage itself.
 		if releasecall.IsPieceKey(a.key) || a.config.Node.CheckSuspended(nil) != nil {
@@ -35,18 +38,13 @@ func recorded(isFreeing bool, job func(*activation) error) func(*activation) err
 	})
 }
 
-// deleteAnnexes deletes the key's log, and for an erasure its usage. They go before the key, because the archive erases up to its deletion.
+// deleteAnnexes ends the key's life, and for an erasure deletes its usage. That comes first, because the archive erases up to the deletion.
 func (a *activation) deleteAnnexes(asked, held context.Context) error {
-	if err := a.log.Delete(held); err != nil || !keyops.IsErasure(asked) {
+	if err := a.endLife(held); err != nil || !keyops.IsErasure(asked) {
 		return err
 	}
 	a.meter.Mute()
 	return a.meter.Delete(held)
-}
-
-// AroundRestore calls restore, which replaces a slot by a backup, and keeps the usage and the logs of its keys.
-func (k *Keeper) AroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
-	return k.Usage.AroundRestore(ctx, slot, func() error { return k.Logs.AroundRestore(ctx, slot, restore) })
 }
 
 // note adds an event to the key's log. The activation has its run.

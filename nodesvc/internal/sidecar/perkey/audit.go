@@ -128,6 +128,10 @@ func (k *Keeper) discover(discovered map[api.Slot]bool) {
 	slots, _ := k.dirs.Slots() // the sweep reports the error
 	for _, slot := range slots {
 		isServed := k.config.Node.Owns(slot)
+		_, isUnswept := k.unswept.LoadAndDelete(slot)
+		if isServed && (isUnswept || !discovered[slot]) && !k.sweepEnded(slot) {
+			k.unswept.Store(slot, nil)
+		}
 		if isServed && !discovered[slot] {
 			k.audits.Discover(slot)
 			if !k.storeLastCopies(slot) {

@@ -48,6 +48,7 @@ type Keeper struct {
 	failedStarts failedStarts
 	losses       sync.Map      // key → loss
 	trials       sync.Map      // token → *activation, of TryFirst
+	unswept      sync.Map      // api.Slot → nil, if the store has dropped keys there since the last sweep
 	starting     chan struct{} // has one for each program that has its turn to start
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
@@ -70,7 +71,8 @@ type Keeper struct {
 	ports       map[int]bool           // that programs were given
 	awaited     map[string]int         // how many jobs of operators wait for a key
 	backoffs    map[string]backoff
-	memoryOfAll uint64 // bytes
+	restores    map[api.Slot]chan struct{} // each is closed when its restore from a backup has ended
+	memoryOfAll uint64                     // bytes
 }
 
 // Open returns a Keeper. The node is open, and has the lock of the data directory.
@@ -83,7 +85,7 @@ func Open(config Config) (*Keeper, error) {
 		activations: make(map[string]*activation), tokens: make(map[string]*activation), ports: make(map[int]bool), backoffs: make(map[string]backoff),
 		awaited: make(map[string]int), recent: recentCounts{byKey: make(map[string]*recent)},
 		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
-		networks: network.NewHost(config.Machines),
+		networks: network.NewHost(config.Machines), restores: make(map[api.Slot]chan struct{}),
 	}
 	var err error
 	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
@@ -114,7 +116,7 @@ func Open(config Config) (*Keeper, error) {
 	}
 	k.recent.forgetWith(config.Store)
 	k.failedStarts.byKey = make(map[string]failedStart)
-	config.Store.OnDelete(k.failedStarts.forget)
+	k.followDeletions()
 	k.patient, k.abandon = context.WithCancel(context.Background())
 	k.open, k.close = context.WithCancel(k.patient)
 	k.Usage, k.Logs = keyusage.NewBook(config.Node, config.Store), keylog.NewBook(config.Node, config.Store)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
@@ -37,7 +38,7 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 		if err != nil {
 			return err
 		}
-		err = replace(held)
+		err = replace(keyops.WithLifeEnd(held, a.endLife))
 		if after, _ := k.config.Store.DirectoryVersion(a.slot, key); after == before && err != nil {
 			return err
 		}

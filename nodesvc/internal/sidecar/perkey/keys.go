@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylife"
 )
 
 // checkNew returns what an import would do to a key.
@@ -23,6 +24,9 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 	defer stored.Close()
 	if what.PutBack && !stored.Exists() {
 		return "", errUnknown()
+	}
+	if life, _ := keylife.Of(k.config.Store, k.config.Node.View().Slot(key), key); what.Life != "" && what.Life != life {
+		return "", api.NewProblem(api.CodeConflict, "the files are those of another key that has had this name; nothing was changed")
 	}
 	if what.LinksAreText {
 		if err := k.checkRunsImage(key, stored.Exists()); err != nil {
@@ -45,6 +49,7 @@ func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cu
 		a.undo(true)
 		return problemOf(err)
 	}
+	a.dirs.NoteLife(a.slot, a.key)
 	a.cutting.Lock()
 	defer a.cutting.Unlock()
 	if a.auditBeforeSleep(); a.failure.Load() != nil { // in the background, many new keys would hold up the audits of all others for hours

@@ -46,10 +46,14 @@ func (a *activation) storeLastCopy() (err error) {
 	return problemOf(err)
 }
 
-// lostSettings returns the settings for a key whose own are lost, or nil. They have no id of a life, so the key keeps its hosts.
+// lostSettings returns the settings for a key whose own are lost, or nil. They have the life of its directory, so the key keeps its hosts.
 func (a *activation) lostSettings() []byte {
 	settings := keysettings.Settings{Program: a.config.Node.Programs().Default()}
-	if _, err := a.config.Store.Value(a.slot, a.key); !errors.Is(err, fs.ErrNotExist) || settings.Program == "" {
+	if life := a.dirs.LifeAt(a.dirs.BaseOf(a.slot, a.key)); life != api.LifeUnnamed {
+		settings.Life = life
+	}
+	isEmpty := settings.Program == "" && settings.Life == ""
+	if _, err := a.config.Store.Value(a.slot, a.key); !errors.Is(err, fs.ErrNotExist) || isEmpty {
 		return nil
 	}
 	return settings.Encode(a.key)

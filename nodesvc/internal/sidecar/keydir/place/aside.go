@@ -41,7 +41,8 @@ func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, l
 	if loss.Reason == "" {
 		loss.Reason = reasonUnknown
 	}
-	loss.KeptAt = filepath.Join(config.Aside, filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time))
+	asideName := filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time)
+	loss.KeptAt = filepath.Join(config.Aside, filewarnings.WithLife(asideName, p.placer.LifeAt(p.base)))
 	err := durable.MakeDirectories(config.Aside, 0o700)
 	for i := 0; err == nil && i < len(suffixes); i++ {
 		kept := loss.KeptAt + suffixes[i]

@@ -101,14 +101,14 @@ func (p *placement) replaceGuard(number uint64) {
 }
 
 // newGuarded is newPlacement for a directory that is about to be used. If its guard has gone, a removal may still be at work in the tree,
-// so the tree is moved away first.
+// so the tree is moved away first. So is the tree of a life that has ended.
 func (pl *Placer) newGuarded(slot api.Slot, key []byte) (*placement, error) {
 	p, err := pl.newPlacement(slot, key, Leftovers{})
-	if err != nil || !p.hasLostGuard {
+	if err != nil || !p.hasLostGuard && !p.hasEnded {
 		return p, err
 	}
 	defer p.close()
-	if p.before["."].Size == guardedSize {
+	if p.before["."].Size == guardedSize && !p.hasEnded {
 		pl.Config.Audits.ReportVanished(pl.LoserAt(p.data, ".", 0), site.ErrUnguarded.Error())
 	}
 	if err := p.removeAll(); err != nil {

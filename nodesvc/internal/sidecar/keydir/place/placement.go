@@ -35,6 +35,7 @@ type placement struct {
 	root         *safedir.Dir // at data; nil: there is no directory
 	guard        string       // its path; empty: there is none
 	hasLostGuard bool
+	hasEnded     bool // the directory is that of another life than the store has
 	began        time.Time
 	stored       *dirstore.Stored
 	scan         *keystate.FileScan // of stored; nil: it was not needed yet
@@ -83,6 +84,11 @@ func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (
 	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
 	if !pl.IsShared() {
 		p.readGuard()
+	}
+	p.hasEnded = p.root != nil && pl.HasEnded(slot, key)
+	hasStamps := len(p.before) > 1 // after damage to the store it has none, and its files may be last copies
+	if p.hasEnded && hasStamps {
+		p.leftovers.Discard = true
 	}
 	return p, nil
 }
@@ -152,6 +158,7 @@ func (p *placement) run() error {
 	if err != nil {
 		return err
 	}
+	p.placer.NoteLife(p.name.Slot, p.key)
 	paths := slices.DeleteFunc(p.stored.Index.Paths(), p.placer.Config.Exclude.Have)
 	if err := p.createMissing(paths); err != nil {
 		return err

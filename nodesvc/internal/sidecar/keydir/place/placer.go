@@ -88,7 +88,7 @@ func (pl *Placer) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
 		return err
 	}
 	defer p.close()
-	if p.hasLostGuard {
+	if p.hasLostGuard || p.hasEnded {
 		return p.removeAll()
 	}
 	if err := p.removeWrong(); err != nil || !p.stored.Exists() {

@@ -44,7 +44,7 @@ func (s *Site) mayKeep(dir string, count int) bool {
 // LoserAt describes a file in the directory at a path, without its pages.
 func (s *Site) LoserAt(dir, name string, size int64) audit.Loser {
 	full := filepath.Join(dir, name)
-	return audit.Loser{Path: full, Name: strings.TrimPrefix(full, s.Config.Root+"/"), Size: size}
+	return audit.Loser{Path: full, Name: strings.TrimPrefix(full, s.Config.Root+"/"), Life: s.LifeAt(filepath.Dir(dir)), Size: size}
 }
 
 // KeepReplaced keeps all of some stored files that others are about to replace. After an error, they must stay.

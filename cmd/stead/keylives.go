@@ -1,0 +1,83 @@
+package main
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
+)
+
+// livesAtOnce is how many keys a command asks for their lives at a time.
+const livesAtOnce = 16
+
+// lifeOf returns the life of a key, or "" if it has no state.
+func lifeOf(s *clientCommand, key []byte) (api.Life, error) {
+	detail, err := s.Key(s.command.Context(), key)
+	switch {
+	case api.CodeOf(err) == api.CodeKeyUnknown:
+		return "", nil
+	case err != nil || !detail.HasState:
+		return "", err
+	case detail.Process == nil || detail.Process.Settings == nil:
+		return api.LifeUnnamed, nil
+	}
+	return cmp.Or(detail.Process.Settings.Life, api.LifeUnnamed), nil
+}
+
+// ofPresentLife leaves out the kept files of other keys that have had a name, and says so. It returns all if no key has the name now, and
+// with an error.
+func ofPresentLife(s *clientCommand, key []byte, kept []api.KeptFile) ([]api.KeptFile, error) {
+	if !slices.ContainsFunc(kept, func(file api.KeptFile) bool { return !file.IsDatabase }) {
+		return kept, nil
+	}
+	life, err := lifeOf(s, key)
+	if err != nil || life == "" {
+		return kept, err
+	}
+	own := slices.DeleteFunc(slices.Clone(kept), func(file api.KeptFile) bool { return !isOfLife(file, life) })
+	if others := len(kept) - len(own); others > 0 {
+		s.say("left out: %s of another key that has had this name; delete those in set-aside/ of the nodes", plural(others, "kept file"))
+	}
+	return own, nil
+}
+
+// isOfLife goes by the time of a copy that an earlier version has kept.
+func isOfLife(file api.KeptFile, life api.Life) bool {
+	if file.Life == "" {
+		return !file.Time.Before(life.Began().Truncate(time.Second))
+	}
+	return file.Life == life
+}
+
+// hasProgramPerKey reports whether the nodes are sidecars with --per-key. After an error, the caller's next request fails too.
+func hasProgramPerKey(s *clientCommand) bool {
+	list, _ := s.Nodes(s.command.Context())
+	return slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Kind().RunsPrograms() })
+}
+
+// followsLives reports whether the restore of a slot ends and begins the lives of its keys.
+func followsLives(s *clientCommand) bool {
+	cluster, _ := s.Cluster(s.command.Context()) // as in hasProgramPerKey
+	return cluster.Level >= api.EveryLifeLevel && hasProgramPerKey(s)
+}
+
+// withoutLives returns the hosts whose keys are not known to have ids of their lives. Restores leave those hosts alone.
+func withoutLives(s *clientCommand, hosts []api.Domain) []api.Domain {
+	if !followsLives(s) {
+		return hosts
+	}
+	var followed sync.Map
+	pace.ForEach(s.command.Context(), livesAtOnce, hosts, func(listed api.Domain) {
+		key, _ := api.DecodeKey(listed.Key) // a member has encoded it
+		if life, _ := lifeOf(s, key); life > api.LifeUnnamed {
+			followed.Store(listed.Host, nil)
+		}
+	})
+	return slices.DeleteFunc(hosts, func(listed api.Domain) bool {
+		_, isFollowed := followed.Load(listed.Host)
+		return isFollowed
+	})
+}
