@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/controlplane/consensus"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/jobdriver"
+	"github.com/stead-io/stead/controlplane/internal/keycreator"
 	"github.com/stead-io/stead/controlplane/webhooks"
 	"github.com/stead-io/stead/internal/reach"
 )
@@ -57,7 +58,7 @@ func (s *leadership) monitorLeadership(ctx context.Context, replica *consensus.R
 // leaderLoop leads for one term, which ends with ctx:
 //
 //  1. It applies everything that earlier leaders committed, and founds the cluster if there is none.
-//  2. It starts what runs beside it: changes of membership, jobs, certificates, and webhooks.
+//  2. It starts what runs beside it: changes of membership, jobs, creations of keys, certificates, and webhooks.
 //  3. From then on this member accepts beats and writes as the leader (IsLeader).
 //  4. It repeats runLeaderTasks: mark nodes up or down, and plan where slots go.
 func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica) {
@@ -77,6 +78,7 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 	var reconciling sync.WaitGroup
 	reconciling.Go(func() { newMemberReconciler(replica, s.members).run(ctx) })
 	reconciling.Go(func() { jobdriver.Run(ctx, s.local, s.proposer, s.config.Security, s.monitor, s.logger) })
+	reconciling.Go(func() { keycreator.Sweep(ctx, s.local, s.proposer, s.config.Security, s.monitor, s.logger) })
 	reconciling.Go(func() { s.issue(ctx) })
 	defer reconciling.Wait()
 	defer s.startWebhooks(ctx)() // before the first command is accepted: webhooks start at the current end of the log

@@ -56,6 +56,7 @@ func (p *Proxy) beatLoop(ctx context.Context) {
 		}
 		select {
 		case <-ticker.C:
+		case <-p.hosts.Revised():
 		case <-ctx.Done():
 			return
 		}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -88,15 +87,12 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 // warnOfUnreachable does not refuse such keys, since a listed host can have any key.
 func (s *clientCommand) warnOfUnreachable(settings api.Settings, keys []string) {
 	for _, key := range keys {
-		if checkKeys(key) != nil || site.CanReach(settings, []byte(key)) {
+		if checkKeys(key) != nil {
 			continue
 		}
-		remedy := "choose another name"
-		if lower := strings.ToLower(key); site.CanReach(settings, []byte(lower)) {
-			remedy = fmt.Sprintf("host names become lower case, so use %q", lower)
+		if reason := site.WhyUnreachable(settings, []byte(key)); reason != "" {
+			s.say("warning: %s, or give it a host with stead domains add", reason)
 		}
-		s.say("warning: no key rule (%s) can produce the key %q, so clients cannot reach it; %s, or give it a host with stead domains add",
-			strings.Join(settings.Keys, ", "), key, remedy)
 	}
 }
 

@@ -55,6 +55,8 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
 	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},
 	"parts.EndedLives": {taken, taken},
+
+	"parts.KeyCreations": {renewed, renewed},
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.

@@ -110,6 +110,10 @@ func goldenCommands() map[byte]Command {
 		55: ReportRelease{api.ReleaseReport{Failure: &api.ReleaseFailure{Program: "notes", Release: 2, Attempt: 1, Tag: 9}}},
 		56: ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: api.LifeUnnamed, Begun: "20270102T030405.000006Z"}, IsErased: true},
 		57: MarkSteady{Nodes: []api.NodeID{"n1"}},
+		60: BeginKeyCreation{
+			Key: "acme", Life: "20270102T030405.000006Z", Limits: api.Limits{Rate: "5/s"}, Hosts: []string{"acme.com"}, IdempotencyKey: "k", Request: "ab",
+		},
+		61: EndKeyCreation{Key: "acme", Life: "20270102T030405.000006Z", IsCreated: true},
 		65: CreateToken{api.TokenCreation{Digest: "5e", Token: api.Token{
 			Name: "sign-up", Role: "tenants", Prefix: "trial-", Variables: []string{"TITLE"}, Programs: []string{"notes"}, Expires: time.Unix(1_900_000_000, 0).UTC(),
 		}}},

@@ -94,7 +94,7 @@ func (c ChangeLife) apply(t *txn) *api.Problem {
 	if _, err := api.DecodeKey(c.Key); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v", err).InField("key")
 	}
-	if c.Ended != "" {
+	if c.Ended != "" && !c.isOvertaken(t.before) {
 		c.end(t)
 	}
 	if c.Begun != "" {

@@ -21,6 +21,7 @@ type parts struct {
 	Programs      programs       `json:"programs,omitzero"`
 	EndedLives    endedLives     `json:"ended_lives,omitzero"`
 	Tokens        Tokens         `json:"tokens,omitzero"`
+	KeyCreations  keyCreations   `json:"key_creations,omitzero"`
 }
 
 // part is a pointer to a field of parts. A snapshot has the part as JSON, so an empty list must be nil.

@@ -17,6 +17,9 @@ import (
 // proxiesTimeout is how long a change waits for the proxies. It is shorter than a client's attempt, and the client repeats the request.
 const proxiesTimeout = 2 * time.Second
 
+// proxiesPollInterval is how often a change that waits looks at the beats. A visitor who signs up waits for it.
+const proxiesPollInterval = 10 * time.Millisecond
+
 // domainRoutes list and change the hosts, and hand them to the proxies.
 type domainRoutes struct {
 	replica  Replica
@@ -173,7 +176,7 @@ func (g *domainRoutes) awaitProxies(ctx context.Context) (down []string, err err
 			return down, nil
 		}
 		select {
-		case <-time.After(api.ProxyBeatInterval / 5):
+		case <-time.After(proxiesPollInterval):
 		case <-ctx.Done():
 			return nil, api.NewProblem(api.CodeProxiesBehind, "the change is recorded, but these proxies have not confirmed it: %s",
 				api.Truncate(strings.Join(late, ", "))).WithNext("read their logs")

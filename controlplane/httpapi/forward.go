@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,7 +48,8 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	if r.URL.Path == keyCopyPath || r.URL.Path == keyDeletePath || r.URL.Path == keyErasePath || strings.HasPrefix(r.URL.Path, archivePrefix) {
+	waitsForNode := slices.Contains([]string{keyCreatePath, keyCopyPath, keyDeletePath, keyErasePath}, r.URL.Path)
+	if waitsForNode || strings.HasPrefix(r.URL.Path, archivePrefix) {
 		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
 	}
 	if r.URL.Path == keyListPath || r.URL.Path == keyUsagePath { // the leader limits the time of a page

@@ -19,7 +19,7 @@ const keyProgressInterval = 500 * time.Millisecond
 // respondWithProgress responds with the result of long work on a key. If the client accepts events, and the work does not end at once,
 // the response is a stream: see api.KeyEventProgress.
 func respondWithProgress(w http.ResponseWriter, r *http.Request, work func(progress func(api.KeyProgress)) (any, error)) error {
-	stream := &progressStream{to: w, isAccepted: strings.Contains(r.Header.Get("Accept"), api.TypeEvents)}
+	stream := &progressStream{to: w, isAccepted: acceptsEvents(r)}
 	result, err := stream.during(work)
 	problem, isProblem := errors.AsType[*api.Problem](err)
 	switch {
@@ -35,6 +35,10 @@ func respondWithProgress(w http.ResponseWriter, r *http.Request, work func(progr
 		stream.send(api.KeyEventProblem, api.NewProblem(api.CodeInternal, "%v", err))
 	}
 	return nil
+}
+
+func acceptsEvents(r *http.Request) bool {
+	return strings.Contains(r.Header.Get("Accept"), api.TypeEvents)
 }
 
 // progressStream is a response that may become a stream of events.

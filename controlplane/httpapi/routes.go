@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/stead-io/stead/controlplane/internal/keycreator"
 	"github.com/stead-io/stead/internal/keysql"
 	"github.com/stead-io/stead/internal/site"
 )
@@ -81,6 +82,7 @@ func (s *Server) attachGroups(config Config) {
 		&drillRoutes{nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
 		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, history: keyHistory{commands: commands, logger: logger}},
+		&keyCreationRoutes{replica: control, nodes: s.keyNodes, hosts: hosts, creator: keycreator.New(control, control)},
 		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&tokenRoutes{replica: control, commands: commands},
 		&alarmRoutes{beats: control},

@@ -61,6 +61,7 @@ func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 		mux.Handle("PATCH "+KeySettingsPath, s.forKey(s.setKey))
 		mux.Handle("POST "+releasecall.StartPath, s.forKey(s.startKey))
 		s.releases.AddRoutes(mux)
+		s.addCreationRoutes(mux)
 	}
 	mux.Handle("/", node)
 	return mux
@@ -94,7 +95,7 @@ func (s *Sidecar) forKey(serve func(w http.ResponseWriter, r *http.Request, key 
 			s.refuseOperator(w, r, err)
 		case result != "":
 			s.logger.Info("an operator's request for a key", "key", string(key), "result", result, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
-			writeJSON(w, api.KeyChange{Key: api.EncodeKey(key), Result: result})
+			writeJSON(w, api.KeyChange{Key: api.EncodeKey(key), Result: result, Warning: s.warningOf(key, result)})
 		}
 	})
 }

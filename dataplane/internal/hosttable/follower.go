@@ -36,6 +36,7 @@ type Follower struct {
 	table    atomic.Pointer[Table]
 	reported atomic.Pointer[api.ProxyDomains]
 	heard    chan api.Version // from the leader
+	revised  chan struct{}    // has one after reported has got another revision
 
 	diskMu   sync.Mutex // held during a write
 	saved    *Table
@@ -44,7 +45,7 @@ type Follower struct {
 
 // Open starts with the table on disk, and asks the control plane once, until the context ends.
 func Open(ctx context.Context, config Config) *Follower {
-	f := &Follower{config: config, heard: make(chan api.Version, 1)}
+	f := &Follower{config: config, heard: make(chan api.Version, 1), revised: make(chan struct{}, 1)}
 	if config.Routes.HasRestored() {
 		f.restore()
 	}
@@ -73,6 +74,9 @@ func (f *Follower) Table() *Table { return f.table.Load() }
 
 // Report returns what a beat says. It names a revision only after the attempt to save it.
 func (f *Follower) Report() *api.ProxyDomains { return f.reported.Load() }
+
+// Revised gets a value when Report has another revision. The leader waits for the beat that names it.
+func (f *Follower) Revised() <-chan struct{} { return f.revised }
 
 // Hear takes the revision from the response to a beat.
 func (f *Follower) Hear(revision api.Version) {
@@ -163,7 +167,14 @@ func (f *Follower) save() (err error) {
 			f.saved = table
 		}
 	}
-	f.reported.Store(&api.ProxyDomains{Revision: cmp.Or(table, new(Table)).revision, Seal: f.config.Seal.ID(), HTTPS: f.config.HTTPS, Redirects: true, API: true})
+	report := &api.ProxyDomains{Revision: cmp.Or(table, new(Table)).revision, Seal: f.config.Seal.ID(), HTTPS: f.config.HTTPS, Redirects: true, API: true}
+	before := f.reported.Swap(report)
+	if before != nil && before.Revision != report.Revision {
+		select {
+		case f.revised <- struct{}{}:
+		default:
+		}
+	}
 	return err
 }
 

@@ -1,0 +1,96 @@
+package keycreator
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/internal/reach"
+	"github.com/stead-io/stead/internal/slotclient"
+)
+
+const (
+	// sweepDelay is how long a creation is left to its request. Settling it earlier is correct too, but makes the request begin again.
+	sweepDelay = 2 * time.Second
+	// sweepTimeout limits one round, so that a slot without a node does not hold up the creations of other slots.
+	sweepTimeout = 5 * time.Second
+)
+
+// Sweep ends the creations that no request has ended, until ctx ends. It begins with those of earlier leaders.
+func Sweep(ctx context.Context, replica Replica, proposer Proposer, security transport.Security, monitor *reach.Monitor, logger *slog.Logger) {
+	s := &sweeper{replica: replica, proposer: proposer, logger: logger}
+	s.nodes = slotclient.New(slotclient.Config{
+		Cluster: s, Scheme: security.Scheme(), Actor: "system", Monitor: monitor,
+		Node: func(id api.NodeID) *http.Transport {
+			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
+		},
+	}, nil)
+	defer s.nodes.Close()
+	for due := fsm.OpenCreations(replica.State()); ctx.Err() == nil; due = s.awaitDue(ctx) {
+		s.settleAll(ctx, due)
+	}
+}
+
+type sweeper struct {
+	replica  Replica
+	proposer Proposer
+	nodes    *slotclient.Client
+	logger   *slog.Logger
+}
+
+// Ring implements slotclient.Cluster.
+func (s *sweeper) Ring(context.Context) (*ring.View, error) {
+	state := s.replica.State()
+	return ring.NewView(state.Settings, state.Table())
+}
+
+// awaitDue waits until there are creations, and returns those that are still open after sweepDelay.
+func (s *sweeper) awaitDue(ctx context.Context) []fsm.OpenCreation {
+	changed := s.replica.Changed()
+	seen := fsm.OpenCreations(s.replica.State())
+	if len(seen) == 0 {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		return nil
+	}
+	if pace.Sleep(ctx, sweepDelay) != nil {
+		return nil
+	}
+	state := s.replica.State()
+	return slices.DeleteFunc(slices.Clone(seen), func(earlier fsm.OpenCreation) bool {
+		open, _ := fsm.OpenCreationOf(state, earlier.Key)
+		return open.Life != earlier.Life
+	})
+}
+
+func (s *sweeper) settleAll(ctx context.Context, due []fsm.OpenCreation) {
+	if len(due) == 0 {
+		return
+	}
+	view, err := s.Ring(ctx)
+	if err != nil {
+		return
+	}
+	s.nodes.SetView(view)
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	var settling sync.WaitGroup
+	defer settling.Wait()
+	for _, open := range due {
+		settling.Go(func() {
+			if isCreated, err := settle(ctx, s.nodes, s.proposer, open); err == nil { // otherwise the next round tries again
+				s.logger.Info("ended the creation of a key", "change", open.Change, "created", isCreated)
+			}
+		})
+	}
+}
