@@ -141,7 +141,7 @@ func (r *reflector) named(t reflect.Type) *schema {
 	default:
 		made = r.unnamed(t)
 	}
-	if t.Kind() == reflect.String {
+	if t.Kind() == reflect.String && t != reflect.TypeFor[api.Life]() { // most lives are not constants
 		made.Enum = r.source.values[t.Name()]
 		slices.Sort(made.Enum)
 	}
