@@ -61,6 +61,8 @@ type BeginKeyCreation struct {
 	Life   api.Life   `json:"life"`
 	Limits api.Limits `json:"limits,omitzero"`
 	Hosts  []string   `json:"hosts,omitempty"` // from domains.ParseHost
+	// ByToken is as in AddDomain.
+	ByToken bool `json:"by_token,omitempty"`
 	// IdempotencyKey and Request are as in Origin. They are not in the header, because the request has no result yet.
 	IdempotencyKey string `json:"idempotency_key,omitempty"`
 	Request        string `json:"request,omitempty"`
@@ -73,7 +75,7 @@ func (c BeginKeyCreation) apply(t *txn) *api.Problem {
 	change := t.addChange(api.ChangeKindData, "", api.ChangeDone)
 	change.Words, change.Key, change.Detail, change.Finished = "keys create", c.Key, withoutResult, 0
 	for _, host := range c.Hosts {
-		if problem := (AddDomain{Host: host, Key: c.Key}).apply(t); problem != nil {
+		if problem := (AddDomain{Host: host, Key: c.Key, ByToken: c.ByToken}).apply(t); problem != nil {
 			return problem.InField("hosts")
 		}
 	}

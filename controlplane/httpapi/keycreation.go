@@ -37,6 +37,7 @@ func (g *keyCreationRoutes) create(w http.ResponseWriter, r *http.Request) error
 		return problem
 	}
 	request.Origin = originOf(r)
+	request.ByToken = scopeOf(r) != nil
 	stored, problem := g.replica.State().StoredResult(request.Origin)
 	if stored != nil {
 		w.Header().Set(api.HeaderReplayed, "true")

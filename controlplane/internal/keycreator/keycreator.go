@@ -52,6 +52,7 @@ type Request struct {
 	Settings api.KeySettingsChange
 	Limits   api.Limits
 	Hosts    []string // from domains.ParseHost
+	ByToken  bool     // as in fsm.AddDomain
 }
 
 // Created is the result of a Request.
@@ -118,7 +119,7 @@ func (c *Creator) attempt(ctx context.Context, nodes *slotclient.Client, asked R
 		return Created{}, c.refuseAsTaken(ctx, asked)
 	}
 	open := fsm.OpenCreation{BeginKeyCreation: fsm.BeginKeyCreation{
-		Key: encoded, Life: reserved.Life, Limits: asked.Limits, Hosts: asked.Hosts,
+		Key: encoded, Life: reserved.Life, Limits: asked.Limits, Hosts: asked.Hosts, ByToken: asked.ByToken,
 		IdempotencyKey: asked.Origin.Key, Request: asked.Origin.Request,
 	}}
 	begun, err := c.proposer.Propose(ctx, fsm.Origin{Actor: asked.Origin.Actor, BaseChange: asked.Origin.BaseChange}, open.BeginKeyCreation)
