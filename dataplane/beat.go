@@ -83,6 +83,7 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 		Leaving:  p.leaving.Load(),
 		Domains:  p.hosts.Report(),
 		Scheme:   p.clientScheme(),
+		Entrance: p.entrance(),
 		Troubles: p.nodeErrors.recent(time.Now(), p.breakers.openNodes()),
 	}
 	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {

@@ -72,6 +72,8 @@ type Config struct {
 	SealKey []byte
 	// Advertise is the host:port at which clients reach Listen. Empty: the address listened on.
 	Advertise string
+	// IsBehindBalancer says that clients use the ports of a load balancer. Links to the sites of keys then have no port.
+	IsBehindBalancer bool
 	// AdminListen is host:port for health checks, metrics, and the ring that the proxy routes by.
 	AdminListen string
 	// DataDir is the directory for the last ring, from which the proxy can start without the control plane. Empty: it

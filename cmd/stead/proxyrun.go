@@ -41,6 +41,7 @@ func (f *proxyFlags) run(command *cobra.Command) error {
 		return err
 	}
 	if err = a.open(); err == nil {
+		a.config.IsBehindBalancer = os.Getenv("KUBERNETES_SERVICE_HOST") != "" // clients reach a pod through a Service
 		err = serveWhile(command, &f.serverFlags, a.config, dataplane.Open, a.handleSignals)
 	}
 	if err != nil && a.inherited != nil {

@@ -56,7 +56,8 @@ var Exceptions = map[string]Rule{
 	"GET /v1/keys/logs": {Roles: operators},
 	"GET /v1/keys/pins": {Roles: operators},
 
-	"GET /v1/keys/usage": {Roles: operators},
+	"GET /v1/keys/usage":    {Roles: operators},
+	"GET /v1/keys/releases": {Roles: operators}, // it has keys, and the output of their programs
 
 	"POST /v1/proxies/{id}/addresses": {Self: transport.RoleProxy}, // operators could take an address from its holder
 

@@ -21,6 +21,9 @@ const refusalMax = 64 << 10
 // eventBufferSize is how much of an event stream is relayed at once, in bytes.
 const eventBufferSize = 16 << 10
 
+// longPaths are those whose requests take as long as a node needs.
+var longPaths = []string{keyCreatePath, keyCopyPath, keyDeletePath, keyErasePath, keyRestartPath, keyVariablesPath}
+
 // forwarder forwards requests to the leader.
 type forwarder struct {
 	replica   Replica
@@ -48,8 +51,7 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	waitsForNode := slices.Contains([]string{keyCreatePath, keyCopyPath, keyDeletePath, keyErasePath}, r.URL.Path)
-	if waitsForNode || strings.HasPrefix(r.URL.Path, archivePrefix) {
+	if slices.Contains(longPaths, r.URL.Path) || strings.HasPrefix(r.URL.Path, archivePrefix) {
 		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
 	}
 	if r.URL.Path == keyListPath || r.URL.Path == keyUsagePath { // the leader limits the time of a page

@@ -41,6 +41,7 @@ func (g *keyListRoutes) routes() []route {
 		{"GET", "/v1/keys/show", onLeaderOrStale, g.show},
 		{"GET", "/v1/keys/logs", anyMember, g.logs},
 		{"GET", keyUsagePath, anyMember, g.usage},
+		{"GET", "/v1/keys/releases", anyMember, g.countReleases},
 	}
 }
 

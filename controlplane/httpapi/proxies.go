@@ -45,7 +45,10 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 			return api.NewProblem(api.CodeInvalid, "%v", err).InField("admin")
 		}
 	}
-	beat.Nack = api.Truncate(beat.Nack)
+	if api.ValidateAddress(beat.Entrance) != nil {
+		beat.Entrance = "" // it only serves for links
+	}
+	beat.Nack, beat.Scheme = api.Truncate(beat.Nack), api.Truncate(beat.Scheme)
 	beat.Troubles = api.LimitNodeErrors(beat.Troubles)
 	if beat.Domains != nil {
 		beat.Domains.Seal = api.Truncate(beat.Domains.Seal)

@@ -1,4 +1,4 @@
-// Package keychange has nodes copy, delete and restore keys, for members and for other nodes. It owns the messages, and decides what an attempt may
+// Package keychange has nodes copy, delete, restore and restart keys, for members and for other nodes. It owns the messages, and decides what an attempt may
 // do after an earlier one has ended with an unknown outcome. Package nodesvc owns the work itself.
 //
 // The invariant: a call that returns another error than outcome_unknown has changed nothing.
@@ -52,10 +52,15 @@ func (a *attempts) run(ctx context.Context, key []byte, name string, body func()
 		defer response.Body.Close()
 		return a.follow(json.NewDecoder(response.Body), node.ID, result)
 	})
+	return finalError(err, a.isUnsure)
+}
+
+// finalError returns the result of some attempts, given that of the last one. isUnsure says that one of them may have made the change.
+func finalError(err error, isUnsure bool) error {
 	switch {
 	case err == nil:
 		return nil
-	case a.isUnsure && api.CodeOf(err) != api.CodeOutcomeUnknown:
+	case isUnsure && api.CodeOf(err) != api.CodeOutcomeUnknown:
 		return api.NewProblem(api.CodeOutcomeUnknown, "an attempt may have succeeded, and the last one has failed: %v", err)
 	default:
 		return ProblemOf(err)

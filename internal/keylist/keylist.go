@@ -20,6 +20,8 @@ const (
 	FilesName = "files" // GET with a key; the response is an api.KeyDetail with what only sidecars know
 	LogsName  = "logs"  // GET with a key, after, since and limit; the response is an api.KeyLog
 	UsageName = "usage" // POST with a UsageQuery; the response is a UsageResult
+
+	ConditionsName = "conditions" // POST with an api.KeyConditionQuery; the response is api.KeyConditions of the keys that the node serves
 )
 
 // UsageQuery asks a node for the usage in some slots, from one day to another.

@@ -40,6 +40,7 @@ func (s *Sidecar) showRoutes(node http.Handler) http.Handler {
 	if s.programs != nil {
 		mux.Handle("GET "+api.NodeKeysPath+keylist.LogsName, s.node.KeyHandler(shower.showOutput))
 		mux.Handle("POST "+api.NodeKeysPath+keylist.UsageName, s.node.KeyHandler(s.programs.Usage.ServeReport))
+		keyPrograms{node: s.node, state: s.state, programs: s.programs, releases: s.releases}.addRoutes(mux)
 	}
 	mux.Handle("/", node)
 	return mux

@@ -69,7 +69,7 @@ var tags = []tag{
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(keyListOperations, drillOperations, restoreOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, creationOperations, copyOperations, eraseOperations, limitOperations, domainOperations, tokenOperations, programOperations, rebuildOperations, archiveOperations, loadOperations)
+var operations = slices.Concat(keyListOperations, keyProgramOperations, drillOperations, restoreOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, creationOperations, copyOperations, eraseOperations, limitOperations, domainOperations, tokenOperations, programOperations, rebuildOperations, archiveOperations, loadOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{

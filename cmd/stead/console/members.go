@@ -151,7 +151,7 @@ func (m *members) try(r *http.Request, base, path string, body []byte) (got *res
 
 func timeout(r *http.Request, path string) time.Duration {
 	switch {
-	case r.URL.Query().Has("after") || path == "/v1/keys" || path == "/v1/keys/usage" || path == "/v1/archive/history":
+	case r.URL.Query().Has("after") || path == "/v1/keys" || path == "/v1/keys/usage" || path == "/v1/keys/releases" || path == "/v1/archive/history":
 		return pollTimeout
 	case path == "/v1/keys/show" || path == "/v1/keys/logs" || strings.HasSuffix(path, "/failures"): // the member asks nodes
 		return writeTimeout

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/releasecall/census"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -81,8 +82,8 @@ func (n Nodes) upload(ctx context.Context, digests []string, content func(index 
 // CheckStored returns nil if the cluster has some pieces. After a restore it may not, although the nodes still have the files.
 func (n Nodes) CheckStored(ctx context.Context, pieces []string) error {
 	return n.each(ctx, len(pieces), piecesAtOnce, "", func(ctx context.Context, i int) error {
-		census, err := n.count(ctx, []api.Slot{n.slotOf(pieces[i])}, "")
-		if err == nil && !slices.Contains(census.Pieces, pieces[i]) {
+		counted, err := n.count(ctx, []api.Slot{n.slotOf(pieces[i])}, "")
+		if err == nil && !slices.Contains(counted.Pieces, pieces[i]) {
 			return errors.New("the cluster lacks the files of the last release; add --dir or --image")
 		}
 		return err
@@ -200,24 +201,7 @@ func (n Nodes) Plan(ctx context.Context, plan releasecall.Plan) (releasecall.Cen
 }
 
 func (n Nodes) count(ctx context.Context, slots []api.Slot, query string) (total releasecall.Census, err error) {
-	var mu sync.Mutex
-	hasTraffic := make(map[api.NodeID]bool)
-	missing := n.Client.AskPrimaries(ctx, slotclient.Rounds{Slots: slots, Patience: censusPatience}, func(b *slotclient.Batch) error {
-		var counted releasecall.Census
-		request := n.post(releasecall.CensusPath, b.Slots)
-		request.Target += query
-		if err := n.Client.Call(ctx, b.Node, request, &counted); err != nil {
-			return err
-		}
-		b.Done(counted.Slots...)
-		mu.Lock()
-		defer mu.Unlock()
-		if total.Add(counted); !hasTraffic[b.Node.ID] {
-			hasTraffic[b.Node.ID] = true
-			total.Traffic.Merge(counted.Traffic, (*releasecall.Traffic).Add)
-		}
-		return nil
-	})
+	total, missing := census.Take(ctx, n.Client, slotclient.Rounds{Slots: slots, Patience: censusPatience}, n.Revision, query)
 	if len(missing) > 0 {
 		err = fmt.Errorf("cannot count the keys of %d slots: %s", len(slots)-len(total.Slots), slotclient.Reason(missing[0].Err))
 	}
