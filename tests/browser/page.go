@@ -107,10 +107,24 @@ func (p *Page) Click(name string) {
 // Type types text into a field, instead of what it has, and presses Enter.
 func (p *Page) Type(field, text string) {
 	p.t.Helper()
+	p.Fill(field, text)
+	p.Press("Enter", "\r")
+}
+
+// Fill types text into a field, instead of what it has.
+func (p *Page) Fill(field, text string) {
+	p.t.Helper()
 	p.Click(field)
 	p.evaluate("document.activeElement.select()", nil)
 	p.call("Input.insertText", map[string]any{"text": text}, nil)
-	p.Press("Enter", "\r")
+}
+
+// Link returns the address to which the first link with this text leads, or "" if there is none.
+func (p *Page) Link(text string) (url string) {
+	p.t.Helper()
+	quoted, _ := json.Marshal(text)
+	p.evaluate("[...document.links].find(link => link.innerText === "+string(quoted)+")?.href ?? ''", &url)
+	return url
 }
 
 // Press presses a key, named as in KeyboardEvent.key. text is what it types; "" for none.

@@ -21,6 +21,7 @@ import { nodes } from './pages/nodes.js'
 import { overview } from './pages/overview.js'
 import { proxies } from './pages/proxies.js'
 import { proxy } from './pages/proxy.js'
+import { releases } from './pages/releases.js'
 import { ring } from './pages/ring.js'
 import { traffic } from './pages/traffic.js'
 
@@ -38,7 +39,7 @@ import { traffic } from './pages/traffic.js'
 /** Pages by the first part of the address after #/. With a slash, another part follows: a name. @type {Record<string, Open>} */
 const pages = {
   '': overview, traffic, nodes, 'nodes/': node, proxies, 'proxies/': proxy, 'members/': member, ring, key, history, 'history/': history, moves, alarms,
-  keys, 'keys/': keyDetail, jobs, 'jobs/': job,
+  keys, 'keys/': keyDetail, releases, jobs, 'jobs/': job,
 }
 
 /** A page reads its own data again at most this often, in ms. */

@@ -17,6 +17,9 @@ export class Problem extends Error {
   }
 }
 
+/** Whether a problem leaves it open if a change was made. @param {Problem} problem */
+export const isOutcomeUnknown = ({ code }) => ['unreachable', 'ambiguous', 'outcome_unknown'].includes(code)
+
 const anotherServer = 'open the page of another member, or start stead console again'
 const readTimeout = 10_000
 const writeTimeout = 30_000
@@ -44,6 +47,19 @@ export async function get(path, query = {}) {
  */
 export async function ask(path, query, signal) {
   return decode(await read(path, query, 'application/json', AbortSignal.any([AbortSignal.timeout(askTimeout), ...signal ? [signal] : []])))
+}
+
+/**
+ * Reads with a question that is too long for an address. It changes nothing.
+ * @param {string} path
+ * @param {object} body
+ * @param {AbortSignal} [signal]  says that the response is no longer wanted
+ * @returns {Promise<any>}
+ */
+export async function inquire(path, body, signal) {
+  const headers = { 'Content-Type': 'application/json', ...actor }
+  const ends = AbortSignal.any([AbortSignal.timeout(readTimeout), ...signal ? [signal] : []])
+  return decode(await request(new URL(path, root), { method: 'POST', headers, body: JSON.stringify(body), signal: ends }))
 }
 
 /**
@@ -101,10 +117,11 @@ export async function send(path, body, method = 'POST') {
  * @param {string} path
  * @param {object} body
  * @param {(progress: any) => void} progressed
+ * @param {string} [idempotencyKey]  of an earlier request that this one repeats
  * @returns {Promise<any>}
  */
-export async function sendLong(path, body, progressed) {
-  const headers = { ...changeHeaders(), Accept: 'text/event-stream' }
+export async function sendLong(path, body, progressed, idempotencyKey) {
+  const headers = { ...changeHeaders(idempotencyKey), Accept: 'text/event-stream' }
   const response = await request(new URL(path, root), { method: 'POST', headers, body: JSON.stringify(body) })
   if (!response.body || !response.headers.get('Content-Type')?.startsWith(headers.Accept)) return decode(response)
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
@@ -123,10 +140,10 @@ export async function sendLong(path, body, progressed) {
   }
 }
 
-const changeHeaders = () => ({ 'Idempotency-Key': newKey(), 'Content-Type': 'application/json', ...actor })
+const changeHeaders = (key = newIdempotencyKey()) => ({ 'Idempotency-Key': key, 'Content-Type': 'application/json', ...actor })
 
 /** @returns {string} */
-function newKey() { // crypto.randomUUID exists only on HTTPS pages and loopback
+export function newIdempotencyKey() { // crypto.randomUUID exists only on HTTPS pages and loopback
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => byte.toString(16).padStart(2, '0')).join('')
 }
 

@@ -1,4 +1,4 @@
-// The parts of the API's responses about keys and jobs that the pages use. Keys are percent-encoded.
+// The parts of the API's responses about keys, releases and jobs that the pages use. Keys are percent-encoded.
 
 /**
  * @typedef {{ key: string, bytes: number, written?: string, requests: number, slot: number, node: string }} KeySummary
@@ -17,6 +17,14 @@
  *   minutes: { start: string, requests: number, refused: number }[] }} KeyDetail
  * @typedef {{ time: string, text: string, release?: number, event?: string }} KeyLogLine
  * @typedef {Record<'requests' | 'bytes_in' | 'bytes_out' | 'awake_seconds' | 'cpu_seconds' | 'stored_bytes', number[]> & { life?: string }} KeyUsage  by day
+ * @typedef {{ key: string, restriction?: Restriction, state?: string, reason?: string, program?: string, release?: number, next?: number,
+ *   pinned?: number, site?: string, hosts?: number }} KeyCondition
+ *
+ * @typedef {{ number: number, status: string, share: number, created: string, message?: string, image?: { name: string }, failures?: number[] }} Release
+ * @typedef {{ name: string, releases: Release[], default?: boolean }} Program  its oldest release first
+ * @typedef {{ program: string, release: number, keys: number, pinned: number, due: number, failed: number, requests: number, errors: number,
+ *   failures?: { key: string, release: number, time: string, reason: string, output?: string }[] }} ReleaseCount
+ * @typedef {{ releases: ReleaseCount[], missing?: MissingSlots[] }} ReleaseCounts
  *
  * @typedef {{ rate?: string, concurrency?: number, bytes?: number, memory?: number, processes?: number }} Limits
  *   "none" and -1: no limit, whatever the default

@@ -1,18 +1,22 @@
-// One key: its size, traffic, limits, replicas, files, alarms, program, usage, log and history, and what an operator can do with it.
+// One key: its state, site, size, traffic, limits, replicas, files, alarms, program, usage, log and history, and what an operator can do with it.
 
 import { get } from '../lib/api.js'
 import { keyPieces } from '../lib/escapes.js'
 import { clock } from '../lib/format.js'
 import { keyOf } from '../lib/keys.js'
+import { hasSites } from '../lib/kinds.js'
 import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
 import { propose } from '../parts/dialog.js'
 import { erasures } from '../parts/erasures.js'
 import { copy, deletion, detailOf, erasure } from '../parts/keychanges.js'
+import { conditionsOf, keyHeadline } from '../parts/keycondition.js'
 import { keyHistory } from '../parts/keyhistory.js'
+import { addHost, hostSection } from '../parts/keyhosts.js'
 import { limit, limitList, limitsOf, suspend } from '../parts/keylimits.js'
 import { keyLog } from '../parts/keylog.js'
-import { alarmSection, fileSection, hostSection, keyFigures, processSection, replicaSection, section } from '../parts/keysections.js'
+import { restart, setVariable, variableSection } from '../parts/keyprogram.js'
+import { alarmSection, fileSection, keyFigures, processSection, replicaSection, section } from '../parts/keysections.js'
 import { keyUsage } from '../parts/keyusage.js'
 import { onlyOperators, problemNote } from '../parts/problem.js'
 import { resume } from '../parts/suspended.js'
@@ -30,6 +34,8 @@ export function keyDetail(app, _, query) {
   if (!key) return { title: 'No such key', view: () => [h('h1', { tabindex: -1 }, 'No such key'), h('p', null, 'The address names no key.')] }
   /** @type {Reading<{ found: KeyDetail | null }>} */
   const detail = new Reading(() => app.update())
+  /** @type {Reading<Map<string, import('../lib/keytypes.js').KeyCondition>>} */
+  const conditions = new Reading(() => app.update())
   /** @type {import('../lib/keytypes.js').LimitList | undefined} */
   let limits
   /** @type {Restriction | undefined} */
@@ -44,12 +50,13 @@ export function keyDetail(app, _, query) {
     async refresh() {
       if (!app.operator) return
       pending.refresh()
+      conditions.renew(signal => conditionsOf([key], signal))
       readFromNode()
       const [list, { keys }] = await Promise.all([limitsOf(key), get('keys/suspended')])
       limits = list
       restriction = keys.find((/** @type {Restriction} */ one) => one.key === key)
     },
-    close() { detail.stop(); usage.close(); log.close(); history.close() },
+    close() { detail.stop(); conditions.stop(); usage.close(); log.close(); history.close() },
     view: () => [h('h1', { tabindex: -1 }, 'Key ', keyName(key)), app.operator ? describe(detail.value?.found) : onlyOperators(app, 'keys, their usage and their logs')],
   }
 
@@ -66,7 +73,10 @@ export function keyDetail(app, _, query) {
   /** @param {KeyDetail | null | undefined} found  undefined: the node has not said */
   function describe(found) {
     const now = app.live.now()
+    const condition = conditions.value?.get(key)
+    const hasHeadline = condition && (condition.state || condition.restriction || found) // without a program, only its node knows whether a key exists
     return [
+      h('div', null, hasHeadline && keyHeadline(app, condition)),
       h('div', null,
         keyPieces(key).length > nameLengthMax && h('details', null, h('summary', null, 'The whole key'), h('p', null, wholeKey(key))),
         detail.problem?.message !== app.problem?.message && problemNote(app, detail.problem),
@@ -79,7 +89,7 @@ export function keyDetail(app, _, query) {
       usage.view(found?.has_state ? found.process?.settings?.life ?? '0' : undefined),
       log.view(),
       h('div', { key: 'columns', class: 'columns' }, limits && section('Limits', limitList(limits)), found && replicaSection(found)),
-      found && [hostSection(found), fileSection(found), alarmSection(found, now), processSection(found, now)],
+      found && [hostSection(app, found), variableSection(app, found), fileSection(found), alarmSection(found, now), processSection(found, now)],
       history.view(),
     ]
   }
@@ -98,6 +108,8 @@ export function keyDetail(app, _, query) {
     const button = (/** @type {string} */ text, /** @type {() => import('../parts/dialog.js').Proposal} */ proposal) =>
       h('button', { key: text, onclick: () => propose(app, proposal()) }, text)
     return h('p', { class: 'buttons' },
+      found?.has_state && found.process && [button('Restart …', () => restart(key)), button('Set a variable …', () => setVariable(key))],
+      found?.has_state && hasSites(app.live) && button('Add a host …', () => addHost(key)),
       limits && [
         button('Limit …', () => limit(key)),
         !restriction?.by_operator && button('Suspend …', () => suspend(key)),

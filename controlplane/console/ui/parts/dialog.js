@@ -1,6 +1,6 @@
 // Asks before something is changed: first it shows what would happen, then it does exactly that.
 
-import { Problem } from '../lib/api.js'
+import { isOutcomeUnknown, Problem } from '../lib/api.js'
 import { h } from '../lib/view.js'
 import { explain } from './problem.js'
 
@@ -20,9 +20,6 @@ import { explain } from './problem.js'
  * @typedef {{ proposal: Proposal, plan?: { view: View, possible: boolean }, busy: boolean, progress?: string, done?: Content,
  *   problem?: Problem, tried?: boolean }} Step
  */
-
-/** Codes of problems that leave it open whether a change was made. */
-const unknown = ['unreachable', 'ambiguous', 'outcome_unknown']
 
 /** The open dialog; there is one at most. @type {Step | null} */
 let open = null
@@ -81,7 +78,7 @@ export function dialog(app) {
     h('h2', { id: 'dialog-title' }, proposal.title),
     h('form', { onsubmit: apply },
       h('div', null, problem && h('p', { class: 'note bad', role: 'alert' }, explain(problem, app.live.overview),
-        plan && unknown.includes(problem.code) && [' The change may have been made: see the ', h('a', { href: '#/history' }, 'history'), '.'])),
+        plan && isOutcomeUnknown(problem) && [' The change may have been made: see the ', h('a', { href: '#/history' }, 'history'), '.'])),
       h('div', { role: done ? 'status' : undefined }, done ? h('p', null, done) : plan?.view(app)),
       h('div', { role: 'status' }, busy && h('p', null, `${current.progress ?? 'Finding out what would happen'} …`)),
       h('p', { class: 'buttons' },

@@ -25,3 +25,15 @@ export function choice(label, value, options, changed) {
   const onchange = (/** @type {Event} */ event) => changed(/** @type {HTMLSelectElement} */ (event.target).value)
   return h('label', null, `${label} `, h('select', { value, onchange }, options.map(([of, text]) => h('option', { key: of, value: of }, text))))
 }
+
+/**
+ * A field for several lines. One for a single line would drop the line breaks of what is pasted.
+ * @param {string} label
+ * @param {string} value
+ * @param {Changed} changed
+ * @param {Record<string, any>} [props]
+ */
+export function area(label, value, changed, props) {
+  const oninput = (/** @type {InputEvent} */ event) => changed(/** @type {HTMLTextAreaElement} */ (event.target).value)
+  return h('label', null, `${label} `, h('textarea', { value, oninput, rows: 3, autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', ...props }))
+}

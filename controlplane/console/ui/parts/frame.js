@@ -1,6 +1,7 @@
 // What is around every page: the name of the service, whether all is well, the navigation, and a field to look for a key.
 
 import { clock, duration } from '../lib/format.js'
+import { runsPrograms } from '../lib/kinds.js'
 import { h } from '../lib/view.js'
 import { dialog } from './dialog.js'
 import { mark } from './mark.js'
@@ -10,8 +11,8 @@ import { verdict } from './verdict.js'
 /** @typedef {import('../app.js').App} App */
 
 const links = [
-  ['', 'Overview'], ['traffic', 'Traffic'], ['keys', 'Keys'], ['jobs', 'Jobs'], ['nodes', 'Nodes'], ['proxies', 'Proxies'], ['ring', 'Ring'], ['moves', 'Moves'],
-  ['alarms', 'Alarms'], ['history', 'History'],
+  ['', 'Overview'], ['traffic', 'Traffic'], ['keys', 'Keys'], ['releases', 'Releases'], ['jobs', 'Jobs'], ['nodes', 'Nodes'], ['proxies', 'Proxies'],
+  ['ring', 'Ring'], ['moves', 'Moves'], ['alarms', 'Alarms'], ['history', 'History'],
 ]
 
 /** @param {App} app */
@@ -20,7 +21,7 @@ export function frame(app) {
     h('a', { class: 'skip', href: '#main', onclick: skip }, 'Skip to the page'),
     h('header', null, h('div', { class: 'inner' },
       h('a', { class: 'name', href: '#/' }, 'Stead', service(app)),
-      navigation(),
+      navigation(app),
       condition(app),
       search(),
     )),
@@ -65,9 +66,11 @@ function condition(app) {
 
 const currentPath = () => location.hash.replace(/^#?\/?/, '').split(/[/?]/)[0]
 
-function navigation() {
-  return h('nav', { 'aria-label': 'Pages' }, links.map(([path, title]) =>
-    h('a', { href: `#/${path}`, 'aria-current': path === currentPath() ? 'page' : undefined }, title)))
+/** @param {App} app */
+function navigation(app) {
+  const offered = links.filter(([path]) => path !== 'releases' || runsPrograms(app.live))
+  return h('nav', { 'aria-label': 'Pages' }, offered.map(([path, title]) =>
+    h('a', { key: path, href: `#/${path}`, 'aria-current': path === currentPath() ? 'page' : undefined }, title)))
 }
 
 function search() {

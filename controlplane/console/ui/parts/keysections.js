@@ -46,20 +46,6 @@ export function keyFigures({ has_state, bytes, written, requests, minutes }, now
     figure('Of these refused', count(refused.reduce((sum, value) => sum + value, 0)), refused)))
 }
 
-/** @type {Record<string, import('./mark.js').Mood>} */
-const certificateMoods = { valid: 'good', waiting: 'warn', expiring: 'warn', failed: 'bad', expired: 'bad' }
-
-/** @param {KeyDetail} detail */
-export const hostSection = ({ domains }) => domains && section('Hosts',
-  table({
-    label: 'Hosts', rows: domains, key: ({ host }) => host, columns: [
-      { name: 'Host', cell: ({ host, redirect }) => redirect ? `${host} → ${redirect}` : host },
-      { name: 'Certificate', cell: ({ state }) => mark(certificateMoods[state] ?? 'off', state) },
-      { name: 'Expires', cell: ({ expires }) => expires?.slice(0, 10) ?? '–' },
-      { name: 'Problem', cell: ({ problem }) => userText(problem ?? '') },
-    ],
-  }))
-
 /** @param {KeyDetail} detail */
 export const replicaSection = ({ replicas, slot }) => section('Replicas',
   table({
@@ -114,7 +100,6 @@ export const processSection = ({ process }, now) => process && section('Process'
   ['Release', process.settings?.release],
   ['Next release', process.settings?.next],
   ['Pinned to release', process.settings?.pinned],
-  ['Variables', process.settings?.env?.join(', ')],
   ['Always awake', process.settings?.always_awake && 'yes'],
   ['Process id', process.pid],
   ['Started', process.started && clock(new Date(process.started), now)],

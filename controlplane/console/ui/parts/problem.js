@@ -1,6 +1,8 @@
 // Says why something has failed, and what to do.
 
+import { counted } from '../lib/format.js'
 import { h } from '../lib/view.js'
+import { nodeLink } from './links.js'
 import { linked } from './mentions.js'
 
 /**
@@ -28,3 +30,7 @@ export const problemNote = (app, problem) => problem && h('p', { class: 'note ba
  */
 export const onlyOperators = ({ caller }, what) =>
   caller && h('p', { class: 'note' }, `Only operators see ${what}, because they are users' data. Your role is ${caller.role}.`)
+
+/** @param {import('../lib/keytypes.js').MissingSlots} missing */
+export const missingSlots = ({ slots, node, reason }) => h('p', { class: 'note warn', role: 'alert' },
+  `Keys may be missing: ${counted(slots.length, 'slot')}`, node && [' of ', nodeLink(node)], ` could not be asked (${reason}).`)
