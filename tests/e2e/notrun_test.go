@@ -43,6 +43,7 @@ var notRun = map[string][]string{
 	"docs/operating/monitoring.md":      {"does not end"},
 	"docs/operating/nodes.md":           {"needs several machines with systemd", "needs a cluster of state managed"},
 	"docs/operating/security.md":        {"needs a cluster with TLS", "needs tokens"},
+	"docs/operating/tokens.md":          {"TestTokenOnEveryRoute runs such commands", "needs a cluster with TLS", "TestTokenOnEveryRoute runs such commands"},
 	"docs/operating/troubleshooting.md": {"needs a suspended key", "needs a cluster of state managed", "needs a cluster of state managed"},
 	"docs/reference/events.md":          {"does not end", "needs a webhook"},
 	"docs/services/files.md":            {"TestDjangoUploads runs such a service"},

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/access"
+	"github.com/stead-io/stead/internal/tokens"
 	"github.com/stead-io/stead/controlplane/httpapi"
 )
 
@@ -101,8 +102,8 @@ func generate(t *testing.T) *document {
 		described := o.describe(r)
 		if o.id == "livez" || o.id == "readyz" {
 			described.Security = &[]requirement{}
-		} else if rule, excepted := access.Exceptions[o.endpoint]; excepted {
-			described.Description = "Allowed, if callers are authenticated: " + callers(rule) + "."
+		} else if _, excepted := access.Exceptions[o.endpoint]; excepted || tokens.IsRoute(method, path) {
+			described.Description = "Allowed, if callers are authenticated: " + callers(access.RuleOf(method, path)) + "."
 		}
 		doc.Paths[path][strings.ToLower(method)] = described
 	}
@@ -117,8 +118,8 @@ func generate(t *testing.T) *document {
 
 var securitySchemes = map[string]securityScheme{
 	"certificate": {Type: "mutualTLS", Description: "A certificate of the cluster's CA, if members run with --tls-cert. Its subject contains the client's role."},
-	"token": {Type: "http", Scheme: "bearer", Description: "A token, if members run with --token-file. Without either flag, clients are not authenticated. " +
-		"Unless an operation says otherwise, every role except client may read, and only operators may write. Errors are 401 `unauthenticated` and 403 `forbidden`."},
+	"token": {Type: "http", Scheme: "bearer", Description: "A token of the members' --token-file, or of stead tokens create. " +
+		"Without TLS and a token file, clients need neither. Unless an operation says otherwise, every role except client and tenants may read, and only operators may write. Errors are 401 `unauthenticated` and 403 `forbidden`."},
 }
 
 // callers describes who may send a request.
@@ -127,6 +128,10 @@ func callers(rule access.Rule) string {
 	for _, role := range rule.Roles {
 		if role == transport.RoleProxy {
 			words = append(words, "proxies")
+			continue
+		}
+		if role == transport.RoleTenants {
+			words = append(words, "tokens of the role tenants")
 			continue
 		}
 		words = append(words, string(role)+"s")
