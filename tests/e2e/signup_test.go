@@ -165,7 +165,7 @@ func TestSignUp(t *testing.T) {
 	if err := c.checkServes("bob"); err != nil {
 		t.Fatal(err)
 	}
-	c.run("ring history", "keys create acme", "failed")
+	c.run("ring history", "keys create bob", "created", "failed: the node has not created the key")
 	c.wantNoVariableAtMembers()
 }
 
