@@ -353,6 +353,9 @@ func (s *Sidecar) close(ctx context.Context) error {
 	if s.queries != nil {
 		s.queries.Close()
 	}
+	if s.programs != nil {
+		s.programs.Finish(ctx) // with the port open, so that replicas which stop too stay for the last writes
+	}
 	shutdownErr := s.http.Shutdown(ctx)
 	if shutdownErr != nil {
 		_ = s.http.Close()
@@ -362,6 +365,7 @@ func (s *Sidecar) close(ctx context.Context) error {
 	if s.programs != nil {
 		s.programs.Close()
 		leaveErr = errors.Join(leaveErr, s.programs.CheckStops(began))
+		s.node.AwaitStoppingNodes(ctx)
 	}
 	s.stopChecks()
 	_ = s.closeLocal()

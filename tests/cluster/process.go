@@ -159,6 +159,9 @@ func (p *Process) Stop() {
 	}
 }
 
+// ExpectEnd says that the process may end from now on, without waiting for that.
+func (p *Process) ExpectEnd() { p.mayEnd.Store(true) }
+
 // Signal sends a signal to the process.
 func (p *Process) Signal(signal os.Signal) { _ = p.cmd.Process.Signal(signal) }
 

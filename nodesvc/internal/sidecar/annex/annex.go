@@ -154,6 +154,22 @@ func (w *Writer[B]) Run(ctx context.Context) {
 	}
 }
 
+// Flush writes what is new of all keys, whether or not it is due. Run repeats what fails.
+func (w *Writer[B]) Flush(ctx context.Context) {
+	if !w.IsOn() {
+		return
+	}
+	pace.ForEach(ctx, writesAtOnce, w.sweep(), func(e *Entry[B]) {
+		w.mu.Lock()
+		held := e.held
+		w.mu.Unlock()
+		e.Lock()
+		_ = e.Buffer.Data() // a buffer may be empty until it is asked
+		e.Unlock()
+		e.flush(cmp.Or(held, ctx))
+	})
+}
+
 // sweep returns the entries. Of the closed ones, it forgets those that are stored, that another node serves, or that take too much room.
 func (w *Writer[B]) sweep() []*Entry[B] {
 	w.mu.Lock()

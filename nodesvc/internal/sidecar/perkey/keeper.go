@@ -122,6 +122,7 @@ func Open(config Config) (*Keeper, error) {
 	k.Usage, k.Logs = keyusage.NewBook(config.Node, config.Store), keylog.NewBook(config.Node, config.Store)
 	k.running.Go(func() { k.Usage.Run(k.open) })
 	k.running.Go(func() { k.Logs.Run(k.open) })
+	k.running.Go(k.storeAtLeaving)
 	k.running.Go(k.measure)
 	k.running.Go(k.sweep)
 	k.running.Go(k.watchSleepers)
