@@ -70,7 +70,7 @@ func TestLives(t *testing.T) {
 	c.want("acme/add/b", "0||b|")
 	c.run("domains add second.test acme")
 	c.wantInControlPlane("second.test")
-	exits(t, c.Cluster, 2, "restore --replace "+saved, "second.test of key acme", "former one's data")
+	exits(t, c.Cluster, 2, "restore --replace "+saved, "created after the backup lose their hosts")
 
 	exits(t, c.Cluster, 2, "archive restore acme --at "+first, "REPLACES ANOTHER KEY", "--yes")
 	c.run("archive restore --all --dry-run --at "+first, "REPLACES", "exist again")
