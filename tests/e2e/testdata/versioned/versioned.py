@@ -3,8 +3,9 @@
 /KEY/add/WORD stores a word, /KEY/say/WORD prints it, and /KEY/error fails. Each response has the release, the data, and some variables.
 If the variable WITNESS names a file, a release that finds the data of a newer one says so there. FAULT=exit or hang has it damage its
 data instead, for the keys that begin with FAULTY. With ALARMS, a migration replaces the alarm of the former release by its own.
+With STOP_AFTER, SIGTERM has it wait for that file, and then save a last word.
 """
-import json, os, socket, sys, time
+import json, os, signal, socket, sys, time
 
 key, data, release = os.environ["STEAD_KEY"], os.environ["DATA"], int(os.environ.get("STEAD_RELEASE", 0))
 
@@ -25,6 +26,16 @@ def alarms(method: str, path: str, body: object = None) -> bytes:
     return bytes(urlopen(Request(os.environ["STEAD_SIDECAR"] + "/alarms" + path, data, method=method)).read())
 
 
+def stop(*_: object) -> None:
+    while not os.path.exists(os.environ["STOP_AFTER"]):
+        time.sleep(0.01)
+    write("words", read("words") + " saved")
+    print("said goodbye", flush=True)
+    sys.exit(0)
+
+
+if "STOP_AFTER" in os.environ:
+    signal.signal(signal.SIGTERM, stop)
 found = int(read("schema") or 0)
 if found > release and "WITNESS" in os.environ:
     with open(os.environ["WITNESS"], "a") as witness:
