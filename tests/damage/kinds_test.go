@@ -80,6 +80,7 @@ var kinds = slices.Concat(
 		{name: "stamps", modes: []mode{perKey}, path: keyDir + "stamps", traits: working | disposable, shape: shape{Rows: smallRows}},
 		{name: "stamps", modes: []mode{files}, path: `stead/files\.stamps/\d+/KEY/stamps`, traits: working | disposable, shape: shape{Rows: smallRows}},
 		{name: "guard", modes: []mode{perKey}, path: keyDir + `a-guard\.\d+`, traits: working | guard | empty, shape: shape{Rows: smallRows, Files: manyFiles}},
+		{name: "life", modes: []mode{perKey}, path: keyDir + `life\.\w+(\.\w+)?`, traits: working | disposable | empty, shape: shape{Rows: smallRows}},
 		{name: "all-keys", modes: []mode{perKey}, path: keyDir + "data/ballast", traits: working | directory, shape: shape{Rows: smallRows, Files: manyFiles}},
 		{name: "all-keys", modes: []mode{files}, path: "uploads/KEY/ballast", traits: working | directory, shape: shape{Rows: smallRows, Files: manyFiles}},
 		{name: "all-databases", modes: []mode{sqlite}, path: `data/KEY\.db`, traits: working | directory, shape: shape{Journal: "delete", Rows: 10}},

@@ -19,9 +19,14 @@ func (s *Site) LifeAt(base string) api.Life {
 	if s.IsShared() {
 		return ""
 	}
-	entries, _ := os.ReadDir(base) // there may be none
-	for _, entry := range entries {
-		if life, isLife := strings.CutPrefix(entry.Name(), lifePrefix); isLife {
+	dir, err := safedir.Trusted.OpenDir(base)
+	if err != nil {
+		return ""
+	}
+	defer dir.Close()
+	names, _ := dir.Readdirnames(0) // after an error, the life is not known
+	for _, name := range names {
+		if life, isLife := strings.CutPrefix(name, lifePrefix); isLife {
 			return api.Life(life)
 		}
 	}
