@@ -43,6 +43,7 @@ func (m *Member) apiConfig() httpapi.Config {
 		CheckCommit: m.control.checkCommit,
 	}
 	if m.dns != nil {
+		config.Zone = m.config.DNS.Zone
 		config.Collectors = append(config.Collectors, m.dns.Collectors()...)
 	}
 	if certificate := m.config.Security.TLS; certificate != nil {

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
@@ -75,6 +76,17 @@ func TestTokensOfTheCluster(t *testing.T) {
 		t.Errorf("the list is %s", list)
 	}
 
+	for i, client := range []string{secret, operatorToken} { // each has its own idempotency keys
+		body := encodeJSON(t, api.KeySuspension{Key: fmt.Sprint("key", i)})
+		wait.For(t, "a suspension", func() bool {
+			response, content := roundTrip(t, c.members[0], "POST", "/v1/keys/suspend", body, "Authorization: Bearer "+client, api.HeaderIdempotencyKey+": 1")
+			if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusServiceUnavailable {
+				t.Fatalf("%s %s", response.Status, content)
+			}
+			return response.StatusCode == http.StatusOK
+		})
+	}
+
 	if status, content := sendWithToken(t, c.members[0], operatorToken, "POST", "/v1/tokens/revoke", api.TokenRevocation{Name: "sign-up"}); status != http.StatusOK {
 		t.Fatalf("%d %s", status, content)
 	}
@@ -93,6 +105,7 @@ func TestMemberThatIsCutOffRefusesTokens(t *testing.T) {
 	if status, content := sendWithToken(t, c.members[0], secret, "GET", "/v1/snapshot", nil); status != http.StatusForbidden {
 		t.Errorf("the token reads a snapshot: %d %s", status, api.Truncate(content))
 	}
+	c.expectOfAll(secret[:len(secret)-1], http.StatusUnauthorized, "incomplete")
 	alone := c.leading()
 	for i, member := range c.members {
 		if member != alone {

@@ -22,7 +22,7 @@ const tokensCreateLong = `Create a token, and print it. It is printed only this 
 
 The role tenants can create, suspend, resume, limit and delete keys, manage their hosts, and read their state and usage. It cannot read
 files, variables or logs, and cannot copy, restore, erase, deploy or run code. For a new key it can set only the variables and programs
-that you list here.`
+that you list here. It creates keys with POST /v1/keys/create.`
 
 var tokenColumns = []string{"NAME", "ROLE", "PREFIX", "VARIABLES", "PROGRAMS", "EXPIRES", "CREATED", "BY"}
 
@@ -98,12 +98,29 @@ func (f *tokensCreateFlags) run(s *clientCommand, args []string) error {
 	if _, err := s.CreateToken(s.command.Context(), creation); err != nil {
 		return err
 	}
+	warnOfUnknownPrograms(s, f.token.Programs)
 	if s.json {
 		return writeJSON(s.stdout(), createdToken{f.token, secret})
 	}
 	s.say("created token %s; keep it now, because it cannot be shown again", f.token.Name)
 	_, err := fmt.Fprintln(s.stdout(), secret)
 	return err
+}
+
+// warnOfUnknownPrograms only warns: a program may be deployed later.
+func warnOfUnknownPrograms(s *clientCommand, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	programs, err := s.Programs(s.command.Context())
+	if err != nil { // the token exists, and must be printed
+		return
+	}
+	for _, name := range names {
+		if _, problem := programs.Program(name); problem != nil {
+			s.say("warning: there is no program %s yet", name)
+		}
+	}
 }
 
 // complete fills in the token. A flag that is empty, perhaps from a variable of the shell, must not give a token without that limit.

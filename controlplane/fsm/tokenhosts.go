@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/domains"
@@ -18,7 +20,9 @@ func (c AddDomain) checkForToken(settings api.Settings, table *Domains) *api.Pro
 		return api.NewProblem(api.CodeForbidden, "only operators can add a wildcard")
 	}
 	owner, isClaimed := table.ownerOf(rules, c.Host)
-	if isClaimed && owner != c.Key {
+	isOfAnother := isClaimed && owner != c.Key
+	isReserved := !isClaimed && table.isNeededByOthers(rules, c.Host, c.Key)
+	if isOfAnother || isReserved {
 		return api.NewProblem(api.CodeHostTaken, "%s is not free for this key", c.Host)
 	}
 	if !isClaimed && settings.NoKey != api.NoKeyReject {
@@ -41,6 +45,21 @@ func (d *Domains) ownerOf(rules []api.KeyRule, host string) (key string, isClaim
 	}
 	key = cmp.Or(d.KeyOf(host), domains.KeyByRules(rules, host))
 	return key, key != "" || d.Find(domains.WildcardAbove(host)) != nil
+}
+
+// isNeededByOthers reports whether a host that belongs to nobody would give a key the visitors or cookies of others. That holds for the target
+// of their redirects, for the domain of a key rule, and below a host that a rule gives to another key.
+func (d *Domains) isNeededByOthers(rules []api.KeyRule, host, key string) bool {
+	redirectsHere := func(listed *Domain) bool { return listed.Redirect == host && listed.Key != key }
+	if slices.ContainsFunc(d.Hosts, redirectsHere) || domains.KeyByRules(rules, "*."+host) != "" {
+		return true
+	}
+	for _, above, found := strings.Cut(host, "."); found; _, above, found = strings.Cut(above, ".") {
+		if owner := domains.KeyByRules(rules, above); owner != "" {
+			return owner != key
+		}
+	}
+	return false
 }
 
 func (c RemoveDomains) fieldLevel() int {

@@ -70,10 +70,14 @@ func TestHostsOfTokens(t *testing.T) {
 	for _, add := range []AddDomain{
 		{Host: "*.example.com"}, {Host: "shared.test"}, {Host: "*.shared.test"}, {Host: "api.test", API: true},
 		{Host: "victim.test", Key: "bob"}, {Host: "*.victim.test", Key: "bob"}, {Host: "www.victim.test", Redirect: "victim.test"},
+		{Host: "old.test", Redirect: "target.test"},
 	} {
 		h.must(add)
 	}
-	for _, host := range []string{"victim.test", "a.victim.test", "www.victim.test", "bob.example.com", "shared.test", "a.shared.test", "api.test"} {
+	for _, host := range []string{
+		"victim.test", "a.victim.test", "www.victim.test", "bob.example.com", "shared.test", "a.shared.test", "api.test",
+		"target.test", "example.com", "www.bob.example.com", "a.b.bob.example.com",
+	} {
 		for _, target := range []string{"", "acme.example.com"} {
 			_, result := h.state.Preview(AddDomain{Host: host, Key: "acme", Redirect: target, ByToken: true})
 			if got := result.Problem; got == nil || got.Code != api.CodeHostTaken || got.Detail != host+" is not free for this key" {
@@ -84,6 +88,7 @@ func TestHostsOfTokens(t *testing.T) {
 	h.refuse(api.CodeForbidden, AddDomain{Host: "*.acme.test", Key: "acme", ByToken: true})
 	h.refuse(api.CodeForbidden, AddDomain{Host: "acme.test", Key: "acme", Redirect: "victim.test", ByToken: true})
 	h.must(AddDomain{Host: "acme.example.com", Key: "acme", ByToken: true})
+	h.must(AddDomain{Host: "www.acme.example.com", Key: "acme", ByToken: true})
 	h.must(AddDomain{Host: "acme.test", Key: "acme", ByToken: true})
 	h.must(AddDomain{Host: "www.acme.test", Key: "acme", Redirect: "acme.test", ByToken: true})
 

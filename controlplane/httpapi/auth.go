@@ -37,6 +37,9 @@ func callerOf(r *http.Request) (caller transport.Identity, known bool) {
 // authorize returns the request with its client in the context, or the reason why it is refused. The rule is that of the endpoint
 // that runs, whose method may not be the request's.
 func (d *authenticator) authorize(at Endpoint, r *http.Request) (*http.Request, *api.Problem) {
+	if d.disabled() && hasDamagedToken(r) {
+		return nil, api.NewProblem(api.CodeUnauthenticated, "the token is incomplete, or has further characters")
+	}
 	isOpen := d.disabled() || !d.identified && access.BetweenMembers[at.Method+" "+at.Path]
 	if _, isKept := keptTokenOf(r); isOpen && !isKept { // such a token has its limits in every cluster
 		return r, nil
@@ -45,7 +48,11 @@ func (d *authenticator) authorize(at Endpoint, r *http.Request) (*http.Request, 
 	if problem != nil {
 		return nil, problem
 	}
-	if problem := access.RuleOf(at.Method, at.Path).Check(caller, r.PathValue("id")); problem != nil {
+	problem = access.RuleOf(at.Method, at.Path).Check(caller, r.PathValue("id"))
+	if problem != nil && caller == unconfirmed {
+		problem = refuseForRole(at)
+	}
+	if problem != nil {
 		return nil, problem
 	}
 	return r.WithContext(context.WithValue(r.Context(), callerKey{}, caller)), nil

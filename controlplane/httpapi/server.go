@@ -54,12 +54,15 @@ type Config struct {
 	CheckCommit func(context.Context) error
 	// Issuer says how hosts get certificates.
 	Issuer issuer.Config
+	// Zone is that of the members' DNS, if they serve one. Tokens cannot list its names.
+	Zone   string
 	Logger *slog.Logger
 }
 
 // Server serves the control API. It authorizes each request and gets it to the right member; the groups in routes.go handle it.
 type Server struct {
 	replica Replica
+	zone    string // in lower case, without a final dot
 	routes  []route
 	auth    *authenticator
 	forward *forwarder
@@ -85,6 +88,7 @@ func New(config Config) *Server {
 	control := config.Control
 	s := &Server{
 		replica: control,
+		zone:    strings.ToLower(strings.TrimSuffix(config.Zone, ".")),
 		auth:    &authenticator{identified: config.Identified, tokens: config.Tokens},
 		forward: &forwarder{replica: control, members: control, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
 		ring:    newFanout(control, ringFeed),
@@ -310,7 +314,7 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 	if !withoutCluster && (s.replica.State().Cluster == "" || consistency != "stale" && !s.replica.KnowsCluster()) {
 		return api.NewProblem(api.CodeNoLeader, "this member does not know the cluster yet: it is not founded, or the member has not caught up")
 	}
-	r, err := confirmToken(s.replica, Endpoint{route.method, route.path}, r)
+	r, err := confirmToken(s.replica, s.zone, Endpoint{route.method, route.path}, r)
 	if err != nil {
 		return err
 	}

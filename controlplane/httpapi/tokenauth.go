@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -20,11 +21,24 @@ func keptTokenOf(r *http.Request) (secret string, shown bool) {
 	return tokens.FromHeader(r.Header.Get("Authorization"))
 }
 
+// refuseForRole is the response to a token at a route that its role lacks.
+func refuseForRole(at Endpoint) *api.Problem {
+	return api.NewProblem(api.CodeForbidden, "a token of the role %s cannot use %s %s", transport.RoleTenants, at.Method, at.Path).
+		WithNext("use an operator's certificate; a token creates keys with POST /v1/keys/create, and docs/operating/tokens.md lists its other routes")
+}
+
+// hasDamagedToken reports whether a request has only a part of a token, or more. A cluster without authentication must not take its client
+// for an operator.
+func hasDamagedToken(r *http.Request) bool {
+	_, isWhole := keptTokenOf(r)
+	return !isWhole && strings.Contains(r.Header.Get("Authorization"), tokens.SecretPrefix)
+}
+
 // confirmToken returns a request with the name and the scope of its token, or refuses it. Other requests stay as they are.
 //
 // It works only on the leader, and has a majority confirm that this member still leads. So no request passes after a revocation has been
 // acknowledged, and a member that is cut off refuses.
-func confirmToken(replica Replica, at Endpoint, r *http.Request) (*http.Request, error) {
+func confirmToken(replica Replica, zone string, at Endpoint, r *http.Request) (*http.Request, error) {
 	secret, shown := keptTokenOf(r)
 	if !shown {
 		return r, nil
@@ -40,7 +54,7 @@ func confirmToken(replica Replica, at Endpoint, r *http.Request) (*http.Request,
 	if problem != nil {
 		return nil, problem
 	}
-	scope := &tokenScope{token.Token}
+	scope := &tokenScope{Token: token.Token, zone: zone}
 	ctx := context.WithValue(r.Context(), callerKey{}, transport.Identity{Role: transport.Role(token.Role), Name: token.Name})
 	r = r.WithContext(context.WithValue(ctx, scopeKey{}, scope))
 	if problem := scope.checkRequest(at, r); problem != nil {

@@ -6,8 +6,10 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/tokens"
 )
 
@@ -74,6 +76,9 @@ func (s *tokenScope) checkCreation(creation api.KeyCreation) *api.Problem {
 			return s.forbid("set the variable %s", api.Truncate(name)).InField("env")
 		}
 	}
+	if slices.ContainsFunc(creation.Hosts, s.isInZone) {
+		return s.forbid("add a name of the members' DNS zone").InField("hosts")
+	}
 	return nil
 }
 
@@ -104,12 +109,20 @@ func (s *tokenScope) checkHost(add api.DomainAdd) *api.Problem {
 	switch {
 	case add.API:
 		return s.forbid("lead a host to the control API").InField("api")
+	case s.isInZone(add.Host):
+		return s.forbid("add a name of the members' DNS zone").InField("host")
 	case add.Force:
 		return s.forbid("force a host").InField("force")
 	case add.SkipDNSCheck: // orders that fail count against the whole cluster's limits at the CA
 		return s.forbid("skip the check of DNS").InField("skip_dns_check")
 	}
 	return s.checkKey(add.Key)
+}
+
+// isInZone reports whether a host, as people type it, is one of the cluster's own names. The handlers refuse one that cannot be parsed.
+func (s *tokenScope) isInZone(typed string) bool {
+	host, _ := domains.ParseHost(typed)
+	return s.zone != "" && strings.HasSuffix("."+host, "."+s.zone)
 }
 
 // checkQueriedKey checks the key in the query, if there is one.

@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/tokens"
 )
 
-var trials = &tokenScope{api.Token{Name: "trials", Prefix: "t-", Variables: []string{"TITLE"}, Programs: []string{"wiki"}}}
+var trials = &tokenScope{zone: "cluster.test", Token: api.Token{Name: "trials", Prefix: "t-", Variables: []string{"TITLE"}, Programs: []string{"wiki"}}}
 
 func TestEachRouteOfTokensHasACheck(t *testing.T) {
 	if checked := slices.Sorted(maps.Keys(tokenChecks)); !slices.Equal(checked, slices.Sorted(slices.Values(tokens.Routes))) {
@@ -78,6 +78,9 @@ func TestTokenChecks(t *testing.T) {
 	for _, field := range []string{"force", "api", "skip_dns_check"} {
 		f("POST /v1/domains/add", `{"key":"t-a","`+field+`":true}`, api.CodeForbidden)
 	}
+	f("POST /v1/keys/create", `{"key":"t-a","hosts":["a.test","Proxy.Cluster.test."]}`, api.CodeForbidden)
+	f("POST /v1/domains/add", `{"key":"t-a","host":"https://cluster.test/"}`, api.CodeForbidden)
+	f("POST /v1/domains/add", `{"key":"t-a","host":"my-cluster.test"}`, "")
 	f("POST /v1/keys/copy", `{}`, api.CodeForbidden)
 }
 

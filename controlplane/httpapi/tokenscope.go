@@ -12,7 +12,10 @@ import (
 
 // tokenScope is what the token of a request may do and see. It is nil for all other clients. The methods in this file accept nil, and then
 // withhold nothing.
-type tokenScope struct{ api.Token }
+type tokenScope struct {
+	api.Token
+	zone string // of the members' DNS; empty: they serve none
+}
 
 type scopeKey struct{}
 
@@ -28,6 +31,14 @@ func (s *tokenScope) prefix() *string {
 		return nil
 	}
 	return &s.Prefix
+}
+
+// ownKey returns an idempotency key that no other client can use up: what clients send has no space.
+func (s *tokenScope) ownKey(key string) string {
+	if s == nil {
+		return key
+	}
+	return s.Name + " " + key
 }
 
 // hides reports whether the client must not see an encoded key.

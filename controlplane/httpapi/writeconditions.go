@@ -62,7 +62,7 @@ func withConditions(r *http.Request) (*http.Request, *api.Problem) {
 			return nil, api.NewProblem(api.CodeInvalid, "it is not 1 to %d visible ASCII characters", keyMax).InField(api.HeaderIdempotencyKey)
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		origin.Key, origin.Request = key, digest(r, body)
+		origin.Key, origin.Request = scopeOf(r).ownKey(key), digest(r, body)
 	}
 	return r.WithContext(context.WithValue(r.Context(), conditionsKey{}, origin)), nil
 }

@@ -231,7 +231,7 @@ func (c *tokenCluster) callRoute(route routes.Route) {
 		return
 	case route.Process == routes.Member && route.Access == routes.Refused:
 		for _, member := range c.members {
-			member.expect(c.token, request, "{}", http.StatusForbidden, "it needs the role")
+			member.expect(c.token, request, "{}", http.StatusForbidden, "a token of the role tenants cannot use")
 		}
 	case route.Process == routes.Member:
 		c.expectNoDifference(c.members[0], request)
