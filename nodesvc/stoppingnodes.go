@@ -12,7 +12,7 @@ import (
 
 const (
 	// stopProbePause is the time between two looks at a node that stops, and stopProbeTimeout how long one takes at most.
-	stopProbePause   = 50 * time.Millisecond
+	stopProbePause   = 200 * time.Millisecond
 	stopProbeTimeout = time.Second
 )
 
@@ -28,10 +28,9 @@ type nodeLister interface {
 func (n *Node) AwaitStoppingNodes(ctx context.Context) {
 	ctx, cancel := withTimeShare(ctx, 2, n.config.DrainWait)
 	defer cancel()
-	for _, address := range n.stoppingNodes(ctx) {
-		for isListening(ctx, address) {
-			_ = pace.Sleep(ctx, stopProbePause) // the next look notices the end of ctx
-		}
+	isOpen := func(address string) bool { return isListening(ctx, address) }
+	for slices.ContainsFunc(n.stoppingNodes(ctx), isOpen) { // a port may be that of a node's next process, which is listed as up soon
+		_ = pace.Sleep(ctx, stopProbePause) // the next look notices the end of ctx
 	}
 }
 
