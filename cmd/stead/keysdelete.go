@@ -53,7 +53,7 @@ func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
 		return usage("--idempotency-key and --check-change are for one key")
 	}
 	if f.erase && hasProgramPerKey(s) {
-		s.say("an erasure also removes the usage of %s, whether or not you have billed it; stead keys usage prints it until then", what)
+		s.say("an erasure also removes the usage of %s and of former owners, whether or not you have billed it: see stead keys usage", what)
 	}
 	if err := confirm(s.command, fmt.Sprintf("Delete the state and the alarms of %s?", what), f.yes); err != nil {
 		return err

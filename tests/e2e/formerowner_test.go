@@ -128,6 +128,7 @@ func TestFormerOwner(t *testing.T) {
 	a.rebuild(t, next.Cluster, []string{"--no-archive", "--at", moment}, 0)
 	addReadyProxy(next.Cluster)
 	next.wantOwner("ann", "bob")
+	exits(t, next.Cluster, 2, "keys delete acme --erase", "removes the usage of key acme", "billed")
 }
 
 // fillAnn creates the key acme with something of each kind. It returns the texts by which these show, and the name of the kept file.

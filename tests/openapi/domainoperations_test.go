@@ -44,7 +44,7 @@ var domainOperations = []operation{
 	{
 		endpoint: "POST /v1/nodes/{id}/lives", id: "changeLife", tag: nodesTag, write: true, proxy: true,
 		summary: "End the hosts, limits and pin of a key that a node has deleted, or bring back those of one that it has restored.",
-		body:    api.LifeChange{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
+		body:    api.LifeChanges{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
 		requests: []apiRequest{{path: "/v1/nodes/n1/lives", body: `{"key":"acme","ended":"0"}`, status: 200}},
 	},
 }
