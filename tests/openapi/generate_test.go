@@ -17,8 +17,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/access"
-	"github.com/stead-io/stead/internal/tokens"
 	"github.com/stead-io/stead/controlplane/httpapi"
+	"github.com/stead-io/stead/internal/tokens"
 )
 
 var updateDocs = flag.Bool("update-docs", false, "rewrite docs/reference/openapi.json")
