@@ -38,6 +38,7 @@ func TestConsoleOfUsage(t *testing.T) {
 
 	stead(t, c.Cluster, "deploy", "notes", "--dir", "testdata/versioned", "--", "/bin/sh", "-c", oddLines, "{release}/versioned.py", "{port}")
 	stead(t, c.Cluster, "keys", "create", key, "--program", "notes")
+	member.life.Store(new(c.lifeOf(key)))
 	visit()
 	stead(t, c.Cluster, "keys", "restart", key) // stores the usage
 	visit()
@@ -104,6 +105,7 @@ type inventedUsage struct {
 	isOn    atomic.Bool
 	refusal atomic.Pointer[api.Problem] // if set, the response about usage; owner_down also about the key and its log
 	logs    atomic.Int64                // requests for the log since the last invented usage
+	life    atomic.Pointer[api.Life]    // of the key
 }
 
 func inventUsage(t *testing.T, address string) *inventedUsage {
@@ -124,7 +126,7 @@ func inventUsage(t *testing.T, address string) *inventedUsage {
 			return
 		}
 		u.logs.Store(0)
-		var used api.KeyUsage
+		used := api.KeyUsage{Life: *u.life.Load()}
 		for day := int64(1); day <= 28; day++ {
 			used.Requests, used.BytesIn = append(used.Requests, day*1000), append(used.BytesIn, day*2e6)
 			used.BytesOut, used.StoredBytes = append(used.BytesOut, (day%7+1)*30e6), append(used.StoredBytes, min(day, 10)*5e5)
