@@ -417,3 +417,7 @@ func TestEngineOpensWithoutControlPlane(t *testing.T) {
 		closeNode(t, node)
 	})
 }
+
+func (f *fakeEngine) RestoreAfter(ctx context.Context, slot api.Slot, state io.Reader, over bool, _ func(io.Reader) error) error {
+	return f.Restore(ctx, slot, state, over)
+}

@@ -21,7 +21,7 @@ const usageInterval = 30_000
 /** Unlike duration, it keeps fractions of a second, and does not round hours down to days. @param {number} seconds */
 const timeUsed = seconds => seconds < 10 ? `${count(Number(seconds.toFixed(2)))} s` : seconds < 86400 ? duration(seconds) : `${count(Math.round(seconds / 3600))} h`
 
-/** @type {{ field: keyof KeyUsage, name: string, write: (value: number) => string, minor?: boolean }[]} */
+/** @type {{ field: Exclude<keyof KeyUsage, 'life'>, name: string, write: (value: number) => string, minor?: boolean }[]} */
 const measures = [
   { field: 'requests', name: 'Requests', write: count },
   { field: 'bytes_in', name: 'Bytes in', write: size, minor: true },
