@@ -123,10 +123,10 @@ export function keys(app, _, query) {
       label: 'Keys', rows: keys, key: ({ key }) => key, order, ordered: () => { after = ''; read() }, columns: [
         { name: 'Key', by: ({ key }) => key, cell: ({ key }) => h('div', { class: 'word' }, keyLink(key)) },
         { name: 'State', cell: ofCondition(keyState) },
-        ...(runsPrograms(app.live) ? [{ name: 'Release', cell: ofCondition(keyRelease) }] : []),
+        ...(runsPrograms(app.live) ? [{ name: 'Release', minor: true, cell: ofCondition(keyRelease) }] : []),
         ...(hasSites(app.live) ? [{ name: 'Host', minor: true, cell: ofCondition(keyHost) }] : []),
         { name: 'Size', number: true, by: ({ bytes }) => bytes, cell: ({ bytes }) => size(bytes) },
-        { name: 'Requests', number: true, minor: runsPrograms(app.live), by: ({ requests }) => requests, cell: ({ requests }) => count(requests) },
+        { name: 'Requests', number: true, minor: true, by: ({ requests }) => requests, cell: ({ requests }) => count(requests) },
         { name: 'Last write', number: true, minor: true, by: ({ written = '' }) => written, cell: ({ written }) => written ? clock(new Date(written), app.live.now()) : '–' },
         { name: 'Node', minor: true, cell: ({ node }) => h('div', { class: 'word' }, nodeLink(node)) },
       ],

@@ -8,6 +8,9 @@ import { userText } from './usertext.js'
 
 /** @typedef {import('../lib/keytypes.js').KeyCondition} KeyCondition */
 
+/** A link shows this many characters of a site's address. A path may have a long key. */
+const siteLengthMax = 100
+
 /** @type {Record<string, [import('./mark.js').Mood, string]>} */
 const states = {
   awake: ['good', 'awake'], asleep: ['off', 'asleep'], failing: ['bad', 'failing'], unresponsive: ['bad', 'not responding'],
@@ -42,7 +45,7 @@ export function keyRelease({ program, release, next, pinned }) {
   if (!program) return '–'
   return [
     release ? `${program} ${release}` : program,
-    next && h('small', null, `starts ${next} next`),
+    next && h('small', { class: 'unbroken' }, `starts ${next} next`),
     !next && pinned && h('small', null, 'fixed'),
   ]
 }
@@ -53,7 +56,8 @@ export function keyRelease({ program, release, next, pinned }) {
  */
 export function siteLink({ site = '' }) {
   const shown = /^https?:\/\/(.+?)\/?$/.exec(site)?.[1]
-  return shown && h('a', { href: site, target: '_blank', rel: 'noopener noreferrer' }, shown)
+  const text = shown && (shown.length > siteLengthMax ? `${shown.slice(0, siteLengthMax)}…` : shown)
+  return text && h('a', { href: site, target: '_blank', rel: 'noopener noreferrer' }, text)
 }
 
 /** @param {KeyCondition} condition */
