@@ -1,5 +1,5 @@
 """A sign-up form: STEAD_TOKEN=... python3 form.py PORT CONTROL_URL SITE_URL, where SITE_URL has {host}."""
-import html, json, os, re, sys, uuid
+import html, json, os, re, sys, unicodedata, uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from string import Template
@@ -28,7 +28,8 @@ class Form(BaseHTTPRequestHandler):
         size = min(abs(int(self.headers.get("Content-Length", 0))), 4096)
         fields = dict(parse_qsl(self.rfile.read(size).decode(errors="replace")))
         name, visit = fields.get("name", "").strip(), fields.get("visit") or uuid.uuid4().hex
-        key = "-".join(re.findall("[a-z0-9]+", name.lower()))
+        plain = unicodedata.normalize("NFKD", name.casefold()).encode("ascii", "ignore").decode()  # without accents
+        key = "-".join(re.findall("[a-z0-9]+", plain))
         if not 0 < len(key) <= 63:
             return self.show(400, "Please use 1 to 63 letters from a to z, or digits.", name, visit)
         try:

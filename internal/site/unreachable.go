@@ -14,14 +14,19 @@ const (
 	hostLengthMax  = 253
 )
 
-// HostByRules returns the host name from which a cluster's rules take a key, or "". Unlike a Host header, the name fits into DNS.
+// HostByRules returns the host name from which a cluster's rules take a key, or "". Unlike a Host header, the name is valid in DNS.
 func HostByRules(settings api.Settings, key []byte) string {
 	host := hostByRules(settings, key)
-	isTooLong := func(label string) bool { return len(label) > labelLengthMax }
-	if len(host) > hostLengthMax || slices.ContainsFunc(strings.Split(host, "."), isTooLong) {
+	if len(host) > hostLengthMax || slices.ContainsFunc(strings.Split(host, "."), isBadLabel) {
 		return ""
 	}
 	return host
+}
+
+// isBadLabel reports whether a part of a name is too long, has a hyphen at an end (RFC 1123, section 2.1), or looks like that of a
+// service's record, such as _dmarc.
+func isBadLabel(label string) bool {
+	return len(label) > labelLengthMax || strings.Trim(label, "-") != label || strings.HasPrefix(label, "_")
 }
 
 // WhyUnreachable says why no client can reach a key by a cluster's rules, and what to do. It returns "" if one can. Listed hosts do not
@@ -34,7 +39,7 @@ func WhyUnreachable(settings api.Settings, key []byte) string {
 	if lower := strings.ToLower(string(key)); HostByRules(settings, []byte(lower)) != "" {
 		remedy = fmt.Sprintf("host names become lower case, so use %q", lower)
 	} else if len(hostRules(settings)) > 0 {
-		remedy = fmt.Sprintf("choose a name of up to %d letters a-z, digits, - and _", labelLengthMax)
+		remedy = fmt.Sprintf("choose a name of up to %d letters a-z and digits, with - or _ only between them", labelLengthMax)
 	}
 	return fmt.Sprintf("no key rule (%s) can produce the key %q, so clients cannot reach it; %s",
 		strings.Join(settings.Keys, ", "), api.Truncate(string(key)), remedy)

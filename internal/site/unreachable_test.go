@@ -21,5 +21,9 @@ func TestWhyUnreachable(t *testing.T) {
 	f("host:{key}.test", strings.Repeat("a", 63), "")
 	f("host:{key}.test", strings.Repeat("a", 64), "up to 63")
 	f("host:{key}.test header:X-Key", strings.Repeat("A", 64), "")
+	f("host:{key}.test", "a-b_c", "")
+	for _, key := range []string{"-x", "t-", "_dmarc"} {
+		f("host:{key}.test", key, "only between them")
+	}
 	f("header:X-Key", "a ", "choose another name")
 }

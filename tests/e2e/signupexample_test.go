@@ -52,6 +52,7 @@ func TestSignUpExample(t *testing.T) {
 	f("Ann's <b>{secret}", "1", 303, "http://ann-s-b-secret.localhost:")
 	f("Ann's <b>{secret}", "1", 303, "http://ann-s-b-secret.localhost:")
 	f("Ann's <b>{secret}", "2", 409, "Ann&#x27;s &lt;b&gt;{secret} is taken")
+	f("Müller", "1", 303, "http://muller.localhost:")
 	f("<>", `"><b>`, 400, `value="&quot;&gt;&lt;b&gt;"`)
 	if got := c.page("ann-s-b-secret.localhost"); !strings.Contains(got, "<h1>Ann&#x27;s &lt;b&gt;{secret}</h1>") {
 		t.Errorf("the site: %s", got)
@@ -70,7 +71,7 @@ func TestSignUpExampleInABrowser(t *testing.T) {
 	page.Await("Get your own site")
 	picture("sign-up-form")
 	page.Type("Name of your site", name)
-	page.Await(name, "Welcome to your own site, at img-src-x-onerror-alert-1-ann-s-b-caf-b.localhost")
+	page.Await(name, "Welcome to your own site, at img-src-x-onerror-alert-1-ann-s-b-cafe-b.localhost")
 	if title := page.Title(); title != name {
 		t.Errorf("the title is %q", title)
 	}
