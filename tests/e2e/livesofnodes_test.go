@@ -9,6 +9,7 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
@@ -63,6 +64,7 @@ func TestKeyDeletedWhileNodeIsAway(t *testing.T) {
 
 // TestStopOfAllNodesKeepsUsage: the follower has nothing more to do while the primary's program still stops.
 func TestStopOfAllNodesKeepsUsage(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startReleases(t, cluster.Options{NodeArgs: []string{"--ttl", "20s"}}, 2)
 	goOn := filepath.Join(t.TempDir(), "go-on")
@@ -87,6 +89,13 @@ func TestStopOfAllNodesKeepsUsage(t *testing.T) {
 		}
 		return err != nil
 	})
+	isGone := func() bool {
+		_, hasEnded := follower.Exited()
+		return hasEnded
+	}
+	if wait.Within(2*time.Second, isGone) {
+		t.Error("the follower has ended before the primary's last writes")
+	}
 	if err := os.WriteFile(goOn, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
