@@ -56,6 +56,7 @@ func (p *Proxy) beatLoop(ctx context.Context) {
 		}
 		select {
 		case <-ticker.C:
+		case <-p.hosts.Revised():
 		case <-ctx.Done():
 			return
 		}
@@ -82,6 +83,7 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 		Leaving:  p.leaving.Load(),
 		Domains:  p.hosts.Report(),
 		Scheme:   p.clientScheme(),
+		Entrance: p.entrance(),
 		Troubles: p.nodeErrors.recent(time.Now(), p.breakers.openNodes()),
 	}
 	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {

@@ -50,9 +50,13 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"parts.Domains.Account": {taken, taken},
 	"parts.Domains.Edited":  {taken, taken}, "parts.Domains.Revision": {renewed, renewed}, "parts.Domains.LastRemoval": {renewed, renewed},
 
+	"parts.Tokens": {own, own}, // a snapshot may have revoked ones
+
 	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
 	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},
 	"parts.EndedLives": {taken, taken},
+
+	"parts.KeyCreations": {renewed, renewed},
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.
@@ -111,6 +115,7 @@ func usedCluster(t *testing.T) *history {
 		pinning.commit()
 		h.state = pinning.newState()
 	})
+	h.must(tokenNamed("sign-up"))
 	h.must(RecordBackup{})
 	return h
 }

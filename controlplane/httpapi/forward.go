@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,9 @@ const refusalMax = 64 << 10
 
 // eventBufferSize is how much of an event stream is relayed at once, in bytes.
 const eventBufferSize = 16 << 10
+
+// longPaths are those whose requests take as long as a node needs.
+var longPaths = []string{keyCreatePath, keyCopyPath, keyDeletePath, keyErasePath, keyRestartPath, keyVariablesPath}
 
 // forwarder forwards requests to the leader.
 type forwarder struct {
@@ -47,7 +51,10 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	if r.URL.Path == keyCopyPath || r.URL.Path == keyDeletePath || r.URL.Path == keyErasePath || strings.HasPrefix(r.URL.Path, archivePrefix) {
+	if slices.Contains(longPaths, r.URL.Path) || strings.HasPrefix(r.URL.Path, archivePrefix) {
+		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
+	}
+	if r.URL.Path == keyListPath || r.URL.Path == keyUsagePath { // the leader limits the time of a page
 		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
 	}
 	return f.send(w, r, f.http, base, bytes.NewReader(body), int64(len(body)))
@@ -70,7 +77,9 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 	request.Header.Set(api.HeaderForwarded, string(f.replica.ID()))
 	if caller, known := callerOf(r); known && f.identified {
 		request.Header.Set(api.HeaderCaller, caller.String())
-		request.Header.Del("Authorization")
+		if caller != unconfirmed { // otherwise the leader needs the token
+			request.Header.Del("Authorization")
+		}
 	}
 	response, err := f.do(via, request)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/stead-io/stead/controlplane/internal/keycreator"
 	"github.com/stead-io/stead/internal/keysql"
 	"github.com/stead-io/stead/internal/site"
 )
@@ -81,7 +82,11 @@ func (s *Server) attachGroups(config Config) {
 		&drillRoutes{nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
 		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, history: keyHistory{commands: commands, logger: logger}},
+		&keyCreationRoutes{replica: control, nodes: s.keyNodes, hosts: hosts, creator: keycreator.New(control, control)},
+		&keyConditionRoutes{replica: control, beats: control, nodes: s.keyNodes},
+		&keyProgramRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
+		&tokenRoutes{replica: control, commands: commands},
 		&alarmRoutes{beats: control},
 		&loadRoutes{replica: control, beats: control},
 		&rosterRoutes{replica: control, roster: control},

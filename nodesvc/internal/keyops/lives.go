@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
-// Settings are those of the keys of a sidecar that takes releases. Each key has them as the value in its image.
+// Settings are those of the keys of a sidecar with a program for each key. Each key has them as the value in its image.
 type Settings interface {
 	// Of returns zero settings for a key that has none.
 	Of(slot api.Slot, key []byte) (keysettings.Settings, error)
@@ -80,4 +80,19 @@ func (o *Operations) Created(ctx context.Context, key []byte) {
 			o.Logger.Warn("a new key may have the suspension of a deleted one", "key", string(key), "error", err)
 		}
 	}
+}
+
+type lifeEndKey struct{}
+
+// WithLifeEnd is for Config.AroundKeyChange. end removes what the service keeps of the key's life outside of its state.
+func WithLifeEnd(held context.Context, end func(context.Context) error) context.Context {
+	return context.WithValue(held, lifeEndKey{}, end)
+}
+
+// EndLife calls the function of WithLifeEnd, if there is one. A change calls it before it replaces a key by another life.
+func EndLife(ctx context.Context) error {
+	if end, has := ctx.Value(lifeEndKey{}).(func(context.Context) error); has {
+		return end(ctx)
+	}
+	return nil
 }
