@@ -29,6 +29,7 @@ const (
 	// An awake tenant gets a request every sizingInterval, and one in sizingWriteShare is a write.
 	sizingInterval   = 2 * time.Second
 	sizingWriteShare = 5
+	sizingCreations  = 2 // at a time: more would keep both cores and the disk so busy that a node may count as down
 	sizingRecords    = "/api/collections/notes/records"
 	sizingDomain     = ".localhost"
 )
@@ -108,7 +109,12 @@ func installPocketBase(t *testing.T, program, dir string) {
 func (r perKeyRun) growTo(tenants int) {
 	existing := r.tenants
 	r.tenants = tenants
-	r.forEachTenantAfter(existing, "tenants to create", func(key string) { r.change(http.MethodPut, sidecar.KeyPath, key) })
+	turns := make(chan struct{}, sizingCreations)
+	r.forEachTenantAfter(existing, "tenants to create", func(key string) {
+		turns <- struct{}{}
+		defer func() { <-turns }()
+		r.change(http.MethodPut, sidecar.KeyPath, key)
+	})
 }
 
 // measureSize uses the first tenants, and returns a row of the table.
