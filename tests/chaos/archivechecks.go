@@ -35,22 +35,6 @@ func (e *experiment) checkArchive(ctx context.Context) error {
 	if e.config.Bucket == nil {
 		return nil
 	}
-	reader, err := e.awaitArchive(ctx)
-	if err != nil {
-		return err
-	}
-	gaps, err := e.explainedGaps(reader.Catalog())
-	if err != nil {
-		return err
-	}
-	if err := e.checkPairs(ctx, reader, gaps); err != nil {
-		return err
-	}
-	return e.checkRebuild(ctx, reader)
-}
-
-// awaitArchive returns when the archive has the last record of each slot.
-func (e *experiment) awaitArchive(ctx context.Context) (*archive.Reader, error) {
 	e.log.Printf("waiting until the archive has the last record of each slot")
 	var reader *archive.Reader
 	why := errors.New("it was not read")
@@ -64,9 +48,16 @@ func (e *experiment) awaitArchive(ctx context.Context) (*archive.Reader, error) 
 		return why == nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w: %w", ErrViolation, err, why)
+		return fmt.Errorf("%w: %w: %w", ErrViolation, err, why)
 	}
-	return reader, nil
+	gaps, err := e.explainedGaps(reader.Catalog())
+	if err != nil {
+		return err
+	}
+	if err := e.checkPairs(ctx, reader, gaps); err != nil {
+		return err
+	}
+	return e.checkRebuild(ctx, reader)
 }
 
 func (e *experiment) readArchive(ctx context.Context) (*archive.Reader, error) {

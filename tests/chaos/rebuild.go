@@ -21,7 +21,6 @@ import (
 var rebuiltFleet = Fleet{Members: []string{"cr1"}, Nodes: []string{"nr1", "nr2", "nr3"}}
 
 // checkRebuild rebuilds a second cluster from the archive, and compares each key of the history or the archive with the first cluster's.
-// A key's state changes without a request when its deleted files expire. If that happens during the rebuild, the key only has to exist.
 func (e *experiment) checkRebuild(ctx context.Context, reader *archive.Reader) (err error) {
 	keys := make(map[string]bool)
 	for _, key := range e.recorder.Keys() {
@@ -34,13 +33,6 @@ func (e *experiment) checkRebuild(ctx context.Context, reader *archive.Reader) (
 			}
 			keys[string(key)] = true
 		}
-	}
-	before, err := e.cluster.keyDigests(ctx, keys)
-	if err != nil {
-		return err
-	}
-	if _, err := e.awaitArchive(ctx); err != nil {
-		return err
 	}
 	e.log.Printf("rebuilding a second cluster, and comparing %d keys", len(keys))
 	second, err := e.cluster.openSecond()
@@ -65,17 +57,12 @@ func (e *experiment) checkRebuild(ctx context.Context, reader *archive.Reader) (
 	if err != nil {
 		return err
 	}
-	changed := 0
 	for key := range keys {
-		existsThroughout := before[key] != "" && want[key] != "" && got[key] != ""
-		if existsThroughout && before[key] != want[key] {
-			changed++
-		} else if got[key] != want[key] {
+		if got[key] != want[key] {
 			return fmt.Errorf("%w: the state of %s has digest %q, and %q in the rebuilt cluster", ErrViolation, key, want[key], got[key])
 		}
 	}
-	e.log.Printf("%d keys have changed during the rebuild", changed)
-	e.counts.do(func(t *Tally) { t.Archive.Rebuilt = len(got) - changed })
+	e.counts.do(func(t *Tally) { t.Archive.Rebuilt = len(got) })
 	return nil
 }
 

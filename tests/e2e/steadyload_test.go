@@ -10,7 +10,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -38,37 +37,19 @@ type steadyLoad struct {
 // sender sends one request.
 type sender func(method, target string, value []byte) (resp, error)
 
-// idleGrace is how long a proxy that stops keeps an idle connection.
-const idleGrace = 250 * time.Millisecond
+// closedIdleMin is a little less than the 250 ms for which a proxy that stops keeps an idle connection.
+const closedIdleMin = 200 * time.Millisecond
 
-// lastUses has for each net.Conn when its last request began.
-var lastUses sync.Map
-
-// sendWithRetry sends a request again if a proxy that stops may have closed its connection: the end of an idle connection can cross a
-// request, and net/http then repeats only a GET. A proxy closes none within idleGrace of a request whose response has kept it open.
-// That time counts from before that request until after the failure, so no delay of either side can shorten it.
+// sendWithRetry sends a request again if its connection was closed, because proxies restart. The end of an idle connection can
+// cross a request, and net/http then repeats only a GET. A connection that was in use a moment ago must not fail.
 func sendWithRetry(method, target string, value []byte) (resp, error) {
-	began := time.Now()
-	var usedAt time.Time // zero: the connection was made for an earlier request, at a time that is not known
-	trace := &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
-		before, _ := lastUses.Swap(got.Conn, began)
-		usedAt, _ = before.(time.Time)
-		if !got.Reused {
-			usedAt = began
-		}
-	}}
+	var idle time.Duration
+	trace := &httptrace.ClientTrace{GotConn: func(conn httptrace.GotConnInfo) { idle = conn.IdleTime }}
 	got, err := try(httptrace.WithClientTrace(context.Background(), trace), method, target, value)
-	if got.status == 0 && wasClosed(err) && time.Since(usedAt) >= idleGrace {
+	if got.status == 0 && idle >= closedIdleMin && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
 		return try(context.Background(), method, target, value)
 	}
 	return got, err
-}
-
-// wasClosed reports whether a request has failed because the server has closed its connection.
-func wasClosed(err error) bool {
-	const unexported = "server closed idle connection"
-	isBroken := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-	return isBroken || err != nil && strings.Contains(err.Error(), unexported)
 }
 
 // startSteadyLoad has a client send a request for each key at regular intervals until end is called. The clients are
