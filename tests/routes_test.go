@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/tests/routes"
 )
 
-// TestEveryRouteIsDecided fails for a route of a member, node or proxy for which nobody has said what a token gets.
+// TestEveryRouteIsDecided fails for a route of a member, node or proxy for which routes.txt does not say what a token gets.
 func TestEveryRouteIsDecided(t *testing.T) {
 	for _, route := range routes.All(t, "..") {
 		isOpened := route.Process == routes.Member && tokens.IsRoute(route.Method, route.Path)

@@ -47,7 +47,7 @@ func (d *Domains) ownerOf(rules []api.KeyRule, host string) (key string, isClaim
 	return key, key != "" || d.Find(domains.WildcardAbove(host)) != nil
 }
 
-// isNeededByOthers reports whether a host that belongs to nobody would give a key the visitors or cookies of others. That holds for the target
+// isNeededByOthers reports whether a host without an owner would give a key the visitors or cookies of others. That holds for the target
 // of their redirects, for the domain of a key rule, and below a host that a rule gives to another key.
 func (d *Domains) isNeededByOthers(rules []api.KeyRule, host, key string) bool {
 	redirectsHere := func(listed *Domain) bool { return listed.Redirect == host && listed.Key != key }

@@ -239,7 +239,7 @@ func (c *hostConsole) listStates() {
 	c.want("acme/", "2|")
 	c.awaitRow("acme", "✓awake", "notes 2", "acme.example.com")
 	c.run("keys suspend unpaid")
-	c.awaitRow("unpaid", "✕suspended", "notes 1") // although nobody has read the list again
+	c.awaitRow("unpaid", "✕suspended", "notes 1") // without a click on "Read again"
 	c.picture("host-keys")
 
 	c.page.Click("<u>broken")

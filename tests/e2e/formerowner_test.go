@@ -259,7 +259,7 @@ func (c *releaseCluster) checkKindsKnown(backup string) {
 	}
 }
 
-// checkCommandsKnown fails for a command of which nobody has decided whether it reads or brings back anything of a key.
+// checkCommandsKnown fails for a command that none of the lists above has.
 func (c *releaseCluster) checkCommandsKnown() {
 	c.t.Helper()
 	for _, group := range []string{"", "keys", "alarms", "domains", "archive"} {

@@ -1,4 +1,4 @@
-// Package routes lists the HTTP routes of members, nodes and proxies for tests: those that the code has, and those for which somebody has
+// Package routes lists the HTTP routes of members, nodes and proxies for tests: those that the code has, and those for which routes.txt has
 // decided what a token of the role tenants gets.
 package routes
 
