@@ -95,6 +95,7 @@ type Cluster struct {
 	config    Config
 	printer   *printer
 	spawner   *spawner
+	ports     *ports
 	processes []*process
 	settings  api.Settings // of the running cluster
 	archive   *Archive     // likewise; nil: it has none
@@ -128,6 +129,7 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 		config:    config,
 		printer:   &printer{to: config.Output},
 		spawner:   newSpawner(),
+		ports:     &ports{alwaysFree: config.FreePorts},
 		temporary: temporary,
 		stopping:  make(chan struct{}),
 	}
@@ -167,9 +169,8 @@ func dataDir(name string) (string, error) {
 }
 
 func (c *Cluster) start(ctx context.Context) error {
-	reserved := &ports{alwaysFree: c.config.FreePorts}
-	specs, err := plan(c.config, reserved)
-	if err = errors.Join(err, reserved.release()); err != nil {
+	specs, err := plan(c.config, c.ports)
+	if err = errors.Join(err, c.ports.release()); err != nil {
 		return err
 	}
 	if err := c.config.Service.prepare(specs); err != nil {
@@ -254,6 +255,7 @@ func (c *Cluster) Close(ctx context.Context) error {
 		c.stopRole(ctx, role)
 	}
 	c.spawner.stop()
+	_ = c.ports.close() // the claims end with this process in any case
 	if !c.temporary {
 		return nil
 	}

@@ -26,7 +26,7 @@ func TestPortsAreReservedOnce(t *testing.T) {
 		}
 		seen[address] = true
 	}
-	if err := p.release(); err != nil {
+	if err := p.close(); err != nil {
 		t.Fatal(err)
 	}
 
@@ -37,7 +37,7 @@ func TestPortsAreReservedOnce(t *testing.T) {
 		if err != nil || (address == busy.Addr().String()) != wantPreferred {
 			t.Errorf("pick(%d) with alwaysFree=%v gave %s, %v", preferred, p.alwaysFree, address, err)
 		}
-		if err := p.release(); err != nil {
+		if err := p.close(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -56,7 +56,7 @@ func TestCommonPort(t *testing.T) {
 	if err != nil || len(p.held) != 2 {
 		t.Fatalf("TCP and UDP: %s, %v, holding %d sockets", address, err, len(p.held))
 	}
-	if err := p.release(); err != nil {
+	if err := p.close(); err != nil {
 		t.Fatal(err)
 	}
 	got := commonAddresses(Config{Proxies: 2}, p)
@@ -67,7 +67,7 @@ func TestCommonPort(t *testing.T) {
 	if first != "127.0.0.11" || got[1] != net.JoinHostPort("127.0.0.12", port) {
 		t.Errorf("got %v", got)
 	}
-	if err := p.release(); err != nil {
+	if err := p.close(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -79,7 +79,7 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := reserved.release(); err != nil {
+	if err := reserved.close(); err != nil {
 		t.Fatal(err)
 	}
 	var ids, members []string
@@ -108,7 +108,7 @@ func TestPlan(t *testing.T) {
 	if specs, err = plan(config, reserved); err != nil {
 		t.Fatal(err)
 	}
-	if err := reserved.release(); err != nil {
+	if err := reserved.close(); err != nil {
 		t.Fatal(err)
 	}
 	if got := strings.Join(specs[0].args, " "); !strings.Contains(got, `--keys "json:/a,b",query:q --no-key any`) {

@@ -15,10 +15,11 @@ const loopback = "127.0.0.1"
 // portTries is the maximum number of ports that are tried.
 const portTries = 50
 
-// ports reserves ports of loopback addresses. It keeps them open until release, so that no port is used twice.
+// ports reserves ports of loopback addresses. It keeps them open until release, and claimed until close, so that no port is used twice.
 type ports struct {
 	alwaysFree bool // do not use the preferred ports
 	held       []io.Closer
+	claims     []io.Closer
 }
 
 // pick reserves the preferred TCP port if it is free, otherwise another one, and returns its address.
@@ -61,6 +62,10 @@ func (p *ports) pickAll(hosts []string, preferred int, bind bind) (addresses []s
 
 // reserve reserves a port on all hosts, or on none.
 func (p *ports) reserve(hosts []string, port int, bind bind) (addresses []string, err error) {
+	claim, err := claimPort(port)
+	if err != nil {
+		return nil, err
+	}
 	before := len(p.held)
 	for _, host := range hosts {
 		held, err := bind(host, port)
@@ -68,10 +73,11 @@ func (p *ports) reserve(hosts []string, port int, bind bind) (addresses []string
 		if err != nil {
 			taken := &ports{held: p.held[before:]}
 			p.held = p.held[:before]
-			return nil, errors.Join(err, taken.release())
+			return nil, errors.Join(err, taken.release(), claim.Close())
 		}
 		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(port)))
 	}
+	p.claims = append(p.claims, claim)
 	return addresses, nil
 }
 
@@ -100,10 +106,21 @@ func bindBoth(host string, port int) ([]io.Closer, error) {
 
 // release closes the ports, so that the processes can open them.
 func (p *ports) release() error {
-	var errs []error
-	for _, socket := range p.held {
-		errs = append(errs, socket.Close())
-	}
+	err := closeAll(p.held)
 	p.held = nil
-	return errors.Join(errs...)
+	return err
+}
+
+// close lets other clusters pick the ports.
+func (p *ports) close() error {
+	err := errors.Join(p.release(), closeAll(p.claims))
+	p.claims = nil
+	return err
+}
+
+func closeAll(sockets []io.Closer) (err error) {
+	for _, socket := range sockets {
+		err = errors.Join(err, socket.Close())
+	}
+	return err
 }
