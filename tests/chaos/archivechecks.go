@@ -35,6 +35,22 @@ func (e *experiment) checkArchive(ctx context.Context) error {
 	if e.config.Bucket == nil {
 		return nil
 	}
+	reader, err := e.awaitArchive(ctx)
+	if err != nil {
+		return err
+	}
+	gaps, err := e.explainedGaps(reader.Catalog())
+	if err != nil {
+		return err
+	}
+	if err := e.checkPairs(ctx, reader, gaps); err != nil {
+		return err
+	}
+	return e.checkRebuild(ctx, reader)
+}
+
+// awaitArchive returns the archive once it has the last record of each slot.
+func (e *experiment) awaitArchive(ctx context.Context) (*archive.Reader, error) {
 	e.log.Printf("waiting until the archive has the last record of each slot")
 	var reader *archive.Reader
 	why := errors.New("it was not read")
@@ -48,16 +64,9 @@ func (e *experiment) checkArchive(ctx context.Context) error {
 		return why == nil
 	})
 	if err != nil {
-		return fmt.Errorf("%w: %w: %w", ErrViolation, err, why)
+		return nil, fmt.Errorf("%w: %w: %w", ErrViolation, err, why)
 	}
-	gaps, err := e.explainedGaps(reader.Catalog())
-	if err != nil {
-		return err
-	}
-	if err := e.checkPairs(ctx, reader, gaps); err != nil {
-		return err
-	}
-	return e.checkRebuild(ctx, reader)
+	return reader, nil
 }
 
 func (e *experiment) readArchive(ctx context.Context) (*archive.Reader, error) {

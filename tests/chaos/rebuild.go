@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // rebuiltFleet is the cluster that is rebuilt from the archive.
@@ -32,6 +33,11 @@ func (e *experiment) checkRebuild(ctx context.Context, reader *archive.Reader) (
 				return fmt.Errorf("%w: %w", ErrViolation, err)
 			}
 			keys[string(key)] = true
+		}
+	}
+	if e.config.Service == ServicePerKey {
+		if err := e.awaitExpiry(ctx, keys); err != nil {
+			return err
 		}
 	}
 	e.log.Printf("rebuilding a second cluster, and comparing %d keys", len(keys))
@@ -66,6 +72,31 @@ func (e *experiment) checkRebuild(ctx context.Context, reader *archive.Reader) (
 	return nil
 }
 
+// awaitExpiry waits until no key has deleted files, and the archive has that. Their expiry changes a key's digest, at another moment in
+// each of the two clusters.
+func (e *experiment) awaitExpiry(ctx context.Context, keys map[string]bool) error {
+	e.log.Print("waiting until the deleted files have expired")
+	nodes, err := e.cluster.slotClient(ctx)
+	if err != nil {
+		return err
+	}
+	defer nodes.Close()
+	for key := range keys {
+		request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyDeletedPath, []byte(key))}
+		var why error
+		err := await(ctx, "the deleted files of "+key+" to expire", func(ctx context.Context) bool {
+			var deleted []api.KeptFile
+			why = nodes.CallSlot(ctx, nodes.View().Slot([]byte(key)), request, &deleted)
+			return why == nil && len(deleted) == 0 || api.CodeOf(why) == api.CodeKeyUnknown
+		})
+		if err != nil {
+			return errors.Join(err, why)
+		}
+	}
+	_, err = e.awaitArchive(ctx)
+	return err
+}
+
 // openSecond starts an empty cluster of the same service in the same network.
 func (l *Cluster) openSecond() (second *Cluster, err error) {
 	second = &Cluster{
@@ -92,19 +123,16 @@ func (l *Cluster) openSecond() (second *Cluster, err error) {
 
 // keyDigests returns the digest of the whole state of each key that has some.
 func (l *Cluster) keyDigests(ctx context.Context, keys map[string]bool) (map[string]string, error) {
-	view, err := l.client.Ring(ctx)
+	nodes, err := l.slotClient(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes := slotclient.New(slotclient.Config{
-		Cluster: l.client, Scheme: "http", Actor: "chaos", Node: func(api.NodeID) *http.Transport { return new(http.Transport) },
-	}, view)
 	defer nodes.Close()
 	digests := make(map[string]string)
 	for key := range keys {
 		var found keychange.Digest
 		request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(api.NodeKeysPath+keychange.DigestName, []byte(key))}
-		if err := nodes.CallSlot(ctx, view.Slot([]byte(key)), request, &found); err != nil {
+		if err := nodes.CallSlot(ctx, nodes.View().Slot([]byte(key)), request, &found); err != nil {
 			return nil, fmt.Errorf("cannot read the digest of %s: %w", key, err)
 		}
 		if found.Digest != "" {
@@ -112,4 +140,14 @@ func (l *Cluster) keyDigests(ctx context.Context, keys map[string]bool) (map[str
 		}
 	}
 	return digests, nil
+}
+
+func (l *Cluster) slotClient(ctx context.Context) (*slotclient.Client, error) {
+	view, err := l.client.Ring(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slotclient.New(slotclient.Config{
+		Cluster: l.client, Scheme: "http", Actor: "chaos", Node: func(api.NodeID) *http.Transport { return new(http.Transport) },
+	}, view), nil
 }
