@@ -88,6 +88,7 @@ func TestSetup(t *testing.T) {
 	}
 	openRoute()
 	l.run(t, `rm -r .cache/stead/ssh-* && PATH= "$(command -v stead)" keys show dave`)
+	t.Run("a token", l.servesToken)
 	t.Run("beside stead dev", l.keepsClustersApart)
 	if *mishaps {
 		t.Run("after a leak", l.replacesLeakedSecrets)
