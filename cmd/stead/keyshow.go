@@ -81,7 +81,10 @@ func drawKey(t *table, detail api.KeyDetail) {
 	for _, replica := range detail.Replicas {
 		replicas = append(replicas, describeKeyReplica(replica))
 	}
-	t.add("replicas", strings.Join(replicas, ", "))
+	isWhole := len(replicas) > 0 // a token gets neither replicas nor alarms
+	if isWhole {
+		t.add("replicas", strings.Join(replicas, ", "))
+	}
 	t.add("limits", describeKeyLimits(detail.Limits))
 	if r := detail.Restriction; r != nil && r.ByOperator {
 		t.add(r.Status, describeSuspension(*r))
@@ -94,7 +97,7 @@ func drawKey(t *table, detail api.KeyDetail) {
 			drawKeySettings(t, *settings)
 		}
 	}
-	if len(detail.Alarms) == 0 {
+	if isWhole && len(detail.Alarms) == 0 {
 		t.add("alarms", "none")
 	}
 }

@@ -28,6 +28,7 @@ export function latency(milliseconds) {
 
 /** @param {number} bytes */
 export function size(bytes) {
+  if (bytes === 1) return '1 byte'
   const units = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB']
   let unit = 0
   while (bytes >= 1000 && unit < units.length - 1) [bytes, unit] = [bytes / 1000, unit + 1]
