@@ -18,6 +18,8 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/httpapi"
 	"github.com/stead-io/stead/controlplane/internal/issuer"
+	"github.com/stead-io/stead/controlplane/internal/nodeclient"
+	"github.com/stead-io/stead/controlplane/internal/ownercheck"
 	"github.com/stead-io/stead/controlplane/peers"
 	"github.com/stead-io/stead/controlplane/webhooks"
 	"github.com/stead-io/stead/internal/reach"
@@ -147,7 +149,8 @@ func (m *Member) connectParts(hasState bool) error {
 		config: config, identity: m.identity, local: local, listener: m.raftListener, fail: m.fail, failToApply: m.failToApply, logger: logger,
 		leadership: &leadership{
 			config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, monitor: m.monitor, logger: logger,
-			issue: func(ctx context.Context) { issuer.Run(ctx, m.issuer, m.control, logger) },
+			issue:       func(ctx context.Context) { issuer.Run(ctx, m.issuer, m.control, logger) },
+			checkOwners: func(ctx context.Context, nodes *nodeclient.Client) { ownercheck.Run(ctx, m.control, nodes, logger) },
 		},
 	}
 	return nil

@@ -12,21 +12,23 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/jobdriver"
 	"github.com/stead-io/stead/controlplane/internal/keycreator"
+	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/controlplane/webhooks"
 	"github.com/stead-io/stead/internal/reach"
 )
 
 // leadership starts a leader for each term that this member leads.
 type leadership struct {
-	config   Config
-	local    *localReplica
-	proposer *proposer
-	members  *memberSet
-	roster   *rosterHolder
-	webhooks *webhooks.Webhooks
-	monitor  *reach.Monitor
-	issue    func(context.Context) // gets certificates for listed hosts
-	logger   *slog.Logger
+	config      Config
+	local       *localReplica
+	proposer    *proposer
+	members     *memberSet
+	roster      *rosterHolder
+	webhooks    *webhooks.Webhooks
+	monitor     *reach.Monitor
+	issue       func(context.Context) // gets certificates for listed hosts
+	checkOwners func(context.Context, *nodeclient.Client)
+	logger      *slog.Logger
 }
 
 // monitorLeadership runs leaderLoop from each election of this member until it loses leadership.
@@ -58,7 +60,7 @@ func (s *leadership) monitorLeadership(ctx context.Context, replica *consensus.R
 // leaderLoop leads for one term, which ends with ctx:
 //
 //  1. It applies everything that earlier leaders committed, and founds the cluster if there is none.
-//  2. It starts what runs beside it: changes of membership, jobs, creations of keys, certificates, and webhooks.
+//  2. It starts what runs beside it: changes of membership, jobs, creations and owners of keys, certificates, and webhooks.
 //  3. From then on this member accepts beats and writes as the leader (IsLeader).
 //  4. It repeats runLeaderTasks: mark nodes up or down, and plan where slots go.
 func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica) {
@@ -75,10 +77,13 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 	l.wake = make(chan struct{}, 1)
 	s.logger.Info("leading", "term", l.term, "version", s.local.State().Version().String())
 
+	nodes := nodeclient.New(s.local, s.config.Security, s.monitor)
+	defer nodes.Close()
 	var reconciling sync.WaitGroup
 	reconciling.Go(func() { newMemberReconciler(replica, s.members).run(ctx) })
-	reconciling.Go(func() { jobdriver.Run(ctx, s.local, s.proposer, s.config.Security, s.monitor, s.logger) })
-	reconciling.Go(func() { keycreator.Sweep(ctx, s.local, s.proposer, s.config.Security, s.monitor, s.logger) })
+	reconciling.Go(func() { jobdriver.Run(ctx, s.local, s.proposer, nodes, s.logger) })
+	reconciling.Go(func() { keycreator.Sweep(ctx, s.local, s.proposer, nodes, s.logger) })
+	reconciling.Go(func() { s.checkOwners(ctx, nodes) })
 	reconciling.Go(func() { s.issue(ctx) })
 	defer reconciling.Wait()
 	defer s.startWebhooks(ctx)() // before the first command is accepted: webhooks start at the current end of the log

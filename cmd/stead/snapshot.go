@@ -168,7 +168,9 @@ func restoreSnapshot(s *clientCommand, path string, force, yes bool) error {
 		return err
 	}
 	s.say(restoreWarning, facts.Version, formatTime(facts.Time), facts.Cluster)
-	s.say("Hosts, limits and suspensions return by name. Check those of the keys that were deleted and created again since then.")
+	if facts.Level < api.EveryLifeLevel {
+		s.say("Hosts, limits and suspensions return by name. Check those of the keys that were deleted and created again since then.")
+	}
 	if err := confirm(s.command, "Restore it?", yes); err != nil {
 		return err
 	}

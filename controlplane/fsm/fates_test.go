@@ -57,6 +57,8 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"parts.EndedLives": {taken, taken},
 
 	"parts.KeyCreations": {renewed, renewed},
+
+	"parts.Limits.Edited": {taken, taken}, "parts.Owners": {merged, renewed}, // TestFreshClusterDoubtsOwners
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.

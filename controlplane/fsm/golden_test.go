@@ -114,6 +114,7 @@ func goldenCommands() map[byte]Command {
 			Key: "acme", Life: "20270102T030405.000006Z", Limits: api.Limits{Rate: "5/s"}, Hosts: []string{"acme.com"}, IdempotencyKey: "k", Request: "ab",
 		},
 		61: EndKeyCreation{Key: "acme", Life: "20270102T030405.000006Z", IsCreated: true},
+		62: ConfirmOwners{Found: []KeyLife{{Key: "acme", Life: "20270102T030405.000006Z"}, {Key: "gone"}}, Asked: 7},
 		65: CreateToken{api.TokenCreation{Digest: "5e", Token: api.Token{
 			Name: "sign-up", Role: "tenants", Prefix: "trial-", Variables: []string{"TITLE"}, Programs: []string{"notes"}, Expires: time.Unix(1_900_000_000, 0).UTC(),
 		}}},

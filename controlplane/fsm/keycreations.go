@@ -169,6 +169,10 @@ func (c EndKeyCreation) apply(t *txn) *api.Problem {
 // confirm stores the result for repetitions of the request. Its note is the life.
 func (o OpenCreation) confirm(t *txn) {
 	_ = o.beginLife().apply(t) // the node has sent the same, unless it was killed
+	if len(o.Hosts) > 0 || o.Limits != (api.Limits{}) {
+		t.state.parts.Owners.trust(t, o.Key)
+		t.state.parts.Owners.note(KeyLife{Key: o.Key, Life: o.Life})
+	}
 	request := Header{Time: t.header.Time, Origin: o.origin()}
 	t.state.results.store(request, Result{Change: o.Change, Version: t.state.Version(), Note: string(o.Life)})
 }

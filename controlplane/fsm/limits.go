@@ -9,11 +9,16 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
+// untilResumed is the end of a suspension that only a command ends.
+var untilResumed = time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 // keyLimits is the part with the limits and suspensions that operators have set. They end only by a command. They share their
 // revision with keyRecords.
 type keyLimits struct {
 	Default api.Limits   `json:"default,omitzero"`
 	Keys    []limitedKey `json:"keys,omitempty"` // sorted
+	// Edited is when Keys has last changed, in milliseconds. It is 0 unless the cluster's keys have owners.
+	Edited int64 `json:"edited,omitempty"`
 }
 
 // limitedKey is a key that has limits of its own, or that an operator has suspended.
@@ -34,14 +39,35 @@ func (*keyLimits) commands() commandTable {
 
 func (*keyLimits) check(*State) error { return nil }
 
-func (l *keyLimits) restore(t *txn, from *State, _ GenerationStart) { l.rebuild(t, from) }
+// restore keeps the later records of keys, as Domains.restore does: a name may have another owner than in the snapshot.
+func (l *keyLimits) restore(t *txn, from *State, _ GenerationStart) {
+	theirs := from.parts.Limits
+	if t.before.Cluster != from.Cluster || l.Edited <= theirs.Edited {
+		l.rebuild(t, from)
+	} else if l.Default != theirs.Default {
+		l.Default = theirs.Default
+		t.editKeys()
+	}
+}
+
+// dateLimits sets keyLimits.Edited, unless the records are those of a snapshot.
+func (t *txn) dateLimits() {
+	was, is := t.before.parts.Limits.Keys, t.state.parts.Limits.Keys
+	if isShared(was, is) || t.state.Generation != t.before.Generation {
+		return
+	}
+	if t.state.hasOwners() && !slices.Equal(was, is) {
+		t.state.parts.Limits.Edited = t.state.Clock
+	}
+}
 
 // rebuild takes the limits of the snapshot. It changes nothing if neither state has any, as before api.KeyOperationsLevel.
 func (l *keyLimits) rebuild(t *txn, lost *State) {
-	if theirs := lost.parts.Limits; l.Default != theirs.Default || !slices.Equal(l.Keys, theirs.Keys) {
-		*l = theirs
+	theirs := lost.parts.Limits
+	if l.Default != theirs.Default || !slices.Equal(l.Keys, theirs.Keys) {
 		t.editKeys()
 	}
+	*l = theirs
 }
 
 // redact keeps all limits: nodes know them anyway.
@@ -181,7 +207,7 @@ func (l *keyLimits) appendSuspended(list []api.Restriction) []api.Restriction {
 		if k.Suspended != 0 {
 			list = append(list, api.Restriction{
 				Key: k.Key, Status: api.KeySuspended, ByOperator: true, Reason: k.Reason, Message: k.Message,
-				Since: time.UnixMilli(k.Suspended).UTC(), Until: time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC),
+				Since: time.UnixMilli(k.Suspended).UTC(), Until: untilResumed,
 			})
 		}
 	}

@@ -68,7 +68,7 @@ func (s *State) lifeOf(key string, life api.Life) (e EndedLife, hasAny bool) {
 // KnowsOf reports whether a ChangeLife for an encoded key may change anything.
 func (s *State) KnowsOf(key string) bool {
 	_, hasAny := s.lifeOf(key, "")
-	return hasAny || s.parts.EndedLives.hasKey(key)
+	return hasAny || s.parts.EndedLives.hasKey(key) || s.parts.Owners.of(key).Key != ""
 }
 
 func (e endedLives) hasKey(key string) bool {
@@ -94,6 +94,7 @@ func (c ChangeLife) apply(t *txn) *api.Problem {
 	if _, err := api.DecodeKey(c.Key); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v", err).InField("key")
 	}
+	t.state.parts.Owners.follow(t, c.LifeChange)
 	if c.Ended != "" && !c.isOvertaken(t.before) {
 		c.end(t)
 	}

@@ -22,6 +22,7 @@ type parts struct {
 	EndedLives    endedLives     `json:"ended_lives,omitzero"`
 	Tokens        Tokens         `json:"tokens,omitzero"`
 	KeyCreations  keyCreations   `json:"key_creations,omitzero"`
+	Owners        owners         `json:"owners,omitzero"`
 }
 
 // part is a pointer to a field of parts. A snapshot has the part as JSON, so an empty list must be nil.

@@ -33,7 +33,17 @@ func (p *placement) check(s *State) error {
 	return nil
 }
 
-func (p *placement) restore(_ *txn, from *State, _ GenerationStart) { *p = from.parts.Placement }
+// restore leaves out the pins that a cluster with owners has removed since, because their keys may have been deleted.
+func (p *placement) restore(t *txn, from *State, _ GenerationStart) {
+	own := *p
+	*p = from.parts.Placement
+	if t.before.hasOwners() && t.before.knowsKeysAsWellAs(from) {
+		p.removePins(t, func(pin Pin) bool {
+			_, isKept := own.find(pin.Key)
+			return !isKept
+		})
+	}
+}
 
 // rebuild takes the pins, because new nodes may have the old names. Homes have the indexes of nodes that are gone.
 func (p *placement) rebuild(_ *txn, lost *State) { *p = placement{Pins: lost.parts.Placement.Pins} }

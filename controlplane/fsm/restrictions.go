@@ -91,6 +91,7 @@ func (s *State) Restrictions(now time.Time) api.Restrictions {
 		}
 		if status == api.KeySuspended {
 			list.Keys = s.parts.Limits.appendSuspended(list.Keys)
+			list.Keys = s.parts.Owners.appendDoubted(list.Keys, s)
 		}
 	}
 	return list
@@ -106,6 +107,7 @@ func (c ResumeKeys) apply(t *txn) *api.Problem {
 		return problem
 	}
 	now, resumed := t.state.Clock, t.state.parts.Limits.resume(c.KeyResume)
+	resumed += countIf(t.state.parts.Owners.trust(t, c.Key))
 	keys := t.editKeys()
 	for i, record := range keys.Records {
 		if now < record.Until && (c.All || record.Key == c.Key) {

@@ -196,6 +196,7 @@ func (t *txn) supersedeExpiries(node *Node) {
 func (t *txn) commit() {
 	t.assignVersion()
 	t.updateProgress()
+	t.dateLimits()
 	t.reviseArchive()
 	t.result.Version = t.state.Version()
 }

@@ -184,27 +184,7 @@ func (g *domainRoutes) awaitProxies(ctx context.Context) (down []string, err err
 	}
 }
 
-// lacking returns the proxies without a revision. The roster has those that have not sent a beat to this leader yet.
+// lacking returns the proxies without a revision.
 func (g *domainRoutes) lacking(revision api.Version) (late, down []string) {
-	roster, heard := g.roster.Roster(), make(map[api.ProxyID]bool)
-	if roster == nil {
-		return []string{"all"}, nil
-	}
-	for _, proxy := range g.beats.Proxies(time.Now()) {
-		heard[proxy.ID] = true
-		switch has := proxy.Domains; {
-		case has == nil && proxy.Status != api.ProxyDown: // an earlier version, which routes no host
-		case has != nil && has.Revision.Generation == revision.Generation && has.Revision.Number >= revision.Number:
-		case time.Duration(proxy.LastBeat) > issuer.ProxySilenceMax:
-			down = append(down, string(proxy.ID))
-		default:
-			late = append(late, string(proxy.ID))
-		}
-	}
-	for _, proxy := range roster.Proxies {
-		if !heard[proxy.ID] && proxy.Status != api.ProxyDown {
-			late = append(late, string(proxy.ID))
-		}
-	}
-	return late, down
+	return issuer.ProxiesLacking(revision, g.roster.Roster(), g.beats.Proxies(time.Now()))
 }

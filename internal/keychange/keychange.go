@@ -22,6 +22,7 @@ const (
 	DeleteName = "delete" // POST a Delete; likewise
 	ImageName  = "image"  // GET the image of a key; its digest is a trailer
 	DigestName = "digest" // GET the Digest of a key's image
+	LifeName   = "life"   // GET the Life of a key
 )
 
 // Event is a line of JSON in a node's response. The last one has a result or a problem.

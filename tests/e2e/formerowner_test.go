@@ -36,7 +36,7 @@ var keptKinds = map[string][]string{
 	"alarms":                {"disk log", "setting Alarms"},
 	"log":                   {"store stead-log"},
 	"usage":                 {"store stead-usage"},
-	"hosts":                 {"part Domains", "part EndedLives", "part KeyCreations"},
+	"hosts":                 {"part Domains", "part EndedLives", "part KeyCreations", "part Owners"},
 	"limits":                {"part Limits"},
 	"pin":                   {"part Placement"},
 	"suspension":            {"part Limits"},
@@ -58,9 +58,11 @@ var readers = map[string]string{
 	"export": "acme --directories {out}/{key}/", "archive history": "acme",
 }
 
-// triedApart are the commands that read or bring back something, and that TestFormerOwner tries in steps of their own.
+// triedApart are the commands that read or bring back something, and that TestFormerOwner or TestSnapshotOfFormerOwner tries in steps
+// of their own.
 var triedApart = []string{
 	"keys usage", "keys put-back", "keys copy", "alarms show", "alarms replay", "archive export", "archive restore", "archive rebuild", "backup", "restore",
+	"snapshot",
 }
 
 // otherCommands neither read nor bring back anything of a key, or are an operator's records of the cluster.
@@ -68,7 +70,7 @@ var otherCommands = strings.Split("keys create,keys delete,keys each,keys erasur
 	"alarms delete,alarms pause,alarms resume,domains add,domains remove,"+
 	"archive,archive disable,archive drill,archive drop,archive enable,archive keygen,archive rotate,archive status,"+
 	"cluster,completion,console,control,deploy,dev,doctor,environment,explain,help,import,jobs,members,node,nodes,pki,proxies,proxy,ring,setup,"+
-	"sidecar,simulate,slots,snapshot,tokens,top,version", ",")
+	"sidecar,simulate,slots,tokens,top,version", ",")
 
 // TestFormerOwner gives a key all that it can have, deletes it, and gives its name to another owner. Nothing of one may reach the other.
 func TestFormerOwner(t *testing.T) {

@@ -50,6 +50,7 @@ func try(ctx context.Context, method, target string, body []byte, headers ...str
 	for i := 0; i < len(headers); i += 2 {
 		request.Header.Set(headers[i], headers[i+1])
 	}
+	request.Host = request.Header.Get("Host")
 	response, err := http1.Do(request)
 	if err != nil {
 		return resp{}, err

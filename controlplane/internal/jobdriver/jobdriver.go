@@ -7,17 +7,13 @@ package jobdriver
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/internal/jobcall"
-	"github.com/stead-io/stead/internal/reach"
-	"github.com/stead-io/stead/internal/slotclient"
 )
 
 const (
@@ -52,24 +48,13 @@ type cluster struct {
 }
 
 // Run drives the jobs that are active, until ctx ends.
-func Run(ctx context.Context, replica Replica, proposer Proposer, security transport.Security, monitor *reach.Monitor, logger *slog.Logger) {
-	rings := &rings{replica: replica}
-	nodes := slotclient.New(slotclient.Config{
-		Cluster: rings, Scheme: security.Scheme(), Actor: "system", Monitor: monitor,
-		Node: func(id api.NodeID) *http.Transport {
-			via := security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
-			via.MaxIdleConnsPerHost, via.IdleConnTimeout = 2*batchesPerNodeMax, idleInterval
-			return via
-		},
-	}, nil)
-	defer nodes.Close()
+func Run(ctx context.Context, replica Replica, proposer Proposer, client *nodeclient.Client, logger *slog.Logger) {
 	c := cluster{Replica: replica, proposer: proposer, logger: logger}
 	c.ask = func(ctx context.Context, verb jobcall.Verb, request jobcall.Request) []jobcall.Result {
-		view, err := rings.Ring(ctx)
+		nodes, err := client.Nodes(ctx)
 		if err != nil {
 			return nil
 		}
-		nodes.SetView(view)
 		timeout := askTimeout
 		if verb == jobcall.Run || verb == jobcall.Select {
 			timeout = batchTimeout
@@ -134,24 +119,6 @@ func pause(ctx context.Context, wait time.Duration) bool {
 	case <-time.After(wait):
 		return true
 	}
-}
-
-// rings builds the ring once for each version.
-type rings struct {
-	replica Replica
-
-	mu   sync.Mutex
-	view *ring.View
-}
-
-// Ring implements slotclient.Cluster.
-func (r *rings) Ring(context.Context) (_ *ring.View, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if state := r.replica.State(); r.view == nil || r.view.Table.Version != state.Version() {
-		r.view, err = ring.NewView(state.Settings, state.Table())
-	}
-	return r.view, err
 }
 
 // ForNodes returns what nodes need to know of a job, without its request.

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/tests/wait"
@@ -22,8 +23,9 @@ import (
 
 // scene is the real state machine, and a node that has room for one key. A test makes one step of a creation fail, once.
 type scene struct {
-	t     *testing.T
-	nodes *slotclient.Client
+	t      *testing.T
+	client *nodeclient.Client
+	nodes  *slotclient.Client
 
 	mu             sync.Mutex
 	state          *fsm.State
@@ -48,13 +50,13 @@ func newScene(t *testing.T, fault string) *scene {
 	s.must(fsm.Bootstrap{Cluster: api.ClusterID(settings.HashKey), Settings: settings, Level: fsm.LevelSupported})
 	s.must(fsm.Register{Registration: api.Registration{ID: "n1", Address: node.Listener.Addr().String(), Weight: 1}})
 	s.must(fsm.Want{PlanBase: s.state.PlanBase(), Want: fsm.PackWant(make([]ring.NodeIndex, 256))})
-	rings := &sweeper{replica: s}
-	view, err := rings.Ring(t.Context())
+	s.client = nodeclient.New(s, transport.Security{}, nil)
+	t.Cleanup(s.client.Close)
+	nodes, err := s.client.Nodes(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.nodes = slotclient.New(slotclient.Config{Cluster: rings, Scheme: "http", Node: func(api.NodeID) *http.Transport { return &http.Transport{} }}, view)
-	t.Cleanup(s.nodes.Close)
+	s.nodes = nodes
 	return s
 }
 
@@ -204,7 +206,7 @@ func TestNextLeaderEndsACreation(t *testing.T) {
 			var leading sync.WaitGroup
 			defer leading.Wait()
 			defer resign()
-			leading.Go(func() { Sweep(term, s, s, transport.Security{}, nil, slog.New(slog.DiscardHandler)) })
+			leading.Go(func() { Sweep(term, s, s, s.client, slog.New(slog.DiscardHandler)) })
 			wait.For(t, "the end of the creation", func() bool { return fsm.OpenCreations(s.State()) == nil })
 			s.want(life, life != "")
 			if stored, _ := s.State().StoredResult(acme.Origin); (stored != nil) != (life != "") {

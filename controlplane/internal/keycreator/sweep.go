@@ -3,18 +3,13 @@ package keycreator
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/internal/reach"
-	"github.com/stead-io/stead/internal/slotclient"
 )
 
 const (
@@ -25,15 +20,8 @@ const (
 )
 
 // Sweep ends the creations that no request has ended, until ctx ends. It begins with those of earlier leaders.
-func Sweep(ctx context.Context, replica Replica, proposer Proposer, security transport.Security, monitor *reach.Monitor, logger *slog.Logger) {
-	s := &sweeper{replica: replica, proposer: proposer, logger: logger}
-	s.nodes = slotclient.New(slotclient.Config{
-		Cluster: s, Scheme: security.Scheme(), Actor: "system", Monitor: monitor,
-		Node: func(id api.NodeID) *http.Transport {
-			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
-		},
-	}, nil)
-	defer s.nodes.Close()
+func Sweep(ctx context.Context, replica Replica, proposer Proposer, client *nodeclient.Client, logger *slog.Logger) {
+	s := &sweeper{replica: replica, proposer: proposer, client: client, logger: logger}
 	for due := fsm.OpenCreations(replica.State()); ctx.Err() == nil; due = s.awaitDue(ctx) {
 		s.settleAll(ctx, due)
 	}
@@ -42,14 +30,8 @@ func Sweep(ctx context.Context, replica Replica, proposer Proposer, security tra
 type sweeper struct {
 	replica  Replica
 	proposer Proposer
-	nodes    *slotclient.Client
+	client   *nodeclient.Client
 	logger   *slog.Logger
-}
-
-// Ring implements slotclient.Cluster.
-func (s *sweeper) Ring(context.Context) (*ring.View, error) {
-	state := s.replica.State()
-	return ring.NewView(state.Settings, state.Table())
 }
 
 // awaitDue waits until there are creations, and returns those that are still open after sweepDelay.
@@ -77,18 +59,17 @@ func (s *sweeper) settleAll(ctx context.Context, due []fsm.OpenCreation) {
 	if len(due) == 0 {
 		return
 	}
-	view, err := s.Ring(ctx)
+	nodes, err := s.client.Nodes(ctx)
 	if err != nil {
 		return
 	}
-	s.nodes.SetView(view)
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
 	var settling sync.WaitGroup
 	defer settling.Wait()
 	for _, open := range due {
 		settling.Go(func() {
-			if isCreated, err := settle(ctx, s.nodes, s.proposer, open); err == nil { // otherwise the next round tries again
+			if isCreated, err := settle(ctx, nodes, s.proposer, open); err == nil { // otherwise the next round tries again
 				s.logger.Info("ended the creation of a key", "change", open.Change, "created", isCreated)
 			}
 		})

@@ -116,6 +116,7 @@ func (o *Operations) Routes() []endpoint.KeyRoute {
 	return []endpoint.KeyRoute{
 		{Method: http.MethodPost, Name: keylist.ListName, Serve: lister.list},
 		{Method: http.MethodGet, Name: keylist.ShowName, Serve: lister.show},
+		{Method: http.MethodGet, Name: keychange.LifeName, Serve: o.serveLife},
 		{Method: http.MethodGet, Name: keychange.ImageName, Serve: images.serveImage, ForNodes: true},
 		{Method: http.MethodGet, Name: keychange.DigestName, Serve: images.serveDigest, ForNodes: true},
 		{Method: http.MethodPost, Name: keychange.CopyName, Serve: copier.serve, ForNodes: true},

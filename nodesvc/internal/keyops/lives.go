@@ -7,10 +7,13 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"net/http"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -40,6 +43,31 @@ func (o *Operations) LifeOf(service Service, slot api.Slot, key []byte) (api.Lif
 	}
 	s, _ := o.Settings.Of(slot, key) // malformed settings must not keep the key from a deletion or a restore
 	return s.LifeID(), nil
+}
+
+// serveLife responds with the life of a key, once the replicas have confirmed that this node serves it.
+func (o *Operations) serveLife(w http.ResponseWriter, r *http.Request) error {
+	key, problem := api.LookupKey(r.URL.Query())
+	if problem != nil {
+		return problem
+	}
+	_, service, problem := o.Open()
+	if problem != nil {
+		return problem
+	}
+	var found keychange.Life
+	err := o.Node.Read(r.Context(), key, func() (err error) {
+		slot := o.Node.View().Slot(key)
+		found.Life, err = o.LifeOf(service, slot, key)
+		if found.Life == api.LifeUnnamed && err == nil && o.Settings != nil {
+			_, err = o.Settings.Of(slot, key) // settings that cannot be read prove nothing
+		}
+		return err
+	})
+	if err == nil {
+		endpoint.WriteJSON(w, found)
+	}
+	return err
 }
 
 // LifeIn returns the life in the image of a key, or "" if image is nil.

@@ -1,0 +1,215 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+)
+
+// OwnersMax is how many keys one ConfirmOwners has at most.
+const OwnersMax = 100
+
+// owners is the part that says to which life the hosts, limits, pin and suspension of a name belong. A snapshot is older than the keys'
+// data. So after its restore, a name is not served until its node has said which life it has now.
+type owners struct {
+	Names []owner `json:"names,omitempty"` // sorted
+	// Changed is the log index at which a life has last ended or begun.
+	Changed uint64 `json:"changed,omitempty"`
+}
+
+// KeyLife is the life that a name has.
+type KeyLife struct {
+	Key  string   `json:"key"`            // encoded
+	Life api.Life `json:"life,omitempty"` // empty: no key has the name
+}
+
+type owner struct {
+	KeyLife
+	IsDoubted bool `json:"doubted,omitempty"` // it is from a snapshot
+}
+
+func (*owners) commands() commandTable {
+	return commandTable{62: spec[ConfirmOwners](api.EveryLifeLevel)}
+}
+
+func (o *owners) check(*State) error {
+	for i, name := range o.Names {
+		if _, err := api.DecodeKey(name.Key); err != nil {
+			return fmt.Errorf("the key of owner %d is %w", i, err)
+		}
+		if i > 0 && o.Names[i-1].Key >= name.Key {
+			return fmt.Errorf("owner %d is out of order", i)
+		}
+	}
+	return nil
+}
+
+// restore doubts the owners of the snapshot, unless the cluster keeps its own hosts and limits.
+func (o *owners) restore(t *txn, from *State, _ GenerationStart) {
+	if t.before.knowsKeysAsWellAs(from) || !from.hasOwners() {
+		return
+	}
+	*o = owners{Names: slices.Clone(from.parts.Owners.Names), Changed: t.state.Index}
+	for _, limited := range from.parts.Limits.Keys {
+		if _, isKnown := o.find(limited.Key); !isKnown && from.isSuspensionOfDeleted(limited.Key) {
+			o.put(owner{KeyLife: KeyLife{Key: limited.Key}})
+		}
+	}
+	for i := range o.Names {
+		o.Names[i].IsDoubted = true
+	}
+	t.editKeys()
+}
+
+// rebuild forgets the owners. The keys come from the same backup or archive as the snapshot, and the leader asks again.
+func (o *owners) rebuild(*txn, *State)     { *o = owners{} }
+func (o *owners) redact()                  { *o = owners{} }
+func (*owners) needsArchiving(*State) bool { return false }
+
+// hasOwners reports whether the cluster's keys have lives that their nodes can name.
+func (s *State) hasOwners() bool {
+	return s.Level >= api.EveryLifeLevel && slices.ContainsFunc(s.Kinds(), api.Kind.RunsPrograms)
+}
+
+// knowsKeysAsWellAs reports whether a snapshot is of this cluster, and has no later hosts or limits.
+func (s *State) knowsKeysAsWellAs(snapshot *State) bool {
+	hasLaterHosts := snapshot.parts.Domains.Edited > s.parts.Domains.Edited
+	hasLaterLimits := snapshot.parts.Limits.Edited > s.parts.Limits.Edited
+	return s.Cluster == snapshot.Cluster && !hasLaterHosts && !hasLaterLimits
+}
+
+// isSuspensionOfDeleted reports whether a name has the suspension that a deleted key has left.
+func (s *State) isSuspensionOfDeleted(key string) bool {
+	since := s.parts.Limits.of(key).Suspended
+	return since != 0 && slices.ContainsFunc(s.parts.EndedLives, func(e EndedLife) bool { return e.Suspended == since && e.Key == key })
+}
+
+// ownedNames returns the names that have something which belongs to a life.
+func (s *State) ownedNames() map[string]bool {
+	names := make(map[string]bool)
+	for _, listed := range s.parts.Domains.Hosts {
+		if listed.Key != "" {
+			names[listed.Key] = true
+		}
+	}
+	for _, limited := range s.parts.Limits.Keys {
+		if limited.Limits != (api.Limits{}) || !s.isSuspensionOfDeleted(limited.Key) {
+			names[limited.Key] = true
+		}
+	}
+	for _, pin := range s.parts.Placement.Pins {
+		names[pin.Key] = true
+	}
+	return names
+}
+
+// OwnerQuestions are the encoded keys about which the leader has to ask the nodes.
+type OwnerQuestions struct {
+	// Doubted and Deleted are not served until then. Deleted have no owner in the state. Proxies must drop their hosts before the question.
+	Doubted []string
+	Deleted []string
+	Unknown []string
+	// HasUnused says that the state knows owners of names that have nothing any more. Any ConfirmOwners removes those.
+	HasUnused bool
+}
+
+// OwnerQuestionsOf returns what the leader has to find out.
+func OwnerQuestionsOf(s *State) (questions OwnerQuestions) {
+	if !s.hasOwners() {
+		return questions
+	}
+	names := s.ownedNames()
+	for _, name := range s.parts.Owners.Names {
+		switch {
+		case name.IsDoubted && name.Life == "":
+			questions.Deleted = append(questions.Deleted, name.Key)
+		case name.IsDoubted:
+			questions.Doubted = append(questions.Doubted, name.Key)
+		case !names[name.Key]:
+			questions.HasUnused = true
+		}
+		delete(names, name.Key)
+	}
+	for _, open := range s.parts.KeyCreations {
+		delete(names, open.Key) // its end names the life
+	}
+	for key := range names {
+		questions.Unknown = append(questions.Unknown, key)
+	}
+	slices.Sort(questions.Unknown)
+	return questions
+}
+
+func (o *owners) find(key string) (int, bool) {
+	return slices.BinarySearchFunc(o.Names, key, func(name owner, key string) int { return strings.Compare(name.Key, key) })
+}
+
+// of returns the owner of a name. It is zero if the state knows none.
+func (o *owners) of(key string) owner {
+	if i, found := o.find(key); found {
+		return o.Names[i]
+	}
+	return owner{}
+}
+
+func (o *owners) put(name owner) {
+	i, found := o.find(name.Key)
+	o.Names = slices.Clone(o.Names)
+	if found {
+		o.Names[i] = name
+	} else {
+		o.Names = slices.Insert(o.Names, i, name)
+	}
+}
+
+// note records the owner of a name, if it has one.
+func (o *owners) note(found KeyLife) {
+	if found.Life != "" {
+		o.put(owner{KeyLife: found})
+	}
+}
+
+// remove forgets the owners that match.
+func (o *owners) remove(t *txn, matches func(owner) bool) {
+	if slices.ContainsFunc(o.Names, func(name owner) bool { return name.IsDoubted && matches(name) }) {
+		t.editKeys()
+	}
+	o.Names = slices.DeleteFunc(slices.Clone(o.Names), matches)
+	if len(o.Names) == 0 {
+		o.Names = nil // as in a snapshot
+	}
+}
+
+// follow forgets the owner of a name whose life ends or begins. A beginning leaves a doubt, because it removes nothing of the former owner.
+func (o *owners) follow(t *txn, change api.LifeChange) {
+	if !t.state.hasOwners() {
+		return
+	}
+	o.Changed = t.state.Index
+	o.remove(t, func(name owner) bool { return name.Key == change.Key && (change.Ended != "" || !name.IsDoubted) })
+}
+
+// trust ends the doubt about a name on an operator's word, and reports whether there was one.
+func (o *owners) trust(t *txn, key string) bool {
+	if !o.of(key).IsDoubted {
+		return false
+	}
+	o.remove(t, func(name owner) bool { return name.Key == key })
+	return true
+}
+
+// appendDoubted appends a suspension for each name whose owner is in doubt.
+func (o *owners) appendDoubted(list []api.Restriction, s *State) []api.Restriction {
+	for _, name := range o.Names {
+		if name.IsDoubted && s.parts.Limits.of(name.Key).Suspended == 0 {
+			list = append(list, api.Restriction{
+				Key: name.Key, Status: api.KeySuspended, ByOperator: true, Since: s.Time().UTC(), Until: untilResumed,
+				Reason:  "a snapshot was restored, and the key's node has yet to confirm that it is the same key",
+				Message: "The service is being restored. Try again in a minute.",
+			})
+		}
+	}
+	return list
+}
