@@ -168,9 +168,8 @@ func restoreSnapshot(s *clientCommand, path string, force, yes bool) error {
 		return err
 	}
 	s.say(restoreWarning, facts.Version, formatTime(facts.Time), facts.Cluster)
-	if facts.Level < api.EveryLifeLevel {
-		s.say("Hosts, limits and suspensions return by name. Check those of the keys that were deleted and created again since then.")
-	}
+	s.say(`With --per-key from level %d on, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
+check those of the keys that were deleted and created again since then.`, api.EveryLifeLevel)
 	if err := confirm(s.command, "Restore it?", yes); err != nil {
 		return err
 	}

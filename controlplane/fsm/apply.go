@@ -76,6 +76,11 @@ func (t *txn) run(command Command) *api.Problem {
 	if _, spec := specOf(command); spec.handsOver && !t.state.HandsOver() {
 		return api.NewProblem(api.CodeConflict, "this command needs state managed or hooks; the cluster has state %s, where slots move at once", t.state.Settings.State)
 	}
+	if ofKey, is := command.(keyCommand); is {
+		if problem := CheckOwner(&t.state, ofKey.ownedName()); problem != nil {
+			return problem
+		}
+	}
 	return command.apply(t)
 }
 

@@ -15,16 +15,15 @@ func (c ConfirmOwners) apply(t *txn) *api.Problem {
 		return api.NewProblem(api.CodeInvalid, "a command confirms at most %d owners", OwnersMax).InField("found")
 	}
 	all := &t.state.parts.Owners
-	if all.Changed > c.Asked {
-		return api.NewProblem(api.CodeConflict, "a life has ended or begun since the nodes were asked")
-	}
+	isCurrent := all.Changed <= c.Asked
 	for _, found := range c.Found {
 		if _, err := api.DecodeKey(found.Key); err != nil {
 			return api.NewProblem(api.CodeBadKey, "%v", err).InField("found")
 		}
 		switch known := all.of(found.Key); {
-		case !known.IsDoubted:
+		case !known.IsDoubted && isCurrent:
 			all.note(found)
+		case !known.IsDoubted: // its life may have ended since, so the leader asks again
 		case known.Life == found.Life:
 			all.trust(t, found.Key)
 			all.note(found)
@@ -38,6 +37,8 @@ func (c ConfirmOwners) apply(t *txn) *api.Problem {
 	}
 	names := t.state.ownedNames()
 	all.remove(t, func(name owner) bool { return !name.IsDoubted && !names[name.Key] })
+	t.repeatsPast = true
+	t.state.parts.Domains.Edited = t.before.parts.Domains.Edited
 	return nil
 }
 

@@ -50,13 +50,15 @@ func (l *keyLimits) restore(t *txn, from *State, _ GenerationStart) {
 	}
 }
 
-// dateLimits sets keyLimits.Edited, unless the records are those of a snapshot.
+// dateLimits sets keyLimits.Edited, unless the records are those of a snapshot. A new level sets it too, since earlier changes had no date.
 func (t *txn) dateLimits() {
-	was, is := t.before.parts.Limits.Keys, t.state.parts.Limits.Keys
-	if isShared(was, is) || t.state.Generation != t.before.Generation {
+	if t.repeatsPast || t.state.Generation != t.before.Generation {
 		return
 	}
-	if t.state.hasOwners() && !slices.Equal(was, is) {
+	was, is := t.before.parts.Limits.Keys, t.state.parts.Limits.Keys
+	hasChanged := !isShared(was, is) && !slices.Equal(was, is)
+	hasNewLevel := t.state.Level != t.before.Level
+	if (hasChanged || hasNewLevel) && t.state.hasOwners() {
 		t.state.parts.Limits.Edited = t.state.Clock
 	}
 }

@@ -200,6 +200,22 @@ func (o *owners) trust(t *txn, key string) bool {
 	return true
 }
 
+// CheckOwner refuses a change for an encoded key whose owner is in doubt. The change could end with the former owner's life.
+func CheckOwner(s *State, key string) *api.Problem {
+	if !s.parts.Owners.of(key).IsDoubted {
+		return nil
+	}
+	return api.NewProblem(api.CodeConflict, "a snapshot was restored, and the node of key %s has yet to confirm that it is the same key",
+		api.Truncate(key)).WithNext("repeat this when the key's slot is served")
+}
+
+// keyCommand gives one name something that belongs to its owner.
+type keyCommand interface{ ownedName() string }
+
+func (c AddDomain) ownedName() string    { return c.Key }
+func (c ChangeLimits) ownedName() string { return c.Key }
+func (c SuspendKey) ownedName() string   { return c.Key }
+
 // appendDoubted appends a suspension for each name whose owner is in doubt.
 func (o *owners) appendDoubted(list []api.Restriction, s *State) []api.Restriction {
 	for _, name := range o.Names {

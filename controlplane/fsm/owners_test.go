@@ -145,7 +145,8 @@ func TestLateAnswerConfirmsNoOwner(t *testing.T) {
 	late := ConfirmOwners{Found: []KeyLife{{Key: "acme", Life: "1"}}, Asked: h.state.Index}
 	h.must(ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: "1"}})
 	h.must(AddDomain{Host: "bob.com", Key: "acme"})
-	h.refuse(api.CodeConflict, late)
+	h.must(late)
+	h.wantQuestions(OwnerQuestions{Unknown: []string{"acme"}})
 }
 
 func TestOwnersNeedNoQuestionOrNoRecord(t *testing.T) {
@@ -168,10 +169,76 @@ func TestOwnersNeedNoQuestionOrNoRecord(t *testing.T) {
 func TestOperatorEndsADoubt(t *testing.T) {
 	lost := hostingCluster(t)
 	lost.giveAcmeTo("1", "ann.com", "5/s")
+	lost.must(SuspendKey{api.KeySuspension{Key: "acme"}})
 	h := freshWith(t, lost.state)
+	h.must(ResumeKeys{api.KeyResume{Key: "acme"}}) // it ends only the suspension that the operator has seen
 	h.must(ResumeKeys{api.KeyResume{All: true}})
 	h.wantSuspended(1)
 	h.must(ResumeKeys{api.KeyResume{Key: "acme"}})
 	h.wantSuspended(0)
 	h.wantOfAcme(1, "5/s")
+}
+
+func TestNameInDoubtGetsNothing(t *testing.T) {
+	lost := hostingCluster(t)
+	lost.giveAcmeTo("1", "ann.com", "5/s")
+	h := freshWith(t, lost.state)
+	h.refuse(api.CodeConflict, AddDomain{Host: "bob.com", Key: "acme"})
+	h.refuse(api.CodeConflict, ChangeLimits{api.Limits{Rate: "7/s"}.Set("acme")})
+	h.refuse(api.CodeConflict, SuspendKey{api.KeySuspension{Key: "acme"}})
+}
+
+func TestOtherKeysDoNotProlongADoubt(t *testing.T) {
+	lost := hostingCluster(t)
+	lost.giveAcmeTo("1", "ann.com", "5/s")
+	h := freshWith(t, lost.state)
+	answer := ConfirmOwners{Found: []KeyLife{{Key: "acme", Life: "1"}}, Asked: h.state.Index}
+	h.must(ChangeLife{LifeChange: api.LifeChange{Key: "other", Begun: api.LifeCreated}})
+	h.must(answer)
+	h.wantSuspended(0)
+}
+
+func TestLaterSnapshotAfterAnEarlierOne(t *testing.T) {
+	lost := hostingCluster(t)
+	lost.giveAcmeTo("1", "ann.com", "5/s")
+	earlier := lost.state
+	lost.must(ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: "1"}})
+	lost.giveAcmeTo("2", "bob.com", "7/s")
+	h := freshWith(t, earlier)
+	h.state.Clock = lost.state.Clock + 1000
+	h.confirmAcme("2")
+	h.restoreOwners(lost.state)
+	h.confirmAcme("2")
+	h.wantOfAcme(1, "7/s")
+}
+
+func TestRunningClusterKeepsItsPins(t *testing.T) {
+	h := hostingCluster(t)
+	pinAcme := func(node api.NodeID) {
+		pinning := newTxn(h.state, h.state.Index+1, Header{})
+		if problem := pinning.state.parts.Placement.pin(pinning, api.Pin{Key: "acme", Node: node}); problem != nil {
+			t.Fatal(problem)
+		}
+		pinning.commit()
+		h.state = pinning.newState()
+	}
+	pinAcme("n1")
+	snapshot := h.state
+	pinAcme("n2")
+	h.restoreOwners(snapshot)
+	if pins := h.state.parts.Placement.Pins; len(pins) != 1 || pins[0].Node != "n2" {
+		t.Errorf("the pins are %+v", pins)
+	}
+}
+
+func TestUpgradedClusterKeepsItsLimits(t *testing.T) {
+	h := &history{t: t, state: New()}
+	h.must(Bootstrap{Cluster: testCluster, Settings: hostingCluster(t).state.Settings, Level: api.LivesLevel})
+	h.must(SetKind{Kind: api.KindPerKey})
+	h.must(ChangeLimits{api.Limits{Rate: "5/s"}.Set("acme")})
+	snapshot := h.state
+	h.must(ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: "1"}})
+	h.must(Level{Level: api.EveryLifeLevel})
+	h.restoreOwners(snapshot)
+	h.wantOfAcme(0, "")
 }

@@ -33,15 +33,11 @@ func (p *placement) check(s *State) error {
 	return nil
 }
 
-// restore leaves out the pins that a cluster with owners has removed since, because their keys may have been deleted.
+// restore keeps the cluster's own pins if it keeps its hosts and limits.
 func (p *placement) restore(t *txn, from *State, _ GenerationStart) {
-	own := *p
 	*p = from.parts.Placement
 	if t.before.hasOwners() && t.before.knowsKeysAsWellAs(from) {
-		p.removePins(t, func(pin Pin) bool {
-			_, isKept := own.find(pin.Key)
-			return !isKept
-		})
+		p.Pins = t.before.parts.Placement.Pins
 	}
 }
 

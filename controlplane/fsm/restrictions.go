@@ -107,7 +107,9 @@ func (c ResumeKeys) apply(t *txn) *api.Problem {
 		return problem
 	}
 	now, resumed := t.state.Clock, t.state.parts.Limits.resume(c.KeyResume)
-	resumed += countIf(t.state.parts.Owners.trust(t, c.Key))
+	if resumed == 0 { // whether its owner is in doubt shows only when no operator has suspended the key
+		resumed = countIf(t.state.parts.Owners.trust(t, c.Key))
+	}
 	keys := t.editKeys()
 	for i, record := range keys.Records {
 		if now < record.Until && (c.All || record.Key == c.Key) {

@@ -24,6 +24,8 @@ type txn struct {
 	oldSlots    map[ring.Slot][]ring.NodeIndex
 	oldEpochs   map[ring.Slot]ring.Epoch
 	oldSettings *api.Settings
+	// repeatsPast says that the command only repeats what a snapshot has missed. A later snapshot must still count as later.
+	repeatsPast bool
 
 	// These report which parts of the state are copies already; the others are shared with the state before.
 	ownNodes      bool

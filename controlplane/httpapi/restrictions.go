@@ -71,6 +71,9 @@ func (g *restrictionRoutes) resumeKeys(w http.ResponseWriter, r *http.Request) e
 	if problem := command.Validate(); problem != nil {
 		return problem
 	}
+	if problem := fsm.CheckOwner(g.replica.State(), command.Key); problem != nil && scopeOf(r) != nil { // only an operator may end a doubt
+		return problem
+	}
 	result, err := g.commands.propose(w, r, command)
 	if err != nil {
 		return err
