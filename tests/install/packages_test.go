@@ -40,10 +40,10 @@ func pack(t *testing.T, binary, units, version, path string) {
 	output(t, nfpm)
 }
 
-// section returns the blocks of code in a section of a page, in order.
+// section returns the blocks of code in a section of a page, in order. The page's title names the part before its sections.
 func section(t *testing.T, page, heading string) (blocks []string) {
 	t.Helper()
-	_, text, found := strings.Cut(readFile(t, filepath.Join("../../docs", page)), "\n## "+heading+"\n")
+	_, text, found := strings.Cut(readFile(t, filepath.Join("../../docs", page)), "# "+heading+"\n")
 	if !found {
 		t.Fatalf("%s has no section %s", page, heading)
 	}

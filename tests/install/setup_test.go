@@ -45,7 +45,7 @@ func TestSetup(t *testing.T) {
 		m.run(t, "echo 10.0.0.2 shop.acme.com acme.example.com >>/etc/hosts")
 	}
 	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --allow-deploy --allow-exec --package "+todaysPackage,
-		"pocketbase serve --http 127.0.0.1:{port} --dir {data}", notesCommand).Replace(section(t, "operating/install.md", "A new cluster")[0])
+		"pocketbase serve --http 127.0.0.1:{port} --dir {data}", notesCommand).Replace(section(t, "operating/install.md", "Installation")[0])
 	begun := time.Now()
 	first, rest, _ := strings.Cut(script, "stead setup apply\n")
 	l.run(t, first)
