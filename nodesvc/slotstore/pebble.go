@@ -165,6 +165,7 @@ func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 		Logger:                      sticky.PebbleLogger{Logger: logger, Failure: s.Error, Database: "the store"},
 		EventListener:               scrub.Listener(s.Error, "store"),
 	}
+	s.stalls.follow(options.EventListener)
 	if s.format.Owner != nil {
 		options.L0CompactionThreshold = filesMergeThreshold
 		options.L0StopWritesThreshold = filesStopThreshold

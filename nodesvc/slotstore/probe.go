@@ -23,6 +23,14 @@ type probes struct {
 	calls  atomic.Int64
 	writes atomic.Int64 // since the last probe, up to about busyWrites
 	done   atomic.Int64 // probes since the last write, or since Open
+
+	running atomic.Pointer[runningProbe]
+}
+
+// runningProbe is a write of ProbeSparingly. It outlasts the call while the store is busy.
+type runningProbe struct {
+	done chan struct{}
+	err  error
 }
 
 func (p *probes) noteWrite() {
@@ -66,10 +74,25 @@ func (s *Store) Probe(context.Context) (err error) {
 
 // ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has few other writes,
 // most calls write nothing, and only report whether the store has failed.
+// A store whose writes wait for its own merges passes as long as those go on.
 func (s *Store) ProbeSparingly(ctx context.Context) error {
-	isDue := s.probes.count()
-	if !isDue {
-		return s.checkUnbroken()
+	probe := s.probes.running.Load()
+	if probe == nil && s.probes.count() {
+		probe = s.startProbe(ctx)
 	}
-	return s.Probe(ctx)
+	if probe != nil && s.awaitUnlessBusy(probe.done) {
+		return probe.err
+	}
+	return s.checkUnbroken()
+}
+
+func (s *Store) startProbe(ctx context.Context) *runningProbe {
+	probe := &runningProbe{done: make(chan struct{})}
+	s.probes.running.Store(probe)
+	go func() { // Close waits for it
+		probe.err = s.Probe(ctx)
+		s.probes.running.CompareAndSwap(probe, nil)
+		close(probe.done)
+	}()
+	return probe
 }

@@ -86,6 +86,7 @@ type Store struct {
 	purger       *scrub.Purger
 	deletions    deletions
 	probes       probes
+	stalls       stalls
 	isScratch    bool
 	losses       sync.Map // api.Slot → loss
 }
@@ -229,6 +230,9 @@ func (s *Store) Close() error {
 	s.stopWork()
 	if s.Err() != nil && !s.isScratch { // the process continues without a scratch store
 		return nil
+	}
+	if probe := s.probes.running.Load(); probe != nil {
+		<-probe.done
 	}
 	return s.close()
 }

@@ -29,7 +29,6 @@ const (
 	// An awake tenant gets a request every sizingInterval, and one in sizingWriteShare is a write.
 	sizingInterval   = 2 * time.Second
 	sizingWriteShare = 5
-	sizingCreations  = 2 // at a time: more would keep both cores and the disk so busy that a node may count as down
 	sizingRecords    = "/api/collections/notes/records"
 	sizingDomain     = ".localhost"
 )
@@ -109,10 +108,7 @@ func installPocketBase(t *testing.T, program, dir string) {
 func (r perKeyRun) growTo(tenants int) {
 	existing := r.tenants
 	r.tenants = tenants
-	turns := make(chan struct{}, sizingCreations)
 	r.forEachTenantAfter(existing, "tenants to create", func(key string) {
-		turns <- struct{}{}
-		defer func() { <-turns }()
 		r.change(http.MethodPut, sidecar.KeyPath, key)
 	})
 }
