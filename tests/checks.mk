@@ -10,6 +10,9 @@ TWIN_TIME ?= 5m
 .PHONY: images debian-kernel bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
 .PHONY: twin-mutants audit-mutants damage damage-mutants fuzz
 
+# .ci/tools installs rclone there if Debian's is too old.
+ordinary images test-install: export PATH := $(CURDIR)/bin/rclone/only:$(PATH)
+
 ordinary: ORDINARY_BINARY ?= $(STEAD_TEST_BINARY)
 ordinary: ## programs that others wrote, without a fault: fails on any warning, and prints the costs; ORDINARY_TIME (4m), root on Linux
 	@cd tests/ordinary && STEAD_TEST_BINARY='$(abspath $(ORDINARY_BINARY))' go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 \
@@ -43,8 +46,8 @@ units: ## the units of docs/systemd under a systemd of their own, with each faul
 kubernetes: ## the Helm chart, whose pods run as processes: a part of e2e, about a minute; root on Linux, and Helm
 	@go test -tags $(TAGS),e2e -count=1 -v -timeout 10m ./tests/kubernetes
 
-test-install: ## the packages on three Debian machines, the image, and the module: a part of e2e, about ten minutes, root on Linux
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 30m ./tests/install $(INSTALL_FLAGS)
+test-install: ## the packages on three Debian machines, the image, and the module: a part of e2e, about twenty minutes, root on Linux
+	@go test -tags $(TAGS),e2e -count=1 -v -timeout 45m ./tests/install $(INSTALL_FLAGS)
 
 conformance: ## the same requests through a proxy and by the client libraries, also under faults: a part of e2e, about two minutes
 	@go test -tags $(TAGS),e2e -count=1 -v -timeout 20m -run '^TestConformance' ./tests/e2e

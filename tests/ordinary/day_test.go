@@ -43,8 +43,7 @@ type programCopy struct {
 	client *client
 }
 
-func newDay(t *testing.T, p program, binary string, r *result) *day {
-	shared := p.share(t)
+func newDay(t *testing.T, p program, shared, binary string, image *repository, r *result) *day {
 	d := &day{
 		t:       t,
 		program: p,
@@ -54,7 +53,7 @@ func newDay(t *testing.T, p program, binary string, r *result) *day {
 		notes:   make(map[int]string),
 		step:    "install",
 	}
-	d.site, _ = startSite(t, p, shared, binary)
+	d.site = startSite(t, p, shared, binary, image)
 	d.addCopy(d.alone, func(err error) { t.Fatalf("the program fails without Stead: %s: %v", d.step, err) })
 	d.siteClient = d.addCopy(d.site, func(err error) {
 		t.Logf("%s: %s: %v", p.name, d.step, err) // the report may be an hour away

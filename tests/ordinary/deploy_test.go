@@ -40,15 +40,23 @@ type repository struct {
 	registry *tinyimage.Registry
 	login    string   // the variable for stead deploy
 	layers   [][]byte // that all versions have
+	first    string   // the reference of the first version
 }
 
+// newRepository builds and pushes the first version. It returns nil for a program without an image.
 func newRepository(t *testing.T, p program, shared string) *repository {
+	if p.image == nil {
+		return nil
+	}
+	foundingTurn.Lock()
+	defer foundingTurn.Unlock()
 	b := images.NewBuilder(t)
 	p.image.build(b)
 	b.EndLayer()
 	b.CopyTo(shared, imageShared)
 	r := &repository{t: t, program: p, registry: tinyimage.StartRegistry(t), layers: b.Layers()}
 	r.login = "DOCKER_CONFIG=" + tinyimage.DockerConfig(t, r.registry.Address, tinyimage.Password)
+	r.first = r.push(1)
 	return r
 }
 
@@ -63,10 +71,10 @@ func (r *repository) push(version int) string {
 	return reference
 }
 
-// deploy pushes and deploys the first version, and gives it to new keys.
+// deploy deploys the first version, and gives it to new keys.
 func (s *site) deploy(r *repository) {
 	s.image, s.variables = r.program.image, []string{r.login}
-	args := []string{"deploy", programName, "--image", r.push(1)}
+	args := []string{"deploy", programName, "--image", r.first}
 	if r.program.health != "" {
 		args = append(args, "--health", r.program.health)
 	}

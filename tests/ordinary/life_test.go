@@ -48,7 +48,9 @@ type life struct {
 
 func newLife(t *testing.T, p program, binary string) *life {
 	l := &life{random: rand.New(rand.NewPCG(1, 1)), notes: make(map[int]string)}
-	l.site, l.repository = startSite(t, p, p.share(t), binary)
+	shared := p.share(t)
+	l.repository = newRepository(t, p, shared)
+	l.site = startSite(t, p, shared, binary, l.repository)
 	l.client = &client{host: l.site, fail: func(err error) { l.failures = append(l.failures, err) }, header: make(http.Header)}
 	l.user = p.newUser(l.client)
 	return l

@@ -49,20 +49,27 @@ func TestOrdinaryDay(t *testing.T) {
 }
 
 func runDays(t *testing.T, chosen []program, binary string) (results []*result) {
-	var days sync.WaitGroup
+	var days, builds sync.WaitGroup
+	builds.Add(len(chosen))
 	for i, p := range chosen {
 		r := &result{program: p.name}
 		results = append(results, r)
 		// The days mostly wait, so -parallel does not limit them.
 		days.Go(func() {
+			built := sync.OnceFunc(builds.Done)
+			defer built() // also if the build fails, or -run leaves the program out
 			t.Run(p.name, func(t *testing.T) {
 				// This cleanup runs last. An earlier failure would make each process print the end of its log.
 				t.Cleanup(func() { r.complaints.report(t, p.name) })
+				shared := p.share(t)
+				image := newRepository(t, p, shared)
+				built()
+				builds.Wait() // a build takes both cores, and must not delay the heartbeats of another program's cluster
 				if *timeFlag > roundTime {
 					// All clusters share one machine. If their rounds began together, heartbeats would wait for its CPU.
 					time.Sleep(roundTime * time.Duration(i) / time.Duration(len(chosen)))
 				}
-				newDay(t, p, binary, r).run()
+				newDay(t, p, shared, binary, image, r).run()
 			})
 		})
 	}

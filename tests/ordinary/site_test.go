@@ -36,11 +36,11 @@ type site struct {
 	founding        map[*cluster.Process]cost // what each process has cost before the key existed
 }
 
-// foundingTurn lets one cluster start at a time. A start takes much CPU, and several would make members miss their deadlines.
+// foundingTurn lets one cluster start, or one image be built, at a time. Several would take so much CPU that members miss their deadlines.
 var foundingTurn sync.Mutex
 
-// startSite also returns the repository of a program with an image.
-func startSite(t *testing.T, p program, shared, binary string) (*site, *repository) {
+// startSite deploys the program from a repository, if it has an image.
+func startSite(t *testing.T, p program, shared, binary string, r *repository) *site {
 	foundingTurn.Lock()
 	defer foundingTurn.Unlock()
 	s := &site{t: t, binary: binary, shared: shared, archive: t.TempDir(), savesLate: p.savesLate, founding: make(map[*cluster.Process]cost)}
@@ -54,16 +54,14 @@ func startSite(t *testing.T, p program, shared, binary string) (*site, *reposito
 	}
 	s.Settle()
 	s.mustStead("archive", "enable", "file://"+s.archive)
-	var r *repository
 	if p.image != nil {
-		r = newRepository(t, p, shared)
 		s.deploy(r)
 	}
 	for _, process := range processes {
 		s.founding[process] = costOfProcess(t, process.PID())
 	}
 	s.mustStead("keys", "create", key)
-	return s, r
+	return s
 }
 
 // found starts new members and nodes.
