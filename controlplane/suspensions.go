@@ -3,11 +3,16 @@ package controlplane
 import (
 	"context"
 	"time"
+
+	"github.com/stead-io/stead/api"
 )
 
 const (
 	// stallMax is how long this process may be suspended before the timeouts of all nodes are restarted.
 	stallMax = time.Second
+	// proxyStallMax is the same for proxies, whose timeout is shorter. After a longer suspension, a proxy that sends each beat on
+	// time can seem to be down.
+	proxyStallMax = api.ProxyDownAfter - api.ProxyBeatInterval
 	// stallGrace is how long the leader waits for beats after a round of tasks that took longer than stallMax. What has delayed its
 	// disk may have delayed those of the nodes too.
 	stallGrace = 500 * time.Millisecond
@@ -22,14 +27,17 @@ func (l *leader) watchSuspensions(ctx context.Context) {
 	}
 }
 
-// noticeSuspension restarts all timeouts if this process has not run for stallMax. It returns the time of its check.
+// noticeSuspension restarts the timeouts that may have ended only because this process has not run. It returns the time of its check.
 func (l *leader) noticeSuspension() time.Time {
 	l.awakeMu.Lock()
 	defer l.awakeMu.Unlock()
 	now := time.Now()
-	if stalled := now.Sub(l.awake); stalled > stallMax {
+	switch stalled := now.Sub(l.awake); {
+	case stalled > stallMax:
 		l.logger.Warn("this process was suspended; the timeouts of all nodes start again", "for", stalled.String())
 		l.trackers.restart(now)
+	case stalled > proxyStallMax:
+		l.trackers.restartProxies(now)
 	}
 	l.awake = now
 	return now

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stead-io/stead/api"
 )
 
 // TestSlowCommitIsNoSuspension: a long round of tasks restarts the nodes' timeouts only if nothing else has run meanwhile.
@@ -25,4 +27,31 @@ func TestSlowCommitIsNoSuspension(t *testing.T) {
 	}
 	f(true, round)
 	f(false, 0)
+}
+
+// TestShortSuspensionBlamesNoProxy: the leader could not receive beats, so their absence proves nothing.
+func TestShortSuspensionBlamesNoProxy(t *testing.T) {
+	const silence = api.ProxyDownAfter + 100*time.Millisecond
+	f := func(suspended time.Duration, want string) {
+		synctest.Test(t, func(t *testing.T) {
+			l := &leader{logger: slog.New(slog.DiscardHandler), awake: time.Now()}
+			l.trackers = newTrackers(1, nil, time.Now())
+			proxies := l.trackers.proxies
+			if problem := proxies.RecordBeat("p1", api.ProxyBeat{Address: "10.0.0.1:80"}, time.Now()); problem != nil {
+				t.Fatal(problem)
+			}
+			proxies.RosterChanged(time.Now())
+			for range (silence - suspended) / taskInterval {
+				time.Sleep(taskInterval)
+				l.noticeSuspension()
+			}
+			time.Sleep(suspended)
+			if got := proxies.Roster(l.noticeSuspension())[0].Status; got != want {
+				t.Errorf("after a suspension of %v, the proxy is %s, want %s", suspended, got, want)
+			}
+		})
+	}
+	f(0, api.ProxyDown)
+	f(600*time.Millisecond, api.ProxyUp)
+	f(silence, api.ProxyUp)
 }

@@ -44,6 +44,13 @@ func (t *trackers) restart(now time.Time) {
 	t.since = now
 }
 
+// restartProxies restarts only the timeouts of proxies.
+func (t *trackers) restartProxies(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.proxies.ResetTimers(now)
+}
+
 // leadingFor is how long nodes have had to send a beat to this leader.
 func (t *trackers) leadingFor(now time.Time) time.Duration {
 	t.mu.Lock()
