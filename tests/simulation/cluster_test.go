@@ -31,6 +31,8 @@ type scenario struct {
 	Length   time.Duration // duration of the faults, in simulated time
 	// Restores adds a restore of the control plane, which a short run would often lack.
 	Restores bool `json:",omitempty"`
+	// Elects adds an election, for the same reason.
+	Elects bool `json:",omitempty"`
 	// Forgetful disks lose everything at a crash. The protocol does not tolerate that, so the run must fail.
 	Forgetful bool `json:",omitempty"`
 	// TrustsDisks keeps nodes from reporting marks, so a run with an older disk must fail.

@@ -48,7 +48,7 @@ var clusterFaults = []fault{
 	{"change weight", 4, (*nemesis).changeWeight},
 	{"change replicas", 4, (*nemesis).changeReplicas},
 	{"reset connections", 4, (*nemesis).resetSome},
-	{"election", 2, func(n *nemesis) { n.controlPlane.dropLeader() }},
+	{"election", 2, (*nemesis).dropLeader},
 	{"pause of a member", 3, (*nemesis).pauseMember},
 	{"hung disk of a member", 1, (*nemesis).hangMemberDisk},
 	{"replaced member", 1, (*nemesis).replaceMember},
@@ -84,17 +84,20 @@ func (c *cluster) injectFaults() {
 		making.Go(c.injectBucketFaults)
 	}
 	if c.scenario.Restores {
-		making.Go(c.restoreOnce)
+		making.Go(func() { c.injectOnce(c.scenario.Length/2, (*nemesis).restore) })
+	}
+	if c.scenario.Elects {
+		making.Go(func() { c.injectOnce(c.scenario.Length/4, (*nemesis).dropLeader) })
 	}
 	making.Wait()
 }
 
-// restoreOnce restores the control plane halfway through the run, between two other faults of the cluster.
-func (c *cluster) restoreOnce() {
-	time.Sleep(c.scenario.Length / 2)
+// injectOnce injects a fault after a delay, between two other faults of the cluster. The fault gets no random numbers.
+func (c *cluster) injectOnce(delay time.Duration, inject func(*nemesis)) {
+	time.Sleep(delay)
 	if until(c.scenario.Length, c.disturbing.TryLock) {
 		defer c.disturbing.Unlock()
-		(&nemesis{cluster: c}).restore()
+		inject(&nemesis{cluster: c})
 	}
 }
 
@@ -220,6 +223,8 @@ func (c *cluster) leaveTogether() {
 	}
 	leaving.Wait()
 }
+
+func (n *nemesis) dropLeader() { n.controlPlane.dropLeader() }
 
 func (n *nemesis) resetSome() {
 	for range 1 + n.random.IntN(5) {

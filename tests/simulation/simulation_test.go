@@ -116,6 +116,7 @@ func defaultScenarios() []scenario {
 	scenarios := slices.Clone(shortScenarios)
 	for i := range scenarios {
 		scenarios[i].Length = shortLength
+		scenarios[i].Elects = true
 	}
 	return scenarios
 }
