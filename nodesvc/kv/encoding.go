@@ -115,8 +115,9 @@ func expiryKey(number uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{partExpiry}, number)
 }
 
-// appendEntryHead encodes an entry without its value, which follows.
-func appendEntryHead(dst []byte, entry Entry) []byte {
+// entryHead encodes an entry without its value, which follows.
+func entryHead(entry Entry) []byte {
+	dst := make([]byte, 0, entryHeadSize+len(entry.ContentType))
 	dst = appendVersion(append(dst, recordForm), entry.Version)
 	dst = append(dst, byte(len(entry.ContentType)))
 	return append(dst, entry.ContentType...)

@@ -23,7 +23,7 @@ func TestLayout(t *testing.T) {
 	header := make([]byte, headerSize)
 	slotHeader{clock: 2, first: 3, next: 4}.put(header)
 	run("a header", header, "0000000000000002"+"0000000000000003"+"0000000000000004")
-	run("an entry", append(appendEntryHead(nil, Entry{Version: Version{Writer: 1, Number: 2}, ContentType: "a/b"}), "value"...),
+	run("an entry", append(entryHead(Entry{Version: Version{Writer: 1, Number: 2}, ContentType: "a/b"}), "value"...),
 		"01"+"0000000000000001"+"0000000000000002"+"03"+"612f62"+"76616c7565")
 	run("a result", storedResult{number: 3, fingerprint: hash, writeResult: writeResult{deleted, Version{1, 2}}}.append(nil),
 		"01"+"0000000000000003"+"aa0000000000000000000000000000bb"+"03"+"0000000000000001"+"0000000000000002")
@@ -49,12 +49,12 @@ func FuzzRecord(f *testing.F) {
 // So does every stored value.
 func FuzzStored(f *testing.F) {
 	f.Add(storedResult{number: 3, writeResult: writeResult{deleted, Version{1, 2}}}.append(nil))
-	f.Add(append(appendEntryHead(nil, Entry{ContentType: "text/plain"}), "value"...))
+	f.Add(append(entryHead(Entry{ContentType: "text/plain"}), "value"...))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if a, err := decodeResult(raw); err == nil && !bytes.Equal(a.append(nil), raw) {
 			t.Fatalf("%x was read as %+v", raw, a)
 		}
-		if entry, err := readEntry(raw); err == nil && !bytes.Equal(append(appendEntryHead(nil, entry), entry.Value...), raw) {
+		if entry, err := readEntry(raw); err == nil && !bytes.Equal(append(entryHead(entry), entry.Value...), raw) {
 			t.Fatalf("%x was read as %+v", raw, entry)
 		}
 	})

@@ -76,7 +76,7 @@ func (s *store) splitImage(at Place, image *imageReader, stage func([]byte) bool
 			return nil, api.NewProblem(api.CodeInvalid, "the source has entries that are named after both keys, and their copies would have the same name")
 		}
 		entry.Version = s.versions.next()
-		head := appendEntryHead(nil, entry)
+		head := entryHead(entry)
 		size := 2 + len(name) + 4 + len(head) + len(entry.Value)
 		if total += size + len(at.Key); total > copySizeMax {
 			return nil, api.NewProblem(api.CodeTooLarge, "the key-value store copies keys of at most %d MiB", copySizeMax>>20)

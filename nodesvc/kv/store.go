@@ -112,6 +112,6 @@ func applyToEntry(batch *slotstore.Batch, r record) {
 	if r.outcome == deleted {
 		batch.Delete(entryKey(r.at))
 	} else {
-		batch.Set(entryKey(r.at), appendEntryHead(nil, r.entry), r.entry.Value)
+		batch.Set(entryKey(r.at), entryHead(r.entry), r.entry.Value)
 	}
 }

@@ -73,7 +73,11 @@ func (q *workQueue) pop() *slot {
 		return nil
 	}
 	s := q.slots[0]
-	q.slots = q.slots[1:]
+	if len(q.slots) == 1 {
+		q.slots = q.slots[:0] // the next push needs no new memory
+	} else {
+		q.slots = q.slots[1:]
+	}
 	q.states[s.number] = workBusy
 	q.busy++
 	return s
