@@ -3,6 +3,7 @@ package scrub
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -46,10 +47,14 @@ func (p *pacedFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error)
 // OpenUncached opens a file whose reads reach the disk.
 func OpenUncached(files FS, path string, options ...vfs.OpenOption) (File, error) {
 	file, err := files.Open(path, options...)
-	if err == nil {
-		dropCache(file)
+	if err != nil {
+		return nil, err
 	}
-	return file, err
+	dropCache(file)
+	if strings.HasSuffix(path, logSuffix) {
+		cacheByPage(file)
+	}
+	return file, nil
 }
 
 // read reads every block of a file. Pebble's readers verify the checksums.

@@ -15,6 +15,14 @@ func dropCache(file vfs.File) {
 	}
 }
 
+// cacheByPage turns off reading ahead, for a file that Pebble still writes. Linux caches what it reads ahead in units of up to 2 MiB, and
+// each later sync of a small record would count as a write of its whole unit.
+func cacheByPage(file vfs.File) {
+	if fd := file.Fd(); fd != vfs.InvalidFd {
+		_ = unix.Fadvise(int(fd), 0, 0, unix.FADV_RANDOM) // only advice
+	}
+}
+
 // mappedRoom is how many bytes a mappedFile reserves at first.
 const mappedRoom = 256 << 10
 

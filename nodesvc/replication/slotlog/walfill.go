@@ -15,9 +15,11 @@ const (
 	unsyncedMax = 32 << 10  // bytes since the last sync; with more, to write everything twice would cost more than it saves
 )
 
-// zeros are written a page at a time. Linux caches a larger write in larger units, and each later sync of a small record counts as a write
-// of its whole unit.
-var zeros [4 << 10]byte
+// pageSize is how many bytes a log grows by at once. Linux caches a larger write in larger units, and each later sync of a small record
+// counts as a write of its whole unit, also after Pebble has begun to use the file again.
+const pageSize = 4 << 10
+
+var zeros [pageSize]byte
 
 // fillingFS is a file system that does so for write-ahead logs.
 type fillingFS struct{ vfs.FS }
@@ -55,9 +57,16 @@ type filledFile struct {
 }
 
 // Write implements io.Writer.
-func (f *filledFile) Write(p []byte) (int, error) {
-	n, err := f.File.Write(p)
-	f.written += int64(n)
+func (f *filledFile) Write(data []byte) (n int, err error) {
+	for n < len(data) && err == nil {
+		restOfFile := f.size - f.written
+		restOfPage := pageSize - f.written%pageSize
+		end := min(len(data), n+int(max(restOfFile, restOfPage)))
+		var part int
+		part, err = f.File.Write(data[n:end])
+		n += part
+		f.written += int64(part)
+	}
 	return n, err
 }
 
@@ -74,9 +83,8 @@ func (f *filledFile) SyncData() error {
 
 // fillTo writes zeros from the end of the log until the file has a size.
 func (f *filledFile) fillTo(size int64) error {
-	const step = int64(len(zeros))
-	for at := f.written; at < size; at += step {
-		if _, err := f.WriteAt(zeros[:min(step, size-at)], at); err != nil {
+	for at := f.written; at < size; at += pageSize {
+		if _, err := f.WriteAt(zeros[:min(pageSize, size-at)], at); err != nil {
 			return err
 		}
 	}
