@@ -62,6 +62,7 @@ func (d *Directory) dropDatabase(name string) {
 		d.closeDatabase(db)
 		d.mu.Lock()
 		delete(d.databases, name)
+		delete(d.unlinked, name)
 		d.mu.Unlock()
 		d.markBesides(name)
 	}

@@ -111,7 +111,8 @@ func (c *cut) isDeleted(old dirstore.Entry) bool {
 // judgeDeletion reports whether a deleted path is retained. The error is a site.Refusal.
 func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
 	isMadeAgain := c.kindAt(old.Path).HasContent()
-	facts := c.deletionFacts(old, c.inUse[old.Path] && !isMadeAgain)
+	wasOpen := c.inUse[old.Path] || c.taken[old.Path]&markLeftOpen != 0
+	facts := c.deletionFacts(old, wasOpen && !isMadeAgain)
 	if c.writers[old.Path+"-wal"] != nil && !isMadeAgain {
 		facts.Use = verdict.Logging
 	}

@@ -352,6 +352,27 @@ func TestRequestFailsOnDeletedDatabase(t *testing.T) {
 	p.wantStoreWins(err)
 }
 
+// TestRequestPrecedesTheCut after a deletion. Only a database that was still open at the request returns.
+func TestRequestPrecedesTheCut(t *testing.T) {
+	for _, isLeftOpen := range []bool{true, false} {
+		p := newPair(t)
+		db := connect(t, p.at("a.db"), insertRow)
+		p.cut()
+		check(t, os.Remove(p.at("a.db")))
+		if !isLeftOpen {
+			_ = db.Close()
+		}
+		p.AddRequests(1)
+		_ = db.Close()
+		if isLeftOpen {
+			p.wantStoreWins(p.tryCut())
+		} else {
+			p.wantReplicated()
+			p.wantDeleted("a.db")
+		}
+	}
+}
+
 // TestOpenDatabaseIsExchanged file by file, as in a restore of PocketBase. A cut may begin after each step, and the program goes on if it waits.
 func TestOpenDatabaseIsExchanged(t *testing.T) {
 	for _, suffixes := range [][]string{{"", "-shm", "-wal"}, {"-wal", "-shm", ""}} {

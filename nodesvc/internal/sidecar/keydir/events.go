@@ -30,6 +30,7 @@ const (
 	markLost        // events are missing, here and below
 	markUnlinked    // it was deleted under a key's own program
 	markUnrequested // it has left its path under a key's own program, while no request was waiting
+	markLeftOpen    // it is a database that was deleted then, and was still open when the next request entered
 
 	markChanged = markAttributes | markWritten | markNamed | markLost
 )
@@ -41,13 +42,15 @@ const versionPending = math.MaxUint64
 type events struct {
 	changed, written chan struct{}
 
-	// Events are handled with the lock of the watches, so none of their methods is called with this one, nor one of a dbfile.File.
+	// Events are handled with the lock of the watches, so none of their methods is called with this one, nor one of a dbfile.File
+	// that takes a lock.
 	mu         sync.Mutex
 	marks      map[string]mark
 	databases  map[string]*database
-	version    uint64 // of the index in the store
-	requests   int    // that wait for their responses
-	unanswered string // the last path that has changed while there were none
+	unlinked   map[string]*database // those that were deleted since the last request has left
+	version    uint64               // of the index in the store
+	requests   int                  // that wait for their responses
+	unanswered string               // the last path that has changed while there were none
 	changedAt  time.Time
 	flow       flow
 }
@@ -55,7 +58,7 @@ type events struct {
 func newEvents(version uint64) events {
 	return events{
 		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark),
-		databases: make(map[string]*database), version: version,
+		databases: make(map[string]*database), unlinked: make(map[string]*database), version: version,
 	}
 }
 
@@ -79,6 +82,18 @@ func (d *Directory) AddRequests(count int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.requests += count
+	d.noteLeftOpen()
+}
+
+// noteLeftOpen marks the deleted databases that are still open. A request may fail on one and close it, before a cut has looked.
+// The Directory is locked.
+func (d *Directory) noteLeftOpen() {
+	for name, db := range d.unlinked {
+		if db.file != nil && db.file.IsOpenElsewhere() {
+			d.marks[name] |= markLeftOpen
+		}
+	}
+	clear(d.unlinked)
 }
 
 func (d *Directory) hasRequests() bool {
@@ -171,6 +186,9 @@ func (d *Directory) noteUnlinked(name string) {
 		return
 	}
 	d.marks[name] |= markUnlinked | markNamed
+	if db := d.databases[name]; db != nil && d.requests == 0 {
+		d.unlinked[name] = db
+	}
 }
 
 func notify(to chan struct{}) {
