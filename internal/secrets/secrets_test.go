@@ -123,6 +123,19 @@ func TestSecretsAreFoundInAnyFile(t *testing.T) {
 	}
 }
 
+// TestLineBeginsWithPlus: that is a digit of the key, also in a program that joins its strings with the same sign.
+func TestLineBeginsWithPlus(t *testing.T) {
+	var text string
+	for !strings.Contains(text, "\n+") {
+		text = keyText(must(ecdsa.ParseRawPrivateKey(elliptic.P256(), secrets.New())))
+	}
+	for way, save := range savings {
+		if foundIn(t, map[string]string{"notes": save(text)}) == "" {
+			t.Errorf("not found %s", way)
+		}
+	}
+}
+
 func TestSecretsAreFoundAtAnyOffset(t *testing.T) {
 	for offset := range 200 {
 		before := strings.Repeat("ab c", 50)[:offset]
