@@ -370,7 +370,9 @@ func TestJobFailsNoRequest(t *testing.T) {
 func TestOwnRemovalIsNoJob(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	c.move("ann", true)
-	c.there.succeed("ann", c.there.adding("ann.db"))
+	for range 3 { // more rows than the request adds: the key's node would accept a file that equals its own
+		c.there.succeed("ann", c.there.adding("ann.db"))
+	}
 	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	check(t, os.WriteFile(c.here.path("ann.db"), nil, 0o600), os.Remove(c.here.path("ann.db")))
