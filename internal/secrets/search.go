@@ -53,7 +53,7 @@ var scalarPrefix = []byte{2, 1, 1, 4, Size}
 
 // pemFiller is what may stand between the digits of a PEM block, also in YAML, in a comment, or in the strings of a program.
 // A plus joins two strings only if no digit follows it.
-var pemFiller = regexp.MustCompile(`\\[nr]|["']\s*\+[\s\\"']|[^A-Za-z0-9+/=]`)
+var pemFiller = regexp.MustCompile(`\\[nr]|["']\s*\+[^A-Za-z0-9+/=]|[^A-Za-z0-9+/=]`)
 
 // pemKey also matches a key in a string of JSON, but no program that only knows the heading.
 var pemKey = regexp.MustCompile(`PRIVATE KEY-----(\s|\\[rn])+[A-Za-z0-9+/]{40}`)

@@ -21,7 +21,7 @@ const pageSize = 4 << 10
 
 var zeros [pageSize]byte
 
-// fillingFS is a file system that does so for write-ahead logs.
+// fillingFS is a file system whose write-ahead logs are filled with zeros ahead of their end.
 type fillingFS struct{ vfs.FS }
 
 // Unwrap implements vfs.FS.
@@ -56,7 +56,7 @@ type filledFile struct {
 	size            int64 // of the file, unless written is more
 }
 
-// Write implements io.Writer.
+// Write implements io.Writer. Beyond the end of the file, it writes a page at a time.
 func (f *filledFile) Write(data []byte) (n int, err error) {
 	for n < len(data) && err == nil {
 		restOfFile := f.size - f.written
