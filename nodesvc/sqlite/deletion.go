@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -47,7 +48,7 @@ type deletion struct {
 // noteDeletion adds a database that the store has to the wave. The Replicator is locked.
 func (d *database) noteDeletion() {
 	r, k, now := d.replicator, d.key, time.Now()
-	if r.wave == nil || r.wave.isOver || now.Sub(r.wave.end) > waveWait {
+	if !r.wave.isOpen() {
 		r.wave = &wave{began: now, deleted: make(map[string]deletion)}
 	}
 	w := r.wave
@@ -61,6 +62,11 @@ func (d *database) noteDeletion() {
 	if w.extend(now); !w.strayedAt.IsZero() && k.phase == keyAwake { // the next request would make another file
 		k.phase = keyPlaced
 	}
+}
+
+// isOpen reports whether the next deletion joins the wave, which may be nil.
+func (w *wave) isOpen() bool {
+	return w != nil && !w.isOver && time.Since(w.end) <= waveWait
 }
 
 // extend sets the end of the wave after a deletion. Those that requests explain do not keep it going for long.
@@ -93,11 +99,15 @@ func (d *database) isStray() bool {
 
 // awaitWave returns the wave of the database's deletion when that is over, or nil if the sidecar has removed the file.
 func (d *database) awaitWave() (*wave, error) {
-	r := d.replicator
+	return d.replicator.awaitEnd(func() *wave { return d.wave })
+}
+
+// awaitEnd returns a wave when it is over. It calls current, which may return nil, with the Replicator locked.
+func (r *Replicator) awaitEnd(current func() *wave) (*wave, error) {
 	for {
 		r.tree.Verify()
 		r.mu.Lock()
-		w, rest := d.wave, time.Duration(0)
+		w, rest := current(), time.Duration(0)
 		if w != nil && !w.isOver {
 			rest = time.Until(w.end)
 			w.isOver = rest <= 0
@@ -110,6 +120,37 @@ func (d *database) awaitWave() (*wave, error) {
 		}
 		time.Sleep(min(rest, quietStray))
 	}
+}
+
+// awaitWaveIfLast keeps a request out of the service while a wave with strays has left only the databases of its key.
+// If the request replaced those during the wave, check would take the wave for rm.
+func (k *keyFiles) awaitWaveIfLast() {
+	r := k.replicator
+	r.mu.Lock()
+	w := r.wave
+	hasStrays := w.isOpen() && !w.strayedAt.IsZero()
+	r.mu.Unlock()
+	if !hasStrays || len(r.ledger.ofKey(k.slot.number, k.key)) == 0 || r.hasSurvivor(w, k.key) {
+		return
+	}
+	_, _ = r.awaitEnd(func() *wave { return w }) // a wave that goes on is no reason to refuse the request
+}
+
+// hasSurvivor reports whether the node serves a database that the store has, and that a wave has not deleted. It leaves a key out, or nil.
+func (r *Replicator) hasSurvivor(w *wave, exceptKey []byte) bool {
+	for name, e := range r.ledger.all() {
+		_, isServed := r.node.Epoch(name.Slot)
+		if !isServed || e.version == 0 || bytes.Equal(name.Key, exceptKey) {
+			continue
+		}
+		r.mu.Lock()
+		_, isDeleted := w.deleted[r.config.Pattern.path(name.Slot, name.Key, name.File)]
+		r.mu.Unlock()
+		if !isDeleted {
+			return true
+		}
+	}
+	return false
 }
 
 // judgeDeletion decides about a database that has left its path, whether or not another file has taken its place. The error is
@@ -141,10 +182,10 @@ func (d *database) judgeDeletion() error {
 // check looks at the directory after a wave with strays. If every database is gone and a request has made one again, that has kept rm
 // from removing the directory: all are put back.
 func (r *Replicator) check(w *wave) {
-	orphans := r.findOrphans(func(f func(keystate.Name, entry)) {
+	orphans := r.findOrphans(func(yield func(keystate.Name, entry) bool) {
 		for _, deleted := range w.deleted {
-			if e, isKnown := r.ledger.get(deleted.name); isKnown {
-				f(deleted.name, e)
+			if e, isKnown := r.ledger.get(deleted.name); isKnown && !yield(deleted.name, e) {
+				return
 			}
 		}
 	})
@@ -152,13 +193,7 @@ func (r *Replicator) check(w *wave) {
 		stamp, err := dbfile.StampOf(path)
 		return err == nil && (stamp.Size == 0 || w.deleted[path].isInUse)
 	})
-	if isLoss {
-		r.ledger.each(func(name keystate.Name, e entry) {
-			_, isDeleted := w.deleted[r.config.Pattern.path(name.Slot, name.Key, name.File)]
-			_, isServed := r.node.Epoch(name.Slot)
-			isLoss = isLoss && (isDeleted || !isServed || e.version == 0)
-		})
-	}
+	isLoss = isLoss && !r.hasSurvivor(w, nil)
 	if isLoss {
 		r.rootLost()
 	}

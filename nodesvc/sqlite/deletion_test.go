@@ -91,6 +91,20 @@ func TestRequestAfterDeletion(t *testing.T) {
 	c.here.wantNoWarnings()
 }
 
+// TestRequestReplacesLastDatabase: a job has just deleted the node's only other database. Together they are no rm.
+func TestRequestReplacesLastDatabase(t *testing.T) {
+	c, keys := newTenants(t, 2)
+	c.here.succeed(keys[1], c.here.adding(keys[1]+".db"))
+	c.here.removeAll(keys[:1])
+	c.here.succeed(keys[1], func() {
+		c.here.removeAll(keys[1:])
+		addRow(t, c.here.path(keys[1]+".db"))
+	})
+	c.wantReplicated(keys[0], 0)
+	c.wantReplicated(keys[1], 1)
+	c.here.wantNoWarnings()
+}
+
 // TestDeletionInRequestHardlyWaits, also if one follows another.
 func TestDeletionInRequestHardlyWaits(t *testing.T) {
 	c, keys := newTenants(t, 3)
@@ -155,7 +169,7 @@ func TestInodeIsUsedAgain(t *testing.T) {
 	service := exec.CommandContext(t.Context(), "sleep", "60")
 	service.Stdin = file
 	check(t, service.Start(), file.Close())
-	orphans := c.here.findOrphans(c.here.ledger.each)
+	orphans := c.here.findOrphans(c.here.ledger.all())
 	check(t, service.Process.Kill())
 	if _ = service.Wait(); len(orphans) > 0 { // it was killed
 		t.Errorf("%+v", orphans)

@@ -234,12 +234,12 @@ func (r *Replicator) overflowed() {
 	r.mu.Unlock()
 	r.logger.Info("the service has written faster than its writes could be noted; all of its files are looked at")
 	recent := time.Now().Add(-stampStep).UnixNano()
-	r.ledger.each(func(name keystate.Name, e entry) {
+	for name, e := range r.ledger.all() {
 		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
 		if stamp, err := dbfile.StampOf(path); err != nil || stamp != e.mark.Stamp || max(stamp.Written, stamp.LogWritten) > recent {
 			paths = append(paths, path)
 		}
-	})
+	}
 	for _, path := range paths {
 		r.noteUnknown(path)
 	}
@@ -261,7 +261,9 @@ func (r *Replicator) directoryMoved(dir string) {
 		add(path)
 	}
 	r.mu.Unlock()
-	r.ledger.each(func(name keystate.Name, _ entry) { add(r.config.Pattern.path(name.Slot, name.Key, name.File)) })
+	for name := range r.ledger.all() {
+		add(r.config.Pattern.path(name.Slot, name.Key, name.File))
+	}
 	for path := range moved {
 		r.note(path, "", dirwatch.Removed)
 	}
@@ -272,8 +274,10 @@ func (r *Replicator) rootLost() {
 	r.logger.Error("the directory of the databases was removed or replaced; they are put back. Restart the service if it keeps connections open",
 		"path", r.config.Pattern.Root())
 	r.warnLost(r.config.Pattern.Root(), "the directory of the databases has vanished, and they are put back")
-	orphans := r.findOrphans(r.ledger.each)
-	r.ledger.each(func(name keystate.Name, _ entry) { r.ledger.remove(name) })
+	orphans := r.findOrphans(r.ledger.all())
+	for name := range r.ledger.all() {
+		r.ledger.remove(name)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.orphans = append(r.orphans, orphans...)

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -68,15 +69,19 @@ func (l *ledger) keys(slot api.Slot) []string {
 	return slices.Collect(maps.Keys(l.slots[slot]))
 }
 
-// each calls f with a copy of every entry. f may change the ledger.
-func (l *ledger) each(f func(keystate.Name, entry)) {
-	l.mu.Lock()
-	slots := slices.Collect(maps.Keys(l.slots))
-	l.mu.Unlock()
-	for _, slot := range slots {
-		for _, key := range l.keys(slot) {
-			for _, e := range l.ofKey(slot, []byte(key)) {
-				f(keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, e)
+// all yields a copy of every entry. The caller may change the ledger meanwhile.
+func (l *ledger) all() iter.Seq2[keystate.Name, entry] {
+	return func(yield func(keystate.Name, entry) bool) {
+		l.mu.Lock()
+		slots := slices.Collect(maps.Keys(l.slots))
+		l.mu.Unlock()
+		for _, slot := range slots {
+			for _, key := range l.keys(slot) {
+				for _, e := range l.ofKey(slot, []byte(key)) {
+					if !yield(keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, e) {
+						return
+					}
+				}
 			}
 		}
 	}

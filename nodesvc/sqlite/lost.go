@@ -27,7 +27,7 @@ func isUnreadable(err error, path string) bool {
 func (d *database) replaceUnreadable(content *keystate.Database, cause error) error {
 	r := d.replicator
 	e, _ := d.entry()
-	orphans := r.findOrphans(func(f func(keystate.Name, entry)) { f(d.name, e) })
+	orphans := r.findOrphans(func(yield func(keystate.Name, entry) bool) { yield(d.name, e) })
 	if err := d.moveAside(d.path, cause.Error()); err != nil {
 		r.warnInPlace(d.path, fmt.Sprintf("%v, and it cannot be set aside: %v", cause, err), "check the disk, and stop this node")
 		return cause

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,17 +23,17 @@ type orphan struct {
 }
 
 // findOrphans returns those of some databases of the ledger that other processes have open, as far as this one may look at them.
-func (r *Replicator) findOrphans(each func(func(keystate.Name, entry))) (orphans []orphan) {
+func (r *Replicator) findOrphans(databases iter.Seq2[keystate.Name, entry]) (orphans []orphan) {
 	type file struct {
 		name  string // another file system may have the same inode
 		inode uint64
 	}
 	known, names := make(map[file]orphan), make(map[string]bool)
-	each(func(name keystate.Name, e entry) {
+	for name, e := range databases {
 		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
 		known[file{filepath.Base(path), e.mark.Inode}] = orphan{key: string(name.Key), path: path, inode: e.mark.Inode}
 		names[filepath.Base(path)] = true
-	})
+	}
 	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*")
 	own := "/proc/" + strconv.Itoa(os.Getpid()) + "/"
 	for _, descriptor := range descriptors {

@@ -25,13 +25,13 @@ func (r *Replicator) takeStock() error {
 		unknown[found.Path] = found
 	}
 	r.stock = nil
-	r.ledger.each(func(name keystate.Name, e entry) {
+	for name, e := range r.ledger.all() {
 		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
 		_, wasFound := unknown[path]
 		stamp, err := dbfile.StampOf(path)
 		if !wasFound || errors.Is(err, fs.ErrNotExist) {
 			r.ledger.remove(name)
-			return
+			continue
 		}
 		delete(unknown, path)
 		if err := r.watchLink(path); err != nil {
@@ -39,7 +39,7 @@ func (r *Replicator) takeStock() error {
 		}
 		e.state, e.isUnseen = r.state, e.usedAt != 0 || stamp != e.mark.Stamp
 		r.ledger.put(name, e)
-	})
+	}
 	if err := r.recognize(unknown); err != nil {
 		return fmt.Errorf("cannot compare the service's directory with the replicated state: %w", err)
 	}

@@ -68,6 +68,7 @@ func (k *keyFiles) enter(ctx context.Context, mayWrite bool) (*Visit, error) {
 		k.endTurn()
 	}
 	if mayWrite {
+		k.awaitWaveIfLast()
 		k.recheck(ctx)
 	}
 	for range attemptsMax {
