@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -27,6 +31,21 @@ func (n *testNode) removeAll(keys []string) {
 	for _, key := range keys {
 		check(n.t, os.Remove(n.path(key+".db")))
 	}
+}
+
+// holdOpen has another process keep a file open, until the test ends or calls release.
+func holdOpen(t *testing.T, path string) (release func()) {
+	file, err := os.Open(path)
+	check(t, err)
+	service := exec.Command("sleep", "60")
+	service.Stdin = file
+	check(t, service.Start(), file.Close())
+	release = sync.OnceFunc(func() {
+		check(t, service.Process.Kill())
+		_ = service.Wait() // it was killed
+	})
+	t.Cleanup(release)
+	return release
 }
 
 // TestRemovedDirectory: a request that ends while rm is at work does not take its database along.
@@ -124,18 +143,14 @@ func TestDeletionInRequestHardlyWaits(t *testing.T) {
 // TestOpenDatabaseVanishes: the service has not deleted a file that it still has open, and must not write to it.
 func TestOpenDatabaseVanishes(t *testing.T) {
 	c, keys := newTenants(t, 1)
-	file, err := os.Open(c.here.path(keys[0] + ".db"))
-	check(t, err)
-	service := exec.CommandContext(t.Context(), "sleep", "60")
-	service.Stdin = file
-	check(t, service.Start(), file.Close())
+	path := c.here.path(keys[0] + ".db")
+	release := holdOpen(t, path)
 	c.here.removeAll(keys)
-	wait.For(t, "the file to be put back", func() bool { return isFile(file.Name()) })
+	wait.For(t, "the file to be put back", func() bool { return isFile(path) })
 	if _, err := c.here.Enter(t.Context(), c.view.Slot([]byte(keys[0])), []byte(keys[0])); api.CodeOf(err) != api.CodeStateUnusable {
 		t.Error("a request for the open database:", err)
 	}
-	check(t, service.Process.Kill())
-	_ = service.Wait() // it was killed
+	release()
 	c.wantReplicated(keys[0], 1)
 }
 
@@ -164,15 +179,36 @@ func TestInodeIsUsedAgain(t *testing.T) {
 	check(t, os.Mkdir(c.here.path("a"), 0o700), os.Mkdir(c.here.path("b"), 0o700))
 	c.here.succeed("a", c.here.adding("a/data.db"))
 	check(t, os.Link(c.here.path("a/data.db"), c.here.path("b/data.db")))
-	file, err := os.Open(c.here.path("b/data.db"))
-	check(t, err)
-	service := exec.CommandContext(t.Context(), "sleep", "60")
-	service.Stdin = file
-	check(t, service.Start(), file.Close())
-	orphans := c.here.findOrphans(c.here.ledger.all())
-	check(t, service.Process.Kill())
-	if _ = service.Wait(); len(orphans) > 0 { // it was killed
+	holdOpen(t, c.here.path("b/data.db"))
+	if orphans := c.here.findOrphans(c.here.ledger.all()); len(orphans) > 0 {
 		t.Errorf("%+v", orphans)
+	}
+}
+
+// TestInodeIsUsedElsewhere: of two open files with a database's name and inode, the one that was moved away is an orphan. A newer one is not.
+func TestInodeIsUsedElsewhere(t *testing.T) {
+	c, keys := newTenants(t, 1)
+	name := keystate.Name{Slot: c.view.Slot([]byte(keys[0])), Key: []byte(keys[0])}
+	e, _ := c.here.ledger.get(name)
+	path := c.here.path(keys[0] + ".db")
+	if dbfile.BornAt(path) == 0 {
+		t.Skip("the file system does not say when a file was created")
+	}
+	moved := filepath.Join(t.TempDir(), keys[0]+".db")
+	check(t, os.Rename(path, moved))
+	backup := filepath.Join(t.TempDir(), keys[0]+".db")
+	wait.For(t, "the next tick of the file system's clock", func() bool {
+		check(t, os.RemoveAll(backup), os.WriteFile(backup, nil, 0o600))
+		return dbfile.BornAt(backup) > e.notedAt
+	})
+
+	for path, want := range map[string]int{moved: 1, backup: 0} {
+		holdOpen(t, path)
+		e.mark.Inode = dbfile.InodeOf(path) // a test cannot choose the inode of a new file
+		orphans := c.here.findOrphans(func(yield func(keystate.Name, entry) bool) { yield(name, e) })
+		if len(orphans) != want {
+			t.Errorf("%s: %+v", path, orphans)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
@@ -25,6 +26,7 @@ type entry struct {
 
 	// These are not saved.
 	state     uint64 // see Visit.State
+	notedAt   int64  // when the entry was last written, in nanoseconds since 1970: its file was born before
 	createdAt int64  // when the service created the file without a request for its key, in nanoseconds since 1970
 	isUnseen  bool   // the file may have changed before this process has started
 	isOffered bool   // the service has created the file for a key of another node; mark.Sum is of what that node has taken, or 0
@@ -91,7 +93,7 @@ func (l *ledger) all() iter.Seq2[keystate.Name, entry] {
 func (l *ledger) put(name keystate.Name, e entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e.file = name.File
+	e.file, e.notedAt = name.File, time.Now().UnixNano()
 	if old, found := l.set(name, e); !found || !e.isSavedAs(old) {
 		l.save(name, &e)
 	}
@@ -120,6 +122,7 @@ func (l *ledger) update(name keystate.Name, change func(*entry)) {
 	entries := l.slots[name.Slot][string(name.Key)]
 	if i := slices.IndexFunc(entries, func(e entry) bool { return e.file == name.File }); i >= 0 {
 		old := entries[i]
+		entries[i].notedAt = time.Now().UnixNano()
 		if change(&entries[i]); !entries[i].isSavedAs(old) {
 			l.save(name, &entries[i])
 		}

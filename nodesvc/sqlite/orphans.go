@@ -19,6 +19,7 @@ type orphan struct {
 	key        string
 	path       string // where it was
 	inode      uint64
+	notedAt    int64  // see entry
 	descriptor string // below /proc
 }
 
@@ -31,7 +32,7 @@ func (r *Replicator) findOrphans(databases iter.Seq2[keystate.Name, entry]) (orp
 	known, names := make(map[file]orphan), make(map[string]bool)
 	for name, e := range databases {
 		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
-		known[file{filepath.Base(path), e.mark.Inode}] = orphan{key: string(name.Key), path: path, inode: e.mark.Inode}
+		known[file{filepath.Base(path), e.mark.Inode}] = orphan{key: string(name.Key), path: path, inode: e.mark.Inode, notedAt: e.notedAt}
 		names[filepath.Base(path)] = true
 	}
 	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*")
@@ -45,10 +46,15 @@ func (r *Replicator) findOrphans(databases iter.Seq2[keystate.Name, entry]) (orp
 		if _, hasPath := r.matcher.database(target); hasPath && !strings.HasSuffix(target, " (deleted)") {
 			continue // a new database often gets the inode of one that was just deleted
 		}
-		if o, isKnown := known[file{name, dbfile.InodeOf(descriptor)}]; isKnown && o.inode != 0 {
-			o.descriptor = descriptor
-			orphans = append(orphans, o)
+		o, isKnown := known[file{name, dbfile.InodeOf(descriptor)}]
+		if !isKnown || o.inode == 0 {
+			continue
 		}
+		if dbfile.BornAt(descriptor) > o.notedAt {
+			continue // so does a new file elsewhere, such as a backup
+		}
+		o.descriptor = descriptor
+		orphans = append(orphans, o)
 	}
 	return orphans
 }

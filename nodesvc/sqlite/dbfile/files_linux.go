@@ -116,6 +116,16 @@ func InodeOf(path string) uint64 {
 	return s.Ino
 }
 
+// BornAt returns when the file to which a path leads was created, in nanoseconds since 1970. It is 0 if the file system does not say.
+func BornAt(path string) int64 {
+	var s unix.Statx_t
+	err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &s)
+	if err != nil || s.Mask&unix.STATX_BTIME == 0 {
+		return 0
+	}
+	return time.Unix(s.Btime.Sec, int64(s.Btime.Nsec)).UnixNano()
+}
+
 // ChangedAt returns when a file was last written, renamed or otherwise changed. Programs cannot set that time.
 func ChangedAt(path string) (time.Time, error) {
 	var s unix.Stat_t

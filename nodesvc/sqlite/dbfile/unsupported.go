@@ -33,6 +33,9 @@ func ChangedAt(string) (time.Time, error) { return time.Time{}, errLinux }
 // InodeOf returns 0.
 func InodeOf(string) uint64 { return 0 }
 
+// BornAt returns 0.
+func BornAt(string) int64 { return 0 }
+
 // Create returns ErrUnsupported.
 func Create(string, fs.FileMode, Content) (Mark, error) { return Mark{}, errLinux }
 
