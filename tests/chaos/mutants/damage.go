@@ -27,7 +27,7 @@ var damageMutants = []damageMutant{
 	{mutant{"retains-no-files", "nodesvc/internal/sidecar/keydir/verdict/verdict.go", "return Retain", "return Replicate"},
 		"failed", "per-key/(idle|busy)/plain-among-many/rm-rf"},
 	// The deletion of many databases is replicated while it goes on.
-	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "w, rest := d.wave, time.Duration(0)", "w, rest := (*wave)(nil), time.Duration(0)"},
+	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "func() *wave { return d.wave }", "func() *wave { return nil }"},
 		"failed", "sqlite/(idle|busy)/all-databases/rm-rf"},
 	// A node that cannot tell damage from a write does not keep what the replicas had.
 	{mutant{"keeps-nothing", "nodesvc/internal/sidecar/audit/keep.go", "\ta := b.auditor\n", "\ta := b.auditor\n\tif true {\n\t\treturn\n\t}\n"},
