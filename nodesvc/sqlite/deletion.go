@@ -136,7 +136,8 @@ func (k *keyFiles) awaitWaveIfLast() {
 	_, _ = r.awaitEnd(func() *wave { return w }) // a wave that goes on is no reason to refuse the request
 }
 
-// hasSurvivor reports whether the node serves a database that the store has, and that a wave has not deleted. It leaves a key out, or nil.
+// hasSurvivor reports whether the node serves a database that the store has, and that a wave has not deleted.
+// The databases of exceptKey, which may be nil, do not count.
 func (r *Replicator) hasSurvivor(w *wave, exceptKey []byte) bool {
 	for name, e := range r.ledger.all() {
 		_, isServed := r.node.Epoch(name.Slot)

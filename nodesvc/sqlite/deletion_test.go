@@ -212,6 +212,19 @@ func TestInodeIsUsedElsewhere(t *testing.T) {
 	}
 }
 
+// TestOrphanAfterClockWentBack: a deleted file that is open is an orphan, also if it seems newer than its entry.
+func TestOrphanAfterClockWentBack(t *testing.T) {
+	c, keys := newTenants(t, 1)
+	name := keystate.Name{Slot: c.view.Slot([]byte(keys[0])), Key: []byte(keys[0])}
+	e, _ := c.here.ledger.get(name)
+	e.notedAt -= int64(time.Hour)
+	holdOpen(t, c.here.path(keys[0]+".db"))
+	c.here.removeAll(keys)
+	if orphans := c.here.findOrphans(func(yield func(keystate.Name, entry) bool) { yield(name, e) }); len(orphans) != 1 {
+		t.Errorf("%+v", orphans)
+	}
+}
+
 // TestResetOutsideOfRequests: SQLite builds the same file each time, and that is no older copy.
 func TestResetOutsideOfRequests(t *testing.T) {
 	c, keys := newTenants(t, 1)

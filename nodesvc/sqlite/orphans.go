@@ -39,19 +39,20 @@ func (r *Replicator) findOrphans(databases iter.Seq2[keystate.Name, entry]) (orp
 	own := "/proc/" + strconv.Itoa(os.Getpid()) + "/"
 	for _, descriptor := range descriptors {
 		target, _ := os.Readlink(descriptor)
-		name := filepath.Base(strings.TrimSuffix(target, " (deleted)"))
+		path, isDeleted := strings.CutSuffix(target, " (deleted)")
+		name := filepath.Base(path)
 		if !names[name] || strings.HasPrefix(descriptor, own) {
 			continue
 		}
-		if _, hasPath := r.matcher.database(target); hasPath && !strings.HasSuffix(target, " (deleted)") {
+		if _, hasPath := r.matcher.database(target); hasPath && !isDeleted {
 			continue // a new database often gets the inode of one that was just deleted
 		}
 		o, isKnown := known[file{name, dbfile.InodeOf(descriptor)}]
 		if !isKnown || o.inode == 0 {
 			continue
 		}
-		if dbfile.BornAt(descriptor) > o.notedAt {
-			continue // so does a new file elsewhere, such as a backup
+		if !isDeleted && dbfile.BornAt(descriptor) > o.notedAt {
+			continue // a newer file, such as a backup, has got the inode
 		}
 		o.descriptor = descriptor
 		orphans = append(orphans, o)
