@@ -130,6 +130,15 @@ func (k *keyFiles) returnChange() {
 	k.change.also = append(append(k.change.also, c.also...), c.done)
 }
 
+// lastEvent returns the clock of the key's last event, during a round. A round reads the files as they are, so it also meets the writes
+// that came after its beginning. The Replicator is locked.
+func (k *keyFiles) lastEvent() uint64 {
+	if k.change == nil {
+		return k.running.last
+	}
+	return max(k.running.last, k.change.last)
+}
+
 // blame fails the requests that must have made the key's last writes, if they are all for one key.
 func (k *keyFiles) blame(problem *api.Problem) {
 	k.replicator.mu.Lock()

@@ -280,6 +280,34 @@ func TestEncrypted(t *testing.T) {
 	}
 }
 
+// TestDamageDuringRound: the request that has ruined a database gets its error, also from a round that had begun before it entered.
+func TestDamageDuringRound(t *testing.T) {
+	c := newCluster(t, "{key}/*.db")
+	c.here.succeed("ann", c.here.adding("ann/a.db"))
+	c.here.succeed("ann", c.here.adding("ann/b.db"))
+	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	defer k.release()
+
+	c.applied.Lock()
+	addRow(t, c.here.path("ann/a.db"))
+	wait.For(t, "the round of the job's write", func() bool {
+		c.here.Replicator.mu.Lock()
+		defer c.here.Replicator.mu.Unlock()
+		return k.databases[0].isSending
+	})
+	visit := c.here.enter("ann")
+	defer visit.Leave()
+	check(t, os.WriteFile(c.here.path("ann/b.db"), bytes.Repeat([]byte("secret"), 2000), 0o600))
+	settled := make(chan error)
+	go func() { settled <- visit.Settle(c.here.Lasting(t.Context())) }()
+	wait.For(t, "the response", func() bool { return !k.isAnswering() })
+	c.applied.Unlock()
+
+	if err := <-settled; api.CodeOf(err) != api.CodeStateUnusable {
+		t.Error(err)
+	}
+}
+
 // TestAbandon: a process that stops does not wait for replicas that are gone. A response that did must not be sent.
 func TestAbandon(t *testing.T) {
 	c := newCluster(t, "{key}.db", func(n *testNode) { n.stalls = make(chan struct{}, 100) })

@@ -206,9 +206,8 @@ func (k *keyFiles) undo(d *database, problem *api.Problem) {
 	r := k.replicator
 	e, _ := d.entry()
 	r.mu.Lock()
-	c := k.running
 	for v := range k.visits {
-		if c != nil && v.entered < c.last || problem.Code != api.CodeStateUnusable { // the others have found damage, not caused it
+		if v.entered < k.lastEvent() || problem.Code != api.CodeStateUnusable { // the others have found damage, not caused it
 			v.fail(problem)
 		}
 	}
