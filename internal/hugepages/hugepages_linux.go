@@ -25,7 +25,7 @@ const (
 	// Between two passes are pause, and pauseFactor times as long as the first has searched.
 	pause       = 3 * time.Second
 	pauseFactor = 100
-	// workMin is the CPU time that a process uses before the first pass. Until then, a pass costs more than it could have saved.
+	// workMin is the CPU time that a process uses before each pass. With less work, a pass costs more than it could save.
 	workMin = time.Second
 	// scarcePause follows if the kernel has no huge page. Each attempt may cost it a part of its cache.
 	scarcePause = 15 * time.Minute
@@ -46,10 +46,7 @@ func Keep() {
 	}
 	merged := make(map[int64]bool)
 	for took := time.Duration(0); ; {
-		time.Sleep(pause + pauseFactor*took)
-		if cpuTime() < workMin {
-			continue
-		}
+		awaitWork(cpuTime, pause+pauseFactor*took)
 		began := time.Now()
 		pieces := duePieces(merged)
 		took = time.Since(began)
@@ -64,6 +61,15 @@ func Keep() {
 				break
 			}
 		}
+	}
+}
+
+// awaitWork pauses until the process has used workMin of CPU time, and at least once.
+func awaitWork(used func() time.Duration, interval time.Duration) {
+	due := used() + workMin
+	time.Sleep(interval)
+	for used() < due {
+		time.Sleep(interval)
 	}
 }
 

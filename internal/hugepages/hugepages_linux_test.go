@@ -4,6 +4,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -40,4 +42,22 @@ func TestDuePieces(t *testing.T) {
 	f(128, false, true)
 	f(1, true, false)
 	f(0, true, true)
+}
+
+// A pass reads about 300 kB of the pagemap, which would be most of what a quiet server reads.
+func TestQuietProcessSearchesRarely(t *testing.T) {
+	f := func(percentOfCore int, want time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			used := func() time.Duration { return time.Hour + time.Since(began)*time.Duration(percentOfCore)/100 }
+			awaitWork(used, pause)
+			if got := time.Since(began); got != want {
+				t.Errorf("at %d %% of a core, the next pass comes after %v, want %v", percentOfCore, got, want)
+			}
+		})
+	}
+	f(200, pause)
+	f(34, pause)
+	f(2, 51*time.Second)
 }
