@@ -3,6 +3,7 @@ package sqlite
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -99,11 +100,11 @@ func (d *database) isStray() bool {
 
 // awaitWave returns the wave of the database's deletion when that is over, or nil if the sidecar has removed the file.
 func (d *database) awaitWave() (*wave, error) {
-	return d.replicator.awaitEnd(func() *wave { return d.wave })
+	return d.replicator.awaitEnd(context.Background(), func() *wave { return d.wave })
 }
 
 // awaitEnd returns a wave when it is over. It calls current, which may return nil, with the Replicator locked.
-func (r *Replicator) awaitEnd(current func() *wave) (*wave, error) {
+func (r *Replicator) awaitEnd(ctx context.Context, current func() *wave) (*wave, error) {
 	for {
 		r.tree.Verify()
 		r.mu.Lock()
@@ -118,22 +119,30 @@ func (r *Replicator) awaitEnd(current func() *wave) (*wave, error) {
 		} else if time.Since(w.began) > waveWait {
 			return nil, errDeleting
 		}
-		time.Sleep(min(rest, quietStray))
+		select {
+		case <-time.After(min(rest, quietStray)):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 }
 
 // awaitWaveIfLast keeps a request out of the service while a wave with strays has left only the databases of its key.
 // If the request replaced those during the wave, check would take the wave for rm.
-func (k *keyFiles) awaitWaveIfLast() {
+func (k *keyFiles) awaitWaveIfLast(held context.Context) error {
 	r := k.replicator
 	r.mu.Lock()
 	w := r.wave
 	hasStrays := w.isOpen() && !w.strayedAt.IsZero()
 	r.mu.Unlock()
 	if !hasStrays || len(r.ledger.ofKey(k.slot.number, k.key)) == 0 || r.hasSurvivor(w, k.key) {
-		return
+		return nil
 	}
-	_, _ = r.awaitEnd(func() *wave { return w }) // a wave that goes on is no reason to refuse the request
+	_, err := r.awaitEnd(held, func() *wave { return w })
+	if err == nil || errors.Is(err, errDeleting) { // a wave that goes on is no reason to refuse the request
+		return nil
+	}
+	return api.NewProblem(api.CodeSlotMoving, "the service is deleting other databases of this node")
 }
 
 // hasSurvivor reports whether the node serves a database that the store has, and that a wave has not deleted.

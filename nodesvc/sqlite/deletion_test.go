@@ -3,6 +3,7 @@
 package sqlite
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -122,6 +123,21 @@ func TestRequestReplacesLastDatabase(t *testing.T) {
 	c.wantReplicated(keys[0], 0)
 	c.wantReplicated(keys[1], 1)
 	c.here.wantNoWarnings()
+}
+
+// TestWaitForWaveEndsWithHold: a request that waits for a job's deletions does not keep its slot from moving.
+func TestWaitForWaveEndsWithHold(t *testing.T) {
+	c, keys := newTenants(t, 1)
+	later := time.Now().Add(time.Hour)
+	c.here.Replicator.mu.Lock()
+	c.here.wave = &wave{began: later, end: later, strayedAt: later}
+	c.here.Replicator.mu.Unlock()
+	held, endHold := context.WithCancel(t.Context())
+	endHold()
+	key := []byte(keys[0])
+	if _, err := c.here.Enter(held, c.view.Slot(key), key); api.CodeOf(err) != api.CodeSlotMoving {
+		t.Error(err)
+	}
 }
 
 // TestDeletionInRequestHardlyWaits, also if one follows another.

@@ -68,7 +68,9 @@ func (k *keyFiles) enter(ctx context.Context, mayWrite bool) (*Visit, error) {
 		k.endTurn()
 	}
 	if mayWrite {
-		k.awaitWaveIfLast()
+		if err := k.awaitWaveIfLast(ctx); err != nil {
+			return nil, err
+		}
 		k.recheck(ctx)
 	}
 	for range attemptsMax {
