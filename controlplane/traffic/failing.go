@@ -80,7 +80,7 @@ func withUsualLatencies[ID comparable](all map[ID]*counts) map[ID]*counts {
 	failing, usual := findFailing(all), make(map[ID]*counts)
 	for id, one := range all {
 		isDistorted := failing[id] != "" && one.shareOf(one.NodeErrors+one.Rejected) >= distortingShare
-		if one.latencies.Total() >= peerRequests && !isDistorted {
+		if one.besidePeers.Total() >= peerRequests && !isDistorted {
 			usual[id] = one
 		}
 	}

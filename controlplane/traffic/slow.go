@@ -10,7 +10,8 @@ import (
 )
 
 // A node is slow if its requests take a multiple of the time that those of its peers take. To call it so takes more than a few
-// slow requests. The same applies to proxies.
+// slow requests. Only requests of the same time are compared: a key that has moved may do other work on its new node. The same
+// applies to proxies.
 const (
 	outliersMax  = 10 // the slowest requests of a node, which do not count
 	peerRequests = 20 // that a node needs to be compared with others
@@ -67,8 +68,8 @@ func findSlow[ID comparable](all map[ID]*counts, peers string, measured time.Dur
 	}
 	compared := withUsualLatencies(all)
 	for _, one := range compared {
-		p99s = append(p99s, one.latencies.Quantile(.99))
-		means = append(means, one.latencies.Mean())
+		p99s = append(p99s, one.besidePeers.Quantile(.99))
+		means = append(means, one.besidePeers.Mean())
 	}
 	slices.Sort(p99s)
 	slices.Sort(means)
@@ -85,19 +86,19 @@ func findSlow[ID comparable](all map[ID]*counts, peers string, measured time.Dur
 
 // slowerThan compares a node or proxy with its peers. The lists have the values of all, in order.
 func (c *counts) slowerThan(p99s, means []time.Duration, peers string) string {
-	if c.latencies.Total() < peerRequests || len(p99s) < 2 {
+	if c.besidePeers.Total() < peerRequests || len(p99s) < 2 {
 		return ""
 	}
-	usual := withoutSlowest(c.latencies, outliersMax)
+	usual := withoutSlowest(c.besidePeers, outliersMax)
 	times := func(value, others time.Duration) int {
 		return int(math.Round(float64(value) / float64(max(others, 1))))
 	}
-	p99 := c.latencies.Quantile(.99)
+	p99 := c.besidePeers.Quantile(.99)
 	others := ofOthers(p99s, p99)
 	if p98 := usual.Quantile(.98); p98 >= slowP99Factor*others && p98-others >= slowP99Min { // p99 alone varies too much by chance
 		return fmt.Sprintf("p99 is %d times that of the other %s", times(p99, others), peers)
 	}
-	others = ofOthers(means, c.latencies.Mean())
+	others = ofOthers(means, c.besidePeers.Mean())
 	if mean := usual.Mean(); mean >= slowMeanFactor*others && mean-others >= slowMeanMin {
 		return fmt.Sprintf("requests take %d times as long as those of the other %s", times(mean, others), peers)
 	}

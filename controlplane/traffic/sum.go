@@ -66,17 +66,30 @@ func (w *window) sum(end time.Time) (total slice, from, to time.Time) {
 }
 
 func (s *slice) merge(other *slice) {
-	for id, counted := range other.nodes {
-		countsOf(s.nodes, id).merge(counted)
-	}
-	for id, counted := range other.proxies {
-		countsOf(s.proxies, id).merge(counted)
-	}
+	mergePeers(s.nodes, other.nodes)
+	mergePeers(s.proxies, other.proxies)
 	for slot, requests := range other.slots {
 		s.slots[slot] += requests
 	}
 	for key, counted := range other.keys {
 		s.keys[key] = keyCount{counted.slot, s.keys[key].requests + counted.requests}
+	}
+}
+
+// mergePeers adds the nodes of a slice, or its proxies, to a sum.
+func mergePeers[ID comparable](sum, added map[ID]*counts) {
+	serving := 0
+	for _, one := range added {
+		if len(one.latencies) > 0 {
+			serving++
+		}
+	}
+	for id, one := range added {
+		total := countsOf(sum, id)
+		total.merge(one)
+		if serving > 1 {
+			total.besidePeers = addLatencies(total.besidePeers, one.latencies, whole)
+		}
 	}
 }
 

@@ -146,6 +146,8 @@ type counts struct {
 	api.RequestCounts
 	latencies api.Latencies
 	pauses    pauses
+	// besidePeers has the latencies of those slices in which a peer had requests, too. Only a sum of slices has it.
+	besidePeers api.Latencies
 }
 
 func countsOf[ID comparable](all map[ID]*counts, id ID) *counts {
@@ -162,13 +164,13 @@ func (c *counts) add(item *api.NodeRequests, part part) {
 	c.Errors += part.of(item.Errors)
 	c.NodeErrors += part.of(item.NodeErrors)
 	c.Rejected += part.of(item.Rejected)
-	c.addLatencies(item.Latencies, part)
+	c.latencies = addLatencies(c.latencies, item.Latencies, part)
 }
 
 // addLatencies goes through both lists once, because the leader does this for each node of each report.
-func (c *counts) addLatencies(list api.Latencies, part part) {
-	if c.latencies == nil {
-		c.latencies = make(api.Latencies, 0, len(list))
+func addLatencies(sum, list api.Latencies, part part) api.Latencies {
+	if sum == nil {
+		sum = make(api.Latencies, 0, len(list))
 	}
 	i := 0
 	for _, item := range list {
@@ -176,14 +178,15 @@ func (c *counts) addLatencies(list api.Latencies, part part) {
 		if count == 0 {
 			continue
 		}
-		for i < len(c.latencies) && c.latencies[i].Bucket < item.Bucket {
+		for i < len(sum) && sum[i].Bucket < item.Bucket {
 			i++
 		}
-		if i == len(c.latencies) || c.latencies[i].Bucket != item.Bucket {
-			c.latencies = slices.Insert(c.latencies, i, api.LatencyCount{Bucket: item.Bucket})
+		if i == len(sum) || sum[i].Bucket != item.Bucket {
+			sum = slices.Insert(sum, i, api.LatencyCount{Bucket: item.Bucket})
 		}
-		c.latencies[i].Count += min(count, math.MaxUint32-c.latencies[i].Count)
+		sum[i].Count += min(count, math.MaxUint32-sum[i].Count)
 	}
+	return sum
 }
 
 // merge adds the counts of another slice.
@@ -193,5 +196,5 @@ func (c *counts) merge(other *counts) {
 	c.NodeErrors += other.NodeErrors
 	c.Rejected += other.Rejected
 	c.pauses.merge(other.pauses)
-	c.addLatencies(other.latencies, whole)
+	c.latencies = addLatencies(c.latencies, other.latencies, whole)
 }

@@ -165,6 +165,32 @@ func TestSlowNodes(t *testing.T) {
 	}, "n2: p99 is ")
 }
 
+// A busy key moves from n1 to n2. It got writes before, and gets reads afterwards, which says nothing about the two nodes.
+func TestOnlyRequestsOfOneTimeAreCompared(t *testing.T) {
+	requests := func(node api.NodeID, count uint32, latency time.Duration) api.NodeRequests {
+		counted := api.NodeRequests{Node: node, RequestCounts: api.RequestCounts{Requests: uint64(count)}}
+		counted.Latencies.Add(api.LatencyBucket(latency), count)
+		return counted
+	}
+	writes := requests("n1", 1, 5*time.Millisecond)
+	reads := requests("n2", 50, time.Millisecond)
+	f := func(name string, before, after []api.NodeRequests, wantSlow bool) {
+		t.Helper()
+		for delay := time.Duration(0); delay < time.Minute/slicesPerWindow; delay += time.Second {
+			w := New()
+			moved := feed(w, start.Add(delay), 40*time.Second, func() *api.TrafficReport { return &api.TrafficReport{Nodes: before} })
+			now := feed(w, moved, 20*time.Second, func() *api.TrafficReport { return &api.TrafficReport{Nodes: after} })
+			n1 := w.Sum(time.Minute, now).Nodes[0]
+			if isSlow := n1.Slow != ""; isSlow != wantSlow {
+				t.Errorf("%s, %v later: n1 is slow: %v, want %v; %s", name, delay, isSlow, wantSlow, n1.Slow)
+			}
+		}
+	}
+	both := []api.NodeRequests{writes, reads}
+	f("one after the other", []api.NodeRequests{writes}, []api.NodeRequests{reads}, false)
+	f("side by side", both, both, true)
+}
+
 func TestPauses(t *testing.T) {
 	f := func(name string, late map[api.NodeID]int, want string) {
 		t.Helper()
