@@ -10,8 +10,10 @@ import (
 )
 
 // A node is slow if its requests take a multiple of the time that those of its peers take. To call it so takes more than a few
-// slow requests. Only requests of the same time are compared: a key that has moved may do other work on its new node. The same
-// applies to proxies.
+// slow requests. The same applies to proxies.
+//
+// A request counts only if a peer had requests in its slice, because a key that has moved may do other work on its new node. The slice
+// of the move itself has both nodes, so a busy key whose work changes just then can still make one look slow.
 const (
 	outliersMax  = 10 // the slowest requests of a node, which do not count
 	peerRequests = 20 // that a node needs to be compared with others

@@ -165,8 +165,8 @@ func TestSlowNodes(t *testing.T) {
 	}, "n2: p99 is ")
 }
 
-// A busy key moves from n1 to n2. It got writes before, and gets reads afterwards, which says nothing about the two nodes.
-func TestOnlyRequestsOfOneTimeAreCompared(t *testing.T) {
+// A key moves from n1 to n2. It got a write each second before, and gets many reads afterwards, which says nothing about the two nodes.
+func TestMovedKeyMakesNoNodeSlow(t *testing.T) {
 	requests := func(node api.NodeID, count uint32, latency time.Duration) api.NodeRequests {
 		counted := api.NodeRequests{Node: node, RequestCounts: api.RequestCounts{Requests: uint64(count)}}
 		counted.Latencies.Add(api.LatencyBucket(latency), count)
