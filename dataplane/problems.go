@@ -14,6 +14,9 @@ import (
 // is for the client to decide.
 const upstreamRetryAfter = time.Second
 
+// askDoctor is the advice of problems whose cause a proxy cannot know.
+const askDoctor = "if this lasts, stead doctor says why"
+
 func noRing() *api.Problem {
 	return api.NewProblem(api.CodeNoRing, "this proxy has no ring yet")
 }
@@ -23,7 +26,8 @@ func noHosts() *api.Problem {
 }
 
 func (x *exchange) ownerDown() *api.Problem {
-	return api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", x.node.ID, x.node.Status, x.ring.Version())
+	return api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", x.node.ID, x.node.Status, x.ring.Version()).
+		WithNext(askDoctor)
 }
 
 func (x *exchange) slotMoving(reason string) *api.Problem {

@@ -39,8 +39,7 @@ func (x *exchange) route() *api.Problem {
 	}
 	slot, epoch, node, held := x.ring.View.Locate(key)
 	if !held {
-		return api.NewProblem(api.CodeSlotUnassigned, "slot %d has no node in ring %s", slot, x.ring.Version()).
-			WithNext("if that lasts, a disk may have lost its writes: see stead doctor")
+		return x.ring.Unassigned(slot)
 	}
 	x.routeHeaders, x.node = upstream.RouteHeaders{Key: key, Slot: slot, Epoch: epoch}, node
 	if node.Status == ring.StatusDown {
@@ -66,7 +65,7 @@ func (x *exchange) routeAnywhere() *api.Problem {
 	}
 	up := x.ring.Up
 	if len(up) == 0 {
-		return api.NewProblem(api.CodeOwnerDown, "no node is up in ring %s", x.ring.Version())
+		return api.NewProblem(api.CodeOwnerDown, "no node is up in ring %s", x.ring.Version()).WithNext(askDoctor)
 	}
 	x.routeHeaders = upstream.RouteHeaders{}
 	x.node = up[x.proxy.nextNode.Add(1)%uint64(len(up))]

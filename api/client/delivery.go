@@ -104,8 +104,7 @@ func (x *delivery) route() error {
 	}
 	slot, epoch, node, held := x.ring.View.Locate(key)
 	if !held {
-		return api.NewProblem(api.CodeSlotUnassigned, "slot %d has no node in ring %s", slot, x.ring.Version()).
-			WithNext("if that lasts, a disk may have lost its writes: see stead doctor")
+		return x.ring.Unassigned(slot)
 	}
 	x.key, x.slot, x.epoch, x.node = key, slot, epoch, node
 	if node.Status == ring.StatusDown || !x.transport.isReachable(node) {

@@ -35,6 +35,16 @@ type Ring struct {
 // Version returns the version of the ring.
 func (r *Ring) Version() api.Version { return r.View.Table.Version }
 
+// Unassigned returns the problem of a request for a slot that has no node. The ring does not say why, but the doctor knows.
+func (r *Ring) Unassigned(slot ring.Slot) *api.Problem {
+	if len(r.Up) == 0 {
+		return api.NewProblem(api.CodeSlotUnassigned, "no node is up in ring %s", r.Version()).
+			WithNext("stead doctor says why, and how to register a node")
+	}
+	return api.NewProblem(api.CodeSlotUnassigned, "slot %d has no node in ring %s", slot, r.Version()).
+		WithNext("the first nodes get their slots within seconds; if this lasts, stead doctor says why")
+}
+
 // RingHolder holds the current Ring. Reading it takes no lock.
 type RingHolder struct {
 	expected []string // key rules that the cluster must have; empty: any
