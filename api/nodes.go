@@ -230,7 +230,7 @@ type RegisterResponse struct {
 	BeatEvery Duration  `json:"beat_every"`       // how often the node should send a beat
 	Change    ChangeID  `json:"change,omitempty"` // the change that the registration caused; 0 if nothing changed
 	Version   Version   `json:"version"`          // of the ring
-	Note      string    `json:"note,omitempty"`   // what the registration did not do, for operators
+	Note      string    `json:"note,omitempty"`   // why the node cannot serve yet, and what to do next, for operators
 	// Report requests a report of the slots that the node held before this generation. The control plane was restored
 	// from a snapshot, and the node may know about later changes.
 	Report bool `json:"report,omitempty"`
@@ -261,6 +261,8 @@ type Node struct {
 	Moves    *Moves    `json:"moves,omitempty"`
 	// Unhealthy is why the node cannot serve, as its beats say; such a node is down after its ttl. Only the leader knows.
 	Unhealthy string `json:"unhealthy,omitempty"`
+	// FailedCheck is the URL of a static node's health check with its status or error, if the last one has failed. Only the leader knows.
+	FailedCheck string `json:"failed_check,omitempty"`
 	// Unreached says why the node does not respond to the leader, while a request about keys waits for it.
 	Unreached string `json:"unreached,omitempty"`
 	// Files is what the node said last about files of its service that are not replicated. Only sidecars with SQLite databases report

@@ -38,10 +38,10 @@ func (b *beats) wakeLeader() {
 func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
 	node := b.local.State().Node(id)
 	if node == nil {
-		return api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", api.Truncate(string(id))).WithNext("register it again")
+		return api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", api.Truncate(string(id))).WithNext("register it: POST /v1/nodes")
 	}
 	if beat.Session != "" && beat.Session != node.Session {
-		return api.NewProblem(api.CodeUnknownSession, "node %s has registered again since this session began", id).InField("session").WithNext("register again")
+		return api.NewProblem(api.CodeUnknownSession, "node %s has registered again since this session began", id).InField("session").WithNext("register again: POST /v1/nodes")
 	}
 	lost := b.findLost(beat.Links)
 	var late time.Duration
@@ -117,6 +117,14 @@ func (b *beats) Unhealthy(node *fsm.Node, now time.Time) (reason string) {
 		reason = nodes.Unhealthy(node.Registration.ID, time.Duration(node.Registration.TTL), now)
 	})
 	return reason
+}
+
+// FailedCheck is how a static node's last health check has failed; "" if it has not. Only the leader knows.
+func (b *beats) FailedCheck(node *fsm.Node) (failure string) {
+	b.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
+		failure = nodes.ProbeFailure(node.Registration.ID, node.Session)
+	})
+	return failure
 }
 
 // Stopping reports whether a node has said that it will stop soon. Only the leader knows.

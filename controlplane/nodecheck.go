@@ -33,14 +33,16 @@ func checkAddress(registration api.Registration, allowed []netip.Prefix) *api.Pr
 	host, _, err := net.SplitHostPort(api.HostPort(registration.Address))
 	address, parseErr := netip.ParseAddr(host)
 	if err != nil || parseErr != nil {
-		return api.NewProblem(api.CodeAddressRefused, "this cluster accepts only IP addresses from its allow-list").InField("address")
+		return api.NewProblem(api.CodeAddressRefused, "this cluster accepts only IP addresses from its allow-list").InField("address").
+			WithNext("use the node's IP address in place of its name")
 	}
 	for _, network := range allowed {
 		if network.Contains(address.Unmap()) {
 			return nil
 		}
 	}
-	return api.NewProblem(api.CodeAddressRefused, "%s is in none of the networks that nodes may register from", address).InField("address")
+	return api.NewProblem(api.CodeAddressRefused, "%s is in none of the networks that nodes may register from", address).InField("address").
+		WithNext("use an address in %v, or add its network to --node-cidr of the members", allowed)
 }
 
 // checkCopy refuses to register a store at a new address while the leader still hears from the process that has it. Such

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -15,11 +16,14 @@ import (
 	"github.com/stead-io/stead/internal/site"
 )
 
+// failureTextMax is how many characters of a path and of an error a failed check shows. The history keeps them.
+const failureTextMax = 200
+
 // probes runs the health checks of static nodes, in one goroutine per node, while this member leads.
 type probes struct {
 	security transport.Security
 	cluster  func() api.ClusterID
-	report   func(id api.NodeID, healthy bool)
+	report   func(id api.NodeID, failure error)
 	logger   *slog.Logger
 	running  map[api.NodeID]probe
 	all      sync.WaitGroup
@@ -30,13 +34,19 @@ type probe struct {
 	stop    context.CancelFunc
 }
 
-func newProbes(security transport.Security, cluster func() api.ClusterID, report func(api.NodeID, bool), logger *slog.Logger) *probes {
+func newProbes(security transport.Security, cluster func() api.ClusterID, report func(api.NodeID, error), logger *slog.Logger) *probes {
 	return &probes{security: security, cluster: cluster, report: report, logger: logger, running: make(map[api.NodeID]probe)}
 }
 
-// probed records the result of a health check.
-func (l *leader) probed(id api.NodeID, healthy bool) {
-	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) { nodes.RecordProbe(id, healthy, time.Now()) })
+// probed records the result of a health check. failure is nil if it has passed.
+func (l *leader) probed(id api.NodeID, failure error) {
+	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
+		if failure == nil {
+			nodes.RecordProbe(id, true, time.Now())
+		} else {
+			nodes.RecordProbeFailure(id, failure.Error(), time.Now())
+		}
+	})
 }
 
 // sync starts and stops probes, so that every node with a check has one and no other node has.
@@ -83,7 +93,7 @@ func (p *probes) probe(ctx context.Context, node api.Registration) {
 			p.logger.Warn("a static node has failed its health check", "node", node.ID, "error", err)
 		}
 		wasHealthy = err == nil
-		p.report(node.ID, wasHealthy)
+		p.report(node.ID, err)
 		select {
 		case <-ctx.Done():
 			return
@@ -92,24 +102,39 @@ func (p *probes) probe(ctx context.Context, node api.Registration) {
 	}
 }
 
+// check sends one health check. Operators read its error, which has the URL, and the status or why there is none.
 func (p *probes) check(ctx context.Context, client *http.Client, node api.Registration) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(node.Check.Interval))
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.security.Scheme()+"://"+api.HostPort(node.Address)+node.Check.HTTP, nil)
+	origin := p.security.Scheme() + "://" + api.HostPort(node.Address)
+	status, err := p.get(ctx, client, origin+node.Check.HTTP, node.ID)
+	shown := fmt.Sprintf("GET %s%.*s", origin, failureTextMax, node.Check.HTTP)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%s got no response within %v", shown, node.Check.Interval)
+	case err != nil:
+		return fmt.Errorf("%s: %.*s", shown, failureTextMax, err.Error())
+	case status/100 != 2:
+		return fmt.Errorf("%s returned %d", shown, status)
+	}
+	return nil
+}
+
+// get returns the status of a node's response, or an error that does not repeat the URL.
+func (p *probes) get(ctx context.Context, client *http.Client, target string, id api.NodeID) (status int, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	new(site.Site).Complete(request, api.Settings{}, nil)
 	request.Header.Set(api.HeaderCluster, string(p.cluster())) // another node may have the address by now: it refuses the request
-	request.Header.Set(api.HeaderNode, string(node.ID))
+	request.Header.Set(api.HeaderNode, string(id))
 	response, err := client.Do(request)
 	if err != nil {
-		return err
+		return 0, errors.Unwrap(err) // Do always returns a *url.Error
 	}
-	if _ = response.Body.Close(); response.StatusCode/100 != 2 {
-		return fmt.Errorf("it returned %d", response.StatusCode)
-	}
-	return nil
+	_ = response.Body.Close()
+	return response.StatusCode, nil
 }
 
 // stop stops all probes and waits for them.

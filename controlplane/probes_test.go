@@ -25,7 +25,7 @@ func TestProbesWithoutNameServer(t *testing.T) {
 	names := resolver.New(server.Resolver())
 	defer names.Close()
 	results := make(chan bool)
-	probes := newProbes(transport.Security{Resolver: names}, func() api.ClusterID { return "a cluster" }, func(_ api.NodeID, healthy bool) { results <- healthy }, slog.New(slog.DiscardHandler))
+	probes := newProbes(transport.Security{Resolver: names}, func() api.ClusterID { return "a cluster" }, func(_ api.NodeID, failure error) { results <- failure == nil }, slog.New(slog.DiscardHandler))
 	registration := api.Registration{
 		ID: "n1", Address: strings.Replace(node.Listener.Addr().String(), "127.0.0.1", "n1.test", 1),
 		Check: &api.Check{HTTP: "/", Interval: api.Duration(wait.Limit)},

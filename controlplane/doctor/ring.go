@@ -61,11 +61,11 @@ func checkRing(f *Facts, r *report) {
 		return
 	}
 	if len(f.Nodes.Nodes) == 0 {
-		r.warn("register some: stead node, stead sidecar, or POST /v1/nodes", "there are no nodes")
+		r.warn(firstNodeAdvice(f), "there are no nodes")
 		return
 	}
 	if f.Cluster.Unassigned > 0 {
-		r.fail("see stead ring history", "%d of %d slots have no node: requests for their keys get 503", f.Cluster.Unassigned, slots)
+		r.fail(unassignedAdvice(f), "%d of %d slots have no node: requests for their keys get 503", f.Cluster.Unassigned, slots)
 	}
 	weights, loads := 0, loadsOf(f)
 	for _, node := range f.Nodes.Nodes {
@@ -150,8 +150,12 @@ func checkNodes(f *Facts, r *report) {
 			r.warn("repair its service or disk", "%s is down, because it cannot serve. Its beats say: %s", name, node.Unhealthy)
 		case node.Status == api.NodeDown && node.Unhealthy != "":
 			r.add(levelOf(node), "repair its service or disk", "%s is down, because it cannot serve its %d slots. Its beats say: %s", name, node.Slots, node.Unhealthy)
+		case node.FailedCheck != "":
+			reportFailedCheck(f, r, node)
 		case slices.Contains(f.CutOff, name):
 			r.add(levelOf(node), reconnectAdvice(f), "%s is down although it runs: the leader gets no beats from it", name)
+		case lacksOwnBeats(f, node):
+			reportMissingBeats(f, r, node)
 		case node.Status == api.NodeDown && node.Slots > 0:
 			do := unlessCutOff(f, "start it again; or, if its state may be lost: "+evictCommand(f, name))
 			r.fail(do, "%s is down and holds %d slots: requests for their keys get 503", name, node.Slots)
@@ -165,7 +169,7 @@ func checkNodes(f *Facts, r *report) {
 		}
 	}
 	if len(suspect) > 0 {
-		r.warn("look again in a few seconds", "no beats for half their ttl: %s", joinLimited(suspect))
+		r.warn("run stead doctor again in a few seconds", "no beats for half their ttl: %s", joinLimited(suspect))
 	}
 	if len(empty) > 0 && !slotsWait(f) { // slots that are not served cannot move
 		r.warn("stead ring rebalance gives them some", "up, but without slots: %s", joinLimited(empty))
@@ -296,7 +300,8 @@ func checkTroubles(f *Facts, r *report, proxy *api.Proxy) {
 		switch {
 		case !up:
 		case trouble.GivenUp:
-			r.warn(fmt.Sprintf("check the network between the proxy and %s", address),
+			r.warn(fmt.Sprintf("check that the node listens at %s, and the network between the proxy and that address; "+
+				"to go on without the node: stead nodes drain %s", address, trouble.Node),
 				"node %s is up, but proxy %s cannot connect to it, and rejects requests for it", trouble.Node, proxy.ID)
 		case trouble.Total() > troublesMax:
 			r.warn("see the logs of the proxy and of the node",

@@ -43,7 +43,7 @@ func (c Drain) apply(t *txn) *api.Problem {
 func (t *txn) setDraining(known *Node, on bool) *api.Problem {
 	if on && t.state.holdsAny(known) && !t.state.nodes.otherAvailable(known) {
 		return api.NewProblem(api.CodeLastNode, "no other node could take the slots of %s", known.Registration.ID).
-			WithNext("register another node first")
+			WithNext("register another node first; or, to give up its state: stead nodes remove %s --force", known.Registration.ID)
 	}
 	t.supersedeExpiries(known)
 	node := *known

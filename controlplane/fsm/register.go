@@ -82,7 +82,8 @@ func (s *State) checkRegistration(r api.Registration) *api.Problem {
 			continue
 		}
 		if api.HostPort(other.Registration.Address) == api.HostPort(r.Address) {
-			return api.NewProblem(api.CodeAddressInUse, "node %s is registered at %s", other.Registration.ID, r.Address).InField("address")
+			return api.NewProblem(api.CodeAddressInUse, "node %s is registered at %s", other.Registration.ID, r.Address).InField("address").
+				WithNext("use another address; or, if that node is gone: stead nodes remove %s", other.Registration.ID)
 		}
 	}
 	return nil
@@ -98,16 +99,48 @@ func (s *State) checkStateKind(r api.Registration) *api.Problem {
 	switch {
 	case kind != s.Settings.State && kind == api.StateNone:
 		return api.NewProblem(api.CodeServiceMismatch, "in this cluster nodes hand over their state (%s), and this node does not", s.Settings.State).InField("state").
-			WithNext("start the sidecar with --sqlite or --memory-state (state managed) or with --hooks (state hooks), or use a cluster founded with --state none")
+			WithNext("%s", s.OwnServerAdvice())
 	case kind != s.Settings.State:
 		return api.NewProblem(api.CodeServiceMismatch, "this cluster has state %s, the node %s", s.Settings.State, api.Truncate(string(kind))).InField("state").
 			WithNext("found a cluster for it: stead control --state %s", api.Truncate(string(kind)))
 	case s.HandsOver() && r.Lease == api.LeaseNone:
-		return api.NewProblem(api.CodeInvalid, "with state %s every node must send heartbeats", s.Settings.State).InField("lease")
+		return api.NewProblem(api.CodeInvalid, "with state %s every node must send heartbeats", s.Settings.State).InField("lease").
+			WithNext("%s", s.OwnServerAdvice())
 	case s.HandsOver() && r.StoreID == "":
-		return api.NewProblem(api.CodeInvalid, "with state %s every node must name its store", s.Settings.State).InField("store_id")
+		return api.NewProblem(api.CodeInvalid, "with state %s every node must name its store", s.Settings.State).InField("store_id").
+			WithNext("%s", s.OwnServerAdvice())
 	}
 	return nil
+}
+
+// OwnServerAdvice says what to do with a server that cannot be a node here, because the cluster's nodes hand over their state.
+func (s *State) OwnServerAdvice() string {
+	flags := "--per-key, --sqlite or --memory-state"
+	if s.Settings.State == api.StateHooks {
+		flags = "--hooks or --move-when-idle"
+	}
+	return "to register a server as it is, start a cluster of state none in place of this one: stead dev --state none --nodes 0 " +
+		"(in production: stead control --state none). To have Stead move its state, run it behind stead sidecar with " + flags +
+		"; stead dev --help shows how to try that"
+}
+
+// Repeats returns the node if a registration repeats that of the node's running process, so that Register would change nothing.
+// Otherwise, and whenever that is not certain, it returns nil.
+func (s *State) Repeats(r api.Registration) *Node {
+	known := s.Node(r.ID)
+	if known == nil || !known.isSameProcess(r) || r.StoreID != known.Registration.StoreID {
+		return nil
+	}
+	if s.InRecovery() || s.checkRegistration(r) != nil {
+		return nil
+	}
+	return known
+}
+
+// isSameProcess reports whether a registration comes from the process that has the node's session.
+func (n *Node) isSameProcess(r api.Registration) bool {
+	hasSession := n.Session != "" && n.Status != api.NodeDown
+	return hasSession && r.Nonce != "" && r.Nonce == n.Registration.Nonce && r.Address == n.Registration.Address
 }
 
 // checkReregister refuses a registration under the ID of a registered node, unless it comes from the same process or
@@ -185,8 +218,8 @@ func (t *txn) newSession() api.SessionID {
 // renew gives a registered node a new session and updates its registration.
 func (c Register) renew(t *txn, known *Node) {
 	was, is := known.Registration, c.Registration
-	if is.Nonce != "" && is.Nonce == was.Nonce && known.Status != api.NodeDown && is.Address == was.Address && known.Session != "" {
-		t.result.Node = known // the same process repeats its registration
+	if known.isSameProcess(is) {
+		t.result.Node = known
 		return
 	}
 	is.Weight, is.Zone = was.Weight, was.Zone // an operator may have changed them with PATCH

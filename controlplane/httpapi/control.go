@@ -70,6 +70,8 @@ type Beats interface {
 	CheckNode(registration api.Registration) *api.Problem
 	// Unhealthy is why a node cannot serve, as its recent beats say; "" if they don't.
 	Unhealthy(node *fsm.Node, now time.Time) string
+	// FailedCheck is the request and the result of a static node's last health check, if that has failed; otherwise "".
+	FailedCheck(node *fsm.Node) string
 	// Traffic sums up what the proxies have reported about a window of time, one of api.TrafficWindows. The result must not be changed.
 	Traffic(window time.Duration, now time.Time) (*api.Traffic, *api.Problem)
 	// Stopping reports whether a node has said that it will stop soon.

@@ -6,31 +6,32 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/internal/archivewatch"
 	"github.com/stead-io/stead/internal/reach"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
+const nodesPath = "/v1/nodes"
+
 // nodeRoutes register nodes, take their beats, and show and change them.
 type nodeRoutes struct {
-	replica  Replica
-	beats    Beats
-	commands *commandWriter
-	informed *informedNodes
-	archive  *archiveRoutes
-	clocks   nodeClocks
-	monitor  *reach.Monitor
-	scheme   *site.Scheme
-	members  *memberFeed
+	replica   Replica
+	beats     Beats
+	commands  *commandWriter
+	registrar *registrar
+	informed  *informedNodes
+	archive   *archiveRoutes
+	clocks    nodeClocks
+	monitor   *reach.Monitor
+	scheme    *site.Scheme
+	members   *memberFeed
 }
 
 func (g *nodeRoutes) routes() []route {
 	return []route{
-		{"POST", "/v1/nodes", onLeader, g.registerNode},
-		{"GET", "/v1/nodes", onLeaderOrStale, g.listNodes},
+		{"POST", nodesPath, onLeader, g.registerNode},
+		{"GET", nodesPath, onLeaderOrStale, g.listNodes},
 		{"GET", "/v1/nodes/{id}", onLeaderOrStale, g.showNode},
 		{"PATCH", "/v1/nodes/{id}", onLeader, g.patchNode},
 		{"DELETE", "/v1/nodes/{id}", onLeader, g.removeNode},
@@ -40,78 +41,6 @@ func (g *nodeRoutes) routes() []route {
 		{"POST", "/v1/nodes/{id}/evict", onLeader, g.evictNode},
 		{"POST", "/v1/nodes/{id}/maintenance", onLeader, g.maintainNode},
 	}
-}
-
-// registerNode answers POST /v1/nodes.
-func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error {
-	asked := api.Registration{}.WithDefaults() // set before decoding, so that an explicit zero stays a zero
-	if problem := decodeStrict(r, &asked); problem != nil {
-		return problem
-	}
-	if asked.Check != nil {
-		asked = asked.WithDefaults()
-	}
-	if problem := asked.Validate(); problem != nil {
-		return problem
-	}
-	if problem := checkSelf(r, transport.RoleNode, string(asked.ID)); problem != nil {
-		return problem
-	}
-	if problem := g.beats.CheckNode(asked); problem != nil {
-		return problem
-	}
-	by := actor(r)
-	if by == anonymous {
-		by = "node " + string(asked.ID)
-	}
-	result, err := g.commands.proposeFor(w, r, by, fsm.Register{Registration: asked})
-	if err != nil {
-		return err
-	}
-	cursor, err := api.ParseSlotCursor(string(result.Node.Session)) // the session id is the log index of the registration
-	if err != nil {
-		return err
-	}
-	_ = g.beats.Beat(asked.ID, api.Beat{Session: result.Node.Session}, time.Now()) // the registration itself is a sign of life
-	status := http.StatusOK
-	if result.Created {
-		status = http.StatusCreated
-	}
-	return writeJSON(w, status, api.RegisterResponse{
-		Node:    g.show(result.Node, nil, seesKeys(r)),
-		Session: result.Node.Session, BeatEvery: beatEvery(asked),
-		Change: result.Change, Version: result.Version, Note: g.joinNote(result),
-		Report: asked.Reports && g.replica.State().InRecovery(), Cursor: cursor, Level: g.replica.State().Level,
-		Mark:         result.Node.Mark,
-		Restrictions: restrictionsFor(g.replica.State(), 0),
-		Archive:      archivewatch.Order(g.replica.State()),
-	})
-}
-
-// beatEvery lets several beats fit into half of the ttl, after which a silent node becomes suspect.
-func beatEvery(asked api.Registration) api.Duration {
-	if asked.Lease == api.LeaseNone {
-		return 0
-	}
-	return min(api.Duration(api.NodeBeatInterval), asked.TTL/8)
-}
-
-// joinNote explains to a new node why it gets no slots, if all other nodes keep theirs.
-func (g *nodeRoutes) joinNote(result fsm.Result) string {
-	state := g.replica.State()
-	if !result.Created || state.InRecovery() || state.HandsOver() {
-		return ""
-	}
-	keeping := 0
-	for index, slots := range state.SlotsHeld() {
-		if node := state.NodeAt(index); node != nil && !node.ResetsOnDown() {
-			keeping += slots
-		}
-	}
-	if keeping < state.SlotCount() {
-		return ""
-	}
-	return "holds no slots yet: the other nodes keep theirs (on_down: wait); `stead ring rebalance` moves some, without their state"
 }
 
 // show describes a node for the API. held is the number of slots of each node; if it is nil, the number is left out.
@@ -133,6 +62,9 @@ func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int, seesKeys bool) ap
 		shown.LastBeat, shown.Load = &rounded, load
 	}
 	shown.Unhealthy = g.beats.Unhealthy(node, time.Now())
+	if node.Registration.Check != nil {
+		shown.FailedCheck = g.beats.FailedCheck(node)
+	}
 	if err := g.monitor.Silence(slotclient.PeerName(shown.ID, shown.Address)); err != nil {
 		shown.Unreached = err.Error()
 	}

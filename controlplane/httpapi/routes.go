@@ -44,7 +44,7 @@ func (s *Server) attachGroups(config Config) {
 
 	nodes := &nodeRoutes{
 		replica: control, beats: control, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme,
-		members: s.members,
+		members: s.members, registrar: newRegistrar(control, control),
 	}
 	history := &historyRoutes{replica: control, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}

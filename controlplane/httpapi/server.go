@@ -242,6 +242,9 @@ func (s *Server) serve(route route) http.Handler {
 			s.logger.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 			problem = api.NewProblem(api.CodeInternal, "%s %s failed", r.Method, api.Truncate(r.URL.Path))
 		}
+		if route.method == http.MethodPost && route.path == nodesPath {
+			problem = adviseRefused(problem)
+		}
 		writeProblem(w, problem)
 	})
 }

@@ -53,7 +53,8 @@ type nodeRecord struct {
 	stopping bool          // the node said that it will stop soon
 	stopped  bool          // the node said that it stops
 	failures int           // consecutive failed probes
-	probed   bool
+	failure  string        // why the last probe has failed
+	probed   bool          // in this session
 	load     *api.Load
 	alarms   alarmsReport
 	files    filesReport
@@ -127,12 +128,27 @@ func (t *Tracker) RecordStop(id api.NodeID) { t.record(id).stopped = true }
 // RecordProbe records the result of probing a static node.
 func (t *Tracker) RecordProbe(id api.NodeID, healthy bool, now time.Time) {
 	known := t.record(id)
-	known.probed = true
+	known.probed, known.failure = true, ""
 	if healthy {
 		known.lastBeat, known.failures = now, 0
 		return
 	}
 	known.failures++
+}
+
+// RecordProbeFailure records a probe that has failed, and why.
+func (t *Tracker) RecordProbeFailure(id api.NodeID, failure string, now time.Time) {
+	t.RecordProbe(id, false, now)
+	t.record(id).failure = failure
+}
+
+// ProbeFailure returns why the last probe of a node's session has failed; "" if it has not.
+func (t *Tracker) ProbeFailure(id api.NodeID, session api.SessionID) string {
+	known, ok := t.nodes[id]
+	if !ok || known.session != session || !known.probed {
+		return ""
+	}
+	return known.failure
 }
 
 // Forget drops the nodes for which keep returns false.
@@ -198,6 +214,7 @@ func (t *Tracker) resetForNewSession(node Node, now time.Time) {
 	known := t.record(node.ID)
 	if known.session != node.Session {
 		known.crash.reset()
+		known.probed = false // the node may have corrected its address or its check
 	}
 	if t.checked && known.session != node.Session && node.Status != api.NodeDown && !node.Static {
 		known.lastBeat, known.stopped = now, false
@@ -245,7 +262,7 @@ func (t *Tracker) staticStatus(node Node) (api.NodeStatus, string) {
 	case known.failures == 0:
 		return api.NodeUp, ""
 	case known.failures >= node.Failures:
-		return api.NodeDown, "its check failed"
+		return api.NodeDown, "its check failed: " + known.failure
 	case node.Status == api.NodeDown:
 		return api.NodeDown, ""
 	default:

@@ -82,6 +82,19 @@ func TestTransitions(t *testing.T) {
 	f("down by check stays down until healthy", Node{ID: "n1", Status: api.NodeDown, Static: true, Failures: 3}, "0 failed\n1 healthy", "1:up")
 }
 
+// TestCorrectedCheck: a node that registers again is not judged by the checks of its former session.
+func TestCorrectedCheck(t *testing.T) {
+	checked := Node{ID: "n1", Status: api.NodeUp, Static: true, Failures: 2}
+	f := func(lines, want string) {
+		t.Helper()
+		if got := script(checked, lines); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	f("0 failed\n1 failed\n2 register\n3\n4 healthy", "0:suspect 1:down")
+	f("0 failed\n1 failed\n2 register\n3\n4 failed", "0:suspect 1:down 4:down")
+}
+
 func TestLastBeat(t *testing.T) {
 	tracker := NewTracker(start)
 	if _, _, known := tracker.LastBeat("n1", start); known {

@@ -1,0 +1,77 @@
+package doctor
+
+import (
+	"fmt"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodeadvice"
+)
+
+// This file has the findings about servers that users register by hand, in clusters of state none.
+
+// firstNodeAdvice says how a cluster without nodes gets one.
+func firstNodeAdvice(f *Facts) string {
+	if f.Cluster.Settings.State == api.StateNone {
+		return "register your server: " + nodeadvice.RegisterStatic(memberURL(f), nodeadvice.Example, "/")
+	}
+	return "start one with stead node or stead sidecar; to register a server as it is, use a cluster of state none: stead dev --state none --nodes 0"
+}
+
+// unassignedAdvice says what to do about slots that have no node.
+func unassignedAdvice(f *Facts) string {
+	if f.Cluster.Nodes.Up == 0 {
+		return "no node is up: follow the findings about nodes, then run stead nodes wait"
+	}
+	return "the first nodes get them within seconds: stead nodes wait; if that lasts, see stead ring history"
+}
+
+// reportFailedCheck reports a static node whose last health check has failed.
+func reportFailedCheck(f *Facts, r *report, node api.Node) {
+	do := fmt.Sprintf("start or repair the server, until that URL returns 2xx; or register it again with another address or PATH: %s%s",
+		nodeadvice.RegisterStatic(memberURL(f), node.Registration, "/PATH"), orTakeOut(f, node))
+	if node.Status != api.NodeDown {
+		r.warn(do, "%s has failed its health check: %s", node.ID, node.FailedCheck)
+		return
+	}
+	r.add(levelOf(node), do, "%s is down%s, because it fails its health check: %s", node.ID, withItsSlots(node), node.FailedCheck)
+}
+
+// lacksOwnBeats reports whether a node is down because its user's program sends no beats. That user may not know that it has to.
+func lacksOwnBeats(f *Facts, node api.Node) bool {
+	isOwn := f.Cluster.Settings.State == api.StateNone && nodeadvice.IsByHand(node.Registration)
+	return isOwn && node.Lease == api.LeaseBeat && node.Status == api.NodeDown
+}
+
+func reportMissingBeats(f *Facts, r *report, node api.Node) {
+	do := fmt.Sprintf("start the program that sends its beats; if it has none, let the members check its health: %s%s",
+		nodeadvice.RegisterStatic(memberURL(f), node.Registration, "/"), orTakeOut(f, node))
+	r.add(levelOf(node), do, "%s is down%s, because it sends no beats", node.ID, withItsSlots(node))
+}
+
+func withItsSlots(node api.Node) string {
+	if node.Slots == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" and holds %d slots", node.Slots)
+}
+
+// orTakeOut says how to go on without a node, if the cluster can.
+func orTakeOut(f *Facts, node api.Node) string {
+	switch {
+	case node.Slots == 0:
+		return fmt.Sprintf("; or stead nodes remove %s", node.ID)
+	case f.Cluster.Nodes.Up > 0:
+		return fmt.Sprintf("; or give its slots to others, without their state: stead nodes drain %s", node.ID)
+	}
+	return ""
+}
+
+// memberURL returns the base URL of a member, one that has responded if there is any.
+func memberURL(f *Facts) string {
+	for _, member := range f.Members {
+		if member.Err == nil && member.API != "" {
+			return member.API
+		}
+	}
+	return "http://MEMBER"
+}
