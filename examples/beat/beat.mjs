@@ -1,8 +1,12 @@
 // Keeps a service registered as a node of the ring: node beat.mjs MEMBERS NODE ADDRESS
+import { randomUUID } from "node:crypto";
+
 const [urls, node, address] = process.argv.slice(2);
 const members = urls.split(",");
+const registration = { id: node, address, nonce: randomUUID() }; // with a nonce, a repetition costs nothing
 /** @type {string | null} */
 let session = null;
+let pauseMax = 250; // milliseconds
 
 /**
  * Sends a request to the first member.
@@ -19,7 +23,7 @@ async function post(path, body) {
 
 for (;;) {
   try {
-    session ??= (await post("/v1/nodes", { id: node, address })).session;
+    session ??= (await post("/v1/nodes", registration)).session;
     await post(`/v1/nodes/${node}/beat`, { session });
   } catch (error) {
     console.error(String(error));
@@ -27,5 +31,7 @@ for (;;) {
     if (status === 404 || status === 409) session = null; // unknown or superseded: register again
     else members.push(...members.splice(0, 1)); // no response from this member: try the next one
   }
-  await new Promise((resolve) => setTimeout(resolve, 250));
+  // Nodes that have failed together must not try again together.
+  pauseMax = session ? 250 : Math.min(2 * pauseMax, 4000);
+  await new Promise((resolve) => setTimeout(resolve, session ? 250 : Math.random() * pauseMax));
 }

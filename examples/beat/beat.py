@@ -1,12 +1,14 @@
 """Keeps a service registered as a node of the ring: python3 beat.py MEMBERS NODE ADDRESS"""
-import json, sys, time
+import json, random, sys, time, uuid
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 urls, node, address = sys.argv[1:]
 members = urls.split(",")
+registration = {"id": node, "address": address, "nonce": str(uuid.uuid4())}  # with a nonce, a repetition costs nothing
 session: str | None = None
+pause_max = 0.25  # seconds
 
 
 def post(path: str, body: dict[str, Any]) -> dict[str, Any]:
@@ -18,7 +20,7 @@ def post(path: str, body: dict[str, Any]) -> dict[str, Any]:
 
 while True:
     try:
-        session = session or post("/v1/nodes", {"id": node, "address": address})["session"]
+        session = session or post("/v1/nodes", registration)["session"]
         post(f"/v1/nodes/{node}/beat", {"session": session})
     except OSError as error:
         refused = isinstance(error, HTTPError)
@@ -27,4 +29,6 @@ while True:
             session = None  # unknown or superseded: register again
         else:
             members.append(members.pop(0))  # no response from this member: try the next one
-    time.sleep(0.25)
+    # Nodes that have failed together must not try again together.
+    pause_max = 0.25 if session else min(2 * pause_max, 4)
+    time.sleep(0.25 if session else random.uniform(0, pause_max))

@@ -54,6 +54,7 @@ type control struct {
 	errors  []api.Code
 	session int
 	beats   int
+	nonce   string
 }
 
 func (c *control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -68,6 +69,10 @@ func (c *control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if err := decoder.Decode(&registration); err != nil || registration.WithDefaults().Validate() != nil {
 			c.event("bad registration %+v, %v", registration, err)
 		}
+		if registration.Nonce == "" || c.session > 0 && registration.Nonce != c.nonce {
+			c.event("the process has the nonces %q and %q", c.nonce, registration.Nonce)
+		}
+		c.nonce = registration.Nonce
 		c.session, c.beats = c.session+1, 0
 		c.event("register %s at %s", registration.ID, registration.Address)
 		w.WriteHeader(http.StatusCreated)
