@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,6 +35,8 @@ With --per-key, each key gets a process and a directory of its own, and Stead re
 have {socket} and {key}. --image does the same with a container image, in a sandbox. With --sqlite, Stead replicates the
 SQLite databases of your service; with --memory-state, the state that it returns with its responses. With --hooks, the state
 moves with its slots. Without any of them, it stays where it is. --state follows from these flags.
+
+To register servers by hand, as they are, use --state none --nodes 0. The cluster then prints the request for that.
 
 A process that ends is reported and not restarted, so you can try out failures with kill -9. With
 --replicas 2, no write is lost when one node fails.
@@ -76,7 +77,8 @@ func devCommand() *cobra.Command {
 		Example: `  stead dev
   stead dev --image notes.tar --keys 'host:{key}.localhost'
   stead dev --per-key --keys 'host:{key}.localhost' -- pocketbase serve --http 127.0.0.1:{port} --dir {data}
-  stead dev --keys 'path:/notes/{key}' --sqlite '{key}.db' -- python3 app.py {port} {data}`,
+  stead dev --keys 'path:/notes/{key}' --sqlite '{key}.db' -- python3 app.py {port} {data}
+  stead dev --state none --nodes 0 --keys 'path:/rooms/{key}/'`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(command *cobra.Command, args []string) error {
 			if err := flags.readService(command, args); err != nil {
@@ -126,7 +128,7 @@ func runDev(command *cobra.Command, flags devFlags) error {
 	}
 	fmt.Fprintf(stderr, "data and logs are in %s\n\n", cluster.DataDir())
 	if err = flags.deployToDev(command, cluster.Summary()); err == nil {
-		err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings().Keys, flags.json || flags.output == outputJSON, os.Args[0])
+		err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings(), flags.json || flags.output == outputJSON, os.Args[0])
 	}
 	if err == nil {
 		<-command.Context().Done()
@@ -159,14 +161,14 @@ func devConfig(flags devFlags, stderr io.Writer) (dev.Config, error) {
 }
 
 // printCluster prints the addresses of all processes, and commands to try.
-func printCluster(out io.Writer, summary dev.Summary, keys []string, asJSON bool, program string) error {
+func printCluster(out io.Writer, summary dev.Summary, settings api.Settings, asJSON bool, program string) error {
 	if asJSON {
 		return writeJSON(out, summary)
 	}
 	if err := devTable(summary).write(out); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(out, "\n%s\nCtrl-C stops the cluster.\n", devHints(summary, keys, program))
+	_, err := fmt.Fprintf(out, "\n%s\nCtrl-C stops the cluster.\n", devHints(summary, settings, program))
 	return err
 }
 
@@ -187,29 +189,4 @@ func devTable(summary dev.Summary) *table {
 		}
 	}
 	return t
-}
-
-// devHints are lines to paste into a shell: they send requests for the same key through the first and the last proxy, and list the
-// nodes.
-func devHints(summary dev.Summary, keys []string, program string) string {
-	var hints strings.Builder
-	switch proxies := summary.Proxies; {
-	case len(proxies) == 0 || len(keys) == 0 || len(summary.Nodes) == 0:
-	case summary.IsPerKey:
-	case len(summary.Nodes) > 0 && summary.Nodes[0].Service != nil:
-		if rule, err := api.ParseKeyRule(keys[0]); err == nil {
-			fmt.Fprintln(&hints, dev.CurlLine(rule, proxies[0].URL, "acme"))
-			fmt.Fprintln(&hints, dev.CurlLine(rule, proxies[len(proxies)-1].URL, "acme", "-i", "-H", api.HeaderShow+": node"))
-		}
-	default:
-		fmt.Fprintf(&hints, "curl -X PUT -d hello %s/kv/greeting\n", proxies[0].URL)
-		fmt.Fprintf(&hints, "curl %s/kv/greeting\n", proxies[len(proxies)-1].URL)
-	}
-	fmt.Fprintf(&hints, "export STEAD_CONTROL=%s\n%s nodes\n", membersOf(summary), program)
-	if summary.IsPerKey && len(summary.Proxies) > 0 && len(keys) > 0 {
-		if rule, err := api.ParseKeyRule(keys[0]); err == nil {
-			fmt.Fprintf(&hints, "%s keys create acme\n%s\n", program, dev.CurlLine(rule, summary.Proxies[0].URL, "acme"))
-		}
-	}
-	return hints.String()
 }

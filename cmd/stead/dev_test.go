@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/dev"
 )
 
@@ -20,7 +21,7 @@ func TestPrintCluster(t *testing.T) {
 	f := func(asJSON bool, want string) {
 		t.Helper()
 		var stdout strings.Builder
-		if err := printCluster(&stdout, devSummary, []string{"header:X-Shard-Key"}, asJSON, "./stead"); err != nil {
+		if err := printCluster(&stdout, devSummary, api.Settings{Keys: []string{"header:X-Shard-Key"}}, asJSON, "./stead"); err != nil {
 			t.Fatal(err)
 		}
 		if stdout.String() != want {
@@ -50,7 +51,8 @@ Ctrl-C stops the cluster.
 func TestPrintWithoutNodes(t *testing.T) {
 	empty := devSummary
 	empty.Nodes = nil
-	if hints := devHints(empty, []string{"header:X-Shard-Key"}, "./stead"); strings.Contains(hints, "curl") || !strings.Contains(hints, "STEAD_CONTROL") {
+	settings := api.Settings{Keys: []string{"header:X-Shard-Key"}, State: api.StateManaged}
+	if hints := devHints(empty, settings, "./stead"); strings.Contains(hints, "curl") || !strings.Contains(hints, "STEAD_CONTROL") {
 		t.Error(hints)
 	}
 }
@@ -62,7 +64,7 @@ func TestPrintService(t *testing.T) {
 	f := func(asJSON bool, want string) {
 		t.Helper()
 		var stdout strings.Builder
-		if err := printCluster(&stdout, summary, []string{"path:/notes/{key}", "header:X-Shard-Key"}, asJSON, "stead"); err != nil {
+		if err := printCluster(&stdout, summary, api.Settings{Keys: []string{"path:/notes/{key}", "header:X-Shard-Key"}}, asJSON, "stead"); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(stdout.String(), want) {

@@ -50,14 +50,7 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		config.Service.FoundingFlags = []string{"--keep-deleted=" + keepDeletedNew}
 	}
 	if !hasService {
-		for _, name := range serviceFlags {
-			if sourceOf(set.Lookup(name)) == sourceFlag {
-				return usage("--%s needs the command of a service after --", name)
-			}
-		}
-		config.Keys = nil
-		config.State, config.Replicas = f.state.kind(command)
-		return nil
+		return f.readWithoutService(command)
 	}
 	if len(args) > 0 && command.ArgsLenAtDash() != 0 {
 		return usage("the command to run must follow --, not %q", args[0])
@@ -82,6 +75,33 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		config.Service.Hooks = config.Service.Hooks || f.state.state == string(api.StateHooks)
 	} else {
 		f.state.state = string(config.Service.State())
+	}
+	config.State, config.Replicas = f.state.kind(command)
+	return nil
+}
+
+// readWithoutService reads the flags of a cluster that has key-value nodes, or none. Only the latter can have key rules of its own.
+func (f *devFlags) readWithoutService(command *cobra.Command) error {
+	config, set := &f.config, command.Flags()
+	isGiven := func(name string) bool { return sourceOf(set.Lookup(name)) == sourceFlag }
+	for _, name := range serviceFlags {
+		isKeyRule := name == "keys" || name == "no-key"
+		switch {
+		case !isGiven(name):
+		case !isKeyRule:
+			return usage("--%s needs the command of a service after --", name)
+		case config.Nodes > 0:
+			return usage("--%s needs the command of a service after --, or --nodes 0", name)
+		}
+	}
+	if !isGiven("keys") {
+		config.Keys = nil
+	}
+	if isGiven("no-key") {
+		config.NoKey = api.NoKey(f.noKey)
+		if problem := config.NoKey.Validate(); problem != nil {
+			return usageError{problem}
+		}
 	}
 	config.State, config.Replicas = f.state.kind(command)
 	return nil

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,7 +18,7 @@ func nodesCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 	}
 	o := newOperator(command)
-	o.list(command, slices.Concat(nodeColumns, spaceColumns), listNodes)
+	o.list(command, slices.Concat(nodeColumns, spaceColumns, problemColumn), listNodes)
 	command.AddCommand(
 		drainCommand(o),
 		nodeChange(o, "undrain ID", "Allow a drained node to hold slots again", undrainNode),
@@ -31,8 +32,9 @@ func nodesCommand() *cobra.Command {
 }
 
 var (
-	nodeColumns  = []string{"ID", "ADDRESS", "STATUS", "SLOTS", "WEIGHT", "ZONE", "ON-DOWN", "HEARD", "SINCE"}
-	spaceColumns = []string{"BYTES", "FREE"} // only if a node reports about its store
+	nodeColumns   = []string{"ID", "ADDRESS", "STATUS", "SLOTS", "WEIGHT", "ZONE", "ON-DOWN", "HEARD", "SINCE"}
+	spaceColumns  = []string{"BYTES", "FREE"} // only if a node reports about its store
+	problemColumn = []string{"PROBLEM"}       // only if a node has one
 )
 
 func listNodes(s *clientCommand, _ []string) error {
@@ -52,8 +54,17 @@ func listNodes(s *clientCommand, _ []string) error {
 				t.rows[i] = append(t.rows[i], nodeBytes(node), nodeFree(node))
 			}
 		}
+		if slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return nodeProblem(node) != "" }) {
+			t.header = slices.Concat(t.header, problemColumn)
+			for i, node := range list.Nodes {
+				t.rows[i] = append(t.rows[i], cell(nodeProblem(node)))
+			}
+		}
 	})
 }
+
+// nodeProblem returns why a node cannot serve, as its health check or its beats say.
+func nodeProblem(node api.Node) string { return cmp.Or(node.FailedCheck, node.Unhealthy) }
 
 // nodeBytes returns the size of a node's state. A node of an earlier version says only how much of its disks it uses.
 func nodeBytes(node api.Node) string {

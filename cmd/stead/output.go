@@ -30,15 +30,18 @@ type table struct {
 	keys   []string // that the rows list, see table.key
 }
 
-// add appends a row. Values are formatted by fmt.Sprint; empty ones become "-", and control characters spaces.
+// add appends a row.
 func (t *table) add(values ...any) {
 	row := make([]string, len(values))
 	for i, value := range values {
-		if row[i] = strings.Map(withoutControls, fmt.Sprint(value)); row[i] == "" {
-			row[i] = "-"
-		}
+		row[i] = cell(value)
 	}
 	t.rows = append(t.rows, row)
+}
+
+// cell formats a value by fmt.Sprint. An empty one becomes "-", and control characters spaces.
+func cell(value any) string {
+	return cmp.Or(strings.Map(withoutControls, fmt.Sprint(value)), "-")
 }
 
 // withoutControls replaces a character that a terminal would obey by a space.

@@ -237,6 +237,8 @@ func (w *safetyWait) checkNodes(nodes []api.Node) (reasons []string) {
 		registered = registered || waited
 		switch {
 		case node.Status == api.NodeDown && !waited: // its slots say whether that matters
+		case waited && node.FailedCheck != "":
+			reasons = append(reasons, fmt.Sprintf("%s fails its health check: %s", node.ID, cell(node.FailedCheck)))
 		case node.Status == api.NodeDown:
 			reasons = append(reasons, fmt.Sprintf("%s is down since %s", node.ID, formatTime(node.Since)))
 		case node.Stopping:
