@@ -54,5 +54,5 @@ var notRun = map[string][]string{
 	"docs/services/recipes.md":          {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it", "TestDjango runs it", "TestHocuspocus runs it", "TestSocketIO runs it"},
 	"docs/services/releases.md":         slices.Repeat([]string{"TestReleases runs such commands"}, 3),
 	"docs/services/sqlite.md":           {"needs a cluster; the next example is run", "TestNotesExample runs it", "TestNotesExample runs it", "needs root"},
-	"docs/services/stateless.md":        {"needs a cluster of state none", "needs a cluster of state none"},
+	"docs/services/stateless.md":        {"needs a cluster of state none"},
 }

@@ -18,12 +18,13 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-// notRunFirstPages is to README and the tutorial what notRun is to the other pages.
+// notRunFirstPages is to README and the tutorials what notRun is to the other pages.
 var notRunFirstPages = map[string][]string{
 	"README.md": {"needs machines"},
 	"docs/tutorial.md": slices.Concat(slices.Repeat([]string{"TestTutorialPerKey runs it"}, 9),
 		slices.Repeat([]string{"TestTutorialSQLite runs it"}, 2)),
-	"docs/three-machines.md": slices.Repeat([]string{"TestTutorial runs it"}, 12),
+	"docs/services/own-server.md": slices.Repeat([]string{"TestOwnServer runs it"}, 6),
+	"docs/three-machines.md":      slices.Repeat([]string{"TestTutorial runs it"}, 12),
 }
 
 // TestReadme: the shell blocks of README and docs work as they are, except for the ports. Those of README print what it shows.
@@ -33,13 +34,17 @@ func TestReadme(t *testing.T) {
 	if len(sessions) != 2 {
 		t.Fatalf("README starts %d clusters, want 2", len(sessions))
 	}
-	t.Run("tenants", func(t *testing.T) { followReadme(t, sessions[0], expectOneNodeDown) })
-	t.Run("basic uses", func(t *testing.T) { followReadme(t, sessions[1], expectFourNodesUp) })
+	t.Run("basic uses", func(t *testing.T) { followPage(t, sessions[0], expectFourNodesUp) })
+	t.Run("tenants", func(t *testing.T) {
+		needProgramsOf(t, sessions[1]...) // each step builds on the ones before
+		followPage(t, sessions[1], expectOneNodeDown)
+	})
 	t.Run("docs", runDocs)
 }
 
 // runDocs runs the blocks of the pages below docs against one cluster, and checks which blocks are marked as not run.
 func runDocs(t *testing.T) {
+	needPrograms(t, "curl", "dig")
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, DNS: true, ControlArgs: []string{"--slots", "256"}})
 	ports := strings.NewReplacer(
 		"127.0.0.11:8080", c.ProxyAddrs[0], "127.0.0.12:8080", c.ProxyAddrs[1], "-p 7453", "-p "+port(c.DNSAddrs[0]),
@@ -61,7 +66,7 @@ func runDocs(t *testing.T) {
 				continue
 			}
 			if page == "README.md" {
-				continue // followReadme runs it
+				continue // followPage runs it
 			}
 			command := exec.Command("sh", "-ec", ports.Replace(block.script))
 			command.Env, command.Dir = environment, dir
@@ -106,6 +111,7 @@ func pages(t *testing.T) []string {
 
 // block is a shell block that a reader would run against a cluster.
 type block struct {
+	page   string
 	line   int
 	script string
 	reason string // why it is not run
@@ -124,7 +130,7 @@ func blocks(t *testing.T, page string) (found []block) {
 	for i := 0; i < len(lines); i++ {
 		line := strings.TrimSpace(lines[i])
 		if strings.HasPrefix(line, "`curl ") && strings.HasSuffix(line, "`") {
-			found = append(found, block{line: i + 1, script: strings.Trim(line, "`")})
+			found = append(found, block{page: page, line: i + 1, script: strings.Trim(line, "`")})
 		}
 		language, opens := strings.CutPrefix(line, "```")
 		if !opens {
@@ -138,7 +144,7 @@ func blocks(t *testing.T, page string) (found []block) {
 		script := strings.Join(content, "\n")
 		switch {
 		case language == "sh":
-			found = append(found, block{line: i + 1, script: script, reason: reasonIn(lines[max(0, i-1)]), shown: shownIn(lines[end+1:])})
+			found = append(found, block{page: page, line: i + 1, script: script, reason: reasonIn(lines[max(0, i-1)]), shown: shownIn(lines[end+1:])})
 		case language == "" && (strings.HasPrefix(script, "stead ") || strings.HasPrefix(script, "curl ")):
 			t.Errorf("%s:%d: a block of commands is to begin with ```sh", page, i+1)
 		}

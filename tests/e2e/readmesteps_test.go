@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
@@ -40,7 +41,7 @@ func readmeSessions(t *testing.T) (sessions [][]block) {
 			sessions[len(sessions)-1] = append(sessions[len(sessions)-1], step)
 		}
 	}
-	return slices.DeleteFunc(sessions, func(session []block) bool { return len(session) == 1 }) // the quick start; a later session repeats it
+	return sessions
 }
 
 // devArguments returns the arguments for dev, if a block starts stead dev. `make run` starts it without any.
@@ -74,8 +75,8 @@ func devPorts(summary devcluster.Summary) []string {
 // primaryLine matches the line of `stead ring locate` that tells the reader which node to kill.
 var primaryLine = regexp.MustCompile(`(?m)^primary +(\S+)`)
 
-// followReadme starts the cluster of a session, runs the other blocks, and then calls check.
-func followReadme(t *testing.T, session []block, check func(*testing.T, *client.Client)) {
+// followPage starts the cluster of a session, runs the other blocks, and then calls check.
+func followPage(t *testing.T, session []block, check func(*testing.T, *client.Client)) {
 	arguments, _ := devArguments(session[0])
 	dev(t, func(stdout *bufio.Reader, _ string) {
 		summary := readWholeSummary(t, stdout)
@@ -89,14 +90,23 @@ func followReadme(t *testing.T, session []block, check func(*testing.T, *client.
 		for _, node := range summary.Nodes {
 			pids[node.ID] = strconv.Itoa(node.PID)
 		}
-		replacements := append(devPorts(summary), "bin/stead", cluster.Binary(t), "127.0.0.1:7503", cluster.FreeAddress(t))
+		replacements := append(devPorts(summary), "bin/stead", cluster.Binary(t))
+		for _, shown := range []string{"7503", "8001", "8002"} {
+			replacements = append(replacements, shown, port(cluster.FreeAddress(t)))
+		}
 		replacements = append(replacements, inBackground(t)...)
 		for _, step := range session[1:] {
-			output := runReadmeStep(t, step, strings.NewReplacer(replacements...), member)
-			if primary := primaryLine.FindStringSubmatch(output); primary != nil {
-				replacements = append(replacements, "PID", pids[primary[1]])
+			isPassed := t.Run(fmt.Sprint("line ", step.line), func(t *testing.T) {
+				needProgramsOf(t, step)
+				output := runStep(t, step, strings.NewReplacer(replacements...), member)
+				if primary := primaryLine.FindStringSubmatch(output); primary != nil {
+					replacements = append(replacements, "PID", pids[primary[1]])
+				}
+			})
+			if !isPassed {
+				return
 			}
-			if strings.Contains(step.script, " &\n") {
+			if changesRing.MatchString(step.script) {
 				awaitChanges(t, control) // they end while the reader reads on
 			}
 		}
@@ -104,18 +114,45 @@ func followReadme(t *testing.T, session []block, check func(*testing.T, *client.
 	}, arguments...)
 }
 
-// inBackground returns replacements for the node that README starts with &. They keep its files in the test's directory, and have the
-// node killed when the test ends.
+// changesRing matches the steps that add a node or take one out.
+var changesRing = regexp.MustCompile(` &\n|nodes drain`)
+
+// outsidePrograms matches the programs in the pages that a fresh Debian machine lacks.
+var outsidePrograms = regexp.MustCompile(`\b(curl|dig|python3)\b`)
+
+// needProgramsOf leaves a test out unless this machine has the programs of all steps.
+func needProgramsOf(t *testing.T, steps ...block) {
+	t.Helper()
+	for _, step := range steps {
+		needPrograms(t, outsidePrograms.FindAllString(step.script, -1)...)
+	}
+}
+
+func needPrograms(t *testing.T, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if _, err := exec.LookPath(name); err != nil {
+			t.Skip(name, "is not installed")
+		}
+	}
+}
+
+// inBackground returns replacements for the processes that a page starts with &. They keep a node's files in the test's directory, and
+// have the processes killed when the test ends.
 func inBackground(t *testing.T) []string {
 	dir := t.TempDir()
 	t.Cleanup(func() {
-		written, _ := os.ReadFile(dir + "/pid") // the session may have no such node
-		if pid, err := strconv.Atoi(strings.TrimSpace(string(written))); err == nil {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+		written, _ := os.ReadFile(dir + "/pids") // the session may have no such process
+		for _, word := range strings.Fields(string(written)) {
+			if pid, err := strconv.Atoi(word); err == nil {
+				_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+			}
+		}
+		if _, err := os.Stat(dir + "/data"); err == nil {
 			wait.For(t, "the node to let go of its directory", func() bool { return isUnlocked(dir + "/data") })
 		}
 	})
-	return []string{"$(mktemp -d)", dir + "/data", "bin/n4.log", dir + "/log", " &\n", " & echo $! >" + dir + "/pid\n"}
+	return []string{"$(mktemp -d)", dir + "/data", "bin/n4.log", dir + "/log", " &\n", " & echo $! >>" + dir + "/pids\n"}
 }
 
 func isUnlocked(dir string) bool {
@@ -123,9 +160,9 @@ func isUnlocked(dir string) bool {
 	return err == nil && lock.Unlock() == nil
 }
 
-// runReadmeStep runs a block and returns its standard output. README must show all of that in order, and otherwise only lines of the
+// runStep runs a block and returns its standard output. The page must show all of that in order, and otherwise only lines of the
 // standard error. It need not show all of those: they include progress, which a terminal erases.
-func runReadmeStep(t *testing.T, step block, replacer *strings.Replacer, member string) string {
+func runStep(t *testing.T, step block, replacer *strings.Replacer, member string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), readmeStepTimeout)
 	defer cancel()
@@ -134,12 +171,12 @@ func runReadmeStep(t *testing.T, step block, replacer *strings.Replacer, member 
 	var stdout, stderr strings.Builder
 	shell.Stdout, shell.Stderr = &stdout, &stderr
 	if err := shell.Run(); err != nil {
-		t.Fatalf("README.md:%d: %v\n%s\n%s%s", step.line, err, step.script, &stdout, &stderr)
+		t.Fatalf("%s:%d: %v\n%s\n%s%s", step.page, step.line, err, step.script, &stdout, &stderr)
 	}
 	notes := maskedLines(stderr.String())
 	shown := slices.DeleteFunc(maskedLines(step.shown), func(line string) bool { return slices.Contains(notes, line) })
 	if !slices.Equal(maskedLines(stdout.String()), shown) {
-		t.Fatalf("README.md:%d: the output is\n%s\nthe standard error is\n%s\nand README shows\n%s", step.line, &stdout, &stderr, step.shown)
+		t.Fatalf("%s:%d: the output is\n%s\nthe standard error is\n%s\nand the page shows\n%s", step.page, step.line, &stdout, &stderr, step.shown)
 	}
 	return stdout.String()
 }
@@ -166,11 +203,15 @@ func maskedLines(output string) (lines []string) {
 	return lines
 }
 
-// awaitChanges returns when no change of the ring is unfinished.
+// awaitChanges returns when no change of the ring is unfinished, and the proxies have that ring.
 func awaitChanges(t *testing.T, control *client.Client) {
 	wait.For(t, "all changes to end", func() bool {
 		changes, err := control.Changes(t.Context(), 0, 100)
 		return err == nil && !slices.ContainsFunc(changes.Changes, func(c api.Change) bool { return c.Finished == nil })
+	})
+	wait.For(t, "the proxies to have the ring", func() bool {
+		list, err := control.Proxies(t.Context())
+		return err == nil && !slices.ContainsFunc(list.Proxies, func(p api.Proxy) bool { return p.Version != list.Version })
 	})
 }
 
