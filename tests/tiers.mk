@@ -2,7 +2,7 @@
 
 PYTHON ?= python3
 
-.PHONY: watchdog test-short test-race test-go test-packages test-js test-python test-long test-long-race e2e-binary e2e
+.PHONY: watchdog test-short test-bare test-race test-go test-packages test-js test-python test-long test-long-race e2e-binary e2e
 .PHONY: test-processes e2e-short e2e-long e2e-compat test-state test-release e2e-install e2e-kubernetes e2e-units test-programs
 .PHONY: test-images ordinary-sample test-ordinary test-bad-days damage-sample test-stress
 
@@ -66,6 +66,9 @@ test-short: build
 		cat bin/test-packages.log; \
 		exit $${failed:-0}; \
 	} | $(REPORT) -short
+
+test-bare: ## `make test` with only Go, make and Debian's essential programs in PATH
+	@.ci/bare $(MAKE) test TEST_FLAGS=-count=1
 
 test-race: ## `make test` with the race detector, which needs a C compiler
 	@$(MAKE) test RACE=1
