@@ -111,9 +111,9 @@ func (g *registrar) recall(origin fsm.Origin, asked api.Registration) (result fs
 
 // keepUntold keeps a session for the next request with the same registration, and forgets those that have ended.
 func (g *registrar) keepUntold(asked api.Registration, result fsm.Result) {
-	state := g.replica.State()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	state := g.replica.State() // under the lock, so that it has all sessions that are kept
 	maps.DeleteFunc(g.untold, func(_ api.NodeID, kept untoldSession) bool { return !kept.lasts(state) })
 	g.untold[asked.ID] = untoldSession{asked, result}
 }
