@@ -13,8 +13,8 @@ import (
 )
 
 // rootLong is the first sentence of the README.
-const rootLong = `Stead runs your single-tenant web program, unchanged, for thousands of tenants, with failover,
-and can return any tenant to any second.`
+const rootLong = `Stead shards any stateful HTTP server over many machines,
+and can host your single-tenant program, unchanged, for thousands of tenants.`
 
 // rootHelpEnd names the commands that no group lists.
 const rootHelpEnd = `
