@@ -337,6 +337,26 @@ func TestFilesDirectoryRemoved(t *testing.T) {
 	f.wantStored("acme", map[string]string{"next": "2"})
 }
 
+// TestFilesDirectoryRemovedWithoutRequest: a job may have meant it, so the replicas follow. It may be a mistake, so the node keeps the files.
+func TestFilesDirectoryRemovedWithoutRequest(t *testing.T) {
+	t.Parallel()
+	f := openWithFiles(t)
+	f.do("acme", func() { f.write("acme/a/photo", "a face") })
+	time.Sleep(time.Second) // for a moment after a request, the service counts as still at work
+	resume := f.clock.pause()
+	err := os.RemoveAll(filepath.Join(f.root, "acme"))
+	if resume(); err != nil {
+		t.Fatal(err)
+	}
+	wait.For(t, "the removal to be replicated", func() bool { return !f.has("acme") })
+	if kept := f.setAside(); kept != "a face" {
+		t.Errorf("%q is set aside", kept)
+	}
+	if f.sidecar.warnings.Report() == nil {
+		t.Error("the operator is not told")
+	}
+}
+
 // TestFilesBesideTheirDatabases: a file where the directory above a key's could be is not that of a key.
 func TestFilesBesideTheirDatabases(t *testing.T) {
 	t.Parallel()

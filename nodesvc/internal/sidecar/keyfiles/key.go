@@ -175,6 +175,7 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 		removed = append(removed, e.Entry)
 	}
 	k.remember(removed)
+	k.keepUnrequested(stored)
 	k.witness.Forget(time.Now())
 	if err := replicate([][]byte{record}); err != nil {
 		return err

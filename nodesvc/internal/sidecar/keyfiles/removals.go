@@ -1,6 +1,11 @@
 package keyfiles
 
-import "time"
+import (
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/verdict"
+)
 
 // A removal is stray if no request of its key can have made it, and no write follows it. It may be the beginning of the removal of the
 // whole root, which must not reach the replicas. So it is replicated only when there was no other one for some time.
@@ -38,5 +43,21 @@ func (k *key) awaitQuiet(limit time.Duration) bool {
 			return false
 		}
 		time.Sleep(rest)
+	}
+}
+
+// keepUnrequested keeps the stored files of a directory that is gone, and tells the operator, unless a request for the key explains the
+// removal. A job of the service may have meant it, so the store cannot win. But a mistaken rm -r looks the same, and takes all of the key's files.
+func (k *key) keepUnrequested(stored *dirstore.Stored) {
+	reasons := make(map[dirstore.Entry]string)
+	isExplained := true
+	for _, e := range stored.Index.Entries {
+		if e.Kind.HasContent() {
+			reasons[e.Entry] = "its key's whole directory was removed, and no request for the key explains that"
+			isExplained = isExplained && k.witness.TraceOf(e.Path).Removal != verdict.WhileIdle
+		}
+	}
+	if !isExplained {
+		k.dirs.Keep(k.path, stored.Files, reasons)
 	}
 }
