@@ -51,19 +51,23 @@ var exceptions = []struct {
 		}},
 	{"a service may itself delete a file that it has closed at any time",
 		func(c cell) bool {
-			return c.mode != perKey && c.hitsAwakeData() && c.deletes() && c.isClosed() && c.looksLikeWrite()
+			return c.mode != perKey && c.hitsData() && c.damage == deletion && c.isClosed() && c.looksLikeWrite()
 		}},
 }
 
-// hitsAwakeData reports whether the damage is to a file in which a program keeps the data of a key that is awake.
-func (c cell) hitsAwakeData() bool {
-	return c.moment.isAwake() && c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory|guard)
+// hitsData reports whether the damage is to a file in which a program keeps the data of a key.
+func (c cell) hitsData() bool {
+	return c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory|guard)
 }
+
+func (c cell) hitsAwakeData() bool { return c.moment.isAwake() && c.hitsData() }
 
 func (c cell) deletes() bool { return c.damage == deletion || c.damage == removal }
 
-// isClosed reports whether the program closes the file after each request.
-func (c cell) isClosed() bool { return c.kind.shape.Journal == "" || c.kind.shape.Closes }
+// isClosed reports whether the program has closed the file. It closes some after each request, and all before their key sleeps.
+func (c cell) isClosed() bool {
+	return c.kind.shape.Journal == "" || c.kind.shape.Closes || c.moment == asleep
+}
 
 // passesAsOwnDeletion reports whether nothing need prove that something other than the key's program has deleted the file.
 // A busy program makes files, which may keep rm from removing its directory.
