@@ -136,6 +136,8 @@ func (c cell) trialName() string {
 
 func (c cell) group() string {
 	switch {
+	case c.crashesSharedService():
+		return c.kind.name
 	case c.kind.belongsToKey():
 		return "keys"
 	case c.damage == removal:
@@ -144,4 +146,10 @@ func (c cell) group() string {
 		return "disposable" // none of them should stop a process, so they do not hide each other
 	}
 	return c.kind.name
+}
+
+// crashesSharedService reports whether the service of all keys can get SIGBUS, because the damage cuts a file that it has mapped. Its
+// sidecar then restarts too, which would hide the damage of other cells.
+func (c cell) crashesSharedService() bool {
+	return c.mode == sqlite && c.kind.name == "wal-index" && c.damage == truncation && c.moment.isAwake()
 }
