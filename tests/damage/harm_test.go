@@ -168,7 +168,7 @@ func (v *vandal) harmFile(g *target, d damage) error {
 	switch d {
 	case flip:
 		for _, at := range places {
-			err = cmp.Or(err, v.rot(file, at, []byte{content[at] ^ 1<<v.random.IntN(3)}))
+			err = cmp.Or(err, v.rot(file, at, []byte{v.flipped(content[at])}))
 		}
 		return err
 	case zero:
@@ -182,6 +182,15 @@ func (v *vandal) harmFile(g *target, d damage) error {
 	default:
 		return v.readErrors.fail(file)
 	}
+}
+
+// flipped returns a byte with another bit. A tab never becomes a carriage return, because a JSON file would then say the same as before.
+func (v *vandal) flipped(sound byte) byte {
+	wrong := sound ^ 1<<v.random.IntN(3)
+	if sound == '\t' && wrong == '\r' {
+		return sound ^ 1
+	}
+	return wrong
 }
 
 // rot changes bytes on the disk. If the kernel keeps the page because a process is using it, rot changes the page too.
