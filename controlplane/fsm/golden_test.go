@@ -19,10 +19,10 @@ import (
 
 var update = flag.Bool("update", false, "write new golden log entries; never change one that was released")
 
-// The highest level and the highest number of a command in the last release, 88799e3f.
+// The highest level and the highest number of a command in the last release, 6d4476ac.
 const (
-	releasedLevel   = 13
-	releasedCommand = 56
+	releasedLevel   = 15
+	releasedCommand = 66
 )
 
 // goldenCommands returns one command of each type. Their log entries are in testdata/log: every version must decode what

@@ -8,7 +8,7 @@ import (
 // certain fields, only if the cluster has reached the level that it needs: members of earlier versions would ignore
 // what they do not know, and reach another state. The levels that key rules and alarms need are in package api.
 //
-// Levels up to 13 are released, and never change. A new command, field or stored format needs a higher one.
+// Levels up to 15 are released, and never change. A new command, field or stored format needs level 16.
 const (
 	// EventsLevel is the level from which on changes carry the log index of their last update, which events need.
 	EventsLevel = 2

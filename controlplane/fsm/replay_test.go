@@ -24,7 +24,7 @@ import (
 func TestReplay(t *testing.T) {
 	for name, record := range map[string]func(testing.TB) *history{
 		"none": recordNone, "managed": recordManaged, "replicas": recordReplicas, "stops": recordStops, "direct": recordDirect,
-		"level12": recordLevel12, "level13": recordLevel13,
+		"level12": recordLevel12, "level13": recordLevel13, "level15": recordLevel15,
 	} {
 		path := filepath.Join("testdata", "replay", name+".log")
 		log, err := os.ReadFile(path)
