@@ -29,9 +29,13 @@ func TestSetupOfReleases(t *testing.T) {
 		if output, err := exec.Command("tar", "-xzf", archive, "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", archive, err, output)
 		}
-		for _, name := range []string{"kv", "per-key"} {
-			t.Run(filepath.Base(filepath.Dir(archive))+"/"+name, func(t *testing.T) {
-				t.Chdir(filepath.Join(dir, name))
+		clusters, err := os.ReadDir(dir)
+		if err != nil || len(clusters) == 0 {
+			t.Fatalf("%s has no cluster: %v", archive, err)
+		}
+		for _, cluster := range clusters {
+			t.Run(filepath.Base(filepath.Dir(archive))+"/"+cluster.Name(), func(t *testing.T) {
+				t.Chdir(filepath.Join(dir, cluster.Name()))
 				t.Setenv(clusterVariable, "")
 				synctest.Test(t, testRecordedSetup)
 			})

@@ -56,6 +56,7 @@ func testArchive(t *testing.T, name string) {
 // rebuild starts a cluster with empty directories, and fills it from the recorded archive.
 func (s *sidecars) rebuild() {
 	s.want.Alarms = nil
+	s.want.Tokens = nil // the archive has none, because they may have been revoked since
 	if s.want.Tenants != nil {
 		s.want.Tenants.Log = nil // a rebuild begins without logs
 	}

@@ -12,11 +12,12 @@ const (
 	level11Release = "6ef90dd"
 	level12Release = "7ad4e89"
 	level13Release = "88799e3"
-	lastRelease    = level13Release
+	level15Release = "6d4476a"
+	lastRelease    = level15Release
 )
 
 // recentReleases must read all that today's binary writes, until the cluster's level is raised above that of their recorded files.
-var recentReleases = []string{level11Release, level12Release, level13Release}
+var recentReleases = []string{level11Release, level12Release, level13Release, level15Release}
 
 // shortReleases are the only ones that get all tests under -short. The binaries of the others are not built then.
 var shortReleases = []string{lastRelease}

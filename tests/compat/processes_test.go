@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 
 	"github.com/stead-io/stead/internal/safedir"
@@ -60,6 +61,9 @@ func extract(dir string, header *tar.Header, content io.Reader) error {
 	}
 	if header.Typeflag == tar.TypeLink { // a blob that a log and a store share
 		return os.Link(filepath.Join(dir, filepath.FromSlash(header.Linkname)), path)
+	}
+	if header.Typeflag == tar.TypeChar { // a whiteout in a layer, which needs no privilege
+		return syscall.Mknod(path, syscall.S_IFCHR, 0)
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, header.FileInfo().Mode().Perm())
 	if err != nil {

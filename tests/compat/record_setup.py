@@ -20,6 +20,8 @@ CLUSTERS = {  # the arguments of init
     "per-key": """--machines root@10.0.0.1,root@10.0.0.2,ann@web3:2222=10.0.0.3,root@192.0.2.4 --keys host:{key}.example.com --slots 512
         --acme-email ops@example.com --archive s3://bucket/prod --region eu-west-1 --per-key --allow-deploy --idle 5m
         --env TOKEN --env 'GREETING=grüß "dich" $HOME 100%' -- pocketbase serve --http 127.0.0.1:{port} --dir {data}""",
+    "image": """--machines root@10.0.0.1 --keys host:{key}.example.com --image 127.0.0.1:5000/notes:1.4 --port 8080 --volume /srv/notes
+        --user www-data --allow-net 10.1.0.0/16 -- serve --name {key}""",
 }
 VARIABLES = {"TOKEN": "it's made up", "AWS_ACCESS_KEY_ID": "example-id", "AWS_SECRET_ACCESS_KEY": "example-secret"}
 

@@ -16,14 +16,17 @@ import urllib.parse
 from typing import Any
 
 import record_deployed
+import record_image
 import record_tenants
+import record_tokens
 from record import CONTROL, NODES, PATTERN, PROXY, PROXY_ADMIN, RAFT, Cluster, get, send, wait_for
 
 SERVICE = pathlib.Path(__file__).resolve().parent / "testdata" / "service.py"
 SIDECARS = {"s1": NODES["n1"], "s2": NODES["n2"]}
-# The kinds of state, and how the processes end. "files" has databases too, and "deployed" is "per-key" with releases.
-CLUSTERS = [("sqlite", "stopped"), ("memory", "stopped"), ("per-key", "stopped"),
+# The kinds of state, and how the processes end. "files" has databases too, "deployed" is "per-key" with releases, and "image" with images.
+CLUSTERS = [("sqlite", "stopped"), ("memory", "stopped"), ("per-key", "stopped"), ("image", "stopped"),
             *[(kind, end) for kind in ("files", "deployed") for end in ("stopped", "killed")]]
+PER_KEY = {"per-key": ["--per-key"], "deployed": ["--per-key", "--allow-deploy"], "image": ["--per-key", "--allow-deploy", "--sandbox"]}
 KEYS = [urllib.parse.quote(key) for key in (*[f"{habit}-{i}" for habit in ("open", "closed") for i in range(2)], "grüß dich", "k" * 200)]
 LARGE_REPEATS = (264 << 10) // len(PATTERN)  # a sidecar makes a blob of 256 KiB or more
 ALARMS: dict[str, tuple[str, dict[str, Any]]] = {  # by name: the key, and the alarm without its path
@@ -43,9 +46,10 @@ def start_sidecar(cluster: Cluster, name: str, kind: str) -> None:
     sqlite = ["--sqlite", f"{directory}/{{key}}.db"]
     state = {"sqlite": sqlite, "files": [*sqlite, "--files", f"{directory}/uploads/{{key}}/"], "memory": ["--memory-state"]}
     service = ["--", sys.executable, str(SERVICE)]
-    per_key = {"per-key": ["--per-key"], "deployed": ["--per-key", "--allow-deploy"]}
-    if kind in per_key:
-        flags = [*per_key[kind], "--create-on-request", *service, "{port}", "{data}", "per-key"]
+    if kind == "image":
+        flags = [*PER_KEY[kind], "--create-on-request"]
+    elif kind in PER_KEY:
+        flags = [*PER_KEY[kind], "--create-on-request", *service, "{port}", "{data}", "per-key"]
     else:
         flags = [*state[kind], "--upstream", f"127.0.0.1:{port}", *service, str(port), str(directory), kind]
     cluster.start(name, "sidecar", "--id", name, "--listen", SIDECARS[name], "--control", CONTROL, "--ttl", "10m", "--health", "",
@@ -80,14 +84,18 @@ def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
                   *(record_deployed.HTTPS_FLAGS if deploys else []))
     wait_for("the slots to settle", cluster.settled)
     cluster.enable_archive()
-    write(cluster)
     keys, paths = KEYS, ["/v1/keys/limits", "/v1/jobs/1", "/v1/archive/history?key=open-1"]
+    if kind == "image":
+        record_image.write(cluster)
+        keys = [*keys, "early"]
+    write(cluster)
     seen: dict[str, Any] = {"kind": kind, "end": end}
     if deploys:
         record_deployed.write(cluster)
         seen["tenants"] = record_tenants.record(cluster)
-        keys, paths = [*keys, *record_deployed.KEYS], [*paths, "/v1/jobs/2", "/v1/keys/erased"]
-    if kind != "memory":  # such state is compressed first, and is then too small for a blob
+        seen["tokens"] = record_tokens.record(cluster)
+        keys, paths = [*keys, *record_deployed.KEYS, record_tokens.KEY], [*paths, "/v1/jobs/2", "/v1/keys/erased"]
+    if kind not in ("memory", "image"):  # state in memory is too small for a blob once it is compressed, and images add no kind of blob
         send("POST", "/large/add", PATTERN * LARGE_REPEATS)
         seen["large"] = {"text": PATTERN, "repeats": LARGE_REPEATS}
     if deploys and end == "killed":  # only once, because it takes most of a megabyte
@@ -101,6 +109,10 @@ def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
     }
     if deploys:
         seen["deployed"] = record_deployed.seen(cluster)
+    if kind == "image":
+        seen["image"] = record_image.seen()
+    if kind in PER_KEY:
+        seen["lives"] = {key: get(CONTROL, f"/v1/keys/show?key={key}")["process"]["settings"]["life"] for key in keys}
     for name in ("p1", *SIDECARS, "c1"):
         (cluster.stop if end == "stopped" else cluster.kill)(name)
     return seen

@@ -23,7 +23,7 @@ import (
 
 // sidecarsSeen is what clients saw of a release's sidecars before they ended.
 type sidecarsSeen struct {
-	Kind   string            // sqlite, files, per-key, deployed or memory
+	Kind   string            // sqlite, files, per-key, deployed, image or memory
 	End    string            // stopped or killed
 	Lines  map[string]string // by percent-encoded key
 	Alarms map[string]struct {
@@ -33,10 +33,13 @@ type sidecarsSeen struct {
 	Control  map[string]object // responses of the control API, by path
 	Deployed *deployedSeen     // nil for the other kinds
 	Tenants  *tenantsSeen      // nil also below level 13
+	Tokens   *tokensSeen       // nil also below level 15
+	Image    *imageSeen        // nil for the other kinds
+	Lives    map[string]string // by percent-encoded key; only with --per-key, from level 15 on
 	Large    *struct {
 		Text    string
 		Repeats int
-	} // the line of the key "large", which is in blobs; nil below level 13, and for state in memory
+	} // the line of the key "large", which is in blobs; nil below level 13, for state in memory, and for images
 	Noise string // SHA-256 of the lines of the key "noise", whose blob the logs and stores share; empty if there is no such key
 }
 
@@ -97,10 +100,10 @@ func TestBlobsGoBack(t *testing.T) {
 	})
 }
 
-// TestDeletedFilesGoBack: a release that knows neither guards nor lists of deleted files serves a key with both.
+// TestDeletedFilesGoBack: a release serves a key with a guard and a list of deleted files. That of level 13 knows neither.
 func TestDeletedFilesGoBack(t *testing.T) {
 	t.Parallel()
-	forReleases(t, []string{level13Release}, "per-key-stopped", func(t *testing.T, s *sidecars) {
+	forReleases(t, tier.Size(shortReleases, releasesFrom(level13Release)), "per-key-stopped", func(t *testing.T, s *sidecars) {
 		s.startAll()
 		s.addLines("today")
 		guards, _ := filepath.Glob(s.dir + "/s?/keys/*/closed-1/a-guard.*") // the pattern is valid
@@ -156,6 +159,9 @@ func unpackSidecars(t *testing.T, name string) *sidecars {
 	service, err := filepath.Abs("testdata/service.py")
 	if err != nil {
 		t.Fatal(err)
+	}
+	if strings.HasPrefix(filepath.Base(name), "image-") {
+		needImages(t)
 	}
 	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), "-S", service}}
 	s.release = strings.Split(name, "/")[1]
@@ -246,7 +252,8 @@ func (s *sidecars) testGoingBack() {
 	s.compare("after going back")
 	s.compareKept("after going back")
 	limits, _ := get(s.t, s.control.address, "/v1/keys/limits")["keys"].([]any)
-	same(s.t, "the number of limits", 2, len(limits))
+	recorded := s.want.Control["/v1/keys/limits"]["keys"].([]any)
+	same(s.t, "the number of limits", len(recorded)+1, len(limits))
 	job := "/v1/jobs/2"
 	if s.want.Control[job] != nil { // a rollback
 		job = "/v1/jobs/3"
@@ -302,6 +309,9 @@ func (s *sidecars) start(id string) *cluster.Process {
 
 // serviceFlags returns the flags for the kind of state, and the service's command.
 func (s *sidecars) serviceFlags(id string) []string {
+	if s.want.Image != nil {
+		return []string{"--per-key", "--allow-deploy", "--sandbox"}
+	}
 	if flags := map[string][]string{"per-key": {"--per-key"}, "deployed": {"--per-key", "--allow-deploy"}}[s.want.Kind]; flags != nil {
 		return slices.Concat(flags, s.service, []string{"{port}", "{data}", "per-key"})
 	}
@@ -389,6 +399,13 @@ func (s *sidecars) compare(when string) {
 	if s.want.Tenants != nil {
 		s.compareTenants(when)
 	}
+	if s.want.Tokens != nil {
+		s.compareTokens(when)
+	}
+	if s.want.Image != nil {
+		s.compareImages(when)
+	}
+	s.compareLives(when)
 }
 
 // resumeAlarm checks that the service gets the paused alarm.

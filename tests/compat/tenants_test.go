@@ -58,6 +58,14 @@ func (s *sidecars) compareLife(when string, want lifeSeen) {
 	same(s.t, when+", settings", object{"life": want.ID}, s.settingsOf("reused"))
 }
 
+// compareLives checks that each key is still the one that the release has created.
+func (s *sidecars) compareLives(when string) {
+	s.t.Helper()
+	for key, life := range s.want.Lives {
+		same(s.t, when+", settings of "+key, object{"life": life}, s.settingsOf(key))
+	}
+}
+
 // TestPutBack puts back the file that a node of a release has kept.
 func TestPutBack(t *testing.T) {
 	t.Parallel()

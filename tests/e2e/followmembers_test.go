@@ -77,11 +77,11 @@ func TestAllMembersReplaced(t *testing.T) {
 	})
 }
 
-// TestReplacedMemberNamesOlderProcesses: a node and a proxy of the last release lose the only member that they know. The command names
-// them, and the doctor's advice brings the node back.
+// TestReplacedMemberNamesOlderProcesses: a node and a proxy of a release that does not follow the members lose the only member that
+// they know. The command names them, and the doctor's advice brings the node back.
 func TestReplacedMemberNamesOlderProcesses(t *testing.T) {
 	t.Parallel()
-	released := cluster.BinaryOf(t, "88799e3")
+	released := cluster.BinaryOf(t, level13Release)
 	c := cluster.Start(t, cluster.Options{Members: 1, Nodes: 1, Proxies: 1, State: api.StateManaged, Binary: released,
 		ControlArgs: []string{"--slots", "256"}, NodeArgs: []string{"--ttl", "2s"}})
 	c.Members[0].Stop()

@@ -160,9 +160,12 @@ func TestSetupLosesItsOnlyMember(t *testing.T) {
 
 // TestSetupUpgrade goes from the last release's package and its own stead setup to today's, back, and forward again, all under load.
 func TestSetupUpgrade(t *testing.T) {
-	const lastRelease = "88799e3"
-	testSetupUpgrade(t, lastRelease, 13)
+	const lastRelease = "6d4476a"
+	testSetupUpgrade(t, lastRelease, 15)
 }
+
+// TestSetupUpgradeFromLevel13 does the same with the release before it.
+func TestSetupUpgradeFromLevel13(t *testing.T) { testSetupUpgrade(t, "88799e3", 13) }
 
 // TestSetupUpgradeFromLevel12 does the same with a release whose cluster must keep a lower level until the end.
 func TestSetupUpgradeFromLevel12(t *testing.T) { testSetupUpgrade(t, "7ad4e89", 12) }
