@@ -138,7 +138,7 @@ var Codes = map[Code]CodeInfo{
 	CodeTooLarge:         {413, false, "the body is larger than this endpoint takes"},
 	CodeUnauthenticated:  {401, false, "the request has no valid certificate or token, and one is needed"},
 	CodeForbidden:        {403, false, "the caller's role does not allow this, or not for another process; detail names the role needed"},
-	CodeNotFound:         {404, false, "there is no such path"},
+	CodeNotFound:         {404, false, "there is no such path, or the thing that the request names does not exist"},
 	CodeMethodNotAllowed: {405, false, "the path exists, but not for this method; Allow lists the methods"},
 	CodeNotAcceptable:    {406, false, "none of the media types in Accept is available here"},
 	CodeNodeUnknown:      {404, false, "no node with that id is registered"},

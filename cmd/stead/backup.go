@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/backup"
+	"github.com/stead-io/stead/internal/noroute"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -65,7 +66,7 @@ func (s *clientCommand) recordBackup() {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
 	defer cancel()
 	err := s.RecordBackup(ctx)
-	if code := api.CodeOf(err); err != nil && code != api.CodeUnsupported && code != api.CodeNotFound {
+	if err != nil && api.CodeOf(err) != api.CodeUnsupported && !noroute.Is(err) {
 		s.say("stead doctor will not know of this backup: %v", err)
 	}
 }

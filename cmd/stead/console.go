@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/console"
+	"github.com/stead-io/stead/internal/noroute"
 )
 
 func consoleCommand() *cobra.Command {
@@ -53,7 +53,7 @@ func (o *clientFlags) serveConsole(s *clientCommand, listen string, open bool) e
 	}
 	defer listener.Close()
 	caller, err := s.Whoami(s.command.Context())
-	if api.CodeOf(err) == api.CodeNotFound {
+	if noroute.Is(err) {
 		return advisedError{errors.New("the members run an earlier version, without the console"), "upgrade them"}
 	}
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/noroute"
 )
 
 const domainsLong = `List the hosts that belong to keys or have certificates. The states of a certificate are:
@@ -161,13 +162,13 @@ func keyOfHost(s *clientCommand, host string) (string, error) {
 		return "", nil
 	}
 	list, err := s.Domains(s.command.Context(), host)
-	switch api.CodeOf(err) {
-	case api.CodeForbidden:
+	switch {
+	case api.CodeOf(err) == api.CodeForbidden:
 		if status, err := s.DomainStatus(s.command.Context()); err != nil || len(status.States) > 0 {
 			s.say("a listed host would decide before the rules; only operators see those")
 		}
 		return "", nil
-	case api.CodeNotFound: // the members run an earlier version
+	case noroute.Is(err): // the members run an earlier version
 		return "", nil
 	}
 	if err != nil || len(list.Domains) == 0 {

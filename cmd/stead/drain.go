@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/doctor"
+	"github.com/stead-io/stead/internal/noroute"
 )
 
 // drainInterval is the time between two requests for the progress of a drain.
@@ -42,7 +43,7 @@ drain; run the command again to continue waiting.`,
 
 // awaitDrained shows the progress of a drain until the node holds no slots.
 func (s *clientCommand) awaitDrained(id api.NodeID, change api.ChangeID) error {
-	if _, err := s.Slot(s.command.Context(), 0); api.CodeOf(err) == api.CodeNotFound {
+	if _, err := s.Slot(s.command.Context(), 0); noroute.Is(err) {
 		s.say("not waiting: this control plane is an earlier version and does not report slots")
 		return nil
 	}

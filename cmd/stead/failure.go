@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/peers"
+	"github.com/stead-io/stead/internal/noroute"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
@@ -97,7 +98,6 @@ func (e advisedError) Unwrap() error { return e.error }
 
 // advice says what to do about a problem, if the response does not.
 var advice = map[api.Code]string{
-	api.CodeNotFound:       "this command needs members of a later version: finish the upgrade",
 	api.CodeNodeUnknown:    "list the nodes: stead nodes",
 	api.CodeVersionGone:    "list the available versions: stead ring history --versions",
 	api.CodeVersionUnknown: "list the versions: stead ring history --versions",
@@ -149,6 +149,9 @@ func nextStep(err error) string {
 	var problem *api.Problem
 	if errors.As(err, &problem) && problem.Next != "" {
 		return problem.Next
+	}
+	if noroute.Is(err) {
+		return "this command needs members of a later version: finish the upgrade"
 	}
 	return advice[api.CodeOf(err)]
 }

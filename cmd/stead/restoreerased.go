@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/cmd/stead/alarms"
 	"github.com/stead-io/stead/cmd/stead/backup"
+	"github.com/stead-io/stead/internal/noroute"
 )
 
 // eraseAgain erases the keys that a backup has brought back, and reports whether a node or the archive has yet to confirm one. kept are the
@@ -48,7 +49,7 @@ func erasedAfter(s *clientCommand, path string) (map[string]api.ErasedKey, error
 		return nil, err
 	}
 	list, err := s.ErasedKeys(s.command.Context(), nil)
-	if api.CodeOf(err) == api.CodeNotFound { // the members are of an earlier version, and keep no records
+	if noroute.Is(err) { // the members are of an earlier version, and keep no records
 		return nil, nil
 	}
 	erased := make(map[string]api.ErasedKey)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/noroute"
 )
 
 // refusalMax is how much of a leader's 503 response is read before it is relayed, in bytes.
@@ -89,7 +90,7 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 	switch response.StatusCode {
 	case http.StatusServiceUnavailable:
 		return refused(w, response)
-	case http.StatusNotFound:
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		return f.notFound(w, r, response)
 	}
 	w.Header().Set(api.HeaderForwarded, string(f.replica.ID()))
@@ -128,10 +129,11 @@ func refused(w http.ResponseWriter, response *http.Response) error {
 	return nil
 }
 
-// notFound returns a problem if the leader does not know the path, as this member does. It relays any other 404.
+// notFound returns a problem if the leader lacks the route, which this member has. It relays any other 404 or 405.
 func (f *forwarder) notFound(w http.ResponseWriter, r *http.Request, response *http.Response) error {
 	problem, body := problemOf(response)
-	if problem.Code != api.CodeNotFound {
+	if !noroute.Is(problem) {
+		w.Header().Set(api.HeaderForwarded, string(f.replica.ID()))
 		relay(w, response, body)
 		return nil
 	}
@@ -141,7 +143,10 @@ func (f *forwarder) notFound(w http.ResponseWriter, r *http.Request, response *h
 			name = member.Name
 		}
 	}
-	return api.NewProblem(api.CodeNotFound, "member %s leads, and its version has no %s yet", name, api.Truncate(r.URL.Path)).WithNext("upgrade %s", name)
+	if allowed := response.Header.Get("Allow"); allowed != "" {
+		w.Header().Set("Allow", allowed)
+	}
+	return noroute.AtLeader(problem.Code, name, r.Method, r.URL.Path)
 }
 
 // problemOf returns the problem in a response, and the whole body. The problem is empty if there is none.

@@ -56,6 +56,39 @@ func TestLeaderOfEarlierVersion(t *testing.T) {
 	}
 }
 
+// TestLeaderLacksThingOrRoute: only a leader that lacks the route is to be upgraded. Its other responses reach the client unchanged.
+func TestLeaderLacksThingOrRoute(t *testing.T) {
+	f := func(said, want *api.Problem) {
+		t.Helper()
+		leader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Allow", "GET")
+			said.WriteTo(w)
+		}))
+		defer leader.Close()
+		follower := &followingControl{&countingControl{fakeControl: newFakeControl(t, fsm.EventsLevel)}, leader.URL}
+		follower.follows.Store(true)
+		s := New(Config{Control: follower, HTTP: leader.Client(), Logger: slog.New(slog.DiscardHandler)})
+		got, wanted := httptest.NewRecorder(), httptest.NewRecorder()
+		s.http.Handler.ServeHTTP(got, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/keys/resume", strings.NewReader("{}")))
+		want.WriteTo(wanted)
+		if got.Code != wanted.Code || got.Body.String() != wanted.Body.String() || got.Header().Get("Allow") != "GET" {
+			t.Errorf("got %d %v %s, want %s", got.Code, got.Header(), got.Body, wanted.Body)
+		}
+	}
+	for _, problem := range []*api.Problem{
+		api.NewProblem(api.CodeNotFound, "key acme is neither suspended nor a suspect").WithNext("list them: stead keys suspended"),
+		api.NewProblem(api.CodeNotFound, "there is no erasure 7"),
+		api.NewProblem(api.CodeKeyUnknown, "the key has no directory"),
+		api.NewProblem(api.CodeMethodNotAllowed, "POST is not one of GET, PUT"),
+	} {
+		f(problem, problem)
+	}
+	f(api.NewProblem(api.CodeNotFound, "/v1/keys/resume is not a path of the control API"),
+		api.NewProblem(api.CodeNotFound, "member c2 leads, and its version has no /v1/keys/resume yet").WithNext("upgrade c2"))
+	f(api.NewProblem(api.CodeMethodNotAllowed, "/v1/keys/resume allows GET"),
+		api.NewProblem(api.CodeMethodNotAllowed, "member c2 leads, and its version has no POST /v1/keys/resume yet").WithNext("upgrade c2"))
+}
+
 // followingControl is the control plane of a member that follows c2.
 type followingControl struct {
 	*countingControl

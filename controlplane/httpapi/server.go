@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/controlplane/console"
 	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/controlplane/planner"
+	"github.com/stead-io/stead/internal/noroute"
 	"github.com/stead-io/stead/internal/reach"
 )
 
@@ -158,7 +159,7 @@ func (s *Server) handler() http.Handler {
 			w.WriteHeader(http.StatusSeeOther)
 			return
 		}
-		api.NewProblem(api.CodeNotFound, "%s is not a path of the control API", api.Truncate(r.URL.Path)).WriteTo(w)
+		noroute.Path(r.URL.Path).WriteTo(w)
 	})
 	return s.setHeaders(refuseOtherPages(s.pages.wrap(mux)))
 }
@@ -197,7 +198,7 @@ func methodSwitch(methods map[string]http.Handler) http.Handler {
 			return
 		}
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		api.NewProblem(api.CodeMethodNotAllowed, "%s allows %s", api.Truncate(r.URL.Path), strings.Join(allowed, ", ")).WriteTo(w)
+		noroute.Method(r.URL.Path, allowed).WriteTo(w)
 	})
 }
 
@@ -275,10 +276,10 @@ func (s *Server) response(route route, w http.ResponseWriter, r *http.Request) e
 	case route.at == anyMember && consistency != "linearizable" || leaderless && consistency == "stale":
 		return s.perform(route, consistency, w, r)
 	case route.at == onLeaderOrAlone && consistency != "linearizable":
-		switch err := s.lead(route, consistency, w, r); api.CodeOf(err) {
-		case api.CodeNotFound:
+		switch err := s.lead(route, consistency, w, r); {
+		case noroute.Is(err):
 			s.overviews.outdatedTerm.Store(s.replica.Term())
-		case api.CodeNoLeader:
+		case api.CodeOf(err) == api.CodeNoLeader:
 		default:
 			return err
 		}

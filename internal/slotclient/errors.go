@@ -63,6 +63,15 @@ func StatusOf(err error) int {
 	return other.status
 }
 
+// LacksPath reports whether a node has responded that it does not have the path of a request. An unknown key has the same status, but
+// another code. It is not for paths that respond with api.CodeNotFound themselves.
+func LacksPath(err error) bool {
+	if code := api.CodeOf(err); code != "" {
+		return code == api.CodeNotFound
+	}
+	return StatusOf(err) == http.StatusNotFound
+}
+
 // IsUnsent reports whether the error of a request says that there was no connection, so that the node has not got it.
 func IsUnsent(err error) bool {
 	failure, isNetwork := errors.AsType[*net.OpError](err)

@@ -57,7 +57,7 @@ func (r *run) list(ctx context.Context, slot api.Slot) (items []item, err error)
 	request := slotclient.Request{Method: http.MethodGet, Target: fmt.Sprintf("%s?slot=%d", sidecar.DatabasesPath, slot), Unsupported: unsupported}
 	err = r.Nodes.Retry(ctx, slot, func(node ring.Node) error {
 		err := r.Nodes.Call(ctx, node, request, &list)
-		if slotclient.StatusOf(err) == http.StatusNotFound {
+		if slotclient.LacksPath(err) {
 			return fmt.Errorf("node %s: %s", node.ID, unsupported)
 		}
 		return err

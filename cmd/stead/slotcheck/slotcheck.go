@@ -94,7 +94,7 @@ func (c *Check) Report() Report {
 // post sends a request to a node, and decodes the response into result.
 func (c *Check) post(ctx context.Context, node ring.Node, path string, result any) error {
 	response, err := c.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodPost, Target: path, IsWrite: true, Unsupported: "it cannot be checked"})
-	if slotclient.StatusOf(err) == http.StatusNotFound {
+	if slotclient.LacksPath(err) {
 		return fmt.Errorf("node %s runs a version that cannot be checked", node.ID)
 	} else if err != nil {
 		return err

@@ -55,7 +55,7 @@ func (c Client) attach(ctx context.Context, node ring.Node, key []byte, shell Sh
 		Header: http.Header{"Connection": {"close"}}, // otherwise a node that refuses the request waits for the end of its body
 	})
 	switch {
-	case slotclient.StatusOf(err) == http.StatusNotFound:
+	case slotclient.LacksPath(err):
 		return 0, fmt.Errorf("node %s does not know -i and -t: it is of an earlier release, or has no --per-key; upgrade it, or leave them out", node.ID)
 	case errors.Is(err, slotclient.ErrAgain) && api.CodeOf(err) == "" && !slotclient.IsUnsent(err):
 		return 0, fmt.Errorf("%w: %v", errUnknown, err)
