@@ -59,6 +59,7 @@ func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
 			return transport.Security{Dialer: security.Dialer}.Dial(ctx, address, transport.Identity{})
 		},
 		MissingReleases: missingReleasesOver(nodes),
+		MayBeOutside:    true,
 	}
 	for _, member := range o.control {
 		base, err := client.BaseURL(member, o.tls.scheme())

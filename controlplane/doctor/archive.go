@@ -2,11 +2,14 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/internal/noroute"
 )
 
 // backupAge is how old the last backup of a cluster without an archive may be.
@@ -38,10 +41,7 @@ func (g *gatherer) askBucket(ctx context.Context, facts *Facts) {
 	if facts.Archive == nil || facts.Archive.Summary == nil || facts.Cluster.Leader == "" {
 		return
 	}
-	for _, member := range leaderFirst(facts.Members) {
-		if member.Err != nil {
-			continue
-		}
+	for _, member := range facts.ways() {
 		facts.BucketErr = g.with(ctx, member.API, func(_ context.Context, asker Asker) error {
 			asked, knows := asker.(bucketAsker)
 			if !knows {
@@ -50,12 +50,14 @@ func (g *gatherer) askBucket(ctx context.Context, facts *Facts) {
 			checked, err := asked.CheckArchive(ctx)
 			if err == nil {
 				facts.Bucket = &checked
-			} else if api.CodeOf(err) == api.CodeNotFound { // the leader runs an earlier version
+			} else if noroute.Is(err) { // the leader runs an earlier version
 				return nil
 			}
 			return err
 		})
-		return
+		if !member.isTunnel || !errors.Is(facts.BucketErr, client.ErrUnreachable) {
+			return
+		}
 	}
 }
 

@@ -23,8 +23,8 @@ type Certificate struct {
 // The others show their certificates in a handshake.
 func (g *gatherer) askCertificates(ctx context.Context, facts *Facts) {
 	var all []Certificate
-	for _, member := range facts.Members {
-		found := Certificate{Owner: "member " + member.Label(), address: strings.TrimPrefix(member.API, "https://")}
+	for _, member := range facts.measured() {
+		found := Certificate{Owner: member.process(), address: strings.TrimPrefix(member.API, "https://")}
 		if overdue, known := member.Series["stead_certificate_overdue_timestamp_seconds"]; known {
 			found.Ends, found.Overdue = time.Unix(int64(member.Series["stead_certificate_expires_timestamp_seconds"]), 0), time.Unix(int64(overdue), 0)
 		}
@@ -60,7 +60,7 @@ func (g *gatherer) askCertificates(ctx context.Context, facts *Facts) {
 
 // checkCertificates: each certificate lasts for 30 more days, or is renewed on schedule.
 func checkCertificates(f *Facts, r *report) {
-	renews := slices.ContainsFunc(f.Members, func(m Member) bool { return m.Series["stead_control_renews_certificates"] == 1 })
+	renews := slices.ContainsFunc(f.measured(), func(m Member) bool { return m.Series["stead_control_renews_certificates"] == 1 })
 	var ended, ending, unknown []string
 	for _, c := range f.Certificates {
 		at := c.Owner + " at " + c.Ends.UTC().Format(time.DateTime) + " UTC"

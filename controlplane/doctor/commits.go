@@ -32,7 +32,7 @@ func (g *gatherer) askCommit(ctx context.Context, facts *Facts) {
 		return // checkQuorum reports that
 	}
 	began := time.Now()
-	facts.Commits, facts.CommitErr = g.commit(ctx, facts.Members)
+	facts.Commits, facts.CommitErr = g.commit(ctx, facts.measured())
 	facts.CommitTook = time.Since(began)
 }
 
@@ -40,6 +40,7 @@ func (g *gatherer) askCommit(ctx context.Context, facts *Facts) {
 func (g *gatherer) awaitWrites(ctx context.Context, facts *Facts) {
 	if facts.Commits || facts.CommitErr != nil {
 		forEach(facts.Members, func(member *Member) { g.awaitWrite(ctx, member) })
+		forEach(facts.Tunnels, func(member *Member) { g.awaitWrite(ctx, member) })
 	}
 }
 
@@ -130,11 +131,11 @@ func checkCommits(f *Facts, r *report) string {
 			"the control plane does not commit, so failovers wait: %v", rootCause(f.CommitErr))
 	}
 	isSlow := f.Commits && f.CommitTook >= writeWaitMax
-	if isSlow && !slices.ContainsFunc(f.Members, func(m Member) bool { return m.diskHangs() }) {
+	if isSlow && !slices.ContainsFunc(f.measured(), func(m Member) bool { return m.diskHangs() }) {
 		r.warn("check the disks of the members; if only the leader's is slow, restart that member, and another one leads",
 			"the control plane took %v to commit an entry, so failovers are slow", f.CommitTook.Round(time.Second))
 	}
-	for _, member := range f.Members {
+	for _, member := range f.measured() {
 		if member.diskHangs() {
 			r.warn(fmt.Sprintf("repair that disk; %s then catches up by itself", member.Label()),
 				"the disk of %s hangs or is very slow: a write to its log has waited for %v", member.Label(), member.writeWait().Round(time.Second))

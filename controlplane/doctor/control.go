@@ -22,7 +22,12 @@ const (
 // checkMembers: all members respond, and agree on the cluster and its leader.
 func checkMembers(f *Facts, r *report) {
 	var responding []Member
+	outOfReach := 0
 	for _, member := range f.Members {
+		if member.IsOutOfReach {
+			outOfReach++
+			continue
+		}
 		if member.Err != nil {
 			r.warn(fmt.Sprintf("start member %s again, or replace it", member.Label()), "%s at %s does not respond: %v", member.Label(), member.API, rootCause(member.Err))
 			continue
@@ -53,7 +58,7 @@ func checkMembers(f *Facts, r *report) {
 		}
 		r.fail("use only members of one cluster in --control", "%s belongs to another cluster, %s", other.API, other.Own.Cluster)
 	}
-	r.ok("%d respond, %s is the leader, generation %d", len(responding), f.Cluster.Leader, f.Cluster.Version.Generation)
+	r.ok("%d respond, %s is the leader, generation %d%s", len(responding)+outOfReach, f.Cluster.Leader, f.Cluster.Version.Generation, describeOutOfReach(f))
 }
 
 // checkQuorum: the control plane survives the loss of another member.
@@ -62,7 +67,7 @@ func checkQuorum(f *Facts, r *report) {
 	for _, member := range f.Members {
 		if member.Voter {
 			voters++
-			if member.Err == nil {
+			if member.Err == nil || member.IsOutOfReach {
 				responding++
 			}
 			if member.diskHangs() {
@@ -88,7 +93,7 @@ func checkQuorum(f *Facts, r *report) {
 func checkClocks(f *Facts, r *report) {
 	var lowest, highest time.Duration
 	first := true
-	for _, member := range f.Members {
+	for _, member := range f.measured() {
 		if member.Err != nil {
 			continue
 		}
@@ -143,13 +148,13 @@ func formatSkew(ahead time.Duration) string {
 func checkLog(f *Facts, r *report) {
 	last := uint64(0)
 	applied := map[api.MemberID]uint64{}
-	for _, member := range f.Members {
+	for _, member := range f.measured() {
 		if index, known := member.Series["stead_control_applied_index"]; known {
 			applied[member.ID] = uint64(index)
 			last = max(last, uint64(index))
 		}
 	}
-	for _, member := range f.Members {
+	for _, member := range f.measured() {
 		index, known := applied[member.ID]
 		switch {
 		case !known, member.diskHangs():
@@ -185,9 +190,9 @@ func checkLevels(f *Facts, r *report) {
 // checkBuilds: members and proxies run the same build.
 func checkBuilds(f *Facts, r *report) {
 	running := map[string][]string{}
-	for _, member := range f.Members {
+	for _, member := range f.measured() {
 		if found := member.Series.build(); found != "" {
-			running[found] = append(running[found], "member "+member.Label())
+			running[found] = append(running[found], member.process())
 		}
 	}
 	for _, proxy := range f.Builds {
@@ -207,7 +212,7 @@ func checkBuilds(f *Facts, r *report) {
 // checkDisks: the disks of members and nodes have free space.
 func checkDisks(f *Facts, r *report) {
 	measured, lowest := 0, 1.0
-	for _, member := range f.Members {
+	for _, member := range f.measured() {
 		free, size := member.Series["stead_control_disk_free_bytes"], member.Series["stead_control_disk_size_bytes"]
 		if size == 0 {
 			continue
@@ -226,6 +231,9 @@ func checkDisks(f *Facts, r *report) {
 	fine := "unknown: no member reports it"
 	if measured > 0 {
 		fine = fmt.Sprintf("at least %.0f %% free on each member", 100*lowest)
+		if describeOutOfReach(f) != "" {
+			fine += " that was asked"
+		}
 	}
 	if count := len(f.NodesFull); count > 0 {
 		fine += fmt.Sprintf("; nodes with enough space: %d", count)

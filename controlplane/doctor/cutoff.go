@@ -54,6 +54,8 @@ func unlessCutOff(f *Facts, advice string) string {
 		return "force nothing before these nodes, which still run, are up again: " + joinLimited(f.CutOff)
 	case f.NodesUnasked && strings.Contains(advice, "--force"):
 		return "start it again; stead doctor finds out whether it still runs, and what else to do"
+	case f.isOutside() && strings.Contains(advice, "--force"):
+		return "start it again; on a machine of the cluster, stead doctor finds out whether it still runs, and what else to do"
 	}
 	return advice
 }

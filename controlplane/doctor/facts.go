@@ -9,11 +9,14 @@ import (
 
 // Facts is what Gather found out. What it could not find out is nil, or has an error.
 type Facts struct {
-	Here     string       // the process or machine from which Gather sent its requests
-	Silence  string       // if Cluster is nil: why no member responded
-	Unknown  bool         // if Cluster is nil: a member has rejected the certificate or token
-	Cluster  *api.Cluster // from the member that has applied the most log entries; nil if none responded
-	Members  []Member
+	Here    string       // the process or machine from which Gather sent its requests
+	Silence string       // if Cluster is nil: why no member responded
+	Unknown bool         // if Cluster is nil: a member has rejected the certificate or token
+	Cluster *api.Cluster // from the member that has applied the most log entries; nil if none responded
+	Members []Member
+	// Tunnels are the responses from first addresses that are no member's own, if members are out of reach. It is not known which
+	// member has sent one.
+	Tunnels  []Member
 	Apart    []OtherCluster // members that belong to another control plane
 	Nodes    *api.NodeList
 	Proxies  *api.ProxyList
@@ -64,6 +67,10 @@ type Member struct {
 	Ahead      time.Duration // of its clock, compared with this machine's
 	Unsure     time.Duration // the precision of Ahead
 	Series     Series        // its metrics, empty if they are not available
+	// IsOutOfReach says that it runs, as the cluster knows, although Err is set.
+	IsOutOfReach bool
+
+	isTunnel bool // it is in Facts.Tunnels
 }
 
 // OtherCluster is a member whose list of members has none in common with the cluster's.
@@ -78,6 +85,14 @@ func (m Member) Label() string {
 		return m.Name
 	}
 	return string(m.ID)
+}
+
+// process returns the member as a list of several kinds of processes names it.
+func (m Member) process() string {
+	if m.isTunnel {
+		return m.Label()
+	}
+	return "member " + m.Label()
 }
 
 // Build is the build of a process.

@@ -56,6 +56,8 @@ type Config struct {
 	TLS *transport.TLS
 	// Here is the process that calls Gather, for the findings. By default it is "this machine".
 	Here string
+	// MayBeOutside says that the caller is no member, and may reach the members only through tunnels or load balancers in Members.
+	MayBeOutside bool
 	// MissingReleases asks the nodes for keys without a release, once they have a revision of the api.ProgramList. With an error, it
 	// returns what it has found. If it is nil, keys are not checked.
 	MissingReleases func(ctx context.Context, revision uint64) ([]MissingRelease, error)
@@ -67,15 +69,27 @@ func Gather(ctx context.Context, config Config) *Facts {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	g := &gatherer{Config: config, asked: map[string]*Member{}}
+	began := time.Now()
 	g.askMembers(ctx, config.Members)
+	if config.MayBeOutside {
+		g.retryTunnels(ctx)
+	}
 	facts := &Facts{Cluster: g.newest(), Here: cmp.Or(config.Here, "this machine"), NodesUnasked: config.Metrics == nil}
 	if facts.Cluster == nil {
 		facts.Silence, facts.Unknown = g.explainSilence()
 		return facts
 	}
+	g.cluster = facts.Cluster.Cluster
 	facts.Members = g.membersOf(ctx, facts.Cluster)
-	cluster := *g.newest()
-	addWarnings(&cluster, facts.Members)
+	facts.Cluster = g.newest()
+	if config.MayBeOutside {
+		g.findOutOfReach(ctx, facts, began)
+	}
+	if g.isForwarded {
+		ctx = forwarded(ctx)
+	}
+	cluster := *facts.Cluster
+	addWarnings(&cluster, facts)
 	facts.Cluster = &cluster
 	facts.Apart = g.otherClusters(facts.Cluster)
 	g.askCluster(ctx, facts)
@@ -100,6 +114,9 @@ func Gather(ctx context.Context, config Config) *Facts {
 
 type gatherer struct {
 	Config
+	cluster     api.ClusterID // once the first addresses have responded
+	isForwarded bool          // the leader responds only through other members or tunnels
+
 	mu    sync.Mutex
 	asked map[string]*Member // by base URL
 }
@@ -155,7 +172,8 @@ func (g *gatherer) newest() (best *api.Cluster) {
 	}
 	for _, base := range slices.Sorted(maps.Keys(g.asked)) {
 		own := g.asked[base].Own
-		if own == nil {
+		isForeign := own != nil && g.cluster != "" && own.Cluster != g.cluster
+		if own == nil || isForeign {
 			continue
 		}
 		leads := slices.ContainsFunc(own.Members, func(member api.Member) bool { return member.Leader && member.API == base })
@@ -167,13 +185,17 @@ func (g *gatherer) newest() (best *api.Cluster) {
 }
 
 // addWarnings adds the warnings that members have only about themselves.
-func addWarnings(cluster *api.Cluster, members []Member) {
-	for _, member := range members {
+func addWarnings(cluster *api.Cluster, facts *Facts) {
+	for _, member := range facts.measured() {
 		if member.Own == nil {
 			continue
 		}
 		for _, warning := range member.Own.Alarms {
-			if strings.HasPrefix(warning, "member "+member.Name+" ") && !slices.Contains(cluster.Alarms, warning) {
+			isOwn := strings.HasPrefix(warning, "member "+member.Name+" ")
+			if member.isTunnel {
+				isOwn = strings.HasPrefix(warning, "member ")
+			}
+			if isOwn && !slices.Contains(cluster.Alarms, warning) {
 				cluster.Alarms = append(slices.Clip(cluster.Alarms), warning)
 			}
 		}
@@ -228,10 +250,7 @@ func (g *gatherer) otherClusters(cluster *api.Cluster) []OtherCluster {
 
 // askCluster gets the nodes, the history, the proxies, their traffic, and the alarms of keys, from the first members that return them.
 func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
-	for _, member := range leaderFirst(facts.Members) {
-		if member.Err != nil {
-			continue
-		}
+	for _, member := range facts.ways() {
 		_ = g.with(ctx, member.API, func(ctx context.Context, asker Asker) error { // the checks report what is missing
 			if nodes, err := asker.Nodes(ctx); facts.Nodes == nil && err == nil {
 				facts.Nodes = &nodes
@@ -280,7 +299,7 @@ func (g *gatherer) recheckLag(ctx context.Context, facts *Facts) {
 	case <-ctx.Done():
 		return
 	}
-	_ = g.with(ctx, leaderFirst(facts.Members)[0].API, func(ctx context.Context, asker Asker) error { // after an error, the lag stays
+	_ = g.with(ctx, facts.ways()[0].API, func(ctx context.Context, asker Asker) error { // after an error, the lag stays
 		later, err := asker.Proxies(ctx)
 		for _, proxy := range later.Proxies {
 			i := slices.IndexFunc(first.Proxies, func(p api.Proxy) bool { return p.ID == proxy.ID })

@@ -23,6 +23,10 @@ const (
 
 // checkPorts: this machine can connect to all advertised addresses.
 func checkPorts(f *Facts, r *report) {
+	if f.isOutside() {
+		r.ok("not checked: %s reaches the cluster only through %s", f.Here, f.Tunnels[0].API)
+		return
+	}
 	down := map[string]bool{}
 	if f.Nodes != nil {
 		for _, node := range f.Nodes.Nodes {
@@ -39,16 +43,29 @@ func checkPorts(f *Facts, r *report) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(f.WrongNodes)) {
+		if f.isBehindTunnel() { // its network may use the same addresses as the cluster's
+			r.warn("run stead doctor on a machine of the cluster", "from this machine, the address of node %s leads to another process: %s", id, f.WrongNodes[id])
+			continue
+		}
 		r.fail("start the node at another address, or end the other one", "the address of node %s leads to another process: %s", id, f.WrongNodes[id])
 	}
 	var shut []string
+	for _, member := range f.Members {
+		if member.IsOutOfReach {
+			shut = append(shut, fmt.Sprintf("member %s at %s", member.Label(), member.API))
+		}
+	}
 	for _, port := range f.Ports {
 		if port.Err != nil && !down[port.Address] { // other checks report processes that are down
 			shut = append(shut, fmt.Sprintf("%s at %s", port.Owner, port.Address))
 		}
 	}
 	if len(shut) > 0 {
-		r.warn("check that the process is running, and the firewall", "cannot be reached from this machine: %s", joinLimited(shut))
+		do := "check that the process is running, and the firewall"
+		if len(f.Tunnels) > 0 {
+			do = "behind a tunnel or a balancer, that may be intended; otherwise check the firewall"
+		}
+		r.warn(do, "cannot be reached from this machine: %s", joinLimited(shut))
 	}
 	r.ok("%d advertised addresses can be reached from this machine", len(f.Ports))
 }
