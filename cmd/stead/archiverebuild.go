@@ -123,8 +123,9 @@ func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progre
 	if f.bucket.secrets.KeyFile != "" {
 		s.say("this command needs no key file: the nodes read the archive with theirs")
 	}
-	options.Confirm = func(survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) error {
-		describeSurvey(s, survey, service, rebuild)
+	options.Confirm = func(survey archivefill.Survey, settings api.Settings, rebuild api.ArchiveRebuild) error {
+		describeSurvey(s, survey, settings.Service, rebuild)
+		warnOfSlotCount(s, "archive", settings.SlotBits)
 		return confirm(s.command, "Rebuild it?", f.yes)
 	}
 	var drawn time.Time

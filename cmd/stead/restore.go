@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/backup"
+	"github.com/stead-io/stead/internal/noroute"
 )
 
 const restoreLong = `Restore the state of all slots from a backup. The command only reads the backup. It checks all files, and has the nodes
@@ -20,7 +21,8 @@ check each state, before it changes anything. Slots that have any state are not 
 is interrupted, run it again to continue.
 
 If all machines are lost, start new members and empty nodes, of any names and number, and add --new-cluster. The new
-cluster then gets the settings and the history of the lost one, and its data. Start the proxies afterwards.
+cluster then gets the settings and the history of the lost one, its number of slots, and its data. Start the proxies
+afterwards.
 
 To return single keys to an earlier moment, use stead archive restore.`
 
@@ -106,7 +108,7 @@ func describeSuccessor(s *clientCommand) error {
 	if err == nil && status.Settings == nil && len(status.Former) > 0 {
 		s.say("the archive is off; to begin a new one that continues the last: stead archive enable %s", status.Former[len(status.Former)-1].URL)
 	}
-	if api.CodeOf(err) == api.CodeNotFound { // the members are of an earlier version
+	if noroute.Is(err) { // the members are of an earlier version
 		return nil
 	}
 	return err
@@ -129,6 +131,9 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 		warning = newClusterWarning
 	}
 	s.say(warning, formatTime(manifest.Begun), manifest.Cluster, manifest.Service)
+	if f.options.NewCluster {
+		warnOfSlotCount(s, "backup", manifest.Geometry.SlotBits)
+	}
 	if again, _ := f.erasedButExisting(s, path); len(again) > 0 { // slots that are lost have no keys to warn of
 		s.say("warning: erased after the backup, but there again: %s, such as %s. The restore erases them once more, with their new history; "+
 			"later backups then cannot bring them into this cluster. Export what you need first.", plural(len(again), "key"), printableKey(again[0].Key))

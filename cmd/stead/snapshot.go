@@ -170,6 +170,7 @@ func restoreSnapshot(s *clientCommand, path string, force, yes bool) error {
 	s.say(restoreWarning, facts.Version, formatTime(facts.Time), facts.Cluster)
 	s.say(`With --per-key from level %d on, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
 check those of the keys that were deleted and created again since then.`, api.EveryLifeLevel)
+	warnOfSlotCount(s, "snapshot", facts.Settings.SlotBits)
 	if err := confirm(s.command, "Restore it?", yes); err != nil {
 		return err
 	}

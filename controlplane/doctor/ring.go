@@ -101,7 +101,7 @@ func checkRing(f *Facts, r *report) {
 		r.warn(rebalanceAdvice(f), "%s holds %d slots, %.2f times its share by weight", worst.ID, worst.Slots, skew)
 	}
 	if each := slots / len(f.Nodes.Nodes); each < slotsFew {
-		r.warn("the number is fixed: found the next cluster with more --slots", "%d slots for %d nodes is %d each: their shares cannot be exact", slots, len(f.Nodes.Nodes), each)
+		r.warn(fewSlotsAdvice(slots, len(f.Nodes.Nodes)), "%d slots for %d nodes is %d each: their shares cannot be exact", slots, len(f.Nodes.Nodes), each)
 	}
 	r.ok("version %s, all %d slots held, at most %.2f times a node's share by weight", f.Cluster.Version, slots, skew)
 }

@@ -161,8 +161,8 @@ func withExactSlash(note string, rules []string) string {
 }
 
 func joinNotes(note, more string) string {
-	if note == "" {
-		return more
+	if note == "" || more == "" {
+		return note + more
 	}
 	return note + "; " + more
 }

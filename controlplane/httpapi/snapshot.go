@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -136,10 +137,12 @@ func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request)
 	case force == "new-cluster":
 		return g.rebuild(w, r, state)
 	}
+	before := g.replica.State()
 	changed, err := g.proposer.Restore(r.Context(), actor(r), state, force != "")
 	if err != nil {
 		return err
 	}
+	changed.Note = joinNotes(changed.Note, slotCountNote(before, state))
 	return writeJSON(w, http.StatusOK, changed)
 }
 
@@ -149,7 +152,21 @@ func (g *snapshotRoutes) rebuild(w http.ResponseWriter, r *http.Request, from *f
 	if err != nil {
 		return err
 	}
-	return g.commands.proposeAndRespond(w, r, fsm.Rebuild{Snapshot: packed.Snapshot})
+	before := g.replica.State()
+	result, err := g.commands.propose(w, r, fsm.Rebuild{Snapshot: packed.Snapshot})
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, api.ChangeResponse{Change: result.Change, Version: result.Version, Note: slotCountNote(before, from)})
+}
+
+// slotCountNote says that a snapshot has changed the number of slots, if it has. Nodes store their state by slot, so a restore cannot
+// keep the cluster's number.
+func slotCountNote(before, restored *fsm.State) string {
+	if before.SlotCount() == restored.SlotCount() {
+		return ""
+	}
+	return fmt.Sprintf("the cluster now has the snapshot's %d slots instead of %d", restored.SlotCount(), before.SlotCount())
 }
 
 // reportNode answers POST /v1/nodes/{id}/report. The body is the last ring of an earlier generation that the node used, in its

@@ -258,7 +258,8 @@ func TestArchiveRebuildsValues(t *testing.T) {
 	})
 	t.Run("earlier", func(t *testing.T) {
 		c := startEmpty(t, 1, a.flags)
-		a.rebuild(t, c, []string{"--no-archive", "--at", between.Format(time.RFC3339Nano)}, 0, "2 keys")
+		a.rebuild(t, c, []string{"--no-archive", "--at", between.Format(time.RFC3339Nano)}, 0, "2 keys",
+			"has 512 slots, and gets the 256 of the archive", "256 slots instead of 512")
 		addReadyProxy(c)
 		expect(t, c, api.AlarmPaused, "old", "old", "")
 	})

@@ -41,6 +41,7 @@ var notRun = map[string][]string{
 	"docs/operating/kubernetes.md":      slices.Repeat([]string{"needs a Kubernetes cluster"}, 5),
 	"docs/operating/members.md":         {"needs another machine"},
 	"docs/operating/monitoring.md":      {"does not end"},
+	"docs/operating/more-slots.md":      {"TestTooFewSlots runs it", "TestTooFewSlots runs it"},
 	"docs/operating/nodes.md":           {"needs several machines with systemd", "needs a cluster of state managed"},
 	"docs/operating/security.md":        {"needs a cluster with TLS", "needs tokens"},
 	"docs/operating/tokens.md":          {"TestTokenOnEveryRoute runs such commands", "needs a cluster with TLS", "TestTokenOnEveryRoute runs such commands"},

@@ -42,7 +42,7 @@ type ArchiveOptions struct {
 	// IsRehearsal only warns if the archive's cluster still runs.
 	IsRehearsal bool
 	// Confirm is called before the first change. Its error ends the rebuild.
-	Confirm func(survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) error
+	Confirm func(survey archivefill.Survey, settings api.Settings, rebuild api.ArchiveRebuild) error
 	// Progress, if not nil, gets the number of slots that are filled, of all slots, and of the keys that this run has written.
 	Progress func(done, total int, keys int64)
 }
@@ -216,7 +216,7 @@ func (r *archiveRun) succeed(ctx context.Context, saved snapshot, wanted api.Arc
 	if err := r.watch(ctx); err != nil {
 		return err
 	}
-	if err := r.options.Confirm(r.survey, saved.settings.Service, wanted); err != nil {
+	if err := r.options.Confirm(r.survey, saved.settings, wanted); err != nil {
 		return err
 	}
 	feed, err := r.checkNodes(ctx, saved.settings) // the operator may have taken long

@@ -48,6 +48,9 @@ func (r *restoreRun) takeSettings(ctx context.Context, feed api.SlotFeed, saved 
 		return err
 	}
 	r.say("the cluster has the settings and the history of %s (change %d)", origin, changed.Change)
+	if was, is := feed.Settings.SlotBits, saved.settings.SlotBits; was != is {
+		r.say("it now has %d slots instead of %d", 1<<is, 1<<was)
+	}
 	r.expected, r.generation = feed.Nodes, changed.Version.Generation
 	return nil
 }

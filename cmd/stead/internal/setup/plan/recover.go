@@ -73,6 +73,7 @@ func (p *planner) recoverMembers(started []spec.Machine) error {
 		if _, _, err := p.newestSnapshot(); err != nil {
 			return err
 		}
+		p.note("the cluster gets the number of slots in its snapshot; %s cannot change that", spec.FileName)
 		p.stopNodes()
 		p.found()
 	case 1:
@@ -150,7 +151,7 @@ func (p *planner) giveUp() error {
 		}
 		p.stopNodes()
 		taken, _ := time.Parse(SnapshotSuffix, strings.TrimPrefix(path.Base(file), string(p.ClusterID)))
-		p.add(holder, "restore the snapshot of "+taken.Format(time.RFC3339), p.ask("stead", "snapshot", "restore", file, "--force", "--yes"))
+		p.add(holder, "restore the snapshot of "+taken.Format(time.RFC3339), p.ask("stead", "snapshot", "restore", file, "--force", "--yes")).Warns = true
 		p.note("changes of hosts, limits, releases and settings after that snapshot are lost; the keys' data is as the nodes have it")
 	} else if p.Cluster.Slots[api.SlotRecovering] == 0 && len(p.recoveryKeepers()) == 0 {
 		p.order("have the nodes report their slots", p.ask("new_generation"))
