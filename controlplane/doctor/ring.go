@@ -52,7 +52,7 @@ func checkPorts(f *Facts, r *report) {
 	var shut []string
 	for _, member := range f.Members {
 		if member.IsOutOfReach {
-			shut = append(shut, fmt.Sprintf("member %s at %s", member.Label(), member.API))
+			shut = append(shut, fmt.Sprintf("member %s at %s (%v)", member.Label(), member.API, rootCause(member.Err)))
 		}
 	}
 	for _, port := range f.Ports {

@@ -100,7 +100,7 @@ func TestBehindTunnel(t *testing.T) {
 
 	// Only the members are private.
 	f(func(c *tunneledCluster) { c.open = map[string]bool{"n1:1": true, "p1:1": true, "p1:2": true} },
-		"warn ports: cannot be reached from this machine: member c1 at http://c1:1, member c2")
+		"warn ports: cannot be reached from this machine: member c1 at http://c1:1 (refused), member c2")
 
 	f(func(c *tunneledCluster) {
 		c.metrics = map[string]string{"well": "stead_control_disk_free_bytes 1\nstead_control_disk_size_bytes 1000\n"}
