@@ -46,13 +46,14 @@ func TestRegistrationSaysWhatIsNext(t *testing.T) {
 	c.expectAdvice(`{"id":"a","address":"http://127.0.0.1:1"}`, 400, "without http://")
 	c.expectAdvice(`{"id":"a","address":"127.0.0.1:1","slot_bits":16}`, 409, "leave out slot_bits")
 	c.expectAdvice(`{"id":"a","address":"127.0.0.1:1","service":"other"}`, 409, "stead cluster show")
-	c.expectAdvice(`{"id":"a","address":"127.0.0.1:1","lease":"none"}`, 201, "")
+	c.expectAdvice(`{"id":"a","address":"127.0.0.1:1","lease":"none"}`, 201, "to have it checked")
 	c.expectAdvice(`{"id":"b","address":"127.0.0.1:1","lease":"none"}`, 409, "stead nodes remove a")
 	wait.For(t, "the first node's slots", func() bool { return c.node("a").Slots > 0 })
 	c.expectAdvice(`{"id":"b","address":"127.0.0.1:2"}`, 201, `POST /v1/nodes/b/beat every 250ms, or register it again with "lease":"none"`)
 	c.expectAdvice(`{"id":"b","address":"127.0.0.1:2","lease":"none"}`, 200, "stead ring rebalance")
 	c.send(http.MethodPost, "/v1/nodes/b/drain", nil, nil)
 	c.expectAdvice(`{"id":"b","address":"127.0.0.1:2","lease":"none"}`, 200, "stead nodes undrain b")
+	c.expectAdvice(`{"id":"a","address":"127.0.0.1:3","lease":"none"}`, 200, "a was up at 127.0.0.1:1, which now gets no requests")
 }
 
 // TestOwnServerInManagedCluster: whichever field a user adds, the response leads to a cluster in which the server can serve.

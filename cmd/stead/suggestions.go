@@ -46,6 +46,9 @@ func addSuggestions(root *cobra.Command) {
 		if command.Name() == "keys" {
 			command.SuggestFor = []string{"logs", "exec", "shell"}
 		}
+		if command.Name() == "nodes" {
+			command.SuggestFor = []string{"drain", "undrain", "evict"}
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -231,7 +232,7 @@ func (w *safetyWait) slotHealth(ctx context.Context) (counts map[api.SlotHealth]
 // checkNodes returns why nodes are in the way: the node that must be up, and nodes that may be about to go down.
 func (w *safetyWait) checkNodes(nodes []api.Node) (reasons []string) {
 	registered := w.node == ""
-	var silent []api.NodeID
+	var silent, unchecked []api.NodeID
 	for _, node := range nodes {
 		waited := node.ID == w.node
 		registered = registered || waited
@@ -243,18 +244,27 @@ func (w *safetyWait) checkNodes(nodes []api.Node) (reasons []string) {
 			reasons = append(reasons, fmt.Sprintf("%s is down since %s", node.ID, formatTime(node.Since)))
 		case node.Stopping:
 			reasons = append(reasons, fmt.Sprintf("%s is stopping", node.ID))
-		case node.Status != api.NodeUp || !w.beats.alive[node.ID]:
+		case node.Status == api.NodeUp && w.beats.alive[node.ID]:
+		case node.Lease == api.LeaseNone:
+			unchecked = append(unchecked, node.ID)
+		default:
 			silent = append(silent, node.ID)
 		}
 	}
-	if len(silent) > 0 {
-		named := silent[:min(len(silent), waitNamesMax)]
-		reasons = append(reasons, fmt.Sprintf("waiting for heartbeats of %s: %s", plural(len(silent), "node"), nodeNames(named)))
-	}
+	reasons = slices.Concat(reasons, waitingFor("heartbeats", silent), waitingFor("health checks", unchecked))
 	if !registered {
 		reasons = append(reasons, fmt.Sprintf("%s is not registered", w.node))
 	}
 	return reasons
+}
+
+// waitingFor says which signs of life are missing, if there are such nodes.
+func waitingFor(signs string, nodes []api.NodeID) []string {
+	if len(nodes) == 0 {
+		return nil
+	}
+	named := nodes[:min(len(nodes), waitNamesMax)]
+	return []string{fmt.Sprintf("waiting for %s of %s: %s", signs, plural(len(nodes), "node"), nodeNames(named))}
 }
 
 // blockedMoves describes the first copy that cannot continue.

@@ -176,7 +176,7 @@ func (s *State) checkRemove(known *Node, force bool) *api.Problem {
 	}
 	if only > 0 {
 		return api.NewProblem(api.CodeLastCopy, "node %s has the only copy of %d slots", id, only).
-			WithNext("drain it first, or remove it with --force (force=lossy), which loses that state")
+			WithNext("drain it first (stead nodes drain %s), or remove it with --force (force=lossy), which loses that state", id)
 	}
 	if s.holdsAny(known) && !s.nodes.otherAvailable(known) {
 		return api.NewProblem(api.CodeLastNode, "no other node could take the slots of %s", id).

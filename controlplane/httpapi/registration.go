@@ -19,6 +19,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 	if origin.Actor == anonymous {
 		origin.Actor = "node " + string(asked.ID)
 	}
+	before := g.replica.State().Node(asked.ID)
 	result, err := g.registrar.register(r.Context(), origin, asked)
 	if err != nil {
 		return err
@@ -39,7 +40,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 	return writeJSON(w, status, api.RegisterResponse{
 		Node:    g.show(result.Node, nil, seesKeys(r)),
 		Session: result.Node.Session, BeatEvery: beatEvery(asked),
-		Change: result.Change, Version: result.Version, Note: adviseRegistered(state, result.Node, asked),
+		Change: result.Change, Version: result.Version, Note: adviseRegistered(state, before, result.Node, asked),
 		Report: asked.Reports && state.InRecovery(), Cursor: cursor, Level: state.Level,
 		Mark:         result.Node.Mark,
 		Restrictions: restrictionsFor(state, 0),

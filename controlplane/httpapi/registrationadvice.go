@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/stead-io/stead/api"
@@ -40,30 +41,58 @@ func adviseRefused(problem *api.Problem) *api.Problem {
 }
 
 // adviseRegistered says why a node that has just registered cannot serve yet, and what to do next. It returns "" if there is nothing to do.
-func adviseRegistered(state *fsm.State, node *fsm.Node, asked api.Registration) string {
+// before is the node as it was before the request, or nil.
+func adviseRegistered(state *fsm.State, before, node *fsm.Node, asked api.Registration) string {
 	isByHand := nodeadvice.IsByHand(asked)
-	if state.HandsOver() {
-		if !isByHand {
-			return ""
-		}
+	switch {
+	case state.HandsOver() && isByHand:
 		return fmt.Sprintf("this node can serve only if it hands over state as Stead's own nodes do. If it cannot, run stead nodes remove %s. Then, %s",
 			asked.ID, state.OwnServerAdvice())
+	case state.HandsOver():
+		return ""
+	case !isByHand:
+		return slotsNote(state, node)
 	}
-	var notes []string
-	if isByHand && asked.Lease == api.LeaseBeat {
-		notes = append(notes, fmt.Sprintf("it is down after %v without a beat: send POST /v1/nodes/%s/beat every %v, or register it again with %s",
-			asked.TTL, asked.ID, beatEvery(asked), staticFields))
+	notes := []string{addressNote(before, asked), livenessNote(asked), slotsNote(state, node)}
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; ")
+}
+
+// addressNote is for a user who wanted to add a server, but has repeated the id of one that is up.
+func addressNote(before *fsm.Node, asked api.Registration) string {
+	if before == nil || before.Status != api.NodeUp || before.Registration.Address == asked.Address {
+		return ""
 	}
-	switch held := state.SlotsHeld(); {
+	return fmt.Sprintf("%s was up at %s, which now gets no requests: to have both servers, register %[1]s there again, and this one with another id",
+		asked.ID, before.Registration.Address)
+}
+
+// livenessNote says what a node has to do to stay up, or that nothing will notice its failure.
+func livenessNote(asked api.Registration) string {
+	switch {
+	case asked.Lease == api.LeaseBeat:
+		return fmt.Sprintf("it is down after %v without a beat: send POST /v1/nodes/%s/beat every %v, or register it again with %s",
+			asked.TTL, asked.ID, beatEvery(asked), staticFields)
+	case asked.Check == nil:
+		return "it counts as up even if it does not run: to have it checked, register it again with " + staticFields
+	}
+	return ""
+}
+
+// slotsNote says how a node without slots gets some, in a cluster of state none.
+func slotsNote(state *fsm.State, node *fsm.Node) string {
+	id, held := node.Registration.ID, state.SlotsHeld()
+	switch {
 	case state.InRecovery() || held[node.Index] > 0:
+		return ""
 	case node.Draining:
-		notes = append(notes, fmt.Sprintf("it is drained, and gets no slots before: stead nodes undrain %s", asked.ID))
+		return fmt.Sprintf("it is drained: stead nodes undrain %s lets it have slots", id)
 	case keptSlots(state, held) == state.SlotCount():
-		notes = append(notes, "holds no slots yet: the other nodes keep theirs (on_down: wait); `stead ring rebalance` moves some, without their state")
-	case asked.Lease == api.LeaseNone:
-		notes = append(notes, "it gets its slots within seconds: stead nodes shows them, or why it has none")
+		return fmt.Sprintf("holds no slots yet: the other nodes keep theirs (on_down: wait); "+
+			"after `stead nodes wait %s`, `stead ring rebalance` moves some, without their state", id)
+	case node.Static():
+		return "it gets its slots within seconds: stead nodes shows them, or why it has none"
 	}
-	return strings.Join(notes, "; ")
+	return ""
 }
 
 // keptSlots counts the slots that their nodes keep when another node joins.

@@ -1,7 +1,8 @@
-// Keeps a service registered as a node of the ring: node beat.mjs MEMBERS NODE ADDRESS
+// Keeps a service registered as a node of the ring: node beat.mjs http://127.0.0.1:7400 web1 127.0.0.1:8000
 import { randomUUID } from "node:crypto";
 
 const [urls, node, address] = process.argv.slice(2);
+if (!address) throw new Error("usage: node beat.mjs http://127.0.0.1:7400 web1 127.0.0.1:8000");
 const members = urls.split(",");
 const registration = { id: node, address, nonce: randomUUID() }; // with a nonce, a repetition costs nothing
 /** @type {string | null} */

@@ -1,9 +1,11 @@
-"""Keeps a service registered as a node of the ring: python3 beat.py MEMBERS NODE ADDRESS"""
+"""Keeps a service registered as a node of the ring: python3 beat.py http://127.0.0.1:7400 web1 127.0.0.1:8000"""
 import json, random, sys, time, uuid
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
+if len(sys.argv) != 4:
+    sys.exit(__doc__)
 urls, node, address = sys.argv[1:]
 members = urls.split(",")
 registration = {"id": node, "address": address, "nonce": str(uuid.uuid4())}  # with a nonce, a repetition costs nothing
