@@ -350,6 +350,8 @@ type Moves struct {
 	BytesLeft uint64 `json:"bytes_left,omitempty"` // still to copy, as far as known
 	// Blocked lists moves that cannot continue, at most MovesBlockedMax.
 	Blocked []MoveBlocked `json:"blocked,omitempty"`
+	// InUse has those of the waiting slots that move only when they are idle.
+	InUse *SlotsInUse `json:"in_use,omitempty"`
 }
 
 // MovesBlockedMax is the maximum length of Moves.Blocked.

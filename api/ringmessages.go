@@ -106,6 +106,8 @@ type Progress struct {
 	Blocked []MoveBlocked `json:"blocked,omitempty"`
 	// Waits lists the nodes that are down and for which slots of the change wait.
 	Waits []MoveWait `json:"waits,omitempty"`
+	// InUse has the slots of the change that move only when they are idle.
+	InUse *SlotsInUse `json:"in_use,omitempty"`
 }
 
 // MoveWait is a node that is down and for which slots of a change wait.

@@ -34,8 +34,11 @@ func (hooksMover) advanceOpening(p *primary, _ time.Time) {
 	}
 }
 
-// start begins a handover, after a dry run that shows that the slot can be copied.
+// start begins a handover, after a dry run that shows that the slot can be copied. The slot of an IdleMover must be idle.
 func (hooksMover) start(p *primary, to api.Replica, now time.Time) {
+	if p.awaitsIdle(now) {
+		return
+	}
 	r := p.replicas.get(to)
 	service, ok := p.engine.options.Service.(DryRunner)
 	switch {

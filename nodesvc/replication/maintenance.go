@@ -34,7 +34,8 @@ func (e *Engine) pulseLoop(ctx context.Context) {
 	}
 }
 
-// maintenanceLoop trims logs, watches the disk, adapts how fast copies are sent, and deletes copies that stopped arriving.
+// maintenanceLoop trims logs, watches the disk, adapts how fast copies are sent, deletes copies that stopped arriving, and
+// looks whether slots have become idle.
 func (e *Engine) maintenanceLoop(ctx context.Context) {
 	tick := time.NewTicker(maintenanceInterval)
 	defer tick.Stop()
@@ -59,6 +60,9 @@ func (e *Engine) maintenanceLoop(ctx context.Context) {
 			e.reconcileStopped()
 			e.lockEachSlot(func(s *slot) {
 				s.repay()
+				if s.staysInUse {
+					e.scheduleReconcile(s)
+				}
 				s.follower.expireIncoming(now)
 				if s.follower.answered {
 					s.follower.reportPreparing()

@@ -112,6 +112,7 @@ func (s *slot) addMoves(moves *api.Moves, now time.Time) (left copyLeft) {
 		moves.Running++
 	} else {
 		moves.Waiting++
+		p.addUse(moves, now)
 	}
 	return left
 }

@@ -37,10 +37,14 @@ func (p *primary) reconcile(now time.Time) (again bool) {
 		}
 		again = true
 	}
+	if p.slot.isAsWanted() {
+		p.wantedAwaySince = time.Time{}
+	}
 	p.retryStart(now)
 	p.restartSilent(now)
 	took := p.execute(ownership.Next(p.ownershipView(now)), now)
-	return again || took && !p.slot.awaitsPlace || len(p.pending) > 0 || p.awaitsRequired(now) || p.awaitsAny(now)
+	isWokenLater := p.slot.awaitsPlace || p.slot.staysInUse
+	return again || took && !isWokenLater || len(p.pending) > 0 || p.awaitsRequired(now) || p.awaitsAny(now)
 }
 
 // ownershipView is what the next step depends on.

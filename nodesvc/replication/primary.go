@@ -42,6 +42,8 @@ type primary struct {
 	waiting       []*pendingUpdate // updates whose record is in the log and not applied, in order
 	handover      *handover        // nil: none is in progress
 	releaseJoin   func()           // gives back the place in changeLimits of a replica that is being added; nil: none is
+
+	wantedAwaySince time.Time // when the slot was first to be handed over, see awaitsIdle; zero: it is where it is wanted
 }
 
 // beginEpoch starts the next epoch of this store as primary. Copies in progress continue, and so does a handover if the

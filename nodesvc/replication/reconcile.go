@@ -85,7 +85,7 @@ func (e *Engine) reconcileLoop(ctx context.Context) {
 func (s *slot) reconcile(now time.Time) (again bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.awaitsPlace = false
+	s.awaitsPlace, s.staysInUse = false, false
 	switch {
 	case s.engine.options.Control == nil || s.recovering:
 		return false

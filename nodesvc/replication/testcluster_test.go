@@ -27,6 +27,7 @@ type testCluster struct {
 	ackTimeout time.Duration
 	logBytes   uint64
 	sizer      *fixedSizer // replaces the service of the nodes; nil: it does not
+	used       *usedSlots  // makes the service an IdleMover; nil: it is none
 	// serviceOn replaces it by one on a machine, which also has alarms; nil: it does not.
 	serviceOn func(*machine) Service
 	machines  map[api.NodeID]*machine

@@ -44,6 +44,9 @@ func openTestNode(tc *testCluster, id api.NodeID) *testNode {
 	if tc.sizer != nil {
 		tc.sizer.mapService, service = n.service, tc.sizer
 	}
+	if tc.used != nil {
+		service = idleService{n.service, tc.used}
+	}
 	var alarms Alarms
 	if tc.serviceOn != nil {
 		m := tc.machines[id]
