@@ -20,6 +20,7 @@ const (
 	KindPerKey            Kind = "per-key"             // a sidecar that runs a program for each key, and replicates its directory
 	KindPerKeySandbox     Kind = "per-key+sandbox"     // one that runs each in a sandbox
 	KindHooks             Kind = "hooks"               // a sidecar whose service exports and imports slots
+	KindRooms             Kind = "rooms"               // a sidecar that moves a slot, without state, when it is idle
 	KindPlain             Kind = "plain"               // a sidecar without state
 	KindGo                Kind = "go"                  // any other program on package nodesvc
 )
@@ -49,6 +50,7 @@ var kinds = map[Kind]kindInfo{
 	KindPerKey:        {"stead sidecar --per-key", []State{StateManaged}, "directories", nil},
 	KindPerKeySandbox: {"stead sidecar --per-key --sandbox", []State{StateManaged}, "directories", []Kind{KindPerKey}},
 	KindHooks:         {"stead sidecar --hooks", []State{StateHooks}, "hooks", nil},
+	KindRooms:         {"stead sidecar --move-when-idle", []State{StateHooks}, "", nil},
 	KindPlain:         {"stead sidecar without state", []State{StateNone}, "", nil},
 	KindGo:            {"a service on the Go SDK", []State{StateManaged, StateHooks, StateNone}, "go", nil},
 }

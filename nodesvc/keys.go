@@ -90,7 +90,7 @@ func (s *nodeSlots) keyed() (*keyops.Slots, keyops.Service, *api.Problem) {
 	service, isKeyed := s.service.(Keyed)
 	if !isKeyed {
 		return nil, nil, api.NewProblem(api.CodeUnsupported, "the service does not know its keys").
-			WithNext("a service in Go implements nodesvc.Keyed; one with hooks keeps its state itself")
+			WithNext("a service in Go implements nodesvc.Keyed; one with hooks or --move-when-idle keeps its state itself")
 	}
 	return &keyops.Slots{Engine: opened.engine, Alarms: opened.alarms}, keyedService{service}, nil
 }

@@ -101,6 +101,10 @@ func (c SetKind) check(s *State) *api.Problem {
 	if problem := c.Kind.Validate(); problem != nil {
 		return problem
 	}
+	if c.Kind == api.KindRooms { // members of the same level may not know it, and all must refuse alike
+		return api.NewProblem(api.CodeSettingFixed, "a cluster cannot change to the kind %s", c.Kind.Describe()).
+			InField("kind").WithNext("found another cluster for such nodes: stead control --state hooks")
+	}
 	if !c.Kind.RunsWith(s.Settings.State) {
 		return api.NewProblem(api.CodeSettingFixed, "nodes of kind %s cannot run in a cluster with state %s", c.Kind.Describe(), s.Settings.State).
 			InField("kind").WithNext("found another cluster for them")

@@ -98,6 +98,16 @@ func TestKindsInAnUpgrade(t *testing.T) {
 	h.must(ofKind(api.KindMemory, "n3", 1))
 }
 
+// TestKindRoomsCannotBeSet: members that do not know the kind refuse the command, so all must.
+func TestKindRoomsCannotBeSet(t *testing.T) {
+	h := &history{t: t, state: New()}
+	settings := testSettings()
+	settings.State = api.StateHooks
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: KindLevel})
+	h.refuse(api.CodeSettingFixed, SetKind{Kind: api.KindRooms, Force: true})
+	h.must(SetKind{Kind: api.KindHooks})
+}
+
 func TestSetKind(t *testing.T) {
 	h := managed(t, 2)
 	h.must(ofKind(api.KindSQLite, "n1", 1))

@@ -27,6 +27,12 @@ const (
 	MovePauseMaxDefault   = 2 * time.Second
 )
 
+// Limits of Config.MoveWhenIdle. The node looks once a second whether a slot has become idle.
+const (
+	MoveWhenIdleMin = time.Second
+	MoveWhenIdleMax = 24 * time.Hour
+)
+
 // Config configures a Sidecar. NewConfig returns one with defaults.
 type Config struct {
 	// Node configures the node. If Advertise is empty, the node advertises the address on which it listens. The sidecar replaces
@@ -80,6 +86,11 @@ type Config struct {
 	Hooks bool
 	// MovePauseMax is how long exporting a slot may take. Its requests wait for that long. A slot that takes longer is not moved.
 	MovePauseMax time.Duration
+	// MoveWhenIdle is for a service that keeps rooms in memory, and cannot export them. A slot then moves only when it has had no socket
+	// or request for that long, and without state. 0: slots do not wait. It needs a cluster of state hooks.
+	MoveWhenIdle time.Duration
+	// MoveWaitMax is how long a slot waits to be idle. Then it moves nevertheless, which ends its rooms. 0: no limit. It needs MoveWhenIdle.
+	MoveWaitMax time.Duration
 	// MoveGrace is how long a planned move waits for writes of a key after the key's sockets have closed, if slots have state. 0: it
 	// does not wait, and what the service saves then may stay behind.
 	MoveGrace time.Duration
@@ -119,10 +130,16 @@ func (c Config) Validate() error {
 	if c.Hooks {
 		node.Service = &hooks{}
 	}
+	if c.movesWhenIdle() {
+		node.Service = &rooms{}
+	}
 	if c.replicates() {
 		node.Service = &keystate.Store{}
 	}
 	if err := node.ValidateAt(c.Listen); err != nil {
+		return err
+	}
+	if err := c.validateRooms(); err != nil {
 		return err
 	}
 	if err := c.validateService(); err != nil {
@@ -190,6 +207,24 @@ func (c Config) Validate() error {
 	return nil
 }
 
+func (c Config) validateRooms() error {
+	switch {
+	case c.MoveWaitMax < 0:
+		return fmt.Errorf("--move-wait-max %v is negative", c.MoveWaitMax)
+	case !c.movesWhenIdle() && c.MoveWaitMax > 0:
+		return errors.New("--move-wait-max limits how long a slot waits to be idle: add --move-when-idle 2m, or leave it out")
+	case !c.movesWhenIdle():
+		return nil
+	case c.MoveWhenIdle < MoveWhenIdleMin || c.MoveWhenIdle > MoveWhenIdleMax:
+		return fmt.Errorf("--move-when-idle %v is not between %v and %v", c.MoveWhenIdle, MoveWhenIdleMin, MoveWhenIdleMax)
+	case c.Hooks || c.replicates():
+		return errors.New("--move-when-idle is for a server whose state cannot move: leave it out, or leave out --hooks, --sqlite, --memory-state and --per-key")
+	case c.MoveGrace != 0 && c.MoveGrace != MoveGraceDefault:
+		return errors.New("--move-when-idle takes the place of --move-grace: leave out --move-grace")
+	}
+	return nil
+}
+
 func (c Config) validateService() error {
 	switch {
 	case c.PerKey == nil:
@@ -214,6 +249,8 @@ func (c Config) kind() api.Kind {
 		return api.KindPerKey
 	case c.Hooks:
 		return api.KindHooks
+	case c.movesWhenIdle():
+		return api.KindRooms
 	case c.Files != "" && c.MemoryState:
 		return api.KindSQLiteFilesMemory
 	case c.Files != "":
@@ -229,8 +266,11 @@ func (c Config) kind() api.Kind {
 	}
 }
 
-// keepsState reports whether slots have state, which moves with them.
-func (c Config) keepsState() bool { return c.Hooks || c.replicates() }
+// keepsState reports whether slots have state, so that nodes hand them over.
+func (c Config) keepsState() bool { return c.Hooks || c.movesWhenIdle() || c.replicates() }
+
+// movesWhenIdle reports whether slots stay while they are in use.
+func (c Config) movesWhenIdle() bool { return c.MoveWhenIdle != 0 }
 
 // allowsKeys reports whether the service may act on other keys.
 func (c Config) allowsKeys() bool {

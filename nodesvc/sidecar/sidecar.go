@@ -47,6 +47,7 @@ type Sidecar struct {
 	warnings  *filewarnings.List            // about files beside the databases; nil without these
 	auditor   *audit.Auditor                // of all these files; nil without any
 	memory    *memorystate.States           // nil: the service keeps nothing in memory that is replicated
+	rooms     *rooms                        // nil: slots also move while they are in use
 	programs  *perkey.Keeper                // nil: one service has all keys
 	reported  atomic.Pointer[perkey.Keeper] // the same, for heartbeats, which begin before it is open
 	releases  *releases.Host                // of programs
@@ -156,6 +157,11 @@ func (s *Sidecar) open() error {
 			return err
 		}
 		config.Service, config.State = hooks, api.StateHooks
+	}
+	if s.config.movesWhenIdle() {
+		s.rooms = newRooms(s.config)
+		config.Service, config.State = s.rooms, api.StateHooks
+		config.CopySlots = max(config.CopySlots, roomsCopySlots)
 	}
 	if s.config.replicates() {
 		if err := s.openState(&config); err != nil {

@@ -104,6 +104,10 @@ func (s *Sidecar) openGate() {
 		config.Failed = s.programs.NoteFailure
 		config.MoveGrace = 0 // it gives each program that time itself
 	}
+	if s.rooms != nil {
+		config.Keepers = []gate.Keeper{s.rooms, hooksKeeper{s.node}}
+		config.MoveGrace = 0 // the notice of a grace would close a socket that opens just then
+	}
 	s.gate = gate.New(config)
 }
 

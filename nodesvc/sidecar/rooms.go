@@ -1,0 +1,144 @@
+package sidecar
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+)
+
+// roomsCopySlots is how many slots move at a time, at least. They are empty, so their requests wait only for the control plane, which
+// commits many slots in one write.
+const roomsCopySlots = 32
+
+var errNoImport = errors.New("a service behind --move-when-idle cannot import state")
+
+// rooms keeps slots on this node while they are in use, for Config.MoveWhenIdle. The service has its rooms in memory, and knows nothing of
+// slots. For the gate, rooms is a keeper that notes each request and socket. For the node, it is a service without state, and a
+// replication.IdleMover.
+type rooms struct {
+	idle    time.Duration
+	waitMax time.Duration // 0: no limit
+	opened  time.Time     // the service may have rooms from before, in any slot
+
+	mu    sync.Mutex
+	slots map[api.Slot]*slotUse
+}
+
+// slotUse is what the gate has seen of a slot.
+type slotUse struct {
+	open list.List // of *roomVisit, the oldest first
+	last room      // whose request has ended last
+}
+
+// room is a key, and a time at which it was in use.
+type room struct {
+	key string
+	at  time.Time
+}
+
+func newRooms(config Config) *rooms {
+	return &rooms{idle: config.MoveWhenIdle, waitMax: config.MoveWaitMax, opened: time.Now(), slots: make(map[api.Slot]*slotUse)}
+}
+
+// InUse implements replication.IdleMover.
+func (r *rooms) InUse(slot api.Slot, waited time.Duration) (use api.SlotsInUse, stays bool) {
+	if r.waitMax > 0 && waited >= r.waitMax {
+		return use, false
+	}
+	use = api.SlotsInUse{Slots: 1, Idle: api.Duration(r.idle), WaitMax: api.Duration(r.waitMax)}
+	oldest, found := r.oldestIn(slot)
+	if !found {
+		return use, time.Since(r.opened) < r.idle
+	}
+	use.Oldest = &api.Room{Slot: slot, Key: api.EncodeKey([]byte(oldest.key)), Since: oldest.at.UTC()}
+	return use, true
+}
+
+// oldestIn returns the room of the slot's oldest request or socket. If none is open, it returns that of the last one, unless the slot
+// has been idle for long enough since.
+func (r *rooms) oldestIn(slot api.Slot) (oldest room, found bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	use := r.slots[slot]
+	if use == nil {
+		return oldest, false
+	}
+	if first := use.open.Front(); first != nil {
+		return first.Value.(*roomVisit).room, true
+	}
+	return use.last, time.Since(use.last.at) < r.idle
+}
+
+// Options implements gate.Keeper.
+func (*rooms) Options() gate.Options { return gate.Options{} }
+
+// Begin implements gate.Keeper. The gate calls it before it holds the slot, as replication.IdleMover requires.
+func (r *rooms) Begin(request *gate.Request) (gate.Visit, error) {
+	if request.Key == nil {
+		return nil, nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	use := r.slots[request.Slot]
+	if use == nil {
+		use = new(slotUse)
+		r.slots[request.Slot] = use
+	}
+	visit := &roomVisit{room: room{string(request.Key), time.Now()}, rooms: r, use: use}
+	visit.place = use.open.PushBack(visit)
+	return visit, nil
+}
+
+// roomVisit implements gate.Visit.
+type roomVisit struct {
+	room
+	rooms *rooms
+	use   *slotUse
+	place *list.Element // in use.open
+}
+
+func (v *roomVisit) Leave(gate.Outcome) {
+	v.rooms.mu.Lock()
+	defer v.rooms.mu.Unlock()
+	v.use.open.Remove(v.place)
+	v.use.last = room{v.key, time.Now()}
+}
+
+func (*roomVisit) Enter(context.Context) error { return nil }
+func (*roomVisit) Head(int, http.Header) int   { return 0 }
+func (*roomVisit) Settle([]byte) error         { return nil }
+func (*roomVisit) Replicated() bool            { return false }
+func (*roomVisit) Undone() <-chan struct{}     { return nil }
+func (*roomVisit) LastWrite() time.Time        { return time.Time{} }
+
+// Apply fails: there are no records.
+func (*rooms) Apply(slot api.Slot, _ []byte) (any, error) {
+	return nil, fmt.Errorf("cannot apply to slot %d: %w: %w", slot, errNoImport, nodesvc.ErrBroken)
+}
+
+// Snapshot writes nothing.
+func (*rooms) Snapshot(api.Slot, io.Writer) error { return nil }
+
+// Restore refuses a state that is not empty, which would be lost.
+func (r *rooms) Restore(slot api.Slot, state io.Reader) error { return r.Check(slot, state) }
+
+// Check implements nodesvc.Checker.
+func (*rooms) Check(_ api.Slot, state io.Reader) error {
+	size, err := io.Copy(io.Discard, state)
+	if err == nil && size > 0 {
+		return errNoImport
+	}
+	return err
+}
+
+// Drop does nothing: the service forgets its rooms by itself.
+func (*rooms) Drop(api.Slot) error { return nil }
