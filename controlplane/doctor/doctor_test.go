@@ -101,6 +101,10 @@ func TestExamine(t *testing.T) {
 		}
 	}
 	f(func(*Facts) {})
+	f(func(f *Facts) { // n2 has joined, and the slots for it are in use
+		f.Nodes.Nodes[0].Slots, f.Nodes.Nodes[1].Slots = 256, 0
+		f.Nodes.Nodes[0].Moves = &api.Moves{Waiting: 128, InUse: &api.SlotsInUse{Slots: 128}}
+	})
 	f(func(f *Facts) { f.Cluster = nil }, "fail members: no control-plane member answers")
 	f(func(f *Facts) { f.Members[2].Err = errors.New("refused") },
 		"warn members: c3 at  does not respond: refused", "warn quorum: 2 of 3 voters respond: if another")

@@ -97,7 +97,8 @@ func checkRing(f *Facts, r *report) {
 			worst, skew = node, ratio
 		}
 	}
-	if skew > skewMax && !anyDown(f) && !slotsWait(f) && !slices.ContainsFunc(f.Nodes.Nodes, isUnsteady) {
+	mayBeUneven := anyDown(f) || slotsWait(f) || slotsInUse(f) > 0 || slices.ContainsFunc(f.Nodes.Nodes, isUnsteady)
+	if skew > skewMax && !mayBeUneven {
 		r.warn(rebalanceAdvice(f), "%s holds %d slots, %.2f times its share by weight", worst.ID, worst.Slots, skew)
 	}
 	if each := slots / len(f.Nodes.Nodes); each < slotsFew {
@@ -145,7 +146,24 @@ func checkMoves(f *Facts, r *report) {
 		r.ok("no slots move while there is no leader")
 		return
 	}
+	if inUse := slotsInUse(f); inUse > 0 {
+		r.ok("%d changes are moving slots; slots that wait until they are idle: %d (see stead slots)", running, inUse)
+		return
+	}
 	r.ok("%d changes are moving slots, none waits for a node that is down", running)
+}
+
+// slotsInUse counts the slots that move only when their rooms have ended. Until then the shares of nodes are uneven on purpose.
+func slotsInUse(f *Facts) (slots int) {
+	if f.Nodes == nil {
+		return 0
+	}
+	for _, node := range f.Nodes.Nodes {
+		if node.Moves != nil && node.Moves.InUse != nil {
+			slots += node.Moves.InUse.Slots
+		}
+	}
+	return slots
 }
 
 // checkNodes: no node is down, silent or without slots.
@@ -188,7 +206,7 @@ func checkNodes(f *Facts, r *report) {
 	if len(suspect) > 0 {
 		r.warn("run stead doctor again in a few seconds", "no beats for half their ttl: %s", joinLimited(suspect))
 	}
-	if len(empty) > 0 && !slotsWait(f) { // slots that are not served cannot move
+	if len(empty) > 0 && !slotsWait(f) && slotsInUse(f) == 0 { // slots that are not served, or in use, cannot move
 		r.warn("stead ring rebalance gives them some", "up, but without slots: %s", joinLimited(empty))
 	}
 	if f.Cluster.Leader == "" {

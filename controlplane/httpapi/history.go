@@ -209,6 +209,10 @@ func (g *historyRoutes) show(change *fsm.Change, seesKeys bool) api.Change {
 	if !seesKeys {
 		shown := g.progress.showProgress(change.API())
 		shown.Progress.Blocked = blockedWithoutKeys(shown.Progress.Blocked)
+		if use := inUseWithoutKey(shown.Progress.InUse); use != nil {
+			use.Next = wayOut(use.Oldest, shown.ID)
+			shown.Progress.InUse = use
+		}
 		return shown
 	}
 	shown := g.progress.showProgress(change.ForOperators())

@@ -24,6 +24,7 @@ func limitMoves(moves *api.Moves) {
 	if moves == nil {
 		return
 	}
+	moves.InUse = limitInUse(moves.InUse)
 	moves.Blocked = slices.DeleteFunc(moves.Blocked, func(b api.MoveBlocked) bool { return b.To != "" && b.To.Validate() != nil })
 	moves.Blocked = moves.Blocked[:min(len(moves.Blocked), api.MovesBlockedMax)]
 	for i, blocked := range moves.Blocked {
@@ -53,6 +54,7 @@ func (p *progressReporter) showProgress(change api.Change) api.Change {
 	})
 	progress.Blocked = pace.Blocked[:min(len(pace.Blocked), api.MovesBlockedMax)]
 	progress.Waits = planner.Waits(p.replica.State(), change.ID, p.replace, now)
+	progress.InUse = p.slotsInUse(change.ID, now)
 	progress.End = p.expectedEnd(change, now)
 	return change
 }
@@ -70,10 +72,13 @@ func timeForBytes(progress api.Progress, slotTime time.Duration) time.Duration {
 	return time.Duration(min(seconds, endMax.Seconds()) * float64(time.Second))
 }
 
-// expectedEnd estimates when a change will end, from its pace in slots and in bytes. It returns nil if nothing moves, or if an
-// operator must act first.
+// expectedEnd estimates when a change will end, from its pace in slots and in bytes. It returns nil if nothing moves, if slots are
+// in use, or if an operator must act first.
 func (p *progressReporter) expectedEnd(change api.Change, now time.Time) *time.Time {
 	progress := change.Progress
+	if progress.InUse != nil {
+		return nil
+	}
 	left, known := p.beats.TimeLeft(change.ID, progress.Total-progress.Done, now)
 	if progress.BytesLeft > 0 && progress.Rate > 0 {
 		left, known = timeForBytes(progress, left), true

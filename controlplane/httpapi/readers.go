@@ -41,6 +41,7 @@ func nodeWithoutKeys(node api.Node) api.Node {
 	if node.Moves != nil {
 		node.Moves = new(*node.Moves)
 		node.Moves.Blocked = blockedWithoutKeys(node.Moves.Blocked)
+		node.Moves.InUse = inUseWithoutKey(node.Moves.InUse)
 	}
 	return node
 }

@@ -40,7 +40,8 @@
  *   troubles?: Trouble[] }} Proxy
  *
  * @typedef {{ done: number, total: number, bytes?: number, bytes_left?: number, rate?: number, end?: string, blocked?: Blocked[],
- *   waits?: { node: string, since: string, slots: number, until?: string, next: string }[] }} Progress
+ *   waits?: { node: string, since: string, slots: number, until?: string, next: string }[], in_use?: InUse }} Progress
+ * @typedef {{ slots: number, idle: string, oldest?: { slot: number, key?: string, since: string }, next: string }} InUse
  * @typedef {{ id: number, kind: string, node?: string, cause: string, actor: string, time: string, finished?: string, first: Version,
  *   last: Version, status: 'pending' | 'running' | 'done' | 'superseded' | 'held' | 'cancelled', progress: Progress, lossy?: boolean,
  *   leaves_state?: number, detail?: string }} Change

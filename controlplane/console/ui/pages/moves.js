@@ -53,7 +53,7 @@ export function moves(app) {
 
   /** @param {Change} change */
   function progress(change) {
-    const { id, cause, progress: { done, total, end, rate, bytes_left: left, waits, blocked } } = change
+    const { id, cause, progress: { done, total, end, rate, bytes_left: left, waits, blocked, in_use: inUse } } = change
     const remaining = end ? Math.max(1, (Date.parse(end) - app.live.now().getTime()) / 1000) : undefined
     return h('section', { key: id, class: 'move' },
       h('h2', null, changeLink(id, cause), changeState(change)),
@@ -66,6 +66,8 @@ export function moves(app) {
       waits?.map(({ node, slots, since, until, next }) => h('p', { key: `w${node}`, class: 'note warn' },
         counted(slots, 'slot'), ' must wait for ', nodeLink(node), `, which is down since ${at(since)}`,
         until && `; others replace it at ${at(until)}`, `. What to do: ${readable(next)}.`)),
+      inUse && h('p', { class: 'note' }, counted(inUse.slots, 'slot'), ` must wait to be idle (no socket or request for ${inUse.idle})`,
+        inUse.oldest && `; the oldest room is in slot ${inUse.oldest.slot}, since ${at(inUse.oldest.since)}`, `. If you cannot wait: ${inUse.next}.`),
       blocked?.map(({ slot, to, reason }) => h('p', { key: `b${slot}`, class: 'note warn' }, `Slot ${slot} cannot move to ${to}: ${reason}.`)),
       app.operator && h('p', { class: 'buttons' }, h('button', { onclick: () => propose(app, cancel(change)) }, 'Cancel …')))
   }
