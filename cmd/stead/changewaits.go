@@ -14,14 +14,14 @@ import (
 const timeUnknown = "time left not known yet"
 
 // timeLeft returns how long a running change will probably take, such as "about 12s left", or unknown if no slot moved lately. It
-// returns "" if the change waits for a node, or has ended.
+// returns "" if the change waits for a node or for slots in use, or has ended.
 func timeLeft(progress api.Progress, unknown string) string {
 	switch {
 	case progress.Done == progress.Total:
 		return ""
 	case progress.End != nil:
 		return fmt.Sprintf("about %v left", max(time.Second, time.Until(*progress.End)).Round(time.Second))
-	case len(progress.Waits) > 0:
+	case len(progress.Waits) > 0, progress.InUse != nil:
 		return ""
 	default:
 		return unknown
@@ -60,13 +60,16 @@ func describeRunning(progress api.Progress, unknown string) (remarks []string) {
 // waitReason says what a change waits for. kind is the same while only numbers change.
 type waitReason struct{ kind, text string }
 
-// waitReasons says for which nodes slots of a running change wait, what to do about it, and which slot is blocked first.
+// waitReasons says for which nodes and rooms slots of a running change wait, what to do about it, and which slot is blocked first.
 func waitReasons(progress api.Progress) (reasons []waitReason) {
 	for _, wait := range progress.Waits {
 		reasons = append(reasons, waitReason{
 			kind: string(wait.Node) + " " + wait.Next,
 			text: fmt.Sprintf("%s for %s, which is down since %s: %s", waitingSlots(wait.Slots), wait.Node, formatTime(wait.Since), wait.Next),
 		})
+	}
+	if progress.InUse != nil {
+		reasons = append(reasons, inUseReason(*progress.InUse))
 	}
 	if len(progress.Blocked) > 0 {
 		first := progress.Blocked[0]
@@ -76,6 +79,31 @@ func waitReasons(progress api.Progress) (reasons []waitReason) {
 		})
 	}
 	return reasons
+}
+
+// inUseReason says for how long slots must be idle, which room is the oldest, and how to end it.
+func inUseReason(use api.SlotsInUse) waitReason {
+	text := fmt.Sprintf("%s to be idle (no socket or request for %v)", waitingSlots(use.Slots), use.Idle)
+	if use.WaitMax > 0 {
+		text += fmt.Sprintf(", for %v at most", use.WaitMax)
+	}
+	kind := "in use"
+	if room := use.Oldest; room != nil {
+		kind = "room"
+		text += fmt.Sprintf("; the oldest room is %s, since %s", describeRoom(*room), formatTime(room.Since))
+	}
+	if use.Next != "" {
+		text += "; " + use.Next
+	}
+	return waitReason{kind: kind, text: text}
+}
+
+// describeRoom names a room and its slot. Not everyone may see its key.
+func describeRoom(room api.Room) string {
+	if room.Key == "" {
+		return fmt.Sprintf("in slot %d", room.Slot)
+	}
+	return fmt.Sprintf("%s in slot %d", api.Truncate(room.Key), room.Slot)
 }
 
 func waitingSlots(count int) string {

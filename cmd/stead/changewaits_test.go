@@ -34,4 +34,9 @@ func TestDescribeRunning(t *testing.T) {
 	f(api.Progress{Done: 1, Total: 2, Waits: waits}, "410 slots wait for n3, which is down since 1970-01-01T00:00:00Z: start it")
 	f(api.Progress{Done: 1, Total: 2, End: &soon, Blocked: []api.MoveBlocked{{Slot: 7, To: "n1", Reason: "its disk is nearly full"}}},
 		"about 12s left; blocked: slot 7 to n1: its disk is nearly full")
+	use := api.SlotsInUse{Slots: 3, Idle: api.Duration(2 * time.Minute), Next: "do this"}
+	f(api.Progress{Done: 1, Total: 4, InUse: &use}, "3 slots wait to be idle (no socket or request for 2m0s); do this")
+	use.WaitMax, use.Oldest = api.Duration(time.Hour), &api.Room{Slot: 7, Key: "lobby", Since: time.Unix(0, 0)}
+	f(api.Progress{Done: 1, Total: 4, InUse: &use},
+		"3 slots wait to be idle (no socket or request for 2m0s), for 1h0m0s at most; the oldest room is lobby in slot 7, since 1970-01-01T00:00:00Z; do this")
 }

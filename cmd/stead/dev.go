@@ -34,7 +34,8 @@ variables PORT, DATA and STEAD_ID have the same values.
 With --per-key, each key gets a process and a directory of its own, and Stead replicates the directory; the command can also
 have {socket} and {key}. --image does the same with a container image, in a sandbox. With --sqlite, Stead replicates the
 SQLite databases of your service; with --memory-state, the state that it returns with its responses. With --hooks, the state
-moves with its slots. Without any of them, it stays where it is. --state follows from these flags.
+moves with its slots. With --move-when-idle, a slot moves only when its rooms have ended. Without any of them, the state
+stays where it is. --state follows from these flags.
 
 To register servers by hand, as they are, use --state none --nodes 0. The cluster then prints the request for that.
 
@@ -65,6 +66,7 @@ var devFlagGroups = []flagGroup{
 	isolationFlagGroup,
 	sqliteFlagGroup,
 	{"Flags for state in memory, and for hooks", "memory-state warm-replicas hooks"},
+	roomsFlagGroup,
 	{"Flags for the cluster", "nodes proxies members replicas slots state no-key ports"},
 }
 

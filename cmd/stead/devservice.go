@@ -8,7 +8,7 @@ import (
 )
 
 // serviceFlags are the flags of `stead dev` that describe a service. Without a command they have no meaning.
-var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "files", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks", "per-key", "allow-keys"}
+var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "files", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks", "move-when-idle", "move-wait-max", "per-key", "allow-keys"}
 
 func (f *devFlags) addService(command *cobra.Command) {
 	set, service := command.Flags(), &f.config.Service
@@ -23,6 +23,8 @@ func (f *devFlags) addService(command *cobra.Command) {
 	set.BoolVar(&service.MemoryState, "memory-state", false, "the service returns the state of keys with its responses: it is replicated")
 	set.BoolVar(&service.WarmReplicas, "warm-replicas", false, "with --memory-state, the service accepts the state of keys for which its node is a replica: POST /.stead/apply")
 	set.BoolVar(&service.Hooks, "hooks", false, "the service can export, import and delete slots")
+	set.DurationVar(&service.MoveWhenIdle, "move-when-idle", 0, moveWhenIdleUsage)
+	set.DurationVar(&service.MoveWaitMax, "move-wait-max", 0, moveWaitMaxUsage)
 	set.BoolVar(&f.allowKeys, "allow-keys", false, allowKeysUsage)
 	f.perKey.add(set)
 	f.image.add(set)
@@ -55,6 +57,9 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 	if len(args) > 0 && command.ArgsLenAtDash() != 0 {
 		return usage("the command to run must follow --, not %q", args[0])
 	}
+	if err := checkRoomsFlags(set); err != nil {
+		return usageError{err}
+	}
 	config.NoKey = api.NoKey(f.noKey)
 	if !hasImage {
 		config.Service.Command = args
@@ -72,7 +77,8 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		return usageError{problem}
 	}
 	if set.Changed("state") {
-		config.Service.Hooks = config.Service.Hooks || f.state.state == string(api.StateHooks)
+		needsHooks := f.state.state == string(api.StateHooks) && config.Service.MoveWhenIdle == 0
+		config.Service.Hooks = config.Service.Hooks || needsHooks
 	} else {
 		f.state.state = string(config.Service.State())
 	}

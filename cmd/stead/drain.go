@@ -154,6 +154,9 @@ func (d *drainProgress) askRate(ctx context.Context) error {
 	if change, err := d.Change(ctx, d.change); err == nil && d.change != 0 {
 		d.pace = change.Progress
 	}
+	if node.Moves != nil { // the node knows better: some of its slots may move for an earlier change
+		d.pace.InUse = node.Moves.InUse
+	}
 	return nil
 }
 
@@ -183,6 +186,12 @@ func (d *drainProgress) describe() string {
 	}
 	for _, wait := range d.pace.Waits {
 		text += fmt.Sprintf("  %s for %s", waitingSlots(wait.Slots), wait.Node)
+	}
+	if use := d.pace.InUse; use != nil {
+		text += fmt.Sprintf("  %d not idle yet", use.Slots)
+		if use.Oldest != nil {
+			text += ", oldest room " + describeRoom(*use.Oldest)
+		}
 	}
 	return text
 }

@@ -94,7 +94,7 @@ func sidecarSection() spec.Command {
 		if pattern, _ := flags.GetString("sqlite"); pattern != "" && err == nil {
 			_, err = sqlite.ParsePattern(strings.NewReplacer("{data}", "/data", "{id}", "m1").Replace(pattern))
 		}
-		return cmp.Or(err, checkLogLevel(flags))
+		return cmp.Or(err, checkRoomsFlags(flags), checkLogLevel(flags))
 	}}
 }
 

@@ -23,6 +23,7 @@ var sidecarFlagGroups = []flagGroup{
 	isolationFlagGroup,
 	sqliteFlagGroup,
 	{"Flags for state in memory, and for hooks", "memory-state warm-replicas hooks move-pause-max"},
+	roomsFlagGroup,
 	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen allow-keys try-first"},
 	placeFlagGroup,
 	securityFlagGroup,
@@ -79,6 +80,8 @@ replicated before each response.`,
 	flags.BoolVar(&f.allowKeys, "allow-keys", false, allowKeysUsage)
 	flags.BoolVar(&config.Hooks, "hooks", config.Hooks, "the server can export, import and delete slots; for clusters with --state hooks")
 	flags.DurationVar(&config.MovePauseMax, "move-pause-max", config.MovePauseMax, "time limit for exporting a slot, with --hooks")
+	flags.DurationVar(&config.MoveWhenIdle, "move-when-idle", 0, moveWhenIdleUsage)
+	flags.DurationVar(&config.MoveWaitMax, "move-wait-max", 0, moveWaitMaxUsage)
 	flags.DurationVar(&config.MoveGrace, "move-grace", config.MoveGrace, "how long a planned move waits for writes of a key after its WebSockets have closed; 0 does not wait")
 	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket is closed")
 	flags.DurationVar(&config.StopTimeout, "command-stop-timeout", config.StopTimeout, "time limit for the command to stop before it is killed")

@@ -50,6 +50,7 @@ func TestChart(t *testing.T) {
 	f(ownService+",cluster.state=none,tls.issuer.name=ca,service.securityContext.runAsUser=1000", all...)
 	f(ownService+",service.perKey=true,service.env[0].name=A,service.env[0].value=b", all...)
 	f(ownService+",cluster.state=hooks,tls.enabled=false", all...)
+	f(ownService+",cluster.state=hooks,nodes.args={--move-when-idle=2m}", all...)
 	f("proxies.replicas=null,proxies.tlsSecret=shop,proxies.errorPages=pages,proxies.service.type=LoadBalancer,proxies.service.annotations.a=b", all...)
 	f("cluster.service=shop,cluster.keys={header:X-Tenant,path:/a},nodes.storageClass=fast,control.storageClass=slow,nodes.pod.nodeSelector.disk=ssd", all...)
 

@@ -54,6 +54,9 @@ type Service struct {
 	WarmReplicas bool
 	// Hooks says that the service can export, import and delete slots.
 	Hooks bool
+	// MoveWhenIdle is how long a slot must have had no socket or request before it moves, and MoveWaitMax how long it waits for that.
+	// 0: slots do not wait, or without a limit.
+	MoveWhenIdle, MoveWaitMax time.Duration
 }
 
 // hasWarnings reports whether its sidecars warn of files and programs.
@@ -66,7 +69,7 @@ func (s Service) State() api.State {
 	switch {
 	case s.SQLite != "" || s.MemoryState || s.PerKey != nil:
 		return api.StateManaged
-	case s.Hooks:
+	case s.Hooks || s.MoveWhenIdle != 0:
 		return api.StateHooks
 	default:
 		return api.StateNone
@@ -81,6 +84,10 @@ func (s Service) validate(state api.State, nodes int) error {
 		return errors.New("--per-key replicates the whole directory of each key: leave out --sqlite, --memory-state and --hooks")
 	case s.Hooks && s.State() != api.StateHooks:
 		return errors.New("hooks: the state of a service is either replicated or moved by hooks")
+	case s.MoveWhenIdle != 0 && s.State() != api.StateHooks:
+		return errors.New("--move-when-idle is for a server whose state is not replicated: leave it out")
+	case s.MoveWhenIdle != 0 && state != api.StateHooks:
+		return fmt.Errorf("--move-when-idle needs the state hooks, not %s: leave out --state", state)
 	case state != s.State() && state == api.StateManaged:
 		return errors.New("state: managed needs the service's databases (--sqlite) or the state that it returns (--memory-state)")
 	case s.WarmReplicas && !s.MemoryState:
@@ -157,6 +164,12 @@ func (s Service) arguments(node processSpec, common []string) []string {
 	}
 	if s.Hooks {
 		args = append(args, "--hooks")
+	}
+	if s.MoveWhenIdle != 0 {
+		args = append(args, "--move-when-idle="+s.MoveWhenIdle.String())
+	}
+	if s.MoveWaitMax != 0 {
+		args = append(args, "--move-wait-max="+s.MoveWaitMax.String())
 	}
 	if len(s.Command) > 0 {
 		args = append(args, "--")

@@ -27,6 +27,7 @@ func TestServiceArguments(t *testing.T) {
 	f(Service{Command: []string{"app"}, SQLite: "{data}/{key}.db"}, common+"--sqlite '/d/n2-data/{key}.db' -- app")
 	f(Service{Command: []string{"app"}, SQLite: "/srv/{id}/{key}.db"}, common+"--sqlite '/srv/n2/{key}.db' -- app")
 	f(Service{Command: []string{"app"}, HealthPath: "/up", Hooks: true}, strings.Replace(common, "--health=", "--health=/up", 1)+"--hooks -- app")
+	f(Service{Command: []string{"app"}, MoveWhenIdle: time.Minute, MoveWaitMax: time.Hour}, common+"--move-when-idle=1m0s --move-wait-max=1h0m0s -- app")
 	if got := fmt.Sprint(Service{}.environment(node)); got != "[PORT=8002 DATA=/d/n2-data STEAD_ID=n2]" {
 		t.Errorf("the environment is %s", got)
 	}
@@ -45,6 +46,7 @@ func TestServiceValidate(t *testing.T) {
 	f(Service{Command: command}, api.StateManaged, "managed needs the service's databases")
 	f(Service{Command: command}, api.StateHooks, "hooks does not fit the service, whose state is none")
 	f(Service{Command: command, Hooks: true}, api.StateHooks, "<nil>")
+	f(Service{Command: command, MoveWhenIdle: time.Minute}, api.StateHooks, "<nil>")
 	f(Service{Command: command, SQLite: "{key}.db"}, api.StateManaged, "<nil>")
 	f(Service{Command: command, SQLite: "{key}.db"}, api.StateNone, "none does not fit the service, whose state is managed")
 	f(Service{Command: command, MemoryState: true, Hooks: true}, api.StateManaged, "either replicated or moved by hooks")

@@ -186,7 +186,7 @@ spec:
             {{- end }}
             - --admin-listen=:7501
             - {{ printf "--health=%s" .Values.service.health | quote }}
-            {{- if eq .Values.cluster.state "hooks" }}
+            {{- if and (eq .Values.cluster.state "hooks") (not (contains "--move-when-idle" (join " " .Values.nodes.args))) }}
             - --hooks
             {{- end }}
             {{- with .Values.service.sqlite }}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -102,9 +103,12 @@ func (s *Spec) Kind() api.Kind {
 			parts = append(parts, strings.TrimSuffix(name, "-state"))
 		}
 	}
+	idle, _ := time.ParseDuration(node.Get("move-when-idle")) // Check reports what is no duration
 	switch {
 	case !s.HasSidecar():
 		return api.KindKV
+	case len(parts) == 0 && idle != 0:
+		return api.KindRooms
 	case len(parts) == 0:
 		return api.KindPlain
 	}
@@ -118,7 +122,7 @@ func (s *Spec) State() api.State {
 		return api.State(control.Get("state"))
 	case s.Kind() == api.KindPlain:
 		return api.StateNone
-	case s.Kind() == api.KindHooks:
+	case s.Kind() == api.KindHooks, s.Kind() == api.KindRooms:
 		return api.StateHooks
 	}
 	return api.StateManaged
