@@ -54,6 +54,7 @@ var notRun = map[string][]string{
 	"docs/services/per-key.md":          {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
 	"docs/services/recipes.md":          {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it", "TestDjango runs it", "TestHocuspocus runs it", "TestSocketIO runs it"},
 	"docs/services/releases.md":         slices.Repeat([]string{"TestReleases runs such commands"}, 3),
+	"docs/services/rooms.md":            {"starts a cluster of another kind; TestRoomsOfYWebsocket runs one"},
 	"docs/services/sqlite.md":           {"needs a cluster; the next example is run", "TestNotesExample runs it", "TestNotesExample runs it", "needs root"},
 	"docs/services/stateless.md":        {"needs a cluster of state none"},
 }
