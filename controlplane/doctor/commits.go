@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -69,13 +70,44 @@ func (g *gatherer) commitAtAny(ctx context.Context, members []Member) (isProven 
 		if member.Err != nil {
 			continue
 		}
-		isProven, err := g.commitAt(ctx, member.API)
+		commitAt := g.commitAt
+		if member.isTunnel {
+			commitAt = g.commitThrough
+		}
+		isProven, err := commitAt(ctx, member.API)
 		if err == nil {
 			return isProven, nil
 		}
 		if firstErr == nil {
 			firstErr = err
 		}
+	}
+	return false, firstErr
+}
+
+// commitThrough asks on several connections at once, because a balancer may give one to a member that hangs.
+func (g *gatherer) commitThrough(ctx context.Context, tunnel string) (isProven bool, firstErr error) {
+	type result struct {
+		isProven bool
+		err      error
+	}
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan result, tunnelAttempts)
+	for range tunnelAttempts {
+		attempts.Go(func() {
+			isProven, err := g.commitAt(ctx, tunnel)
+			results <- result{isProven, err}
+		})
+	}
+	for range tunnelAttempts {
+		got := <-results
+		if got.err == nil {
+			return got.isProven, nil
+		}
+		firstErr = cmp.Or(firstErr, got.err)
 	}
 	return false, firstErr
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -90,6 +91,33 @@ func TestCommitOutlastsAnElection(t *testing.T) {
 		g.askCommit(t.Context(), facts)
 		if !facts.Commits {
 			t.Error(facts.CommitErr)
+		}
+	})
+}
+
+// hungCommitter is a member that accepts a connection, and never responds.
+type hungCommitter struct{ fakeAsker }
+
+func (hungCommitter) CheckCommit(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// TestCommitThroughBalancer: a member that hangs behind a balancer neither fails nor delays the proof.
+func TestCommitThroughBalancer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		facts := healthy()
+		facts.Members, facts.Tunnels = nil, []Member{{isTunnel: true}}
+		var connections atomic.Int64
+		g := &gatherer{Config: Config{Ask: func(string) (Asker, error) {
+			if connections.Add(1)%3 == 1 {
+				return hungCommitter{}, nil
+			}
+			return fakeCommitter{}, nil
+		}}}
+		g.askCommit(t.Context(), facts)
+		if !facts.Commits || facts.CommitTook > 0 {
+			t.Errorf("%v after %v", facts.CommitErr, facts.CommitTook)
 		}
 	})
 }
