@@ -20,7 +20,33 @@ func (g *nodeRoutes) drainNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {
-	return g.commands.changeRing(w, r, fsm.Drain{Node: api.NodeID(r.PathValue("id"))}, nil)
+	id := api.NodeID(r.PathValue("id"))
+	changed, err := g.commands.change(w, r, fsm.Drain{Node: id}, nil)
+	if err != nil {
+		return err
+	}
+	_, err = g.commands.proposer.ProposeExclusive(r.Context(), fsm.By(actor(r)), func(state *fsm.State) (fsm.Command, error) {
+		return cancelWaitingDrain(state, id), nil
+	})
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, changed)
+}
+
+// cancelWaitingDrain returns the command that ends the drain of a node with rooms, after the node was undrained, or nil. Otherwise
+// the drain would go on waiting for those rooms, and end them at --move-wait-max.
+func cancelWaitingDrain(state *fsm.State, id api.NodeID) fsm.Command {
+	node := state.Node(id)
+	if node == nil || node.Draining || node.Registration.Kind() != api.KindRooms {
+		return nil
+	}
+	for _, change := range state.RunningChanges() {
+		if change.Kind == "drain" && change.Node == id {
+			return fsm.Cancel{Change: change.ID}
+		}
+	}
+	return nil
 }
 
 // patchNode answers PATCH /v1/nodes/{id}.

@@ -78,8 +78,8 @@ func (r *rooms) oldestIn(slot api.Slot) (oldest room, found bool) {
 	return use.last, time.Since(use.last.at) < r.idle
 }
 
-// Options implements gate.Keeper.
-func (*rooms) Options() gate.Options { return gate.Options{} }
+// Options implements gate.Keeper. A slot moves with requests only after Config.MoveWaitMax.
+func (*rooms) Options() gate.Options { return gate.Options{EndsAtMove: true} }
 
 // Begin implements gate.Keeper. The gate calls it before it holds the slot, as replication.IdleMover requires.
 func (r *rooms) Begin(request *gate.Request) (gate.Visit, error) {

@@ -13,14 +13,17 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// gameServer knows nothing of Stead. It sends its name for each message on a socket. Other requests are long polls, which end with endPolls.
+// gameServer knows nothing of Stead. It sends its name for each message on a socket. Other requests are long polls, which end with endPolls,
+// or streams of lines.
 type gameServer struct {
 	name     string
 	polled   chan struct{} // gets each poll
@@ -30,6 +33,11 @@ type gameServer struct {
 func (g *gameServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Upgrade") == "" {
 		g.polled <- struct{}{}
+		for r.URL.Query().Has("stream") && r.Context().Err() == nil {
+			_, _ = io.WriteString(w, "a line\n")
+			_ = http.NewResponseController(w).Flush()
+			time.Sleep(100 * time.Millisecond)
+		}
 		select {
 		case <-g.endPolls:
 			_, _ = io.WriteString(w, g.name)
@@ -149,15 +157,55 @@ func TestMoveWhenIdle(t *testing.T) {
 	}
 }
 
-// TestMoveWaitMax: after the limit, a slot moves with an open socket, whose client is told to connect again.
+// TestUndrainKeepsRooms: a drain that is taken back no longer waits for the node's rooms.
+func TestUndrainKeepsRooms(t *testing.T) {
+	t.Parallel()
+	c, _ := startGames(t, "--move-when-idle", "1s")
+	startGame(t, c, "g2", "--move-when-idle", "1s")
+	c.Settle()
+	view, err := c.Client.Ring(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _, node, _ := view.Locate([]byte("lobby"))
+	lobby := enter(t, c, 0, "/?room=lobby")
+	drain, err := c.Client.Drain(t.Context(), node.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitHolds(t, c, node.ID, "lobby")
+	stead(t, c, "nodes", "undrain", string(node.ID))
+	if change, err := c.Client.Change(t.Context(), drain.Change); err != nil || change.Status != api.ChangeCancelled {
+		t.Fatalf("the drain is %+v, %v", change, err)
+	}
+	c.Settle()
+	if again, err := c.Client.Node(t.Context(), node.ID); err != nil || again.Slots != 128 {
+		t.Errorf("%s has %d slots, %v", node.ID, again.Slots, err)
+	}
+	lobby.expectServer(t, string(node.ID))
+}
+
+// TestMoveWaitMax: after the limit, a slot moves with an open socket, whose client is told to connect again. A POST that waits and a
+// response without an end do not keep it either.
 func TestMoveWaitMax(t *testing.T) {
 	t.Parallel()
 	flags := []string{"--move-when-idle", "1h", "--move-wait-max", "1s"}
-	c, _ := startGames(t, flags...)
+	c, g1 := startGames(t, flags...)
 	lobby := enter(t, c, 0, "/?room=lobby")
+	var waiting sync.WaitGroup
+	for method, target := range map[string]string{"POST": "/poll?room=chess", "GET": "/poll?room=go&stream"} {
+		waiting.Go(func() {
+			got, err := try(t.Context(), method, "http://"+c.ProxyAddrs[0]+target, nil)
+			if err == nil && !strings.Contains(string(got.body), string(api.CodeOutcomeUnknown)) {
+				t.Errorf("%s %s seems whole: %s", method, target, got.body)
+			}
+		})
+		<-g1.polled
+	}
 	startGame(t, c, "g2", flags...)
 	c.Settle()
 	moveAll(c, t, "g1")
+	waiting.Wait()
 	var code closed
 	if text, err := lobby.receive(); !errors.As(err, &code) || code != 1012 {
 		t.Errorf("received %q, %v, want the close code 1012", text, err)

@@ -134,6 +134,25 @@ func (p *passage) watchPoll() {
 	})
 }
 
+// watchMove ends any request lastBytesTime after its slot has begun to move, whatever its client and the service do. A sidecar that
+// stops keeps the slot, so its requests may finish.
+func (p *passage) watchMove() {
+	p.afterMove(func() {
+		if chans.IsClosed(p.gate.config.Stopping) {
+			return
+		}
+		p.afterLastBytes(func() {
+			p.silence.abort(errGivenUp)
+			client := http.NewResponseController(p.response.client)
+			_ = client.SetReadDeadline(time.Now()) // without deadlines, the client has to send or read on
+			if p.begun.Load() {
+				_ = client.SetWriteDeadline(time.Now())
+			}
+			p.cancel()
+		})
+	})
+}
+
 // endWhenSilent ends the request once the service has been silent for the given time. It returns false if the request ends before.
 func (p *passage) endWhenSilent(limit time.Duration, cause error) bool {
 	for wait := finishTime; ; {

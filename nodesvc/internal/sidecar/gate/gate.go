@@ -57,6 +57,7 @@ func New(config Config) *Gate {
 		g.options.StateInResponse = g.options.StateInResponse || options.StateInResponse
 		g.options.Outlasts = max(g.options.Outlasts, options.Outlasts)
 		g.options.ReleasesEarly = g.options.ReleasesEarly && options.ReleasesEarly
+		g.options.EndsAtMove = g.options.EndsAtMove || options.EndsAtMove
 	}
 	return g
 }
@@ -123,5 +124,6 @@ func (g *Gate) Close(ctx context.Context) {
 var (
 	errIncomplete  = api.NewProblem(api.CodeOwnerFailed, "the service did not respond completely")
 	errInterrupted = api.NewProblem(api.CodeSlotMoving, "the request was ended while it waited, because its slot moves")
+	errGivenUp     = api.NewProblem(api.CodeOutcomeUnknown, "the request was ended, because its slot had to move")
 	errStopped     = api.NewProblem(api.CodeDraining, "the request was ended while it waited, because the node stops")
 )

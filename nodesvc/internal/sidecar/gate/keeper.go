@@ -30,6 +30,8 @@ type Options struct {
 	// ReleasesEarly says that Settle works without the slot once the response has begun. If all keepers say so, a download does not
 	// keep its slot from moving.
 	ReleasesEarly bool
+	// EndsAtMove says that the state is given up when its slot moves. So no request may keep the slot for more than lastBytesTime then.
+	EndsAtMove bool
 }
 
 // Request is what keepers know about a request.

@@ -125,6 +125,9 @@ func (p *passage) forward(service http.Handler) (complete bool) {
 		p.mayBePoll.Store(true)
 		defer time.AfterFunc(pollWatchDelay, p.watchPoll).Stop()
 	}
+	if p.gate.options.EndsAtMove && p.Key != nil {
+		defer time.AfterFunc(pollWatchDelay, p.watchMove).Stop()
+	}
 	defer func() {
 		if cause := recover(); cause != nil && cause != http.ErrAbortHandler {
 			panic(cause)
