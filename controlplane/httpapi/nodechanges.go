@@ -25,11 +25,11 @@ func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	_, err = g.commands.proposer.ProposeExclusive(r.Context(), fsm.By(actor(r)), func(state *fsm.State) (fsm.Command, error) {
-		return cancelWaitingDrain(state, id), nil
-	})
-	if err != nil {
-		return err
+	if cancelWaitingDrain(g.replica.State(), id) != nil { // only then do other commands have to wait
+		cancel := func(state *fsm.State) (fsm.Command, error) { return cancelWaitingDrain(state, id), nil }
+		if _, err := g.commands.proposer.ProposeExclusive(r.Context(), fsm.By(actor(r)), cancel); err != nil {
+			return err
+		}
 	}
 	return writeJSON(w, http.StatusOK, changed)
 }
