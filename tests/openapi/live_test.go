@@ -88,6 +88,8 @@ func startManaged(t *testing.T) (m member, session api.SessionID) {
 		var cluster api.Cluster
 		return json.Unmarshal(body, &cluster) == nil && cluster.Unassigned == 0
 	})
+	// The join of a node that has left is not planned. Its eviction would then end at once, and leave nothing to cancel.
+	m.await("/v1/ring/changes", func(_ int, body []byte) bool { return !strings.Contains(string(body), `"status":"pending"`) })
 	for _, goodbye := range leave[:2] {
 		m.send("POST", goodbye)
 	}
