@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/nodeadvice"
@@ -46,6 +47,21 @@ func reportMissingBeats(f *Facts, r *report, node api.Node) {
 	do := fmt.Sprintf("start the program that sends its beats; if it has none, let the members check its health: %s%s",
 		nodeadvice.RegisterStatic(memberURL(f), node.Registration, "/"), orTakeOut(f, node))
 	r.add(levelOf(node), do, "%s is down%s, because it sends no beats", node.ID, withItsSlots(node))
+}
+
+// orCorrectAddress says how to correct the first static node that cannot be reached, and counts as up because nothing checks it.
+func orCorrectAddress(f *Facts) string {
+	if f.Nodes == nil {
+		return ""
+	}
+	for _, node := range f.Nodes.Nodes {
+		isShut := func(port Port) bool { return port.Address == api.HostPort(node.Address) && port.Err != nil }
+		if node.Lease == api.LeaseNone && node.Check == nil && slices.ContainsFunc(f.Ports, isShut) {
+			return fmt.Sprintf("; or register %s again, with the right address and a health check: %s",
+				node.ID, nodeadvice.RegisterStatic(memberURL(f), node.Registration, "/"))
+		}
+	}
+	return ""
 }
 
 func withItsSlots(node api.Node) string {

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -36,6 +37,8 @@ func TestOwnServers(t *testing.T) {
 		Warn, "n1 has failed its health check: "+failure, register)
 	f(func(_ *Facts, n *api.Node) { n.Status, n.FailedCheck = api.NodeDown, failure },
 		Fail, "n1 is down and holds 128 slots, because it fails its health check: "+failure, register, "stead nodes drain n1")
+	f(func(f *Facts, n *api.Node) { n.Lease, f.Ports[0].Err = api.LeaseNone, errors.New("refused") },
+		Warn, "cannot be reached from this machine: node n1 at n1:1", register)
 	f(func(_ *Facts, n *api.Node) { n.Status, n.Lease, n.Slots = api.NodeDown, api.LeaseBeat, 0 },
 		Warn, "n1 is down, because it sends no beats", register, "stead nodes remove n1")
 	f(func(_ *Facts, n *api.Node) { n.Status, n.Lease, n.Reports = api.NodeDown, api.LeaseBeat, true },

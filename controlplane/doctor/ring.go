@@ -61,7 +61,7 @@ func checkPorts(f *Facts, r *report) {
 		}
 	}
 	if len(shut) > 0 {
-		do := "check that the process is running, and the firewall"
+		do := "check that the process is running, and the firewall" + orCorrectAddress(f)
 		if len(f.Tunnels) > 0 {
 			do = "behind a tunnel or a balancer, that may be intended; otherwise check the firewall"
 		}
