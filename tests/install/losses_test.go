@@ -171,6 +171,7 @@ func TestSetupUpgradeFromLevel13(t *testing.T) { testSetupUpgrade(t, "88799e3", 
 func TestSetupUpgradeFromLevel12(t *testing.T) { testSetupUpgrade(t, "7ad4e89", 12) }
 
 func testSetupUpgrade(t *testing.T, release string, level int) {
+	const todaysLevel = 15
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
 		packages := t.TempDir()
@@ -194,7 +195,12 @@ func testSetupUpgrade(t *testing.T, release string, level int) {
 		--slots 256 --keys header:Tenant --per-key --create-on-request -- `+notesCommand+` && ./earlier setup apply`)
 	first := startWriting(t, askAnyProxy, 1, 2, 3)
 	goBack := l.edit(t, earlierPackage, todaysPackage)
-	l.apply(t, "upgrading")
+	if level < todaysLevel {
+		l.apply(t, "upgrading")
+	} else { // the release was built without its commit's time, so only a level could prove that today's build is newer
+		l.refuses(t, "stead setup apply", "NOT NEWER")
+		l.apply(t, "upgrading", "--yes")
+	}
 	load := startWriters(t, 1, 2, 3)
 	goBack()
 	l.refuses(t, "stead setup apply", "package for amd64: changes; UNDOES")
@@ -203,7 +209,7 @@ func testSetupUpgrade(t *testing.T, release string, level int) {
 	l.run(t, fmt.Sprintf("stead cluster show | grep -E '^level +%d'", level))
 	l.edit(t, earlierPackage, todaysPackage)
 	l.apply(t, "upgrading again", "--yes")
-	l.run(t, "stead cluster set level=15")
+	l.run(t, fmt.Sprint("stead cluster set level=", todaysLevel))
 	load.stop()
 	first.stop()
 	load.check(t, 1)
