@@ -7,14 +7,13 @@
 // A trial is a cluster on a new ext4 file system: two nodes with two replicas, or three members. It tries as many cells as cannot
 // disturb each other. Each key's file has a key of its own, and the damaged node is the primary of some keys and a follower of others.
 // The test is the supervisor, which restarts a process unless it ends with 78. It is also the operator, who removes a node that stays
-// down if slots are stranded on it. With --per-key, the operator also forces a damaged slot to the sound node if it waits for that.
+// down if slots are stranded on it.
 //
 // After the damage, clients write and read. The damaged machine then has to serve all keys, is checked with stead slots check, and is
 // stopped. At last the clients read everything from the sound machine, and the test examines an export. A cell ends as one of these:
 //
 //	healed    nothing is lost or spoiled, the operator was told, and the machine works again
-//	reported  the same, but the operator has to act: the process stays down, a key fails there, a slot has to be forced, or a kept
-//	          file has to be put back
+//	reported  the same, but the operator has to act: the process stays down, a key fails there, or a kept file has to be put back
 //	harmless  nothing is lost or spoiled, and cell.harmless says why the operator need not be told
 //	excepted  the file's content has changed on all replicas, and the list of exceptions says why no system can prevent that.
 //	          With --per-key, a deletion is also excepted if stead keys put-back --deleted undoes it

@@ -34,10 +34,7 @@ func tryNodes(base *trial) map[cell]evidence {
 	for _, n := range r.tenants {
 		n.early = len(n.acked)
 	}
-	r.operate = func() {
-		r.removeStrandingNode()
-		r.forceDivergedSlots()
-	}
+	r.operate = r.removeStrandingNode
 	r.harmAtMoment()
 	r.settle()
 	r.use()
@@ -54,7 +51,6 @@ func tryNodes(base *trial) map[cell]evidence {
 	}
 	r.readSoundReplica()
 	for c, e := range found {
-		e.isForced = r.isForced
 		for _, n := range r.subjects[c] {
 			e.served, e.lasting, e.final = append(e.served, n.served...), append(e.lasting, n.lasting...), append(e.final, n.final...)
 			e.refusal, e.outage = cmp.Or(e.refusal, n.refusal), cmp.Or(e.outage, n.outage)
@@ -155,22 +151,6 @@ func (r *nodeTrial) removeStrandingNode() {
 	if err == nil && slices.ContainsFunc(feed.Slots, func(slot api.SlotConfig) bool { return !slot.Holds(api.NodeID(r.other.Name)) }) {
 		_, err = r.stead(r.t.Context(), "", "nodes", "remove", r.victim.Name, "--force")
 		r.isRemoved = err == nil
-	}
-}
-
-// forceDivergedSlots is what the manual says for a damaged slot of which no other replica has all writes. With --per-key, even a read
-// makes such a write while the sound node is away: the key's log and usage. The sound node must still have all writes of clients.
-func (r *nodeTrial) forceDivergedSlots() {
-	hasRepaired := r.mode == perKey && strings.Contains(r.victim.log(), "the node has found damage")
-	if !hasRepaired || r.other.isStopped || time.Since(r.lookedAt) < time.Second {
-		return
-	}
-	r.lookedAt = time.Now()
-	isDiverged := func(slot api.SlotConfig) bool { return slot.PrimaryReplica().Store == api.StoreDiverged }
-	feed, err := r.c.Client.Slots(r.t.Context())
-	if err == nil && slices.ContainsFunc(feed.Slots, isDiverged) {
-		_, err = r.stead(r.t.Context(), "", "slots", "force", "--diverged", "--node", r.other.Name, "--yes")
-		r.isForced = r.isForced || err == nil
 	}
 }
 

@@ -30,8 +30,6 @@ type nodeTrial struct {
 	tenants     []*tenant
 	subjects    map[cell][]*tenant // the keys by which a cell is judged
 	isRemoved   bool               // the operator has removed the victim
-	isForced    bool               // the operator has forced slots to the sound node
-	lookedAt    time.Time          // when the operator has last looked for such slots
 }
 
 // start starts the cluster. Its nodes have a long ttl, so that a busy machine causes no failover.

@@ -152,7 +152,6 @@ type evidence struct {
 	isGone      bool   // the damaged file does not exist any more
 	isPutBack   bool   // the replicas had taken the damage, and the operator has put a kept file back
 	isUndeleted bool   // the same for deleted files that the store still had
-	isForced    bool   // the operator had to force slots to the sound node
 	isTold      bool   // by the doctor or an exit code, with the name of the file or key
 	said        string // what the operator has got
 }
@@ -228,7 +227,7 @@ func (c cell) judge(e evidence) (outcome, string) {
 	case len(e.served) > 0 && !(c.isReadUnverified() && (c.kind.is(code) || !beyond(e.served))):
 		return failed, "wrong bytes were served: " + describe(e.served)
 	}
-	needsOperator := e.isDown || e.isForced || e.outage != nil || e.unsettled != nil
+	needsOperator := e.isDown || e.outage != nil || e.unsettled != nil
 	switch reason := c.harmless(e); {
 	case e.isTold && needsOperator:
 		return reported, fmt.Sprint(cmp.Or(e.outage, e.unsettled, errors.New(e.said)))
