@@ -3,7 +3,7 @@ package main
 import "github.com/stead-io/stead/api/client"
 
 // warnOfSlotCount is for a command that gives the cluster the settings in a source, such as a backup, whose ring has 2^bits slots. It is
-// no refusal, because whoever has lost a cluster rarely starts the new one with the same --slots.
+// no refusal, because an operator who has lost a cluster rarely starts the new one with the same --slots.
 func warnOfSlotCount(s *clientCommand, source string, bits int) {
 	cluster, err := s.Cluster(client.WithConsistency(s.command.Context(), "stale"))
 	if err != nil || cluster.Settings.SlotBits == bits { // after an error, the result of the restore still says it

@@ -44,7 +44,8 @@ func (g *gatherer) tunnelsOf(cluster *api.Cluster) []string {
 func (g *gatherer) askAgain(ctx context.Context, bases []string) {
 	forEach(bases, func(base *string) {
 		var member Member
-		if g.askMember(ctx, *base, &member); member.Err == nil {
+		g.askMember(ctx, *base, &member)
+		if member.Err == nil {
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			g.asked[*base] = &member

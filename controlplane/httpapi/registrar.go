@@ -29,7 +29,7 @@ type registrar struct {
 	running  atomic.Int64                     // registrations, with those that wait
 
 	mu sync.Mutex
-	// untold has the sessions that nobody has learned, because the client had left. There is at most one for each registered node.
+	// untold has the sessions that no process has learned, because its client had left. There is at most one for each registered node.
 	untold map[api.NodeID]untoldSession
 }
 
@@ -50,7 +50,7 @@ func newRegistrar(replica Replica, proposer Proposer) *registrar {
 func (g *registrar) register(ctx context.Context, origin fsm.Origin, asked api.Registration) (fsm.Result, error) {
 	isAlone := g.running.Add(1) == 1
 	defer g.running.Add(-1)
-	if isAlone { // it delays nobody, and its client may have closed only its sending side
+	if isAlone { // it delays no other one, and its client may have closed only its sending side
 		ctx = context.WithoutCancel(ctx)
 	}
 	if result, isKnown := g.recall(origin, asked); isKnown {
