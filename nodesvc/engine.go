@@ -26,6 +26,8 @@ type engine interface {
 
 	// SlotStatus returns the node's role in a slot. Its channel Changed is closed when that changes.
 	SlotStatus(api.Slot) replication.SlotStatus
+	// WouldWriteAlone implements the method of Node.
+	WouldWriteAlone(api.Slot) bool
 	// Update, UpdateParts, Read, Hold and HoldIdle implement the methods of Node. If a problem is retryable, nothing was appended to the
 	// log.
 	Update(ctx context.Context, slot api.Slot, key []byte, propose func() ([]byte, error)) (any, error)

@@ -36,6 +36,7 @@ type fakeEngine struct {
 	onHandOver  func(context.Context) error
 	onBackup    func(io.Writer) error
 	restored    string
+	isAlone     bool
 	failed      chan struct{}
 	failovers   atomic.Int64
 	movesTake   time.Duration // how long Moves takes
@@ -83,6 +84,8 @@ func (f *fakeEngine) SlotStatus(api.Slot) replication.SlotStatus {
 	defer f.mu.Unlock()
 	return f.status
 }
+
+func (f *fakeEngine) WouldWriteAlone(api.Slot) bool { return f.isAlone }
 
 func (f *fakeEngine) Update(_ context.Context, _ api.Slot, _ []byte, propose func() ([]byte, error)) (any, error) {
 	record, err := propose()

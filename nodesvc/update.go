@@ -84,12 +84,24 @@ func (n *Node) UpdateParts(ctx context.Context, key []byte, records iter.Seq2[[]
 
 // UpdateAnnex is [Node.UpdateParts] for a key that is stored in a given slot, whatever its hash. It is for a sidecar with a program for
 // each key, which keeps usage and logs under reserved keys.
+//
+// A node that has found damage refuses the update if [Node.WouldWriteAlone] is true, because another replica is to get the slot.
 func (n *Node) UpdateAnnex(ctx context.Context, slot api.Slot, annex []byte, records iter.Seq2[[]byte, error]) error {
 	opened, problem := n.slots.require()
 	if problem != nil {
 		return problem
 	}
+	if n.WouldWriteAlone(slot) && findDamage(n.slots, n.life) != nil {
+		return api.NewProblem(api.CodeDraining, "the node has found damage, and is leaving")
+	}
 	return opened.engine.UpdateParts(keyops.WithRequestID(ctx), slot, annex, records)
+}
+
+// WouldWriteAlone reports whether the other replicas of a slot are away, and its next record would be the first that only this node has.
+// After that record, damage to this node's disk makes the slot wait for an operator. So a write that can wait should do so.
+func (n *Node) WouldWriteAlone(slot api.Slot) bool {
+	opened := n.slots.replicated()
+	return opened != nil && opened.engine.WouldWriteAlone(slot)
 }
 
 // nothingAppended reports whether an error guarantees that nothing was appended: that is what makes a problem

@@ -295,3 +295,28 @@ func TestHandoverTakesLimitedTime(t *testing.T) {
 		}
 	})
 }
+
+// TestDamagedNodeStoresNoAnnexAlone checks that a node with damage leaves its slots in a state that another replica has.
+func TestDamagedNodeStoresNoAnnexAlone(t *testing.T) {
+	run := func(isAlone, isDamaged, wantStored bool) {
+		synctest.Test(t, func(t *testing.T) {
+			f, isStored := newFakeEngine(replication.Serving), false
+			f.isAlone = isAlone
+			f.onUpdate = func() error { isStored = true; return nil }
+			config, _ := engineConfig(t, f)
+			node := openNode(t, config)
+			defer closeNode(t, node)
+			synctest.Wait()
+			if isDamaged {
+				node.life.fail(ErrDamaged)
+			}
+			err := node.UpdateAnnex(t.Context(), 1, []byte("annex"), func(yield func([]byte, error) bool) { yield([]byte("record"), nil) })
+			if isStored != wantStored || nothingAppended(err) == wantStored {
+				t.Errorf("alone: %v, damaged: %v: stored: %v, with error %v", isAlone, isDamaged, isStored, err)
+			}
+		})
+	}
+	run(true, true, false)
+	run(true, false, true)
+	run(false, true, true)
+}

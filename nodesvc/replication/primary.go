@@ -28,6 +28,7 @@ type primary struct {
 
 	epoch          api.Epoch
 	start          seq           // last record when the epoch began: the in-sync set acknowledges up to it before the slot opens
+	shared         seq           // last record that a replica outside the in-sync set may have, see noteShared
 	open           bool          // the in-sync set has acknowledged the log
 	pending        []api.Replica // replicas that are joining the in-sync set: commits wait for them too
 	replicas       replicas      // the others, as they are in this epoch
@@ -50,6 +51,7 @@ type primary struct {
 // mover says so.
 func (p *primary) beginEpoch(next slotConfig) {
 	copies := p.replicas.copies()
+	p.noteShared()
 	p.open = p.open && ownership.StaysOpen(p.log.meta.Config, next) && p.engine.mover.mayServe(p)
 	if p.handover != nil && !p.engine.mover.continues(p.handover, next) {
 		p.endHandover()

@@ -121,6 +121,39 @@ func TestUsageAndLogsOutlast(t *testing.T) {
 	c.run("keys usage -o csv", "key,day,requests,", "\n'007,")
 }
 
+// TestUsageAndLogsOfLoneNode: what a node defers while the other one is away is reported, and outlasts a move and a stop.
+func TestUsageAndLogsOfLoneNode(t *testing.T) {
+	t.Parallel()
+	c := startArchived(t, 2, "acme")
+	home := c.nodeOf("acme")
+	away, lone := c.sidecars[home], c.sidecars[1-home]
+	f := func(when string, requests int64, words string) {
+		t.Helper()
+		used := c.usage()["acme"]
+		_, said := c.log("acme")
+		if used.Requests != requests || strings.Join(said, " ") != words {
+			t.Fatalf("%s: %+v and %q, want %d requests and %q", when, used, said, requests, words)
+		}
+	}
+	sayAlone := func(word string) {
+		away.Stop()
+		c.want("acme/say/"+word, "1|")
+		c.run("keys restart acme")
+	}
+	sayAlone("a")
+	f("alone", 2, "a")
+	away.Start()
+	c.Settle()
+	f("after the move", 2, "a")
+
+	sayAlone("b")
+	lone.Stop()
+	lone.Start()
+	away.Start()
+	c.Settle()
+	f("after the stop", 3, "a b")
+}
+
 // TestUsageAndLogsAreErased looks for the name and a line of an erased key, on the disks and in the archive.
 func TestUsageAndLogsAreErased(t *testing.T) {
 	t.Parallel()

@@ -5,6 +5,7 @@
 //
 //   - A batch is stored at most once, also if the outcome of a write was not known.
 //   - No request waits for a write, and the end of a key's activation waits for writeTimeout at most.
+//   - While a slot's other replicas are away and have all of its writes, its batches wait in memory, within the limits of deferral.go.
 //   - Without entries, a Writer does nothing.
 package annex
 
@@ -16,6 +17,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -40,6 +42,9 @@ const (
 type Node interface {
 	Level() int
 	Owns(api.Slot) bool
+	WouldWriteAlone(api.Slot) bool
+	// TryDelayHandover delays the handover of a key's slot, unless the node does not serve the slot or is about to hand it over.
+	TryDelayHandover(key []byte) (Delay, bool)
 	UpdateAnnex(ctx context.Context, slot api.Slot, annex []byte, records iter.Seq2[[]byte, error]) error
 }
 
@@ -59,6 +64,8 @@ type Config struct {
 type Buffer interface {
 	// IsDue reports whether it is time for a batch. One goroutine calls it, about once in each tick while the key is awake.
 	IsDue(now time.Time) bool
+	// Observe is called in place of IsDue while batches are deferred.
+	Observe(now time.Time)
 	// Data returns what the next batch would have, and Clear forgets that.
 	Data() []byte
 	Clear()
@@ -71,6 +78,8 @@ type Writer[B Buffer] struct {
 	Config
 	newBuffer func() B
 	added     chan struct{} // has one after an entry was added
+	deferrals *deferrals
+	isCrowded atomic.Bool // closed entries take half of waitingMax, so none is deferred
 
 	mu        sync.Mutex
 	entries   map[string]*Entry[B] // by key
@@ -79,9 +88,11 @@ type Writer[B Buffer] struct {
 
 // NewWriter returns a Writer. The caller calls Run.
 func NewWriter[B Buffer](config Config, newBuffer func() B) *Writer[B] {
-	return &Writer[B]{
+	w := &Writer[B]{
 		Config: config, newBuffer: newBuffer, added: make(chan struct{}, 1), entries: make(map[string]*Entry[B]), restoring: make(map[api.Slot]int),
 	}
+	w.deferrals = newDeferrals(config.Node, w.flushKeys)
+	return w
 }
 
 // IsOn reports whether the cluster stores annexes. Nodes of earlier versions would take them for keys.
@@ -129,6 +140,7 @@ func (w *Writer[B]) entryOf(slot api.Slot, key []byte) *Entry[B] {
 func (w *Writer[B]) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	defer w.deferrals.close()
 	places := make(chan struct{}, writesAtOnce)
 	for delay := tick; pace.Sleep(ctx, delay) == nil; {
 		isOn := w.IsOn()
@@ -140,6 +152,11 @@ func (w *Writer[B]) Run(ctx context.Context) {
 			w.mu.Lock()
 			held := e.held
 			w.mu.Unlock()
+			isDeferred := e.tryDefer()
+			if isDeferred {
+				e.observe()
+				continue
+			}
 			if (held == nil || e.isDue()) && isOn && len(e.writing) == 0 {
 				places <- struct{}{}
 				running.Go(func() { e.flush(cmp.Or(held, ctx)); <-places })
@@ -159,7 +176,27 @@ func (w *Writer[B]) Flush(ctx context.Context) {
 	if !w.IsOn() {
 		return
 	}
-	pace.ForEach(ctx, writesAtOnce, w.sweep(), func(e *Entry[B]) {
+	w.flushEntries(ctx, w.sweep())
+}
+
+// StopDeferring is for a node that stops. It returns when the deferred batches are stored, or cannot be, or when ctx ends.
+func (w *Writer[B]) StopDeferring(ctx context.Context) { w.deferrals.stop(ctx) }
+
+// flushKeys is Flush for some keys.
+func (w *Writer[B]) flushKeys(ctx context.Context, keys []string) {
+	var entries []*Entry[B]
+	w.mu.Lock()
+	for _, key := range keys {
+		if e := w.entries[key]; e != nil {
+			entries = append(entries, e)
+		}
+	}
+	w.mu.Unlock()
+	w.flushEntries(ctx, entries)
+}
+
+func (w *Writer[B]) flushEntries(ctx context.Context, entries []*Entry[B]) {
+	pace.ForEach(ctx, writesAtOnce, entries, func(e *Entry[B]) {
 		w.mu.Lock()
 		held := e.held
 		w.mu.Unlock()
@@ -176,7 +213,7 @@ func (w *Writer[B]) sweep() []*Entry[B] {
 	defer w.mu.Unlock()
 	entries := slices.SortedFunc(maps.Values(w.entries), func(a, b *Entry[B]) int { return b.closed.Compare(a.closed) })
 	room := waitingMax
-	return slices.DeleteFunc(entries, func(e *Entry[B]) bool {
+	entries = slices.DeleteFunc(entries, func(e *Entry[B]) bool {
 		if e.held != nil {
 			return false
 		}
@@ -187,6 +224,8 @@ func (w *Writer[B]) sweep() []*Entry[B] {
 		delete(w.entries, string(e.key))
 		return true
 	})
+	w.isCrowded.Store(room < waitingMax/2)
+	return entries
 }
 
 // Forget discards what is not stored yet of a key, unless the key is in use.
@@ -216,8 +255,11 @@ func (w *Writer[B]) Read(slot api.Slot, key []byte) ([]byte, error) {
 	return append(stored.data, e.Buffer.Data()...), err
 }
 
-// DeleteIf deletes a key's annex if a function, which gets its data, says so.
+// DeleteIf deletes a key's annex if a function, which gets its data, says so. It does nothing while batches are deferred.
 func (w *Writer[B]) DeleteIf(ctx context.Context, slot api.Slot, key []byte, isUnwanted func(data []byte) bool) error {
+	if w.Node.WouldWriteAlone(slot) {
+		return nil
+	}
 	name := w.Kind.Of(key)
 	return w.Node.UpdateAnnex(fulldisk.Freeing(ctx), slot, name, func(yield func([]byte, error) bool) {
 		if stored, err := load(w.Store, slot, name); err != nil {

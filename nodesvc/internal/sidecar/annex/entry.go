@@ -49,6 +49,22 @@ func (e *Entry[B]) isDue() bool {
 	return e.Buffer.IsDue(time.Now()) || e.batch != nil
 }
 
+// tryDefer defers what is new of the key if its slot calls for that and memory allows it. It reports whether it has done so.
+func (e *Entry[B]) tryDefer() bool {
+	w := e.writer
+	hasRoom := !w.isCrowded.Load() && e.size() <= deferredMax
+	if !w.IsOn() || !hasRoom {
+		return false
+	}
+	return w.deferrals.add(e.slot, e.key)
+}
+
+func (e *Entry[B]) observe() {
+	e.Lock()
+	defer e.Unlock()
+	e.Buffer.Observe(time.Now())
+}
+
 func (e *Entry[B]) size() int {
 	e.Lock()
 	defer e.Unlock()
@@ -66,10 +82,11 @@ func (e *Entry[B]) discard() {
 	e.isDeleted = true
 }
 
-// Close writes what is new. If that fails, the Writer tries again for as long as the node serves the key.
+// Close writes what is new, or defers it. If that fails, the Writer tries again for as long as the node serves the key.
 func (e *Entry[B]) Close() {
 	w := e.writer
-	if w.IsOn() {
+	isDeferred := e.tryDefer()
+	if w.IsOn() && !isDeferred {
 		e.flush(e.held)
 	}
 	w.mu.Lock()

@@ -109,6 +109,8 @@ func (w *waiting) IsDue(now time.Time) bool {
 	return true
 }
 
+func (*waiting) Observe(time.Time) {}
+
 func (w *waiting) Data() (data []byte) {
 	if note := w.lastDropped; w.dropped > 0 {
 		note.Event, note.Text = api.KeyLogDropped, fmt.Sprintf("stead: %d lines are left out, because they came faster than they could be stored", w.dropped)

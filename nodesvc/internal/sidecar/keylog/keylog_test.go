@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/annex"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -41,6 +42,9 @@ func newNode(t *testing.T) *testNode {
 
 func (n *testNode) Level() int         { return n.level }
 func (n *testNode) Owns(api.Slot) bool { return true }
+
+func (*testNode) WouldWriteAlone(api.Slot) bool               { return false }
+func (*testNode) TryDelayHandover([]byte) (annex.Delay, bool) { return nil, false }
 
 func (n *testNode) UpdateAnnex(_ context.Context, slot api.Slot, _ []byte, records iter.Seq2[[]byte, error]) error {
 	n.mu.Lock()

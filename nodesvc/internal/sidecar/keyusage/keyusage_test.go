@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/annex"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -53,6 +54,9 @@ type testNode struct {
 func (*testNode) Level() int                                                      { return api.AnnexLevel }
 func (*testNode) Owns(api.Slot) bool                                              { return true }
 func (*testNode) ReadSlot(_ context.Context, _ api.Slot, read func() error) error { return read() }
+
+func (*testNode) WouldWriteAlone(api.Slot) bool               { return false }
+func (*testNode) TryDelayHandover([]byte) (annex.Delay, bool) { return nil, false }
 
 func (n *testNode) UpdateAnnex(_ context.Context, slot api.Slot, _ []byte, records iter.Seq2[[]byte, error]) error {
 	for record, err := range records {

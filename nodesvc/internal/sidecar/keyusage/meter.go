@@ -80,14 +80,22 @@ type tally struct {
 }
 
 func (t *tally) IsDue(now time.Time) bool {
-	isDue := !now.Before(t.due)
-	if t.meter != nil && (isDue || dayOf(now) != dayOf(t.meter.readAt)) {
+	t.Observe(now)
+	if now.Before(t.due) {
+		return false
+	}
+	if t.meter != nil {
 		t.meter.read(now)
 	}
-	if isDue {
-		t.due = nextBatch(now)
+	t.due = nextBatch(now)
+	return len(t.rows) > 0
+}
+
+// Observe reads the meter when a day has ended, so that each day gets its own usage.
+func (t *tally) Observe(now time.Time) {
+	if t.meter != nil && dayOf(now) != dayOf(t.meter.readAt) {
+		t.meter.read(now)
 	}
-	return isDue && len(t.rows) > 0
 }
 
 // nextBatch returns the multiple of interval that is nearest to one interval from now. So the batches of all keys are due together, and

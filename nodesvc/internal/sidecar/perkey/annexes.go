@@ -9,9 +9,22 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/annex"
 )
+
+// annexNode implements annex.Node.
+type annexNode struct{ *nodesvc.Node }
+
+func (n annexNode) TryDelayHandover(key []byte) (annex.Delay, bool) {
+	// With a context that has ended, DelayHandover succeeds only if it need not wait.
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	delay, err := n.DelayHandover(ended, key)
+	return delay, err == nil
+}
 
 // recorded returns a job that has the key's usage and log. It stores both before the slot may move. A job that frees the key's space
 // also runs if a last copy cannot be stored, as on a full disk.

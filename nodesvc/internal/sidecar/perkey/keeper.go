@@ -119,7 +119,7 @@ func Open(config Config) (*Keeper, error) {
 	k.followDeletions()
 	k.patient, k.abandon = context.WithCancel(context.Background())
 	k.open, k.close = context.WithCancel(k.patient)
-	k.Usage, k.Logs = keyusage.NewBook(config.Node, config.Store), keylog.NewBook(config.Node, config.Store)
+	k.Usage, k.Logs = keyusage.NewBook(annexNode{config.Node}, config.Store), keylog.NewBook(annexNode{config.Node}, config.Store)
 	k.running.Go(func() { k.Usage.Run(k.open) })
 	k.running.Go(func() { k.Logs.Run(k.open) })
 	k.running.Go(k.storeAtLeaving)

@@ -27,4 +27,6 @@ func (k *Keeper) Finish(ctx context.Context) {
 	for _, a := range running {
 		_ = a.awaitEnd(ctx) // Abandon ends it then
 	}
+	k.Usage.StopDeferring(ctx)
+	k.Logs.StopDeferring(ctx)
 }
