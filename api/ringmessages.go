@@ -72,7 +72,7 @@ const (
 // Change is a change of the ring by an operator or by the system.
 type Change struct {
 	ID       ChangeID     `json:"id"`
-	Kind     string       `json:"kind"`           // register, drain, undrain, weight, zone, remove, replace, older, expire, leave, return, rebalance, plan, rollback, maintenance, suspend, resume, settings, bootstrap, restore, recover, report, recovered, rebuild, data, job
+	Kind     string       `json:"kind"`           // register, drain, undrain, weight, zone, remove, replace, older, expire, leave, return, rebalance, plan, rollback, maintenance, suspend, resume, settings, bootstrap, restore, recover, report, recovered, rebuild, handover, restart, failover, data, job
 	Node     NodeID       `json:"node,omitempty"` // the node that the change is about, if it is about one
 	Cause    string       `json:"cause"`          // in words, such as "drain n2"
 	Actor    string       `json:"actor"`          // who requested it: an operator's name, a node, or "system"
@@ -125,6 +125,10 @@ type ChangeList struct {
 	Changes []Change `json:"changes"`
 	Oldest  ChangeID `json:"oldest"`         // the oldest change that the history still has
 	Next    ChangeID `json:"next,omitempty"` // ?before= for the next page; 0 on the last page
+	// Filter repeats the question. It is left out without a filter, and by members that know no filters and list all changes.
+	Filter ChangeFilter `json:"filter,omitzero"`
+	// CompleteSince is set if changes that the filter selects may have been dropped. All that began after this time are kept.
+	CompleteSince time.Time `json:"complete_since,omitzero"`
 }
 
 // RingDiff is the response to GET /v1/ring/diff: the difference between two versions of the ring.
@@ -135,6 +139,11 @@ type RingDiff struct {
 	Nodes []NodeDiff `json:"nodes"` // by id
 	Moved int        `json:"moved"` // number of slots with another primary
 	Share float64    `json:"share"` // Moved as a share of all slots
+	// PrimariesOnly says that the followers of one of the versions are no longer known, so that only primaries are compared.
+	PrimariesOnly bool `json:"primaries_only,omitempty"`
+	// MovedByOthers is the number of slots that other changes have moved while the change in question ran. Slots has only the
+	// change's own moves, but Nodes compares the whole rings.
+	MovedByOthers int `json:"moved_by_others,omitempty"`
 }
 
 // SlotDiff is a slot that differs.
@@ -146,7 +155,7 @@ type SlotDiff struct {
 
 // SlotOwner says which nodes hold a slot.
 type SlotOwner struct {
-	Epoch    Epoch    `json:"epoch"`
+	Epoch    Epoch    `json:"epoch"`    // 0 if it is no longer known
 	Replicas []NodeID `json:"replicas"` // primary first; empty if no node holds the slot
 }
 
@@ -173,6 +182,8 @@ type Location struct {
 	Epoch    Epoch          `json:"epoch"`
 	Version  Version        `json:"version"`
 	Replicas []LocationNode `json:"replicas"` // primary first
+	// Past is set if the question was about a point of the history.
+	Past *LocationAt `json:"past,omitempty"`
 }
 
 // LocationNode is a node that holds a replica.

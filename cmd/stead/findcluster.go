@@ -29,7 +29,7 @@ const localTimeout = time.Second
 var readingCommands = []string{
 	"alarms", "alarms show", "archive export", "archive history", "archive status", "cluster", "cluster show", "doctor", "domains", "explain",
 	"export", "jobs", "jobs list", "jobs show", "keys", "keys erasures", "keys kept", "keys logs", "keys show", "keys sql", "keys suspended",
-	"keys usage", "members", "nodes", "nodes wait", "programs", "proxies", "ring", "ring diff", "ring history", "ring load", "ring locate", "ring show", "ring watch",
+	"keys usage", "members", "nodes", "nodes wait", "programs", "proxies", "ring", "ring blame", "ring diff", "ring history", "ring load", "ring locate", "ring show", "ring watch",
 	"setup snapshot", "slots", "slots show", "snapshot save", "tokens", "tokens list", "top",
 }
 

@@ -190,9 +190,7 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 		}
 		var from time.Time
 		if *since != "" {
-			if from, err = moment.Parse(*since+" ago", time.Now()); err != nil {
-				from, err = moment.Parse(*since, time.Now())
-			}
+			from, err = moment.ParseSince(*since, time.Now())
 			if err != nil {
 				return usage("--since: %v", err)
 			} else if !command.Flags().Changed("limit") {

@@ -18,13 +18,25 @@ func ringCommand() *cobra.Command {
 	}
 	o := newOperator(command)
 	o.list(command, ringColumns, showRing)
-	show := &cobra.Command{Use: "show", Short: "Show the current ring", Args: cobra.NoArgs}
-	o.list(show, ringColumns, showRing)
+	show := &cobra.Command{Use: "show", Short: "Show the ring, now or earlier", Args: cobra.NoArgs}
+	at := addAtFlag(show)
+	o.list(show, ringColumns, func(s *clientCommand, args []string) error {
+		point, err := at()
+		switch {
+		case err != nil:
+			return err
+		case point != "":
+			return showPastRing(s, point)
+		default:
+			return showRing(s, args)
+		}
+	})
 	command.AddCommand(
 		show,
 		historyCommand(o),
 		diffCommand(o),
 		locateCommand(o),
+		blameCommand(o),
 		cancelCommand(o),
 		planCommand(o),
 		rollbackCommand(o),
@@ -65,10 +77,18 @@ func showRing(s *clientCommand, _ []string) error {
 	most := max(1, slices.Max(append(counts, 0)))
 	for index, node := range view.Table.Nodes {
 		if node.ID != "" {
-			share := fmt.Sprintf("%-7s %s", percent(counts[index], slots), strings.Repeat("#", shareWidth*counts[index]/most))
-			nodes.add(index, node.ID, node.Address, node.Status, counts[index], strings.TrimSpace(share))
+			nodes.add(index, node.ID, node.Address, node.Status, counts[index], drawShare(counts[index], slots, most))
 		}
 	}
+	return writeRing(s, facts, nodes)
+}
+
+// drawShare returns a node's share of all slots, and a bar that compares it with the largest one.
+func drawShare(held, slots, most int) string {
+	return strings.TrimSpace(fmt.Sprintf("%-7s %s", percent(held, slots), strings.Repeat("#", shareWidth*held/most)))
+}
+
+func writeRing(s *clientCommand, facts, nodes table) error {
 	if err := nodes.sort(s.sort); err != nil {
 		return err
 	}

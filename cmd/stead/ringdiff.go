@@ -39,6 +39,12 @@ func diff(s *clientCommand, points []string, eachSlot bool) error {
 	}
 	fmt.Fprintf(s.stdout(), "%s to %s: %s moved (%.1f %%), %s differ\n", diff.From, diff.To,
 		plural(diff.Moved, "slot"), 100*diff.Share, plural(len(diff.Slots), "slot"))
+	if diff.PrimariesOnly {
+		s.say("the followers of that time are no longer known, so this compares only primaries")
+	}
+	if diff.MovedByOthers > 0 {
+		s.say("other changes moved %s meanwhile; only the table of nodes includes those", plural(diff.MovedByOthers, "slot"))
+	}
 	if len(diff.Nodes) > 0 {
 		nodes := diffNodes(diff.Nodes)
 		fmt.Fprintln(s.stdout())
@@ -105,8 +111,12 @@ func describeShare(side *api.NodeShare) string {
 }
 
 func owner(side api.SlotOwner) string {
-	if len(side.Replicas) == 0 {
-		return fmt.Sprintf("nobody, epoch %d", side.Epoch)
+	primary := "nobody"
+	if len(side.Replicas) > 0 {
+		primary = string(side.Replicas[0])
 	}
-	return fmt.Sprintf("%s, epoch %d", side.Replicas[0], side.Epoch)
+	if side.Epoch == 0 {
+		return primary
+	}
+	return fmt.Sprintf("%s, epoch %d", primary, side.Epoch)
 }

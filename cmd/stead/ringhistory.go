@@ -20,6 +20,7 @@ type historyFlags struct {
 	versions bool
 	before   uint64
 	limit    int
+	filter   api.ChangeFilter // without its times
 }
 
 func historyCommand(o *clientFlags) *cobra.Command {
@@ -28,37 +29,65 @@ func historyCommand(o *clientFlags) *cobra.Command {
 		Use:   "history",
 		Short: "List the changes of the ring, newest first",
 		Long: `List the changes of the ring, newest first: when each was requested, how long it took, its cause, who requested
-it, the ring versions that it created, and how many slots moved.`,
+it, the ring versions that it created, and how many slots moved. A change must match all filters.`,
+		Example: `  stead ring history --no-data                     # without sign-ups and other changes of keys
+  stead ring history --node n3 --since 7d
+  stead ring history --kind drain,remove --by ann`,
 		Args: cobra.NoArgs,
 	}
 	o.list(command, changeColumns, func(s *clientCommand, _ []string) error {
 		if flags.limit < 1 {
 			return usage("--limit is at least 1, not %d", flags.limit)
 		}
-		if flags.versions {
+		filter, err := flags.filterWithTimes(command)
+		switch {
+		case err != nil:
+			return err
+		case !flags.versions:
+			return listChanges(s, filter, flags)
+		case !filter.IsZero():
+			return usage("filters are for changes, not for --versions")
+		default:
 			return listVersions(s, flags)
 		}
-		return listChanges(s, flags)
 	})
+	flags.addFilters(command)
 	command.Flags().BoolVar(&flags.versions, "versions", false, "list ring versions instead of changes")
 	command.Flags().Uint64Var(&flags.before, "before", 0, "list only changes, or versions, before this one; 0: begin with the newest")
 	command.Flags().IntVar(&flags.limit, "limit", historyRows, "maximum number of rows")
 	return command
 }
 
+func (f *historyFlags) addFilters(command *cobra.Command) {
+	flags := command.Flags()
+	flags.StringSliceVar(&f.filter.Kinds, "kind", nil, "only changes of the listed `kinds`, such as drain,register,expire")
+	flags.StringVar((*string)(&f.filter.Node), "node", "", "only changes about this `node`")
+	flags.StringVar(&f.filter.Actor, "by", "", "only changes by this `actor`")
+	flags.String("since", "", "only changes since this `time`, such as 7d or 2027-01-15T10:00:00Z")
+	flags.String("until", "", "only changes until this `time`")
+	flags.BoolVar(&f.filter.NoData, "no-data", false, "leave out the changes of data: keys, limits, hosts, tokens, releases, jobs and the archive")
+	flags.BoolVar(&f.filter.People, "people", false, "leave out what Stead and its nodes have done by themselves")
+	groupFlags(command, flagGroup{"Flags that select changes", "no-data people kind node by since until"})
+}
+
+func (f *historyFlags) filterWithTimes(command *cobra.Command) (filter api.ChangeFilter, err error) {
+	filter = f.filter
+	filter.Since, err = historyTime(command, "since")
+	if err != nil {
+		return filter, err
+	}
+	filter.Until, err = historyTime(command, "until")
+	return filter, err
+}
+
 var changeColumns = []string{"CHANGE", "TIME", "TOOK", "CAUSE", "ACTOR", "VERSIONS", "STATUS", "MOVED", "REMARK"}
 
-func listChanges(s *clientCommand, flags historyFlags) error {
-	list, err := s.Changes(s.command.Context(), api.ChangeID(flags.before), flags.limit)
+func listChanges(s *clientCommand, filter api.ChangeFilter, flags historyFlags) error {
+	list, err := s.FindChanges(s.command.Context(), filter, api.ChangeID(flags.before), flags.limit)
 	if err != nil {
 		return err
 	}
-	switch {
-	case list.Next > 0:
-		defer s.say("older: stead ring history --before %d", list.Next)
-	case list.Oldest > 1:
-		defer s.say("the history begins with change %d; older changes have been deleted", list.Oldest)
-	}
+	defer sayOlderChanges(s, list)
 	return s.print(list, func(t *table) {
 		t.header = changeColumns
 		for _, change := range list.Changes {
@@ -66,6 +95,20 @@ func listChanges(s *clientCommand, flags historyFlags) error {
 				change.Status, formatProgress(change.Progress), changeNotes(change))
 		}
 	})
+}
+
+// sayOlderChanges says which changes a list lacks.
+func sayOlderChanges(s *clientCommand, list api.ChangeList) {
+	switch {
+	case list.Next > 0 && list.Filter.IsZero():
+		s.say("older: stead ring history --before %d", list.Next)
+	case list.Next > 0:
+		s.say("there are older changes: add --before %d", list.Next)
+	case list.CompleteSince.After(list.Filter.Since):
+		s.say("changes from before %s may be missing: the history no longer has all of them", formatTime(list.CompleteSince))
+	case list.Oldest > 1 && list.Filter.IsZero():
+		s.say("the history begins with change %d; older changes have been deleted", list.Oldest)
+	}
 }
 
 // changeDuration returns the time from the request to the end of a change.

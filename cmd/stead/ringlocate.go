@@ -18,7 +18,8 @@ import (
 	"github.com/stead-io/stead/internal/terminal"
 )
 
-const locateLong = `Show the slot and the nodes of a key, or of all keys in a file.
+const locateLong = `Show the slot and the nodes of a key, or of all keys in a file. With --at, show where a key was earlier, and the
+moves before and after that point, with their causes.
 
 With --file, there is a line for each key: the key as it is in the file, its slot, its node, and all replicas, separated
 by tabs. With -o json it is what "stead ring locate KEY -o json" prints. All keys are looked up in the same version of the
@@ -28,17 +29,24 @@ func locateCommand(o *clientFlags) *cobra.Command {
 	var (
 		isHex bool
 		file  string
+		at    func() (api.RingPoint, error)
 	)
 	command := &cobra.Command{
 		Use:   "locate {KEY | --file FILE}",
 		Short: "Show the slot and the nodes of keys",
 		Long:  locateLong,
 		Example: `  stead ring locate acme
+  stead ring locate acme --at 2027-01-02T15:04:05Z
   stead ring locate --file keys.txt
   ls data | stead ring locate --file - | cut -f 3 | sort | uniq -c   # how many keys each node has`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: o.run(func(s *clientCommand, args []string) error {
+			point, err := at()
 			switch {
+			case err != nil:
+				return err
+			case point != "" && file != "":
+				return usage("--at is for one KEY, not for --file")
 			case (len(args) == 1) == (file != ""):
 				return usage("give either a KEY or --file")
 			case file != "":
@@ -48,9 +56,10 @@ func locateCommand(o *clientFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return locate(s, key)
+			return locate(s, key, point)
 		}),
 	}
+	at = addAtFlag(command)
 	command.Flags().BoolVar(&isHex, "hex", false, "keys are in hex")
 	command.Flags().StringVar(&file, "file", "", "`file` with keys, one per line; -: stdin")
 	return command
@@ -68,8 +77,14 @@ func parseKey(text string, isHex bool) ([]byte, error) {
 	return key, nil
 }
 
-func locate(s *clientCommand, key []byte) error {
-	location, err := s.Locate(s.command.Context(), key)
+// locate prints where a key is, or where it was at a point.
+func locate(s *clientCommand, key []byte, at api.RingPoint) (err error) {
+	var location api.Location
+	if at == "" {
+		location, err = s.Locate(s.command.Context(), key)
+	} else {
+		location, err = s.LocateAt(s.command.Context(), key, at)
+	}
 	if err != nil {
 		return err
 	}
@@ -78,9 +93,17 @@ func locate(s *clientCommand, key []byte) error {
 		t.add("hex", location.KeyHex)
 		t.add("hash", location.Hash)
 		t.add("slot", location.Slot)
-		t.add("epoch", location.Epoch)
+		if at != "" {
+			t.add("at", at)
+		}
+		if at == "" || location.Epoch != 0 {
+			t.add("epoch", location.Epoch)
+		}
 		t.add("ring", location.Version)
 		addReplicas(t, location)
+		if at != "" {
+			addStay(t, location.Past)
+		}
 	})
 }
 

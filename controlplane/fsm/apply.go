@@ -47,13 +47,15 @@ func Apply(before *State, index uint64, entry []byte) (*State, Result, error) {
 		return t.newState(), Result{Problem: problem, Version: before.Version(), Index: index}, nil
 	}
 	t.planAfterRecovery()
+	t.creditMoves()
 	t.commit()
+	t.recordHistory()
 	t.result.Index = index
 	t.state.results.store(t.header, t.result)
 	return t.newState(), t.result, nil
 }
 
-// Preview returns the state and the result that a command would lead to. The state itself does not change.
+// Preview returns the state and the result that a command would lead to, without adding to the ledger. The state itself does not change.
 func (s *State) Preview(command Command) (*State, Result) {
 	before := *s
 	before.versions.records = before.versions.records.fork()
@@ -84,9 +86,9 @@ func (t *txn) run(command Command) *api.Problem {
 	return command.apply(t)
 }
 
-// CheckBase refuses a command if base is not the newest change. A base of 0 is always accepted.
+// CheckBase refuses a command if base is not the newest change, apart from incidental ones. A base of 0 is always accepted.
 func (s *State) CheckBase(base api.ChangeID) *api.Problem {
-	if base == 0 || base == s.changes.lastID {
+	if base == 0 || s.changes.isNewest(base) {
 		return nil
 	}
 	newest, problem := s.Change(s.changes.lastID)

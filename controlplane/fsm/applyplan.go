@@ -91,7 +91,7 @@ func (c ApplyPlan) kind() string {
 
 // checkUnchanged refuses a plan that was made from another state.
 func (c ApplyPlan) checkUnchanged(before *State) *api.Problem {
-	if c.PlanBase != before.PlanBase() || c.BaseChange != before.changes.lastID {
+	if c.PlanBase != before.PlanBase() || !before.changes.isNewest(c.BaseChange) {
 		return outdatedPlan()
 	}
 	for i, id := range c.Planned {

@@ -19,7 +19,7 @@ func (c Cancel) apply(t *txn) *api.Problem {
 	if problem != nil {
 		return problem
 	}
-	if change.Status != api.ChangePending && change.Status != api.ChangeRunning && change.Status != api.ChangeHeld {
+	if !change.isUnfinished() {
 		return api.NewProblem(api.CodeConflict, "change %d (%s) is %s", change.ID, change.cause(), change.Status).InField("change")
 	}
 	if change.With != 0 {

@@ -98,8 +98,9 @@ func (t *txn) proposeLog(by *Node, asked api.SlotProposal) (refusal ownership.Re
 func (t *txn) recordLoss(node *Node, detail string) {
 	const sharedFor = 60_000 // milliseconds
 	id := node.Registration.ID
-	last, problem := t.state.Change(t.state.changes.lastID)
+	last, problem := t.state.Change(t.state.changes.lastDeliberate())
 	if problem == nil && last.Kind == api.ChangeOlderDisk && last.Node == id && t.header.Time-last.Time < sharedFor {
+		t.continued = append(t.continued, last)
 		return
 	}
 	change := t.addChange(api.ChangeOlderDisk, id, api.ChangeDone)

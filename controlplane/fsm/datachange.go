@@ -45,7 +45,7 @@ var dataCommand = regexp.MustCompile(`^(import|restore|slots check|archive (rest
 // anywhere, so only the command's name and whether it has failed remain.
 func (c *Change) withoutKeys() *Change {
 	lean := *c
-	if lean.Key = ""; c.Kind != api.ChangeKindData || c.Key != "" {
+	if lean.Key = ""; c.Kind != api.ChangeKindData || c.Key != "" || c.isShelved {
 		return &lean
 	}
 	lean.Words = cmp.Or(dataCommand.FindString(c.Words), "change of data")

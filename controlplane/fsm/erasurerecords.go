@@ -140,16 +140,7 @@ func (s *State) ErasedKeys(slot *api.Slot) []api.ErasedKey {
 	return list
 }
 
-// History is Changes, followed by the erasures that are older than all changes.
+// History is Changes with those that have left the list. It is Past.Changes without a filter.
 func (s *State) History(before api.ChangeID, limit int) (list []*Change, more bool) {
-	list, more = s.Changes(before, limit)
-	for _, record := range slices.Backward(s.parts.Erasures.Records) {
-		if more || record.ID >= s.OldestChange() || before != 0 && record.ID >= before {
-			continue
-		}
-		if more = len(list) == limit; !more {
-			list = append(list, record.change())
-		}
-	}
-	return list, more
+	return PastOf(s).Changes(api.ChangeFilter{}, before, limit)
 }

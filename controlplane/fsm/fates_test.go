@@ -33,8 +33,9 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"nodes": {container, container}, "nodes.byIndex": {renewed, renewed}, "nodes.byID": {taken, renewed}, "nodes.awaited": {renewed, renewed},
 	"removed": {taken, renewed}, "slots": {renewed, renewed}, "want": {taken, renewed},
 	"changes": {container, container}, "changes.list": {merged, merged}, "changes.lastID": {merged, merged}, // TestRebuild
-	"changes.lastDropped": {renewed, renewed}, "changes.pending": {renewed, renewed},
-	"versions": {renewed, renewed}, "recovering": {renewed, renewed},
+	"changes.lastDropped": {renewed, renewed}, "changes.pending": {renewed, renewed}, "changes.incidental": {renewed, renewed},
+	"parts.Ledger": {merged, merged}, // TestHistoryAgreesWithEveryRing, TestHistorySurvivesInANewCluster
+	"versions":     {renewed, renewed}, "recovering": {renewed, renewed},
 	"slotsIndex": {renewed, renewed}, "tableIndex": {renewed, renewed}, "planIndex": {renewed, renewed},
 	"keys": {renewed, renewed}, // suspects are found again
 
@@ -180,7 +181,7 @@ func TestErasuresStayInTheHistory(t *testing.T) {
 		var page []*Change
 		page, more = h.state.History(before, changesMax+1)
 		for _, change := range page {
-			if before = change.ID; change.ID <= second {
+			if before = change.ID; change.ID <= second && change.Words == eraseWords {
 				older = append(older, change.Words+" "+change.Key+change.API().Cause)
 			}
 		}

@@ -1,13 +1,15 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
 )
 
-// Limits on the history. A request for something older gets a 410 that names the oldest entry.
+// Limits on the list of changes. From api.HistoryLevel on, older ones are in the ledger.
 const (
 	changesMax            = 1000
 	changesMaxWithPending = 100_000 // if pending changes keep older ones from being dropped
@@ -39,6 +41,9 @@ type Change struct {
 	Key string `json:",omitempty"`
 
 	want wantTable // that the plan for this change led to; empty before
+
+	// A change from the ledger has no keys and no wanted replicas.
+	isShelved, wasPlanned bool
 }
 
 // cause describes the change in a few words.
@@ -73,22 +78,75 @@ func (c *Change) ForOperators() api.Change {
 // IsExpiry reports whether the change gives the slots of a node to others because the node is down.
 func (c *Change) IsExpiry() bool { return c.Kind == "expire" || c.Kind == "leave" || c.Kind == "out" }
 
-// Planned reports whether there was a plan for the change.
-func (c *Change) Planned() bool { return c.want.replicas > 0 }
+func (c *Change) isUnfinished() bool { return isUnfinished(c.Status) }
 
-// Want returns the wanted replicas of every slot that the change led to, nil if there was no plan for it yet.
+func isUnfinished(status api.ChangeStatus) bool {
+	return status == api.ChangePending || status == api.ChangeRunning || status == api.ChangeHeld
+}
+
+// Planned reports whether there was a plan for the change.
+func (c *Change) Planned() bool { return c.want.replicas > 0 || c.wasPlanned }
+
+// Want returns the wanted replicas of every slot that the change led to, nil if there was no plan for it yet, or if it has left the list.
 func (c *Change) Want() [][]api.NodeID { return c.want.ids() }
 
 // changeLog is the history. Commands change it with txn.addChange and editChange, which copy it first.
 type changeLog struct {
-	list    []*Change // in ascending order, without gaps
+	list    []*Change // in ascending order
 	lastID  api.ChangeID
 	pending []api.ChangeID // changes that wait for a plan
 	// lastDropped is the log index of the last update of any change that is no longer kept.
 	lastDropped uint64
+	// incidental is how many of the newest changes only give a cause to moves; see movecauses.go.
+	incidental api.ChangeID
 }
 
-// Changes returns up to limit changes older than before, the newest first. If before is 0 it starts with the newest
+// search returns the position of a change in the list.
+func (l *changeLog) search(id api.ChangeID) (int, bool) {
+	return slices.BinarySearchFunc(l.list, id, func(change *Change, id api.ChangeID) int { return cmp.Compare(change.ID, id) })
+}
+
+// find returns a change of the list, or nil.
+func (l *changeLog) find(id api.ChangeID) *Change {
+	i, isListed := l.search(id)
+	if !isListed {
+		return nil
+	}
+	return l.list[i]
+}
+
+// newest returns the newest change of the list that matches, or nil.
+func (l *changeLog) newest(matches func(*Change) bool) *Change {
+	for _, change := range slices.Backward(l.list) {
+		if matches(change) {
+			return change
+		}
+	}
+	return nil
+}
+
+// lastDeliberate returns the ID of the newest change that is not incidental.
+func (l *changeLog) lastDeliberate() api.ChangeID { return l.lastID - l.incidental }
+
+// isNewest reports whether only incidental changes follow a change.
+func (l *changeLog) isNewest(id api.ChangeID) bool { return l.lastDeliberate() <= id && id <= l.lastID }
+
+// completeSince returns when the change began from which on the list has no gap, 0 if it has all changes.
+func (l *changeLog) completeSince() (since int64) {
+	next := l.lastID
+	for _, change := range slices.Backward(l.list) {
+		if change.ID != next {
+			break
+		}
+		since, next = change.Time, next-1
+	}
+	if next == 0 {
+		return 0
+	}
+	return since
+}
+
+// Changes returns up to limit changes of the list that are older than before, the newest first. If before is 0 it starts with the newest
 // change. more reports whether there are older ones.
 func (s *State) Changes(before api.ChangeID, limit int) (list []*Change, more bool) {
 	for i := len(s.changes.list) - 1; i >= 0; i-- {
@@ -103,7 +161,7 @@ func (s *State) Changes(before api.ChangeID, limit int) (list []*Change, more bo
 	return list, false
 }
 
-// OldestChange returns the ID of the oldest change that is kept, 0 if there is none.
+// OldestChange returns the ID of the oldest change of the list, 0 if there is none.
 func (s *State) OldestChange() api.ChangeID { return s.changes.oldest() }
 
 func (l *changeLog) oldest() api.ChangeID {
@@ -113,17 +171,20 @@ func (l *changeLog) oldest() api.ChangeID {
 	return l.list[0].ID
 }
 
-// Change returns a change. The problem says whether it never existed or is no longer kept.
+// Change returns a change of the list. The problem says whether it never existed or has left the list. Past.Change knows more.
 func (s *State) Change(id api.ChangeID) (*Change, *api.Problem) {
-	switch oldest := s.OldestChange(); {
+	switch change := s.changes.find(id); {
 	case id == 0 || id > s.changes.lastID:
 		return nil, api.NewProblem(api.CodeChangeUnknown, "there is no change %d; the newest is %d", id, s.changes.lastID)
-	case id < oldest:
-		problem := api.NewProblem(api.CodeChangeGone, "change %d is no longer kept; the oldest is %d", id, oldest)
-		problem.Oldest = fmt.Sprint(oldest)
+	case change == nil:
+		problem := api.NewProblem(api.CodeChangeGone, "change %d is no longer kept; the oldest is %d", id, s.OldestChange())
+		if s.Level >= api.HistoryLevel {
+			problem.Detail = fmt.Sprintf("change %d has ended, and is not among the newest %d", id, changesMax)
+		}
+		problem.Oldest = fmt.Sprint(s.OldestChange())
 		return nil, problem
 	default:
-		return s.changes.list[id-oldest], nil
+		return change, nil
 	}
 }
 
@@ -136,8 +197,8 @@ func (l *changeLog) waiting() []*Change {
 	}
 	waiting := make([]*Change, 0, len(l.pending))
 	for _, id := range l.pending {
-		if oldest := l.oldest(); id >= oldest {
-			waiting = append(waiting, l.list[id-oldest])
+		if change := l.find(id); change != nil {
+			waiting = append(waiting, change)
 		}
 	}
 	return waiting
@@ -165,9 +226,37 @@ func (s *State) HeldChanges() []*Change {
 	return held
 }
 
-// trim drops the oldest changes. From level 2 on it keeps changes that wait for a plan, and all later ones: if
+// trim drops the oldest changes from a list that no other state has. It returns those that the ledger gets.
+func (l *changeLog) trim(level int) (dropped []*Change) {
+	if level < api.HistoryLevel {
+		l.trimFront(level)
+		return nil
+	}
+	excess := len(l.list) - changesMax
+	if excess <= 0 {
+		return nil
+	}
+	// A change that has ended late stays until later ones have followed its last event, so that readers of events do not miss it.
+	newestBegin := l.list[excess].Time
+	kept := make([]*Change, 0, excess)
+	for i, change := range l.list[:excess] {
+		endedLate := change.Finished > newestBegin && classOf(change.Kind, change.Actor) != classData
+		hasRoom := len(l.list)-i <= changesMaxWithPending
+		if (change.isUnfinished() || endedLate) && hasRoom {
+			kept = append(kept, change)
+			continue
+		}
+		l.lastDropped = max(l.lastDropped, change.Updated)
+		dropped = append(dropped, change)
+	}
+	l.list = l.list[len(dropped):]
+	copy(l.list, kept)
+	return dropped
+}
+
+// trimFront is trim below api.HistoryLevel. From level 2 on it keeps changes that wait for a plan, and all later ones: if
 // thousands of nodes fail at once, the eviction governor must see all of them.
-func (l *changeLog) trim(level int) {
+func (l *changeLog) trimFront(level int) {
 	excess := len(l.list) - changesMax
 	if level >= 2 && len(l.pending) > 0 {
 		oldest := l.oldest()
@@ -180,11 +269,18 @@ func (l *changeLog) trim(level int) {
 	}
 }
 
-func (l *changeLog) check() error {
-	for i, change := range l.list {
-		if want := l.lastID - api.ChangeID(len(l.list)-1-i); change.ID != want {
-			return fmt.Errorf("change %d is stored in the place of %d", change.ID, want)
+func (s *State) checkChanges() error {
+	l := &s.changes
+	next := l.lastID
+	for _, change := range slices.Backward(l.list) {
+		mayHaveGap := s.Level >= api.HistoryLevel && next != l.lastID
+		if change.ID > next || change.ID < next && !mayHaveGap {
+			return fmt.Errorf("change %d is stored in the place of %d", change.ID, next)
 		}
+		next = change.ID - 1
+	}
+	if l.incidental > l.lastID {
+		return fmt.Errorf("%d of %d changes are incidental", l.incidental, l.lastID)
 	}
 	for _, change := range l.waiting() {
 		if change.Status != api.ChangePending {

@@ -14,7 +14,7 @@ import (
 //  2. Slots: an unassigned slot has no in-sync set. Otherwise the in-sync set has registered nodes, each once, and the
 //     primary comes first. In managed clusters no slot has a primary that is down while another replica is up.
 //  3. Wanted replicas: nodes that are or were registered, each once, without gaps. In managed clusters all are registered.
-//  4. Changes: IDs have no gaps up to the newest. Pending changes have that status. A running change has as many slots
+//  4. Changes: IDs rise up to the newest, below api.HistoryLevel without gaps. Pending changes have that status. A running change has as many slots
 //     left as there are slots whose wanted replicas it set last and that do not have them yet.
 //  5. Versions: numbers have no gaps up to the present one. Each version that is kept can be rebuilt.
 //  6. Members: no ID and no name twice, and no name requested twice.
@@ -27,7 +27,7 @@ func (s *State) Check() error {
 		return nil
 	}
 	for _, check := range []func() error{
-		s.nodes.check, s.checkSlots, s.checkWants, s.changes.check, s.checkProgress, s.checkVersions, s.checkMembers, s.checkRecovery,
+		s.nodes.check, s.checkSlots, s.checkWants, s.checkChanges, s.checkProgress, s.checkVersions, s.checkMembers, s.checkRecovery,
 	} {
 		if err := check(); err != nil {
 			return err

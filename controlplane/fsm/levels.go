@@ -31,7 +31,7 @@ const (
 	// a plan causes another one when it returns.
 	SteadyLevel = 14
 	// LevelSupported is the highest level that this program supports.
-	LevelSupported = api.ImageLevel
+	LevelSupported = api.HistoryLevel
 )
 
 // originLevel is needed by commands with an idempotency key or a base.

@@ -208,7 +208,7 @@ func TestDisputes(t *testing.T) {
 	first := h.newest()
 	h.proposeLog("n2", 3, "diverge", logAt(5))
 	h.expectUndecided(3, api.StoreDiverged, "n1", "n2")
-	if first.Kind != api.ChangeOlderDisk || first.Node != "n1" || h.newest() != first {
+	if first.Kind != api.ChangeOlderDisk || first.Node != "n1" || h.newest().ID != first.ID {
 		t.Errorf("history says %+v, then %+v", first, h.newest())
 	}
 	h.proposeLog("n1", 3, "compare", logAt(5))

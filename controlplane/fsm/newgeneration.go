@@ -28,10 +28,11 @@ func (s *State) Fresh() bool { return s.changes.lastID <= 1 && len(s.nodes.byID)
 //
 // The other state may be older than what the nodes have. Therefore all sessions end, epochs start above those of all
 // earlier generations, and a slot is not served until the stores that may know better have sent a Report. The longer of
-// the two histories is kept, so that change IDs never run backwards. Ring versions of earlier generations are dropped.
+// the two histories is kept, so that change IDs never run backwards. Of earlier generations, only the ledger has the rings.
 func (s *State) WithNewGeneration(from *State, start GenerationStart) *State {
 	t := newTxn(s, s.Index+1, At(start.Time, By(start.Actor)))
 	start.apply(t, from)
+	t.recordHistory()
 	return t.newState()
 }
 
@@ -124,9 +125,12 @@ func (n *nodeTable) awaitedOwner(slot Slot) api.NodeID {
 	return owner.Registration.ID
 }
 
+// keepsOwnHistory reports whether a state that restores another one has the longer history.
+func keepsOwnHistory(own, from *State) bool { return own.changes.lastID >= from.changes.lastID }
+
 // adopt keeps the longer of the two histories, and ends the changes in it that are not done.
 func (l *changeLog) adopt(t *txn, from *State) {
-	own := l.lastID >= from.changes.lastID
+	own := keepsOwnHistory(t.before, from)
 	if !own {
 		l.list, l.lastID = from.changes.list, from.changes.lastID
 	}
@@ -137,7 +141,7 @@ func (l *changeLog) adopt(t *txn, from *State) {
 		if own && !sameShape {
 			edited.want = wantTable{} // it has another number of slots or replicas
 		}
-		if change.Status == api.ChangePending || change.Status == api.ChangeHeld || change.Status == api.ChangeRunning {
+		if change.isUnfinished() {
 			edited.Status, edited.Finished, edited.Updated = api.ChangeSuperseded, t.state.Clock, t.updateIndex()
 		}
 		l.list[i] = &edited

@@ -23,6 +23,7 @@ type parts struct {
 	Tokens        Tokens         `json:"tokens,omitzero"`
 	KeyCreations  keyCreations   `json:"key_creations,omitzero"`
 	Owners        owners         `json:"owners,omitzero"`
+	Ledger        ringLedger     `json:"ledger,omitzero"`
 }
 
 // part is a pointer to a field of parts. A snapshot has the part as JSON, so an empty list must be nil.

@@ -40,7 +40,7 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	next.nodes, next.removed, next.recovering = nodeTable{}, nil, 0
 	next.slotsIndex, next.planIndex = next.Index, next.Index
 	t.clearSlots()
-	next.changes.prepend(from.changes, next.Clock)
+	next.changes.prepend(from.changes, next)
 	t.ownChanges = true
 	t.adoptParts(func(p part) { p.rebuild(t, from) })
 	change := t.addChange("rebuild", "", api.ChangeDone)
@@ -91,7 +91,7 @@ func (t *txn) clearSlots() {
 
 // prepend puts the changes of a lost cluster before this one's. None of them has a plan or an event afterwards, because
 // their nodes are gone.
-func (l *changeLog) prepend(lost changeLog, clock int64) {
+func (l *changeLog) prepend(lost changeLog, rebuilt *State) {
 	l.list, l.pending = slices.Concat(lost.list, l.list), nil
 	for i, change := range l.list {
 		edited := *change
@@ -101,9 +101,12 @@ func (l *changeLog) prepend(lost changeLog, clock int64) {
 			if change.With != 0 {
 				edited.Detail = "" // it names the other change by its earlier ID
 			}
+			if rebuilt.Level >= api.HistoryLevel {
+				edited.First, edited.Last = rebuilt.Version(), rebuilt.Version() // the ledger has the lost cluster's versions
+			}
 		}
-		if change.Status == api.ChangePending || change.Status == api.ChangeHeld || change.Status == api.ChangeRunning {
-			edited.Status, edited.Finished = api.ChangeSuperseded, clock
+		if change.isUnfinished() {
+			edited.Status, edited.Finished = api.ChangeSuperseded, rebuilt.Clock
 		}
 		l.list[i], l.lastID = &edited, edited.ID
 	}

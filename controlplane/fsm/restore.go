@@ -21,9 +21,12 @@ type Restore struct {
 }
 
 // NewRestore returns the command that restores a state. It omits what a restore does not use: ring versions, and what
-// belongs to the control plane itself.
+// belongs to the control plane itself. A state from below api.HistoryLevel gets a ledger in place of its versions.
 func NewRestore(from *State, force bool) (Restore, error) {
 	lean := *from
+	if from.Cluster != "" {
+		lean.parts.Ledger = from.ledger()
+	}
 	lean.versions = versionLog{}
 	lean.results, lean.deliveries = resultList{}, nil
 	var packed bytes.Buffer

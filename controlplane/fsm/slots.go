@@ -55,6 +55,8 @@ type Slot struct {
 	Awaits api.NodeID `json:"awaits,omitempty"`
 	// Known is the highest epoch of an earlier generation that the configuration is based on.
 	Known ring.Epoch `json:"known,omitempty"`
+	// MovedBy is the change that last gave the slot another primary, from api.HistoryLevel on.
+	MovedBy api.ChangeID `json:"moved_by,omitempty"`
 
 	// The following fields are only used in managed clusters.
 
@@ -85,6 +87,13 @@ func (s Slot) replicas(width int) []ring.NodeIndex {
 	row := make([]ring.NodeIndex, width)
 	s.putReplicas(row)
 	return row
+}
+
+// servedBy returns the first node of the slot's row in the ring table.
+func (s *Slot) servedBy() ring.NodeIndex {
+	var row [1]ring.NodeIndex
+	s.putReplicas(row[:])
+	return row[0]
 }
 
 // putReplicas sets the slot's row in the ring table.

@@ -49,6 +49,7 @@ type snapshotDocument struct {
 	Versions         []versionDocument `json:"versions"`
 	Results          []*keyedResult    `json:"results,omitempty"`
 	Forgotten        uint64            `json:"forgotten,omitempty"`
+	Incidental       api.ChangeID      `json:"incidental,omitempty"`
 	Deliveries       []Delivery        `json:"deliveries,omitempty"`
 	Removed          []Removed         `json:"removed,omitempty"`
 	Kind             api.Kind          `json:"kind,omitempty"`
@@ -103,6 +104,7 @@ func (s *State) document() *snapshotDocument {
 		NodeSpan: len(s.nodes.byIndex), Nodes: s.Nodes(), LastChange: s.changes.lastID, Pending: s.changes.pending,
 		Results: s.results.items, Forgotten: s.changes.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys, parts: s.parts,
+		Incidental: s.changes.incidental,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

@@ -16,7 +16,7 @@ func (doc *snapshotDocument) state() (*State, error) {
 	state := &State{
 		Cluster: doc.Cluster, Generation: doc.Generation, Number: doc.Number, Index: doc.Index,
 		Level: doc.Level, Clock: doc.Clock, Settings: doc.Settings, Members: doc.Members, RequestedMembers: doc.RequestedMembers,
-		changes:    changeLog{lastID: doc.LastChange, pending: doc.Pending, lastDropped: doc.Forgotten},
+		changes:    changeLog{lastID: doc.LastChange, pending: doc.Pending, lastDropped: doc.Forgotten, incidental: doc.Incidental},
 		deliveries: doc.Deliveries, removed: doc.Removed,
 		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys, parts: doc.parts,
 	}

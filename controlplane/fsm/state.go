@@ -137,6 +137,14 @@ func (s *State) Table() *ring.Table {
 	return table
 }
 
+// id returns the node's ID. That of a nil node is "".
+func (n *Node) id() api.NodeID {
+	if n == nil {
+		return ""
+	}
+	return n.Registration.ID
+}
+
 // ringNode returns the node's entry in the ring table. A nil node has an empty one.
 func (n *Node) ringNode() ring.Node {
 	if n == nil {

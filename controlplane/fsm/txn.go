@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -18,6 +19,10 @@ type txn struct {
 
 	cause       string                 // of the next ring version
 	newChanges  []*Change              // that this command made
+	continued   []*Change              // earlier changes that this command counts as its own
+	updated     []api.ChangeID         // changes that this command made, or edited with an event
+	dropped     []*Change              // that have left the list, for the ledger
+	credited    api.ChangeID           // of the next ring version, if the command's result has none; see creditMoves
 	leaving     []ring.NodeIndex       // nodes to remove at the end of this command
 	tallies     map[api.ChangeID]tally // slots moved, by the change that wanted them to move
 	oldNodes    map[ring.NodeIndex]ring.Node
@@ -26,6 +31,8 @@ type txn struct {
 	oldSettings *api.Settings
 	// repeatsPast says that the command only repeats what a snapshot has missed. A later snapshot must still count as later.
 	repeatsPast bool
+	// unknownSince is the time from which the ledger of a restored state does not know the ring, 0 if it knows all.
+	unknownSince int64
 
 	// These report which parts of the state are copies already; the others are shared with the state before.
 	ownNodes      bool
@@ -102,6 +109,7 @@ func (t *txn) storeSlot(slot ring.Slot, config Slot) {
 		t.oldEpochs[slot] = old.Epoch
 	}
 	t.state.recovering += countIf(config.Recovering()) - countIf(old.Recovering())
+	config.MovedBy = old.MovedBy // only creditMoves changes it
 	t.state.slots.set(slot, config)
 }
 
@@ -109,6 +117,7 @@ func (t *txn) storeSlot(slot ring.Slot, config Slot) {
 func (t *txn) addChange(kind string, node api.NodeID, status api.ChangeStatus) *Change {
 	t.copyChanges()
 	t.state.changes.lastID++
+	t.state.changes.incidental = 0
 	change := &Change{
 		ID: t.state.changes.lastID, Kind: kind, Node: node, Actor: t.header.Actor,
 		Time: t.header.Time, Status: status, Updated: t.updateIndex(),
@@ -119,8 +128,9 @@ func (t *txn) addChange(kind string, node api.NodeID, status api.ChangeStatus) *
 		change.Finished = t.header.Time
 	}
 	t.state.changes.list = append(t.state.changes.list, change)
-	t.state.changes.trim(t.state.Level)
+	t.dropped = append(t.dropped, t.state.changes.trim(t.state.Level)...)
 	t.newChanges = append(t.newChanges, change)
+	t.updated = append(t.updated, change.ID)
 	t.cause = change.cause()
 	t.result.Change = change.ID
 	return change
@@ -143,6 +153,7 @@ func (t *txn) updateIndex() uint64 {
 
 // editChange modifies a recorded change. That is an event.
 func (t *txn) editChange(id api.ChangeID, edit func(*Change)) {
+	t.updated = append(t.updated, id)
 	t.editQuietly(id, func(change *Change) {
 		change.Updated = t.updateIndex()
 		edit(change)
@@ -157,11 +168,11 @@ func (t *txn) editQuietly(id api.ChangeID, edit func(*Change)) {
 			return
 		}
 	}
-	if _, problem := t.state.Change(id); problem != nil {
+	i, isListed := t.state.changes.search(id)
+	if !isListed {
 		return
 	}
 	t.copyChanges()
-	i := id - t.state.OldestChange()
 	edited := *t.state.changes.list[i]
 	edit(&edited)
 	t.state.changes.list[i] = &edited
@@ -211,13 +222,16 @@ func (t *txn) assignVersion() {
 		t.state.Number++
 		t.state.versions.add(&versionRecord{
 			Number: t.state.Number, Time: t.header.Time, Cause: t.cause, Before: reverse, Settings: t.oldSettings,
-			Change: t.result.Change,
+			Change: t.changeOfVersion(),
 		})
 	}
 	for _, change := range t.newChanges {
 		change.First, change.Last = t.state.Version(), t.state.Version()
 	}
 }
+
+// changeOfVersion returns the change that the command's ring version belongs to, 0 if there is none.
+func (t *txn) changeOfVersion() api.ChangeID { return cmp.Or(t.result.Change, t.credited) }
 
 // reverseDelta returns the previous values of the ring entries that changed.
 func (t *txn) reverseDelta() ring.Delta {

@@ -29,6 +29,9 @@ func (l *versionLog) add(record *versionRecord) {
 	}
 }
 
+// newest returns the record of the present version. There must be one.
+func (l *versionLog) newest() *versionRecord { return l.records.items[len(l.records.items)-1] }
+
 // versionRecord says how to rebuild the previous ring version from the one with this number.
 type versionRecord struct {
 	Number   uint64
@@ -55,6 +58,9 @@ func (r *versionRecord) replicas() int {
 	}
 	return len(r.Before.Owners) / len(r.Before.Slots)
 }
+
+// primaryBefore returns the previous primary of the slot at a position in Before.
+func (r *versionRecord) primaryBefore(i int) ring.NodeIndex { return r.Before.Owners[i*r.replicas()] }
 
 func (r *versionRecord) size() int { return versionOverhead + r.Before.Size() }
 

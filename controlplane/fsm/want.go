@@ -115,6 +115,9 @@ func (t *txn) finishPlanned(ids []api.ChangeID, flipped flipCount) {
 		t.editChange(id, func(change *Change) {
 			change.Status, change.Finished, change.Last = api.ChangeDone, t.header.Time, version
 			change.want = t.state.want
+			if !last && t.state.Level >= api.HistoryLevel {
+				change.With = ids[len(ids)-1]
+			}
 			if !last {
 				change.Detail = joinDetail(change.Detail, fmt.Sprintf("planned together with change %d", ids[len(ids)-1]))
 				return

@@ -97,7 +97,7 @@ type localMember struct {
 	cluster func() api.Cluster
 	nodes   func(page nodePage, seesKeys bool) api.NodeList
 	proxies func() api.ProxyList
-	changes func(before api.ChangeID, limit int, seesKeys bool) api.ChangeList
+	changes func(filter api.ChangeFilter, before api.ChangeID, limit int, seesKeys bool) (api.ChangeList, error)
 	archive func(seesKeys bool) api.ArchiveStatus
 }
 
@@ -177,7 +177,7 @@ func (m localMember) ArchiveStatus(context.Context) (api.ArchiveStatus, error) {
 }
 
 func (m localMember) Changes(_ context.Context, before api.ChangeID, limit int) (api.ChangeList, error) {
-	return m.changes(before, limit, m.auth.disabled()), nil
+	return m.changes(api.ChangeFilter{}, before, limit, m.auth.disabled())
 }
 
 func (m localMember) Metrics(ctx context.Context) ([]byte, error) {

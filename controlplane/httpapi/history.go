@@ -4,10 +4,9 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
 )
 
@@ -82,20 +81,32 @@ func (g *historyRoutes) listChanges(w http.ResponseWriter, r *http.Request) erro
 	if problem != nil {
 		return problem
 	}
-	return writeJSON(w, http.StatusOK, g.changes(api.ChangeID(before), limit, seesKeys(r)))
+	filter, problem := changeFilterOf(r.URL.Query())
+	if problem != nil {
+		return problem
+	}
+	list, err := g.changes(filter, api.ChangeID(before), limit, seesKeys(r))
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, list)
 }
 
-func (g *historyRoutes) changes(before api.ChangeID, limit int, seesKeys bool) api.ChangeList {
-	state := g.replica.State()
-	changes, more := state.History(before, limit)
-	list := api.ChangeList{Changes: []api.Change{}, Oldest: state.OldestChange()}
+func (g *historyRoutes) changes(filter api.ChangeFilter, before api.ChangeID, limit int, seesKeys bool) (api.ChangeList, error) {
+	past := fsm.PastOf(g.replica.State())
+	completeSince, problem := past.CompleteSince(filter, time.Now())
+	if problem != nil {
+		return api.ChangeList{}, problem
+	}
+	changes, more := past.Changes(filter, before, limit)
+	list := api.ChangeList{Changes: []api.Change{}, Oldest: past.OldestChange(), Filter: filter, CompleteSince: completeSince}
 	for _, change := range changes {
 		list.Changes = append(list.Changes, g.show(change, seesKeys))
 	}
 	if more {
 		list.Next = changes[len(changes)-1].ID
 	}
-	return list
+	return list, nil
 }
 
 // showChange answers GET /v1/ring/changes/{id}.
@@ -104,11 +115,8 @@ func (g *historyRoutes) showChange(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
-	state := g.replica.State()
-	change, problem := state.Change(id)
-	if older, _ := state.History(id+1, 1); len(older) == 1 && older[0].ID == id {
-		change = older[0]
-	} else if problem != nil {
+	change, problem := fsm.PastOf(g.replica.State()).Change(id)
+	if problem != nil {
 		return problem
 	}
 	shown := g.show(change, seesKeys(r))
@@ -126,55 +134,43 @@ func changeOf(r *http.Request) (api.ChangeID, *api.Problem) {
 
 // diffRing answers GET /v1/ring/diff?from=&to=, or ?change= for the effect of one change.
 func (g *historyRoutes) diffRing(w http.ResponseWriter, r *http.Request) error {
-	state := g.replica.State()
-	query := r.URL.Query()
+	past, query := fsm.PastOf(g.replica.State()), r.URL.Query()
+	compare := diffPoints
 	if query.Has("change") {
-		return diffChange(w, state, query)
+		compare = diffChange
 	}
-	if query.Get("from") == "" {
-		return api.NewProblem(api.CodeInvalid, "a version such as 7 or 1-7, or a change such as c3, is required").InField("from")
-	}
-	from, problem := point(state, query.Get("from"))
+	diff, problem := compare(past, query)
 	if problem != nil {
-		return inField(problem, "from")
+		return problem
 	}
-	to := fsm.RingAt{Table: state.Table(), Settings: state.Settings}
-	if text := query.Get("to"); text != "" {
-		if to, problem = point(state, text); problem != nil {
-			return inField(problem, "to")
-		}
-	}
-	return writeJSON(w, http.StatusOK, ring.Diff(from.Table, to.Table))
+	return writeJSON(w, http.StatusOK, diff)
 }
 
-// diffChange compares the ring before a change with the ring after it.
-func diffChange(w http.ResponseWriter, state *fsm.State, query url.Values) error {
+func diffPoints(past *fsm.Past, query url.Values) (api.RingDiff, *api.Problem) {
+	if query.Get("from") == "" {
+		return api.RingDiff{}, api.NewProblem(api.CodeInvalid, "a version such as 7 or 1-7, or a change such as c3, is required").InField("from")
+	}
+	now := time.Now()
+	from, problem := past.Ring(api.RingPoint(withPlus(query.Get("from"))), now)
+	if problem != nil {
+		return api.RingDiff{}, inField(problem, "from")
+	}
+	to, problem := past.Ring(api.RingPoint(withPlus(query.Get("to"))), now)
+	if problem != nil {
+		return api.RingDiff{}, inField(problem, "to")
+	}
+	return fsm.Diff(from, to)
+}
+
+func diffChange(past *fsm.Past, query url.Values) (api.RingDiff, *api.Problem) {
 	if query.Has("from") || query.Has("to") {
-		return api.NewProblem(api.CodeInvalid, "change cannot be combined with from or to").InField("change")
+		return api.RingDiff{}, api.NewProblem(api.CodeInvalid, "change cannot be combined with from or to").InField("change")
 	}
-	id, err := strconv.ParseUint(strings.TrimPrefix(query.Get("change"), "c"), 10, 53)
-	if err != nil {
-		return api.NewProblem(api.CodeInvalid, "%q is not a change such as c3", api.Truncate(query.Get("change"))).InField("change")
-	}
-	change, problem := state.Change(api.ChangeID(id))
+	diff, problem := past.DiffChange(query.Get("change"))
 	if problem != nil {
-		return problem
+		return diff, inField(problem, "change")
 	}
-	from := change.First
-	// First is the version at which the change was recorded. If the change made that version itself, the ring before it is the
-	// previous one.
-	if made, _ := state.Versions(from.Number+1, 1); len(made) == 1 && made[0].Version == from && made[0].Change == change.ID {
-		from.Number--
-	}
-	before, problem := pastAt(state, from)
-	if problem != nil {
-		return problem
-	}
-	after, problem := pastAt(state, change.Last)
-	if problem != nil {
-		return problem
-	}
-	return writeJSON(w, http.StatusOK, ring.Diff(before.Table, after.Table))
+	return diff, nil
 }
 
 func inField(problem *api.Problem, field string) *api.Problem {
@@ -182,26 +178,6 @@ func inField(problem *api.Problem, field string) *api.Problem {
 		problem.Field = field
 	}
 	return problem
-}
-
-// point returns the ring at a version ("7", "1-7") or after a change ("c3").
-func point(state *fsm.State, text string) (fsm.RingAt, *api.Problem) {
-	if number, isChange := strings.CutPrefix(text, "c"); isChange {
-		id, err := strconv.ParseUint(number, 10, 53)
-		if err != nil {
-			return fsm.RingAt{}, api.NewProblem(api.CodeInvalid, "%q is not a change such as c3", api.Truncate(text))
-		}
-		change, problem := state.Change(api.ChangeID(id))
-		if problem != nil {
-			return fsm.RingAt{}, problem
-		}
-		return pastAt(state, change.Last)
-	}
-	version, problem := parseVersion(text, state.Generation)
-	if problem != nil {
-		return fsm.RingAt{}, problem
-	}
-	return pastAt(state, version)
 }
 
 // show returns a change with its progress, and with the keys that it is about if the client may see them.

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/explain"
@@ -23,19 +24,39 @@ func (g *locateRoutes) routes() []route {
 	}
 }
 
-// locateKey answers GET /v1/ring/locate?key= or ?key_hex=.
+// locateKey answers GET /v1/ring/locate?key= or ?key_hex=, and with ?at= for the past.
 func (g *locateRoutes) locateKey(w http.ResponseWriter, r *http.Request) error {
 	key, problem := api.LookupKey(r.URL.Query())
 	if problem != nil {
 		return problem
 	}
+	point, field, problem := pointOf(r.URL.Query())
+	if problem != nil {
+		return problem
+	}
 	state := g.replica.State()
+	if point != "" {
+		return locateEarlier(w, fsm.PastOf(state), key, point, field)
+	}
 	view, err := ring.NewView(state.Settings, state.Table())
 	if err != nil {
 		return err
 	}
 	location := view.Location(key)
 	addPublicAddresses(&location, state)
+	return writeJSON(w, http.StatusOK, location)
+}
+
+func locateEarlier(w http.ResponseWriter, past *fsm.Past, key []byte, point api.RingPoint, field string) error {
+	then, problem := past.Ring(point, time.Now())
+	if problem != nil {
+		return inField(problem, field)
+	}
+	location, err := past.Locate(key, then)
+	if err != nil {
+		return err
+	}
+	location.Past.At = point
 	return writeJSON(w, http.StatusOK, location)
 }
 

@@ -39,6 +39,9 @@ func (g *feedRoutes) routes() []route {
 
 // pollRing answers GET /v1/ring.
 func (g *feedRoutes) pollRing(w http.ResponseWriter, r *http.Request) error {
+	if problem := refusePoint(r.URL.Query()); problem != nil {
+		return problem
+	}
 	accepted, problem := parseAccept(r.Header.Get("Accept"))
 	if problem != nil {
 		return problem

@@ -68,7 +68,7 @@ func (s *Server) attachGroups(config Config) {
 	for _, group := range []routeGroup{
 		nodes, history, plans, proxies, hosts, lives, cluster, s.overviews, s.auth,
 		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
-		&locateRoutes{replica: control},
+		&locateRoutes{replica: control}, &pastRoutes{replica: control},
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&limitRoutes{replica: control, commands: commands, informed: informed},

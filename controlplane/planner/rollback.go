@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/stead-io/stead/api"
@@ -11,11 +12,14 @@ import (
 // rollbackNote says what a rollback does not touch.
 const rollbackNote = "only the slots go back to their nodes; the list of nodes, their weights, pins and the settings stay as they are"
 
+// oldRollbackNote is for a change whose plan is no longer kept.
+const oldRollbackNote = "the plan of change %d is no longer kept, so the slots go to where they were when it ended"
+
 // Rollback plans the ring that resulted from an earlier change, together with the given pending changes. Other nodes
 // take the places of nodes that were removed, are down or are draining, as evenly as possible. A node that registered again
 // under its old ID counts as the same. Slots of pinned nodes stay there, and so do those of pinned keys.
 func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Proposal, *api.Problem) {
-	rows, problem := wantOf(state, to)
+	rows, note, problem := wantOf(state, to)
 	if problem != nil {
 		return Proposal{}, problem
 	}
@@ -36,7 +40,7 @@ func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Propos
 	if problem != nil {
 		return Proposal{}, problem
 	}
-	plan.Note = joinNotes(rollbackNote, plan.Note)
+	plan.Note = joinNotes(rollbackNote, note, plan.Note)
 	if !plan.Changes {
 		plan.Note = "nothing to change"
 	}
@@ -46,27 +50,55 @@ func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Propos
 // changesSearched is how many earlier changes a rollback searches for one that it can suggest instead.
 const changesSearched = 1000
 
-// wantOf returns the wanted replicas of every slot after a change.
-func wantOf(state *fsm.State, id api.ChangeID) ([][]api.NodeID, *api.Problem) {
-	change, problem := state.Change(id)
+// wantOf returns the wanted replicas of every slot after a change, and a note if it had to take others.
+func wantOf(state *fsm.State, id api.ChangeID) (rows [][]api.NodeID, note string, _ *api.Problem) {
+	past := fsm.PastOf(state)
+	change, problem := past.Change(id)
 	if problem != nil {
-		return nil, problem
+		return nil, "", problem
 	}
-	if change.Planned() {
-		return change.Want(), nil
+	if !change.Planned() {
+		return nil, "", refuseUnplanned(past, change)
 	}
+	if rows = change.Want(); rows != nil {
+		return rows, "", nil
+	}
+	rows, problem = past.ReplicasAfter(change)
+	if problem != nil {
+		return nil, "", problem
+	}
+	return withPresentFollowers(state, rows), fmt.Sprintf(oldRollbackNote, id), nil
+}
+
+// refuseUnplanned returns the problem with a rollback to a change without a plan.
+func refuseUnplanned(past *fsm.Past, change *fsm.Change) *api.Problem {
 	cause := change.API().Cause
 	if change.Status == api.ChangePending {
-		return nil, api.NewProblem(api.CodeConflict, "change %d (%s) is not planned yet", id, cause).InField("change")
+		return api.NewProblem(api.CodeConflict, "change %d (%s) is not planned yet", change.ID, cause).InField("change")
 	}
-	problem = api.NewProblem(api.CodeInvalid, "change %d (%s) did not move any slots", id, cause).InField("change")
-	older, _ := state.Changes(id, changesSearched)
+	problem := api.NewProblem(api.CodeInvalid, "change %d (%s) did not move any slots", change.ID, cause).InField("change")
+	if change.Progress.Total > 0 {
+		problem.Detail = fmt.Sprintf("change %d (%s) did not plan where slots belong", change.ID, cause)
+	}
+	older, _ := past.Changes(api.ChangeFilter{NoData: true}, change.ID, changesSearched)
 	for _, change := range older {
 		if change.Planned() {
-			return nil, problem.WithNext("roll back to change %d, which has the same ring: stead ring rollback %d", change.ID, change.ID)
+			return problem.WithNext("roll back to change %d, which has the same ring: stead ring rollback %d", change.ID, change.ID)
 		}
 	}
-	return nil, problem
+	return problem
+}
+
+// withPresentFollowers fills up rows with the nodes that their slots want now, so that few slots have to be copied.
+func withPresentFollowers(state *fsm.State, rows [][]api.NodeID) [][]api.NodeID {
+	for slot := range rows {
+		for _, index := range state.Wanted(ring.Slot(slot)) {
+			if node := state.NodeAt(index); node != nil && !slices.Contains(rows[slot], node.Registration.ID) {
+				rows[slot] = append(rows[slot], node.Registration.ID)
+			}
+		}
+	}
+	return rows
 }
 
 // restore returns wanted replicas in which every movable slot has the nodes of its row. Complete rows are not changed; the

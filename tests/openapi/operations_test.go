@@ -88,8 +88,8 @@ var parameters = map[string]parameter{
 	"busiest":     {Description: "Only so many nodes, and so many proxies: the failing ones, the slow ones, then the busiest; all by default.", Schema: integerRange(1, integerMax)},
 	"session":     {Description: "The node's session.", Schema: &schema{Type: "string"}},
 	"other":       {Name: "force", Description: "other-cluster accepts a snapshot of another cluster. new-cluster takes only its settings and history, and removes all nodes.", Schema: &schema{Type: "string", Enum: []string{"other-cluster", "new-cluster"}}},
-	"from":        {Description: "A version (7 or 1-7), or a change (c3), which means the ring after that change.", Schema: versionOrChange()},
-	"to":          {Description: "As from; by default the present ring.", Schema: versionOrChange()},
+	"from":        {Description: "A version (7 or 1-7), a time in RFC 3339, or a change (c3), which means the ring after that change.", Schema: &schema{Type: "string"}},
+	"to":          {Description: "As from; by default the present ring.", Schema: &schema{Type: "string"}},
 	"after":       {Description: "Wait for something newer than this: a ring version (1-7 or 7), the version of a roster, or the id of an event.", Schema: &schema{Type: "string", Pattern: `^([0-9]+-)?[0-9]+$`}},
 	"cursor":      {Name: "after", Description: "The cursor of an earlier response.", Schema: &schema{Type: "string", Pattern: `^[0-9]+-[0-9]+$`}},
 	"change":      {Description: "A change (c3), in place of from and to: show what it did.", Schema: &schema{Type: "string", Pattern: "^c[0-9]+$"}},
@@ -114,12 +114,18 @@ var parameters = map[string]parameter{
 
 	"changes_since": {Name: "since", Description: "Only changes from this time on, in RFC 3339.", Schema: &schema{Type: "string"}},
 	"changes_until": {Name: "until", Description: "Only changes up to this time, in RFC 3339.", Schema: &schema{Type: "string"}},
+
+	"at":           {Description: "A point of the history: a time in RFC 3339, a version (7 or 1-7), or a change (c3), which means the ring after that change.", Schema: &schema{Type: "string"}},
+	"at_version":   {Name: "version", Description: "A version (7 or 1-7), in place of at.", Schema: &schema{Type: "string", Pattern: `^([0-9]+-)?[0-9]+$`}},
+	"change_kinds": {Name: "kind", Description: "Only changes of these kinds, separated by commas. A plan also has the kinds of its edits.", Schema: &schema{Type: "string"}},
+	"change_node":  {Name: "node", Description: "Only changes about this node, and plans that edit it.", Schema: &schema{Type: "string"}},
+	"actor":        {Description: "Only changes by this actor: the whole text, or a name in it.", Schema: &schema{Type: "string"}},
+	"no_data":      {Description: "true leaves out what does not change the ring, such as sign-ups.", Schema: &schema{Type: "boolean"}},
+	"people":       {Description: "true leaves out what Stead and its nodes have done by themselves.", Schema: &schema{Type: "boolean"}},
+	"first_time":   {Name: "since", Description: "The first time, in RFC 3339; by default the beginning of the history.", Schema: &schema{Type: "string"}},
+	"last_time":    {Name: "until", Description: "The last time, in RFC 3339; by default the present.", Schema: &schema{Type: "string"}},
 }
 
 func integerRange(least, most int64) *schema {
 	return &schema{Type: "integer", Minimum: &least, Maximum: &most}
-}
-
-func versionOrChange() *schema {
-	return &schema{Type: "string", Pattern: `^(c[0-9]+|([0-9]+-)?[0-9]+)$`}
 }

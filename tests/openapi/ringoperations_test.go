@@ -2,6 +2,11 @@ package openapi
 
 import "github.com/stead-io/stead/api"
 
+// pastCodes returns the problems with a point of the history.
+func pastCodes() []api.Code {
+	return []api.Code{api.CodeVersionUnknown, api.CodeVersionGone, api.CodeChangeUnknown, api.CodeChangeGone}
+}
+
 // ringOperations are those on the ring and on slots.
 var ringOperations = []operation{
 	{
@@ -18,6 +23,7 @@ var ringOperations = []operation{
 			{path: "/v1/ring?after=1-1", status: 200, headers: []string{"Accept: " + api.TypeRingDelta}},
 			{path: "/v1/ring?after=VERSION&wait=1ms", status: 204},
 			{path: "/v1/ring?after=1-1000000&wait=1ms", status: 410},
+			{path: "/v1/ring?version=1-1", status: 400},
 			{status: 304, headers: []string{"If-None-Match: *"}},
 			{status: 406, headers: []string{"Accept: text/html"}},
 			{path: "/v1/ring?after=0-1", status: 410, headers: []string{"Accept: " + api.TypeRingDelta}},
@@ -36,10 +42,18 @@ var ringOperations = []operation{
 		requests: []apiRequest{{path: "/v1/ring/versions/2", status: 200}, {path: "/v1/ring/versions/9999", status: 404}},
 	},
 	{
-		endpoint: "GET /v1/ring/changes", id: "listChanges", tag: ringTag, query: []string{"before", "limit", "consistency"},
-		summary:   "List the changes in the history, newest first.",
-		responses: responses{200: jsonOf(api.ChangeList{})},
-		requests:  []apiRequest{{status: 200}, {path: "/v1/ring/changes?before=3&limit=1", status: 200}},
+		endpoint: "GET /v1/ring/changes", id: "listChanges", tag: ringTag,
+		query:     []string{"before", "limit", "change_kinds", "change_node", "actor", "changes_since", "changes_until", "no_data", "people", "consistency"},
+		summary:   "List the changes in the history, newest first. The response repeats the filter.",
+		responses: responses{200: jsonOf(api.ChangeList{})}, codes: []api.Code{api.CodeChangeGone, api.CodeVersionUnknown},
+		requests: []apiRequest{
+			{status: 200},
+			{path: "/v1/ring/changes?before=3&limit=1", status: 200},
+			{path: "/v1/ring/changes?kind=register,drain&node=n1&actor=ann&since=2020-01-01T00:00:00Z&until=2999-01-01T00:00:00Z&no_data=true&people=true", status: 200},
+			{path: "/v1/ring/changes?kind=typo", status: 400},
+			{path: "/v1/ring/changes?since=2999-01-01T00:00:00Z", status: 404},
+			{path: "/v1/ring/changes?until=2020-01-01T00:00:00Z", status: 410},
+		},
 	},
 	{
 		endpoint: "GET /v1/ring/changes/{id}", id: "showChange", tag: ringTag, query: []string{"consistency"},
@@ -57,14 +71,51 @@ var ringOperations = []operation{
 		endpoint: "GET /v1/ring/diff", id: "diffRing", tag: ringTag, query: []string{"from", "to", "change", "consistency"},
 		summary:   "Show the difference between two versions or changes.",
 		responses: responses{200: jsonOf(api.RingDiff{})},
-		codes:     []api.Code{api.CodeVersionUnknown, api.CodeVersionGone, api.CodeChangeUnknown, api.CodeChangeGone},
+		codes:     []api.Code{api.CodeVersionUnknown, api.CodeVersionGone, api.CodeChangeUnknown, api.CodeChangeGone, api.CodeConflict},
 		requests:  []apiRequest{{path: "/v1/ring/diff?from=1", status: 200}, {path: "/v1/ring/diff?from=c1&to=c2", status: 200}, {path: "/v1/ring/diff?change=c2", status: 200}, {status: 400}},
 	},
 	{
-		endpoint: "GET /v1/ring/locate", id: "locateKey", tag: ringTag, query: []string{"key", "key_hex", "consistency"},
-		summary:   "Show which node has a key.",
-		responses: responses{200: jsonOf(api.Location{})}, codes: []api.Code{api.CodeBadKey},
-		requests: []apiRequest{{path: "/v1/ring/locate?key=acme", status: 200}, {path: "/v1/ring/locate?key_hex=ff00", status: 200}, {status: 400}},
+		endpoint: "GET /v1/ring/locate", id: "locateKey", tag: ringTag, query: []string{"key", "key_hex", "at", "at_version", "consistency"},
+		summary:   "Show which node has a key, or which one had it at a point of the history.",
+		responses: responses{200: jsonOf(api.Location{})}, codes: append(pastCodes(), api.CodeBadKey),
+		requests: []apiRequest{
+			{path: "/v1/ring/locate?key=acme", status: 200},
+			{path: "/v1/ring/locate?key_hex=ff00", status: 200},
+			{path: "/v1/ring/locate?key=acme&at=c2", status: 200},
+			{path: "/v1/ring/locate?key=acme&version=1-1", status: 200},
+			{status: 400},
+			{path: "/v1/ring/locate?key=acme&at=2999-01-01T00:00:00Z", status: 404},
+			{path: "/v1/ring/locate?key=acme&at=2020-01-01T00:00:00Z", status: 410},
+		},
+	},
+	{
+		endpoint: "GET /v1/ring/primaries", id: "showPrimaries", tag: ringTag, query: []string{"at", "at_version", "consistency"},
+		summary:   "Show the nodes and the primary of each slot at a point of the history; by default at present.",
+		responses: responses{200: jsonOf(api.RingPrimaries{})}, codes: pastCodes(),
+		requests: []apiRequest{
+			{status: 200},
+			{path: "/v1/ring/primaries?at=c2", status: 200},
+			{path: "/v1/ring/primaries?at=Tuesday", status: 400},
+			{path: "/v1/ring/primaries?version=9999", status: 404},
+			{path: "/v1/ring/primaries?at=2020-01-01T00:00:00Z", status: 410},
+		},
+	},
+	{
+		endpoint: "GET /v1/ring/moves", id: "listKeyMoves", tag: ringTag, query: []string{"key", "key_hex", "before", "limit", "consistency"},
+		summary:   "List the moves of a key to other primaries, newest first, each with its cause and actor.",
+		responses: responses{200: jsonOf(api.KeyMoveList{})}, codes: []api.Code{api.CodeBadKey},
+		requests: []apiRequest{{path: "/v1/ring/moves?key=acme", status: 200}, {path: "/v1/ring/moves?key_hex=ff00&before=2&limit=1", status: 200}, {status: 400}},
+	},
+	{
+		endpoint: "GET /v1/ring/timeline", id: "showTimeline", tag: ringTag, query: []string{"first_time", "last_time", "consistency"},
+		summary:   "Show how many slots each node has served, at up to 240 evenly spaced times.",
+		responses: responses{200: jsonOf(api.RingTimeline{})}, codes: []api.Code{api.CodeVersionUnknown, api.CodeVersionGone},
+		requests: []apiRequest{
+			{status: 200},
+			{path: "/v1/ring/timeline?since=2020-01-01T00:00:00Z&until=2999-01-01T00:00:00Z", status: 200},
+			{path: "/v1/ring/timeline?since=2999-01-01T00:00:00Z", status: 404},
+			{path: "/v1/ring/timeline?until=2020-01-01T00:00:00Z", status: 410},
+		},
 	},
 	{
 		endpoint: "POST /v1/ring/explain", id: "explainRequest", tag: ringTag, query: []string{"consistency"},

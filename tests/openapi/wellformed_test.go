@@ -156,7 +156,7 @@ func TestEveryMessageIsDescribed(t *testing.T) {
 		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", "KeySettingsChange", "KeyRollback", "KeptFile", // the same
 		"Shell", "ShellInput", "WindowSize", // the same
 		"RestoreMoment", "ArchiveHistoryQuery", // a part of RestoreRequest, and the parameters of a query
-		"ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "RestoreCounts", "ArchiveLocation", "SlotUse", "Token", "VariableChange"} // parts of others
+		"HistoryReach", "ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "RestoreCounts", "ArchiveLocation", "SlotUse", "Token", "VariableChange"} // parts of others
 	for name, fields := range readSource(t, "../../api").fields {
 		if ast.IsExported(name) && len(fields) > 0 && doc.Components.Schemas[schemaName(name)] == nil && !slices.Contains(notMessages, name) {
 			t.Errorf("api.%s is in no operation: add it to operations, or to the list of types that are not messages", name)

@@ -39,6 +39,14 @@ func Parse(text string, now time.Time) (time.Time, error) {
 	return at.UTC(), nil
 }
 
+// ParseSince is Parse, but a duration such as 2h also stands for that long ago.
+func ParseSince(text string, now time.Time) (time.Time, error) {
+	if at, err := Parse(text+" ago", now); err == nil {
+		return at, nil
+	}
+	return Parse(text, now)
+}
+
 var (
 	dateAlone = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?: ?[A-Za-z][A-Za-z/_+-]*)?$`)
 	timeAlone = regexp.MustCompile(`^\d\d?:\d\d`)

@@ -1,0 +1,173 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
+)
+
+const blameLong = `List the moves of a key, newest first: when its slot got another primary, which one, and the change that caused the
+move, with its actor. A dash stands for no node. The key need not exist: all keys of a slot move together.`
+
+var moveColumns = []string{"TIME", "FROM", "TO", "CHANGE", "CAUSE", "ACTOR", "VERSION"}
+
+func blameCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "blame KEY",
+		Short: "List the moves of a key, and who or what caused each",
+		Long:  blameLong,
+		Example: `  stead ring blame acme
+  stead ring locate acme --at 2027-01-02T15:04:05Z   # only the moves before and after that time`,
+	}
+	parse := oneKeyCommand(command)
+	before := command.Flags().Uint64("before", 0, "list only moves before the version with this `number`; 0: begin with the newest")
+	limit := command.Flags().Int("limit", historyRows, "maximum number of rows")
+	o.list(command, moveColumns, func(s *clientCommand, args []string) error {
+		key, err := parse(args)
+		if err != nil {
+			return err
+		}
+		if *limit < 1 {
+			return usage("--limit is at least 1, not %d", *limit)
+		}
+		return blame(s, key, *before, *limit)
+	})
+	return command
+}
+
+func blame(s *clientCommand, key []byte, before uint64, limit int) error {
+	list, err := s.KeyMoves(s.command.Context(), key, before, limit)
+	if err != nil {
+		return err
+	}
+	defer sayReach(s, list)
+	return s.print(list, func(t *table) {
+		t.header = moveColumns
+		for _, move := range list.Moves {
+			t.add(formatExactTime(move.Time), move.From, move.To, changeName(move.Change), causeOfMove(move), move.Actor, move.Version)
+		}
+	})
+}
+
+// sayReach says which moves a list lacks.
+func sayReach(s *clientCommand, list api.KeyMoveList) {
+	for _, gap := range list.Gaps {
+		s.say("the history has a gap from %s to %s, before a restore", formatTime(gap.From), formatTime(gap.To))
+	}
+	if list.Next > 0 {
+		s.say("there are older moves: add --before %d", list.Next)
+		return
+	}
+	s.say("slot %d is now on %s; the history begins at %s", list.Slot, cmp.Or(list.Primary, "no node"), formatExactTime(list.Begins))
+}
+
+func changeName(id api.ChangeID) string {
+	if id == 0 {
+		return ""
+	}
+	return string(api.PointAfter(id))
+}
+
+func causeOfMove(move api.KeyMove) string {
+	switch {
+	case move.Change == 0:
+		return fmt.Sprintf("not recorded below level %d", api.HistoryLevel)
+	case move.Cause == "":
+		return "no longer kept"
+	case move.Lossy:
+		return move.Cause + " (lossy)"
+	default:
+		return move.Cause
+	}
+}
+
+// formatExactTime returns a time as exactly as the history has it, so that --at can take it.
+func formatExactTime(at time.Time) string { return at.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// addAtFlag adds --at. The returned function reads it; the point is empty if the flag is not set.
+func addAtFlag(command *cobra.Command) func() (api.RingPoint, error) {
+	text := command.Flags().String("at", "", "show the past at this `point`: a time such as 2h or 2027-01-15T10:00:00Z, a version, or a change such as c12")
+	return func() (api.RingPoint, error) {
+		if !command.Flags().Changed("at") || ringPoint.MatchString(*text) {
+			return api.RingPoint(*text), nil
+		}
+		at, err := historyTime(command, "at")
+		return api.PointAt(at), err
+	}
+}
+
+// historyTime returns the time in a flag, or zero if the flag is not set. It lets a time in the future pass, because the member says how
+// far the history reaches.
+func historyTime(command *cobra.Command, name string) (time.Time, error) {
+	const yearsAhead = 1000
+	flag, now := command.Flags().Lookup(name), time.Now()
+	if !flag.Changed {
+		return time.Time{}, nil
+	}
+	at, err := moment.ParseSince(flag.Value.String(), now)
+	if err == nil {
+		return at, nil
+	}
+	if future, futureErr := moment.Parse(flag.Value.String(), now.AddDate(yearsAhead, 0, 0)); futureErr == nil {
+		return future, nil
+	}
+	return at, usage("--%s: %v", name, err)
+}
+
+var pastRingColumns = ringColumns[1:] // the index of a node is not kept
+
+// showPastRing is stead ring show --at.
+func showPastRing(s *clientCommand, at api.RingPoint) error {
+	then, err := s.PrimariesAt(s.command.Context(), at)
+	if err != nil {
+		return err
+	}
+	if s.json {
+		return writeJSON(s.stdout(), then)
+	}
+	slots, unassigned, most := len(then.Primaries), len(then.Primaries), 1
+	for _, node := range then.Nodes {
+		unassigned -= node.Slots
+		most = max(most, node.Slots)
+	}
+	var facts table
+	facts.add("at", then.At)
+	facts.add("version", then.Version)
+	facts.add("slots", fmt.Sprintf("%d, %d unassigned", slots, unassigned))
+	nodes := table{header: pastRingColumns}
+	for _, node := range then.Nodes {
+		nodes.add(node.ID, node.Address, node.Status, node.Slots, drawShare(node.Slots, slots, most))
+	}
+	return writeRing(s, facts, nodes)
+}
+
+// addStay adds the moves before and after the point of a location.
+func addStay(t *table, past *api.LocationAt) {
+	if past.PrimaryOnly {
+		t.add("followers", "no longer known")
+	}
+	if past.Since == nil {
+		t.add("since", "before the history begins")
+	} else {
+		t.add("since", describeMove(*past.Since, "from "+string(cmp.Or(past.Since.From, "no node"))))
+	}
+	if past.Until != nil {
+		t.add("until", describeMove(*past.Until, "to "+string(cmp.Or(past.Until.To, "no node"))))
+	}
+}
+
+func describeMove(move api.KeyMove, direction string) string {
+	text := fmt.Sprintf("%s, %s: %s", formatExactTime(move.Time), direction, causeOfMove(move))
+	if move.Actor != "" {
+		text += ", by " + move.Actor
+	}
+	if move.Change != 0 {
+		text += " (" + changeName(move.Change) + ")"
+	}
+	return text
+}
