@@ -42,3 +42,19 @@ func TestPlansDoNotMoveSlotsInRecovery(t *testing.T) {
 		t.Error("no plan was due after the last report")
 	}
 }
+
+// TestPlansDoNotAddAnAwaitedNode: a node that a plan adds cannot report, and members could not load a snapshot whose slots wait for it.
+func TestPlansDoNotAddAnAwaitedNode(t *testing.T) {
+	w := newWorld(t)
+	w.register("n1", api.OnDownWait)
+	w.now = w.now.Add(time.Minute)
+	w.settle()
+	w.state = w.state.WithNewGeneration(w.state, fsm.GenerationStart{Kind: "restore", Time: w.now, Level: fsm.LevelSupported})
+	w.apply(fsm.Register{Registration: api.Registration{ID: "n1", Address: "127.0.0.1:2000", Reports: true}})
+	slot0OnN2 := []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0}
+	w.apply(fsm.Report{Node: "n1", Session: w.state.Node("n1").Session, Owners: []api.NodeID{"n2"}, Rows: slot0OnN2})
+	proposal, problem := Propose(w.state, api.PlanRequest{Add: []api.PlanAdd{{ID: "n2", Address: "127.0.0.1:2001"}}, Apply: true}, nil)
+	if blocked := proposal.Plan.Blocked; problem != nil || len(blocked) != 1 || len(proposal.Command.Edits.Add) > 0 {
+		t.Errorf("a plan adds a node whose report is awaited: blocked %+v, %v", blocked, problem)
+	}
+}

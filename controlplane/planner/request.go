@@ -103,6 +103,11 @@ func (r *planRequest) edits(ask api.PlanRequest) fsm.Edits {
 			r.addKnown(&edits, known, add)
 			continue
 		}
+		if waiting := r.state.RecoveringFrom(add.ID); waiting > 0 {
+			r.block("add", add.ID, api.NewProblem(api.CodeConflict, "%d slots recover and wait for the report of node %s", waiting, add.ID).
+				WithNext("start the node: it then registers"))
+			continue
+		}
 		if registration, problem := r.newRegistration(add, i, ask.Apply); problem != nil {
 			r.block("add", add.ID, problem)
 		} else {
