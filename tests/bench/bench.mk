@@ -29,6 +29,7 @@ bench-import: TEST := TestImport ## 2 GB of SQLite databases into a cluster and 
 bench-restarts: TEST := TestRestarts ## restarts of all nodes, a join and a drain: at a distance, over a narrow link, with twenty nodes: root on Linux
 bench-scale: TEST := TestScale ## ten times the keys, values, slots and nodes beside the usual ones
 bench-history: TEST := TestHistoryMemory ## the memory of members with 10,000 versions of the ring, some minutes
+bench-year: TEST := TestYear ## a simulated year of the ring's history beside the last release: memory, snapshot, start, log entries and questions, about five minutes
 bench-replication: TEST := TestReplication ## updates of one, two and three replicas beside an append that is synced
 bench-sqlite: TEST := TestSQLite ## a Python service with SQLite files, alone and behind today's and released sidecars; with Litestream if it is installed
 bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
