@@ -19,7 +19,7 @@ var notRun = map[string][]string{
 	"docs/operating/archive/rebuild.md": {"needs an archive whose cluster is lost"},
 	"docs/operating/backup.md":          {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost", "needs the files of an old service", "needs a cluster with databases"},
 	"docs/operating/balance.md":         {"needs a cluster of state managed", "needs more nodes"},
-	"docs/operating/changes.md":         {"exit codes of its own", "exit codes of its own"},
+	"docs/operating/changes.md":         {"needs a history", "exit codes of its own", "exit codes of its own"},
 	"docs/operating/damage.md":          {"needs a cluster of state managed", "needs a cluster with --per-key", "needs a file that was set aside", "needs replicas that differ"},
 	"docs/operating/domains.md":         {"TestDomains runs such commands"},
 	"docs/operating/direct.md":          {"TestDirectClients tries these clients"},

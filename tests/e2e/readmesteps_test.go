@@ -183,13 +183,15 @@ func runStep(t *testing.T, step block, replacer *strings.Replacer, member string
 
 // varying matches what differs between runs. Its group is the text before that, which stays.
 var varying = []*regexp.Regexp{
-	regexp.MustCompile(`()\d{4}-\d\d-\d\dT[\d:.]+Z`),              // a time
-	regexp.MustCompile(`( )\d[\d.m]*s\b`),                         // how long a change took
-	regexp.MustCompile(`(127\.0\.0\.1:)\d+`),                      // a port
-	regexp.MustCompile(`(primary +)n\d`),                          // the hash key is random
-	regexp.MustCompile(`(restore-|write |request )[0-9a-f]{24,}`), // the id of a request
-	regexp.MustCompile(`(stays is )[\d.]+`),                       // the id of a key's change
-	regexp.MustCompile(`( 1-)\d+`),                                // a version of the ring
+	regexp.MustCompile(`()\d{4}-\d\d-\d\dT[\d:.]+Z`),                                 // a time
+	regexp.MustCompile(`( )\d[\d.m]*s\b`),                                            // how long a change took
+	regexp.MustCompile(`(127\.0\.0\.1:)\d+`),                                         // a port
+	regexp.MustCompile(`(primary +)n\d`),                                             // the hash key is random
+	regexp.MustCompile(`(slot )\d+ is now on n\d`),                                   // the same
+	regexp.MustCompile(`(?:n\d|-) +n\d +c\d+ +(expire|register) n\d(?: +node n\d)?`), // the same, and nodes register in any order
+	regexp.MustCompile(`(restore-|write |request )[0-9a-f]{24,}`),                    // the id of a request
+	regexp.MustCompile(`(stays is )[\d.]+`),                                          // the id of a key's change
+	regexp.MustCompile(`( 1-)\d+`),                                                   // a version of the ring
 }
 
 // maskedLines returns the lines of an output without what varies, and without the widths of its columns.
