@@ -12,13 +12,22 @@ import (
 
 // FindChanges is Changes with a filter. It fails if the member has ignored the filter.
 func (c *Client) FindChanges(ctx context.Context, filter api.ChangeFilter, before api.ChangeID, limit int) (api.ChangeList, error) {
-	query := page(uint64(before), limit)
-	maps.Copy(query, filter.Query())
-	list, err := call[api.ChangeList](ctx, c, get("list the changes", "/v1/ring/changes", query))
+	list, err := c.filteredChanges(ctx, filter, before, limit)
 	if err == nil && !list.Filter.Equal(filter) {
 		return api.ChangeList{}, ignoredQuestion("filters of the history")
 	}
 	return list, err
+}
+
+// RingChanges returns the newest changes of the ring, so that sign-ups do not hide them. An older member also returns changes of data.
+func (c *Client) RingChanges(ctx context.Context, limit int) (api.ChangeList, error) {
+	return c.filteredChanges(ctx, api.ChangeFilter{NoData: true}, 0, limit)
+}
+
+func (c *Client) filteredChanges(ctx context.Context, filter api.ChangeFilter, before api.ChangeID, limit int) (api.ChangeList, error) {
+	query := page(uint64(before), limit)
+	maps.Copy(query, filter.Query())
+	return call[api.ChangeList](ctx, c, get("list the changes", "/v1/ring/changes", query))
 }
 
 // PrimariesAt returns the nodes and the primary of each slot at a point of the history, or at present if the point is empty.

@@ -28,12 +28,12 @@ func timeLeft(progress api.Progress, unknown string) string {
 	}
 }
 
-// changesSearched is how many of the newest changes are searched for running ones.
+// changesSearched is how many of the newest changes of the ring are searched for running ones.
 const changesSearched = 100
 
 // runningChanges returns the changes that are moving slots, the newest first.
 func (s *clientCommand) runningChanges(ctx context.Context) ([]api.Change, error) {
-	list, err := s.Changes(ctx, 0, changesSearched)
+	list, err := s.RingChanges(ctx, changesSearched)
 	return slices.DeleteFunc(list.Changes, func(change api.Change) bool { return change.Status != api.ChangeRunning }), err
 }
 

@@ -71,7 +71,7 @@ func memberWords(ctx context.Context, c *client.Client) (words []string) {
 
 // changeWords returns the newest changes.
 func changeWords(ctx context.Context, c *client.Client) (words []string) {
-	list, _ := c.Changes(ctx, 0, historyRows)
+	list, _ := c.RingChanges(ctx, historyRows)
 	for _, change := range list.Changes {
 		words = append(words, fmt.Sprintf("c%d\t%s by %s, %s", change.ID, change.Cause, change.Actor, formatTime(change.Time)))
 	}

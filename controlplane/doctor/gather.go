@@ -24,7 +24,7 @@ const (
 	gatherTimeout = 30 * time.Second
 	catchUpTime   = 4 * api.ProxyBeatInterval // for a proxy to get a ring and report it
 	concurrency   = 32                        // requests or connections at a time
-	changesRead   = 50                        // of the history
+	changesRead   = 100                       // of the ring
 )
 
 // Asker is a client of one control-plane member.
@@ -36,7 +36,7 @@ type Asker interface {
 	Traffic(ctx context.Context, window time.Duration) (api.Traffic, error)
 	Alarms(context.Context) (api.AlarmSummary, error)
 	Restrictions(context.Context) (api.Restrictions, error)
-	Changes(ctx context.Context, before api.ChangeID, limit int) (api.ChangeList, error)
+	RingChanges(ctx context.Context, limit int) (api.ChangeList, error)
 	Metrics(context.Context) ([]byte, error)
 	Close()
 }
@@ -255,7 +255,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			if nodes, err := asker.Nodes(ctx); facts.Nodes == nil && err == nil {
 				facts.Nodes = &nodes
 			}
-			if changes, err := asker.Changes(ctx, 0, changesRead); facts.Changes == nil && err == nil {
+			if changes, err := asker.RingChanges(ctx, changesRead); facts.Changes == nil && err == nil {
 				facts.Changes = changes.Changes
 			}
 			if keys, err := asker.Restrictions(ctx); facts.Restrictions == nil && err == nil {

@@ -69,7 +69,7 @@ func (p fakeAsker) Alarms(context.Context) (api.AlarmSummary, error) {
 	return api.AlarmSummary{AlarmCounts: api.AlarmCounts{Waiting: 7}}, nil
 }
 
-func (p fakeAsker) Changes(context.Context, api.ChangeID, int) (api.ChangeList, error) {
+func (p fakeAsker) RingChanges(context.Context, int) (api.ChangeList, error) {
 	return api.ChangeList{Changes: []api.Change{{ID: 1}}}, nil
 }
 

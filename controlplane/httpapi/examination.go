@@ -176,8 +176,8 @@ func (m localMember) ArchiveStatus(context.Context) (api.ArchiveStatus, error) {
 	return m.archive(m.auth.disabled()), nil
 }
 
-func (m localMember) Changes(_ context.Context, before api.ChangeID, limit int) (api.ChangeList, error) {
-	return m.changes(api.ChangeFilter{}, before, limit, m.auth.disabled())
+func (m localMember) RingChanges(_ context.Context, limit int) (api.ChangeList, error) {
+	return m.changes(api.ChangeFilter{NoData: true}, 0, limit, m.auth.disabled())
 }
 
 func (m localMember) Metrics(ctx context.Context) ([]byte, error) {
@@ -244,7 +244,7 @@ func (m remoteMember) Restrictions(context.Context) (api.Restrictions, error) {
 	return api.Restrictions{}, errNotAsked
 }
 
-func (m remoteMember) Changes(context.Context, api.ChangeID, int) (api.ChangeList, error) {
+func (m remoteMember) RingChanges(context.Context, int) (api.ChangeList, error) {
 	return api.ChangeList{}, errNotAsked
 }
 

@@ -226,3 +226,19 @@ func TestQuestionsBeyondTheHistory(t *testing.T) {
 	}
 	steadPrints(t, c, true, "register n1", "ring", "history", "--node", "n1", "--kind", "register,drain", "--since", "7d", "--until", "2999-01-01T00:00:00Z")
 }
+
+// TestSignUpsHideNothingFromTheDoctor: the doctor reads only the newest changes, so it must ask for those of the ring.
+func TestSignUpsHideNothingFromTheDoctor(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Members: 1, Nodes: 1})
+	c.Nodes[0].Kill()
+	stead(t, c, "nodes", "remove", "n1", "--force")
+	for range 150 {
+		if _, err := c.Client.RecordDataChange(t.Context(), api.DataChange{Cause: "keys create"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if output, _ := steadTry(t, c, "doctor"); !strings.Contains(output, "state was lost in the last 24 hours: change") {
+		t.Errorf("the doctor says:\n%s", output)
+	}
+}
