@@ -106,6 +106,9 @@ func sayOlderChanges(s *clientCommand, list api.ChangeList) {
 		s.say("there are older changes: add --before %d", list.Next)
 	case list.CompleteSince.After(list.Filter.Since):
 		s.say("changes from before %s may be missing: the history no longer has all of them", formatTime(list.CompleteSince))
+		if !list.Filter.NoData {
+			s.say("to ask only about the ring, add --no-data")
+		}
 	case list.Oldest > 1 && list.Filter.IsZero():
 		s.say("the history begins with change %d; older changes have been deleted", list.Oldest)
 	}

@@ -67,7 +67,7 @@ type changeFilter api.ChangeFilter
 // mayMatch reports whether the filter is about changes of a class.
 func (f *changeFilter) mayMatch(class changeClass) bool {
 	isInClass := func(kind string) bool {
-		return changeKinds[kind] == class || changeKinds[kind] == classPeople && class == classAutomatic
+		return classOf(kind, "") == class || classOf(kind, "system") == class
 	}
 	switch {
 	case f.NoData && class == classData, f.People && class == classAutomatic:

@@ -274,7 +274,8 @@ func (s *State) checkChanges() error {
 	next := l.lastID
 	for _, change := range slices.Backward(l.list) {
 		mayHaveGap := s.Level >= api.HistoryLevel && next != l.lastID
-		if change.ID > next || change.ID < next && !mayHaveGap {
+		followsGap := mayHaveGap && change.ID < next
+		if change.ID != next && !followsGap {
 			return fmt.Errorf("change %d is stored in the place of %d", change.ID, next)
 		}
 		next = change.ID - 1

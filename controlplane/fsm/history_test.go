@@ -67,6 +67,11 @@ func (h *history) applyFrom(origin Origin, command Command) Result {
 	if err := h.state.Check(); err != nil {
 		h.t.Fatalf("after %T %+v: %v", command, command, err)
 	}
+	if newest := h.newest(); newest != nil {
+		if _, isListed := changeKinds[newest.Kind]; !isListed {
+			h.t.Fatalf("changeKinds lacks the kind %q", newest.Kind)
+		}
+	}
 	return result
 }
 

@@ -122,7 +122,8 @@ func (c *moveCauses) withholding(m move) *Change {
 func (c *moveCauses) planning(m move) *Change {
 	wanted := c.state.Wanted(m.number)
 	hasLeftUnwanted := !slices.Contains(wanted, c.oldSlots[m.number][0])
-	if m.to == "" || !c.reachesWanted(m) && !hasLeftUnwanted {
+	isWanted := c.reachesWanted(m) || hasLeftUnwanted
+	if m.to == "" || !isWanted {
 		return nil
 	}
 	return c.running(m.slot)

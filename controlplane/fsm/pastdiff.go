@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/controlplane/internal/ledger"
 )
 
 // Diff compares two rings in what is known of both.
@@ -45,7 +46,8 @@ func (p *Past) DiffChange(text string) (api.RingDiff, *api.Problem) {
 		return api.RingDiff{}, problem
 	}
 	diff, problem := Diff(before, after)
-	if problem == nil && change.ID > p.state.parts.Ledger.CausesAfter && p.state.Level >= api.HistoryLevel {
+	hasCauses := p.state.Level >= api.HistoryLevel && change.ID > p.state.parts.Ledger.CausesAfter
+	if problem == nil && hasCauses {
 		p.withoutOthers(&diff, change, after.Table.Bits.Slots())
 	}
 	return diff, problem
@@ -79,7 +81,8 @@ func (p *Past) hasMadeFirst(change *Change) bool {
 	}
 	step, _ := l.Moves.AtNumber(number)
 	mark, _ := l.Marks.AtNumber(number)
-	return step.Version == change.First && step.Change == change.ID || mark.Version == change.First && mark.Change == change.ID
+	isMade := func(point ledger.Point) bool { return point.Version == change.First && point.Change == change.ID }
+	return isMade(step.Point) || isMade(mark.Point)
 }
 
 // withoutOthers takes the moves of other changes out of the difference between the rings before and after a change.

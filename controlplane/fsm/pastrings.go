@@ -79,20 +79,25 @@ func (p *Past) ringAt(version api.Version) (PastRing, *api.Problem) {
 		at, problem := s.At(version.Number)
 		return PastRing{Table: at.Table, HashKey: s.Settings.HashKey, HasEpochs: true, HasFollowers: true}, problem
 	}
-	found, hasFollowers := p.ledger().Marks.AtNumber(version.Number)
-	hasFollowers = hasFollowers && found.Version.Number == version.Number
-	isKept := hasFollowers
-	if !isKept {
+	return p.ringOfLedger(version)
+}
+
+func (p *Past) ringOfLedger(version api.Version) (PastRing, *api.Problem) {
+	found, isKept := p.ledger().Marks.AtNumber(version.Number)
+	hasFollowers := isKept && found.Version.Number == version.Number
+	if !hasFollowers {
 		found, isKept = p.ledger().Moves.AtNumber(version.Number)
 	}
+	isOfOtherGeneration := version.Generation != 0 && version.Generation != found.Version.Generation
+	isOfLostGeneration := isOfOtherGeneration && version.Generation < p.ledger().Moves.First().Version.Generation
 	switch {
-	case !isKept || version.Generation != 0 && version.Generation < p.ledger().Moves.First().Version.Generation && !hasFollowers:
+	case !isKept || isOfLostGeneration:
 		return PastRing{}, p.gone("version " + describeVersion(version))
-	case version.Generation != 0 && version.Generation != found.Version.Generation:
+	case isOfOtherGeneration:
 		return PastRing{}, api.NewProblem(api.CodeVersionUnknown, "there is no version %s; number %d is of generation %d",
 			version, version.Number, found.Version.Generation)
 	}
-	found.Table.Cluster = s.Cluster
+	found.Table.Cluster = p.state.Cluster
 	found.Table.Version = api.Version{Generation: found.Version.Generation, Number: version.Number}
 	return PastRing{Table: found.Table, HashKey: found.HashKey, HasFollowers: hasFollowers}, nil
 }
@@ -113,7 +118,7 @@ func (p *Past) gone(what string) *api.Problem {
 	if p.state.Level < api.HistoryLevel {
 		return problem.WithNext("from level %d on, the history keeps much more: stead cluster set level=%d", api.HistoryLevel, api.HistoryLevel)
 	}
-	return problem
+	return problem.WithNext("ask for that time, or a later one")
 }
 
 // Reach returns the times whose primaries are known.
@@ -140,7 +145,7 @@ func (p *Past) checkKnown(at, now time.Time) *api.Problem {
 	for _, gap := range reach.Gaps {
 		if gap.Has(at) {
 			return api.NewProblem(api.CodeVersionGone, "the history has a gap from %s to %s: the cluster was restored from an earlier state",
-				formatTime(gap.From), formatTime(gap.To))
+				formatTime(gap.From), formatTime(gap.To)).WithNext("ask for one of these two times")
 		}
 	}
 	return p.checkNotFuture(at, now)
@@ -149,7 +154,7 @@ func (p *Past) checkKnown(at, now time.Time) *api.Problem {
 func (p *Past) checkNotFuture(at, now time.Time) *api.Problem {
 	if present := p.present(now); at.After(present) {
 		return api.NewProblem(api.CodeVersionUnknown, "%s is in the future; the history reaches from %s to now, which is %s",
-			formatTime(at), formatTime(p.Reach().Begins), formatMillis(present.UnixMilli()))
+			formatTime(at), formatTime(p.Reach().Begins), formatMillis(present.UnixMilli())).WithNext("check the time's zone, and your clock")
 	}
 	return nil
 }
