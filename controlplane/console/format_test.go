@@ -13,7 +13,8 @@ func runScript(t *testing.T, script string, args ...string) string {
 	if err != nil {
 		t.Skip("Node.js is not installed")
 	}
-	command := exec.CommandContext(t.Context(), node, append([]string{"--input-type=module", "--eval", script}, args...)...)
+	const page = `data:text/javascript,globalThis.document = { baseURI: 'http://127.0.0.1/ui/' }` // lib/api.js reads it when it is imported
+	command := exec.CommandContext(t.Context(), node, append([]string{"--import", page, "--input-type=module", "--eval", script}, args...)...)
 	command.Env = append(command.Environ(), "TZ=Europe/Berlin", "NODE_NO_WARNINGS=1")
 	output, err := command.CombinedOutput()
 	if err != nil {

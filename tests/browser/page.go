@@ -16,6 +16,19 @@ func (p *Page) Go(url string) {
 	p.call("Page.navigate", map[string]any{"url": url}, nil)
 }
 
+// Back presses the browser's button Back.
+func (p *Page) Back() {
+	p.t.Helper()
+	p.evaluate("history.back()", nil)
+}
+
+// Address returns the address of the page.
+func (p *Page) Address() (url string) {
+	p.t.Helper()
+	p.evaluate("location.href", &url)
+	return url
+}
+
 // Size sets the size of the window in CSS pixels.
 func (p *Page) Size(width, height int) {
 	p.t.Helper()
@@ -37,6 +50,20 @@ func (p *Page) Text() (text string) {
 	p.t.Helper()
 	p.evaluate("document.body?.innerText ?? ''", &text)
 	return text
+}
+
+// Labels returns the labels that only screen readers get, in the order of the page.
+func (p *Page) Labels() (labels []string) {
+	p.t.Helper()
+	p.evaluate("[...document.querySelectorAll('[aria-label]')].map(element => element.ariaLabel)", &labels)
+	return labels
+}
+
+// Focused returns the label or the text of what has the focus.
+func (p *Page) Focused() (name string) {
+	p.t.Helper()
+	p.evaluate("(e => e.ariaLabel ?? e.labels?.[0]?.innerText ?? e.innerText)(document.activeElement).trim()", &name)
+	return name
 }
 
 // IsTooWide reports whether a part of the page is beyond the window's right edge.
@@ -130,7 +157,7 @@ func (p *Page) Link(text string) (url string) {
 // Press presses a key, named as in KeyboardEvent.key. text is what it types; "" for none.
 func (p *Page) Press(key, text string) {
 	p.t.Helper()
-	codes := map[string]int{"Enter": 13, "Tab": 9, "Escape": 27}
+	codes := map[string]int{"Enter": 13, "Tab": 9, "Escape": 27, "End": 35, "Home": 36}
 	for _, event := range []string{"keyDown", "keyUp"} {
 		params := map[string]any{"type": event, "key": key, "code": key, "windowsVirtualKeyCode": codes[key]}
 		if event == "keyDown" && text != "" {

@@ -59,6 +59,7 @@ export class App {
     this.live = new Live(() => this.#changed())
     this.page = this.#open()
     addEventListener('hashchange', () => this.#show())
+    addEventListener('resize', () => this.update())
     listenForKeys()
     this.#identify()
     this.#show()
@@ -106,6 +107,15 @@ export class App {
     return result
   }
 
+  /**
+   * Goes to another address of the same page. Unlike a link, this leaves the focus where it is.
+   * @param {string} address
+   */
+  revise(address) {
+    if (address !== location.hash) window.history.pushState(null, '', address)
+    this.#replacePage()
+  }
+
   #changed() {
     if (!this.caller) this.#identify()
     this.update()
@@ -130,13 +140,17 @@ export class App {
 
   #show() {
     dismiss()
+    this.#replacePage()
+    scrollTo(0, 0)
+    queueMicrotask(() => document.querySelector('h1')?.focus()) // so that a screen reader begins here
+  }
+
+  #replacePage() {
     this.page.close?.()
     this.page = this.#open()
     this.problem = null
     this.update()
     this.refresh()
-    scrollTo(0, 0)
-    queueMicrotask(() => document.querySelector('h1')?.focus()) // so that a screen reader begins here
   }
 
   async #identify() {

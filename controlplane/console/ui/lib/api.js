@@ -9,11 +9,13 @@ export class Problem extends Error {
    * @param {string} code
    * @param {string} detail
    * @param {string} [next]  what to do
+   * @param {string} [field]  the parameter that is wrong
    */
-  constructor(code, detail, next) {
+  constructor(code, detail, next, field) {
     super(detail)
     this.code = code
     this.next = next
+    this.field = field
   }
 }
 
@@ -168,5 +170,5 @@ async function decode(response) {
   const body = await response.json().catch(() => null)
   if (response.ok && body === null && response.status !== 204) throw new Problem('unreachable', 'The response has not arrived whole.')
   if (response.ok) return body
-  throw new Problem(body?.code ?? String(response.status), body?.detail ?? `The server responded with status ${response.status}.`, body?.next)
+  throw new Problem(body?.code ?? String(response.status), body?.detail ?? `The server responded with status ${response.status}.`, body?.next, body?.field)
 }

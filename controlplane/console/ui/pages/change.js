@@ -7,7 +7,7 @@ import { cancel, rollBack } from '../parts/actions.js'
 import { loss, moved, took } from '../parts/changes.js'
 import { propose } from '../parts/dialog.js'
 import { facts } from '../parts/facts.js'
-import { nodeLink, slotLink } from '../parts/links.js'
+import { nodeLink, pastRingLink, slotLink } from '../parts/links.js'
 import { explain } from '../parts/problem.js'
 import { changeState } from '../parts/state.js'
 import { table } from '../parts/table.js'
@@ -17,7 +17,8 @@ import { table } from '../parts/table.js'
  * @typedef {{ id: string, before?: { slots: number, status: string }, after?: { slots: number, status: string } }} NodeDiff
  * @typedef {{ slot: number, before: { replicas: string[] }, after: { replicas: string[] } }} SlotDiff
  * @typedef {import('../lib/types.js').Version} Version
- * @typedef {{ from: Version, to: Version, slots: SlotDiff[], nodes: NodeDiff[], moved: number, share: number }} Diff
+ * @typedef {{ from: Version, to: Version, slots: SlotDiff[], nodes: NodeDiff[], moved: number, share: number, primaries_only?: boolean,
+ *   moved_by_others?: number }} Diff
  */
 
 const slotsShown = 200
@@ -38,6 +39,7 @@ export function change(app, name) {
       if (!to) found = await get(`ring/changes/${encodeURIComponent(from)}`)
       const state = JSON.stringify([found?.status, found?.progress.done, found?.last])
       if (state === seen) return
+      gone = null
       diff = await get('ring/diff', to ? { from: `c${from}`, to: `c${to}` } : { change: `c${from}` }).catch(error => { gone = error; return null })
       seen = state
     },
@@ -66,18 +68,21 @@ export function change(app, name) {
         ['Moved', moved(change)],
         ['State left behind', change.leaves_state && counted(change.leaves_state, 'slot')],
         ['Remark', change.detail && readable(change.detail)],
+        ['Ring', change.last.number && pastRingLink(`c${id}`, open ? 'The ring with this change so far' : 'The ring after this change')],
       ]),
     ]
   }
 }
 
 /** @param {Diff} diff */
-function difference({ from, to, slots, nodes, moved: all, share }) {
+function difference({ from, to, slots, nodes, moved: all, share, primaries_only: isPrimariesOnly, moved_by_others: byOthers }) {
   const changed = nodes.toSorted((a, b) => Math.abs(gain(b)) - Math.abs(gain(a)))
   return h('section', null,
-    h('h2', null, 'What differs', h('small', null, `ring ${version(from)} to ${version(to)}`)),
+    h('h2', null, 'What differs', h('small', null, 'ring ', versionLink(from), ' to ', versionLink(to))),
     h('p', null, all ? `${counted(all, 'slot')} (${percent(share, 1)}) moved to another node` : 'No slot moved to another node',
       slots.length > all && `; of ${all ? 'another ' : ''}${counted(slots.length - all, 'slot')}, only copies moved`, '.'),
+    isPrimariesOnly && h('p', { class: 'note' }, 'Only primaries are compared: the history no longer knows the copies of that time.'),
+    byOthers && h('p', { class: 'note' }, `Other changes moved ${counted(byOthers, 'slot')} meanwhile. The numbers of the nodes include these moves; the list of slots does not.`),
     nodes.length > 0 && table({
       label: 'Nodes that differ', rows: changed, key: ({ id }) => id, columns: [
         { name: 'Node', cell: ({ id }) => nodeLink(id) },
@@ -87,7 +92,7 @@ function difference({ from, to, slots, nodes, moved: all, share }) {
         { name: 'Change', number: true, cell: node => `${gain(node) < 0 ? '−' : '+'}${count(Math.abs(gain(node)))}` },
       ],
     }),
-    slots.length > 0 && h('details', null, h('summary', null, `${counted(slots.length, 'slot')} with other nodes or copies`),
+    slots.length > 0 && h('details', null, h('summary', null, `${counted(slots.length, 'slot')} with ${isPrimariesOnly ? 'another primary' : 'other nodes or copies'}`),
       table({
         label: 'Slots that differ', rows: slots.slice(0, slotsShown), key: ({ slot }) => slot, columns: [
           { name: 'Slot', cell: ({ slot }) => slotLink(slot) },
@@ -98,6 +103,9 @@ function difference({ from, to, slots, nodes, moved: all, share }) {
       slots.length > slotsShown && h('p', null, `${counted(slots.length - slotsShown, 'other slot')}. This command lists all: `,
         h('code', null, 'stead ring diff --each-slot'))))
 }
+
+/** @param {Version} ring */
+const versionLink = ring => pastRingLink(version(ring), version(ring))
 
 /** @param {NodeDiff} node */
 function course({ before, after }) {

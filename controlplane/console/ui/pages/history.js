@@ -1,61 +1,53 @@
-// History: what changed the cluster, newest first. Two changes can be compared.
+// History: which node served how many slots, and what changed the cluster, newest first. Two changes can be compared.
 
-import { get } from '../lib/api.js'
-import { day, isoDate } from '../lib/format.js'
+import { clock, day } from '../lib/format.js'
+import { Paging } from '../lib/paging.js'
+import { readChanges } from '../lib/past.js'
 import { h } from '../lib/view.js'
+import { filterForm, questionOf } from '../parts/changefilter.js'
 import { loss, moved, remark, took, when } from '../parts/changes.js'
-import { choice, field } from '../parts/fields.js'
 import { changeLink } from '../parts/links.js'
 import { changeState } from '../parts/state.js'
 import { table } from '../parts/table.js'
+import { timeline } from '../parts/timeline.js'
 import { change } from './change.js'
 
 /** @typedef {import('../lib/types.js').Change} Change */
 
 const pageSize = 100
-const pageSizeMax = 1000 // the control plane keeps about as many changes
-const actors = [['', 'anyone'], ['people', 'people']]
-const automatic = /^(system|node .*)$/
+
+/** @type {number[]} changes to compare; they outlast the page, because each filter opens it anew */
+let chosen = []
 
 /** @type {import('../app.js').Open} */
 export function history(app, name, query) {
   if (name) return change(app, name, query)
-  /** @type {Change[] | null} */
-  let newest = null
-  /** @type {Change[]} pages that were read further down */
-  let older = []
-  let next = 0
-  let match = ''
-  let date = ''
-  let people = ''
-  /** @type {number[]} changes to compare */
-  let chosen = []
+  const question = questionOf(app, query)
+  const changes = new Paging(async before => readChanges(question.filter(), pageSize, before), list => list.changes, ({ id }) => id)
+  const chart = timeline(app, question)
   return {
     title: 'History',
+    polls: true,
     async refresh() {
-      const list = await get('ring/changes', { limit: pageSize })
-      newest = list.changes
-      if (!older.length) next = list.next ?? 0
+      chart.refresh()
+      await changes.refresh()
     },
+    close: chart.close,
     view: () => [
       h('h1', { tabindex: -1 }, 'History'),
-      newest && [
-        h('div', { key: 'history filter', class: 'filter' },
-          field('Only changes with', match, text => select({ match: text }), { placeholder: 'node, name or cause' }),
-          choice('by', people, actors, by => select({ people: by })),
-          field('on', date, text => select({ date: text }), { type: 'date', max: isoDate(app.live.now()) }),
-          comparison()),
-        list(),
-      ],
+      filterForm(app, question),
+      app.problem?.code === 'older_leader' && h('p', null, h('a', { href: '#/history?data=true' }, 'Show all changes without a filter')),
+      chart.view(),
+      changes.newest && h('section', { key: 'changes' }, h('h2', null, 'Changes'), list(), missing(changes.newest)),
     ],
   }
 
   function list() {
-    const all = [...newest ?? [], ...older.filter(({ id }) => id < (newest?.at(-1)?.id ?? Infinity))]
-    const shown = all.filter(change => selects(change))
+    if (!changes.rows.length) return h('p', { role: 'status' }, 'No change is like this.', !question.data && ' Changes of data are left out.')
     return [
-      shown.length > 0 ? table({
-        label: 'Changes', rows: shown, key: ({ id }) => id, group: ({ time }) => day(new Date(time), app.live.now()), columns: [
+      h('p', { class: 'buttons minor' }, comparison()),
+      table({
+        label: 'Changes', rows: changes.rows, key: ({ id }) => id, group: ({ time }) => day(new Date(time), app.live.now()), columns: [
           { name: 'When', cell: when },
           { name: 'What', cell: what },
           { name: 'Who', minor: true, cell: ({ actor }) => actor },
@@ -64,30 +56,22 @@ export function history(app, name, query) {
           { name: 'Took', number: true, minor: true, cell: took },
           { name: 'Compare', minor: true, cell: compared },
         ],
-      }) : h('p', null, next ? 'Reading older changes …' : all.length ? 'No change is like this.' : 'Nothing has changed yet.'),
-      next > 0 ? h('p', null, h('button', { onclick: () => more(pageSize) }, 'Older changes'))
-        : (all.at(-1)?.id ?? 1) > 1 && h('p', { class: 'quiet' }, 'Older changes are no longer kept.'),
+      }),
+      changes.next > 0 && h('p', { key: 'older' }, h('button', { onclick: () => app.attempt(() => changes.more()) }, 'Older changes')),
     ]
   }
 
-  /** @param {Change} change */
-  function selects(change) {
-    const text = `${change.cause} ${change.actor} ${change.detail ?? ''}`.toLowerCase()
-    return text.includes(match.trim().toLowerCase()) && (!people || !automatic.test(change.actor)) && (!date || isoDate(new Date(change.time)) === date)
-  }
-
-  /** @param {{ match?: string, date?: string, people?: string }} wanted */
-  function select(wanted) {
-    ({ match, date, people } = { match, date, people, ...wanted })
-    app.update()
-    if (next) more(pageSizeMax) // the change may be an old one
+  /** Says which changes of the period may have been dropped. @param {import('../lib/historytypes.js').ChangeList} list */
+  function missing({ complete_since: complete }) {
+    if (!complete || Date.parse(question.filter().since ?? '') > Date.parse(complete)) return
+    return h('p', { class: 'note' }, `Changes that began until ${clock(new Date(complete), app.live.now())} may be missing: the history has dropped some.`)
   }
 
   /** What to do to compare two changes. */
   function comparison() {
     const [from, to] = chosen.toSorted((a, b) => a - b)
     if (to) return h('a', { class: 'button', href: `#/history/${from}..${to}` }, `Compare change ${from} with ${to}`)
-    return h('span', { class: 'quiet minor' }, from ? 'Choose another change to compare.' : 'Choose two changes to compare the ring after them.')
+    return h('span', { class: 'quiet' }, from ? 'Choose another change to compare.' : 'Choose two changes to compare the ring after them.')
   }
 
   /** @param {Change} change */
@@ -97,16 +81,6 @@ export function history(app, name, query) {
       app.update()
     }
     return h('input', { type: 'checkbox', checked: chosen.includes(id), 'aria-label': `Compare change ${id}`, onchange: choose })
-  }
-
-  /** @param {number} limit */
-  async function more(limit) {
-    const before = next
-    const list = await app.attempt(() => get('ring/changes', { limit, before }))
-    if (!list || before !== next) return
-    older = [...older, ...list.changes]
-    next = list.next ?? 0
-    app.update()
   }
 }
 

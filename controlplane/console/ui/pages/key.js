@@ -4,9 +4,12 @@ import { get, send } from '../lib/api.js'
 import { keyOf, keyQuery } from '../lib/keys.js'
 import { h } from '../lib/view.js'
 import { facts } from '../parts/facts.js'
+import { keyForm } from '../parts/keyform.js'
+import { keyMoves } from '../parts/keymoves.js'
 import { listed, nodeLink, slotLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
 import { keyName } from '../parts/usertext.js'
+import { pastKey } from './pastkey.js'
 
 /** @typedef {{ id: string, address: string, public_address?: string, status: string }} Replica */
 /** @typedef {{ key?: string, key_hex: string, hash: string, slot: number, epoch: number, replicas: Replica[] }} Location */
@@ -15,29 +18,33 @@ import { keyName } from '../parts/usertext.js'
 const processName = /^[A-Za-z0-9][\w.-]{0,63}$/
 
 /** @type {import('../app.js').Open} */
-export function key(app, _, query) {
+export function key(app, name, query) {
+  if (query.get('at') && keyOf(query)) return pastKey(app, name, query)
   const asked = query.get('key') ?? ''
   const hex = query.get('key_hex') ?? ''
   const [target, method, headers, body] = ['target', 'method', 'headers', 'body'].map(name => query.get(name) ?? '')
   /** @type {Location | Explanation | null} */
   let found = null
+  /** @type {ReturnType<typeof keyMoves> | undefined} */
+  let moves
   let isNode = false
   return {
     title: asked ? `Where is ${asked}?` : 'Where is a key?',
     async refresh() {
       if (target) found = await send('ring/explain', { target, method, headers: lines(headers), body })
       else if (asked || hex) found = await get('ring/locate', { key: asked, key_hex: hex })
+      if (found?.key_hex) moves ??= keyMoves(app, keyAt(found))
+      moves?.refresh()
       isNode = isNode || processName.test(asked) && await get(`nodes/${asked}`).then(() => true, () => false)
     },
     view: () => [
       h('h1', { tabindex: -1 }, 'Where is a key?'),
-      h('form', { key: 'key filter', class: 'filter', onsubmit: look },
-        h('label', null, 'Key ', field('key', asked)),
-        h('button', null, 'Find')),
+      keyForm(app, query),
       !asked && !hex && !target && about(),
       h('details', { open: Boolean(target) }, h('summary', null, 'Or find the node of a request'), requestForm(query)),
       isNode && h('p', { class: 'note' }, 'There is also a node with this name: ', nodeLink(asked), '.'),
       found && answer(found),
+      moves?.view(),
     ],
   }
 
@@ -50,7 +57,7 @@ export function key(app, _, query) {
   /** @param {Location | Explanation} location */
   function answer(location) {
     if (!location.key_hex) return h('p', { class: 'lead', role: 'status' }, 'The request has no key: ', /** @type {Explanation} */ (location).why, '.')
-    const encoded = keyOf(new URLSearchParams({ key_hex: location.key_hex }))
+    const encoded = keyAt(location)
     const [primary, ...copies] = location.replicas
     const wanted = app.live.overview?.cluster.copies ?? 0
     return h('section', null,
@@ -74,6 +81,9 @@ export function key(app, _, query) {
       slotLink(slot), '. ', primary && `${primary.id} has served this slot since epoch ${epoch}.`]
   }
 }
+
+/** The key of a location, as the API has keys elsewhere. @param {Location} location */
+const keyAt = ({ key_hex }) => keyOf(new URLSearchParams({ key_hex }))
 
 /** @param {string} text */
 const lines = text => text.split('\n').map(line => line.trim()).filter(Boolean)

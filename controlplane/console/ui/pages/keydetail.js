@@ -1,4 +1,4 @@
-// One key: its state, site, size, traffic, limits, replicas, files, alarms, program, usage, log and history, and what an operator can do with it.
+// One key: its state, site, size, traffic, limits, replicas, files, alarms, program, usage, log, moves and history, and what an operator can do with it.
 
 import { get } from '../lib/api.js'
 import { keyPieces } from '../lib/escapes.js'
@@ -15,6 +15,7 @@ import { keyHistory } from '../parts/keyhistory.js'
 import { addHost, hostSection } from '../parts/keyhosts.js'
 import { limit, limitList, limitsOf, suspend } from '../parts/keylimits.js'
 import { keyLog } from '../parts/keylog.js'
+import { keyMoves } from '../parts/keymoves.js'
 import { restart, setVariable, variableSection } from '../parts/keyprogram.js'
 import { alarmSection, fileSection, keyFigures, processSection, replicaSection, section } from '../parts/keysections.js'
 import { keyUsage } from '../parts/keyusage.js'
@@ -42,6 +43,7 @@ export function keyDetail(app, _, query) {
   let restriction
   const pending = erasures(app, key)
   const history = keyHistory(app, key)
+  const moves = keyMoves(app, key)
   const usage = keyUsage(app, key)
   const log = keyLog(app, key)
   return {
@@ -50,6 +52,7 @@ export function keyDetail(app, _, query) {
     async refresh() {
       if (!app.operator) return
       pending.refresh()
+      moves.refresh()
       conditions.renew(signal => conditionsOf([key], signal))
       readFromNode()
       const [list, { keys }] = await Promise.all([limitsOf(key), get('keys/suspended')])
@@ -90,6 +93,7 @@ export function keyDetail(app, _, query) {
       log.view(),
       h('div', { key: 'columns', class: 'columns' }, limits && section('Limits', limitList(limits)), found && replicaSection(found)),
       found && [hostSection(app, found), variableSection(app, found), fileSection(found), alarmSection(found, now), processSection(found, now)],
+      moves.view(),
       history.view(),
     ]
   }

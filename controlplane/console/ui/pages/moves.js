@@ -16,7 +16,9 @@ import { changeState, nodeState } from '../parts/state.js'
 /** @typedef {import('../lib/types.js').Change} Change */
 /** @typedef {import('../lib/types.js').Node} Node */
 
-const changesRead = 200
+const changesRead = 1000
+/** A period that began this long ago has all unfinished changes, also if the clocks of members differ. In ms. */
+const recently = 60_000
 const nodesRead = 200
 
 /** @type {import('../app.js').Open} */
@@ -33,7 +35,7 @@ export function moves(app) {
     polls: true,
     async refresh() {
       load.renew(() => get('load'))
-      const [changes, list] = await Promise.all([get('ring/changes', { limit: changesRead }), get('nodes', { limit: nodesRead })])
+      const [changes, list] = await Promise.all([recentChanges(), get('nodes', { limit: nodesRead })])
       running = changes.changes.filter((/** @type {Change} */ { status }) => ['pending', 'running', 'held'].includes(status))
       nodes = list.nodes
     },
@@ -46,6 +48,12 @@ export function moves(app) {
         app.operator && h('p', { class: 'buttons' }, h('button', { onclick: () => propose(app, balance()) }, 'Even out the load …'))),
       app.operator && start(),
     ],
+  }
+
+  /** An older leader ignores the filter. It then lists all changes that it has, and so the unfinished ones too. */
+  function recentChanges() {
+    const time = app.live.overview?.time
+    return get('ring/changes', { no_data: 'true', since: time && new Date(Date.parse(time) - recently).toISOString(), limit: changesRead })
   }
 
   /** @param {string} time */

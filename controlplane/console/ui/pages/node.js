@@ -3,7 +3,7 @@
 import { get, trafficOf } from '../lib/api.js'
 import { clock, count, counted, duration, size } from '../lib/format.js'
 import { h } from '../lib/view.js'
-import { changeList } from '../parts/changes.js'
+import { changeList, lastChanges } from '../parts/changes.js'
 import { facts } from '../parts/facts.js'
 import { fileList } from '../parts/files.js'
 import { findingList } from '../parts/findings.js'
@@ -16,7 +16,6 @@ import { byID, figures } from '../parts/traffic.js'
 
 /** @typedef {import('../lib/types.js').Node} Node */
 
-const changesRead = 200
 const changesShown = 10
 
 /** @type {import('../app.js').Open} */
@@ -25,20 +24,20 @@ export function node(app, id) {
   let found = null
   /** @type {import('../lib/types.js').TrafficOf | undefined} */
   let traffic
-  /** @type {import('../lib/types.js').Change[]} */
+  /** @type {import('../lib/types.js').Change[] | null} */
   let changes = []
   return {
     title: `Node ${id}`,
     polls: true,
     async refresh() {
-      const [read, history, [now]] = await Promise.all([get(`nodes/${encodeURIComponent(id)}`), get('ring/changes', { limit: changesRead }), trafficOf([id])])
+      changes = await lastChanges(changesShown, id) // first, because a node that was removed still has them
+      const [read, [now]] = await Promise.all([get(`nodes/${encodeURIComponent(id)}`), trafficOf([id])])
       traffic = now
       found = read
-      changes = history.changes.filter((/** @type {any} */ change) => change.node === id).slice(0, changesShown)
     },
     view() {
       const heading = h('h1', { tabindex: -1 }, `Node ${id}`)
-      if (!found) return heading
+      if (!found) return [heading, app.problem && changes?.length && history()]
       const course = app.live.traffic.flatMap(at => byID(at.nodes).get(id) ?? [])
       const state = nodeState(found, traffic)
       const findings = findingsAbout(app.live.overview, 'node', id)
@@ -53,10 +52,15 @@ export function node(app, id) {
         fileList(found.files, app.live.now()),
         traffic && found.status !== 'down' && h('section', null, h('h2', null, 'Traffic'), figures(traffic, course)),
         h('section', null, h('h2', null, 'Facts'), facts(describe(found))),
-        h('section', null, h('h2', null, 'Last changes'),
-          changes.length ? changeList(changes, app.live.now()) : h('p', null, 'The last changes were not about this node.')),
+        history(),
       ]
     },
+  }
+
+  function history() {
+    return h('section', null, h('h2', null, 'Last changes'),
+      changes?.length === 0 ? h('p', null, 'The history has no change of this node.') : changeList(changes, app.live.now()),
+      h('p', null, h('a', { href: `#/history?node=${encodeURIComponent(id)}` }, 'All changes of this node')))
   }
 
   /** @param {Node} node */

@@ -4,7 +4,7 @@ import { get } from '../lib/api.js'
 import { count, counted, duration, percent } from '../lib/format.js'
 import { h } from '../lib/view.js'
 import { archivePanel } from '../parts/archive.js'
-import { changeList } from '../parts/changes.js'
+import { changeList, lastChanges } from '../parts/changes.js'
 import { findingList } from '../parts/findings.js'
 import { memberLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
@@ -22,7 +22,7 @@ const id = (/** @type {{ id: string }} */ process) => process.id
 
 /** @type {import('../app.js').Open} */
 export function overview(app) {
-  /** @type {import('../lib/types.js').Change[]} */
+  /** @type {import('../lib/types.js').Change[] | null} */
   let changes = []
   /** @type {string[]} some that are up */
   let nodes = []
@@ -36,10 +36,10 @@ export function overview(app) {
     get title() { return title },
     async refresh() {
       archive.refresh()
-      const [history, someNodes, allProxies, restricted] = await Promise.all([
-        get('ring/changes', { limit: changesShown }), get('nodes', { limit: notableMax, status: 'up' }), get('proxies'), restrictions()])
+      const [last, someNodes, allProxies, restricted] = await Promise.all([
+        lastChanges(changesShown), get('nodes', { limit: notableMax, status: 'up' }), get('proxies'), restrictions()])
       keys = restricted
-      changes = history.changes
+      changes = last
       nodes = someNodes.nodes.map(id)
       proxies = allProxies.proxies.filter((/** @type {import('../lib/types.js').Proxy} */ { status }) => status === 'up').map(id)
     },

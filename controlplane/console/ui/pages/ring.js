@@ -11,6 +11,7 @@ import { listed, nodeLink, slotLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
 import { slotMap, slotSign } from '../parts/slotmap.js'
 import { byID } from '../parts/traffic.js'
+import { momentForm, pastRing } from './pastring.js'
 
 /** @typedef {import('../lib/slots.js').Condition} Condition */
 /** @typedef {{ slot: number, condition: Condition, hot: boolean }} Square */
@@ -25,7 +26,8 @@ const rank = (/** @type {Condition} */ condition) => Object.keys(conditions).ind
 const names = new Intl.Collator('en', { numeric: true })
 
 /** @type {import('../app.js').Open} */
-export function ring(app, _, query) {
+export function ring(app, name, query) {
+  if (query.get('at')) return pastRing(app, name, query)
   const slots = new Slots()
   let match = query.get('node') ?? ''
   let chosen = query.has('slot') ? Number(query.get('slot')) : -1
@@ -50,7 +52,8 @@ export function ring(app, _, query) {
         legend(groups),
         h('div', { key: 'ring filter', class: 'filter' },
           field('Only nodes with', match, text => { match = text; app.update() }, { placeholder: 'name' }),
-          field('Slot', chosen < 0 ? '' : chosen, text => choose(text ? Number(text) : -1), { type: 'number', min: 0, max: slots.all.length - 1 })),
+          field('Slot', chosen < 0 ? '' : chosen, text => choose(text ? Number(text) : -1), { type: 'number', min: 0, max: slots.all.length - 1 }),
+          momentForm(app, '')),
         h('div', { role: 'status' }, slots.all[chosen] && detail(slots.all[chosen])),
         shown.slice(0, groupsShown).map(section),
         shown.length > groupsShown && h('p', null, `${counted(shown.length - groupsShown, 'other node')} not shown. Those with slots that are not settled come first.`),

@@ -1,6 +1,7 @@
 // Changes as a list: what, who, when, and what it moved.
 
-import { count, counted, day, duration, readable, timeOfDay } from '../lib/format.js'
+import { clock, count, counted, day, duration, readable, timeOfDay } from '../lib/format.js'
+import { isOlderLeader, readChanges } from '../lib/past.js'
 import { h } from '../lib/view.js'
 import { changeLink } from './links.js'
 import { changeState } from './state.js'
@@ -19,17 +20,37 @@ export const took = ({ time, finished }) => finished ? duration((Date.parse(fini
 /** @param {Change} change */
 export const remark = ({ detail = '' }) => readable(detail.replace(', zone ""', ''))
 
-/** What a lossy change has cost. A forced change of settings deletes nothing. @param {Change} change */
+/** What a lossy change has cost. A forced change of settings deletes nothing. @param {{ kind?: string }} change */
 export const loss = ({ kind }) => kind === 'settings' ? 'requests may not find earlier state' : 'state was lost'
 
 /** When a change was made, without the day. @param {Change} change */
 export const when = ({ time }) => h('time', { datetime: time, title: time }, timeOfDay(new Date(time)))
 
 /**
- * @param {Change[]} changes
+ * Names the times of which the history knows nothing.
+ * @param {import('../lib/historytypes.js').Reach['gaps']} gaps
+ * @param {Date} now
+ */
+export const gapNotes = (gaps, now) => gaps?.map(({ from, to }) => h('p', { class: 'note warn' },
+  `The history has a gap from ${clock(new Date(from), now)} to ${clock(new Date(to), now)}: the cluster was restored from an earlier state.`))
+
+/**
+ * Reads the newest changes of the ring, for changeList.
+ * @param {number} limit
+ * @param {string} [node]
+ * @returns {Promise<Change[] | null>} null if the leader cannot select them
+ */
+export const lastChanges = (limit, node) => readChanges({ node, no_data: true }, limit).then(({ changes }) => changes, error => {
+  if (isOlderLeader(error)) return null
+  throw error
+})
+
+/**
+ * @param {Change[] | null} changes
  * @param {Date} now
  */
 export function changeList(changes, now) {
+  if (!changes) return h('p', { class: 'quiet' }, 'The leader runs an older release, which cannot filter changes.')
   const days = Map.groupBy(changes, ({ time }) => day(new Date(time), now))
   return [...days].map(([name, ofDay]) => h('section', { key: name, class: 'day' }, h('h3', null, name),
     h('ol', { class: 'changes' }, ofDay.map(change => h('li', { key: change.id },

@@ -16,6 +16,16 @@ export function field(label, value, changed, props) {
 }
 
 /**
+ * A field that its form reads when it is submitted.
+ * @param {string} label
+ * @param {string} name
+ * @param {string} value
+ * @param {Record<string, any>} [props]
+ */
+export const formField = (label, name, value, props) =>
+  h('label', null, `${label} `, h('input', { name, value, autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', ...props }))
+
+/**
  * @param {string} label
  * @param {string} value
  * @param {string[][]} options  values with their text

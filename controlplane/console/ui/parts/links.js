@@ -29,6 +29,16 @@ export const slotLink = slot => h('a', { href: `#/ring?slot=${slot}` }, String(s
 export const changeLink = (id, text = `change ${id}`) => h('a', { href: `#/history/${id}` }, text)
 
 /**
+ * @param {string} at  a time, a version or a change
+ * @param {string} text
+ * @param {number} [slot]
+ */
+export const pastRingLink = (at, text, slot) => h('a', { href: pastRingAddress(at) + (slot === undefined ? '' : `&slot=${slot}`) }, text)
+
+/** @param {string} at */
+export const pastRingAddress = at => `#/ring?at=${encodeURIComponent(at)}`
+
+/**
  * Puts commas between links or words.
  * @param {import('../lib/view.js').Content[]} items
  */

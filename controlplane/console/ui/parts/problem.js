@@ -24,6 +24,13 @@ export function explain({ code, message, next }, overview) {
 export const problemNote = (app, problem) => problem && h('p', { class: 'note bad', role: 'alert' }, explain(problem, app.live.overview))
 
 /**
+ * Like problemNote, unless the top of the page says the same.
+ * @param {import('../app.js').App} app
+ * @param {import('../lib/api.js').Problem | null} problem
+ */
+export const partProblem = (app, problem) => ![app.problem, app.live.problem].some(said => said?.message === problem?.message) && problemNote(app, problem)
+
+/**
  * What readers get instead of keys.
  * @param {import('../app.js').App} app
  * @param {string} what

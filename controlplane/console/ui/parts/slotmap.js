@@ -6,9 +6,10 @@ import { h } from '../lib/view.js'
 
 const columns = 64
 
-/** Paths within a square of 8 by 8, beginning at its top left corner. @type {Record<Condition | 'hot' | 'chosen', string>} */
+/** Paths within a square of 8 by 8, beginning at its top left corner. @type {Record<Condition | 'past' | 'hot' | 'chosen', string>} */
 const shapes = {
   settled: 'm1 1h6v6h-6z',
+  past: 'm1 4a3 3 0 1 0 6 0a3 3 0 1 0 -6 0z',
   moving: 'm1 0l7 4l-7 4z',
   degraded: 'm0 0h8v8h-8zm2 2v4h4v-4z',
   stranded: 'm0 0h8v8h-8z',
@@ -20,7 +21,7 @@ const shapes = {
 
 /**
  * @param {object} options
- * @param {{ slot: number, condition: Condition, hot?: boolean }[]} options.slots
+ * @param {{ slot: number, condition: Condition | 'past', hot?: boolean }[]} options.slots
  * @param {number} [options.chosen]
  * @param {string} options.label
  * @param {(slot: number) => void} options.choose
