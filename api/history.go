@@ -28,7 +28,7 @@ type ChangeFilter struct {
 	Kinds []string `json:"kind,omitempty"`
 	// Node is the node that the change is about, or one that a plan edits.
 	Node NodeID `json:"node,omitempty"`
-	// Actor is the change's actor, or one of the names in it: "ann" matches "operator ann (deploy@ci)", and so does "deploy".
+	// Actor is the actor who made or cancelled the change, or one of the names in it: "ann" matches "operator ann (deploy@ci)", and so does "deploy".
 	Actor string `json:"actor,omitempty"`
 	// Since and Until select the changes that began, ran or ended in that time.
 	Since time.Time `json:"since,omitzero"`
@@ -102,6 +102,8 @@ type LocationAt struct {
 	Since *KeyMove `json:"since,omitempty"`
 	// Until is the next move of the key. It is left out if the key has not moved since.
 	Until *KeyMove `json:"until,omitempty"`
+	// Gaps are between these two moves. The key may have been elsewhere then.
+	Gaps []HistoryGap `json:"gaps,omitempty"`
 }
 
 // KeyMove says that the slot of a key has got another primary.

@@ -129,6 +129,8 @@ type ChangeList struct {
 	Filter ChangeFilter `json:"filter,omitzero"`
 	// CompleteSince is set if changes that the filter selects may have been dropped. All that began after this time are kept.
 	CompleteSince time.Time `json:"complete_since,omitzero"`
+	// Gaps reach into the time that the filter asks for. The changes of those times are not known.
+	Gaps []HistoryGap `json:"gaps,omitempty"`
 }
 
 // RingDiff is the response to GET /v1/ring/diff: the difference between two versions of the ring.

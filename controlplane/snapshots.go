@@ -48,9 +48,7 @@ func ReadSnapshot(source io.Reader) (api.SnapshotInfo, error) {
 		Bytes: read.bytes, Digest: hex.EncodeToString(read.digest.Sum(nil)),
 	}
 	facts.Settings.HashKey = ""
-	if oldest := state.OldestChange(); oldest != 0 {
-		facts.Changes = int(facts.Change-oldest) + 1
-	}
+	facts.Changes = fsm.PastOf(state).ChangeCount()
 	for slot := range state.SlotCount() {
 		if config := state.Slot(ring.Slot(slot)); config.Primary == ring.NoNode && !config.Recovering() {
 			facts.Unassigned++

@@ -16,9 +16,9 @@ func diffCommand(o *clientFlags) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "diff FROM [TO]",
 		Short: "Compare two versions of the ring, or show what a change did",
-		Long: `Compare two versions of the ring. FROM and TO are versions, such as 7 or 1-7, or changes, such as c12, which
-stand for the ring after the change. Without TO, a version is compared with the newest one, and a change with the
-ring before it.`,
+		Long: `Compare two versions of the ring. FROM and TO are versions, such as 7 or 1-7, times, such as 2h, or changes,
+such as c12, which stand for the ring after the change. Without TO, a version or time is compared with the present, and a
+change with the ring before it.`,
 		Example: `  stead ring diff 12 c15
   stead ring diff c15 --each-slot`,
 		Args:              cobra.RangeArgs(1, 2),
@@ -69,10 +69,15 @@ var ringPoint = regexp.MustCompile(`^(c[0-9]+|([0-9]+-)?[0-9]+)$`)
 // compare returns the difference between two versions, or what a change did.
 func compare(s *clientCommand, points []string) (api.RingDiff, error) {
 	ctx := s.command.Context()
-	for _, point := range points {
-		if !ringPoint.MatchString(point) {
-			return api.RingDiff{}, usage("%q is neither a version such as 7 or 1-7 nor a change such as c12", point)
+	for i, point := range points {
+		if ringPoint.MatchString(point) {
+			continue
 		}
+		at, err := parseHistoryTime(point)
+		if err != nil {
+			return api.RingDiff{}, usage("%q is neither a version such as 7 or 1-7 nor a change such as c12; %v", point, err)
+		}
+		points[i] = string(api.PointAt(at))
 	}
 	number, isChange := strings.CutPrefix(points[0], "c")
 	switch {

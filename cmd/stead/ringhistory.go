@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,6 +73,11 @@ func (f *historyFlags) addFilters(command *cobra.Command) {
 
 func (f *historyFlags) filterWithTimes(command *cobra.Command) (filter api.ChangeFilter, err error) {
 	filter = f.filter
+	for name, isEmpty := range map[string]bool{"kind": len(filter.Kinds) == 0, "node": filter.Node == "", "by": filter.Actor == ""} {
+		if isEmpty && command.Flags().Changed(name) { // as from a variable that is not set
+			return filter, usage("--%s is empty", name)
+		}
+	}
 	filter.Since, err = historyTime(command, "since")
 	if err != nil {
 		return filter, err
@@ -99,6 +105,9 @@ func listChanges(s *clientCommand, filter api.ChangeFilter, flags historyFlags) 
 
 // sayOlderChanges says which changes a list lacks.
 func sayOlderChanges(s *clientCommand, list api.ChangeList) {
+	sayGaps(s, slices.DeleteFunc(list.Gaps, func(gap api.HistoryGap) bool {
+		return list.Next > 0 && !gap.To.After(list.Changes[len(list.Changes)-1].Time) // a later page has it
+	}))
 	switch {
 	case list.Next > 0 && list.Filter.IsZero():
 		s.say("older: stead ring history --before %d", list.Next)

@@ -88,6 +88,9 @@ func locate(s *clientCommand, key []byte, at api.RingPoint) (err error) {
 	if err != nil {
 		return err
 	}
+	if at != "" {
+		defer sayGaps(s, location.Past.Gaps)
+	}
 	return s.print(location, func(t *table) {
 		t.add("key", fmt.Sprintf("%q", key))
 		t.add("hex", location.KeyHex)

@@ -56,14 +56,18 @@ func blame(s *clientCommand, key []byte, before uint64, limit int) error {
 
 // sayReach says which moves a list lacks.
 func sayReach(s *clientCommand, list api.KeyMoveList) {
-	for _, gap := range list.Gaps {
-		s.say("the history has a gap from %s to %s, before a restore", formatTime(gap.From), formatTime(gap.To))
-	}
+	sayGaps(s, list.Gaps)
 	if list.Next > 0 {
 		s.say("there are older moves: add --before %d", list.Next)
 		return
 	}
 	s.say("slot %d is now on %s; the history begins at %s", list.Slot, cmp.Or(list.Primary, "no node"), formatExactTime(list.Begins))
+}
+
+func sayGaps(s *clientCommand, gaps []api.HistoryGap) {
+	for _, gap := range gaps {
+		s.say("the history knows nothing from %s to %s, before a restore", formatTime(gap.From), formatTime(gap.To))
+	}
 }
 
 func changeName(id api.ChangeID) string {
@@ -101,22 +105,34 @@ func addAtFlag(command *cobra.Command) func() (api.RingPoint, error) {
 	}
 }
 
-// historyTime returns the time in a flag, or zero if the flag is not set. It lets a time in the future pass, because the member says how
-// far the history reaches.
+// historyTime returns the time in a flag, or zero if the flag is not set.
 func historyTime(command *cobra.Command, name string) (time.Time, error) {
-	const yearsAhead = 1000
-	flag, now := command.Flags().Lookup(name), time.Now()
+	flag := command.Flags().Lookup(name)
 	if !flag.Changed {
 		return time.Time{}, nil
 	}
-	at, err := moment.ParseSince(flag.Value.String(), now)
+	at, err := parseHistoryTime(flag.Value.String())
+	if err != nil {
+		return at, usage("--%s: %v", name, err)
+	}
+	return at, nil
+}
+
+// parseHistoryTime lets a time in the future pass, because the member says how far the history reaches.
+func parseHistoryTime(text string) (time.Time, error) {
+	const yearsAhead = 1000
+	now := time.Now()
+	at, err := moment.ParseSince(text, now)
+	if err == nil && at.Unix() < 0 { // the zero time would mean no limit
+		return at, fmt.Errorf("cannot use the time %q: it is before 1970", text)
+	}
 	if err == nil {
 		return at, nil
 	}
-	if future, futureErr := moment.Parse(flag.Value.String(), now.AddDate(yearsAhead, 0, 0)); futureErr == nil {
+	if future, futureErr := moment.Parse(text, now.AddDate(yearsAhead, 0, 0)); futureErr == nil {
 		return future, nil
 	}
-	return at, usage("--%s: %v", name, err)
+	return at, err
 }
 
 var pastRingColumns = ringColumns[1:] // the index of a node is not kept

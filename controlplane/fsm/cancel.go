@@ -8,6 +8,9 @@ import (
 	"github.com/stead-io/stead/api/ring"
 )
 
+// cancelledBy precedes the actor in the detail of a cancelled change.
+const cancelledBy = "cancelled by "
+
 // Cancel ends a change. Slots that have not moved yet stay where they are, and a node that the change was draining no
 // longer drains.
 type Cancel struct {
@@ -38,7 +41,7 @@ func (c Cancel) apply(t *txn) *api.Problem {
 		t.setNode(node.Index, &node)
 	}
 	t.state.changes.pending = without(t.state.changes.pending, []api.ChangeID{change.ID})
-	t.result.Note = fmt.Sprintf("cancelled by %s; %d slots stay where they are", t.header.Actor, kept)
+	t.result.Note = fmt.Sprintf("%s%s; %d slots stay where they are", cancelledBy, t.header.Actor, kept)
 	if t.state.parts.Placement.removePins(t, func(pin Pin) bool { return pin.Change == change.ID }) > 0 {
 		t.result.Note += "; its keys are not pinned"
 	}

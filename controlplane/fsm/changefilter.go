@@ -78,7 +78,7 @@ func (f *changeFilter) mayMatch(class changeClass) bool {
 }
 
 func (f *changeFilter) matches(change *ledger.Change) bool {
-	return f.matchesTime(change) && f.matchesSubject(change) && f.matchesActor(change.Actor) && f.mayMatchClassOf(change)
+	return f.matchesTime(change) && f.matchesSubject(change) && f.matchesPerson(change) && f.mayMatchClassOf(change)
 }
 
 func (f *changeFilter) mayMatchClassOf(change *ledger.Change) bool {
@@ -107,16 +107,40 @@ func (f *changeFilter) matchesSubject(change *ledger.Change) bool {
 		return false
 	}
 	for edit := range strings.SplitSeq(change.Words, ", ") {
-		verb, subject, _ := strings.Cut(edit, " ")
-		node, _, _ := strings.Cut(subject, "=")
-		if verb == "add" {
-			verb = "register"
-		}
-		if (hasKind(verb) || hasKind(change.Kind)) && hasNode(node) {
+		kind, node := parseEdit(edit)
+		isOfKind := hasKind(kind) || hasKind(change.Kind)
+		if isOfKind && hasNode(node) {
 			return true
 		}
 	}
 	return false
+}
+
+// parseEdit returns the kind and the node of one edit in the words of a plan.
+func parseEdit(edit string) (kind, node string) {
+	verb, subject, _ := strings.Cut(edit, " ")
+	switch {
+	case verb == "add":
+		return "register", subject
+	case verb == "pin", verb == "move":
+		_, node, _ = strings.Cut(subject, " to ")
+		return verb, node
+	case strings.HasPrefix(verb, "replicas="):
+		return "settings", ""
+	default:
+		node, _, _ = strings.Cut(subject, "=")
+		return verb, node
+	}
+}
+
+// matchesPerson compares the actor of a change, and the one who has cancelled it.
+func (f *changeFilter) matchesPerson(change *ledger.Change) bool {
+	if f.matchesActor(change.Actor) {
+		return true
+	}
+	_, note, isCancelled := strings.Cut(change.Detail, cancelledBy)
+	actor, _, _ := strings.Cut(note, ";")
+	return isCancelled && f.matchesActor(actor)
 }
 
 // matchesActor compares the whole actor, each of its words, and the user in a word such as ann@laptop.

@@ -49,12 +49,22 @@ func (c *Change) withoutKeys() *Change {
 		return &lean
 	}
 	lean.Words = cmp.Or(dataCommand.FindString(c.Words), "change of data")
-	switch {
-	case c.Finished == 0:
-	case strings.Contains(c.Detail, "failed"):
-		lean.Detail = "failed"
-	default:
-		lean.Detail = "ended"
+	if c.Finished != 0 {
+		lean.Detail = cmp.Or(c.outcome(), "ended")
 	}
 	return &lean
+}
+
+// outcome returns what may stay of the detail of a change of data, which may name keys: that it has failed, or has not reported its end.
+func (c *Change) outcome() string {
+	switch {
+	case c.Kind != api.ChangeKindData:
+		return ""
+	case c.Finished == 0:
+		return withoutResult
+	case strings.Contains(c.Detail, "failed"):
+		return "failed"
+	default:
+		return ""
+	}
 }

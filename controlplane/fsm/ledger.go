@@ -52,7 +52,7 @@ func (l *ringLedger) restore(t *txn, from *State, start GenerationStart) {
 	switch {
 	case t.state.Level < api.HistoryLevel:
 	case keepsOwnHistory(t.before, from) && start.Kind != "recover":
-		*l = t.before.ledger()
+		*l = t.before.endedLedger()
 	default:
 		l.rebuild(t, from)
 	}
@@ -60,7 +60,7 @@ func (l *ringLedger) restore(t *txn, from *State, start GenerationStart) {
 
 func (l *ringLedger) rebuild(t *txn, lost *State) {
 	if t.state.Level >= api.HistoryLevel {
-		*l, t.unknownSince = lost.ledger(), lost.Clock
+		*l, t.unknownSince = lost.endedLedger(), lost.Clock
 	}
 }
 
@@ -74,6 +74,13 @@ func (s *State) ledger() ringLedger {
 		return s.ledgerOfVersions()
 	}
 	return s.parts.Ledger
+}
+
+// endedLedger returns the ledger of a state whose generation ends.
+func (s *State) endedLedger() ringLedger {
+	ended := s.ledger()
+	ended.Moves = ended.Moves.End(ledger.Point{Version: s.Version(), Time: s.Clock})
+	return ended
 }
 
 // recordHistory adds to the ledger what a command has done. It is the last step of the command.
@@ -165,7 +172,7 @@ func (l *ringLedger) shelve(changes []*Change) {
 		class := classOf(change.Kind, change.Actor)
 		kept := change.stored()
 		if class == classData {
-			kept.Words, kept.Detail = change.withoutKeys().Words, "" // a reason or a result may name a key
+			kept.Words, kept.Detail = change.withoutKeys().Words, change.outcome()
 		}
 		l.Shelves[class] = l.Shelves[class].Add(kept).Trim(ledgerLimits.shelves[class])
 	}

@@ -54,13 +54,16 @@ func (t *txn) creditMoves() {
 	for _, id := range slices.Sorted(maps.Keys(moved)) {
 		t.extendChange(id, moved[id], causes.countsItself(id))
 	}
+	if credited := t.state.changes.find(t.credited); credited != nil && t.result.Change == 0 {
+		t.cause = credited.cause()
+	}
 }
 
 // extendChange makes the version of this command the last one of a change.
 func (t *txn) extendChange(id api.ChangeID, slots int, countsItself bool) {
 	t.editQuietly(id, func(change *Change) {
 		change.Last = api.Version{Generation: t.state.Generation, Number: t.state.Number + 1}
-		if countsItself || change.isUnfinished() {
+		if countsItself || change.isUnfinished() || change.With != 0 {
 			return
 		}
 		change.Finished = t.header.Time
@@ -72,13 +75,15 @@ func (t *txn) extendChange(id api.ChangeID, slots int, countsItself bool) {
 // moveCauses finds the changes that the moves of one command belong to.
 type moveCauses struct {
 	*txn
-	made       map[api.NodeID]*Change // the changes that the command itself has made, by their nodes
-	returns    map[api.NodeID]*Change // the results of lastReturn
-	incidental []*Change              // that moves of this command have got
+	made       map[api.NodeID]*Change     // the changes that the command itself has made, by their nodes
+	returns    map[api.NodeID]*Change     // the results of lastReturn
+	together   map[api.ChangeID][]*Change // the results of plannedWith
+	incidental []*Change                  // that moves of this command have got
 }
 
 func newMoveCauses(t *txn) *moveCauses {
 	causes := &moveCauses{txn: t, made: make(map[api.NodeID]*Change), returns: make(map[api.NodeID]*Change)}
+	causes.together = make(map[api.ChangeID][]*Change)
 	for _, change := range slices.Concat(t.continued, t.newChanges) {
 		if change.Node != "" {
 			causes.made[change.Node] = change
@@ -89,7 +94,7 @@ func newMoveCauses(t *txn) *moveCauses {
 
 // of returns the cause of a move: what the command was about, else what the slot was waiting for, else an incidental change.
 func (c *moveCauses) of(m move) *Change {
-	asked, planned := c.askedFor(m), c.planning(m)
+	asked, planned := c.amongPlanned(m, c.askedFor(m)), c.amongPlanned(m, c.planning(m))
 	for _, change := range []*Change{asked, c.withholding(m), planned, c.returning(m)} {
 		if m.allows(change) {
 			return change
@@ -104,10 +109,48 @@ func (c *moveCauses) of(m move) *Change {
 // askedFor returns the change that the command has made or planned. The end of a recovery is only a result of its moves.
 func (c *moveCauses) askedFor(m move) *Change {
 	change := cmp.Or(c.made[m.from], c.made[m.to], c.state.changes.find(c.result.Change))
-	if change == nil || change.Kind == "recovered" {
+	if change == nil {
+		return nil
+	}
+	if change.Kind == "recovered" && !change.Planned() {
 		return nil
 	}
 	return change
+}
+
+// amongPlanned returns, of the changes that were planned together with the last one, the newest that is about the move: it takes
+// slots from the old primary, or else gives some to the new one. If there is none, it returns the last one, which may be nil.
+func (c *moveCauses) amongPlanned(m move, last *Change) *Change {
+	if last == nil || !last.Planned() {
+		return last
+	}
+	var gives *Change
+	for _, change := range slices.Backward(c.plannedWith(last)) {
+		hasEmptied := m.from == "" && change.ID == m.slot.MovedBy
+		takes := m.from != "" && change.Node == m.from && !slices.Contains(givingKinds, change.Kind)
+		if takes || hasEmptied {
+			return change
+		}
+		if gives == nil && m.to != "" && change.Node == m.to && slices.Contains(spreadingKinds, change.Kind) {
+			gives = change
+		}
+	}
+	return cmp.Or(gives, last)
+}
+
+// givingKinds are the kinds of changes whose node only gets slots.
+var givingKinds = []string{"register", "return", "undrain", "replace"}
+
+// plannedWith returns a change, after those that were planned together with it.
+func (c *moveCauses) plannedWith(last *Change) []*Change {
+	if c.together[last.ID] == nil {
+		for _, change := range c.state.changes.list {
+			if change.With == last.ID || change.ID == last.ID {
+				c.together[last.ID] = append(c.together[last.ID], change)
+			}
+		}
+	}
+	return c.together[last.ID]
 }
 
 // withholding returns the change that has left the slot without a primary, as a restore does until the nodes have reported.

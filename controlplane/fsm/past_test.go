@@ -203,6 +203,9 @@ func TestTheLedgerNamesNoKey(t *testing.T) {
 	if got := strings.Join(causes, "; "); !strings.HasSuffix(got, "suspend a key; keys delete; change of data; keys exec") {
 		t.Errorf("the old changes are: %s", got)
 	}
+	if failed := old[len(old)-1]; failed.API().Detail != "failed" {
+		t.Errorf("a failed command has the detail %q", failed.API().Detail)
+	}
 	if stored := fmt.Sprint(h.state.parts.Ledger.Shelves); strings.Contains(stored, "secretname") || !strings.Contains(stored, "keys exec") {
 		t.Errorf("the ledger has %q", stored)
 	}
@@ -217,7 +220,7 @@ func TestHistorySurvivesInANewCluster(t *testing.T) {
 		t.Helper()
 		h.clock = lost.clock + time.Hour.Milliseconds()
 		h.must(command)
-		h.expectBlame(0, ">n1 register n3 by test", "n1>n2 expire n1 by test", move)
+		h.expectBlame(0, ">n1 register n1 by test", "n1>n2 expire n1 by test", move)
 		past := PastOf(h.state)
 		if then, problem := past.Ring(api.PointAt(failed), h.state.Time()); problem != nil || then.Primaries().Nodes[0].Status != "down" {
 			t.Errorf("at the failure: %+v, %v", then, problem)
@@ -225,6 +228,14 @@ func TestHistorySurvivesInANewCluster(t *testing.T) {
 		_, problem := past.Ring(api.PointAt(lost.state.Time().Add(time.Minute)), h.state.Time())
 		if problem == nil || !strings.Contains(problem.Detail, "has a gap") {
 			t.Errorf("between the snapshot and its restore: %v", problem)
+		}
+		inside := api.ChangeFilter{Since: lost.state.Time().Add(time.Minute), Until: lost.state.Time().Add(2 * time.Minute)}
+		if _, problem := past.CompleteSince(inside, h.state.Time()); problem == nil || len(past.Gaps(failed, inside.Until)) != 1 {
+			t.Error("the list of changes does not know the gap")
+		}
+		then, _ := past.Ring(api.PointAt(failed), h.state.Time())
+		if location, _ := past.Locate(h.keyOf(0), then); len(location.Past.Gaps) != 1 {
+			t.Errorf("the key seems to have stayed until the restore: %+v", location.Past)
 		}
 		if timeline, _ := past.Timeline(time.Time{}, time.Time{}, h.state.Time()); timeline.Slots[100] != 0 || timeline.Slots[0] != 256 {
 			t.Errorf("the timeline has no gap: %v", timeline.Slots)
@@ -273,5 +284,100 @@ func TestChangeFilters(t *testing.T) {
 		f(api.ChangeFilter{Until: middle}, "expire drain")
 		f(api.ChangeFilter{Since: middle.Add(time.Millisecond)}, "plan data drain") // the drain was still running
 		h.signUp(changesMax)
+	}
+}
+
+func TestEditsOfPlans(t *testing.T) {
+	f := func(edit, want string) {
+		t.Helper()
+		if kind, node := parseEdit(edit); kind+" "+node != want {
+			t.Errorf("%q is of kind %q and about %q", edit, kind, node)
+		}
+	}
+	f("add n9", "register n9")
+	f("weight n2=3", "weight n2")
+	f("pin slot 94 to n1", "pin n1")
+	f("replicas=3", "settings ")
+}
+
+func TestChangesPlannedTogetherGetTheirOwnMoves(t *testing.T) {
+	h := newHistory(t)
+	h.must(Level{Level: api.HistoryLevel})
+	for i := range 4 {
+		r := node(fmt.Sprint("n", i), 1+i)
+		r.OnDown = api.OnDownReset
+		h.must(Register{r})
+	}
+	h.want(h.rows("n0", "n1", "n2", "n3"))
+	h.status("n0", api.NodeDown)
+	expiry := h.newest().ID
+	h.applyFrom(By("ann"), Drain{Node: "n1", On: true})
+	h.applyFrom(By("bob"), Patch{Node: "n3", Patch: api.NodePatch{Weight: new(9)}})
+	h.want(h.rows("n3"))
+	h.expectBlame(0, ">n0 register n0 by test", "n0>n3 expire n0 by test")
+	h.expectBlame(1, "n1>n3 drain n1 by ann")
+	h.expectBlame(2, "n2>n3 weight n3 by bob")
+	moves, _ := PastOf(h.state).Moves(h.keyOf(0), 0, 1)
+	if diff, _ := PastOf(h.state).DiffChange(fmt.Sprint(expiry)); diff.Moved != 64 || !moves[0].Lossy {
+		t.Errorf("the expiry has moved %d slots, as in %+v", diff.Moved, moves[0])
+	}
+
+	h = threeNodes(t, 2)
+	h.applyFrom(By("ann"), Drain{Node: "n1", On: true})
+	h.must(onDisk("n4", 4, 'a', 1))
+	h.want(h.rows("n2 n4"))
+	h.accept("n2", 0, "transfer", "n2 n1")
+	h.expectBlame(0, "n1>n2 drain n1 by ann")
+	if versions, _ := h.state.Versions(0, 1); versions[0].Cause != "drain n1" {
+		t.Errorf("the version is %+v", versions[0])
+	}
+}
+
+func TestACancelIsInTheHistory(t *testing.T) {
+	h := threeNodes(t, 2)
+	drain := h.applyFrom(By("ann"), Drain{Node: "n1", On: true}).Change
+	h.want(h.rows("n2 n3"))
+	h.applyFrom(By("operator bob"), Cancel{Change: drain})
+	if after, _ := PastOf(h.state).Ring(api.PointAfter(drain), h.state.Time()); after.Primaries().Nodes[0].Status != "up" {
+		t.Errorf("after the cancelled drain, the nodes are %v", after.Primaries().Nodes)
+	}
+	if list, _ := PastOf(h.state).Changes(api.ChangeFilter{Actor: "bob"}, 0, 9); len(list) != 1 {
+		t.Errorf("bob has %d changes", len(list))
+	}
+}
+
+// A restore brings the records of erasures, whose IDs may be those of other changes in the history that stays.
+func TestAnErasureHidesNoChange(t *testing.T) {
+	h := threeNodes(t, 2)
+	other := &history{t: t, state: h.state}
+	id := other.erase("acme", true)
+	h.status("n1", api.NodeDown)
+	h.restore(other.state)
+	h.signUp(changesMax)
+	past := PastOf(h.state)
+	change, _ := past.Change(id)
+	listed, _ := past.Changes(api.ChangeFilter{}, id+1, 1)
+	if change.Kind != "expire" || listed[0].Kind != "expire" || past.ChangeCount() != int(h.state.NewestChange()) {
+		t.Errorf("change %d is %q, and listed as %q; %d are kept", id, change.cause(), listed[0].cause(), past.ChangeCount())
+	}
+}
+
+func TestNoRingIsInventedBeforeARestore(t *testing.T) {
+	h := threeNodes(t, 2)
+	longer := &history{t: t, state: h.state}
+	longer.accept("n1", 0, "abort", "n1 n2")
+	longer.signUp(5)
+	for range 3 {
+		h.accept("n1", 3, "abort", "n1 n2")
+	}
+	lost := h.state.Version()
+	h.restore(longer.state)
+	past := PastOf(h.state)
+	_, last := past.Ring(api.RingPoint(longer.state.Version().String()), h.state.Time())
+	if _, problem := past.Ring(api.RingPoint(lost.String()), h.state.Time()); problem == nil || last != nil {
+		t.Errorf("the snapshot's last version: %v; a later one: %v", last, problem)
+	}
+	if diff, problem := past.DiffChange(fmt.Sprint(h.state.NewestChange())); problem != nil || diff.From != longer.state.Version() {
+		t.Errorf("the restore begins with %s: %v", diff.From, problem)
 	}
 }

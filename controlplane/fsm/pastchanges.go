@@ -39,14 +39,12 @@ func (p *Past) Change(id api.ChangeID) (*Change, *api.Problem) {
 		return change, problem
 	}
 	for _, record := range p.state.parts.Erasures.Records {
-		if record.ID == id {
+		if record.ID == id && p.showsErasure(id) {
 			return record.change(), nil
 		}
 	}
-	for _, shelf := range p.shelves() {
-		if kept, isKept := shelf.Get(id); isKept {
-			return shelvedChange(&kept), nil
-		}
+	if change = p.kept(id); change != nil {
+		return change, nil
 	}
 	problem = api.NewProblem(api.CodeChangeGone, "change %d is no longer kept; the oldest is %d", id, p.OldestChange())
 	if id > p.OldestChange() {
@@ -54,6 +52,40 @@ func (p *Past) Change(id api.ChangeID) (*Change, *api.Problem) {
 	}
 	problem.Oldest = fmt.Sprint(p.OldestChange())
 	return nil, problem
+}
+
+// kept returns a change of the list or of the ledger, or nil.
+func (p *Past) kept(id api.ChangeID) *Change {
+	if change := p.state.changes.find(id); change != nil {
+		return change
+	}
+	for _, shelf := range p.shelves() {
+		if change, isKept := shelf.Get(id); isKept {
+			return shelvedChange(&change)
+		}
+	}
+	return nil
+}
+
+// showsErasure reports whether the record of an erasure stands for the change with its ID. The record has the key, which the ledger
+// lacks. But a restore can bring records from another history, in which that ID meant another change.
+func (p *Past) showsErasure(id api.ChangeID) bool {
+	change := p.kept(id)
+	if change == nil {
+		return true
+	}
+	return change.isShelved && change.Words == eraseWords
+}
+
+// ChangeCount returns how many changes are kept. Older erasures do not count.
+func (p *Past) ChangeCount() int {
+	count := len(p.state.changes.list)
+	for _, shelf := range p.shelves() {
+		for range shelf.Below(math.MaxUint64) {
+			count++
+		}
+	}
+	return count
 }
 
 // OldestChange returns the ID of the oldest change that is kept, 0 if there is none. Older erasures do not count.
@@ -107,7 +139,7 @@ func (p *Past) erased(filter *changeFilter, before api.ChangeID, limit int) (lis
 			break
 		}
 		stored := ledger.Change{Kind: api.ChangeKindData, Actor: record.Actor, Time: record.Time.UnixMilli(), Status: api.ChangeDone}
-		if record.ID < before && p.state.changes.find(record.ID) == nil && filter.matches(&stored) {
+		if record.ID < before && filter.matches(&stored) && p.showsErasure(record.ID) {
 			list = append(list, record.change())
 		}
 	}
@@ -133,6 +165,11 @@ func shelvedAmong(found []*Change, shelf ledger.Shelf, filter *changeFilter, bef
 func (p *Past) CompleteSince(asked api.ChangeFilter, now time.Time) (time.Time, *api.Problem) {
 	if problem := p.checkNotFuture(asked.Since, now); problem != nil {
 		return time.Time{}, problem.InField("since")
+	}
+	for _, gap := range p.Gaps(asked.Since, asked.Until) {
+		if gap.Has(asked.Since) && gap.Has(asked.Until) {
+			return time.Time{}, inGap(gap)
+		}
 	}
 	filter := changeFilter(asked)
 	if begins := p.changesBegin(&filter); !asked.Until.IsZero() && asked.Until.UnixMilli() < begins {

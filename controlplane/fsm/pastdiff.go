@@ -60,7 +60,7 @@ func (p *Past) ringBefore(change *Change) (PastRing, *api.Problem) {
 	if problem != nil || !p.hasMadeFirst(change) {
 		return first, problem
 	}
-	previous, problem := p.ringAt(api.Version{Number: change.First.Number - 1})
+	previous, problem := p.ringAt(api.Version{Number: p.state.parts.Ledger.Moves.UpTo(change.First.Number - 1)})
 	beginsGeneration := slices.Contains([]string{"restore", "recover", "rebuild"}, change.Kind)
 	if beginsGeneration && (problem != nil || !previous.hasSlotsOf(first)) {
 		return first, nil
@@ -89,7 +89,7 @@ func (p *Past) hasMadeFirst(change *Change) bool {
 func (p *Past) withoutOthers(diff *api.RingDiff, change *Change, slots int) {
 	own, byOthers := make(map[ring.Slot]api.SlotDiff), make(map[ring.Slot]bool)
 	for move := range p.state.parts.Ledger.Moves.Moves(diff.From.Number+1, diff.To.Number) {
-		if move.Change != change.ID && move.Change != change.With {
+		if move.Change != change.ID {
 			byOthers[move.Slot] = true
 			continue
 		}

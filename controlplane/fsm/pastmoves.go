@@ -31,7 +31,20 @@ func (p *Past) Locate(key []byte, then PastRing) (api.Location, error) {
 	if move, hasMoved := moves.MoveAfter(key, number); hasMoved {
 		location.Past.Until = new(p.describe(move))
 	}
+	location.Past.Gaps = p.gapsDuring(location.Past)
 	return location, nil
+}
+
+// gapsDuring returns the gaps between the moves of a location.
+func (p *Past) gapsDuring(stay *api.LocationAt) []api.HistoryGap {
+	var since, until time.Time
+	if stay.Since != nil {
+		since = stay.Since.Time
+	}
+	if stay.Until != nil {
+		until = stay.Until.Time
+	}
+	return p.Gaps(since, until)
 }
 
 // Moves returns up to limit moves of a key before a version number, the newest first. If before is 0 it starts with the newest move.
@@ -49,8 +62,13 @@ func (p *Past) Moves(key []byte, before uint64, limit int) (list []api.KeyMove, 
 
 func (p *Past) describe(move ledger.Move) api.KeyMove {
 	shown := api.KeyMove{Time: time.UnixMilli(move.Time).UTC(), Version: move.Version, From: move.From, To: move.To, Change: move.Change}
-	if change, problem := p.Change(move.Change); problem == nil {
-		shown.Kind, shown.Cause, shown.Actor, shown.Lossy = change.Kind, change.API().Cause, change.Actor, change.Lossy
+	change := p.kept(move.Change)
+	if change == nil {
+		return shown
+	}
+	shown.Kind, shown.Cause, shown.Actor, shown.Lossy = change.Kind, change.API().Cause, change.Actor, change.Lossy
+	if last := p.kept(change.With); last != nil && change.IsExpiry() {
+		shown.Lossy = last.Lossy // of changes that were planned together, only the last has the result
 	}
 	return shown
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -93,6 +94,9 @@ func (p *Past) ringOfLedger(version api.Version) (PastRing, *api.Problem) {
 	switch {
 	case !isKept || isOfLostGeneration:
 		return PastRing{}, p.gone("version " + describeVersion(version))
+	case !hasFollowers && p.ledger().Moves.UpTo(version.Number) != version.Number:
+		return PastRing{}, api.NewProblem(api.CodeVersionGone, "the history has no version %s: it lies between a restored state and its restore",
+			describeVersion(version)).WithNext("ask for version %d, which is the last one before", p.ledger().Moves.UpTo(version.Number))
 	case isOfOtherGeneration:
 		return PastRing{}, api.NewProblem(api.CodeVersionUnknown, "there is no version %s; number %d is of generation %d",
 			version, version.Number, found.Version.Generation)
@@ -144,11 +148,27 @@ func (p *Past) checkKnown(at, now time.Time) *api.Problem {
 	}
 	for _, gap := range reach.Gaps {
 		if gap.Has(at) {
-			return api.NewProblem(api.CodeVersionGone, "the history has a gap from %s to %s: the cluster was restored from an earlier state",
-				formatTime(gap.From), formatTime(gap.To)).WithNext("ask for one of these two times")
+			return inGap(gap)
 		}
 	}
 	return p.checkNotFuture(at, now)
+}
+
+func inGap(gap api.HistoryGap) *api.Problem {
+	return api.NewProblem(api.CodeVersionGone, "the history has a gap from %s to %s: the cluster was restored from an earlier state",
+		formatTime(gap.From), formatTime(gap.To)).WithNext("ask for a time outside of it")
+}
+
+// Gaps returns the gaps that reach into a period. A zero time stands for no limit.
+func (p *Past) Gaps(since, until time.Time) []api.HistoryGap {
+	moves := p.state.parts.Ledger.Moves
+	if moves.IsEmpty() {
+		return nil
+	}
+	return slices.DeleteFunc(moves.Reach().Gaps, func(gap api.HistoryGap) bool {
+		isLater := !until.IsZero() && !gap.From.Before(until)
+		return isLater || !gap.To.After(since)
+	})
 }
 
 func (p *Past) checkNotFuture(at, now time.Time) *api.Problem {

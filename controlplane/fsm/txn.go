@@ -224,6 +224,9 @@ func (t *txn) assignVersion() {
 			Number: t.state.Number, Time: t.header.Time, Cause: t.cause, Before: reverse, Settings: t.oldSettings,
 			Change: t.changeOfVersion(),
 		})
+		if t.state.Level >= api.HistoryLevel { // a change that has ended in this command has not seen this version
+			t.editQuietly(t.result.Change, func(change *Change) { change.Last = t.state.Version() })
+		}
 	}
 	for _, change := range t.newChanges {
 		change.First, change.Last = t.state.Version(), t.state.Version()

@@ -100,6 +100,7 @@ func (g *historyRoutes) changes(filter api.ChangeFilter, before api.ChangeID, li
 	}
 	changes, more := past.Changes(filter, before, limit)
 	list := api.ChangeList{Changes: []api.Change{}, Oldest: past.OldestChange(), Filter: filter, CompleteSince: completeSince}
+	list.Gaps = past.Gaps(filter.Since, filter.Until)
 	for _, change := range changes {
 		list.Changes = append(list.Changes, g.show(change, seesKeys))
 	}

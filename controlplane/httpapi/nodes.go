@@ -90,6 +90,9 @@ func slotsHeld(state *fsm.State) map[uint16]int {
 
 // listNodes answers GET /v1/nodes.
 func (g *nodeRoutes) listNodes(w http.ResponseWriter, r *http.Request) error {
+	if problem := refusePast(r.URL.Query(), "at"); problem != nil {
+		return problem
+	}
 	page, problem := parseNodePage(r.URL.Query())
 	if problem != nil {
 		return problem

@@ -54,6 +54,7 @@ func (g *pastRoutes) listMoves(w http.ResponseWriter, r *http.Request) error {
 		return problem
 	}
 	before, limit, problem := page(r)
+	problem = cmp.Or(problem, refusePast(r.URL.Query(), "at", "since", "until"))
 	if problem != nil {
 		return problem
 	}
@@ -108,12 +109,12 @@ func pointOf(query url.Values) (point api.RingPoint, field string, problem *api.
 // withPlus returns a time whose offset a query has left unescaped, so that its plus sign has become a space.
 func withPlus(text string) string { return strings.ReplaceAll(text, " ", "+") }
 
-// refusePoint is for a route that knows only the present, and must not pass that off as the past.
-func refusePoint(query url.Values) *api.Problem {
-	for _, field := range []string{"at", "version"} {
-		if query.Has(field) {
-			return api.NewProblem(api.CodeInvalid, "this route has only the present ring").InField(field).
-				WithNext("for an earlier one: GET /v1/ring/primaries?at=, or stead ring show --at")
+// refusePast refuses the parameters with which a client may ask about the past, for a route that would answer for the present.
+func refusePast(query url.Values, names ...string) *api.Problem {
+	for _, name := range names {
+		if query.Has(name) {
+			return api.NewProblem(api.CodeInvalid, "this route does not take it").InField(name).
+				WithNext("for the past: GET /v1/ring/primaries?at=, or GET /v1/ring/locate?key=&at=")
 		}
 	}
 	return nil
@@ -123,7 +124,7 @@ func refusePoint(query url.Values) *api.Problem {
 func periodOf(query url.Values) (since, until time.Time, problem *api.Problem) {
 	since, sinceProblem := timeParameter(query, "since")
 	until, untilProblem := timeParameter(query, "until")
-	problem = cmp.Or(sinceProblem, untilProblem)
+	problem = cmp.Or(sinceProblem, untilProblem, refusePast(query, "at"))
 	if problem == nil && !until.IsZero() && until.Before(since) {
 		problem = api.NewProblem(api.CodeInvalid, "it is earlier than since").InField("until")
 	}

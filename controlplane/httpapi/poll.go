@@ -39,7 +39,7 @@ func (g *feedRoutes) routes() []route {
 
 // pollRing answers GET /v1/ring.
 func (g *feedRoutes) pollRing(w http.ResponseWriter, r *http.Request) error {
-	if problem := refusePoint(r.URL.Query()); problem != nil {
+	if problem := refusePast(r.URL.Query(), "at", "version"); problem != nil {
 		return problem
 	}
 	accepted, problem := parseAccept(r.Header.Get("Accept"))

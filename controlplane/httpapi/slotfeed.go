@@ -57,6 +57,9 @@ func cursorOf(state *fsm.State) api.SlotCursor {
 
 // pollSlots answers GET /v1/slots.
 func (g *feedRoutes) pollSlots(w http.ResponseWriter, r *http.Request) error {
+	if problem := refusePast(r.URL.Query(), "at"); problem != nil {
+		return problem
+	}
 	media := slotsMedia(r.Header.Get("Accept"))
 	if media == "" {
 		return api.NewProblem(api.CodeNotAcceptable, "slots are available as %s or %s", api.TypeJSON, api.TypeSlots)

@@ -45,7 +45,7 @@ var ringOperations = []operation{
 		endpoint: "GET /v1/ring/changes", id: "listChanges", tag: ringTag,
 		query:     []string{"before", "limit", "change_kinds", "change_node", "actor", "changes_since", "changes_until", "no_data", "people", "consistency"},
 		summary:   "List the changes in the history, newest first. The response repeats the filter.",
-		responses: responses{200: jsonOf(api.ChangeList{})}, codes: []api.Code{api.CodeChangeGone, api.CodeVersionUnknown},
+		responses: responses{200: jsonOf(api.ChangeList{})}, codes: []api.Code{api.CodeChangeGone, api.CodeVersionUnknown, api.CodeVersionGone},
 		requests: []apiRequest{
 			{status: 200},
 			{path: "/v1/ring/changes?before=3&limit=1", status: 200},
@@ -104,7 +104,8 @@ var ringOperations = []operation{
 		endpoint: "GET /v1/ring/moves", id: "listKeyMoves", tag: ringTag, query: []string{"key", "key_hex", "before", "limit", "consistency"},
 		summary:   "List the moves of a key to other primaries, newest first, each with its cause and actor.",
 		responses: responses{200: jsonOf(api.KeyMoveList{})}, codes: []api.Code{api.CodeBadKey},
-		requests: []apiRequest{{path: "/v1/ring/moves?key=acme", status: 200}, {path: "/v1/ring/moves?key_hex=ff00&before=2&limit=1", status: 200}, {status: 400}},
+		requests: []apiRequest{{path: "/v1/ring/moves?key=acme", status: 200}, {path: "/v1/ring/moves?key_hex=ff00&before=2&limit=1", status: 200}, {status: 400},
+			{path: "/v1/ring/moves?key=acme&until=2020-01-01T00:00:00Z", status: 400}},
 	},
 	{
 		endpoint: "GET /v1/ring/timeline", id: "showTimeline", tag: ringTag, query: []string{"first_time", "last_time", "consistency"},

@@ -44,6 +44,15 @@ func (t Track) AtNumber(number uint64) (found Ring, ok bool) {
 	return t.lastRing(func(p Point) bool { return p.Version.Number <= number })
 }
 
+// UpTo returns a version number, or the last one before it if it lies between the end of a generation and the beginning of the next.
+func (t Track) UpTo(number uint64) uint64 {
+	i := t.lastBlock(func(p Point) bool { return p.Version.Number <= number })
+	if i < 0 || i == len(t.Blocks)-1 {
+		return number
+	}
+	return min(number, t.Blocks[i].Last.Version.Number)
+}
+
 // AtTime returns the last ring up to a time. ok is false if the track begins later.
 func (t Track) AtTime(at int64) (found Ring, ok bool) {
 	return t.lastRing(func(p Point) bool { return p.Time <= at })

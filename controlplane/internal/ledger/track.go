@@ -38,6 +38,14 @@ func (t Track) Append(step Step) Track {
 	return Track{Blocks: blocks}
 }
 
+// End adds the last version of a generation to a track that is not empty, if no step has it.
+func (t Track) End(last Point) Track {
+	if last.Version.Number <= t.last().Last.Version.Number {
+		return t
+	}
+	return t.Append(Step{Point: last})
+}
+
 // Record adds a ring, unless the track has its version. It is slower than Append, because it has to find the step.
 func (t Track) Record(point Point, hashKey string, table *ring.Table) Track {
 	if t.IsEmpty() {

@@ -95,7 +95,7 @@ func (c *cluster) note(day int) {
 func (c *cluster) start(i int, boot uint64) {
 	c.clock += 5000
 	c.apply("registration", "node "+string(nodeID(i)), fsm.Register{Registration: api.Registration{
-		ID: nodeID(i), Address: fmt.Sprintf("10.0.0.%d:7500", i), State: api.StateManaged,
+		ID: nodeID(i), Address: fmt.Sprintf("127.1.0.%d:7500", 1+i), State: api.StateManaged,
 		StoreID: api.StoreID(fmt.Sprintf("%032x", i)), Boot: boot, Nonce: fmt.Sprint(i, "-", boot),
 	}})
 }

@@ -1,6 +1,6 @@
 // Changes as a list: what, who, when, and what it moved.
 
-import { clock, count, counted, day, duration, readable, timeOfDay } from '../lib/format.js'
+import { clock, count, counted, day, duration, isoDate, readable, timeOfDay } from '../lib/format.js'
 import { isOlderLeader, readChanges } from '../lib/past.js'
 import { h } from '../lib/view.js'
 import { changeLink } from './links.js'
@@ -32,7 +32,7 @@ export const when = ({ time }) => h('time', { datetime: time, title: time }, tim
  * @param {Date} now
  */
 export const gapNotes = (gaps, now) => gaps?.map(({ from, to }) => h('p', { class: 'note warn' },
-  `The history has a gap from ${clock(new Date(from), now)} to ${clock(new Date(to), now)}: the cluster was restored from an earlier state.`))
+  `The history has a gap from ${clock(new Date(from), now)} to ${endOfGap(new Date(from), new Date(to), now)}: the cluster was restored from an earlier state.`))
 
 /**
  * Reads the newest changes of the ring, for changeList.
@@ -58,4 +58,10 @@ export function changeList(changes, now) {
       h('span', null, changeLink(change.id, change.cause),
         h('small', null, [moved(change) && `moved ${moved(change)}`, `by ${change.actor}`].filter(Boolean).join(', '))),
       changeState(change))))))
+}
+
+/** A time of today has no date, which after another day would read as that day. @param {Date} from @param {Date} to @param {Date} now */
+function endOfGap(from, to, now) {
+  const needsDay = isoDate(to) === isoDate(now) && isoDate(from) !== isoDate(now)
+  return (needsDay ? 'today, ' : '') + clock(to, now)
 }
