@@ -12,7 +12,8 @@ const (
 	// sumsMax is how many earlier states of a database are recognized if they come back.
 	sumsMax = 64
 	// Recheck leaves a database alone for restMin after all pages were compared, and for restPerSmall more for each SmallMax bytes.
-	restMin      = 250 * time.Millisecond
+	// A commit within that time hides damage, so it is as short as the cost allows: SmallMax bytes take a millisecond or a few.
+	restMin      = 50 * time.Millisecond
 	restPerSmall = 25 * time.Millisecond
 )
 

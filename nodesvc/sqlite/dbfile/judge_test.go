@@ -233,7 +233,7 @@ func TestRecheck(t *testing.T) {
 		if s.file.comparedAt = time.Now().Add(time.Hour); s.file.Recheck() {
 			t.Error(journal, "is compared although it has not rested")
 		}
-		if s.file.comparedAt = time.Now().Add(-restMin); s.file.Recheck() != (journal != "wal") {
+		if s.file.comparedAt = time.Now().Add(-50 * time.Millisecond); s.file.Recheck() != (journal != "wal") {
 			t.Error(journal, "is compared, or is not")
 		} else if journal != "wal" {
 			s.want("damage", false)

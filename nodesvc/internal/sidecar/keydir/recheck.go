@@ -10,7 +10,7 @@ import (
 // A write to a file explains every difference in it, and so would hide rot. After a pause, the files that the next write will probably
 // extend are therefore compared first: the last recheckFilesMax that have grown, if they are closed and have at most recheckSizeMax bytes.
 const (
-	recheckAfter    = 250 * time.Millisecond
+	recheckAfter    = 50 * time.Millisecond
 	recheckFilesMax = 4
 	recheckSizeMax  = 256 << 10
 )

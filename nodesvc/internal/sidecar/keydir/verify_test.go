@@ -192,7 +192,10 @@ func TestUnwrittenDifferenceLoses(t *testing.T) {
 		p.write("small", "sound, and more")
 		p.cut()
 		p.rot("small", "sound", "round")
-		wait.For(t, "a pause", p.Recheck)
+		time.Sleep(50 * time.Millisecond) // the manual promises this length of a pause
+		if !p.Recheck() {
+			return errors.New("the file is not compared after a pause")
+		}
 		return p.tryCut()
 	})
 	f("an audit reads it", "large", func(p *pair) error { p.rot("large", "sound", "round"); return p.audit() })
