@@ -54,7 +54,7 @@ func (g *registrar) register(ctx context.Context, origin fsm.Origin, asked api.R
 		ctx = context.WithoutCancel(ctx)
 	}
 	if result, isKnown := g.recall(origin, asked); isKnown {
-		return g.tell(ctx, origin, asked, result, g.replica.Linearize(ctx))
+		return g.tellAgain(ctx, origin, asked, result)
 	}
 	lane := g.lanes[crc32.ChecksumIEEE([]byte(asked.ID))%registrationLanes]
 	select {
@@ -66,9 +66,19 @@ func (g *registrar) register(ctx context.Context, origin fsm.Origin, asked api.R
 		return fsm.Result{}, clientHasLeft()
 	}
 	if result, isKnown := g.recall(origin, asked); isKnown {
-		return g.tell(ctx, origin, asked, result, g.replica.Linearize(ctx))
+		return g.tellAgain(ctx, origin, asked, result)
 	}
 	result, err := g.proposer.Propose(ctx, origin, fsm.Register{Registration: asked})
+	return g.tell(ctx, origin, asked, result, err)
+}
+
+// tellAgain returns a recalled result. Its version must be as new as that of a new entry: a follower can apply entries before the
+// leader, and a node that has seen a newer ring concludes that the members have lost changes.
+func (g *registrar) tellAgain(ctx context.Context, origin fsm.Origin, asked api.Registration, result fsm.Result) (fsm.Result, error) {
+	err := g.replica.Linearize(ctx)
+	if !result.Replayed {
+		result.Version = g.replica.State().Version()
+	}
 	return g.tell(ctx, origin, asked, result, err)
 }
 

@@ -19,6 +19,7 @@ type slowLeader struct {
 	commitTime time.Duration
 	entries    atomic.Int64
 	isDeposed  atomic.Bool
+	unapplied  fsm.Command // committed, but applied only by the next Linearize
 }
 
 func (l *slowLeader) Propose(ctx context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
@@ -27,7 +28,11 @@ func (l *slowLeader) Propose(ctx context.Context, origin fsm.Origin, command fsm
 	return l.fakeControl.Propose(context.WithoutCancel(ctx), origin, command)
 }
 
-func (l *slowLeader) Linearize(context.Context) error {
+func (l *slowLeader) Linearize(ctx context.Context) error {
+	if l.unapplied != nil {
+		_, err := l.fakeControl.Propose(ctx, fsm.By("system"), l.unapplied)
+		return err
+	}
 	if l.isDeposed.Load() {
 		return api.NewProblem(api.CodeNoLeader, "another member leads")
 	}
@@ -159,6 +164,19 @@ func TestHalfClosedClient(t *testing.T) {
 		cancel()
 		if result, err := g.register(ctx, fsm.Origin{}, registrationOf(1, "")); err != nil || !result.Created {
 			t.Errorf("%+v, %v", result, err)
+		}
+	})
+}
+
+// A node may have seen the newest ring on a follower. An older one in the response would tell it that the members have lost changes.
+func TestARepetitionHasTheNewestVersion(t *testing.T) {
+	withSlowLeader(t, 0, func(t *testing.T, leader *slowLeader, g *registrar) {
+		asked := api.Registration{ID: "n1", Address: "127.0.0.1:2001", Nonce: "first"}
+		first, _ := g.register(t.Context(), fsm.By("node n1"), asked)
+		leader.unapplied = fsm.Register{Registration: api.Registration{ID: "n2", Address: "127.0.0.1:2002"}}
+		again, err := g.register(t.Context(), fsm.By("node n1"), asked)
+		if err != nil || again.Version.Number != first.Version.Number+1 || leader.entries.Load() != 1 {
+			t.Errorf("after version %s, the repetition has %s, with %d entries: %v", first.Version, again.Version, leader.entries.Load(), err)
 		}
 	})
 }
