@@ -47,7 +47,7 @@ var keptKinds = map[string][]string{
 
 // placesWithoutKeys have nothing that belongs to a key.
 var placesWithoutKeys = []string{
-	"part HasKeyRecords", "part Rebuild", "part Programs", "part Tokens", "store stead-release", "disk releases",
+	"part HasKeyRecords", "part Rebuild", "part Programs", "part Tokens", "part Ledger", "store stead-release", "disk releases",
 }
 
 // readers has the commands that show or hand out something of a key, with arguments for the key acme. {out} is an empty directory.
