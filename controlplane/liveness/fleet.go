@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -121,22 +122,33 @@ func withoutProxy(beat *api.ProxyBeat) (standby []api.StandbyAddress) {
 }
 
 // expected iterates over the proxies that run or should run. It skips a proxy that is down if it stopped on purpose, or if
-// another proxy now runs at its address: that is a restart with another ID.
+// another proxy has had its address since: that is a restart with another ID.
 func (f *Fleet) expected(now time.Time) iter.Seq2[api.ProxyID, *proxyRecord] {
-	inUse := make(map[string]bool) // addresses
-	for _, proxy := range f.proxies {
-		if proxy.status(now) != api.ProxyDown {
-			inUse[proxy.beat.Address] = true
-		}
-	}
+	latest := f.latestByAddress()
 	return func(yield func(api.ProxyID, *proxyRecord) bool) {
 		for id, proxy := range f.proxies {
-			stopped := proxy.status(now) == api.ProxyDown && (proxy.beat.Leaving || inUse[proxy.beat.Address])
-			if !stopped && !yield(id, proxy) {
+			isOver := proxy.beat.Leaving || latest[proxy.beat.Address] != id
+			if isOver && proxy.status(now) == api.ProxyDown {
+				continue
+			}
+			if !yield(id, proxy) {
 				return
 			}
 		}
 	}
+}
+
+// latestByAddress returns the proxy that has sent the last heartbeat for each address. The ID decides among inherited proxies, whose
+// times are equal.
+func (f *Fleet) latestByAddress() map[string]api.ProxyID {
+	latest := make(map[string]api.ProxyID)
+	for id, proxy := range f.proxies {
+		other, isTaken := latest[proxy.beat.Address]
+		if !isTaken || cmp.Or(proxy.lastBeat.Compare(f.proxies[other].lastBeat), cmp.Compare(id, other)) > 0 {
+			latest[proxy.beat.Address] = id
+		}
+	}
+	return latest
 }
 
 func (p *proxyRecord) status(now time.Time) string {

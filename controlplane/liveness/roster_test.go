@@ -68,6 +68,10 @@ func TestRoster(t *testing.T) {
 		"0:p1@A=up 100:p1@B=up")
 	f("stops", nil, "0 beat p1 A\n100 leave p1 A\n900", "0:p1@A=up 100:p1@A=draining 900:")
 	f("restarted with another ID", nil, "0 beat p1 A\n800\n900 beat p9 A", "0:p1@A=up 800:p1@A=down 900:p9@A=up")
+	f("killed again under its second ID", nil, "0 beat p9 A\n800\n900 beat p1 A\n1700", "0:p9@A=up 800:p9@A=down 900:p1@A=up 1700:p1@A=down")
+	f("stopped under its second ID", nil, "0 beat p1 A\n800\n900 leave p9 A\n1700", "0:p1@A=up 800:p1@A=down 900:p9@A=draining 1700:")
+	f("inherited with two IDs", []api.RosterEntry{{ID: "p1", Address: "A", Status: api.ProxyDown}, {ID: "p2", Address: "A", Status: api.ProxyDown}},
+		"0", "0:p2@A=down")
 	f("the leader was suspended", nil, "0 beat p1 A\n2000 stall\n2700\n2751", "0:p1@A=up 2751:p1@A=down")
 	f("forgotten", nil, "0 beat p1 A\n800\n700000 forget", "0:p1@A=up 800:p1@A=down 700000:")
 	f("inherited, without heartbeats", known, "0\n1500\n1501", "0:p1@A=up,p2@B=down,p3@C=draining 1501:p1@A=down,p2@B=down")
@@ -100,5 +104,5 @@ func TestList(t *testing.T) {
 	fleet.RecordBeat("p4", api.ProxyBeat{Address: "C"}, start.Add(1600*time.Millisecond))
 	fleet.RecordBeat("p1", api.ProxyBeat{Address: "A", Leaving: true}, start.Add(1600*time.Millisecond))
 	f(1700, "p1=draining,p2=down,p4=up")
-	f(9000, "p2=down,p3=down,p4=down")
+	f(9000, "p2=down,p4=down")
 }
