@@ -92,7 +92,7 @@ type TrafficRates struct {
 type NodeTraffic struct {
 	ID NodeID `json:"id"`
 	TrafficRates
-	// Slow says how much slower the node is than the others; empty if it is not.
+	// Slow says for how long the node pauses, if it does so often and much more than the others.
 	Slow string `json:"slow,omitempty"`
 	// Failing says how many of the node's responses are errors; empty if few are.
 	Failing string `json:"failing,omitempty"`
@@ -102,7 +102,7 @@ type NodeTraffic struct {
 type ProxyTraffic struct {
 	ID ProxyID `json:"id"`
 	TrafficRates
-	// Slow says how much slower the proxy is than the others; empty if it is not.
+	// Slow says for how long the proxy pauses, if it does so often and much more than the others.
 	Slow string `json:"slow,omitempty"`
 }
 

@@ -28,7 +28,7 @@ func topCommand() *cobra.Command {
 		Use:   "top",
 		Short: "Show the requests now: by node and proxy, and the busiest slots and keys",
 		Long: `Show the requests through all proxies: rate, errors and latency by node and proxy, and the busiest slots, with their
-busiest keys if you are an operator. Nodes that respond with errors, or are slower than the others, come first.
+busiest keys if you are an operator. Nodes that respond with errors, or keep pausing, come first.
 
 On a terminal the table is updated every second, until Ctrl-C. Otherwise, it is printed once. Latency is the time until
 the node's response began. The figures are about 3 s old.`,

@@ -9,7 +9,7 @@ import (
 // failedShareMin is the share of a node's requests from which on its errors are a failure, not a warning.
 const failedShareMin = 0.25
 
-// checkTraffic: no node responds with errors, no node or proxy is slower than the others, and no key is too heavy.
+// checkTraffic: no node responds with errors, no node or proxy keeps pausing, and no key is too heavy.
 func checkTraffic(f *Facts, r *report) {
 	traffic := f.Traffic
 	if traffic == nil {
@@ -33,7 +33,7 @@ func checkTraffic(f *Facts, r *report) {
 		r.ok("no requests in the last minute%s", heavy)
 		return
 	}
-	r.ok("%.1f requests/s, %.1f errors/s, p99 %.1f ms; no node or proxy is slower than the others%s",
+	r.ok("%.1f requests/s, %.1f errors/s, p99 %.1f ms; no node or proxy keeps pausing%s",
 		traffic.Rate, traffic.Errors, traffic.P99, heavy)
 }
 

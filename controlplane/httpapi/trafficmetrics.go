@@ -9,7 +9,7 @@ import (
 )
 
 var trafficSlow = prometheus.NewDesc("stead_traffic_slow",
-	"1 if the node or proxy has been slower than the others in the last minute; only the leader knows.", []string{"role", "id"}, nil)
+	"1 if the node or proxy has paused again and again in the last minute; only the leader knows.", []string{"role", "id"}, nil)
 
 // trafficCollector exports which nodes and proxies are slow.
 type trafficCollector struct{ control Control }

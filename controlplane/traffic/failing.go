@@ -22,8 +22,8 @@ const (
 	rejectedPeersMax = 0.1
 )
 
-// distortingShare is the share of errors from which on latencies say little about the service: errors are often fast.
-const distortingShare = 0.25
+// peerRequests is how many requests a node needs to be compared with others.
+const peerRequests = 20
 
 // findFailing says of each node that responds with errors how often it does.
 func findFailing[ID comparable](all map[ID]*counts) map[ID]string {
@@ -73,16 +73,4 @@ func (c *counts) rejectsAlone(shares []float64) bool {
 // shareOf returns which part of the requests a number is. Rounding at the edges of a window can make the number the larger one.
 func (c *counts) shareOf(requests uint64) float64 {
 	return min(float64(requests)/float64(max(c.Requests, 1)), 1)
-}
-
-// withUsualLatencies returns the nodes or proxies whose latencies can be compared: they have enough requests, and few errors among them.
-func withUsualLatencies[ID comparable](all map[ID]*counts) map[ID]*counts {
-	failing, usual := findFailing(all), make(map[ID]*counts)
-	for id, one := range all {
-		isDistorted := failing[id] != "" && one.shareOf(one.NodeErrors+one.Rejected) >= distortingShare
-		if one.besidePeers.Total() >= peerRequests && !isDistorted {
-			usual[id] = one
-		}
-	}
-	return usual
 }

@@ -53,12 +53,12 @@ func TestFailingNodes(t *testing.T) {
 	f("some requests", "n1: 3"+errors, responses(1000, 30, 0, usual), healthy)
 	f("hardly used", "n1: 75"+errors, responses(4, 3, 0, fast), healthy)
 	f("single errors", "", responses(2, 2, 0, usual), responses(100, 9, 0, usual), responses(10000, 50, 0, usual))
-	f("beside a slow one", "n1: 100"+errors+"; n3: slow", broken, healthy, responses(1000, 0, 0, time.Second))
-	f("slow, with some errors", "n1: 3"+errors+"; n1: slow", responses(1000, 30, 0, time.Second), healthy)
+	f("beside a slow one", "n1: 100"+errors, broken, healthy, responses(1000, 0, 0, time.Second))
+	f("slow, with some errors", "n1: 3"+errors, responses(1000, 30, 0, time.Second), healthy)
 
 	notFound := responses(1000, 0, 1000, fast)
 	f("404 from one", "n1: 100 % of its responses have a status of 4xx, unlike those of the other nodes", notFound, healthy, healthy)
-	f("404 from all", "n3: slow", notFound, notFound, responses(1000, 0, 1000, time.Second))
+	f("404 from all", "", notFound, notFound, responses(1000, 0, 1000, time.Second))
 	f("404 from the only busy one", "", notFound, responses(5, 0, 0, usual))
 }
 

@@ -2,34 +2,22 @@ package traffic
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
 )
 
-// A node is slow if its requests take a multiple of the time that those of its peers take. To call it so takes more than a few
-// slow requests. The same applies to proxies.
-//
-// A request counts only if a peer had requests in its slice, because a key that has moved may do other work on its new node. The slice
-// of the move itself has both nodes, so a busy key whose work changes just then can still make one look slow.
+// A node or proxy is slow if it pauses often, for a notable part of the time, and much more than its peers. The times of its requests
+// are no evidence, because they depend on its tenants.
 const (
-	outliersMax  = 10 // the slowest requests of a node, which do not count
-	peerRequests = 20 // that a node needs to be compared with others
-
-	slowP99Factor  = 4
-	slowP99Min     = 10 * time.Millisecond // difference from the other nodes' p99
-	slowMeanFactor = 3
-	slowMeanMin    = time.Millisecond
-
 	pausesMin      = 5
 	pausedShareMin = 0.1 // of the time
 	pausedFactor   = 3
 )
 
 // pauses are the times in which a node or proxy sent no beat although one was due. While a process is suspended, or its machine is, all
-// its requests wait, and so do those for which other nodes need it as a replica. So its peers may look as slow as itself.
+// its requests wait, and so do those for which other nodes need it as a replica.
 type pauses struct {
 	count   int
 	total   time.Duration
@@ -61,50 +49,22 @@ func (w *Windows) recordPause(late time.Duration, now time.Time, of func(*slice)
 	}
 }
 
-// findSlow says of each node, or of each proxy, that is slower than its peers how much.
-func findSlow[ID comparable](all map[ID]*counts, peers string, measured time.Duration) map[ID]string {
-	found := make(map[ID]string)
-	var p99s, means, paused []time.Duration
+// findSlow says of each node, or of each proxy, that pauses more than its peers for how long it does.
+func findSlow[ID comparable](all map[ID]*counts, measured time.Duration) map[ID]string {
+	var paused []time.Duration
 	for _, one := range all {
 		paused = append(paused, one.pauses.total)
 	}
-	compared := withUsualLatencies(all)
-	for _, one := range compared {
-		p99s = append(p99s, one.besidePeers.Quantile(.99))
-		means = append(means, one.besidePeers.Mean())
-	}
-	slices.Sort(p99s)
-	slices.Sort(means)
 	slices.Sort(paused)
+	found := make(map[ID]string)
 	for id, one := range all {
-		if text := one.slowerThan(p99s, means, peers); text != "" && compared[id] != nil {
-			found[id] = text
-		} else if p := one.pauses; p.count >= pausesMin && p.total.Seconds() >= pausedShareMin*measured.Seconds() && p.total >= pausedFactor*ofOthers(paused, p.total) {
-			found[id] = fmt.Sprintf("it pauses again and again, for up to %v", p.longest.Round(10*time.Millisecond))
+		own := one.pauses
+		isFrequent := own.count >= pausesMin && own.total.Seconds() >= pausedShareMin*measured.Seconds()
+		if isFrequent && own.total >= pausedFactor*ofOthers(paused, own.total) {
+			found[id] = fmt.Sprintf("it pauses again and again, for up to %v", own.longest.Round(10*time.Millisecond))
 		}
 	}
 	return found
-}
-
-// slowerThan compares a node or proxy with its peers. The lists have the values of all, in order.
-func (c *counts) slowerThan(p99s, means []time.Duration, peers string) string {
-	if c.besidePeers.Total() < peerRequests || len(p99s) < 2 {
-		return ""
-	}
-	usual := withoutSlowest(c.besidePeers, outliersMax)
-	times := func(value, others time.Duration) int {
-		return int(math.Round(float64(value) / float64(max(others, 1))))
-	}
-	p99 := c.besidePeers.Quantile(.99)
-	others := ofOthers(p99s, p99)
-	if p98 := usual.Quantile(.98); p98 >= slowP99Factor*others && p98-others >= slowP99Min { // p99 alone varies too much by chance
-		return fmt.Sprintf("p99 is %d times that of the other %s", times(p99, others), peers)
-	}
-	others = ofOthers(means, c.besidePeers.Mean())
-	if mean := usual.Mean(); mean >= slowMeanFactor*others && mean-others >= slowMeanMin {
-		return fmt.Sprintf("requests take %d times as long as those of the other %s", times(mean, others), peers)
-	}
-	return ""
 }
 
 // ofOthers returns the median of a sorted list without one of its values; of two in the middle, the lower one. So a slow node is
@@ -118,19 +78,4 @@ func ofOthers[T time.Duration | float64](sorted []T, own T) T {
 		middle++
 	}
 	return sorted[middle]
-}
-
-// withoutSlowest returns a histogram without its slowest requests.
-func withoutSlowest(from api.Latencies, count uint64) api.Latencies {
-	rest := slices.Clone(from)
-	for len(rest) > 0 {
-		last := &rest[len(rest)-1]
-		if uint64(last.Count) > count {
-			last.Count -= uint32(count)
-			break
-		}
-		count -= uint64(last.Count)
-		rest = rest[:len(rest)-1]
-	}
-	return rest
 }

@@ -30,7 +30,7 @@ func (w *Windows) Sum(length time.Duration, now time.Time) *api.Traffic {
 	}
 	measured := to.Sub(from)
 	result.Measured = api.Duration(measured.Round(time.Millisecond))
-	slowNodes, slowProxies := findSlow(total.nodes, "nodes", measured), findSlow(total.proxies, "proxies", measured)
+	slowNodes, slowProxies := findSlow(total.nodes, measured), findSlow(total.proxies, measured)
 	failing := findFailing(total.nodes)
 	if length < failingMemory {
 		w.addRecentlyFailing(failing, total.nodes, end)
@@ -78,18 +78,8 @@ func (s *slice) merge(other *slice) {
 
 // mergePeers adds the nodes of a slice, or its proxies, to a sum.
 func mergePeers[ID comparable](sum, added map[ID]*counts) {
-	serving := 0
-	for _, one := range added {
-		if len(one.latencies) > 0 {
-			serving++
-		}
-	}
 	for id, one := range added {
-		total := countsOf(sum, id)
-		total.merge(one)
-		if serving > 1 {
-			total.besidePeers = addLatencies(total.besidePeers, one.latencies, whole)
-		}
+		countsOf(sum, id).merge(one)
 	}
 }
 

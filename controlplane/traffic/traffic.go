@@ -1,5 +1,5 @@
 // Package traffic sums up the proxies' reports about requests, over recent windows of time, and finds nodes that respond with
-// errors, or are slower than the others.
+// errors, or pause more than the others.
 //
 // The package is pure: the clock is an argument. Its data exists only in the leader's memory. Its invariant: a window only has
 // times for which every proxy has had the time to report.
@@ -146,8 +146,6 @@ type counts struct {
 	api.RequestCounts
 	latencies api.Latencies
 	pauses    pauses
-	// besidePeers has the latencies of those slices in which a peer had requests, too. Only a sum of slices has it.
-	besidePeers api.Latencies
 }
 
 func countsOf[ID comparable](all map[ID]*counts, id ID) *counts {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -93,102 +92,16 @@ func TestBeginning(t *testing.T) {
 	w.Record("p1", &late, start)
 }
 
-// service has the latencies of the nodes in TestSlowNodes.
-type service func(node int) time.Duration
-
-func TestSlowNodes(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	usual := func() time.Duration { // 1 ms, and one of a hundred requests takes 20 ms
-		if random.IntN(100) == 0 {
-			return 20 * time.Millisecond
-		}
-		return time.Duration(500+random.IntN(1000)) * time.Microsecond
+// The times of requests depend on a node's tenants, so they make no node slow.
+func TestHeavyTenantMakesNoNodeSlow(t *testing.T) {
+	heavy, light := responses(100, 0, 0, 400*time.Millisecond), responses(100, 0, 0, 5*time.Millisecond)
+	heavy.Node, light.Node = "n1", "n2"
+	w := New()
+	now := feed(w, start, time.Minute, func() *api.TrafficReport { return &api.TrafficReport{Nodes: []api.NodeRequests{heavy, light}} })
+	nodes := w.Sum(time.Minute, now).Nodes
+	if len(nodes) != 2 || nodes[0].Slow != "" || nodes[1].Slow != "" {
+		t.Errorf("got %+v, want two nodes that are not slow", nodes)
 	}
-	f := func(name string, nodes, requests int, latency service, want string) {
-		t.Helper()
-		w := New()
-		now := feed(w, start, time.Minute, func() *api.TrafficReport {
-			report := &api.TrafficReport{}
-			for i := range nodes {
-				counted := api.NodeRequests{Node: api.NodeID("n" + string(rune('1'+i))), RequestCounts: api.RequestCounts{Requests: uint64(requests)}}
-				for range requests {
-					counted.Latencies.Add(api.LatencyBucket(latency(i)), 1)
-				}
-				report.Nodes = append(report.Nodes, counted)
-			}
-			return report
-		})
-		var slow []string
-		for _, node := range w.Sum(time.Minute, now).Nodes {
-			if node.Slow != "" {
-				slow = append(slow, string(node.ID)+": "+node.Slow)
-			}
-		}
-		if got := strings.Join(slow, "; "); !strings.HasPrefix(got, want) || want == "" && got != "" {
-			t.Errorf("%s: got %q, want %q", name, got, want)
-		}
-	}
-	f("equal nodes", 5, 300, func(int) time.Duration { return usual() }, "")
-	f("few requests", 3, 1, func(int) time.Duration { return usual() }, "")
-	f("one node", 1, 100, func(int) time.Duration { return time.Second }, "")
-	f("all slow", 3, 100, func(int) time.Duration { return time.Second }, "")
-	f("frozen for 600 of 800 ms", 3, 20, func(node int) time.Duration {
-		if node == 0 && random.IntN(800) < 600 {
-			return time.Duration(random.IntN(600)) * time.Millisecond
-		}
-		return usual()
-	}, "n1: p99 is ")
-	f("frozen, with few clients, which wait for it and send most requests in between", 2, 4000, func(node int) time.Duration {
-		if node == 0 && random.IntN(1000) < 6 {
-			return 600 * time.Millisecond
-		}
-		return usual()
-	}, "n1: requests take ")
-	f("three times as slow", 3, 100, func(node int) time.Duration {
-		if node == 1 {
-			return 4 * usual()
-		}
-		return usual()
-	}, "n2: ")
-	few := 0
-	f("a few slow requests", 3, 100, func(node int) time.Duration {
-		if few++; node == 0 && few%2500 == 0 {
-			return time.Second
-		}
-		return usual()
-	}, "")
-	f("two of three", 3, 100, func(node int) time.Duration {
-		if node > 0 {
-			return 300 * time.Millisecond
-		}
-		return usual()
-	}, "n2: p99 is ")
-}
-
-// A key moves from n1 to n2. It got a write each second before, and gets many reads afterwards, which says nothing about the two nodes.
-func TestMovedKeyMakesNoNodeSlow(t *testing.T) {
-	requests := func(node api.NodeID, count uint32, latency time.Duration) api.NodeRequests {
-		counted := api.NodeRequests{Node: node, RequestCounts: api.RequestCounts{Requests: uint64(count)}}
-		counted.Latencies.Add(api.LatencyBucket(latency), count)
-		return counted
-	}
-	writes := requests("n1", 1, 5*time.Millisecond)
-	reads := requests("n2", 50, time.Millisecond)
-	f := func(name string, before, after []api.NodeRequests, wantSlow bool) {
-		t.Helper()
-		for delay := time.Duration(0); delay < time.Minute/slicesPerWindow; delay += time.Second {
-			w := New()
-			moved := feed(w, start.Add(delay), 40*time.Second, func() *api.TrafficReport { return &api.TrafficReport{Nodes: before} })
-			now := feed(w, moved, 20*time.Second, func() *api.TrafficReport { return &api.TrafficReport{Nodes: after} })
-			n1 := w.Sum(time.Minute, now).Nodes[0]
-			if isSlow := n1.Slow != ""; isSlow != wantSlow {
-				t.Errorf("%s, %v later: n1 is slow: %v, want %v; %s", name, delay, isSlow, wantSlow, n1.Slow)
-			}
-		}
-	}
-	both := []api.NodeRequests{writes, reads}
-	f("one after the other", []api.NodeRequests{writes}, []api.NodeRequests{reads}, false)
-	f("side by side", both, both, true)
 }
 
 func TestPauses(t *testing.T) {

@@ -193,8 +193,8 @@ groups:
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: The {{ $labels.role }} {{ $labels.id }} is slower than the others.
-          description: "`stead top` says how much, and which keys are busy. Check CPU, disk and network of its machine."
+          summary: The {{ $labels.role }} {{ $labels.id }} pauses again and again.
+          description: "`stead top` says for how long, and which keys are busy. Check CPU, disk and network of its machine."
       - alert: SteadNodeDiskHangs
         expr: stead_node_canary_seconds > 1
         for: 5s
