@@ -274,6 +274,14 @@ type Node struct {
 	DiskFull bool `json:"disk_full,omitempty"`
 	// Unsteady says that the node was silent a short time ago. It follows its slots, and becomes the primary only of those that need it.
 	Unsteady bool `json:"unsteady,omitempty"`
+	// CutOff says why the node counts as cut off: it sends beats, but most of the other nodes or of the proxies have no connection with it.
+	// Other replicas serve its slots if they can, until a while after the repair.
+	CutOff string `json:"cut_off,omitempty"`
+	// BrokenFrom has the processes that have been unable to connect to the node for a few seconds, except for those that are cut off
+	// themselves. Only the leader knows.
+	BrokenFrom Callers `json:"broken_from,omitzero"`
+	// Checking says that the node has just registered, and that it is not known yet whether others can connect to it. Only the leader knows.
+	Checking bool `json:"checking,omitempty"`
 	// ClockAhead is how far the node's clock is ahead of the leader's, or behind it if it is negative. Only the leader knows, and only of
 	// nodes whose beats have a time.
 	ClockAhead *Duration `json:"clock_ahead,omitempty"`
@@ -337,6 +345,9 @@ type Links struct {
 	// Lost lists the nodes whose connection with this one has ended in the last seconds, at most LinksLostMax. The control plane
 	// finds out whether their processes have ended, too.
 	Lost []NodeID `json:"lost"`
+	// Unreached lists the nodes that are not down, and have not accepted this node's last TCP connection so far; at most LinksMax. Of two
+	// nodes, only the one with the lower id connects.
+	Unreached []NodeID `json:"unreached,omitempty"`
 }
 
 // LinksLostMax is the maximum length of Links.Lost.

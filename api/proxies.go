@@ -18,6 +18,8 @@ type ProxyBeat struct {
 	FloatingStandby []StandbyAddress `json:"floating_standby,omitempty"`
 	// Troubles lists nodes with errors in about the last ten seconds, the most errors first, at most NodeErrorsMax.
 	Troubles []NodeErrors `json:"troubles,omitempty"`
+	// Checks is missing unless the last responses have asked for checks.
+	Checks *LinkChecks `json:"checks,omitempty"`
 	// Traffic is in one beat every TrafficInterval.
 	Traffic *TrafficReport `json:"traffic,omitempty"`
 	// Domains is missing from proxies of earlier versions, which ignore listed hosts.
@@ -46,7 +48,7 @@ type StandbyAddress struct {
 // NodeErrorsMax is the maximum length of ProxyBeat.Troubles.
 const NodeErrorsMax = 16
 
-// NodeErrors counts the recent errors of a proxy with a node. It is for operators: the control plane does not act on it.
+// NodeErrors counts the recent errors of a proxy with a node. The control plane only has the node checked: a slow service causes errors too.
 type NodeErrors struct {
 	Node     NodeID `json:"node"`
 	Connects uint64 `json:"connects,omitempty"` // failed attempts to connect
@@ -70,6 +72,8 @@ func LimitNodeErrors(sent []NodeErrors) []NodeErrors {
 type ProxyBeatResponse struct {
 	Version Version `json:"version"`          // of the ring
 	Domains Version `json:"domains,omitzero"` // revision of the table of hosts
+	// Check lists the nodes that the proxy is to check, at most LinksMax. It is empty in a healthy cluster.
+	Check []NodeID `json:"check,omitempty"`
 }
 
 // Proxy describes a proxy. Only the leader has this information; a new leader gets it with the next beats.

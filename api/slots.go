@@ -109,8 +109,10 @@ type SlotNode struct {
 	Store   StoreID    `json:"store,omitempty"`
 	Status  NodeStatus `json:"status"`
 	Left    bool       `json:"left,omitempty"` // it was stopped as intended
-	// Unsteady is as in [Node].
+	// Unsteady is as in [Node]. It is also set with CutOff, which nodes of earlier versions ignore.
 	Unsteady bool `json:"unsteady,omitempty"`
+	// CutOff says that no primary may hand a slot to the node. See [Node].
+	CutOff bool `json:"cut_off,omitempty"`
 }
 
 // IsUp reports whether the replica is on this node, and the node is up with the replica's store.

@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/liveness"
 	"github.com/stead-io/stead/controlplane/traffic"
+	"github.com/stead-io/stead/internal/cuts"
 )
 
 // beats implements httpapi.Beats. Nodes and proxies send beats to the leader, which keeps what they say in its trackers. On other
@@ -78,6 +79,7 @@ func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
 	if !leads {
 		return noLeader()
 	}
+	b.useCuts(func(watch *cuts.Watch) { watch.RecordNode(id, beat, now) })
 	b.noteMark(node, beat)
 	b.recordLoad(id, beat.Slots, now)
 	if late > 0 {
@@ -183,6 +185,7 @@ func (b *beats) ProxyBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *ap
 	if problem != nil {
 		return problem
 	}
+	b.useCuts(func(watch *cuts.Watch) { watch.RecordProxy(id, beat, now) })
 	if late > 0 || beat.Traffic != nil {
 		b.useTraffic(func(windows *traffic.Windows) {
 			if late > 0 {

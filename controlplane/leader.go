@@ -44,6 +44,7 @@ var bySystem = fsm.By("system")
 type leaderState struct {
 	trackers *trackers
 	traffic  *trafficWindows
+	cuts     cutWatch
 	loads    loadWindow
 	marks    newMarks
 	wake     chan struct{} // capacity 1: the next round starts now
@@ -139,12 +140,14 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	if transitions := l.trackers.findTransitions(before, now); len(transitions) > 0 && l.proposer.proposeTask(ctx, fsm.Status{Transitions: transitions}) {
 		l.logTransitions(before, transitions)
 	}
+	l.markCutOff(ctx)
 	l.markNodesSteady(ctx, now)
 	l.markNodesOut(ctx, now)
 	l.relieveStores(ctx, now)
 	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
 	due := planner.NextActions(state, l.config.planPolicy(), l.pendingSince, now)
+	due.Plan = planner.WithoutUncheckedJoins(state, due.Plan, l.holdsUpJoins)
 	if state.MayReport() && leadingFor < reportTimeout {
 		return // it is not known yet which node holds which slot
 	}

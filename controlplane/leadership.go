@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/keycreator"
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/controlplane/webhooks"
+	"github.com/stead-io/stead/internal/cuts"
 	"github.com/stead-io/stead/internal/reach"
 )
 
@@ -75,6 +76,7 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 	s.local.identified.Store(true)
 	l := &leader{config: s.config, local: s.local, proposer: s.proposer, roster: s.roster, logger: s.logger, term: replica.Term()}
 	l.wake = make(chan struct{}, 1)
+	l.cuts.watch = cuts.NewWatch(s.config.planPolicy().SteadyAfter())
 	s.logger.Info("leading", "term", l.term, "version", s.local.State().Version().String())
 
 	nodes := nodeclient.New(s.local, s.config.Security, s.monitor)

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/cuts"
 	"github.com/stead-io/stead/internal/site"
 )
 
@@ -47,6 +48,9 @@ func (l *leader) probed(id api.NodeID, failure error) {
 			nodes.RecordProbeFailure(id, failure.Error(), time.Now())
 		}
 	})
+	if failure == nil {
+		l.cuts.use(func(watch *cuts.Watch) { watch.RecordNode(id, api.Beat{}, time.Now()) })
+	}
 }
 
 // sync starts and stops probes, so that every node with a check has one and no other node has.

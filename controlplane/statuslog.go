@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/cuts"
 )
 
 // loggedMax is how many nodes or proxies whose status changes at the same time have a line each in the log. One more line names some of
@@ -76,5 +77,17 @@ func (l *leader) logRoster(before, after []api.RosterEntry) {
 		case was == api.ProxyDown:
 			log.add(slog.LevelInfo, "proxy is up again", string(proxy.ID))
 		}
+	}
+}
+
+// logCuts logs which nodes or proxies are cut off, or no longer.
+func logCuts[ID ~string](logger *slog.Logger, role string, due cuts.Due[ID]) {
+	log := statusLines{logger: logger, what: role}
+	defer log.end()
+	for id, reason := range due.CutOff {
+		log.add(slog.LevelWarn, role+" is cut off", string(id), "reason", reason)
+	}
+	for _, id := range due.Reconnected {
+		log.add(slog.LevelInfo, role+" is no longer cut off", string(id))
 	}
 }

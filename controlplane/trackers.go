@@ -101,6 +101,9 @@ func nodesOf(state *fsm.State) []liveness.Node {
 		if check := node.Registration.Check; check != nil {
 			nodes[i].Failures = check.Failures
 		}
+		if !state.HandsOver() && node.ResetsOnDown() {
+			nodes[i].CutOff = node.CutOff
+		}
 	}
 	return nodes
 }

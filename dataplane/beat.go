@@ -85,6 +85,7 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 		Scheme:   p.clientScheme(),
 		Entrance: p.entrance(),
 		Troubles: p.nodeErrors.recent(time.Now(), p.breakers.openNodes()),
+		Checks:   p.links.results.Load(),
 	}
 	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {
 		beat.Version = ring.Version()
@@ -98,6 +99,7 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 	response, err := p.control.ProxyBeat(ctx, p.initialConfig.ID, beat)
 	if err == nil {
 		p.hosts.Hear(response.Domains)
+		p.links.hear(response, time.Now())
 	}
 	p.beatTimeout.adapt(time.Since(began))
 	if code := api.CodeOf(err); err == nil || code == api.CodeInvalid || code == api.CodeTooLarge { // a refused report must not stop later beats

@@ -19,7 +19,7 @@ func TestDistantBeats(t *testing.T) {
 			fake := newFakeControl(nil)
 			fake.beatTime = beatTime
 			log := &recordedLog{level: slog.LevelWarn}
-			proxy := &Proxy{control: fake, logger: slog.New(log), routes: &routing.Follower{RingHolder: new(routing.RingHolder)}}
+			proxy := &Proxy{links: newLinkChecks(), control: fake, logger: slog.New(log), routes: &routing.Follower{RingHolder: new(routing.RingHolder)}}
 			proxy.hosts = proxy.openHosts()
 			stopped := make(chan struct{})
 			ctx, cancel := context.WithCancel(t.Context())

@@ -79,6 +79,7 @@ type fakeControl struct {
 	beatSent chan struct{} // gets a token for each beat, until it is full
 
 	beatTime time.Duration // that a beat takes; see ProxyBeat
+	orders   api.ProxyBeatResponse
 }
 
 func newFakeControl(view *ring.View) *fakeControl {
@@ -137,7 +138,9 @@ func (c *fakeControl) ProxyBeat(ctx context.Context, _ api.ProxyID, beat api.Pro
 	case c.beatSent <- struct{}{}:
 	default:
 	}
-	return api.ProxyBeatResponse{Version: beat.Version}, nil
+	response := c.orders
+	response.Version = beat.Version
+	return response, nil
 }
 
 func (c *fakeControl) Close() {}

@@ -60,6 +60,14 @@ func (s *nodeStats) countAttempt(status int) {
 	s.responses[class].Add(1)
 }
 
+// responded returns how many attempts have got a response.
+func (s *nodeStats) responded() (count uint64) {
+	for class := 1; class < len(s.responses); class++ {
+		count += s.responses[class].Load()
+	}
+	return count
+}
+
 // observe records the duration of a request that the node responded to.
 func (s *nodeStats) observe(duration time.Duration) {
 	i := 0

@@ -62,6 +62,7 @@ type Proxy struct {
 	h2c            *h2c.Transport   // to nodes whose address says that they speak HTTP/2
 	breakers       circuitBreakers
 	nodeErrors     nodeErrors
+	links          *linkChecks
 	server         *inbound.Server
 	metrics        *metrics
 	traffic        *traffic.Reporter
@@ -132,7 +133,7 @@ func open(config Config, members control) (*Proxy, error) {
 		initialConfig: config, logger: config.Logger, control: members, forwarding: newForwardingPolicy(config.Trail),
 		sticky:     newStickyPolicy(config.StickyCookie),
 		bodyBudget: upstream.NewBudget(config.BodiesHeld), aborted: make(chan struct{}), done: make(chan struct{}), tunnels: newTunnels(config.OnMove),
-		pipes: socket.NewPipePool(),
+		pipes: socket.NewPipePool(), links: newLinkChecks(),
 	}
 	p.initialConfig.Security, p.closeResolver = config.Security.WithResolver()
 	access, err := accesslog.OpenCounting(config.AccessLog, config.Logger, &p.accessDropped)
@@ -230,6 +231,7 @@ func (p *Proxy) startTasks() {
 	p.tasks.Go(func() { p.hosts.Run(ctx) })
 	p.tasks.Go(func() { p.tunnels.watchRing(ctx, p.routes.RingHolder) })
 	p.tasks.Go(func() { p.prepareNames(ctx) })
+	p.tasks.Go(func() { p.checkLinks(ctx) })
 	p.tasks.Go(func() { newDownNodes(p).watch(ctx) })
 }
 

@@ -47,3 +47,15 @@ func (l *lostPeers) recent(now time.Time) (ids []api.NodeID) {
 	slices.SortFunc(ids, func(a, b api.NodeID) int { return l.since[b].Compare(l.since[a]) })
 	return ids[:min(len(ids), api.LinksLostMax)]
 }
+
+// links returns what a beat says about the connections with other nodes; nil if all is well.
+func (m *membership) links(now time.Time) *api.Links {
+	links := api.Links{Lost: m.lost.recent(now)}
+	if opened := m.slots.replicated(); opened != nil {
+		links.Unreached = api.LimitLinks(opened.peers.Unreached())
+	}
+	if len(links.Lost) == 0 && len(links.Unreached) == 0 {
+		return nil
+	}
+	return &links
+}

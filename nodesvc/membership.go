@@ -145,9 +145,7 @@ func (m *membership) sendBeats(ctx context.Context) memberState {
 // beat sends one heartbeat. If the node is unhealthy the heartbeat says why, and beat returns that as an error.
 func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	beat := api.Beat{Session: session, Stopping: m.stopping.Load(), Load: &api.Load{Requests: m.stats.served.Load(), Bytes: m.store.bytes.Load()}}
-	if lost := m.lost.recent(time.Now()); len(lost) > 0 {
-		beat.Links = &api.Links{Lost: lost}
-	}
+	beat.Links = m.links(time.Now())
 	if opened := m.slots.opened.Load(); opened != nil {
 		beat.Moves = m.moves.of(opened.engine, time.Now())
 		beat.Alarms = m.alarms.Next(time.Now())

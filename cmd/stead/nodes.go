@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -63,8 +64,14 @@ func listNodes(s *clientCommand, _ []string) error {
 	})
 }
 
-// nodeProblem returns why a node cannot serve, as its health check or its beats say.
-func nodeProblem(node api.Node) string { return cmp.Or(node.FailedCheck, node.Unhealthy) }
+// nodeProblem returns why a node cannot serve, as its health check, its beats or its callers say.
+func nodeProblem(node api.Node) string {
+	broken := ""
+	if names := node.BrokenFrom.Names(); len(names) > 0 {
+		broken = "no connection from " + strings.Join(names[:min(len(names), waitNamesMax)], ", ")
+	}
+	return cmp.Or(node.FailedCheck, node.Unhealthy, node.CutOff, broken)
+}
 
 // nodeBytes returns the size of a node's state. A node of an earlier version says only how much of its disks it uses.
 func nodeBytes(node api.Node) string {
@@ -86,6 +93,9 @@ func nodeStatus(node api.Node) string {
 	status := string(node.Status)
 	if node.Unhealthy != "" {
 		status += ", unhealthy"
+	}
+	if node.CutOff != "" {
+		status += ", cut off"
 	}
 	if node.Unsteady {
 		status += ", unsteady"

@@ -32,6 +32,7 @@ const (
 const waitHelp = `When the command succeeds, every slot is served, and has as many copies in sync as the cluster has replicas. It does
 not matter which nodes have them, or which node is primary. A node that was stopped or killed before the command started
 is not mistaken for a running one: every node that is up has sent two heartbeats since then, and is not about to stop.
+No node is cut off, and no node or proxy has found that it cannot connect to the named one.
 
 Exit codes: 0 it is safe, 1 it is not, within --timeout, 2 error.`
 
@@ -232,7 +233,7 @@ func (w *safetyWait) slotHealth(ctx context.Context) (counts map[api.SlotHealth]
 // checkNodes returns why nodes are in the way: the node that must be up, and nodes that may be about to go down.
 func (w *safetyWait) checkNodes(nodes []api.Node) (reasons []string) {
 	registered := w.node == ""
-	var silent, unchecked []api.NodeID
+	var silent, unchecked, checking []api.NodeID
 	for _, node := range nodes {
 		waited := node.ID == w.node
 		registered = registered || waited
@@ -244,6 +245,12 @@ func (w *safetyWait) checkNodes(nodes []api.Node) (reasons []string) {
 			reasons = append(reasons, fmt.Sprintf("%s is down since %s", node.ID, formatTime(node.Since)))
 		case node.Stopping:
 			reasons = append(reasons, fmt.Sprintf("%s is stopping", node.ID))
+		case node.CutOff != "" && (waited || !node.Draining):
+			reasons = append(reasons, fmt.Sprintf("%s is cut off: %s at %s", node.ID, cell(node.CutOff), node.Address))
+		case w.hasBrokenLink(node):
+			reasons = append(reasons, fmt.Sprintf("%s cannot connect to %s at %s", node.BrokenFrom.Names()[0], node.ID, node.Address))
+		case waited && node.Checking:
+			checking = append(checking, node.ID)
 		case node.Status == api.NodeUp && w.beats.alive[node.ID]:
 		case node.Lease == api.LeaseNone:
 			unchecked = append(unchecked, node.ID)
@@ -251,11 +258,19 @@ func (w *safetyWait) checkNodes(nodes []api.Node) (reasons []string) {
 			silent = append(silent, node.ID)
 		}
 	}
-	reasons = slices.Concat(reasons, waitingFor("heartbeats", silent), waitingFor("health checks", unchecked))
+	reasons = slices.Concat(reasons, waitingFor("heartbeats", silent), waitingFor("health checks", unchecked), waitingFor("connections", checking))
 	if !registered {
 		reasons = append(reasons, fmt.Sprintf("%s is not registered", w.node))
 	}
 	return reasons
+}
+
+// hasBrokenLink reports whether a process cannot connect to a node, and one of the two is the node that must be up.
+func (w *safetyWait) hasBrokenLink(to api.Node) bool {
+	if to.ID == w.node {
+		return !to.BrokenFrom.IsZero()
+	}
+	return to.CutOff == "" && slices.Contains(to.BrokenFrom.Nodes, w.node)
 }
 
 // waitingFor says which signs of life are missing, if there are such nodes.

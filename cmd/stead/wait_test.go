@@ -147,6 +147,21 @@ func TestWaitIsSafe(t *testing.T) {
 		nodes[1].Stopping = true
 		return nodes
 	}, cluster: settled}, "n1", 0, "n2 is stopping")
+	edited := func(edit func(n2 *api.Node)) *waiting {
+		return &waiting{cluster: settled, nodes: func(after time.Duration) []api.Node {
+			nodes := two(never)(after)
+			nodes[1].Address = "host:7599"
+			edit(&nodes[1])
+			return nodes
+		}}
+	}
+	cutOff := edited(func(n2 *api.Node) { n2.CutOff = "2 of 2 proxies cannot connect to it" })
+	f("cut off", cutOff, "n2", 0, "n2 is cut off: 2 of 2 proxies cannot connect to it at host:7599")
+	f("another node is cut off", cutOff, "n1", 0, "n2 is cut off")
+	unreached := edited(func(n2 *api.Node) { n2.BrokenFrom.Nodes = []api.NodeID{"n1"} })
+	f("unreached", unreached, "n2", 0, "node n1 cannot connect to n2 at host:7599")
+	f("cannot connect", unreached, "n1", 0, "node n1 cannot connect to n2 at host:7599")
+	f("not checked yet", edited(func(n2 *api.Node) { n2.Checking = true }), "n2", 0, "waiting for connections of 1 node: n2")
 	f("down", &waiting{nodes: func(after time.Duration) []api.Node {
 		nodes := two(never)(after)
 		nodes[0].Status = api.NodeDown

@@ -55,6 +55,7 @@ var coreCommands = commandTable{
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
 	57: spec[MarkSteady](SteadyLevel),
+	76: spec[MarkCutOff](api.CutsLevel),
 }
 
 // commands has all types of commands, by number.

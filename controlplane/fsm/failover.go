@@ -27,6 +27,7 @@ func (t *txn) failOver(up, stopped func(Replica) bool) (moved, stranded map[ring
 
 func (t *txn) failOverSlot(number ring.Slot, up, stopped func(Replica) bool) ownership.Outcome {
 	slot := t.state.slots.at(number)
+	up, stopped = t.state.avoidCutOff(slot, up, stopped)
 	next, outcome := ownership.FailoverAfterStop(slot.config(), up, stopped, t.state.preferredPrimary(number))
 	if outcome == ownership.Moved {
 		t.setSlot(number, slot.with(next, SlotKind(ownership.Promote), ""))

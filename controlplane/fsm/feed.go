@@ -54,7 +54,7 @@ func (n *Node) slotNode() api.SlotNode {
 	}
 	return api.SlotNode{
 		ID: n.Registration.ID, Address: n.Registration.Address, Store: n.Registration.StoreID, Status: n.Status, Left: n.Left,
-		Unsteady: n.Unsteady,
+		Unsteady: n.Unsteady || n.CutOff != "", CutOff: n.CutOff != "",
 	}
 }
 

@@ -196,12 +196,15 @@ func (c *moveCauses) returning(m move) *Change {
 	return change
 }
 
+// returnKinds are the changes after which a node gets back the slots that it had.
+var returnKinds = []string{"return", "replace", api.ChangeKindRestart, api.ChangeKindReconnect}
+
 // lastReturn returns the last change with which a node's process has begun to serve, nil if the list has none.
 func (c *moveCauses) lastReturn(node api.NodeID) *Change {
 	change, isKnown := c.returns[node]
 	if !isKnown {
 		change = c.state.changes.newest(func(change *Change) bool {
-			return change.Node == node && (change.Kind == "return" || change.Kind == "replace" || change.Kind == api.ChangeKindRestart)
+			return change.Node == node && slices.Contains(returnKinds, change.Kind)
 		})
 		c.returns[node] = change
 	}

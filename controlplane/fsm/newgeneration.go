@@ -71,6 +71,7 @@ func (n *nodeTable) adopt(from *State) {
 		}
 		node := *known
 		node.Held, node.Out, node.Awaited = false, false, !node.Static()
+		node.CutOff = ""
 		if !node.Static() {
 			node.Session = ""
 		}

@@ -83,7 +83,7 @@ func (n *Node) soleISR() []Replica { return []Replica{n.replica()} }
 func (s *State) clusterState(slot ring.Slot) ownership.ClusterState[Replica] {
 	wanted := wantedIn(s.want.row(slot))
 	return ownership.ClusterState[Replica]{
-		Replicas: s.Settings.Replicas, Registered: s.nodes.registered, Up: s.nodes.up,
+		Replicas: s.Settings.Replicas, Registered: s.nodes.registered, Up: s.nodes.takesOver,
 		Wanted: func(r Replica) bool { return slices.Contains(wanted, r.Node) },
 		Missing: func(isr []Replica) (missing int) {
 			for _, index := range wanted {

@@ -65,6 +65,8 @@ type Node struct {
 	DiskFull bool `json:",omitempty"`
 	// Unsteady: the node's process was silent, and has not been up for long since. See MarkSteady.
 	Unsteady bool `json:",omitempty"`
+	// CutOff says why the node counts as cut off; empty if it does not. See MarkCutOff.
+	CutOff string `json:",omitempty"`
 	// MissedPlan: the node was down when the slots were last spread, so it may not have its share.
 	MissedPlan bool `json:",omitempty"`
 	// Awaited: the state was restored, and the node has not sent its Report yet.

@@ -30,11 +30,11 @@ func (s *State) makesUnsteady(tr Transition) bool {
 	return tr.Silent && s.Settings.Replicas > 1 && !s.Node(tr.Node).Maintained(s.Time())
 }
 
-// preferSteady returns the candidates on steady nodes, or all if there is none.
+// preferSteady returns the candidates on nodes that are steady and not cut off, or all if there is none.
 func (n *nodeTable) preferSteady(candidates []Replica) []Replica {
 	steady := slices.DeleteFunc(slices.Clone(candidates), func(r Replica) bool {
 		node := n.at(r.Node)
-		return node != nil && node.Unsteady
+		return node != nil && (node.Unsteady || node.CutOff != "")
 	})
 	if len(steady) == 0 {
 		return candidates

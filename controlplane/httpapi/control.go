@@ -15,6 +15,7 @@ type Control interface {
 	Replica
 	Proposer
 	Beats
+	Links
 	RosterHolder
 	Membership
 	AddressVoter
@@ -89,6 +90,16 @@ type Beats interface {
 	Loads(now time.Time) (*balance.Loads, *api.Problem)
 	// KeyAlarms sums up what the nodes report about the alarms of their keys.
 	KeyAlarms(now time.Time) (api.AlarmSummary, *api.Problem)
+}
+
+// Links has what nodes and proxies report about their connections with nodes. Only the leader has this information.
+type Links interface {
+	// LinksTo says who cannot connect to a node, and whether it has just registered and is still being checked.
+	LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool)
+	// NodesToCheck lists the nodes that proxies are to check. The result must not be changed.
+	NodesToCheck() []api.NodeID
+	// DelaysDrops reports whether proposals have to wait, because they drop followers that send beats and their primary may be cut off.
+	DelaysDrops(asked api.SlotProposals) bool
 }
 
 // RosterHolder has the newest list of proxies that a member knows.

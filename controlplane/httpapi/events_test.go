@@ -33,6 +33,12 @@ type fakeControl struct {
 
 func (p *fakeControl) Stopping(api.NodeID) bool { return false }
 
+func (p *fakeControl) LinksTo(*fsm.Node) (api.Callers, bool) { return api.Callers{}, false }
+
+func (p *fakeControl) NodesToCheck() []api.NodeID { return nil }
+
+func (p *fakeControl) DelaysDrops(api.SlotProposals) bool { return false }
+
 func (p *fakeControl) StoreOf(*fsm.Node) *api.StoreReport { return nil }
 
 func (p *fakeControl) FilesOf(api.NodeID) *api.FileReport { return nil }

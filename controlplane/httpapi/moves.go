@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -36,12 +37,17 @@ func limitMoves(moves *api.Moves) {
 type progressReporter struct {
 	replica Replica
 	beats   Beats
+	links   Links
 	replace planner.ReplaceTimes
 }
 
 // showProgress adds to a running change what nodes reported about their moves, when it will probably end, and what it waits for.
 // Nodes do not report which change a slot moves for, so if several changes are running, each shows all their bytes.
 func (p *progressReporter) showProgress(change api.Change) api.Change {
+	isUnfinished := change.Status == api.ChangePending || change.Status == api.ChangeRunning
+	if isUnfinished && change.Kind == "register" {
+		change.Detail = cmp.Or(p.whyJoinWaits(change.Node), change.Detail)
+	}
 	if change.Status != api.ChangeRunning {
 		return change
 	}
@@ -57,6 +63,22 @@ func (p *progressReporter) showProgress(change api.Change) api.Change {
 	progress.InUse = p.slotsInUse(change.ID, now)
 	progress.End = p.expectedEnd(change, now)
 	return change
+}
+
+// whyJoinWaits says who cannot connect to a node that joins; "" if all can.
+func (p *progressReporter) whyJoinWaits(id api.NodeID) string {
+	node := p.replica.State().Node(id)
+	if node == nil {
+		return ""
+	}
+	if node.CutOff != "" {
+		return fmt.Sprintf("it waits while %s is cut off: %s at %s", id, node.CutOff, node.Registration.Address)
+	}
+	brokenFrom, _ := p.links.LinksTo(node)
+	if brokenFrom.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("%s cannot connect to %s at %s", brokenFrom.Names()[0], id, node.Registration.Address)
 }
 
 // timeForBytes estimates how long a change still takes whose slots have different sizes. At the pace in slots of the last seconds it

@@ -18,6 +18,7 @@ const nodesPath = "/v1/nodes"
 type nodeRoutes struct {
 	replica   Replica
 	beats     Beats
+	links     Links
 	commands  *commandWriter
 	registrar *registrar
 	informed  *informedNodes
@@ -52,7 +53,9 @@ func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int, seesKeys bool) ap
 		Slots:    held[uint16(node.Index)],
 		Stopping: node.Status != api.NodeDown && g.beats.Stopping(node.Registration.ID),
 		Unsteady: node.Status != api.NodeDown && node.Unsteady,
+		CutOff:   node.CutOff,
 	}
+	shown.BrokenFrom, shown.Checking = g.links.LinksTo(node)
 	if node.Maintained(g.replica.State().Time()) {
 		until := time.UnixMilli(node.Maintenance).UTC()
 		shown.Maintenance = &until
@@ -142,6 +145,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	if beat.Links != nil {
 		beat.Links.Lost = beat.Links.Lost[:min(len(beat.Links.Lost), api.LinksLostMax)]
+		beat.Links.Unreached = api.LimitLinks(beat.Links.Unreached)
 	}
 	id := api.NodeID(r.PathValue("id"))
 	if problem := g.beats.Beat(id, beat, time.Now()); problem != nil {

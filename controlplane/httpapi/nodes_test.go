@@ -26,7 +26,7 @@ func (filesControl) FilesOf(api.NodeID) *api.FileReport {
 func TestFilesOfReaders(t *testing.T) {
 	control := newFakeControl(t, 1)
 	control.register("n1", 1001)
-	s := &nodeRoutes{replica: control, beats: filesControl{&unstableLeader{fakeControl: control}}}
+	s := &nodeRoutes{replica: control, links: control, beats: filesControl{&unstableLeader{fakeControl: control}}}
 	f := func(handle handlerFunc, role transport.Role, names bool) {
 		t.Helper()
 		r := httptest.NewRequest(http.MethodGet, "/v1/nodes", nil)

@@ -13,6 +13,7 @@ import (
 type proxyRoutes struct {
 	replica   Replica
 	beats     Beats
+	links     Links
 	addresses AddressVoter
 	scheme    *site.Scheme
 	members   *memberFeed
@@ -50,6 +51,9 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	}
 	beat.Nack, beat.Scheme = api.Truncate(beat.Nack), api.Truncate(beat.Scheme)
 	beat.Troubles = api.LimitNodeErrors(beat.Troubles)
+	if checks := beat.Checks; checks != nil {
+		checks.Reached, checks.Unreached = api.LimitLinks(checks.Reached), api.LimitLinks(checks.Unreached)
+	}
 	if beat.Domains != nil {
 		beat.Domains.Seal = api.Truncate(beat.Domains.Seal)
 	}
@@ -61,7 +65,8 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	g.members.answerBeat(w, r, "proxy "+string(id))
 	g.scheme.Hear(beat.Scheme)
 	state := g.replica.State()
-	return writeJSON(w, http.StatusOK, api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision})
+	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision, Check: g.links.NodesToCheck()}
+	return writeJSON(w, http.StatusOK, response)
 }
 
 // listProxies answers GET /v1/proxies.

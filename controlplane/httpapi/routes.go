@@ -39,16 +39,16 @@ type routeGroup interface {
 func (s *Server) attachGroups(config Config) {
 	control, logger := config.Control, config.Logger
 	commands := &commandWriter{replica: control, proposer: control, replace: config.Replace}
-	progress := &progressReporter{replica: control, beats: control, replace: config.Replace}
+	progress := &progressReporter{replica: control, beats: control, links: control, replace: config.Replace}
 	informed, scheme := &informedNodes{}, &site.Scheme{}
 
 	nodes := &nodeRoutes{
-		replica: control, beats: control, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme,
+		replica: control, beats: control, links: control, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme,
 		members: s.members, registrar: newRegistrar(control, control),
 	}
 	history := &historyRoutes{replica: control, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
-	proxies := &proxyRoutes{replica: control, beats: control, addresses: control, scheme: scheme, members: s.members}
+	proxies := &proxyRoutes{replica: control, beats: control, links: control, addresses: control, scheme: scheme, members: s.members}
 	cluster := &clusterRoutes{replica: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
 	hosts := &domainRoutes{replica: control, beats: control, roster: control, commands: commands, issuer: config.Issuer}
 	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}
@@ -69,7 +69,7 @@ func (s *Server) attachGroups(config Config) {
 		nodes, history, plans, proxies, hosts, lives, cluster, s.overviews, s.auth,
 		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
 		&locateRoutes{replica: control}, &pastRoutes{replica: control},
-		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
+		&slotRoutes{replica: control, links: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&limitRoutes{replica: control, commands: commands, informed: informed},
 		&rebuildRoutes{limitRoutes{replica: control, commands: commands, informed: informed}},

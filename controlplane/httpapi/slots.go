@@ -14,6 +14,7 @@ import (
 // slotRoutes show and change the configurations of slots.
 type slotRoutes struct {
 	replica  Replica
+	links    Links
 	commands *commandWriter
 	metrics  *metrics
 }
@@ -66,6 +67,10 @@ func (g *slotRoutes) proposeSlots(w http.ResponseWriter, r *http.Request) error 
 	}
 	if problem := checkProposals(g.replica.State(), asked); problem != nil {
 		return problem
+	}
+	if g.links.DelaysDrops(asked) { // the node repeats them; a request that waited here would run into its timeout
+		return api.NewProblem(api.CodeConflict, "a follower that would be dropped sends beats, so its primary may be the one that is cut off").
+			InField("proposals").WithNext("send the proposals again in a moment")
 	}
 	result, err := g.commands.proposeFor(w, r, "node "+string(asked.Node), fsm.ProposeSlots{
 		Node: asked.Node, Session: asked.Session, Generation: asked.Generation, Proposals: asked.Proposals,

@@ -45,7 +45,7 @@ func newRoomsControl(t *testing.T) (*roomsControl, *fsm.Change) {
 
 func TestChangeShowsSlotsInUse(t *testing.T) {
 	c, change := newRoomsControl(t)
-	history := &historyRoutes{progress: &progressReporter{replica: c, beats: c}}
+	history := &historyRoutes{progress: &progressReporter{replica: c, beats: c, links: c}}
 	f := func(use api.SlotsInUse, slots int, next string) {
 		t.Helper()
 		c.use = *limitInUse(&use)

@@ -24,6 +24,8 @@ type Node struct {
 	Failures int  // consecutive probe failures after which a static node is down; 0: it is not probed
 	// FailsOver means that other nodes have all of its slots in sync. Otherwise its requests wait for its ttl: it may restart.
 	FailsOver bool
+	// CutOff is why the node counts as down although it gives signs of life; empty if it does not.
+	CutOff string
 }
 
 // Transition is a new status of a node.
@@ -205,7 +207,7 @@ func (t *Tracker) Transitions(nodes []Node, now time.Time) []Transition {
 
 // isUnexplained reports whether the leader knows no reason why the heartbeats of a node are missing.
 func (t *Tracker) isUnexplained(node Node, now time.Time) bool {
-	return !node.Static && !t.record(node.ID).stopped && !t.Refuses(node.ID) && t.Unhealthy(node.ID, node.TTL, now) == ""
+	return !node.Static && node.CutOff == "" && !t.record(node.ID).stopped && !t.Refuses(node.ID) && t.Unhealthy(node.ID, node.TTL, now) == ""
 }
 
 // resetForNewSession restarts the timeout of a node that has registered since the last call. The state may contain the
@@ -224,6 +226,9 @@ func (t *Tracker) resetForNewSession(node Node, now time.Time) {
 
 // status returns the status that a node should have, and the reason if it is down.
 func (t *Tracker) status(node Node, now time.Time) (api.NodeStatus, string) {
+	if node.CutOff != "" && !t.record(node.ID).stopped {
+		return api.NodeDown, "it is cut off: " + node.CutOff
+	}
 	if node.Static {
 		return t.staticStatus(node)
 	}

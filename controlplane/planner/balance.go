@@ -86,6 +86,8 @@ func cannotBalance(state *fsm.State, loads *balance.Loads) string {
 		case node.Status == api.NodeDown && (node.Out || node.Draining):
 		case node.Status != api.NodeUp:
 			return fmt.Sprintf("node %s is %s", id, node.Status)
+		case node.CutOff != "":
+			return fmt.Sprintf("node %s is cut off", id)
 		case node.Unsteady:
 			return fmt.Sprintf("node %s was silent a short time ago", id)
 		case node.Maintained(state.Time()):

@@ -54,9 +54,8 @@ func FirstSeen(state *fsm.State, seen map[api.ChangeID]time.Time, now time.Time)
 }
 
 // NextActions returns what to do about the pending changes. Requests of operators and failures of nodes are due at once.
-// Joins are due when this leader has seen no further one for Delay; that of a node that is down waits until the node is back, because
-// it would get no slots. A node in maintenance counts as failed only after the
-// maintenance.
+// Joins are due when this leader has seen no further one for Delay; that of a node that is down or cut off waits until the node is back,
+// because it would get no slots. A node in maintenance counts as failed only after the maintenance.
 func NextActions(state *fsm.State, policy Policy, seen map[api.ChangeID]time.Time, now time.Time) Agenda {
 	var agenda Agenda
 	var joins []api.ChangeID
@@ -77,7 +76,7 @@ func NextActions(state *fsm.State, policy Policy, seen map[api.ChangeID]time.Tim
 		case IsFailure(change):
 			allowed--
 			agenda.Plan = append(agenda.Plan, change.ID)
-		case isJoin(change.Kind) && isDown(state.Node(change.Node)):
+		case isJoin(change.Kind) && isAway(state.Node(change.Node)):
 		case isJoin(change.Kind):
 			joins = append(joins, change.ID)
 			if seen[change.ID].After(lastJoin) {
@@ -125,7 +124,26 @@ func isJoin(kind string) bool {
 	return kind == "register" || kind == "return" || kind == "undrain" || kind == "replace"
 }
 
-func isDown(node *fsm.Node) bool { return node != nil && node.Status == api.NodeDown }
+func isAway(node *fsm.Node) bool {
+	return node != nil && (node.Status == api.NodeDown || node.CutOff != "")
+}
+
+// WithoutUncheckedJoins returns the changes of a plan without any join if one of the joining nodes is still being checked. A plan for the
+// other joins would give slots to that node too. Nodes that hand slots over need no such wait, because they do so only over a connection.
+func WithoutUncheckedJoins(state *fsm.State, plan []api.ChangeID, isChecking func(*fsm.Node) bool) []api.ChangeID {
+	if len(plan) == 0 || state.HandsOver() {
+		return plan
+	}
+	joins, mustWait := make(map[api.ChangeID]bool), false
+	for _, change := range state.Pending() {
+		node := state.Node(change.Node)
+		if node != nil && isJoin(change.Kind) && slices.Contains(plan, change.ID) {
+			joins[change.ID] = true
+			mustWait = mustWait || isChecking(node)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(plan), func(id api.ChangeID) bool { return mustWait && joins[id] })
+}
 
 // evictionBudget returns how many more failed nodes may lose their slots now. It counts the nodes that are down and lost
 // their slots within the window. The history says when that was, unless it has forgotten the change.
@@ -287,13 +305,13 @@ func mayMoveWaiting(state *fsm.State, changes []api.ChangeID) bool {
 	return false
 }
 
-// candidates returns the nodes that may hold slots. Draining nodes are not among them, nor those that are set aside. With
-// takeFromWaiting, slots may also leave nodes with on_down "wait".
+// candidates returns the nodes that may hold slots. Draining nodes are not among them, nor those that are set aside, nor new ones
+// that are cut off. With takeFromWaiting, slots may also leave nodes with on_down "wait".
 func candidates(state *fsm.State, takeFromWaiting bool) []ring.Candidate {
 	var list []ring.Candidate
 	aside := setAside(state)
 	for _, node := range state.Nodes() {
-		if !node.Schedulable() || aside[node.Index] {
+		if !node.Schedulable() || aside[node.Index] || awaitsRepair(state, node) {
 			continue
 		}
 		list = append(list, ring.Candidate{
@@ -303,4 +321,10 @@ func candidates(state *fsm.State, takeFromWaiting bool) []ring.Candidate {
 		})
 	}
 	return list
+}
+
+// awaitsRepair reports whether a node is cut off, and its first plan has not been made yet.
+func awaitsRepair(state *fsm.State, node *fsm.Node) bool {
+	return node.CutOff != "" && !slices.Contains(current(state).Owners, node.Index) &&
+		slices.ContainsFunc(state.Pending(), func(change *fsm.Change) bool { return change.Node == node.Registration.ID && isJoin(change.Kind) })
 }

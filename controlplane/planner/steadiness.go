@@ -10,6 +10,9 @@ import (
 // steadyDelays, times Policy.Delay, is how long a node that was silent must be up before it gets its slots back.
 const steadyDelays = 10
 
+// SteadyAfter is how long a node that was silent or cut off must work before it gets its slots back.
+func (p Policy) SteadyAfter() time.Duration { return steadyDelays * p.Delay }
+
 // Steadiness measures for how long unsteady nodes have been up. Clocks differ between leaders, so each leader begins with the zero value.
 type Steadiness struct {
 	upSince map[upPeriod]time.Time
@@ -34,7 +37,7 @@ func (s *Steadiness) Due(state *fsm.State, policy Policy, now time.Time) (steady
 			since = now
 		}
 		next[period] = since
-		if now.Sub(since) >= steadyDelays*policy.Delay {
+		if now.Sub(since) >= policy.SteadyAfter() {
 			steady = append(steady, period.node)
 		}
 	}

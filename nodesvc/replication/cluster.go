@@ -58,6 +58,12 @@ func (c *cluster) hasLeft(id api.NodeID) bool {
 	return ok && node.Status == api.NodeDown && node.Left
 }
 
+// isCutOff reports whether the control plane refuses to let a node take a slot over, because its callers cannot reach it.
+func (c *cluster) isCutOff(id api.NodeID) bool {
+	node, _ := c.node(id)
+	return node.CutOff
+}
+
 // returnedAt returns when a node was up again after it had stopped as intended; zero: it has not stopped.
 func (c *cluster) returnedAt(id api.NodeID) time.Time { return c.info.Load().returned[id] }
 

@@ -117,6 +117,9 @@ func (p *primary) pickSuccessor() (successor api.Replica, found bool) {
 		if !is.Up || !is.Known || is.Silent || is.Blocked || is.Leaving || !p.replicas.follows(replica) {
 			continue
 		}
+		if p.engine.cluster.isCutOff(replica.Node) {
+			continue
+		}
 		rank := slices.Index(s.want, replica.Node)
 		if rank < 0 {
 			rank = len(s.want)

@@ -53,7 +53,7 @@ func (p *primary) ownershipView(now time.Time) ownership.View[api.Replica] {
 	v.Of = func(replica api.Replica) ownership.ReplicaStatus {
 		is := p.replicaStatus(replica, now)
 		is.Leaving = is.Leaving || p.replicas.lacksRoom(replica) // it would hand the slot back
-		is.Leaving = is.Leaving || p.waitsUntilSteady(replica)
+		is.Leaving = is.Leaving || p.waitsUntilSteady(replica) || p.engine.cluster.isCutOff(replica.Node)
 		return is
 	}
 	for _, id := range p.slot.want {

@@ -25,6 +25,8 @@ type dialer struct {
 	ctx     context.Context
 	stop    context.CancelCauseFunc
 	wake    chan struct{} // holds one, after the target has changed
+	// unreached is set from the start of an attempt until the node's machine accepts a connection.
+	unreached atomic.Bool
 
 	mu      sync.Mutex
 	address string
@@ -61,13 +63,14 @@ func (d *dialer) run() {
 	delay := redialMin
 	for d.ctx.Err() == nil {
 		ctx, address, up := d.beginAttempt()
+		d.unreached.Store(up)
 		if !up {
 			d.wait(nil)
 			delay = redialMin
 			continue
 		}
 		began := time.Now()
-		err := d.manager.serveDialled(ctx, d.node, address)
+		err := d.manager.serveDialled(ctx, d.node, address, func() { d.unreached.Store(false) })
 		d.endAttempt()
 		d.logFailure(err, delay)
 		if err == nil && time.Since(began) > redialMax {

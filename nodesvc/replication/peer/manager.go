@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -216,6 +217,20 @@ func (m *Manager) Peer(node api.NodeID) (hello Hello, connected bool) {
 		return Hello{}, false
 	}
 	return conn.peer, true
+}
+
+// Unreached returns the nodes that this one dials, and that have not accepted its last connection so far, ordered by id. A node that is
+// only slow to respond is not among them.
+func (m *Manager) Unreached() (ids []api.NodeID) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	for id, node := range m.nodes {
+		if node.dialer != nil && node.dialer.unreached.Load() {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // LacksAlarms returns a connected node that cannot read records of alarms; found is false if there is none.

@@ -149,6 +149,29 @@ func TestRedialDelays(t *testing.T) {
 	})
 }
 
+// A node is unreached while it is up and accepts no connection. Only the node that dials says so.
+func TestUnreached(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, p *pair) {
+		f := func(want int) {
+			t.Helper()
+			time.Sleep(2 * redialMax)
+			synctest.Wait()
+			if got, ofB := p.a.Unreached(), p.b.Unreached(); len(got) != want || len(ofB) > 0 {
+				t.Errorf("a has not reached %v, and b %v", got, ofB)
+			}
+		}
+		f(0)
+		p.down.Store(true)
+		p.a.Follow(nodes("a", "old-b"))
+		f(1)
+		p.a.Follow([]api.SlotNode{{ID: "b", Address: "b", Status: api.NodeDown}})
+		f(0)
+		p.down.Store(false)
+		p.a.Follow(nodes("b"))
+		f(0)
+	})
+}
+
 // A manager connects to the nodes that Follow lists, and to no others.
 func TestFollow(t *testing.T) {
 	withPair(t, nil, func(t *testing.T, p *pair) {

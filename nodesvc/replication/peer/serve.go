@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 )
 
 func (m *Manager) handshaker() handshaker {
@@ -49,12 +50,13 @@ func (m *Manager) logRefusal(conn net.Conn, err error) {
 }
 
 // serveDialled dials a node and serves the connection until it ends. It returns an error if the connection could not be
-// established.
-func (m *Manager) serveDialled(ctx context.Context, node api.NodeID, address string) error {
-	raw, err := m.dial(ctx, node, address)
+// established. It calls accepted as soon as the node's machine has accepted the connection.
+func (m *Manager) serveDialled(ctx context.Context, node api.NodeID, address string, accepted func()) error {
+	raw, err := m.dial(transport.OnAccepted(ctx, accepted), node, address)
 	if err != nil {
 		return fmt.Errorf("cannot dial %s: %w", address, err)
 	}
+	accepted() // a Dial that does not use package net has not said so
 	defer closeOnDone(ctx, raw)()
 	conn, err := m.handshaker().dialled(raw, node)
 	if err != nil {

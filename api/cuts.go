@@ -1,0 +1,54 @@
+package api
+
+import (
+	"slices"
+	"time"
+)
+
+// CutsLevel is the cluster level from which on the leader marks nodes as cut off.
+const CutsLevel = 16
+
+// Kinds of changes that begin and end the time in which a node is cut off.
+const (
+	ChangeKindCutOff    = "cutoff"
+	ChangeKindReconnect = "reconnect"
+)
+
+// LinksMax is the maximum length of Links.Unreached, ProxyBeatResponse.Check, and each list of LinkChecks.
+const LinksMax = 256
+
+// LinkCheckInterval is the time between two checks of a node by a proxy, and how long one takes at most.
+const LinkCheckInterval = 500 * time.Millisecond
+
+// LinkChecks has the results of a proxy's last checks. A node passes if it has just responded to a request, or accepts a TCP connection.
+type LinkChecks struct {
+	Reached   []NodeID `json:"reached,omitempty"`   // the nodes that have passed
+	Unreached []NodeID `json:"unreached,omitempty"` // the nodes that have not
+}
+
+// Callers are processes that connect to a node.
+type Callers struct {
+	Nodes   []NodeID  `json:"nodes,omitempty"`   // by id
+	Proxies []ProxyID `json:"proxies,omitempty"` // by id
+}
+
+// IsZero reports whether there are none.
+func (c Callers) IsZero() bool { return len(c.Nodes) == 0 && len(c.Proxies) == 0 }
+
+// Names returns each caller's role and id, such as "proxy p1".
+func (c Callers) Names() (names []string) {
+	for _, id := range c.Nodes {
+		names = append(names, "node "+string(id))
+	}
+	for _, id := range c.Proxies {
+		names = append(names, "proxy "+string(id))
+	}
+	return names
+}
+
+// LimitLinks returns the first LinksMax ids of a report, sorted and each once. It modifies sent.
+func LimitLinks(sent []NodeID) []NodeID {
+	sent = sent[:min(len(sent), LinksMax)]
+	slices.Sort(sent)
+	return slices.Compact(sent)
+}

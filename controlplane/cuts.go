@@ -1,0 +1,113 @@
+package controlplane
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/cuts"
+)
+
+// cutWatch has what nodes and proxies have reported to this leader about their links.
+type cutWatch struct {
+	mu    sync.Mutex
+	watch *cuts.Watch
+}
+
+// use calls f while no other goroutine uses the watch.
+func (c *cutWatch) use(f func(*cuts.Watch)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f(c.watch)
+}
+
+// markCutOff begins and ends the marks of nodes that are cut off.
+func (l *leader) markCutOff(ctx context.Context) {
+	state := l.local.State()
+	nodes := watchedNodes(state)
+	var due cuts.Due[api.NodeID]
+	l.cuts.use(func(watch *cuts.Watch) { due = watch.Update(nodes, time.Now()) })
+	if state.Level < api.CutsLevel || len(due.CutOff)+len(due.Reconnected) == 0 {
+		return
+	}
+	isCommitted := l.proposer.proposeTask(ctx, fsm.MarkCutOff{CutOff: due.CutOff, Reconnected: due.Reconnected})
+	if isCommitted {
+		logCuts(l.logger, "node", due)
+	}
+}
+
+// watchedNodes describes the registered nodes for the watch.
+func watchedNodes(state *fsm.State) []cuts.Node {
+	registered := state.Nodes()
+	nodes := make([]cuts.Node, len(registered))
+	for i, node := range registered {
+		nodes[i] = cuts.Node{
+			ID: node.Registration.ID, Session: node.Session, BeatGapMax: beatGapMax(state, node), HasPeers: state.HandsOver(),
+			IsDown: node.Status == api.NodeDown, IsCutOff: node.CutOff != "",
+		}
+	}
+	return nodes
+}
+
+// beatGapMax returns cuts.Node.BeatGapMax. In mode none, a server may send its own beats, and as rarely as its ttl allows.
+func beatGapMax(state *fsm.State, node *fsm.Node) time.Duration {
+	switch check := node.Registration.Check; {
+	case check != nil:
+		return 2 * time.Duration(check.Interval)
+	case node.Static():
+		return 0
+	case state.HandsOver():
+		return cuts.BeatGapMax
+	default:
+		return time.Duration(node.Registration.TTL)
+	}
+}
+
+// holdsUpJoins reports whether it is too early to give slots to a node that has registered. The operator vouches for a static node
+// without a health check.
+func (l *leaderState) holdsUpJoins(node *fsm.Node) bool {
+	hasCheck := node.Registration.Check != nil
+	if node.Static() && !hasCheck {
+		return false
+	}
+	id, now := node.Registration.ID, time.Now()
+	var isChecking, hasPassed bool
+	l.cuts.use(func(watch *cuts.Watch) { isChecking = watch.IsChecking(id, node.Session, now) })
+	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) { _, _, hasPassed = nodes.LastBeat(id, now) })
+	awaitsCheck := hasCheck && !hasPassed
+	return isChecking || awaitsCheck
+}
+
+// useCuts calls f with the watch, if this member is the leader.
+func (b *beats) useCuts(f func(*cuts.Watch)) {
+	if leader := b.local.leading.Load(); leader != nil {
+		leader.cuts.use(f)
+	}
+}
+
+// LinksTo says who cannot connect to a node, and whether it has just registered and is still being checked. Only the leader knows.
+func (b *beats) LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool) {
+	b.useCuts(func(watch *cuts.Watch) {
+		brokenFrom = watch.BrokenFrom(node.Registration.ID)
+		isChecking = watch.IsChecking(node.Registration.ID, node.Session, time.Now())
+	})
+	return brokenFrom, isChecking
+}
+
+// NodesToCheck lists the nodes that proxies are to check.
+func (b *beats) NodesToCheck() (ids []api.NodeID) {
+	b.useCuts(func(watch *cuts.Watch) { ids = watch.ToCheck() })
+	return ids
+}
+
+// DelaysDrops reports whether proposals have to wait because they drop followers that send beats. If their primary turns out to be cut
+// off, the slots fail over meanwhile, and the proposals are stale.
+func (b *beats) DelaysDrops(asked api.SlotProposals) (delays bool) {
+	for _, follower := range b.local.State().DroppedAsSilent(asked.Node, asked.Proposals) {
+		b.useCuts(func(watch *cuts.Watch) { delays = watch.DelaysDrop(asked.Node, follower, time.Now()) || delays })
+	}
+	return delays
+}

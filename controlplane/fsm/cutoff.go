@@ -1,0 +1,102 @@
+package fsm
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+)
+
+// MarkCutOff begins and ends the marks of nodes that send beats, but have no connection with most of their callers. In a managed cluster,
+// such a node is a primary only while no other replica in sync is up. See decision 76.
+type MarkCutOff struct {
+	CutOff      map[api.NodeID]string `json:"cut_off,omitempty"` // with the reason
+	Reconnected []api.NodeID          `json:"reconnected,omitempty"`
+}
+
+func (c MarkCutOff) apply(t *txn) *api.Problem {
+	for _, id := range c.Reconnected {
+		if t.setCutOff(id, "") {
+			t.addChange(api.ChangeKindReconnect, id, api.ChangeDone).Detail = "it no longer counts as cut off"
+		}
+	}
+	var begun []*Change
+	for _, id := range slices.Sorted(maps.Keys(c.CutOff)) {
+		if c.CutOff[id] != "" && t.setCutOff(id, c.CutOff[id]) {
+			change := t.addChange(api.ChangeKindCutOff, id, api.ChangeDone)
+			change.Detail = fmt.Sprintf("%s at %s", c.CutOff[id], t.state.Node(id).Registration.Address)
+			begun = append(begun, change)
+		}
+	}
+	if t.state.Settings.State != api.StateManaged {
+		return nil
+	}
+	moved, _ := t.failOver(t.state.nodes.up, noneStopped) // also after a mark has ended: its node may take over from another one
+	held := t.state.SlotsHeld()
+	for _, change := range begun {
+		index := t.state.Node(change.Node).Index
+		change.Progress = api.Progress{Done: moved[index], Total: moved[index]}
+		change.Detail += fmt.Sprintf("; %d slots went to replicas in sync, %d have no other", moved[index], held[index])
+	}
+	return nil
+}
+
+// setCutOff begins the mark of a node, or ends it if the reason is empty. It returns false if that is not necessary.
+func (t *txn) setCutOff(id api.NodeID, reason string) bool {
+	known := t.state.Node(id)
+	if known == nil || (known.CutOff == "") == (reason == "") {
+		return false
+	}
+	node := *known
+	node.CutOff = reason
+	t.setNode(node.Index, &node)
+	return true
+}
+
+// cutOff reports whether the replica's node is marked as cut off.
+func (n *nodeTable) cutOff(r Replica) bool {
+	node := n.at(r.Node)
+	return node != nil && node.CutOff != ""
+}
+
+// takesOver reports whether a primary may hand a slot to the replica.
+func (n *nodeTable) takesOver(r Replica) bool { return n.up(r) && !n.cutOff(r) }
+
+// avoidCutOff returns the arguments for the failover of a slot. If a replica that is not cut off can serve it, those that are count as
+// stopped: they cannot be its primary, and stay in sync until that one finds them silent.
+func (s *State) avoidCutOff(slot Slot, up, stopped func(Replica) bool) (mayServe, staysInSync func(Replica) bool) {
+	if s.Settings.State != api.StateManaged || slot.Recovering() || !slices.ContainsFunc(slot.ISR, s.nodes.cutOff) {
+		return up, stopped
+	}
+	mayServe = func(r Replica) bool { return up(r) && !s.nodes.cutOff(r) }
+	if !slices.ContainsFunc(slot.ISR, mayServe) {
+		return up, stopped
+	}
+	return mayServe, func(r Replica) bool { return up(r) || stopped(r) }
+}
+
+// DroppedAsSilent returns the followers that a primary's proposals would remove as silent. It returns none if they could not take over
+// from a primary that is cut off anyway.
+func (s *State) DroppedAsSilent(primary api.NodeID, proposals []api.SlotProposal) (followers []api.NodeID) {
+	if s.Level < api.CutsLevel || s.Settings.State != api.StateManaged {
+		return nil
+	}
+	for _, proposal := range proposals {
+		if !proposal.Silent || int(proposal.Slot) >= s.slots.count() {
+			continue
+		}
+		slot := s.slots.at(proposal.Slot)
+		if slot.Epoch != proposal.Base || s.NodeAt(slot.Primary).id() != primary {
+			continue
+		}
+		for _, replica := range slot.ISR {
+			id := s.NodeAt(replica.Node).id()
+			isKept := slices.ContainsFunc(proposal.ISR, func(r api.Replica) bool { return r.Node == id })
+			if !isKept && s.nodes.up(replica) && !slices.Contains(followers, id) {
+				followers = append(followers, id)
+			}
+		}
+	}
+	return followers
+}

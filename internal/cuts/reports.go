@@ -1,0 +1,174 @@
+package cuts
+
+import (
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+const (
+	// BrokenAfter is how long a link must fail, while both of its ends beat on time, before it counts. After a pause or a restart,
+	// nodes connect again in less time.
+	BrokenAfter = 2 * time.Second
+	// BeatGapMax is the longest time between two beats of a proxy, or of a node that replicates, that is on time.
+	BeatGapMax = api.ProxyDownAfter
+)
+
+// reporter is a process as its beats show it.
+type reporter struct {
+	lastBeat    time.Time // zero: it has sent none, or the last one said that it stops or cannot serve
+	onTimeSince time.Time
+	unreached   map[api.NodeID]time.Time // since when each beat has named the node
+}
+
+func (r *reporter) recordBeat(unreached []api.NodeID, gapMax time.Duration, now time.Time) {
+	if now.Sub(r.lastBeat) > gapMax {
+		r.onTimeSince = now
+	}
+	r.lastBeat = now
+	before := r.unreached
+	r.unreached = nil
+	if len(unreached) > 0 {
+		r.unreached = make(map[api.NodeID]time.Time, len(unreached))
+	}
+	for _, id := range unreached {
+		since, isKnown := before[id]
+		if !isKnown {
+			since = now
+		}
+		r.unreached[id] = since
+	}
+}
+
+// failingFor returns how long the link to a node has failed while both ends were on time. The time ends at their last beats, so the
+// link to a process that has ended never counts as broken.
+func (r *reporter) failingFor(to *nodeRecord) time.Duration {
+	begin := latest(r.unreached[to.ID], r.onTimeSince, to.registered)
+	end := r.lastBeat
+	if to.BeatGapMax > 0 {
+		begin = latest(begin, to.onTimeSince)
+		if to.lastBeat.Before(end) {
+			end = to.lastBeat
+		}
+	}
+	return max(end.Sub(begin), 0)
+}
+
+func latest(first time.Time, others ...time.Time) time.Time {
+	for _, other := range others {
+		if other.After(first) {
+			first = other
+		}
+	}
+	return first
+}
+
+// nodeRecord is what the leader knows about a node.
+type nodeRecord struct {
+	Node
+	reporter
+	registered time.Time // when the check after its registration began; zero: before this leader's term
+	isChecked  bool      // a proxy has reported on it in this session
+}
+
+// beginSession has the node checked again. A check that is running keeps its time, or a node that keeps registering would never be judged.
+func (n *nodeRecord) beginSession(now time.Time) {
+	n.isChecked = false
+	if now.Sub(n.registered) >= checkingMax {
+		n.registered = now
+	}
+}
+
+func (n *nodeRecord) isOnTime(now time.Time) bool {
+	return n.BeatGapMax == 0 || now.Sub(n.lastBeat) <= n.BeatGapMax
+}
+
+// proxyRecord is what the leader knows about a proxy.
+type proxyRecord struct {
+	reporter
+	reached  []api.NodeID
+	troubles []api.NodeErrors
+}
+
+func (p *proxyRecord) isOnTime(now time.Time) bool { return now.Sub(p.lastBeat) <= BeatGapMax }
+
+// RecordNode records a beat of a node, or a health check that it has passed. It ignores a node that Update has not seen.
+func (w *Watch) RecordNode(id api.NodeID, beat api.Beat, now time.Time) {
+	node := w.nodes[id]
+	if node == nil {
+		return
+	}
+	if beat.Stopping || beat.Leaving || beat.Unhealthy != "" {
+		node.reporter = reporter{}
+		return
+	}
+	var unreached []api.NodeID
+	if beat.Links != nil {
+		unreached = beat.Links.Unreached
+	}
+	node.recordBeat(unreached, node.BeatGapMax, now)
+}
+
+// RecordProxy records a beat of a proxy.
+func (w *Watch) RecordProxy(id api.ProxyID, beat api.ProxyBeat, now time.Time) {
+	if beat.Leaving {
+		delete(w.proxies, id)
+		return
+	}
+	proxy := w.proxies[id]
+	if proxy == nil {
+		proxy = &proxyRecord{}
+		w.proxies[id] = proxy
+	}
+	var checks api.LinkChecks
+	if beat.Checks != nil {
+		checks = *beat.Checks
+	}
+	proxy.recordBeat(checks.Unreached, BeatGapMax, now)
+	proxy.reached, proxy.troubles = checks.Reached, beat.Troubles
+}
+
+// gather returns the evidence, with the links that have failed for at least some time.
+func (w *Watch) gather(atLeast time.Duration, now time.Time) evidence {
+	found := evidence{peers: make(map[api.NodeID][]api.NodeID), proxies: make(map[api.ProxyID]api.LinkChecks)}
+	for _, node := range w.listed {
+		if !node.isOnTime(now) {
+			continue
+		}
+		found.nodes = append(found.nodes, node.ID)
+		if failing := w.failingLinks(&node.reporter, atLeast, now); len(failing) > 0 {
+			found.peers[node.ID] = failing
+		}
+	}
+	for id, proxy := range w.proxies {
+		if proxy.isOnTime(now) {
+			found.proxies[id] = api.LinkChecks{Reached: proxy.reached, Unreached: w.failingLinks(&proxy.reporter, atLeast, now)}
+		}
+	}
+	return found
+}
+
+func (w *Watch) failingLinks(from *reporter, atLeast time.Duration, now time.Time) (ids []api.NodeID) {
+	for id := range from.unreached {
+		to := w.nodes[id]
+		if to != nil && &to.reporter != from && to.isOnTime(now) && from.failingFor(to) >= atLeast {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// hasReports reports whether the last beat of any process has named a link that fails.
+func (w *Watch) hasReports() bool {
+	for _, node := range w.listed {
+		if len(node.unreached) > 0 {
+			return true
+		}
+	}
+	for _, proxy := range w.proxies {
+		if len(proxy.unreached) > 0 {
+			return true
+		}
+	}
+	return false
+}
