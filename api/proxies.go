@@ -74,6 +74,8 @@ type ProxyBeatResponse struct {
 	Domains Version `json:"domains,omitzero"` // revision of the table of hosts
 	// Check lists the nodes that the proxy is to check, at most LinksMax. It is empty in a healthy cluster.
 	Check []NodeID `json:"check,omitempty"`
+	// CutOff is as in [Proxy]. The proxy is not ready while responses say so.
+	CutOff string `json:"cut_off,omitempty"`
 }
 
 // Proxy describes a proxy. Only the leader has this information; a new leader gets it with the next beats.
@@ -85,6 +87,9 @@ type Proxy struct {
 	Nack     string   `json:"nack,omitempty"`
 	Status   string   `json:"status"`    // ProxyUp, ProxyDown or ProxyDraining
 	LastBeat Duration `json:"last_beat"` // time since the last beat; at least that if it has sent none to this leader
+	// CutOff says why the proxy counts as cut off: it cannot connect to most of the nodes that other proxies reach. It is then left out
+	// of DNS, until a while after the repair.
+	CutOff string `json:"cut_off,omitempty"`
 	// Lag is the number of ring versions between the proxy's and the leader's.
 	Lag uint64 `json:"lag"`
 	// FloatingAddresses are those that it had at its last beat; empty if the proxy is down.

@@ -29,6 +29,8 @@ type RosterEntry struct {
 	ID      ProxyID `json:"id"`
 	Address string  `json:"address"` // host:port for clients
 	Status  string  `json:"status"`  // ProxyUp, ProxyDown or ProxyDraining
+	// CutOff is as in [Proxy].
+	CutOff string `json:"cut_off,omitempty"`
 }
 
 // RosterVersion is the version of a [Roster].

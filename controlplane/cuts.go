@@ -39,6 +39,28 @@ func (l *leader) markCutOff(ctx context.Context) {
 	}
 }
 
+// markProxiesCutOff begins and ends the marks of proxies, by what markCutOff has found. They reach the other members with the roster.
+func (l *leader) markProxiesCutOff() {
+	roster := l.roster.Roster()
+	if roster == nil {
+		return
+	}
+	var due cuts.Due[api.ProxyID]
+	l.cuts.use(func(watch *cuts.Watch) { due = watch.UpdateProxies(roster.Proxies, time.Now()) })
+	if len(due.CutOff)+len(due.Reconnected) == 0 {
+		return
+	}
+	l.trackers.use(func(_ *liveness.Tracker, proxies *liveness.Fleet) {
+		for id, reason := range due.CutOff {
+			proxies.SetCutOff(id, reason)
+		}
+		for _, id := range due.Reconnected {
+			proxies.SetCutOff(id, "")
+		}
+	})
+	logCuts(l.logger, "proxy", due)
+}
+
 // watchedNodes describes the registered nodes for the watch.
 func watchedNodes(state *fsm.State) []cuts.Node {
 	registered := state.Nodes()
@@ -97,10 +119,11 @@ func (b *beats) LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool
 	return brokenFrom, isChecking
 }
 
-// NodesToCheck lists the nodes that proxies are to check.
-func (b *beats) NodesToCheck() (ids []api.NodeID) {
-	b.useCuts(func(watch *cuts.Watch) { ids = watch.ToCheck() })
-	return ids
+// OrdersFor returns the nodes that a proxy is to check, and why it is cut off if it is.
+func (b *beats) OrdersFor(id api.ProxyID) (check []api.NodeID, cutOff string) {
+	b.useCuts(func(watch *cuts.Watch) { check = watch.ToCheck() })
+	b.withTrackers(func(_ *liveness.Tracker, proxies *liveness.Fleet) { cutOff = proxies.CutOff(id) })
+	return check, cutOff
 }
 
 // DelaysDrops reports whether proposals have to wait because they drop followers that send beats. If their primary turns out to be cut

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 )
 
-// ordersLife is how long the response to a beat counts. Without a leader, the proxy checks nothing.
+// ordersLife is how long the response to a beat counts. Without a leader, the proxy checks nothing, and is not cut off.
 const ordersLife = 2 * time.Second
 
 // linkChecks finds out whether the proxy can reach the nodes that the leader asks about. From the results of all proxies, the leader
@@ -25,6 +25,7 @@ type linkChecks struct {
 // linkOrders is what the last response to a beat has said.
 type linkOrders struct {
 	check    []api.NodeID
+	cutOff   string
 	received time.Time
 }
 
@@ -32,7 +33,7 @@ func newLinkChecks() *linkChecks { return &linkChecks{asked: make(chan struct{},
 
 // hear takes the orders from the response to a beat.
 func (c *linkChecks) hear(response api.ProxyBeatResponse, now time.Time) {
-	c.orders.Store(&linkOrders{check: response.Check, received: now})
+	c.orders.Store(&linkOrders{check: response.Check, cutOff: response.CutOff, received: now})
 	if len(response.Check) == 0 {
 		return
 	}
@@ -50,6 +51,9 @@ func (c *linkChecks) current(now time.Time) linkOrders {
 	}
 	return *orders
 }
+
+// cutOff returns why the leader says that this proxy is cut off; "" if it does not.
+func (c *linkChecks) cutOff() string { return c.current(time.Now()).cutOff }
 
 // checkLinks runs rounds of checks whenever the leader asks for them, until the context ends.
 func (p *Proxy) checkLinks(ctx context.Context) {

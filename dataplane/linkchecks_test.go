@@ -3,7 +3,9 @@ package dataplane
 import (
 	"net"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/wait"
@@ -31,4 +33,27 @@ func TestLinkChecks(t *testing.T) {
 	})
 	fake.order(api.ProxyBeatResponse{})
 	wait.For(t, "the checks to end", func() bool { return proxy.links.results.Load() == nil })
+}
+
+func TestCutOffProxyIsNotReady(t *testing.T) {
+	t.Parallel()
+	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", "127.0.0.1:1")), func(*Config) {})
+	f := func(cutOff string, want int) {
+		t.Helper()
+		fake.order(api.ProxyBeatResponse{CutOff: cutOff})
+		wait.For(t, "the proxy to follow the response", func() bool {
+			status, body := get(t, proxy, "/readyz")
+			return status == want && strings.Contains(body, cutOff)
+		})
+	}
+	f("it reaches no node", 503)
+	f("", 200)
+}
+
+func TestOrdersEndWithoutALeader(t *testing.T) {
+	links, now := newLinkChecks(), time.Now()
+	links.hear(api.ProxyBeatResponse{CutOff: "it reaches no node"}, now)
+	if links.current(now.Add(ordersLife)).cutOff == "" || links.current(now.Add(ordersLife+1)).cutOff != "" {
+		t.Errorf("the response does not count for exactly %v", ordersLife)
+	}
 }

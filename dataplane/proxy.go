@@ -204,13 +204,15 @@ func (p *Proxy) start() (err error) {
 
 // Ready returns why no clients should be sent to this proxy now, or nil. The admin port's /readyz responds with the same.
 func (p *Proxy) Ready() *api.Problem {
-	switch {
+	switch cutOff := p.links.cutOff(); {
 	case p.leaving.Load():
 		return api.NewProblem(api.CodeDraining, "this proxy is leaving")
 	case p.routes.Ring() == nil:
 		return noRing()
 	case p.hosts.Table() == nil:
 		return noHosts()
+	case cutOff != "":
+		return api.NewProblem(api.CodeOwnerDown, "this proxy is cut off: %s", cutOff)
 	default:
 		return nil
 	}

@@ -34,9 +34,16 @@ func listProxies(s *clientCommand, _ []string) error {
 			if proxy.Version == (api.Version{}) { // it has sent no beat to the current leader
 				version, heard = "", "over "+heard
 			}
-			t.add(proxy.ID, proxy.Address, proxy.Admin, proxy.Status, version, proxy.Lag, heard, proxy.Nack, troublesOf(proxy), floatingOf(proxy))
+			t.add(proxy.ID, proxy.Address, proxy.Admin, proxyStatus(proxy), version, proxy.Lag, heard, proxy.Nack, troublesOf(proxy), floatingOf(proxy))
 		}
 	})
+}
+
+func proxyStatus(proxy api.Proxy) string {
+	if proxy.CutOff != "" {
+		return proxy.Status + ", cut off"
+	}
+	return proxy.Status
 }
 
 // troublesOf lists the nodes with which a proxy had errors recently, and how many.

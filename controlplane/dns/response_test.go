@@ -18,7 +18,8 @@ func rosterOf(text string) *api.Roster {
 	for item := range strings.FieldsSeq(text) {
 		id, rest, _ := strings.Cut(item, "@")
 		address, status, _ := strings.Cut(rest, "=")
-		roster.Proxies = append(roster.Proxies, api.RosterEntry{ID: api.ProxyID(id), Address: address, Status: status})
+		status, cutOff, _ := strings.Cut(status, ",")
+		roster.Proxies = append(roster.Proxies, api.RosterEntry{ID: api.ProxyID(id), Address: address, Status: status, CutOff: cutOff})
 	}
 	return roster
 }
@@ -161,6 +162,10 @@ func TestSelectProxies(t *testing.T) {
 	f(ModeHealthy, "a@A=up b@B=down c@C=draining", "a", false)
 	f(ModeHealthy, "a@A=down b@B=down c@C=draining", "a b", true)
 	f(ModeHealthy, "a@A=draining", "", false)
+	f(ModeHealthy, "a@A=up,cut b@B=up", "b", false)
+	f(ModeHealthy, "a@A=up,cut b@B=up c@C=down", "b", false)
+	f(ModeHealthy, "a@A=up,cut b@B=down", "a", false)
+	f(ModeAll, "a@A=up,cut b@B=up", "a b", false)
 	f(ModeAll, "a@A=up b@B=down c@C=draining", "a b", false)
 }
 

@@ -96,8 +96,8 @@ type Beats interface {
 type Links interface {
 	// LinksTo says who cannot connect to a node, and whether it has just registered and is still being checked.
 	LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool)
-	// NodesToCheck lists the nodes that proxies are to check. The result must not be changed.
-	NodesToCheck() []api.NodeID
+	// OrdersFor returns the nodes that a proxy is to check, which must not be changed, and why it is cut off if it is.
+	OrdersFor(id api.ProxyID) (check []api.NodeID, cutOff string)
 	// DelaysDrops reports whether proposals have to wait, because they drop followers that send beats and their primary may be cut off.
 	DelaysDrops(asked api.SlotProposals) bool
 }

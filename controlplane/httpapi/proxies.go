@@ -65,7 +65,8 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	g.members.answerBeat(w, r, "proxy "+string(id))
 	g.scheme.Hear(beat.Scheme)
 	state := g.replica.State()
-	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision, Check: g.links.NodesToCheck()}
+	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision}
+	response.Check, response.CutOff = g.links.OrdersFor(id)
 	return writeJSON(w, http.StatusOK, response)
 }
 

@@ -30,6 +30,7 @@ type proxyRecord struct {
 	// inherited: only the previous leader has received heartbeats of the proxy.
 	inherited bool
 	published string // its status at the last call of RosterChanged
+	cutOff    string // see api.Proxy
 }
 
 // NewFleet returns an empty fleet. Running proxies are in it after their next heartbeat.
@@ -65,6 +66,23 @@ func (f *Fleet) LastBeat(id api.ProxyID, now time.Time) (ago time.Duration, know
 	return now.Sub(record.lastBeat), true
 }
 
+// SetCutOff records why a proxy is cut off, or with an empty reason that it is not.
+func (f *Fleet) SetCutOff(id api.ProxyID, reason string) {
+	record, known := f.proxies[id]
+	if known && record.cutOff != reason {
+		record.cutOff, f.changed = reason, true
+	}
+}
+
+// CutOff returns why a proxy is cut off; "" if it is not.
+func (f *Fleet) CutOff(id api.ProxyID) string {
+	record, known := f.proxies[id]
+	if !known {
+		return ""
+	}
+	return record.cutOff
+}
+
 // atOtherAddress reports whether the proxy is up at another address. It does not count as up if it is draining, or if this
 // leader has received no heartbeat of it.
 func (p *proxyRecord) atOtherAddress(address string, now time.Time) bool {
@@ -96,7 +114,7 @@ func (f *Fleet) List(now time.Time, current api.Version) []api.Proxy {
 			Status: proxy.status(now), LastBeat: api.Duration(now.Sub(proxy.lastBeat).Round(time.Millisecond)),
 		}
 		if shown.Status != api.ProxyDown {
-			shown.Troubles = proxy.beat.Troubles
+			shown.Troubles, shown.CutOff = proxy.beat.Troubles, proxy.cutOff
 			shown.FloatingAddresses, shown.FloatingStandby = proxy.beat.FloatingAddresses, proxy.beat.FloatingStandby
 		} else {
 			shown.FloatingStandby = withoutProxy(&proxy.beat)

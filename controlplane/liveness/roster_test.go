@@ -106,3 +106,19 @@ func TestList(t *testing.T) {
 	f(1700, "p1=draining,p2=down,p4=up")
 	f(9000, "p2=down,p4=down")
 }
+
+func TestNewLeaderInheritsCutOff(t *testing.T) {
+	fleet := NewFleet()
+	fleet.RecordBeat("p1", api.ProxyBeat{Address: "A"}, start)
+	fleet.RosterChanged(start)
+	fleet.SetCutOff("p1", "it reaches no node")
+	if !fleet.RosterChanged(start) {
+		t.Error("the mark does not change the roster")
+	}
+	next := NewFleet()
+	next.Inherit(fleet.Roster(start), start)
+	next.RecordBeat("p1", api.ProxyBeat{Address: "A"}, start)
+	if got := next.CutOff("p1"); got != "it reaches no node" {
+		t.Errorf("got %q", got)
+	}
+}

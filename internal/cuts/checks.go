@@ -32,7 +32,7 @@ func (w *Watch) IsChecking(id api.NodeID, session api.SessionID, now time.Time) 
 	switch {
 	case age >= checkingMax || node.IsCutOff || node.IsDown:
 		return false
-	case w.failing.involves(id):
+	case w.hasFailingLink(id):
 		return true
 	case node.isChecked:
 		return false
@@ -52,15 +52,19 @@ func (w *Watch) hasProxy(now time.Time) bool {
 	return false
 }
 
-// involves reports whether a link of a node is among those that do not work.
-func (e evidence) involves(id api.NodeID) bool {
-	for from, unreached := range e.peers {
-		if from == id || slices.Contains(unreached, id) {
+// hasFailingLink reports whether a link of a node does not work, and the mark of the other end does not explain that.
+func (w *Watch) hasFailingLink(id api.NodeID) bool {
+	isUnmarked := func(other api.NodeID) bool { return !w.nodes[other].IsCutOff }
+	if slices.ContainsFunc(w.failing.peers[id], isUnmarked) {
+		return true
+	}
+	for from, unreached := range w.failing.peers {
+		if isUnmarked(from) && slices.Contains(unreached, id) {
 			return true
 		}
 	}
-	for _, checks := range e.proxies {
-		if slices.Contains(checks.Unreached, id) {
+	for from, checks := range w.failing.proxies {
+		if !w.markedProxies[from] && slices.Contains(checks.Unreached, id) {
 			return true
 		}
 	}
@@ -108,7 +112,7 @@ func (w *Watch) suspects(now time.Time) (ids []api.NodeID) {
 	for from, unreached := range w.failing.peers {
 		ids = append(append(ids, from), unreached...)
 	}
-	if len(ids) == 0 {
+	if len(ids) == 0 && len(w.markedProxies) == 0 {
 		return nil
 	}
 	return append(w.sample(now), ids...)

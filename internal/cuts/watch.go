@@ -31,7 +31,10 @@ type Watch struct {
 	listed     []*nodeRecord // the same, by id
 	proxies    map[api.ProxyID]*proxyRecord
 	nodeMarks  marks[api.NodeID]
+	proxyMarks marks[api.ProxyID]
 	drops      map[pair]drop
+
+	markedProxies map[api.ProxyID]bool // those that are up, at the last UpdateProxies
 
 	// The last Update has found:
 	failing evidence              // with every link that fails
@@ -46,6 +49,7 @@ func NewWatch(repairTime time.Duration) *Watch {
 	return &Watch{
 		repairTime: max(repairTime, repairTimeMin),
 		nodes:      make(map[api.NodeID]*nodeRecord), proxies: make(map[api.ProxyID]*proxyRecord), drops: make(map[pair]drop),
+		markedProxies: make(map[api.ProxyID]bool),
 	}
 }
 
@@ -117,6 +121,9 @@ func (w *Watch) findCallers() map[api.NodeID]api.Callers {
 		}
 	}
 	for _, from := range slices.Sorted(maps.Keys(w.broken.proxies)) {
+		if w.markedProxies[from] {
+			continue
+		}
 		for _, to := range w.broken.proxies[from].Unreached {
 			callers := found[to]
 			callers.Proxies = append(callers.Proxies, from)
