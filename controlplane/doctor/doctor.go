@@ -62,6 +62,7 @@ var checks = []check{
 	{"moves", checkMoves},
 	{"nodes", checkNodes},
 	{"proxies", checkProxies},
+	{"links", checkLinks},
 	{"domains", checkDomains},
 	{"traffic", checkTraffic},
 	{"files", checkFiles},

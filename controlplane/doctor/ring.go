@@ -97,7 +97,7 @@ func checkRing(f *Facts, r *report) {
 			worst, skew = node, ratio
 		}
 	}
-	mayBeUneven := anyDown(f) || slotsWait(f) || slotsInUse(f) > 0 || slices.ContainsFunc(f.Nodes.Nodes, isUnsteady)
+	mayBeUneven := anyDown(f) || anyBrokenLinks(f) || slotsWait(f) || slotsInUse(f) > 0 || slices.ContainsFunc(f.Nodes.Nodes, isUnsteady)
 	if skew > skewMax && !mayBeUneven {
 		r.warn(rebalanceAdvice(f), "%s holds %d slots, %.2f times its share by weight", worst.ID, worst.Slots, skew)
 	}
@@ -112,6 +112,8 @@ func checkCopies(f *Facts, r *report) {
 	if degraded := f.Cluster.Degraded; degraded != nil {
 		do := "wait, and stop no other node before stead nodes wait succeeds"
 		switch {
+		case anyBrokenLinks(f):
+			do = "follow the findings about links: no copy is made over a broken one"
 		case degraded.Blocked != "":
 			do = "start the nodes that are missing, or add a node"
 		case degraded.Replaced != nil:
@@ -187,6 +189,8 @@ func checkNodes(f *Facts, r *report) {
 			r.add(levelOf(node), "repair its service or disk", "%s is down, because it cannot serve its %d slots. Its beats say: %s", name, node.Slots, node.Unhealthy)
 		case node.FailedCheck != "":
 			reportFailedCheck(f, r, node)
+		case isDownForCut(node):
+			r.add(levelOf(node), "follow the findings about links", "%s is down, because it is cut off", name)
 		case slices.Contains(f.CutOff, name):
 			r.add(levelOf(node), reconnectAdvice(f), "%s is down although it runs: the leader gets no beats from it", name)
 		case lacksOwnBeats(f, node):
@@ -198,6 +202,7 @@ func checkNodes(f *Facts, r *report) {
 			r.warn(returnAdvice(f, name), "%s is down; %s", name, whoServes(f))
 		case node.Status == api.NodeSuspect:
 			suspect = append(suspect, name)
+		case hasBrokenLinks(node): // a rebalance would not help
 		case node.Unsteady || loads[node.ID].Alone || loads[node.ID].Placed < 0: // it may lack slots on purpose
 		case node.Slots == 0 && !node.Draining && (node.Store == nil || node.Store.Full == ""):
 			empty = append(empty, name)

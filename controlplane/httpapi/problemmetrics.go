@@ -25,14 +25,16 @@ const (
 const (
 	problemDown        = "down"
 	problemUnhealthy   = "unhealthy"
+	problemCutOff      = "cut_off"
+	problemBrokenLink  = "broken_link"
 	problemBehind      = "behind"
 	problemRefusesRing = "refuses_ring"
 )
 
 var (
 	problemSeries = prometheus.NewDesc("stead_problem",
-		"1 for each node or proxy that has a problem: down, or suspect (no beat for half its ttl). Only the leader knows if one is unhealthy (its beats say that it cannot serve), "+
-			"behind (it lacks more than 5 ring versions) or refuses_ring. At most 50 for each kind; without nodes in maintenance, and without proxies that were stopped as intended.",
+		"1 for each node or proxy that has a problem: down, suspect (no beat for half its ttl) or cut_off. Only the leader knows if one is unhealthy (its beats say that it cannot serve), "+
+			"has a broken_link (a node or proxy cannot connect to it), is behind (it lacks more than 5 ring versions) or refuses_ring. At most 50 for each kind; without nodes in maintenance, and without proxies that were stopped as intended.",
 		[]string{"role", "id", "kind"}, nil)
 	strandedSeries = prometheus.NewDesc("stead_slots_stranded",
 		"Slots that are not served until this node is back, or one of these nodes; without nodes in maintenance. At most 50 series.", []string{"node"}, nil)
@@ -66,7 +68,13 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 	state, anyDown := c.control.State(), false
 	for _, node := range state.Nodes() {
 		anyDown = anyDown || node.Status == api.NodeDown
-		if node.Status == api.NodeUp || node.Maintained(now) {
+		if node.Maintained(now) {
+			continue
+		}
+		if kind := c.linkProblem(node); kind != "" {
+			export(transport.RoleNode, string(node.Registration.ID), kind)
+		}
+		if node.Status == api.NodeUp {
 			continue
 		}
 		export(transport.RoleNode, string(node.Registration.ID), string(node.Status))
@@ -78,6 +86,18 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 	if anyDown {
 		collectStranded(out, state, now)
 	}
+}
+
+// linkProblem returns the kind of a node's problem with its callers; "" if there is none.
+func (c problemCollector) linkProblem(node *fsm.Node) string {
+	if node.CutOff != "" {
+		return problemCutOff
+	}
+	brokenFrom, _ := c.control.LinksTo(node)
+	if brokenFrom.IsZero() {
+		return ""
+	}
+	return problemBrokenLink
 }
 
 // collectMembers exports which other members this one has contact with. While a member is replaced, two have the same name.
@@ -98,8 +118,11 @@ func (c problemCollector) collectProxies(now time.Time, export func(api.ProxyID,
 	if !c.control.IsLeader() {
 		if roster := c.control.Roster(); roster != nil {
 			for _, proxy := range roster.Proxies {
-				if proxy.Status == api.ProxyDown {
+				switch {
+				case proxy.Status == api.ProxyDown:
 					export(proxy.ID, problemDown)
+				case proxy.CutOff != "":
+					export(proxy.ID, problemCutOff)
 				}
 			}
 		}
@@ -109,6 +132,8 @@ func (c problemCollector) collectProxies(now time.Time, export func(api.ProxyID,
 		switch {
 		case proxy.Status == api.ProxyDown:
 			export(proxy.ID, problemDown)
+		case proxy.CutOff != "":
+			export(proxy.ID, problemCutOff)
 		case proxy.Nack != "":
 			export(proxy.ID, problemRefusesRing)
 		case proxy.Lag > lagMax:

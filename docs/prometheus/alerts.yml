@@ -129,6 +129,20 @@ groups:
         annotations:
           summary: Node {{ $labels.id }} runs, but cannot serve.
           description: The service behind its sidecar fails its health check, or its disk hangs. `stead doctor` has the node's own words.
+      - alert: SteadCutOff
+        expr: max by (cluster, role, id) (stead_problem{kind="cut_off"})
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The {{ $labels.role }} {{ $labels.id }} runs, but is cut off from most of the others.
+          description: Others have taken over if they can. Check the firewall and the routes of its machine. `stead doctor` says who cannot connect.
+      - alert: SteadLinkBroken
+        expr: max by (cluster, id) (stead_problem{role="node", kind="broken_link"})
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: A node or proxy cannot connect to node {{ $labels.id }}.
+          description: This does not heal by itself. Slots lack a copy, or requests fail. `stead doctor` names both ends.
       - alert: SteadSlotsStranded
         expr: max by (cluster, node) (stead_slots_stranded) > 0
         for: 30s

@@ -56,7 +56,7 @@ func TestDoctor(t *testing.T) {
 			t.Errorf("healthy: %+v", finding)
 		}
 	}
-	if len(well.Findings) != 25 {
+	if len(well.Findings) != 26 {
 		t.Errorf("healthy: %d findings", len(well.Findings))
 	}
 	until := func(level, check, text string, code int) {

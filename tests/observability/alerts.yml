@@ -360,6 +360,24 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadProxyDown", cluster="a", id="p2", severity="page"}', value: 1}]
 
+  - name: SteadCutOff
+    interval: 1m
+    input_series:
+      - {series: 'stead_problem{cluster="a",role="proxy",id="p2",kind="cut_off",instance="c1"}', values: '1x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadCutOff", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadCutOff", cluster="a", id="p2", role="proxy", severity="page"}', value: 1}]
+
+  - name: SteadLinkBroken
+    interval: 1m
+    input_series:
+      - {series: 'stead_problem{cluster="a",role="node",id="n2",kind="broken_link",instance="c1"}', values: '1x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadLinkBroken", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadLinkBroken", cluster="a", id="n2", severity="page"}', value: 1}]
+
   - name: SteadProxyBehind
     interval: 1m
     input_series:

@@ -27,6 +27,7 @@
  * @typedef {{ slot: number, to: string, reason: string }} Blocked
  * @typedef {{ id: string, address: string, public_address?: string, zone?: string, weight?: number, status: 'up' | 'suspect' | 'down',
  *   draining: boolean, stopping?: boolean, unsteady?: boolean, slots: number, registered: string, since: string, maintenance?: string, last_beat?: string,
+ *   cut_off?: string, broken_from?: { nodes?: string[], proxies?: string[] },
  *   ttl?: string, lease?: string, on_down?: string, volatile?: boolean, meta?: Record<string, string>,
  *   load?: { requests?: number, keys?: number, bytes?: number,
  *     programs?: { awake: number, starts: number, crashes: number, memory_bytes: number } },
@@ -37,7 +38,7 @@
  * @typedef {{ node: string, connects?: number, timeouts?: number, breaks?: number, given_up?: boolean }} Trouble
  * @typedef {{ id: string, address: string, admin?: string, version: Version, nack?: string, status: 'up' | 'down' | 'draining',
  *   last_beat: string, lag: number, floating_addresses?: string[], floating_standby?: { address: string, fault?: string }[],
- *   troubles?: Trouble[] }} Proxy
+ *   troubles?: Trouble[], cut_off?: string }} Proxy
  *
  * @typedef {{ done: number, total: number, bytes?: number, bytes_left?: number, rate?: number, end?: string, blocked?: Blocked[],
  *   waits?: { node: string, since: string, slots: number, until?: string, next: string }[], in_use?: InUse }} Progress

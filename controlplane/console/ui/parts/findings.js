@@ -6,7 +6,7 @@ import { mark } from './mark.js'
 import { linked } from './mentions.js'
 
 /** The pages that show more about a check. @type {Record<string, string>} */
-const pages = { ring: 'ring', copies: 'ring', moves: 'moves', nodes: 'nodes', proxies: 'proxies', history: 'history', traffic: 'traffic', 'key-alarms': 'alarms', 'old-disks': 'history' }
+const pages = { ring: 'ring', copies: 'ring', moves: 'moves', nodes: 'nodes', proxies: 'proxies', links: 'nodes', history: 'history', traffic: 'traffic', 'key-alarms': 'alarms', 'old-disks': 'history' }
 
 /**
  * @param {import('../lib/types.js').Finding[]} findings

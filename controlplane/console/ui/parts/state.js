@@ -13,6 +13,8 @@ export function nodeState(node, traffic) {
   const maintenance = node.maintenance && new Date(node.maintenance) > new Date()
   if (node.status === 'down') return node.draining && !node.slots ? ['off', 'drained, down'] : maintenance ? ['warn', 'down, in maintenance'] : ['bad', 'down']
   if (node.status === 'suspect') return ['warn', 'silent']
+  if (node.cut_off) return ['bad', 'cut off']
+  if (node.broken_from) return ['warn', 'broken link']
   if (traffic?.failing) return ['bad', 'failing']
   if (node.stopping) return ['busy', 'stopping']
   if (node.draining) return node.slots ? ['busy', 'draining'] : ['off', 'drained']
@@ -42,6 +44,7 @@ export const severity = { bad: 0, warn: 1, busy: 2, off: 3, good: 4 }
  */
 export function proxyState(proxy) {
   if (proxy.status === 'down') return ['bad', 'down']
+  if (proxy.cut_off) return ['bad', 'cut off']
   if (proxy.nack) return ['bad', 'rejects the ring']
   if (proxy.status === 'draining') return ['busy', 'stopping']
   if (proxy.troubles?.some(trouble => trouble.given_up)) return ['warn', 'cannot reach a node']

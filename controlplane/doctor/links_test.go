@@ -1,0 +1,52 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+func TestLinks(t *testing.T) {
+	f := func(edit func(f *Facts, n2 *api.Node), want ...string) {
+		t.Helper()
+		facts := healthy()
+		facts.Cluster.Settings.State, facts.Cluster.Settings.Replicas = api.StateManaged, 2
+		edit(facts, &facts.Nodes.Nodes[1])
+		var got []string
+		for _, finding := range Examine(facts) {
+			if finding.Level > OK {
+				got = append(got, fmt.Sprintf("%s %s: %s. %s", finding.Level, finding.Check, finding.What, finding.Do))
+			}
+		}
+		if len(got) != len(want) {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+		for i := range want {
+			prefix, suffix, _ := strings.Cut(want[i], "…")
+			if !strings.HasPrefix(got[i], prefix) || !strings.HasSuffix(got[i], suffix) {
+				t.Errorf("got %q, want %q", got[i], want[i])
+			}
+		}
+	}
+	f(func(*Facts, *api.Node) {})
+	f(func(f *Facts, n2 *api.Node) { // in a cluster of two, a drain would not help
+		n2.BrokenFrom.Nodes = []api.NodeID{"n1"}
+		f.Cluster.Degraded = &api.Degraded{Summary: "256 slots have 1 copy"}
+	}, "warn copies: 256 slots have 1 copy. follow the findings about links…", "warn links: node n1 cannot connect to node n2 at n2:1. …and back")
+	f(func(f *Facts, n2 *api.Node) {
+		n2.BrokenFrom.Proxies = []api.ProxyID{"p1"}
+		f.Cluster.Nodes.Up = 3
+	}, "fail links: proxy p1 cannot connect to node n2 at n2:1. …stead nodes drain n2")
+	f(func(f *Facts, n2 *api.Node) {
+		n2.CutOff, n2.Slots, f.Nodes.Nodes[0].Slots = "1 of 1 proxies cannot connect to it", 0, 256
+		n2.BrokenFrom.Proxies = []api.ProxyID{"p1"}
+	}, "warn links: node n2 is cut off: 1 of 1 proxies cannot connect to it at n2:1; these cannot connect now: proxy p1. …")
+	f(func(f *Facts, n2 *api.Node) {
+		n2.CutOff, n2.Slots, n2.Status, n2.OnDown = "no proxy reaches it", 0, api.NodeDown, api.OnDownReset
+		f.CutOff = []string{"n2"}
+	}, "warn nodes: n2 is down, because it is cut off…", "warn links: node n2 is cut off…")
+	f(func(f *Facts, _ *api.Node) { f.Proxies.Proxies[0].CutOff = "it reaches no node" },
+		"warn links: proxy p1 is cut off, and left out of DNS: it reaches no node. …")
+}
