@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -32,6 +33,8 @@ const (
 // downNodes ends the wait for nodes that are down and silent: requests are sent to the new primary or fail, streams and
 // tunnels end. A node can be down in the ring, and yet serve requests: if only the control plane cannot reach it, or if it
 // is shutting down. So the proxy pings it, and leaves its requests alone as long as it responds.
+//
+// A node that fails this proxy's checks is treated alike, because its slots fail over while it stays up.
 //
 // It costs nothing while no node is down: requests are found through their clients' connections.
 type downNodes struct {
@@ -87,13 +90,19 @@ func (d *downNodes) watch(ctx context.Context) {
 	}
 }
 
-// update finds the nodes that are no longer up in a new ring.
+// update finds the nodes that are no longer up in a new ring, and those that the proxy cannot reach.
 func (d *downNodes) update(next *routing.Ring, now time.Time) {
 	previous := d.ring
 	d.ring = next
+	unreached := d.proxy.targetsOf(d.proxy.links.unreached())
 	for to := range d.targets {
-		if isServing(next.View.Table, to) {
+		if isServing(next.View.Table, to) && !slices.Contains(unreached, to) {
 			delete(d.targets, to)
+		}
+	}
+	for _, to := range unreached {
+		if d.targets[to] == nil {
+			d.targets[to] = &downNode{waiting: now}
 		}
 	}
 	if previous == nil {

@@ -201,6 +201,23 @@ func TestDownNode(t *testing.T) {
 	}, log.set)
 }
 
+// TestUnreachedNode checks the same for a node that is up, but has failed the proxy's check.
+func TestUnreachedNode(t *testing.T) {
+	t.Parallel()
+	forEachProtocol(t, func(t *testing.T, d *downNodesTest) {
+		d.pause()
+		d.proxy.links.results.Store(&api.LinkChecks{Unreached: []api.NodeID{"n1"}})
+		d.control.publish(viewOf(t, 2, func(table *ring.Table) {
+			table.Nodes = []ring.Node{up("n1", d.n1), up("n2", d.n2)}
+			for slot := range table.Epochs {
+				table.Epochs[slot], table.Owners[slot] = 2, 1
+			}
+		}, func(*api.Settings) {}))
+		d.expect(t, "GET", "200", "n2 0")
+		d.expect(t, "PUT", "504", `"code":"owner_timeout"`)
+	})
+}
+
 // TestDownNodeResponds checks that a node that is down according to the control plane, but responds to the proxy, completes
 // its requests.
 func TestDownNodeResponds(t *testing.T) {

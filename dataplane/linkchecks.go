@@ -43,6 +43,15 @@ func (c *linkChecks) hear(response api.ProxyBeatResponse, now time.Time) {
 	}
 }
 
+// unreached returns the nodes that have failed the last round of checks.
+func (c *linkChecks) unreached() []api.NodeID {
+	results := c.results.Load()
+	if results == nil {
+		return nil
+	}
+	return results.Unreached
+}
+
 // current returns the orders that still count.
 func (c *linkChecks) current(now time.Time) linkOrders {
 	orders := c.orders.Load()
