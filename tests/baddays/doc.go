@@ -4,4 +4,8 @@
 // them. The fault lasts until every key responds again and the doctor has found something. Then the test acts as an operator who knows
 // only what the doctor says, and fails on advice to force something. At the end the doctor must find nothing, and each key must have
 // every acknowledged write. The test prints its times, and asserts none.
+//
+// TestCuts gives each of three nodes and three proxies a network namespace, and cuts links with nftables while clients write. Each cut
+// must be named, and heal as far as it can. After the repair the cluster must become whole without an operator. The variants of a cut
+// are the node's id, dropped or refused packets, and the service. They take turns, unless -cuts selects rows.
 package baddays

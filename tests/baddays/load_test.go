@@ -31,6 +31,7 @@ type outcome struct {
 // load has a client for each key, which writes and reads in turn. Each read must have all writes that were acknowledged before it.
 type load struct {
 	t       *testing.T
+	write   string // the method: POST adds to what a key has, and PUT replaces it
 	stop    context.CancelFunc
 	clients sync.WaitGroup
 
@@ -40,14 +41,14 @@ type load struct {
 	served      map[string]time.Time // by URL: when the last write began that was acknowledged, and then read
 }
 
-func startLoad(t *testing.T, s *site) *load {
+func startLoad(t *testing.T, write, prefix string, keys []string) *load {
 	ctx, stop := context.WithCancel(t.Context())
-	l := &load{t: t, stop: stop, served: make(map[string]time.Time)}
+	l := &load{t: t, write: write, stop: stop, served: make(map[string]time.Time)}
 	t.Cleanup(l.clients.Wait)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, key := range s.spreadKeys() {
-		url := "http://" + s.ProxyAddrs[0] + "/tenants/" + key
+	for _, key := range keys {
+		url := prefix + key
 		l.served[url] = time.Time{}
 		l.clients.Go(func() { l.runClient(ctx, url) })
 	}
@@ -61,7 +62,11 @@ func (l *load) runClient(ctx context.Context, url string) {
 		began := time.Now()
 		waitingSince = cmp.Or(waitingSince, began)
 		value := fmt.Sprintf("<%d>", number)
-		_, isWritten := l.send(http.MethodPost, url, value)
+		body := value
+		if l.write == http.MethodPut {
+			body = strings.Join(acknowledged, "") + value
+		}
+		_, isWritten := l.send(l.write, url, body)
 		waited := time.Since(waitingSince)
 		if isWritten {
 			acknowledged = append(acknowledged, value)
@@ -113,7 +118,7 @@ func exchange(ctx context.Context, method, url, value string) (string, error) {
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
+	if response.StatusCode/100 != 2 {
 		return "", fmt.Errorf("%s: %s", response.Status, body)
 	}
 	return string(body), err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net/http"
 	"os"
 	"testing"
 	"text/tabwriter"
@@ -41,7 +42,7 @@ func TestBadDays(t *testing.T) {
 			name := f.name + "/" + where
 			t.Run(name, func(t *testing.T) {
 				s := startSite(t, where == "leader")
-				clients := startLoad(t, s)
+				clients := startLoad(t, http.MethodPost, "http://"+s.ProxyAddrs[0]+"/tenants/", spreadKeys(t, s.Client, "t"))
 				s.await("all keys to respond", clients.allRespondAfter(time.Now()))
 
 				clients.beginCounting()

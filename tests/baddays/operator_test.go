@@ -7,18 +7,24 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
+	"testing"
 
 	"github.com/stead-io/stead/api"
 )
 
 // askDoctor returns the findings that are not ok.
 func (s *site) askDoctor() []api.Finding {
+	return findingsOf(s.t, s.command("doctor", "--output", "json"))
+}
+
+func findingsOf(t *testing.T, doctor *exec.Cmd) []api.Finding {
 	var report struct{ Findings []api.Finding }
-	output, exitErr := s.command("doctor", "--output", "json").Output() // any finding makes it fail
+	output, exitErr := doctor.Output() // any finding makes it fail
 	if err := json.Unmarshal(output, &report); err != nil {
-		s.t.Fatalf("cannot read the doctor's report: %v", errors.Join(err, exitErr))
+		t.Fatalf("cannot read the doctor's report: %v", errors.Join(err, exitErr))
 	}
 	return slices.DeleteFunc(report.Findings, func(f api.Finding) bool { return f.Level == "ok" })
 }

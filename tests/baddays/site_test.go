@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -86,12 +87,12 @@ func (s *site) startProxy(control string) {
 }
 
 // spreadKeys returns keys of which each node serves equally many.
-func (s *site) spreadKeys() (keys []string) {
-	view, err := s.Client.Ring(s.t.Context())
-	must(s.t, err)
+func spreadKeys(t *testing.T, control *client.Client, prefix string) (keys []string) {
+	view, err := control.Ring(t.Context())
+	must(t, err)
 	counts := make(map[api.NodeID]int)
 	for i := range 1000 {
-		key := fmt.Sprint("t", i)
+		key := fmt.Sprint(prefix, i)
 		_, _, node, found := view.Locate([]byte(key))
 		if found && counts[node.ID] < keysPerNode {
 			counts[node.ID]++
@@ -99,7 +100,7 @@ func (s *site) spreadKeys() (keys []string) {
 		}
 	}
 	if len(keys) < machineCount*keysPerNode {
-		s.t.Fatalf("a node serves too few keys: %v", counts)
+		t.Fatalf("a node serves too few keys: %v", counts)
 	}
 	return keys
 }

@@ -33,8 +33,8 @@
 // after another, in rounds that contain each of them. With one or two replicas, the next waits until every in-sync set is complete.
 //
 //   - kill -9 and restart; a pause of 5 s; a rolling restart of every process; transfer of leadership.
-//   - Network cuts: between two nodes, in one direction, between a node and the control plane, around one process, or around one
-//     node and one proxy. A cut between two nodes, one of which is killed within a second.
+//   - Network cuts: between two nodes, in one direction, between a node and the control plane or all other nodes, around one
+//     process, or around one node and one proxy. A cut between two nodes, one of which is killed within a second.
 //   - A disk that is full, or has less space than its reserve. A disk of a member or a node on which no write returns for 10 s.
 //   - A replaced member: the new one has an empty directory and another port. Nodes and proxies keep their flags.
 //   - A restored disk: a node is killed, and returns with its directory as it was 2 s before. In half of the cases all nodes are

@@ -58,6 +58,8 @@ func (n *nemesis) inject(ctx context.Context, s Fault) error {
 		return n.cut(ctx, s, []direction{{s.Victim, s.Other}})
 	case CutControl:
 		return n.cut(ctx, s, both(s.Victim, n.cluster.fleet.Members))
+	case CutPeers:
+		return n.cut(ctx, s, both(s.Victim, n.cluster.fleet.Nodes))
 	case Isolate:
 		return n.cut(ctx, s, both(s.Victim, n.cluster.fleet.All()))
 	case TransferLeader:

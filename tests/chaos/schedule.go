@@ -16,6 +16,7 @@ const (
 	CutPair        FaultKind = "cut-pair"        // between two nodes
 	CutOneWay      FaultKind = "cut-one-way"     // from one process to another, but not back
 	CutControl     FaultKind = "cut-control"     // between a node and the control plane
+	CutPeers       FaultKind = "cut-peers"       // between a node and all other nodes
 	Isolate        FaultKind = "isolate"         // a process from all others
 	Partition      FaultKind = "partition"       // a node and a proxy from all others
 	CutAndKill     FaultKind = "cut-and-kill"    // between two nodes, one of which is killed before the cut is noticed
@@ -41,7 +42,7 @@ const (
 
 // Kinds of faults that happen one after another, and of those that happen beside them.
 var (
-	mainKinds = []FaultKind{Kill, Pause, CutPair, CutOneWay, CutControl, Isolate, Partition, CutAndKill,
+	mainKinds = []FaultKind{Kill, Pause, CutPair, CutOneWay, CutControl, CutPeers, Isolate, Partition, CutAndKill,
 		TransferLeader, RollingRestart, DiskFull, ReuseAddress, RestoredDisk, FlippedBytes, HungDisk, ReplaceMember}
 	serviceKinds = []FaultKind{KillService, KillBoth, PauseService, CrashingKey}
 	lateKinds    = []FaultKind{SendAgain, KeepPackets}
@@ -163,7 +164,7 @@ func (s *Schedule) chooseVictims(fault *Fault) {
 		fault.Victim, fault.Other = s.oneWay()
 	case CutControl, KillService, KillBoth, FlippedBytes:
 		fault.Victim = s.one(s.fleet.Nodes)
-	case PauseService:
+	case PauseService, CutPeers: // a node counts as cut off after about 4 s
 		fault.Victim, fault.Length = s.one(s.fleet.Nodes), pauseLength
 	case Isolate:
 		fault.Victim = s.anyOf(s.fleet.Nodes, s.fleet.Nodes, s.fleet.Members)

@@ -26,6 +26,7 @@ var nodeFaults = []fault{
 	{"leave of all", 1, (*nemesis).leaveAll},
 	{"cut", 4, (*nemesis).cutPair},
 	{"cut in one direction", 4, (*nemesis).cutOneWay},
+	{"cut from all other nodes", 2, (*nemesis).cutFromPeers},
 	{"cut from the control plane", 3, (*nemesis).cutFromControlPlane},
 	{"pause", 4, (*nemesis).pauseNode},
 	{"firewall", 3, (*nemesis).wallOff},

@@ -97,7 +97,7 @@ func (p *process) register() (api.RegisterResponse, error) {
 func (p *process) beat(session api.SessionID) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, api.TTLDefault)
 	defer cancel()
-	beat := api.Beat{Session: session, Mark: p.mark().Value()}
+	beat := api.Beat{Session: session, Mark: p.mark().Value(), Links: &api.Links{Unreached: p.links.Unreached()}}
 	if !p.alive() {
 		return false // its mark may be from after the crash
 	}

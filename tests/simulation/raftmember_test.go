@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/liveness"
 	"github.com/stead-io/stead/controlplane/planner"
+	"github.com/stead-io/stead/internal/cuts"
 )
 
 // The values of package controlplane, except for replaceAfter and unblockAfter, which are much shorter.
@@ -38,6 +39,7 @@ type raftMember struct {
 	diskHangs    bool // it sends heartbeats and receives beats, but stores no entries
 
 	tracker    *liveness.Tracker
+	watch      *cuts.Watch
 	steadiness planner.Steadiness
 	elected    time.Time
 	generation uint64
@@ -53,7 +55,7 @@ func (m *raftMember) startLeading(random *rand.Rand) {
 	now := time.Now()
 	m.skew = time.Duration(random.Int64N(int64(20*time.Minute))) - 10*time.Minute
 	m.rate = 0.7 + 0.6*random.Float64()
-	m.steadiness = planner.Steadiness{}
+	m.steadiness, m.watch = planner.Steadiness{}, cuts.NewWatch(policy.SteadyAfter())
 	m.elected, m.seen = now, make(map[api.ChangeID]time.Time)
 	m.tracker, m.marks, m.marked = liveness.NewTracker(now), make(map[api.NodeID]fsm.NodeMark), time.Time{}
 }
@@ -93,6 +95,9 @@ func (m *raftMember) nextCommand() fsm.Command {
 	}
 	if transitions := m.findTransitions(state, now); len(transitions) > 0 {
 		return fsm.Status{Transitions: transitions}
+	}
+	if mark := m.findCuts(state, now); mark != nil {
+		return mark
 	}
 	if steady := m.steadiness.Due(state, policy, now); len(steady) > 0 && !m.controlPlane.keepsUnsteady.Load() {
 		return fsm.MarkSteady{Nodes: steady}
@@ -211,6 +216,7 @@ func (m *raftMember) beat(id api.NodeID, beat api.Beat) error {
 		m.tracker.RecordStop(id)
 	default:
 		m.tracker.RecordBeat(id, m.monotonicClock(), nil)
+		m.watch.RecordNode(id, beat, m.monotonicClock())
 		m.marks[id] = fsm.NodeMark{Node: id, Session: beat.Session, Mark: beat.Mark}
 	}
 	return nil
@@ -225,6 +231,9 @@ func (m *raftMember) report(ctx context.Context, id api.NodeID, session api.Sess
 }
 
 func (m *raftMember) proposeSlots(ctx context.Context, asked fsm.ProposeSlots) (api.ProposalResults, error) {
+	if m.delaysDrops(asked) {
+		return api.ProposalResults{}, api.NewProblem(api.CodeConflict, "the primary may be cut off")
+	}
 	result, err := m.controlPlane.propose(ctx, m, "node "+string(asked.Node), asked)
 	if err != nil {
 		return api.ProposalResults{}, err

@@ -13,6 +13,7 @@
 //   - A node returns with an older disk: alone, or first or last after all nodes have crashed.
 //   - A file of one node gets a flipped bit or a zeroed page, is truncated or lost: while the node runs, is down, or all have crashed.
 //   - Connections break in the middle of a frame, or lose data in one or both directions.
+//   - A node loses all its peers, while its beats arrive.
 //   - Nodes and members pause. Disks are nearly full, or accept no writes.
 //   - A member's disk hangs. A member is replaced by one with an empty log.
 //   - A firewall makes a running node look as if its process had ended.
