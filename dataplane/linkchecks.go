@@ -130,7 +130,7 @@ func (p *Proxy) targetsOf(nodes []api.NodeID) (targets []upstream.Target) {
 }
 
 // accepts reports whether a node's machine accepts a connection. It completes the TLS handshake if it can, because a node logs one that
-// breaks off. A proxy that has run out of a resource accuses nobody.
+// breaks off. A proxy that has run out of a resource accuses no node.
 func (p *Proxy) accepts(ctx context.Context, to upstream.Target) bool {
 	var isAccepted atomic.Bool
 	conn, err := p.dialTarget(transport.OnAccepted(ctx, func() { isAccepted.Store(true) }), to)

@@ -52,7 +52,7 @@ func reportCutOff(f *Facts, r *report, node api.Node) {
 	r.add(levelOfLinks(node), do+orDrain(f, node), "%s", what)
 }
 
-// reportBrokenLinks names both ends of links for which nobody can say which end is at fault.
+// reportBrokenLinks names both ends of links of which either end may be at fault.
 func reportBrokenLinks(f *Facts, r *report, node api.Node) {
 	do := fmt.Sprintf("check that %s listens at %s, and the firewalls and routes from those machines to that address and back", node.ID, node.Address)
 	if len(node.BrokenFrom.Proxies) > 0 {

@@ -27,7 +27,7 @@ type verdict[ID comparable] struct {
 }
 
 // reason returns why a process is cut off, or "". Both results must agree: the links of an even split do not all fail in the same
-// moment, and the first ones alone would convict somebody.
+// moment, and the first ones alone would convict a process.
 func (v verdict[ID]) reason(id ID) string {
 	if v.accused[id] == "" {
 		return ""

@@ -23,7 +23,7 @@ func TestCutOffProxies(t *testing.T) {
 	f("the only proxy", 3, 1, "p1>n1 p1>n2", "")
 	f("the other proxy is silent", 3, 2, "p1>n1 p1>n2 p1>n3 p2?", "")
 	f("most proxies", 2, 3, "p1>n1 p1>n2 p2>n1 p2>n2", "")
-	f("a node that nobody reaches does not add to one link", 3, 2, "p1>n3 p2>n3 p1>n1", "")
+	f("a node that no proxy reaches does not add to one link", 3, 2, "p1>n3 p2>n3 p1>n1", "")
 }
 
 func TestProxyMarks(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// evidence is what the processes that beat on time say about their links. A link that nobody reports works.
+// evidence is what the processes that beat on time say about their links. A link without a report works.
 type evidence struct {
 	nodes []api.NodeID
 	// peers has the broken links between these nodes, by the node that connects.

@@ -195,7 +195,7 @@ func TestDelaysDrop(t *testing.T) {
 		t.Helper()
 		s := newSite(t, 3, 1)
 		s.silent = silent
-		s.run("", time.Second) // nobody has noticed the cut yet
+		s.run("", time.Second) // no process has noticed the cut yet
 		began := s.now
 		for s.watch.DelaysDrop(primary, follower, s.now) {
 			s.run(broken, api.NodeBeatInterval)

@@ -167,7 +167,7 @@ func (n *network) checkNoticed(named string) error {
 	return errors.Join(errors.New("it has not"), nodesErr, proxiesErr)
 }
 
-// joinAtWrongAddress starts a node that nobody reaches, and returns when the leader has noticed that.
+// joinAtWrongAddress starts a node that no process reaches, and returns when the leader has noticed that.
 func joinAtWrongAddress(n *network) (noticed time.Duration) {
 	address := n.segment.Address(newHost) + ":7599"
 	began := time.Now()
