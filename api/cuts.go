@@ -14,11 +14,16 @@ const (
 	ChangeKindReconnect = "reconnect"
 )
 
-// LinksMax is the maximum length of Links.Unreached, ProxyBeatResponse.Check, and each list of LinkChecks.
+// LinksMax is the maximum length of Links.Unreached, CheckOrder.Nodes, and each list of LinkChecks.
 const LinksMax = 256
 
 // LinkCheckInterval is the time between two checks of a node by a proxy, and how long one takes at most.
 const LinkCheckInterval = 500 * time.Millisecond
+
+// CheckOrder asks a proxy to check its links.
+type CheckOrder struct {
+	Nodes []NodeID `json:"nodes"` // that the proxy is to check, at most LinksMax
+}
 
 // LinkChecks has the results of a proxy's last checks. A node passes if it has just responded to a request, or accepts a TCP connection.
 type LinkChecks struct {

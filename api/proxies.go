@@ -72,8 +72,8 @@ func LimitNodeErrors(sent []NodeErrors) []NodeErrors {
 type ProxyBeatResponse struct {
 	Version Version `json:"version"`          // of the ring
 	Domains Version `json:"domains,omitzero"` // revision of the table of hosts
-	// Check lists the nodes that the proxy is to check, at most LinksMax. It is empty in a healthy cluster.
-	Check []NodeID `json:"check,omitempty"`
+	// Check is missing in a healthy cluster. It is a pointer, so that responses can be compared.
+	Check *CheckOrder `json:"check,omitempty"`
 	// CutOff is as in [Proxy]. The proxy is not ready while responses say so.
 	CutOff string `json:"cut_off,omitempty"`
 }

@@ -33,8 +33,12 @@ func newLinkChecks() *linkChecks { return &linkChecks{asked: make(chan struct{},
 
 // hear takes the orders from the response to a beat.
 func (c *linkChecks) hear(response api.ProxyBeatResponse, now time.Time) {
-	c.orders.Store(&linkOrders{check: response.Check, cutOff: response.CutOff, received: now})
-	if len(response.Check) == 0 {
+	orders := &linkOrders{cutOff: response.CutOff, received: now}
+	if response.Check != nil {
+		orders.check = response.Check.Nodes
+	}
+	c.orders.Store(orders)
+	if len(orders.check) == 0 {
 		return
 	}
 	select {

@@ -27,7 +27,7 @@ func TestLinkChecks(t *testing.T) {
 	}
 	defer overloaded.Close()
 	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", overloaded.Addr().String()), up("n2", "127.0.0.1:1")), func(*Config) {})
-	fake.order(api.ProxyBeatResponse{Check: []api.NodeID{"n1", "n2", "n3"}})
+	fake.order(api.ProxyBeatResponse{Check: &api.CheckOrder{Nodes: []api.NodeID{"n1", "n2", "n3"}}})
 	fake.awaitBeat(t, func(beat api.ProxyBeat) bool {
 		return beat.Checks != nil && slices.Equal(beat.Checks.Reached, []api.NodeID{"n1"}) && slices.Equal(beat.Checks.Unreached, []api.NodeID{"n2"})
 	})

@@ -65,8 +65,11 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	g.members.answerBeat(w, r, "proxy "+string(id))
 	g.scheme.Hear(beat.Scheme)
 	state := g.replica.State()
-	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision}
-	response.Check, response.CutOff = g.links.OrdersFor(id)
+	check, cutOff := g.links.OrdersFor(id)
+	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision, CutOff: cutOff}
+	if len(check) > 0 {
+		response.Check = &api.CheckOrder{Nodes: check}
+	}
 	return writeJSON(w, http.StatusOK, response)
 }
 
