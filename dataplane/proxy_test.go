@@ -167,7 +167,7 @@ func TestDrain(t *testing.T) {
 		_, err := io.WriteString(conn, okResponse)
 		return err == nil
 	})
-	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", node.address())), patient)
+	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", node.address())), patient, onOwnAddress)
 	busy := dial(t, proxy)
 	_, _ = io.WriteString(busy, getA)
 	<-arrived
@@ -196,7 +196,11 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// awaitRefusal waits until a proxy refuses connections. A test that calls it cannot run in parallel: another could take the port.
+// onOwnAddress is for tests that connect to a proxy's port after it was closed. On 127.0.0.1, a test of another package could have
+// taken the port by then. Tests that use the address do not run in parallel.
+func onOwnAddress(c *Config) { c.Listen = "127.0.68.1:0" }
+
+// awaitRefusal waits until a proxy refuses connections. The proxy must listen onOwnAddress.
 func awaitRefusal(t *testing.T, proxy *Proxy) {
 	t.Helper()
 	wait.For(t, "the listener to close", func() bool {
@@ -212,7 +216,7 @@ func awaitRefusal(t *testing.T, proxy *Proxy) {
 func TestDrainIdleClient(t *testing.T) {
 	const idleGrace = 250 * time.Millisecond
 	unlessLate(t, idleGrace, func() error {
-		proxy, _ := start(t, ringOf(t, 1, 1))
+		proxy, _ := start(t, ringOf(t, 1, 1), onOwnAddress)
 		idle := dial(t, proxy)
 		var closing sync.WaitGroup
 		defer closing.Wait()
@@ -299,7 +303,7 @@ func TestDrainAcceptsWaiting(t *testing.T) {
 	var clients sync.WaitGroup
 	for range 20 {
 		var served atomic.Int64
-		proxy, _ := start(t, ringOf(t, 1, 1))
+		proxy, _ := start(t, ringOf(t, 1, 1), onOwnAddress)
 		for range 8 {
 			clients.Go(func() {
 				for {
