@@ -17,6 +17,9 @@ import (
 // have been noticed.
 const steadyFor = time.Second
 
+// waitLogInterval is how often a long wait logs what is missing. The counts show whether a recovery is slow or has stopped.
+const waitLogInterval = 10 * time.Second
+
 // observer follows the configurations of all slots, and counts moves.
 type observer struct {
 	cluster *Cluster
@@ -106,12 +109,23 @@ func (o *observer) missingReplicas() string {
 	if len(o.slots) < o.cluster.config.Slots {
 		return fmt.Sprintf("%d slots, %d are known", o.cluster.config.Slots, len(o.slots))
 	}
-	for _, slot := range o.slots {
-		if slot.Primary == "" || len(slot.ISR) < o.replicas || slot.Recovering || !o.nodes[slot.Primary].IsUp(slot.PrimaryReplica()) {
-			return fmt.Sprintf("slot %d to be whole: %+v", slot.Slot, slot)
+	return o.describeSlots("to be whole", func(slot api.SlotConfig) bool {
+		return slot.Primary == "" || len(slot.ISR) < o.replicas || slot.Recovering || !o.nodes[slot.Primary].IsUp(slot.PrimaryReplica())
+	})
+}
+
+// describeSlots counts the slots that are awaited, and shows the first one. It returns "" if there is none. o.mu is held.
+func (o *observer) describeSlots(goal string, isAwaited func(api.SlotConfig) bool) string {
+	var awaited []api.Slot
+	for number, slot := range o.slots {
+		if isAwaited(slot) {
+			awaited = append(awaited, number)
 		}
 	}
-	return ""
+	if len(awaited) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d slots %s, such as %+v", len(awaited), goal, o.slots[slices.Min(awaited)])
 }
 
 // unsettled describes a slot that does not have its wanted replicas, or returns "".
@@ -121,25 +135,28 @@ func (o *observer) unsettled() string {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, slot := range o.slots {
+	return o.describeSlots("to be where they should", func(slot api.SlotConfig) bool {
 		if len(slot.Want) == 0 {
-			continue
+			return false
 		}
 		extra := slices.ContainsFunc(slot.ISR, func(r api.Replica) bool { return !slices.Contains(slot.Want, r.Node) })
-		if extra || len(slot.ISR) != len(slot.Want) || slot.Primary != slot.Want[0] {
-			return fmt.Sprintf("slot %d to be where it should: %+v", slot.Slot, slot)
-		}
-	}
-	return ""
+		return extra || len(slot.ISR) != len(slot.Want) || slot.Primary != slot.Want[0]
+	})
 }
 
 // awaitSteady waits until missing has returned "" for steadyFor.
 func (o *observer) awaitSteady(ctx context.Context, missing func() string) error {
 	var since time.Time
 	what := ""
+	began, nextLog := time.Now(), waitLogInterval
 	err := await(ctx, "the slots", func(context.Context) bool {
-		if what = missing(); what != "" {
+		what = missing()
+		if what != "" {
 			since = time.Time{}
+			if waited := time.Since(began); waited >= nextLog {
+				o.cluster.log.Printf("waiting since %v for %s", waited.Round(time.Second), what)
+				nextLog += waitLogInterval
+			}
 			return false
 		}
 		if since.IsZero() {
