@@ -8,7 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/alarms"
-	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
 

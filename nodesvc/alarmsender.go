@@ -22,8 +22,8 @@ import (
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/health"
-	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
-	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 )
 
 // HandleAlarms sets the handler that gets the requests of alarms, see [Node.Schedule], and of jobs. The node calls it only while it serves the slot of

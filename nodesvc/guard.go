@@ -8,9 +8,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
-	"github.com/stead-io/stead/nodesvc/internal/keytable"
-	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keytable"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/internal/public"
 	"github.com/stead-io/stead/nodesvc/replication"
 )

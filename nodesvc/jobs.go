@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 )
 
 // jobRequestMax is the largest body of a request of package jobcall, in bytes.

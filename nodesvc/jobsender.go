@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/alarms"
-	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
+	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"
 )
 
 // IsAlarmOrJob reports whether a request is that of an alarm or a job. The handler of [Node.HandleAlarms] gets both, and no client waits

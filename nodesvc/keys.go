@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
-	"github.com/stead-io/stead/nodesvc/internal/keyops/purge"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops/purge"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
 

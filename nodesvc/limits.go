@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 )
 
 // LimitStats counts the requests that a node has refused because of their keys, and those that wait for their turn:

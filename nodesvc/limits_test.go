@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/keytable"
-	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keytable"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 )
 
 // limitedNode is a node in a synctest bubble whose keys have default limits.

@@ -12,8 +12,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc/archiving"
-	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
-	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 

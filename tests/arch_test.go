@@ -32,7 +32,7 @@ var importRules = []importRule{
 	{from: "nodesvc", to: "dataplane", reason: "services import nodesvc; they must not get the proxy with it"},
 	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar"}, to: "github.com/prometheus/", direct: true, reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector (Pebble imports the library too, but registers nothing)"},
 	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar"}, to: "nodesvc/collector", reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector"},
-	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/sqlite", "nodesvc/memorystate", "nodesvc/keystate", "nodesvc/internal/sidecar"}, to: "nodesvc/internal/sidecar", reason: "these packages serve only the sidecar; what the SDK needs lies beside them in nodesvc/internal"},
+	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/sqlite", "nodesvc/memorystate", "nodesvc/keystate", "nodesvc/internal/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/sidecar", reason: "these packages serve only the sidecar; what the SDK needs lies beside them in nodesvc/internal"},
 	{from: "nodesvc/replication/transfer", to: "nodesvc/replication/slotlog", reason: "a transfer needs somewhere to store the state, not a log"},
 	{from: "nodesvc/replication", to: "internal/archive/bucket", reason: "replication needs only internal/archive/record; the S3 client enters a service through nodesvc/archiving, whose comment says why"},
 	{from: "api", to: "controlplane", reason: "the contract depends on none of the programs that use it"},
@@ -75,7 +75,7 @@ var purePackages = []string{
 	"api", "api/ring", "api/ownership", "dataplane/forwarded", "api/shardkey", "api/explain", "api/wire",
 	"controlplane/fsm", "controlplane/planner", "controlplane/liveness", "controlplane/membership", "controlplane/traffic", "cmd/stead/simulate",
 	"internal/balance", "internal/cuts", "cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/sidecar/keydir/verdict",
-	"nodesvc/internal/sidecar/network/reach",
+	"nodesvc/internal/hosting/network/reach",
 }
 
 // impureImports may not be imported by pure packages.

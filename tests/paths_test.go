@@ -24,8 +24,8 @@ var ownPaths = map[string][]string{
 	"nodesvc/internal/sidecar/keydir/disk":     {"StampsMappings", "ReadStamps", "KeyIn", "write", "Save", "BornAt"}, // stamps, and a path from safedir
 	"nodesvc/internal/sidecar/keydir/place":    {"makeDirectories"},                                                  // the key's directory itself
 	"nodesvc/internal/sidecar/keydir/site":     {"Open", "Slots", "Keys", "MakeOwn"},                                 // the directories above those of keys
-	"nodesvc/internal/sidecar/perkey":          {"templatePaths"},                                                    // the operator's path, not what is below it
-	"nodesvc/internal/sidecar/releases":        {"place", "sweep"},                                                   // the directories above a release, and its sum
+	"nodesvc/internal/hosting/perkey":          {"templatePaths"},                                                    // the operator's path, not what is below it
+	"nodesvc/internal/hosting/releases":        {"place", "sweep"},                                                   // the directories above a release, and its sum
 }
 
 // TestOnlySafedirLeadsToTenantsFiles: a path in a key's directory may be a link, a pipe or too long by the time that it is used.

@@ -15,9 +15,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/archiving/shipper"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
-	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 

@@ -26,7 +26,7 @@
 //     the point in it. A scratch instance of the service replays the key up to that point (restoreimages.go, package replay).
 //  3. The operator confirms the plan, and the command sends it back the same way.
 //  4. The primary checks that the key was not erased (erased.go), and looks for writes and attempts since the plan (restoreapply.go).
-//  5. It installs the key's alarms, paused, and then its image, as a copy does (nodesvc/internal/keyops/change.go). These are ordinary
+//  5. It installs the key's alarms, paused, and then its image, as a copy does (nodesvc/internal/keys/keyops/change.go). These are ordinary
 //     records, so they reach the replicas and the archive, and a later restore can undo them.
 //
 // A job restores many keys with steps 2, 4 and 5, from one reading of the archive (restorejob.go, restorereadings.go). In the rollback of a

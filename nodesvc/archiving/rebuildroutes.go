@@ -16,7 +16,7 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/archivefill"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 )
 
 // rebuildSamples is how many states a survey tries before it says that the node runs another service.

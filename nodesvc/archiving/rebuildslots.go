@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/archivefill"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 )
 
 // Limits of a node that fills its slots.

@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/archiving/internal/keypast"
 	"github.com/stead-io/stead/nodesvc/archiving/replay"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/archiving/internal/keypast"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 )
 
 // jobRestorer does the work of jobs that restore keys. It implements jobrunner.Restorer.

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/nodesvc/archiving/internal/keypast"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 )
 
 func (k *keyRestorer) servePlan(w http.ResponseWriter, r *http.Request) (err error) {

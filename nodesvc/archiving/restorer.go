@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/archiving/internal/keypast"
 	"github.com/stead-io/stead/nodesvc/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 )
 
 // keyRestorer shows the past of keys whose slots this node serves, plans their restores, and applies those.

@@ -17,8 +17,8 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 )
 
 // creationRoutes serve the leader of the control plane when it creates a key.

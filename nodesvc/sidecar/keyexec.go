@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/shell"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/shell"
 )
 
 // execInKey runs a command, and streams its output as lines of api.ExecEvent.

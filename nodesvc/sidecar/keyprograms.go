@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/network/reach"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 )
 
 // webPorts are open on the machines of proxies. A proxy reports only one port for clients, but may have one for HTTP and one for HTTPS.

@@ -192,7 +192,7 @@ func (s *scanner) text(e expression) string {
 	case *ast.BinaryExpr:
 		return s.text(e.with(part.X)) + s.text(e.with(part.Y))
 	case *ast.Ident:
-		if e.dir == "nodesvc/internal/keyalarms" && part.Name == "path" { // its other value is for the sidecar's own service
+		if e.dir == "nodesvc/internal/keys/keyalarms" && part.Name == "path" { // its other value is for the sidecar's own service
 			return api.AlarmsPath
 		}
 		if constant, found := s.load(e.dir).constants[part.Name]; found {

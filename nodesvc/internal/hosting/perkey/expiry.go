@@ -1,0 +1,153 @@
+package perkey
+
+import (
+	"errors"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+)
+
+const (
+	// The keeper measures the disk every shortInterval. Unless that runs short, it looks for expired files every expiryInterval.
+	shortInterval  = time.Second
+	expiryInterval = 10 * time.Second
+)
+
+// slotDeleted is what a slot's keys had of deleted files after one of its records. So an idle slot costs no reads.
+type slotDeleted struct {
+	epoch   api.Epoch
+	applied ownership.Seq
+	sums    map[string]dirstore.DeletedSum // by key
+}
+
+// expirer deletes the pages of deleted files when their time is over. It finds them in the store, so also after a failover.
+type expirer struct {
+	*Keeper
+	slots map[api.Slot]slotDeleted
+}
+
+func (k *Keeper) watchDeleted() {
+	e := expirer{k, make(map[api.Slot]slotDeleted)}
+	for last := time.Now(); pause(k.open, shortInterval); {
+		k.sweepLosses()
+		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
+		if k.isDiskShort() {
+			expiry.Keep = 0
+		} else if time.Since(last) < expiryInterval {
+			continue
+		}
+		last = expiry.Now
+		e.sweep(expiry)
+	}
+}
+
+// ExpireDeleted deletes the pages of the deleted files whose time is over at a time.
+func (k *Keeper) ExpireDeleted(now time.Time) {
+	expirer{k, make(map[api.Slot]slotDeleted)}.sweep(dirstore.Expiry{Now: now, Keep: k.config.KeepDeleted})
+}
+
+// isDiskShort reports whether the disk is close to its reserve, in which writes are refused. Freed space takes a while to return.
+func (k *Keeper) isDiskShort() bool {
+	free, size, err := durable.DiskSpace(k.config.DataDir)
+	return err == nil && free < k.config.Reserve(size)+size/greedShare
+}
+
+func (e expirer) sweep(expiry dirstore.Expiry) {
+	view := e.config.Node.View()
+	if view == nil {
+		return
+	}
+	for number := range view.Table.Bits.Slots() {
+		slot := api.Slot(number)
+		if err := e.sweepSlot(slot, expiry); err != nil {
+			e.config.Logger.Debug("cannot expire deleted files; the next sweep tries again", "slot", slot, "error", err)
+		}
+	}
+}
+
+func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
+	epoch, isServed := e.config.Node.Epoch(slot)
+	if !isServed {
+		delete(e.slots, slot)
+		return nil
+	}
+	sums, failures := e.sumsOf(slot, epoch)
+	if len(sums) > 0 && e.config.Node.HasFullDisk(slot) {
+		expiry.Keep = 0
+	}
+	for key, sum := range sums {
+		_, mayReturn := e.losses.Load(key)
+		hasMore := expiry.IsDue(sum) && !mayReturn
+		for err := error(nil); hasMore && err == nil && e.open.Err() == nil; {
+			hasMore, err = e.expire(slot, []byte(key), expiry)
+			failures = errors.Join(failures, err)
+		}
+	}
+	return failures
+}
+
+func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]dirstore.DeletedSum, error) {
+	store := e.config.Store
+	applied, err := store.Applied(slot)
+	if err != nil {
+		return nil, err
+	}
+	if known := e.slots[slot]; known.epoch == epoch && known.applied == applied {
+		return known.sums, nil
+	}
+	keys, err := store.KeysWithDeletedFiles(slot)
+	if err != nil {
+		return nil, err
+	}
+	sums := make(map[string]dirstore.DeletedSum, len(keys))
+	for _, key := range keys {
+		if sums[string(key)], err = dirstore.SumDeleted(store, slot, key); err != nil {
+			return nil, err
+		}
+	}
+	e.slots[slot] = slotDeleted{epoch, applied, sums}
+	return sums, nil
+}
+
+// expire makes one commit. It neither wakes a key nor stops its program, and leaves a key to the next sweep that is busy otherwise.
+func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasMore bool, err error) {
+	e.mu.Lock()
+	a := e.activations[string(key)]
+	e.mu.Unlock()
+	if a != nil {
+		return a.expireAwake(expiry)
+	}
+	err = e.whileAsleep(slot, key, holding(func(a *activation) error {
+		stored, err := a.dirs.Stored(slot, key)
+		if err != nil {
+			return err
+		}
+		defer stored.Close()
+		hasMore, err = stored.Expire(expiry, a.replicateExpiry)
+		return err
+	}))
+	return hasMore, err
+}
+
+func (a *activation) expireAwake(expiry dirstore.Expiry) (hasMore bool, err error) {
+	if !chans.IsClosed(a.ready) {
+		return false, nil
+	}
+	a.cutting.Lock()
+	defer a.cutting.Unlock()
+	if a.isClosed || a.stopping.Err() != nil {
+		return false, nil
+	}
+	return a.dir.Expire(expiry, a.replicateExpiry)
+}
+
+func (a *activation) replicateExpiry(records [][]byte) error {
+	ctx := keyops.WithRequestID(fulldisk.Freeing(a.held), keyops.ExpiryID)
+	return a.config.Node.UpdateParts(ctx, a.key, a.config.Store.Unstamped(a.slot, dirstore.Each(records)))
+}

@@ -1,0 +1,194 @@
+package perkey
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+)
+
+// Subdirectories of the sidecar's data directory.
+const (
+	runDir   = "run" // has one for each program that runs, with its socket and temporary files
+	trashDir = "trash"
+)
+
+// Keeper runs the programs of keys, and replicates their directories.
+type Keeper struct {
+	Usage *keyusage.Book
+	Logs  *keylog.Book
+
+	config       Config
+	dirs         *keydir.Host
+	audits       *audit.Queue
+	family       *process.Family
+	networks     *network.Host
+	trash        *safedir.Trash
+	recent       recentCounts
+	lateSaves    lateSaves
+	failedStarts failedStarts
+	losses       sync.Map      // key → loss
+	trials       sync.Map      // token → *activation, of TryFirst
+	unswept      sync.Map      // api.Slot → nil, if the store has dropped keys there since the last sweep
+	starting     chan struct{} // has one for each program that has its turn to start
+
+	runs, starts, crashes, cuts, undone atomic.Uint64
+	Evictions                           atomic.Uint64             // directories that EvictCold has removed
+	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
+
+	open       context.Context // ends with Close; activations stop then
+	close      context.CancelFunc
+	patient    context.Context // ends with Abandon; activations wait for nothing then
+	abandon    context.CancelFunc
+	running    sync.WaitGroup
+	isGuarding atomic.Bool // guardDisk runs
+	nextGuard  time.Time
+	shortLooks int           // of guardDisk, since the disk last had room
+	measuring  chan struct{} // has one after a program has started
+
+	mu          sync.Mutex
+	activations map[string]*activation // by key
+	tokens      map[string]*activation // see Local
+	ports       map[int]bool           // that programs were given
+	awaited     map[string]int         // how many jobs of operators wait for a key
+	backoffs    map[string]backoff
+	restores    map[api.Slot]chan struct{} // each is closed when its restore from a backup has ended
+	memoryOfAll uint64                     // bytes
+}
+
+// Open returns a Keeper. The node is open, and has the lock of the data directory.
+func Open(config Config) (*Keeper, error) {
+	if err := errors.Join(checkTemplate(config.Template, config.Logger), checkCommand(config)); err != nil {
+		return nil, err
+	}
+	k := &Keeper{
+		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
+		activations: make(map[string]*activation), tokens: make(map[string]*activation), ports: make(map[int]bool), backoffs: make(map[string]backoff),
+		awaited: make(map[string]int), recent: recentCounts{byKey: make(map[string]*recent)},
+		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
+		networks: network.NewHost(config.Machines), restores: make(map[api.Slot]chan struct{}),
+	}
+	var err error
+	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
+		return nil, err
+	}
+	run := filepath.Join(config.DataDir, runDir)
+	if err = errors.Join(k.trash.Discard(safedir.Trusted, run, nil), safedir.Trusted.Mkdir(run, 0o700), k.checkIsolation()); err != nil {
+		return nil, err
+	}
+	k.audits = config.Auditor.For(audited{k})
+	dirs := site.Config{
+		Root: filepath.Join(config.DataDir, site.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
+		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
+		Trash: k.trash, IsUnwanted: k.isUnwanted, MayPlace: k.mayPlace,
+	}
+	if config.Sandbox {
+		dirs.Alias = process.SandboxData
+	}
+	if k.dirs, err = keydir.Open(dirs); err != nil {
+		return nil, err
+	}
+	if config.Template != "" {
+		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
+			"template", config.Template)
+	}
+	for _, override := range releasecall.Overrides(config.Env) {
+		config.Logger.Warn("a variable of --env may keep programs from working", "reason", override.Warning)
+	}
+	k.recent.forgetWith(config.Store)
+	k.failedStarts.byKey = make(map[string]failedStart)
+	k.followDeletions()
+	k.patient, k.abandon = context.WithCancel(context.Background())
+	k.open, k.close = context.WithCancel(k.patient)
+	k.Usage, k.Logs = keyusage.NewBook(annexNode{config.Node}, config.Store), keylog.NewBook(annexNode{config.Node}, config.Store)
+	k.running.Go(func() { k.Usage.Run(k.open) })
+	k.running.Go(func() { k.Logs.Run(k.open) })
+	k.running.Go(k.storeAtLeaving)
+	k.running.Go(k.measure)
+	k.running.Go(k.sweep)
+	k.running.Go(k.watchSleepers)
+	k.running.Go(k.watchDeleted)
+	k.running.Go(func() {
+		k.trash.Run(k.open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
+	})
+	if config.Releases.Start(config.Node); config.AllowDeploy {
+		k.running.Go(newWaker(k).run)
+	} else if config.recipe().mentions(releases.SecretPart) {
+		config.Logger.Warn("{secret} is replaced only with --allow-deploy; all keys get it as it is written")
+	}
+	return k, nil
+}
+
+// checkCommand returns an error if no key could start its program.
+func checkCommand(config Config) error {
+	const socketPathMax = 107
+	if len(config.Command) > 0 && !strings.Contains(config.Command[0], "{") {
+		if _, err := exec.LookPath(config.Command[0]); err != nil {
+			return fmt.Errorf("cannot start the program of keys: %w", err)
+		}
+	}
+	if longest := filepath.Join(config.DataDir, runDir, "1000000000", socketName); config.recipe().mentions(socketPart) && len(longest) > socketPathMax {
+		return fmt.Errorf("the path of a socket can have %d bytes, and %s has more: use %s, or a shorter --data-dir", socketPathMax, longest, portPart)
+	}
+	return nil
+}
+
+// Abandon kills all programs, and ends everything that waits for replicas. What is not replicated then is set aside.
+func (k *Keeper) Abandon() { k.abandon() }
+
+// Close stops all programs, and replicates what they save then.
+func (k *Keeper) Close() {
+	k.mu.Lock()
+	k.close()
+	k.mu.Unlock()
+	k.running.Wait()
+	k.abandon()
+	k.networks.Close()
+	k.dirs.Close()
+	k.config.Releases.Close()
+}
+
+// CheckStops returns an error if a program had to be killed since a time, because it did not end after SIGTERM.
+func (k *Keeper) CheckStops(since time.Time) error {
+	if killed := k.lastKilled.Load(); killed != nil && killed.After(since) {
+		return errors.New("a key's program was killed while it stopped; the log names the key")
+	}
+	return nil
+}
+
+// Report returns the numbers of the node's programs.
+func (k *Keeper) Report() api.ProgramReport {
+	failed := k.failedStarts.report(k.config.Node.Owns)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll, Failed: failed}
+	report.Unresponsive = k.unresponsive()
+	for _, a := range k.activations {
+		if a.serves {
+			report.Awake++
+		}
+	}
+	return report
+}
+
+// Cuts returns how often changes of a directory were replicated, and how often they were undone.
+func (k *Keeper) Cuts() (replicated, undone uint64) { return k.cuts.Load(), k.undone.Load() }

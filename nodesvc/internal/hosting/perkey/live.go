@@ -1,0 +1,101 @@
+package perkey
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"syscall"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+)
+
+// execLive wakes a key, and runs a command as a part of its program. Like a request, it keeps the key awake, and ends with a cut.
+func (k *Keeper) execLive(ctx context.Context, key []byte, command Command) (status int, err error) {
+	a, err := k.joinReady(ctx, key, false)
+	if err != nil {
+		return 0, err
+	}
+	defer a.leave(false)
+	a.guests.Add(1)
+	defer a.guests.Add(-1)
+	guest, err := a.startGuest(ctx, command)
+	if err != nil {
+		return 0, err
+	}
+	a.note(api.KeyLogStarted, "an operator runs %q beside the program", command.Argv[0]) // the other words may be secrets
+	defer func() { a.noteExit(status, err) }()
+	command.Started()
+	var killedFor string
+	select {
+	case <-guest.Ended():
+	case <-ctx.Done():
+		killedFor = reasonOf(ctx)
+	case <-a.stopping.Done():
+		killedFor = *cmp.Or(a.stopReason.Load(), new("the program stops"))
+	}
+	guest.Kill()
+	if err := a.settleGuest(); err != nil {
+		return 0, err
+	}
+	exit, _ := errors.AsType[process.ExitError](guest.Err())
+	switch {
+	case exit.ExitCode() >= 0:
+		return exit.ExitCode(), nil
+	case killedFor != "":
+		return 0, api.NewProblem(api.CodeConflict, "the command was killed, because %s; what it has written is kept", killedFor)
+	default:
+		return 128 + int(syscall.WaitStatus(exit).Signal()), nil
+	}
+}
+
+func (a *activation) startGuest(ctx context.Context, command Command) (*process.Guest, error) {
+	r, err := a.guestRecipe(command.Argv)
+	if err != nil {
+		return nil, err
+	}
+	if a.run.Release.Number > 0 {
+		command.UsesRelease(a.run.Release.Number)
+	}
+	child := a.command(a.program, r)
+	a.connect(a.program, child, command)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(a.stopping, cancel)()
+	guest, err := a.program.StartGuest(ctx, child)
+	if err != nil {
+		return nil, api.NewProblem(api.CodeInvalid, "%v", err)
+	}
+	return guest, nil
+}
+
+// guestRecipe returns that of the program, with another command.
+func (a *activation) guestRecipe(argv []string) (r recipe, err error) {
+	r = a.recipe
+	r.command = argv
+	if a.config.AllowDeploy && r.secret == "" && r.mentions(releases.SecretPart) {
+		a.cutting.Lock() // a cut reads the settings
+		defer a.cutting.Unlock()
+		r.secret, err = a.run.Secret()
+	}
+	return r, err
+}
+
+// settleGuest returns nil once the replicas have what a guest has written, and have confirmed what it has read. No error asks for another
+// attempt, because the command has run.
+func (a *activation) settleGuest() error {
+	isReplicated, err := a.settle(false)
+	if err == nil && !isReplicated {
+		err = a.config.Node.Read(a.held, a.key, a.dir.Check)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, new(*site.Refusal)):
+		return api.NewProblem(api.CodeStateUnusable, "the key's program was killed, and the last writes are undone, because %v", err)
+	default:
+		return api.NewProblem(api.CodeOutcomeUnknown, "the last writes of the command may be lost: %v", err)
+	}
+}

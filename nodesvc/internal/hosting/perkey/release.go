@@ -1,0 +1,127 @@
+package perkey
+
+import (
+	"context"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+)
+
+// errUncommitted says that a release has started, and the replicas cannot take its first writes now.
+var errUncommitted = api.NewProblem(api.CodeNotConfirmed, "the start of the key's release could not be replicated")
+
+// errNoCommand is for a key without a program on a node that only runs releases.
+var errNoCommand = api.NewProblem(api.CodeStateUnusable, "the key has no program, and its node has no command").
+	WithNext("stead keys set KEY --program NAME")
+
+// recipe says how to start a process in a key's directory.
+type recipe struct {
+	command, env []string
+	healthPath   string
+	secret       string // empty: {secret} is no placeholder
+}
+
+// recipe returns that of the sidecar's own command.
+func (c Config) recipe() recipe {
+	return recipe{command: c.Command, env: c.Env, healthPath: c.HealthPath}
+}
+
+// recipeOf returns the recipe of a run, without its secret.
+func (c Config) recipeOf(run *releases.Run) recipe {
+	r := c.recipe()
+	if run.Release.Number > 0 {
+		r.command, r.healthPath = run.Release.Command, run.Release.Health
+	}
+	r.env = slices.Concat(r.env, run.Env)
+	return r
+}
+
+// checkHasProgram refuses the settings of a new key that would have nothing to run.
+func (c Config) checkHasProgram(key, value []byte) error {
+	if len(c.Command) > 0 {
+		return nil
+	}
+	settings, err := keysettings.Decode(key, value)
+	if err == nil && settings.Program == "" {
+		return releasecall.ErrNoProgram
+	}
+	return err
+}
+
+func (r recipe) mentions(placeholder string) bool {
+	return slices.ContainsFunc(slices.Concat(r.command, r.env), func(word string) bool { return releasecall.HasPlaceholder(word, placeholder) })
+}
+
+// chooseRelease gives the activation its run and its recipe: for an operator's command, or with nil for the key's program. The directory is in
+// place. After an error it is closed; otherwise the caller ends the run.
+func (a *activation) chooseRelease(command []string) (err error) {
+	use := releases.Use{Slot: a.slot, Key: a.key, Held: a.held}
+	if command == nil {
+		use.Stop = func() { a.stopFor("the key gets another release") }
+	}
+	if a.run, err = a.config.Releases.Begin(a.stopping, use); err != nil {
+		a.dir.Sleep()
+		return err
+	}
+	a.recipe = a.config.recipeOf(a.run)
+	if command != nil {
+		a.recipe.command = command
+	}
+	if len(a.recipe.command) == 0 {
+		a.run.End()
+		a.dir.Sleep()
+		return errNoCommand
+	}
+	if a.config.AllowDeploy && a.recipe.mentions(releases.SecretPart) {
+		if a.recipe.secret, err = a.run.Secret(); err != nil {
+			a.run.End()
+			a.dir.Sleep()
+		}
+	}
+	return err
+}
+
+// fallBack has the key's next activation start its former release, after another one has failed to start and its writes were undone. If
+// they were replicated after all, that activation finds the other release in the settings.
+func (a *activation) fallBack(cause error, isToBlame bool) {
+	if a.crash = cause; !isToBlame {
+		a.run.Postpone(cause)
+		return
+	}
+	a.crashes.Add(1)
+	a.run.Fail(cause, a.lastOutput(linesKept))
+}
+
+// discardUpgrade removes the directory of a key whose upgrade was undone, so that not even an excluded file of that release is left.
+func (a *activation) discardUpgrade() {
+	if err := a.dirs.Remove(a.slot, a.key, place.Leftovers{}); err != nil {
+		a.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(a.key), "error", err)
+	}
+}
+
+// Set changes the settings of a key. It stops the key's program, whose next start has them.
+func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChange) error {
+	if err := k.config.Releases.Check(ctx, change); err != nil {
+		return err
+	}
+	return k.exclusive(ctx, key, func(a *activation) error {
+		a.forget()
+		return k.config.Releases.Set(a.held, a.slot, key, change)
+	})
+}
+
+// CreateWith is Create for a key that has settings from the beginning.
+func (k *Keeper) CreateWith(ctx context.Context, key []byte, change api.KeySettingsChange) error {
+	if err := k.config.Releases.Check(ctx, change); err != nil {
+		return err
+	}
+	value, err := k.config.Releases.Initial(key, change)
+	if err != nil {
+		return err
+	}
+	return k.create(ctx, key, change.Force, value)
+}

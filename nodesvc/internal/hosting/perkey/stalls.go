@@ -1,0 +1,111 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
+)
+
+// HangTimeMin is for how long the health check of a program that hangs stays unanswered, unless StartTimeout is longer. Only tests change it.
+var HangTimeMin = time.Minute
+
+// watchStalls begins to follow the requests of a program that is ready. With a health check, a program that hangs is killed. The
+// activation then ends as after a crash.
+func (a *activation) watchStalls() {
+	hangTime := max(HangTimeMin, a.config.StartTimeout)
+	a.stalls = stall.New(stall.Config{Deadline: a.responseDeadline, HangTime: hangTime, IsHeldUp: a.isCutting})
+	if a.recipe.healthPath == "" {
+		return
+	}
+	check := func(ctx context.Context) bool {
+		err := a.checkHealth(ctx)
+		return err == nil || errors.As(err, new(badStatus))
+	}
+	a.running.Go(func() {
+		if a.stalls.AwaitHang(a.stopping, check) {
+			a.program.Abort(fmt.Errorf("it was killed because it hung: requests timed out, and GET %s got no response for %v", a.recipe.healthPath, hangTime))
+		}
+	})
+}
+
+// responseDeadline is not known for a request with a long body. Its proxy waits for as long as the body flows.
+func (k *Keeper) responseDeadline(r *http.Request) (deadline time.Time, isKnown bool) {
+	if r.ContentLength < 0 || r.ContentLength > endpoint.ShortBodyMax {
+		return time.Time{}, false
+	}
+	return k.config.Node.Deadline(r)
+}
+
+// isCutting reports whether a cut runs. It may have paused the program, or locked its database.
+func (a *activation) isCutting() bool {
+	if !a.cutting.TryLock() {
+		return true
+	}
+	a.cutting.Unlock()
+	return false
+}
+
+// errHeld returns the error for a request that was held back, and has not reached the program.
+func (a *activation) errHeld() error {
+	if a.stopping.Err() != nil {
+		return a.errStarting() // the next activation serves it
+	}
+	return api.NewProblem(api.CodeOwnerTimeout, "the key's program is still busy with earlier requests; nothing was sent")
+}
+
+// unresponsive returns the keys whose requests keep timing out, or nil. The Keeper is locked.
+func (k *Keeper) unresponsive() *api.FailedKeys {
+	var keys []api.FailedKey
+	for _, a := range k.activations {
+		if !a.serves || !chans.IsClosed(a.ready) {
+			continue
+		}
+		if lasted := a.stalls.Unresponsive(); lasted > 0 {
+			reason := fmt.Sprintf("its requests have timed out for %v, and its program has sent nothing", lasted.Round(time.Second))
+			keys = append(keys, api.FailedKey{Key: api.EncodeKey(a.key), Reason: reason})
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	slices.SortFunc(keys, func(a, b api.FailedKey) int { return strings.Compare(a.Key, b.Key) })
+	return &api.FailedKeys{Count: len(keys), Examples: keys[:min(len(keys), api.FailedKeysNamed)]}
+}
+
+// Dial connects to the program at a target when its listener has room. It calls dial, unless the port is in the program's own network.
+func (k *Keeper) Dial(ctx context.Context, to upstream.Target, dial func() (net.Conn, error)) (net.Conn, error) {
+	p := k.programAt(to)
+	if p == nil {
+		return nil, errCrashed
+	}
+	return p.backlog.Dial(ctx, func() (net.Conn, error) {
+		if k.programAt(to) == nil { // another key's program may have the port by now
+			return nil, errCrashed
+		}
+		if p.hasOwnPort() {
+			return p.network.Dial(ctx, to.Address)
+		}
+		return dial()
+	})
+}
+
+// programAt returns nil if the program has ended.
+func (k *Keeper) programAt(to upstream.Target) *program {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if a := k.tokens[string(to.Node)]; a != nil {
+		return a.program
+	}
+	return nil
+}

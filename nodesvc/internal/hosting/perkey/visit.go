@@ -1,0 +1,365 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+)
+
+const (
+	// endDelay is the usual time between the end of a program and the end of its connections, in either order.
+	endDelay = 100 * time.Millisecond
+	// endTimeout is how long to wait for the status of a program that is known to be ending. Its reaper may wait long for a busy CPU.
+	endTimeout = 5 * time.Second
+	// abandonedTime is for how long a program counts as busy with an unsafe request whose client has gone.
+	abandonedTime = 30 * time.Second
+)
+
+// Options implements gate.Keeper.
+func (*Keeper) Options() gate.Options { return gate.Options{} }
+
+// Begin implements gate.Keeper. It returns when the key's program is ready, or has the proxy send the request again.
+func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
+	if r.Key == nil {
+		return nil, api.NewProblem(api.CodeNoKey, "each key has a program of its own, and the request has no key")
+	}
+	if r.HTTP.Header[api.HeaderAlarm] != nil { // before the wake, so that a program that schedules it at its start does not replace it
+		if err := nodesvc.BeginAlarm(r.HTTP); err != nil {
+			return nil, err
+		}
+	}
+	arrived := time.Now()
+	var waiting context.Context
+	for {
+		a, hasJoined, err := k.join(r)
+		if err != nil {
+			return nil, err
+		}
+		if hasJoined && chans.IsClosed(a.ready) && waiting == nil {
+			return a.beginVisit(r, arrived)
+		}
+		if waiting == nil {
+			var cancel context.CancelFunc
+			waiting, cancel = k.config.Node.Patience(r.HTTP)
+			defer cancel()
+		}
+		if isReady, err := k.await(waiting, a, hasJoined, r.HTTP.Header[api.HeaderAlarm] == nil); isReady {
+			return a.beginVisit(r, arrived)
+		} else if errors.Is(err, errShell) { // this code costs the alarm no attempt
+			return nil, api.NewProblem(api.CodeServiceUnhealthy, "%s", errShell.Detail)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (k *Keeper) errStarting() error {
+	within := k.config.StartTimeout + 2*k.config.StopTimeout
+	if k.config.Node.Programs().Revision > 0 {
+		within += k.config.StartTimeout // for the former release, after one that hangs
+	}
+	return nodesvc.Starting{Within: within}
+}
+
+// await waits until an activation that the request has joined is ready, or until an activation has ended. Without one, it waits for a moment.
+func (k *Keeper) await(ctx context.Context, a *activation, hasJoined, waitsForShell bool) (isReady bool, err error) {
+	if a == nil {
+		if !pause(ctx, time.Millisecond) {
+			return false, k.errStarting()
+		}
+		return false, nil
+	}
+	var ready, hasShell chan struct{}
+	if hasJoined {
+		ready = a.ready
+	} else if !waitsForShell {
+		hasShell = a.hasShell
+	}
+	select {
+	case <-hasShell:
+		return false, errShell
+	case <-ready:
+		if ctx.Err() == nil { // otherwise the proxy may have stopped waiting
+			return true, nil
+		}
+	case <-a.ended:
+		if hasJoined {
+			a.leave(false)
+			return false, a.err
+		}
+		return false, nil
+	case <-ctx.Done():
+	}
+	if hasJoined {
+		a.leave(false)
+	}
+	return false, k.errStarting()
+}
+
+// join returns the activation of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
+func (k *Keeper) join(r *gate.Request) (a *activation, hasJoined bool, err error) {
+	k.mu.Lock()
+	a = k.activations[string(r.Key)]
+	k.mu.Unlock()
+	mayCreate := k.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
+	if a == nil && !mayCreate {
+		if mayCreate, err = k.checkKnown(r); err != nil {
+			return nil, false, err
+		}
+	}
+	return k.joinActivation(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
+}
+
+func (k *Keeper) joinActivation(key []byte, slot api.Slot, mayCreate, isJob bool) (a *activation, hasJoined bool, err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if a = k.activations[string(key)]; a == nil && k.awaited[string(key)] == 0 {
+		reason := "for a request or an alarm"
+		if isJob {
+			reason = "for a job or an upgrade"
+		}
+		if a, err = k.wake(key, slot, mayCreate, reason); err != nil {
+			return nil, false, err
+		}
+		a.isOnlyForJob = true
+	}
+	if hasJoined = a != nil && a.serves && a.stopping.Err() == nil; hasJoined {
+		a.visits++
+		a.isOnlyForJob = a.isOnlyForJob && isJob
+	} else if a != nil && a.isAudit {
+		a.stop()
+	}
+	return a, hasJoined, nil
+}
+
+// checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest, an alarm may
+// create its key, unless it was deleted with the key while it waited.
+func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
+	check := func() error {
+		version, err := k.config.Store.DirectoryVersion(r.Slot, r.Key)
+		if err == nil && version == 0 {
+			return errUnknown()
+		}
+		return err
+	}
+	if check() == nil || k.dirs.IsLastCopy(r.Slot, r.Key) {
+		return false, nil
+	}
+	if k.config.CreateOnRequest {
+		return true, nodesvc.BeginAlarm(r.HTTP)
+	}
+	return false, k.config.Node.Read(r.HTTP.Context(), r.Key, check)
+}
+
+func errUnknown() error {
+	return api.NewProblem(api.CodeKeyUnknown, "").WithNext("an operator creates it with: stead keys create KEY")
+}
+
+// leave ends a visit that has joined.
+func (a *activation) leave(wasSocket bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.lastUsed = time.Now(); wasSocket {
+		a.lastSocket = a.lastUsed
+	}
+	if a.visits--; a.visits == 0 {
+		// Otherwise a job would wake as many programs as may be awake, in place of those that clients use. A start goes on.
+		if a.isOnlyForJob && a.idleTime() >= 0 {
+			a.stopFor("the job is done")
+		}
+		select {
+		case a.unused <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.
+type visit struct {
+	activation *activation
+	request    *gate.Request
+	ticket     stall.Ticket
+	held       context.Context // of the request; does not end with it
+
+	commits     uint64 // of the activation, when it entered
+	status      int    // of the response; 0: there is none yet
+	isAnswering bool   // the directory counts it
+	hasEntered  bool   // cutter.purposes counts it
+	body        body
+}
+
+// beginVisit returns the visit of a request that has joined. It waits while the program works only for clients that have left.
+func (a *activation) beginVisit(r *gate.Request, arrived time.Time) (gate.Visit, error) {
+	ticket, ok := a.stalls.Enter(a.stopping, r.HTTP, arrived)
+	if !ok {
+		a.leave(false)
+		return nil, a.errHeld()
+	}
+	v := &visit{activation: a, request: r, ticket: ticket}
+	r.Target, r.Ending, r.Pace = a.program.target, a.stopping.Done(), v.pace
+	if !nodesvc.IsAlarmOrJob(r.HTTP) {
+		r.Meter = a.meter
+	}
+	return v, nil
+}
+
+// Enter implements gate.Visit.
+func (v *visit) Enter(held context.Context) error {
+	a := v.activation
+	if !v.request.IsSafe() {
+		a.admitWrite()
+		v.enterWrite()
+		a.recheck()
+	}
+	a.failIfOutdated()
+	if a.program.HasEnded() || a.failure.Load() != nil {
+		a.stop()
+		return a.errStarting() // the next activation serves it
+	}
+	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), a.commits.Load(), true
+	a.dir.AddRequests(1)
+	v.hasEntered = true
+	a.purposes.count(v.request.HTTP, 1)
+	a.purposes.countUnanswered(v.request.HTTP, 1)
+	if !v.request.IsSafe() {
+		a.writes.change(func() { a.writes.unanswered[v] = time.Now() })
+	}
+	return nil
+}
+
+// Head implements gate.Visit.
+func (v *visit) Head(status int, header http.Header) int {
+	v.status = status
+	v.activation.stalls.Answer(&v.ticket, status == http.StatusSwitchingProtocols || gate.IsEventStream(header))
+	return 0
+}
+
+// Settle implements gate.Visit.
+func (v *visit) Settle([]byte) error {
+	a := v.activation
+	if v.status != 0 && v.request.HTTP.Context().Err() == nil {
+		a.stalls.Hear()
+	}
+	if v.status == 0 && v.request.HTTP.Context().Err() == nil && a.program.IsEnding() {
+		a.awaitStatus() // so that no cut takes half a file from a program that has crashed
+	}
+	isReplicated, err := v.cut()
+	if err == nil && !isReplicated {
+		err = v.confirm()
+	}
+	if err == nil && v.status == 0 && a.program.WasTerminated() && v.request.IsSafe() {
+		return gate.Repeatable{Problem: api.NewProblem(api.CodeSlotMoving, "the key's program was stopped")}
+	}
+	if err == nil {
+		return v.checkDisk()
+	}
+	problem := problemOf(err)
+	switch {
+	case problem.Retryable() && v.Replicated() && !v.request.IsSafe():
+		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %s", problem.Detail)
+	case problem.Code == api.CodeWriteUndone && !errors.Is(err, errCrashed):
+		return gate.Repeatable{Problem: problem}
+	case api.CodeOf(err) == api.CodeStorageFull: // a read may have met the write of another request
+		return gate.Repeatable{Problem: problem}
+	}
+	return problem
+}
+
+// cut returns when what the program has written so far is replicated.
+func (v *visit) cut() (isReplicated bool, err error) {
+	a, w := v.activation, &v.activation.writes
+	if v.status != 0 {
+		defer v.endAnswering()
+	}
+	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
+		return a.settle(v.isAnswering)
+	}
+	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
+	if isConfirmation {
+		a.noteRead()
+		a.awaitSave()
+	} else if v.isAnswering {
+		a.noteWrite()
+	}
+	waiting := &w.acknowledging
+	if v.status == http.StatusSwitchingProtocols || v.isUpload() {
+		waiting = &w.overlapping
+	}
+	w.change(func() {
+		if *waiting++; isConfirmation {
+			delete(w.unanswered, v)
+			w.confirmedAt = time.Now()
+		}
+	})
+	isReplicated, err = a.settle(v.isAnswering)
+	w.change(func() {
+		*waiting--
+		switch {
+		case v.status == http.StatusSwitchingProtocols: // a message may be saved next
+			w.unsavedAt = time.Time{}
+		case isConfirmation && v.Replicated():
+			w.unsavedAt = time.Time{}
+			w.savedAt = time.Now()
+		case isConfirmation:
+			w.unsavedAt = time.Now()
+		}
+	})
+	return isReplicated, err
+}
+
+// confirm returns once the replicas have confirmed that what the program has read was current.
+func (v *visit) confirm() error {
+	err := v.activation.config.Node.Read(v.held, v.activation.key, v.activation.dir.Check)
+	if err != nil && api.CodeOf(err) == "" {
+		v.activation.fail(err, false)
+	}
+	return err
+}
+
+func (v *visit) endAnswering() {
+	if v.isAnswering {
+		v.isAnswering = false
+		v.activation.dir.AddRequests(-1)
+		v.activation.purposes.countUnanswered(v.request.HTTP, -1)
+		v.activation.writes.change(func() { delete(v.activation.writes.unanswered, v) })
+	}
+}
+
+// Replicated implements gate.Visit.
+func (v *visit) Replicated() bool { return v.activation.commits.Load() != v.commits }
+
+// Undone implements gate.Visit. Request.Ending covers that case.
+func (*visit) Undone() <-chan struct{} { return nil }
+
+// LastWrite implements gate.Visit.
+func (*visit) LastWrite() time.Time { return time.Time{} }
+
+// Leave implements gate.Visit.
+func (v *visit) Leave(outcome gate.Outcome) {
+	isLost := outcome == gate.Failed && v.status == 0 && v.request.HTTP.Context().Err() != nil
+	hasTimedOut := v.activation.stalls.Leave(&v.ticket, isLost)
+	if hasTimedOut {
+		v.activation.program.backlog.PreferNewest()
+	}
+	if isLost && !v.request.IsSafe() {
+		v.activation.mu.Lock()
+		v.activation.busyUntil = time.Now().Add(abandonedTime)
+		v.activation.mu.Unlock()
+	}
+	if outcome != gate.NotSent {
+		v.activation.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
+	}
+	if v.hasEntered {
+		v.activation.purposes.count(v.request.HTTP, -1)
+	}
+	v.endAnswering()
+	v.leaveWrite()
+	v.activation.leave(v.status == http.StatusSwitchingProtocols)
+}

@@ -1,0 +1,124 @@
+package perkey
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+)
+
+// checkVolumes returns an error unless all that a program writes to each volume would be replicated.
+func (c Config) checkVolumes(layers imagefs.Layers, volumes []string) error {
+	for _, volume := range volumes {
+		if site.Patterns(c.Exclude).Have(volume[1:]) {
+			return fmt.Errorf("cannot use the volume %s: a pattern of the node's --exclude covers all of it", volume)
+		}
+	}
+	return layers.CheckVolumes(volumes)
+}
+
+// makeVolumes gives the key each volume that it lacks, with the image's files. It refuses a symbolic link in a volume's path, which the
+// sandbox would follow out of the key's directory. No process of the key runs.
+func (a *activation) makeVolumes(i *image) error {
+	if err := a.config.checkVolumes(i.layers, i.Volumes); err != nil {
+		return err
+	}
+	data, err := safedir.Open(a.path())
+	if err != nil {
+		return err
+	}
+	defer data.Close()
+	var former []string
+	if a.trial == nil {
+		former = a.run.FormerVolumes()
+		a.noteUnseen(data, i.Volumes)
+	}
+	for _, volume := range i.Volumes {
+		info, err := data.Lstat(volume[1:])
+		switch {
+		case err == nil && !info.IsDir():
+			err = errors.New("the key has a file or a link in its place")
+		case errors.Is(err, fs.ErrNotExist), err == nil && isAboveAny(volume, former):
+			err = a.fillVolume(data, i.layers, volume, former)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot use the volume %s: %w", volume, err)
+		}
+	}
+	return nil
+}
+
+// isAboveAny reports whether a directory of an image has one of some volumes below it.
+func isAboveAny(dir string, volumes []string) bool {
+	return slices.ContainsFunc(volumes, func(volume string) bool { return strings.HasPrefix(volume, dir+"/") })
+}
+
+// fillVolume copies first and then moves, because a later start would not complete half of a copy. If the volume takes the place of former
+// ones below it, those keep their files, and get the image's around them.
+func (a *activation) fillVolume(data *safedir.Dir, layers imagefs.Layers, volume string, former []string) error {
+	scratch := a.newRun()
+	defer a.discard(scratch, a.key)
+	if err := safedir.Trusted.Mkdir(scratch, 0o700); err != nil {
+		return err
+	}
+	copied, err := safedir.Open(scratch)
+	if err != nil {
+		return err
+	}
+	defer copied.Close()
+	above := path.Dir(volume[1:])
+	if err := errors.Join(copied.MkdirAll(above, 0o755), data.MkdirAll(above, 0o755)); err != nil {
+		return err
+	}
+	if err := layers.CopyDir(a.stopping, volume, scratch+volume); err != nil {
+		return err
+	}
+	return moveMissing(copied, data, volume[1:], former)
+}
+
+// moveMissing moves a path unless the key has it. It descends only towards the former volumes.
+func moveMissing(from, data *safedir.Dir, name string, former []string) error {
+	existing, err := data.Lstat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return from.Rename(name, data, name)
+	} else if err != nil || !existing.IsDir() || !isAboveAny("/"+name, former) {
+		return err
+	}
+	if offered, err := from.Lstat(name); err != nil || !offered.IsDir() {
+		return err
+	}
+	entries, err := from.List(name)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if err := moveMissing(from, data, path.Join(name, entry.Name()), former); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteUnseen names the first file of the key that is in no volume, as after an import with another layout.
+func (a *activation) noteUnseen(data *safedir.Dir, volumes []string) {
+	_ = data.Walk(".", func(name string, info fs.FileInfo) error {
+		switch {
+		case slices.Contains(volumes, "/"+name):
+			return fs.SkipDir
+		case isAboveAny("/"+name, volumes):
+			return nil
+		}
+		a.note(api.KeyLogWarning, "the program does not see the key's %q, which is in no volume; a volume such as /srv/notes is the key's srv/notes", name)
+		return errFound
+	})
+}
+
+// errFound ends a walk.
+var errFound = errors.New("it is found")

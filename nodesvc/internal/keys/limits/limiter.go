@@ -1,0 +1,184 @@
+// Package limits enforces the limits and suspensions of keys on a node.
+//
+// Restrictions are what the control plane has last said, and a Source keeps them current. A Limiter counts the requests of each key,
+// refuses those that exceed a limit, and lets keys take turns. The package decides nothing about slots: the guard calls it for requests
+// that the node may serve.
+//
+// The invariant: a request within its limits allocates nothing here, unless it is an upload.
+package limits
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keytable"
+	"github.com/stead-io/stead/nodesvc/internal/keys/turns"
+	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
+)
+
+const (
+	// TurnWaitMax is how long a request waits for its turn, unless its proxy stops waiting earlier.
+	TurnWaitMax = 30 * time.Second
+	// operatorRetryAfter is the Retry-After of a key that is full, or that an operator has suspended: neither ends by itself.
+	operatorRetryAfter = time.Minute
+)
+
+// Limiter counts the requests of each key, enforces its limits, and lets keys take turns.
+type Limiter struct {
+	// Meter has the load of each slot.
+	Meter *loadmeter.Meter
+
+	table        *keytable.Table
+	turns        *turns.Scheduler
+	restrictions *Restrictions
+	sizeOf       func(api.Slot, []byte) (int64, error)
+	uploads      uploads
+
+	overRate, overConcurrency, overBytes, overWait, suspended atomic.Uint64
+}
+
+// NewLimiter returns a Limiter. sizeOf returns the bytes of a key's state, or fs.ErrNotExist. It is nil if the service does not know them.
+func NewLimiter(restrictions *Restrictions, sizeOf func(api.Slot, []byte) (int64, error)) *Limiter {
+	table := keytable.New(time.Now())
+	return &Limiter{table: table, turns: turns.New(table.Origin()), Meter: loadmeter.New(time.Now()), restrictions: restrictions, sizeOf: sizeOf}
+}
+
+func (l *Limiter) now() time.Duration { return time.Since(l.table.Origin()) }
+
+// Requests returns how many requests this node has got for a key in the last api.KeyTrafficMinutes. It is cheap enough for a listing.
+func (l *Limiter) Requests(key []byte) uint64 { return l.table.Requests(key, l.now()) }
+
+// Minutes returns the requests of a key by minute.
+func (l *Limiter) Minutes(key []byte) []api.KeyMinute { return l.table.Minutes(key, l.now()) }
+
+// Forget drops the counts of a key that was deleted.
+func (l *Limiter) Forget(key []byte) { l.table.Forget(key) }
+
+// Check refuses a request whose key is suspended, or is too large for it, and counts that.
+func (l *Limiter) Check(r *http.Request, slot api.Slot, key []byte) *api.Problem {
+	problem := l.restrictions.CheckSuspended(key)
+	if problem != nil {
+		l.suspended.Add(1)
+	} else if MayStore(r) {
+		problem = l.CheckSize(slot, key, nil)
+	}
+	if problem != nil {
+		l.table.Refuse(key, l.now())
+	}
+	return problem
+}
+
+// MayStore reports whether a request's method is meant to store something.
+func MayStore(r *http.Request) bool {
+	return !wire.IsSafeMethod(r.Method) && r.Method != http.MethodDelete
+}
+
+// ReadsOrDeletes reports whether a request is not meant to store anything, and opens no socket whose messages may.
+func ReadsOrDeletes(r *http.Request) bool { return !MayStore(r) && r.Header["Upgrade"] == nil }
+
+// CheckSize refuses a key that has reached its limit, together with its alarms unless bytesOfAlarms is nil.
+func (l *Limiter) CheckSize(slot api.Slot, key []byte, bytesOfAlarms func(slot api.Slot, key []byte, enough int64) (int64, error)) *api.Problem {
+	limit := l.restrictions.RuleOf(key).Bytes
+	if l.sizeOf == nil || limit == 0 {
+		return nil
+	}
+	size, err := l.sizeOf(slot, key)
+	if errors.Is(err, fs.ErrNotExist) {
+		size, err = 0, nil
+	}
+	if err == nil && bytesOfAlarms != nil {
+		var ofAlarms int64
+		ofAlarms, err = bytesOfAlarms(slot, key, limit-size)
+		size += ofAlarms
+	}
+	switch {
+	case err != nil:
+		return api.NewProblem(api.CodeStorageFailed, "cannot compare the key's size with its limit: %v", err)
+	case size < limit:
+		return nil
+	default:
+		l.overBytes.Add(1)
+		problem := api.NewProblem(api.CodeKeyFull, "the key has %d bytes, and its limit is %d", size, limit)
+		problem.RetryAfter = operatorRetryAfter
+		return problem.WithNext("delete some of its state, or have an operator raise the limit: stead keys limit KEY --bytes SIZE")
+	}
+}
+
+// Admission is a request that is in progress for its key, until its response begins. The zero value is one that is not limited.
+type Admission struct {
+	limiter  *Limiter // nil: it has ended
+	pass     keytable.Pass
+	ticket   turns.Ticket
+	MustWait bool // for its turn
+	slot     api.Slot
+	began    time.Duration // when the service got it
+}
+
+// Admit counts a request, and refuses it if it exceeds its key's rate or concurrency. Otherwise the caller must end the admission.
+func (l *Limiter) Admit(r *http.Request, slot api.Slot, key []byte, hash uint64, isDirect bool) (Admission, *api.Problem) {
+	rule, now := l.restrictions.RuleOf(key), l.now()
+	pass, refusal := l.table.Begin(key, rule, isDirect, now)
+	switch {
+	case refusal.Concurrency:
+		l.overConcurrency.Add(1)
+		return Admission{}, api.NewProblem(api.CodeConcurrencyLimited, "the key's limit of requests in progress is %d", rule.Concurrency)
+	case refusal.Wait > 0:
+		l.overRate.Add(1)
+		problem := api.NewProblem(api.CodeRateLimited, "the key's limit of requests is %s", rule.Rate)
+		problem.RetryAfter = refusal.Wait
+		return Admission{}, problem
+	}
+	ticket, mustWait := l.turns.Enter(hash, wire.IsSafeMethod(r.Method), now)
+	return Admission{limiter: l, pass: pass, ticket: ticket, MustWait: mustWait, slot: slot, began: now}, nil
+}
+
+// AwaitTurn waits for at most the given time. If it returns a problem, the admission has ended.
+func (a *Admission) AwaitTurn(ctx context.Context, wait time.Duration) *api.Problem {
+	bounded, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if a.limiter.turns.Await(bounded, a.ticket) {
+		a.began = a.limiter.now()
+		return nil
+	}
+	if ctx.Err() == nil {
+		a.limiter.overWait.Add(1)
+	}
+	a.End(keytable.Refused, false)
+	return api.NewProblem(api.CodeKeyBusy, "the service is saturated, and the request has waited too long behind others of its key")
+}
+
+// End ends the admission, unless it has ended. isAnswered says that the response is the service's.
+func (a *Admission) End(outcome keytable.Outcome, isAnswered bool) {
+	if l := a.limiter; l != nil {
+		now := l.now()
+		a.limiter = nil
+		l.turns.Leave(a.ticket, isAnswered, a.pass.End(outcome), now)
+		if outcome == keytable.Served {
+			l.Meter.Count(a.slot, a.began, now)
+		}
+	}
+}
+
+// Stats counts the requests that a node has refused because of their keys, and those that wait for their turn.
+type Stats struct {
+	Rate, Concurrency, Bytes, Suspended uint64 // refused by each limit
+	Busy                                uint64 // refused after waiting too long for their turn
+	Saturated                           bool   // keys take turns
+	Waiting                             int
+	Waited                              uint64
+}
+
+// Stats returns the counts since the node has started.
+func (l *Limiter) Stats() Stats {
+	stats := Stats{
+		Rate: l.overRate.Load(), Concurrency: l.overConcurrency.Load(), Bytes: l.overBytes.Load(), Suspended: l.suspended.Load(), Busy: l.overWait.Load(),
+	}
+	stats.Saturated, stats.Waiting, stats.Waited = l.turns.Stats()
+	return stats
+}
