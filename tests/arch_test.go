@@ -19,8 +19,18 @@ type importRule struct {
 	from   string   // a package with all its subpackages; empty: every package
 	except []string // packages with their subpackages
 	to     string   // prefix of the forbidden import paths, without module for those of the project
+	alone  bool     // the subpackages of to are allowed
 	direct bool     // only direct imports are forbidden
 	reason string
+}
+
+// forbids reports whether an import path is one of those that the rule is about.
+func (r importRule) forbids(path string) bool {
+	if r.alone {
+		return path == module+r.to
+	}
+	isLocal := strings.HasPrefix(path, module) && isIn(strings.TrimPrefix(path, module), r.to)
+	return isLocal || strings.HasPrefix(path, r.to)
 }
 
 var importRules = []importRule{
@@ -32,7 +42,10 @@ var importRules = []importRule{
 	{from: "nodesvc", to: "dataplane", reason: "services import nodesvc; they must not get the proxy with it"},
 	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar"}, to: "github.com/prometheus/", direct: true, reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector (Pebble imports the library too, but registers nothing)"},
 	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar"}, to: "nodesvc/collector", reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector"},
-	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/sqlite", "nodesvc/memorystate", "nodesvc/keystate", "nodesvc/internal/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/sidecar", reason: "these packages serve only the sidecar; what the SDK needs lies beside them in nodesvc/internal"},
+	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/sqlite", "nodesvc/memorystate", "nodesvc/keystate", "nodesvc/internal/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/sidecar", reason: "these packages serve only the sidecar; what every kind of node needs is in nodesvc/internal/keys, or beside it"},
+	{from: "", except: []string{"nodesvc/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/hosting", direct: true, reason: "imports run one way: hosting, sidecar, package nodesvc, keys. Only nodesvc/sidecar attaches hosting"},
+	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/hosting", reason: "imports run one way: hosting, sidecar, package nodesvc, keys. A service that imports the SDK must not get hosting with it"},
+	{from: "nodesvc/internal/keys", to: "nodesvc", alone: true, reason: "imports run one way: hosting, sidecar, package nodesvc, keys. Every kind of node uses these packages, so they declare what they need of it"},
 	{from: "nodesvc/replication/transfer", to: "nodesvc/replication/slotlog", reason: "a transfer needs somewhere to store the state, not a log"},
 	{from: "nodesvc/replication", to: "internal/archive/bucket", reason: "replication needs only internal/archive/record; the S3 client enters a service through nodesvc/archiving, whose comment says why"},
 	{from: "api", to: "controlplane", reason: "the contract depends on none of the programs that use it"},
@@ -143,8 +156,7 @@ func TestImportRules(t *testing.T) {
 				imports = p.Imports
 			}
 			for _, path := range imports {
-				local := strings.HasPrefix(path, module) && isIn(strings.TrimPrefix(path, module), rule.to)
-				if local || strings.HasPrefix(path, rule.to) {
+				if rule.forbids(path) {
 					t.Errorf("%s must not import %s: %s", p.name(), path, rule.reason)
 				}
 			}
