@@ -7,7 +7,7 @@
 //   - control.go: the parts that the API uses
 //   - raftstart.go: how it founds or joins the cluster
 //   - leadership.go: what happens when it is elected leader
-//   - leader.go: the tasks that the leader repeats
-//   - removal.go: what happens when it is removed from the cluster
+//   - leadertasks.go: the tasks that the leader repeats
+//   - ownremoval.go: what happens when it is removed from the cluster
 //   - propose.go: how a command gets into the replicated log
 package controlplane
