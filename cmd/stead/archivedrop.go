@@ -9,32 +9,10 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-const archiveDisableLong = `Stop archiving. Changes that the nodes have not uploaded yet are not archived.
-
-The archive stays in the bucket as a former one: stead archive export --from and stead archive rebuild can read it, and nothing in it
-expires until stead archive drop deletes it. It cannot be continued: stead archive enable begins a new one.`
-
 const archiveDropLong = `Delete a former archive of this cluster from its bucket. stead archive status lists them.
 
 The command refuses the current archive, one that was written to lately, and any while the current one lacks slots. It deletes only
 objects with names that Stead gives. If it is interrupted, run it again. The exit code is 3 if the bucket may keep deleted objects.`
-
-func archiveDisableCommand() *cobra.Command {
-	command := &cobra.Command{
-		Use: "disable", Short: "Stop archiving; the archive stays in the bucket", Long: archiveDisableLong, Args: cobra.NoArgs,
-		Example: "  stead archive disable",
-	}
-	command.Flags().Bool("yes", false, "has no effect: the command deletes nothing, and does not ask")
-	_ = command.Flags().MarkHidden("yes") // the flag exists
-	command.RunE = newOperator(command).run(func(s *clientCommand, _ []string) error {
-		changed, err := s.DisableArchive(s.command.Context())
-		if err != nil {
-			return err
-		}
-		return s.printChanged(changed, "")
-	})
-	return command
-}
 
 func archiveDropCommand() *cobra.Command {
 	var asked api.ArchiveDrop

@@ -24,69 +24,6 @@ const listedMax = 100
 // drawInterval is the time between two updates of a progress bar.
 const drawInterval = 100 * time.Millisecond
 
-const importLong = `Bring the SQLite databases of a single machine into a running cluster, whose nodes run "stead sidecar --sqlite".
-
-The service of the old machine may keep running. Each database is copied as of one moment, checked with SQLite's
-integrity check, and sent to the node of its key, which replicates it. Then what the replicas have is compared with what was
-sent. Nothing changes in the old files.
-
-A database that the cluster has already is skipped if it is equal, and otherwise kept, unless you add --replace. So you
-can run the command again: after an interruption, or for what has changed since. At the end it lists the databases that
-it has not imported, and the exit code is 1 if there are any. It also names the files beside them that the pattern does
-not match. With --dry-run it does all of this, but changes nothing.
-
-In the pattern, {key} stands for the sharding key, {slot} for a slot, and * for the name of one of a key's databases.
-Each database is first copied to a temporary directory: set TMPDIR if the usual one is too small.
-
-With --directories, each directory becomes a key of a cluster whose nodes run "stead sidecar --per-key", or a key's
-files on nodes with --files. Stop the old programs
-first: a directory that changes while it is read is not imported. A key counts as equal until its program has changed it.`
-
-func importCommand() *cobra.Command {
-	config := &databases.Config{}
-	command := databasesCommand(config, &keySelection{}, &cobra.Command{
-		Use:   "import {--sqlite | --directories} PATTERN",
-		Short: "Bring SQLite databases, or the directories of keys, into the cluster",
-		Long:  importLong,
-		Example: `  stead import --sqlite 'old/{key}.db' --dry-run
-  stead import --sqlite 'old/{key}.db'
-  stead import --sqlite 'old/{key}/*.db' --replace
-  stead import --directories 'old/{key}/'`,
-	}, "imported", "`pattern` of the files, such as 'old/{key}.db' or 'old/{key}/*.db'", databases.Import, databases.ImportDirectories)
-	command.Flags().BoolVar(&config.DryRun, "dry-run", false, "check everything and say what would be imported, but change nothing")
-	return command
-}
-
-const exportLong = `Copy the SQLite databases of all keys out of the cluster, while it is in use. Each file has its database as of one moment,
-and can be opened by SQLite anywhere.
-
-A file that exists is skipped if it is equal, and otherwise kept, unless you add --replace. So you can run the command
-again after an interruption. At the end it lists the databases that it has not exported, and the exit code is 1 if there
-are any.
-
-In the pattern, {key} stands for the sharding key, {slot} for its slot, and * for the name of one of a key's databases.
-
-With --directories, it copies the whole directory of each key, as of one moment, from nodes with --per-key or --files.
-
-If you name keys, it copies only those; one that has nothing to copy is an error. Without a pattern, the files go to --out,
-or to the current directory, as KEY.db, KEY/*.db or KEY/. For one key, --sqlite can be a plain path.`
-
-func exportCommand() *cobra.Command {
-	keys := &keySelection{}
-	command := databasesCommand(&databases.Config{}, keys, &cobra.Command{
-		Use:   "export [KEY...] [--out DIRECTORY | {--sqlite | --directories} PATTERN]",
-		Short: "Copy SQLite databases, or the directories of keys, out of the cluster",
-		Long:  exportLong,
-		Example: `  stead export --out dbs
-  stead export --sqlite 'out/{key}.db'
-  stead export --directories 'out/{key}/'
-  stead export acme
-  stead export acme globex --sqlite 'out/{key}.db'`,
-	}, "exported", "`pattern` for the files, such as 'out/{key}.db' or 'out/{key}/*.db'", databases.Export, databases.ExportDirectories)
-	keys.addTo(command)
-	return command
-}
-
 // databasesCommand completes a command that copies databases. verb says what it has done with them.
 func databasesCommand(
 	config *databases.Config, keys *keySelection, command *cobra.Command, verb, patternUsage string,

@@ -45,21 +45,6 @@ func keysCopyCommand(o *clientFlags) *cobra.Command {
 	return command
 }
 
-// encodeKeyArguments returns keys as the control API takes them.
-func encodeKeyArguments(args []string, isHex bool) (keys []string, err error) {
-	for _, text := range args {
-		key, err := parseKey(text, isHex)
-		if err != nil {
-			return nil, err
-		}
-		if err := checkKeys(string(key)); err != nil {
-			return nil, err
-		}
-		keys = append(keys, api.EncodeKey(key))
-	}
-	return keys, nil
-}
-
 // showKey shows how far the work on a key is.
 func (p *progressLine) showKey(progress api.KeyProgress) {
 	if progress.Total <= 0 {

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
 )
@@ -25,14 +22,6 @@ stead keys usage KEY -o csv.
 If the cluster has an archive, --erase also removes the key's history there, so that nothing can restore it. The exit code is 3 if
 the archive cannot do that now, or if former archives or versions of objects may still have the key.`
 
-const keysErasuresLong = `List the erasures that nodes have yet to confirm:
-
-  deleting  the deletion is not confirmed. If that lasts, repeat stead keys delete KEY --erase
-  running   nodes that are up, or the archive, have yet to confirm it
-  waiting   only nodes that are down have, or an archive that has a problem. They erase when they can
-
-Only operators see the keys. The history has the erasures that have ended.`
-
 const (
 	// exitNotEverywhere is the exit code of an erasure that nodes have not confirmed, because they are down or were removed,
 	// or whose key an archive may still have.
@@ -42,58 +31,6 @@ const (
 	// erasurePoll is the time between two looks at an erasure.
 	erasurePoll = 100 * time.Millisecond
 )
-
-var erasureColumns = []string{"ID", "KEY", "STATUS", "SINCE", "NODES"}
-
-func keysErasuresCommand(o *clientFlags) *cobra.Command {
-	command := &cobra.Command{
-		Use: "erasures", Short: "List the erasures that nodes have yet to confirm", Long: keysErasuresLong, Args: cobra.NoArgs,
-		Example: "  stead keys erasures\n  stead keys erasures --watch",
-	}
-	o.list(o.listsKeys(command), erasureColumns, listErasures)
-	return command
-}
-
-func listErasures(s *clientCommand, _ []string) error {
-	list, err := s.Erasures(s.command.Context())
-	if err != nil {
-		return err
-	}
-	if len(list.Erasures) == 0 && !s.json {
-		s.say("no erasure is pending")
-		return nil
-	}
-	return s.print(list, func(t *table) {
-		t.header = erasureColumns
-		for _, e := range list.Erasures {
-			t.add(fmt.Sprintf("c%d", e.ID), t.key(e.Key), e.Status, formatTime(e.Since), describePending(e))
-		}
-	})
-}
-
-// describePending names the nodes that have not confirmed an erasure, and why.
-func describePending(e api.Erasure) string {
-	var nodes []string
-	for _, node := range e.Pending {
-		switch {
-		case node.Down:
-			nodes = append(nodes, fmt.Sprintf("%s (down)", node.Node))
-		case node.Problem != "":
-			nodes = append(nodes, fmt.Sprintf("%s (%q)", node.Node, node.Problem))
-		default:
-			nodes = append(nodes, string(node.Node))
-		}
-	}
-	for _, node := range e.Removed {
-		nodes = append(nodes, fmt.Sprintf("%s (removed)", node))
-	}
-	if e.ArchiveProblem != "" {
-		nodes = append(nodes, fmt.Sprintf("the archive (%q)", e.ArchiveProblem))
-	} else if e.AwaitsArchive {
-		nodes = append(nodes, "the archive")
-	}
-	return strings.Join(nodes, ", ")
-}
 
 // eraseKeys deletes and erases keys, and prints how far each has got, also after an error.
 func eraseKeys(s *clientCommand, keys []string) error {

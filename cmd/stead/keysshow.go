@@ -3,41 +3,15 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/cmd/stead/internal/moment"
-	"github.com/stead-io/stead/internal/terminal"
 )
 
 const keysShowLong = `Show a key: its size and last write, its replicas, its limits, its program, its hosts, files and alarms, and its requests in the last
 10 minutes. It does not wake the key. If the key has no state, hosts, alarms or limits, the exit code is 1.`
-
-const keysLogsLong = `Print the last lines that the program of a key has written, in a cluster whose nodes run "stead sidecar --per-key".
-
-The last 512 KiB outlast restarts, moves and failovers; a killed node may lose the last seconds. Lines that begin with "stead: "
-tell of starts, stops, crashes and upgrades. With --since, each line has its release after its time: r0 is the sidecar's command.`
-
-// followInterval is the time between two requests of keys logs --follow.
-const followInterval = 500 * time.Millisecond
-
-// oneKeyCommand completes a command whose argument is a key, and returns the function that parses it.
-func oneKeyCommand(command *cobra.Command) (parse func(args []string) ([]byte, error)) {
-	command.Args = cobra.ExactArgs(1)
-	isHex := command.Flags().Bool("hex", false, "the key is in hex")
-	return func(args []string) ([]byte, error) {
-		key, err := parseKey(args[0], *isHex)
-		if err != nil {
-			return nil, err
-		}
-		return key, checkKeys(string(key))
-	}
-}
 
 func keysShowCommand(o *clientFlags) *cobra.Command {
 	command := &cobra.Command{
@@ -169,87 +143,4 @@ func keyMinutesTable(detail api.KeyDetail) table {
 		}
 	}
 	return t
-}
-
-func keysLogsCommand(o *clientFlags) *cobra.Command {
-	command := &cobra.Command{
-		Use: "logs KEY", Short: "Print the last output of a key's program", Long: keysLogsLong,
-		Example: "  stead keys logs acme --since 2h\n  stead keys logs acme --limit 20 --follow",
-	}
-	parse := oneKeyCommand(command)
-	limit := command.Flags().Int("limit", api.KeyLogLinesMax, "begin with at most this `number` of lines")
-	since := command.Flags().String("since", "", "begin with all lines since this `time`, such as 2h or 2027-01-15T10:00:00Z")
-	follow := command.Flags().BoolP("follow", "f", false, "print new lines until Ctrl-C")
-	command.RunE = o.run(func(s *clientCommand, args []string) error {
-		key, err := parse(args)
-		if err != nil {
-			return err
-		}
-		if *limit < 1 || *limit > api.KeyLogLinesMax {
-			return usage("--limit is from 1 to %d, not %d", api.KeyLogLinesMax, *limit)
-		}
-		var from time.Time
-		if *since != "" {
-			from, err = moment.ParseSince(*since, time.Now())
-			if err != nil {
-				return usage("--since: %v", err)
-			} else if !command.Flags().Changed("limit") {
-				*limit = 0
-			}
-		}
-		ctx, rounds := s.command.Context(), 1
-		if *follow {
-			rounds = 0
-		}
-		var last api.KeyLog
-		return repeat(ctx, followInterval, rounds, func() error {
-			log, err := s.KeyLogSince(ctx, key, from, last.Next, *limit)
-			switch {
-			case err != nil && *follow && ctx.Err() != nil:
-				return nil
-			case err != nil:
-				return err
-			case len(log.Lines) == 0 && last.Next != "":
-				return nil
-			}
-			last, *limit = log, 0
-			log.Lines = slices.DeleteFunc(log.Lines, func(line api.KeyLogLine) bool { return line.Time.Before(from) }) // of an earlier version
-			return s.printKeyLog(log, *since != "")
-		})
-	})
-	return command
-}
-
-func (s *clientCommand) printKeyLog(log api.KeyLog, withRelease bool) error {
-	if s.json {
-		return writeJSON(s.stdout(), log)
-	}
-	if len(log.Lines) == 0 {
-		s.say("node %s has no output of the key's program", log.Node)
-	}
-	if log.Dropped > 0 {
-		s.say("%s left out: the program writes too fast", plural(int(log.Dropped), "line"))
-	}
-	for _, line := range log.Lines {
-		if withRelease {
-			line.Text = fmt.Sprintf("r%d %s", line.Release, line.Text)
-		}
-		if _, err := fmt.Fprintln(s.stdout(), formatTime(line.Time), escapeControls(line.Text)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// escapeControls writes the characters that a terminal would obey, except tabs, as Go does: \x1b, \r, \u202e.
-func escapeControls(text string) string {
-	var escaped strings.Builder
-	for _, r := range text {
-		if r == '\t' || !terminal.IsControl(r) {
-			escaped.WriteRune(r)
-		} else {
-			escaped.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
-		}
-	}
-	return escaped.String()
 }

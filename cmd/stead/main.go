@@ -1,5 +1,5 @@
-// Command stead runs the processes of a Stead cluster, and shows and changes a running cluster. Each subcommand has its own
-// file, which parses flags and calls the package that does the work.
+// Command stead runs the processes of a Stead cluster, and shows and changes a running cluster. A subcommand's file parses
+// flags and calls the package that does the work. "stead keys put-back" is in keysputback.go; without such a file, see that of the noun.
 package main
 
 import (

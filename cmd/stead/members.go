@@ -100,26 +100,6 @@ func memberAddCommand(o *clientFlags, use, short string, args cobra.PositionalAr
 	return command
 }
 
-func memberRemoveCommand(o *clientFlags) *cobra.Command {
-	return &cobra.Command{
-		Use:   "remove NAME|ID",
-		Short: "Remove a member, or one that was added and has not joined yet",
-		Long: `Remove a member, or one that was added and has not joined yet. Its process exits, and its data directory cannot be
-used again. This fails if the remaining members that are up would not be a majority.`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: o.complete(1, memberWords),
-		RunE: o.run(func(s *clientCommand, args []string) error {
-			if err := warnOfRemoval(s, args[0]); err != nil {
-				return err
-			}
-			if err := s.RemoveMember(s.command.Context(), args[0]); err != nil {
-				return err
-			}
-			return s.print(map[string]string{"removed": args[0]}, func(t *table) { t.add(args[0], "removed") })
-		}),
-	}
-}
-
 // memberWaitFlags say whether, and how long, a command waits for a new member.
 type memberWaitFlags struct {
 	not   bool
@@ -193,4 +173,23 @@ func (s *clientCommand) reportMember(said string, now api.Member, leader uint64)
 
 func (s *clientCommand) printMember(member api.Member) error {
 	return s.print(member, func(t *table) { t.add(member.Name, member.ID, string(member.Stage)) })
+}
+
+// membersOrAsk lists the members. If that fails, it asks the new member, because --control may name only the one that has left.
+func membersOrAsk(ctx context.Context, o *clientFlags, s *clientCommand, added api.Member) (api.MemberList, error) {
+	list, failure := s.Members(ctx)
+	if failure == nil || added.API == "" {
+		return list, failure
+	}
+	direct, err := o.connect(s.command, added.API)
+	if err != nil {
+		return api.MemberList{}, err
+	}
+	defer direct.Close()
+	list, err = direct.Members(ctx)
+	isSameCluster := slices.ContainsFunc(list.Members, func(member api.Member) bool { return member.ID == added.ID })
+	if err != nil || !isSameCluster {
+		return api.MemberList{}, failure
+	}
+	return list, nil
 }

@@ -1,16 +1,37 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
 )
 
 // notFollowingShownMax is how many processes the warning about a member that leaves names.
 const notFollowingShownMax = 20
+
+func memberRemoveCommand(o *clientFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "remove NAME|ID",
+		Short: "Remove a member, or one that was added and has not joined yet",
+		Long: `Remove a member, or one that was added and has not joined yet. Its process exits, and its data directory cannot be
+used again. This fails if the remaining members that are up would not be a majority.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: o.complete(1, memberWords),
+		RunE: o.run(func(s *clientCommand, args []string) error {
+			if err := warnOfRemoval(s, args[0]); err != nil {
+				return err
+			}
+			if err := s.RemoveMember(s.command.Context(), args[0]); err != nil {
+				return err
+			}
+			return s.print(map[string]string{"removed": args[0]}, func(t *table) { t.add(args[0], "removed") })
+		}),
+	}
+}
 
 // warnOfRemoval names the processes that may know no other member than the one that leaves. Their beats do not say which they know.
 func warnOfRemoval(s *clientCommand, leaving string) error {
@@ -33,23 +54,4 @@ func warnOfRemoval(s *clientCommand, leaving string) error {
 	s.say("warning: these processes are of an earlier version, and know only the members in their --control: %s", names)
 	s.say("next:  if that names %s, restart them with the remaining members in --control", leaving)
 	return nil
-}
-
-// membersOrAsk lists the members. If that fails, it asks the new member, because --control may name only the one that has left.
-func membersOrAsk(ctx context.Context, o *clientFlags, s *clientCommand, added api.Member) (api.MemberList, error) {
-	list, failure := s.Members(ctx)
-	if failure == nil || added.API == "" {
-		return list, failure
-	}
-	direct, err := o.connect(s.command, added.API)
-	if err != nil {
-		return api.MemberList{}, err
-	}
-	defer direct.Close()
-	list, err = direct.Members(ctx)
-	isSameCluster := slices.ContainsFunc(list.Members, func(member api.Member) bool { return member.ID == added.ID })
-	if err != nil || !isSameCluster {
-		return api.MemberList{}, failure
-	}
-	return list, nil
 }

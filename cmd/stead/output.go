@@ -183,3 +183,16 @@ func plural(count int, thing string) string {
 	}
 	return fmt.Sprintf("%d %ss", count, thing)
 }
+
+// escapeControls writes the characters that a terminal would obey, except tabs, as Go does: \x1b, \r, \u202e.
+func escapeControls(text string) string {
+	var escaped strings.Builder
+	for _, r := range text {
+		if r == '\t' || !terminal.IsControl(r) {
+			escaped.WriteRune(r)
+		} else {
+			escaped.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
+		}
+	}
+	return escaped.String()
+}

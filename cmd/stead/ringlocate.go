@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -63,18 +62,6 @@ func locateCommand(o *clientFlags) *cobra.Command {
 	command.Flags().BoolVar(&isHex, "hex", false, "keys are in hex")
 	command.Flags().StringVar(&file, "file", "", "`file` with keys, one per line; -: stdin")
 	return command
-}
-
-// parseKey returns the key that an argument means.
-func parseKey(text string, isHex bool) ([]byte, error) {
-	if !isHex {
-		return []byte(text), nil
-	}
-	key, err := hex.DecodeString(text)
-	if err != nil {
-		return nil, usage("key %q is not hex", text)
-	}
-	return key, nil
 }
 
 // locate prints where a key is, or where it was at a point.

@@ -3,8 +3,58 @@ package main
 import (
 	"fmt"
 
+	"github.com/spf13/cobra"
+
 	"github.com/stead-io/stead/api"
 )
+
+func forceCommand(o *clientFlags) *cobra.Command {
+	var node string
+	var sure, diverged bool
+	command := &cobra.Command{
+		Use:   "force {SLOT | --diverged} --node ID --yes",
+		Short: "Make a node the only replica of a slot that no node serves",
+		Long: `Make a node the only replica of a slot that no node serves, even if the node has none of the slot's state. This is
+the last resort for a slot whose nodes will not come back. The state on other nodes is lost, including writes
+that a node has acknowledged while it was cut off. The history marks the change as lossy.
+
+If the primary is up, use stead slots move or stead nodes drain, which move the slot with its state.
+
+With --diverged, force every slot in which the node and another one each have writes that the other lacks, and
+every slot that damaged files have cost its last whole replica. The node continues with what it has.`,
+		Example:           "  stead slots force 1234 --node n3 --yes\n  stead slots force --diverged --node n2 --yes",
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: o.complete(1, slotWords),
+		RunE: o.run(func(s *clientCommand, args []string) error {
+			slot, err := slotToForce(args, diverged)
+			if err != nil {
+				return err
+			}
+			if node == "" {
+				return usage("--node is required")
+			}
+			id := api.NodeID(node)
+			if err := id.Validate(); err != nil {
+				return usageError{fmt.Errorf("--node: %w", err)}
+			}
+			if !sure {
+				return usage("state may be lost: to do it anyway, add --yes")
+			}
+			if diverged {
+				return forceDiverged(s, id)
+			}
+			changed, err := s.ForceSlot(s.command.Context(), slot, id)
+			if err != nil {
+				return err
+			}
+			return s.printChanged(changed, theirDisks)
+		}),
+	}
+	command.Flags().StringVar(&node, "node", "", "`id` of the node that gets the slot")
+	command.Flags().BoolVar(&diverged, "diverged", false, "force all slots in which the node's writes and those of another node have diverged, or are damaged")
+	command.Flags().BoolVar(&sure, "yes", false, "lose the slot's state on other nodes")
+	return command
+}
 
 // slotToForce returns the slot that the arguments name. With --diverged they name none.
 func slotToForce(args []string, diverged bool) (api.Slot, error) {

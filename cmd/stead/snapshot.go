@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -184,38 +182,4 @@ check those of the keys that were deleted and created again since then.`, api.Ev
 		return err
 	}
 	return s.printChanged(changed, theirDisks)
-}
-
-// confirm asks for confirmation on the terminal, unless yes is true. Without a terminal it returns an error.
-func confirm(command *cobra.Command, question string, yes bool) error {
-	if yes {
-		return nil
-	}
-	noTerminal := usage("cannot ask for confirmation without a terminal: add --yes")
-	input := command.InOrStdin()
-	if !isDevice(input) {
-		return noTerminal
-	}
-	fmt.Fprintf(command.ErrOrStderr(), "%s [y/N] ", question)
-	response, err := bufio.NewReader(input).ReadString('\n')
-	if errors.Is(err, io.EOF) {
-		return noTerminal
-	}
-	if err != nil {
-		return err
-	}
-	if word := strings.ToLower(strings.TrimSpace(response)); word != "y" && word != "yes" {
-		return errors.New("not confirmed; nothing was done")
-	}
-	return nil
-}
-
-// isDevice reports whether the input is a terminal or another device, not a file or a pipe.
-func isDevice(input io.Reader) bool {
-	file, ok := input.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

@@ -11,6 +11,36 @@ import (
 	"github.com/stead-io/stead/cmd/stead/databases"
 )
 
+const exportLong = `Copy the SQLite databases of all keys out of the cluster, while it is in use. Each file has its database as of one moment,
+and can be opened by SQLite anywhere.
+
+A file that exists is skipped if it is equal, and otherwise kept, unless you add --replace. So you can run the command
+again after an interruption. At the end it lists the databases that it has not exported, and the exit code is 1 if there
+are any.
+
+In the pattern, {key} stands for the sharding key, {slot} for its slot, and * for the name of one of a key's databases.
+
+With --directories, it copies the whole directory of each key, as of one moment, from nodes with --per-key or --files.
+
+If you name keys, it copies only those; one that has nothing to copy is an error. Without a pattern, the files go to --out,
+or to the current directory, as KEY.db, KEY/*.db or KEY/. For one key, --sqlite can be a plain path.`
+
+func exportCommand() *cobra.Command {
+	keys := &keySelection{}
+	command := databasesCommand(&databases.Config{}, keys, &cobra.Command{
+		Use:   "export [KEY...] [--out DIRECTORY | {--sqlite | --directories} PATTERN]",
+		Short: "Copy SQLite databases, or the directories of keys, out of the cluster",
+		Long:  exportLong,
+		Example: `  stead export --out dbs
+  stead export --sqlite 'out/{key}.db'
+  stead export --directories 'out/{key}/'
+  stead export acme
+  stead export acme globex --sqlite 'out/{key}.db'`,
+	}, "exported", "`pattern` for the files, such as 'out/{key}.db' or 'out/{key}/*.db'", databases.Export, databases.ExportDirectories)
+	keys.addTo(command)
+	return command
+}
+
 // keySelection has the arguments and flags that say which keys an export copies, and to which directory.
 type keySelection struct {
 	keys  []string

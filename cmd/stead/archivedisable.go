@@ -1,0 +1,25 @@
+package main
+
+import "github.com/spf13/cobra"
+
+const archiveDisableLong = `Stop archiving. Changes that the nodes have not uploaded yet are not archived.
+
+The archive stays in the bucket as a former one: stead archive export --from and stead archive rebuild can read it, and nothing in it
+expires until stead archive drop deletes it. It cannot be continued: stead archive enable begins a new one.`
+
+func archiveDisableCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use: "disable", Short: "Stop archiving; the archive stays in the bucket", Long: archiveDisableLong, Args: cobra.NoArgs,
+		Example: "  stead archive disable",
+	}
+	command.Flags().Bool("yes", false, "has no effect: the command deletes nothing, and does not ask")
+	_ = command.Flags().MarkHidden("yes") // the flag exists
+	command.RunE = newOperator(command).run(func(s *clientCommand, _ []string) error {
+		changed, err := s.DisableArchive(s.command.Context())
+		if err != nil {
+			return err
+		}
+		return s.printChanged(changed, "")
+	})
+	return command
+}

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const keysErasuresLong = `List the erasures that nodes have yet to confirm:
+
+  deleting  the deletion is not confirmed. If that lasts, repeat stead keys delete KEY --erase
+  running   nodes that are up, or the archive, have yet to confirm it
+  waiting   only nodes that are down have, or an archive that has a problem. They erase when they can
+
+Only operators see the keys. The history has the erasures that have ended.`
+
+var erasureColumns = []string{"ID", "KEY", "STATUS", "SINCE", "NODES"}
+
+func keysErasuresCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{
+		Use: "erasures", Short: "List the erasures that nodes have yet to confirm", Long: keysErasuresLong, Args: cobra.NoArgs,
+		Example: "  stead keys erasures\n  stead keys erasures --watch",
+	}
+	o.list(o.listsKeys(command), erasureColumns, listErasures)
+	return command
+}
+
+func listErasures(s *clientCommand, _ []string) error {
+	list, err := s.Erasures(s.command.Context())
+	if err != nil {
+		return err
+	}
+	if len(list.Erasures) == 0 && !s.json {
+		s.say("no erasure is pending")
+		return nil
+	}
+	return s.print(list, func(t *table) {
+		t.header = erasureColumns
+		for _, e := range list.Erasures {
+			t.add(fmt.Sprintf("c%d", e.ID), t.key(e.Key), e.Status, formatTime(e.Since), describePending(e))
+		}
+	})
+}
+
+// describePending names the nodes that have not confirmed an erasure, and why.
+func describePending(e api.Erasure) string {
+	var nodes []string
+	for _, node := range e.Pending {
+		switch {
+		case node.Down:
+			nodes = append(nodes, fmt.Sprintf("%s (down)", node.Node))
+		case node.Problem != "":
+			nodes = append(nodes, fmt.Sprintf("%s (%q)", node.Node, node.Problem))
+		default:
+			nodes = append(nodes, string(node.Node))
+		}
+	}
+	for _, node := range e.Removed {
+		nodes = append(nodes, fmt.Sprintf("%s (removed)", node))
+	}
+	if e.ArchiveProblem != "" {
+		nodes = append(nodes, fmt.Sprintf("the archive (%q)", e.ArchiveProblem))
+	} else if e.AwaitsArchive {
+		nodes = append(nodes, "the archive")
+	}
+	return strings.Join(nodes, ", ")
+}

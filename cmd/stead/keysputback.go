@@ -1,0 +1,130 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/databases"
+	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+)
+
+const keysPutBackLong = `Put files that the nodes have set aside back into a key, on all replicas. A NAME is one that "stead keys kept" lists, or a path that
+"stead doctor" prints. Without names, it takes all copies of the version "replicas", unless a file has several or they are from
+different times. If two nodes have a copy with the same name, write NODE:NAME.
+
+The key's other files stay. Its node keeps each file that is replaced, so the command can be undone in the same way. A database must pass
+SQLite's integrity check. The key's program is stopped meanwhile, and its requests wait.
+
+With --deleted, it puts deleted files back instead, with their modes and times. Give their names, or paths of files or directories in the
+key. Without any, it takes the last deleted version of every path, also of those that the program has deleted on purpose. It
+replaces a file only with --replace, or for a name from the list.`
+
+// keptGapMax is the longest time between two copies that count as those of one fault.
+const keptGapMax = 30 * time.Second
+
+func keysPutBackCommand(o *clientFlags) *cobra.Command {
+	var yes, isHex bool
+	var deleted deletedFlags
+	putBack := &cobra.Command{
+		Use: "put-back KEY [NAME...]", Short: "Put files that nodes have set aside back into a key", Long: keysPutBackLong, Args: cobra.MinimumNArgs(1),
+	}
+	putBack.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		key, err := parseWholeKey(args[0], isHex)
+		if err != nil {
+			return err
+		}
+		areDeleted, err := deleted.applies(s.command, args[1:])
+		if err != nil {
+			return err
+		}
+		if areDeleted {
+			return deleted.putBack(s, keys, key, args[1:], yes)
+		}
+		return putBackFiles(s, keys, key, args[1:], yes)
+	})
+	putBack.Flags().BoolVar(&deleted.replaces, "replace", false, "with --deleted, also replace newer files at the same paths")
+	putBack.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	putBack.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	deleted.add(putBack)
+	return putBack
+}
+
+func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []string, yes bool) error {
+	kept, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
+	kept, err := ofPresentLife(s, key, kept)
+	if err != nil {
+		return fmt.Errorf("cannot find out whose the copies are, so nothing was put back: %w", err)
+	}
+	files, err := chooseKept(kept, names)
+	if err != nil || failures != nil && len(names) == 0 { // a node that has not responded may have another version
+		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want; for deleted files of --per-key, add --deleted"}
+	}
+	drawPlan(s, files)
+	if len(names) == 0 && slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Version == api.KeptUnusable }) {
+		fmt.Fprintln(s.command.ErrOrStderr(), "Copies that are empty or partial are left out; stead keys kept lists them.")
+	}
+	what := filesOfKey(files, key)
+	if err := confirm(s.command, "Put "+what+" back? Later changes to them are undone, and kept.", yes); err != nil {
+		return err
+	}
+	line := newProgressLine(s.command.ErrOrStderr())
+	err = databases.PutBack(s.command.Context(), databases.Config{Nodes: keys.Nodes, Progress: func(p databases.Progress) {
+		line.draw(p.Done, p.Total, fmt.Sprintf("%d of %s", p.Done, plural(p.Total, "file")))
+	}}, key, files)
+	if line.end(); err != nil {
+		return err
+	}
+	return s.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
+}
+
+// drawPlan shows the files that a question is about.
+func drawPlan(s *clientCommand, files []api.KeptFile) {
+	var plan table
+	drawKept(&plan, files)
+	_ = plan.write(s.command.ErrOrStderr()) // the question would fail in the same way
+}
+
+func filesOfKey(files []api.KeptFile, key []byte) string {
+	return fmt.Sprintf("%s of key %s", plural(len(files), "file"), printableKey(api.EncodeKey(key)))
+}
+
+// chooseKept returns the copies that have names, or without names those of the replicas' version. There is one for each file.
+func chooseKept(kept []api.KeptFile, names []string) (chosen []api.KeptFile, err error) {
+	isName := func(name string, of api.KeptFile) bool {
+		if node, rest, hasNode := strings.Cut(name, ":"); hasNode && slices.ContainsFunc(kept, func(f api.KeptFile) bool { return string(f.Node) == node }) {
+			return string(of.Node) == node && of.Name == filepath.Base(rest)
+		}
+		return of.Name == filepath.Base(name)
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(kept, func(file api.KeptFile) bool { return isName(name, file) }) {
+			return nil, fmt.Errorf("no node has a copy %q of a file of the key", name)
+		}
+	}
+	seen := make(map[api.KeptFile]bool)
+	for _, file := range kept {
+		isNamed := slices.ContainsFunc(names, func(name string) bool { return isName(name, file) })
+		switch place := (api.KeptFile{File: file.File, IsDatabase: file.IsDatabase}); {
+		case !isNamed && (len(names) > 0 || file.Version != api.KeptOfReplicas):
+		case file.Version == api.KeptUnusable:
+			return nil, fmt.Errorf("%s has only a part of a file, or the file's path is not known", file.Name)
+		case !isNamed && len(chosen) > 0 && file.Time.Sub(chosen[len(chosen)-1].Time) > keptGapMax:
+			return nil, errors.New("the copies are from different times, and the earlier ones may undo later writes")
+		case seen[place]:
+			return nil, fmt.Errorf("there are several copies of %s", keptFileName(file))
+		default:
+			seen[place], chosen = true, append(chosen, file)
+		}
+	}
+	if len(chosen) == 0 {
+		return nil, errors.New("no node keeps a file that the replicas of the key had")
+	}
+	return chosen, nil
+}

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/nodesvc/sidecar"
+)
+
+const keysRestartLong = `Stop the programs of keys, in a cluster whose nodes run "stead sidecar --per-key". The next request of each starts it again,
+also if it had crashed. With --all, it does so for all keys that are awake, one after another: that brings a new version of the
+program to them. Requests wait meanwhile, and do not fail.`
+
+func keysRestartCommand(o *clientFlags) *cobra.Command {
+	var all bool
+	restart := &cobra.Command{Use: "restart {KEY... | --all}", Short: "Restart the programs of keys, with sidecars that have --per-key", Long: keysRestartLong}
+	restart.Flags().BoolVar(&all, "all", false, "restart all programs that run")
+	restart.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) (err error) {
+		if s.record.isOptional = true; all != (len(args) == 0) {
+			return usage("give either keys or --all")
+		}
+		if all {
+			if args, err = keys.Awake(s.command.Context()); err != nil {
+				return err
+			}
+		}
+		return s.changeKeys(keys, slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyRestartPath}, args)
+	})
+	return restart
+}

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+)
+
+const keysResumeLong = `Let a key run again that is suspended or a suspect, or with --all, all of them, also those that operators have suspended. Its
+alarms that are due are sent at once: if one of them has made the service fail, repair the service or delete the alarm first.
+The next offence of the key is suspended for longer. The exit code is 3 if a node that is up has not confirmed the change.`
+
+func keysResumeCommand(o *clientFlags) *cobra.Command {
+	var all, isHex bool
+	command := &cobra.Command{
+		Use: "resume {KEY | --all}", Short: "Let a suspended key run again", Long: keysResumeLong, Args: cobra.MaximumNArgs(1),
+		Example: "  stead keys resume acme\n  stead keys resume --all", ValidArgsFunction: o.complete(1, restrictedKeys),
+	}
+	command.RunE = o.run(func(s *clientCommand, args []string) error {
+		if all != (len(args) == 0) {
+			return usage("give either a KEY or --all")
+		}
+		resume := api.KeyResume{All: all}
+		if !all {
+			key, err := parseWholeKey(args[0], isHex)
+			if err != nil {
+				return err
+			}
+			resume.Key = api.EncodeKey(key)
+		}
+		changed, err := s.ResumeKeys(s.command.Context(), resume)
+		if err != nil {
+			return err
+		}
+		if err = s.printChanged(changed, ""); err == nil && changed.Note != "" { // it names nodes that have not confirmed it
+			return resultCode(exitNotEverywhere)
+		}
+		return err
+	})
+	command.Flags().BoolVar(&all, "all", false, "resume all suspended keys and suspects")
+	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	return command
+}
+
+// restrictedKeys returns the keys that can be resumed, for completion.
+func restrictedKeys(ctx context.Context, c *client.Client) (words []string) {
+	list, _ := c.Restrictions(ctx) // without a response there are no words
+	for _, key := range list.Keys {
+		if key.Key != "" {
+			words = append(words, printableKey(key.Key)+"\t"+string(key.Status))
+		}
+	}
+	return words
+}

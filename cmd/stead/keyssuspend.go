@@ -1,0 +1,38 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const keysSuspendLong = `Suspend a key until "stead keys resume". Its requests get 503 key_suspended, its sockets and streams end, its program stops,
+and its alarms wait. Its state stays. The command returns when the nodes know that.`
+
+func keysSuspendCommand(o *clientFlags) *cobra.Command {
+	var reason, message string
+	var isHex bool
+	command := &cobra.Command{
+		Use: "suspend KEY", Short: "Refuse all requests of a key until it is resumed", Long: keysSuspendLong, Args: cobra.ExactArgs(1),
+		Example: "  stead keys suspend acme --reason 'unpaid since March'\n  stead keys suspend acme --message 'Back at 10:00'", ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	command.RunE = o.run(func(s *clientCommand, args []string) error {
+		key, err := parseWholeKey(args[0], isHex)
+		if err != nil {
+			return err
+		}
+		suspension := api.KeySuspension{Key: api.EncodeKey(key), Reason: reason}
+		if command.Flags().Changed("message") {
+			suspension.Message = &message
+		}
+		changed, err := s.SuspendKey(s.command.Context(), suspension)
+		if err != nil {
+			return err
+		}
+		return s.printChanged(changed, "")
+	})
+	command.Flags().StringVar(&reason, "reason", "", "`text` that other operators see; clients do not")
+	command.Flags().StringVar(&message, "message", "", "`text` that clients see, also on the error page; '' removes it")
+	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	return command
+}

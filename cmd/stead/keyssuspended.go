@@ -1,0 +1,55 @@
+package main
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const suspendedLong = `List the keys that an operator has suspended, and those that were in progress when a service died or froze:
+
+  suspended  an operator has suspended it, or it is to blame. Its requests get 503 key_suspended, and its alarms wait
+  suspect    it may be to blame. On each node, suspects run one at a time
+
+An operator's suspension lasts until "stead keys resume"; the others end at the time shown. Only operators see the keys.`
+
+var suspendedColumns = []string{"KEY", "STATUS", "UNTIL", "OFFENCES", "NODE", "REASON"}
+
+func keysSuspendedCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
+	o.list(o.listsKeys(command), suspendedColumns, listSuspended)
+	return command
+}
+
+func listSuspended(s *clientCommand, _ []string) error {
+	list, err := s.Restrictions(s.command.Context())
+	if err != nil {
+		return err
+	}
+	if len(list.Keys) == 0 && !s.json {
+		s.say("no key is suspended or a suspect")
+		return nil
+	}
+	return s.print(list, func(t *table) {
+		t.header = suspendedColumns
+		for _, key := range list.Keys {
+			if key.ByOperator {
+				t.add(t.key(key.Key), key.Status, "resumed", "-", "-", describeSuspension(key))
+			} else {
+				t.add(t.key(key.Key), key.Status, formatTime(key.Until), key.Offences, key.Node, key.Reason)
+			}
+		}
+	})
+}
+
+// describeSuspension returns what an operator has written.
+func describeSuspension(r api.Restriction) string {
+	text := strings.TrimSuffix("by an operator: "+r.Reason, ": ")
+	if r.Message != "" {
+		text += "; visitors see " + strconv.Quote(r.Message)
+	}
+	return text
+}

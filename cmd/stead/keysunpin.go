@@ -1,0 +1,23 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+func keysUnpinCommand(o *clientFlags) *cobra.Command {
+	var f placingFlags
+	return f.addTo(&cobra.Command{
+		Use: "unpin KEY...", Short: "Let the slots of pinned keys move again", Example: "  stead keys unpin acme",
+		Args: cobra.MinimumNArgs(1), RunE: o.run(f.unpin),
+	}, false, true)
+}
+
+func (f *placingFlags) unpin(s *clientCommand, args []string) error {
+	keys, err := f.keys(args)
+	if err != nil {
+		return err
+	}
+	return f.apply(s, api.PlanRequest{Unpin: keys})
+}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const blameLong = `List the moves of a key, newest first: when its slot got another primary, which one, and the change that caused the
+move, with its actor. A dash stands for no node. The key need not exist: all keys of a slot move together.`
+
+var moveColumns = []string{"TIME", "FROM", "TO", "CHANGE", "CAUSE", "ACTOR", "VERSION"}
+
+func blameCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "blame KEY",
+		Short: "List the moves of a key, and who or what caused each",
+		Long:  blameLong,
+		Example: `  stead ring blame acme
+  stead ring locate acme --at 2027-01-02T15:04:05Z   # only the moves before and after that time`,
+	}
+	parse := oneKeyCommand(command)
+	before := command.Flags().Uint64("before", 0, "list only moves before the version with this `number`; 0: begin with the newest")
+	limit := command.Flags().Int("limit", historyRows, "maximum number of rows")
+	o.list(command, moveColumns, func(s *clientCommand, args []string) error {
+		key, err := parse(args)
+		if err != nil {
+			return err
+		}
+		if *limit < 1 {
+			return usage("--limit is at least 1, not %d", *limit)
+		}
+		return blame(s, key, *before, *limit)
+	})
+	return command
+}
+
+func blame(s *clientCommand, key []byte, before uint64, limit int) error {
+	list, err := s.KeyMoves(s.command.Context(), key, before, limit)
+	if err != nil {
+		return err
+	}
+	defer sayReach(s, list)
+	return s.print(list, func(t *table) {
+		t.header = moveColumns
+		for _, move := range list.Moves {
+			t.add(formatExactTime(move.Time), move.From, move.To, changeName(move.Change), causeOfMove(move), move.Actor, move.Version)
+		}
+	})
+}
+
+// sayReach says which moves a list lacks.
+func sayReach(s *clientCommand, list api.KeyMoveList) {
+	sayGaps(s, list.Gaps)
+	if list.Next > 0 {
+		s.say("there are older moves: add --before %d", list.Next)
+		return
+	}
+	s.say("slot %d is now on %s; the history begins at %s", list.Slot, cmp.Or(list.Primary, "no node"), formatExactTime(list.Begins))
+}

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const slotsMoveLong = `Make a node the primary of slots. They move with their state, and requests go on.
+
+They stay there when nodes join. They may move again if their nodes leave, with stead ring rebalance, or with the setting
+balance=load. To keep a key on a node, use stead keys pin.
+
+The command returns when the slots begin to move; stead ring history shows how far they are.`
+
+func slotsMoveCommand(o *clientFlags) *cobra.Command {
+	var f placingFlags
+	return f.addTo(&cobra.Command{
+		Use: "move SLOT... --node ID", Short: "Make a node the primary of slots", Long: slotsMoveLong,
+		Example: "  stead slots move 1234 --node n3", Args: cobra.MinimumNArgs(1), RunE: o.run(f.move),
+	}, true, false)
+}
+
+func (f *placingFlags) move(s *clientCommand, args []string) error {
+	if f.node == "" {
+		return usage("--node is required")
+	}
+	var request api.PlanRequest
+	for _, arg := range args {
+		slot, err := slotArgument(arg)
+		if err != nil {
+			return err
+		}
+		request.Move = append(request.Move, api.SlotMove{Slot: slot, Node: api.NodeID(f.node)})
+	}
+	return f.apply(s, request)
+}
