@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 func (l *leader) watchSuspensions(ctx context.Context) {
 	for ctx.Err() == nil {
 		l.noticeSuspension()
-		sleep(ctx, stallMax/4)
+		_ = pace.Sleep(ctx, stallMax/4)
 	}
 }
 

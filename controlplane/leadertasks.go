@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/planner"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -90,7 +91,7 @@ func (l *leader) repeatTasks(ctx context.Context) {
 		case <-l.wake:
 		}
 		if time.Since(lastRound) > stallMax {
-			sleep(ctx, stallGrace)
+			_ = pace.Sleep(ctx, stallGrace)
 		}
 		if ctx.Err() != nil {
 			return
@@ -114,15 +115,8 @@ func (l *leader) repeatTasks(ctx context.Context) {
 			lastForget = now
 		}
 		if pause := min(taskInterval, time.Duration(len(nodes))*pausePerNode); pause >= pauseMin {
-			sleep(ctx, pause)
+			_ = pace.Sleep(ctx, pause)
 		}
-	}
-}
-
-func sleep(ctx context.Context, delay time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(delay):
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // responseMax is how much of a response's body is read, in bytes, so that the connection can be reused.
@@ -86,7 +87,7 @@ func (d *delivery) run(ctx context.Context) {
 		default:
 			failures++
 			d.refused(failures, err)
-			d.pause(ctx, retryDelay(failures, rand.Float64()))
+			_ = pace.Sleep(ctx, retryDelay(failures, rand.Float64()))
 		}
 	}
 }
@@ -171,15 +172,6 @@ func (d *delivery) refused(failures int, err error) {
 		level = slog.LevelWarn
 	}
 	d.logger.Log(context.Background(), level, "the webhook did not accept an event; trying again", "error", err, "failures", failures)
-}
-
-func (d *delivery) pause(ctx context.Context, duration time.Duration) {
-	timer := time.NewTimer(duration)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // position returns the last log entry whose events were all accepted.

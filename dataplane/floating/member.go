@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // member asks one member of the control plane for promises. Two loops do so: one renews those that the proxy has; the other waits for
@@ -41,16 +42,16 @@ func (m *member) awaitLoop(ctx context.Context) {
 		claims := m.keeper.claims(id, false)
 		claims.Wait = api.Duration(awaitTime)
 		if len(claims.Claims) == 0 && id != "" {
-			sleep(ctx, renewInterval)
+			_ = pace.Sleep(ctx, renewInterval)
 			continue
 		}
 		began := time.Now()
 		if said, ok := m.claim(ctx, claims); ok {
 			id = said
 		} else {
-			sleep(ctx, retryDelay)
+			_ = pace.Sleep(ctx, retryDelay)
 		}
-		sleep(ctx, time.Until(began.Add(awaitInterval))) // the member had something new to say
+		_ = pace.Sleep(ctx, time.Until(began.Add(awaitInterval))) // the member had something new to say
 	}
 }
 
@@ -72,13 +73,6 @@ func (m *member) renewLoop(ctx context.Context) {
 		if claims := m.keeper.claims(id, true); len(claims.Claims) > 0 {
 			m.claim(ctx, claims)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

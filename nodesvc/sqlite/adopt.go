@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -84,7 +85,7 @@ func (d *database) offer(ctx context.Context, c *change) error {
 			return errArrived
 		case !mayPass:
 			return d.dismissOffered(err)
-		case ctx.Err() != nil || !r.pause(offerPause):
+		case ctx.Err() != nil || pace.Sleep(r.ctx, offerPause) != nil:
 			d.key.delayed(c, err)
 			return err
 		}

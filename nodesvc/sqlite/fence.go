@@ -3,6 +3,8 @@ package sqlite
 import (
 	"context"
 	"errors"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // errFenced is why the writes of a process with an outdated cache are set aside.
@@ -29,7 +31,7 @@ func (r *Replicator) Flush(ctx context.Context) error {
 				return ctx.Err()
 			}
 		}
-		r.pause(handoverPause) // a round that fails at once must not be repeated at once
+		_ = pace.Sleep(r.ctx, handoverPause) // a round that fails at once must not be repeated at once
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -109,24 +110,12 @@ func (s *slotFiles) watchHandover(key []byte) {
 	}
 	s.isWatched = true
 	r.running.Go(func() {
-		for r.node.BeforeHandover(r.ctx, key, func(held context.Context) { s.replicateLast(r.Lasting(held)) }) == nil && r.pause(handoverPause) {
+		for r.node.BeforeHandover(r.ctx, key, func(held context.Context) { s.replicateLast(r.Lasting(held)) }) == nil && pace.Sleep(r.ctx, handoverPause) == nil {
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		s.isWatched = false
 	})
-}
-
-// pause waits, and returns false if the Replicator is closed.
-func (r *Replicator) pause(duration time.Duration) bool {
-	timer := time.NewTimer(duration)
-	defer timer.Stop()
-	select {
-	case <-r.ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }
 
 // replicateLast replicates what has changed since the last response of each key.

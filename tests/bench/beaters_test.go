@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // simulatedNodes are many nodes in this process. Each registers and then sends a beat every second, over persistent
@@ -89,7 +90,7 @@ func (d *driver) run(ctx context.Context) {
 	for start := time.Now(); ctx.Err() == nil; start = start.Add(beatPeriod) {
 		for i, id := range d.ids {
 			moment := start.Add(beatPeriod * time.Duration(i) / time.Duration(len(d.ids)))
-			if !waitUntil(ctx, moment) {
+			if pace.Sleep(ctx, time.Until(moment)) != nil {
 				return
 			}
 			if d.silent.Load() {
@@ -118,17 +119,6 @@ func (d *driver) note(id int) {
 		}
 	}
 	d.spoke[id] = now
-}
-
-func waitUntil(ctx context.Context, moment time.Time) bool {
-	timer := time.NewTimer(time.Until(moment))
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }
 
 func (d *driver) hangUp() {

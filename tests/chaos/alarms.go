@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/history"
 )
 
@@ -101,10 +102,10 @@ func (l *alarmLoad) use(ctx context.Context, a *alarm, in time.Duration, change 
 	l.mu.Lock()
 	l.all = append(l.all, a)
 	l.mu.Unlock()
-	sleep(ctx, time.Until(a.due)-earlyCheck)
+	_ = pace.Sleep(ctx, time.Until(a.due)-earlyCheck)
 	for ctx.Err() == nil && a.tag == "" && time.Since(a.due) < alarmDueMax {
 		l.look(ctx, a, proxies[0])
-		sleep(ctx, max(alarmPoll, time.Until(a.due)))
+		_ = pace.Sleep(ctx, max(alarmPoll, time.Until(a.due)))
 	}
 }
 

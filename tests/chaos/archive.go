@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/hosts"
 	"github.com/stead-io/stead/tests/s3"
 )
@@ -134,10 +135,10 @@ func (e *experiment) breakBucket(ctx context.Context) {
 		e.log.Printf("beside the other faults: %s", fault)
 		choices := bucketResponses[fault.Kind]
 		proxy.SetFaults(func(s3.Request) s3.Fault { return choices[rand.IntN(len(choices))] })
-		sleep(ctx, fault.Length)
+		_ = pace.Sleep(ctx, fault.Length)
 		proxy.SetFault(s3.None)
 		e.counts.do(func(t *Tally) { t.Faults[fault.Kind]++ })
-		sleep(ctx, rest)
+		_ = pace.Sleep(ctx, rest)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/history"
 )
 
@@ -59,7 +60,7 @@ func (e *experiment) awaitArchive(ctx context.Context) (*archive.Reader, error) 
 			why = e.checkCaughtUp(ctx, reader)
 		}
 		if why != nil {
-			sleep(ctx, time.Second) // reading is expensive
+			_ = pace.Sleep(ctx, time.Second) // reading is expensive
 		}
 		return why == nil
 	})

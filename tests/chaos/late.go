@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/history"
 )
 
@@ -47,7 +48,7 @@ func (d *delayer) run(ctx context.Context) error {
 			keys[i] = fmt.Sprintf("late%d-%d-%d", d.counts.snapshot().Resumed, d.faults, i)
 		}
 		d.inject(ctx, fault, keys)
-		sleep(ctx, resendWait)
+		_ = pace.Sleep(ctx, resendWait)
 		if ctx.Err() != nil {
 			return nil
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -53,7 +54,7 @@ func (m *mover) run(ctx context.Context) {
 			m.counts.do(func(t *Tally) { t.Asked++ })
 		}
 		cancel()
-		sleep(ctx, moveMin+time.Duration(m.random.Int64N(int64(moveMax-moveMin))))
+		_ = pace.Sleep(ctx, moveMin+time.Duration(m.random.Int64N(int64(moveMax-moveMin))))
 		if m.random.IntN(overlapping) == 0 {
 			m.rest(ctx)
 		}
@@ -64,7 +65,7 @@ func (m *mover) run(ctx context.Context) {
 func (m *mover) rest(ctx context.Context) {
 	began := time.Now()
 	wait.Within(restMax, func() bool { return ctx.Err() != nil || m.observer.unsettled() == "" })
-	sleep(ctx, time.Since(began))
+	_ = pace.Sleep(ctx, time.Since(began))
 }
 
 func (m *mover) once(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/hosts"
 )
 
@@ -98,7 +99,7 @@ func (n *nemesis) inject(ctx context.Context, s Fault) error {
 func (n *nemesis) kill(ctx context.Context, s Fault) error {
 	process := n.cluster.processes[s.Victim]
 	process.Kill()
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	process.Start()
 	return n.cluster.awaitReady(ctx, s.Victim)
 }
@@ -106,13 +107,13 @@ func (n *nemesis) kill(ctx context.Context, s Fault) error {
 func (n *nemesis) pause(ctx context.Context, s Fault) error {
 	process := n.cluster.processes[s.Victim]
 	process.Signal(syscall.SIGSTOP)
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	process.Signal(syscall.SIGCONT)
 	return n.cluster.awaitReady(ctx, s.Victim)
 }
 
 func (n *nemesis) cut(ctx context.Context, s Fault, ways []direction) error {
-	n.cutUntil(ways, func() { sleep(ctx, s.Length) })
+	n.cutUntil(ways, func() { _ = pace.Sleep(ctx, s.Length) })
 	return nil
 }
 
@@ -140,8 +141,8 @@ func (n *nemesis) side(one, two string) (ways []direction) {
 func (n *nemesis) cutAndKill(ctx context.Context, s Fault) error {
 	process := n.cluster.processes[s.Victim]
 	ways := []direction{{s.Victim, s.Other}, {s.Other, s.Victim}}
-	n.cutUntil(ways, func() { sleep(ctx, s.Length); process.Kill() })
-	sleep(ctx, lengthMin)
+	n.cutUntil(ways, func() { _ = pace.Sleep(ctx, s.Length); process.Kill() })
+	_ = pace.Sleep(ctx, lengthMin)
 	process.Start()
 	return n.cluster.awaitReady(ctx, s.Victim)
 }
@@ -178,7 +179,7 @@ func (n *nemesis) rollingRestart(ctx context.Context) error {
 func (n *nemesis) reuseAddress(ctx context.Context, s Fault) error {
 	process := n.cluster.processes[s.Victim]
 	process.Kill()
-	if err := n.cluster.foreign.replace(ctx, s.Victim, func() { sleep(ctx, s.Length) }); err != nil {
+	if err := n.cluster.foreign.replace(ctx, s.Victim, func() { _ = pace.Sleep(ctx, s.Length) }); err != nil {
 		return err
 	}
 	process.Start()
@@ -194,7 +195,7 @@ func (n *nemesis) fill(ctx context.Context, s Fault) error {
 	if err := n.cluster.disks[s.Victim].Fill(leaves); err != nil {
 		return err
 	}
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	if err := n.cluster.disks[s.Victim].Free(); err != nil {
 		return err
 	}
@@ -206,17 +207,9 @@ func (n *nemesis) hangDisk(ctx context.Context, s Fault) error {
 	if err != nil {
 		return err
 	}
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	if err := thaw(); err != nil {
 		return err
 	}
 	return n.cluster.awaitReady(ctx, s.Victim)
-}
-
-// sleep waits for a duration, or until ctx ends.
-func sleep(ctx context.Context, length time.Duration) {
-	select {
-	case <-time.After(length):
-	case <-ctx.Done():
-	}
 }

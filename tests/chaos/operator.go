@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -59,7 +60,7 @@ func (o *operator) run(ctx context.Context, fail context.CancelCauseFunc) {
 		clients.Go(func() { report(o.runClient(ctx, t)) })
 	}
 	for round := 0; ctx.Err() == nil; round++ {
-		sleep(ctx, operatorPause)
+		_ = pace.Sleep(ctx, operatorPause)
 		o.rollOut(ctx)
 		report(o.changeTenant(ctx))
 		asked, only := o.chooseRollback(ctx, round)
@@ -107,7 +108,8 @@ func (o *operator) rollOut(ctx context.Context) {
 		_ = o.deploy(ctx) // the next round deploys again
 	} else if o.deploy(ctx, "--canary", "50%") == nil {
 		o.count(canaries, 1)
-		if sleep(ctx, operatorPause); o.random.IntN(4) > 0 {
+		_ = pace.Sleep(ctx, operatorPause)
+		if o.random.IntN(4) > 0 {
 			_ = o.command(ctx, promotions, "programs", "promote", o.program)
 		}
 	}
@@ -153,7 +155,7 @@ func (o *operator) rollBack(ctx context.Context, asked rollback, only *tenant) {
 	}
 	if err := o.commandWithPlan(ctx, kind, append(args, "--yes")); err != nil && mayRestore {
 		_ = o.awaitJobs(ctx) // it fails only if ctx ends
-		sleep(ctx, lateEffectMax)
+		_ = pace.Sleep(ctx, lateEffectMax)
 	} else if err == nil && only != nil && !asked.isUndo {
 		o.count(keyRollbacks, 1)
 	}
@@ -211,7 +213,7 @@ func (o *operator) count(kind string, by int) { o.counts.do(func(t *Tally) { t.O
 // repeat calls try until it succeeds or finds a violation, or ctx ends.
 func repeat(ctx context.Context, try func() error) error {
 	err := ctx.Err()
-	for ; ctx.Err() == nil; sleep(ctx, time.Second) {
+	for ; ctx.Err() == nil; _ = pace.Sleep(ctx, time.Second) {
 		if err = try(); err == nil || errors.Is(err, ErrViolation) {
 			return err
 		}

@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // changeTenant gives the name of a tenant to a new owner, or pins or unpins it. Clients have time to write before and after that.
 func (o *operator) changeTenant(ctx context.Context) error {
-	sleep(ctx, operatorPause)
-	defer sleep(ctx, operatorPause)
+	_ = pace.Sleep(ctx, operatorPause)
+	defer func() { _ = pace.Sleep(ctx, operatorPause) }()
 	t, release, kind := o.tenants[o.random.IntN(tenantCount)], 0, ""
 	if o.random.IntN(2) == 0 {
 		return o.replaceOwner(ctx, t)
@@ -36,7 +37,7 @@ func (o *operator) changeTenant(ctx context.Context) error {
 // waits until no command that has failed can reach the next life.
 func (o *operator) replaceOwner(ctx context.Context, t *tenant) error {
 	t.isLeaving, t.isPinned = true, false
-	sleep(ctx, time.Until(t.quiet))
+	_ = pace.Sleep(ctx, time.Until(t.quiet))
 	if o.random.IntN(2) == 0 { // otherwise a write that has waited for the deletion nearly always creates the key
 		t.writing.Lock()
 		defer t.writing.Unlock()
@@ -47,7 +48,7 @@ func (o *operator) replaceOwner(ctx context.Context, t *tenant) error {
 		}
 	}
 	t.do(func() { t.owner++ })
-	sleep(ctx, time.Until(t.quiet))
+	_ = pace.Sleep(ctx, time.Until(t.quiet))
 	settings := []string{t.key, "--program", o.program, "--env", fmt.Sprint("OWNER=", t.owner)}
 	err := repeat(ctx, func() error {
 		if t.noteFailure(o.command(ctx, "", append([]string{"keys", "create"}, settings...)...)) == nil {

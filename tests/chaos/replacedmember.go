@@ -5,6 +5,8 @@ package chaos
 import (
 	"context"
 	"errors"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // otherControlPort is where a member listens after every other replacement. No flag of a node or proxy names it.
@@ -29,7 +31,7 @@ func (l *Cluster) possibleMembers() (addresses []string) {
 func (n *nemesis) replaceMember(ctx context.Context, s Fault) error {
 	l, name := n.cluster, s.Victim
 	l.processes[name].Kill()
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	var refusal error
 	err := await(ctx, "the replacement of "+name, func(ctx context.Context) bool {
 		_, refusal = l.runCommand(ctx, "members", "replace", name, name, "--no-wait")

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // snapshotAge is how old a snapshot is at least when it is restored. Marks take up to a second to reach the control plane's log.
@@ -24,7 +26,7 @@ func (n *nemesis) restoreDisk(ctx context.Context, s Fault) error {
 	if err := n.cluster.snapshot(s.Victim, snapshot); err != nil {
 		return err
 	}
-	sleep(ctx, snapshotAge-steadyFor)
+	_ = pace.Sleep(ctx, snapshotAge-steadyFor)
 	if err := n.observer.awaitSteady(ctx, n.observer.missingReplicas); err != nil {
 		return err
 	}
@@ -40,10 +42,10 @@ func (n *nemesis) restoreDisk(ctx context.Context, s Fault) error {
 			return fmt.Errorf("cannot restore %s: %w", dir, err)
 		}
 	}
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	for i, name := range victims {
 		if i == 1 {
-			sleep(ctx, lengthMin)
+			_ = pace.Sleep(ctx, lengthMin)
 		}
 		for _, process := range n.cluster.processesOf(name) {
 			process.Start()

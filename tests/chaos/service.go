@@ -4,7 +4,6 @@ package chaos
 
 import (
 	"context"
-	_ "embed" // service.py
 	"fmt"
 	"net/http"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/history"
 )
@@ -95,7 +95,7 @@ func (p *Process) children() []int {
 
 func (n *nemesis) killService(ctx context.Context, s Fault) error {
 	n.cluster.signalService(s.Victim, syscall.SIGKILL)
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	return n.cluster.awaitReady(ctx, s.Victim)
 }
 
@@ -106,7 +106,7 @@ func (n *nemesis) killBoth(ctx context.Context, s Fault) error {
 
 func (n *nemesis) pauseService(ctx context.Context, s Fault) error {
 	n.cluster.signalService(s.Victim, syscall.SIGSTOP)
-	sleep(ctx, s.Length)
+	_ = pace.Sleep(ctx, s.Length)
 	n.cluster.signalService(s.Victim, syscall.SIGCONT)
 	return n.cluster.awaitReady(ctx, s.Victim)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // tenantInterval is the time between two writes of a tenant's client.
@@ -58,7 +59,7 @@ func runRelease(dir, address string) error {
 
 // runClient writes to a tenant until ctx ends, or it finds a violation.
 func (o *operator) runClient(ctx context.Context, t *tenant) error {
-	for ; ctx.Err() == nil; sleep(ctx, tenantInterval) {
+	for ; ctx.Err() == nil; _ = pace.Sleep(ctx, tenantInterval) {
 		if err := o.write(ctx, t); errors.Is(err, ErrViolation) {
 			return err
 		}

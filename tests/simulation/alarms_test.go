@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
@@ -69,7 +70,7 @@ func (c *cluster) useAlarms(ctx context.Context, number int, random *rand.Rand) 
 		} else {
 			present[i] = c.schedule(slot, key, i, present[i], time.Duration(random.Int64N(int64(dueMax))), random)
 		}
-		pause(ctx, time.Duration(random.Int64N(int64(alarmThinkMax))))
+		_ = pace.Sleep(ctx, time.Duration(random.Int64N(int64(alarmThinkMax))))
 	}
 }
 
@@ -172,7 +173,7 @@ func (p *process) sendAlarm(ctx context.Context, slot api.Slot, key []byte, requ
 	}
 	p.acknowledge(slot, record)
 	p.cluster.alarms.succeeded(p, a)
-	pause(ctx, time.Duration(a.id*7919%int(alarmTimeMax/time.Millisecond))*time.Millisecond) // a node may fail before it has the response
+	_ = pace.Sleep(ctx, time.Duration(a.id*7919%int(alarmTimeMax/time.Millisecond))*time.Millisecond) // a node may fail before it has the response
 	return nil
 }
 

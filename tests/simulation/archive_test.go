@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/archiving/shipper"
 	"github.com/stead-io/stead/nodesvc/replication"
@@ -132,7 +133,7 @@ func (s *archiveSite) isComplete() bool {
 }
 
 func (s *archiveSite) runArchiver(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, archiveEvery) {
+	for ; ctx.Err() == nil; _ = pace.Sleep(ctx, archiveEvery) {
 		_ = archive.RunArchiver(ctx, archive.ArchiverConfig{ // it ends when the bucket is away during a commit
 			Archive: s.open(s.reach), Control: s, Order: s.order, Report: func(_, _ error) {}, Logger: slog.New(slog.DiscardHandler),
 			Cluster: func() archive.Cluster {
@@ -196,7 +197,8 @@ func (p *process) openShipper() {
 	}
 	p.shipper = shipper.New(config)
 	p.remote = p.archive.open(func() error {
-		if pause(p.ctx, 10*time.Millisecond); !p.alive() || p.lacksBucket.Load() {
+		_ = pace.Sleep(p.ctx, 10*time.Millisecond)
+		if !p.alive() || p.lacksBucket.Load() {
 			return errBucketAway
 		}
 		return p.archive.reach()

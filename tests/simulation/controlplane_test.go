@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -65,7 +66,7 @@ func (c *controlPlane) run(ctx context.Context) {
 		running.Go(func() {
 			for ctx.Err() == nil {
 				c.catchUp(s)
-				pause(ctx, c.randomDuration(catchUpMax))
+				_ = pace.Sleep(ctx, c.randomDuration(catchUpMax))
 			}
 		})
 	}
@@ -198,7 +199,7 @@ func noLeader() *api.Problem { return api.NewProblem(api.CodeNoLeader, "this mem
 // propose has a member commit a command, if it leads. After an error that is not an api.Problem, the command may have
 // taken effect.
 func (c *controlPlane) propose(ctx context.Context, s *raftMember, actor string, command fsm.Command) (fsm.Result, error) {
-	pause(ctx, c.network.delay())
+	_ = pace.Sleep(ctx, c.network.delay())
 	c.mu.Lock()
 	if c.leader != s {
 		c.mu.Unlock()
@@ -253,14 +254,5 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 		case <-tick.C:
 			f()
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/tests/history"
 )
@@ -73,7 +74,7 @@ func (c *cluster) useLane(ctx context.Context, lane, client int, random *rand.Ra
 		if response := c.do(slotOf(lane), c.history.begin(o), random); response != nil && o.Kind == history.Get {
 			seen = response.Value
 		}
-		pause(ctx, time.Duration(random.Int64N(int64(thinkMax))))
+		_ = pace.Sleep(ctx, time.Duration(random.Int64N(int64(thinkMax))))
 	}
 }
 
@@ -125,7 +126,7 @@ func send[A any](c *cluster, slot api.Slot, random *rand.Rand, serve func(contex
 	for ctx.Err() == nil {
 		p := c.ownerOf(slot, random)
 		if p == nil {
-			pause(ctx, 20*time.Millisecond)
+			_ = pace.Sleep(ctx, 20*time.Millisecond)
 			continue
 		}
 		attempt, done := context.WithTimeout(ctx, attemptTimeout)
@@ -145,7 +146,7 @@ func send[A any](c *cluster, slot api.Slot, random *rand.Rand, serve func(contex
 		default:
 			return response, answered
 		}
-		pause(ctx, 10*time.Millisecond)
+		_ = pace.Sleep(ctx, 10*time.Millisecond)
 	}
 	return response, refusedByAll
 }

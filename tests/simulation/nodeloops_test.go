@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -34,7 +35,7 @@ func callLeader[A any](ctx context.Context, p *process, f func(context.Context, 
 			p.hint.Store(int64(at % memberCount))
 			return response, err
 		}
-		pause(ctx, callDelay)
+		_ = pace.Sleep(ctx, callDelay)
 	}
 }
 
@@ -52,7 +53,7 @@ func (p *process) registerAndBeat() {
 	for p.ctx.Err() == nil && !p.leaving.Load() {
 		registered, err := p.register()
 		if err != nil {
-			pause(p.ctx, registerDelay)
+			_ = pace.Sleep(p.ctx, registerDelay)
 			continue
 		}
 		p.exchangeArchive()
@@ -60,7 +61,7 @@ func (p *process) registerAndBeat() {
 		p.continueMark(registered)
 		p.engine.Registered(registered.Cursor)
 		for !p.leaving.Load() && p.beat(registered.Session) && !p.generationChanged(registered) {
-			pause(p.ctx, p.byClock(api.NodeBeatInterval))
+			_ = pace.Sleep(p.ctx, p.byClock(api.NodeBeatInterval))
 		}
 	}
 }
@@ -137,7 +138,7 @@ func (p *process) watchSlots() {
 			p.generation.Store(max(p.generation.Load(), after.Generation))
 			p.engine.ApplyConfigs(feed)
 		}
-		pause(p.ctx, callDelay)
+		_ = pace.Sleep(p.ctx, callDelay)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/controlplane/liveness"
 	"github.com/stead-io/stead/controlplane/planner"
 	"github.com/stead-io/stead/internal/cuts"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // The values of package controlplane, except for replaceAfter and unblockAfter, which are much shorter.
@@ -267,6 +268,6 @@ func (m *raftMember) feed(ctx context.Context, after api.SlotCursor) (api.SlotFe
 		case <-ctx.Done():
 			return api.SlotFeed{}, ctx.Err()
 		}
-		pause(ctx, coalesce)
+		_ = pace.Sleep(ctx, coalesce)
 	}
 }

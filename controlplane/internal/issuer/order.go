@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -176,7 +177,8 @@ func (p *purchase) begin(ctx context.Context) (order acme.Order, err error) {
 // await fetches an order until it has left a status.
 func (p *purchase) await(ctx context.Context, order acme.Order, status string) (_ acme.Order, err error) {
 	for delay := time.Duration(0); err == nil && order.Status == status; delay = max(p.authority.pollInterval, p.polite.pollAfter) {
-		if err = sleep(ctx, delay); err == nil {
+		err = pace.Sleep(ctx, delay)
+		if err == nil {
 			order, err = p.client.GetOrder(ctx, p.account, order)
 		}
 	}

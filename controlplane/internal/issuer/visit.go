@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // backoffs are the times after each failed order of a host. Let's Encrypt allows a host 5 failed validations in an hour, and pauses
@@ -122,16 +123,7 @@ func (v *visit) publish(ctx context.Context, text string) error {
 	if err := v.record(ctx, nil); err != nil {
 		return err
 	}
-	return sleep(ctx, v.ZoneDelay)
-}
-
-func sleep(ctx context.Context, duration time.Duration) error {
-	select {
-	case <-time.After(duration):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return pace.Sleep(ctx, v.ZoneDelay)
 }
 
 func (v *visit) record(ctx context.Context, certificate *domains.Certificate) error {

@@ -111,16 +111,6 @@ func (c cluster) propose(ctx context.Context, command fsm.Command) bool {
 	return err == nil
 }
 
-// pause reports whether the time has passed before ctx has ended.
-func pause(ctx context.Context, wait time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(wait):
-		return true
-	}
-}
-
 // ForNodes returns what nodes need to know of a job, without its request.
 func ForNodes(job fsm.Job) jobcall.Job {
 	prefix, _ := api.DecodeKey(job.Prefix) // nil if there is none

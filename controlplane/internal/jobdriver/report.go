@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // settle waits for the requests in progress, also for those of a former leader, so that the counts are final. It does not wait for slots
@@ -23,7 +24,8 @@ func (r *run) settle(ctx context.Context) {
 			r.slots.learn(result, false, time.Now())
 			isSettled[result.Slot] = result.Problem == nil || result.Problem.Code != api.CodeConflict
 		}
-		if slots = slices.DeleteFunc(slots, func(slot api.Slot) bool { return isSettled[slot] }); len(slots) > 0 && !pause(ctx, retryDelay) {
+		slots = slices.DeleteFunc(slots, func(slot api.Slot) bool { return isSettled[slot] })
+		if len(slots) > 0 && pace.Sleep(ctx, retryDelay) != nil {
 			return
 		}
 	}

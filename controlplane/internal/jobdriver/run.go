@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -81,7 +82,7 @@ func (r *run) drive(ctx context.Context) {
 	r.settle(ctx)
 	r.report.Stopped = true
 	for ctx.Err() == nil && !r.record(ctx) {
-		pause(ctx, retryDelay)
+		_ = pace.Sleep(ctx, retryDelay)
 	}
 }
 

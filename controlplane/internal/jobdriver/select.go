@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 var errStopping = errors.New("the run stops")
@@ -28,6 +29,6 @@ func (r *run) selectKeys(ctx context.Context) {
 	r.job.Listed = r.slots.totals().Remaining
 	r.report.IsSelected, r.report.Listed = true, r.job.Listed
 	for !r.isStopping(ctx) && !r.record(ctx) {
-		pause(ctx, retryDelay)
+		_ = pace.Sleep(ctx, retryDelay)
 	}
 }

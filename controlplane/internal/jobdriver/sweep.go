@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // sweepDelay is the time before slots are asked again that could not be swept.
@@ -46,7 +47,7 @@ func (c cluster) sweep(ctx context.Context) {
 			}
 		}
 		if len(left) == before {
-			pause(ctx, sweepDelay)
+			_ = pace.Sleep(ctx, sweepDelay)
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // Event is what happened to an address. It is the program's first argument.
@@ -81,7 +83,7 @@ func (c *Command) Run(ctx context.Context, event Event, address netip.Addr, inte
 		}
 		if ctx.Err() == nil {
 			logger.Warn("the command for floating addresses has failed; it will run again", "error", err, "output", output, "pause", pause)
-			wait(ctx, pause)
+			_ = pace.Sleep(ctx, pause)
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("cannot run %s %s %s: %w", c.program, event, address, context.Cause(ctx))
@@ -125,13 +127,4 @@ func (c *Command) runOnce(ctx context.Context, args ...string) (output string, e
 		err = context.Cause(ctx)
 	}
 	return written.String(), err
-}
-
-func wait(ctx context.Context, pause time.Duration) {
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

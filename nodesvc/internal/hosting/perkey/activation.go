@@ -220,15 +220,3 @@ func (k *Keeper) slotOf(key []byte) (api.Slot, error) {
 	}
 	return view.Slot(key), nil
 }
-
-// pause waits, and returns false if ctx ends first.
-func pause(ctx context.Context, duration time.Duration) bool {
-	timer := time.NewTimer(duration)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}

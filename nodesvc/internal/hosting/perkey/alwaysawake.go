@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -43,7 +44,7 @@ func newWaker(k *Keeper) *waker {
 }
 
 func (w *waker) run() {
-	for pause(w.open, wakeInterval) && !chans.IsClosed(w.config.Leaving) {
+	for pace.Sleep(w.open, wakeInterval) == nil && !chans.IsClosed(w.config.Leaving) {
 		if w.config.Node.Programs().Revision > 0 {
 			w.list()
 			w.wakeAll()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
@@ -109,7 +110,7 @@ func (a *activation) auditAsleep(held context.Context) (err error) {
 
 // keepOpen is the job of an activation for an audit.
 func (a *activation) keepOpen() error {
-	pause(a.stopping, auditOpenMax)
+	_ = pace.Sleep(a.stopping, auditOpenMax)
 	a.cutting.Lock()
 	defer a.cutting.Unlock()
 	if a.isClosed = true; a.dir != nil && a.failure.Load() != nil {

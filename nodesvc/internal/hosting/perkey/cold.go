@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
@@ -33,7 +34,7 @@ type sleeper struct {
 }
 
 func (k *Keeper) watchSleepers() {
-	for wasted, last := time.Duration(0), (time.Time{}); pause(k.open, diskInterval); {
+	for wasted, last := time.Duration(0), (time.Time{}); pace.Sleep(k.open, diskInterval) == nil; {
 		if passed := time.Since(last); passed > coldInterval || passed > min(wasteShare*wasted, coldAfterMin) && k.isDiskFull() {
 			wasted, last = k.EvictCold(time.Now()), time.Now()
 		}
@@ -58,8 +59,8 @@ func (k *Keeper) EvictCold(now time.Time) (wasted time.Duration) {
 		if began = time.Now(); !k.evict(s, now) {
 			wasted += time.Since(began)
 		}
-		pause(k.open, min(evictRestShare*time.Since(began), diskInterval))
-		for isFull && k.trash.Holds(s.key) && time.Since(began) < diskInterval && pause(k.open, trashPause) { // the next measurement must see the room
+		_ = pace.Sleep(k.open, min(evictRestShare*time.Since(began), diskInterval))
+		for isFull && k.trash.Holds(s.key) && time.Since(began) < diskInterval && pace.Sleep(k.open, trashPause) == nil { // the next measurement must see the room
 		}
 	}
 	return wasted

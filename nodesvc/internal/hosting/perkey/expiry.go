@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
@@ -34,7 +35,7 @@ type expirer struct {
 
 func (k *Keeper) watchDeleted() {
 	e := expirer{k, make(map[api.Slot]slotDeleted)}
-	for last := time.Now(); pause(k.open, shortInterval); {
+	for last := time.Now(); pace.Sleep(k.open, shortInterval) == nil; {
 		k.sweepLosses()
 		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
 		if k.isDiskShort() {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
@@ -95,7 +96,7 @@ func (a *activation) checkFront(ctx context.Context) error {
 		err = badStatus{fmt.Errorf("GET / returned %d %s; if that is as it should be, deploy with --health PATH", status, http.StatusText(status))}
 	}
 	if err != nil {
-		pause(ctx, max(probeLater, time.Since(a.started)/frontShare))
+		_ = pace.Sleep(ctx, max(probeLater, time.Since(a.started)/frontShare))
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
@@ -193,7 +194,7 @@ func (a *activation) watch() {
 			changed = nil
 			due.Reset(cutDelay)
 		case <-a.dir.Written():
-			if a.mayBeLateSave() && !warned && pause(a.stopping, lateDelay) {
+			if a.mayBeLateSave() && !warned && pace.Sleep(a.stopping, lateDelay) == nil {
 				changed = nil
 				due.Reset(0)
 			}
@@ -271,7 +272,7 @@ func (a *activation) finishRequests() {
 		case <-grace:
 		case <-a.program.Ended():
 			if visits > 0 && a.failure.Load() == nil { // those that it has broken off say whether they were waiting for its writes
-				pause(a.hurried, endDelay)
+				_ = pace.Sleep(a.hurried, endDelay)
 			}
 		case <-timeout.C:
 		case <-a.hurried.Done():
@@ -310,7 +311,7 @@ func (a *activation) finish(isUnused bool) error {
 func (a *activation) lastCut(how keydir.Cut) outcome {
 	for deadline := time.Now().Add(lastCutWait); ; {
 		o := a.cut(how)
-		if !a.mayPass(o.err) || time.Now().After(deadline) || !pause(a.hurried, lastCutWait/50) {
+		if !a.mayPass(o.err) || time.Now().After(deadline) || pace.Sleep(a.hurried, lastCutWait/50) != nil {
 			return o
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
@@ -140,7 +141,7 @@ func (a *activation) awaitReady() error {
 		case time.Since(began) < probeFirstFor:
 			time.Sleep(probeFirst)
 		default:
-			pause(ctx, max(probeLater, time.Since(began)/probeShare))
+			_ = pace.Sleep(ctx, max(probeLater, time.Since(began)/probeShare))
 		}
 	}
 }

@@ -3,6 +3,8 @@ package perkey
 import (
 	"context"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // Programs take turns to start, one for each core. Otherwise all of them would become ready as late as the last.
@@ -31,7 +33,7 @@ func (a *activation) awaitStartTurn() (end func(), err error) {
 
 // awaitWaiting returns when a program has stopped working, or ctx ends.
 func awaitWaiting(ctx context.Context, isWorking func() bool) {
-	for looks := 0; looks < turnLooks && pause(ctx, turnInterval); {
+	for looks := 0; looks < turnLooks && pace.Sleep(ctx, turnInterval) == nil; {
 		looks++
 		if isWorking() {
 			looks = 0

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 func (k *Keeper) sweep() {
-	for discovered := make(map[api.Slot]bool); pause(k.open, site.SweepInterval); {
+	for discovered := make(map[api.Slot]bool); pace.Sleep(k.open, site.SweepInterval) == nil; {
 		k.discover(discovered)
 		k.mu.Lock()
 		maps.DeleteFunc(k.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > backoffMax })

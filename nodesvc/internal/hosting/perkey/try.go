@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/releasecall"
 )
 
@@ -31,7 +32,7 @@ func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedS
 	}
 	hasLasted := true
 	if watched > 0 && watched == a.run.Release.Number {
-		hasLasted = pause(a.stopping, releasecall.WatchTime)
+		hasLasted = pace.Sleep(a.stopping, releasecall.WatchTime) == nil
 	}
 	a.leave(false)
 	if hasLasted {

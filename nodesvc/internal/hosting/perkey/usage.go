@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
@@ -41,7 +42,7 @@ func (k *Keeper) measure() {
 			return
 		case <-k.measuring:
 		}
-		for delay, hasPrograms := busyInterval, true; hasPrograms && pause(k.open, delay); {
+		for delay, hasPrograms := busyInterval, true; hasPrograms && pace.Sleep(k.open, delay) == nil; {
 			began := time.Now()
 			for a, running := range k.dueForMeasuring() {
 				a.enforceLimits(running)

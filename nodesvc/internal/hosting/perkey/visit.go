@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
@@ -71,7 +72,7 @@ func (k *Keeper) errStarting() error {
 // await waits until an activation that the request has joined is ready, or until an activation has ended. Without one, it waits for a moment.
 func (k *Keeper) await(ctx context.Context, a *activation, hasJoined, waitsForShell bool) (isReady bool, err error) {
 	if a == nil {
-		if !pause(ctx, time.Millisecond) {
+		if pace.Sleep(ctx, time.Millisecond) != nil {
 			return false, k.errStarting()
 		}
 		return false, nil

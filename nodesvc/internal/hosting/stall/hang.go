@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -78,10 +80,7 @@ func (w *Watch) AwaitHang(ctx context.Context, check Check) bool {
 
 // step waits for one step, and returns false if ctx ends first.
 func (w *Watch) step(ctx context.Context) bool {
-	select {
-	case <-time.After(w.config.HangTime / hangSteps):
-	case <-ctx.Done():
-	}
+	_ = pace.Sleep(ctx, w.config.HangTime/hangSteps)
 	return ctx.Err() == nil
 }
 

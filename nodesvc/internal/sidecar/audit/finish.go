@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -29,11 +30,11 @@ func (a *Auditor) watch(slot api.Slot, key []byte) (unwatch context.CancelFunc) 
 		return unwatch
 	}
 	a.running.Go(func() {
-		for a.auditAtNotice(ctx, slot, key) && pause(ctx, errorPause) {
+		for a.auditAtNotice(ctx, slot, key) && pace.Sleep(ctx, errorPause) == nil {
 		}
 	})
 	a.running.Go(func() {
-		for a.auditAtHandover(ctx, slot, key) && pause(ctx, laterPause) {
+		for a.auditAtHandover(ctx, slot, key) && pace.Sleep(ctx, laterPause) == nil {
 		}
 	})
 	return unwatch
@@ -148,7 +149,7 @@ func (a *Auditor) finish(ctx context.Context, r *Round, step func(context.Contex
 		}
 		if err := step(ctx, r); err == nil {
 			advanced = time.Now()
-		} else if !errors.Is(err, ErrLater) || time.Since(advanced) > stuckMax || !pause(ctx, stuckPause) {
+		} else if !errors.Is(err, ErrLater) || time.Since(advanced) > stuckMax || pace.Sleep(ctx, stuckPause) != nil {
 			return err
 		}
 	}
@@ -162,14 +163,4 @@ func (a *Auditor) roundsOf(slot api.Slot) []*Round {
 		return slices.Collect(maps.Values(s.rounds))
 	}
 	return nil
-}
-
-// pause waits, and returns false if ctx ends first.
-func pause(ctx context.Context, duration time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(duration):
-		return true
-	}
 }
