@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -142,9 +140,7 @@ func (a *Archiving) Pause(number api.Slot, read func() error) (Moment, error) {
 	s := a.engine.slot(number)
 	var locked []string
 	moment, err := s.betweenRecords(func() error {
-		s.keys.mu.Lock()
-		locked = slices.Collect(maps.Keys(s.keys.locked))
-		s.keys.mu.Unlock()
+		locked = s.keys.Locked()
 		return read()
 	})
 	moment.Locked = locked
@@ -167,7 +163,7 @@ func (a *Archiving) Confirm(ctx context.Context, number api.Slot, epoch api.Epoc
 // PauseKey is Pause, but also waits until no update of a key is in progress.
 func (a *Archiving) PauseKey(ctx context.Context, number api.Slot, key []byte, read func() error) (Moment, error) {
 	s := a.engine.slot(number)
-	unlock, err := s.keys.lock(ctx, string(key))
+	unlock, err := s.keys.Lock(ctx, string(key))
 	if err != nil {
 		return Moment{}, api.NewProblem(api.CodeSlotMoving, "another request of the key has not ended")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/internal/keylocks"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
 
@@ -21,7 +22,7 @@ type (
 type slot struct {
 	engine  *Engine
 	number  api.Slot
-	keys    keyLocks
+	keys    keylocks.Set // updates of one key run one after another, in the order in which they came
 	applier *applier     // its lock is taken before mu
 	inSync  atomic.Int32 // replicas in config, for those who do not have mu
 

@@ -52,7 +52,7 @@ func (u *pendingUpdate) resolve(result any, err error) {
 func (e *Engine) Update(ctx context.Context, number api.Slot, key []byte, makeRecord func() ([]byte, error)) (any, error) {
 	defer e.countLatency(time.Now())
 	s := e.slot(number)
-	unlock, err := s.keys.lock(ctx, string(key))
+	unlock, err := s.keys.Lock(ctx, string(key))
 	if err != nil {
 		return nil, api.NewProblem(api.CodeSlotMoving, "another request of the key has not ended")
 	}

@@ -20,7 +20,7 @@ const partsInFlight = 8
 func (e *Engine) UpdateParts(ctx context.Context, number api.Slot, key []byte, records iter.Seq2[[]byte, error]) error {
 	defer e.countLatency(time.Now())
 	s := e.slot(number)
-	unlock, err := s.keys.lock(ctx, string(key))
+	unlock, err := s.keys.Lock(ctx, string(key))
 	if err != nil {
 		return api.NewProblem(api.CodeSlotMoving, "another request of the key has not ended")
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/keylocks"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -66,7 +67,7 @@ type Created struct {
 type Creator struct {
 	leader   Leader
 	proposer Proposer
-	turns    turns
+	names    keylocks.Set
 }
 
 // New returns a Creator.
@@ -80,7 +81,7 @@ var errAgain = errors.New("the key was not created")
 // Create creates a key. After an error with the code outcome_unknown or ambiguous, the key may exist. After any other, the request has not
 // created it.
 func (c *Creator) Create(ctx context.Context, nodes *slotclient.Client, asked Request) (Created, error) {
-	done, err := c.turns.take(ctx, string(asked.Key)) // two requests for one name would end each other's reservations
+	done, err := c.names.Lock(ctx, string(asked.Key)) // two requests for one name would end each other's reservations
 	if err != nil {
 		return Created{}, api.NewProblem(api.CodeOverloaded, "another request for the key is still in progress")
 	}
