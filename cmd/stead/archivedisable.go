@@ -19,7 +19,7 @@ func archiveDisableCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.printChanged(changed, "")
+		return s.printChanged(changed, outcome{did: "disabled the archive"})
 	})
 	return command
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/cmd/stead/internal/archiveexport"
-	"github.com/stead-io/stead/cmd/stead/internal/moment"
 	"github.com/stead-io/stead/internal/archive"
 )
 
@@ -23,7 +22,8 @@ const archiveExportExample = `  stead archive export --all --from s3://bucket/pr
 // archiveExportFlags are the flags of stead archive export.
 type archiveExportFlags struct {
 	bucket              *bucketFlags
-	from, out, at       string
+	from, out           string
+	at                  *timeFlag
 	all, isHex, replace bool
 }
 
@@ -43,7 +43,7 @@ func archiveExportCommand() *cobra.Command {
 	flags.BoolVar(&f.all, "all", false, "export all keys")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
 	flags.StringVar(&f.out, "out", "", "`directory` for the files")
-	flags.StringVar(&f.at, "at", "", "`time` such as 2026-12-26T14:03:00Z or '11 minutes ago'; by default the last upload")
+	f.at = addTimeFlag(flags, "at", "in place of the last upload, export the state at this `time`")
 	flags.StringVar(&f.from, "from", "", "`URL` of the archive; by default the cluster says where it is")
 	flags.BoolVar(&f.replace, "replace", false, "replace files that exist and differ")
 	addAlias(flags, "replace", "over")
@@ -94,13 +94,10 @@ func (f *archiveExportFlags) config(s *clientCommand, args []string) (config arc
 		return config, usage("--from is empty")
 	case f.bucket.secrets.KeyFile == "":
 		return config, usage("the archive is encrypted: name its key with --archive-key-file")
-	case changed("at"):
-		if config.At, err = moment.Parse(f.at, time.Now()); err != nil {
-			return config, usageError{err}
-		}
-		if config.At.IsZero() {
-			return config, usage("--at %q is before any archive", f.at)
-		}
+	}
+	config.At, err = f.at.read(time.Now())
+	if err != nil {
+		return config, err
 	}
 	if f.all {
 		return config, nil

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/cmd/stead/internal/moment"
 )
 
 const archiveHistoryLong = `List the changes that the archive has of a key, newest first. The key may be deleted. REQUESTS has the X-Request-Id of each request
@@ -22,9 +21,10 @@ const archiveHistoryMax = 1_000_000
 
 // archiveHistoryFlags are the flags of stead archive history.
 type archiveHistoryFlags struct {
-	since, until, before string
-	limit                int
-	isHex                bool
+	since, until *timeFlag
+	before       string
+	limit        int
+	isHex        bool
 }
 
 func archiveHistoryCommand() *cobra.Command {
@@ -36,8 +36,8 @@ func archiveHistoryCommand() *cobra.Command {
 	}
 	command.RunE = newOperator(command).run(f.run)
 	flags := command.Flags()
-	flags.StringVar(&f.since, "since", "", "list only changes from this `time` on")
-	flags.StringVar(&f.until, "until", "", "list only changes up to this `time`")
+	f.since = addTimeFlag(flags, "since", "list only changes since this `time`")
+	f.until = addTimeFlag(flags, "until", "list only changes up to this `time`")
 	flags.StringVar(&f.before, "before", "", "list only changes that are older than this `change`")
 	keepOldName(flags, "before", "after")
 	flags.IntVar(&f.limit, "limit", api.ArchiveHistoryDefault, "how many changes to list at most")
@@ -53,7 +53,7 @@ func (f *archiveHistoryFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	query, err := f.query(s.command)
+	query, err := f.query()
 	if err != nil {
 		return err
 	}
@@ -76,32 +76,20 @@ func (f *archiveHistoryFlags) run(s *clientCommand, args []string) error {
 	})
 }
 
-func (f *archiveHistoryFlags) query(command *cobra.Command) (query api.ArchiveHistoryQuery, err error) {
+func (f *archiveHistoryFlags) query() (query api.ArchiveHistoryQuery, err error) {
 	if f.limit < 1 || f.limit > archiveHistoryMax {
 		return query, usage("--limit is from 1 to %d", archiveHistoryMax)
 	}
 	now := time.Now()
 	query = api.ArchiveHistoryQuery{After: f.before, Limit: min(f.limit, api.ArchiveHistoryMax)}
-	if query.Since, err = momentOfFlag(command, "since", now); err != nil {
+	if query.Since, err = f.since.read(now); err != nil {
 		return query, err
 	}
-	if query.Until, err = momentOfFlag(command, "until", now); err == nil && !query.Until.IsZero() && query.Until.Before(query.Since) {
+	query.Until, err = f.until.read(now)
+	if err == nil && !query.Until.IsZero() && query.Until.Before(query.Since) {
 		err = usage("--until is before --since")
 	}
 	return query, err
-}
-
-// momentOfFlag returns the time in a flag, or zero if the flag is not set.
-func momentOfFlag(command *cobra.Command, name string, now time.Time) (time.Time, error) {
-	flag := command.Flags().Lookup(name)
-	if !flag.Changed {
-		return time.Time{}, nil
-	}
-	at, err := moment.Parse(flag.Value.String(), now)
-	if err != nil {
-		return at, usage("--%s: %v", name, err)
-	}
-	return at, nil
 }
 
 // sayHistoryLimits says what a history lacks. Output in JSON has all of it, but a script may not look.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/backup"
-	"github.com/stead-io/stead/cmd/stead/internal/moment"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/archivefill"
 )
@@ -40,7 +39,7 @@ const (
 type archiveRebuildFlags struct {
 	*clientFlags
 	bucket                  *bucketFlags
-	at                      string
+	at                      *timeFlag
 	yes, partial, noArchive bool
 }
 
@@ -65,7 +64,7 @@ func archiveRebuildCommand() *cobra.Command {
 	for _, name := range []string{"archive-key-file", "archive-credentials-file", "archive-metadata-credentials"} {
 		_ = flags.MarkHidden(name) // they are accepted, but the nodes read the archive with their own
 	}
-	flags.StringVar(&f.at, "at", "", "`time` to which all keys return, such as '2 hours ago'; their alarms are paused")
+	f.at = addTimeFlag(flags, "at", "pause the alarms of all keys, and return the keys to this `time`")
 	flags.BoolVar(&f.noArchive, "no-archive", false, "begin no new archive, as for a rehearsal")
 	flags.BoolVar(&f.partial, "partial", false, "serve the keys although the archive lacks some changes or keys")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
@@ -114,12 +113,11 @@ func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progre
 	if options.Location, err = f.bucket.location(url); err != nil {
 		return options, err
 	}
-	if s.command.Flags().Changed("at") {
-		if options.Wanted.At, err = moment.Parse(f.at, time.Now()); err != nil {
-			return options, usage("--at: %w", err)
-		}
-		options.Wanted.AtText = strings.Join(strings.Fields(f.at), " ")
+	options.Wanted.At, err = f.at.read(time.Now())
+	if err != nil {
+		return options, err
 	}
+	options.Wanted.AtText = strings.Join(strings.Fields(f.at.text), " ")
 	if f.bucket.secrets.KeyFile != "" {
 		s.say("this command needs no key file: the nodes read the archive with theirs")
 	}

@@ -31,6 +31,7 @@ const restoresMax = 8
 // archiveRestoreFlags are the flags of stead archive restore.
 type archiveRestoreFlags struct {
 	asked                     api.RestoreRequest
+	at                        *timeFlag
 	as, file, prefix          string
 	all, yes, isDryRun, isHex bool
 }
@@ -61,7 +62,7 @@ func archiveRestoreCommand() *cobra.Command {
 	}
 	command.RunE = newOperator(command).run(f.run)
 	flags := command.Flags()
-	flags.String("at", "", "return to this `time`: RFC 3339, a local time with a zone, or such as '11 minutes ago'")
+	f.at = addTimeFlag(flags, "at", "return to this `time`")
 	flags.StringVar(&f.asked.Before, "before", "", "return to just before the `request` with this X-Request-Id")
 	flags.StringVar(&f.asked.Change, "change", "", "return to just after the change with this `id`, from stead archive history")
 	flags.BoolVar(&f.asked.Undo, "undo", false, "return to just before the key's last restore")
@@ -152,7 +153,7 @@ func (f *archiveRestoreFlags) parse(s *clientCommand, args []string) (err error)
 			return usage("--as must name another key")
 		}
 	}
-	f.asked.At, err = momentOfFlag(s.command, "at", time.Now())
+	f.asked.At, err = f.at.read(time.Now())
 	return err
 }
 

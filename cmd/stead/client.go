@@ -222,33 +222,3 @@ func (s *clientCommand) stdout() io.Writer { return s.command.OutOrStdout() }
 func (s *clientCommand) say(format string, args ...any) {
 	fmt.Fprintf(s.command.ErrOrStderr(), format+"\n", args...)
 }
-
-// printChanged prints the result of a write. where says on which disks the state of slots is left.
-func (s *clientCommand) printChanged(changed api.ChangeResponse, where string) error {
-	if changed.LeavesState > 0 {
-		s.say("%s moved; their state, if any, stays on %s",
-			plural(changed.LeavesState, "slot"), where)
-	}
-	if changed.Replayed && !s.json {
-		s.say("an earlier write with this idempotency key was already applied; this is its result")
-	}
-	if changed.Note != "" && !s.json {
-		s.say("%s", changed.Note)
-	}
-	return s.print(changed, func(t *table) {
-		if changed.Change == 0 {
-			t.add(unchanged(changed.Note), fmt.Sprintf("ring %s", changed.Version))
-			return
-		}
-		t.add(fmt.Sprintf("change %d", changed.Change), fmt.Sprintf("ring %s", changed.Version))
-	})
-}
-
-// unchanged describes a write that made no change of the ring. If there is a note, the write may have changed something else,
-// such as the cluster level.
-func unchanged(note string) string {
-	if note != "" {
-		return "no ring change"
-	}
-	return "nothing changed"
-}

@@ -70,7 +70,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 		if patch.Replicas != nil && !s.json && s.isUnfinished(changed.Change) {
 			s.say("to see how far it is: stead ring history; to return to the earlier number: stead ring cancel %d", changed.Change)
 		}
-		return s.printChanged(changed, theirDisks)
+		return s.printChanged(changed, outcome{did: "set " + strings.Join(args, " "), movesSlots: patch.Replicas != nil, leftOn: theirDisks})
 	})
 	try := exitDetailed(o.run(func(s *clientCommand, args []string) error { return trySettings(s, args, trial) }))
 	command.RunE = func(command *cobra.Command, args []string) error {
@@ -170,6 +170,6 @@ func (s *clientCommand) isUnfinished(id api.ChangeID) bool {
 	if id == 0 {
 		return false
 	}
-	change, err := s.Change(s.command.Context(), id)
-	return err == nil && (change.Status == api.ChangePending || change.Status == api.ChangeRunning)
+	status := s.statusOf(id).Status
+	return status == api.ChangePending || status == api.ChangeRunning
 }

@@ -106,6 +106,7 @@ func (f *domainsAddFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
+	s.tell("added host %s", added.Host)
 	if added.Note != "" {
 		s.say("%s", added.Note)
 	}

@@ -40,6 +40,7 @@ func fakeControl() http.Handler {
 	mux.HandleFunc("DELETE /v1/members/{id}", removeFakeMember)
 	mux.HandleFunc("GET /v1/ring/changes", listFakeChanges)
 	says("GET /v1/ring/changes/12", fakeChanges().Changes[0])
+	says("GET /v1/ring/changes/13", api.Change{ID: 13, Status: api.ChangeDone})
 	says("GET /v1/ring/changes/15", api.Change{ID: 15, Status: api.ChangeDone})
 	says("GET /v1/ring/versions", fakeVersions())
 	says("GET /v1/ring/diff", fakeDiff())

@@ -28,9 +28,14 @@ const localTimeout = time.Second
 // readingCommands change nothing in a cluster, whatever their flags. All others count as changing, so a new command is safe by default.
 var readingCommands = []string{
 	"alarms", "alarms show", "archive export", "archive history", "archive status", "cluster", "cluster show", "doctor", "domains", "explain",
-	"export", "jobs", "jobs list", "jobs show", "keys", "keys erasures", "keys kept", "keys logs", "keys show", "keys sql", "keys suspended",
+	"export", "jobs", "jobs show", "keys", "keys erasures", "keys kept", "keys logs", "keys show", "keys sql", "keys suspended",
 	"keys usage", "members", "nodes", "nodes wait", "programs", "proxies", "ring", "ring blame", "ring diff", "ring history", "ring load", "ring locate", "ring show", "ring watch",
-	"setup snapshot", "slots", "slots show", "snapshot save", "tokens", "tokens list", "top",
+	"setup snapshot", "slots", "slots show", "snapshot save", "tokens", "top",
+}
+
+// onlyReads reports whether a command is one of the readingCommands, or the subcommand list of one.
+func onlyReads(command *cobra.Command) bool {
+	return slices.Contains(readingCommands, strings.TrimSuffix(pathOf(command), " list"))
 }
 
 // foundCluster is a cluster of stead setup that a command has found by itself.
@@ -65,7 +70,7 @@ func (o *clientFlags) findCluster(command *cobra.Command) (err error) {
 	if named == "" && setupOf(command) == nil { // stead setup apply has chosen its cluster already
 		switch local, address := localCluster(o.control[0]); {
 		case local == "":
-		case slices.Contains(readingCommands, strings.TrimPrefix(command.CommandPath(), "stead ")):
+		case onlyReads(command):
 			description += ", not " + local
 		default:
 			return advisedError{

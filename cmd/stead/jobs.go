@@ -32,11 +32,9 @@ func jobsCommand() *cobra.Command {
 	}
 	o := newOperator(command)
 	o.list(command, jobColumns, listJobs)
-	list := &cobra.Command{Use: "list", Short: "List the jobs", Long: jobsLong, Example: "  stead jobs list -o json", Args: cobra.NoArgs}
-	o.list(list, jobColumns, listJobs)
 	show := o.jobCommand("show", "Show a job, and its failed keys with their responses", nil)
 	o.list(o.listsKeys(show), nil, withJobID(showJob))
-	command.AddCommand(list, show,
+	command.AddCommand(show,
 		o.listsKeys(o.jobCommand("wait", "Wait until a job has ended, or has paused by itself; the exit code is that of keys each", (*clientCommand).awaitJob)),
 		o.jobCommand("pause", "Pause a job, and wait for its requests in progress", stopJob((*client.Client).PauseJob)),
 		o.jobCommand("cancel", "End a job, and wait for its requests in progress", stopJob((*client.Client).CancelJob)),
@@ -115,6 +113,7 @@ func stopJob(stop func(*client.Client, context.Context, api.JobID) (api.Job, err
 		if err != nil {
 			return err
 		}
+		s.tell("job %d is %s", id, job.Status)
 		return s.printJobs(job, job)
 	}
 }
@@ -130,7 +129,7 @@ func (o *clientFlags) continueCommand(name, short string, do func(*client.Client
 		if err != nil {
 			return err
 		}
-		s.say("job %d runs; to wait for it: stead jobs wait %d", id, id)
+		s.say("job %d is %s; to wait for it: stead jobs wait %d", id, job.Status, id)
 		return s.printJobs(job, job)
 	})
 	f.add(command.Flags(), 0)

@@ -39,7 +39,7 @@ func keysKeptCommand(o *clientFlags) *cobra.Command {
 }
 
 func listKept(s *clientCommand, keys keyclient.Client, key []byte, deleted deletedFlags) error {
-	areDeleted, err := deleted.applies(s.command, nil)
+	areDeleted, err := deleted.applies(nil)
 	if err != nil {
 		return err
 	}

@@ -27,24 +27,30 @@ const keepsNoDeleted = "it keeps deleted files only with --per-key, and not in a
 // deletedFlags have stead keys kept and put-back work on deleted files.
 type deletedFlags struct {
 	isSet    bool
-	since    time.Duration
+	since    *timeFlag
+	first    time.Time // of --since
 	replaces bool
 }
 
 func (f *deletedFlags) add(command *cobra.Command) {
 	command.Flags().BoolVar(&f.isSet, "deleted", false, "the key's deleted files that the replicas still have, with --per-key")
-	command.Flags().DurationVar(&f.since, "since", 0, "only the files that were deleted within this time, such as 10m")
+	f.since = addTimeFlag(command.Flags(), "since", "only the files that were deleted since this `time`")
 }
 
-// applies reports whether a command with some names is about deleted files.
-func (f *deletedFlags) applies(command *cobra.Command, names []string) (bool, error) {
+// applies reads --since, and reports whether a command with some names is about deleted files.
+func (f *deletedFlags) applies(names []string) (_ bool, err error) {
 	isDeleted := func(name string) bool { // the name of a copy has a dot before its time
 		return strings.HasPrefix(name, sidecar.DeletedPrefix) && !strings.Contains(name, ".")
 	}
+	now := time.Now()
+	f.first, err = f.since.read(now)
+	needsDeleted := f.since.isSet || f.replaces
 	switch {
-	case f.since <= 0 && command.Flags().Changed("since"):
-		return false, usage("--since must be positive")
-	case !f.isSet && (f.since > 0 || f.replaces):
+	case err != nil:
+		return false, err
+	case !f.first.Before(now):
+		return false, usage("--since must be before now")
+	case needsDeleted && !f.isSet:
 		return false, usage("--since and --replace need --deleted")
 	case slices.Contains(names, ""):
 		return false, usage("a name or path is empty")
@@ -57,11 +63,7 @@ func (f *deletedFlags) applies(command *cobra.Command, names []string) (bool, er
 func (f *deletedFlags) list(ctx context.Context, keys keyclient.Client, key []byte) (files []api.KeptFile, err error) {
 	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyDeletedPath, key), Unsupported: keepsNoDeleted}
 	err = keys.Nodes.CallSlot(ctx, keys.Nodes.View().Slot(key), request, &files)
-	if f.since > 0 {
-		first := time.Now().Add(-f.since)
-		files = slices.DeleteFunc(files, func(file api.KeptFile) bool { return file.Time.Before(first) })
-	}
-	return files, err
+	return slices.DeleteFunc(files, func(file api.KeptFile) bool { return file.Time.Before(f.first) }), err
 }
 
 func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []byte, wanted []string, yes bool) error {

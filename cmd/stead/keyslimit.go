@@ -93,11 +93,19 @@ func (f *limitFlags) run(s *clientCommand, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := s.printChanged(changed, ""); err != nil || s.json {
+		if err := s.printChanged(changed, limitOutcome(change, changed)); err != nil || s.json {
 			return err
 		}
 	}
 	return f.show(s, key)
+}
+
+func limitOutcome(change api.LimitChange, changed api.ChangeResponse) outcome {
+	what := "the limits of key " + printableKey(change.Key)
+	if change.Default {
+		what = "the default limits"
+	}
+	return outcome{did: forNodes(changed, "changed "+what, "recorded "+what), unneeded: what + " already had these values"}
 }
 
 // clearOthers adds the removal of the limits that a change does not set.

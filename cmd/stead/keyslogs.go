@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/cmd/stead/internal/moment"
 )
 
 const keysLogsLong = `Print the last lines that the program of a key has written, in a cluster whose nodes run "stead sidecar --per-key".
@@ -26,7 +25,7 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 	}
 	parse := oneKeyCommand(command)
 	limit := command.Flags().Int("limit", api.KeyLogLinesMax, "begin with at most this `number` of lines")
-	since := command.Flags().String("since", "", "begin with all lines since this `time`, such as 2h or 2027-01-15T10:00:00Z")
+	since := addTimeFlag(command.Flags(), "since", "begin with all lines since this `time`")
 	follow := command.Flags().BoolP("follow", "f", false, "print new lines until Ctrl-C")
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
 		key, err := parse(args)
@@ -37,10 +36,11 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 			return usage("--limit is from 1 to %d, not %d", api.KeyLogLinesMax, *limit)
 		}
 		var from time.Time
-		if *since != "" {
-			from, err = moment.ParseSince(*since, time.Now())
+		hasSince := since.text != "" // released: an empty --since counts as none
+		if hasSince {
+			from, err = since.read(time.Now())
 			if err != nil {
-				return usage("--since: %v", err)
+				return err
 			} else if !command.Flags().Changed("limit") {
 				*limit = 0
 			}
@@ -62,7 +62,7 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 			}
 			last, *limit = log, 0
 			log.Lines = slices.DeleteFunc(log.Lines, func(line api.KeyLogLine) bool { return line.Time.Before(from) }) // of an earlier version
-			return s.printKeyLog(log, *since != "")
+			return s.printKeyLog(log, hasSince)
 		})
 	})
 	return command

@@ -40,7 +40,7 @@ func keysPutBackCommand(o *clientFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		areDeleted, err := deleted.applies(s.command, args[1:])
+		areDeleted, err := deleted.applies(args[1:])
 		if err != nil {
 			return err
 		}

@@ -27,6 +27,9 @@ func keysRestartCommand(o *clientFlags) *cobra.Command {
 				return err
 			}
 		}
+		if len(args) == 0 {
+			s.tell("no key is awake, so no program was restarted")
+		}
 		return s.changeKeys(keys, slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyRestartPath}, args)
 	})
 	return restart

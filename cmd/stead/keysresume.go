@@ -23,19 +23,23 @@ func keysResumeCommand(o *clientFlags) *cobra.Command {
 		if all != (len(args) == 0) {
 			return usage("give either a KEY or --all")
 		}
-		resume := api.KeyResume{All: all}
+		resume, what := api.KeyResume{All: all}, "all suspended keys and suspects"
 		if !all {
 			key, err := parseWholeKey(args[0], isHex)
 			if err != nil {
 				return err
 			}
 			resume.Key = api.EncodeKey(key)
+			what = "key " + printableKey(resume.Key)
 		}
 		changed, err := s.ResumeKeys(s.command.Context(), resume)
 		if err != nil {
 			return err
 		}
-		if err = s.printChanged(changed, ""); err == nil && changed.Note != "" { // it names nodes that have not confirmed it
+		err = s.printChanged(changed, outcome{
+			did: forNodes(changed, "resumed "+what, "recorded that "+what+" may run again"), unneeded: "no key was suspended or a suspect",
+		})
+		if err == nil && changed.Note != "" { // it names nodes that have not confirmed it
 			return resultCode(exitNotEverywhere)
 		}
 		return err

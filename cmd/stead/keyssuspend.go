@@ -29,7 +29,10 @@ func keysSuspendCommand(o *clientFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.printChanged(changed, "")
+		what := "key " + printableKey(suspension.Key)
+		return s.printChanged(changed, outcome{
+			did: forNodes(changed, "suspended "+what, "recorded the suspension of "+what), unneeded: what + " was already suspended",
+		})
 	})
 	command.Flags().StringVar(&reason, "reason", "", "`text` that other operators see; clients do not")
 	command.Flags().StringVar(&message, "message", "", "`text` that clients see, also on the error page; '' removes it")

@@ -19,5 +19,12 @@ func (f *placingFlags) unpin(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	return f.apply(s, api.PlanRequest{Unpin: keys})
+	err = f.apply(s, api.PlanRequest{Unpin: keys})
+	if err != nil || f.isDryRun {
+		return err
+	}
+	for _, key := range keys {
+		s.tell("key %s is not pinned", keyArgument(key))
+	}
+	return nil
 }

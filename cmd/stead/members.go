@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 )
 
 const (
@@ -49,10 +50,24 @@ func transferCommand(o *clientFlags) *cobra.Command {
 		Short:             "Make another member the leader; without NAME, Raft chooses one",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: o.complete(1, memberWords),
-		RunE: o.run(func(s *clientCommand, args []string) error {
-			return s.TransferLeader(s.command.Context(), strings.Join(args, ""))
-		}),
+		RunE:              o.run(transferLeader),
 	}
+}
+
+// transferLeader names the leader only as the members do afterwards: another member than the chosen one can win the election.
+func transferLeader(s *clientCommand, args []string) error {
+	err := s.TransferLeader(s.command.Context(), strings.Join(args, ""))
+	if err != nil || s.json {
+		return err
+	}
+	list, err := s.Members(client.WithConsistency(s.command.Context(), "default"))
+	leader := slices.IndexFunc(list.Members, func(member api.Member) bool { return member.Leader })
+	if err != nil || leader < 0 {
+		s.say("asked for the transfer, but the new leader is not known yet: see stead members")
+		return nil
+	}
+	s.say("member %s is the leader", list.Members[leader].Name)
+	return nil
 }
 
 var memberColumns = []string{"NAME", "ID", "API", "VOTER", "LEADER", "ALIVE", "APPLIED", "LEVEL", "STAGE", "NOTE"}
@@ -172,6 +187,11 @@ func (s *clientCommand) reportMember(said string, now api.Member, leader uint64)
 }
 
 func (s *clientCommand) printMember(member api.Member) error {
+	if member.Stage == api.StageVoter {
+		s.tell("member %s has a vote", member.Name)
+	} else {
+		s.tell("requested member %s; it has no vote yet: see stead members", member.Name)
+	}
 	return s.print(member, func(t *table) { t.add(member.Name, member.ID, string(member.Stage)) })
 }
 

@@ -22,7 +22,7 @@ func nodesCommand() *cobra.Command {
 	o.list(command, slices.Concat(nodeColumns, spaceColumns, problemColumn), listNodes)
 	command.AddCommand(
 		drainCommand(o),
-		nodeChange(o, "undrain ID", "Allow a drained node to hold slots again", undrainNode),
+		undrainCommand(o),
 		weightCommand(o),
 		maintenanceCommand(o),
 		evictCommand(o),
@@ -136,32 +136,38 @@ func (o *clientFlags) runForNode(do func(s *clientCommand, id api.NodeID, args [
 }
 
 // nodeChange returns a command that changes one node.
-func nodeChange(o *clientFlags, use, short string, change func(*clientCommand, api.NodeID) (api.ChangeResponse, error)) *cobra.Command {
+func nodeChange(o *clientFlags, use, short string, change func(*clientCommand, api.NodeID) error) *cobra.Command {
 	return &cobra.Command{
 		Use:               use,
 		Short:             short,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: o.completeNode,
-		RunE: o.runForNode(func(s *clientCommand, id api.NodeID, _ []string) error {
-			changed, err := change(s, id)
-			if err != nil {
-				return err
-			}
-			return s.printChanged(changed, diskOf(id))
-		}),
+		RunE:              o.runForNode(func(s *clientCommand, id api.NodeID, _ []string) error { return change(s, id) }),
 	}
 }
 
 func diskOf(id api.NodeID) string { return fmt.Sprintf("%s's disk", id) }
 
-func undrainNode(s *clientCommand, id api.NodeID) (api.ChangeResponse, error) {
-	return s.Undrain(s.command.Context(), id)
+func undrainCommand(o *clientFlags) *cobra.Command {
+	return nodeChange(o, "undrain ID", "Allow a drained node to hold slots again", func(s *clientCommand, id api.NodeID) error {
+		changed, err := s.Undrain(s.command.Context(), id)
+		if err != nil {
+			return err
+		}
+		return s.printChanged(changed, outcome{
+			did: fmt.Sprintf("%s may hold slots again", id), unneeded: fmt.Sprintf("%s was not draining", id), movesSlots: true, leftOn: diskOf(id),
+		})
+	})
 }
 
 func removeCommand(o *clientFlags) *cobra.Command {
 	var force bool
-	command := nodeChange(o, "remove ID", "Remove a node", func(s *clientCommand, id api.NodeID) (api.ChangeResponse, error) {
-		return s.Remove(s.command.Context(), id, force)
+	command := nodeChange(o, "remove ID", "Remove a node", func(s *clientCommand, id api.NodeID) error {
+		changed, err := s.Remove(s.command.Context(), id, force)
+		if err != nil {
+			return err
+		}
+		return s.printChanged(changed, outcome{did: fmt.Sprintf("removed node %s", id), movesSlots: true, leftOn: diskOf(id)})
 	})
 	command.Long = `Remove a node. If it has the only copy of some slots, drain it first, so that their state moves to other nodes.
 With --force it is removed anyway and that state is lost; the history marks the change as lossy.`
@@ -187,10 +193,10 @@ func weightCommand(o *clientFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.printChanged(changed, theirDisks)
+			return s.printChanged(changed, outcome{
+				did: fmt.Sprintf("set the weight of %s to %d", id, weight), unneeded: fmt.Sprintf("%s already had weight %d", id, weight),
+				movesSlots: true, leftOn: theirDisks,
+			})
 		}),
 	}
 }
-
-// theirDisks says where state is left if slots of several nodes may have moved.
-const theirDisks = "the disks of the nodes that held them"

@@ -31,7 +31,8 @@ drain; run the command again to continue waiting.`,
 			if err != nil {
 				return err
 			}
-			if err := s.printChanged(changed, diskOf(id)); err != nil || noWait {
+			words := outcome{did: fmt.Sprintf("began to drain %s", id), unneeded: fmt.Sprintf("%s was already draining", id), movesSlots: noWait, leftOn: diskOf(id)}
+			if err := s.printChanged(changed, words); err != nil || noWait {
 				return err
 			}
 			return s.awaitDrained(id, changed.Change)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,14 +12,22 @@ import (
 func maintenanceCommand(o *clientFlags) *cobra.Command {
 	var lasts time.Duration
 	var end bool
-	command := nodeChange(o, "maintenance ID", "Keep a node's slots assigned to it while it is down", func(s *clientCommand, id api.NodeID) (api.ChangeResponse, error) {
+	command := nodeChange(o, "maintenance ID", "Keep a node's slots assigned to it while it is down", func(s *clientCommand, id api.NodeID) error {
 		switch {
 		case end == (lasts != 0):
-			return api.ChangeResponse{}, usage("either --for or --end is required")
+			return usage("either --for or --end is required")
 		case lasts < 0 || lasts > api.MaintenanceMax:
-			return api.ChangeResponse{}, usage("--for %v is not between 0s and %v", lasts, api.MaintenanceMax)
+			return usage("--for %v is not between 0s and %v", lasts, api.MaintenanceMax)
 		}
-		return s.SetMaintenance(s.command.Context(), id, api.Duration(lasts))
+		changed, err := s.SetMaintenance(s.command.Context(), id, api.Duration(lasts))
+		if err != nil {
+			return err
+		}
+		did := fmt.Sprintf("put %s into maintenance for %v", id, lasts)
+		if end {
+			did = fmt.Sprintf("ended the maintenance of %s", id)
+		}
+		return s.printChanged(changed, outcome{did: did, leftOn: diskOf(id)})
 	})
 	command.Long = `Keep a node's slots assigned to it while it is down, even with --on-down reset. During this time, the node does not
 count towards --evict-share either. If it is still down at the end, it is treated like any other node that is down.`

@@ -40,6 +40,7 @@ func pkiInitCommand(dir *string) *cobra.Command {
 			if err := pki.Init(*dir, name, days, time.Now()); err != nil {
 				return err
 			}
+			command.PrintErrf("created a CA in %s\n", *dir)
 			command.PrintErrf("copy %s/%s to every machine; keep %s/%s secret\n", *dir, pki.CAName, *dir, pki.CAKeyName)
 			return nil
 		},
@@ -83,6 +84,7 @@ certificate renews the cluster's certificates. If --dir has no ca-key.pem, an in
 			if err != nil {
 				return err
 			}
+			command.PrintErrf("created a certificate for %s %s\n", request.Role, request.Name)
 			command.Printf("--tls-cert %s --tls-key %s --tls-ca %s\n", issued.Cert, issued.Key, issued.CA)
 			return nil
 		},
@@ -103,6 +105,7 @@ func issueIntermediate(command *cobra.Command, dir, out string, request pki.Requ
 	}
 	issued, err := pki.Issue(dir, out, request, time.Now())
 	if err == nil {
+		command.PrintErrf("created an intermediate for member %s\n", request.Name)
 		command.PrintErrf("put %s and %s beside the certificate of member %s\n", issued.Cert, issued.Key, request.Name)
 	}
 	return err

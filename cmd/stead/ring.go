@@ -117,5 +117,5 @@ func rebalance(s *clientCommand, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return s.printChanged(changed, theirDisks)
+	return s.printChanged(changed, outcome{did: "began to rebalance the ring", movesSlots: true, leftOn: theirDisks})
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -24,7 +25,8 @@ func cancelCommand(o *clientFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.printChanged(changed, theirDisks)
+			isReversed := changed.Change != api.ChangeID(id) // a new change returns to the earlier number of replicas
+			return s.printChanged(changed, outcome{did: fmt.Sprintf("cancelled c%d", id), movesSlots: isReversed, leftOn: theirDisks})
 		}),
 	}
 }

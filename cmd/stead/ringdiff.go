@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -73,7 +74,7 @@ func compare(s *clientCommand, points []string) (api.RingDiff, error) {
 		if ringPoint.MatchString(point) {
 			continue
 		}
-		at, err := parseHistoryTime(point)
+		at, err := parseHistoryTime(point, time.Now())
 		if err != nil {
 			return api.RingDiff{}, usage("%q is neither a version such as 7 or 1-7 nor a change such as c12; %v", point, err)
 		}

@@ -22,6 +22,8 @@ type historyFlags struct {
 	before   uint64
 	limit    int
 	filter   api.ChangeFilter // without its times
+
+	since, until *timeFlag
 }
 
 func historyCommand(o *clientFlags) *cobra.Command {
@@ -64,8 +66,8 @@ func (f *historyFlags) addFilters(command *cobra.Command) {
 	flags.StringSliceVar(&f.filter.Kinds, "kind", nil, "only changes of the listed `kinds`, such as drain,register,expire")
 	flags.StringVar((*string)(&f.filter.Node), "node", "", "only changes about this `node`")
 	flags.StringVar(&f.filter.Actor, "by", "", "only changes by this `actor`")
-	flags.String("since", "", "only changes since this `time`, such as 7d or 2027-01-15T10:00:00Z")
-	flags.String("until", "", "only changes until this `time`")
+	f.since = addHistoryTimeFlag(flags, "since", "only changes since this `time`")
+	f.until = addHistoryTimeFlag(flags, "until", "only changes until this `time`")
 	flags.BoolVar(&f.filter.NoData, "no-data", false, "leave out the changes of data: keys, limits, hosts, tokens, releases, jobs and the archive")
 	flags.BoolVar(&f.filter.People, "people", false, "leave out what Stead and its nodes have done by themselves")
 	groupFlags(command, flagGroup{"Flags that select changes", "no-data people kind node by since until"})
@@ -78,11 +80,12 @@ func (f *historyFlags) filterWithTimes(command *cobra.Command) (filter api.Chang
 			return filter, usage("--%s is empty", name)
 		}
 	}
-	filter.Since, err = historyTime(command, "since")
+	now := time.Now()
+	filter.Since, err = f.since.read(now)
 	if err != nil {
 		return filter, err
 	}
-	filter.Until, err = historyTime(command, "until")
+	filter.Until, err = f.until.read(now)
 	return filter, err
 }
 

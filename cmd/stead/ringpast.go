@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/cmd/stead/internal/moment"
 )
 
 func sayGaps(s *clientCommand, gaps []api.HistoryGap) {
@@ -42,44 +41,14 @@ func formatExactTime(at time.Time) string { return at.UTC().Format("2006-01-02T1
 
 // addAtFlag adds --at. The returned function reads it; the point is empty if the flag is not set.
 func addAtFlag(command *cobra.Command) func() (api.RingPoint, error) {
-	text := command.Flags().String("at", "", "show the past at this `point`: a time such as 2h or 2027-01-15T10:00:00Z, a version, or a change such as c12")
+	flag := addHistoryTimeFlag(command.Flags(), "at", "show the past at this `point`: a version, a change such as c12, or a time")
 	return func() (api.RingPoint, error) {
-		if !command.Flags().Changed("at") || ringPoint.MatchString(*text) {
-			return api.RingPoint(*text), nil
+		if !flag.isSet || ringPoint.MatchString(flag.text) {
+			return api.RingPoint(flag.text), nil
 		}
-		at, err := historyTime(command, "at")
+		at, err := flag.read(time.Now())
 		return api.PointAt(at), err
 	}
-}
-
-// historyTime returns the time in a flag, or zero if the flag is not set.
-func historyTime(command *cobra.Command, name string) (time.Time, error) {
-	flag := command.Flags().Lookup(name)
-	if !flag.Changed {
-		return time.Time{}, nil
-	}
-	at, err := parseHistoryTime(flag.Value.String())
-	if err != nil {
-		return at, usage("--%s: %v", name, err)
-	}
-	return at, nil
-}
-
-// parseHistoryTime lets a time in the future pass, because the member says how far the history reaches.
-func parseHistoryTime(text string) (time.Time, error) {
-	const yearsAhead = 1000
-	now := time.Now()
-	at, err := moment.ParseSince(text, now)
-	if err == nil && at.Unix() < 0 { // the zero time would mean no limit
-		return at, fmt.Errorf("cannot use the time %q: it is before 1970", text)
-	}
-	if err == nil {
-		return at, nil
-	}
-	if future, futureErr := moment.Parse(text, now.AddDate(yearsAhead, 0, 0)); futureErr == nil {
-		return future, nil
-	}
-	return at, err
 }
 
 var pastRingColumns = ringColumns[1:] // the index of a node is not kept

@@ -27,6 +27,12 @@ func (s *clientCommand) printPlan(plan api.RingPlan) error {
 	if s.json {
 		return writeJSON(s.stdout(), plan)
 	}
+	hasMoved := false
+	if plan.Applied != nil {
+		change := s.statusOf(plan.Applied.Change)
+		hasMoved = change.Status == api.ChangeDone
+		s.say("applied the plan; %s", describeStatus(change))
+	}
 	for _, rows := range []table{planTable(plan), planLoadTable(plan)} {
 		if len(rows.rows) == 0 {
 			continue
@@ -36,7 +42,7 @@ func (s *clientCommand) printPlan(plan api.RingPlan) error {
 		}
 		fmt.Fprintln(s.stdout())
 	}
-	fmt.Fprintln(s.stdout(), planSummary(plan))
+	fmt.Fprintln(s.stdout(), planSummary(plan, hasMoved))
 	if plan.Copied+plan.Deleted > 0 {
 		fmt.Fprintln(s.stdout(), describeCopies(plan))
 		fmt.Fprintln(s.stdout(), describeEstimate(plan.Estimate))
@@ -99,9 +105,9 @@ func orDash(text string) string {
 	return text
 }
 
-func planSummary(plan api.RingPlan) string {
+func planSummary(plan api.RingPlan, hasMoved bool) string {
 	verb := "moves"
-	if plan.Applied != nil {
+	if hasMoved {
 		verb = "moved"
 	}
 	summary := fmt.Sprintf("%s %s of %s slots (%s)", verb, thousands(plan.Moved), thousands(plan.Slots), percent(plan.Moved, plan.Slots))

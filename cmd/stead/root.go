@@ -98,6 +98,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 		root.Print(rootHelpEnd)
 		return nil
 	})
+	addListCommands(root)
 	showConditions(root)
 	addSuggestions(root)
 	return root, started

@@ -97,7 +97,11 @@ func setupFilesCommand() *cobra.Command {
 			if err := checkCredentials(directory); err != nil {
 				command.PrintErrf("warning: nodes do not start before they have the bucket's credentials: %v\n", err)
 			}
-			return directory.WriteFiles(args[0], command.OutOrStdout(), command.ErrOrStderr())
+			err = directory.WriteFiles(args[0], command.OutOrStdout(), command.ErrOrStderr())
+			if err == nil {
+				command.PrintErrf("wrote the files of %s to %s\n", plural(len(directory.Machines), "machine"), args[0])
+			}
+			return err
 		},
 	}
 }

@@ -153,8 +153,8 @@ func (s *clientCommand) printCheck(report slotcheck.Report) error {
 		for _, path := range report.Differed {
 			t.add("audited", path, "it differed from the replicated state; stead doctor says what was kept")
 		}
-		for _, outcome := range api.CheckOutcomes {
-			addSlotResults(t, string(outcome), slices.DeleteFunc(slices.Clone(report.Open), func(c api.SlotCheck) bool { return c.Outcome != outcome }))
+		for _, result := range api.CheckOutcomes {
+			addSlotResults(t, string(result), slices.DeleteFunc(slices.Clone(report.Open), func(c api.SlotCheck) bool { return c.Outcome != result }))
 		}
 	})
 	if err != nil || report.IsSound() {

@@ -47,7 +47,7 @@ every slot that damaged files have cost its last whole replica. The node continu
 			if err != nil {
 				return err
 			}
-			return s.printChanged(changed, theirDisks)
+			return s.printChanged(changed, outcome{did: fmt.Sprintf("made %s the only replica of slot %d", id, slot), leftOn: theirDisks})
 		}),
 	}
 	command.Flags().StringVar(&node, "node", "", "`id` of the node that gets the slot")

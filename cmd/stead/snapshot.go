@@ -181,5 +181,5 @@ check those of the keys that were deleted and created again since then.`, api.Ev
 	if err != nil {
 		return err
 	}
-	return s.printChanged(changed, theirDisks)
+	return s.printChanged(changed, outcome{did: "replaced the control plane's state with " + path, leftOn: theirDisks})
 }

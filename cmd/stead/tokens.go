@@ -30,9 +30,7 @@ func tokensCommand() *cobra.Command {
 	command := &cobra.Command{Use: "tokens", Short: "List, create and revoke tokens for programs that manage tenants", Long: tokensLong, Args: cobra.NoArgs}
 	o := newOperator(command)
 	o.list(command, tokenColumns, listTokens)
-	list := &cobra.Command{Use: "list", Short: "List the tokens, without their secrets", Example: "  stead tokens list", Args: cobra.NoArgs}
-	o.list(list, tokenColumns, listTokens)
-	command.AddCommand(tokensCreateCommand(o), list, tokensRevokeCommand(o))
+	command.AddCommand(tokensCreateCommand(o), tokensRevokeCommand(o))
 	return command
 }
 

@@ -24,27 +24,26 @@ const (
 //	2026-12-26 14:03 Europe/Berlin    a local time with its zone, or with UTC or Z
 //	Sat, 26 Dec 2026 13:03:00 GMT     a Date header; also as access logs and the command date print it
 //	11 minutes ago, 1h30m ago, now    a day has 24 hours
+//	2h, 7d, 90 minutes                that long ago
 func Parse(text string, now time.Time) (time.Time, error) {
+	at, err := ParseAny(text, now)
+	if err == nil && at.After(now) {
+		return time.Time{}, fmt.Errorf(`cannot use the time %q: it is in the future, by %v: this machine's clock says %s; check the zone, or write "now"`,
+			text, max(at.Sub(now).Round(time.Millisecond), time.Millisecond), now.UTC().Format(time.RFC3339))
+	}
+	return at, err
+}
+
+// ParseAny is Parse, but the moment may be after now.
+func ParseAny(text string, now time.Time) (time.Time, error) {
 	if len(text) > lengthMax {
 		return time.Time{}, fmt.Errorf("a time has at most %d bytes; %s", lengthMax, examples)
 	}
 	at, err := parse(strings.Join(strings.Fields(text), " "), now)
-	if err == nil && at.After(now) {
-		err = fmt.Errorf(`it is in the future, by %v: this machine's clock says %s; check the zone, or write "now"`,
-			max(at.Sub(now).Round(time.Millisecond), time.Millisecond), now.UTC().Format(time.RFC3339))
-	}
 	if err != nil {
 		return time.Time{}, fmt.Errorf("cannot use the time %q: %w", text, err)
 	}
 	return at.UTC(), nil
-}
-
-// ParseSince is Parse, but a duration such as 2h also stands for that long ago.
-func ParseSince(text string, now time.Time) (time.Time, error) {
-	if at, err := Parse(text+" ago", now); err == nil {
-		return at, nil
-	}
-	return Parse(text, now)
 }
 
 var (
@@ -62,6 +61,9 @@ func parse(text string, now time.Time) (time.Time, error) {
 	if parts := absolute.FindStringSubmatch(withNumericDate(text)); parts != nil {
 		return parseAbsolute(parts)
 	}
+	if ago, isDuration := parseDuration(lower); isDuration {
+		return now.Add(-ago), nil
+	}
 	var err error
 	switch _, spanErr := parseSpan(strings.TrimPrefix(lower, "-")); {
 	case lower == "now":
@@ -77,11 +79,21 @@ func parse(text string, now time.Time) (time.Time, error) {
 	case strings.HasPrefix(lower, "in "):
 		err = errors.New(`it is in the future; ` + examples)
 	case spanErr == nil:
-		err = fmt.Errorf("it is a duration; write %q", strings.TrimPrefix(lower, "-")+" ago")
+		err = fmt.Errorf("it is a negative duration; write %q", strings.TrimPrefix(lower, "-")+" ago")
 	default:
 		err = errors.New("it has no known form; " + examples)
 	}
 	return time.Time{}, err
+}
+
+// parseDuration reads a duration without "ago". It also takes Go's own spellings, such as .5h, which stead keys kept has released.
+func parseDuration(text string) (span time.Duration, isDuration bool) {
+	span, err := parseSpan(text)
+	if err == nil {
+		return span, true
+	}
+	span, err = time.ParseDuration(text)
+	return span, err == nil && span > 0
 }
 
 var (

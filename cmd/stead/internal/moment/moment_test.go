@@ -28,6 +28,7 @@ func TestParse(t *testing.T) {
 	f("2026-12-26T20:00:00Z", "now", "NOW", "0s ago")
 	f("2026-12-26T19:49:00Z", "11 minutes ago", "11m ago", "11 min ago", "660 Seconds Ago")
 	f("2026-12-26T18:30:00Z", "1h30m ago", "1.5 hours ago", "1 hour and 30 minutes ago", "an hour, 30 minutes ago")
+	f("2026-12-26T19:30:00Z", "30m", "30 minutes", "0.5H", ".5h", "+30m", "1800000000000ns")
 	f("2026-12-24T20:00:00Z", "2 days ago", "1d24h ago")
 }
 
@@ -50,13 +51,13 @@ func TestRefusalsGiveTheReason(t *testing.T) {
 	f("order of day and month", "01/02/2026", "1.2.2026 14:03 UTC")
 	f("differ in length", "1 month ago", "2 years ago")
 	f("future", "2026-12-26T20:00:00.001Z", "in 5 minutes")
-	f(`write "11m ago"`, "11m", "-11m")
+	f(`write "11m ago"`, "-11m")
 	f("no such date", "2026-02-30T10:00:00Z", "2026-12-26T24:00:00Z")
 	f("no offset", "2026-12-26T10:00:00+25:00")
 	f("no zone \"", "2026-12-26 14:03 Europe/Atlantis", "2026-12-26 14:03 ../../etc/passwd")
 	f("24-hour", "2026-12-26 2:03 PM UTC", "Sat 26 Dec 2026 02:03:00 PM UTC", "Sat Dec 26 02:03:00 PM UTC 2026")
 	f("numbers with units", "-5 minutes ago", "5 ago")
 	f("hundred years", "99999999999 days ago")
-	f("no known form", "", "soon", "1798315200")
+	f("no known form", "", "0", "7", "soon", "1798315200")
 	f("at most", strings.Repeat("1", 201))
 }
