@@ -55,7 +55,7 @@ var readers = map[string]string{
 	"keys": "-o json", "keys show": "acme -o json", "keys settings": "acme", "keys logs": "acme --since 1h", "keys kept": "acme",
 	"keys limit": "", "keys pin": "", "keys suspended": "", "keys sql": "acme SELECT(group_concat(name))FROM[sqlite_master]",
 	"keys exec": "acme -- grep -r . {data}", "domains": "", "alarms": "--key acme", "programs": "-o json",
-	"export": "acme --directories {out}/{key}/", "archive history": "acme",
+	"export": "acme --directories {out}/{key}/", "archive history": "acme", "keys list": "-o json", "domains list": "", "alarms list": "--key acme",
 }
 
 // triedApart are the commands that read or bring back something, and that TestFormerOwner or TestSnapshotOfFormerOwner tries in steps
