@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"math/bits"
 	"strconv"
 	"strings"
@@ -68,7 +69,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 			return err
 		}
 		if patch.Replicas != nil && !s.json && s.isUnfinished(changed.Change) {
-			s.say("to see how far it is: stead ring history; to return to the earlier number: stead ring cancel %d", changed.Change)
+			changed.Note = strings.TrimSpace(fmt.Sprintf("%s\nto return to the earlier number: stead ring cancel %d", changed.Note, changed.Change))
 		}
 		return s.printChanged(changed, outcome{did: "set " + strings.Join(args, " "), movesSlots: patch.Replicas != nil, leftOn: theirDisks})
 	})
