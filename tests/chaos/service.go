@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"context"
+	_ "embed" // service.py
 	"fmt"
 	"net/http"
 	"os"
