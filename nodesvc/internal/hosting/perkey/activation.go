@@ -20,7 +20,8 @@ import (
 
 // activation is the time for which a key is awake, or something else is done with its directory.
 type activation struct {
-	*Keeper
+	keeper *Keeper
+	config *Config
 	key    []byte
 	slot   api.Slot
 	serves bool // its job is to run the key's program
@@ -80,7 +81,7 @@ func (k *Keeper) begin(key []byte, slot api.Slot, run func(*activation) error) (
 	if k.open.Err() != nil {
 		return nil, api.NewProblem(api.CodeDraining, "the node is leaving")
 	}
-	a := &activation{Keeper: k, key: []byte(string(key)), slot: slot, ready: make(chan struct{}), ended: make(chan struct{}), unused: make(chan struct{}, 1)}
+	a := &activation{keeper: k, config: &k.config, key: []byte(string(key)), slot: slot, ready: make(chan struct{}), ended: make(chan struct{}), unused: make(chan struct{}, 1)}
 	a.writes.unanswered, a.hasShell = make(map[*visit]time.Time), make(chan struct{})
 	a.stopping, a.stop = context.WithCancel(k.open)
 	a.hurried, a.hurry = context.WithCancel(k.patient)
@@ -109,22 +110,22 @@ func (a *activation) idleTime() time.Duration {
 func holding(job func(*activation) error) func(*activation) error {
 	return func(a *activation) error {
 		node := a.config.Node
-		delay, err := node.DelayHandover(a.open, a.key)
+		delay, err := node.DelayHandover(a.keeper.open, a.key)
 		if err != nil {
 			return err
 		}
 		defer delay.End()
-		hold, err := node.BeginHold(a.open, a.key)
+		hold, err := node.BeginHold(a.keeper.open, a.key)
 		if err != nil {
 			return err
 		}
 		defer hold.Release()
 		held, abandon := context.WithCancel(context.WithoutCancel(hold.Context()))
 		defer abandon()
-		defer context.AfterFunc(a.patient, abandon)()
+		defer context.AfterFunc(a.keeper.patient, abandon)()
 		a.held = held
 		moving := hold.Moving()
-		a.running.Go(func() { a.watchSlot(delay.Notice(), moving) })
+		a.keeper.running.Go(func() { a.watchSlot(delay.Notice(), moving) })
 		return job(a)
 	}
 }
@@ -134,7 +135,7 @@ func (a *activation) watchSlot(notice, moving <-chan struct{}) {
 	select {
 	case <-notice:
 		if chans.IsClosed(a.ready) {
-			a.audits.Finish(a.stopping, keystate.Name{Slot: a.slot, Key: a.key})
+			a.keeper.audits.Finish(a.stopping, keystate.Name{Slot: a.slot, Key: a.key})
 		}
 		a.stopFor("the key moves to another node")
 		<-moving

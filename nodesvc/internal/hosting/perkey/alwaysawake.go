@@ -16,7 +16,7 @@ const wakeInterval = time.Second
 
 // waker starts the programs of keys that are always awake.
 type waker struct {
-	*Keeper
+	keeper   *Keeper
 	slots    map[api.Slot]wakeList // that the node serves
 	changed  sync.Map              // has the slots in which settings have changed
 	isWarned bool                  // that there is no room
@@ -29,7 +29,7 @@ type wakeList struct {
 }
 
 func newWaker(k *Keeper) *waker {
-	w := &waker{Keeper: k}
+	w := &waker{keeper: k}
 	k.config.Store.OnValue(func(c keystate.ValueChange) {
 		if !keystate.IsModeKey(c.Key) && !annexkey.Is(c.Key) {
 			w.changed.Store(c.Slot, true)
@@ -44,8 +44,8 @@ func newWaker(k *Keeper) *waker {
 }
 
 func (w *waker) run() {
-	for pace.Sleep(w.open, wakeInterval) == nil && !chans.IsClosed(w.config.Leaving) {
-		if w.config.Node.Programs().Revision > 0 {
+	for pace.Sleep(w.keeper.open, wakeInterval) == nil && !chans.IsClosed(w.keeper.config.Leaving) {
+		if w.keeper.config.Node.Programs().Revision > 0 {
 			w.list()
 			w.wakeAll()
 		}
@@ -56,36 +56,36 @@ func (w *waker) run() {
 func (w *waker) list() {
 	before := w.slots
 	w.slots = make(map[api.Slot]wakeList, len(before))
-	for _, info := range w.config.Node.Slots() {
+	for _, info := range w.keeper.config.Node.Slots() {
 		if _, hasChanged := w.changed.LoadAndDelete(info.Slot); !hasChanged && before[info.Slot].epoch == info.Epoch {
 			w.slots[info.Slot] = before[info.Slot]
 			continue
 		}
-		keys, err := w.config.Releases.Wakeful(info.Slot)
+		keys, err := w.keeper.config.Releases.Wakeful(info.Slot)
 		if w.slots[info.Slot] = (wakeList{info.Epoch, keys}); err != nil {
-			w.config.Logger.Error("cannot find all keys that are always awake", "slot", info.Slot, "error", err)
+			w.keeper.config.Logger.Error("cannot find all keys that are always awake", "slot", info.Slot, "error", err)
 		}
 	}
 }
 
 func (w *waker) wakeAll() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	room, left := w.roomToStay(), 0
+	w.keeper.mu.Lock()
+	defer w.keeper.mu.Unlock()
+	room, left := w.keeper.roomToStay(), 0
 	for slot, list := range w.slots {
 		for _, key := range list.keys {
-			if w.activations[string(key)] != nil || w.awaited[string(key)] > 0 {
+			if w.keeper.activations[string(key)] != nil || w.keeper.awaited[string(key)] > 0 {
 				continue
 			} else if room <= 0 {
 				left++
-			} else if a, err := w.wake(key, slot, false, "because the key is always awake"); err == nil { // it refuses a key that is suspended or backs off
+			} else if a, err := w.keeper.wake(key, slot, false, "because the key is always awake"); err == nil { // it refuses a key that is suspended or backs off
 				a.staysAwake = true
 				room--
 			}
 		}
 	}
 	if left > 0 && !w.isWarned {
-		w.config.Logger.Warn("keys that should be always awake sleep: they get only four fifths of --awake-max", "count", left)
+		w.keeper.config.Logger.Warn("keys that should be always awake sleep: they get only four fifths of --awake-max", "count", left)
 	}
 	w.isWarned = left > 0
 }

@@ -36,7 +36,7 @@ func recorded(isFreeing bool, job func(*activation) error) func(*activation) err
 		if err := a.awaitRestore(); err != nil {
 			return err
 		}
-		a.meter, a.log = a.Usage.Meter(a.held, a.slot, a.key), a.Logs.Log(a.held, a.slot, a.key)
+		a.meter, a.log = a.keeper.Usage.Meter(a.held, a.slot, a.key), a.keeper.Logs.Log(a.held, a.slot, a.key)
 		// All keys are suspended during a rebuild, which installs the usage itself.
 		if releasecall.IsPieceKey(a.key) || a.config.Node.CheckSuspended(nil) != nil {
 			a.meter.Mute()

@@ -18,13 +18,14 @@ import (
 const auditOpenMax = time.Minute
 
 // audited is the Keeper as an audit.Keeper.
-type audited struct{ *Keeper }
+type audited struct{ keeper *Keeper }
 
 // Files implements audit.Keeper.
-func (k audited) Files(slot api.Slot) ([]audit.File, error) { return k.dirs.Files(slot) }
+func (d audited) Files(slot api.Slot) ([]audit.File, error) { return d.keeper.dirs.Files(slot) }
 
 // Audit implements audit.Keeper. It starts no program.
-func (k audited) Audit(held context.Context, name keystate.Name) (err error) {
+func (d audited) Audit(held context.Context, name keystate.Name) (err error) {
+	k := d.keeper
 	k.mu.Lock()
 	a := k.activations[string(name.Key)]
 	if a == nil && k.awaited[string(name.Key)] == 0 {
@@ -73,7 +74,7 @@ func (a *activation) auditBeforeSleep() {
 	a.dir.NoteWrite() // the cuts may have missed every event
 	for deadline := time.Now().Add(audit.HurryMax); ; {
 		isDone, err := a.auditEnded()
-		if err != nil || isDone && !a.audits.Waits(keystate.Name{Slot: a.slot, Key: a.key}) || time.Now().After(deadline) {
+		if err != nil || isDone && !a.keeper.audits.Waits(keystate.Name{Slot: a.slot, Key: a.key}) || time.Now().After(deadline) {
 			return
 		}
 	}
@@ -88,19 +89,19 @@ func (a *activation) auditAsleep(held context.Context) (err error) {
 		}
 	}()
 	if began := time.Now(); a.dir == nil {
-		a.sleptAt = a.dirs.SleptAt(a.slot, a.key) // zero: the directory has gone since it was listed
+		a.sleptAt = a.keeper.dirs.SleptAt(a.slot, a.key) // zero: the directory has gone since it was listed
 		if version, err := a.config.Store.DirectoryVersion(a.slot, a.key); err != nil || version == 0 || a.sleptAt.IsZero() {
-			a.audits.Forget(keystate.Name{Slot: a.slot, Key: a.key})
+			a.keeper.audits.Forget(keystate.Name{Slot: a.slot, Key: a.key})
 			return err
 		}
-		a.dir, err = a.dirs.PlaceUnverified(a.slot, a.key)
-		if a.audits.Charge(began); err != nil {
+		a.dir, err = a.keeper.dirs.PlaceUnverified(a.slot, a.key)
+		if a.keeper.audits.Charge(began); err != nil {
 			return err
 		}
 	}
 	lasting, cancel := context.WithCancel(context.WithoutCancel(held))
 	defer cancel()
-	defer context.AfterFunc(a.patient, cancel)()
+	defer context.AfterFunc(a.keeper.patient, cancel)()
 	a.held = lasting
 	if isDone, err = a.auditEnded(); err != nil && !errors.Is(err, audit.ErrLater) && a.dir.MayChange() {
 		a.fail(err, false) // the next Place must not take the files for replicated
@@ -119,7 +120,7 @@ func (a *activation) keepOpen() error {
 		a.dir.Sleep()
 	}
 	if a.dir != nil {
-		a.dirs.SetSleptAt(a.slot, a.key, a.sleptAt) // an audit is no use of the key
+		a.keeper.dirs.SetSleptAt(a.slot, a.key, a.sleptAt) // an audit is no use of the key
 	}
 	return nil
 }

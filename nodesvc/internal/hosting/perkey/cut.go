@@ -146,7 +146,7 @@ func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 		return sender.Send(records, func(all iter.Seq2[[]byte, error]) error { return a.update(ctx, all) })
 	}
 	if o.isReplicated, o.err = a.dir.Cut(how); o.isReplicated {
-		a.cuts.Add(1)
+		a.keeper.cuts.Add(1)
 	}
 	if o.isReplicated || api.CodeOf(o.err) == api.CodeOutcomeUnknown {
 		a.commits.Add(1)
@@ -169,7 +169,7 @@ func (a *activation) undo(isUnused bool) {
 	}
 	a.dir.Close()
 	a.isClosed = true
-	a.undone.Add(1)
+	a.keeper.undone.Add(1)
 	if refusal, isRefusal := errors.AsType[*site.Refusal](failed.error); isRefusal {
 		a.config.Logger.Warn("a file cannot be replicated, so its key's last writes are undone", "key", string(a.key),
 			"path", filepath.Join(a.dir.Path(), refusal.Path), "reason", refusal.Reason, "remedy", refusal.Remedy)
@@ -185,7 +185,7 @@ func (a *activation) undo(isUnused bool) {
 }
 
 func (a *activation) clean(leftovers place.Leftovers) {
-	if err := a.dirs.Clean(a.slot, a.key, leftovers); err != nil && !(leftovers.AreTooLarge && keydir.IsFull(err)) { // the trash is still full
+	if err := a.keeper.dirs.Clean(a.slot, a.key, leftovers); err != nil && !(leftovers.AreTooLarge && keydir.IsFull(err)) { // the trash is still full
 		a.config.Logger.Error("cannot undo the writes to a directory; its key's next request tries again", "key", string(a.key), "error", err)
 	} else if a.run.IsUpgrading() {
 		a.discardUpgrade()

@@ -29,8 +29,8 @@ type slotDeleted struct {
 
 // expirer deletes the pages of deleted files when their time is over. It finds them in the store, so also after a failover.
 type expirer struct {
-	*Keeper
-	slots map[api.Slot]slotDeleted
+	keeper *Keeper
+	slots  map[api.Slot]slotDeleted
 }
 
 func (k *Keeper) watchDeleted() {
@@ -60,32 +60,32 @@ func (k *Keeper) isDiskShort() bool {
 }
 
 func (e expirer) sweep(expiry dirstore.Expiry) {
-	view := e.config.Node.View()
+	view := e.keeper.config.Node.View()
 	if view == nil {
 		return
 	}
 	for number := range view.Table.Bits.Slots() {
 		slot := api.Slot(number)
 		if err := e.sweepSlot(slot, expiry); err != nil {
-			e.config.Logger.Debug("cannot expire deleted files; the next sweep tries again", "slot", slot, "error", err)
+			e.keeper.config.Logger.Debug("cannot expire deleted files; the next sweep tries again", "slot", slot, "error", err)
 		}
 	}
 }
 
 func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
-	epoch, isServed := e.config.Node.Epoch(slot)
+	epoch, isServed := e.keeper.config.Node.Epoch(slot)
 	if !isServed {
 		delete(e.slots, slot)
 		return nil
 	}
 	sums, failures := e.sumsOf(slot, epoch)
-	if len(sums) > 0 && e.config.Node.HasFullDisk(slot) {
+	if len(sums) > 0 && e.keeper.config.Node.HasFullDisk(slot) {
 		expiry.Keep = 0
 	}
 	for key, sum := range sums {
-		_, mayReturn := e.losses.Load(key)
+		_, mayReturn := e.keeper.losses.Load(key)
 		hasMore := expiry.IsDue(sum) && !mayReturn
-		for err := error(nil); hasMore && err == nil && e.open.Err() == nil; {
+		for err := error(nil); hasMore && err == nil && e.keeper.open.Err() == nil; {
 			hasMore, err = e.expire(slot, []byte(key), expiry)
 			failures = errors.Join(failures, err)
 		}
@@ -94,7 +94,7 @@ func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
 }
 
 func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]dirstore.DeletedSum, error) {
-	store := e.config.Store
+	store := e.keeper.config.Store
 	applied, err := store.Applied(slot)
 	if err != nil {
 		return nil, err
@@ -118,14 +118,14 @@ func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]dirstore.Del
 
 // expire makes one commit. It neither wakes a key nor stops its program, and leaves a key to the next sweep that is busy otherwise.
 func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasMore bool, err error) {
-	e.mu.Lock()
-	a := e.activations[string(key)]
-	e.mu.Unlock()
+	e.keeper.mu.Lock()
+	a := e.keeper.activations[string(key)]
+	e.keeper.mu.Unlock()
 	if a != nil {
 		return a.expireAwake(expiry)
 	}
-	err = e.whileAsleep(slot, key, holding(func(a *activation) error {
-		stored, err := a.dirs.Stored(slot, key)
+	err = e.keeper.whileAsleep(slot, key, holding(func(a *activation) error {
+		stored, err := a.keeper.dirs.Stored(slot, key)
 		if err != nil {
 			return err
 		}

@@ -38,7 +38,7 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 
 // replaceFiles gives the key the files of a directory, on all replicas.
 func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cut) (err error) {
-	if a.dir, err = a.dirs.Place(a.slot, a.key); err != nil {
+	if a.dir, err = a.keeper.dirs.Place(a.slot, a.key); err != nil {
 		return problemOf(err)
 	}
 	if how.Origin, err = what.Fill(a.dir, from, how.Origin); err == nil {
@@ -49,7 +49,7 @@ func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cu
 		a.undo(true)
 		return problemOf(err)
 	}
-	a.dirs.NoteLife(a.slot, a.key)
+	a.keeper.dirs.NoteLife(a.slot, a.key)
 	a.cutting.Lock()
 	defer a.cutting.Unlock()
 	if a.auditBeforeSleep(); a.failure.Load() != nil { // in the background, many new keys would hold up the audits of all others for hours
@@ -63,9 +63,9 @@ func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cu
 
 // forget forgets the key's crashes.
 func (a *activation) forget() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	delete(a.backoffs, string(a.key))
+	a.keeper.mu.Lock()
+	defer a.keeper.mu.Unlock()
+	delete(a.keeper.backoffs, string(a.key))
 }
 
 // Import gives a key the files of an archive. The key is served until the archive has arrived.

@@ -25,11 +25,11 @@ func (k *Keeper) storeLastCopies(slot api.Slot) (isDone bool) {
 // storeLastCopy replicates the key's directory if the store has lost it by damage. It comes before all other work on the key, so that no
 // command takes the key for a new one. After an error the files stay, or are set aside if they can never be replicated.
 func (a *activation) storeLastCopy() (err error) {
-	if !a.dirs.IsLastCopy(a.slot, a.key) {
+	if !a.keeper.dirs.IsLastCopy(a.slot, a.key) {
 		return nil
 	}
 	defer func() { a.dir = nil }()
-	if a.dir, err = a.dirs.OpenLastCopy(a.slot, a.key); err != nil {
+	if a.dir, err = a.keeper.dirs.OpenLastCopy(a.slot, a.key); err != nil {
 		return problemOf(err)
 	}
 	err = a.cutWith(a.held, keydir.Cut{Value: a.lostSettings()}).err
@@ -41,7 +41,7 @@ func (a *activation) storeLastCopy() (err error) {
 	a.dir.Close()
 	a.config.Logger.Error("cannot store the last copy of a key's files", "key", string(a.key), "error", err)
 	if errors.As(err, new(*site.Refusal)) {
-		return a.dirs.Remove(a.slot, a.key, place.Leftovers{})
+		return a.keeper.dirs.Remove(a.slot, a.key, place.Leftovers{})
 	}
 	return problemOf(err)
 }
@@ -49,7 +49,7 @@ func (a *activation) storeLastCopy() (err error) {
 // lostSettings returns the settings for a key whose own are lost, or nil. They have the life of its directory, so the key keeps its hosts.
 func (a *activation) lostSettings() []byte {
 	settings := keysettings.Settings{Program: a.config.Node.Programs().Default()}
-	if life := a.dirs.LifeAt(a.dirs.BaseOf(a.slot, a.key)); life != api.LifeUnnamed {
+	if life := a.keeper.dirs.LifeAt(a.keeper.dirs.BaseOf(a.slot, a.key)); life != api.LifeUnnamed {
 		settings.Life = life
 	}
 	isEmpty := settings.Program == "" && settings.Life == ""

@@ -40,7 +40,7 @@ func (a *activation) noteRead() {
 	if !hasOnlyRead {
 		return
 	}
-	s := &a.lateSaves
+	s := &a.keeper.lateSaves
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.count < lateTimes {
@@ -50,7 +50,7 @@ func (a *activation) noteRead() {
 
 // noteUnanswered is called after a cut that has replicated a change which was made while no request was in the program.
 func (a *activation) noteUnanswered(name string) {
-	s, w := &a.lateSaves, &a.writes
+	s, w := &a.keeper.lateSaves, &a.writes
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.mu.Lock()

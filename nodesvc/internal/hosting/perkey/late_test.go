@@ -7,7 +7,7 @@ import (
 
 func TestLateSavesAreCounted(t *testing.T) {
 	f := func(what string, want int, savedAgo time.Duration, isFollowedByRead bool) {
-		a := &activation{Keeper: new(Keeper)}
+		a := &activation{keeper: new(Keeper)}
 		a.writes.savedAt = time.Now().Add(-savedAgo)
 		a.writes.unsavedAt = time.Now()
 		a.noteUnanswered("state")
@@ -15,8 +15,8 @@ func TestLateSavesAreCounted(t *testing.T) {
 			a.writes.unsavedAt = time.Now().Add(-2 * lateWindow)
 		}
 		a.noteRead()
-		if a.lateSaves.count != want {
-			t.Errorf("%s: the count is %d", what, a.lateSaves.count)
+		if a.keeper.lateSaves.count != want {
+			t.Errorf("%s: the count is %d", what, a.keeper.lateSaves.count)
 		}
 	}
 	f("a save after a response", 1, time.Hour, false)

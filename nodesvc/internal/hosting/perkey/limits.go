@@ -97,13 +97,13 @@ func (b backoff) problem() *api.Problem {
 
 // crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.
 func (a *activation) crashed(cause error, ranFor time.Duration) error {
-	a.crashes.Add(1)
+	a.keeper.crashes.Add(1)
 	a.crash = cause
-	if a.recent.addCrash(a.slot, a.key); ranFor == 0 {
+	if a.keeper.recent.addCrash(a.slot, a.key); ranFor == 0 {
 		a.noteFailedStart(cause)
 	}
-	a.mu.Lock()
-	b := backoff{crashes: a.backoffs[string(a.key)].crashes + 1}
+	a.keeper.mu.Lock()
+	b := backoff{crashes: a.keeper.backoffs[string(a.key)].crashes + 1}
 	if ranFor > soundAfter {
 		b.crashes = 1
 	}
@@ -115,8 +115,8 @@ func (a *activation) crashed(cause error, ranFor time.Duration) error {
 		wait = 0
 	}
 	b.until, b.cause, b.revision = time.Now().Add(wait), cause, a.config.Node.Programs().Revision
-	a.backoffs[string(a.key)] = b
-	a.mu.Unlock()
+	a.keeper.backoffs[string(a.key)] = b
+	a.keeper.mu.Unlock()
 	a.config.Logger.Warn("a key's program has failed", "key", string(a.key), "reason", cause, "output", a.lastOutput(linesRepeated), "next_start_in", wait,
 		"remedy", "remove the cause; stead keys restart lets it start at once")
 	return b.problem()
@@ -124,9 +124,9 @@ func (a *activation) crashed(cause error, ranFor time.Duration) error {
 
 // forgive forgets the crashes of a key whose program has run well.
 func (a *activation) forgive(ranFor time.Duration) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	a.keeper.mu.Lock()
+	defer a.keeper.mu.Unlock()
 	if ranFor > min(soundAfter, a.config.Idle) {
-		delete(a.backoffs, string(a.key))
+		delete(a.keeper.backoffs, string(a.key))
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // endLife comes before the record that ends the key's life. The key's program has stopped.
 func (a *activation) endLife(ctx context.Context) error {
-	a.forgetLife(a.slot, a.key)
+	a.keeper.forgetLife(a.slot, a.key)
 	return a.log.Delete(ctx)
 }
 
@@ -47,11 +47,11 @@ func (k *Keeper) sweepEnded(slot api.Slot) (isDone bool) {
 func (a *activation) removeEnded() error {
 	hasEnded := false
 	err := a.config.Node.Read(a.stopping, a.key, func() error {
-		hasEnded = a.dirs.HasEnded(a.slot, a.key)
+		hasEnded = a.keeper.dirs.HasEnded(a.slot, a.key)
 		return nil
 	})
 	if err != nil || !hasEnded {
 		return err
 	}
-	return a.dirs.Remove(a.slot, a.key, place.Leftovers{})
+	return a.keeper.dirs.Remove(a.slot, a.key, place.Leftovers{})
 }

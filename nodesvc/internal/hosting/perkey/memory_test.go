@@ -14,7 +14,7 @@ func TestIdleProgramsYieldMemory(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			k := &Keeper{tokens: make(map[string]*activation)}
 			add := func(name string, unused time.Duration) *activation {
-				a := &activation{Keeper: k, ready: make(chan struct{}), memory: 10, lastUsed: time.Now().Add(-unused)}
+				a := &activation{keeper: k, ready: make(chan struct{}), memory: 10, lastUsed: time.Now().Add(-unused)}
 				a.stopping, a.stop = context.WithCancel(t.Context())
 				close(a.ready)
 				k.tokens[name] = a

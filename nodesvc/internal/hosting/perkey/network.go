@@ -34,7 +34,7 @@ func (a *activation) giveNetwork(p *program, isolation *process.Isolation) (err 
 		return nil
 	}
 	p.network, err = network.New(network.Config{
-		Host: a.networks, Rules: a.reach(), Sidecar: a.config.LocalPort, DialsAsGateway: a.isImage(), Report: a.noteConnection,
+		Host: a.keeper.networks, Rules: a.reach(), Sidecar: a.config.LocalPort, DialsAsGateway: a.isImage(), Report: a.noteConnection,
 	})
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (a *activation) noteConnection(reason error) {
 		return
 	}
 	var count int
-	a.recent.change(a.slot, a.key, func(counts *recent) { count = counts.connections.add(time.Minute) })
+	a.keeper.recent.change(a.slot, a.key, func(counts *recent) { count = counts.connections.add(time.Minute) })
 	if count < networkLinesMax {
 		a.note(api.KeyLogNetwork, "%v", reason)
 	} else if count == networkLinesMax {

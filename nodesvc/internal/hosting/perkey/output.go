@@ -81,7 +81,7 @@ func (a *activation) logLine(line string) {
 		return
 	}
 	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Text: line})
-	switch count := a.recent.addLine(a.slot, a.key); {
+	switch count := a.keeper.recent.addLine(a.slot, a.key); {
 	case count <= linesPerWindow:
 		a.config.Logger.Info("output", "key", string(a.key), "line", line)
 	case count == linesPerWindow+1:

@@ -41,7 +41,7 @@ func (a *activation) fillOwn(data *safedir.Dir, own string) error {
 	if err := data.MkdirAll(own, 0o755); err != nil {
 		return err
 	}
-	err := a.readArchive(filepath.Join(a.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(a.path(), own)) })
+	err := a.keeper.readArchive(filepath.Join(a.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(a.path(), own)) })
 	return errors.Join(err, data.Walk(own, func(name string, info fs.FileInfo) error {
 		if info.Mode()&fs.ModeSymlink != 0 {
 			return nil

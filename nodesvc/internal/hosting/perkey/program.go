@@ -115,7 +115,7 @@ func (a *activation) launch(port int, prepare func(*program, *exec.Cmd)) error {
 	if err != nil {
 		return err
 	}
-	p := &program{run: a.newRun(), port: port, token: rand.Text(), image: image}
+	p := &program{run: a.keeper.newRun(), port: port, token: rand.Text(), image: image}
 	socket := filepath.Join(p.run, socketName)
 	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
 		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
@@ -130,14 +130,14 @@ func (a *activation) launch(port int, prepare func(*program, *exec.Cmd)) error {
 	resolver := isolation.Resolver()
 	if err = cmp.Or(err, a.recipe.checkKey(a.key)); err == nil {
 		a.register(p)
-		p.Process, err = a.family.Start(child, isolation)
+		p.Process, err = a.keeper.family.Start(child, isolation)
 	}
 	if err != nil {
 		a.release(p)
 		return err
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	a.keeper.mu.Lock()
+	defer a.keeper.mu.Unlock()
 	a.program, a.alive, a.started, a.resolver = p, p.Process, time.Now(), resolver
 	return nil
 }
@@ -197,32 +197,32 @@ func (a *activation) environment(p *program, seen paths) (variables []string) {
 
 func (a *activation) register(p *program) {
 	if a.trial != nil {
-		a.trials.Store(p.token, a)
+		a.keeper.trials.Store(p.token, a)
 		return
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.tokens[p.token] = a
+	a.keeper.mu.Lock()
+	defer a.keeper.mu.Unlock()
+	a.keeper.tokens[p.token] = a
 	select {
-	case a.measuring <- struct{}{}:
+	case a.keeper.measuring <- struct{}{}:
 	default:
 	}
 }
 
 func (a *activation) release(p *program) {
-	a.trials.Delete(p.token)
-	a.mu.Lock()
+	a.keeper.trials.Delete(p.token)
+	a.keeper.mu.Lock()
 	a.alive = nil
-	delete(a.tokens, p.token)
+	delete(a.keeper.tokens, p.token)
 	if p.sharesPorts() {
-		delete(a.ports, p.port)
+		delete(a.keeper.ports, p.port)
 	}
-	a.mu.Unlock()
+	a.keeper.mu.Unlock()
 	a.config.Forget(p.target)
 	if p.network != nil {
 		p.network.Close()
 	}
-	a.discard(p.run, a.key)
+	a.keeper.discard(p.run, a.key)
 }
 
 // discard throws the directory of a run away.
@@ -254,7 +254,7 @@ func (a *activation) endProgram() {
 func (a *activation) awaitKilled() {
 	a.config.Logger.Warn("a key's program was killed and has not ended; the key waits for it. Check whether a disk or a network file system hangs",
 		"key", string(a.key), "pid", a.program.PID())
-	if !a.program.AwaitAll(a.patient) {
+	if !a.program.AwaitAll(a.keeper.patient) {
 		a.fail(errStuck, false)
 	}
 }

@@ -92,13 +92,13 @@ func (a *activation) fallBack(cause error, isToBlame bool) {
 		a.run.Postpone(cause)
 		return
 	}
-	a.crashes.Add(1)
+	a.keeper.crashes.Add(1)
 	a.run.Fail(cause, a.lastOutput(linesKept))
 }
 
 // discardUpgrade removes the directory of a key whose upgrade was undone, so that not even an excluded file of that release is left.
 func (a *activation) discardUpgrade() {
-	if err := a.dirs.Remove(a.slot, a.key, place.Leftovers{}); err != nil {
+	if err := a.keeper.dirs.Remove(a.slot, a.key, place.Leftovers{}); err != nil {
 		a.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(a.key), "error", err)
 	}
 }

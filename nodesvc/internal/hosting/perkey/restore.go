@@ -145,9 +145,9 @@ func (k *Keeper) pauseCreations(ctx context.Context, slot api.Slot) (resume func
 
 // awaitRestore returns when the activation cannot create its key during a restore of its slot.
 func (a *activation) awaitRestore() error {
-	a.mu.Lock()
-	ended := a.restores[a.slot]
-	a.mu.Unlock()
+	a.keeper.mu.Lock()
+	ended := a.keeper.restores[a.slot]
+	a.keeper.mu.Unlock()
 	if ended == nil || a.exists() {
 		return nil
 	}

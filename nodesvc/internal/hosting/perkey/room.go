@@ -135,7 +135,7 @@ func (k *Keeper) guardDisk() {
 
 // hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.
 func (a *activation) hasLeftTooMuch() bool {
-	allowed, isShort := a.allowance()
+	allowed, isShort := a.keeper.allowance()
 	return isShort && a.serves && a.unreplicated().greed(allowed) > 1
 }
 
@@ -147,6 +147,6 @@ func (a *activation) unreplicated(further ...string) (used room) {
 		dir.Close()
 		used = room{used.bytes + bytes, used.files + files, used.hasMore || hasMore}
 	}
-	bytes, files := a.dirs.StoredUsage(a.slot, a.key)
+	bytes, files := a.keeper.dirs.StoredUsage(a.slot, a.key)
 	return room{used.bytes - bytes, used.files - files, used.hasMore}
 }

@@ -53,11 +53,11 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	if former != a.run.Release.Number {
 		a.note(api.KeyLogUpgraded, "the key has gone from release %d to release %d", former, a.run.Release.Number)
 	}
-	a.mu.Lock()
-	a.lastUsed, a.staysAwake = time.Now(), a.run.AlwaysAwake && (a.staysAwake || a.roomToStay() > 0)
-	a.mu.Unlock()
+	a.keeper.mu.Lock()
+	a.lastUsed, a.staysAwake = time.Now(), a.run.AlwaysAwake && (a.staysAwake || a.keeper.roomToStay() > 0)
+	a.keeper.mu.Unlock()
 	a.run.Ready()
-	a.failedStarts.forget(a.slot, a.key)
+	a.keeper.failedStarts.forget(a.slot, a.key)
 	a.watchStalls()
 	close(a.ready)
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
@@ -74,7 +74,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	} else if a.failure.Load() == nil {
 		_, _ = a.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
 		if a.terminate(); a.program.Cause() != nil {
-			a.lastKilled.Store(new(time.Now()))
+			a.keeper.lastKilled.Store(new(time.Now()))
 			a.fail(a.program.crashError(), false)
 			a.crashed(a.program.Cause(), time.Since(began))
 		}
@@ -105,7 +105,7 @@ func (a *activation) terminate() {
 	if a.program.Terminate(a.hurried, a.config.StopTimeout) {
 		return
 	}
-	a.lastKilled.Store(new(time.Now()))
+	a.keeper.lastKilled.Store(new(time.Now()))
 	a.config.Logger.Warn("a key's program is killed, because its time after SIGTERM is over or its slot has gone; what it has not saved is lost",
 		"key", string(a.key), "waited", time.Since(began).Round(time.Millisecond))
 }
@@ -113,7 +113,7 @@ func (a *activation) terminate() {
 // place puts the key's directory in place.
 func (a *activation) place(mayCreate bool) (err error) {
 	version, err := a.config.Store.DirectoryVersion(a.slot, a.key)
-	switch err = cmp.Or(err, a.checkLevel()); {
+	switch err = cmp.Or(err, a.keeper.checkLevel()); {
 	case err != nil:
 		return err
 	case version == 0 && !mayCreate:
@@ -126,9 +126,9 @@ func (a *activation) place(mayCreate bool) (err error) {
 	if err := a.returnVanished(); err != nil {
 		return problemOf(err)
 	}
-	a.losses.Delete(string(a.key))
-	if a.dir, err = a.dirs.Place(a.slot, a.key); errors.Is(err, site.ErrInterrupted) {
-		return a.errStarting()
+	a.keeper.losses.Delete(string(a.key))
+	if a.dir, err = a.keeper.dirs.Place(a.slot, a.key); errors.Is(err, site.ErrInterrupted) {
+		return a.keeper.errStarting()
 	} else if err != nil {
 		a.config.Logger.Error("cannot put a key's directory in place", "key", string(a.key), "error", err)
 		if problem := problemOf(err); problem.Code != api.CodeWriteUndone {
@@ -240,8 +240,8 @@ func (a *activation) stopIfSuspended() <-chan struct{} {
 
 // stopIfIdle returns after what time to ask again.
 func (a *activation) stopIfIdle() time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	a.keeper.mu.Lock()
+	defer a.keeper.mu.Unlock()
 	left := a.config.Idle - a.idleTime()
 	if left <= 0 {
 		a.stopFor("it was idle")
@@ -255,9 +255,9 @@ func (a *activation) finishRequests() {
 	timeout := time.NewTimer(a.config.StopTimeout)
 	defer timeout.Stop()
 	for leaving := a.config.Leaving; ; {
-		a.mu.Lock()
+		a.keeper.mu.Lock()
 		visits, lastSocket := a.visits, a.lastSocket
-		a.mu.Unlock()
+		a.keeper.mu.Unlock()
 		var grace <-chan time.Time
 		if visits == 0 {
 			grace = time.After(a.config.MoveGrace - time.Since(lastSocket))

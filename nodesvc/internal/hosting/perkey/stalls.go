@@ -24,7 +24,7 @@ var HangTimeMin = time.Minute
 // activation then ends as after a crash.
 func (a *activation) watchStalls() {
 	hangTime := max(HangTimeMin, a.config.StartTimeout)
-	a.stalls = stall.New(stall.Config{Deadline: a.responseDeadline, HangTime: hangTime, IsHeldUp: a.isCutting})
+	a.stalls = stall.New(stall.Config{Deadline: a.keeper.responseDeadline, HangTime: hangTime, IsHeldUp: a.isCutting})
 	if a.recipe.healthPath == "" {
 		return
 	}
@@ -32,7 +32,7 @@ func (a *activation) watchStalls() {
 		err := a.checkHealth(ctx)
 		return err == nil || errors.As(err, new(badStatus))
 	}
-	a.running.Go(func() {
+	a.keeper.running.Go(func() {
 		if a.stalls.AwaitHang(a.stopping, check) {
 			a.program.Abort(fmt.Errorf("it was killed because it hung: requests timed out, and GET %s got no response for %v", a.recipe.healthPath, hangTime))
 		}
@@ -59,7 +59,7 @@ func (a *activation) isCutting() bool {
 // errHeld returns the error for a request that was held back, and has not reached the program.
 func (a *activation) errHeld() error {
 	if a.stopping.Err() != nil {
-		return a.errStarting() // the next activation serves it
+		return a.keeper.errStarting() // the next activation serves it
 	}
 	return api.NewProblem(api.CodeOwnerTimeout, "the key's program is still busy with earlier requests; nothing was sent")
 }

@@ -73,7 +73,7 @@ func (a *activation) startOnce() error {
 		output.close()
 		return err
 	}
-	a.starts.Add(1)
+	a.keeper.starts.Add(1)
 	a.watchCPU(a.program.CPUTime)
 	a.program.output = output
 	return a.awaitReady()
@@ -89,7 +89,7 @@ func (a *activation) choosePort() (int, error) {
 	case a.hasOwnNetwork():
 		return ownPort, nil
 	default:
-		return a.pickPort()
+		return a.keeper.pickPort()
 	}
 }
 

@@ -19,14 +19,14 @@ const (
 // awaitStartTurn returns when the program may start. The caller calls end when the start is over.
 func (a *activation) awaitStartTurn() (end func(), err error) {
 	select {
-	case a.starting <- struct{}{}:
+	case a.keeper.starting <- struct{}{}:
 	case <-a.stopping.Done():
 		return nil, context.Canceled
 	}
 	turn, end := context.WithTimeout(a.stopping, turnMax)
-	a.running.Go(func() {
+	a.keeper.running.Go(func() {
 		awaitWaiting(turn, a.isWorking)
-		<-a.starting
+		<-a.keeper.starting
 	})
 	return end, nil
 }
@@ -43,8 +43,8 @@ func awaitWaiting(ctx context.Context, isWorking func() bool) {
 
 // isWorking is also true while the program is being launched.
 func (a *activation) isWorking() bool {
-	a.mu.Lock()
+	a.keeper.mu.Lock()
 	alive := a.alive
-	a.mu.Unlock()
+	a.keeper.mu.Unlock()
 	return alive == nil || alive.IsWorking()
 }

@@ -56,19 +56,19 @@ func checkTemplate(dir string, logger *slog.Logger) error {
 }
 
 func (a *activation) createFromTemplate(force bool, value []byte) error {
-	from := a.newRun()
+	from := a.keeper.newRun()
 	if value == nil {
 		value = a.config.Releases.Default(a.key)
 	}
 	if err := a.config.checkHasProgram(a.key, value); err != nil {
 		return err
 	}
-	defer a.discard(from, a.key)
-	err := a.copyTemplate(from)
+	defer a.keeper.discard(from, a.key)
+	err := a.keeper.copyTemplate(from)
 	if err == nil && a.config.Template != "" {
 		err = secrets.NewFinder().Write(io.Discard, from) // the copy, because the template may change meanwhile
 		if err == nil && !force {
-			err = a.readArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, a.templatePaths()...) })
+			err = a.keeper.readArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, a.keeper.templatePaths()...) })
 		}
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {

@@ -65,8 +65,8 @@ func (a *activation) judgeEarlyEnd() (*api.FailedStart, error) {
 		return new(a.run.Failure(a.crash, a.lastOutput(linesKept))), nil
 	case failed != nil:
 		return nil, problemOf(failed.error)
-	case a.stopReason.Load() != nil || a.open.Err() != nil: // the node has stopped it, which says nothing about the release
-		return nil, a.errStarting()
+	case a.stopReason.Load() != nil || a.keeper.open.Err() != nil: // the node has stopped it, which says nothing about the release
+		return nil, a.keeper.errStarting()
 	default:
 		return nil, nil
 	}

@@ -53,7 +53,8 @@ func (k *Keeper) tryScratch(ctx context.Context, choice releasecall.Choice) erro
 	}
 	run.Alarms = keyalarms.NewScratchDraft()
 	a := &activation{
-		Keeper:   k,
+		keeper:   k,
+		config:   &k.config,
 		key:      releasecall.NewScratchKey(),
 		serves:   true,
 		stopping: ctx,

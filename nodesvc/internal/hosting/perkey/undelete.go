@@ -42,13 +42,13 @@ type loss struct {
 func (a *activation) noteLoss() {
 	l := loss{slot: a.slot, version: a.dir.Version(), at: time.Now(), isProven: !a.dir.IsInPlace()}
 	if l.isProven || a.dir.IsGuarded() { // otherwise the guard has done its work, and the sidecar itself moves the directory away
-		a.losses.Store(string(a.key), l)
+		a.keeper.losses.Store(string(a.key), l)
 	}
 }
 
 // returnVanished has the last deleted files return if the key's directory has proved gone. The directory is closed.
 func (a *activation) returnVanished() error {
-	noted, isNoted := a.losses.Load(string(a.key))
+	noted, isNoted := a.keeper.losses.Load(string(a.key))
 	if !isNoted {
 		return nil
 	}
@@ -58,21 +58,21 @@ func (a *activation) returnVanished() error {
 		return err
 	}
 	if version != l.version { // another node or an operator has changed the key since
-		a.losses.Delete(string(a.key))
+		a.keeper.losses.Delete(string(a.key))
 		return nil
 	}
-	if !l.isProven && a.dirs.HasData(a.slot, a.key) {
+	if !l.isProven && a.keeper.dirs.HasData(a.slot, a.key) {
 		return nil
 	}
 	l.isProven = true
-	a.losses.Store(string(a.key), l)
-	paths, err := a.dirs.UndeleteLast(a.slot, a.key, l.at, func(records [][]byte) error {
+	a.keeper.losses.Store(string(a.key), l)
+	paths, err := a.keeper.dirs.UndeleteLast(a.slot, a.key, l.at, func(records [][]byte) error {
 		return a.update(fulldisk.Freeing(a.held), dirstore.Each(records)) // it takes no room, and the key's reads wait for it
 	})
 	if err != nil && api.CodeOf(err) != api.CodeTooLarge {
 		return err
 	}
-	a.losses.Delete(string(a.key))
+	a.keeper.losses.Delete(string(a.key))
 	for named := range slices.Chunk(paths, namedMax) {
 		a.config.Logger.Warn("a key's directory has vanished, so the files that were deleted in the minute before have returned",
 			"key", string(a.key), "files", len(paths), "paths", named, "remedy", "delete those again that the program had deleted")

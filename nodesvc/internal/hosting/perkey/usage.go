@@ -105,9 +105,9 @@ func (a *activation) enforceLimits(running *process.Process) {
 	if used.Memory > memoryMax { // processes that come and go meanwhile can have their shares counted twice
 		used.Memory = min(used.Memory, running.Usage(memoryMax).Memory)
 	}
-	a.mu.Lock()
+	a.keeper.mu.Lock()
 	a.memory = used.Memory
-	a.mu.Unlock()
+	a.keeper.mu.Unlock()
 	var cause aboveLimit
 	switch {
 	case limits.Processes > 0 && int64(used.Processes) > limits.Processes:

@@ -165,8 +165,8 @@ func errUnknown() error {
 
 // leave ends a visit that has joined.
 func (a *activation) leave(wasSocket bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	a.keeper.mu.Lock()
+	defer a.keeper.mu.Unlock()
 	if a.lastUsed = time.Now(); wasSocket {
 		a.lastSocket = a.lastUsed
 	}
@@ -222,7 +222,7 @@ func (v *visit) Enter(held context.Context) error {
 	a.failIfOutdated()
 	if a.program.HasEnded() || a.failure.Load() != nil {
 		a.stop()
-		return a.errStarting() // the next activation serves it
+		return a.keeper.errStarting() // the next activation serves it
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), a.commits.Load(), true
 	a.dir.AddRequests(1)
@@ -350,9 +350,9 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.activation.program.backlog.PreferNewest()
 	}
 	if isLost && !v.request.IsSafe() {
-		v.activation.mu.Lock()
+		v.activation.keeper.mu.Lock()
 		v.activation.busyUntil = time.Now().Add(abandonedTime)
-		v.activation.mu.Unlock()
+		v.activation.keeper.mu.Unlock()
 	}
 	if outcome != gate.NotSent {
 		v.activation.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)

@@ -63,8 +63,8 @@ func isAboveAny(dir string, volumes []string) bool {
 // fillVolume copies first and then moves, because a later start would not complete half of a copy. If the volume takes the place of former
 // ones below it, those keep their files, and get the image's around them.
 func (a *activation) fillVolume(data *safedir.Dir, layers imagefs.Layers, volume string, former []string) error {
-	scratch := a.newRun()
-	defer a.discard(scratch, a.key)
+	scratch := a.keeper.newRun()
+	defer a.keeper.discard(scratch, a.key)
 	if err := safedir.Trusted.Mkdir(scratch, 0o700); err != nil {
 		return err
 	}
