@@ -88,7 +88,7 @@ var purePackages = []string{
 	"api", "api/ring", "api/ownership", "dataplane/forwarded", "api/shardkey", "api/explain", "api/wire",
 	"controlplane/fsm", "controlplane/planner", "controlplane/liveness", "controlplane/membership", "controlplane/traffic", "cmd/stead/simulate",
 	"internal/balance", "internal/cuts", "cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/sidecar/keydir/verdict",
-	"nodesvc/internal/hosting/network/reach",
+	"nodesvc/internal/hosting/network/reach", "nodesvc/internal/hosting/perkey/decide",
 }
 
 // impureImports may not be imported by pure packages.

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
@@ -43,6 +44,18 @@ type outcome struct {
 type failure struct {
 	error
 	isTold bool // a request that may have made these writes gets the error
+}
+
+// kind may be called on nil.
+func (f *failure) kind() decide.Failure {
+	switch {
+	case f == nil:
+		return decide.NoFailure
+	case errors.Is(f.error, errCrashed):
+		return decide.CrashFailure
+	default:
+		return decide.OtherFailure
+	}
 }
 
 // fail kills the program, unless the activation has failed before.
@@ -79,15 +92,14 @@ func (a *activation) recheck() {
 	}
 }
 
-// cutWhileRunning makes a cut, and decides what follows from its error. Changes that the replicas refuse for now are undone if a request
-// can be told. Otherwise they wait for the next cut. activation.cutting is locked.
+// cutWhileRunning makes a cut, and acts on its error. activation.cutting is locked.
 func (a *activation) cutWhileRunning(isAnswering, isFirst bool) {
 	a.begun.Add(1)
 	switch failed := a.failure.Load(); {
 	case failed != nil:
 		a.last = outcome{err: failed.error}
 		return
-	case a.program.Cause() != nil || a.program.HasEnded() && !a.program.hasEndedWell():
+	case a.program.Cause() != nil || a.program.hasDied():
 		a.last = outcome{err: keydir.ErrEnded}
 	default:
 		unanswered := a.dir.Unanswered()
@@ -99,14 +111,29 @@ func (a *activation) cutWhileRunning(isAnswering, isFirst bool) {
 			a.noteUnanswered(unanswered)
 		}
 	}
-	switch err := a.last.err; {
-	case err == nil:
-	case errors.Is(err, keydir.ErrEnded):
-		a.fail(a.program.crashError(), isAnswering)
-	case errors.Is(err, keydir.ErrRestless) || a.mayPass(err) && (!isAnswering || a.dir.Unanswered() != ""):
+	if a.last.err != nil {
+		a.afterFailedCut(a.last.err, isAnswering)
+	}
+}
+
+// afterFailedCut keeps the changes for the next cut, or has them undone. activation.cutting is locked.
+func (a *activation) afterFailedCut(err error, isAnswering bool) {
+	failed := decide.FailedCut{
+		HasEnded:    errors.Is(err, keydir.ErrEnded),
+		IsRestless:  errors.Is(err, keydir.ErrRestless),
+		MayPass:     a.mayPass(err),
+		IsAnswering: isAnswering,
+	}
+	if failed.MayPass && isAnswering { // only then does it matter, and the question reads the pending events
+		failed.HasUnanswered = a.dir.Unanswered() != ""
+	}
+	switch decide.AfterFailedCut(failed) {
+	case decide.KeepChanges:
 		a.last.err = api.NewProblem(api.CodeOutcomeUnknown, "what the key's program has written is not replicated yet: %v", err)
-	default:
+	case decide.UndoChanges:
 		a.fail(err, isAnswering)
+	case decide.UndoAsCrash:
+		a.fail(a.program.crashError(), isAnswering)
 	}
 }
 

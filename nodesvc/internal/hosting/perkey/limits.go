@@ -2,22 +2,11 @@ package perkey
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
-)
-
-const (
-	// idleMin is how long a program has to be unused before it makes room for another key: the request that has woken it may be on its way back.
-	idleMin = 50 * time.Millisecond
-
-	// After a crash, a key's next start waits: not at all the first time, then from backoffMin, and twice as long each time.
-	backoffMin = time.Second
-	backoffMax = 5 * time.Minute
-	// soundAfter is how long a program has to run for its earlier crashes to be forgotten.
-	soundAfter = time.Minute
 )
 
 // wake gives a sleeping key an activation that runs its program. The Keeper is locked.
@@ -53,26 +42,25 @@ func (k *Keeper) makeRoom() (*activation, error) {
 		}
 	}
 	lacksMemory := k.config.MemoryMax > 0 && k.memoryOfAll > k.config.MemoryMax
-	if len(awake) < k.config.AwakeMax && !lacksMemory || len(awake) == 0 {
+	if !decide.NeedsRoom(len(awake), k.config.AwakeMax, lacksMemory) {
 		return nil, nil
 	}
-	i := slices.IndexFunc(awake, func(a *activation) bool { return a.stopping.Err() != nil })
-	if i < 0 {
-		if awake = idleFirst(awake); len(awake) == 0 {
-			return nil, api.NewProblem(api.CodeOverloaded, "the node runs as many programs as --awake-max and --memory-max allow, and none is idle")
-		}
-		i = 0
+	i, isFound := decide.WhoMakesRoom(describe(awake))
+	if !isFound {
+		return nil, api.NewProblem(api.CodeOverloaded, "the node runs as many programs as --awake-max and --memory-max allow, and none is idle")
 	}
 	awake[i].stopFor("it was idle, and another key needs the room")
 	awake[i].hasSuccessor = true
 	return awake[i], nil
 }
 
-// idleFirst returns those activations that are idle, the one that was used longest ago first. The Keeper is locked.
-func idleFirst(activations []*activation) []*activation {
-	activations = slices.DeleteFunc(activations, func(a *activation) bool { return a.idleTime() < idleMin })
-	slices.SortFunc(activations, func(a, b *activation) int { return a.lastUsed.Compare(b.lastUsed) })
-	return activations
+// describe returns what decides which of some activations make room. The Keeper is locked.
+func describe(activations []*activation) []decide.Program {
+	programs := make([]decide.Program, len(activations))
+	for i, a := range activations {
+		programs[i] = decide.Program{IsStopping: a.stopping.Err() != nil, Idle: a.idleTime(), LastUsed: a.lastUsed, Memory: a.memory}
+	}
+	return programs
 }
 
 // backoff is why a key's program is not started for a while.
@@ -103,18 +91,8 @@ func (a *activation) crashed(cause error, ranFor time.Duration) error {
 		a.noteFailedStart(cause)
 	}
 	a.keeper.mu.Lock()
-	b := backoff{crashes: a.keeper.backoffs[string(a.key)].crashes + 1}
-	if ranFor > soundAfter {
-		b.crashes = 1
-	}
-	if b.crashes == 1 && ranFor == 0 {
-		b.crashes++ // a start that fails at once would be repeated at once
-	}
-	wait := min(backoffMin<<min(b.crashes, 20)/4, backoffMax)
-	if b.crashes == 1 {
-		wait = 0
-	}
-	b.until, b.cause, b.revision = time.Now().Add(wait), cause, a.config.Node.Programs().Revision
+	crashes, wait := decide.AfterCrash(a.keeper.backoffs[string(a.key)].crashes, ranFor)
+	b := backoff{crashes: crashes, until: time.Now().Add(wait), cause: cause, revision: a.config.Node.Programs().Revision}
 	a.keeper.backoffs[string(a.key)] = b
 	a.keeper.mu.Unlock()
 	a.config.Logger.Warn("a key's program has failed", "key", string(a.key), "reason", cause, "output", a.lastOutput(linesRepeated), "next_start_in", wait,
@@ -126,7 +104,7 @@ func (a *activation) crashed(cause error, ranFor time.Duration) error {
 func (a *activation) forgive(ranFor time.Duration) {
 	a.keeper.mu.Lock()
 	defer a.keeper.mu.Unlock()
-	if ranFor > min(soundAfter, a.config.Idle) {
+	if decide.IsForgiven(ranFor, a.config.Idle) {
 		delete(a.keeper.backoffs, string(a.key))
 	}
 }

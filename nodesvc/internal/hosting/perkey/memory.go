@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 )
 
 const (
@@ -24,13 +26,15 @@ func (k *Keeper) yieldMemory(total, free uint64) {
 		}
 	}
 	wanted := total / memoryShare
-	if free >= wanted {
-		return
+	if free < wanted {
+		k.freeMemory(wanted-free, IdleDefault)
 	}
-	for _, a := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
-		if free < wanted && a.stopping.Err() == nil && a.idleTime() >= IdleDefault {
-			free += a.memory
-			a.stopFor("it was idle, and the node lacks memory")
-		}
+}
+
+// freeMemory stops programs that have been idle for a time, until they have some bytes together. The Keeper is locked.
+func (k *Keeper) freeMemory(bytes uint64, idle time.Duration) {
+	running := slices.Collect(maps.Values(k.tokens))
+	for _, i := range decide.WhoFreesMemory(describe(running), bytes, idle) {
+		running[i].stopFor("it was idle, and the node lacks memory")
 	}
 }

@@ -62,9 +62,9 @@ type program struct {
 	output  *output          // nil: it goes to an operator
 }
 
-// hasEndedWell reports whether the program has ended with status 0, or after it was told to. It must have ended.
-func (p *program) hasEndedWell() bool {
-	return p.WasTerminated() || errors.Is(p.Exit(), process.ErrEndedWell)
+// hasDied reports whether the program has ended unasked, and not with status 0.
+func (p *program) hasDied() bool {
+	return p.HasEnded() && !p.WasTerminated() && !errors.Is(p.Exit(), process.ErrEndedWell)
 }
 
 // WasTerminated reports whether the program was told to end, and was not killed at a limit while it did.

@@ -85,17 +85,6 @@ func (a *activation) chooseRelease(command []string) (err error) {
 	return err
 }
 
-// fallBack has the key's next activation start its former release, after another one has failed to start and its writes were undone. If
-// they were replicated after all, that activation finds the other release in the settings.
-func (a *activation) fallBack(cause error, isToBlame bool) {
-	if a.crash = cause; !isToBlame {
-		a.run.Postpone(cause)
-		return
-	}
-	a.keeper.crashes.Add(1)
-	a.run.Fail(cause, a.lastOutput(linesKept))
-}
-
 // discardUpgrade removes the directory of a key whose upgrade was undone, so that not even an excluded file of that release is left.
 func (a *activation) discardUpgrade() {
 	if err := a.keeper.dirs.Remove(a.slot, a.key, place.Leftovers{}); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
@@ -64,14 +65,14 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	a.watch()
 	a.noteRead()
 	a.finishRequests()
-	if failed := a.failure.Load(); failed != nil && errors.Is(failed.error, errCrashed) {
+	if a.failure.Load().kind() == decide.CrashFailure {
 		a.awaitStatus() // a cut can notice the crash before the reaper reports it
 	}
-	hasCrashed := a.program.HasEnded() && !a.program.hasEndedWell() && (a.failure.Load() == nil || errors.Is(a.failure.Load().error, errCrashed))
-	if hasCrashed {
+	switch decide.AfterRequests(a.program.hasDied(), a.failure.Load().kind()) {
+	case decide.EndAsCrash:
 		a.fail(a.program.crashError(), false)
 		a.crashed(a.program.Exit(), time.Since(began))
-	} else if a.failure.Load() == nil {
+	case decide.EndInOrder:
 		_, _ = a.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
 		if a.terminate(); a.program.Cause() != nil {
 			a.keeper.lastKilled.Store(new(time.Now()))
@@ -145,28 +146,44 @@ func (a *activation) place(mayCreate bool) (err error) {
 
 // abortStart undoes what a program has written that did not become ready, and returns the error for the requests that have waited.
 func (a *activation) abortStart(cause error) error {
-	isInterrupted := errors.Is(cause, context.Canceled)
-	isBlameless := isInterrupted || keydir.IsFull(cause)
-	if !isBlameless && a.failure.Load() == nil || errors.Is(cause, errCrashed) {
+	start := decide.FailedStart{
+		IsInterrupted: errors.Is(cause, context.Canceled),
+		IsOutdated:    errors.Is(cause, site.ErrOutdated),
+		IsDiskFull:    keydir.IsFull(cause),
+		IsRefused:     errors.As(cause, new(*site.Refusal)),
+		LacksRoom:     errors.As(cause, new(tooLarge)),
+		Failure:       a.failure.Load().kind(),
+		CanFallBack:   a.run.CanFallBack,
+	}
+	if errors.Is(cause, errCrashed) {
+		start.Failure = decide.CrashFailure
+	}
+	if start.IsCrash() {
 		cause = fmt.Errorf("%w: %w", errCrashed, cause)
 	}
 	a.failure.Store(&failure{cause, true})
 	_ = a.finish(true)
-	_, isRefusal := errors.AsType[*site.Refusal](cause)
-	lacksRoom := errors.As(cause, new(tooLarge)) // on this node; another one may run the release
-	switch {
-	case isInterrupted || errors.Is(cause, site.ErrOutdated) || a.run.WasDamaged():
-		return nil // they wait for the next activation
-	case a.run.CanFallBack:
-		a.fallBack(cause, isRefusal || errors.Is(cause, errCrashed) && !lacksRoom)
+	start.IsDamaged = !start.IsVoid() && a.run.WasDamaged()
+	switch decide.AfterFailedStart(start) {
+	case decide.StartAgain:
 		return nil
-	case lacksRoom && errors.Is(cause, errCrashed):
+	case decide.FallBack: // if the writes were replicated after all, the next activation finds this release in the settings
+		a.crash = cause
+		a.keeper.crashes.Add(1)
+		a.run.Fail(cause, a.lastOutput(linesKept))
+		return nil
+	case decide.Postpone:
+		a.crash = cause
+		a.run.Postpone(cause)
+		return nil
+	case decide.BackOff:
 		return a.crashed(cause, 0)
-	case isRefusal || errors.Is(cause, errCrashed):
+	case decide.GiveUp:
 		a.run.GiveUp(cause, a.lastOutput(linesKept))
 		return a.crashed(cause, 0)
+	default:
+		return problemOf(cause)
 	}
-	return problemOf(cause)
 }
 
 // watch replicates what the program writes outside of requests, until it is idle, has ended, or is to stop.

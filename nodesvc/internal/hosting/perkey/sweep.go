@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
@@ -14,7 +15,7 @@ func (k *Keeper) sweep() {
 	for discovered := make(map[api.Slot]bool); pace.Sleep(k.open, site.SweepInterval) == nil; {
 		k.discover(discovered)
 		k.mu.Lock()
-		maps.DeleteFunc(k.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > backoffMax })
+		maps.DeleteFunc(k.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > decide.BackoffMax })
 		k.mu.Unlock()
 		if err := k.dirs.Sweep(k.config.Node, k.removeDirectory); err != nil {
 			k.config.Logger.Warn("cannot remove the directories of keys that other nodes serve", "error", err)

@@ -3,9 +3,7 @@ package perkey
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -130,18 +128,13 @@ func (k *Keeper) limitMemory() (hasPrograms bool) {
 	k.memoryOfAll = 0
 	staying := uint64(0)
 	for _, a := range k.tokens {
-		if k.memoryOfAll += a.memory; a.stopping.Err() == nil {
+		k.memoryOfAll += a.memory
+		if a.stopping.Err() == nil {
 			staying += a.memory
 		}
 	}
-	if k.config.MemoryMax == 0 || staying <= k.config.MemoryMax {
-		return len(k.tokens) > 0
+	if k.config.MemoryMax > 0 && staying > k.config.MemoryMax {
+		k.freeMemory(staying-k.config.MemoryMax, 0)
 	}
-	for _, a := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
-		if staying > k.config.MemoryMax && a.stopping.Err() == nil {
-			staying -= a.memory
-			a.stopFor("it was idle, and the node lacks memory")
-		}
-	}
-	return true
+	return len(k.tokens) > 0
 }
