@@ -25,7 +25,8 @@ var ownPaths = map[string][]string{
 	"nodesvc/internal/sidecar/keydir/place":    {"makeDirectories"},                                                  // the key's directory itself
 	"nodesvc/internal/sidecar/keydir/site":     {"Open", "Slots", "Keys", "MakeOwn"},                                 // the directories above those of keys
 	"nodesvc/internal/hosting/perkey":          {"templatePaths"},                                                    // the operator's path, not what is below it
-	"nodesvc/internal/hosting/releases":        {"place", "sweep"},                                                   // the directories above a release, and its sum
+	"nodesvc/internal/hosting/program":         nil,
+	"nodesvc/internal/hosting/releases":        {"place", "sweep"}, // the directories above a release, and its sum
 }
 
 // TestOnlySafedirLeadsToTenantsFiles: a path in a key's directory may be a link, a pipe or too long by the time that it is used.

@@ -11,10 +11,10 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -27,8 +27,7 @@ type activation struct {
 	serves bool // its job is to run the key's program
 	// isAudit says that its job is to keep the directory of a sleeping key open for an audit. It ends as soon as another activation is wanted.
 	isAudit    bool
-	trial      *trial // nil unless its job is Keeper.TryFirst. It then has neither a slot nor dir, meter and log
-	isEviction bool   // after this audit the directory goes. Any other audit ends it too
+	isEviction bool // after this audit the directory goes. Any other audit ends it too
 
 	stopping   context.Context // ends when the activation is to end: no more requests enter
 	stop       context.CancelFunc
@@ -43,9 +42,9 @@ type activation struct {
 	// The activation's goroutine sets these before ready is closed.
 	held    context.Context // keeps the slot; ends only when the sidecar has no time left
 	dir     *keydir.Directory
-	program *program      // nil: none was started
-	run     *releases.Run // nil: its job starts no process
-	recipe  recipe
+	program *program.Program // nil: none was started
+	run     *releases.Run    // nil: its job starts no process
+	recipe  program.Recipe
 	stalls  *stall.Watch    // nil: no program has become ready
 	meter   *keyusage.Meter // nil in an audit
 	log     keylog.Log
@@ -60,9 +59,7 @@ type activation struct {
 	sleptAt time.Time    // of a directory that an audit has opened
 
 	// The Keeper's lock guards these.
-	alive         *process.Process // of the program; nil: none runs
-	started       time.Time        // when that was
-	resolver      process.Resolver // of the program
+	alive         *program.Program // nil: none runs
 	memory        uint64           // bytes of the program
 	measuredAt    time.Time
 	hasSuccessor  bool          // another key waits for its end, to take its place

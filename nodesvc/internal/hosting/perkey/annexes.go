@@ -95,7 +95,7 @@ func (a *activation) startHints() (hints string) {
 	if chans.IsClosed(a.ready) {
 		return ""
 	}
-	for _, override := range releasecall.Overrides(a.recipe.env) {
+	for _, override := range releasecall.Overrides(a.recipe.Env) {
 		hints += "; " + override.Warning
 	}
 	return hints

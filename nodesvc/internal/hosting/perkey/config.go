@@ -12,8 +12,10 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
@@ -172,4 +174,14 @@ type Config struct {
 	// Forget is called when the program at a target has ended.
 	Forget func(upstream.Target)
 	Logger *slog.Logger
+}
+
+// programs returns the part of the Config that package program needs.
+func (c Config) programs(trash *safedir.Trash) program.Config {
+	return program.Config{
+		Sandbox: c.Sandbox, Confine: c.Confine, MorePorts: c.MorePorts, OwnNetwork: c.OwnNetwork, Shared: c.Shared, Hidden: c.Hidden,
+		AllowPorts: c.AllowPorts, AllowNets: c.AllowNets, Exclude: c.Exclude, StartTimeout: c.StartTimeout,
+		DataDir: c.DataDir, LocalPort: c.LocalPort, Machines: c.Machines, Warn: c.Warn, Forget: c.Forget,
+		Trash: trash, CompleteRequest: c.Node.CompleteRequest, Logger: c.Logger,
+	}
 }

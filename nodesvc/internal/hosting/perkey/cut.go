@@ -99,7 +99,7 @@ func (a *activation) cutWhileRunning(isAnswering, isFirst bool) {
 	case failed != nil:
 		a.last = outcome{err: failed.error}
 		return
-	case a.program.Cause() != nil || a.program.hasDied():
+	case a.program.Cause() != nil || a.program.HasDied():
 		a.last = outcome{err: keydir.ErrEnded}
 	default:
 		unanswered := a.dir.Unanswered()
@@ -133,7 +133,7 @@ func (a *activation) afterFailedCut(err error, isAnswering bool) {
 	case decide.UndoChanges:
 		a.fail(err, isAnswering)
 	case decide.UndoAsCrash:
-		a.fail(a.program.crashError(), isAnswering)
+		a.fail(crashError(a.program), isAnswering)
 	}
 }
 

@@ -8,15 +8,15 @@
 //	                                   └──────── a crash, or a cut that fails ──► SIGKILL ──► undo
 //
 // Operators' jobs create and delete a key, or run a command in its directory (template.go, keys.go, exec.go). The package also decides
-// what a program may reach (isolation.go) and use (usage.go), and notices late saves (late.go). Package keydir replicates the files, and
-// package process runs the programs. Package releases says which command a key runs (release.go), and whether it runs without requests
+// what a program may use (usage.go), and notices late saves (late.go). Package keydir replicates the files, and
+// package program runs the programs. Package releases says which command a key runs (release.go), and whether it runs without requests
 // (alwaysawake.go). A key that sleeps for long loses its directory, which its next wake writes again (cold.go). The invariants:
 //
 //   - A key has at most one activation on a node, and its directory is changed only in that activation.
 //   - A program runs only on the state that it has started from, with its own changes. Its files are never put back under it.
 //   - Whatever becomes of a key's program, the node stays healthy.
 //
-// A release may be a container image (image.go). An operator's command may also run beside the program (live.go).
+// An operator's command may also run beside the program (live.go).
 // Packages backlog and stall help a program that is overloaded or hangs (stalls.go).
 // Deleted files stay in the store until they expire (expiry.go) or return (undelete.go).
 package perkey

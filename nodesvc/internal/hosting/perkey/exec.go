@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"syscall"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
@@ -29,6 +29,10 @@ type Command struct {
 	Warn        func(text string) // is called after the command's end; it must not block
 }
 
+func (c Command) streams() program.Streams {
+	return program.Streams{Stdin: c.Stdin, Stdout: c.Stdout, Stderr: c.Stderr, Env: c.Env}
+}
+
 var errShell = api.NewProblem(api.CodeConflict, "an operator has a shell in the key; nothing was changed").
 	WithNext("wait for its end, or end it and undo its writes with: stead keys restart KEY")
 
@@ -40,7 +44,7 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
 	}
 	command.Argv = releasecall.KeepShellVariables(command.Argv)
-	if err := (recipe{command: command.Argv, env: k.config.Env}).checkKey(key); err != nil {
+	if err := (program.Recipe{Command: command.Argv, Env: k.config.Env}).CheckKey(key); err != nil {
 		return 0, err
 	}
 	if command.IsLive {
@@ -81,7 +85,7 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	if a.run.Release.Number > 0 {
 		command.UsesRelease(a.run.Release.Number)
 	}
-	err = a.launch(0, func(p *program, child *exec.Cmd) { a.connect(p, child, command) })
+	a.program, err = a.keeper.programs.StartCommand(a.stopping, a.spec(), command.streams())
 	if err != nil {
 		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.finish(true))
 	}
@@ -104,7 +108,7 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 		}
 		a.fail(fmt.Errorf("the command was killed: %v", cause), true)
 	}
-	for _, warning := range a.warnOfDatabases() {
+	for _, warning := range a.program.WarnOfDatabases() {
 		command.Warn(warning)
 	}
 	if err := a.finish(true); errors.As(err, new(*site.Refusal)) {
@@ -114,15 +118,6 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	}
 	a.forget()
 	return status, nil
-}
-
-// connect gives a child the streams, variables and working directory of an operator's command.
-func (a *activation) connect(p *program, child *exec.Cmd, command Command) {
-	child.Stdin, child.Stdout, child.Stderr = command.Stdin, command.Stdout, command.Stderr
-	child.Env = append(child.Env, command.Env...)
-	if p.image == nil {
-		child.Dir = a.pathsOf(p).data
-	}
 }
 
 // reasonOf says why the context of an operator's command has ended.

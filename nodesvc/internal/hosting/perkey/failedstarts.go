@@ -26,7 +26,7 @@ type failedStart struct {
 // noteFailedStart has the doctor name the key until it starts, is deleted, or leaves the node.
 func (a *activation) noteFailedStart(cause error) {
 	reason := cause.Error()
-	if line := a.lastOutput(1); line != "" {
+	if line := a.program.LastOutput(1); line != "" {
 		reason += "; its last output: " + line
 	}
 	f := &a.keeper.failedStarts

@@ -2,13 +2,8 @@ package perkey
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
-	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +13,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
-	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
@@ -26,11 +21,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
-// Subdirectories of the sidecar's data directory.
-const (
-	runDir   = "run" // has one for each program that runs, with its socket and temporary files
-	trashDir = "trash"
-)
+// trashDir is a subdirectory of the sidecar's data directory.
+const trashDir = "trash"
 
 // Keeper runs the programs of keys, and replicates their directories.
 type Keeper struct {
@@ -40,20 +32,18 @@ type Keeper struct {
 	config       Config
 	dirs         *keydir.Host
 	audits       *audit.Queue
-	family       *process.Family
-	networks     *network.Host
+	programs     *program.Host
 	trash        *safedir.Trash
 	recent       recentCounts
 	lateSaves    lateSaves
 	failedStarts failedStarts
-	losses       sync.Map      // key → loss
-	trials       sync.Map      // token → *activation, of TryFirst
-	unswept      sync.Map      // api.Slot → nil, if the store has dropped keys there since the last sweep
-	starting     chan struct{} // has one for each program that has its turn to start
+	losses       sync.Map // key → loss
+	trials       sync.Map // token → *trial
+	unswept      sync.Map // api.Slot → nil, if the store has dropped keys there since the last sweep
 
-	runs, starts, crashes, cuts, undone atomic.Uint64
-	Evictions                           atomic.Uint64             // directories that EvictCold has removed
-	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
+	crashes, cuts, undone atomic.Uint64
+	Evictions             atomic.Uint64             // directories that EvictCold has removed
+	lastKilled            atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 
 	open       context.Context // ends with Close; activations stop then
 	close      context.CancelFunc
@@ -68,7 +58,6 @@ type Keeper struct {
 	mu          sync.Mutex
 	activations map[string]*activation // by key
 	tokens      map[string]*activation // see Local
-	ports       map[int]bool           // that programs were given
 	awaited     map[string]int         // how many jobs of operators wait for a key
 	backoffs    map[string]backoff
 	restores    map[api.Slot]chan struct{} // each is closed when its restore from a backup has ended
@@ -77,22 +66,19 @@ type Keeper struct {
 
 // Open returns a Keeper. The node is open, and has the lock of the data directory.
 func Open(config Config) (*Keeper, error) {
-	if err := errors.Join(checkTemplate(config.Template, config.Logger), checkCommand(config)); err != nil {
+	if err := errors.Join(checkTemplate(config.Template, config.Logger), config.recipe().Check(config.DataDir)); err != nil {
 		return nil, err
 	}
 	k := &Keeper{
-		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
-		activations: make(map[string]*activation), tokens: make(map[string]*activation), ports: make(map[int]bool), backoffs: make(map[string]backoff),
+		config: config, measuring: make(chan struct{}, 1),
+		activations: make(map[string]*activation), tokens: make(map[string]*activation), backoffs: make(map[string]backoff),
 		awaited: make(map[string]int), recent: recentCounts{byKey: make(map[string]*recent)},
 		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
-		networks: network.NewHost(config.Machines), restores: make(map[api.Slot]chan struct{}),
+		restores: make(map[api.Slot]chan struct{}),
 	}
 	var err error
-	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
-		return nil, err
-	}
-	run := filepath.Join(config.DataDir, runDir)
-	if err = errors.Join(k.trash.Discard(safedir.Trusted, run, nil), safedir.Trusted.Mkdir(run, 0o700), k.checkIsolation()); err != nil {
+	k.programs, err = program.Open(config.programs(k.trash))
+	if err != nil {
 		return nil, err
 	}
 	k.audits = config.Auditor.For(audited{k})
@@ -132,24 +118,10 @@ func Open(config Config) (*Keeper, error) {
 	})
 	if config.Releases.Start(config.Node); config.AllowDeploy {
 		k.running.Go(newWaker(k).run)
-	} else if config.recipe().mentions(releases.SecretPart) {
+	} else if config.recipe().Mentions(releases.SecretPart) {
 		config.Logger.Warn("{secret} is replaced only with --allow-deploy; all keys get it as it is written")
 	}
 	return k, nil
-}
-
-// checkCommand returns an error if no key could start its program.
-func checkCommand(config Config) error {
-	const socketPathMax = 107
-	if len(config.Command) > 0 && !strings.Contains(config.Command[0], "{") {
-		if _, err := exec.LookPath(config.Command[0]); err != nil {
-			return fmt.Errorf("cannot start the program of keys: %w", err)
-		}
-	}
-	if longest := filepath.Join(config.DataDir, runDir, "1000000000", socketName); config.recipe().mentions(socketPart) && len(longest) > socketPathMax {
-		return fmt.Errorf("the path of a socket can have %d bytes, and %s has more: use %s, or a shorter --data-dir", socketPathMax, longest, portPart)
-	}
-	return nil
 }
 
 // Abandon kills all programs, and ends everything that waits for replicas. What is not replicated then is set aside.
@@ -162,7 +134,7 @@ func (k *Keeper) Close() {
 	k.mu.Unlock()
 	k.running.Wait()
 	k.abandon()
-	k.networks.Close()
+	k.programs.Close()
 	k.dirs.Close()
 	k.config.Releases.Close()
 }
@@ -180,7 +152,7 @@ func (k *Keeper) Report() api.ProgramReport {
 	failed := k.failedStarts.report(k.config.Node.Owns)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll, Failed: failed}
+	report := api.ProgramReport{Starts: k.programs.Starts(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll, Failed: failed}
 	report.Unresponsive = k.unresponsive()
 	for _, a := range k.activations {
 		if a.serves {
@@ -192,3 +164,8 @@ func (k *Keeper) Report() api.ProgramReport {
 
 // Cuts returns how often changes of a directory were replicated, and how often they were undone.
 func (k *Keeper) Cuts() (replicated, undone uint64) { return k.cuts.Load(), k.undone.Load() }
+
+// CheckImage returns a problem if this machine cannot run a release with some layers. It runs no code of the image.
+func (k *Keeper) CheckImage(release api.Release, layers []string) error {
+	return k.programs.CheckImage(release, layers)
+}

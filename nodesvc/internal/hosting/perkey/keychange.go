@@ -14,7 +14,7 @@ func (k *Keeper) CheckKey(key []byte) error {
 	if releasecall.IsPieceKey(key) {
 		return nil
 	}
-	return k.config.recipe().checkKey(key)
+	return k.config.recipe().CheckKey(key)
 }
 
 // AroundKeyChange stops a key's program, replicates what it has saved, and calls replace, which replaces or deletes all of the key in the

@@ -14,7 +14,7 @@ import (
 
 // checkNew returns what an import would do to a key.
 func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error) {
-	if err := cmp.Or(k.config.recipe().checkKey(key), k.checkLevel()); err != nil {
+	if err := cmp.Or(k.config.recipe().CheckKey(key), k.checkLevel()); err != nil {
 		return "", err
 	}
 	stored, err := k.confirmed(ctx, key)
@@ -73,8 +73,8 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 	if result, err = k.checkNew(ctx, key, what); err != nil || result == keydir.Equal || what.DryRun {
 		return result, err
 	}
-	from := k.newRun()
-	defer k.discard(from, key)
+	from := k.programs.NewScratch()
+	defer k.programs.Discard(from, key)
 	origin, err := what.Unpack(from)
 	if err != nil {
 		return "", err

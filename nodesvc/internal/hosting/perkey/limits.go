@@ -95,7 +95,7 @@ func (a *activation) crashed(cause error, ranFor time.Duration) error {
 	b := backoff{crashes: crashes, until: time.Now().Add(wait), cause: cause, revision: a.config.Node.Programs().Revision}
 	a.keeper.backoffs[string(a.key)] = b
 	a.keeper.mu.Unlock()
-	a.config.Logger.Warn("a key's program has failed", "key", string(a.key), "reason", cause, "output", a.lastOutput(linesRepeated), "next_start_in", wait,
+	a.config.Logger.Warn("a key's program has failed", "key", string(a.key), "reason", cause, "output", a.program.LastOutput(linesRepeated), "next_start_in", wait,
 		"remedy", "remove the cause; stead keys restart lets it start at once")
 	return b.problem()
 }

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
@@ -59,12 +60,10 @@ func (a *activation) startGuest(ctx context.Context, command Command) (*process.
 	if a.run.Release.Number > 0 {
 		command.UsesRelease(a.run.Release.Number)
 	}
-	child := a.command(a.program, r)
-	a.connect(a.program, child, command)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(a.stopping, cancel)()
-	guest, err := a.program.StartGuest(ctx, child)
+	guest, err := a.program.StartBeside(ctx, r, command.streams())
 	if err != nil {
 		return nil, api.NewProblem(api.CodeInvalid, "%v", err)
 	}
@@ -72,13 +71,13 @@ func (a *activation) startGuest(ctx context.Context, command Command) (*process.
 }
 
 // guestRecipe returns that of the program, with another command.
-func (a *activation) guestRecipe(argv []string) (r recipe, err error) {
+func (a *activation) guestRecipe(argv []string) (r program.Recipe, err error) {
 	r = a.recipe
-	r.command = argv
-	if a.config.AllowDeploy && r.secret == "" && r.mentions(releases.SecretPart) {
+	r.Command = argv
+	if a.config.AllowDeploy && r.Secret == "" && r.Mentions(releases.SecretPart) {
 		a.cutting.Lock() // a cut reads the settings
 		defer a.cutting.Unlock()
-		r.secret, err = a.run.Secret()
+		r.Secret, err = a.run.Secret()
 	}
 	return r, err
 }

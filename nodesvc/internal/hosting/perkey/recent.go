@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -101,10 +101,10 @@ func (o *recentCounts) crashesOf(key []byte) int {
 // Process describes a key's program. It does not wake the key.
 func (k *Keeper) Process(key []byte) api.KeyProcess {
 	p := api.KeyProcess{Crashes: k.recent.crashesOf(key)}
-	var running *process.Process
+	var running *program.Program
 	k.mu.Lock()
 	if a := k.activations[string(key)]; a != nil && a.serves && a.alive != nil {
-		running, p.Started = a.alive, a.started.UTC()
+		running, p.Started = a.alive, a.alive.Started.UTC()
 	}
 	k.mu.Unlock()
 	if running != nil {

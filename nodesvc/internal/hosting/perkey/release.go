@@ -7,7 +7,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
@@ -18,25 +20,18 @@ var errUncommitted = api.NewProblem(api.CodeNotConfirmed, "the start of the key'
 var errNoCommand = api.NewProblem(api.CodeStateUnusable, "the key has no program, and its node has no command").
 	WithNext("stead keys set KEY --program NAME")
 
-// recipe says how to start a process in a key's directory.
-type recipe struct {
-	command, env []string
-	healthPath   string
-	secret       string // empty: {secret} is no placeholder
-}
-
 // recipe returns that of the sidecar's own command.
-func (c Config) recipe() recipe {
-	return recipe{command: c.Command, env: c.Env, healthPath: c.HealthPath}
+func (c Config) recipe() program.Recipe {
+	return program.Recipe{Command: c.Command, Env: c.Env, HealthPath: c.HealthPath}
 }
 
 // recipeOf returns the recipe of a run, without its secret.
-func (c Config) recipeOf(run *releases.Run) recipe {
+func (c Config) recipeOf(run *releases.Run) program.Recipe {
 	r := c.recipe()
 	if run.Release.Number > 0 {
-		r.command, r.healthPath = run.Release.Command, run.Release.Health
+		r.Command, r.HealthPath = run.Release.Command, run.Release.Health
 	}
-	r.env = slices.Concat(r.env, run.Env)
+	r.Env = slices.Concat(r.Env, run.Env)
 	return r
 }
 
@@ -52,10 +47,6 @@ func (c Config) checkHasProgram(key, value []byte) error {
 	return err
 }
 
-func (r recipe) mentions(placeholder string) bool {
-	return slices.ContainsFunc(slices.Concat(r.command, r.env), func(word string) bool { return releasecall.HasPlaceholder(word, placeholder) })
-}
-
 // chooseRelease gives the activation its run and its recipe: for an operator's command, or with nil for the key's program. The directory is in
 // place. After an error it is closed; otherwise the caller ends the run.
 func (a *activation) chooseRelease(command []string) (err error) {
@@ -69,15 +60,15 @@ func (a *activation) chooseRelease(command []string) (err error) {
 	}
 	a.recipe = a.config.recipeOf(a.run)
 	if command != nil {
-		a.recipe.command = command
+		a.recipe.Command = command
 	}
-	if len(a.recipe.command) == 0 {
+	if len(a.recipe.Command) == 0 {
 		a.run.End()
 		a.dir.Sleep()
 		return errNoCommand
 	}
-	if a.config.AllowDeploy && a.recipe.mentions(releases.SecretPart) {
-		if a.recipe.secret, err = a.run.Secret(); err != nil {
+	if a.config.AllowDeploy && a.recipe.Mentions(releases.SecretPart) {
+		if a.recipe.Secret, err = a.run.Secret(); err != nil {
 			a.run.End()
 			a.dir.Sleep()
 		}
@@ -114,3 +105,28 @@ func (k *Keeper) CreateWith(ctx context.Context, key []byte, change api.KeySetti
 	}
 	return k.create(ctx, key, change.Force, value)
 }
+
+// isImage reports whether the activation runs a container image.
+func (a *activation) isImage() bool { return a.run != nil && a.run.Release.Image != nil }
+
+// checkRunsImage returns a problem unless a key may get links that lead out of its directory.
+func (k *Keeper) checkRunsImage(key []byte, exists bool) error {
+	runsImage, err := k.config.Releases.RunsImage(key, exists)
+	if err == nil && !runsImage {
+		return keydir.ErrTextLinks
+	}
+	return err
+}
+
+// checkLevel returns a problem if the cluster may have members or nodes that cannot read what a sandbox writes.
+func (k *Keeper) checkLevel() error {
+	if k.config.Sandbox && k.config.Node.Level() < api.ProgramsLevel {
+		return api.NewProblem(api.CodeUnsupported, "--sandbox needs cluster level %d", api.ProgramsLevel).
+			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ProgramsLevel)
+	}
+	return nil
+}
+
+// errNoSandbox is for a key whose files may name process.SandboxData. Here, that would be one directory for all keys.
+var errNoSandbox = api.NewProblem(api.CodeStateUnusable, "the key has run in a sandbox, and this node has none").
+	WithNext("start all sidecars with --sandbox; to do without one, export the key and import it")

@@ -76,7 +76,7 @@ func (r *Reservations) Reserve(ctx context.Context, key []byte, settings *api.Ke
 // prepare returns the reservation for a key with some settings, or why no such key can be created.
 func (r *Reservations) prepare(ctx context.Context, key []byte, change api.KeySettingsChange) (reservation, error) {
 	config := r.keeper.config
-	if err := cmp.Or(config.recipe().checkKey(key), r.keeper.checkLevel()); err != nil {
+	if err := cmp.Or(config.recipe().CheckKey(key), r.keeper.checkLevel()); err != nil {
 		return reservation{}, err
 	}
 	if change.Program != nil || len(change.Env) > 0 {

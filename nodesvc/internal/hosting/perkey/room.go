@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 )
 
 const (
@@ -112,18 +113,18 @@ func (k *Keeper) guardDisk() {
 		return
 	}
 	defer func(began time.Time) { k.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
-	programs := make(map[*activation]*program)
+	programs := make(map[*activation]*program.Program)
 	k.mu.Lock()
 	for _, a := range k.tokens {
 		if a.alive != nil {
-			programs[a] = a.program
+			programs[a] = a.alive
 		}
 	}
 	k.mu.Unlock()
-	var greediest *program
+	var greediest *program.Program
 	var most room
 	for a, p := range programs {
-		used := a.unreplicated(p.written())
+		used := a.unreplicated(p.Written())
 		if used.hasMore = used.hasMore && k.shortLooks > suspectAfter; used.greed(allowed) >= max(1, most.greed(allowed)) {
 			greediest, most = p, used
 		}

@@ -49,7 +49,7 @@ func (a *activation) awaitSave() {
 		if left <= 0 {
 			return
 		}
-		a.program.awaitEnd(left)
+		a.program.AwaitEnd(left)
 	}
 }
 
@@ -68,7 +68,7 @@ func (a *activation) awaitLull() {
 			return
 		}
 		u.mu.Unlock()
-		a.program.awaitEnd(left)
+		a.program.AwaitEnd(left)
 		u.mu.Lock()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
@@ -29,7 +30,7 @@ const (
 // serve is the job of running the key's program.
 func (a *activation) serve(mayCreate bool, reason string) error {
 	began := time.Now()
-	if err := a.config.recipe().checkKey(a.key); err != nil {
+	if err := a.config.recipe().CheckKey(a.key); err != nil {
 		return err
 	}
 	if err := a.place(mayCreate); err != nil {
@@ -44,7 +45,8 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	former := a.run.Former()
 	a.note(api.KeyLogStarted, "the program starts on node %s, %s", a.config.Node.ID(), reason)
 	defer a.noteEnd()
-	err := a.start()
+	var err error
+	a.program, err = a.keeper.programs.Start(a.stopping, a.spec())
 	if err == nil {
 		err = a.firstCut()
 	}
@@ -68,19 +70,19 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	if a.failure.Load().kind() == decide.CrashFailure {
 		a.awaitStatus() // a cut can notice the crash before the reaper reports it
 	}
-	switch decide.AfterRequests(a.program.hasDied(), a.failure.Load().kind()) {
+	switch decide.AfterRequests(a.program.HasDied(), a.failure.Load().kind()) {
 	case decide.EndAsCrash:
-		a.fail(a.program.crashError(), false)
+		a.fail(crashError(a.program), false)
 		a.crashed(a.program.Exit(), time.Since(began))
 	case decide.EndInOrder:
 		_, _ = a.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
 		if a.terminate(); a.program.Cause() != nil {
 			a.keeper.lastKilled.Store(new(time.Now()))
-			a.fail(a.program.crashError(), false)
+			a.fail(crashError(a.program), false)
 			a.crashed(a.program.Cause(), time.Since(began))
 		}
 	}
-	a.warnOfDatabases()
+	a.program.WarnOfDatabases()
 	if a.finish(false) == nil {
 		a.forgive(time.Since(began))
 	}
@@ -170,7 +172,7 @@ func (a *activation) abortStart(cause error) error {
 	case decide.FallBack: // if the writes were replicated after all, the next activation finds this release in the settings
 		a.crash = cause
 		a.keeper.crashes.Add(1)
-		a.run.Fail(cause, a.lastOutput(linesKept))
+		a.run.Fail(cause, a.program.LastOutput(program.LinesKept))
 		return nil
 	case decide.Postpone:
 		a.crash = cause
@@ -179,7 +181,7 @@ func (a *activation) abortStart(cause error) error {
 	case decide.BackOff:
 		return a.crashed(cause, 0)
 	case decide.GiveUp:
-		a.run.GiveUp(cause, a.lastOutput(linesKept))
+		a.run.GiveUp(cause, a.program.LastOutput(program.LinesKept))
 		return a.crashed(cause, 0)
 	default:
 		return problemOf(cause)
@@ -192,7 +194,7 @@ func (a *activation) watch() {
 	defer idle.Stop()
 	defer due.Stop()
 	restricted, check := a.stopIfSuspended(), a.checkTicks()
-	search := a.searchForDatabases()
+	search := a.program.SearchForDatabases()
 	for changed, warned := (<-chan struct{})(nil), false; ; {
 		select {
 		case <-restricted:
@@ -204,7 +206,7 @@ func (a *activation) watch() {
 		case <-check:
 			a.failIfOutdated()
 		case <-search:
-			search = a.searchForDatabases()
+			search = a.program.SearchForDatabases()
 		case <-idle.C:
 			idle.Reset(a.stopIfIdle())
 		case <-changed:
@@ -289,7 +291,7 @@ func (a *activation) finishRequests() {
 		case <-grace:
 		case <-a.program.Ended():
 			if visits > 0 && a.failure.Load() == nil { // those that it has broken off say whether they were waiting for its writes
-				_ = pace.Sleep(a.hurried, endDelay)
+				_ = pace.Sleep(a.hurried, program.EndDelay)
 			}
 		case <-timeout.C:
 		case <-a.hurried.Done():
@@ -301,7 +303,9 @@ func (a *activation) finishRequests() {
 // finish ends the program if there is one, and replicates the directory for the last time. After a failure it undoes the writes instead,
 // and returns the error. isUnused says that no client has used the program.
 func (a *activation) finish(isUnused bool) error {
-	a.endProgram()
+	if a.program != nil {
+		a.program.End()
+	}
 	a.cutting.Lock()
 	defer a.cutting.Unlock()
 	a.begun.Add(1)

@@ -2,7 +2,6 @@ package perkey
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -14,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 )
 
@@ -25,16 +25,12 @@ var HangTimeMin = time.Minute
 func (a *activation) watchStalls() {
 	hangTime := max(HangTimeMin, a.config.StartTimeout)
 	a.stalls = stall.New(stall.Config{Deadline: a.keeper.responseDeadline, HangTime: hangTime, IsHeldUp: a.isCutting})
-	if a.recipe.healthPath == "" {
+	if a.recipe.HealthPath == "" {
 		return
 	}
-	check := func(ctx context.Context) bool {
-		err := a.checkHealth(ctx)
-		return err == nil || errors.As(err, new(badStatus))
-	}
 	a.keeper.running.Go(func() {
-		if a.stalls.AwaitHang(a.stopping, check) {
-			a.program.Abort(fmt.Errorf("it was killed because it hung: requests timed out, and GET %s got no response for %v", a.recipe.healthPath, hangTime))
+		if a.stalls.AwaitHang(a.stopping, a.program.Responds) {
+			a.program.Abort(fmt.Errorf("it was killed because it hung: requests timed out, and GET %s got no response for %v", a.recipe.HealthPath, hangTime))
 		}
 	})
 }
@@ -89,23 +85,21 @@ func (k *Keeper) Dial(ctx context.Context, to upstream.Target, dial func() (net.
 	if p == nil {
 		return nil, errCrashed
 	}
-	return p.backlog.Dial(ctx, func() (net.Conn, error) {
+	check := func() error {
 		if k.programAt(to) == nil { // another key's program may have the port by now
-			return nil, errCrashed
+			return errCrashed
 		}
-		if p.hasOwnPort() {
-			return p.network.Dial(ctx, to.Address)
-		}
-		return dial()
-	})
+		return nil
+	}
+	return p.Dial(ctx, to.Address, check, dial)
 }
 
 // programAt returns nil if the program has ended.
-func (k *Keeper) programAt(to upstream.Target) *program {
+func (k *Keeper) programAt(to upstream.Target) *program.Program {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if a := k.tokens[string(to.Node)]; a != nil {
-		return a.program
+		return a.alive
 	}
 	return nil
 }

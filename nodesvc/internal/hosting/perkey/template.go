@@ -56,19 +56,19 @@ func checkTemplate(dir string, logger *slog.Logger) error {
 }
 
 func (a *activation) createFromTemplate(force bool, value []byte) error {
-	from := a.keeper.newRun()
+	from := a.keeper.programs.NewScratch()
 	if value == nil {
 		value = a.config.Releases.Default(a.key)
 	}
 	if err := a.config.checkHasProgram(a.key, value); err != nil {
 		return err
 	}
-	defer a.keeper.discard(from, a.key)
+	defer a.keeper.programs.Discard(from, a.key)
 	err := a.keeper.copyTemplate(from)
 	if err == nil && a.config.Template != "" {
 		err = secrets.NewFinder().Write(io.Discard, from) // the copy, because the template may change meanwhile
 		if err == nil && !force {
-			err = a.keeper.readArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, a.keeper.templatePaths()...) })
+			err = a.keeper.programs.ReadArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, a.keeper.templatePaths()...) })
 		}
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {
@@ -89,13 +89,7 @@ func (k *Keeper) copyTemplate(dir string) error {
 	if err := safedir.Trusted.Mkdir(dir, 0o700); err != nil || k.config.Template == "" {
 		return err
 	}
-	return k.readArchive(k.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, dir) })
-}
-
-func (k *Keeper) readArchive(dir string, read func(archive io.Reader) error) error {
-	reader, writer := io.Pipe()
-	k.running.Go(func() { writer.CloseWithError(dirtar.Write(writer, dir)) })
-	return errors.Join(read(reader), reader.Close())
+	return k.programs.ReadArchive(k.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, dir) })
 }
 
 // templatePaths returns the paths by which a program may have known the template, and that are not those of its copies.

@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 )
 
 // tryPatience is how long Try waits for a start, before its caller has to ask again.
@@ -62,7 +63,7 @@ func (k *Keeper) joinReady(ctx context.Context, key []byte, isJob bool) (a *acti
 func (a *activation) judgeEarlyEnd() (*api.FailedStart, error) {
 	switch failed := a.failure.Load(); {
 	case a.crash != nil:
-		return new(a.run.Failure(a.crash, a.lastOutput(linesKept))), nil
+		return new(a.run.Failure(a.crash, a.program.LastOutput(program.LinesKept))), nil
 	case failed != nil:
 		return nil, problemOf(failed.error)
 	case a.stopReason.Load() != nil || a.keeper.open.Err() != nil: // the node has stopped it, which says nothing about the release

@@ -8,18 +8,23 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/secrets"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 )
 
 var errInTrial = api.NewProblem(api.CodeServiceUnhealthy, "the node only tries this program, and serves no key yet")
 
-// trial is the start of a program for a scratch key, which has no slot. Nothing of it is stored.
+// trial is the start of a program for a scratch key, which has no slot. Nothing of it is stored. It implements program.Owner.
 type trial struct {
-	dir       string
+	keeper    *Keeper
+	key       []byte
+	release   *releases.Run
 	hasCalled atomic.Bool // the program has tried to act on another key
 }
 
@@ -27,7 +32,7 @@ type trial struct {
 // list of programs, and need not have registered.
 func (k *Keeper) TryFirst(ctx context.Context) error {
 	failures := make([]error, len(k.config.TryFirst))
-	places := make(chan struct{}, min(k.config.AwakeMax, cap(k.starting)))
+	places := make(chan struct{}, min(k.config.AwakeMax, k.programs.Turns()))
 	var trying sync.WaitGroup
 	for i, text := range k.config.TryFirst {
 		choice, _ := releasecall.ParseChoice(text) // Validate has checked it
@@ -52,42 +57,40 @@ func (k *Keeper) tryScratch(ctx context.Context, choice releasecall.Choice) erro
 		return err
 	}
 	run.Alarms = keyalarms.NewScratchDraft()
-	a := &activation{
-		keeper:   k,
-		config:   &k.config,
-		key:      releasecall.NewScratchKey(),
-		serves:   true,
-		stopping: ctx,
-		run:      run,
-		recipe:   k.config.recipeOf(run),
-		trial:    &trial{dir: k.newRun()},
+	t := &trial{keeper: k, key: releasecall.NewScratchKey(), release: run}
+	spec := program.Spec{
+		Key: t.key, Dir: k.programs.NewScratch(), Run: run, Recipe: k.config.recipeOf(run), IsScratch: true, Owner: t, Recorder: noRecorder{},
 	}
 	if k.config.AllowDeploy {
-		a.recipe.secret = hex.EncodeToString(secrets.New())
+		spec.Recipe.Secret = hex.EncodeToString(secrets.New())
 	}
-	defer k.discard(a.trial.dir, a.key)
-	if err := k.copyTemplate(a.trial.dir); err != nil {
+	defer k.programs.Discard(spec.Dir, t.key)
+	if err := k.copyTemplate(spec.Dir); err != nil {
 		return fmt.Errorf("cannot make a directory from the template: %w", err)
 	}
-	return a.runTrial()
+	return t.run(ctx, spec)
 }
 
-func (a *activation) runTrial() error {
-	err := a.start()
+func (t *trial) run(ctx context.Context, spec program.Spec) error {
+	config := &t.keeper.config
+	p, err := t.keeper.programs.Start(ctx, spec)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(a.stopping, a.config.StartTimeout)
+		ctx, cancel := context.WithTimeout(ctx, config.StartTimeout)
 		defer cancel()
-		if _, _, err = a.get(ctx, "/"); err != nil {
+		err = p.CheckRoot(ctx)
+		if err != nil {
 			err = fmt.Errorf("it does not respond to GET /: %w", err)
 		}
 	}
-	a.endProgram()
-	output := a.lastOutput(linesKept)
+	if p != nil {
+		p.End()
+	}
+	output := p.LastOutput(program.LinesKept)
 	switch {
 	case err == nil:
 		return nil
-	case a.trial.hasCalled.Load(): // the refusal may be the cause
-		a.config.Logger.Info("a program needs other keys to become ready, so its trial ends there", "reason", err)
+	case t.hasCalled.Load(): // the refusal may be the cause
+		config.Logger.Info("a program needs other keys to become ready, so its trial ends there", "reason", err)
 		return nil
 	case output != "":
 		return fmt.Errorf("%w; its last lines:\n%s", err, output)
@@ -112,10 +115,15 @@ func (t *trial) refuses(path string) bool {
 	return true
 }
 
-// path returns the program's directory.
-func (a *activation) path() string {
-	if a.trial != nil {
-		return a.trial.dir
-	}
-	return a.dir.Path()
-}
+func (t *trial) Register(p *program.Program)   { t.keeper.trials.Store(p.Token, t) }
+func (t *trial) Launched(*program.Program)     {}
+func (t *trial) AwaitStuck(p *program.Program) { p.AwaitAll(t.keeper.patient) }
+func (t *trial) Unregister(p *program.Program) { t.keeper.trials.Delete(p.Token) }
+
+// noRecorder implements program.Recorder for a scratch key, which has neither a log nor usage.
+type noRecorder struct{}
+
+func (noRecorder) Output(string)                 {}
+func (noRecorder) Warn(string)                   {}
+func (noRecorder) Connection(error)              {}
+func (noRecorder) WatchCPU(func() time.Duration) {}

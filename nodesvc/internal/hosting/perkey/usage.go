@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
 const (
@@ -60,20 +60,20 @@ func (k *Keeper) measure() {
 
 // followResolver stops the isolated programs that cannot see the machine's resolv.conf any more. Their next requests start them.
 func (k *Keeper) followResolver() {
-	now := k.config.isolation("", 0).Resolver()
+	now := k.programs.Resolver()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, a := range k.tokens {
-		if a.serves && a.alive != nil && a.resolver != now && chans.IsClosed(a.ready) {
+		if a.serves && a.alive != nil && a.alive.Resolver != now && chans.IsClosed(a.ready) {
 			a.stopFor("the machine has another resolv.conf")
 		}
 	}
 }
 
-func (k *Keeper) dueForMeasuring() map[*activation]*process.Process {
+func (k *Keeper) dueForMeasuring() map[*activation]*program.Program {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	due := make(map[*activation]*process.Process)
+	due := make(map[*activation]*program.Program)
 	for _, a := range k.tokens {
 		limits, interval := a.limits(), measureInterval
 		if isLimited := limits.Memory+limits.Processes > 0; isLimited && a.idleTime() < measureInterval {
@@ -81,7 +81,7 @@ func (k *Keeper) dueForMeasuring() map[*activation]*process.Process {
 		} else if !isLimited && k.config.MemoryMax == 0 && !a.measuredAt.IsZero() {
 			interval = reportInterval
 		}
-		if a.alive != nil && time.Since(cmp.Or(a.measuredAt, a.started)) >= interval {
+		if a.alive != nil && time.Since(cmp.Or(a.measuredAt, a.alive.Started)) >= interval {
 			due[a], a.measuredAt = a.alive, time.Now()
 		}
 	}
@@ -96,7 +96,7 @@ func (a *activation) limits() (limits api.Limits) {
 	return limits
 }
 
-func (a *activation) enforceLimits(running *process.Process) {
+func (a *activation) enforceLimits(running *program.Program) {
 	limits := a.limits()
 	memoryMax := uint64(cmp.Or(limits.Memory, math.MaxInt64))
 	used := running.Usage(memoryMax)

@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	// endDelay is the usual time between the end of a program and the end of its connections, in either order.
-	endDelay = 100 * time.Millisecond
 	// endTimeout is how long to wait for the status of a program that is known to be ending. Its reaper may wait long for a busy CPU.
 	endTimeout = 5 * time.Second
 	// abandonedTime is for how long a program counts as busy with an unsafe request whose client has gone.
@@ -204,7 +202,7 @@ func (a *activation) beginVisit(r *gate.Request, arrived time.Time) (gate.Visit,
 		return nil, a.errHeld()
 	}
 	v := &visit{activation: a, request: r, ticket: ticket}
-	r.Target, r.Ending, r.Pace = a.program.target, a.stopping.Done(), v.pace
+	r.Target, r.Ending, r.Pace = a.program.Target, a.stopping.Done(), v.pace
 	if !nodesvc.IsAlarmOrJob(r.HTTP) {
 		r.Meter = a.meter
 	}
@@ -347,7 +345,7 @@ func (v *visit) Leave(outcome gate.Outcome) {
 	isLost := outcome == gate.Failed && v.status == 0 && v.request.HTTP.Context().Err() != nil
 	hasTimedOut := v.activation.stalls.Leave(&v.ticket, isLost)
 	if hasTimedOut {
-		v.activation.program.backlog.PreferNewest()
+		v.activation.program.PreferNewest()
 	}
 	if isLost && !v.request.IsSafe() {
 		v.activation.keeper.mu.Lock()

@@ -1,4 +1,4 @@
-package perkey
+package program
 
 import (
 	"bufio"
@@ -14,13 +14,10 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// Limits of a program's output. A key that writes more cannot fill the node's log.
 const (
-	lineMax        = api.KeyLogLengthMax // bytes; a longer line continues in the next entry
-	linesPerWindow = 500
-	outputWindow   = 10 * time.Second
-	// linesKept is how many of the last lines a failed start of a release keeps. The warning about a crash repeats linesRepeated.
-	linesKept, linesRepeated = 40, 5
+	// LinesKept is how many of its last lines a program keeps.
+	LinesKept = 40
+	lineMax   = api.KeyLogLengthMax // bytes; a longer line continues in the next entry
 	// outputDelay is how long more output is awaited after a program has ended. Then up to restMax bytes are read that are in the pipe.
 	outputDelay = 100 * time.Millisecond
 	restMax     = 1 << 20
@@ -57,7 +54,7 @@ func (o *output) copy(keep func(line string)) {
 		line := colorCode.ReplaceAllLiteralString(lines.Text(), "")
 		keep(line)
 		o.mu.Lock()
-		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], line)
+		o.last = append(o.last[max(0, len(o.last)+1-LinesKept):], line)
 		o.mu.Unlock()
 	}
 }
@@ -73,20 +70,6 @@ func splitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 		end--
 	}
 	return end, data[:end], nil
-}
-
-// logLine keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
-func (a *activation) logLine(line string) {
-	if a.trial != nil {
-		return
-	}
-	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Text: line})
-	switch count := a.keeper.recent.addLine(a.slot, a.key); {
-	case count <= linesPerWindow:
-		a.config.Logger.Info("output", "key", string(a.key), "line", line)
-	case count == linesPerWindow+1:
-		a.config.Logger.Warn("a key's program writes too much; lines are left out", "key", string(a.key), "for_at_most", outputWindow)
-	}
 }
 
 // Read reads the pipe. Go refuses that after the deadline even if there is data, which would lose a program's last words on a busy node.
@@ -112,12 +95,12 @@ func (o *output) close() {
 	_ = o.reader.Close()
 }
 
-// lastOutput returns the last lines that the key's program has written.
-func (a *activation) lastOutput(lines int) string {
-	if a.program == nil || a.program.output == nil {
+// LastOutput returns the last lines that the program has written. It may be called on nil.
+func (p *Program) LastOutput(lines int) string {
+	if p == nil || p.output == nil {
 		return ""
 	}
-	o := a.program.output
+	o := p.output
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return strings.Join(o.last[max(0, len(o.last)-lines):], "\n")

@@ -1,12 +1,10 @@
-package perkey
+package program
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -15,28 +13,19 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
 const (
 	// imagePath is PATH in an image that sets none, as in Docker.
 	imagePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-	// A front server is asked again after a frontShare-th part of the start's time so far. It logs each request that fails.
-	frontShare = 10
-	// bodyWait is how long a check reads the body of a response. Some programs log an error if the client leaves before its end.
-	bodyWait = 250 * time.Millisecond
 	// searchDelayMin is the least time between two searches for databases outside of the volumes.
 	searchDelayMin = 5 * time.Second
 	// warnedMax is how many of these are named for one start of a program.
 	warnedMax = 5
 )
-
-// frontErrors are the statuses of a web server whose program does not respond yet.
-var frontErrors = []int{http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
 // image is what a program knows of its container image.
 type image struct {
@@ -44,22 +33,21 @@ type image struct {
 	layers imagefs.Layers
 	user   imagefs.User
 	env    []string // the image's own, above some defaults
-	warned []string // see warnOfDatabases
+	warned []string // see WarnOfDatabases
 }
 
-// isImage reports whether the activation runs a container image.
-func (a *activation) isImage() bool { return a.run != nil && a.run.Release.Image != nil }
+func (l *launcher) isImage() bool { return l.Run.Release.Image != nil }
 
 // readImage returns nil if the run has no image. Only a user that an operator has named can be root.
-func (a *activation) readImage() (*image, error) {
-	if !a.isImage() {
+func (l *launcher) readImage() (*image, error) {
+	if !l.isImage() {
 		return nil, nil
 	}
-	if !a.config.Sandbox {
+	if !l.host.config.Sandbox {
 		return nil, errors.New("the release is an image, and the node has no --sandbox")
 	}
-	release := a.run.Release
-	i := &image{ImageSettings: release.ImageSettings(), layers: a.run.Layers}
+	release := l.Run.Release
+	i := &image{ImageSettings: release.ImageSettings(), layers: l.Run.Layers}
 	var err error
 	if i.user, err = i.layers.User(i.User, release.Overrides.User != ""); err != nil {
 		return nil, err
@@ -89,34 +77,21 @@ func (i *image) root() *process.Root {
 	return &process.Root{Layers: i.layers, Volumes: i.Volumes, Files: files, UID: i.user.UID, GID: i.user.GID, StopSignal: syscall.Signal(i.StopSignal)}
 }
 
-// checkFront returns nil if an image's program responds. Many images have a web server that listens before their program does.
-func (a *activation) checkFront(ctx context.Context) error {
-	status, _, err := a.get(ctx, "/")
-	if err == nil && slices.Contains(frontErrors, status) {
-		err = badStatus{fmt.Errorf("GET / returned %d %s; if that is as it should be, deploy with --health PATH", status, http.StatusText(status))}
-	}
-	if err != nil {
-		_ = pace.Sleep(ctx, max(probeLater, time.Since(a.started)/frontShare))
-	}
-	return err
-}
-
 // hasVolumes is false for an image without state, and for any other program.
-func (p *program) hasVolumes() bool { return p.image != nil && len(p.image.Volumes) > 0 }
+func (p *Program) hasVolumes() bool { return p.image != nil && len(p.image.Volumes) > 0 }
 
-// searchForDatabases calls warnOfDatabases, and returns when to do that again: after as long as the program has run, because most programs
+// SearchForDatabases calls WarnOfDatabases, and returns when to do that again: after as long as the program has run, because most programs
 // make their databases early.
-func (a *activation) searchForDatabases() <-chan time.Time {
-	if !a.program.hasVolumes() {
+func (p *Program) SearchForDatabases() <-chan time.Time {
+	if !p.hasVolumes() {
 		return nil
 	}
-	a.warnOfDatabases()
-	return time.After(max(searchDelayMin, time.Since(a.started)))
+	p.WarnOfDatabases()
+	return time.After(max(searchDelayMin, time.Since(p.Started)))
 }
 
-// warnOfDatabases names each database once that the program has written outside of its volumes. It returns the new warnings.
-func (a *activation) warnOfDatabases() (warnings []string) {
-	p := a.program
+// WarnOfDatabases names each database once that the program has written outside of its volumes. It returns the new warnings.
+func (p *Program) WarnOfDatabases() (warnings []string) {
 	if !p.hasVolumes() {
 		return nil
 	}
@@ -128,27 +103,18 @@ func (a *activation) warnOfDatabases() (warnings []string) {
 		p.image.warned = append(p.image.warned, name)
 		reason := fmt.Sprintf("the database %q is outside of the volumes, so it is lost when the program or the command ends", name)
 		remedy := fmt.Sprintf("have the program keep it in a volume, or deploy with a further --volume %q", path.Dir(name))
-		a.note(api.KeyLogWarning, "%s; %s", reason, remedy)
-		a.config.Warn(api.FileWarning{Kind: api.FileOutsideVolumes, Path: filepath.Join(upper, name), Reason: "key " + api.EncodeKey(a.key) + ": " + reason, Remedy: remedy})
+		p.launcher.Recorder.Warn(reason + "; " + remedy)
+		p.launcher.host.config.Warn(api.FileWarning{Kind: api.FileOutsideVolumes, Path: filepath.Join(upper, name), Reason: "key " + api.EncodeKey(p.launcher.Key) + ": " + reason, Remedy: remedy})
 		warnings = append(warnings, reason)
 	}
 	return warnings
 }
 
-// written returns the directory with what the program writes outside of the key's. That of an image leaves out the directory of
+// Written returns the directory with what the program writes outside of the key's. That of an image leaves out the directory of
 // overlayfs itself, whose mode is 0.
-func (p *program) written() string {
+func (p *Program) Written() string {
 	if p.image != nil {
 		return process.UpperDir(p.run)
 	}
 	return p.run
-}
-
-// checkRunsImage returns a problem unless a key may get links that lead out of its directory.
-func (k *Keeper) checkRunsImage(key []byte, exists bool) error {
-	runsImage, err := k.config.Releases.RunsImage(key, exists)
-	if err == nil && !runsImage {
-		return keydir.ErrTextLinks
-	}
-	return err
 }

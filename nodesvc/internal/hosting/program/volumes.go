@@ -1,6 +1,7 @@
-package perkey
+package program
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
@@ -26,19 +26,19 @@ func (c Config) checkVolumes(layers imagefs.Layers, volumes []string) error {
 
 // makeVolumes gives the key each volume that it lacks, with the image's files. It refuses a symbolic link in a volume's path, which the
 // sandbox would follow out of the key's directory. No process of the key runs.
-func (a *activation) makeVolumes(i *image) error {
-	if err := a.config.checkVolumes(i.layers, i.Volumes); err != nil {
+func (l *launcher) makeVolumes(ctx context.Context, i *image) error {
+	if err := l.host.config.checkVolumes(i.layers, i.Volumes); err != nil {
 		return err
 	}
-	data, err := safedir.Open(a.path())
+	data, err := safedir.Open(l.Dir)
 	if err != nil {
 		return err
 	}
 	defer data.Close()
 	var former []string
-	if a.trial == nil {
-		former = a.run.FormerVolumes()
-		a.noteUnseen(data, i.Volumes)
+	if !l.IsScratch {
+		former = l.Run.FormerVolumes()
+		l.noteUnseen(data, i.Volumes)
 	}
 	for _, volume := range i.Volumes {
 		info, err := data.Lstat(volume[1:])
@@ -46,7 +46,7 @@ func (a *activation) makeVolumes(i *image) error {
 		case err == nil && !info.IsDir():
 			err = errors.New("the key has a file or a link in its place")
 		case errors.Is(err, fs.ErrNotExist), err == nil && isAboveAny(volume, former):
-			err = a.fillVolume(data, i.layers, volume, former)
+			err = l.fillVolume(ctx, data, i.layers, volume, former)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot use the volume %s: %w", volume, err)
@@ -62,9 +62,9 @@ func isAboveAny(dir string, volumes []string) bool {
 
 // fillVolume copies first and then moves, because a later start would not complete half of a copy. If the volume takes the place of former
 // ones below it, those keep their files, and get the image's around them.
-func (a *activation) fillVolume(data *safedir.Dir, layers imagefs.Layers, volume string, former []string) error {
-	scratch := a.keeper.newRun()
-	defer a.keeper.discard(scratch, a.key)
+func (l *launcher) fillVolume(ctx context.Context, data *safedir.Dir, layers imagefs.Layers, volume string, former []string) error {
+	scratch := l.host.NewScratch()
+	defer l.host.Discard(scratch, l.Key)
 	if err := safedir.Trusted.Mkdir(scratch, 0o700); err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (a *activation) fillVolume(data *safedir.Dir, layers imagefs.Layers, volume
 	if err := errors.Join(copied.MkdirAll(above, 0o755), data.MkdirAll(above, 0o755)); err != nil {
 		return err
 	}
-	if err := layers.CopyDir(a.stopping, volume, scratch+volume); err != nil {
+	if err := layers.CopyDir(ctx, volume, scratch+volume); err != nil {
 		return err
 	}
 	return moveMissing(copied, data, volume[1:], former)
@@ -107,7 +107,7 @@ func moveMissing(from, data *safedir.Dir, name string, former []string) error {
 }
 
 // noteUnseen names the first file of the key that is in no volume, as after an import with another layout.
-func (a *activation) noteUnseen(data *safedir.Dir, volumes []string) {
+func (l *launcher) noteUnseen(data *safedir.Dir, volumes []string) {
 	_ = data.Walk(".", func(name string, info fs.FileInfo) error {
 		switch {
 		case slices.Contains(volumes, "/"+name):
@@ -115,7 +115,7 @@ func (a *activation) noteUnseen(data *safedir.Dir, volumes []string) {
 		case isAboveAny("/"+name, volumes):
 			return nil
 		}
-		a.note(api.KeyLogWarning, "the program does not see the key's %q, which is in no volume; a volume such as /srv/notes is the key's srv/notes", name)
+		l.Recorder.Warn(fmt.Sprintf("the program does not see the key's %q, which is in no volume; a volume such as /srv/notes is the key's srv/notes", name))
 		return errFound
 	})
 }

@@ -1,4 +1,4 @@
-package perkey
+package program
 
 import (
 	"context"
@@ -17,16 +17,16 @@ const (
 )
 
 // awaitStartTurn returns when the program may start. The caller calls end when the start is over.
-func (a *activation) awaitStartTurn() (end func(), err error) {
+func (h *Host) awaitStartTurn(ctx context.Context, isWorking func() bool) (end func(), err error) {
 	select {
-	case a.keeper.starting <- struct{}{}:
-	case <-a.stopping.Done():
+	case h.starting <- struct{}{}:
+	case <-ctx.Done():
 		return nil, context.Canceled
 	}
-	turn, end := context.WithTimeout(a.stopping, turnMax)
-	a.keeper.running.Go(func() {
-		awaitWaiting(turn, a.isWorking)
-		<-a.keeper.starting
+	turn, end := context.WithTimeout(ctx, turnMax)
+	h.running.Go(func() {
+		awaitWaiting(turn, isWorking)
+		<-h.starting
 	})
 	return end, nil
 }
@@ -42,9 +42,7 @@ func awaitWaiting(ctx context.Context, isWorking func() bool) {
 }
 
 // isWorking is also true while the program is being launched.
-func (a *activation) isWorking() bool {
-	a.keeper.mu.Lock()
-	alive := a.alive
-	a.keeper.mu.Unlock()
+func (l *launcher) isWorking() bool {
+	alive := l.alive.Load()
 	return alive == nil || alive.IsWorking()
 }

@@ -1,4 +1,4 @@
-package perkey
+package program
 
 import (
 	"errors"
@@ -13,19 +13,19 @@ import (
 
 // makeOwn gives the key the directories that it has beside the code. It refuses a symbolic link in their place, which the sandbox would
 // follow out of the key's directory. No process of the key runs.
-func (a *activation) makeOwn() error {
-	if !a.config.Sandbox {
+func (l *launcher) makeOwn() error {
+	if !l.host.config.Sandbox {
 		return errors.New("the release has directories that are the key's own, and the node has no --sandbox")
 	}
-	data, err := safedir.Open(a.path())
+	data, err := safedir.Open(l.Dir)
 	if err != nil {
 		return err
 	}
 	defer data.Close()
-	for _, own := range a.run.Release.Own {
+	for _, own := range l.Run.Release.Own {
 		info, err := data.Lstat(own)
 		if errors.Is(err, fs.ErrNotExist) {
-			err = a.fillOwn(data, own)
+			err = l.fillOwn(data, own)
 		} else if err == nil && !info.IsDir() {
 			err = errors.New("it is no directory")
 		}
@@ -37,11 +37,11 @@ func (a *activation) makeOwn() error {
 }
 
 // fillOwn makes such a directory, with writable copies of the files that the release has there.
-func (a *activation) fillOwn(data *safedir.Dir, own string) error {
+func (l *launcher) fillOwn(data *safedir.Dir, own string) error {
 	if err := data.MkdirAll(own, 0o755); err != nil {
 		return err
 	}
-	err := a.keeper.readArchive(filepath.Join(a.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(a.path(), own)) })
+	err := l.host.ReadArchive(filepath.Join(l.Run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(l.Dir, own)) })
 	return errors.Join(err, data.Walk(own, func(name string, info fs.FileInfo) error {
 		if info.Mode()&fs.ModeSymlink != 0 {
 			return nil

@@ -1,0 +1,51 @@
+package perkey
+
+import (
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+const (
+	// The node's log takes so many lines of a key's output. A key that writes more cannot fill it.
+	linesPerWindow = 500
+	outputWindow   = 10 * time.Second
+	// linesRepeated is how many of its last lines the warning about a crash repeats.
+	linesRepeated = 5
+)
+
+// networkLinesMax is how many refused or failed connections a key's log names in a minute.
+const networkLinesMax = 10
+
+// recorder implements program.Recorder with the log and the meter of an activation.
+type recorder struct{ activation *activation }
+
+// Output keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
+func (r recorder) Output(line string) {
+	a := r.activation
+	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Text: line})
+	switch count := a.keeper.recent.addLine(a.slot, a.key); {
+	case count <= linesPerWindow:
+		a.config.Logger.Info("output", "key", string(a.key), "line", line)
+	case count == linesPerWindow+1:
+		a.config.Logger.Warn("a key's program writes too much; lines are left out", "key", string(a.key), "for_at_most", outputWindow)
+	}
+}
+
+// Connection tells the key's log why a connection was refused or has failed.
+func (r recorder) Connection(reason error) {
+	a := r.activation
+	var count int
+	a.keeper.recent.change(a.slot, a.key, func(counts *recent) { count = counts.connections.add(time.Minute) })
+	if count < networkLinesMax {
+		a.note(api.KeyLogNetwork, "%v", reason)
+	} else if count == networkLinesMax {
+		a.note(api.KeyLogNetwork, "%v; more such lines are left out for up to a minute", reason)
+	}
+}
+
+// Warn adds a warning to the key's log.
+func (r recorder) Warn(text string) { r.activation.note(api.KeyLogWarning, "%s", text) }
+
+// WatchCPU is keyusage.Meter.Watch.
+func (r recorder) WatchCPU(cpuTime func() time.Duration) { r.activation.meter.Watch(cpuTime) }

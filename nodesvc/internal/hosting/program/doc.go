@@ -1,0 +1,12 @@
+// Package program runs one process for a key: the key's program, or an operator's command. It prepares what the process sees and may
+// reach, starts it, waits until it is ready, reads its output, and ends it.
+//
+// It knows neither slots nor replicas, and does not decide when a program starts or stops: package perkey does.
+//
+//	Host.Start: turn ──► port ──► command ──► isolation ──► network ──► process ──► probes ──► ready
+//
+// The turn is in startturn.go, the port in ports.go, the command in recipe.go, and the probes in ready.go. What a process may reach is in
+// isolation.go and network.go. A release may be a container image (image.go, volumes.go), or have directories that are the key's own (own.go).
+//
+// The invariant: the Owner learns that a program's token is void before another program can get its port.
+package program
