@@ -2,7 +2,7 @@ package perkey
 
 import (
 	"context"
-	"sync"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +14,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -22,6 +21,7 @@ import (
 type activation struct {
 	keeper *Keeper
 	config *Config
+	files  *cutter
 	key    []byte
 	slot   api.Slot
 	serves bool // its job is to run the key's program
@@ -40,23 +40,14 @@ type activation struct {
 	err        error                  // for those who wait for it; written before ended is closed
 
 	// The activation's goroutine sets these before ready is closed.
-	held    context.Context // keeps the slot; ends only when the sidecar has no time left
-	dir     *keydir.Directory
+	held    context.Context  // keeps the slot; ends only when the sidecar has no time left
 	program *program.Program // nil: none was started
-	run     *releases.Run    // nil: its job starts no process
+	release *releases.Run    // nil: its job starts no process
 	recipe  program.Recipe
 	stalls  *stall.Watch    // nil: no program has become ready
 	meter   *keyusage.Meter // nil in an audit
 	log     keylog.Log
 	crash   error // of the program; nil: it has not failed
-
-	cutting sync.Mutex
-	cutter
-	writes  writes
-	turns   turns
-	lull    lull
-	guests  atomic.Int32 // operators' commands that run beside the program
-	sleptAt time.Time    // of a directory that an audit has opened
 
 	// The Keeper's lock guards these.
 	alive         *program.Program // nil: none runs
@@ -79,7 +70,7 @@ func (k *Keeper) begin(key []byte, slot api.Slot, run func(*activation) error) (
 		return nil, api.NewProblem(api.CodeDraining, "the node is leaving")
 	}
 	a := &activation{keeper: k, config: &k.config, key: []byte(string(key)), slot: slot, ready: make(chan struct{}), ended: make(chan struct{}), unused: make(chan struct{}, 1)}
-	a.writes.unanswered, a.hasShell = make(map[*visit]time.Time), make(chan struct{})
+	a.files, a.hasShell = k.cutters.newCutter(a), make(chan struct{})
 	a.stopping, a.stop = context.WithCancel(k.open)
 	a.hurried, a.hurry = context.WithCancel(k.patient)
 	k.activations[string(key)] = a
@@ -217,4 +208,8 @@ func (k *Keeper) slotOf(key []byte) (api.Slot, error) {
 		return 0, api.NewProblem(api.CodeNoRing, "the node has not received a ring yet")
 	}
 	return view.Slot(key), nil
+}
+
+func (a *activation) update(held context.Context, records iter.Seq2[[]byte, error]) error {
+	return a.config.Node.UpdateParts(held, a.key, a.config.Store.Stamped(a.slot, a.key, records))
 }

@@ -30,7 +30,7 @@ func (n annexNode) TryDelayHandover(key []byte) (annex.Delay, bool) {
 // also runs if a last copy cannot be stored, as on a full disk.
 func recorded(isFreeing bool, job func(*activation) error) func(*activation) error {
 	return holding(func(a *activation) error {
-		if err := a.storeLastCopy(); err != nil && !isFreeing {
+		if err := a.files.storeLastCopy(); err != nil && !isFreeing {
 			return err
 		}
 		if err := a.awaitRestore(); err != nil {
@@ -62,7 +62,7 @@ func (a *activation) deleteAnnexes(asked, held context.Context) error {
 
 // note adds an event to the key's log. The activation has its run.
 func (a *activation) note(event api.KeyLogEvent, format string, args ...any) {
-	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Event: event, Text: fmt.Sprintf("stead: %.1000s", fmt.Sprintf(format, args...))})
+	a.log.Add(api.KeyLogLine{Release: a.release.Release.Number, Event: event, Text: fmt.Sprintf("stead: %.1000s", fmt.Sprintf(format, args...))})
 }
 
 // stopFor has the activation end, and gives the key's log a reason unless it was to end already.
@@ -82,7 +82,7 @@ func (a *activation) noteEnd() {
 		return
 	}
 	reason := *cmp.Or(a.stopReason.Load(), new("it has ended with status 0"))
-	if failed := a.failure.Load(); failed != nil && !errors.Is(failed.error, context.Canceled) {
+	if failed := a.files.failed(); failed != nil && !errors.Is(failed, context.Canceled) {
 		reason = "its last writes are undone: " + failed.Error()
 	} else if chans.IsClosed(a.config.Leaving) {
 		reason = "its node stops"

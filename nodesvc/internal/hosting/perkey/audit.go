@@ -29,7 +29,7 @@ func (d audited) Audit(held context.Context, name keystate.Name) (err error) {
 	k.mu.Lock()
 	a := k.activations[string(name.Key)]
 	if a == nil && k.awaited[string(name.Key)] == 0 {
-		if a, err = k.begin(name.Key, name.Slot, (*activation).keepOpen); err == nil {
+		if a, err = k.begin(name.Key, name.Slot, keepOpen); err == nil {
 			a.isAudit = true
 		}
 	}
@@ -40,89 +40,102 @@ func (d audited) Audit(held context.Context, name keystate.Name) (err error) {
 	if k.mu.Unlock(); !mayStep {
 		return errors.Join(audit.ErrLater, err)
 	}
-	a.cutting.Lock()
-	defer a.cutting.Unlock()
+	return a.files.auditStep(held)
+}
+
+// auditStep takes the next step of an audit, beside the program or for a sleeping key.
+func (c *cutter) auditStep(held context.Context) (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	switch {
-	case a.isClosed || a.failure.Load() != nil || a.stopping.Err() != nil:
+	case c.isClosed || c.failure.Load() != nil || c.activation.stopping.Err() != nil:
 		return audit.ErrLater
-	case a.isAudit:
-		return a.auditAsleep(held)
+	case c.activation.isAudit:
+		return c.auditAsleep(held)
 	}
-	_, err = a.audit(func() error { a.cutWhileRunning(false, false); return a.last.err }, true)
+	_, err = c.audit(func() error { c.cutWhileRunning(false, false); return c.last.err }, true)
 	return err
 }
 
-// audit takes a step. If the store wins a difference, the activation fails. activation.cutting is locked.
-func (a *activation) audit(cut func() error, isRunning bool) (isDone bool, err error) {
-	isDone, err = a.dir.Audit(cut, isRunning)
+// audit takes a step. If the store wins a difference, the activation fails. The cutter is locked.
+func (c *cutter) audit(cut func() error, isRunning bool) (isDone bool, err error) {
+	isDone, err = c.dir.Audit(cut, isRunning)
 	_, isRefusal := errors.AsType[*site.Refusal](err)
 	if _, differs := errors.AsType[*audit.Difference](err); differs || isRefusal {
-		a.fail(err, false)
+		c.fail(err, false)
 		return false, audit.ErrLater // the round goes on when the files are put back
 	}
 	return isDone, err
 }
 
 // auditEnded is audit while no program runs.
-func (a *activation) auditEnded() (isDone bool, err error) {
-	return a.audit(func() error { return a.cut(keydir.Cut{}).err }, false)
+func (c *cutter) auditEnded() (isDone bool, err error) {
+	return c.audit(func() error { return c.cut(keydir.Cut{}).err }, false)
 }
 
-// auditBeforeSleep audits what takes no longer than a request may wait. The rest follows while the key sleeps. activation.cutting is locked.
-func (a *activation) auditBeforeSleep() {
-	a.dir.Tidy()
-	a.dir.NoteWrite() // the cuts may have missed every event
+// auditBeforeSleep audits what takes no longer than a request may wait. The rest follows while the key sleeps. The cutter is locked.
+func (c *cutter) auditBeforeSleep() {
+	c.dir.Tidy()
+	c.dir.NoteWrite() // the cuts may have missed every event
 	for deadline := time.Now().Add(audit.HurryMax); ; {
-		isDone, err := a.auditEnded()
-		if err != nil || isDone && !a.keeper.audits.Waits(keystate.Name{Slot: a.slot, Key: a.key}) || time.Now().After(deadline) {
+		isDone, err := c.auditEnded()
+		if err != nil || isDone && !c.shared.audits.Waits(keystate.Name{Slot: c.slot, Key: c.key}) || time.Now().After(deadline) {
 			return
 		}
 	}
 }
 
-// auditAsleep takes a step for a sleeping key. activation.cutting is locked.
-func (a *activation) auditAsleep(held context.Context) (err error) {
+// auditAsleep takes a step for a sleeping key. The cutter is locked.
+func (c *cutter) auditAsleep(held context.Context) (err error) {
 	isDone := true
 	defer func() {
 		if isDone || err != nil {
-			a.stop()
+			c.activation.stop()
 		}
 	}()
-	if began := time.Now(); a.dir == nil {
-		a.sleptAt = a.keeper.dirs.SleptAt(a.slot, a.key) // zero: the directory has gone since it was listed
-		if version, err := a.config.Store.DirectoryVersion(a.slot, a.key); err != nil || version == 0 || a.sleptAt.IsZero() {
-			a.keeper.audits.Forget(keystate.Name{Slot: a.slot, Key: a.key})
+	if began := time.Now(); c.dir == nil {
+		c.sleptAt = c.shared.dirs.SleptAt(c.slot, c.key) // zero: the directory has gone since it was listed
+		if version, err := c.config.Store.DirectoryVersion(c.slot, c.key); err != nil || version == 0 || c.sleptAt.IsZero() {
+			c.shared.audits.Forget(keystate.Name{Slot: c.slot, Key: c.key})
 			return err
 		}
-		a.dir, err = a.keeper.dirs.PlaceUnverified(a.slot, a.key)
-		if a.keeper.audits.Charge(began); err != nil {
+		c.dir, err = c.shared.dirs.PlaceUnverified(c.slot, c.key)
+		c.shared.audits.Charge(began)
+		if err != nil {
 			return err
 		}
 	}
 	lasting, cancel := context.WithCancel(context.WithoutCancel(held))
 	defer cancel()
-	defer context.AfterFunc(a.keeper.patient, cancel)()
-	a.held = lasting
-	if isDone, err = a.auditEnded(); err != nil && !errors.Is(err, audit.ErrLater) && a.dir.MayChange() {
-		a.fail(err, false) // the next Place must not take the files for replicated
+	defer context.AfterFunc(c.activation.keeper.patient, cancel)()
+	c.activation.held = lasting
+	isDone, err = c.auditEnded()
+	if err != nil && !errors.Is(err, audit.ErrLater) && c.dir.MayChange() {
+		c.fail(err, false) // the next Place must not take the files for replicated
 	}
 	return err
 }
 
 // keepOpen is the job of an activation for an audit.
-func (a *activation) keepOpen() error {
+func keepOpen(a *activation) error {
 	_ = pace.Sleep(a.stopping, auditOpenMax)
-	a.cutting.Lock()
-	defer a.cutting.Unlock()
-	if a.isClosed = true; a.dir != nil && a.failure.Load() != nil {
-		a.undo(false)
-	} else if a.dir != nil {
-		a.dir.Sleep()
-	}
-	if a.dir != nil {
-		a.keeper.dirs.SetSleptAt(a.slot, a.key, a.sleptAt) // an audit is no use of the key
-	}
+	a.files.closeAfterAudit()
 	return nil
+}
+
+func (c *cutter) closeAfterAudit() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.isClosed = true
+	if c.dir == nil {
+		return
+	}
+	if c.failed() != nil {
+		c.undo(false)
+	} else {
+		c.dir.Sleep()
+	}
+	c.shared.dirs.SetSleptAt(c.slot, c.key, c.sleptAt) // an audit is no use of the key
 }
 
 // discover has the sleeping keys audited that an earlier process or version has left unaudited, once each time that their slot arrives.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
@@ -35,15 +34,10 @@ type sleeper struct {
 
 func (k *Keeper) watchSleepers() {
 	for wasted, last := time.Duration(0), (time.Time{}); pace.Sleep(k.open, diskInterval) == nil; {
-		if passed := time.Since(last); passed > coldInterval || passed > min(wasteShare*wasted, coldAfterMin) && k.isDiskFull() {
+		if passed := time.Since(last); passed > coldInterval || passed > min(wasteShare*wasted, coldAfterMin) && k.disk.isFull() {
 			wasted, last = k.EvictCold(time.Now()), time.Now()
 		}
 	}
-}
-
-func (k *Keeper) isDiskFull() bool {
-	free, size, err := durable.DiskSpace(k.config.DataDir)
-	return err == nil && free < size/freeShare
 }
 
 // EvictCold removes the directories of the keys that have slept long enough at a time, the longest sleepers first. It returns how long
@@ -52,7 +46,7 @@ func (k *Keeper) EvictCold(now time.Time) (wasted time.Duration) {
 	began, sleepers := time.Now(), k.sleepers(now)
 	wasted = time.Since(began)
 	for _, s := range sleepers {
-		isFull := k.isDiskFull()
+		isFull := k.disk.isFull()
 		if !isFull && now.Sub(s.since) < coldAfter || k.open.Err() != nil {
 			break
 		}

@@ -37,7 +37,7 @@ func (k *Keeper) eraseDirectory(ctx context.Context, slot api.Slot, key []byte) 
 	case err != nil:
 		return err
 	case isAwake && chans.IsClosed(a.ready) && a.stopping.Err() == nil && k.config.Node.Owns(slot):
-		return a.dir.Check()
+		return a.files.dir.Check()
 	case !isOwn:
 		return errChanging
 	}

@@ -81,13 +81,14 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	if err := a.chooseRelease(command.Argv); err != nil {
 		return 0, err
 	}
-	defer a.run.End()
-	if a.run.Release.Number > 0 {
-		command.UsesRelease(a.run.Release.Number)
+	defer a.release.End()
+	if a.release.Release.Number > 0 {
+		command.UsesRelease(a.release.Release.Number)
 	}
 	a.program, err = a.keeper.programs.StartCommand(a.stopping, a.spec(), command.streams())
+	a.files.program = a.program
 	if err != nil {
-		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.finish(true))
+		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.files.finish(true))
 	}
 	a.note(api.KeyLogStarted, "an operator runs %q on node %s", command.Argv[0], a.config.Node.ID()) // the other words may be secrets
 	defer func() { a.noteExit(status, err) }()
@@ -96,22 +97,22 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	case <-a.program.Ended():
 		exit, _ := errors.AsType[process.ExitError](a.program.Exit())
 		if cause := a.program.Cause(); cause != nil {
-			a.fail(cause, true)
+			a.files.fail(cause, true)
 		} else if status = exit.ExitCode(); status < 0 {
-			a.fail(a.program.Exit(), true)
-			return 128 + int(syscall.WaitStatus(exit).Signal()), problemOf(a.finish(true))
+			a.files.fail(a.program.Exit(), true)
+			return 128 + int(syscall.WaitStatus(exit).Signal()), problemOf(a.files.finish(true))
 		}
 	case <-a.stopping.Done():
 		cause := *cmp.Or(a.stopReason.Load(), new("the node stops"))
 		if ctx.Err() != nil {
 			cause = reasonOf(ctx)
 		}
-		a.fail(fmt.Errorf("the command was killed: %v", cause), true)
+		a.files.fail(fmt.Errorf("the command was killed: %v", cause), true)
 	}
 	for _, warning := range a.program.WarnOfDatabases() {
 		command.Warn(warning)
 	}
-	if err := a.finish(true); errors.As(err, new(*site.Refusal)) {
+	if err := a.files.finish(true); errors.As(err, new(*site.Refusal)) {
 		return 0, problemOf(fmt.Errorf("all writes of the command are undone, because %w", err))
 	} else if err != nil {
 		return 0, problemOf(err)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
@@ -36,9 +35,9 @@ type expirer struct {
 func (k *Keeper) watchDeleted() {
 	e := expirer{k, make(map[api.Slot]slotDeleted)}
 	for last := time.Now(); pace.Sleep(k.open, shortInterval) == nil; {
-		k.sweepLosses()
+		k.losses.sweep(k.holdAsleep)
 		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
-		if k.isDiskShort() {
+		if k.disk.isShort() {
 			expiry.Keep = 0
 		} else if time.Since(last) < expiryInterval {
 			continue
@@ -51,12 +50,6 @@ func (k *Keeper) watchDeleted() {
 // ExpireDeleted deletes the pages of the deleted files whose time is over at a time.
 func (k *Keeper) ExpireDeleted(now time.Time) {
 	expirer{k, make(map[api.Slot]slotDeleted)}.sweep(dirstore.Expiry{Now: now, Keep: k.config.KeepDeleted})
-}
-
-// isDiskShort reports whether the disk is close to its reserve, in which writes are refused. Freed space takes a while to return.
-func (k *Keeper) isDiskShort() bool {
-	free, size, err := durable.DiskSpace(k.config.DataDir)
-	return err == nil && free < k.config.Reserve(size)+size/greedShare
 }
 
 func (e expirer) sweep(expiry dirstore.Expiry) {
@@ -83,7 +76,7 @@ func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
 		expiry.Keep = 0
 	}
 	for key, sum := range sums {
-		_, mayReturn := e.keeper.losses.Load(key)
+		mayReturn := e.keeper.losses.has(key)
 		hasMore := expiry.IsDue(sum) && !mayReturn
 		for err := error(nil); hasMore && err == nil && e.keeper.open.Err() == nil; {
 			hasMore, err = e.expire(slot, []byte(key), expiry)
@@ -122,9 +115,9 @@ func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasM
 	a := e.keeper.activations[string(key)]
 	e.keeper.mu.Unlock()
 	if a != nil {
-		return a.expireAwake(expiry)
+		return a.files.expireAwake(expiry)
 	}
-	err = e.keeper.whileAsleep(slot, key, holding(func(a *activation) error {
+	err = e.keeper.holdAsleep(slot, key, func(a *activation) error {
 		stored, err := a.keeper.dirs.Stored(slot, key)
 		if err != nil {
 			return err
@@ -132,20 +125,20 @@ func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasM
 		defer stored.Close()
 		hasMore, err = stored.Expire(expiry, a.replicateExpiry)
 		return err
-	}))
+	})
 	return hasMore, err
 }
 
-func (a *activation) expireAwake(expiry dirstore.Expiry) (hasMore bool, err error) {
-	if !chans.IsClosed(a.ready) {
+func (c *cutter) expireAwake(expiry dirstore.Expiry) (hasMore bool, err error) {
+	if !chans.IsClosed(c.activation.ready) {
 		return false, nil
 	}
-	a.cutting.Lock()
-	defer a.cutting.Unlock()
-	if a.isClosed || a.stopping.Err() != nil {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.isClosed || c.activation.stopping.Err() != nil {
 		return false, nil
 	}
-	return a.dir.Expire(expiry, a.replicateExpiry)
+	return c.dir.Expire(expiry, c.activation.replicateExpiry)
 }
 
 func (a *activation) replicateExpiry(records [][]byte) error {

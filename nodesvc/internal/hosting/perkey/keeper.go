@@ -35,15 +35,16 @@ type Keeper struct {
 	programs     *program.Host
 	trash        *safedir.Trash
 	recent       recentCounts
-	lateSaves    lateSaves
+	cutters      *cutters
+	disk         disk
 	failedStarts failedStarts
-	losses       sync.Map // key → loss
+	losses       *losses
 	trials       sync.Map // token → *trial
 	unswept      sync.Map // api.Slot → nil, if the store has dropped keys there since the last sweep
 
-	crashes, cuts, undone atomic.Uint64
-	Evictions             atomic.Uint64             // directories that EvictCold has removed
-	lastKilled            atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
+	crashes    atomic.Uint64
+	Evictions  atomic.Uint64             // directories that EvictCold has removed
+	lastKilled atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 
 	open       context.Context // ends with Close; activations stop then
 	close      context.CancelFunc
@@ -73,7 +74,7 @@ func Open(config Config) (*Keeper, error) {
 		config: config, measuring: make(chan struct{}, 1),
 		activations: make(map[string]*activation), tokens: make(map[string]*activation), backoffs: make(map[string]backoff),
 		awaited: make(map[string]int), recent: recentCounts{byKey: make(map[string]*recent)},
-		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
+		disk: disk{dir: config.DataDir, reserve: config.Reserve}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
 		restores: make(map[api.Slot]chan struct{}),
 	}
 	var err error
@@ -85,13 +86,18 @@ func Open(config Config) (*Keeper, error) {
 	dirs := site.Config{
 		Root: filepath.Join(config.DataDir, site.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
-		Trash: k.trash, IsUnwanted: k.isUnwanted, MayPlace: k.mayPlace,
+		Trash: k.trash, IsUnwanted: k.isUnwanted, MayPlace: k.disk.mayPlace,
 	}
 	if config.Sandbox {
 		dirs.Alias = process.SandboxData
 	}
 	if k.dirs, err = keydir.Open(dirs); err != nil {
 		return nil, err
+	}
+	k.losses = &losses{config: &k.config, dirs: k.dirs}
+	k.cutters = &cutters{
+		config: &k.config, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses,
+		lateSaves: lateSaves{warn: config.Warn, routine: make(map[string]bool)},
 	}
 	if config.Template != "" {
 		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
@@ -163,7 +169,9 @@ func (k *Keeper) Report() api.ProgramReport {
 }
 
 // Cuts returns how often changes of a directory were replicated, and how often they were undone.
-func (k *Keeper) Cuts() (replicated, undone uint64) { return k.cuts.Load(), k.undone.Load() }
+func (k *Keeper) Cuts() (replicated, undone uint64) {
+	return k.cutters.cuts.Load(), k.cutters.undone.Load()
+}
 
 // CheckImage returns a problem if this machine cannot run a release with some layers. It runs no code of the image.
 func (k *Keeper) CheckImage(release api.Release, layers []string) error {

@@ -36,29 +36,13 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 	return what.Check(stored)
 }
 
-// replaceFiles gives the key the files of a directory, on all replicas.
-func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cut) (err error) {
-	if a.dir, err = a.keeper.dirs.Place(a.slot, a.key); err != nil {
-		return problemOf(err)
+// replaceFiles gives the key the files of a directory, and forgets its crashes.
+func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cut) error {
+	err := a.files.replace(from, what, how)
+	if err == nil {
+		a.forget()
 	}
-	if how.Origin, err = what.Fill(a.dir, from, how.Origin); err == nil {
-		err = a.lastCut(how).err
-	}
-	if err != nil {
-		a.fail(err, true)
-		a.undo(true)
-		return problemOf(err)
-	}
-	a.keeper.dirs.NoteLife(a.slot, a.key)
-	a.cutting.Lock()
-	defer a.cutting.Unlock()
-	if a.auditBeforeSleep(); a.failure.Load() != nil { // in the background, many new keys would hold up the audits of all others for hours
-		a.undo(false)
-		return api.NewProblem(api.CodeStateUnusable, "the key's new files are stored, but have changed on this node's disk meanwhile: %v", a.failure.Load())
-	}
-	a.dir.Sleep()
-	a.forget()
-	return nil
+	return err
 }
 
 // forget forgets the key's crashes.

@@ -16,7 +16,7 @@ func (k *Keeper) storeLastCopies(slot api.Slot) (isDone bool) {
 	keys, err := k.dirs.Keys(slot)
 	for _, key := range keys {
 		if k.dirs.IsLastCopy(slot, key) {
-			err = errors.Join(err, k.whileAsleep(slot, key, holding((*activation).storeLastCopy)))
+			err = errors.Join(err, k.holdAsleep(slot, key, func(a *activation) error { return a.files.storeLastCopy() }))
 		}
 	}
 	return err == nil
@@ -24,37 +24,38 @@ func (k *Keeper) storeLastCopies(slot api.Slot) (isDone bool) {
 
 // storeLastCopy replicates the key's directory if the store has lost it by damage. It comes before all other work on the key, so that no
 // command takes the key for a new one. After an error the files stay, or are set aside if they can never be replicated.
-func (a *activation) storeLastCopy() (err error) {
-	if !a.keeper.dirs.IsLastCopy(a.slot, a.key) {
+func (c *cutter) storeLastCopy() (err error) {
+	if !c.shared.dirs.IsLastCopy(c.slot, c.key) {
 		return nil
 	}
-	defer func() { a.dir = nil }()
-	if a.dir, err = a.keeper.dirs.OpenLastCopy(a.slot, a.key); err != nil {
+	defer func() { c.dir = nil }()
+	c.dir, err = c.shared.dirs.OpenLastCopy(c.slot, c.key)
+	if err != nil {
 		return problemOf(err)
 	}
-	err = a.cutWith(a.held, keydir.Cut{Value: a.lostSettings()}).err
+	err = c.cutWith(c.activation.held, keydir.Cut{Value: c.lostSettings()}).err
 	if err == nil {
-		a.dir.Sleep()
-		a.config.Logger.Warn("the store had lost a key, which continues with the files that its program has left", "key", string(a.key))
+		c.dir.Sleep()
+		c.config.Logger.Warn("the store had lost a key, which continues with the files that its program has left", "key", string(c.key))
 		return nil
 	}
-	a.dir.Close()
-	a.config.Logger.Error("cannot store the last copy of a key's files", "key", string(a.key), "error", err)
+	c.dir.Close()
+	c.config.Logger.Error("cannot store the last copy of a key's files", "key", string(c.key), "error", err)
 	if errors.As(err, new(*site.Refusal)) {
-		return a.keeper.dirs.Remove(a.slot, a.key, place.Leftovers{})
+		return c.shared.dirs.Remove(c.slot, c.key, place.Leftovers{})
 	}
 	return problemOf(err)
 }
 
 // lostSettings returns the settings for a key whose own are lost, or nil. They have the life of its directory, so the key keeps its hosts.
-func (a *activation) lostSettings() []byte {
-	settings := keysettings.Settings{Program: a.config.Node.Programs().Default()}
-	if life := a.keeper.dirs.LifeAt(a.keeper.dirs.BaseOf(a.slot, a.key)); life != api.LifeUnnamed {
+func (c *cutter) lostSettings() []byte {
+	settings := keysettings.Settings{Program: c.config.Node.Programs().Default()}
+	if life := c.shared.dirs.LifeAt(c.shared.dirs.BaseOf(c.slot, c.key)); life != api.LifeUnnamed {
 		settings.Life = life
 	}
 	isEmpty := settings.Program == "" && settings.Life == ""
-	if _, err := a.config.Store.Value(a.slot, a.key); !errors.Is(err, fs.ErrNotExist) || isEmpty {
+	if _, err := c.config.Store.Value(c.slot, c.key); !errors.Is(err, fs.ErrNotExist) || isEmpty {
 		return nil
 	}
-	return settings.Encode(a.key)
+	return settings.Encode(c.key)
 }

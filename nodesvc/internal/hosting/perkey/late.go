@@ -20,13 +20,15 @@ const (
 )
 
 // mayBeLateSave reports whether a change now may be the save of a write that was confirmed, and no other write's response is to come.
-func (a *activation) mayBeLateSave() (may bool) {
-	a.writes.change(func() { may = len(a.writes.unanswered) == 0 && time.Since(a.writes.confirmedAt) < lateWindow })
+func (w *writes) mayBeLateSave() (may bool) {
+	w.change(func() { may = len(w.unanswered) == 0 && time.Since(w.confirmedAt) < lateWindow })
 	return may
 }
 
 // lateSaves notices the habit. All keys have the same program, so it counts for all, and warns once.
 type lateSaves struct {
+	warn func(api.FileWarning)
+
 	mu      sync.Mutex
 	count   int
 	routine map[string]bool // such as logs
@@ -34,13 +36,12 @@ type lateSaves struct {
 
 // noteRead is called before a response to a write, and when the program stops. If no change has followed the last response, its request
 // has only read, and so may those before it. Chance would otherwise add up to a warning.
-func (a *activation) noteRead() {
+func (s *lateSaves) noteRead(w *writes) {
 	hasOnlyRead := false
-	a.writes.change(func() { hasOnlyRead = !a.writes.unsavedAt.IsZero() && time.Since(a.writes.unsavedAt) > lateWindow })
+	w.change(func() { hasOnlyRead = !w.unsavedAt.IsZero() && time.Since(w.unsavedAt) > lateWindow })
 	if !hasOnlyRead {
 		return
 	}
-	s := &a.keeper.lateSaves
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.count < lateTimes {
@@ -49,8 +50,7 @@ func (a *activation) noteRead() {
 }
 
 // noteUnanswered is called after a cut that has replicated a change which was made while no request was in the program.
-func (a *activation) noteUnanswered(name string) {
-	s, w := &a.keeper.lateSaves, &a.writes
+func (s *lateSaves) noteUnanswered(w *writes, dir, name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.mu.Lock()
@@ -64,11 +64,15 @@ func (a *activation) noteUnanswered(name string) {
 	case time.Since(w.savedAt) < lateWindow: // a storage engine moves that write from its log to its tables, and may be read by POST
 	default:
 		w.unsavedAt = time.Time{}
-		if s.count++; s.count == lateTimes {
-			a.config.Warn(api.FileWarning{
-				Kind: api.FileSavedLate, Path: filepath.Join(a.dir.Path(), name), Remedy: "set or raise --wait-for-saves; if the file is only a log, --exclude it",
+		s.count++
+		if s.count == lateTimes {
+			s.warn(api.FileWarning{
+				Kind: api.FileSavedLate, Path: filepath.Join(dir, name), Remedy: "set or raise --wait-for-saves; if the file is only a log, --exclude it",
 				Reason: "the program has saved it after its response to a write; a crash in between loses that write",
 			})
 		}
 	}
 }
+
+// noteRead is lateSaves.noteRead for the cutter's program.
+func (c *cutter) noteRead() { c.shared.lateSaves.noteRead(&c.writes) }

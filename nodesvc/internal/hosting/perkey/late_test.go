@@ -7,16 +7,17 @@ import (
 
 func TestLateSavesAreCounted(t *testing.T) {
 	f := func(what string, want int, savedAgo time.Duration, isFollowedByRead bool) {
-		a := &activation{keeper: new(Keeper)}
-		a.writes.savedAt = time.Now().Add(-savedAgo)
-		a.writes.unsavedAt = time.Now()
-		a.noteUnanswered("state")
+		var saves lateSaves
+		var w writes
+		w.savedAt = time.Now().Add(-savedAgo)
+		w.unsavedAt = time.Now()
+		saves.noteUnanswered(&w, "data", "state")
 		if isFollowedByRead {
-			a.writes.unsavedAt = time.Now().Add(-2 * lateWindow)
+			w.unsavedAt = time.Now().Add(-2 * lateWindow)
 		}
-		a.noteRead()
-		if a.keeper.lateSaves.count != want {
-			t.Errorf("%s: the count is %d", what, a.keeper.lateSaves.count)
+		saves.noteRead(&w)
+		if saves.count != want {
+			t.Errorf("%s: the count is %d", what, saves.count)
 		}
 	}
 	f("a save after a response", 1, time.Hour, false)

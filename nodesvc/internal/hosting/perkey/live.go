@@ -20,8 +20,8 @@ func (k *Keeper) execLive(ctx context.Context, key []byte, command Command) (sta
 		return 0, err
 	}
 	defer a.leave(false)
-	a.guests.Add(1)
-	defer a.guests.Add(-1)
+	a.files.guests.Add(1)
+	defer a.files.guests.Add(-1)
 	guest, err := a.startGuest(ctx, command)
 	if err != nil {
 		return 0, err
@@ -57,8 +57,8 @@ func (a *activation) startGuest(ctx context.Context, command Command) (*process.
 	if err != nil {
 		return nil, err
 	}
-	if a.run.Release.Number > 0 {
-		command.UsesRelease(a.run.Release.Number)
+	if a.release.Release.Number > 0 {
+		command.UsesRelease(a.release.Release.Number)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -75,9 +75,7 @@ func (a *activation) guestRecipe(argv []string) (r program.Recipe, err error) {
 	r = a.recipe
 	r.Command = argv
 	if a.config.AllowDeploy && r.Secret == "" && r.Mentions(releases.SecretPart) {
-		a.cutting.Lock() // a cut reads the settings
-		defer a.cutting.Unlock()
-		r.Secret, err = a.run.Secret()
+		a.files.betweenCuts(func() { r.Secret, err = a.release.Secret() }) // a cut reads the settings
 	}
 	return r, err
 }
@@ -85,9 +83,9 @@ func (a *activation) guestRecipe(argv []string) (r program.Recipe, err error) {
 // settleGuest returns nil once the replicas have what a guest has written, and have confirmed what it has read. No error asks for another
 // attempt, because the command has run.
 func (a *activation) settleGuest() error {
-	isReplicated, err := a.settle(false)
+	isReplicated, err := a.files.settle(false)
 	if err == nil && !isReplicated {
-		err = a.config.Node.Read(a.held, a.key, a.dir.Check)
+		err = a.config.Node.Read(a.held, a.key, a.files.dir.Check)
 	}
 	switch {
 	case err == nil:

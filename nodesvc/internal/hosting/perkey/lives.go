@@ -20,7 +20,7 @@ func (a *activation) endLife(ctx context.Context) error {
 func (k *Keeper) forgetLife(slot api.Slot, key []byte) {
 	k.recent.forget(slot, key)
 	k.failedStarts.forget(slot, key)
-	k.losses.Delete(string(key))
+	k.losses.forget(key)
 }
 
 // followDeletions notes the lives that end while the node is no primary, or in a restore.
@@ -37,7 +37,7 @@ func (k *Keeper) sweepEnded(slot api.Slot) (isDone bool) {
 	keys, err := k.dirs.Keys(slot)
 	for _, key := range keys {
 		if k.dirs.HasEnded(slot, key) {
-			err = errors.Join(err, k.whileAsleep(slot, key, holding((*activation).removeEnded)))
+			err = errors.Join(err, k.holdAsleep(slot, key, (*activation).removeEnded))
 		}
 	}
 	return err == nil

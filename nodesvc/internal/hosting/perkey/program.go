@@ -1,8 +1,6 @@
 package perkey
 
 import (
-	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -12,26 +10,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 )
-
-var errStuck = errors.New("the key's program has not ended after SIGKILL")
-
-// crashError returns errCrashed, with what a client may know of the cause. The program may still be ending.
-func crashError(p *program.Program) error {
-	if excess := excessIn(p.Cause()); excess != nil {
-		return fmt.Errorf("%w: %w", errCrashed, excess)
-	}
-	return errCrashed
-}
-
-// excessIn returns the part of an error that says of what a program has taken too much, or nil.
-func excessIn(err error) error {
-	if limit, isAbove := errors.AsType[aboveLimit](err); isAbove {
-		return limit
-	} else if room, isTooLarge := errors.AsType[tooLarge](err); isTooLarge {
-		return room
-	}
-	return nil
-}
 
 // awaitStatus waits until the reaper has reported a program that is known to be ending.
 func (a *activation) awaitStatus() {
@@ -53,7 +31,7 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 		a := k.tokens[token]
 		k.mu.Unlock()
 		if a != nil {
-			key, release = a.key, a.run
+			key, release = a.key, a.release
 		}
 		if tried, isTried := k.trials.Load(token); isTried {
 			t := tried.(*trial)
@@ -80,7 +58,7 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 
 // spec returns what the activation starts. It has chosen its release.
 func (a *activation) spec() program.Spec {
-	return program.Spec{Key: a.key, Dir: a.dir.Path(), Run: a.run, Recipe: a.recipe, Owner: registration{a}, Recorder: recorder{a}}
+	return program.Spec{Key: a.key, Dir: a.files.dir.Path(), Run: a.release, Recipe: a.recipe, Owner: registration{a}, Recorder: recorder{a}}
 }
 
 // registration implements program.Owner for an activation.
@@ -107,7 +85,7 @@ func (r registration) Launched(p *program.Program) {
 // AwaitStuck lets neither the last cut nor the key's next program begin. If the sidecar has no time left, the writes are undone.
 func (r registration) AwaitStuck(p *program.Program) {
 	if !p.AwaitAll(r.activation.keeper.patient) {
-		r.activation.fail(errStuck, false)
+		r.activation.files.fail(errStuck, false)
 	}
 }
 

@@ -23,7 +23,7 @@ type recorder struct{ activation *activation }
 // Output keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
 func (r recorder) Output(line string) {
 	a := r.activation
-	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Text: line})
+	a.log.Add(api.KeyLogLine{Release: a.release.Release.Number, Text: line})
 	switch count := a.keeper.recent.addLine(a.slot, a.key); {
 	case count <= linesPerWindow:
 		a.config.Logger.Info("output", "key", string(a.key), "line", line)

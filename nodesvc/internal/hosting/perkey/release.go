@@ -10,7 +10,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
 // errUncommitted says that a release has started, and the replicas cannot take its first writes now.
@@ -54,33 +53,26 @@ func (a *activation) chooseRelease(command []string) (err error) {
 	if command == nil {
 		use.Stop = func() { a.stopFor("the key gets another release") }
 	}
-	if a.run, err = a.config.Releases.Begin(a.stopping, use); err != nil {
-		a.dir.Sleep()
+	if a.release, err = a.config.Releases.Begin(a.stopping, use); err != nil {
+		a.files.dir.Sleep()
 		return err
 	}
-	a.recipe = a.config.recipeOf(a.run)
+	a.recipe = a.config.recipeOf(a.release)
 	if command != nil {
 		a.recipe.Command = command
 	}
 	if len(a.recipe.Command) == 0 {
-		a.run.End()
-		a.dir.Sleep()
+		a.release.End()
+		a.files.dir.Sleep()
 		return errNoCommand
 	}
 	if a.config.AllowDeploy && a.recipe.Mentions(releases.SecretPart) {
-		if a.recipe.Secret, err = a.run.Secret(); err != nil {
-			a.run.End()
-			a.dir.Sleep()
+		if a.recipe.Secret, err = a.release.Secret(); err != nil {
+			a.release.End()
+			a.files.dir.Sleep()
 		}
 	}
 	return err
-}
-
-// discardUpgrade removes the directory of a key whose upgrade was undone, so that not even an excluded file of that release is left.
-func (a *activation) discardUpgrade() {
-	if err := a.keeper.dirs.Remove(a.slot, a.key, place.Leftovers{}); err != nil {
-		a.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(a.key), "error", err)
-	}
 }
 
 // Set changes the settings of a key. It stops the key's program, whose next start has them.
@@ -107,7 +99,7 @@ func (k *Keeper) CreateWith(ctx context.Context, key []byte, change api.KeySetti
 }
 
 // isImage reports whether the activation runs a container image.
-func (a *activation) isImage() bool { return a.run != nil && a.run.Release.Image != nil }
+func (a *activation) isImage() bool { return a.release != nil && a.release.Release.Image != nil }
 
 // checkRunsImage returns a problem unless a key may get links that lead out of its directory.
 func (k *Keeper) checkRunsImage(key []byte, exists bool) error {

@@ -3,6 +3,9 @@ package perkey
 import (
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
 // quietTries is how many times SaveWait a response waits at most for files that keep changing.
@@ -18,18 +21,17 @@ type lull struct {
 }
 
 // noteWrite begins the lull again.
-func (a *activation) noteWrite() {
-	a.lull.mu.Lock()
-	defer a.lull.mu.Unlock()
-	a.lull.lastAt = time.Now()
+func (u *lull) noteWrite() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.lastAt = time.Now()
 }
 
 // admitWrite returns when an unsafe request may reach the program. It waits for a lull that has not come by itself.
-func (a *activation) admitWrite() {
-	u := &a.lull
+func (u *lull) admitWrite(wait time.Duration) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for u.over != nil && time.Since(u.wantedAt) > a.config.SaveWait {
+	for u.over != nil && time.Since(u.wantedAt) > wait {
 		over := u.over
 		u.mu.Unlock()
 		<-over
@@ -39,36 +41,37 @@ func (a *activation) admitWrite() {
 }
 
 // awaitSave returns when the program has saved a write to which it has just responded, or cannot save any more.
-func (a *activation) awaitSave() {
-	wait, began := a.config.SaveWait, time.Now()
+func (u *lull) awaitSave(wait time.Duration, p *program.Program, dir *keydir.Directory) {
+	began := time.Now()
 	if wait == 0 {
 		return
 	}
-	for a.awaitLull(); !a.program.HasEnded(); {
-		left := min(wait-time.Since(a.dir.ChangedAt()), quietTries*wait-time.Since(began))
+	u.await(wait, p)
+	for !p.HasEnded() {
+		left := min(wait-time.Since(dir.ChangedAt()), quietTries*wait-time.Since(began))
 		if left <= 0 {
 			return
 		}
-		a.program.AwaitEnd(left)
+		p.AwaitEnd(left)
 	}
 }
 
-func (a *activation) awaitLull() {
-	u := &a.lull
+func (u *lull) await(wait time.Duration, p *program.Program) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.lastAt = time.Now(); u.over == nil {
+	u.lastAt = time.Now()
+	if u.over == nil {
 		u.over, u.wantedAt = make(chan struct{}), u.lastAt
 	}
 	for over := u.over; u.over == over; {
-		left := a.config.SaveWait - time.Since(u.lastAt)
-		if left <= 0 || a.program.HasEnded() {
+		left := wait - time.Since(u.lastAt)
+		if left <= 0 || p.HasEnded() {
 			close(over)
 			u.over = nil
 			return
 		}
 		u.mu.Unlock()
-		a.program.AwaitEnd(left)
+		p.AwaitEnd(left)
 		u.mu.Lock()
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
@@ -23,8 +22,6 @@ const (
 	pollInterval = time.Second
 	// leavingWait is how long requests may take to finish when the sidecar stops. The rest of its time is for the program.
 	leavingWait = 3 * time.Second
-	// lastCutWait is how long the cut after a program's end waits for replicas that refuse it.
-	lastCutWait = 5 * time.Second
 )
 
 // serve is the job of running the key's program.
@@ -41,63 +38,51 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	} else if err != nil {
 		return a.cannotLaunch(err)
 	}
-	defer a.run.End()
-	former := a.run.Former()
+	defer a.release.End()
+	former := a.release.Former()
 	a.note(api.KeyLogStarted, "the program starts on node %s, %s", a.config.Node.ID(), reason)
 	defer a.noteEnd()
 	var err error
 	a.program, err = a.keeper.programs.Start(a.stopping, a.spec())
+	a.files.program = a.program
 	if err == nil {
-		err = a.firstCut()
+		err = a.files.firstCut()
 	}
 	if err != nil {
 		return a.abortStart(err)
 	}
-	if former != a.run.Release.Number {
-		a.note(api.KeyLogUpgraded, "the key has gone from release %d to release %d", former, a.run.Release.Number)
+	if former != a.release.Release.Number {
+		a.note(api.KeyLogUpgraded, "the key has gone from release %d to release %d", former, a.release.Release.Number)
 	}
 	a.keeper.mu.Lock()
-	a.lastUsed, a.staysAwake = time.Now(), a.run.AlwaysAwake && (a.staysAwake || a.keeper.roomToStay() > 0)
+	a.lastUsed, a.staysAwake = time.Now(), a.release.AlwaysAwake && (a.staysAwake || a.keeper.roomToStay() > 0)
 	a.keeper.mu.Unlock()
-	a.run.Ready()
+	a.release.Ready()
 	a.keeper.failedStarts.forget(a.slot, a.key)
 	a.watchStalls()
 	close(a.ready)
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
 	a.watch()
-	a.noteRead()
+	a.files.noteRead()
 	a.finishRequests()
-	if a.failure.Load().kind() == decide.CrashFailure {
+	if a.files.failureKind() == decide.CrashFailure {
 		a.awaitStatus() // a cut can notice the crash before the reaper reports it
 	}
-	switch decide.AfterRequests(a.program.HasDied(), a.failure.Load().kind()) {
+	switch decide.AfterRequests(a.program.HasDied(), a.files.failureKind()) {
 	case decide.EndAsCrash:
-		a.fail(crashError(a.program), false)
+		a.files.fail(crashError(a.program), false)
 		a.crashed(a.program.Exit(), time.Since(began))
 	case decide.EndInOrder:
-		_, _ = a.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
+		_, _ = a.files.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
 		if a.terminate(); a.program.Cause() != nil {
 			a.keeper.lastKilled.Store(new(time.Now()))
-			a.fail(crashError(a.program), false)
+			a.files.fail(crashError(a.program), false)
 			a.crashed(a.program.Cause(), time.Since(began))
 		}
 	}
 	a.program.WarnOfDatabases()
-	if a.finish(false) == nil {
+	if a.files.finish(false) == nil {
 		a.forgive(time.Since(began))
-	}
-	return nil
-}
-
-// firstCut replicates what the program has written until it was ready. No request reaches a release before the key's settings name it.
-func (a *activation) firstCut() error {
-	a.cutting.Lock()
-	defer a.cutting.Unlock()
-	if a.cutWhileRunning(false, true); a.run.IsUpgrading() {
-		a.fail(fmt.Errorf("%w: %v", errUncommitted, a.last.err), false)
-	}
-	if failed := a.failure.Load(); failed != nil {
-		return failed.error
 	}
 	return nil
 }
@@ -126,24 +111,7 @@ func (a *activation) place(mayCreate bool) (err error) {
 			return err
 		}
 	}
-	if err := a.returnVanished(); err != nil {
-		return problemOf(err)
-	}
-	a.keeper.losses.Delete(string(a.key))
-	if a.dir, err = a.keeper.dirs.Place(a.slot, a.key); errors.Is(err, site.ErrInterrupted) {
-		return a.keeper.errStarting()
-	} else if err != nil {
-		a.config.Logger.Error("cannot put a key's directory in place", "key", string(a.key), "error", err)
-		if problem := problemOf(err); problem.Code != api.CodeWriteUndone {
-			return problem
-		}
-		return api.NewProblem(api.CodeServiceUnhealthy, "cannot put the key's directory in place; the node's log says why")
-	}
-	if a.dir.IsSandboxed() && !a.config.Sandbox {
-		a.dir.Sleep()
-		return errNoSandbox
-	}
-	return nil
+	return a.files.place()
 }
 
 // abortStart undoes what a program has written that did not become ready, and returns the error for the requests that have waited.
@@ -154,8 +122,8 @@ func (a *activation) abortStart(cause error) error {
 		IsDiskFull:    keydir.IsFull(cause),
 		IsRefused:     errors.As(cause, new(*site.Refusal)),
 		LacksRoom:     errors.As(cause, new(tooLarge)),
-		Failure:       a.failure.Load().kind(),
-		CanFallBack:   a.run.CanFallBack,
+		Failure:       a.files.failureKind(),
+		CanFallBack:   a.release.CanFallBack,
 	}
 	if errors.Is(cause, errCrashed) {
 		start.Failure = decide.CrashFailure
@@ -163,25 +131,25 @@ func (a *activation) abortStart(cause error) error {
 	if start.IsCrash() {
 		cause = fmt.Errorf("%w: %w", errCrashed, cause)
 	}
-	a.failure.Store(&failure{cause, true})
-	_ = a.finish(true)
-	start.IsDamaged = !start.IsVoid() && a.run.WasDamaged()
+	a.files.failStart(cause)
+	_ = a.files.finish(true)
+	start.IsDamaged = !start.IsVoid() && a.release.WasDamaged()
 	switch decide.AfterFailedStart(start) {
 	case decide.StartAgain:
 		return nil
 	case decide.FallBack: // if the writes were replicated after all, the next activation finds this release in the settings
 		a.crash = cause
 		a.keeper.crashes.Add(1)
-		a.run.Fail(cause, a.program.LastOutput(program.LinesKept))
+		a.release.Fail(cause, a.program.LastOutput(program.LinesKept))
 		return nil
 	case decide.Postpone:
 		a.crash = cause
-		a.run.Postpone(cause)
+		a.release.Postpone(cause)
 		return nil
 	case decide.BackOff:
 		return a.crashed(cause, 0)
 	case decide.GiveUp:
-		a.run.GiveUp(cause, a.program.LastOutput(program.LinesKept))
+		a.release.GiveUp(cause, a.program.LastOutput(program.LinesKept))
 		return a.crashed(cause, 0)
 	default:
 		return problemOf(cause)
@@ -204,7 +172,7 @@ func (a *activation) watch() {
 		case <-a.program.Ended():
 			a.stop()
 		case <-check:
-			a.failIfOutdated()
+			a.files.failIfOutdated()
 		case <-search:
 			search = a.program.SearchForDatabases()
 		case <-idle.C:
@@ -212,39 +180,22 @@ func (a *activation) watch() {
 		case <-changed:
 			changed = nil
 			due.Reset(cutDelay)
-		case <-a.dir.Written():
-			if a.mayBeLateSave() && !warned && pace.Sleep(a.stopping, lateDelay) == nil {
+		case <-a.files.dir.Written():
+			if a.files.writes.mayBeLateSave() && !warned && pace.Sleep(a.stopping, lateDelay) == nil {
 				changed = nil
 				due.Reset(0)
 			}
 		case <-due.C:
-			mayChange, err := a.cutInBackground()
-			if changed = a.dir.Changed(); mayChange {
+			mayChange, err := a.files.cutInBackground()
+			if changed = a.files.dir.Changed(); mayChange {
 				due.Reset(pollInterval)
 				changed = nil
 			}
-			if err != nil && !warned && a.failure.Load() == nil {
+			if err != nil && !warned && a.files.failed() == nil {
 				a.config.Logger.Warn("a key's writes wait to be replicated", "key", string(a.key), "error", err)
 			}
 			warned = err != nil
 		}
-	}
-}
-
-func (a *activation) cutInBackground() (mayChange bool, err error) {
-	a.cutting.Lock()
-	defer a.cutting.Unlock()
-	if a.dir.MayChange() {
-		a.cutWhileRunning(false, false)
-		err = a.last.err
-	}
-	return a.dir.MayChange(), err
-}
-
-// failIfOutdated ends a program whose state was replaced in the store, as by a restore.
-func (a *activation) failIfOutdated() {
-	if err := a.dir.Check(); err != nil {
-		a.fail(err, false)
 	}
 }
 
@@ -290,50 +241,12 @@ func (a *activation) finishRequests() {
 			continue
 		case <-grace:
 		case <-a.program.Ended():
-			if visits > 0 && a.failure.Load() == nil { // those that it has broken off say whether they were waiting for its writes
+			if visits > 0 && a.files.failed() == nil { // those that it has broken off say whether they were waiting for its writes
 				_ = pace.Sleep(a.hurried, program.EndDelay)
 			}
 		case <-timeout.C:
 		case <-a.hurried.Done():
 		}
 		return
-	}
-}
-
-// finish ends the program if there is one, and replicates the directory for the last time. After a failure it undoes the writes instead,
-// and returns the error. isUnused says that no client has used the program.
-func (a *activation) finish(isUnused bool) error {
-	if a.program != nil {
-		a.program.End()
-	}
-	a.cutting.Lock()
-	defer a.cutting.Unlock()
-	a.begun.Add(1)
-	if a.failure.Load() == nil {
-		if a.last = a.lastCut(keydir.Cut{}); a.last.err != nil {
-			a.fail(a.last.err, isUnused)
-		} else {
-			a.auditBeforeSleep()
-		}
-	}
-	if failed := a.failure.Load(); failed != nil {
-		a.last = outcome{err: failed.error}
-		a.undo(isUnused)
-		return failed.error
-	}
-	a.dir.Sleep()
-	if a.isClosed = true; a.hasLeftTooMuch() {
-		a.config.Logger.Warn("a key takes too much room, so its excluded files are deleted", "key", string(a.key))
-		a.clean(place.Leftovers{AreTooLarge: true})
-	}
-	return nil
-}
-
-func (a *activation) lastCut(how keydir.Cut) outcome {
-	for deadline := time.Now().Add(lastCutWait); ; {
-		o := a.cut(how)
-		if !a.mayPass(o.err) || time.Now().After(deadline) || pace.Sleep(a.hurried, lastCutWait/50) != nil {
-			return o
-		}
 	}
 }

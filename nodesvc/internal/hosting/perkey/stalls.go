@@ -24,7 +24,7 @@ var HangTimeMin = time.Minute
 // activation then ends as after a crash.
 func (a *activation) watchStalls() {
 	hangTime := max(HangTimeMin, a.config.StartTimeout)
-	a.stalls = stall.New(stall.Config{Deadline: a.keeper.responseDeadline, HangTime: hangTime, IsHeldUp: a.isCutting})
+	a.stalls = stall.New(stall.Config{Deadline: a.keeper.responseDeadline, HangTime: hangTime, IsHeldUp: a.files.isCutting})
 	if a.recipe.HealthPath == "" {
 		return
 	}
@@ -43,19 +43,10 @@ func (k *Keeper) responseDeadline(r *http.Request) (deadline time.Time, isKnown 
 	return k.config.Node.Deadline(r)
 }
 
-// isCutting reports whether a cut runs. It may have paused the program, or locked its database.
-func (a *activation) isCutting() bool {
-	if !a.cutting.TryLock() {
-		return true
-	}
-	a.cutting.Unlock()
-	return false
-}
-
 // errHeld returns the error for a request that was held back, and has not reached the program.
 func (a *activation) errHeld() error {
 	if a.stopping.Err() != nil {
-		return a.keeper.errStarting() // the next activation serves it
+		return a.config.errStarting() // the next activation serves it
 	}
 	return api.NewProblem(api.CodeOwnerTimeout, "the key's program is still busy with earlier requests; nothing was sent")
 }

@@ -41,3 +41,8 @@ func (k *Keeper) whileAsleep(slot api.Slot, key []byte, job func(*activation) er
 	<-a.ended
 	return a.err
 }
+
+// holdAsleep is whileAsleep for a job that needs the key's slot.
+func (k *Keeper) holdAsleep(slot api.Slot, key []byte, job func(*activation) error) error {
+	return k.whileAsleep(slot, key, holding(job))
+}

@@ -32,7 +32,7 @@ func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedS
 		return nil, err
 	}
 	hasLasted := true
-	if watched > 0 && watched == a.run.Release.Number {
+	if watched > 0 && watched == a.release.Release.Number {
 		hasLasted = pace.Sleep(a.stopping, releasecall.WatchTime) == nil
 	}
 	a.leave(false)
@@ -43,7 +43,7 @@ func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedS
 	case <-a.ended:
 		return a.judgeEarlyEnd()
 	case <-ctx.Done():
-		return nil, k.errStarting()
+		return nil, k.config.errStarting()
 	}
 }
 
@@ -61,13 +61,13 @@ func (k *Keeper) joinReady(ctx context.Context, key []byte, isJob bool) (a *acti
 
 // judgeEarlyEnd returns the result of Try for an activation that has ended while it was watched. A program may end with status 0.
 func (a *activation) judgeEarlyEnd() (*api.FailedStart, error) {
-	switch failed := a.failure.Load(); {
+	switch failed := a.files.failed(); {
 	case a.crash != nil:
-		return new(a.run.Failure(a.crash, a.program.LastOutput(program.LinesKept))), nil
+		return new(a.release.Failure(a.crash, a.program.LastOutput(program.LinesKept))), nil
 	case failed != nil:
-		return nil, problemOf(failed.error)
+		return nil, problemOf(failed)
 	case a.stopReason.Load() != nil || a.keeper.open.Err() != nil: // the node has stopped it, which says nothing about the release
-		return nil, a.keeper.errStarting()
+		return nil, a.config.errStarting()
 	default:
 		return nil, nil
 	}

@@ -3,6 +3,8 @@ package perkey
 import (
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
 // An unsafe request is an upload once uploadMin bytes of its body have passed. The rest is paced in two ways:
@@ -28,8 +30,10 @@ const (
 	quietLong = 20 * time.Millisecond
 )
 
-// turns has the bodies of a key's uploads take turns with its other writes.
-type turns struct {
+// uploadTurns has the bodies of a key's uploads take turns with its other writes.
+type uploadTurns struct {
+	requests *writes
+
 	mu        sync.Mutex
 	uploads   int
 	passed    int64         // bytes that the program has got of them
@@ -47,13 +51,12 @@ type turn struct {
 	hasHeld      bool // a body
 }
 
-func (t *turns) readTime() time.Duration {
+func (t *uploadTurns) readTime() time.Duration {
 	return min(time.Duration(t.passed/(readPerSecond/1000))*time.Millisecond, holdMax-holdMin)
 }
 
 // beginWrite returns when an unsafe request may enter the program.
-func (a *activation) beginWrite() {
-	t := &a.turns
+func (t *uploadTurns) beginWrite(dir *keydir.Directory) {
 	t.mu.Lock()
 	for t.uploads > 0 && (time.Now().Before(t.nextTurn) || t.turn != nil && time.Since(t.turn.began) > admitTime) {
 		current, next := t.turn, t.nextTurn
@@ -65,12 +68,12 @@ func (a *activation) beginWrite() {
 	}
 	isFirst := t.uploads > 0 && t.writes == 0 // beside a write that has outlasted its turn, another turn would prove nothing
 	if t.writes++; isFirst {
-		a.beginTurn()
+		t.beginTurn()
 	}
 	current := t.turn
 	t.mu.Unlock()
 	if isFirst {
-		a.awaitQuiet()
+		t.awaitQuiet(dir)
 		close(current.quiet)
 	} else if current != nil {
 		<-current.quiet
@@ -78,32 +81,32 @@ func (a *activation) beginWrite() {
 }
 
 // beginTurn is called with the lock.
-func (a *activation) beginTurn() *turn {
+func (t *uploadTurns) beginTurn() *turn {
 	own := &turn{began: time.Now(), quiet: make(chan struct{}), ended: make(chan struct{})}
-	a.turns.turn, own.limit = own, time.AfterFunc(holdMin+a.turns.readTime(), func() { a.limit(own) })
+	t.turn, own.limit = own, time.AfterFunc(holdMin+t.readTime(), func() { t.limit(own) })
 	return own
 }
 
 // limit ends a turn whose time is over, unless a write only waits for its cut.
-func (a *activation) limit(over *turn) {
-	_, isForWrite := a.writes.since()
-	a.turns.change(func() {
-		if isForWrite && a.turns.turn == over && time.Since(over.began) < holdMax {
+func (t *uploadTurns) limit(over *turn) {
+	_, isForWrite := t.requests.since()
+	t.change(func() {
+		if isForWrite && t.turn == over && time.Since(over.began) < holdMax {
 			over.limit.Reset(admitTime)
 		} else {
-			a.turns.end(over)
+			t.end(over)
 		}
 	})
 }
 
-func (t *turns) change(do func()) {
+func (t *uploadTurns) change(do func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	do()
 }
 
 // release lets the bodies flow. A cut that waits for the end of a file would otherwise hold it up, and then replicate half of it.
-func (t *turns) release() {
+func (t *uploadTurns) release() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.end(t.turn); t.released != nil {
@@ -113,14 +116,14 @@ func (t *turns) release() {
 }
 
 // endWrite is called with the lock.
-func (t *turns) endWrite() {
+func (t *uploadTurns) endWrite() {
 	if t.writes--; t.writes == 0 {
 		t.end(t.turn)
 	}
 }
 
 // end ends a turn, unless it is nil or has ended. A body that has waited then has half as long for itself.
-func (t *turns) end(ending *turn) {
+func (t *uploadTurns) end(ending *turn) {
 	if ending == nil || t.turn != ending {
 		return
 	}
@@ -132,11 +135,10 @@ func (t *turns) end(ending *turn) {
 }
 
 // awaitQuiet gives the program some time to write the bytes that it has got: a moment if the files lack no more of them than usual.
-func (a *activation) awaitQuiet() {
-	t := &a.turns
+func (t *uploadTurns) awaitQuiet(dir *keydir.Directory) {
 	for began := time.Now(); ; {
 		time.Sleep(quietMin)
-		grown, quiet := a.dir.GrownSize(), time.Since(a.dir.ChangedAt())
+		grown, quiet := dir.GrownSize(), time.Since(dir.ChangedAt())
 		t.mu.Lock()
 		unwritten, long := t.passed-grown, quietLong+t.readTime()/10
 		waited := time.Since(began)
@@ -152,9 +154,9 @@ func (a *activation) awaitQuiet() {
 
 // body is the part of an unsafe request in the turns.
 type body struct {
-	// turns.mu guards these.
+	// uploadTurns.mu guards these.
 	isInside, isUpload bool
-	fed                int64 // its part of turns.passed
+	fed                int64 // its part of uploadTurns.passed
 
 	passed, unpaced int64         // bytes: all, and since the last step
 	cut             chan struct{} // is closed after the cut of the last step
@@ -162,35 +164,35 @@ type body struct {
 
 // enterWrite has an unsafe request wait for its turn.
 func (v *visit) enterWrite() {
-	a := v.activation
-	a.beginWrite()
-	a.dir.AddWrites(0, 1)
-	a.turns.change(func() { v.body.isInside = true })
+	c := v.files
+	c.turns.beginWrite(c.dir)
+	c.dir.AddWrites(0, 1)
+	c.turns.change(func() { v.body.isInside = true })
 }
 
 // leaveWrite ends what enterWrite has begun, if it has.
 func (v *visit) leaveWrite() {
-	a, b := v.activation, &v.body
-	a.turns.change(func() {
+	c, b := v.files, &v.body
+	c.turns.change(func() {
 		if b.isInside && b.isUpload {
-			a.dir.AddWrites(-1, 0)
-			a.turns.uploads, a.turns.passed, a.turns.unwritten = a.turns.uploads-1, a.turns.passed-b.fed, 0
+			c.dir.AddWrites(-1, 0)
+			c.turns.uploads, c.turns.passed, c.turns.unwritten = c.turns.uploads-1, c.turns.passed-b.fed, 0
 		} else if b.isInside {
-			a.dir.AddWrites(0, -1)
-			a.turns.endWrite()
+			c.dir.AddWrites(0, -1)
+			c.turns.endWrite()
 		}
 		b.isInside = false
 	})
 }
 
 func (v *visit) isUpload() (is bool) {
-	v.activation.turns.change(func() { is = v.body.isUpload })
+	v.files.turns.change(func() { is = v.body.isUpload })
 	return is
 }
 
 // pace implements gate.Request.Pace.
 func (v *visit) pace(part []byte) {
-	a, b, t := v.activation, &v.body, &v.activation.turns
+	c, b, t := v.files, &v.body, &v.files.turns
 	b.passed += int64(len(part))
 	if b.passed < uploadMin || len(part) == 0 {
 		return
@@ -199,7 +201,7 @@ func (v *visit) pace(part []byte) {
 	t.mu.Lock()
 	if b.isInside && !b.isUpload {
 		b.isUpload = true
-		a.dir.AddWrites(1, -1)
+		c.dir.AddWrites(1, -1)
 		t.uploads++
 		t.endWrite()
 	}
@@ -213,39 +215,35 @@ func (v *visit) pace(part []byte) {
 		t.passed, b.fed = t.passed+b.passed-b.fed, b.passed
 	}
 	t.mu.Unlock()
-	a.dir.Feed(part)
+	c.dir.Feed(part)
 }
 
 // keepUp has the replicas keep up with a body. The response gets the errors of its cuts.
 func (v *visit) keepUp(bytes int) {
-	a, b := v.activation, &v.body
+	c, b := v.files, &v.body
 	b.unpaced += int64(bytes)
-	mayFlow := b.unpaced >= laggingStep && a.dir.IsGrowing()
+	mayFlow := b.unpaced >= laggingStep && c.dir.IsGrowing()
 	if !mayFlow && b.unpaced < uploadStep {
 		return
 	}
-	if b.unpaced = 0; b.cut != nil && !a.turns.awaitCut(b.cut) {
+	if b.unpaced = 0; b.cut != nil && !c.turns.awaitCut(b.cut) {
 		return
 	}
 	if !mayFlow {
-		a.awaitQuiet()
+		c.turns.awaitQuiet(c.dir)
 	}
-	before, done := a.begun.Load(), make(chan struct{})
+	before, done := c.begun.Load(), make(chan struct{})
 	go func() { // it ends with the cut, for which the response waits too
 		defer close(done)
-		a.cutting.Lock()
-		defer a.cutting.Unlock()
-		if a.begun.Load() == before && !a.isClosed {
-			a.cutWhileRunning(false, false)
-		}
+		c.cutAhead(before)
 	}()
 	if b.cut = done; !mayFlow {
-		a.turns.awaitCut(done)
+		c.turns.awaitCut(done)
 	}
 }
 
 // awaitCut reports whether a cut has ended. It returns earlier if a cut waits for a file, which the body may have to finish.
-func (t *turns) awaitCut(done <-chan struct{}) bool {
+func (t *uploadTurns) awaitCut(done <-chan struct{}) bool {
 	t.mu.Lock()
 	if t.released == nil {
 		t.released = make(chan struct{})

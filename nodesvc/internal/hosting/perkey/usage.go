@@ -24,13 +24,6 @@ const (
 	measureShare    = 20
 )
 
-// aboveLimit says why a program was killed.
-type aboveLimit struct{ flag, used, limit string }
-
-func (a aboveLimit) Error() string {
-	return fmt.Sprintf("it was killed at %s, above its limit --%s %s", a.used, a.flag, a.limit)
-}
-
 // measure keeps each program within its limits, and all within MemoryMax. It does nothing while none runs.
 func (k *Keeper) measure() {
 	var yieldedAt time.Time

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
@@ -59,19 +61,11 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 	}
 }
 
-func (k *Keeper) errStarting() error {
-	within := k.config.StartTimeout + 2*k.config.StopTimeout
-	if k.config.Node.Programs().Revision > 0 {
-		within += k.config.StartTimeout // for the former release, after one that hangs
-	}
-	return nodesvc.Starting{Within: within}
-}
-
 // await waits until an activation that the request has joined is ready, or until an activation has ended. Without one, it waits for a moment.
 func (k *Keeper) await(ctx context.Context, a *activation, hasJoined, waitsForShell bool) (isReady bool, err error) {
 	if a == nil {
 		if pace.Sleep(ctx, time.Millisecond) != nil {
-			return false, k.errStarting()
+			return false, k.config.errStarting()
 		}
 		return false, nil
 	}
@@ -99,7 +93,7 @@ func (k *Keeper) await(ctx context.Context, a *activation, hasJoined, waitsForSh
 	if hasJoined {
 		a.leave(false)
 	}
-	return false, k.errStarting()
+	return false, k.config.errStarting()
 }
 
 // join returns the activation of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
@@ -157,10 +151,6 @@ func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 	return false, k.config.Node.Read(r.HTTP.Context(), r.Key, check)
 }
 
-func errUnknown() error {
-	return api.NewProblem(api.CodeKeyUnknown, "").WithNext("an operator creates it with: stead keys create KEY")
-}
-
 // leave ends a visit that has joined.
 func (a *activation) leave(wasSocket bool) {
 	a.keeper.mu.Lock()
@@ -183,6 +173,7 @@ func (a *activation) leave(wasSocket bool) {
 // visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.
 type visit struct {
 	activation *activation
+	files      *cutter // of the activation
 	request    *gate.Request
 	ticket     stall.Ticket
 	held       context.Context // of the request; does not end with it
@@ -201,7 +192,7 @@ func (a *activation) beginVisit(r *gate.Request, arrived time.Time) (gate.Visit,
 		a.leave(false)
 		return nil, a.errHeld()
 	}
-	v := &visit{activation: a, request: r, ticket: ticket}
+	v := &visit{activation: a, files: a.files, request: r, ticket: ticket}
 	r.Target, r.Ending, r.Pace = a.program.Target, a.stopping.Done(), v.pace
 	if !nodesvc.IsAlarmOrJob(r.HTTP) {
 		r.Meter = a.meter
@@ -213,22 +204,22 @@ func (a *activation) beginVisit(r *gate.Request, arrived time.Time) (gate.Visit,
 func (v *visit) Enter(held context.Context) error {
 	a := v.activation
 	if !v.request.IsSafe() {
-		a.admitWrite()
+		v.files.lull.admitWrite(a.config.SaveWait)
 		v.enterWrite()
-		a.recheck()
+		v.files.recheck()
 	}
-	a.failIfOutdated()
-	if a.program.HasEnded() || a.failure.Load() != nil {
+	v.files.failIfOutdated()
+	if a.program.HasEnded() || v.files.failed() != nil {
 		a.stop()
-		return a.keeper.errStarting() // the next activation serves it
+		return a.config.errStarting() // the next activation serves it
 	}
-	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), a.commits.Load(), true
-	a.dir.AddRequests(1)
+	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), v.files.commits.Load(), true
+	v.files.dir.AddRequests(1)
 	v.hasEntered = true
-	a.purposes.count(v.request.HTTP, 1)
-	a.purposes.countUnanswered(v.request.HTTP, 1)
+	v.files.purposes.count(v.request.HTTP, 1)
+	v.files.purposes.countUnanswered(v.request.HTTP, 1)
 	if !v.request.IsSafe() {
-		a.writes.change(func() { a.writes.unanswered[v] = time.Now() })
+		v.files.writes.change(func() { v.files.writes.unanswered[v] = time.Now() })
 	}
 	return nil
 }
@@ -273,19 +264,19 @@ func (v *visit) Settle([]byte) error {
 
 // cut returns when what the program has written so far is replicated.
 func (v *visit) cut() (isReplicated bool, err error) {
-	a, w := v.activation, &v.activation.writes
+	a, w := v.activation, &v.files.writes
 	if v.status != 0 {
 		defer v.endAnswering()
 	}
 	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
-		return a.settle(v.isAnswering)
+		return v.files.settle(v.isAnswering)
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
 	if isConfirmation {
-		a.noteRead()
-		a.awaitSave()
+		v.files.noteRead()
+		v.files.lull.awaitSave(a.config.SaveWait, a.program, v.files.dir)
 	} else if v.isAnswering {
-		a.noteWrite()
+		v.files.lull.noteWrite()
 	}
 	waiting := &w.acknowledging
 	if v.status == http.StatusSwitchingProtocols || v.isUpload() {
@@ -297,7 +288,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 			w.confirmedAt = time.Now()
 		}
 	})
-	isReplicated, err = a.settle(v.isAnswering)
+	isReplicated, err = v.files.settle(v.isAnswering)
 	w.change(func() {
 		*waiting--
 		switch {
@@ -315,9 +306,9 @@ func (v *visit) cut() (isReplicated bool, err error) {
 
 // confirm returns once the replicas have confirmed that what the program has read was current.
 func (v *visit) confirm() error {
-	err := v.activation.config.Node.Read(v.held, v.activation.key, v.activation.dir.Check)
+	err := v.activation.config.Node.Read(v.held, v.activation.key, v.files.dir.Check)
 	if err != nil && api.CodeOf(err) == "" {
-		v.activation.fail(err, false)
+		v.files.fail(err, false)
 	}
 	return err
 }
@@ -325,14 +316,14 @@ func (v *visit) confirm() error {
 func (v *visit) endAnswering() {
 	if v.isAnswering {
 		v.isAnswering = false
-		v.activation.dir.AddRequests(-1)
-		v.activation.purposes.countUnanswered(v.request.HTTP, -1)
-		v.activation.writes.change(func() { delete(v.activation.writes.unanswered, v) })
+		v.files.dir.AddRequests(-1)
+		v.files.purposes.countUnanswered(v.request.HTTP, -1)
+		v.files.writes.change(func() { delete(v.files.writes.unanswered, v) })
 	}
 }
 
 // Replicated implements gate.Visit.
-func (v *visit) Replicated() bool { return v.activation.commits.Load() != v.commits }
+func (v *visit) Replicated() bool { return v.files.commits.Load() != v.commits }
 
 // Undone implements gate.Visit. Request.Ending covers that case.
 func (*visit) Undone() <-chan struct{} { return nil }
@@ -353,12 +344,23 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.activation.keeper.mu.Unlock()
 	}
 	if outcome != gate.NotSent {
-		v.activation.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
+		v.activation.release.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
 	}
 	if v.hasEntered {
-		v.activation.purposes.count(v.request.HTTP, -1)
+		v.files.purposes.count(v.request.HTTP, -1)
 	}
 	v.endAnswering()
 	v.leaveWrite()
 	v.activation.leave(v.status == http.StatusSwitchingProtocols)
+}
+
+// checkDisk returns storage_full if the program has failed while its disk was full, and the request has changed nothing.
+func (v *visit) checkDisk() error {
+	if v.status != http.StatusInternalServerError || v.Replicated() {
+		return nil
+	}
+	if free, size, err := durable.DiskSpace(v.activation.config.DataDir); err != nil || !fulldisk.IsFull(free, size) {
+		return nil
+	}
+	return api.NewProblem(api.CodeStorageFull, "the key's program has failed, and the disk of its directory is full")
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// writes is what an activation knows of its unsafe requests.
+// writes is what a cutter knows of the unsafe requests in the program.
 type writes struct {
 	mu            sync.Mutex
 	unanswered    map[*visit]time.Time // since when each is in the program

@@ -1,0 +1,132 @@
+package perkey
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"syscall"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
+)
+
+const (
+	// A write can take a key beyond its limit of bytes by as much again, or by excessMin.
+	excessMin = 16 << 20
+	// While the disk is nearly full, a program is killed whose files take one part in greedShare of it more than the key's replicated state.
+	greedShare = 50
+	// After so many looks that have found no room, a program is killed for directories that cannot be measured.
+	suspectAfter = 40
+)
+
+// disk is the one with the sidecar's data directory.
+type disk struct {
+	dir     string
+	reserve func(size uint64) uint64 // see Config.Reserve
+}
+
+// isFull reports whether less than one part in freeShare is free.
+func (d disk) isFull() bool {
+	free, size, err := durable.DiskSpace(d.dir)
+	return err == nil && free < size/freeShare
+}
+
+// isShort reports whether the disk is close to its reserve, in which writes are refused. Freed space takes a while to return.
+func (d disk) isShort() bool {
+	free, size, err := durable.DiskSpace(d.dir)
+	return err == nil && free < d.reserve(size)+size/greedShare
+}
+
+// mayPlace is site.Config.MayPlace. Reads depend on a wake, so it may use the disk's reserve down to the floor.
+func (d disk) mayPlace(bytes uint64) error {
+	free, size, err := durable.DiskSpace(d.dir)
+	kept := fulldisk.Floor(d.reserve(size))
+	if err == nil && bytes+kept > free {
+		return fmt.Errorf("its files need %s, and the disk has %s, of which the node keeps %s free: %w",
+			humanize.IBytes(bytes), humanize.IBytes(free), humanize.IBytes(kept), syscall.ENOSPC)
+	}
+	return nil
+}
+
+// room is an amount of a disk.
+type room struct {
+	bytes, files int64
+	hasMore      bool // in directories that cannot be measured
+}
+
+// allowance returns what a key may take beyond its replicated state. isShort is false if the disk has room for everything.
+func (d disk) allowance() (allowed room, isShort bool) {
+	allowed = room{bytes: math.MaxInt64, files: math.MaxInt64}
+	var stat syscall.Statfs_t
+	free, size, err := durable.DiskSpace(d.dir)
+	if err == nil && free < d.reserve(size)+size/greedShare {
+		allowed.bytes, isShort = int64(size/greedShare), true
+	}
+	if syscall.Statfs(d.dir, &stat) == nil && stat.Ffree < stat.Files/greedShare {
+		allowed.files, isShort = int64(stat.Files/greedShare), true
+	}
+	return allowed, isShort
+}
+
+// greed is above 1 for more than what is allowed. It is 1 if that may be so.
+func (used room) greed(allowed room) float64 {
+	greed := max(float64(used.bytes)/float64(allowed.bytes), float64(used.files)/float64(allowed.files))
+	if used.hasMore {
+		return max(1, greed)
+	}
+	return greed
+}
+
+func (used room) tooLarge() tooLarge {
+	what := fmt.Sprintf("%s and %d files beyond its replicated state", humanize.IBytes(uint64(max(0, used.bytes))), max(0, used.files))
+	if used.hasMore {
+		what += ", and directories that are too deep or cannot be read"
+	}
+	return tooLarge{api.NewProblem(api.CodeStorageFull, "the node's disk is nearly full, and the key has %s", what)}
+}
+
+// mayGrow is the keydir.Cut.MayGrow of a program.
+func (c *cutter) mayGrow(bytes int64) error {
+	if limit := c.activation.limits().Bytes; limit > 0 {
+		if size, err := c.storedBytes(); err != nil {
+			return err
+		} else if size+bytes-limit > max(limit, excessMin) {
+			return tooLarge{api.NewProblem(api.CodeKeyFull, "the key would have %d bytes, and its limit is %d; holes and hard links count", size+bytes, limit)}
+		}
+	}
+	if free, _, err := durable.DiskSpace(c.config.DataDir); err == nil && uint64(bytes) > free {
+		return tooLarge{api.NewProblem(api.CodeStorageFull, "the key would grow by %d bytes, more than its node has free; holes and hard links count", bytes)}
+	}
+	return nil
+}
+
+func (c *cutter) storedBytes() (int64, error) {
+	state, err := c.config.Store.Key(c.slot, c.key)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	return state.Bytes, err
+}
+
+// hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.
+func (c *cutter) hasLeftTooMuch() bool {
+	allowed, isShort := c.shared.disk.allowance()
+	return isShort && c.activation.serves && c.unreplicated().greed(allowed) > 1
+}
+
+// unreplicated returns by how much the key's directory and further ones exceed its replicated state.
+func (c *cutter) unreplicated(further ...string) (used room) {
+	for _, path := range append(further, c.dir.Path()) {
+		dir, _ := safedir.Trusted.Sub(path) // there may be none
+		bytes, files, hasMore := dir.Usage(c.activation.hurried)
+		dir.Close()
+		used = room{used.bytes + bytes, used.files + files, used.hasMore || hasMore}
+	}
+	bytes, files := c.shared.dirs.StoredUsage(c.slot, c.key)
+	return room{used.bytes - bytes, used.files - files, used.hasMore}
+}

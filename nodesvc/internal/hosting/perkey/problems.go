@@ -1,0 +1,81 @@
+package perkey
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+)
+
+var errCrashed = errors.New("the key's program has ended")
+
+var errStuck = errors.New("the key's program has not ended after SIGKILL")
+
+// tooLarge says why a key's last writes are undone. Unlike its problem, it does not pass by itself.
+type tooLarge struct{ problem *api.Problem }
+
+func (t tooLarge) Error() string { return t.problem.Detail }
+
+// aboveLimit says why a program was killed.
+type aboveLimit struct{ flag, used, limit string }
+
+func (a aboveLimit) Error() string {
+	return fmt.Sprintf("it was killed at %s, above its limit --%s %s", a.used, a.flag, a.limit)
+}
+
+// crashError returns errCrashed, with what a client may know of the cause. The program may still be ending.
+func crashError(p *program.Program) error {
+	if excess := excessIn(p.Cause()); excess != nil {
+		return fmt.Errorf("%w: %w", errCrashed, excess)
+	}
+	return errCrashed
+}
+
+// excessIn returns the part of an error that says of what a program has taken too much, or nil.
+func excessIn(err error) error {
+	if limit, isAbove := errors.AsType[aboveLimit](err); isAbove {
+		return limit
+	} else if room, isTooLarge := errors.AsType[tooLarge](err); isTooLarge {
+		return room
+	}
+	return nil
+}
+
+// problemOf returns what a client is told of an error after which a key's writes are undone.
+func problemOf(err error) *api.Problem {
+	problem, isProblem := errors.AsType[*api.Problem](err)
+	_, isRefusal := errors.AsType[*site.Refusal](err)
+	excess, isTooLarge := errors.AsType[tooLarge](err)
+	switch {
+	case isTooLarge:
+		return excess.problem
+	case keydir.IsFull(err):
+		return keydir.ErrFull
+	case isRefusal:
+		return api.NewProblem(api.CodeStateUnusable, "%v", err)
+	case isProblem && (!problem.Retryable() || problem.Code == api.CodeStorageFull || problem.Code == api.CodeNotConfirmed):
+		return problem
+	case isProblem:
+		return api.NewProblem(api.CodeWriteUndone, "%s", cmp.Or(problem.Detail, problem.Title))
+	default:
+		return api.NewProblem(api.CodeWriteUndone, "%v", err)
+	}
+}
+
+func errUnknown() error {
+	return api.NewProblem(api.CodeKeyUnknown, "").WithNext("an operator creates it with: stead keys create KEY")
+}
+
+// errStarting has the proxy send a request again, and says how long a start may take.
+func (c Config) errStarting() error {
+	within := c.StartTimeout + 2*c.StopTimeout
+	if c.Node.Programs().Revision > 0 {
+		within += c.StartTimeout // for the former release, after one that hangs
+	}
+	return nodesvc.Starting{Within: within}
+}
