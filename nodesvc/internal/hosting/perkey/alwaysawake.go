@@ -44,7 +44,7 @@ func newWaker(k *Keeper) *waker {
 }
 
 func (w *waker) run() {
-	for pace.Sleep(w.keeper.open, wakeInterval) == nil && !chans.IsClosed(w.keeper.config.Leaving) {
+	for pace.Sleep(w.keeper.life.open, wakeInterval) == nil && !chans.IsClosed(w.keeper.config.Leaving) {
 		if w.keeper.config.Node.Programs().Revision > 0 {
 			w.list()
 			w.wakeAll()
@@ -69,21 +69,7 @@ func (w *waker) list() {
 }
 
 func (w *waker) wakeAll() {
-	w.keeper.mu.Lock()
-	defer w.keeper.mu.Unlock()
-	room, left := w.keeper.roomToStay(), 0
-	for slot, list := range w.slots {
-		for _, key := range list.keys {
-			if w.keeper.activations[string(key)] != nil || w.keeper.awaited[string(key)] > 0 {
-				continue
-			} else if room <= 0 {
-				left++
-			} else if a, err := w.keeper.wake(key, slot, false, "because the key is always awake"); err == nil { // it refuses a key that is suspended or backs off
-				a.staysAwake = true
-				room--
-			}
-		}
-	}
+	left := w.keeper.roster.wakeAll(w.slots)
 	if left > 0 && !w.isWarned {
 		w.keeper.config.Logger.Warn("keys that should be always awake sleep: they get only four fifths of --awake-max", "count", left)
 	}
@@ -96,15 +82,4 @@ func (a *activation) checkTicks() <-chan time.Time {
 		return nil
 	}
 	return time.Tick(wakeInterval)
-}
-
-// roomToStay returns how many more programs may run without requests. The Keeper is locked.
-func (k *Keeper) roomToStay() int {
-	room := k.config.AwakeMax * 4 / 5
-	for _, a := range k.activations {
-		if a.staysAwake {
-			room--
-		}
-	}
-	return room
 }

@@ -28,7 +28,7 @@ func (n annexNode) TryDelayHandover(key []byte) (annex.Delay, bool) {
 
 // recorded returns a job that has the key's usage and log. It stores both before the slot may move. A job that frees the key's space
 // also runs if a last copy cannot be stored, as on a full disk.
-func recorded(isFreeing bool, job func(*activation) error) func(*activation) error {
+func recorded(isFreeing bool, job job) job {
 	return holding(func(a *activation) error {
 		if err := a.files.storeLastCopy(); err != nil && !isFreeing {
 			return err

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
@@ -24,20 +23,9 @@ type audited struct{ keeper *Keeper }
 func (d audited) Files(slot api.Slot) ([]audit.File, error) { return d.keeper.dirs.Files(slot) }
 
 // Audit implements audit.Keeper. It starts no program.
-func (d audited) Audit(held context.Context, name keystate.Name) (err error) {
-	k := d.keeper
-	k.mu.Lock()
-	a := k.activations[string(name.Key)]
-	if a == nil && k.awaited[string(name.Key)] == 0 {
-		if a, err = k.begin(name.Key, name.Slot, keepOpen); err == nil {
-			a.isAudit = true
-		}
-	}
-	if a != nil && a.isEviction {
-		a.stop()
-	}
-	mayStep := a != nil && (a.isAudit || chans.IsClosed(a.ready))
-	if k.mu.Unlock(); !mayStep {
+func (d audited) Audit(held context.Context, name keystate.Name) error {
+	a, err := d.keeper.roster.forAudit(name.Key, name.Slot, keepOpen)
+	if a == nil {
 		return errors.Join(audit.ErrLater, err)
 	}
 	return a.files.auditStep(held)
@@ -50,7 +38,7 @@ func (c *cutter) auditStep(held context.Context) (err error) {
 	switch {
 	case c.isClosed || c.failure.Load() != nil || c.activation.stopping.Err() != nil:
 		return audit.ErrLater
-	case c.activation.isAudit:
+	case c.activation.givesWay():
 		return c.auditAsleep(held)
 	}
 	_, err = c.audit(func() error { c.cutWhileRunning(false, false); return c.last.err }, true)
@@ -107,7 +95,7 @@ func (c *cutter) auditAsleep(held context.Context) (err error) {
 	}
 	lasting, cancel := context.WithCancel(context.WithoutCancel(held))
 	defer cancel()
-	defer context.AfterFunc(c.activation.keeper.patient, cancel)()
+	defer context.AfterFunc(c.shared.life.patient, cancel)()
 	c.activation.held = lasting
 	isDone, err = c.auditEnded()
 	if err != nil && !errors.Is(err, audit.ErrLater) && c.dir.MayChange() {

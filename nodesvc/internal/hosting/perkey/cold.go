@@ -33,7 +33,7 @@ type sleeper struct {
 }
 
 func (k *Keeper) watchSleepers() {
-	for wasted, last := time.Duration(0), (time.Time{}); pace.Sleep(k.open, diskInterval) == nil; {
+	for wasted, last := time.Duration(0), (time.Time{}); pace.Sleep(k.life.open, diskInterval) == nil; {
 		if passed := time.Since(last); passed > coldInterval || passed > min(wasteShare*wasted, coldAfterMin) && k.disk.isFull() {
 			wasted, last = k.EvictCold(time.Now()), time.Now()
 		}
@@ -47,14 +47,14 @@ func (k *Keeper) EvictCold(now time.Time) (wasted time.Duration) {
 	wasted = time.Since(began)
 	for _, s := range sleepers {
 		isFull := k.disk.isFull()
-		if !isFull && now.Sub(s.since) < coldAfter || k.open.Err() != nil {
+		if !isFull && now.Sub(s.since) < coldAfter || k.life.open.Err() != nil {
 			break
 		}
 		if began = time.Now(); !k.evict(s, now) {
 			wasted += time.Since(began)
 		}
-		_ = pace.Sleep(k.open, min(evictRestShare*time.Since(began), diskInterval))
-		for isFull && k.trash.Holds(s.key) && time.Since(began) < diskInterval && pace.Sleep(k.open, trashPause) == nil { // the next measurement must see the room
+		_ = pace.Sleep(k.life.open, min(evictRestShare*time.Since(began), diskInterval))
+		for isFull && k.trash.Holds(s.key) && time.Since(began) < diskInterval && pace.Sleep(k.life.open, trashPause) == nil { // the next measurement must see the room
 		}
 	}
 	return wasted
@@ -96,13 +96,8 @@ func (k *Keeper) evict(s sleeper, now time.Time) (isRemoved bool) {
 		}
 		return err
 	})
-	var a *activation
-	if k.mu.Lock(); k.activations[string(s.key)] == nil && k.awaited[string(s.key)] == 0 {
-		if a, _ = k.begin(s.key, s.slot, job); a != nil {
-			a.isAudit, a.isEviction = true, true
-		}
-	}
-	if k.mu.Unlock(); a != nil {
+	a := k.roster.forEviction(s.key, s.slot, job)
+	if a != nil {
 		<-a.ended
 	}
 	return isRemoved

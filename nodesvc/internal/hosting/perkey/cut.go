@@ -140,8 +140,8 @@ func (c *cutter) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 		held = fulldisk.Borrowing(held)
 	}
 	var sender dirstore.Sender
-	defer sender.Close()                         // only a cut that has failed leaves an update open
-	if c.program != nil && c.activation.serves { // no limit holds for what an operator brings
+	defer sender.Close()                           // only a cut that has failed leaves an update open
+	if c.program != nil && c.activation.serves() { // no limit holds for what an operator brings
 		how.MayGrow = c.mayGrow
 	}
 	how.LinksAreText = how.LinksAreText || c.activation.isImage()

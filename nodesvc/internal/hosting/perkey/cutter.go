@@ -18,6 +18,7 @@ import (
 // cutters is what the cutters of all keys share.
 type cutters struct {
 	config    *Config
+	life      *lifetime
 	dirs      *keydir.Host
 	audits    *audit.Queue
 	disk      disk

@@ -116,7 +116,7 @@ func (c *cutter) storedBytes() (int64, error) {
 // hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.
 func (c *cutter) hasLeftTooMuch() bool {
 	allowed, isShort := c.shared.disk.allowance()
-	return isShort && c.activation.serves && c.unreplicated().greed(allowed) > 1
+	return isShort && c.activation.serves() && c.unreplicated().greed(allowed) > 1
 }
 
 // unreplicated returns by how much the key's directory and further ones exceed its replicated state.

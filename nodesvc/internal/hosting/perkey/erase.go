@@ -22,21 +22,11 @@ func (k *Keeper) Erase(ctx context.Context, slot api.Slot, key []byte) error {
 }
 
 func (k *Keeper) eraseDirectory(ctx context.Context, slot api.Slot, key []byte) error {
-	k.mu.Lock()
-	a, err := k.activations[string(key)], error(nil)
-	isOwn := a == nil
-	if isOwn {
-		a, err = k.begin(key, slot, func(a *activation) error { return k.dirs.Erase(slot, a.key) })
-	}
-	isAwake := !isOwn && a.serves
-	if !isOwn && a.isAudit {
-		a.stop()
-	}
-	k.mu.Unlock()
+	a, isOwn, err := k.roster.forErasure(key, slot, func(a *activation) error { return k.dirs.Erase(slot, a.key) })
 	switch {
 	case err != nil:
 		return err
-	case isAwake && chans.IsClosed(a.ready) && a.stopping.Err() == nil && k.config.Node.Owns(slot):
+	case a.serves() && chans.IsClosed(a.ready) && a.stopping.Err() == nil && k.config.Node.Owns(slot):
 		return a.files.dir.Check()
 	case !isOwn:
 		return errChanging

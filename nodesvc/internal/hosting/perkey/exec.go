@@ -10,7 +10,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
@@ -62,15 +61,6 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 	return status, err
 }
 
-// endShell has a key's shell killed, if it has one.
-func (k *Keeper) endShell(key []byte) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if a := k.activations[string(key)]; a != nil && chans.IsClosed(a.hasShell) {
-		a.stopFor("the key is being restarted, replaced or deleted")
-	}
-}
-
 func (a *activation) exec(ctx context.Context, command Command) (status int, err error) {
 	if command.IsShell {
 		close(a.hasShell)
@@ -117,7 +107,7 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	} else if err != nil {
 		return 0, problemOf(err)
 	}
-	a.forget()
+	a.keeper.roster.forgive(a.key)
 	return status, nil
 }
 

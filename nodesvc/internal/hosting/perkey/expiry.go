@@ -34,7 +34,7 @@ type expirer struct {
 
 func (k *Keeper) watchDeleted() {
 	e := expirer{k, make(map[api.Slot]slotDeleted)}
-	for last := time.Now(); pace.Sleep(k.open, shortInterval) == nil; {
+	for last := time.Now(); pace.Sleep(k.life.open, shortInterval) == nil; {
 		k.losses.sweep(k.holdAsleep)
 		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
 		if k.disk.isShort() {
@@ -78,7 +78,7 @@ func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
 	for key, sum := range sums {
 		mayReturn := e.keeper.losses.has(key)
 		hasMore := expiry.IsDue(sum) && !mayReturn
-		for err := error(nil); hasMore && err == nil && e.keeper.open.Err() == nil; {
+		for err := error(nil); hasMore && err == nil && e.keeper.life.open.Err() == nil; {
 			hasMore, err = e.expire(slot, []byte(key), expiry)
 			failures = errors.Join(failures, err)
 		}
@@ -111,9 +111,7 @@ func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]dirstore.Del
 
 // expire makes one commit. It neither wakes a key nor stops its program, and leaves a key to the next sweep that is busy otherwise.
 func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasMore bool, err error) {
-	e.keeper.mu.Lock()
-	a := e.keeper.activations[string(key)]
-	e.keeper.mu.Unlock()
+	a := e.keeper.roster.of(key)
 	if a != nil {
 		return a.files.expireAwake(expiry)
 	}

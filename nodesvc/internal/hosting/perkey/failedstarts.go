@@ -64,3 +64,10 @@ func (f *failedStarts) report(owns func(api.Slot) bool) *api.FailedKeys {
 	}
 	return report
 }
+
+func (f *failedStarts) reasonOf(key []byte) (reason string, hasFailed bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	start, hasFailed := f.byKey[string(key)]
+	return start.reason, hasFailed
+}

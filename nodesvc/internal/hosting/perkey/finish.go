@@ -62,7 +62,7 @@ func (c *cutter) undo(isUnused bool) {
 	isTold := func() bool { return failed.isTold && c.dir.Unanswered() == "" }
 	leftovers := place.Leftovers{Discard: isUnused || isTold(), Reason: "its last writes were undone: " + failed.Error()}
 	leftovers.AreTooLarge = errors.As(failed.error, new(tooLarge)) || c.hasLeftTooMuch()
-	if c.activation.serves && (!isUnused || !c.dir.IsInPlace()) {
+	if c.activation.serves() && (!isUnused || !c.dir.IsInPlace()) {
 		c.shared.losses.note(c.activation, c.dir)
 	}
 	c.dir.Close()
@@ -77,7 +77,7 @@ func (c *cutter) undo(isUnused bool) {
 		c.config.Logger.Info("a key's program was stopped, and its last writes are undone", "key", string(c.key), "error", failed.error)
 	}
 	c.clean(leftovers)
-	if c.activation.serves {
+	if c.activation.serves() {
 		_ = c.shared.losses.returnVanished(c.activation) // the next wake or sweep tries again
 	}
 }

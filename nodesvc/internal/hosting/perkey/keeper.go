@@ -46,23 +46,29 @@ type Keeper struct {
 	Evictions  atomic.Uint64             // directories that EvictCold has removed
 	lastKilled atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 
-	open       context.Context // ends with Close; activations stop then
-	close      context.CancelFunc
-	patient    context.Context // ends with Abandon; activations wait for nothing then
-	abandon    context.CancelFunc
-	running    sync.WaitGroup
+	life      *lifetime
+	roster    *roster
+	restoring restoring
+
 	isGuarding atomic.Bool // guardDisk runs
 	nextGuard  time.Time
-	shortLooks int           // of guardDisk, since the disk last had room
-	measuring  chan struct{} // has one after a program has started
+	shortLooks int // of guardDisk, since the disk last had room
+}
 
-	mu          sync.Mutex
-	activations map[string]*activation // by key
-	tokens      map[string]*activation // see Local
-	awaited     map[string]int         // how many jobs of operators wait for a key
-	backoffs    map[string]backoff
-	restores    map[api.Slot]chan struct{} // each is closed when its restore from a backup has ended
-	memoryOfAll uint64                     // bytes
+// lifetime says when the goroutines of a Keeper end.
+type lifetime struct {
+	open    context.Context // ends with Close; activations stop then
+	close   context.CancelFunc
+	patient context.Context // ends with Abandon; activations wait for nothing then
+	abandon context.CancelFunc
+	running sync.WaitGroup
+}
+
+func newLifetime() *lifetime {
+	l := new(lifetime)
+	l.patient, l.abandon = context.WithCancel(context.Background())
+	l.open, l.close = context.WithCancel(l.patient)
+	return l
 }
 
 // Open returns a Keeper. The node is open, and has the lock of the data directory.
@@ -71,12 +77,11 @@ func Open(config Config) (*Keeper, error) {
 		return nil, err
 	}
 	k := &Keeper{
-		config: config, measuring: make(chan struct{}, 1),
-		activations: make(map[string]*activation), tokens: make(map[string]*activation), backoffs: make(map[string]backoff),
-		awaited: make(map[string]int), recent: recentCounts{byKey: make(map[string]*recent)},
+		config: config, life: newLifetime(), recent: recentCounts{byKey: make(map[string]*recent)},
 		disk: disk{dir: config.DataDir, reserve: config.Reserve}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
-		restores: make(map[api.Slot]chan struct{}),
+		restoring: restoring{ends: make(map[api.Slot]chan struct{})},
 	}
+	k.roster = newRoster(&k.config, k.life)
 	var err error
 	k.programs, err = program.Open(config.programs(k.trash))
 	if err != nil {
@@ -86,7 +91,7 @@ func Open(config Config) (*Keeper, error) {
 	dirs := site.Config{
 		Root: filepath.Join(config.DataDir, site.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
-		Trash: k.trash, IsUnwanted: k.isUnwanted, MayPlace: k.disk.mayPlace,
+		Trash: k.trash, IsUnwanted: k.roster.isUnwanted, MayPlace: k.disk.mayPlace,
 	}
 	if config.Sandbox {
 		dirs.Alias = process.SandboxData
@@ -96,9 +101,10 @@ func Open(config Config) (*Keeper, error) {
 	}
 	k.losses = &losses{config: &k.config, dirs: k.dirs}
 	k.cutters = &cutters{
-		config: &k.config, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses,
+		config: &k.config, life: k.life, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses,
 		lateSaves: lateSaves{warn: config.Warn, routine: make(map[string]bool)},
 	}
+	k.roster.keeper, k.roster.cutters, k.roster.serve = k, k.cutters, serve
 	if config.Template != "" {
 		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
 			"template", config.Template)
@@ -109,21 +115,19 @@ func Open(config Config) (*Keeper, error) {
 	k.recent.forgetWith(config.Store)
 	k.failedStarts.byKey = make(map[string]failedStart)
 	k.followDeletions()
-	k.patient, k.abandon = context.WithCancel(context.Background())
-	k.open, k.close = context.WithCancel(k.patient)
 	k.Usage, k.Logs = keyusage.NewBook(annexNode{config.Node}, config.Store), keylog.NewBook(annexNode{config.Node}, config.Store)
-	k.running.Go(func() { k.Usage.Run(k.open) })
-	k.running.Go(func() { k.Logs.Run(k.open) })
-	k.running.Go(k.storeAtLeaving)
-	k.running.Go(k.measure)
-	k.running.Go(k.sweep)
-	k.running.Go(k.watchSleepers)
-	k.running.Go(k.watchDeleted)
-	k.running.Go(func() {
-		k.trash.Run(k.open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
+	k.life.running.Go(func() { k.Usage.Run(k.life.open) })
+	k.life.running.Go(func() { k.Logs.Run(k.life.open) })
+	k.life.running.Go(k.storeAtLeaving)
+	k.life.running.Go(k.measure)
+	k.life.running.Go(k.sweep)
+	k.life.running.Go(k.watchSleepers)
+	k.life.running.Go(k.watchDeleted)
+	k.life.running.Go(func() {
+		k.trash.Run(k.life.open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
 	})
 	if config.Releases.Start(config.Node); config.AllowDeploy {
-		k.running.Go(newWaker(k).run)
+		k.life.running.Go(newWaker(k).run)
 	} else if config.recipe().Mentions(releases.SecretPart) {
 		config.Logger.Warn("{secret} is replaced only with --allow-deploy; all keys get it as it is written")
 	}
@@ -131,46 +135,16 @@ func Open(config Config) (*Keeper, error) {
 }
 
 // Abandon kills all programs, and ends everything that waits for replicas. What is not replicated then is set aside.
-func (k *Keeper) Abandon() { k.abandon() }
+func (k *Keeper) Abandon() { k.life.abandon() }
 
 // Close stops all programs, and replicates what they save then.
 func (k *Keeper) Close() {
-	k.mu.Lock()
-	k.close()
-	k.mu.Unlock()
-	k.running.Wait()
-	k.abandon()
+	k.roster.close()
+	k.life.running.Wait()
+	k.life.abandon()
 	k.programs.Close()
 	k.dirs.Close()
 	k.config.Releases.Close()
-}
-
-// CheckStops returns an error if a program had to be killed since a time, because it did not end after SIGTERM.
-func (k *Keeper) CheckStops(since time.Time) error {
-	if killed := k.lastKilled.Load(); killed != nil && killed.After(since) {
-		return errors.New("a key's program was killed while it stopped; the log names the key")
-	}
-	return nil
-}
-
-// Report returns the numbers of the node's programs.
-func (k *Keeper) Report() api.ProgramReport {
-	failed := k.failedStarts.report(k.config.Node.Owns)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	report := api.ProgramReport{Starts: k.programs.Starts(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll, Failed: failed}
-	report.Unresponsive = k.unresponsive()
-	for _, a := range k.activations {
-		if a.serves {
-			report.Awake++
-		}
-	}
-	return report
-}
-
-// Cuts returns how often changes of a directory were replicated, and how often they were undone.
-func (k *Keeper) Cuts() (replicated, undone uint64) {
-	return k.cutters.cuts.Load(), k.cutters.undone.Load()
 }
 
 // CheckImage returns a problem if this machine cannot run a release with some layers. It runs no code of the image.

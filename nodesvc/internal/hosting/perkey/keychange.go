@@ -21,7 +21,7 @@ func (k *Keeper) CheckKey(key []byte) error {
 // store. Requests wait meanwhile, and the next one starts the program on what the store has then. The context of replace holds the slot.
 // replace must not return while a record of it may still be applied.
 func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion bool, replace func(held context.Context) error) error {
-	k.endShell(key)
+	k.roster.endShell(key)
 	alone := k.exclusive
 	if isDeletion {
 		alone = k.interrupting
@@ -42,7 +42,7 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 		if after, _ := k.config.Store.DirectoryVersion(a.slot, key); after == before && err != nil {
 			return err
 		}
-		a.forget()
+		k.roster.forgive(a.key)
 		if err := k.dirs.Remove(a.slot, key, place.Leftovers{Discard: true}); err != nil { // no program starts on them
 			k.config.Logger.Error("cannot remove the former files of a key that was copied or deleted", "key", string(key), "error", err)
 		}

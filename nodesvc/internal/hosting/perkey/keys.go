@@ -3,8 +3,6 @@ package perkey
 import (
 	"cmp"
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
@@ -40,16 +38,9 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cut) error {
 	err := a.files.replace(from, what, how)
 	if err == nil {
-		a.forget()
+		a.keeper.roster.forgive(a.key)
 	}
 	return err
-}
-
-// forget forgets the key's crashes.
-func (a *activation) forget() {
-	a.keeper.mu.Lock()
-	defer a.keeper.mu.Unlock()
-	delete(a.keeper.backoffs, string(a.key))
 }
 
 // Import gives a key the files of an archive. The key is served until the archive has arrived.
@@ -103,23 +94,9 @@ func (k *Keeper) Restart(ctx context.Context, key []byte) error {
 		stored, err := k.Export(a.held, key)
 		if err == nil {
 			stored.Close()
-			a.forget()
+			k.roster.forgive(a.key)
 			err = k.config.Releases.Forgive(a.held, a.slot, key)
 		}
 		return err
 	})
-}
-
-// Awake returns the keys whose programs run or have crashed, in their order.
-func (k *Keeper) Awake() []string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	keys := slices.Collect(maps.Keys(k.backoffs))
-	for key, a := range k.activations {
-		if a.serves {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	return slices.Compact(keys)
 }

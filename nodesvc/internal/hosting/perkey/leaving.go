@@ -1,26 +1,20 @@
 package perkey
 
-import (
-	"context"
-	"maps"
-	"slices"
-)
+import "context"
 
 // storeAtLeaving stores all usage as soon as the node begins to stop. Its replicas may be stopping too, and end before they learn of that.
 func (k *Keeper) storeAtLeaving() {
 	select {
 	case <-k.config.Leaving:
-		k.Usage.Flush(k.open)
-	case <-k.open.Done():
+		k.Usage.Flush(k.life.open)
+	case <-k.life.open.Done():
 	}
 }
 
 // Finish stops the programs that still run after the node has left. It returns when their last writes, usage and logs are stored, or
 // cannot be, or when ctx ends.
 func (k *Keeper) Finish(ctx context.Context) {
-	k.mu.Lock()
-	running := slices.DeleteFunc(slices.Collect(maps.Values(k.activations)), func(a *activation) bool { return !a.serves })
-	k.mu.Unlock()
+	running := k.roster.matching((*activation).serves)
 	for _, a := range running {
 		a.stop()
 	}

@@ -19,7 +19,7 @@ func (k *Keeper) execLive(ctx context.Context, key []byte, command Command) (sta
 	if err != nil {
 		return 0, err
 	}
-	defer a.leave(false)
+	defer k.roster.leave(a, false)
 	a.files.guests.Add(1)
 	defer a.files.guests.Add(-1)
 	guest, err := a.startGuest(ctx, command)

@@ -81,7 +81,7 @@ func (s *losses) returnVanished(a *activation) error {
 }
 
 // sweep does for sleeping keys what their next wake would, and forgets the directories that have stayed.
-func (s *losses) sweep(whileAsleep func(slot api.Slot, key []byte, job func(*activation) error) error) {
+func (s *losses) sweep(whileAsleep func(slot api.Slot, key []byte, job job) error) {
 	for key, noted := range s.byKey.Range {
 		l := noted.(loss)
 		isServed := s.config.Node.Owns(l.slot)

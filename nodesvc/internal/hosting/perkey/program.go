@@ -27,9 +27,7 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 		token, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		var key []byte
 		var release *releases.Run
-		k.mu.Lock()
-		a := k.tokens[token]
-		k.mu.Unlock()
+		a, _ := k.roster.withToken(token)
 		if a != nil {
 			key, release = a.key, a.release
 		}
@@ -65,34 +63,20 @@ func (a *activation) spec() program.Spec {
 type registration struct{ activation *activation }
 
 func (r registration) Register(p *program.Program) {
-	k := r.activation.keeper
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.tokens[p.Token] = r.activation
-	select {
-	case k.measuring <- struct{}{}:
-	default:
-	}
+	r.activation.keeper.roster.register(r.activation, p)
 }
 
 func (r registration) Launched(p *program.Program) {
-	k := r.activation.keeper
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	r.activation.alive = p
+	r.activation.keeper.roster.noteLaunch(r.activation, p)
 }
 
 // AwaitStuck lets neither the last cut nor the key's next program begin. If the sidecar has no time left, the writes are undone.
 func (r registration) AwaitStuck(p *program.Program) {
-	if !p.AwaitAll(r.activation.keeper.patient) {
+	if !p.AwaitAll(r.activation.keeper.life.patient) {
 		r.activation.files.fail(errStuck, false)
 	}
 }
 
 func (r registration) Unregister(p *program.Program) {
-	k := r.activation.keeper
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	r.activation.alive = nil
-	delete(k.tokens, p.Token)
+	r.activation.keeper.roster.unregister(r.activation, p)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -96,20 +95,4 @@ func (o *recentCounts) crashesOf(key []byte) int {
 		return r.crashes
 	}
 	return 0
-}
-
-// Process describes a key's program. It does not wake the key.
-func (k *Keeper) Process(key []byte) api.KeyProcess {
-	p := api.KeyProcess{Crashes: k.recent.crashesOf(key)}
-	var running *program.Program
-	k.mu.Lock()
-	if a := k.activations[string(key)]; a != nil && a.serves && a.alive != nil {
-		running, p.Started = a.alive, a.alive.Started.UTC()
-	}
-	k.mu.Unlock()
-	if running != nil {
-		used := running.Usage(0)
-		p.Awake, p.PID, p.MemoryBytes, p.Processes = true, running.PID(), used.Memory, used.Processes
-	}
-	return p
 }

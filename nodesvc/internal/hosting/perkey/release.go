@@ -81,7 +81,7 @@ func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChan
 		return err
 	}
 	return k.exclusive(ctx, key, func(a *activation) error {
-		a.forget()
+		k.roster.forgive(a.key)
 		return k.config.Releases.Set(a.held, a.slot, key, change)
 	})
 }

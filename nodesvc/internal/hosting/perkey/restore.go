@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"sync"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylife"
@@ -94,7 +95,7 @@ func (k *Keeper) beginLives(ctx context.Context, slot api.Slot) error {
 
 // stopEnded stops the programs of the lives that a restore has ended, and forgets their last output.
 func (k *Keeper) stopEnded(ctx context.Context, slot api.Slot, before keylife.Lives, continues func(key []byte) bool) {
-	for _, a := range k.activationsIn(slot) {
+	for _, a := range k.roster.matching(inSlot(slot)) {
 		if !continues(a.key) {
 			a.stopFor("a restore has replaced the key")
 			_ = a.awaitEnd(ctx) // it ends also without the operator
@@ -105,32 +106,18 @@ func (k *Keeper) stopEnded(ctx context.Context, slot api.Slot, before keylife.Li
 		if key := []byte(name); !continues(key) {
 			k.Logs.Forget(key)
 			k.forgetLife(slot, key)
-			k.mu.Lock()
-			delete(k.backoffs, name)
-			k.mu.Unlock()
+			k.roster.forgive(key)
 		}
 	}
 }
 
 // pauseCreations has work on the keys that a slot lacks wait until resume, and ends such work that has begun.
 func (k *Keeper) pauseCreations(ctx context.Context, slot api.Slot) (resume func(), err error) {
-	ended := make(chan struct{})
-	k.mu.Lock()
-	isRestoring := k.restores[slot] != nil
-	if !isRestoring {
-		k.restores[slot] = ended
+	resume, err = k.restoring.begin(slot)
+	if err != nil {
+		return nil, err
 	}
-	k.mu.Unlock()
-	if isRestoring {
-		return nil, api.NewProblem(api.CodeConflict, "slot %d is being restored already", slot)
-	}
-	resume = func() {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		delete(k.restores, slot)
-		close(ended)
-	}
-	for _, a := range k.activationsIn(slot) {
+	for _, a := range k.roster.matching(inSlot(slot)) {
 		if a.exists() {
 			continue
 		}
@@ -145,9 +132,7 @@ func (k *Keeper) pauseCreations(ctx context.Context, slot api.Slot) (resume func
 
 // awaitRestore returns when the activation cannot create its key during a restore of its slot.
 func (a *activation) awaitRestore() error {
-	a.keeper.mu.Lock()
-	ended := a.keeper.restores[a.slot]
-	a.keeper.mu.Unlock()
+	ended := a.keeper.restoring.endOf(a.slot)
 	if ended == nil || a.exists() {
 		return nil
 	}
@@ -157,17 +142,6 @@ func (a *activation) awaitRestore() error {
 	case <-a.stopping.Done():
 		return api.NewProblem(api.CodeSlotMoving, "the key's slot is being restored; nothing was changed")
 	}
-}
-
-func (k *Keeper) activationsIn(slot api.Slot) (found []*activation) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, a := range k.activations {
-		if a.slot == slot {
-			found = append(found, a)
-		}
-	}
-	return found
 }
 
 func (a *activation) exists() bool {
@@ -182,4 +156,38 @@ func (a *activation) awaitEnd(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+func inSlot(slot api.Slot) func(*activation) bool {
+	return func(a *activation) bool { return a.slot == slot }
+}
+
+// restoring has the slots that are being restored from a backup. An activation asks after it has entered the roster, and a restore
+// searches the roster after its begin, so at least one finds the other.
+type restoring struct {
+	mu   sync.Mutex
+	ends map[api.Slot]chan struct{} // each is closed when its restore has ended
+}
+
+func (r *restoring) begin(slot api.Slot) (end func(), err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ends[slot] != nil {
+		return nil, api.NewProblem(api.CodeConflict, "slot %d is being restored already", slot)
+	}
+	ended := make(chan struct{})
+	r.ends[slot] = ended
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.ends, slot)
+		close(ended)
+	}, nil
+}
+
+// endOf returns nil unless a slot is being restored.
+func (r *restoring) endOf(slot api.Slot) <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ends[slot]
 }

@@ -17,17 +17,9 @@ func (k *Keeper) guardDisk() {
 		return
 	}
 	defer func(began time.Time) { k.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
-	programs := make(map[*activation]*program.Program)
-	k.mu.Lock()
-	for _, a := range k.tokens {
-		if a.alive != nil {
-			programs[a] = a.alive
-		}
-	}
-	k.mu.Unlock()
 	var greediest *program.Program
 	var most room
-	for a, p := range programs {
+	for a, p := range k.roster.running() {
 		used := a.files.unreplicated(p.Written())
 		if used.hasMore = used.hasMore && k.shortLooks > suspectAfter; used.greed(allowed) >= max(1, most.greed(allowed)) {
 			greediest, most = p, used

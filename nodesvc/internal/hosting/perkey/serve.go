@@ -54,9 +54,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	if former != a.release.Release.Number {
 		a.note(api.KeyLogUpgraded, "the key has gone from release %d to release %d", former, a.release.Release.Number)
 	}
-	a.keeper.mu.Lock()
-	a.lastUsed, a.staysAwake = time.Now(), a.release.AlwaysAwake && (a.staysAwake || a.keeper.roomToStay() > 0)
-	a.keeper.mu.Unlock()
+	a.keeper.roster.noteReady(a, a.release.AlwaysAwake)
 	a.release.Ready()
 	a.keeper.failedStarts.forget(a.slot, a.key)
 	a.watchStalls()
@@ -81,8 +79,9 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 		}
 	}
 	a.program.WarnOfDatabases()
-	if a.files.finish(false) == nil {
-		a.forgive(time.Since(began))
+	err = a.files.finish(false)
+	if err == nil && decide.IsForgiven(time.Since(began), a.config.Idle) {
+		a.keeper.roster.forgive(a.key)
 	}
 	return nil
 }
@@ -176,7 +175,7 @@ func (a *activation) watch() {
 		case <-search:
 			search = a.program.SearchForDatabases()
 		case <-idle.C:
-			idle.Reset(a.stopIfIdle())
+			idle.Reset(a.keeper.roster.stopIfIdle(a))
 		case <-changed:
 			changed = nil
 			due.Reset(cutDelay)
@@ -208,26 +207,13 @@ func (a *activation) stopIfSuspended() <-chan struct{} {
 	return changed
 }
 
-// stopIfIdle returns after what time to ask again.
-func (a *activation) stopIfIdle() time.Duration {
-	a.keeper.mu.Lock()
-	defer a.keeper.mu.Unlock()
-	left := a.config.Idle - a.idleTime()
-	if left <= 0 {
-		a.stopFor("it was idle")
-	}
-	return left
-}
-
 // finishRequests waits for the requests in progress. The gate ends sockets and streams. Many programs save a room a moment after its
 // last socket has closed, and end at once at SIGTERM, so the program gets that moment.
 func (a *activation) finishRequests() {
 	timeout := time.NewTimer(a.config.StopTimeout)
 	defer timeout.Stop()
 	for leaving := a.config.Leaving; ; {
-		a.keeper.mu.Lock()
-		visits, lastSocket := a.visits, a.lastSocket
-		a.keeper.mu.Unlock()
+		visits, lastSocket := a.keeper.roster.visitsOf(a)
 		var grace <-chan time.Time
 		if visits == 0 {
 			grace = time.After(a.config.MoveGrace - time.Since(lastSocket))
@@ -249,4 +235,25 @@ func (a *activation) finishRequests() {
 		}
 		return
 	}
+}
+
+// serve is the job of an activation that runs the key's program.
+func serve(a *activation, w wakeup) error {
+	if w.predecessor != nil {
+		<-w.predecessor.ended
+	}
+	return recorded(false, func(a *activation) error { return a.serve(w.mayCreate, w.reason) })(a)
+}
+
+// crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.
+func (a *activation) crashed(cause error, ranFor time.Duration) error {
+	a.keeper.crashes.Add(1)
+	a.crash = cause
+	if a.keeper.recent.addCrash(a.slot, a.key); ranFor == 0 {
+		a.noteFailedStart(cause)
+	}
+	b, wait := a.keeper.roster.backOff(a.key, cause, ranFor)
+	a.config.Logger.Warn("a key's program has failed", "key", string(a.key), "reason", cause, "output", a.program.LastOutput(linesRepeated), "next_start_in", wait,
+		"remedy", "remove the cause; stead keys restart lets it start at once")
+	return b.problem()
 }

@@ -5,15 +5,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 )
 
@@ -28,7 +24,7 @@ func (a *activation) watchStalls() {
 	if a.recipe.HealthPath == "" {
 		return
 	}
-	a.keeper.running.Go(func() {
+	a.keeper.life.running.Go(func() {
 		if a.stalls.AwaitHang(a.stopping, a.program.Responds) {
 			a.program.Abort(fmt.Errorf("it was killed because it hung: requests timed out, and GET %s got no response for %v", a.recipe.HealthPath, hangTime))
 		}
@@ -51,46 +47,18 @@ func (a *activation) errHeld() error {
 	return api.NewProblem(api.CodeOwnerTimeout, "the key's program is still busy with earlier requests; nothing was sent")
 }
 
-// unresponsive returns the keys whose requests keep timing out, or nil. The Keeper is locked.
-func (k *Keeper) unresponsive() *api.FailedKeys {
-	var keys []api.FailedKey
-	for _, a := range k.activations {
-		if !a.serves || !chans.IsClosed(a.ready) {
-			continue
-		}
-		if lasted := a.stalls.Unresponsive(); lasted > 0 {
-			reason := fmt.Sprintf("its requests have timed out for %v, and its program has sent nothing", lasted.Round(time.Second))
-			keys = append(keys, api.FailedKey{Key: api.EncodeKey(a.key), Reason: reason})
-		}
-	}
-	if len(keys) == 0 {
-		return nil
-	}
-	slices.SortFunc(keys, func(a, b api.FailedKey) int { return strings.Compare(a.Key, b.Key) })
-	return &api.FailedKeys{Count: len(keys), Examples: keys[:min(len(keys), api.FailedKeysNamed)]}
-}
-
 // Dial connects to the program at a target when its listener has room. It calls dial, unless the port is in the program's own network.
 func (k *Keeper) Dial(ctx context.Context, to upstream.Target, dial func() (net.Conn, error)) (net.Conn, error) {
-	p := k.programAt(to)
+	_, p := k.roster.withToken(string(to.Node))
 	if p == nil {
 		return nil, errCrashed
 	}
 	check := func() error {
-		if k.programAt(to) == nil { // another key's program may have the port by now
+		_, still := k.roster.withToken(string(to.Node))
+		if still == nil { // another key's program may have the port by now
 			return errCrashed
 		}
 		return nil
 	}
 	return p.Dial(ctx, to.Address, check, dial)
-}
-
-// programAt returns nil if the program has ended.
-func (k *Keeper) programAt(to upstream.Target) *program.Program {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if a := k.tokens[string(to.Node)]; a != nil {
-		return a.alive
-	}
-	return nil
 }

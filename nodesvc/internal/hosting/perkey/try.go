@@ -17,7 +17,7 @@ const tryPatience = 20 * time.Second
 func (k *Keeper) Start(ctx context.Context, key []byte) error {
 	a, err := k.joinReady(ctx, key, true)
 	if err == nil {
-		a.leave(false)
+		k.roster.leave(a, false)
 	}
 	return err
 }
@@ -35,7 +35,7 @@ func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedS
 	if watched > 0 && watched == a.release.Release.Number {
 		hasLasted = pace.Sleep(a.stopping, releasecall.WatchTime) == nil
 	}
-	a.leave(false)
+	k.roster.leave(a, false)
 	if hasLasted {
 		return nil, nil
 	}
@@ -52,7 +52,7 @@ func (k *Keeper) joinReady(ctx context.Context, key []byte, isJob bool) (a *acti
 	slot, err := k.slotOf(key)
 	for isReady := false; err == nil && !isReady; {
 		var hasJoined bool
-		if a, hasJoined, err = k.joinActivation(key, slot, false, isJob); err == nil {
+		if a, hasJoined, err = k.roster.join(key, slot, false, isJob); err == nil {
 			isReady, err = k.await(ctx, a, hasJoined, false)
 		}
 	}
@@ -66,7 +66,7 @@ func (a *activation) judgeEarlyEnd() (*api.FailedStart, error) {
 		return new(a.release.Failure(a.crash, a.program.LastOutput(program.LinesKept))), nil
 	case failed != nil:
 		return nil, problemOf(failed)
-	case a.stopReason.Load() != nil || a.keeper.open.Err() != nil: // the node has stopped it, which says nothing about the release
+	case a.stopReason.Load() != nil || a.keeper.life.open.Err() != nil: // the node has stopped it, which says nothing about the release
 		return nil, a.config.errStarting()
 	default:
 		return nil, nil

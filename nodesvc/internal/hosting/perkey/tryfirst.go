@@ -117,7 +117,7 @@ func (t *trial) refuses(path string) bool {
 
 func (t *trial) Register(p *program.Program)   { t.keeper.trials.Store(p.Token, t) }
 func (t *trial) Launched(*program.Program)     {}
-func (t *trial) AwaitStuck(p *program.Program) { p.AwaitAll(t.keeper.patient) }
+func (t *trial) AwaitStuck(p *program.Program) { p.AwaitAll(t.keeper.life.patient) }
 func (t *trial) Unregister(p *program.Program) { t.keeper.trials.Delete(p.Token) }
 
 // noRecorder implements program.Recorder for a scratch key, which has neither a log nor usage.

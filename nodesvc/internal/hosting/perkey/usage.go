@@ -10,7 +10,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
@@ -29,61 +28,31 @@ func (k *Keeper) measure() {
 	var yieldedAt time.Time
 	for {
 		select {
-		case <-k.open.Done():
+		case <-k.life.open.Done():
 			return
-		case <-k.measuring:
+		case <-k.roster.measuring:
 		}
-		for delay, hasPrograms := busyInterval, true; hasPrograms && pace.Sleep(k.open, delay) == nil; {
+		for delay, hasPrograms := busyInterval, true; hasPrograms && pace.Sleep(k.life.open, delay) == nil; {
 			began := time.Now()
-			for a, running := range k.dueForMeasuring() {
+			for a, running := range k.roster.dueForMeasuring() {
 				a.enforceLimits(running)
 			}
-			delay, hasPrograms = min(max(busyInterval, measureShare*time.Since(began)), measureInterval), k.limitMemory()
+			delay, hasPrograms = min(max(busyInterval, measureShare*time.Since(began)), measureInterval), k.roster.limitMemory()
 			if k.config.Idle > IdleDefault && time.Since(yieldedAt) >= yieldInterval {
-				k.yieldMemory(loadmeter.Memory())
+				k.roster.yieldMemory(loadmeter.Memory())
 				yieldedAt = time.Now()
 			}
-			k.followResolver()
+			k.roster.followResolver(k.programs.Resolver())
 			if k.isGuarding.CompareAndSwap(false, true) { // it may take long
-				k.running.Go(func() { defer k.isGuarding.Store(false); k.guardDisk() })
+				k.life.running.Go(func() { defer k.isGuarding.Store(false); k.guardDisk() })
 			}
 		}
 	}
-}
-
-// followResolver stops the isolated programs that cannot see the machine's resolv.conf any more. Their next requests start them.
-func (k *Keeper) followResolver() {
-	now := k.programs.Resolver()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, a := range k.tokens {
-		if a.serves && a.alive != nil && a.alive.Resolver != now && chans.IsClosed(a.ready) {
-			a.stopFor("the machine has another resolv.conf")
-		}
-	}
-}
-
-func (k *Keeper) dueForMeasuring() map[*activation]*program.Program {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	due := make(map[*activation]*program.Program)
-	for _, a := range k.tokens {
-		limits, interval := a.limits(), measureInterval
-		if isLimited := limits.Memory+limits.Processes > 0; isLimited && a.idleTime() < measureInterval {
-			interval = 0
-		} else if !isLimited && k.config.MemoryMax == 0 && !a.measuredAt.IsZero() {
-			interval = reportInterval
-		}
-		if a.alive != nil && time.Since(cmp.Or(a.measuredAt, a.alive.Started)) >= interval {
-			due[a], a.measuredAt = a.alive, time.Now()
-		}
-	}
-	return due
 }
 
 // limits returns those of the key. They do not hold for an operator's command.
 func (a *activation) limits() (limits api.Limits) {
-	if a.serves {
+	if a.serves() {
 		limits = a.config.Node.LimitsOf(a.key)
 	}
 	return limits
@@ -96,9 +65,7 @@ func (a *activation) enforceLimits(running *program.Program) {
 	if used.Memory > memoryMax { // processes that come and go meanwhile can have their shares counted twice
 		used.Memory = min(used.Memory, running.Usage(memoryMax).Memory)
 	}
-	a.keeper.mu.Lock()
-	a.memory = used.Memory
-	a.keeper.mu.Unlock()
+	a.keeper.roster.noteMemory(a, used.Memory)
 	var cause aboveLimit
 	switch {
 	case limits.Processes > 0 && int64(used.Processes) > limits.Processes:
@@ -112,22 +79,4 @@ func (a *activation) enforceLimits(running *program.Program) {
 		a.note(api.KeyLogCrashed, "the program has ended: %v", cause)
 		a.config.Logger.Warn("a key's program is above its limit", "key", string(a.key), "reason", cause, "remedy", "stead keys limit raises it")
 	}
-}
-
-// limitMemory stops idle programs while all have more than MemoryMax.
-func (k *Keeper) limitMemory() (hasPrograms bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.memoryOfAll = 0
-	staying := uint64(0)
-	for _, a := range k.tokens {
-		k.memoryOfAll += a.memory
-		if a.stopping.Err() == nil {
-			staying += a.memory
-		}
-	}
-	if k.config.MemoryMax > 0 && staying > k.config.MemoryMax {
-		k.freeMemory(staying-k.config.MemoryMax, 0)
-	}
-	return len(k.tokens) > 0
 }

@@ -19,8 +19,6 @@ import (
 const (
 	// endTimeout is how long to wait for the status of a program that is known to be ending. Its reaper may wait long for a busy CPU.
 	endTimeout = 5 * time.Second
-	// abandonedTime is for how long a program counts as busy with an unsafe request whose client has gone.
-	abandonedTime = 30 * time.Second
 )
 
 // Options implements gate.Keeper.
@@ -84,52 +82,28 @@ func (k *Keeper) await(ctx context.Context, a *activation, hasJoined, waitsForSh
 		}
 	case <-a.ended:
 		if hasJoined {
-			a.leave(false)
+			k.roster.leave(a, false)
 			return false, a.err
 		}
 		return false, nil
 	case <-ctx.Done():
 	}
 	if hasJoined {
-		a.leave(false)
+		k.roster.leave(a, false)
 	}
 	return false, k.config.errStarting()
 }
 
 // join returns the activation of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
 func (k *Keeper) join(r *gate.Request) (a *activation, hasJoined bool, err error) {
-	k.mu.Lock()
-	a = k.activations[string(r.Key)]
-	k.mu.Unlock()
+	a = k.roster.of(r.Key)
 	mayCreate := k.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
 	if a == nil && !mayCreate {
 		if mayCreate, err = k.checkKnown(r); err != nil {
 			return nil, false, err
 		}
 	}
-	return k.joinActivation(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
-}
-
-func (k *Keeper) joinActivation(key []byte, slot api.Slot, mayCreate, isJob bool) (a *activation, hasJoined bool, err error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if a = k.activations[string(key)]; a == nil && k.awaited[string(key)] == 0 {
-		reason := "for a request or an alarm"
-		if isJob {
-			reason = "for a job or an upgrade"
-		}
-		if a, err = k.wake(key, slot, mayCreate, reason); err != nil {
-			return nil, false, err
-		}
-		a.isOnlyForJob = true
-	}
-	if hasJoined = a != nil && a.serves && a.stopping.Err() == nil; hasJoined {
-		a.visits++
-		a.isOnlyForJob = a.isOnlyForJob && isJob
-	} else if a != nil && a.isAudit {
-		a.stop()
-	}
-	return a, hasJoined, nil
+	return k.roster.join(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
 }
 
 // checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest, an alarm may
@@ -151,25 +125,6 @@ func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 	return false, k.config.Node.Read(r.HTTP.Context(), r.Key, check)
 }
 
-// leave ends a visit that has joined.
-func (a *activation) leave(wasSocket bool) {
-	a.keeper.mu.Lock()
-	defer a.keeper.mu.Unlock()
-	if a.lastUsed = time.Now(); wasSocket {
-		a.lastSocket = a.lastUsed
-	}
-	if a.visits--; a.visits == 0 {
-		// Otherwise a job would wake as many programs as may be awake, in place of those that clients use. A start goes on.
-		if a.isOnlyForJob && a.idleTime() >= 0 {
-			a.stopFor("the job is done")
-		}
-		select {
-		case a.unused <- struct{}{}:
-		default:
-		}
-	}
-}
-
 // visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.
 type visit struct {
 	activation *activation
@@ -189,7 +144,7 @@ type visit struct {
 func (a *activation) beginVisit(r *gate.Request, arrived time.Time) (gate.Visit, error) {
 	ticket, ok := a.stalls.Enter(a.stopping, r.HTTP, arrived)
 	if !ok {
-		a.leave(false)
+		a.keeper.roster.leave(a, false)
 		return nil, a.errHeld()
 	}
 	v := &visit{activation: a, files: a.files, request: r, ticket: ticket}
@@ -339,9 +294,7 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.activation.program.PreferNewest()
 	}
 	if isLost && !v.request.IsSafe() {
-		v.activation.keeper.mu.Lock()
-		v.activation.busyUntil = time.Now().Add(abandonedTime)
-		v.activation.keeper.mu.Unlock()
+		v.activation.keeper.roster.noteAbandoned(v.activation)
 	}
 	if outcome != gate.NotSent {
 		v.activation.release.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
@@ -351,7 +304,7 @@ func (v *visit) Leave(outcome gate.Outcome) {
 	}
 	v.endAnswering()
 	v.leaveWrite()
-	v.activation.leave(v.status == http.StatusSwitchingProtocols)
+	v.activation.keeper.roster.leave(v.activation, v.status == http.StatusSwitchingProtocols)
 }
 
 // checkDisk returns storage_full if the program has failed while its disk was full, and the request has changed nothing.
