@@ -48,7 +48,7 @@ func newForwarder(address string, names *resolver.Resolver) *forwarder {
 	f.transport = h1.New(h1.Config{
 		Dial: func(ctx context.Context, to upstream.Target) (net.Conn, error) {
 			if f.programs != nil {
-				return f.programs.Dial(ctx, to, func() (net.Conn, error) { return dialProgram(ctx, names, to.Address) })
+				return f.programs.Requests.Dial(ctx, to, func() (net.Conn, error) { return dialProgram(ctx, names, to.Address) })
 			}
 			return dialService(ctx, names, to.Address)
 		},

@@ -60,7 +60,7 @@ func (s *Sidecar) localRoutes() http.Handler {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here; there is only %s", api.Truncate(r.Method), api.Truncate(r.URL.Path), served).WriteTo(w)
 	})
 	if s.programs != nil {
-		return s.programs.Local(s.withOtherKeys(mux))
+		return s.programs.Requests.Local(s.withOtherKeys(mux))
 	}
 	return s.withOtherKeys(mux)
 }

@@ -84,12 +84,12 @@ func (s *Sidecar) openPrograms(localPort string) error {
 
 // aroundRestore implements nodesvc.Config.AroundRestore. The sidecar serves no request before the programs are open.
 func (s *Sidecar) aroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
-	return s.programs.AroundRestore(ctx, slot, restore)
+	return s.programs.Restores.AroundRestore(ctx, slot, restore)
 }
 
 // beforeRestore implements nodesvc.Config.BeforeRestore.
 func (s *Sidecar) beforeRestore(ctx context.Context, slot api.Slot, state io.Reader) error {
-	return s.programs.BeforeRestore(ctx, slot, state)
+	return s.programs.Restores.BeforeRestore(ctx, slot, state)
 }
 
 // programReport may be called before the programs are open.

@@ -100,8 +100,8 @@ func (s *Sidecar) openGate() {
 	}
 	config := gate.Config{Node: s.node, Keepers: keepers, MoveGrace: s.config.MoveGrace, Stopping: s.stopping, Logger: s.logger}
 	if s.programs != nil {
-		config.Keepers = append(keepers, s.programs)
-		config.Failed = s.programs.NoteFailure
+		config.Keepers = append(keepers, s.programs.Requests)
+		config.Failed = s.programs.Requests.NoteFailure
 		config.MoveGrace = 0 // it gives each program that time itself
 	}
 	if s.rooms != nil {

@@ -25,7 +25,7 @@ func (s *Sidecar) beginTrial() {
 	trying.Go(func() {
 		err := s.node.FetchPrograms(ctx)
 		if err == nil {
-			err = s.programs.TryFirst(ctx)
+			err = s.programs.Trials.TryFirst(ctx)
 		}
 		if err == nil {
 			s.checker.recordResult(nil, 0)

@@ -2,18 +2,16 @@ package perkey
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
-	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 // job is what the goroutine of an activation does.
@@ -67,77 +65,44 @@ func (a *activation) serves() bool { return a.kind == kindServe }
 // givesWay reports whether the activation ends as soon as another one is wanted.
 func (a *activation) givesWay() bool { return a.kind == kindAudit || a.kind == kindEviction }
 
-// holding returns a job that runs while the key's slot is on this node. A planned move has the activation stop, and waits for it.
-func holding(job job) job {
-	return func(a *activation) error {
-		node := a.config.Node
-		delay, err := node.DelayHandover(a.keeper.life.open, a.key)
-		if err != nil {
-			return err
-		}
-		defer delay.End()
-		hold, err := node.BeginHold(a.keeper.life.open, a.key)
-		if err != nil {
-			return err
-		}
-		defer hold.Release()
-		held, abandon := context.WithCancel(context.WithoutCancel(hold.Context()))
-		defer abandon()
-		defer context.AfterFunc(a.keeper.life.patient, abandon)()
-		a.held = held
-		moving := hold.Moving()
-		a.keeper.life.running.Go(func() { a.watchSlot(delay.Notice(), moving) })
-		return job(a)
-	}
-}
-
-// watchSlot returns when moving is closed, which it is at the end of the activation.
-func (a *activation) watchSlot(notice, moving <-chan struct{}) {
-	select {
-	case <-notice:
-		if chans.IsClosed(a.ready) {
-			a.keeper.audits.Finish(a.stopping, keystate.Name{Slot: a.slot, Key: a.key})
-		}
-		a.stopFor("the key moves to another node")
-		<-moving
-	case <-moving:
-		a.stopFor("the key moves to another node")
-	}
-	if !a.config.Node.Owns(a.slot) { // otherwise the node stops, and keeps the slot
-		a.hurry()
-	}
-}
-
-// exclusive ends a key's activation, and runs a job in the next one. Requests for the key wait meanwhile. When ctx ends, the job is told to stop.
-func (k *Keeper) exclusive(ctx context.Context, key []byte, job job) error {
-	slot, err := k.slotOf(key)
-	if err != nil {
-		return err
-	}
-	a, err := k.roster.replace(ctx, key, slot, recorded(fulldisk.IsFreeing(ctx), job))
-	if err != nil {
-		return err
-	}
-	defer context.AfterFunc(ctx, a.stop)()
-	<-a.ended
-	return a.err
-}
-
-// interrupting is exclusive for a job that does not wait for a long cut or wake of the key, and ends its shell.
-func (k *Keeper) interrupting(ctx context.Context, key []byte, job job) error {
-	k.roster.interrupt(key)
-	k.roster.endShell(key)
-	return k.exclusive(ctx, key, job)
-}
-
-func (k *Keeper) slotOf(key []byte) (api.Slot, error) {
-	view := k.config.Node.View()
-	if view == nil {
-		return 0, api.NewProblem(api.CodeNoRing, "the node has not received a ring yet")
-	}
-	return view.Slot(key), nil
-}
-
 func (a *activation) update(held context.Context, records iter.Seq2[[]byte, error]) error {
 	return a.config.Node.UpdateParts(held, a.key, a.config.Store.Stamped(a.slot, a.key, records))
+}
+
+// limits returns those of the key. They do not hold for an operator's command.
+func (a *activation) limits() (limits api.Limits) {
+	if a.serves() {
+		limits = a.config.Node.LimitsOf(a.key)
+	}
+	return limits
+}
+
+// isImage reports whether the activation runs a container image.
+func (a *activation) isImage() bool { return a.release != nil && a.release.Release.Image != nil }
+
+func (a *activation) exists() bool {
+	version, _ := a.config.Store.DirectoryVersion(a.slot, a.key) // after an error, the store has failed
+	return version > 0
+}
+
+func (a *activation) awaitEnd(ctx context.Context) error {
+	select {
+	case <-a.ended:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// stopFor has the activation end, and gives the key's log a reason unless it was to end already.
+func (a *activation) stopFor(reason string) {
+	if a.stopping.Err() == nil {
+		a.stopReason.CompareAndSwap(nil, &reason)
+	}
+	a.stop()
+}
+
+// note adds an event to the key's log. The activation has its run.
+func (a *activation) note(event api.KeyLogEvent, format string, args ...any) {
+	a.log.Add(api.KeyLogLine{Release: a.release.Release.Number, Event: event, Text: fmt.Sprintf("stead: %.1000s", fmt.Sprintf(format, args...))})
 }

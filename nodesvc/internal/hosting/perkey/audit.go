@@ -125,22 +125,3 @@ func (c *cutter) closeAfterAudit() {
 	}
 	c.shared.dirs.SetSleptAt(c.slot, c.key, c.sleptAt) // an audit is no use of the key
 }
-
-// discover has the sleeping keys audited that an earlier process or version has left unaudited, once each time that their slot arrives.
-func (k *Keeper) discover(discovered map[api.Slot]bool) {
-	slots, _ := k.dirs.Slots() // the sweep reports the error
-	for _, slot := range slots {
-		isServed := k.config.Node.Owns(slot)
-		_, isUnswept := k.unswept.LoadAndDelete(slot)
-		if isServed && (isUnswept || !discovered[slot]) && !k.sweepEnded(slot) {
-			k.unswept.Store(slot, nil)
-		}
-		if isServed && !discovered[slot] {
-			k.audits.Discover(slot)
-			if !k.storeLastCopies(slot) {
-				continue
-			}
-		}
-		discovered[slot] = isServed
-	}
-}

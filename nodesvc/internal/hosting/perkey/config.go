@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
@@ -177,11 +179,47 @@ type Config struct {
 }
 
 // programs returns the part of the Config that package program needs.
-func (c Config) programs(trash *safedir.Trash) program.Config {
+func (c *Config) programs(trash *safedir.Trash) program.Config {
 	return program.Config{
 		Sandbox: c.Sandbox, Confine: c.Confine, MorePorts: c.MorePorts, OwnNetwork: c.OwnNetwork, Shared: c.Shared, Hidden: c.Hidden,
 		AllowPorts: c.AllowPorts, AllowNets: c.AllowNets, Exclude: c.Exclude, StartTimeout: c.StartTimeout,
 		DataDir: c.DataDir, LocalPort: c.LocalPort, Machines: c.Machines, Warn: c.Warn, Forget: c.Forget,
 		Trash: trash, CompleteRequest: c.Node.CompleteRequest, Logger: c.Logger,
 	}
+}
+
+// warnOfRisks tells the operator of settings that are valid, and may do harm.
+func (c *Config) warnOfRisks() {
+	if c.Template != "" {
+		c.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
+			"template", c.Template)
+	}
+	for _, override := range releasecall.Overrides(c.Env) {
+		c.Logger.Warn("a variable of --env may keep programs from working", "reason", override.Warning)
+	}
+}
+
+func (c *Config) slotOf(key []byte) (api.Slot, error) {
+	view := c.Node.View()
+	if view == nil {
+		return 0, api.NewProblem(api.CodeNoRing, "the node has not received a ring yet")
+	}
+	return view.Slot(key), nil
+}
+
+// checkLevel returns a problem if the cluster may have members or nodes that cannot read what a sandbox writes.
+func (c *Config) checkLevel() error {
+	if c.Sandbox && c.Node.Level() < api.ProgramsLevel {
+		return api.NewProblem(api.CodeUnsupported, "--sandbox needs cluster level %d", api.ProgramsLevel).
+			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ProgramsLevel)
+	}
+	return nil
+}
+
+// responseDeadline is not known for a request with a long body. Its proxy waits for as long as the body flows.
+func (c *Config) responseDeadline(r *http.Request) (deadline time.Time, isKnown bool) {
+	if r.ContentLength < 0 || r.ContentLength > endpoint.ShortBodyMax {
+		return time.Time{}, false
+	}
+	return c.Node.Deadline(r)
 }

@@ -49,12 +49,12 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 	if command.IsLive {
 		return k.execLive(ctx, key, command)
 	}
-	if slot, err := k.slotOf(key); err == nil {
+	if slot, err := k.config.slotOf(key); err == nil {
 		if settings, _ := k.config.Releases.Describe(slot, key); settings != nil && settings.Next > 0 && settings.Release > 0 {
 			_ = k.Start(ctx, key) // the command may be meant to mend what fails
 		}
 	}
-	err = k.exclusive(ctx, key, func(a *activation) (err error) {
+	err = k.holder.exclusive(ctx, key, func(a *activation) (err error) {
 		status, err = a.exec(ctx, command)
 		return err
 	})

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// The keeper measures the disk every shortInterval. Unless that runs short, it looks for expired files every expiryInterval.
+	// The expirer measures the disk every shortInterval. Unless that runs short, it looks for expired files every expiryInterval.
 	shortInterval  = time.Second
 	expiryInterval = 10 * time.Second
 )
@@ -32,10 +32,12 @@ type expirer struct {
 	slots  map[api.Slot]slotDeleted
 }
 
-func (k *Keeper) watchDeleted() {
-	e := expirer{k, make(map[api.Slot]slotDeleted)}
+func newExpirer(k *Keeper) expirer { return expirer{keeper: k, slots: make(map[api.Slot]slotDeleted)} }
+
+func (e expirer) run() {
+	k := e.keeper
 	for last := time.Now(); pace.Sleep(k.life.open, shortInterval) == nil; {
-		k.losses.sweep(k.holdAsleep)
+		k.losses.sweep(k.holder.whileAsleep)
 		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
 		if k.disk.isShort() {
 			expiry.Keep = 0
@@ -49,7 +51,7 @@ func (k *Keeper) watchDeleted() {
 
 // ExpireDeleted deletes the pages of the deleted files whose time is over at a time.
 func (k *Keeper) ExpireDeleted(now time.Time) {
-	expirer{k, make(map[api.Slot]slotDeleted)}.sweep(dirstore.Expiry{Now: now, Keep: k.config.KeepDeleted})
+	newExpirer(k).sweep(dirstore.Expiry{Now: now, Keep: k.config.KeepDeleted})
 }
 
 func (e expirer) sweep(expiry dirstore.Expiry) {
@@ -115,7 +117,7 @@ func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasM
 	if a != nil {
 		return a.files.expireAwake(expiry)
 	}
-	err = e.keeper.holdAsleep(slot, key, func(a *activation) error {
+	err = e.keeper.holder.whileAsleep(slot, key, func(a *activation) error {
 		stored, err := a.keeper.dirs.Stored(slot, key)
 		if err != nil {
 			return err

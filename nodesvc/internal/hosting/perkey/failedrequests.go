@@ -21,16 +21,16 @@ const (
 )
 
 // NoteFailure implements gate.Config.Failed. It gives the key's log the request's id, which a visitor sees on the error page, and the reason.
-func (k *Keeper) NoteFailure(r *gate.Request, arrived time.Time, err error) {
+func (q *Requests) NoteFailure(r *gate.Request, arrived time.Time, err error) {
 	id := r.HTTP.Header.Get("X-Request-Id")
 	if id == "" || r.Key == nil || nodesvc.IsAlarmOrJob(r.HTTP) {
 		return
 	}
-	reason := k.reasonOf(r.HTTP, arrived, err)
+	reason := q.reasonOf(r.HTTP, arrived, err)
 	if reason == "" {
 		return
 	}
-	left := k.countFailure(r)
+	left := q.countFailure(r)
 	if left < 0 {
 		return
 	}
@@ -39,14 +39,14 @@ func (k *Keeper) NoteFailure(r *gate.Request, arrived time.Time, err error) {
 	if left == 0 {
 		line.Text += "; more such requests are left out for up to a minute"
 	}
-	if settings, _ := k.config.Releases.Describe(r.Slot, r.Key); settings != nil {
+	if settings, _ := q.config.Releases.Describe(r.Slot, r.Key); settings != nil {
 		line.Release = cmp.Or(settings.Release, settings.Next)
 	}
-	k.Logs.Add(r.Slot, r.Key, line)
+	q.logs.Add(r.Slot, r.Key, line)
 }
 
 // reasonOf returns "" if the proxy sends the request again, if its client has left early, or if its key cannot have a log.
-func (k *Keeper) reasonOf(r *http.Request, arrived time.Time, err error) string {
+func (q *Requests) reasonOf(r *http.Request, arrived time.Time, err error) string {
 	if errors.As(err, new(nodesvc.Starting)) {
 		return ""
 	}
@@ -59,16 +59,16 @@ func (k *Keeper) reasonOf(r *http.Request, arrived time.Time, err error) string 
 	if r.Context().Err() == nil {
 		return err.Error()
 	}
-	if deadline, isKnown := k.responseDeadline(r); isKnown && stall.HasTimedOut(arrived, deadline) {
+	if deadline, isKnown := q.config.responseDeadline(r); isKnown && stall.HasTimedOut(arrived, deadline) {
 		return fmt.Sprintf("it has timed out after %v without a response", time.Since(arrived).Round(time.Millisecond))
 	}
 	return ""
 }
 
 // countFailure returns how many more requests of this kind the log takes. That is negative if it does not take this one.
-func (k *Keeper) countFailure(r *gate.Request) (left int) {
+func (q *Requests) countFailure(r *gate.Request) (left int) {
 	isForPage := strings.Contains(r.HTTP.Header.Get("Accept"), "text/html")
-	k.recent.change(r.Slot, r.Key, func(counts *recent) {
+	q.recent.change(r.Slot, r.Key, func(counts *recent) {
 		if isForPage {
 			left = failedPagesMax - counts.failedPages.add(time.Minute)
 		} else {

@@ -29,7 +29,7 @@ func (a *activation) noteFailedStart(cause error) {
 	if line := a.program.LastOutput(1); line != "" {
 		reason += "; its last output: " + line
 	}
-	f := &a.keeper.failedStarts
+	f := a.keeper.failedStarts
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if _, isKnown := f.byKey[string(a.key)]; isKnown || len(f.byKey) < failedStartsMax {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
@@ -24,35 +23,36 @@ import (
 // trashDir is a subdirectory of the sidecar's data directory.
 const trashDir = "trash"
 
-// Keeper runs the programs of keys, and replicates their directories.
+// Keeper runs the programs of keys, and replicates their directories. It connects the package's parts, and does the jobs of operators.
 type Keeper struct {
-	Usage *keyusage.Book
-	Logs  *keylog.Book
+	Requests *Requests
+	Restores *Restores
+	Trials   *Trials
+	Usage    *keyusage.Book
+	Logs     *keylog.Book
+	// Evictions counts the directories that EvictCold has removed.
+	Evictions atomic.Uint64
 
-	config       Config
-	dirs         *keydir.Host
-	audits       *audit.Queue
-	programs     *program.Host
-	trash        *safedir.Trash
-	recent       recentCounts
+	config   *Config
+	life     *lifetime
+	disk     disk
+	trash    *safedir.Trash
+	programs *program.Host
+	audits   *audit.Queue
+	dirs     *keydir.Host
+
+	roster       *roster
 	cutters      *cutters
-	disk         disk
-	failedStarts failedStarts
+	holder       *holder
+	template     *template
+	lives        *lives
+	evictor      *evictor
+	recent       *recentCounts
+	failedStarts *failedStarts
 	losses       *losses
-	trials       sync.Map // token → *trial
-	unswept      sync.Map // api.Slot → nil, if the store has dropped keys there since the last sweep
 
 	crashes    atomic.Uint64
-	Evictions  atomic.Uint64             // directories that EvictCold has removed
 	lastKilled atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
-
-	life      *lifetime
-	roster    *roster
-	restoring restoring
-
-	isGuarding atomic.Bool // guardDisk runs
-	nextGuard  time.Time
-	shortLooks int // of guardDisk, since the disk last had room
 }
 
 // lifetime says when the goroutines of a Keeper end.
@@ -77,17 +77,28 @@ func Open(config Config) (*Keeper, error) {
 		return nil, err
 	}
 	k := &Keeper{
-		config: config, life: newLifetime(), recent: recentCounts{byKey: make(map[string]*recent)},
+		config: &config, life: newLifetime(),
 		disk: disk{dir: config.DataDir, reserve: config.Reserve}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
-		restoring: restoring{ends: make(map[api.Slot]chan struct{})},
 	}
-	k.roster = newRoster(&k.config, k.life)
+	k.roster = newRoster(k.config, k.life)
 	var err error
 	k.programs, err = program.Open(config.programs(k.trash))
 	if err != nil {
 		return nil, err
 	}
 	k.audits = config.Auditor.For(audited{k})
+	k.dirs, err = keydir.Open(k.siteConfig())
+	if err != nil {
+		return nil, err
+	}
+	config.warnOfRisks()
+	k.connect()
+	k.startWorkers()
+	return k, nil
+}
+
+func (k *Keeper) siteConfig() site.Config {
+	config := k.config
 	dirs := site.Config{
 		Root: filepath.Join(config.DataDir, site.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
@@ -96,42 +107,61 @@ func Open(config Config) (*Keeper, error) {
 	if config.Sandbox {
 		dirs.Alias = process.SandboxData
 	}
-	if k.dirs, err = keydir.Open(dirs); err != nil {
-		return nil, err
-	}
-	k.losses = &losses{config: &k.config, dirs: k.dirs}
+	return dirs
+}
+
+// connect makes the parts of the Keeper. Each gets those that it uses.
+func (k *Keeper) connect() {
+	config := k.config
+	k.losses = &losses{config: config, dirs: k.dirs}
 	k.cutters = &cutters{
-		config: &k.config, life: k.life, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses,
+		config: config, life: k.life, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses,
 		lateSaves: lateSaves{warn: config.Warn, routine: make(map[string]bool)},
 	}
 	k.roster.keeper, k.roster.cutters, k.roster.serve = k, k.cutters, serve
-	if config.Template != "" {
-		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
-			"template", config.Template)
-	}
-	for _, override := range releasecall.Overrides(config.Env) {
-		config.Logger.Warn("a variable of --env may keep programs from working", "reason", override.Warning)
-	}
+
+	k.recent = &recentCounts{byKey: make(map[string]*recent)}
 	k.recent.forgetWith(config.Store)
-	k.failedStarts.byKey = make(map[string]failedStart)
-	k.followDeletions()
+	k.failedStarts = &failedStarts{byKey: make(map[string]failedStart)}
+	k.lives = &lives{recent: k.recent, failedStarts: k.failedStarts, losses: k.losses}
+	k.lives.followDeletions(config.Store)
 	k.Usage, k.Logs = keyusage.NewBook(annexNode{config.Node}, config.Store), keylog.NewBook(annexNode{config.Node}, config.Store)
-	k.life.running.Go(func() { k.Usage.Run(k.life.open) })
-	k.life.running.Go(func() { k.Logs.Run(k.life.open) })
-	k.life.running.Go(k.storeAtLeaving)
-	k.life.running.Go(k.measure)
-	k.life.running.Go(k.sweep)
-	k.life.running.Go(k.watchSleepers)
-	k.life.running.Go(k.watchDeleted)
-	k.life.running.Go(func() {
-		k.trash.Run(k.life.open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
+
+	restoring := &restoring{ends: make(map[api.Slot]chan struct{})}
+	k.holder = &holder{config: config, life: k.life, roster: k.roster, audits: k.audits, usage: k.Usage, logs: k.Logs, restoring: restoring}
+	k.template = &template{config: config, programs: k.programs, roster: k.roster}
+	k.evictor = &evictor{
+		config: config, life: k.life, roster: k.roster, holder: k.holder, dirs: k.dirs, disk: k.disk, trash: k.trash, evictions: &k.Evictions,
+	}
+	k.Trials = &Trials{config: config, life: k.life, programs: k.programs, template: k.template}
+	k.Requests = &Requests{config: config, roster: k.roster, dirs: k.dirs, trials: k.Trials, logs: k.Logs, recent: k.recent}
+	k.Restores = &Restores{config: config, roster: k.roster, restoring: restoring, lives: k.lives, usage: k.Usage, logs: k.Logs}
+}
+
+// startWorkers starts the goroutines that run until Close.
+func (k *Keeper) startWorkers() {
+	config, running, open := k.config, &k.life.running, k.life.open
+	monitor := &monitor{config: config, life: k.life, roster: k.roster, programs: k.programs, disk: k.disk}
+	sweeper := &sweeper{
+		config: config, life: k.life, roster: k.roster, holder: k.holder, dirs: k.dirs, audits: k.audits, lives: k.lives,
+		discovered: make(map[api.Slot]bool),
+	}
+	running.Go(func() { k.Usage.Run(open) })
+	running.Go(func() { k.Logs.Run(open) })
+	running.Go(k.storeAtLeaving)
+	running.Go(monitor.measure)
+	running.Go(sweeper.run)
+	running.Go(k.evictor.run)
+	running.Go(newExpirer(k).run)
+	running.Go(func() {
+		k.trash.Run(open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
 	})
-	if config.Releases.Start(config.Node); config.AllowDeploy {
-		k.life.running.Go(newWaker(k).run)
+	config.Releases.Start(config.Node)
+	if config.AllowDeploy {
+		running.Go(newWaker(k).run)
 	} else if config.recipe().Mentions(releases.SecretPart) {
 		config.Logger.Warn("{secret} is replaced only with --allow-deploy; all keys get it as it is written")
 	}
-	return k, nil
 }
 
 // Abandon kills all programs, and ends everything that waits for replicas. What is not replicated then is set aside.

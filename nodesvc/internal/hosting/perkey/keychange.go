@@ -22,9 +22,9 @@ func (k *Keeper) CheckKey(key []byte) error {
 // replace must not return while a record of it may still be applied.
 func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion bool, replace func(held context.Context) error) error {
 	k.roster.endShell(key)
-	alone := k.exclusive
+	alone := k.holder.exclusive
 	if isDeletion {
-		alone = k.interrupting
+		alone = k.holder.interrupting
 		ctx = fulldisk.Freeing(ctx)
 	}
 	return alone(ctx, key, func(a *activation) error {
@@ -33,12 +33,12 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 		defer context.AfterFunc(a.stopping, cancel)()
 		before, err := k.config.Store.DirectoryVersion(a.slot, key)
 		if err == nil && isDeletion {
-			err = a.deleteAnnexes(ctx, held)
+			err = k.lives.deleteAnnexes(ctx, held, a)
 		}
 		if err != nil {
 			return err
 		}
-		err = replace(keyops.WithLifeEnd(held, a.endLife))
+		err = replace(keyops.WithLifeEnd(held, func(ctx context.Context) error { return k.lives.end(ctx, a) }))
 		if after, _ := k.config.Store.DirectoryVersion(a.slot, key); after == before && err != nil {
 			return err
 		}

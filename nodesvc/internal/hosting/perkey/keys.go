@@ -12,7 +12,7 @@ import (
 
 // checkNew returns what an import would do to a key.
 func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error) {
-	if err := cmp.Or(k.config.recipe().CheckKey(key), k.checkLevel()); err != nil {
+	if err := cmp.Or(k.config.recipe().CheckKey(key), k.config.checkLevel()); err != nil {
 		return "", err
 	}
 	stored, err := k.confirmed(ctx, key)
@@ -34,15 +34,6 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 	return what.Check(stored)
 }
 
-// replaceFiles gives the key the files of a directory, and forgets its crashes.
-func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cut) error {
-	err := a.files.replace(from, what, how)
-	if err == nil {
-		a.keeper.roster.forgive(a.key)
-	}
-	return err
-}
-
 // Import gives a key the files of an archive. The key is served until the archive has arrived.
 func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (result keydir.Imported, err error) {
 	if result, err = k.checkNew(ctx, key, what); err != nil || result == keydir.Equal || what.DryRun {
@@ -54,7 +45,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 	if err != nil {
 		return "", err
 	}
-	err = k.exclusive(ctx, key, func(a *activation) (err error) {
+	err = k.holder.exclusive(ctx, key, func(a *activation) (err error) {
 		if result, err = k.checkNew(a.held, key, what); err != nil || result == keydir.Equal {
 			return err
 		}
@@ -62,7 +53,11 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		if result == keydir.Created {
 			how.Value = k.config.Releases.Default(key)
 		}
-		return a.replaceFiles(from, what, how)
+		if err := a.files.replace(from, what, how); err != nil {
+			return err
+		}
+		k.roster.forgive(key)
+		return nil
 	})
 	if err == nil && result == keydir.Created {
 		k.config.Node.KeyCreated(ctx, key)
@@ -81,7 +76,7 @@ func (k *Keeper) Export(ctx context.Context, key []byte) (*dirstore.Stored, erro
 }
 
 func (k *Keeper) confirmed(ctx context.Context, key []byte) (*dirstore.Stored, error) {
-	slot, err := k.slotOf(key)
+	slot, err := k.config.slotOf(key)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +85,7 @@ func (k *Keeper) confirmed(ctx context.Context, key []byte) (*dirstore.Stored, e
 
 // Restart stops a key's program, and forgets its crashes. Its next request starts it.
 func (k *Keeper) Restart(ctx context.Context, key []byte) error {
-	return k.interrupting(ctx, key, func(a *activation) error {
+	return k.holder.interrupting(ctx, key, func(a *activation) error {
 		stored, err := k.Export(a.held, key)
 		if err == nil {
 			stored.Close()

@@ -11,17 +11,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
-// storeLastCopies brings back the keys of a slot that no request has brought back yet. It reports whether none is left.
-func (k *Keeper) storeLastCopies(slot api.Slot) (isDone bool) {
-	keys, err := k.dirs.Keys(slot)
-	for _, key := range keys {
-		if k.dirs.IsLastCopy(slot, key) {
-			err = errors.Join(err, k.holdAsleep(slot, key, func(a *activation) error { return a.files.storeLastCopy() }))
-		}
-	}
-	return err == nil
-}
-
 // storeLastCopy replicates the key's directory if the store has lost it by damage. It comes before all other work on the key, so that no
 // command takes the key for a new one. After an error the files stay, or are set aside if they can never be replicated.
 func (c *cutter) storeLastCopy() (err error) {

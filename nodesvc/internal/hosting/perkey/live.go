@@ -15,7 +15,7 @@ import (
 
 // execLive wakes a key, and runs a command as a part of its program. Like a request, it keeps the key awake, and ends with a cut.
 func (k *Keeper) execLive(ctx context.Context, key []byte, command Command) (status int, err error) {
-	a, err := k.joinReady(ctx, key, false)
+	a, err := k.Requests.joinReady(ctx, key, false)
 	if err != nil {
 		return 0, err
 	}

@@ -72,7 +72,7 @@ func errUnknown() error {
 }
 
 // errStarting has the proxy send a request again, and says how long a start may take.
-func (c Config) errStarting() error {
+func (c *Config) errStarting() error {
 	within := c.StartTimeout + 2*c.StopTimeout
 	if c.Node.Programs().Revision > 0 {
 		within += c.StartTimeout // for the former release, after one that hangs

@@ -20,12 +20,12 @@ var errNoCommand = api.NewProblem(api.CodeStateUnusable, "the key has no program
 	WithNext("stead keys set KEY --program NAME")
 
 // recipe returns that of the sidecar's own command.
-func (c Config) recipe() program.Recipe {
+func (c *Config) recipe() program.Recipe {
 	return program.Recipe{Command: c.Command, Env: c.Env, HealthPath: c.HealthPath}
 }
 
 // recipeOf returns the recipe of a run, without its secret.
-func (c Config) recipeOf(run *releases.Run) program.Recipe {
+func (c *Config) recipeOf(run *releases.Run) program.Recipe {
 	r := c.recipe()
 	if run.Release.Number > 0 {
 		r.Command, r.HealthPath = run.Release.Command, run.Release.Health
@@ -35,7 +35,7 @@ func (c Config) recipeOf(run *releases.Run) program.Recipe {
 }
 
 // checkHasProgram refuses the settings of a new key that would have nothing to run.
-func (c Config) checkHasProgram(key, value []byte) error {
+func (c *Config) checkHasProgram(key, value []byte) error {
 	if len(c.Command) > 0 {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChan
 	if err := k.config.Releases.Check(ctx, change); err != nil {
 		return err
 	}
-	return k.exclusive(ctx, key, func(a *activation) error {
+	return k.holder.exclusive(ctx, key, func(a *activation) error {
 		k.roster.forgive(a.key)
 		return k.config.Releases.Set(a.held, a.slot, key, change)
 	})
@@ -98,9 +98,6 @@ func (k *Keeper) CreateWith(ctx context.Context, key []byte, change api.KeySetti
 	return k.create(ctx, key, change.Force, value)
 }
 
-// isImage reports whether the activation runs a container image.
-func (a *activation) isImage() bool { return a.release != nil && a.release.Release.Image != nil }
-
 // checkRunsImage returns a problem unless a key may get links that lead out of its directory.
 func (k *Keeper) checkRunsImage(key []byte, exists bool) error {
 	runsImage, err := k.config.Releases.RunsImage(key, exists)
@@ -108,15 +105,6 @@ func (k *Keeper) checkRunsImage(key []byte, exists bool) error {
 		return keydir.ErrTextLinks
 	}
 	return err
-}
-
-// checkLevel returns a problem if the cluster may have members or nodes that cannot read what a sandbox writes.
-func (k *Keeper) checkLevel() error {
-	if k.config.Sandbox && k.config.Node.Level() < api.ProgramsLevel {
-		return api.NewProblem(api.CodeUnsupported, "--sandbox needs cluster level %d", api.ProgramsLevel).
-			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ProgramsLevel)
-	}
-	return nil
 }
 
 // errNoSandbox is for a key whose files may name process.SandboxData. Here, that would be one directory for all keys.

@@ -60,7 +60,7 @@ func (r *Reservations) Reserve(ctx context.Context, key []byte, settings *api.Ke
 	if found, err = r.find(ctx, key); err != nil || found.Exists {
 		return found, err
 	}
-	err = k.exclusive(ctx, key, func(a *activation) (err error) { // it waits for a creation that has taken its reservation
+	err = k.holder.exclusive(ctx, key, func(a *activation) (err error) { // it waits for a creation that has taken its reservation
 		r.take(key)
 		next.epoch, _ = k.config.Node.Epoch(a.slot)
 		if found, err = r.findLocked(a.held, key); err != nil || found.Exists || settings == nil {
@@ -76,7 +76,7 @@ func (r *Reservations) Reserve(ctx context.Context, key []byte, settings *api.Ke
 // prepare returns the reservation for a key with some settings, or why no such key can be created.
 func (r *Reservations) prepare(ctx context.Context, key []byte, change api.KeySettingsChange) (reservation, error) {
 	config := r.keeper.config
-	if err := cmp.Or(config.recipe().CheckKey(key), r.keeper.checkLevel()); err != nil {
+	if err := cmp.Or(config.recipe().CheckKey(key), r.keeper.config.checkLevel()); err != nil {
 		return reservation{}, err
 	}
 	if change.Program != nil || len(change.Env) > 0 {
@@ -129,7 +129,7 @@ func (r *Reservations) Create(ctx context.Context, key []byte, life api.Life) er
 	if !r.has(key, life) { // a late request must not stop the program of the key that has the name now
 		return errNotReserved
 	}
-	err := k.exclusive(ctx, key, func(a *activation) error {
+	err := k.holder.exclusive(ctx, key, func(a *activation) error {
 		if !r.has(key, life) {
 			return errNotReserved
 		}
@@ -142,7 +142,7 @@ func (r *Reservations) Create(ctx context.Context, key []byte, life api.Life) er
 		if found.Exists || reserved.life != life || reserved.epoch != epoch {
 			return errNotReserved
 		}
-		return a.createFromTemplate(false, reserved.value)
+		return k.template.create(a, false, reserved.value)
 	})
 	if err == nil {
 		k.config.Node.KeyCreated(ctx, key)

@@ -100,13 +100,13 @@ func (a *activation) terminate() {
 // place puts the key's directory in place.
 func (a *activation) place(mayCreate bool) (err error) {
 	version, err := a.config.Store.DirectoryVersion(a.slot, a.key)
-	switch err = cmp.Or(err, a.keeper.checkLevel()); {
+	switch err = cmp.Or(err, a.config.checkLevel()); {
 	case err != nil:
 		return err
 	case version == 0 && !mayCreate:
 		return errUnknown()
 	case version == 0:
-		if err := a.createFromTemplate(false, nil); err != nil {
+		if err := a.keeper.template.create(a, false, nil); err != nil {
 			return err
 		}
 	}
@@ -242,7 +242,7 @@ func serve(a *activation, w wakeup) error {
 	if w.predecessor != nil {
 		<-w.predecessor.ended
 	}
-	return recorded(false, func(a *activation) error { return a.serve(w.mayCreate, w.reason) })(a)
+	return a.keeper.holder.recorded(false, func(a *activation) error { return a.serve(w.mayCreate, w.reason) })(a)
 }
 
 // crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/secrets"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
@@ -29,11 +30,11 @@ func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byt
 	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
 		return err
 	}
-	err := k.exclusive(ctx, key, func(a *activation) error {
+	err := k.holder.exclusive(ctx, key, func(a *activation) error {
 		if _, err := k.checkNew(a.held, key, keydir.Import{}); err != nil {
 			return err
 		}
-		return a.createFromTemplate(force, value)
+		return k.template.create(a, force, value)
 	})
 	if err == nil {
 		k.config.Node.KeyCreated(ctx, key)
@@ -55,20 +56,28 @@ func checkTemplate(dir string, logger *slog.Logger) error {
 	return nil
 }
 
-func (a *activation) createFromTemplate(force bool, value []byte) error {
-	from := a.keeper.programs.NewScratch()
+// template makes the directories of new keys from Settings.Template.
+type template struct {
+	config   *Config
+	programs *program.Host
+	roster   *roster
+}
+
+// create gives the key of an activation its first files, and a value. nil stands for that of the default program.
+func (t *template) create(a *activation, force bool, value []byte) error {
+	from := t.programs.NewScratch()
 	if value == nil {
-		value = a.config.Releases.Default(a.key)
+		value = t.config.Releases.Default(a.key)
 	}
-	if err := a.config.checkHasProgram(a.key, value); err != nil {
+	if err := t.config.checkHasProgram(a.key, value); err != nil {
 		return err
 	}
-	defer a.keeper.programs.Discard(from, a.key)
-	err := a.keeper.copyTemplate(from)
-	if err == nil && a.config.Template != "" {
+	defer t.programs.Discard(from, a.key)
+	err := t.copyTo(from)
+	if err == nil && t.config.Template != "" {
 		err = secrets.NewFinder().Write(io.Discard, from) // the copy, because the template may change meanwhile
 		if err == nil && !force {
-			err = a.keeper.programs.ReadArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, a.keeper.templatePaths()...) })
+			err = t.programs.ReadArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, t.templatePaths()...) })
 		}
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {
@@ -78,23 +87,27 @@ func (a *activation) createFromTemplate(force bool, value []byte) error {
 	} else if secret, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
 		return api.NewProblem(api.CodeStateUnusable, "cannot use the template of keys: %v", secret)
 	} else if err != nil {
-		a.config.Logger.Error("cannot copy the template", "error", err)
+		t.config.Logger.Error("cannot copy the template", "error", err)
 		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")
 	}
-	return a.replaceFiles(from, keydir.Import{}, keydir.Cut{Value: value})
-}
-
-// copyTemplate makes a directory with the files of a new key.
-func (k *Keeper) copyTemplate(dir string) error {
-	if err := safedir.Trusted.Mkdir(dir, 0o700); err != nil || k.config.Template == "" {
+	if err := a.files.replace(from, keydir.Import{}, keydir.Cut{Value: value}); err != nil {
 		return err
 	}
-	return k.programs.ReadArchive(k.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, dir) })
+	t.roster.forgive(a.key)
+	return nil
+}
+
+// copyTo makes a directory with the files of a new key.
+func (t *template) copyTo(dir string) error {
+	if err := safedir.Trusted.Mkdir(dir, 0o700); err != nil || t.config.Template == "" {
+		return err
+	}
+	return t.programs.ReadArchive(t.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, dir) })
 }
 
 // templatePaths returns the paths by which a program may have known the template, and that are not those of its copies.
-func (k *Keeper) templatePaths() []string {
-	given, _ := filepath.Abs(k.config.Template)
+func (t *template) templatePaths() []string {
+	given, _ := filepath.Abs(t.config.Template)
 	real, _ := filepath.EvalSymlinks(given)
-	return slices.DeleteFunc([]string{given, real}, func(path string) bool { return path == "" || k.config.Sandbox && path == process.SandboxData })
+	return slices.DeleteFunc([]string{given, real}, func(path string) bool { return path == "" || t.config.Sandbox && path == process.SandboxData })
 }

@@ -15,7 +15,7 @@ const tryPatience = 20 * time.Second
 
 // Start returns when the key's program is ready, and so has tried the releases that are due. It stops a program that no request has used.
 func (k *Keeper) Start(ctx context.Context, key []byte) error {
-	a, err := k.joinReady(ctx, key, true)
+	a, err := k.Requests.joinReady(ctx, key, true)
 	if err == nil {
 		k.roster.leave(a, false)
 	}
@@ -27,7 +27,7 @@ func (k *Keeper) Start(ctx context.Context, key []byte) error {
 func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedStart, error) {
 	starting, cancel := context.WithTimeout(ctx, tryPatience)
 	defer cancel()
-	a, err := k.joinReady(starting, key, true)
+	a, err := k.Requests.joinReady(starting, key, true)
 	if err != nil {
 		return nil, err
 	}
@@ -45,18 +45,6 @@ func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedS
 	case <-ctx.Done():
 		return nil, k.config.errStarting()
 	}
-}
-
-// joinReady returns the key's activation when its program is ready. After a success, the caller leaves it.
-func (k *Keeper) joinReady(ctx context.Context, key []byte, isJob bool) (a *activation, err error) {
-	slot, err := k.slotOf(key)
-	for isReady := false; err == nil && !isReady; {
-		var hasJoined bool
-		if a, hasJoined, err = k.roster.join(key, slot, false, isJob); err == nil {
-			isReady, err = k.await(ctx, a, hasJoined, false)
-		}
-	}
-	return a, err
 }
 
 // judgeEarlyEnd returns the result of Try for an activation that has ended while it was watched. A program may end with status 0.

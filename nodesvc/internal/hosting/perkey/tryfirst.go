@@ -20,9 +20,18 @@ import (
 
 var errInTrial = api.NewProblem(api.CodeServiceUnhealthy, "the node only tries this program, and serves no key yet")
 
+// Trials starts programs for scratch keys, before the node registers.
+type Trials struct {
+	config   *Config
+	life     *lifetime
+	programs *program.Host
+	template *template
+	byToken  sync.Map // has the trials whose programs run
+}
+
 // trial is the start of a program for a scratch key, which has no slot. Nothing of it is stored. It implements program.Owner.
 type trial struct {
-	keeper    *Keeper
+	trials    *Trials
 	key       []byte
 	release   *releases.Run
 	hasCalled atomic.Bool // the program has tried to act on another key
@@ -30,16 +39,16 @@ type trial struct {
 
 // TryFirst returns an error unless each program of Settings.TryFirst starts for a scratch key, and responds. The node has the ring and the
 // list of programs, and need not have registered.
-func (k *Keeper) TryFirst(ctx context.Context) error {
-	failures := make([]error, len(k.config.TryFirst))
-	places := make(chan struct{}, min(k.config.AwakeMax, k.programs.Turns()))
+func (s *Trials) TryFirst(ctx context.Context) error {
+	failures := make([]error, len(s.config.TryFirst))
+	places := make(chan struct{}, min(s.config.AwakeMax, s.programs.Turns()))
 	var trying sync.WaitGroup
-	for i, text := range k.config.TryFirst {
+	for i, text := range s.config.TryFirst {
 		choice, _ := releasecall.ParseChoice(text) // Validate has checked it
 		places <- struct{}{}
 		trying.Go(func() {
 			defer func() { <-places }()
-			if err := k.tryScratch(ctx, choice); err != nil {
+			if err := s.tryScratch(ctx, choice); err != nil {
 				failures[i] = fmt.Errorf("%s fails: %w", choice.Describe(), err)
 			}
 		})
@@ -48,32 +57,39 @@ func (k *Keeper) TryFirst(ctx context.Context) error {
 	return cmp.Or(failures...)
 }
 
-func (k *Keeper) tryScratch(ctx context.Context, choice releasecall.Choice) error {
-	if choice.Program == "" && len(k.config.Command) == 0 {
-		return k.checkNoKeyNeedsCommand()
+func (s *Trials) tryScratch(ctx context.Context, choice releasecall.Choice) error {
+	if choice.Program == "" && len(s.config.Command) == 0 {
+		return s.checkNoKeyNeedsCommand()
 	}
-	run, err := k.config.Releases.BeginTrial(ctx, choice)
+	run, err := s.config.Releases.BeginTrial(ctx, choice)
 	if run == nil {
 		return err
 	}
 	run.Alarms = keyalarms.NewScratchDraft()
-	t := &trial{keeper: k, key: releasecall.NewScratchKey(), release: run}
+	t := &trial{trials: s, key: releasecall.NewScratchKey(), release: run}
 	spec := program.Spec{
-		Key: t.key, Dir: k.programs.NewScratch(), Run: run, Recipe: k.config.recipeOf(run), IsScratch: true, Owner: t, Recorder: noRecorder{},
+		Key: t.key, Dir: s.programs.NewScratch(), Run: run, Recipe: s.config.recipeOf(run), IsScratch: true, Owner: t, Recorder: noRecorder{},
 	}
-	if k.config.AllowDeploy {
+	if s.config.AllowDeploy {
 		spec.Recipe.Secret = hex.EncodeToString(secrets.New())
 	}
-	defer k.programs.Discard(spec.Dir, t.key)
-	if err := k.copyTemplate(spec.Dir); err != nil {
+	defer s.programs.Discard(spec.Dir, t.key)
+	if err := s.template.copyTo(spec.Dir); err != nil {
 		return fmt.Errorf("cannot make a directory from the template: %w", err)
 	}
 	return t.run(ctx, spec)
 }
 
+// withToken returns the trial whose program has a token, or nil.
+func (s *Trials) withToken(token string) *trial {
+	found, _ := s.byToken.Load(token)
+	t, _ := found.(*trial)
+	return t
+}
+
 func (t *trial) run(ctx context.Context, spec program.Spec) error {
-	config := &t.keeper.config
-	p, err := t.keeper.programs.Start(ctx, spec)
+	config := t.trials.config
+	p, err := t.trials.programs.Start(ctx, spec)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, config.StartTimeout)
 		defer cancel()
@@ -98,8 +114,8 @@ func (t *trial) run(ctx context.Context, spec program.Spec) error {
 	return err
 }
 
-func (k *Keeper) checkNoKeyNeedsCommand() error {
-	key, err := k.config.Releases.KeyWithoutProgram()
+func (s *Trials) checkNoKeyNeedsCommand() error {
+	key, err := s.config.Releases.KeyWithoutProgram()
 	if err != nil || key == nil {
 		return err
 	}
@@ -115,10 +131,10 @@ func (t *trial) refuses(path string) bool {
 	return true
 }
 
-func (t *trial) Register(p *program.Program)   { t.keeper.trials.Store(p.Token, t) }
+func (t *trial) Register(p *program.Program)   { t.trials.byToken.Store(p.Token, t) }
 func (t *trial) Launched(*program.Program)     {}
-func (t *trial) AwaitStuck(p *program.Program) { p.AwaitAll(t.keeper.life.patient) }
-func (t *trial) Unregister(p *program.Program) { t.keeper.trials.Delete(p.Token) }
+func (t *trial) AwaitStuck(p *program.Program) { p.AwaitAll(t.trials.life.patient) }
+func (t *trial) Unregister(p *program.Program) { t.trials.byToken.Delete(p.Token) }
 
 // noRecorder implements program.Recorder for a scratch key, which has neither a log nor usage.
 type noRecorder struct{}

@@ -8,10 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
-	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
@@ -20,110 +18,6 @@ const (
 	// endTimeout is how long to wait for the status of a program that is known to be ending. Its reaper may wait long for a busy CPU.
 	endTimeout = 5 * time.Second
 )
-
-// Options implements gate.Keeper.
-func (*Keeper) Options() gate.Options { return gate.Options{} }
-
-// Begin implements gate.Keeper. It returns when the key's program is ready, or has the proxy send the request again.
-func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
-	if r.Key == nil {
-		return nil, api.NewProblem(api.CodeNoKey, "each key has a program of its own, and the request has no key")
-	}
-	if r.HTTP.Header[api.HeaderAlarm] != nil { // before the wake, so that a program that schedules it at its start does not replace it
-		if err := nodesvc.BeginAlarm(r.HTTP); err != nil {
-			return nil, err
-		}
-	}
-	arrived := time.Now()
-	var waiting context.Context
-	for {
-		a, hasJoined, err := k.join(r)
-		if err != nil {
-			return nil, err
-		}
-		if hasJoined && chans.IsClosed(a.ready) && waiting == nil {
-			return a.beginVisit(r, arrived)
-		}
-		if waiting == nil {
-			var cancel context.CancelFunc
-			waiting, cancel = k.config.Node.Patience(r.HTTP)
-			defer cancel()
-		}
-		if isReady, err := k.await(waiting, a, hasJoined, r.HTTP.Header[api.HeaderAlarm] == nil); isReady {
-			return a.beginVisit(r, arrived)
-		} else if errors.Is(err, errShell) { // this code costs the alarm no attempt
-			return nil, api.NewProblem(api.CodeServiceUnhealthy, "%s", errShell.Detail)
-		} else if err != nil {
-			return nil, err
-		}
-	}
-}
-
-// await waits until an activation that the request has joined is ready, or until an activation has ended. Without one, it waits for a moment.
-func (k *Keeper) await(ctx context.Context, a *activation, hasJoined, waitsForShell bool) (isReady bool, err error) {
-	if a == nil {
-		if pace.Sleep(ctx, time.Millisecond) != nil {
-			return false, k.config.errStarting()
-		}
-		return false, nil
-	}
-	var ready, hasShell chan struct{}
-	if hasJoined {
-		ready = a.ready
-	} else if !waitsForShell {
-		hasShell = a.hasShell
-	}
-	select {
-	case <-hasShell:
-		return false, errShell
-	case <-ready:
-		if ctx.Err() == nil { // otherwise the proxy may have stopped waiting
-			return true, nil
-		}
-	case <-a.ended:
-		if hasJoined {
-			k.roster.leave(a, false)
-			return false, a.err
-		}
-		return false, nil
-	case <-ctx.Done():
-	}
-	if hasJoined {
-		k.roster.leave(a, false)
-	}
-	return false, k.config.errStarting()
-}
-
-// join returns the activation of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
-func (k *Keeper) join(r *gate.Request) (a *activation, hasJoined bool, err error) {
-	a = k.roster.of(r.Key)
-	mayCreate := k.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
-	if a == nil && !mayCreate {
-		if mayCreate, err = k.checkKnown(r); err != nil {
-			return nil, false, err
-		}
-	}
-	return k.roster.join(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
-}
-
-// checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest, an alarm may
-// create its key, unless it was deleted with the key while it waited.
-func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
-	check := func() error {
-		version, err := k.config.Store.DirectoryVersion(r.Slot, r.Key)
-		if err == nil && version == 0 {
-			return errUnknown()
-		}
-		return err
-	}
-	if check() == nil || k.dirs.IsLastCopy(r.Slot, r.Key) {
-		return false, nil
-	}
-	if k.config.CreateOnRequest {
-		return true, nodesvc.BeginAlarm(r.HTTP)
-	}
-	return false, k.config.Node.Read(r.HTTP.Context(), r.Key, check)
-}
 
 // visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.
 type visit struct {

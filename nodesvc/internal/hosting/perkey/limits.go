@@ -1,0 +1,116 @@
+package perkey
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
+	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
+)
+
+const (
+	// measureInterval is the time between two measurements of a program. It is busyInterval while one with limits is in use, unless these
+	// measurements would take more than one part in measureShare of the time. It is reportInterval if no limit depends on them.
+	reportInterval  = 10 * time.Second
+	measureInterval = 2 * time.Second
+	busyInterval    = 250 * time.Millisecond
+	measureShare    = 20
+)
+
+// monitor measures the programs that run, and stops those that take too much of the memory, the processes or the disk.
+type monitor struct {
+	config   *Config
+	life     *lifetime
+	roster   *roster
+	programs *program.Host
+	disk     disk
+
+	isGuarding atomic.Bool // guardDisk runs; only that uses the next fields
+	nextGuard  time.Time
+	shortLooks int // since the disk last had room
+}
+
+// measure keeps each program within its limits, and all within MemoryMax. It does nothing while none runs.
+func (m *monitor) measure() {
+	var yieldedAt time.Time
+	for {
+		select {
+		case <-m.life.open.Done():
+			return
+		case <-m.roster.measuring:
+		}
+		for delay, hasPrograms := busyInterval, true; hasPrograms && pace.Sleep(m.life.open, delay) == nil; {
+			began := time.Now()
+			for a, running := range m.roster.dueForMeasuring() {
+				m.enforceLimits(a, running)
+			}
+			delay, hasPrograms = min(max(busyInterval, measureShare*time.Since(began)), measureInterval), m.roster.limitMemory()
+			if m.config.Idle > IdleDefault && time.Since(yieldedAt) >= yieldInterval {
+				m.roster.yieldMemory(loadmeter.Memory())
+				yieldedAt = time.Now()
+			}
+			m.roster.followResolver(m.programs.Resolver())
+			if m.isGuarding.CompareAndSwap(false, true) { // it may take long
+				m.life.running.Go(func() { defer m.isGuarding.Store(false); m.guardDisk() })
+			}
+		}
+	}
+}
+
+// enforceLimits kills a program that has more memory or processes than the limits of its key allow.
+func (m *monitor) enforceLimits(a *activation, running *program.Program) {
+	limits := a.limits()
+	memoryMax := uint64(cmp.Or(limits.Memory, math.MaxInt64))
+	used := running.Usage(memoryMax)
+	if used.Memory > memoryMax { // processes that come and go meanwhile can have their shares counted twice
+		used.Memory = min(used.Memory, running.Usage(memoryMax).Memory)
+	}
+	m.roster.noteMemory(a, used.Memory)
+	var cause aboveLimit
+	switch {
+	case limits.Processes > 0 && int64(used.Processes) > limits.Processes:
+		cause = aboveLimit{"processes", fmt.Sprint(used.Processes, " processes"), fmt.Sprint(limits.Processes)}
+	case used.Memory > memoryMax:
+		cause = aboveLimit{"memory", humanize.IBytes(used.Memory), humanize.IBytes(memoryMax)}
+	default:
+		return
+	}
+	if running.Abort(cause) {
+		a.note(api.KeyLogCrashed, "the program has ended: %v", cause)
+		a.config.Logger.Warn("a key's program is above its limit", "key", string(a.key), "reason", cause, "remedy", "stead keys limit raises it")
+	}
+}
+
+// guardDisk kills the program or the operator's command that fills the disk, before the node has to refuse the writes of all keys. For a
+// program that counts as a crash.
+func (m *monitor) guardDisk() {
+	allowed, isShort := m.disk.allowance()
+	if !isShort {
+		m.shortLooks = 0
+		return
+	}
+	m.shortLooks++
+	if time.Now().Before(m.nextGuard) {
+		return
+	}
+	defer func(began time.Time) { m.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
+	var greediest *program.Program
+	var most room
+	for a, p := range m.roster.running() {
+		used := a.files.unreplicated(p.Written())
+		used.hasMore = used.hasMore && m.shortLooks > suspectAfter
+		if used.greed(allowed) >= max(1, most.greed(allowed)) {
+			greediest, most = p, used
+		}
+	}
+	if greediest != nil {
+		greediest.Abort(most.tooLarge())
+	}
+}
