@@ -29,7 +29,7 @@ func (s *Sidecar) shellInKey(w http.ResponseWriter, r *http.Request, key []byte)
 
 func (s *Sidecar) runIn(key []byte, r *http.Request) shell.Run {
 	return func(ctx context.Context, command perkey.Command) (int, error) {
-		status, err := s.programs.Exec(ctx, key, command)
+		status, err := s.programs.Commands.Exec(ctx, key, command)
 		s.logger.Info("an operator's command for a key", "key", string(key), "command", api.Truncate(command.Argv[0]), "status", status, "error", err,
 			"actor", api.Truncate(r.Header.Get(api.HeaderActor)))
 		return status, err

@@ -9,9 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
-	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
-	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 )
 
 // job is what the goroutine of an activation does.
@@ -29,7 +27,6 @@ const (
 
 // activation is the time for which a key is awake, or something else is done with its directory.
 type activation struct {
-	keeper *Keeper
 	config *Config
 	files  *cutter
 	key    []byte
@@ -48,14 +45,11 @@ type activation struct {
 	err        error                  // for those who wait for it; written before ended is closed
 
 	// The activation's goroutine sets these before ready is closed.
-	held    context.Context  // keeps the slot; ends only when the sidecar has no time left
-	program *program.Program // nil: none was started
-	release *releases.Run    // nil: its job starts no process
-	recipe  program.Recipe
-	stalls  *stall.Watch    // nil: no program has become ready
+	held    context.Context // keeps the slot; ends only when the sidecar has no time left
+	run     *run            // nil unless it serves
+	release *releases.Run   // nil: its job starts no process
 	meter   *keyusage.Meter // nil in an audit
 	log     keylog.Log
-	crash   error // of the program; nil: it has not failed
 
 	entry entry // only the roster uses it
 }
@@ -102,7 +96,7 @@ func (a *activation) stopFor(reason string) {
 	a.stop()
 }
 
-// note adds an event to the key's log. The activation has its run.
+// note adds an event to the key's log. The activation has its release.
 func (a *activation) note(event api.KeyLogEvent, format string, args ...any) {
 	a.log.Add(api.KeyLogLine{Release: a.release.Release.Number, Event: event, Text: fmt.Sprintf("stead: %.1000s", fmt.Sprintf(format, args...))})
 }

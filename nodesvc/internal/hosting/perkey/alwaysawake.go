@@ -75,11 +75,3 @@ func (w *waker) wakeAll() {
 	}
 	w.isWarned = left > 0
 }
-
-// checkTicks says when to compare the directory with the store. It is nil for a key that gets requests or sleeps: each request compares them.
-func (a *activation) checkTicks() <-chan time.Time {
-	if !a.release.AlwaysAwake {
-		return nil
-	}
-	return time.Tick(wakeInterval)
-}

@@ -1,22 +1,46 @@
 // Package perkey runs a program for each key, with a directory of its own, and is the gate's keeper of these directories. The program
 // knows nothing of it: it is written for one tenant.
 //
-// A key is asleep, and costs nothing, or has an activation (activation.go): one goroutine that keeps the key's slot on this node while it does one job.
-// The usual job is to serve (serve.go):
+// A key is asleep, and costs nothing, or has an activation (activation.go): one goroutine that does one job. The usual job is a run of
+// the key's program (run.go). Only that goroutine changes the run's state:
 //
-//	place the directory ──► start ──► ready ──► requests, each with a cut ──► finish them ──► SIGTERM ──► last cut
-//	                                   └──────── a crash, or a cut that fails ──► SIGKILL ──► undo
+//	waiting ──► placing ──► starting ──► serving ──► draining ──► stopping ──► saving
+//	   │           │           │                        │            │           │
+//	   │           │           ▼                        └─► undoing ◄┘           │
+//	   │           │        aborting                           │                 │
+//	   │           │           │                               ▼                 │
+//	   │           │           └──────────────────────────► closing ◄────────────┘
+//	   ▼           ▼                                           │
+//	   └───────────┴─────────────────► ended ◄─────────────────┘
 //
-// Operators' jobs create and delete a key, or run a command in its directory (template.go, keys.go, exec.go). The package also decides
-// what a program may use (usage.go), and notices late saves (late.go). Package keydir replicates the files, and
-// package program runs the programs. Package releases says which command a key runs (release.go), and whether it runs without requests
-// (alwaysawake.go). A key that sleeps for long loses its directory, which its next wake writes again (cold.go). The invariants:
+// The work of the states is in starting.go, serving.go and ending.go. Other goroutines ask a run to stop (activation.stopFor), or report
+// a failure (cutter.fail). The first failure wins, and kills the program at once. Package decide says what follows from it.
+//
+// # Owners
+//
+//	roster           the activations of all keys, their visits and backoffs, under one lock   roster.go
+//	holder           the key's slot, while a job runs                                         holder.go
+//	run              the states above                                                         run.go
+//	cutter           one key's directory, the lock of its cuts, and the failure               cutter.go
+//	program.Program  one process                                                              package program
+//	visit            one request, stream or socket in the program                             visit.go
+//
+// A cut may take the roster's lock, so the roster never waits for a cut. Package keydir replicates the files, and package releases says
+// which command a key runs.
+//
+// # Where work comes from
+//
+//   - Requests wake a key and join its run (requests.go). Programs call their sidecar (local.go).
+//   - Operators create a key (template.go, reserve.go), import, restart or delete it (keys.go, keychange.go, erase.go), run a command in its
+//     directory (exec.go, live.go), restore a slot (restore.go), or try a release (try.go, tryfirst.go).
+//   - Workers enforce the limits of memory, processes and disk (limits.go), wake the keys that are always awake (alwaysawake.go), sweep
+//     and audit directories (sweep.go, audit.go), remove those of cold keys (cold.go), and expire deleted files (expiry.go).
+//
+// Keeper connects these parts (keeper.go).
+//
+// # Invariants
 //
 //   - A key has at most one activation on a node, and its directory is changed only in that activation.
 //   - A program runs only on the state that it has started from, with its own changes. Its files are never put back under it.
 //   - Whatever becomes of a key's program, the node stays healthy.
-//
-// An operator's command may also run beside the program (live.go).
-// Packages backlog and stall help a program that is overloaded or hangs (stalls.go).
-// Deleted files stay in the store until they expire (expiry.go) or return (undelete.go).
 package perkey

@@ -35,61 +35,84 @@ func (c Command) streams() program.Streams {
 var errShell = api.NewProblem(api.CodeConflict, "an operator has a shell in the key; nothing was changed").
 	WithNext("wait for its end, or end it and undo its writes with: stead keys restart KEY")
 
+// Commands runs the commands of operators in the directories of keys.
+type Commands struct {
+	config   *Config
+	roster   *roster
+	holder   *holder
+	runner   *runner
+	requests *Requests
+}
+
 // Exec upgrades a key if that is due. It then stops the key's program, runs a command in its directory, and replicates the result. It returns
 // the command's exit status. If the command is killed, for example because ctx ends or the slot moves, what it has written is undone.
 // After a signal, the status is that of a shell: 128 and the signal's number. For a live command, see execLive.
-func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status int, err error) {
-	if !k.config.AllowExec {
-		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
+func (c *Commands) Exec(ctx context.Context, key []byte, command Command) (status int, err error) {
+	if !c.config.AllowExec {
+		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", c.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
 	}
 	command.Argv = releasecall.KeepShellVariables(command.Argv)
-	if err := (program.Recipe{Command: command.Argv, Env: k.config.Env}).CheckKey(key); err != nil {
+	if err := (program.Recipe{Command: command.Argv, Env: c.config.Env}).CheckKey(key); err != nil {
 		return 0, err
 	}
 	if command.IsLive {
-		return k.execLive(ctx, key, command)
+		return c.execLive(ctx, key, command)
 	}
-	if slot, err := k.config.slotOf(key); err == nil {
-		if settings, _ := k.config.Releases.Describe(slot, key); settings != nil && settings.Next > 0 && settings.Release > 0 {
-			_ = k.Start(ctx, key) // the command may be meant to mend what fails
-		}
-	}
-	err = k.holder.exclusive(ctx, key, func(a *activation) (err error) {
-		status, err = a.exec(ctx, command)
+	c.upgradeIfDue(ctx, key)
+	err = c.holder.exclusive(ctx, key, func(a *activation) (err error) {
+		status, err = c.exec(ctx, a, command)
 		return err
 	})
 	return status, err
 }
 
-func (a *activation) exec(ctx context.Context, command Command) (status int, err error) {
+// upgradeIfDue starts the key's program, which tries the releases that are due. It ignores errors: the command may be meant to mend them.
+func (c *Commands) upgradeIfDue(ctx context.Context, key []byte) {
+	slot, err := c.config.slotOf(key)
+	if err != nil {
+		return
+	}
+	settings, _ := c.config.Releases.Describe(slot, key)
+	isDue := settings != nil && settings.Next > 0 && settings.Release > 0
+	if !isDue {
+		return
+	}
+	a, err := c.requests.joinReady(ctx, key, true)
+	if err == nil {
+		c.roster.leave(a, false)
+	}
+}
+
+func (c *Commands) exec(ctx context.Context, a *activation, command Command) (status int, err error) {
 	if command.IsShell {
 		close(a.hasShell)
 	}
-	if err := a.place(false); err != nil {
+	if err := c.runner.place(a, false); err != nil {
 		return 0, err
 	}
-	if err := a.chooseRelease(command.Argv); err != nil {
+	recipe, err := c.runner.chooseRelease(a, command.Argv)
+	if err != nil {
 		return 0, err
 	}
 	defer a.release.End()
 	if a.release.Release.Number > 0 {
 		command.UsesRelease(a.release.Release.Number)
 	}
-	a.program, err = a.keeper.programs.StartCommand(a.stopping, a.spec(), command.streams())
-	a.files.program = a.program
+	p, err := c.runner.programs.StartCommand(a.stopping, c.runner.spec(a, recipe), command.streams())
+	a.files.program = p
 	if err != nil {
 		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.files.finish(true))
 	}
 	a.note(api.KeyLogStarted, "an operator runs %q on node %s", command.Argv[0], a.config.Node.ID()) // the other words may be secrets
-	defer func() { a.noteExit(status, err) }()
+	defer func() { noteExit(a, status, err) }()
 	command.Started()
 	select {
-	case <-a.program.Ended():
-		exit, _ := errors.AsType[process.ExitError](a.program.Exit())
-		if cause := a.program.Cause(); cause != nil {
+	case <-p.Ended():
+		exit, _ := errors.AsType[process.ExitError](p.Exit())
+		if cause := p.Cause(); cause != nil {
 			a.files.fail(cause, true)
 		} else if status = exit.ExitCode(); status < 0 {
-			a.files.fail(a.program.Exit(), true)
+			a.files.fail(p.Exit(), true)
 			return 128 + int(syscall.WaitStatus(exit).Signal()), problemOf(a.files.finish(true))
 		}
 	case <-a.stopping.Done():
@@ -99,7 +122,7 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 		}
 		a.files.fail(fmt.Errorf("the command was killed: %v", cause), true)
 	}
-	for _, warning := range a.program.WarnOfDatabases() {
+	for _, warning := range p.WarnOfDatabases() {
 		command.Warn(warning)
 	}
 	if err := a.files.finish(true); errors.As(err, new(*site.Refusal)) {
@@ -107,7 +130,7 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	} else if err != nil {
 		return 0, problemOf(err)
 	}
-	a.keeper.roster.forgive(a.key)
+	c.roster.forgive(a.key)
 	return status, nil
 }
 
@@ -120,7 +143,7 @@ func reasonOf(ctx context.Context) string {
 }
 
 // noteExit says how an operator's command has ended.
-func (a *activation) noteExit(status int, err error) {
+func noteExit(a *activation, status int, err error) {
 	if err != nil {
 		a.note(api.KeyLogStopped, "the operator's command has failed: %v", err)
 		return

@@ -23,26 +23,12 @@ type failedStart struct {
 	reason string
 }
 
-// noteFailedStart has the doctor name the key until it starts, is deleted, or leaves the node.
-func (a *activation) noteFailedStart(cause error) {
-	reason := cause.Error()
-	if line := a.program.LastOutput(1); line != "" {
-		reason += "; its last output: " + line
-	}
-	f := a.keeper.failedStarts
+func (f *failedStarts) add(slot api.Slot, key []byte, reason string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if _, isKnown := f.byKey[string(a.key)]; isKnown || len(f.byKey) < failedStartsMax {
-		f.byKey[string(a.key)] = failedStart{a.slot, strings.Clone(reason[:min(len(reason), api.FileTextMax)])}
+	if _, isKnown := f.byKey[string(key)]; isKnown || len(f.byKey) < failedStartsMax {
+		f.byKey[string(key)] = failedStart{slot, strings.Clone(reason[:min(len(reason), api.FileTextMax)])}
 	}
-}
-
-// cannotLaunch returns the error of a start that has ended before the program ran. It notes those that another attempt will meet too.
-func (a *activation) cannotLaunch(err error) error {
-	if code := api.CodeOf(err); a.stopping.Err() == nil && (code == api.CodeStateUnusable || code == api.CodeServiceUnhealthy) {
-		a.noteFailedStart(err)
-	}
-	return err
 }
 
 func (f *failedStarts) forget(_ api.Slot, key []byte) {

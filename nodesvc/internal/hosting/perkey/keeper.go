@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
@@ -26,6 +25,7 @@ const trashDir = "trash"
 // Keeper runs the programs of keys, and replicates their directories. It connects the package's parts, and does the jobs of operators.
 type Keeper struct {
 	Requests *Requests
+	Commands *Commands
 	Restores *Restores
 	Trials   *Trials
 	Usage    *keyusage.Book
@@ -45,14 +45,12 @@ type Keeper struct {
 	cutters      *cutters
 	holder       *holder
 	template     *template
+	runner       *runner
 	lives        *lives
 	evictor      *evictor
 	recent       *recentCounts
 	failedStarts *failedStarts
 	losses       *losses
-
-	crashes    atomic.Uint64
-	lastKilled atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 }
 
 // lifetime says when the goroutines of a Keeper end.
@@ -118,7 +116,6 @@ func (k *Keeper) connect() {
 		config: config, life: k.life, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses,
 		lateSaves: lateSaves{warn: config.Warn, routine: make(map[string]bool)},
 	}
-	k.roster.keeper, k.roster.cutters, k.roster.serve = k, k.cutters, serve
 
 	k.recent = &recentCounts{byKey: make(map[string]*recent)}
 	k.recent.forgetWith(config.Store)
@@ -130,11 +127,17 @@ func (k *Keeper) connect() {
 	restoring := &restoring{ends: make(map[api.Slot]chan struct{})}
 	k.holder = &holder{config: config, life: k.life, roster: k.roster, audits: k.audits, usage: k.Usage, logs: k.Logs, restoring: restoring}
 	k.template = &template{config: config, programs: k.programs, roster: k.roster}
+	k.runner = &runner{
+		config: config, life: k.life, roster: k.roster, holder: k.holder, programs: k.programs, template: k.template,
+		recent: k.recent, failedStarts: k.failedStarts,
+	}
+	k.roster.cutters, k.roster.serve = k.cutters, k.runner.serve
 	k.evictor = &evictor{
 		config: config, life: k.life, roster: k.roster, holder: k.holder, dirs: k.dirs, disk: k.disk, trash: k.trash, evictions: &k.Evictions,
 	}
 	k.Trials = &Trials{config: config, life: k.life, programs: k.programs, template: k.template}
 	k.Requests = &Requests{config: config, roster: k.roster, dirs: k.dirs, trials: k.Trials, logs: k.Logs, recent: k.recent}
+	k.Commands = &Commands{config: config, roster: k.roster, holder: k.holder, runner: k.runner, requests: k.Requests}
 	k.Restores = &Restores{config: config, roster: k.roster, restoring: restoring, lives: k.lives, usage: k.Usage, logs: k.Logs}
 }
 

@@ -14,20 +14,20 @@ import (
 )
 
 // execLive wakes a key, and runs a command as a part of its program. Like a request, it keeps the key awake, and ends with a cut.
-func (k *Keeper) execLive(ctx context.Context, key []byte, command Command) (status int, err error) {
-	a, err := k.Requests.joinReady(ctx, key, false)
+func (c *Commands) execLive(ctx context.Context, key []byte, command Command) (status int, err error) {
+	a, err := c.requests.joinReady(ctx, key, false)
 	if err != nil {
 		return 0, err
 	}
-	defer k.roster.leave(a, false)
+	defer c.roster.leave(a, false)
 	a.files.guests.Add(1)
 	defer a.files.guests.Add(-1)
-	guest, err := a.startGuest(ctx, command)
+	guest, err := startGuest(ctx, a.run, command)
 	if err != nil {
 		return 0, err
 	}
 	a.note(api.KeyLogStarted, "an operator runs %q beside the program", command.Argv[0]) // the other words may be secrets
-	defer func() { a.noteExit(status, err) }()
+	defer func() { noteExit(a, status, err) }()
 	command.Started()
 	var killedFor string
 	select {
@@ -38,7 +38,7 @@ func (k *Keeper) execLive(ctx context.Context, key []byte, command Command) (sta
 		killedFor = *cmp.Or(a.stopReason.Load(), new("the program stops"))
 	}
 	guest.Kill()
-	if err := a.settleGuest(); err != nil {
+	if err := settleGuest(a); err != nil {
 		return 0, err
 	}
 	exit, _ := errors.AsType[process.ExitError](guest.Err())
@@ -52,18 +52,18 @@ func (k *Keeper) execLive(ctx context.Context, key []byte, command Command) (sta
 	}
 }
 
-func (a *activation) startGuest(ctx context.Context, command Command) (*process.Guest, error) {
-	r, err := a.guestRecipe(command.Argv)
+func startGuest(ctx context.Context, r *run, command Command) (*process.Guest, error) {
+	recipe, err := guestRecipe(r, command.Argv)
 	if err != nil {
 		return nil, err
 	}
-	if a.release.Release.Number > 0 {
-		command.UsesRelease(a.release.Release.Number)
+	if r.release.Release.Number > 0 {
+		command.UsesRelease(r.release.Release.Number)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(a.stopping, cancel)()
-	guest, err := a.program.StartBeside(ctx, r, command.streams())
+	defer context.AfterFunc(r.stopping, cancel)()
+	guest, err := r.program.StartBeside(ctx, recipe, command.streams())
 	if err != nil {
 		return nil, api.NewProblem(api.CodeInvalid, "%v", err)
 	}
@@ -71,18 +71,18 @@ func (a *activation) startGuest(ctx context.Context, command Command) (*process.
 }
 
 // guestRecipe returns that of the program, with another command.
-func (a *activation) guestRecipe(argv []string) (r program.Recipe, err error) {
-	r = a.recipe
-	r.Command = argv
-	if a.config.AllowDeploy && r.Secret == "" && r.Mentions(releases.SecretPart) {
-		a.files.betweenCuts(func() { r.Secret, err = a.release.Secret() }) // a cut reads the settings
+func guestRecipe(r *run, argv []string) (recipe program.Recipe, err error) {
+	recipe = r.recipe
+	recipe.Command = argv
+	if r.config.AllowDeploy && recipe.Secret == "" && recipe.Mentions(releases.SecretPart) {
+		r.files.betweenCuts(func() { recipe.Secret, err = r.release.Secret() }) // a cut reads the settings
 	}
-	return r, err
+	return recipe, err
 }
 
 // settleGuest returns nil once the replicas have what a guest has written, and have confirmed what it has read. No error asks for another
 // attempt, because the command has run.
-func (a *activation) settleGuest() error {
+func settleGuest(a *activation) error {
 	isReplicated, err := a.files.settle(false)
 	if err == nil && !isReplicated {
 		err = a.config.Node.Read(a.held, a.key, a.files.dir.Check)

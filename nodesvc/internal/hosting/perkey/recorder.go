@@ -18,13 +18,16 @@ const (
 const networkLinesMax = 10
 
 // recorder implements program.Recorder with the log and the meter of an activation.
-type recorder struct{ activation *activation }
+type recorder struct {
+	activation *activation
+	recent     *recentCounts
+}
 
 // Output keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
 func (r recorder) Output(line string) {
 	a := r.activation
 	a.log.Add(api.KeyLogLine{Release: a.release.Release.Number, Text: line})
-	switch count := a.keeper.recent.addLine(a.slot, a.key); {
+	switch count := r.recent.addLine(a.slot, a.key); {
 	case count <= linesPerWindow:
 		a.config.Logger.Info("output", "key", string(a.key), "line", line)
 	case count == linesPerWindow+1:
@@ -36,7 +39,7 @@ func (r recorder) Output(line string) {
 func (r recorder) Connection(reason error) {
 	a := r.activation
 	var count int
-	a.keeper.recent.change(a.slot, a.key, func(counts *recent) { count = counts.connections.add(time.Minute) })
+	r.recent.change(a.slot, a.key, func(counts *recent) { count = counts.connections.add(time.Minute) })
 	if count < networkLinesMax {
 		a.note(api.KeyLogNetwork, "%v", reason)
 	} else if count == networkLinesMax {

@@ -46,35 +46,6 @@ func (c *Config) checkHasProgram(key, value []byte) error {
 	return err
 }
 
-// chooseRelease gives the activation its run and its recipe: for an operator's command, or with nil for the key's program. The directory is in
-// place. After an error it is closed; otherwise the caller ends the run.
-func (a *activation) chooseRelease(command []string) (err error) {
-	use := releases.Use{Slot: a.slot, Key: a.key, Held: a.held}
-	if command == nil {
-		use.Stop = func() { a.stopFor("the key gets another release") }
-	}
-	if a.release, err = a.config.Releases.Begin(a.stopping, use); err != nil {
-		a.files.dir.Sleep()
-		return err
-	}
-	a.recipe = a.config.recipeOf(a.release)
-	if command != nil {
-		a.recipe.Command = command
-	}
-	if len(a.recipe.Command) == 0 {
-		a.release.End()
-		a.files.dir.Sleep()
-		return errNoCommand
-	}
-	if a.config.AllowDeploy && a.recipe.Mentions(releases.SecretPart) {
-		if a.recipe.Secret, err = a.release.Secret(); err != nil {
-			a.release.End()
-			a.files.dir.Sleep()
-		}
-	}
-	return err
-}
-
 // Set changes the settings of a key. It stops the key's program, whose next start has them.
 func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChange) error {
 	if err := k.config.Releases.Check(ctx, change); err != nil {

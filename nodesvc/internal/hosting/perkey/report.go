@@ -17,7 +17,7 @@ import (
 func (k *Keeper) Report() api.ProgramReport {
 	failed := k.failedStarts.report(k.config.Node.Owns)
 	report := k.roster.report()
-	report.Starts, report.Crashes, report.Failed = k.programs.Starts(), k.crashes.Load(), failed
+	report.Starts, report.Crashes, report.Failed = k.programs.Starts(), k.runner.crashes.Load(), failed
 	return report
 }
 
@@ -41,7 +41,7 @@ func unresponsive(activations map[string]*activation) *api.FailedKeys {
 		if !a.serves() || !chans.IsClosed(a.ready) {
 			continue
 		}
-		if lasted := a.stalls.Unresponsive(); lasted > 0 {
+		if lasted := a.run.stalls.Unresponsive(); lasted > 0 {
 			reason := fmt.Sprintf("its requests have timed out for %v, and its program has sent nothing", lasted.Round(time.Second))
 			keys = append(keys, api.FailedKey{Key: api.EncodeKey(a.key), Reason: reason})
 		}
@@ -60,7 +60,7 @@ func (k *Keeper) Cuts() (replicated, undone uint64) {
 
 // CheckStops returns an error if a program had to be killed since a time, because it did not end after SIGTERM.
 func (k *Keeper) CheckStops(since time.Time) error {
-	if killed := k.lastKilled.Load(); killed != nil && killed.After(since) {
+	if killed := k.runner.lastKilled.Load(); killed != nil && killed.After(since) {
 		return errors.New("a key's program was killed while it stopped; the log names the key")
 	}
 	return nil
@@ -93,7 +93,7 @@ func (k *Keeper) Condition(key []byte) (state api.ProgramState, reason string) {
 		return api.ProgramFailing, b.problem().Detail
 	case running == nil:
 		return api.ProgramAsleep, ""
-	case chans.IsClosed(a.ready) && a.stalls.Unresponsive() > 0:
+	case chans.IsClosed(a.ready) && a.run.stalls.Unresponsive() > 0:
 		return api.ProgramUnresponsive, "its requests time out, and its program sends nothing"
 	default:
 		return api.ProgramAwake, ""

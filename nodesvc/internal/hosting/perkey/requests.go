@@ -47,7 +47,7 @@ func (q *Requests) Begin(r *gate.Request) (gate.Visit, error) {
 			return nil, err
 		}
 		if hasJoined && chans.IsClosed(a.ready) && waiting == nil {
-			return a.beginVisit(r, arrived)
+			return a.run.beginVisit(r, arrived)
 		}
 		if waiting == nil {
 			var cancel context.CancelFunc
@@ -55,7 +55,7 @@ func (q *Requests) Begin(r *gate.Request) (gate.Visit, error) {
 			defer cancel()
 		}
 		if isReady, err := q.await(waiting, a, hasJoined, r.HTTP.Header[api.HeaderAlarm] == nil); isReady {
-			return a.beginVisit(r, arrived)
+			return a.run.beginVisit(r, arrived)
 		} else if errors.Is(err, errShell) { // this code costs the alarm no attempt
 			return nil, api.NewProblem(api.CodeServiceUnhealthy, "%s", errShell.Detail)
 		} else if err != nil {

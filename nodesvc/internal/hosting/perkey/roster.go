@@ -14,7 +14,6 @@ import (
 //
 // One lock guards all keys, and only the roster's methods take it. A cut takes it too (isUnwanted), so the roster never waits for a cut.
 type roster struct {
-	keeper  *Keeper
 	config  *Config
 	life    *lifetime
 	cutters *cutters
@@ -66,7 +65,7 @@ func (r *roster) begin(key []byte, slot api.Slot, kind kind, job job) (*activati
 		return nil, api.NewProblem(api.CodeDraining, "the node is leaving")
 	}
 	a := &activation{
-		keeper: r.keeper, config: r.config, key: []byte(string(key)), slot: slot, kind: kind,
+		config: r.config, key: []byte(string(key)), slot: slot, kind: kind,
 		ready: make(chan struct{}), ended: make(chan struct{}), hasShell: make(chan struct{}), unused: make(chan struct{}, 1),
 	}
 	a.files = r.cutters.newCutter(a)

@@ -13,17 +13,9 @@ import (
 // tryPatience is how long Try waits for a start, before its caller has to ask again.
 const tryPatience = 20 * time.Second
 
-// Start returns when the key's program is ready, and so has tried the releases that are due. It stops a program that no request has used.
-func (k *Keeper) Start(ctx context.Context, key []byte) error {
-	a, err := k.Requests.joinReady(ctx, key, true)
-	if err == nil {
-		k.roster.leave(a, false)
-	}
-	return err
-}
-
-// Try is Start, but keeps the program running for releasecall.WatchTime if it has the watched release; 0 watches none. It returns the
-// program's crash in that time, or nil. After the error nodesvc.Starting, the caller tries again.
+// Try returns when the key's program is ready, and so has tried the releases that are due. It stops a program that no request has used,
+// but first keeps it running for releasecall.WatchTime if it has the watched release; 0 watches none. It returns the program's crash in
+// that time, or nil. After the error nodesvc.Starting, the caller tries again.
 func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedStart, error) {
 	starting, cancel := context.WithTimeout(ctx, tryPatience)
 	defer cancel()
@@ -41,21 +33,21 @@ func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedS
 	}
 	select {
 	case <-a.ended:
-		return a.judgeEarlyEnd()
+		return a.run.judgeEarlyEnd()
 	case <-ctx.Done():
 		return nil, k.config.errStarting()
 	}
 }
 
-// judgeEarlyEnd returns the result of Try for an activation that has ended while it was watched. A program may end with status 0.
-func (a *activation) judgeEarlyEnd() (*api.FailedStart, error) {
-	switch failed := a.files.failed(); {
-	case a.crash != nil:
-		return new(a.release.Failure(a.crash, a.program.LastOutput(program.LinesKept))), nil
+// judgeEarlyEnd returns the result of Try for a run that has ended while it was watched. A program may end with status 0.
+func (r *run) judgeEarlyEnd() (*api.FailedStart, error) {
+	switch failed := r.files.failed(); {
+	case r.crash != nil:
+		return new(r.release.Failure(r.crash, r.program.LastOutput(program.LinesKept))), nil
 	case failed != nil:
 		return nil, problemOf(failed)
-	case a.stopReason.Load() != nil || a.keeper.life.open.Err() != nil: // the node has stopped it, which says nothing about the release
-		return nil, a.config.errStarting()
+	case r.stopReason.Load() != nil || r.runner.life.open.Err() != nil: // the node has stopped it, which says nothing about the release
+		return nil, r.config.errStarting()
 	default:
 		return nil, nil
 	}

@@ -14,20 +14,15 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
 
-const (
-	// endTimeout is how long to wait for the status of a program that is known to be ending. Its reaper may wait long for a busy CPU.
-	endTimeout = 5 * time.Second
-)
-
 // visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.
 type visit struct {
-	activation *activation
-	files      *cutter // of the activation
-	request    *gate.Request
-	ticket     stall.Ticket
-	held       context.Context // of the request; does not end with it
+	run     *run
+	files   *cutter // of the run
+	request *gate.Request
+	ticket  stall.Ticket
+	held    context.Context // of the request; does not end with it
 
-	commits     uint64 // of the activation, when it entered
+	commits     uint64 // of the cutter, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
 	hasEntered  bool   // cutter.purposes counts it
@@ -35,32 +30,39 @@ type visit struct {
 }
 
 // beginVisit returns the visit of a request that has joined. It waits while the program works only for clients that have left.
-func (a *activation) beginVisit(r *gate.Request, arrived time.Time) (gate.Visit, error) {
-	ticket, ok := a.stalls.Enter(a.stopping, r.HTTP, arrived)
+func (r *run) beginVisit(request *gate.Request, arrived time.Time) (gate.Visit, error) {
+	ticket, ok := r.stalls.Enter(r.stopping, request.HTTP, arrived)
 	if !ok {
-		a.keeper.roster.leave(a, false)
-		return nil, a.errHeld()
+		r.runner.roster.leave(r.activation, false)
+		return nil, r.errHeld()
 	}
-	v := &visit{activation: a, files: a.files, request: r, ticket: ticket}
-	r.Target, r.Ending, r.Pace = a.program.Target, a.stopping.Done(), v.pace
-	if !nodesvc.IsAlarmOrJob(r.HTTP) {
-		r.Meter = a.meter
+	v := &visit{run: r, files: r.files, request: request, ticket: ticket}
+	request.Target, request.Ending, request.Pace = r.program.Target, r.stopping.Done(), v.pace
+	if !nodesvc.IsAlarmOrJob(request.HTTP) {
+		request.Meter = r.meter
 	}
 	return v, nil
 }
 
+// errHeld returns the error for a request that was held back, and has not reached the program.
+func (r *run) errHeld() error {
+	if r.stopping.Err() != nil {
+		return r.config.errStarting() // the next activation serves it
+	}
+	return api.NewProblem(api.CodeOwnerTimeout, "the key's program is still busy with earlier requests; nothing was sent")
+}
+
 // Enter implements gate.Visit.
 func (v *visit) Enter(held context.Context) error {
-	a := v.activation
 	if !v.request.IsSafe() {
-		v.files.lull.admitWrite(a.config.SaveWait)
+		v.files.lull.admitWrite(v.run.config.SaveWait)
 		v.enterWrite()
 		v.files.recheck()
 	}
 	v.files.failIfOutdated()
-	if a.program.HasEnded() || v.files.failed() != nil {
-		a.stop()
-		return a.config.errStarting() // the next activation serves it
+	if v.run.program.HasEnded() || v.files.failed() != nil {
+		v.run.stop()
+		return v.run.config.errStarting() // the next activation serves it
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), v.files.commits.Load(), true
 	v.files.dir.AddRequests(1)
@@ -76,24 +78,23 @@ func (v *visit) Enter(held context.Context) error {
 // Head implements gate.Visit.
 func (v *visit) Head(status int, header http.Header) int {
 	v.status = status
-	v.activation.stalls.Answer(&v.ticket, status == http.StatusSwitchingProtocols || gate.IsEventStream(header))
+	v.run.stalls.Answer(&v.ticket, status == http.StatusSwitchingProtocols || gate.IsEventStream(header))
 	return 0
 }
 
 // Settle implements gate.Visit.
 func (v *visit) Settle([]byte) error {
-	a := v.activation
 	if v.status != 0 && v.request.HTTP.Context().Err() == nil {
-		a.stalls.Hear()
+		v.run.stalls.Hear()
 	}
-	if v.status == 0 && v.request.HTTP.Context().Err() == nil && a.program.IsEnding() {
-		a.awaitStatus() // so that no cut takes half a file from a program that has crashed
+	if v.status == 0 && v.request.HTTP.Context().Err() == nil && v.run.program.IsEnding() {
+		v.run.awaitStatus() // so that no cut takes half a file from a program that has crashed
 	}
 	isReplicated, err := v.cut()
 	if err == nil && !isReplicated {
 		err = v.confirm()
 	}
-	if err == nil && v.status == 0 && a.program.WasTerminated() && v.request.IsSafe() {
+	if err == nil && v.status == 0 && v.run.program.WasTerminated() && v.request.IsSafe() {
 		return gate.Repeatable{Problem: api.NewProblem(api.CodeSlotMoving, "the key's program was stopped")}
 	}
 	if err == nil {
@@ -113,7 +114,7 @@ func (v *visit) Settle([]byte) error {
 
 // cut returns when what the program has written so far is replicated.
 func (v *visit) cut() (isReplicated bool, err error) {
-	a, w := v.activation, &v.files.writes
+	w := &v.files.writes
 	if v.status != 0 {
 		defer v.endAnswering()
 	}
@@ -123,7 +124,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
 	if isConfirmation {
 		v.files.noteRead()
-		v.files.lull.awaitSave(a.config.SaveWait, a.program, v.files.dir)
+		v.files.lull.awaitSave(v.run.config.SaveWait, v.run.program, v.files.dir)
 	} else if v.isAnswering {
 		v.files.lull.noteWrite()
 	}
@@ -155,7 +156,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 
 // confirm returns once the replicas have confirmed that what the program has read was current.
 func (v *visit) confirm() error {
-	err := v.activation.config.Node.Read(v.held, v.activation.key, v.files.dir.Check)
+	err := v.run.config.Node.Read(v.held, v.run.key, v.files.dir.Check)
 	if err != nil && api.CodeOf(err) == "" {
 		v.files.fail(err, false)
 	}
@@ -183,22 +184,22 @@ func (*visit) LastWrite() time.Time { return time.Time{} }
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
 	isLost := outcome == gate.Failed && v.status == 0 && v.request.HTTP.Context().Err() != nil
-	hasTimedOut := v.activation.stalls.Leave(&v.ticket, isLost)
+	hasTimedOut := v.run.stalls.Leave(&v.ticket, isLost)
 	if hasTimedOut {
-		v.activation.program.PreferNewest()
+		v.run.program.PreferNewest()
 	}
 	if isLost && !v.request.IsSafe() {
-		v.activation.keeper.roster.noteAbandoned(v.activation)
+		v.run.runner.roster.noteAbandoned(v.run.activation)
 	}
 	if outcome != gate.NotSent {
-		v.activation.release.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
+		v.run.release.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
 	}
 	if v.hasEntered {
 		v.files.purposes.count(v.request.HTTP, -1)
 	}
 	v.endAnswering()
 	v.leaveWrite()
-	v.activation.keeper.roster.leave(v.activation, v.status == http.StatusSwitchingProtocols)
+	v.run.runner.roster.leave(v.run.activation, v.status == http.StatusSwitchingProtocols)
 }
 
 // checkDisk returns storage_full if the program has failed while its disk was full, and the request has changed nothing.
@@ -206,7 +207,7 @@ func (v *visit) checkDisk() error {
 	if v.status != http.StatusInternalServerError || v.Replicated() {
 		return nil
 	}
-	if free, size, err := durable.DiskSpace(v.activation.config.DataDir); err != nil || !fulldisk.IsFull(free, size) {
+	if free, size, err := durable.DiskSpace(v.run.config.DataDir); err != nil || !fulldisk.IsFull(free, size) {
 		return nil
 	}
 	return api.NewProblem(api.CodeStorageFull, "the key's program has failed, and the disk of its directory is full")

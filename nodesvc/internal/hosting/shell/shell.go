@@ -34,7 +34,7 @@ const (
 
 var terminalName = regexp.MustCompile(`^[\w.+-]{0,64}$`)
 
-// Run runs a command in a key, as perkey.Keeper.Exec does.
+// Run runs a command in a key, as perkey.Commands.Exec does.
 type Run func(context.Context, perkey.Command) (status int, err error)
 
 // session is one command with its response.

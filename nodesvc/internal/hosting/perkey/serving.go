@@ -1,0 +1,101 @@
+package perkey
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
+)
+
+const (
+	// cutDelay is how long a change waits for a response, whose cut would replicate it.
+	cutDelay = 500 * time.Millisecond
+	// pollInterval is the time between two cuts while files can change without events, or changes wait for the replicas.
+	pollInterval = time.Second
+)
+
+func (r *run) serve() state {
+	r.watch()
+	r.files.noteRead()
+	return stateDraining
+}
+
+// watch replicates what the program writes outside of requests, until it is idle, has ended, or is to stop.
+func (r *run) watch() {
+	idle, due := time.NewTimer(r.config.Idle), time.NewTimer(pollInterval)
+	defer idle.Stop()
+	defer due.Stop()
+	restricted, check := r.stopIfSuspended(), r.checkTicks()
+	search := r.program.SearchForDatabases()
+	for changed, warned := (<-chan struct{})(nil), false; ; {
+		select {
+		case <-restricted:
+			restricted = r.stopIfSuspended()
+		case <-r.stopping.Done():
+			return
+		case <-r.program.Ended():
+			r.stop()
+		case <-check:
+			r.files.failIfOutdated()
+		case <-search:
+			search = r.program.SearchForDatabases()
+		case <-idle.C:
+			idle.Reset(r.runner.roster.stopIfIdle(r.activation))
+		case <-changed:
+			changed = nil
+			due.Reset(cutDelay)
+		case <-r.files.dir.Written():
+			if r.files.writes.mayBeLateSave() && !warned && pace.Sleep(r.stopping, lateDelay) == nil {
+				changed = nil
+				due.Reset(0)
+			}
+		case <-due.C:
+			mayChange, err := r.files.cutInBackground()
+			changed = r.files.dir.Changed()
+			if mayChange {
+				due.Reset(pollInterval)
+				changed = nil
+			}
+			if err != nil && !warned && r.files.failed() == nil {
+				r.config.Logger.Warn("a key's writes wait to be replicated", "key", string(r.key), "error", err)
+			}
+			warned = err != nil
+		}
+	}
+}
+
+// stopIfSuspended returns a channel that is closed when it is time to ask again.
+func (r *run) stopIfSuspended() <-chan struct{} {
+	changed := r.config.Node.RestrictionsChanged()
+	if r.config.Node.CheckSuspended(r.key) != nil {
+		r.stopFor("the key is suspended")
+	}
+	return changed
+}
+
+// checkTicks says when to compare the directory with the store. It is nil for a key that gets requests or sleeps: each request compares them.
+func (r *run) checkTicks() <-chan time.Time {
+	if !r.release.AlwaysAwake {
+		return nil
+	}
+	return time.Tick(wakeInterval)
+}
+
+// HangTimeMin is for how long the health check of a program that hangs stays unanswered, unless StartTimeout is longer. Only tests change it.
+var HangTimeMin = time.Minute
+
+// watchStalls begins to follow the requests of a program that is ready. With a health check, a program that hangs is killed. The
+// run then ends as after a crash.
+func (r *run) watchStalls() {
+	hangTime := max(HangTimeMin, r.config.StartTimeout)
+	r.stalls = stall.New(stall.Config{Deadline: r.config.responseDeadline, HangTime: hangTime, IsHeldUp: r.files.isCutting})
+	if r.recipe.HealthPath == "" {
+		return
+	}
+	r.runner.life.running.Go(func() {
+		if r.stalls.AwaitHang(r.stopping, r.program.Responds) {
+			r.program.Abort(fmt.Errorf("it was killed because it hung: requests timed out, and GET %s got no response for %v", r.recipe.HealthPath, hangTime))
+		}
+	})
+}
