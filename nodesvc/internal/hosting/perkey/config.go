@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
@@ -165,7 +163,7 @@ type Config struct {
 	Store   *keystate.Store // the node's Service
 	// Releases has the settings of keys. The Keeper starts and closes it.
 	Releases *releases.Host
-	// LocalPort is where the sidecar serves Keeper.Local, as host:port.
+	// LocalPort is where the sidecar serves Requests.Local, as host:port.
 	LocalPort string
 	// Machines lists those of the cluster, one call at a time.
 	Machines func(context.Context) reach.Machines
@@ -214,12 +212,4 @@ func (c *Config) checkLevel() error {
 			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ProgramsLevel)
 	}
 	return nil
-}
-
-// responseDeadline is not known for a request with a long body. Its proxy waits for as long as the body flows.
-func (c *Config) responseDeadline(r *http.Request) (deadline time.Time, isKnown bool) {
-	if r.ContentLength < 0 || r.ContentLength > endpoint.ShortBodyMax {
-		return time.Time{}, false
-	}
-	return c.Node.Deadline(r)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"math"
 	"syscall"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 )
 
 const (
@@ -129,4 +131,31 @@ func (c *cutter) unreplicated(further ...string) (used room) {
 	}
 	bytes, files := c.shared.dirs.StoredUsage(c.slot, c.key)
 	return room{used.bytes - bytes, used.files - files, used.hasMore}
+}
+
+// guardDisk kills the program or the operator's command that fills the disk, before the node has to refuse the writes of all keys. For a
+// program that counts as a crash.
+func (m *monitor) guardDisk() {
+	allowed, isShort := m.disk.allowance()
+	if !isShort {
+		m.shortLooks = 0
+		return
+	}
+	m.shortLooks++
+	if time.Now().Before(m.nextGuard) {
+		return
+	}
+	defer func(began time.Time) { m.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
+	var greediest *program.Program
+	var most room
+	for a, p := range m.roster.running() {
+		used := a.files.unreplicated(p.Written())
+		used.hasMore = used.hasMore && m.shortLooks > suspectAfter
+		if used.greed(allowed) >= max(1, most.greed(allowed)) {
+			greediest, most = p, used
+		}
+	}
+	if greediest != nil {
+		greediest.Abort(most.tooLarge())
+	}
 }

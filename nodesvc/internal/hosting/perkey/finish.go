@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
@@ -95,31 +94,4 @@ func (c *cutter) discardUpgrade() {
 	if err := c.shared.dirs.Remove(c.slot, c.key, place.Leftovers{}); err != nil {
 		c.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(c.key), "error", err)
 	}
-}
-
-// replace gives the key the files of a directory, on all replicas.
-func (c *cutter) replace(from string, what keydir.Import, how keydir.Cut) (err error) {
-	c.dir, err = c.shared.dirs.Place(c.slot, c.key)
-	if err != nil {
-		return problemOf(err)
-	}
-	how.Origin, err = what.Fill(c.dir, from, how.Origin)
-	if err == nil {
-		err = c.lastCut(how).err
-	}
-	if err != nil {
-		c.fail(err, true)
-		c.undo(true)
-		return problemOf(err)
-	}
-	c.shared.dirs.NoteLife(c.slot, c.key)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.auditBeforeSleep() // in the background, many new keys would hold up the audits of all others for hours
-	if c.failed() != nil {
-		c.undo(false)
-		return api.NewProblem(api.CodeStateUnusable, "the key's new files are stored, but have changed on this node's disk meanwhile: %v", c.failed())
-	}
-	c.dir.Sleep()
-	return nil
 }

@@ -87,30 +87,3 @@ func (m *monitor) enforceLimits(a *activation, running *program.Program) {
 		a.config.Logger.Warn("a key's program is above its limit", "key", string(a.key), "reason", cause, "remedy", "stead keys limit raises it")
 	}
 }
-
-// guardDisk kills the program or the operator's command that fills the disk, before the node has to refuse the writes of all keys. For a
-// program that counts as a crash.
-func (m *monitor) guardDisk() {
-	allowed, isShort := m.disk.allowance()
-	if !isShort {
-		m.shortLooks = 0
-		return
-	}
-	m.shortLooks++
-	if time.Now().Before(m.nextGuard) {
-		return
-	}
-	defer func(began time.Time) { m.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
-	var greediest *program.Program
-	var most room
-	for a, p := range m.roster.running() {
-		used := a.files.unreplicated(p.Written())
-		used.hasMore = used.hasMore && m.shortLooks > suspectAfter
-		if used.greed(allowed) >= max(1, most.greed(allowed)) {
-			greediest, most = p, used
-		}
-	}
-	if greediest != nil {
-		greediest.Abort(most.tooLarge())
-	}
-}

@@ -79,3 +79,14 @@ func (c *Config) errStarting() error {
 	}
 	return nodesvc.Starting{Within: within}
 }
+
+// errUncommitted says that a release has started, and the replicas cannot take its first writes now.
+var errUncommitted = api.NewProblem(api.CodeNotConfirmed, "the start of the key's release could not be replicated")
+
+// errNoCommand is for a key without a program on a node that only runs releases.
+var errNoCommand = api.NewProblem(api.CodeStateUnusable, "the key has no program, and its node has no command").
+	WithNext("stead keys set KEY --program NAME")
+
+// errNoSandbox is for a key whose files may name process.SandboxData. Here, that would be one directory for all keys.
+var errNoSandbox = api.NewProblem(api.CodeStateUnusable, "the key has run in a sandbox, and this node has none").
+	WithNext("start all sidecars with --sandbox; to do without one, export the key and import it")

@@ -1,11 +1,9 @@
 package perkey
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 )
 
 const (
@@ -80,22 +78,4 @@ func (r *run) checkTicks() <-chan time.Time {
 		return nil
 	}
 	return time.Tick(wakeInterval)
-}
-
-// HangTimeMin is for how long the health check of a program that hangs stays unanswered, unless StartTimeout is longer. Only tests change it.
-var HangTimeMin = time.Minute
-
-// watchStalls begins to follow the requests of a program that is ready. With a health check, a program that hangs is killed. The
-// run then ends as after a crash.
-func (r *run) watchStalls() {
-	hangTime := max(HangTimeMin, r.config.StartTimeout)
-	r.stalls = stall.New(stall.Config{Deadline: r.config.responseDeadline, HangTime: hangTime, IsHeldUp: r.files.isCutting})
-	if r.recipe.HealthPath == "" {
-		return
-	}
-	r.runner.life.running.Go(func() {
-		if r.stalls.AwaitHang(r.stopping, r.program.Responds) {
-			r.program.Abort(fmt.Errorf("it was killed because it hung: requests timed out, and GET %s got no response for %v", r.recipe.HealthPath, hangTime))
-		}
-	})
 }

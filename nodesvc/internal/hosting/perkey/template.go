@@ -1,7 +1,6 @@
 package perkey
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,29 +17,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
-
-// Create creates a key from the template. If it exists, the error is api.CodePrecondition, and its program keeps running. Without force,
-// it refuses a template whose files name its directory, or another key's.
-func (k *Keeper) Create(ctx context.Context, key []byte, force bool) error {
-	return k.create(ctx, key, force, nil)
-}
-
-// create gives the key a value too. nil stands for that of the default program.
-func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byte) error {
-	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
-		return err
-	}
-	err := k.holder.exclusive(ctx, key, func(a *activation) error {
-		if _, err := k.checkNew(a.held, key, keydir.Import{}); err != nil {
-			return err
-		}
-		return k.template.create(a, force, value)
-	})
-	if err == nil {
-		k.config.Node.KeyCreated(ctx, key)
-	}
-	return err
-}
 
 // checkTemplate only logs a secret: that must stop new keys, but not the node with its other keys.
 func checkTemplate(dir string, logger *slog.Logger) error {

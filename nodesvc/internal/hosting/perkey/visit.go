@@ -44,14 +44,6 @@ func (r *run) beginVisit(request *gate.Request, arrived time.Time) (gate.Visit, 
 	return v, nil
 }
 
-// errHeld returns the error for a request that was held back, and has not reached the program.
-func (r *run) errHeld() error {
-	if r.stopping.Err() != nil {
-		return r.config.errStarting() // the next activation serves it
-	}
-	return api.NewProblem(api.CodeOwnerTimeout, "the key's program is still busy with earlier requests; nothing was sent")
-}
-
 // Enter implements gate.Visit.
 func (v *visit) Enter(held context.Context) error {
 	if !v.request.IsSafe() {

@@ -83,15 +83,38 @@ func (k *Keeper) confirmed(ctx context.Context, key []byte) (*dirstore.Stored, e
 	return k.dirs.Confirmed(ctx, k.config.Node, slot, key)
 }
 
-// Restart stops a key's program, and forgets its crashes. Its next request starts it.
-func (k *Keeper) Restart(ctx context.Context, key []byte) error {
-	return k.holder.interrupting(ctx, key, func(a *activation) error {
-		stored, err := k.Export(a.held, key)
-		if err == nil {
-			stored.Close()
-			k.roster.forgive(a.key)
-			err = k.config.Releases.Forgive(a.held, a.slot, key)
-		}
-		return err
-	})
+// checkRunsImage returns a problem unless a key may get links that lead out of its directory.
+func (k *Keeper) checkRunsImage(key []byte, exists bool) error {
+	runsImage, err := k.config.Releases.RunsImage(key, exists)
+	if err == nil && !runsImage {
+		return keydir.ErrTextLinks
+	}
+	return err
+}
+
+// replace gives the key the files of a directory, on all replicas.
+func (c *cutter) replace(from string, what keydir.Import, how keydir.Cut) (err error) {
+	c.dir, err = c.shared.dirs.Place(c.slot, c.key)
+	if err != nil {
+		return problemOf(err)
+	}
+	how.Origin, err = what.Fill(c.dir, from, how.Origin)
+	if err == nil {
+		err = c.lastCut(how).err
+	}
+	if err != nil {
+		c.fail(err, true)
+		c.undo(true)
+		return problemOf(err)
+	}
+	c.shared.dirs.NoteLife(c.slot, c.key)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.auditBeforeSleep() // in the background, many new keys would hold up the audits of all others for hours
+	if c.failed() != nil {
+		c.undo(false)
+		return api.NewProblem(api.CodeStateUnusable, "the key's new files are stored, but have changed on this node's disk meanwhile: %v", c.failed())
+	}
+	c.dir.Sleep()
+	return nil
 }

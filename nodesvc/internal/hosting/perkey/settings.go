@@ -1,0 +1,18 @@
+package perkey
+
+import (
+	"context"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Set changes the settings of a key. It stops the key's program, whose next start has them.
+func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChange) error {
+	if err := k.config.Releases.Check(ctx, change); err != nil {
+		return err
+	}
+	return k.holder.exclusive(ctx, key, func(a *activation) error {
+		k.roster.forgive(a.key)
+		return k.config.Releases.Set(a.held, a.slot, key, change)
+	})
+}
