@@ -62,7 +62,8 @@ func (w *waker) list() {
 			continue
 		}
 		keys, err := w.keeper.config.Releases.Wakeful(info.Slot)
-		if w.slots[info.Slot] = (wakeList{info.Epoch, keys}); err != nil {
+		w.slots[info.Slot] = wakeList{info.Epoch, keys}
+		if err != nil {
 			w.keeper.config.Logger.Error("cannot find all keys that are always awake", "slot", info.Slot, "error", err)
 		}
 	}

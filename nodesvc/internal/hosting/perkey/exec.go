@@ -111,7 +111,10 @@ func (c *Commands) exec(ctx context.Context, a *activation, command Command) (st
 		exit, _ := errors.AsType[process.ExitError](p.Exit())
 		if cause := p.Cause(); cause != nil {
 			a.files.fail(cause, true)
-		} else if status = exit.ExitCode(); status < 0 {
+			break
+		}
+		status = exit.ExitCode()
+		if status < 0 {
 			a.files.fail(p.Exit(), true)
 			return 128 + int(syscall.WaitStatus(exit).Signal()), problemOf(a.files.finish(true))
 		}

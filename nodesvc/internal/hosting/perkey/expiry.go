@@ -103,7 +103,8 @@ func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]dirstore.Del
 	}
 	sums := make(map[string]dirstore.DeletedSum, len(keys))
 	for _, key := range keys {
-		if sums[string(key)], err = dirstore.SumDeleted(store, slot, key); err != nil {
+		sums[string(key)], err = dirstore.SumDeleted(store, slot, key)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -41,7 +41,8 @@ func (f *failedStarts) forget(_ api.Slot, key []byte) {
 func (f *failedStarts) report(owns func(api.Slot) bool) *api.FailedKeys {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if maps.DeleteFunc(f.byKey, func(_ string, start failedStart) bool { return !owns(start.slot) }); len(f.byKey) == 0 {
+	maps.DeleteFunc(f.byKey, func(_ string, start failedStart) bool { return !owns(start.slot) })
+	if len(f.byKey) == 0 {
 		return nil
 	}
 	report := &api.FailedKeys{Count: len(f.byKey)}

@@ -36,7 +36,8 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 
 // Import gives a key the files of an archive. The key is served until the archive has arrived.
 func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (result keydir.Imported, err error) {
-	if result, err = k.checkNew(ctx, key, what); err != nil || result == keydir.Equal || what.DryRun {
+	result, err = k.checkNew(ctx, key, what)
+	if err != nil || result == keydir.Equal || what.DryRun {
 		return result, err
 	}
 	from := k.programs.NewScratch()
@@ -46,7 +47,8 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		return "", err
 	}
 	err = k.holder.exclusive(ctx, key, func(a *activation) (err error) {
-		if result, err = k.checkNew(a.held, key, what); err != nil || result == keydir.Equal {
+		result, err = k.checkNew(a.held, key, what)
+		if err != nil || result == keydir.Equal {
 			return err
 		}
 		how := keydir.Cut{Origin: origin, LinksAreText: what.LinksAreText}

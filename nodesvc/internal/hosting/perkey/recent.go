@@ -83,7 +83,8 @@ func (o *recentCounts) forgetWith(store *keystate.Store) {
 func (o *recentCounts) forget(slot api.Slot, key []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if delete(o.byKey, string(key)); key == nil {
+	delete(o.byKey, string(key))
+	if key == nil {
 		maps.DeleteFunc(o.byKey, func(_ string, r *recent) bool { return r.slot == slot })
 	}
 }

@@ -69,7 +69,8 @@ func (q *Requests) join(r *gate.Request) (a *activation, hasJoined bool, err err
 	a = q.roster.of(r.Key)
 	mayCreate := q.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
 	if a == nil && !mayCreate {
-		if mayCreate, err = q.checkKnown(r); err != nil {
+		mayCreate, err = q.checkKnown(r)
+		if err != nil {
 			return nil, false, err
 		}
 	}
@@ -100,7 +101,8 @@ func (q *Requests) joinReady(ctx context.Context, key []byte, isJob bool) (a *ac
 	slot, err := q.config.slotOf(key)
 	for isReady := false; err == nil && !isReady; {
 		var hasJoined bool
-		if a, hasJoined, err = q.roster.join(key, slot, false, isJob); err == nil {
+		a, hasJoined, err = q.roster.join(key, slot, false, isJob)
+		if err == nil {
 			isReady, err = q.await(ctx, a, hasJoined, false)
 		}
 	}

@@ -52,18 +52,21 @@ func (r *Reservations) Reserve(ctx context.Context, key []byte, settings *api.Ke
 	}
 	var next reservation
 	if settings != nil {
-		if next, err = r.prepare(ctx, key, *settings); err != nil {
+		next, err = r.prepare(ctx, key, *settings)
+		if err != nil {
 			return found, err
 		}
 	}
 	r.take(key)
-	if found, err = r.find(ctx, key); err != nil || found.Exists {
+	found, err = r.find(ctx, key)
+	if err != nil || found.Exists {
 		return found, err
 	}
 	err = k.holder.exclusive(ctx, key, func(a *activation) (err error) { // it waits for a creation that has taken its reservation
 		r.take(key)
 		next.epoch, _ = k.config.Node.Epoch(a.slot)
-		if found, err = r.findLocked(a.held, key); err != nil || found.Exists || settings == nil {
+		found, err = r.findLocked(a.held, key)
+		if err != nil || found.Exists || settings == nil {
 			return err
 		}
 		r.add(key, next)

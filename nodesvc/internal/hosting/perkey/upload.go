@@ -61,13 +61,15 @@ func (t *uploadTurns) beginWrite(dir *keydir.Directory) {
 	for t.uploads > 0 && (time.Now().Before(t.nextTurn) || t.turn != nil && time.Since(t.turn.began) > admitTime) {
 		current, next := t.turn, t.nextTurn
 		t.mu.Unlock()
-		if time.Sleep(time.Until(next)); current != nil {
+		time.Sleep(time.Until(next))
+		if current != nil {
 			<-current.ended
 		}
 		t.mu.Lock()
 	}
 	isFirst := t.uploads > 0 && t.writes == 0 // beside a write that has outlasted its turn, another turn would prove nothing
-	if t.writes++; isFirst {
+	t.writes++
+	if isFirst {
 		t.beginTurn()
 	}
 	current := t.turn
@@ -109,7 +111,8 @@ func (t *uploadTurns) change(do func()) {
 func (t *uploadTurns) release() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.end(t.turn); t.released != nil {
+	t.end(t.turn)
+	if t.released != nil {
 		close(t.released)
 		t.released = nil
 	}
@@ -117,7 +120,8 @@ func (t *uploadTurns) release() {
 
 // endWrite is called with the lock.
 func (t *uploadTurns) endWrite() {
-	if t.writes--; t.writes == 0 {
+	t.writes--
+	if t.writes == 0 {
 		t.end(t.turn)
 	}
 }
@@ -127,7 +131,8 @@ func (t *uploadTurns) end(ending *turn) {
 	if ending == nil || t.turn != ending {
 		return
 	}
-	if t.turn = nil; ending.hasHeld {
+	t.turn = nil
+	if ending.hasHeld {
 		t.nextTurn = time.Now().Add(time.Since(ending.began) / 2)
 	}
 	ending.limit.Stop()
@@ -146,7 +151,8 @@ func (t *uploadTurns) awaitQuiet(dir *keydir.Directory) {
 		if isDone && grown > 0 {
 			t.unwritten = max(unwritten, t.unwritten*3/4)
 		}
-		if t.mu.Unlock(); isDone {
+		t.mu.Unlock()
+		if isDone {
 			return
 		}
 	}
@@ -226,7 +232,8 @@ func (v *visit) keepUp(bytes int) {
 	if !mayFlow && b.unpaced < uploadStep {
 		return
 	}
-	if b.unpaced = 0; b.cut != nil && !c.turns.awaitCut(b.cut) {
+	b.unpaced = 0
+	if b.cut != nil && !c.turns.awaitCut(b.cut) {
 		return
 	}
 	if !mayFlow {
@@ -237,7 +244,8 @@ func (v *visit) keepUp(bytes int) {
 		defer close(done)
 		c.cutAhead(before)
 	}()
-	if b.cut = done; !mayFlow {
+	b.cut = done
+	if !mayFlow {
 		c.turns.awaitCut(done)
 	}
 }

@@ -125,7 +125,8 @@ func (v *visit) cut() (isReplicated bool, err error) {
 		waiting = &w.overlapping
 	}
 	w.change(func() {
-		if *waiting++; isConfirmation {
+		*waiting++
+		if isConfirmation {
 			delete(w.unanswered, v)
 			w.confirmedAt = time.Now()
 		}
@@ -184,7 +185,8 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.run.runner.roster.noteAbandoned(v.run.activation)
 	}
 	if outcome != gate.NotSent {
-		v.run.release.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
+		hasBrokenOff := outcome == gate.Failed && v.request.HTTP.Context().Err() == nil
+		v.run.release.Count(v.status >= http.StatusInternalServerError || hasBrokenOff)
 	}
 	if v.hasEntered {
 		v.files.purposes.count(v.request.HTTP, -1)

@@ -49,7 +49,8 @@ func (l *launcher) readImage() (*image, error) {
 	release := l.Run.Release
 	i := &image{ImageSettings: release.ImageSettings(), layers: l.Run.Layers}
 	var err error
-	if i.user, err = i.layers.User(i.User, release.Overrides.User != ""); err != nil {
+	i.user, err = i.layers.User(i.User, release.Overrides.User != "")
+	if err != nil {
 		return nil, err
 	}
 	// tini would warn that it is not the first process.
