@@ -1,0 +1,111 @@
+//go:build bench && linux
+
+package bench
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+var (
+	releaseCommit = flag.String("release-commit", "6d4476a", "the commit beside which TestBesideRelease measures")
+	releaseRounds = flag.Int("release-rounds", 7, "rounds of TestBesideRelease; each starts a cluster of each build")
+)
+
+const (
+	releaseKeys    = 64
+	releaseWarmUp  = 3 * time.Second // before a cluster counts as idle
+	releaseIdleFor = 5 * time.Second
+	releaseTurns   = 3 // of requests, in each round
+)
+
+// releaseFigures has one build's figure of each round.
+type releaseFigures struct {
+	failovers []float64 // seconds
+	idle      []float64 // percent of a core
+	requests  []float64 // microseconds of the proxy's CPU
+}
+
+// TestBesideRelease measures, in turns with a release, what every cluster pays: the time of a failover, the CPU time of the idle cluster,
+// and the proxy's CPU time for a request.
+//
+// A cluster has three members, two proxies, and three nodes of the key-value store with three replicas. A failover lasts from the kill of a
+// node until 64 keys have been written. The requests are those of TestProxies.
+func TestBesideRelease(t *testing.T) {
+	builds := []string{cluster.BinaryOf(t, *releaseCommit), cluster.Binary(t)}
+	measured := make([]releaseFigures, len(builds))
+	for round := range *releaseRounds {
+		for turn := range builds {
+			i := (turn + round) % len(builds)
+			t.Run(fmt.Sprintf("round %d, build %d", round+1, i+1), func(t *testing.T) { measured[i].measureCluster(t, builds[i]) })
+		}
+	}
+	measureRequests(t, builds, measured)
+
+	var table figures
+	table.add("", *releaseCommit, "its range", "this build", "its range", "ratio")
+	row := func(name string, before, now []float64) {
+		table.add(name, fmt.Sprintf("%.2f", median(before)), rangeOf(before), fmt.Sprintf("%.2f", median(now)), rangeOf(now),
+			fmt.Sprintf("%.2f", medianRatio(now, before)))
+	}
+	row("failover after a kill, s", measured[0].failovers, measured[1].failovers)
+	row("idle cluster, % of a core", measured[0].idle, measured[1].idle)
+	row("proxy, CPU µs/request", measured[0].requests, measured[1].requests)
+	table.print(fmt.Sprintf("Beside %s, medians of %d rounds", *releaseCommit, *releaseRounds))
+}
+
+// measureCluster starts a cluster, lets it idle, and kills a node.
+func (f *releaseFigures) measureCluster(t *testing.T, build string) {
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 2, Nodes: 3, State: api.StateManaged, Replicas: 3, Binary: build})
+	store, all := newKV(c.ProxyAddrs[0]), values{count: releaseKeys}
+	writeAll := func() {
+		all.each(t, releaseKeys, func(i int) error { return store.put(t.Context(), keyOf(i), []byte("value")) })
+	}
+	writeAll()
+	time.Sleep(releaseWarmUp)
+
+	var pids []int
+	for _, process := range slices.Concat(c.Members, c.Proxies, c.Nodes) {
+		pids = append(pids, process.PID())
+	}
+	usedBefore, began := cpuNanoseconds(pids), time.Now()
+	time.Sleep(releaseIdleFor)
+	used := cpuNanoseconds(pids) - usedBefore
+	f.idle = append(f.idle, 100*used.Seconds()/time.Since(began).Seconds())
+
+	began = time.Now()
+	c.Nodes[2].Kill()
+	writeAll()
+	f.failovers = append(f.failovers, time.Since(began).Seconds())
+}
+
+// measureRequests sends requests through a proxy of each build, in turns.
+func measureRequests(t *testing.T, builds []string, measured []releaseFigures) {
+	at := startBackends(t, backendCount)
+	proxies := make([]running, len(builds))
+	for i, build := range builds {
+		proxies[i].name = build
+		proxies[i].process, proxies[i].address, _ = startStead(t, build, at.plain)
+		awaitResponses(t, build, proxies[i].address)
+	}
+	for round := range releaseTurns * *releaseRounds {
+		for turn := range builds {
+			i := (turn + round) % len(builds)
+			load := runLoad(t, headline.spec(proxies[i]))
+			if load.Errors > 0 {
+				t.Errorf("%s: %d requests have failed", builds[i], load.Errors)
+			}
+			measured[i].requests = append(measured[i].requests, load.cpuEach())
+		}
+	}
+}
+
+func rangeOf(values []float64) string {
+	return fmt.Sprintf("%.2f to %.2f", slices.Min(values), slices.Max(values))
+}
