@@ -8,4 +8,6 @@
 // TestCuts gives each of three nodes and three proxies a network namespace, and cuts links with nftables while clients write. Each cut
 // must be named, and heal as far as it can. After the repair the cluster must become whole without an operator. The variants of a cut
 // are the node's id, dropped or refused packets, and the service. They take turns, unless -cuts selects rows.
+//
+// TestOverloadIsNoCut has the same cluster, no cut, and too much work. It lasts for -overload-time.
 package baddays

@@ -39,12 +39,13 @@ type network struct {
 	segment  *hosts.Segment
 	dir      string
 	isPerKey bool
+	member   *cluster.Process
 	control  *client.Client
 }
 
 func startNetwork(t *testing.T, segment *hosts.Segment, isPerKey bool) *network {
 	n := &network{t: t, segment: segment, dir: t.TempDir(), isPerKey: isPerKey}
-	cluster.Run(t, "c1", cluster.Binary(t), "control", "--name", "c1", "--data-dir", n.dir+"/c1", "--insecure", "--listen", n.controlAddress(),
+	n.member = cluster.Run(t, "c1", cluster.Binary(t), "control", "--name", "c1", "--data-dir", n.dir+"/c1", "--insecure", "--listen", n.controlAddress(),
 		"--raft-listen", segment.Address("")+":7401", "--keys", "path:/kv/{key}", "--slots", fmt.Sprint(slotCount), "--plan-delay", "1s")
 	var err error
 	n.control, err = client.New(client.Config{Members: []string{n.controlAddress()}})

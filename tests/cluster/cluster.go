@@ -278,6 +278,14 @@ func (c *Cluster) AwaitConverged() {
 	})
 }
 
+// CheckNoCutOff fails the test if a member has ever taken a node or a proxy for cut off.
+func (c *Cluster) CheckNoCutOff() {
+	c.t.Helper()
+	for _, member := range c.Members {
+		member.CheckNoCutOff()
+	}
+}
+
 // Leader returns the index of the leader.
 func (c *Cluster) Leader() int {
 	c.t.Helper()

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -205,19 +206,37 @@ func (p *Process) CopyOutput(w io.Writer) {
 type tail struct {
 	mu  sync.Mutex
 	end bytes.Buffer
-	// difference is the first line with AuditMessage, also if that is not in end any more.
-	difference string
-	copy       io.Writer // nil without CopyOutput
+	// noted has the first line with each of notedMessages, also if that is not in end any more.
+	noted map[string]string
+	copy  io.Writer // nil without CopyOutput
 }
 
 // AuditMessage is what a sidecar logs for each difference between a file and the replicated state.
 const AuditMessage = "an audit has found a file that differs"
 
+// notedMessages are those that a test can ask about, however long ago they were logged.
+var notedMessages = []string{AuditMessage, nodeCutOffMessage, proxyCutOffMessage}
+
+// The leader logs these messages when it marks a process.
+const (
+	nodeCutOffMessage  = "node is cut off"
+	proxyCutOffMessage = "proxy is cut off"
+)
+
 // Difference returns the first line in which the process has logged AuditMessage, or "".
-func (p *Process) Difference() string {
-	p.out.mu.Lock()
-	defer p.out.mu.Unlock()
-	return p.out.difference
+func (p *Process) Difference() string { return p.out.firstLine(AuditMessage) }
+
+// CutOff returns a line in which a member has logged that a node or a proxy is cut off, or "".
+func (p *Process) CutOff() string {
+	return cmp.Or(p.out.firstLine(nodeCutOffMessage), p.out.firstLine(proxyCutOffMessage))
+}
+
+// CheckNoCutOff fails the test if a member has ever taken a node or a proxy for cut off.
+func (p *Process) CheckNoCutOff() {
+	p.t.Helper()
+	if line := p.CutOff(); line != "" {
+		p.t.Errorf("%s has raised a false alarm: %s", p.Name, line)
+	}
 }
 
 const (
@@ -233,16 +252,34 @@ func (o *tail) Write(p []byte) (int, error) {
 		o.end.Reset()
 		o.end.Write(kept)
 	}
-	from := max(0, o.end.Len()-len(AuditMessage))
+	written := o.end.Len()
 	o.end.Write(p)
-	if _, rest, found := bytes.Cut(o.end.Bytes()[from:], []byte(AuditMessage)); found && o.difference == "" {
-		line, _, _ := bytes.Cut(rest, []byte("\n"))
-		o.difference = AuditMessage + string(line)
+	for _, message := range notedMessages {
+		o.note(message, o.end.Bytes()[max(0, written-len(message)):])
 	}
 	if o.copy != nil {
 		return o.copy.Write(p)
 	}
 	return len(p), nil
+}
+
+// note keeps the first line with a message. o.mu is held.
+func (o *tail) note(message string, output []byte) {
+	_, rest, found := bytes.Cut(output, []byte(message))
+	if !found || o.noted[message] != "" {
+		return
+	}
+	if o.noted == nil {
+		o.noted = make(map[string]string)
+	}
+	line, _, _ := bytes.Cut(rest, []byte("\n"))
+	o.noted[message] = message + string(line)
+}
+
+func (o *tail) firstLine(message string) string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.noted[message]
 }
 
 func (o *tail) String() string {

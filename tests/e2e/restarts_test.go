@@ -45,6 +45,7 @@ func TestRollingRestart(t *testing.T) {
 	}
 	load.end()
 	load.checkNoFailures(t, 100)
+	c.CheckNoCutOff()
 }
 
 // readyAt returns whether the process at an address is ready.

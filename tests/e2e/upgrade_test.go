@@ -105,4 +105,5 @@ func testUpgradeAndBack(t *testing.T, release string) {
 	replace(released, (*cluster.Process).Kill, c.Nodes, c.NodeAddrs)
 	replace(released, (*cluster.Process).Kill, c.Members, c.APIs)
 	l.check(0, 500)
+	c.CheckNoCutOff()
 }

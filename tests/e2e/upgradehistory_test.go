@@ -63,6 +63,7 @@ func TestUpgradeKeepsTheHistory(t *testing.T) {
 		t.Errorf("after a maintenance, an earlier condition gets: %v", err)
 	}
 	load.check(0, 100)
+	c.CheckNoCutOff()
 
 	for range 1100 {
 		if _, err := c.Client.RecordDataChange(t.Context(), api.DataChange{Cause: "keys create"}); err != nil {
