@@ -19,6 +19,7 @@ type clusterRoutes struct {
 	health   Health
 	commands *commandWriter
 	plans    *planRoutes
+	links    Links
 	replace  planner.ReplaceTimes
 }
 
@@ -64,12 +65,24 @@ func (g *clusterRoutes) cluster() api.Cluster {
 	cluster.Copies = state.CopiesNeeded()
 	cluster.Slots = countSlots(state, cluster.Copies)
 	cluster.Alarms = warnings(state)
-	degraded, warning := planner.Degraded(state, g.replace, cluster.Time)
+	degraded, warning := planner.Degraded(state, g.replace, g.brokenPeers(state), cluster.Time)
 	if cluster.Degraded = degraded; warning {
 		cluster.Alarms = append(cluster.Alarms, degraded.Summary)
 	}
 	cluster.Alarms = append(cluster.Alarms, g.health.Alarms(cluster.Time)...)
 	return cluster
+}
+
+// brokenPeers returns, for each node, the nodes that cannot connect to it.
+func (g *clusterRoutes) brokenPeers(state *fsm.State) map[api.NodeID][]api.NodeID {
+	found := make(map[api.NodeID][]api.NodeID)
+	for _, node := range state.Nodes() {
+		callers, _ := g.links.LinksTo(node)
+		if len(callers.Nodes) > 0 {
+			found[node.Registration.ID] = callers.Nodes
+		}
+	}
+	return found
 }
 
 // strandedSlots counts the stranded slots by the nodes that they wait for.

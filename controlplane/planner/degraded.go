@@ -20,8 +20,12 @@ const (
 
 // Degraded describes the slots that are served with fewer copies than the settings require, nil if there are none.
 // warn reports whether an operator must look at the slots: their nodes do not just restart.
-func Degraded(state *fsm.State, times ReplaceTimes, now time.Time) (found *api.Degraded, warn bool) {
-	d := degradation{state: state, needed: state.CopiesNeeded(), now: now, times: times, available: countSchedulable(state), missing: make(map[ring.NodeIndex]int)}
+// brokenFrom lists, for each node, the nodes that cannot connect to it.
+func Degraded(state *fsm.State, times ReplaceTimes, brokenFrom map[api.NodeID][]api.NodeID, now time.Time) (found *api.Degraded, warn bool) {
+	d := degradation{
+		state: state, needed: state.CopiesNeeded(), now: now, times: times, available: countSchedulable(state), brokenFrom: brokenFrom,
+		missing: make(map[ring.NodeIndex]int),
+	}
 	for number := range state.SlotCount() {
 		d.add(ring.Slot(number))
 	}
@@ -39,12 +43,16 @@ type degradation struct {
 	needed    int // copies of each slot
 	available int // nodes that may be given slots
 
+	brokenFrom map[api.NodeID][]api.NodeID
+
 	slots int
 	left  [api.ReplicasMax]int // number of slots, by their number of copies
 	// missing has the nodes that are down and should have a copy, with the lowest number of copies of these slots.
 	missing map[ring.NodeIndex]int
 	// spare: some slot that misses a copy could have it on a node that is available and has none yet.
 	spare bool
+	// networkFault says why the nodes of the first such slot cannot reach each other.
+	networkFault string
 }
 
 func (d *degradation) add(number ring.Slot) {
@@ -55,6 +63,9 @@ func (d *degradation) add(number ring.Slot) {
 	d.slots++
 	d.left[copies]++
 	d.spare = d.spare || copies < d.available
+	if d.networkFault == "" {
+		d.networkFault = d.faultBetween(d.state.Wanted(number))
+	}
 	for _, index := range d.state.Wanted(number) {
 		if node := d.state.NodeAt(index); node != nil && node.Status == api.NodeDown {
 			if fewest, known := d.missing[index]; !known || copies < fewest {
@@ -62,6 +73,29 @@ func (d *degradation) add(number ring.Slot) {
 			}
 		}
 	}
+}
+
+// faultBetween names a node that is cut off, or a broken link between two of the nodes. It returns "" if there is neither.
+func (d *degradation) faultBetween(indexes []ring.NodeIndex) string {
+	var ids []api.NodeID
+	for _, index := range indexes {
+		node := d.state.NodeAt(index)
+		if node == nil || node.Status == api.NodeDown {
+			continue
+		}
+		if node.CutOff != "" {
+			return fmt.Sprintf("%s is cut off", node.Registration.ID)
+		}
+		ids = append(ids, node.Registration.ID)
+	}
+	for _, to := range ids {
+		for _, from := range d.brokenFrom[to] {
+			if slices.Contains(ids, from) {
+				return fmt.Sprintf("%s cannot connect to %s", from, to)
+			}
+		}
+	}
+	return ""
 }
 
 // missingNodes returns the nodes that are down and should have a copy, by id.
@@ -108,7 +142,7 @@ func (d *degradation) blocked() string {
 			return fmt.Sprintf("%s is held, because too many nodes went down at once", node.Registration.ID)
 		}
 	}
-	return ""
+	return d.networkFault
 }
 
 // countAvailable returns a text such as "2 nodes are up".

@@ -13,7 +13,7 @@ func TestDegraded(t *testing.T) {
 	f := func(w *world, want string, wantWarn bool) {
 		t.Helper()
 		got := ""
-		found, warn := Degraded(w.state, times, w.now)
+		found, warn := Degraded(w.state, times, nil, w.now)
 		if found != nil {
 			got = found.Summary
 		}
@@ -37,6 +37,16 @@ func TestDegraded(t *testing.T) {
 	w.apply(fsm.MarkOut{Node: "n4", Session: w.state.Node("n4").Session})
 	w.settle()
 	f(w, "128 slots have 1 copy, instead of 2; nodes are copying them", false)
+	found, warn := Degraded(w.state, times, map[api.NodeID][]api.NodeID{"n3": {"n1"}}, w.now)
+	if found.Blocked != "n1 cannot connect to n3" || !warn {
+		t.Errorf("with a broken link: %q, warn %v", found.Summary, warn)
+	}
+	level := w.state.Level
+	w.state.Level = api.CutsLevel
+	w.apply(fsm.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
+	f(w, "128 slots have 1 copy, instead of 2; not all copies can be made: n2 is cut off", true)
+	w.apply(fsm.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
+	w.state.Level = level
 
 	w = newManaged(t, 3, 3)
 	w.down("n1")

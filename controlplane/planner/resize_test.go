@@ -75,7 +75,7 @@ func TestResizeKeepsPrimaries(t *testing.T) {
 	w := newManaged(t, 2, 4)
 	w.expectPlan(w.setReplicas(3), 256, 0, "")
 	w.expectWanted("n1 192/64, n2 192/64, n3 192/64, n4 192/64")
-	if found, _ := Degraded(w.state, ReplaceTimes{}, w.now); found != nil {
+	if found, _ := Degraded(w.state, ReplaceTimes{}, nil, w.now); found != nil {
 		t.Errorf("while nodes copy the third replicas: %s", found.Summary)
 	}
 	w.move(256)
@@ -134,7 +134,7 @@ func TestResizeWithTooFewNodes(t *testing.T) {
 	w.expectPlan(w.setReplicas(3), 256, 0, "only 2 nodes are up for 3 replicas: slots are degraded until there are more nodes")
 	w.move(256)
 	w.expectWanted("n1 256/128, n2 256/128")
-	if found, warn := Degraded(w.state, ReplaceTimes{}, w.now); found == nil || !warn || found.Slots != 256 {
+	if found, warn := Degraded(w.state, ReplaceTimes{}, nil, w.now); found == nil || !warn || found.Slots != 256 {
 		t.Errorf("with two copies instead of three: %+v, warn %v", found, warn)
 	}
 	w.join("n3", "")
