@@ -40,7 +40,7 @@ func (l *leader) markCutOff(ctx context.Context) {
 }
 
 // markProxiesCutOff begins and ends the marks of proxies, by what markCutOff has found. They reach the other members with the roster.
-func (l *leader) markProxiesCutOff() {
+func (l *leader) markProxiesCutOff(ctx context.Context) {
 	roster := l.roster.Roster()
 	if roster == nil {
 		return
@@ -59,6 +59,9 @@ func (l *leader) markProxiesCutOff() {
 		}
 	})
 	logCuts(l.logger, "proxy", due)
+	if l.local.State().Level >= api.CutsLevel {
+		l.proposer.proposeTask(ctx, fsm.RecordProxyCuts{CutOff: due.CutOff, Reconnected: due.Reconnected}) // the marks do not depend on it
+	}
 }
 
 // watchedNodes describes the registered nodes for the watch.

@@ -135,7 +135,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 		l.logTransitions(before, transitions)
 	}
 	l.markCutOff(ctx)
-	l.markProxiesCutOff()
+	l.markProxiesCutOff(ctx)
 	l.markNodesSteady(ctx, now)
 	l.markNodesOut(ctx, now)
 	l.relieveStores(ctx, now)

@@ -97,7 +97,7 @@ type changeLog struct {
 	pending []api.ChangeID // changes that wait for a plan
 	// lastDropped is the log index of the last update of any change that is no longer kept.
 	lastDropped uint64
-	// incidental is how many of the newest changes only give a cause to moves; see movecauses.go.
+	// incidental is how many of the newest changes If-Match ignores, such as those that only give a cause to moves; see movecauses.go.
 	incidental api.ChangeID
 }
 

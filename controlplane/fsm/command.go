@@ -56,6 +56,7 @@ var coreCommands = commandTable{
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
 	57: spec[MarkSteady](SteadyLevel),
 	76: spec[MarkCutOff](api.CutsLevel),
+	77: spec[RecordProxyCuts](api.CutsLevel),
 }
 
 // commands has all types of commands, by number.

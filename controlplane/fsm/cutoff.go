@@ -42,6 +42,26 @@ func (c MarkCutOff) apply(t *txn) *api.Problem {
 	return nil
 }
 
+// RecordProxyCuts adds a change to the history for each mark of a proxy that has begun or ended. The marks themselves are in the roster.
+// No slot depends on them, so If-Match ignores these changes.
+type RecordProxyCuts struct {
+	CutOff      map[api.ProxyID]string `json:"cut_off,omitempty"` // with the reason
+	Reconnected []api.ProxyID          `json:"reconnected,omitempty"`
+}
+
+func (c RecordProxyCuts) apply(t *txn) *api.Problem {
+	record := func(kind string, id api.ProxyID, detail string) {
+		t.addIncidentalChange(incident{kind: kind, actor: t.header.Actor, words: fmt.Sprintf("%s proxy %s", kind, id), detail: detail})
+	}
+	for _, id := range c.Reconnected {
+		record(api.ChangeKindReconnect, id, "it no longer counts as cut off")
+	}
+	for _, id := range slices.Sorted(maps.Keys(c.CutOff)) {
+		record(api.ChangeKindCutOff, id, c.CutOff[id])
+	}
+	return nil
+}
+
 // setCutOff begins the mark of a node, or ends it if the reason is empty. It returns false if that is not necessary.
 func (t *txn) setCutOff(id api.NodeID, reason string) bool {
 	known := t.state.Node(id)

@@ -47,6 +47,25 @@ func TestCutOffNodeLosesItsPrimaries(t *testing.T) {
 	}
 }
 
+func TestCutsOfProxiesAreChanges(t *testing.T) {
+	h := cutCluster(t)
+	version, before := h.state.Version(), h.newest().ID
+	h.must(RecordProxyCuts{CutOff: map[api.ProxyID]string{"p1": "it reaches no node"}})
+	if got := h.newest().API(); got.Cause != "cutoff proxy p1" || got.Detail != "it reaches no node" || got.Node != "" {
+		t.Errorf("the mark is %+v", got)
+	}
+	h.must(RecordProxyCuts{Reconnected: []api.ProxyID{"p1"}})
+	if got := h.newest().API(); got.Cause != "reconnect proxy p1" || got.Kind != api.ChangeKindReconnect {
+		t.Errorf("its end is %+v", got)
+	}
+	if h.state.Version() != version {
+		t.Errorf("the ring has gone from version %v to %v", version, h.state.Version())
+	}
+	if !h.state.changes.isNewest(before) {
+		t.Error("a condition on the change before fails")
+	}
+}
+
 func TestCutOffNodeServesWhatNoOtherCan(t *testing.T) {
 	h := cutCluster(t)
 	h.proposeOne("n1", api.SlotProposal{Slot: 0, Base: 1, Kind: "shrink", Primary: "n1", ISR: h.members("n1"), Silent: true})

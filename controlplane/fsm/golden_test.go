@@ -111,6 +111,7 @@ func goldenCommands() map[byte]Command {
 		56: ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: api.LifeUnnamed, Begun: "20270102T030405.000006Z"}, IsErased: true},
 		57: MarkSteady{Nodes: []api.NodeID{"n1"}},
 		76: MarkCutOff{CutOff: map[api.NodeID]string{"n1": "2 of 2 proxies cannot connect to it"}, Reconnected: []api.NodeID{"n2"}},
+		77: RecordProxyCuts{CutOff: map[api.ProxyID]string{"p1": "it cannot connect to 3 of 3 nodes"}, Reconnected: []api.ProxyID{"p2"}},
 		60: BeginKeyCreation{
 			Key: "acme", Life: "20270102T030405.000006Z", Limits: api.Limits{Rate: "5/s"}, Hosts: []string{"acme.com"}, IdempotencyKey: "k", Request: "ab",
 		},

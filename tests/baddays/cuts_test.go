@@ -139,6 +139,13 @@ func (c cut) run(n *network, v variant) (noticed time.Duration, seen outcome) {
 		n.t.Errorf("%s is still ready", proxy)
 	}
 
+	if strings.HasSuffix(c.named, "is cut off") && n.member.CutOff() == "" {
+		n.t.Error("the leader has not logged the mark, so other tests would not notice a false one")
+	}
+	if strings.HasSuffix(c.named, "is cut off") {
+		n.await("the mark to be in the history", n.checkCutInHistory)
+	}
+
 	n.repair()
 	n.await("a whole cluster", n.checkWhole)
 	n.await("all keys to respond at the end", served.allRespondAfter(time.Now()))
@@ -165,6 +172,14 @@ func (n *network) checkNoticed(named string) error {
 		return nil
 	}
 	return errors.Join(errors.New("it has not"), nodesErr, proxiesErr)
+}
+
+func (n *network) checkCutInHistory() error {
+	history, err := n.command("ring", "history", "--kind", api.ChangeKindCutOff).CombinedOutput()
+	if err != nil || !strings.Contains(string(history), "cutoff ") {
+		return errors.Join(fmt.Errorf("the history is %s", history), err)
+	}
+	return nil
 }
 
 // joinAtWrongAddress starts a node that no process reaches, and returns when the leader has noticed that.
