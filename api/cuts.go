@@ -26,6 +26,7 @@ type CheckOrder struct {
 }
 
 // LinkChecks has the results of a proxy's last checks. A node passes if it has just responded to a request, or accepts a TCP connection.
+// In mode none, it also passes while it acknowledges packets of an open connection. A node without a result is in neither list.
 type LinkChecks struct {
 	Reached   []NodeID `json:"reached,omitempty"`   // the nodes that have passed
 	Unreached []NodeID `json:"unreached,omitempty"` // the nodes that have not

@@ -76,6 +76,8 @@ type ProxyBeatResponse struct {
 	Check *CheckOrder `json:"check,omitempty"`
 	// CutOff is as in [Proxy]. The proxy is not ready while responses say so.
 	CutOff string `json:"cut_off,omitempty"`
+	// KeepsFloating says that a proxy that is cut off keeps its floating addresses, because no other proxy could take them.
+	KeepsFloating bool `json:"keeps_floating,omitempty"`
 }
 
 // Proxy describes a proxy. Only the leader has this information; a new leader gets it with the next beats.

@@ -92,15 +92,20 @@ func beatGapMax(state *fsm.State, node *fsm.Node) time.Duration {
 }
 
 // holdsUpJoins reports whether it is too early to give slots to a node that has registered. The operator vouches for a static node
-// without a health check.
-func (l *leaderState) holdsUpJoins(node *fsm.Node) bool {
+// without a health check. Nodes that hand slots over can take them back without a loss, so only a failed check holds those up.
+func (l *leaderState) holdsUpJoins(node *fsm.Node, handsOver bool) bool {
 	hasCheck := node.Registration.Check != nil
 	if node.Static() && !hasCheck {
 		return false
 	}
 	id, now := node.Registration.ID, time.Now()
-	var isChecking, hasPassed bool
-	l.cuts.use(func(watch *cuts.Watch) { isChecking = watch.IsChecking(id, node.Session, now) })
+	var isChecking, isFailing, hasPassed bool
+	l.cuts.use(func(watch *cuts.Watch) {
+		isChecking, isFailing = watch.IsChecking(id, node.Session, now), watch.HasFailingLink(id)
+	})
+	if handsOver {
+		return isChecking && isFailing
+	}
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) { _, _, hasPassed = nodes.LastBeat(id, now) })
 	awaitsCheck := hasCheck && !hasPassed
 	return isChecking || awaitsCheck
@@ -122,11 +127,14 @@ func (b *beats) LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool
 	return brokenFrom, isChecking
 }
 
-// OrdersFor returns the nodes that a proxy is to check, and why it is cut off if it is.
-func (b *beats) OrdersFor(id api.ProxyID) (check []api.NodeID, cutOff string) {
+// OrdersFor returns the nodes that a proxy is to check, and why it is cut off if it is. See api.ProxyBeatResponse.
+func (b *beats) OrdersFor(id api.ProxyID) (check []api.NodeID, cutOff string, keepsFloating bool) {
 	b.useCuts(func(watch *cuts.Watch) { check = watch.ToCheck() })
-	b.withTrackers(func(_ *liveness.Tracker, proxies *liveness.Fleet) { cutOff = proxies.CutOff(id) })
-	return check, cutOff
+	b.withTrackers(func(_ *liveness.Tracker, proxies *liveness.Fleet) {
+		cutOff = proxies.CutOff(id)
+		keepsFloating = cutOff != "" && !proxies.HasSuccessor(id, time.Now())
+	})
+	return check, cutOff, keepsFloating
 }
 
 // DelaysDrops reports whether proposals have to wait because they drop followers that send beats. If their primary turns out to be cut

@@ -142,7 +142,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
 	due := planner.NextActions(state, l.config.planPolicy(), l.pendingSince, now)
-	due.Plan = planner.WithoutUncheckedJoins(state, due.Plan, l.holdsUpJoins)
+	due.Plan = planner.WithoutUncheckedJoins(state, due.Plan, func(node *fsm.Node) bool { return l.holdsUpJoins(node, state.HandsOver()) })
 	if state.MayReport() && leadingFor < reportTimeout {
 		return // it is not known yet which node holds which slot
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/api/upstream"
 )
 
@@ -27,13 +26,15 @@ type linkOrders struct {
 	check    []api.NodeID
 	cutOff   string
 	received time.Time
+
+	keepsFloating bool // see api.ProxyBeatResponse
 }
 
 func newLinkChecks() *linkChecks { return &linkChecks{asked: make(chan struct{}, 1)} }
 
 // hear takes the orders from the response to a beat.
 func (c *linkChecks) hear(response api.ProxyBeatResponse, now time.Time) {
-	orders := &linkOrders{cutOff: response.CutOff, received: now}
+	orders := &linkOrders{cutOff: response.CutOff, keepsFloating: response.KeepsFloating, received: now}
 	if response.Check != nil {
 		orders.check = response.Check.Nodes
 	}
@@ -68,6 +69,12 @@ func (c *linkChecks) current(now time.Time) linkOrders {
 // cutOff returns why the leader says that this proxy is cut off; "" if it does not.
 func (c *linkChecks) cutOff() string { return c.current(time.Now()).cutOff }
 
+// yieldsFloating reports whether this proxy is cut off, and another one can take its floating addresses.
+func (c *linkChecks) yieldsFloating() bool {
+	orders := c.current(time.Now())
+	return orders.cutOff != "" && !orders.keepsFloating
+}
+
 // checkLinks runs rounds of checks whenever the leader asks for them, until the context ends.
 func (p *Proxy) checkLinks(ctx context.Context) {
 	for {
@@ -76,46 +83,69 @@ func (p *Proxy) checkLinks(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		var responses map[api.NodeID]uint64
-		for ctx.Err() == nil {
-			nodes := p.links.current(time.Now()).check
-			if len(nodes) == 0 {
-				break
-			}
-			responses = p.checkRound(ctx, nodes, responses)
-		}
-		p.links.results.Store(nil)
+		p.runRounds(ctx)
 	}
 }
 
-// checkRound checks the nodes once, and takes api.LinkCheckInterval. It returns how many responses each has sent so far. A node that has
-// sent one since the round before needs no new connection.
-func (p *Proxy) checkRound(ctx context.Context, nodes []api.NodeID, before map[api.NodeID]uint64) (responses map[api.NodeID]uint64) {
-	ctx, cancel := context.WithTimeout(ctx, api.LinkCheckInterval)
+// runRounds checks nodes for as long as the leader asks for that.
+func (p *Proxy) runRounds(ctx context.Context) {
+	var checks []*nodeCheck
+	for ctx.Err() == nil {
+		nodes := p.links.current(time.Now()).check
+		if len(nodes) == 0 {
+			break
+		}
+		checks = p.renewChecks(ctx, checks, p.targetsOf(nodes))
+		p.runRound(ctx, checks)
+	}
+	p.links.results.Store(nil)
+	for _, check := range checks {
+		check.end()
+	}
+}
+
+// renewChecks returns a check for each target. It keeps those that are running, and ends those that are no longer asked for.
+func (p *Proxy) renewChecks(ctx context.Context, running []*nodeCheck, targets []upstream.Target) (checks []*nodeCheck) {
+	unwanted := make(map[upstream.Target]*nodeCheck, len(running))
+	for _, check := range running {
+		unwanted[check.to] = check
+	}
+	for _, to := range targets {
+		check := unwanted[to]
+		delete(unwanted, to)
+		if check == nil {
+			check = p.newNodeCheck(ctx, to)
+		}
+		checks = append(checks, check)
+	}
+	for _, check := range unwanted {
+		check.end()
+	}
+	return checks
+}
+
+// runRound checks each node once, and takes api.LinkCheckInterval.
+func (p *Proxy) runRound(ctx context.Context, checks []*nodeCheck) {
+	round, cancel := context.WithTimeout(ctx, api.LinkCheckInterval)
 	defer cancel()
-	targets := p.targetsOf(nodes)
-	responses = make(map[api.NodeID]uint64, len(targets))
-	passed := make([]bool, len(targets))
+	found := make([]checkResult, len(checks))
 	var running sync.WaitGroup
-	for i, to := range targets {
-		responses[to.Node] = p.metrics.nodes.of(to.Node).responded()
-		earlier, isKnown := before[to.Node]
-		hasResponded := isKnown && responses[to.Node] > earlier
-		running.Go(func() { passed[i] = hasResponded || p.accepts(ctx, to) })
+	for i, check := range checks {
+		running.Go(func() { found[i] = check.run(round) })
 	}
 	running.Wait()
 
 	results := &api.LinkChecks{}
-	for i, to := range targets {
-		if passed[i] {
-			results.Reached = append(results.Reached, to.Node)
-		} else {
-			results.Unreached = append(results.Unreached, to.Node)
+	for i, check := range checks {
+		switch found[i] {
+		case checkPassed:
+			results.Reached = append(results.Reached, check.to.Node)
+		case checkFailed:
+			results.Unreached = append(results.Unreached, check.to.Node)
 		}
 	}
 	p.links.results.Store(results)
-	<-ctx.Done()
-	return responses
+	<-round.Done()
 }
 
 // targetsOf returns those of the nodes that are in the proxy's ring.
@@ -131,16 +161,4 @@ func (p *Proxy) targetsOf(nodes []api.NodeID) (targets []upstream.Target) {
 		}
 	}
 	return targets
-}
-
-// accepts reports whether a node's machine accepts a connection. It completes the TLS handshake if it can, because a node logs one that
-// breaks off. A proxy that has run out of a resource accuses no node.
-func (p *Proxy) accepts(ctx context.Context, to upstream.Target) bool {
-	var isAccepted atomic.Bool
-	conn, err := p.dialTarget(transport.OnAccepted(ctx, func() { isAccepted.Store(true) }), to)
-	if err != nil {
-		return isAccepted.Load() || isLocalError(err)
-	}
-	_ = conn.Close() // nothing was sent
-	return true
 }

@@ -4,10 +4,12 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -48,6 +50,42 @@ func TestCutOffProxyIsNotReady(t *testing.T) {
 	}
 	f("it reaches no node", 503)
 	f("", 200)
+}
+
+func TestCutOffProxyKeepsAddressesThatNoOtherTakes(t *testing.T) {
+	f := func(response api.ProxyBeatResponse, want bool) {
+		t.Helper()
+		links := newLinkChecks()
+		links.hear(response, time.Now().Add(time.Hour)) // so that it does not expire
+		if links.yieldsFloating() != want {
+			t.Errorf("%+v: the proxy yields: %v", response, !want)
+		}
+	}
+	f(api.ProxyBeatResponse{}, false)
+	f(api.ProxyBeatResponse{CutOff: "it reaches no node"}, true)
+	f(api.ProxyBeatResponse{CutOff: "it reaches no node", KeepsFloating: true}, false)
+}
+
+func TestOnlyAShortageIsNoResult(t *testing.T) {
+	if !isShortage(syscall.EMFILE) || isShortage(syscall.EADDRNOTAVAIL) || isShortage(syscall.ECONNREFUSED) {
+		t.Error("a proxy that lacks an address for a node cannot reach it, and one that lacks descriptors cannot tell")
+	}
+}
+
+func TestClosedConnectionsAreForgotten(t *testing.T) {
+	node := startNode(t, resp(okResponse))
+	var known nodeConns
+	for range 3 * sweepMin {
+		conn, err := net.Dial("tcp", node.address())
+		if err != nil {
+			t.Fatal(err)
+		}
+		known.add(upstream.Target{Node: "n1"}, conn)
+		_ = conn.Close()
+	}
+	if kept := len(known.conns[upstream.Target{Node: "n1"}]); kept > sweepMin {
+		t.Errorf("%d connections are kept", kept)
+	}
 }
 
 func TestOrdersEndWithoutALeader(t *testing.T) {

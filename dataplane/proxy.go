@@ -63,6 +63,7 @@ type Proxy struct {
 	breakers       circuitBreakers
 	nodeErrors     nodeErrors
 	links          *linkChecks
+	nodeConns      nodeConns
 	server         *inbound.Server
 	metrics        *metrics
 	traffic        *traffic.Reporter
@@ -386,6 +387,7 @@ func (p *Proxy) dialNode(ctx context.Context, to upstream.Target) (net.Conn, err
 		_ = conn.Close()
 		return nil, err
 	}
+	p.nodeConns.add(to, conn)
 	return conn, nil
 }
 

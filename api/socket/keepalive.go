@@ -13,7 +13,13 @@ const keepAliveProbes = 6
 // the probes began later. The kernel counts in seconds.
 func SetKeepAlive(conn net.Conn, timeout time.Duration) {
 	if tcp, ok := Underlying(conn).(*net.TCPConn); ok {
-		between := max(timeout/(keepAliveProbes+1), time.Second)
+		between := KeepAliveInterval(timeout)
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: between, Interval: between, Count: keepAliveProbes})
 	}
+}
+
+// KeepAliveInterval returns the time between two probes that SetKeepAlive sets for a timeout.
+func KeepAliveInterval(timeout time.Duration) time.Duration {
+	between := max(timeout/(keepAliveProbes+1), time.Second)
+	return (between + time.Second - 1).Truncate(time.Second)
 }

@@ -35,7 +35,7 @@ func (p *fakeControl) Stopping(api.NodeID) bool { return false }
 
 func (p *fakeControl) LinksTo(*fsm.Node) (api.Callers, bool) { return api.Callers{}, false }
 
-func (p *fakeControl) OrdersFor(api.ProxyID) ([]api.NodeID, string) { return nil, "" }
+func (p *fakeControl) OrdersFor(api.ProxyID) ([]api.NodeID, string, bool) { return nil, "", false }
 
 func (p *fakeControl) DelaysDrops(api.SlotProposals) bool { return false }
 

@@ -65,8 +65,8 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	g.members.answerBeat(w, r, "proxy "+string(id))
 	g.scheme.Hear(beat.Scheme)
 	state := g.replica.State()
-	check, cutOff := g.links.OrdersFor(id)
-	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision, CutOff: cutOff}
+	check, cutOff, keepsFloating := g.links.OrdersFor(id)
+	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision, CutOff: cutOff, KeepsFloating: keepsFloating}
 	if len(check) > 0 {
 		response.Check = &api.CheckOrder{Nodes: check}
 	}

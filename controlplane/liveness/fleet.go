@@ -83,6 +83,34 @@ func (f *Fleet) CutOff(id api.ProxyID) string {
 	return record.cutOff
 }
 
+// HasSuccessor reports whether a proxy that is up and not cut off could take one of this proxy's floating addresses.
+func (f *Fleet) HasSuccessor(id api.ProxyID, now time.Time) bool {
+	record, known := f.proxies[id]
+	if !known {
+		return false
+	}
+	own := record.usableFloating()
+	isOwn := func(address string) bool { return slices.Contains(own, address) }
+	for _, other := range f.proxies {
+		canServe := other != record && other.cutOff == "" && other.status(now) == api.ProxyUp
+		if canServe && slices.ContainsFunc(other.usableFloating(), isOwn) {
+			return true
+		}
+	}
+	return false
+}
+
+// usableFloating returns the floating addresses that the proxy holds or could take.
+func (p *proxyRecord) usableFloating() []string {
+	addresses := slices.Clone(p.beat.FloatingAddresses)
+	for _, standby := range p.beat.FloatingStandby {
+		if standby.Fault == "" {
+			addresses = append(addresses, standby.Address)
+		}
+	}
+	return addresses
+}
+
 // atOtherAddress reports whether the proxy is up at another address. It does not count as up if it is draining, or if this
 // leader has received no heartbeat of it.
 func (p *proxyRecord) atOtherAddress(address string, now time.Time) bool {

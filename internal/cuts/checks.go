@@ -32,7 +32,7 @@ func (w *Watch) IsChecking(id api.NodeID, session api.SessionID, now time.Time) 
 	switch {
 	case age >= checkingMax || node.IsCutOff || node.IsDown:
 		return false
-	case w.hasFailingLink(id):
+	case w.HasFailingLink(id):
 		return true
 	case node.isChecked:
 		return false
@@ -52,8 +52,8 @@ func (w *Watch) hasProxy(now time.Time) bool {
 	return false
 }
 
-// hasFailingLink reports whether a link of a node does not work, and the mark of the other end does not explain that.
-func (w *Watch) hasFailingLink(id api.NodeID) bool {
+// HasFailingLink reports whether a link of a node does not work, and the mark of the other end does not explain that.
+func (w *Watch) HasFailingLink(id api.NodeID) bool {
 	isUnmarked := func(other api.NodeID) bool { return !w.nodes[other].IsCutOff }
 	if slices.ContainsFunc(w.failing.peers[id], isUnmarked) {
 		return true

@@ -1,0 +1,119 @@
+package dataplane
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/socket"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/api/upstream"
+)
+
+// ackDelayMax is how long after a keepalive probe its acknowledgement may arrive.
+const ackDelayMax = time.Second
+
+// checkResult is what a round has found out about a node.
+type checkResult uint8
+
+const (
+	checkUnknown checkResult = iota // the proxy has run out of a resource
+	checkPassed
+	checkFailed
+)
+
+// nodeCheck checks one node, in each round for which the leader asks.
+type nodeCheck struct {
+	proxy *Proxy
+	to    upstream.Target
+	// mayQueue says that the node is any server, whose accept queue may be full. Stead's own nodes always accept connections.
+	mayQueue bool
+
+	ctx      context.Context // ends with the check
+	cancel   context.CancelFunc
+	attempts sync.WaitGroup
+
+	responses  uint64       // how many the node had sent at the beginning of the last round
+	isAccepted atomic.Bool  // its machine has accepted a connection since the last result
+	queued     atomic.Int32 // connections that its server has not taken yet
+}
+
+func (p *Proxy) newNodeCheck(ctx context.Context, to upstream.Target) *nodeCheck {
+	check := &nodeCheck{proxy: p, to: to, mayQueue: p.routes.Ring().View.Settings.State == api.StateNone}
+	check.ctx, check.cancel = context.WithCancel(ctx)
+	check.responses = p.metrics.nodes.of(to.Node).responded()
+	return check
+}
+
+// end ends the attempts to connect, and waits for them.
+func (c *nodeCheck) end() {
+	c.cancel()
+	c.attempts.Wait()
+}
+
+// run returns the result of a round, at the latest when the round ends. A node that has sent a response since the round before needs no
+// new connection.
+func (c *nodeCheck) run(round context.Context) checkResult {
+	before := c.responses
+	c.responses = c.proxy.metrics.nodes.of(c.to.Node).responded()
+	if c.responses > before {
+		return checkPassed
+	}
+
+	var err error
+	if c.queued.Load() == 0 {
+		err = c.connect(round)
+	}
+	isAccepted := c.isAccepted.Swap(false)
+	switch {
+	case isAccepted:
+		return checkPassed
+	case isShortage(err):
+		return checkUnknown
+	case err == nil && c.mayQueue && c.hasAcknowledged():
+		return checkPassed
+	default:
+		return checkFailed
+	}
+}
+
+// connect begins an attempt, and returns its error if it fails within the round. The attempt has as much time as that of a request,
+// because a name can have several addresses. If it succeeds late, it counts for a later round.
+func (c *nodeCheck) connect(round context.Context) error {
+	dialed := make(chan error, 1)
+	c.attempts.Go(func() {
+		// The dial completes the TLS handshake if it can, because a node logs one that breaks off.
+		conn, err := c.proxy.dialNode(transport.OnAccepted(c.ctx, func() { c.isAccepted.Store(true) }), c.to)
+		if err != nil {
+			dialed <- err
+			return
+		}
+		defer conn.Close()
+		dialed <- nil
+		if c.mayQueue {
+			c.queued.Add(1)
+			awaitServer(c.ctx, conn)
+			c.queued.Add(-1)
+		}
+	})
+	select {
+	case err := <-dialed:
+		return err
+	case <-round.Done():
+		return nil
+	}
+}
+
+// hasAcknowledged reports whether the node's machine has acknowledged the last keepalive probe of any connection.
+func (c *nodeCheck) hasAcknowledged() bool {
+	between := socket.KeepAliveInterval(upstream.UserTimeout(c.proxy.currentConfig().Deadline))
+	return c.proxy.nodeConns.hasAcknowledged(c.to, between+ackDelayMax)
+}
+
+// isShortage reports whether connecting failed for a reason that has nothing to do with the node's address. EADDRNOTAVAIL has: the
+// machine has no address or no port from which to connect to it.
+func isShortage(err error) bool { return isLocalError(err) && !errors.Is(err, syscall.EADDRNOTAVAIL) }
