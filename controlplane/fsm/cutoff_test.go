@@ -87,6 +87,10 @@ func TestMarkSurvivesARestartAtTheSameAddress(t *testing.T) {
 		if got := h.state.Node("n1").CutOff != ""; got != want {
 			t.Errorf("port %d: marked: %v", port, got)
 		}
+		ended := h.state.changes.newest(func(change *Change) bool { return change.Kind == api.ChangeKindReconnect })
+		if (ended == nil) != want {
+			t.Errorf("port %d: the end of the mark is %+v", port, ended)
+		}
 	}
 	f(1, true)
 	f(9, false)

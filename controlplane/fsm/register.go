@@ -229,8 +229,9 @@ func (c Register) renew(t *txn, known *Node) {
 	isOlder := node.keepMark(known)
 	node.Session, node.Left, node.Out, node.Damaged = t.newSession(), false, false, ""
 	node.Unsteady = node.Unsteady && is.Nonce == was.Nonce // a new process has not been silent
-	if is.Address != was.Address {
+	if is.Address != was.Address && node.CutOff != "" {
 		node.CutOff = "" // the evidence was about the old address
+		t.addIncidentalChange(incident{kind: api.ChangeKindReconnect, node: is.ID, actor: t.header.Actor, detail: "it has another address"})
 	}
 	if known.Status != api.NodeUp {
 		node.Status, node.Since, node.Held = api.NodeUp, t.header.Time, false

@@ -1,6 +1,7 @@
 package cuts
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -37,42 +38,42 @@ func (v verdict[ID]) reason(id ID) string {
 
 // marks keeps a mark for a while after the repair, so that a cut that comes and goes moves nothing back and forth.
 type marks[ID comparable] struct {
-	clearSince map[ID]time.Time // since when each marked process has been up and not accused
+	clearSince map[ID]time.Time // since when each marked process has not been accused
 }
 
-// due compares the marks with a verdict. Marks that the verdict no longer supports end early if more than half would be marked.
+// due compares the marks with a verdict. Marks that the verdict no longer supports end early if more than half of the processes that are
+// up would be marked. A process that has ended is not accused, so its mark ends too.
 func (m *marks[ID]) due(all []standing[ID], found verdict[ID], repairTime time.Duration, now time.Time) Due[ID] {
 	due := Due[ID]{CutOff: make(map[ID]string)}
-	up := slices.DeleteFunc(all, func(process standing[ID]) bool { return !process.isUp })
 	clearSince := make(map[ID]time.Time)
 	var lingering []ID
-	room := len(up) / 2
-	for _, process := range up {
+	up, convicted := 0, 0
+	for _, process := range all {
 		id := process.id
+		if process.isUp {
+			up++
+		}
 		reason := found.reason(id)
-		since, isClear := m.clearSince[id]
 		switch {
-		case reason != "" && process.isMarked:
-			room--
-		case reason != "":
-			room--
-			due.CutOff[id] = reason
+		case process.isUp && reason != "":
+			convicted++
+			if !process.isMarked {
+				due.CutOff[id] = reason
+			}
 		case !process.isMarked:
-		case found.accused[id] != "":
+		case process.isUp && found.accused[id] != "":
 			lingering = slices.Insert(lingering, 0, id)
-		case !isClear:
-			clearSince[id] = now
-			lingering = append(lingering, id)
-		case now.Sub(since) < repairTime:
-			clearSince[id] = since
-			lingering = append(lingering, id)
 		default:
-			clearSince[id] = since // the command may fail
-			due.Reconnected = append(due.Reconnected, id)
+			clearSince[id] = cmp.Or(m.clearSince[id], now) // kept also when the mark is to end, because the command may fail
+			if now.Sub(clearSince[id]) >= repairTime {
+				due.Reconnected = append(due.Reconnected, id)
+			} else if process.isUp {
+				lingering = append(lingering, id)
+			}
 		}
 	}
 	m.clearSince = clearSince
-	kept := min(len(lingering), max(room, 0))
+	kept := min(len(lingering), max(up/2-convicted, 0))
 	due.Reconnected = append(due.Reconnected, lingering[kept:]...)
 	return due
 }

@@ -12,11 +12,14 @@ const (
 	BrokenAfter = 2 * time.Second
 	// BeatGapMax is the longest time between two beats of a proxy, or of a node that replicates, that is on time.
 	BeatGapMax = api.ProxyDownAfter
+	// reportAgeMax is how long ago the link in a report may have been tried.
+	reportAgeMax = 2*api.LinkCheckInterval + BeatGapMax
 )
 
 // reporter is a process as its beats show it.
 type reporter struct {
 	lastBeat    time.Time // zero: it has sent none, or the last one said that it stops or cannot serve
+	beatBefore  time.Time // the one before lastBeat
 	onTimeSince time.Time
 	unreached   map[api.NodeID]time.Time // since when each beat has named the node
 }
@@ -25,7 +28,7 @@ func (r *reporter) recordBeat(unreached []api.NodeID, gapMax time.Duration, now 
 	if now.Sub(r.lastBeat) > gapMax {
 		r.onTimeSince = now
 	}
-	r.lastBeat = now
+	r.beatBefore, r.lastBeat = r.lastBeat, now
 	before := r.unreached
 	r.unreached = nil
 	if len(unreached) > 0 {
@@ -47,8 +50,8 @@ func (r *reporter) failingFor(to *nodeRecord) time.Duration {
 	end := r.lastBeat
 	if to.BeatGapMax > 0 {
 		begin = latest(begin, to.onTimeSince)
-		if to.lastBeat.Before(end) {
-			end = to.lastBeat
+		if alive := to.aliveAt(r.lastBeat); alive.Before(end) {
+			end = alive
 		}
 	}
 	return max(end.Sub(begin), 0)
@@ -77,6 +80,18 @@ func (n *nodeRecord) beginSession(now time.Time) {
 	if now.Sub(n.registered) >= checkingMax {
 		n.registered = now
 	}
+}
+
+// aliveAt returns until when a report may count against the node. Between two rare health checks, a server can end and start again, and
+// the report may be from before that start. The join of a new node cannot wait for a later report.
+func (n *nodeRecord) aliveAt(reported time.Time) time.Time {
+	mayHaveRestarted := n.lastBeat.Sub(n.beatBefore) > BrokenAfter
+	mayBeOlder := reported.Sub(n.lastBeat) < reportAgeMax
+	isNew := !n.isChecked && !n.registered.IsZero()
+	if mayHaveRestarted && mayBeOlder && !isNew {
+		return n.beatBefore
+	}
+	return n.lastBeat
 }
 
 func (n *nodeRecord) isOnTime(now time.Time) bool {

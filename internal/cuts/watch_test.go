@@ -242,3 +242,32 @@ func TestNodeWithoutSignsOfLifeIsOnlyNamed(t *testing.T) {
 		t.Error("the link is not named")
 	}
 }
+
+func TestMarkOfAnEndedNodeEnds(t *testing.T) {
+	s := newSite(t, 3, 1)
+	s.run(withoutN3, 3*time.Second)
+	s.nodes[2].IsDown, s.silent = true, "n3"
+	s.run("", repairTime-time.Second)
+	s.expectMarked("n3")
+	s.run("", 3*time.Second)
+	s.expectMarked("")
+}
+
+// The server of a static node is away for 4 s, between two health checks. The proxy's last report is from before its start.
+func TestRestartBetweenHealthChecks(t *testing.T) {
+	f := func(afterwards, want string) {
+		t.Helper()
+		s := newSite(t, 3, 1)
+		s.nodes[2].BeatGapMax, s.silent = 10*time.Second, "n3"
+		s.run("", 500*time.Millisecond)
+		s.run("p1>n3", 4*time.Second)
+		s.silent = ""
+		s.run("p1>n3", api.NodeBeatInterval)
+		s.silent = "n3"
+		s.run("p1>n3", api.LinkCheckInterval)
+		s.run(afterwards, 2*time.Second)
+		s.expectMarked(want)
+	}
+	f("", "")
+	f("p1>n3", "n3")
+}
