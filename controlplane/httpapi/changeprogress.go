@@ -58,7 +58,8 @@ func (p *progressReporter) showProgress(change api.Change) api.Change {
 	slices.SortFunc(pace.Blocked, func(a, b api.MoveBlocked) int {
 		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.To, b.To))
 	})
-	progress.Blocked = pace.Blocked[:min(len(pace.Blocked), api.MovesBlockedMax)]
+	blocked := append(planner.BlockedByCuts(p.replica.State(), change.ID), pace.Blocked...)
+	progress.Blocked = blocked[:min(len(blocked), api.MovesBlockedMax)]
 	progress.Waits = planner.Waits(p.replica.State(), change.ID, p.replace, now)
 	progress.InUse = p.slotsInUse(change.ID, now)
 	progress.End = p.expectedEnd(change, now)

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -38,4 +39,21 @@ func TestJoinsWaitForAnUncheckedNode(t *testing.T) {
 	}
 	f("", 3)
 	f("n2", 1)
+}
+
+func TestDrainNamesTheCutOffNodeThatItWaitsFor(t *testing.T) {
+	w := newManaged(t, 2, 4)
+	w.state.Level = api.CutsLevel
+	w.apply(fsm.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
+	w.apply(fsm.Drain{Node: "n1", On: true})
+	drain := w.state.Pending()[0].ID
+	w.settle()
+	blocked := BlockedByCuts(w.state, drain)
+	if len(blocked) != 1 || blocked[0].To != "n2" || !strings.HasSuffix(blocked[0].Reason, "stead nodes drain n2") {
+		t.Errorf("got %+v", blocked)
+	}
+	w.apply(fsm.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
+	if blocked := BlockedByCuts(w.state, drain); len(blocked) > 0 {
+		t.Errorf("after the repair: %+v", blocked)
+	}
 }

@@ -129,9 +129,9 @@ func isAway(node *fsm.Node) bool {
 }
 
 // WithoutUncheckedJoins returns the changes of a plan without any join if one of the joining nodes is still being checked. A plan for the
-// other joins would give slots to that node too. Nodes that hand slots over need no such wait, because they do so only over a connection.
+// other joins would give slots to that node too.
 func WithoutUncheckedJoins(state *fsm.State, plan []api.ChangeID, isChecking func(*fsm.Node) bool) []api.ChangeID {
-	if len(plan) == 0 || state.HandsOver() {
+	if len(plan) == 0 {
 		return plan
 	}
 	joins, mustWait := make(map[api.ChangeID]bool), false

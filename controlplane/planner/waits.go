@@ -32,6 +32,31 @@ func Waits(state *fsm.State, id api.ChangeID, times ReplaceTimes, now time.Time)
 	return list
 }
 
+// BlockedByCuts returns, for each node that is cut off, the first slot of a change that cannot move because it wants that node.
+func BlockedByCuts(state *fsm.State, id api.ChangeID) (blocked []api.MoveBlocked) {
+	isNamed := make(map[ring.NodeIndex]bool)
+	for number := range state.SlotCount() {
+		slot := ring.Slot(number)
+		if state.Slot(slot).WantedBy != id {
+			continue
+		}
+		for place, index := range state.Wanted(slot) {
+			node := state.NodeAt(index)
+			if node == nil || node.CutOff == "" || isNamed[index] {
+				continue
+			}
+			isInSync := slices.ContainsFunc(state.Slot(slot).ISR, func(replica fsm.Replica) bool { return replica.Node == index })
+			isToServe := place == 0 && state.Slot(slot).Primary != index
+			if !isInSync || isToServe {
+				isNamed[index] = true
+				reason := fmt.Sprintf("it is cut off; repair its network, or go on without it: stead nodes drain %s", node.Registration.ID)
+				blocked = append(blocked, api.MoveBlocked{Slot: api.Slot(slot), To: node.Registration.ID, Reason: reason})
+			}
+		}
+	}
+	return blocked
+}
+
 // nodeWait counts the slots that wait for a node.
 type nodeWait struct {
 	slots    int
