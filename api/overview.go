@@ -52,6 +52,7 @@ type OverviewNodes struct {
 		Down     []NodeID `json:"down"`
 		Draining []NodeID `json:"draining"`
 	} `json:"names"` // the first ones, at most OverviewNamesMax each
+	CutOff []NodeID `json:"cut_off,omitempty"` // the first ones that are cut off, at most OverviewNamesMax
 }
 
 // OverviewProxies counts the proxies by status. Those that are draining are neither up nor down.
@@ -62,6 +63,7 @@ type OverviewProxies struct {
 	Names struct {
 		Down []ProxyID `json:"down"`
 	} `json:"names"` // the first ones, at most OverviewNamesMax
+	CutOff []ProxyID `json:"cut_off,omitempty"` // the first ones that are cut off, at most OverviewNamesMax
 }
 
 // Whoami is the response to GET /v1/whoami: who sends the request.

@@ -48,7 +48,8 @@ func reportCutOff(f *Facts, r *report, node api.Node) {
 	if node.Slots > 0 {
 		what += fmt.Sprintf("; no other node can serve %d of its slots", node.Slots)
 	}
-	do := "check the firewall of its machine in both directions, and that --advertise is right; it gets slots again a while after the repair"
+	do := "check the firewall of its machine in both directions, that --advertise is right, and that other machines can look its name up; " +
+		"it gets slots again a while after the repair"
 	r.add(levelOfLinks(node), do+orDrain(f, node), "%s", what)
 }
 
@@ -72,6 +73,12 @@ func levelOfLinks(node api.Node) Level {
 // orDrain says how to go on without a node, if the others can have all copies of its slots.
 func orDrain(f *Facts, node api.Node) string {
 	others := f.Cluster.Nodes.Up - f.Cluster.Nodes.Draining - 1
+	for _, other := range f.Nodes.Nodes {
+		isCounted := other.ID != node.ID && other.Status == api.NodeUp && !other.Draining
+		if isCounted && other.CutOff != "" {
+			others--
+		}
+	}
 	if node.Draining || f.Cluster.Settings.State != api.StateManaged || others < f.Cluster.Settings.Replicas {
 		return ""
 	}

@@ -39,6 +39,10 @@ func TestLinks(t *testing.T) {
 		n2.BrokenFrom.Proxies = []api.ProxyID{"p1"}
 		f.Cluster.Nodes.Up = 3
 	}, "fail links: proxy p1 cannot connect to node n2 at n2:1. …stead nodes drain n2")
+	f(func(f *Facts, n2 *api.Node) { // without n2, only one node could serve
+		n2.BrokenFrom.Proxies, f.Nodes.Nodes[0].CutOff = []api.ProxyID{"p1"}, "no node reaches it"
+		f.Cluster.Nodes.Up = 3
+	}, "warn links: node n1 is cut off…", "fail links: proxy p1 cannot connect to node n2…to other proxies")
 	f(func(f *Facts, n2 *api.Node) {
 		n2.CutOff, n2.Slots, f.Nodes.Nodes[0].Slots = "1 of 1 proxies cannot connect to it", 0, 256
 		n2.BrokenFrom.Proxies = []api.ProxyID{"p1"}
@@ -47,6 +51,8 @@ func TestLinks(t *testing.T) {
 		n2.CutOff, n2.Slots, n2.Status, n2.OnDown = "no proxy reaches it", 0, api.NodeDown, api.OnDownReset
 		f.CutOff = []string{"n2"}
 	}, "warn nodes: n2 is down, because it is cut off…", "warn links: node n2 is cut off…")
-	f(func(f *Facts, _ *api.Node) { f.Proxies.Proxies[0].CutOff = "it reaches no node" },
-		"warn links: proxy p1 is cut off, and left out of DNS: it reaches no node. …")
+	f(func(f *Facts, _ *api.Node) {
+		f.Proxies.Proxies[0].CutOff = "it reaches no node"
+		f.Proxies.Proxies[0].Troubles = []api.NodeErrors{{Node: "n1", Connects: 9, GivenUp: true}}
+	}, "warn links: proxy p1 is cut off, and left out of DNS: it reaches no node. …")
 }

@@ -335,6 +335,9 @@ func checkProxies(f *Facts, r *report) {
 
 // checkTroubles: a proxy has no errors with nodes that are up. A node can send beats and yet be unreachable for a proxy.
 func checkTroubles(f *Facts, r *report, proxy *api.Proxy) {
+	if proxy.CutOff != "" {
+		return // the nodes are not at fault, and checkLinks names the proxy
+	}
 	for _, trouble := range proxy.Troubles {
 		address, up := addressOf(f, trouble.Node)
 		switch {

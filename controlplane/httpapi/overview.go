@@ -109,6 +109,9 @@ func (b *overviewBuilder) overviewNodes() (nodes api.OverviewNodes) {
 			nodes.Draining++
 			addName(&names.Draining, id)
 		}
+		if node.CutOff != "" {
+			addName(&nodes.CutOff, id)
+		}
 	}
 	return nodes
 }
@@ -117,8 +120,11 @@ func (b *overviewBuilder) overviewNodes() (nodes api.OverviewNodes) {
 // last roster.
 func (b *overviewBuilder) overviewProxies(now time.Time) (proxies api.OverviewProxies) {
 	proxies.Names.Down = []api.ProxyID{}
-	count := func(id api.ProxyID, status string) {
+	count := func(id api.ProxyID, status, cutOff string) {
 		proxies.Total++
+		if cutOff != "" {
+			addName(&proxies.CutOff, id)
+		}
 		switch status {
 		case api.ProxyUp:
 			proxies.Up++
@@ -129,11 +135,11 @@ func (b *overviewBuilder) overviewProxies(now time.Time) (proxies api.OverviewPr
 	}
 	if b.replica.IsLeader() {
 		for _, proxy := range b.beats.Proxies(now) {
-			count(proxy.ID, proxy.Status)
+			count(proxy.ID, proxy.Status, proxy.CutOff)
 		}
 	} else if roster := b.roster.Roster(); roster != nil {
 		for _, proxy := range roster.Proxies {
-			count(proxy.ID, proxy.Status)
+			count(proxy.ID, proxy.Status, proxy.CutOff)
 		}
 	}
 	return proxies

@@ -49,8 +49,7 @@ export function traffic(app) {
    */
   function processes(title, path, list) {
     const link = path === 'nodes' ? nodeLink : proxyLink
-    const down = new Set(app.live.overview?.[path].names.down)
-    const state = (/** @type {TrafficOf} */ row) => briefState(down.has(row.id), row)
+    const state = (/** @type {TrafficOf} */ row) => briefState(row.id, app.live.overview?.[path], row)
     /** @type {import('../parts/table.js').Column<TrafficOf>[]} */
     const columns = [
       { name: 'Name', by: ({ id }) => id, cell: ({ id }) => link(id) },

@@ -1,4 +1,4 @@
-// The few nodes or proxies that one should know of: those that are down, then the failing and the slow ones, then the busiest.
+// The few nodes or proxies that one should know of: those that are down or cut off, then the failing and the slow ones, then the busiest.
 
 import { count } from '../lib/format.js'
 import { h } from '../lib/view.js'
@@ -20,10 +20,12 @@ const names = new Intl.Collator('en', { numeric: true })
  * @param {string[]} idle  some that are up; they fill the table if few have requests
  * @param {boolean} heard  there is a leader, which hears from them
  */
-export function notable(title, path, { total, up, names: { down } }, traffic = [], idle, heard) {
+export function notable(title, path, counts, traffic = [], idle, heard) {
+  const { total, up, names: { down }, cut_off: cutOff = [] } = counts
   const isDown = new Set(down)
   const figures = byID(traffic.filter(({ id }) => !isDown.has(id)))
-  const troubled = [...figures.values()].filter(row => row.failing || row.slow).map(({ id }) => id)
+  const failingOrSlow = [...figures.values()].filter(row => row.failing || row.slow).map(({ id }) => id)
+  const troubled = [...new Set([...cutOff, ...failingOrSlow])].filter(id => !isDown.has(id))
   const busiest = [...figures.values()].toSorted((a, b) => b.rate - a.rate).map(({ id }) => id)
   const rest = new Set([...busiest, ...idle].filter(id => !troubled.includes(id) && !isDown.has(id)))
   const first = [...down, ...troubled].slice(0, notableMax)
@@ -33,7 +35,7 @@ export function notable(title, path, { total, up, names: { down } }, traffic = [
     rows.length > 0 && table({
       label: title, rows, key: id => id, columns: [
         { name: 'Name', cell: id => (path === 'nodes' ? nodeLink : proxyLink)(id) },
-        { name: 'State', cell: id => mark(...briefState(isDown.has(id), figures.get(id))) },
+        { name: 'State', cell: id => mark(...briefState(id, counts, figures.get(id))) },
         ...(figures.size ? trafficColumns((/** @type {string} */ id) => figures.get(id)) : []),
       ],
     }),

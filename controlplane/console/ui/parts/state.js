@@ -25,12 +25,14 @@ export function nodeState(node, traffic) {
 
 /**
  * The state of a node or a proxy, as far as the overview has it.
- * @param {boolean} down
+ * @param {string} id
+ * @param {import('../lib/types.js').Count | undefined} counts
  * @param {import('../lib/types.js').TrafficOf} [traffic]
  * @returns {[import('./mark.js').Mood, string]}
  */
-export function briefState(down, traffic) {
-  if (down) return ['bad', 'down']
+export function briefState(id, counts, traffic) {
+  if (counts?.names.down.includes(id)) return ['bad', 'down']
+  if (counts?.cut_off?.includes(id)) return ['bad', 'cut off']
   if (traffic?.failing) return ['bad', 'failing']
   return traffic?.slow ? ['warn', 'slow'] : ['good', 'up']
 }
