@@ -152,6 +152,9 @@ func (c cut) run(n *network, v variant) (noticed time.Duration, seen outcome) {
 	n.await("all keys to respond at the end", others.allRespondAfter(time.Now()))
 	others.finish()
 	seen = served.finish()
+	if seen.failedWrites+seen.failedReads > 0 {
+		n.t.Logf("the last request that has failed: %v", served.lastFailure)
+	}
 	output, err := n.command("slots", "check").CombinedOutput()
 	if err != nil {
 		n.t.Errorf("stead slots check: %v\n%s", err, output)
