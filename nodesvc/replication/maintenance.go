@@ -35,7 +35,7 @@ func (e *Engine) pulseLoop(ctx context.Context) {
 }
 
 // maintenanceLoop trims logs, watches the disk, adapts how fast copies are sent, deletes copies that stopped arriving, and
-// looks whether slots have become idle.
+// looks again at slots that are not where they are wanted.
 func (e *Engine) maintenanceLoop(ctx context.Context) {
 	tick := time.NewTicker(maintenanceInterval)
 	defer tick.Stop()
@@ -60,7 +60,7 @@ func (e *Engine) maintenanceLoop(ctx context.Context) {
 			e.reconcileStopped()
 			e.lockEachSlot(func(s *slot) {
 				s.repay()
-				if s.staysInUse {
+				if s.isUnfinished() {
 					e.scheduleReconcile(s)
 				}
 				s.follower.expireIncoming(now)

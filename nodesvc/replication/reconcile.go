@@ -81,6 +81,13 @@ func (e *Engine) reconcileLoop(ctx context.Context) {
 	}
 }
 
+// isUnfinished reports whether maintenanceLoop is to reconcile the slot. What a primary waits for can pass without an event of the
+// slot: the slot becomes idle, or a replica's node answers a question about other slots. A slot that waits for a place has its own queue.
+func (s *slot) isUnfinished() bool {
+	isMisplaced := s.primary != nil && !s.isAsWanted() && !s.awaitsPlace
+	return isMisplaced || s.staysInUse
+}
+
 // reconcile takes the slot's next step. It reports whether to call it again soon.
 func (s *slot) reconcile(now time.Time) (again bool) {
 	s.mu.Lock()

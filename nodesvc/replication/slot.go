@@ -45,7 +45,7 @@ type slot struct {
 	proposing     bool   // a proposal is in flight
 	releaseChange func() // gives back the proposal's place in a changeLimiter; nil: it took none
 	awaitsPlace   bool   // the last step had no place in a changeLimiter, which reconciles the slot again
-	staysInUse    bool   // the last step waited for the slot to be idle; maintenanceLoop reconciles it again
+	staysInUse    bool   // the last step waited for the slot to be idle; see isUnfinished
 	retry         handoverRetry
 	savesCommit   bool             // the commitSaver has it in its queue
 	restoring     bool             // a call of Restore is in progress
