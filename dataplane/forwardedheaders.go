@@ -1,28 +1,14 @@
 package dataplane
 
 import (
-	"bytes"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/dataplane/forwarded"
 )
-
-// ViaDefault is the default name of a proxy in Via. To clients, all proxies of a fleet have the same name.
-const ViaDefault = "stead"
-
-const (
-	requestIDBytes = 16  // random bytes of a generated request id, which is hexadecimal
-	requestIDMax   = 128 // characters of an accepted one
-)
-
-const headerRequestID = "X-Request-Id: "
 
 // ForwardingConfig configures which headers about clients, proxies and request ids the proxy adds, and from whom it
 // accepts them.
@@ -85,20 +71,6 @@ func newForwardingPolicy(config ForwardingConfig) forwardingPolicy {
 	return p
 }
 
-// randomMark returns text that no other process has.
-func randomMark() string {
-	var random [8]byte
-	binary.NativeEndian.PutUint64(random[:], rand.Uint64())
-	return hex.EncodeToString(random[:])
-}
-
-// viaHTTP2 is the index of HTTP/2 in lines for Via. HTTP/1.x has index x.
-const viaHTTP2 = 2
-
-func viaLines(name string) [3]string {
-	return [3]string{"Via: 1.0 " + name + "\r\n", "Via: 1.1 " + name + "\r\n", "Via: 2 " + name + "\r\n"}
-}
-
 // forwardingInfo is what the proxy adds to one request about its client and route.
 type forwardingInfo struct {
 	peer     forwarded.Peer
@@ -127,65 +99,9 @@ func addressOf(addr net.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// acceptID takes the request id from a trusted proxy's request, or returns false if there is no single valid one.
-func (f *forwardingInfo) acceptID(head *wire.Head) bool {
-	var id []byte
-	for i := range head.Fields {
-		if field := &head.Fields[i]; field.Kind == wire.RequestID && !head.HopByHop(field) {
-			if id != nil {
-				return false
-			}
-			id = field.Value
-		}
-	}
-	if !isRequestID(id) {
-		return false
-	}
-	f.id = f.idBuffer[:copy(f.idBuffer[:], id)]
-	return true
-}
-
-func (f *forwardingInfo) generateID() {
-	var random [requestIDBytes]byte
-	binary.NativeEndian.PutUint64(random[:8], rand.Uint64())
-	binary.NativeEndian.PutUint64(random[8:], rand.Uint64())
-	f.id = f.idBuffer[:hex.Encode(f.idBuffer[:], random[:])]
-}
-
-// isRequestID accepts characters that need no quoting in logs, URLs and shells.
-func isRequestID(text []byte) bool {
-	for _, c := range text {
-		letterOrDigit := '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
-		if !letterOrDigit && c != '-' && c != '_' && c != '.' && c != ':' && c != '/' && c != '+' && c != '=' && c != '@' && c != '~' {
-			return false
-		}
-	}
-	return 0 < len(text) && len(text) <= requestIDMax
-}
-
-func appendRequestID(dst, id []byte) []byte {
-	if id == nil {
-		return dst
-	}
-	return append(append(append(dst, headerRequestID...), id...), "\r\n"...)
-}
-
 // clientAddr returns the address of the client, according to the trusted proxies in front of this one.
 func (x *exchange) clientAddr() netip.Addr {
 	return x.proxy.forwarding.fields.ClientAddr(&x.head.Head, x.forwarding.peer, x.proxy.forwarding.config.TrustedProxies)
-}
-
-// isLoop reports whether Via shows that the request has passed through this process before.
-func (p *forwardingPolicy) isLoop(head *wire.Head) bool {
-	if p.loopMark == nil {
-		return false
-	}
-	for i := range head.Fields {
-		if field := &head.Fields[i]; field.Kind == wire.Via && bytes.Contains(field.Value, p.loopMark) {
-			return true
-		}
-	}
-	return false
 }
 
 // setForwardingHeaders sets the header lines about client, proxies and trace for the next attempt. Only those about the
@@ -207,20 +123,4 @@ func (x *exchange) setForwardingHeaders() {
 		replaced |= policy.replaced[0]
 	}
 	x.routeHeaders.Forwarding, x.routeHeaders.Replaced = f.lines, replaced
-}
-
-// requestVersion returns the index of the client's version of HTTP in lines for Via.
-func (x *exchange) requestVersion() int {
-	if x.conn.HTTP2() {
-		return viaHTTP2
-	}
-	return x.head.Minor
-}
-
-// responseVersion returns the index of the node's version of HTTP in lines for Via.
-func (x *exchange) responseVersion(head *wire.Response) int {
-	if x.overH2C() {
-		return viaHTTP2
-	}
-	return head.Minor
 }

@@ -11,10 +11,6 @@ import (
 	"github.com/stead-io/stead/api/wire"
 )
 
-// callLimitGrace is how much longer than its own time limit a gRPC call may take: the service ends it with a status, which
-// should reach the client.
-const callLimitGrace = 500 * time.Millisecond
-
 // Media types of responses that may be quiet for long.
 const (
 	typeEventStream = api.TypeEvents
@@ -71,30 +67,6 @@ func acceptsEvents(accept []byte) bool {
 // isMediaType reports whether the value of a Content-Type field begins with a media type.
 func isMediaType(value []byte, mediaType string) bool {
 	return len(value) >= len(mediaType) && wire.EqualFold(value[:len(mediaType)], mediaType)
-}
-
-// parseCallLimit parses the value of grpc-timeout: at most 8 digits and a unit. It returns 0 if the value is malformed.
-func parseCallLimit(text []byte) time.Duration {
-	const digitsMax = 8
-	last := len(text) - 1
-	if last < 1 || last > digitsMax {
-		return 0
-	}
-	number := time.Duration(0)
-	for _, c := range text[:last] {
-		if c < '0' || c > '9' {
-			return 0
-		}
-		number = 10*number + time.Duration(c-'0')
-	}
-	units := map[byte]time.Duration{
-		'H': time.Hour, 'M': time.Minute, 'S': time.Second, 'm': time.Millisecond, 'u': time.Microsecond, 'n': time.Nanosecond,
-	}
-	unit := units[text[last]]
-	if unit > 0 && number > durationMax/unit {
-		return durationMax
-	}
-	return max(number*unit, min(unit, 1)) // a limit of 0 has passed, but is a limit
 }
 
 // matchesPath reports whether a path is one of those listed, or below one. An asterisk stands for any one segment.

@@ -231,42 +231,6 @@ func (w *responseWriter) writeOwn(status int, mediaType string, retryAfter time.
 	}
 }
 
-// callExpiredFields are the status of a gRPC call whose time limit has passed: DEADLINE_EXCEEDED.
-const callExpiredFields = "Grpc-Status: 4\r\nGrpc-Message: the time limit of the call has passed\r\n"
-
-// nodeDownFields are the status of a gRPC call whose node is down and does not respond: UNAVAILABLE.
-const nodeDownFields = "Grpc-Status: 14\r\nGrpc-Message: the node is down and does not respond\r\n"
-
-// callStatus returns the trailers that end a gRPC call whose response is incomplete; empty: it is cut off.
-func (w *responseWriter) callStatus() string {
-	switch {
-	case w.callExpired():
-		return callExpiredFields
-	case w.isCall && w.attempt.abandoned():
-		return nodeDownFields
-	default:
-		return ""
-	}
-}
-
-// callExpired reports whether the time limit that a gRPC call has set itself has passed. Services then reset the call, and its
-// client may receive that before its own timer fires.
-func (w *responseWriter) callExpired() bool {
-	return !w.callLimit.IsZero() && !time.Now().Before(w.callLimit)
-}
-
-// writeCallExpired responds to a gRPC call whose time limit has passed. The problem is for logs and traces.
-func (w *responseWriter) writeCallExpired(problem *api.Problem) {
-	w.status, w.problem = http.StatusOK, string(problem.Code)
-	w.out = append(w.out[:0], "HTTP/1.1 200 OK\r\nContent-Type: application/grpc\r\nContent-Length: 0\r\n"...)
-	w.out = appendRequestID(append(w.out, callExpiredFields...), w.requestID)
-	w.endHead()
-	if w.flush() != nil {
-		w.cutShort = true
-		w.conn.DisableKeepAlive()
-	}
-}
-
 func (w *responseWriter) flush() error {
 	if len(w.out) == 0 {
 		return nil

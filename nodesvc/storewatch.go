@@ -2,17 +2,12 @@ package nodesvc
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"log/slog"
 	"math"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
-	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 
@@ -152,36 +147,6 @@ func (w *storeWatch) room() (bytes uint64, full string) {
 		}
 	}
 	return bytes, full
-}
-
-// isServiceFull reports whether the disk of the service is nearly full.
-func (c Config) isServiceFull() bool {
-	_, isFull := roomIn(c.ServiceDir, c.DiskReserve)
-	return isFull
-}
-
-// isDiskShort reports whether the disk of the data directory has less than a tenth free besides its reserve. It says so before the disk is
-// full, because a purge needs room for the tables that it rewrites.
-func (c Config) isDiskShort() bool {
-	free, size, err := durable.DiskSpace(c.DataDir)
-	return err == nil && free < fulldisk.Reserve(c.DiskReserve, size)+size/10
-}
-
-// roomIn returns how many bytes the disk of a directory has free besides its reserve. The directory need not exist yet. If there is no
-// disk to measure, the room has no limit.
-func roomIn(dir string, configured uint64) (bytes uint64, isFull bool) {
-	if dir == "" {
-		return math.MaxUint64, false
-	}
-	free, size, err := durable.DiskSpace(dir)
-	if parent := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {
-		return roomIn(parent, configured)
-	}
-	if err != nil || size == 0 {
-		return math.MaxUint64, false
-	}
-	kept := fulldisk.Reserve(configured, size)
-	return free - min(free, kept), free < kept
 }
 
 // onDisk returns about how much of the disks the node needs for slots of this size. It assumes that a service with files of its own needs

@@ -102,10 +102,3 @@ func (f *frameTracker) headLength() int {
 	}
 	return length
 }
-
-// closeFrame returns a Close frame of a server (RFC 6455, section 5.5.1).
-func closeFrame(code uint16, reason string) []byte {
-	reason = reason[:min(len(reason), controlMax-2)]
-	frame := []byte{finalBit | opcodeClose, byte(2 + len(reason))}
-	return append(binary.BigEndian.AppendUint16(frame, code), reason...)
-}

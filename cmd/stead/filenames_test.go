@@ -8,7 +8,7 @@ import (
 )
 
 // inOtherFiles has the commands that are not where their names say.
-var inOtherFiles = map[string]string{"cluster transfer": "members.go", "nodes wait": "wait.go"}
+var inOtherFiles = map[string]string{"cluster transfer": "members.go"}
 
 // TestCommandsAreInTheirFiles: "stead keys put-back" is declared in keysputback.go, or else in keys.go.
 func TestCommandsAreInTheirFiles(t *testing.T) {

@@ -74,14 +74,14 @@ var wordsInSource = map[string]struct{ file, words string }{
 	"keys put-back":     {"keysputback.go", `"put back "`},
 	"programs default":  {"programs.go", `"new keys get "`},
 	"programs promote":  {"programsrollout.go", "release %d of %s: %s"},
-	"programs prune":    {"programs.go", `"removed "`},
+	"programs prune":    {"programsprune.go", `"removed "`},
 	"programs rollback": {"programsrollout.go", `"rolled back"`},
 	"restore":           {"restore.go", `"restored"`},
 	"setup apply":       {"internal/setup/steps.go", "[%d/%d] %s"},
 	"setup files":       {"setup.go", "wrote the files of %s"},
 	"setup init":        {"setupinit.go", "wrote %s and %s"},
 	"slots check":       {"slotscheck.go", "all replicas have the same state"},
-	"snapshot restore":  {"snapshot.go", "replaced the control plane's state"},
+	"snapshot restore":  {"snapshotrestore.go", "replaced the control plane's state"},
 }
 
 // withoutWords says why the other commands have no words, although they are no readingCommands.

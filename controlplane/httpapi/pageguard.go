@@ -67,3 +67,16 @@ func (g pageGuard) isOwnName(hostport string) bool {
 		return err == nil && strings.EqualFold(base.Hostname(), host)
 	})
 }
+
+// refuseOtherPages refuses a request to change something that a browser sends for a page of another server. The person who reads
+// that page may have a certificate, or be on a machine that needs none.
+func refuseOtherPages(next http.Handler) http.Handler {
+	protection := http.NewCrossOriginProtection()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if protection.Check(r) != nil {
+			api.NewProblem(api.CodeForbidden, "a page of another server has sent this request").WriteTo(w)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}

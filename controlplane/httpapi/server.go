@@ -164,19 +164,6 @@ func (s *Server) handler() http.Handler {
 	return s.setHeaders(refuseOtherPages(s.pages.wrap(mux)))
 }
 
-// refuseOtherPages refuses a request to change something that a browser sends for a page of another server. The person who reads
-// that page may have a certificate, or be on a machine that needs none.
-func refuseOtherPages(next http.Handler) http.Handler {
-	protection := http.NewCrossOriginProtection()
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if protection.Check(r) != nil {
-			api.NewProblem(api.CodeForbidden, "a page of another server has sent this request").WriteTo(w)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
 // startsConsole reports whether a request is that of a person who has typed this member's address into a browser.
 func startsConsole(r *http.Request) bool {
 	return r.URL.Path == "/" && r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html")
@@ -332,27 +319,4 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 		}
 	}
 	return route.handle(w, r)
-}
-
-func livez(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) }
-
-// Ready returns why clients should use other members than this one now, or nil.
-func Ready(replica Replica) *api.Problem {
-	_, leaderKnown := replica.LeaderURL()
-	switch {
-	case !replica.KnowsCluster() || !replica.HasLeaderContact() || !leaderKnown && !replica.IsLeader():
-		return api.NewProblem(api.CodeNoLeader, "this member has no contact with a leader")
-	case !replica.CaughtUp():
-		return api.NewProblem(api.CodeNoLeader, "this member does not keep up with the log; is its disk full?")
-	default:
-		return nil
-	}
-}
-
-func (s *Server) readyz(w http.ResponseWriter, _ *http.Request) {
-	if problem := Ready(s.replica); problem != nil {
-		problem.WriteTo(w)
-		return
-	}
-	_, _ = w.Write([]byte("ok\n"))
 }

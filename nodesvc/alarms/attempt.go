@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -100,32 +99,6 @@ func (a *attempt) await(done <-chan error) (outcome error, ended bool) {
 }
 
 func (a *attempt) status() replication.SlotStatus { return a.runner.config.Engine.SlotStatus(a.slot) }
-
-// failure returns the record of an attempt that has failed.
-func (a *attempt) failure(outcome error) record {
-	r, failures := a.runner, a.alarm.Failures+1
-	r.config.Logger.Debug("alarm failed", "slot", a.slot, "name", api.Truncate(a.alarm.Name), "attempt", failures, "error", outcome)
-	at := r.config.Now()
-	if failures < a.alarm.Attempts {
-		at = at.Add(backoff(failures))
-	}
-	if a.alarm.Repeats() {
-		if next := a.alarm.nextRound(r.config.Now()); failures >= a.alarm.Attempts || next.Before(at) {
-			at = next
-		}
-	}
-	return record{Do: opFailed, At: api.RoundAlarmTime(at), Error: shorten(outcome.Error())}
-}
-
-// errorMax is how many bytes of an error are kept with an alarm.
-const errorMax = 400
-
-func shorten(text string) string {
-	if len(text) > errorMax {
-		text = text[:errorMax] + "…"
-	}
-	return strings.ToValidUTF8(text, "")
-}
 
 // record records what has happened to the alarm. While that is not possible, for example because a disk is full, it tries again, as long
 // as this node serves the slot: otherwise the service would get the same alarm again and again.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -29,9 +28,6 @@ const (
 	retryDelay = time.Second
 	// blockedDelay is how long the runner waits while a slot is served, but may send no alarms.
 	blockedDelay = 250 * time.Millisecond
-	// Delays between attempts: each is twice the one before it.
-	backoffMin = time.Second
-	backoffMax = time.Hour
 )
 
 // Engine is the part of a replication.Engine that a Runner uses.
@@ -297,16 +293,6 @@ func (r *Runner) sendKey(ctx context.Context, key busyKey) {
 			return
 		}
 	}
-}
-
-// backoff returns how long to wait after a number of failures: with some randomness, so that alarms that have failed together do not all
-// return together.
-func backoff(failures int) time.Duration {
-	delay := backoffMax
-	if failures < 13 {
-		delay = min(backoffMin<<(failures-1), backoffMax)
-	}
-	return delay + rand.N(delay/8)
 }
 
 // look is a time at which the runner looks at a slot.

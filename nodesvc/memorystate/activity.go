@@ -1,10 +1,6 @@
 package memorystate
 
-import (
-	"context"
-	"hash/maphash"
-	"time"
-)
+import "context"
 
 // activity is something in progress that may have changed the service's state, while the replicas do not have the change: a request
 // whose response is not settled, or a state that the service is sending. What the service sends on other connections meanwhile may
@@ -71,47 +67,4 @@ func (e *entry) awaitRunning(ctx context.Context, all bool) error {
 		}
 	}
 	return nil
-}
-
-const (
-	// pollAfter is after how long a safe request counts as a long poll: other requests and streams of its key stop waiting for it.
-	pollAfter = 250 * time.Millisecond
-	// pollPathTime is for how long further requests of the key for the same path count as polls from their start, after one
-	// has made others wait. Otherwise each write would wait for the polls that the last one has woken.
-	pollPathTime = time.Minute
-	pollPathsMax = 4 // of a key
-)
-
-// pollPaths are the paths at which a key had long polls.
-type pollPaths [pollPathsMax]struct {
-	hash uint64
-	seen time.Time
-}
-
-func (e *entry) addPollPath(path string) {
-	hash, oldest := maphash.String(seed, path), 0
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for i, known := range e.polls {
-		if known.hash == hash {
-			oldest = i
-			break
-		}
-		if known.seen.Before(e.polls[oldest].seen) {
-			oldest = i
-		}
-	}
-	e.polls[oldest].hash, e.polls[oldest].seen = hash, time.Now()
-}
-
-func (e *entry) isPollPath(path string) bool {
-	hash := maphash.String(seed, path)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, known := range e.polls {
-		if known.hash == hash && time.Since(known.seen) < pollPathTime {
-			return true
-		}
-	}
-	return false
 }

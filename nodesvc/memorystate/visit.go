@@ -95,13 +95,6 @@ func (v *visit) Enter(held context.Context) error {
 	return nil
 }
 
-// becomePoll lets other requests of the key run. The response may then show their changes.
-func (v *visit) becomePoll() {
-	v.isPoll.Store(true)
-	v.running.end(true)
-	v.endTurn()
-}
-
 func (v *visit) setHolding(holds bool) {
 	v.entry.mu.Lock()
 	defer v.entry.mu.Unlock()
@@ -128,12 +121,6 @@ func (v *visit) Head(status int, header http.Header) int {
 		v.replaced = v.entry.whenReplaced()
 	}
 	return v.response.length
-}
-
-func (v *visit) stopPollTime() {
-	if v.pollTime != nil {
-		v.pollTime.Stop()
-	}
 }
 
 // Settle stores the state or record that came with the response. For later parts, it waits for the changes of other requests.

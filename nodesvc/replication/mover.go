@@ -35,22 +35,6 @@ func (managedMover) advance(p *primary, now time.Time)         { p.advanceHandov
 func (managedMover) continues(*handover, slotConfig) bool      { return false }
 func (managedMover) copyFailed(*primary, *progress, time.Time) {}
 
-// catchUp brings a replica up to date: with records if the log reaches back far enough, otherwise with a copy.
-func (managedMover) catchUp(p *primary, replica api.Replica, now time.Time) {
-	if !p.beginJoin() {
-		return
-	}
-	r := p.replicas.get(replica)
-	switch {
-	case !r.started && now.Sub(r.startSentAt) > startTimeout:
-		p.sendStart(r) // also before a copy: a replica takes none in an epoch that it does not know
-	case r.state == stateCopy && r.copy == nil:
-		p.startCopy(r)
-	case r.state == stateReplicate:
-		p.engine.scheduleWork(p.slot)
-	}
-}
-
 // join makes every commit wait for the replica too. Once it has all that is committed it may be in sync.
 func (managedMover) join(p *primary, replica api.Replica, now time.Time) {
 	p.pending = append(p.pending, replica)

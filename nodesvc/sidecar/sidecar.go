@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
@@ -245,22 +244,6 @@ func (s *Sidecar) routes() http.Handler {
 	return handler
 }
 
-// isProbe reports whether a request only asks for the service's health. One that a proxy or a direct client has routed does not,
-// whatever its path: it names a key or the cluster.
-func (s *Sidecar) isProbe(r *http.Request) bool {
-	return rawPath(r.RequestURI) == s.config.HealthPath && s.programs == nil &&
-		(r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0 &&
-		r.Header[api.HeaderKey] == nil && r.Header[api.HeaderCluster] == nil
-}
-
-// bareProbe returns a probe as the sidecar sends its own. It passes no guard, so it has nothing in which the service could find a key.
-func (s *Sidecar) bareProbe(r *http.Request) *http.Request {
-	probe := r.WithContext(r.Context()) // a copy
-	probe.RequestURI = s.config.HealthPath
-	s.checker.setHeaders(probe, s.checker.usesDomain.Load())
-	return probe
-}
-
 // whileHealthy passes requests on while the service is healthy.
 func (s *Sidecar) whileHealthy(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -324,78 +307,3 @@ func (s *Sidecar) Done() <-chan struct{} { return s.failure.Failed() }
 
 // Err returns why the sidecar has failed, or nil.
 func (s *Sidecar) Err() error { return s.failure.Err() }
-
-// Close leaves the ring, waits for the requests in progress, and stops the command. If ctx ends before that, it closes connections
-// and kills the command.
-func (s *Sidecar) Close(ctx context.Context) error {
-	s.closeOnce.Do(func() { s.closeErr = s.close(ctx) })
-	return s.closeErr
-}
-
-func (s *Sidecar) close(ctx context.Context) error {
-	began := time.Now()
-	close(s.stopping)
-	if s.endTrial != nil {
-		s.endTrial()
-	}
-	s.erasures.cancel()
-	if s.databases != nil {
-		defer context.AfterFunc(ctx, s.databases.Abandon)()
-	}
-	if s.files != nil {
-		defer context.AfterFunc(ctx, s.files.Abandon)()
-	}
-	if s.programs != nil {
-		defer context.AfterFunc(ctx, s.programs.Abandon)()
-	}
-	if s.changes != nil {
-		defer context.AfterFunc(ctx, s.changes.abandon)()
-	}
-	s.finishAudits(ctx)
-	leaveErr := s.node.Leave(ctx)
-	if s.auditor != nil {
-		s.auditor.Close()
-	}
-	if s.queries != nil {
-		s.queries.Close()
-	}
-	if s.programs != nil {
-		s.programs.Finish(ctx) // with the port open, so that replicas which stop too stay for the last writes
-	}
-	shutdownErr := s.http.Shutdown(ctx)
-	if shutdownErr != nil {
-		_ = s.http.Close()
-	}
-	s.closeGate(ctx)
-	s.erasures.end()
-	if s.programs != nil {
-		s.programs.Close()
-		leaveErr = errors.Join(leaveErr, s.programs.CheckStops(began))
-		s.node.AwaitStoppingNodes(ctx)
-	}
-	s.stopChecks()
-	_ = s.closeLocal()
-	if s.admin != nil {
-		_ = s.admin.Close() // without waiting for requests
-	}
-	s.running.Wait()
-	if s.command != nil {
-		s.command.stop(ctx, s.config.StopTimeout)
-	}
-	if s.databases != nil {
-		s.databases.Close()
-	}
-	if s.files != nil {
-		s.files.Close()
-	}
-	closeErr := s.node.Close(ctx) // may still call the hooks
-	if s.memory != nil {
-		s.memory.Close()
-	}
-	s.forwarder.close()
-	s.names.Close()
-	if closeErr != nil {
-		return errors.Join(leaveErr, shutdownErr, closeErr) // the node may still use the state
-	}
-	return errors.Join(leaveErr, shutdownErr, s.closeState())
-}

@@ -1,6 +1,6 @@
 // Package issuer gets and renews the certificates of listed hosts by ACME (RFC 8555), and says what state they are in. It runs on the
-// leader. This file decides whose turn it is; visit.go decides whether to order, check.go looks at a host's DNS, limits.go keeps
-// the CA's limits, outage.go notices when the CA is back, and order.go and account.go talk to the CA.
+// leader. This file decides whose turn it is; visit.go decides whether to order, dnscheck.go looks at a host's DNS, limits.go keeps
+// the CA's limits, outage.go notices when the CA is back, and order.go and account.go talk to the CA. renewal.go and backoff.go say when.
 //
 // The invariant: each order, with the earliest time for the next, is in the replicated state before the CA hears of it. So neither
 // elections nor crashes make the cluster order more often. Its URL and its key are there before the CA issues, so any leader resumes it.
@@ -10,7 +10,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"hash/fnv"
 	"log/slog"
 	"maps"
 	"net"
@@ -31,8 +30,6 @@ const (
 	roundInterval = time.Second
 	// adviceInterval is how often the CA is asked whether a certificate must be renewed early, unless it names a time (RFC 9773).
 	adviceInterval = 6 * time.Hour
-	// shortLife is the life below which a certificate is renewed at half of it.
-	shortLife = 10 * 24 * time.Hour
 )
 
 // Config says how a member gets certificates.
@@ -202,29 +199,6 @@ func (i *issuer) pause(duration time.Duration) {
 	if until := i.now().Add(duration); until.After(i.pausedUntil) {
 		i.pausedUntil = until
 	}
-}
-
-// needsOrder reports whether a host needs another certificate.
-func (c Config) needsOrder(host *fsm.Domain, now time.Time) bool {
-	has := host.Certificate
-	return has == nil || host.Order.Asked || has.Seal != c.Seal.ID() || has.CA != "" && has.CA != c.URL || host.Order.Attempts > 0 || !now.Before(renewalOf(host))
-}
-
-// renewalOf returns when a host's certificate is renewed: with a third of its life left, or half of a short one, as Let's Encrypt recommends.
-func renewalOf(host *fsm.Domain) time.Time {
-	life := host.Certificate.NotAfter.Sub(host.Certificate.NotBefore)
-	left := life / 3
-	if life < shortLife {
-		left = life / 2
-	}
-	return host.Certificate.NotAfter.Add(-left + shareOf(life/100, host))
-}
-
-// shareOf spreads the hosts evenly over a duration.
-func shareOf(duration time.Duration, host *fsm.Domain) time.Duration {
-	hash := fnv.New32a()
-	hash.Write([]byte(host.Host))
-	return time.Duration(float64(duration) * float64(hash.Sum32()) / (1 << 32))
 }
 
 func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }

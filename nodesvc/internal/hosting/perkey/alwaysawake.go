@@ -76,3 +76,27 @@ func (w *waker) wakeAll() {
 	}
 	w.isWarned = left > 0
 }
+
+// wakeAll wakes those of some keys that are free, to stay awake. It returns for how many there is no room.
+func (r *roster) wakeAll(slots map[api.Slot]wakeList) (left int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	room := r.roomToStay()
+	for slot, list := range slots {
+		for _, key := range list.keys {
+			if !r.isFree(key) {
+				continue
+			}
+			if room <= 0 {
+				left++
+				continue
+			}
+			a, err := r.wake(key, slot, wakeup{reason: "because the key is always awake"})
+			if err == nil { // otherwise the key is suspended, or backs off
+				a.entry.staysAwake = true
+				room--
+			}
+		}
+	}
+	return left
+}

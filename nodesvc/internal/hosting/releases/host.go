@@ -6,7 +6,7 @@
 //  3. Each node stops the programs of keys that would now start another release (Host.stopOutdated). Sleeping keys are not touched.
 //  4. At the key's next request, package perkey calls Host.Begin. Package keysettings chooses the release from the key's settings (run.go).
 //  5. When the program is ready, one record replicates its first writes, its alarms, and that the key has the release (upgrade.go). If it
-//     does not become ready, none of these takes effect, the key starts its former release, and the node reports the failure (run.go).
+//     does not become ready, none of these takes effect, the key starts its former release, and the node reports the failure (fallback.go).
 //  6. stead programs asks the nodes which keys run what (census.go). A rollback with data is a job of package archiving, which restores each
 //     key to just before the record of step 5.
 //

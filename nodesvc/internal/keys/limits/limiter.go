@@ -9,8 +9,6 @@ package limits
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -72,42 +70,6 @@ func (l *Limiter) Check(r *http.Request, slot api.Slot, key []byte) *api.Problem
 		l.table.Refuse(key, l.now())
 	}
 	return problem
-}
-
-// MayStore reports whether a request's method is meant to store something.
-func MayStore(r *http.Request) bool {
-	return !wire.IsSafeMethod(r.Method) && r.Method != http.MethodDelete
-}
-
-// ReadsOrDeletes reports whether a request is not meant to store anything, and opens no socket whose messages may.
-func ReadsOrDeletes(r *http.Request) bool { return !MayStore(r) && r.Header["Upgrade"] == nil }
-
-// CheckSize refuses a key that has reached its limit, together with its alarms unless bytesOfAlarms is nil.
-func (l *Limiter) CheckSize(slot api.Slot, key []byte, bytesOfAlarms func(slot api.Slot, key []byte, enough int64) (int64, error)) *api.Problem {
-	limit := l.restrictions.RuleOf(key).Bytes
-	if l.sizeOf == nil || limit == 0 {
-		return nil
-	}
-	size, err := l.sizeOf(slot, key)
-	if errors.Is(err, fs.ErrNotExist) {
-		size, err = 0, nil
-	}
-	if err == nil && bytesOfAlarms != nil {
-		var ofAlarms int64
-		ofAlarms, err = bytesOfAlarms(slot, key, limit-size)
-		size += ofAlarms
-	}
-	switch {
-	case err != nil:
-		return api.NewProblem(api.CodeStorageFailed, "cannot compare the key's size with its limit: %v", err)
-	case size < limit:
-		return nil
-	default:
-		l.overBytes.Add(1)
-		problem := api.NewProblem(api.CodeKeyFull, "the key has %d bytes, and its limit is %d", size, limit)
-		problem.RetryAfter = operatorRetryAfter
-		return problem.WithNext("delete some of its state, or have an operator raise the limit: stead keys limit KEY --bytes SIZE")
-	}
 }
 
 // Admission is a request that is in progress for its key, until its response begins. The zero value is one that is not limited.

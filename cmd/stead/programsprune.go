@@ -1,0 +1,60 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+)
+
+const programsPruneLong = `Remove the releases of a program that no key runs, is fixed to, or would return to, and delete their files. The current release
+stays, with all later ones and the one before it. If a restore returns a key to a removed release, the key needs a newer one, and must not be fixed to the removed one.`
+
+func programsPruneCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{Use: "prune PROGRAM", Short: "Remove the releases that no key needs", Long: programsPruneLong, Args: cobra.ExactArgs(1)}
+	all := command.Flags().Bool("all", false, "remove the whole program, which no key may have")
+	omitVariables(command.Flags())
+	yes := command.Flags().Bool("yes", false, "do not ask for confirmation")
+	command.RunE = o.withRollout(func(r *rollout, _ []string) error { return r.prune(*all, *yes) })
+	return command
+}
+
+// unneeded returns the releases that prune removes, and all pieces that the cluster has.
+func (r *rollout) unneeded(all bool) (releases []api.Release, pieces []string, err error) {
+	if r.unknown != nil {
+		return nil, nil, r.unknown
+	}
+	census, err := r.nodes.Census(r.command.Context())
+	if err == nil && all && len(census.Counts[r.name]) > 0 {
+		err = fmt.Errorf("keys still have the program %s; nothing was removed", r.name)
+	}
+	current := r.program.Last(api.Release.IsForAll).Number
+	return slices.DeleteFunc(slices.Clone(r.program.Releases), func(release api.Release) bool {
+		number, count := release.Number, census.Counts.Of(r.name, release.Number)
+		return !all && (number >= current || number == r.program.Before(current).Number || count.Needing+count.Due > 0)
+	}), census.Pieces, err
+}
+
+func (r *rollout) prune(all, yes bool) error {
+	releases, pieces, err := r.unneeded(all)
+	if err == nil && len(releases) > 0 && !yes {
+		if err = confirm(r.command, fmt.Sprintf("Remove %s of %s?", plural(len(releases), "release"), r.name), false); err == nil {
+			releases, pieces, err = r.unneeded(all) // the operator may have taken long
+		}
+	}
+	removed := []int{}
+	for i := 0; i < len(releases) && err == nil; i++ {
+		removed, err = append(removed, releases[i].Number), r.change(api.RemoveRelease, releases[i])
+	}
+	if err = cmp.Or(err, r.read()); err == nil {
+		err = r.nodes.Delete(r.command.Context(), slices.DeleteFunc(pieces, func(piece string) bool { return releasecall.IsNeeded(r.list, piece) }))
+	}
+	if r.line.end(); err != nil {
+		return err
+	}
+	return r.print(map[string]any{"removed": removed}, func(t *table) { t.add("removed " + plural(len(removed), "release")) })
+}

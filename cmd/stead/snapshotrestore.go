@@ -1,0 +1,55 @@
+package main
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const restoreWarning = `This replaces the nodes, slots and settings of the whole cluster with those in the snapshot:
+ring %s of %s, cluster %s. A new generation begins. Slots respond with 503 until their nodes have reported
+what they hold, which takes about a second if the nodes are up. Nodes that are missing in the snapshot register again.
+Slots that have moved since the snapshot stay where they are only if their nodes report them. The history marks this
+change as lossy.`
+
+func snapshotRestoreCommand(o *clientFlags) *cobra.Command {
+	var force, yes bool
+	command := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Replace the control plane's state with a snapshot",
+		Args:  cobra.ExactArgs(1),
+		RunE: o.run(func(s *clientCommand, args []string) error {
+			return restoreSnapshot(s, args[0], force, yes)
+		}),
+	}
+	command.Flags().BoolVar(&force, "force", false, "restore the snapshot of another cluster; this cluster then becomes that one")
+	command.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return command
+}
+
+func restoreSnapshot(s *clientCommand, path string, force, yes bool) error {
+	facts, err := inspectSnapshot(s.command, path)
+	if err != nil {
+		return err
+	}
+	s.say(restoreWarning, facts.Version, formatTime(facts.Time), facts.Cluster)
+	s.say(`With --per-key from level %d on, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
+check those of the keys that were deleted and created again since then.`, api.EveryLifeLevel)
+	warnOfSlotCount(s, "snapshot", facts.Settings.SlotBits)
+	if err := confirm(s.command, "Restore it?", yes); err != nil {
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("cannot read the snapshot: %w", err)
+	}
+	defer file.Close()
+	changed, err := s.Restore(s.command.Context(), file, facts.Bytes, force)
+	if err != nil {
+		return err
+	}
+	return s.printChanged(changed, outcome{did: "replaced the control plane's state with " + path, leftOn: theirDisks})
+}

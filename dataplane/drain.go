@@ -1,0 +1,85 @@
+package dataplane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Close drains the proxy. It tells the control plane that the proxy stops, continues to serve for DrainDelay, closes the
+// listener, and waits for requests and tunnels. When the context ends, it aborts the remaining ones.
+func (p *Proxy) Close(ctx context.Context) error {
+	p.closeOnce.Do(func() {
+		p.closeErr = p.close(ctx)
+		p.failMu.Lock()
+		defer p.failMu.Unlock()
+		if p.failure == nil {
+			close(p.done)
+		}
+	})
+	return p.closeErr
+}
+
+func (p *Proxy) close(ctx context.Context) error {
+	var err error
+	if p.replaced.Load() {
+		err = p.closeAfterRestart(ctx)
+	} else {
+		err = p.drain(ctx)
+	}
+	p.abort()
+	p.stopTasks()
+	p.admin.Close(ctx)
+	p.tasks.Wait()
+	p.routes.Close()
+	p.control.Close()
+	p.closeResolver()
+	p.closeTracer(ctx)
+	p.pipes.Close()
+	err = errors.Join(err, closeLog(ctx, p.access.Swap(nil)))
+	if err != nil {
+		return fmt.Errorf("cannot close proxy: %w", err)
+	}
+	return nil
+}
+
+func (p *Proxy) drain(ctx context.Context) error {
+	p.leaving.Store(true)
+	p.floating.close(ctx)
+	p.announceLeaving(ctx)
+	p.delayDrain(ctx)
+	stop := context.AfterFunc(ctx, p.abort)
+	defer stop()
+	defer p.tunnels.closeBeforeDeadline(ctx)()
+	return p.server.DrainWithGrace(ctx, p.currentConfig().DrainDelay) // after a delay, new clients go to other proxies
+}
+
+// delayDrain waits for DrainDelay, because clients may still get the proxy's address from a DNS cache.
+func (p *Proxy) delayDrain(ctx context.Context) {
+	delay := p.currentConfig().DrainDelay
+	if delay <= 0 || p.Err() != nil {
+		return
+	}
+	p.logger.Info("proxy is stopping, and still serves clients that have its address from DNS", "for", delay)
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-p.done: // the proxy has failed
+	case <-ctx.Done():
+	}
+}
+
+// abort ends all requests and tunnels in flight.
+func (p *Proxy) abort() {
+	p.abortOnce.Do(func() {
+		close(p.aborted)
+		p.tunnels.closeAll()
+		if p.mux != nil {
+			p.mux.Close()
+		}
+		p.h2c.Close()
+		p.h1.Close()
+	})
+}
