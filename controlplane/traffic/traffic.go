@@ -77,7 +77,8 @@ func (w *window) at(number int64) *slice {
 func (w *Windows) Record(proxy api.ProxyID, report *api.TrafficReport, now time.Time) {
 	to := now.Add(-time.Duration(report.Age))
 	from := to.Add(-time.Duration(report.Period))
-	if !from.Before(to) || to.After(now) {
+	isBeforeEpoch := from.Unix() < 0 // its slices would have negative numbers
+	if !from.Before(to) || to.After(now) || isBeforeEpoch {
 		return
 	}
 	if w.since.IsZero() {
