@@ -28,9 +28,14 @@ type ProxyBeat struct {
 	Scheme string `json:"scheme,omitempty"`
 	// Entrance is the host:port at which clients use that scheme. It is missing if they come through a load balancer.
 	Entrance string `json:"entrance,omitempty"`
+	// CertifiedNames are the DNS names in the proxy's own certificate for clients, at most 100.
+	CertifiedNames []string `json:"certified_names,omitempty"`
 	// Certificate is missing without TLS, and from proxies of earlier versions.
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 }
+
+// CertifiedNamesMax is the maximum length of ProxyBeat.CertifiedNames.
+const CertifiedNamesMax = 100
 
 // CertificateValidity says how long a process can use its certificate of the cluster's CA.
 type CertificateValidity struct {
@@ -104,6 +109,8 @@ type Proxy struct {
 	Scheme string `json:"scheme,omitempty"`
 	// Entrance is from its last beat.
 	Entrance string `json:"entrance,omitempty"`
+	// CertifiedNames are from its last beat.
+	CertifiedNames []string `json:"certified_names,omitempty"`
 	// Certificate is from its last beat.
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 	// Troubles is from its last beat; empty if the proxy is down.

@@ -93,6 +93,10 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 	if certificate := p.initialConfig.Security.TLS; certificate != nil {
 		beat.Certificate = api.CertificateValidity(certificate.Validity())
 	}
+	if certificate := p.initialConfig.SecurityClients.Certificate; certificate != nil {
+		names := certificate.Names("")
+		beat.CertifiedNames = names[:min(len(names), api.CertifiedNamesMax)]
+	}
 	p.floating.report(&beat)
 	began := time.Now()
 	beat.Traffic = p.traffic.Next(began)

@@ -26,6 +26,7 @@ const (
 type keyConditionRoutes struct {
 	replica Replica
 	beats   Beats
+	hosts   *domainRoutes
 	nodes   *keyNodes
 }
 
@@ -55,7 +56,7 @@ func (g *keyConditionRoutes) describe(w http.ResponseWriter, r *http.Request) er
 
 	state, now := g.replica.State(), time.Now()
 	restrictions := state.Restrictions(now).Keys
-	entrance := site.EntranceOf(g.beats.Proxies(now))
+	proxies, survey := g.beats.Proxies(now), g.hosts.survey()
 	var response api.KeyConditions
 	for _, key := range keys {
 		encoded := api.EncodeKey(key)
@@ -66,20 +67,20 @@ func (g *keyConditionRoutes) describe(w http.ResponseWriter, r *http.Request) er
 		}
 		hosts := fsm.DomainsOf(state).HostsOf(encoded)
 		condition.Hosts = len(hosts)
-		condition.Site = site.URL(state.Settings, key, mainHost(hosts), entrance)
+		condition.Site = site.Link(state.Settings, key, servingHosts(hosts), proxies, survey.HostState)
 		response.Keys = append(response.Keys, condition)
 	}
 	return writeJSON(w, http.StatusOK, response)
 }
 
-// mainHost returns the first host that is neither a wildcard nor a redirect, or "".
-func mainHost(hosts []*fsm.Domain) string {
+// servingHosts returns the hosts that are neither wildcards nor redirects.
+func servingHosts(hosts []*fsm.Domain) (names []string) {
 	for _, listed := range hosts {
 		if listed.Redirect == "" && !strings.HasPrefix(listed.Host, "*") {
-			return listed.Host
+			names = append(names, listed.Host)
 		}
 	}
-	return ""
+	return names
 }
 
 // askForPrograms returns what the nodes know of the programs of keys, by encoded key. If a node could not be asked, the state says so.

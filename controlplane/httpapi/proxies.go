@@ -2,10 +2,12 @@ package httpapi
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/site"
 )
 
@@ -49,6 +51,9 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	if api.ValidateAddress(beat.Entrance) != nil {
 		beat.Entrance = "" // it only serves for links
 	}
+	beat.CertifiedNames = slices.DeleteFunc(beat.CertifiedNames[:min(len(beat.CertifiedNames), api.CertifiedNamesMax)], func(name string) bool {
+		return len(name) > domains.HostMax
+	})
 	beat.Nack, beat.Scheme = api.Truncate(beat.Nack), api.Truncate(beat.Scheme)
 	beat.Troubles = api.LimitNodeErrors(beat.Troubles)
 	if checks := beat.Checks; checks != nil {

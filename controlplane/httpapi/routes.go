@@ -83,7 +83,7 @@ func (s *Server) attachGroups(config Config) {
 		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
 		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, history: keyHistory{commands: commands, logger: logger}},
 		&keyCreationRoutes{replica: control, nodes: s.keyNodes, hosts: hosts, creator: keycreator.New(control, control)},
-		&keyConditionRoutes{replica: control, beats: control, nodes: s.keyNodes},
+		&keyConditionRoutes{replica: control, beats: control, hosts: hosts, nodes: s.keyNodes},
 		&keyProgramRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&tokenRoutes{replica: control, commands: commands},

@@ -8,24 +8,10 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// Entrance is how visitors reach the proxies.
+// Entrance is how visitors reach the proxies. [Link] chooses one for each host.
 type Entrance struct {
 	Scheme  string // http or https; empty: it is not known
 	Address string // host:port of a proxy; empty: a load balancer has the scheme's usual port
-}
-
-// EntranceOf returns the entrance of the first proxy that is up. One with HTTPS counts first, as in Scheme.
-func EntranceOf(proxies []api.Proxy) (first Entrance) {
-	for _, proxy := range proxies {
-		switch {
-		case proxy.Status != api.ProxyUp:
-		case proxy.Scheme == "https":
-			return Entrance{Scheme: proxy.Scheme, Address: proxy.Entrance}
-		case proxy.Scheme == "http" && first.Scheme == "":
-			first = Entrance{Scheme: proxy.Scheme, Address: proxy.Entrance}
-		}
-	}
-	return first
 }
 
 // URL returns the link to a key's first page, or "" if there is none. listed is a host that belongs to the key, or empty.

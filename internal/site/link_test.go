@@ -39,18 +39,3 @@ func TestURL(t *testing.T) {
 	f("host:{key}.example.com", "acme", "", "https://acme.example.com/")
 	f("path:/t/{key}", "acme", "", "")
 }
-
-func TestEntranceOf(t *testing.T) {
-	f := func(want Entrance, proxies ...api.Proxy) {
-		t.Helper()
-		if got := EntranceOf(proxies); got != want {
-			t.Errorf("got %v, want %v", got, want)
-		}
-	}
-	plain := api.Proxy{Status: api.ProxyUp, Scheme: "http", Entrance: "a:80"}
-	secure := api.Proxy{Status: api.ProxyUp, Scheme: "https", Entrance: "b:443"}
-	f(Entrance{})
-	f(Entrance{}, api.Proxy{Status: api.ProxyUp, Scheme: "javascript"})
-	f(Entrance{"http", "a:80"}, api.Proxy{Status: api.ProxyDown, Scheme: "https"}, plain)
-	f(Entrance{"https", "b:443"}, plain, secure)
-}
