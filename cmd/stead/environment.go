@@ -21,6 +21,7 @@ These flags have another variable, or none:
   dev --output               none
   export --out               none
   keys create --always-awake --env --env-file --program --release --settings  none
+  keys create --bytes --concurrency --host --memory --processes --rate  none
   keys each --no-wait        STEAD_DETACH
   keys exec --interactive --live --tty  none
   keys set --always-awake --env --env-file --force --program --release --settings --unset  none

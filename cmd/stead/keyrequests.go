@@ -14,7 +14,12 @@ import (
 
 // withKeys returns the function of a command that sends requests about keys to their nodes.
 func (o *clientFlags) withKeys(run func(*clientCommand, keyclient.Client, []string) error) func(*cobra.Command, []string) error {
-	return o.run(func(s *clientCommand, args []string) error {
+	return o.run(o.atNodes(run))
+}
+
+// atNodes is withKeys for a command that has connected to the members.
+func (o *clientFlags) atNodes(run func(*clientCommand, keyclient.Client, []string) error) func(*clientCommand, []string) error {
+	return func(s *clientCommand, args []string) error {
 		config, closeResolver, err := o.nodesConfig(s)
 		if err != nil {
 			return err
@@ -27,7 +32,7 @@ func (o *clientFlags) withKeys(run func(*clientCommand, keyclient.Client, []stri
 		nodes := slotclient.New(config, view)
 		defer nodes.Close()
 		return run(s, keyclient.Client{Nodes: nodes}, args)
-	})
+	}
 }
 
 // changeKeys makes a change of each key, and prints what has become of those for which it succeeds.

@@ -13,27 +13,60 @@ import (
 )
 
 const keysCreateLong = `Create keys in a cluster whose nodes run "stead sidecar --per-key". Each begins with the files of the sidecars' --template, or
-with none. Its program starts at its first request. A key that exists stays as it is, and the exit code is 1.`
+with none. Its program starts at its first request. A key that exists stays as it is, and the exit code is 1.
+
+With --host, a limit or a token from "stead tokens create", the command sends a sign-up to the members, and prints the key's hosts. The key
+then gets its program, variables, limits and hosts, or is not created. A sign-up refuses a name that no key rule can produce, and does not
+take --always-awake, --force, --release or --settings.`
+
+const keysCreateExample = `  stead keys create ann bob
+  stead keys create acme --program notes --env PLAN=pro --host notes.acme.com --rate 50/s --bytes 1GiB
+  stead keys create acme --token-file token`
+
+// keysCreateFlags are the flags of stead keys create.
+type keysCreateFlags struct {
+	settings keySettingFlags
+	limits   limitFlags
+	hosts    []string
+}
 
 func keysCreateCommand(o *clientFlags) *cobra.Command {
-	var f keySettingFlags
-	create := &cobra.Command{Use: "create KEY...", Short: "Create keys that get a program each", Long: keysCreateLong, Args: cobra.MinimumNArgs(1)}
-	f.add(create.Flags(), false)
-	create.Flags().BoolVar(&f.asked.Force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
-	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
-		s.warnOfUnreachable(keys.Nodes.View().Settings, args)
-		request := slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}
-		switch hasSettings, err := f.read(create); {
-		case err != nil:
+	var f keysCreateFlags
+	create := &cobra.Command{
+		Use: "create KEY...", Short: "Create keys that get a program each", Long: keysCreateLong, Example: keysCreateExample, Args: cobra.MinimumNArgs(1),
+	}
+	flags := create.Flags()
+	f.settings.add(flags, false)
+	f.limits.addLimits(flags)
+	flags.StringArrayVar(&f.hosts, "host", nil, "`host` to add for the key, as with stead domains add; can be repeated")
+	omitVariables(flags)
+	flags.BoolVar(&f.settings.asked.Force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
+	groupFlags(create, limitFlagGroups...)
+	create.RunE = o.run(func(s *clientCommand, args []string) error {
+		isSignUp, err := o.needsSignUp(s)
+		if err != nil {
 			return err
-		case hasSettings:
-			return f.send(s, keys, http.MethodPut, args)
-		case f.asked.Force:
-			request.Target += "?force=true"
 		}
-		return s.changeKeys(keys, request, args)
+		if isSignUp {
+			return f.signUp(s, args)
+		}
+		return o.atNodes(f.createAtNodes)(s, args)
 	})
 	return create
+}
+
+func (f *keysCreateFlags) createAtNodes(s *clientCommand, keys keyclient.Client, args []string) error {
+	s.warnOfUnreachable(keys.Nodes.View().Settings, args)
+	request := slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}
+	switch hasSettings, err := f.settings.read(s.command); {
+	case err != nil:
+		return err
+	case hasSettings:
+		return f.settings.send(s, keys, http.MethodPut, args)
+	case f.settings.asked.Force:
+		request.Target += "?force=true"
+	}
+	return s.changeKeys(keys, request, args)
 }
 
 // warnOfUnreachable does not refuse such keys, since a listed host can have any key.

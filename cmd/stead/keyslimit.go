@@ -7,6 +7,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/api"
 )
@@ -55,16 +56,21 @@ func keysLimitCommand(o *clientFlags) *cobra.Command {
 		Long: keysLimitLong, Example: keysLimitExample, Args: cobra.MaximumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions, RunE: o.run(f.run),
 	}
 	flags := command.Flags()
-	flags.StringVar(&f.rate, "rate", "", "`requests` per second, minute or hour, such as 50/s, 600/m or 1000/h")
-	flags.StringVar(&f.concurrency, "concurrency", "", "`number` of requests in progress")
-	flags.StringVar(&f.bytes, "bytes", "", "`size` of the key's state, such as 1GiB")
-	flags.StringVar(&f.memory, "memory", "", "`size` of the memory of the key's program, such as 256MiB")
-	flags.StringVar(&f.processes, "processes", "", "`number` of processes of the key's program")
+	f.addLimits(flags)
 	flags.BoolVar(&f.isDefault, "default", false, "set or show the limits of every key that has none of its own")
 	flags.BoolVar(&f.isClear, "clear", false, "remove the limits that no other flag sets")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
 	groupFlags(command, limitFlagGroups...)
 	return o.listsKeys(command)
+}
+
+// addLimits adds the flags that stead keys create has too.
+func (f *limitFlags) addLimits(flags *pflag.FlagSet) {
+	flags.StringVar(&f.rate, "rate", "", "`requests` per second, minute or hour, such as 50/s, 600/m or 1000/h")
+	flags.StringVar(&f.concurrency, "concurrency", "", "`number` of requests in progress")
+	flags.StringVar(&f.bytes, "bytes", "", "`size` of the key's state, such as 1GiB")
+	flags.StringVar(&f.memory, "memory", "", "`size` of the memory of the key's program, such as 256MiB")
+	flags.StringVar(&f.processes, "processes", "", "`number` of processes of the key's program")
 }
 
 func (f *limitFlags) run(s *clientCommand, args []string) error {

@@ -99,6 +99,14 @@ func keysSetCommand(o *clientFlags) *cobra.Command {
 }
 
 func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method string, args []string) error {
+	if err := f.check(s, args); err != nil {
+		return err
+	}
+	return s.changeKeys(keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
+}
+
+// check refuses settings that do not fit the keys, and warns of doubtful variables.
+func (f *keySettingFlags) check(s *clientCommand, args []string) error {
 	if len(f.asked.Env) > 0 && slices.ContainsFunc(args[1:], func(key string) bool { return strings.Contains(key, "=") }) { // the history has the keys
 		return usage("each variable needs its own --env; a key with = must come first")
 	}
@@ -107,7 +115,7 @@ func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method s
 	}
 	variables, _ := f.asked.Apply(nil) // the node refuses too many
 	warnOfOverrides(s.command, variables, "run stead keys set KEY --unset")
-	return s.changeKeys(keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
+	return nil
 }
 
 func drawKeySettings(t *table, s api.KeySettings) {

@@ -7,13 +7,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const tokensLong = `A token lets a program, such as a sign-up form, use a part of the control API without a certificate. The cluster keeps only its
-digest. These commands do not know the tokens in the members' --token-file.`
+const tokensLong = `A token lets an application, such as a sign-up form, use a part of the control API without a certificate. The cluster keeps only
+its digest. These commands do not know the tokens in the members' --token-file.`
 
 var tokenColumns = []string{"NAME", "ROLE", "PREFIX", "VARIABLES", "PROGRAMS", "EXPIRES", "CREATED", "BY"}
 
 func tokensCommand() *cobra.Command {
-	command := &cobra.Command{Use: "tokens", Short: "List, create and revoke tokens for programs that manage tenants", Long: tokensLong, Args: cobra.NoArgs}
+	command := &cobra.Command{Use: "tokens", Short: "List, create and revoke tokens for applications that manage tenants", Long: tokensLong, Args: cobra.NoArgs}
 	o := newOperator(command)
 	o.list(command, tokenColumns, listTokens)
 	command.AddCommand(tokensCreateCommand(o), tokensRevokeCommand(o))

@@ -17,7 +17,7 @@ const tokensCreateLong = `Create a token, and print it. It is printed only this 
 
 The role tenants can create, suspend, resume, limit and delete keys, manage their hosts, and read their state and usage. It cannot read
 files, variables or logs, and cannot copy, restore, erase, deploy or run code. For a new key it can set only the variables and programs
-that you list here. It creates keys with POST /v1/keys/create.`
+that you list here. It creates keys with "stead keys create", or with POST /v1/keys/create.`
 
 // tokensCreateFlags are the flags of stead tokens create.
 type tokensCreateFlags struct {

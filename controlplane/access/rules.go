@@ -2,7 +2,7 @@
 // request needs, and the tokens of people and processes without a certificate.
 //
 // It does not handle HTTP or certificates: a client's identity comes from package transport or from a token. Its invariants:
-// everyone who is authenticated may read, except programs that only use the service or manage tenants; everything else is for operators, unless the table
+// everyone who is authenticated may read, except applications that only use the service or manage tenants; everything else is for operators, unless the table
 // says otherwise; and
 // no log or error contains a token.
 package access

@@ -25,7 +25,7 @@ var notRun = map[string][]string{
 	"docs/operating/direct.md":          {"TestDirectClients tries these clients"},
 	"docs/operating/dns.md":             {"needs root"},
 	"docs/operating/hosting.md":         {"needs a cluster with --per-key"},
-	"docs/operating/sign-up.md":         {"TestSignUp sends such requests"},
+	"docs/operating/sign-up.md":         {"TestSignUp sends such requests", "TestKeysCreateSignsUp runs such commands"},
 	"docs/operating/install.md":         {"TestSetup runs it"},
 	"docs/operating/lost-machines.md":   {"TestSetupLosesTwoOfThree runs it"},
 	"docs/operating/keys/shell.md":      {"needs a cluster with --per-key"},
