@@ -95,16 +95,19 @@ var archiveOperations = []operation{
 	},
 }
 
-// prepareArchiver lets n1 send a beat with the key, and returns the ID of the cluster's last archive.
+// prepareArchiver lets n1 send a beat with the key, and returns the ID of the cluster's last archive, if it has one.
 func (m member) prepareArchiver() string {
 	m.send("POST", apiRequest{path: "/v1/nodes/n1/beat", body: `{"archive": {"key_id": "` + archiveKeyID + `"}}`})
 	_, body := m.send("GET", apiRequest{path: "/v1/archive"})
 	var status api.ArchiveStatus
-	if err := json.Unmarshal(body, &status); err != nil || status.Settings == nil && len(status.Former) == 0 {
-		m.t.Fatalf("there is no archive: %v: %s", err, body)
+	if err := json.Unmarshal(body, &status); err != nil {
+		m.t.Fatalf("%v: %s", err, body)
 	}
-	if status.Settings == nil {
+	switch {
+	case status.Settings != nil:
+		return status.Settings.ID
+	case len(status.Former) > 0:
 		return status.Former[len(status.Former)-1].ID
 	}
-	return status.Settings.ID
+	return ""
 }

@@ -98,11 +98,12 @@ type components struct {
 	Responses       map[string]response       `json:"responses"`
 }
 
-// schema is the part of JSON Schema 2020-12 that the document uses. validate supports it.
+// schema is the part of JSON Schema 2020-12 that the document uses.
 type schema struct {
 	Ref                  string             `json:"$ref,omitempty"`
-	Type                 string             `json:"type,omitempty"`
+	Type                 any                `json:"type,omitempty"` // a name, or a list of names
 	Format               string             `json:"format,omitempty"`
+	ContentEncoding      string             `json:"contentEncoding,omitempty"`
 	Description          string             `json:"description,omitempty"`
 	Enum                 []string           `json:"enum,omitempty"`
 	Pattern              string             `json:"pattern,omitempty"`
@@ -113,4 +114,7 @@ type schema struct {
 	Properties           map[string]*schema `json:"properties,omitempty"`
 	Required             []string           `json:"required,omitempty"`
 	AdditionalProperties any                `json:"additionalProperties,omitempty"` // false, or the schema of a map's values
+
+	isOptional    bool // of a field, whatever its tag says
+	emptyIsAbsent bool // of a field: members cannot tell "" or 0 from a field that is left out
 }

@@ -23,6 +23,7 @@ type fakeNode struct {
 
 func startFakeNode(t *testing.T) *fakeNode {
 	n := &fakeNode{member: startWith(t, api.StateManaged, 1)}
+	n.respondWith(nodeResponses{})
 	server := httptest.NewServer(n)
 	t.Cleanup(server.Close)
 	n.member.send("POST", apiRequest{path: "/v1/nodes", body: fmt.Sprintf(
@@ -34,11 +35,7 @@ func startFakeNode(t *testing.T) *fakeNode {
 	return n
 }
 
-// respondWith returns the node's member.
-func (n *fakeNode) respondWith(responses nodeResponses) member {
-	n.responses.Store(&responses)
-	return n.member
-}
+func (n *fakeNode) respondWith(responses nodeResponses) { n.responses.Store(&responses) }
 
 func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch response := (*n.responses.Load())[strings.TrimPrefix(r.URL.Path, api.NodeKeysPath)].(type) {

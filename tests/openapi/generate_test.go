@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/controlplane/access"
 	"github.com/stead-io/stead/controlplane/httpapi"
 	"github.com/stead-io/stead/internal/tokens"
+	"github.com/stead-io/stead/tests/internal/contract"
 )
 
 var updateDocs = flag.Bool("update-docs", false, "rewrite docs/reference/openapi.json")
@@ -68,6 +69,16 @@ func encode(t *testing.T, value any) []byte {
 	return out.Bytes()
 }
 
+// contractOf returns what checks requests and responses against a document.
+func contractOf(t *testing.T, doc *document) *contract.Document {
+	t.Helper()
+	parsed, err := contract.Parse(encode(t, doc))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parsed
+}
+
 // generate generates the document.
 func generate(t *testing.T) *document {
 	t.Helper()
@@ -84,6 +95,7 @@ func generate(t *testing.T) *document {
 			Title: "Stead control API", Version: "1", License: &named{"Apache-2.0"},
 			Summary: "The API of a Stead control plane. Every member serves it.",
 			Description: "Members forward writes to the leader. Unknown fields in a body are rejected by name, except in heartbeats. " +
+				"Members may take null, or an empty or zero optional value that a schema refuses, as left out. " +
 				"Repeated query parameters are rejected. Bodies have at most 1 MiB. Every error is a problem (RFC 9457) with a stable code.",
 		},
 		Servers:  []server{{"http://127.0.0.1:7400", "A member on this machine. All members are equivalent."}},
@@ -152,6 +164,12 @@ func (o operation) describe(r *reflector) described {
 		d.Parameters = append(d.Parameters, parameter{Name: found[1], In: "path", Required: true, Schema: &schema{Type: "string"}})
 	}
 	names := slices.Clone(o.query)
+	switch { // api/client sends it with every read
+	case o.tag == processTag:
+		names = append(names, "no_consistency")
+	case o.method() == http.MethodGet && !slices.Contains(names, "consistency"):
+		names = append(names, "consistency")
+	}
 	if o.write {
 		names = append(names, "Idempotency-Key", "If-Match", "Stead-Actor")
 	}

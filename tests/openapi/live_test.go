@@ -8,8 +8,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"mime"
 	"net/http"
+	"net/http/httptest"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,6 +27,8 @@ type member struct {
 	t    *testing.T
 	base string
 	http *http.Client
+	// servers has the test's own server for each address of the examples, since a member may connect to it.
+	servers map[string]*httptest.Server
 }
 
 func start(t *testing.T) member { return startWith(t, api.StateNone, 1) }
@@ -43,7 +46,7 @@ func startWith(t *testing.T, state api.State, replicas int) member {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := member{t, "http://" + opened.APIAddr(), &http.Client{Timeout: wait.Limit, Transport: &http.Transport{}}}
+	m := member{t, "http://" + opened.APIAddr(), &http.Client{Timeout: wait.Limit, Transport: &http.Transport{}}, map[string]*httptest.Server{}}
 	t.Cleanup(func() {
 		m.http.CloseIdleConnections()
 		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
@@ -154,6 +157,9 @@ func (m member) send(method string, asked apiRequest) (*http.Response, []byte) {
 		_, body := m.send(http.MethodGet, apiRequest{path: path})
 		asked.body = string(body)
 	}
+	if strings.HasPrefix(asked.body, "{") {
+		asked.body = exampleAddress.ReplaceAllStringFunc(asked.body, m.serverFor)
+	}
 	request, err := http.NewRequest(method, m.base+asked.path, strings.NewReader(asked.body))
 	if err != nil {
 		m.t.Fatal(err)
@@ -164,7 +170,7 @@ func (m member) send(method string, asked apiRequest) (*http.Response, []byte) {
 	}
 	response, err := m.http.Do(request)
 	if err != nil {
-		m.t.Fatal(err)
+		m.t.Fatalf("%v, with the body %.400s", err, asked.body)
 	}
 	defer response.Body.Close()
 	body, err := readResponse(response)
@@ -172,6 +178,17 @@ func (m member) send(method string, asked apiRequest) (*http.Response, []byte) {
 		m.t.Fatal(err)
 	}
 	return response, body
+}
+
+// exampleAddress matches the addresses of the examples. The ports that the kernel chooses have five digits.
+var exampleAddress = regexp.MustCompile(`127\.0\.0\.1:[0-9]{1,4}\b`)
+
+func (m member) serverFor(address string) string {
+	if m.servers[address] == nil {
+		m.servers[address] = httptest.NewServer(http.NotFoundHandler())
+		m.t.Cleanup(m.servers[address].Close)
+	}
+	return m.servers[address].Listener.Addr().String()
 }
 
 // readResponse reads a whole body, or the first line of one without end.
@@ -182,59 +199,32 @@ func readResponse(response *http.Response) ([]byte, error) {
 	return io.ReadAll(response.Body)
 }
 
-// TestMembersKeepToTheDocument sends the requests of every operation to a running member, and checks the responses
+// TestMembersKeepToTheDocument sends the requests of every operation to a running member, and checks them and their responses
 // against the document.
 func TestMembersKeepToTheDocument(t *testing.T) {
-	doc, plain := generate(t), start(t)
-	managed, session := startManaged(t)
-	node, proxied := startFakeNode(t), startProxied(t)
+	doc, stages := contractOf(t, generate(t)), map[stageKind]stage{}
 	for _, o := range operations {
-		method, path, _ := strings.Cut(o.endpoint, " ")
-		described := doc.Paths[path][strings.ToLower(method)]
-		good := 0
-		m := plain
-		if o.managed {
-			m = managed
-		} else if o.proxy {
-			m = proxied
-		} else if o.node != nil {
-			m = node.respondWith(o.node)
+		if _, isStarted := stages[o.stageKind()]; !isStarted {
+			stages[o.stageKind()] = startStage(t, o.stageKind())
 		}
+		s, good := stages[o.stageKind()], 0
 		for _, request := range o.requests {
-			if request.path == "" {
-				request.path = path
-			}
-			if strings.Contains(request.path, "{") {
-				t.Fatalf("%s: a request needs a path without parameters", o.endpoint)
-			}
-			checkBody(t, doc, o, described, request)
-			if o.managed {
-				request.body = strings.ReplaceAll(request.body, `"9-9"`, strconv.Quote(string(session)))
-				version, cursor := m.position()
-				request.path = strings.NewReplacer("CHANGE", m.newestChange(), "STRANDED", m.stranded(), "VERSION", version, "CURSOR", cursor).Replace(request.path)
-			} else if o.node != nil {
-				request.path = strings.ReplaceAll(request.path, "CHANGE", m.newestChange())
-				request.body = strings.ReplaceAll(request.body, `"change":0`, `"change":`+m.newestChange())
-			}
-			if strings.Contains(request.body, "ARCHIVE") {
-				request.body = strings.ReplaceAll(request.body, "ARCHIVE", m.prepareArchiver())
-			}
-			response, body := m.send(method, request)
-			if response.StatusCode != request.status {
-				t.Errorf("%s %s %s: status %d, want %d: %s", method, request.path, request.body, response.StatusCode, request.status, api.Truncate(string(body)))
+			sent := s.perform(o, request)
+			if sent.status() != request.status {
+				t.Errorf("%s: want status %d", sent, request.status)
 				continue
 			}
-			if err := doc.check(described, response, body); err != nil {
-				t.Errorf("%s %s: %v", method, request.path, err)
+			if err := sent.check(doc); err != nil {
+				t.Errorf("%s: %v", sent, err)
 			}
-			if request.status < 400 {
+			if sent.isAccepted() {
 				good++
 			}
 		}
 		if good == 0 {
 			t.Errorf("%s has no request that succeeds", o.endpoint)
 		}
-		settle(m, o)
+		settle(s.member, o)
 	}
 }
 
@@ -259,65 +249,6 @@ func settle(m member, o operation) {
 		}
 		return held == 2
 	})
-}
-
-// checkBody checks the body of a successful request against the document.
-func checkBody(t *testing.T, doc *document, o operation, described described, request apiRequest) {
-	t.Helper()
-	if request.body == "" || request.status >= 400 {
-		return
-	}
-	if o.data != "" {
-		return
-	}
-	if described.RequestBody == nil {
-		t.Errorf("%s has no request body", o.endpoint)
-		return
-	}
-	if err := doc.validate(described.RequestBody.Content[api.TypeJSON].Schema, decodeJSON(t, []byte(request.body))); err != nil {
-		t.Errorf("%s: body %s: %v", o.endpoint, request.body, err)
-	}
-}
-
-// check checks a response against the document.
-func (d *document) check(described described, got *http.Response, body []byte) error {
-	promised, known := described.Responses[strconv.Itoa(got.StatusCode)]
-	if !known && got.StatusCode < 400 {
-		return fmt.Errorf("status %d is not described", got.StatusCode)
-	}
-	if !known {
-		promised = d.Components.Responses["Problem"]
-	}
-	for name := range promised.Headers {
-		if _, there := got.Header[name]; !there {
-			return fmt.Errorf("status %d has no header %s", got.StatusCode, name)
-		}
-	}
-	if len(promised.Content) == 0 {
-		if len(body) > 0 {
-			return fmt.Errorf("status %d has a body: %s", got.StatusCode, api.Truncate(string(body)))
-		}
-		return nil
-	}
-	kind, _, err := mime.ParseMediaType(got.Header.Get("Content-Type"))
-	if err != nil {
-		return err
-	}
-	content, known := promised.Content[kind]
-	if !known {
-		return fmt.Errorf("status %d has type %s, which is not described", got.StatusCode, kind)
-	}
-	if kind == api.TypeLines {
-		return d.validateLines(content.Schema, body)
-	}
-	if !strings.HasSuffix(kind, "json") {
-		return nil
-	}
-	value, err := readJSON(body)
-	if err != nil {
-		return err
-	}
-	return d.validate(content.Schema, value)
 }
 
 // TestOperatorsAreToldWhatIsWrong checks that unknown fields and fields with a wrong type are rejected by name, and
@@ -372,19 +303,13 @@ func notA(doc *document, s *schema) string {
 	return `"x"`
 }
 
-func decodeJSON(t *testing.T, raw []byte) any {
+// decodeJSON does not convert numbers.
+func decodeJSON(t *testing.T, raw []byte) (value any) {
 	t.Helper()
-	value, err := readJSON(raw)
-	if err != nil {
+	decoder := json.NewDecoder(bytes.NewReader(raw))
+	decoder.UseNumber()
+	if err := decoder.Decode(&value); err != nil {
 		t.Fatal(err)
 	}
 	return value
-}
-
-// readJSON decodes JSON without converting numbers.
-func readJSON(raw []byte) (value any, err error) {
-	decoder := json.NewDecoder(bytes.NewReader(raw))
-	decoder.UseNumber()
-	err = decoder.Decode(&value)
-	return value, err
 }

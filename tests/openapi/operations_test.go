@@ -1,6 +1,7 @@
 package openapi
 
 import (
+	"math"
 	"slices"
 
 	"github.com/stead-io/stead/api"
@@ -73,29 +74,31 @@ var operations = slices.Concat(keyListOperations, keyProgramOperations, drillOpe
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{
-	"consistency": {Description: "default: the leader responds; linearizable: the leader responds after it has confirmed that it still leads; stale: this member responds from its own state.",
+	"consistency": {Description: "default: the leader responds; linearizable: the leader responds after it has confirmed that it still leads; stale: this member responds from its own state, unless only the leader has what is asked for.",
 		Schema: &schema{Type: "string", Enum: []string{"default", "linearizable", "stale"}}},
 	"before":      {Description: "Only older ones than this; the field next of the previous page.", Schema: integerRange(0, integerMax)},
 	"limit":       {Description: "Maximum number of items; 50 by default.", Schema: integerRange(1, 1000)},
 	"erased_slot": {Name: "slot", Description: "Only this slot.", Schema: integerRange(0, 65535)},
-	"nodes":       {Name: "limit", Description: "Maximum number of nodes; all by default.", Schema: integerRange(1, integerMax)},
+	"nodes":       {Name: "limit", Description: "Maximum number of nodes; all by default.", Schema: integerRange(1, math.MaxInt64)},
 	"node":        {Name: "after", Description: "Only nodes that follow this id: the last one of the previous page.", Schema: &schema{Type: "string"}},
 	"match":       {Description: "Only nodes that have this in their id, zone or address.", Schema: &schema{Type: "string"}},
 	"status":      {Description: "Only nodes with this status.", Schema: &schema{Type: "string", Enum: []string{"up", "suspect", "down"}}},
 	"force":       {Description: "lossy gives up state that no other node has.", Schema: &schema{Type: "string", Enum: []string{"lossy"}}},
 	"window":      {Description: "The time that is summed up; 10s by default.", Schema: &schema{Type: "string", Enum: []string{"10s", "1m", "10m"}}},
 	"ids":         {Name: "nodes", Description: "Only these nodes: ids, separated by commas.", Schema: &schema{Type: "string"}},
-	"busiest":     {Description: "Only so many nodes, and so many proxies: the failing ones, the slow ones, then the busiest; all by default.", Schema: integerRange(1, integerMax)},
+	"busiest":     {Description: "Only so many nodes, and so many proxies: the failing ones, the slow ones, then the busiest; all by default.", Schema: integerRange(1, math.MaxInt64)},
 	"session":     {Description: "The node's session.", Schema: &schema{Type: "string"}},
 	"other":       {Name: "force", Description: "other-cluster accepts a snapshot of another cluster. new-cluster takes only its settings and history, and removes all nodes.", Schema: &schema{Type: "string", Enum: []string{"other-cluster", "new-cluster"}}},
 	"from":        {Description: "A version (7 or 1-7), a time in RFC 3339, or a change (c3), which means the ring after that change.", Schema: &schema{Type: "string"}},
 	"to":          {Description: "As from; by default the present ring.", Schema: &schema{Type: "string"}},
 	"after":       {Description: "Wait for something newer than this: a ring version (1-7 or 7), the version of a roster, or the id of an event.", Schema: &schema{Type: "string", Pattern: `^([0-9]+-)?[0-9]+$`}},
 	"cursor":      {Name: "after", Description: "The cursor of an earlier response.", Schema: &schema{Type: "string", Pattern: `^[0-9]+-[0-9]+$`}},
-	"change":      {Description: "A change (c3), in place of from and to: show what it did.", Schema: &schema{Type: "string", Pattern: "^c[0-9]+$"}},
+	"change":      {Description: "A change (c3 or 3), in place of from and to: show what it did.", Schema: &schema{Type: "string", Pattern: "^c?[0-9]+$"}},
 	"wait":        {Description: "How long to wait for something newer than after: 45s by default, at most 5m. After that, the response is 204.", Schema: &schema{Type: "string", Pattern: durationPattern}},
 	"key":         {Description: "The key as form text, in which + means a space.", Schema: &schema{Type: "string"}},
 	"key_hex":     {Description: "The key in hex, in place of key.", Schema: &schema{Type: "string", Pattern: `^([0-9a-fA-F]{2})+$`}},
+
+	"no_consistency": {Name: "consistency", Description: "It is ignored.", Schema: &schema{Type: "string"}},
 
 	"prefix":     {Description: "Only keys that begin with this, as form text.", Schema: &schema{Type: "string"}},
 	"prefix_hex": {Description: "The prefix in hex, in place of prefix.", Schema: &schema{Type: "string", Pattern: `^([0-9a-fA-F]{2})*$`}},

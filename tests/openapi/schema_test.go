@@ -1,6 +1,7 @@
 package openapi
 
 import (
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -16,12 +17,13 @@ const integerMax = 1<<53 - 1
 const (
 	namePattern     = `^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`
 	hex32Pattern    = `^[0-9a-f]{32}$`
-	durationPattern = `^-?([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$`
+	durationPattern = `^[-+]?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$`
 )
 
 // plain has the types with their own JSON form, which is a single value.
 var plain = map[reflect.Type]*schema{
 	reflect.TypeFor[time.Time]():     {Type: "string", Format: "date-time"},
+	reflect.TypeFor[[]byte]():        {Type: "string", ContentEncoding: "base64"},
 	reflect.TypeFor[api.Duration]():  {Type: "string", Pattern: durationPattern, Description: "A Go duration string: 250ms, 2s, 1h30m."},
 	reflect.TypeFor[api.Latencies](): {Type: "string", Pattern: `^([0-9]+:[0-9]+( [0-9]+:[0-9]+)*)?$`},
 	reflect.TypeFor[api.QueryRows](): {Type: "array", Items: &schema{Type: "array", Items: &schema{}}},
@@ -36,35 +38,63 @@ var plain = map[reflect.Type]*schema{
 
 // constraints has limits and formats of fields, which their Go types do not show.
 var constraints = map[string]func(*schema){
-	"Registration.weight":     within(api.WeightMin, api.WeightMax),
-	"Registration.slot_bits":  within(0, api.SlotBitsMax),
-	"Registration.address":    upTo(api.AddressMax),
-	"Registration.nonce":      upTo(api.MetaTextMax),
-	"NodePatch.weight":        within(api.WeightMin, api.WeightMax),
-	"Settings.slot_bits":      within(api.SlotBitsMin, api.SlotBitsMax),
-	"Settings.replicas":       within(1, api.ReplicasMax),
-	"Settings.direct":         within(0, api.DirectMax),
-	"SettingsPatch.direct":    within(0, api.DirectMax),
-	"Settings.hash_key":       formed(hex32Pattern),
-	"Settings.hash":           func(s *schema) { s.Enum = []string{api.HashSipHash24} },
-	"Check.failures":          within(0, api.CheckFailuresMax),
-	"Check.http":              formed(`^/`),
-	"RingNode.id":             formed(`^([A-Za-z0-9][A-Za-z0-9._-]{0,63})?$`), // empty in a delta: the index is free
-	"RingJSON.digest":         formed(`^[0-9a-f]{64}$`),
-	"RingDelta.digest":        formed(`^[0-9a-f]{64}$`),
-	"Location.key_hex":        formed(`^([0-9a-f]{2})+$`),
-	"Location.hash":           formed(`^[0-9a-f]{16}$`),
-	"Problem.status":          within(400, 599),
-	"Limits.concurrency":      within(api.Unlimited, api.LimitCountMax),
-	"Limits.bytes":            within(api.Unlimited, api.LimitBytesMax),
-	"LimitChange.concurrency": within(api.Unlimited, api.LimitCountMax),
-	"LimitChange.bytes":       within(api.Unlimited, api.LimitBytesMax),
-	"Problem.type":            formed(`^urn:stead:problem:[a-z_]+$`),
+	"Registration.weight":        within(api.WeightMin, api.WeightMax),
+	"Registration.slot_bits":     within(0, api.SlotBitsMax),
+	"Registration.address":       upTo(api.AddressMax),
+	"Registration.nonce":         upTo(api.MetaTextMax),
+	"NodePatch.weight":           within(api.WeightMin, api.WeightMax),
+	"Settings.slot_bits":         within(api.SlotBitsMin, api.SlotBitsMax),
+	"Settings.replicas":          within(1, api.ReplicasMax),
+	"Settings.direct":            within(0, api.DirectMax),
+	"SettingsPatch.direct":       within(0, api.DirectMax),
+	"Settings.hash_key":          formed(hex32Pattern),
+	"Settings.hash":              func(s *schema) { s.Enum = []string{api.HashSipHash24} },
+	"Check.failures":             within(0, api.CheckFailuresMax),
+	"Check.http":                 formed(`^/`),
+	"RingNode.id":                formed(`^([A-Za-z0-9][A-Za-z0-9._-]{0,63})?$`), // empty in a delta: the index is free
+	"RingJSON.digest":            formed(`^[0-9a-f]{64}$`),
+	"RingDelta.digest":           formed(`^[0-9a-f]{64}$`),
+	"Location.key_hex":           formed(`^([0-9a-f]{2})+$`),
+	"Location.hash":              formed(`^[0-9a-f]{16}$`),
+	"Problem.status":             within(400, 599),
+	"Limits.concurrency":         within(api.Unlimited, api.LimitCountMax),
+	"Limits.bytes":               within(api.Unlimited, api.LimitBytesMax),
+	"LimitChange.concurrency":    within(api.Unlimited, api.LimitCountMax),
+	"LimitChange.bytes":          within(api.Unlimited, api.LimitBytesMax),
+	"Limits.memory":              within(api.Unlimited, api.LimitBytesMax),
+	"Limits.processes":           within(api.Unlimited, api.LimitProcessesMax),
+	"LimitChange.memory":         within(api.Unlimited, api.LimitBytesMax),
+	"LimitChange.processes":      within(api.Unlimited, api.LimitProcessesMax),
+	"NodeLoad.placed":            within(-integerMax, integerMax),
+	"RingPrimaries.primaries":    func(s *schema) { s.Items = integerRange(-1, integerMax) },
+	"RingPlan.modulo":            orNull,
+	"Links.lost":                 orNull,
+	"ErasureReport.results":      orNull,
+	"FileReport.kinds":           orNull,
+	"Peers.known":                orNull,
+	"SlotReport.slots":           orNull,
+	"NewJob.first":               within(0, math.MaxInt64),
+	"Job.first":                  within(0, math.MaxInt64),
+	"PlanProblem.node":           formed(`^([A-Za-z0-9][A-Za-z0-9._-]{0,63})?$`), // empty if the problem is about no node
+	"SettingsPatch.balance":      oneOf("", "count", "load"),
+	"SettingsPatch.on_last_copy": oneOf("", "recreate", "wait"),
+	"SlotMove.slot":              optional,
+	"JobKeys.keys":               optional,
+	"Problem.type":               formed(`^urn:stead:problem:[a-z_]+$`),
 }
 
 func within(least, most int64) func(*schema) {
 	return func(s *schema) { s.Minimum, s.Maximum = &least, &most }
 }
+
+func orNull(s *schema) { s.Type = []any{s.Type, "null"} }
+
+func oneOf(words ...string) func(*schema) {
+	return func(s *schema) { s.Ref, s.Type, s.Enum = "", "string", words }
+}
+
+// optional is for a field that Go always sends, and that members do not require.
+func optional(s *schema) { s.isOptional = true }
 
 func upTo(length int) func(*schema) { return func(s *schema) { s.MaxLength = &length } }
 
@@ -117,11 +147,12 @@ func (r *reflector) of(t reflect.Type) *schema {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if t.Name() == "" || t.PkgPath() == "" {
-		return r.unnamed(t)
-	}
-	if form, known := plain[t]; known && t.PkgPath() == "time" {
+	hasName := t.Name() != "" && t.PkgPath() != "" && t.PkgPath() != "time"
+	if form, known := plain[t]; known && !hasName {
 		return copied(form)
+	}
+	if !hasName {
+		return r.unnamed(t)
 	}
 	name := schemaName(t.Name())
 	if _, made := r.schema[name]; !made {
@@ -164,7 +195,7 @@ func (r *reflector) unnamed(t reflect.Type) *schema {
 		return &schema{Type: "number"}
 	case reflect.Uint8, reflect.Uint16:
 		return bounded(1<<t.Bits() - 1)
-	case reflect.Int, reflect.Int64, reflect.Uint, reflect.Uint32, reflect.Uint64: // there are no negative numbers in the API
+	case reflect.Int, reflect.Int64, reflect.Uint, reflect.Uint32, reflect.Uint64: // constraints has the few that can be negative
 		return bounded(integerMax)
 	case reflect.Slice:
 		return &schema{Type: "array", Items: r.of(t.Elem())}
@@ -211,7 +242,9 @@ func (r *reflector) addFields(object *schema, t reflect.Type) {
 			r.used[t.Name()+"."+name] = true
 		}
 		object.Properties[name] = property
-		if !strings.Contains(options, "omitempty") && !strings.Contains(options, "omitzero") {
+		isOptional := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
+		property.emptyIsAbsent = isOptional && field.Type.Kind() != reflect.Pointer
+		if !isOptional && !property.isOptional {
 			object.Required = append(object.Required, name)
 		}
 	}

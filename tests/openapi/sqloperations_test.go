@@ -1,7 +1,6 @@
 package openapi
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -43,18 +42,4 @@ func respondToQuery(w http.ResponseWriter, r *http.Request) {
 		_ = keysql.WriteFrame(w, frame, api.QueryRows(rows))
 		_ = keysql.WriteFrame(w, keysql.Frame{Slot: from.Slot}, nil)
 	}
-}
-
-// validateLines validates each line of a body.
-func (d *document) validateLines(s *schema, body []byte) error {
-	for line := range bytes.Lines(body) {
-		value, err := readJSON(line)
-		if err == nil {
-			err = d.validate(s, value)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -136,7 +136,7 @@ func TestPatternsAreTheCodesOwn(t *testing.T) {
 		agree(t, text, hex32Pattern, api.StoreID(text).Validate())
 		agree(t, text, hex32Pattern, api.ClusterID(text).Validate())
 	}
-	for _, text := range []string{"2s", "250ms", "1h30m", "1.5s", "0s", "-1s", "2", "", "s", "2 s", "1d"} {
+	for _, text := range []string{"2s", "250ms", "1h30m", "1.5s", "0s", "-1s", "2", "", "s", "2 s", "1d", "0", "00", "+1s", ".5s", "1.s", ".s", "1µs", "1μs"} {
 		_, err := time.ParseDuration(text)
 		agree(t, text, durationPattern, err)
 	}
