@@ -28,13 +28,16 @@ const keepsNoDeleted = "it keeps deleted files only with --per-key, and not in a
 type deletedFlags struct {
 	isSet    bool
 	since    *timeFlag
+	until    *timeFlag
 	first    time.Time // of --since
+	last     time.Time // of --until; zero: there is no limit
 	replaces bool
 }
 
 func (f *deletedFlags) add(command *cobra.Command) {
 	command.Flags().BoolVar(&f.isSet, "deleted", false, "the key's deleted files that the replicas still have, with --per-key")
 	f.since = addTimeFlag(command.Flags(), "since", "only the files that were deleted since this `time`")
+	f.until = addTimeFlag(command.Flags(), "until", "only the files that were deleted until this `time`")
 }
 
 // applies reads --since, and reports whether a command with some names is about deleted files.
@@ -44,14 +47,20 @@ func (f *deletedFlags) applies(names []string) (_ bool, err error) {
 	}
 	now := time.Now()
 	f.first, err = f.since.read(now)
-	needsDeleted := f.since.isSet || f.replaces
+	if err != nil {
+		return false, err
+	}
+	f.last, err = f.until.read(now)
+	needsDeleted := f.since.isSet || f.until.isSet || f.replaces
 	switch {
 	case err != nil:
 		return false, err
+	case f.until.isSet && f.last.Before(f.first):
+		return false, usage("--until must not be before --since")
 	case !f.first.Before(now):
 		return false, usage("--since must be before now")
 	case needsDeleted && !f.isSet:
-		return false, usage("--since and --replace need --deleted")
+		return false, usage("--since, --until and --replace need --deleted")
 	case slices.Contains(names, ""):
 		return false, usage("a name or path is empty")
 	default:
@@ -63,10 +72,13 @@ func (f *deletedFlags) applies(names []string) (_ bool, err error) {
 func (f *deletedFlags) list(ctx context.Context, keys keyclient.Client, key []byte) (files []api.KeptFile, err error) {
 	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyDeletedPath, key), Unsupported: keepsNoDeleted}
 	err = keys.Nodes.CallSlot(ctx, keys.Nodes.View().Slot(key), request, &files)
-	return slices.DeleteFunc(files, func(file api.KeptFile) bool { return file.Time.Before(f.first) }), err
+	return slices.DeleteFunc(files, func(file api.KeptFile) bool {
+		isTooLate := f.until.isSet && file.Time.After(f.last)
+		return isTooLate || file.Time.Before(f.first)
+	}), err
 }
 
-func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []byte, wanted []string, yes bool) error {
+func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []byte, wanted []string, how putBackFlags) error {
 	deleted, err := f.list(s.command.Context(), keys, key)
 	if err != nil {
 		return err
@@ -75,19 +87,22 @@ func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []by
 	if err != nil {
 		return advisedError{err, "stead keys kept KEY --deleted lists those that can return; the archive or a backup may have others"}
 	}
-	count := len(files)
-	files = slices.DeleteFunc(files, func(file api.KeptFile) bool {
-		return file.Version == sidecar.KeptReplaced && !f.replaces && !slices.Contains(wanted, file.Name)
-	})
-	if len(files) == 0 {
+	free := slices.DeleteFunc(slices.Clone(files), func(file api.KeptFile) bool { return f.leavesOut(file, wanted) })
+	if !how.isPartial {
+		if err := cmp.Or(checkOneDeletion(deleted, files, wanted), f.checkFree(files, wanted)); err != nil {
+			return err
+		}
+	}
+	if len(free) == 0 {
 		return advisedError{errors.New("other files have these paths by now; nothing was changed"), "add --replace, which sets those aside"}
 	}
-	drawPlan(s, files)
-	if len(files) < count {
-		fmt.Fprintf(s.command.ErrOrStderr(), "This leaves out %s that other files have by now. Add --replace to replace those.\n", plural(count-len(files), "path"))
+	drawPlan(s, free)
+	if len(free) < len(files) {
+		s.say("This leaves out %s that other files have by now. Add --replace to replace those.", plural(len(files)-len(free), "path"))
 	}
+	files = free
 	what := filesOfKey(files, key)
-	if err := confirm(s.command, "Put "+what+" back?", yes); err != nil {
+	if err := confirm(s.command, "Put "+what+" back?", how.yes); err != nil {
 		return err
 	}
 	var names []string
@@ -99,6 +114,23 @@ func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []by
 		return err
 	}
 	return s.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
+}
+
+// leavesOut reports whether a chosen file would have to replace another one, and may not.
+func (f *deletedFlags) leavesOut(file api.KeptFile, wanted []string) bool {
+	return file.Version == sidecar.KeptReplaced && !f.replaces && !slices.Contains(wanted, file.Name)
+}
+
+// checkFree returns an error unless all chosen files can return. A program that starts on a part of them may overwrite that part.
+func (f *deletedFlags) checkFree(chosen []api.KeptFile, wanted []string) error {
+	taken := slices.DeleteFunc(slices.Clone(chosen), func(file api.KeptFile) bool { return !f.leavesOut(file, wanted) })
+	if len(taken) == 0 {
+		return nil
+	}
+	return advisedError{
+		fmt.Errorf("other files have %d of the %s by now (%s); nothing was changed", len(taken), plural(len(chosen), "path"), someFileNames(taken)),
+		"add --replace, which sets those aside; or, if the other deleted files do not depend on these, --partial",
+	}
 }
 
 // chooseDeleted returns the files that have some names, or are at or below some paths, with the deleted directories above them. With no

@@ -24,13 +24,20 @@ SQLite's integrity check. The key's program is stopped meanwhile, and its reques
 
 With --deleted, it puts deleted files back instead, with their modes and times. Give their names, or paths of files or directories in the
 key. Without any, it takes the last deleted version of every path, also of those that the program has deleted on purpose. It
-replaces a file only with --replace, or for a name from the list.`
+replaces a file only with --replace, or for a name from the list.
+
+The command changes nothing if only a part of the files can return, or if it would mix the files of two deletions. It then says what
+to add. With --partial, it puts back what it can.`
 
 // keptGapMax is the longest time between two copies that count as those of one fault.
 const keptGapMax = 30 * time.Second
 
+// putBackFlags are the flags of stead keys put-back for both kinds of files.
+type putBackFlags struct{ yes, isPartial bool }
+
 func keysPutBackCommand(o *clientFlags) *cobra.Command {
-	var yes, isHex bool
+	var isHex bool
+	var how putBackFlags
 	var deleted deletedFlags
 	putBack := &cobra.Command{
 		Use: "put-back KEY [NAME...]", Short: "Put files that nodes have set aside back into a key", Long: keysPutBackLong, Args: cobra.MinimumNArgs(1),
@@ -45,18 +52,19 @@ func keysPutBackCommand(o *clientFlags) *cobra.Command {
 			return err
 		}
 		if areDeleted {
-			return deleted.putBack(s, keys, key, args[1:], yes)
+			return deleted.putBack(s, keys, key, args[1:], how)
 		}
-		return putBackFiles(s, keys, key, args[1:], yes)
+		return putBackFiles(s, keys, key, args[1:], how)
 	})
 	putBack.Flags().BoolVar(&deleted.replaces, "replace", false, "with --deleted, also replace newer files at the same paths")
-	putBack.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	putBack.Flags().BoolVar(&how.isPartial, "partial", false, "also put files back if others that may belong to them cannot return")
+	putBack.Flags().BoolVar(&how.yes, "yes", false, "do not ask for confirmation")
 	putBack.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
 	deleted.add(putBack)
 	return putBack
 }
 
-func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []string, yes bool) error {
+func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []string, how putBackFlags) error {
 	kept, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
 	kept, err := ofPresentLife(s, key, kept)
 	if err != nil {
@@ -66,12 +74,17 @@ func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []s
 	if err != nil || failures != nil && len(names) == 0 { // a node that has not responded may have another version
 		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want; for deleted files of --per-key, add --deleted"}
 	}
+	if len(names) == 0 && !how.isPartial {
+		if err := checkAllUsable(kept, files); err != nil {
+			return err
+		}
+	}
 	drawPlan(s, files)
 	if len(names) == 0 && slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Version == api.KeptUnusable }) {
 		fmt.Fprintln(s.command.ErrOrStderr(), "Copies that are empty or partial are left out; stead keys kept lists them.")
 	}
 	what := filesOfKey(files, key)
-	if err := confirm(s.command, "Put "+what+" back? Later changes to them are undone, and kept.", yes); err != nil {
+	if err := confirm(s.command, "Put "+what+" back? Later changes to them are undone, and kept.", how.yes); err != nil {
 		return err
 	}
 	line := newProgressLine(s.command.ErrOrStderr())

@@ -238,10 +238,10 @@ func (r *nodeTrial) putBack() {
 				continue
 			}
 			r.during(func(ctx context.Context) {
-				_, err := r.stead(ctx, "", "keys", "put-back", n.key, "--yes")
+				_, err := r.stead(ctx, "", "keys", "put-back", n.key, "--partial", "--yes") // the verdict names each file that is still missing
 				n.isPutBack = err == nil
 				if !n.isPutBack && c.mode == perKey {
-					_, err = r.stead(ctx, "", "keys", "put-back", n.key, "--deleted", "--replace", "--yes")
+					_, err = r.stead(ctx, "", "keys", "put-back", n.key, "--deleted", "--replace", "--partial", "--yes")
 					n.isUndeleted = err == nil
 				}
 			})

@@ -110,6 +110,44 @@ func TestPutBackDeleted(t *testing.T) {
 	}
 }
 
+// TestPutBackIsWhole: after rm -rf data/*, the program makes one of the files again, and later deletes it. No attempt mixes its files with
+// the earlier ones, so the last attempt has them all.
+func TestPutBackIsWhole(t *testing.T) {
+	t.Parallel()
+	c := startUploads(t, "")
+	c.send("PUT", "/table", []byte("the entries"))
+	remove := func(name string) {
+		paths, _ := filepath.Glob(c.dirs[0] + "/keys/*/acme/data/" + name)
+		for _, path := range paths {
+			if err := os.Remove(path); err != nil {
+				t.Fatal(err)
+			}
+		}
+		stead(t, c.Cluster, "keys", "restart", "acme")
+	}
+	c.send("PUT", "/note", []byte("names the table"))
+	remove("*")
+	c.send("PUT", "/note", []byte("names nothing"))
+	steadRefuses(t, c.Cluster, "other files have 1 of the 2 paths by now (note)", "keys", "put-back", "acme", "--deleted", "--yes")
+	deleted := keptFiles(t, c.Cluster, "acme", "--deleted")
+	if len(deleted) != 2 {
+		t.Fatalf("the refusal has left %+v", deleted)
+	}
+
+	remove("note")
+	c.send("PUT", "/note", []byte("names nothing again"))
+	until := deleted[1].Time.Format(time.RFC3339Nano)
+	stead(t, c.Cluster, "keys", "put-back", "acme", "--deleted", "--replace", "--until", until, "--yes")
+	c.want("/note", []byte("names the table"))
+	c.want("/table", []byte("the entries"))
+
+	remove("*")
+	c.send("PUT", "/note", []byte("stays"))
+	stead(t, c.Cluster, "keys", "put-back", "acme", "--deleted", "--partial", "--yes")
+	c.want("/note", []byte("stays"))
+	c.want("/table", []byte("the entries"))
+}
+
 // TestExpiryIsNoWrite: the archive's history leaves it out, and a restore to after it has the key's files.
 func TestExpiryIsNoWrite(t *testing.T) {
 	tier.Long(t)

@@ -72,12 +72,19 @@ func PutBack(ctx context.Context, config Config, key []byte, files []api.KeptFil
 		r.record(i, copied, nil)
 	}
 	if len(databases) < len(files) {
-		_, err = r.importDirectory(ctx, directory)
+		if _, err := r.importDirectory(ctx, directory); err != nil {
+			return err
+		}
 	}
-	for n := 0; n < len(databases) && err == nil; n++ {
-		err = r.putBackDatabase(ctx, databases[n])
+	for n, database := range databases {
+		err := r.putBackDatabase(ctx, database)
+		if returned := len(files) - len(databases) + n; err != nil && returned > 0 {
+			return fmt.Errorf("only %d of the %d files are back; repeat the command with the names of all of them: %w", returned, len(files), err)
+		} else if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (r *run) putBackDatabase(ctx context.Context, i item) error {

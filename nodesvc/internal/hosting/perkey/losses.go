@@ -75,7 +75,8 @@ func (s *losses) returnVanished(a *activation) error {
 	s.byKey.Delete(string(a.key))
 	for named := range slices.Chunk(paths, namedMax) {
 		s.config.Logger.Warn("a key's directory has vanished, so the files that were deleted in the minute before have returned",
-			"key", string(a.key), "files", len(paths), "paths", named, "remedy", "delete those again that the program had deleted")
+			"key", string(a.key), "files", len(paths), "paths", named,
+			"remedy", "delete those again that the program had deleted; stead keys kept KEY --deleted lists the files that have not returned")
 	}
 	return err
 }

@@ -81,8 +81,21 @@ func (a *Auditor) Keep(loser Loser, reason, remedy string) {
 // ReportVanished tells the operator of files that the disk has lost, and the replicas have. An empty file stands for them until the
 // operator deletes it.
 func (a *Auditor) ReportVanished(loser Loser, reason string) {
+	a.reportVanished(loser, reason, remedyVanished)
+}
+
+// ReportVanishedOfProgram is ReportVanished for the directory of a key's program. The replicas may have taken the first deletions of the
+// same removal for the program's own, so the operator learns how those files return.
+func (a *Auditor) ReportVanishedOfProgram(loser Loser, reason string) {
+	a.reportVanished(loser, reason, "files that were deleted just before may still be missing: stead keys kept KEY --deleted lists them "+
+		"for a while, and stead keys put-back KEY --deleted returns them; "+remedyVanished)
+}
+
+const remedyVanished = "check the disk and what else uses the directory, then delete the empty copy"
+
+func (a *Auditor) reportVanished(loser Loser, reason, remedy string) {
 	loser.Size = -1 // so that the empty file does not count as a whole copy
-	warning := api.FileWarning{Kind: api.FileDamaged, Reason: reason, Remedy: "check the disk and what else uses the directory, then delete the empty copy"}
+	warning := api.FileWarning{Kind: api.FileDamaged, Reason: reason, Remedy: remedy}
 	_ = a.syncCopies(a.writeCopy(loser, warning, 0)) // it warns also after an error
 }
 

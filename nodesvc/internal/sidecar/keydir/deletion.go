@@ -27,7 +27,7 @@ func (d *Directory) checkPlace() error {
 		return nil
 	}
 	if !d.host.IsShared() {
-		d.host.Config.Audits.ReportVanished(d.host.LoserAt(d.path, ".", 0), refusal.Reason.Error())
+		d.host.ReportVanished(d.path, ".", refusal.Reason.Error())
 	}
 	return refusal
 }
@@ -119,7 +119,7 @@ func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
 	action := verdict.Decide(facts)
 	if action == verdict.StoreWins {
 		const reason = "it was deleted while the program had it open"
-		c.host.Config.Audits.ReportVanished(c.host.LoserAt(c.path, old.Path, 0), reason)
+		c.host.ReportVanished(c.path, old.Path, reason)
 		return false, c.refuseDamaged(old.Path, errors.New(reason))
 	}
 	return action == verdict.Retain, nil

@@ -405,3 +405,21 @@ func TestOpenDatabaseIsExchanged(t *testing.T) {
 		p.wantReplicated()
 	}
 }
+
+// TestOperatorLearnsOfTheRest: the store wins for an open database, after the replicas have taken the first deletions of the same removal.
+func TestOperatorLearnsOfTheRest(t *testing.T) {
+	p := newPair(t)
+	p.write("photo", "a photo")
+	connect(t, p.at("z.db"), "PRAGMA journal_mode=WAL;"+insertRow)
+	p.cut()
+	check(t, os.Remove(p.at("photo")))
+	p.cut()
+	check(t, os.Remove(p.at("z.db")))
+	var err error
+	synctest.Test(t, func(*testing.T) { err = p.tryCut() })
+	p.wantStoreWins(err)
+	p.wantDeleted("photo")
+	if !slices.ContainsFunc(p.warnings, func(w api.FileWarning) bool { return strings.Contains(w.Remedy, "put-back KEY --deleted") }) {
+		t.Errorf("the operator is told %+v", p.warnings)
+	}
+}

@@ -50,7 +50,7 @@ func (p *placement) reportMissing(paths []string) {
 		return isRight || !e.Kind.HasContent() || p.before[name].Tag != e.Tag || !p.before[name].IsExact || p.removed[name]
 	})
 	if len(lost) > 0 && !p.placer.IsShared() {
-		p.placer.Config.Audits.ReportVanished(p.placer.LoserAt(p.data, lost[0], 0), fmt.Sprintf("it has vanished or is empty, as one of %d of its key", len(lost)))
+		p.placer.ReportVanished(p.data, lost[0], fmt.Sprintf("it has vanished or is empty, as one of %d of its key", len(lost)))
 	}
 }
 

@@ -109,7 +109,7 @@ func (pl *Placer) newGuarded(slot api.Slot, key []byte) (*placement, error) {
 	}
 	defer p.close()
 	if p.before["."].Size == guardedSize && !p.hasEnded {
-		pl.Config.Audits.ReportVanished(pl.LoserAt(p.data, ".", 0), site.ErrUnguarded.Error())
+		pl.ReportVanished(p.data, ".", site.ErrUnguarded.Error())
 	}
 	if err := p.removeAll(); err != nil {
 		return nil, err

@@ -41,6 +41,15 @@ func (s *Site) mayKeep(dir string, count int) bool {
 	return false
 }
 
+// ReportVanished tells the operator of a file that the directory at a path has lost, and the replicas have.
+func (s *Site) ReportVanished(dir, name, reason string) {
+	if s.IsShared() {
+		s.Config.Audits.ReportVanished(s.LoserAt(dir, name, 0), reason)
+		return
+	}
+	s.Config.Audits.ReportVanishedOfProgram(s.LoserAt(dir, name, 0), reason)
+}
+
 // LoserAt describes a file in the directory at a path, without its pages.
 func (s *Site) LoserAt(dir, name string, size int64) audit.Loser {
 	full := filepath.Join(dir, name)
