@@ -134,6 +134,8 @@ type RestorePlan struct {
 	Replaces bool `json:"replaces"`
 	// OtherLife says that the key was deleted since the moment, and that this state is of another key with its name.
 	OtherLife bool `json:"other_life,omitempty"`
+	// FromOtherLife says the same of a restore with as, which replaces nothing of the key. A note says it too.
+	FromOtherLife bool `json:"from_other_life,omitempty"`
 	// Irreversible says why the restore cannot be undone. It is empty if it can.
 	Irreversible string   `json:"irreversible,omitempty"`
 	Notes        []string `json:"notes,omitempty"` // what else the operator should know
@@ -157,7 +159,7 @@ type Restore struct {
 	// Head is where the archive was at the time of the plan; empty: it lacked changes. Digest is of what the restore replaces, at that time.
 	Head   string `json:"head,omitempty"`
 	Digest string `json:"digest,omitempty"`
-	Life   Life   `json:"life,omitempty"` // that it ends, if the plan has OtherLife
+	Life   Life   `json:"life,omitempty"` // that it ends, if the plan has OtherLife; with replace, that of the other key
 }
 
 // Keys returns the key whose past is read and the key that gets it, or a problem that names the invalid field.

@@ -33,10 +33,17 @@ type KeyCopied struct {
 // KeyDelete is the body of POST /v1/keys/delete.
 type KeyDelete struct {
 	Key string `json:"key"` // encoded as in Stead-Key
+	// Life is the one that the key must have. The request is refused with other_life if another key has the name.
+	Life *Life `json:"life,omitempty"`
 }
 
 // Decode returns the key, or a problem that names the invalid field.
-func (d KeyDelete) Decode() ([]byte, *Problem) { return decodeKeyField("key", d.Key) }
+func (d KeyDelete) Decode() ([]byte, *Problem) {
+	if problem := d.Life.Validate(); problem != nil {
+		return nil, problem
+	}
+	return decodeKeyField("key", d.Key)
+}
 
 // KeyDeleted is the response to POST /v1/keys/delete.
 type KeyDeleted struct {

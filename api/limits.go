@@ -126,6 +126,8 @@ type LimitChange struct {
 	Bytes       *int64 `json:"bytes,omitempty"`
 	Memory      *int64 `json:"memory,omitempty"` // this and the next need ProgramsLevel
 	Processes   *int64 `json:"processes,omitempty"`
+	// Life is the one that the key must have. The request is refused with other_life if another key has the name.
+	Life *Life `json:"life,omitempty"`
 }
 
 // Validate returns a problem that names the first invalid field, or nil.
@@ -138,7 +140,7 @@ func (c LimitChange) Validate() *Problem {
 	}
 	set := c.Apply(Limits{})
 	switch count, _ := set.Rate.Parse(); {
-	case c == LimitChange{Key: c.Key, Default: c.Default}:
+	case c == LimitChange{Key: c.Key, Default: c.Default, Life: c.Life}:
 		return NewProblem(CodeInvalid, "one of rate, concurrency, bytes, memory and processes is required").InField("rate")
 	case count == 0 && set.Rate != "" && set.Rate != RateUnlimited:
 		return NewProblem(CodeInvalid, "%q is not 1 to %d requests with /s, /m or /h, such as 50/s", Truncate(string(set.Rate)), LimitCountMax).InField("rate")
@@ -151,7 +153,7 @@ func (c LimitChange) Validate() *Problem {
 	case set.Processes < Unlimited || set.Processes > LimitProcessesMax:
 		return NewProblem(CodeInvalid, "%d is not -1 to %d", set.Processes, LimitProcessesMax).InField("processes")
 	}
-	return nil
+	return c.Life.validateFor(c.Key)
 }
 
 // Apply returns the limits after the change.
@@ -182,6 +184,8 @@ type KeySuspension struct {
 	Reason string `json:"reason,omitempty"` // for operators; at most 256 bytes
 	// Message is for visitors: one line of at most 256 bytes. Without it, a key that is suspended keeps its message; "" removes that.
 	Message *string `json:"message,omitempty"`
+	// Life is the one that the key must have. The request is refused with other_life if another key has the name.
+	Life *Life `json:"life,omitempty"`
 }
 
 // Validate returns a problem that names the first invalid field, or nil.
@@ -195,7 +199,7 @@ func (s KeySuspension) Validate() *Problem {
 	if m := s.Message; m != nil && (len(*m) > SuspensionMessageMax || !utf8.ValidString(*m) || strings.ContainsFunc(*m, unicode.IsControl)) {
 		return NewProblem(CodeInvalid, "it is not one line of text of at most %d bytes", SuspensionMessageMax).InField("message")
 	}
-	return nil
+	return s.Life.Validate()
 }
 
 // KeyTrafficMinutes is for how many minutes a node counts the requests of a key, including the current one.

@@ -32,6 +32,25 @@ func (l Life) Began() time.Time {
 	return began
 }
 
+// Validate returns a problem unless a request can name the life. It accepts nil, with which a request names none.
+func (l *Life) Validate() *Problem {
+	if l == nil || *l == LifeUnnamed {
+		return nil
+	}
+	if began := l.Began(); began.IsZero() || NewLife(began) != *l {
+		return NewProblem(CodeInvalid, "%q is not the id of a life, such as 20270102T150405.000000Z", Truncate(string(*l))).InField("life")
+	}
+	return nil
+}
+
+// validateFor is Validate for a request that may be about all keys.
+func (l *Life) validateFor(key string) *Problem {
+	if l != nil && key == "" {
+		return NewProblem(CodeInvalid, "it needs a key").InField("life")
+	}
+	return l.Validate()
+}
+
 // LifeChange says what has happened to a key. A deletion ends a life, and a creation or a restore begins one.
 type LifeChange struct {
 	Key   string `json:"key"` // as EncodeKey returns it

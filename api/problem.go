@@ -57,6 +57,7 @@ const (
 	CodeLastMember       Code = "last_member"
 	CodeQuorumAtRisk     Code = "quorum_at_risk"
 	CodeKeyExists        Code = "key_exists"
+	CodeOtherLife        Code = "other_life"
 	CodeJobUnknown       Code = "job_unknown"
 	CodeJobStatus        Code = "job_status"
 	CodeTooManyJobs      Code = "too_many_jobs"
@@ -197,6 +198,7 @@ var Codes = map[Code]CodeInfo{
 	CodeKeyFull:            {507, true, "the key's state is as large as it may be; reads and DELETE are served, other requests are not sent"},
 	CodeTooManyHosts:       {409, false, "the table of hosts is full"},
 	CodeKeyExists:          {409, false, "the name is taken: a key has it, or hosts, limits or a suspension are set for it; nothing was created"},
+	CodeOtherLife:          {409, false, "another key has the name than the one for which the request is meant; that key was not changed"},
 	CodeHostTaken:          {409, false, "the host belongs to another key"},
 	CodeProxiesBehind:      {503, true, "not all proxies have confirmed the change of a host, or none is up"},
 	CodeTooManyLimits:      {409, false, "as many keys as possible are suspended or have limits of their own"},

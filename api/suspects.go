@@ -129,6 +129,8 @@ func (r Restrictions) WithoutKeys() Restrictions {
 type KeyResume struct {
 	Key string `json:"key,omitempty"` // encoded as in Stead-Key
 	All bool   `json:"all,omitempty"` // all suspended keys and suspects
+	// Life is the one that the key must have. The request is refused with other_life if another key has the name.
+	Life *Life `json:"life,omitempty"`
 }
 
 // Validate returns a problem that names the invalid field, or nil.
@@ -139,5 +141,5 @@ func (r KeyResume) Validate() *Problem {
 	if _, err := DecodeKey(r.Key); err != nil && !r.All {
 		return NewProblem(CodeInvalid, "%q is %v", Truncate(r.Key), err).InField("key")
 	}
-	return nil
+	return r.Life.validateFor(r.Key)
 }

@@ -87,7 +87,8 @@ var importRules = []importRule{
 var purePackages = []string{
 	"api", "api/ring", "api/ownership", "dataplane/forwarded", "api/shardkey", "api/explain", "api/wire",
 	"controlplane/fsm", "controlplane/planner", "controlplane/liveness", "controlplane/membership", "controlplane/traffic", "cmd/stead/simulate",
-	"internal/balance", "internal/cuts", "cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/sidecar/keydir/verdict",
+	"internal/balance", "internal/cuts", "internal/lifecheck",
+	"cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/sidecar/keydir/verdict",
 	"nodesvc/internal/hosting/network/reach", "nodesvc/internal/hosting/perkey/decide",
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/cmd/stead/internal/archiveexport"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/lifecheck"
 )
 
 const archiveExportLong = `Write keys from the archive as plain files: KEY.db, a directory KEY/, KEY.state and KEY.alarms.json. With --from it needs no
@@ -62,6 +63,7 @@ func (f *archiveExportFlags) run(s *clientCommand, args []string) error {
 		if url, id, err = f.askCluster(s); err != nil {
 			return err
 		}
+		config.Present = presentLife(s, config.Key)
 	}
 	var release func()
 	if config.Bucket, config.ArchiveKey, release, err = f.bucket.open(url); err != nil {
@@ -138,6 +140,12 @@ func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result
 	}
 	if more := len(result.Lacking) - lackingMax; more > 0 {
 		say("may lack changes: for %d more reasons, which -o json lists", more)
+	}
+	for _, key := range result.OtherLives[:min(len(result.OtherLives), lackingMax)] {
+		say("warning: key %s: %s", printableKey(key), lifecheck.FormerOwner)
+	}
+	if more := len(result.OtherLives) - lackingMax; more > 0 {
+		say("warning: the same holds for %s, which -o json lists", plural(more, "further key"))
 	}
 	if gap := result.Gap; gap != nil {
 		say("the archive has gaps, the latest in slot %d until %s: %s; if keys are missing, add --at with an earlier time",

@@ -124,6 +124,9 @@ func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progre
 	options.Confirm = func(survey archivefill.Survey, settings api.Settings, rebuild api.ArchiveRebuild) error {
 		describeSurvey(s, survey, settings.Service, rebuild)
 		warnOfSlotCount(s, "archive", settings.SlotBits)
+		if !options.Wanted.At.IsZero() {
+			s.say(formerOwnersWarning)
+		}
 		return confirm(s.command, "Rebuild it?", f.yes)
 	}
 	var drawn time.Time

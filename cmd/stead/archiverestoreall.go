@@ -46,7 +46,11 @@ func confirmJobPlan(s *clientCommand, plan api.JobPlan, yes bool) error {
 	var t table
 	drawJobPlan(&t, plan)
 	_ = t.write(s.command.ErrOrStderr()) // the question would fail in the same way
-	return confirm(s.command, fmt.Sprintf("Restore %s? All their later changes are undone.", plural(int(plan.Changed), "key")), yes)
+	question := fmt.Sprintf("Restore %s? All their later changes are undone.", plural(int(plan.Changed), "key"))
+	if plan.Reused > 0 {
+		question += fmt.Sprintf(" This may give the data of a former owner to %s.", plural(int(plan.Reused), "key"))
+	}
+	return confirm(s.command, question, yes)
 }
 
 func drawJobPlan(t *table, plan api.JobPlan) {

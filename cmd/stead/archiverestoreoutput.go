@@ -142,6 +142,8 @@ func (v restoreView) question() string {
 	deleted := v.count(func(key *keyRestore) bool { return isPlanned(key) && key.Plan.Restore.Deletes && key.Plan.Replaces })
 	if other := v.count(func(key *keyRestore) bool { return isPlanned(key) && key.Plan.OtherLife }); other > 0 {
 		return fmt.Sprintf("Restore %s? This gives the data of a former owner to %s created since.", v.subject(), plural(other, "key"))
+	} else if v.count(func(key *keyRestore) bool { return isPlanned(key) && key.Plan.FromOtherLife }) > 0 {
+		return fmt.Sprintf("Restore %s? This copies the data of a former owner.", v.subject())
 	} else if deleted > 0 {
 		return fmt.Sprintf("Restore %s? This deletes the state of %s.", v.subject(), plural(deleted, "key"))
 	}

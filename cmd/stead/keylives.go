@@ -2,16 +2,24 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/internal/pace"
 )
 
 // livesAtOnce is how many keys a command asks for their lives at a time.
 const livesAtOnce = 16
+
+// presentLifeTimeout is how long presentLife waits.
+const presentLifeTimeout = 3 * time.Second
+
+// formerOwnersWarning is for a command that returns all keys to a moment.
+const formerOwnersWarning = "a name that was deleted and used again since then returns to its former owner, with that owner's data"
 
 // lifeOf returns the life of a key, or "" if it has no state.
 func lifeOf(s *clientCommand, key []byte) (api.Life, error) {
@@ -25,6 +33,20 @@ func lifeOf(s *clientCommand, key []byte) (api.Life, error) {
 		return api.LifeUnnamed, nil
 	}
 	return cmp.Or(detail.Process.Settings.Life, api.LifeUnnamed), nil
+}
+
+// presentLife is lifeOf for a command that also works without the key's node. It returns "" after an error, or if key is nil.
+func presentLife(s *clientCommand, key []byte) api.Life {
+	if key == nil {
+		return ""
+	}
+	ctx := s.command.Context()
+	defer s.command.SetContext(ctx)
+	brief, cancel := context.WithTimeout(ctx, presentLifeTimeout)
+	defer cancel()
+	s.command.SetContext(brief)
+	life, _ := lifeOf(s, key)
+	return life
 }
 
 // ofPresentLife leaves out the kept files of other keys that have had a name, and says so. It returns all if no key has the name now, and
@@ -49,7 +71,7 @@ func isOfLife(file api.KeptFile, life api.Life) bool {
 	if file.Life == "" {
 		return !file.Time.Before(life.Began().Truncate(time.Second))
 	}
-	return file.Life == life
+	return !lifecheck.Crosses(file.Life, life)
 }
 
 // hasProgramPerKey reports whether the nodes are sidecars with --per-key. After an error, the caller's next request fails too.

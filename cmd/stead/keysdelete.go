@@ -26,6 +26,7 @@ const deletedKeysMax = 100_000
 type keysDeleteFlags struct {
 	yes, isHex, erase bool
 	file              string
+	lifeFlag
 }
 
 func keysDeleteCommand(o *clientFlags) *cobra.Command {
@@ -38,6 +39,7 @@ func keysDeleteCommand(o *clientFlags) *cobra.Command {
 	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node and no archive has a byte of the keys' state or usage")
 	command.Flags().BoolVar(&f.isHex, "hex", false, "the keys are in hex")
 	command.Flags().StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
+	f.lifeFlag.add(command)
 	return command
 }
 
@@ -51,6 +53,8 @@ func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
 		what = "key " + printableKey(keys[0])
 	} else if s.named || s.command.Flags().Changed("check-change") {
 		return usage("--idempotency-key and --check-change are for one key")
+	} else if f.life != nil {
+		return usage("--life is for one key")
 	}
 	if f.erase && hasProgramPerKey(s) {
 		s.say("an erasure also removes the usage of %s and of former owners, whether or not you have billed it: see stead keys usage", what)
@@ -59,7 +63,7 @@ func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
 		return err
 	}
 	if f.erase {
-		return eraseKeys(s, keys)
+		return eraseKeys(s, keys, f.life)
 	}
 	deleted, failure := f.deleteEach(s, keys)
 	return errors.Join(failure, s.print(map[string]any{"keys": deleted}, func(t *table) {
@@ -142,7 +146,7 @@ func (f *keysDeleteFlags) deleteEach(s *clientCommand, keys []string) ([]api.Key
 			line.draw(i, len(keys), count)
 			progress = func(p api.KeyProgress) { line.draw(i, len(keys), count+", "+p.Step) }
 		}
-		result, err := s.DeleteKey(ctx, api.KeyDelete{Key: key}, progress)
+		result, err := s.DeleteKey(ctx, api.KeyDelete{Key: key, Life: f.life}, progress)
 		if err == nil {
 			deleted = append(deleted, result)
 			continue

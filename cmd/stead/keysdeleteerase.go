@@ -32,10 +32,10 @@ const (
 	erasurePoll = 100 * time.Millisecond
 )
 
-// eraseKeys deletes and erases keys, and prints how far each has got, also after an error.
-func eraseKeys(s *clientCommand, keys []string) error {
+// eraseKeys deletes and erases keys, and prints how far each has got, also after an error. life may be nil.
+func eraseKeys(s *clientCommand, keys []string, life *api.Life) error {
 	line := newProgressLine(s.command.ErrOrStderr())
-	run := &erasing{clientCommand: s, line: line, all: len(keys), erasures: []api.Erasure{}}
+	run := &erasing{clientCommand: s, line: line, life: life, all: len(keys), erasures: []api.Erasure{}}
 	var failure error
 	for some := range slices.Chunk(keys, erasuresAtOnce) {
 		if failure = errors.Join(run.start(some), run.await()); failure != nil {
@@ -105,6 +105,7 @@ func describeErasure(e api.Erasure, hasArchive bool) string {
 type erasing struct {
 	*clientCommand
 	line     *progressLine
+	life     *api.Life // that the only key must have
 	all      int
 	erasures []api.Erasure // that were started
 	awaited  int           // how many of them no node that is up still works on
@@ -114,7 +115,7 @@ type erasing struct {
 
 func (r *erasing) start(keys []string) error {
 	for _, key := range keys {
-		started, err := r.EraseKey(r.command.Context(), api.KeyDelete{Key: key}, func(p api.KeyProgress) { r.show(p.Step) })
+		started, err := r.EraseKey(r.command.Context(), api.KeyDelete{Key: key, Life: r.life}, func(p api.KeyProgress) { r.show(p.Step) })
 		if err != nil {
 			return fmt.Errorf("key %s: %w", printableKey(key), err)
 		}

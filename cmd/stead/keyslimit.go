@@ -43,6 +43,7 @@ var limitNames = []string{"rate", "concurrency", "bytes", "memory", "processes"}
 type limitFlags struct {
 	rate, concurrency, bytes, memory, processes string
 	isDefault, isClear, isHex                   bool
+	lifeFlag
 }
 
 var limitFlagGroups = []flagGroup{
@@ -60,6 +61,7 @@ func keysLimitCommand(o *clientFlags) *cobra.Command {
 	flags.BoolVar(&f.isDefault, "default", false, "set or show the limits of every key that has none of its own")
 	flags.BoolVar(&f.isClear, "clear", false, "remove the limits that no other flag sets")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
+	f.lifeFlag.add(command)
 	groupFlags(command, limitFlagGroups...)
 	return o.listsKeys(command)
 }
@@ -82,6 +84,9 @@ func (f *limitFlags) run(s *clientCommand, args []string) error {
 	if f.isDefault && len(args) > 0 || isChange && !f.isDefault && len(args) == 0 {
 		return usage("give either a KEY or --default")
 	}
+	if isOfOneKey := isChange && !f.isDefault; f.life != nil && !isOfOneKey {
+		return usage("--life is for changing the limits of one key")
+	}
 	var key []byte
 	if len(args) > 0 {
 		if key, err = parseWholeKey(args[0], f.isHex); err != nil {
@@ -94,7 +99,7 @@ func (f *limitFlags) run(s *clientCommand, args []string) error {
 		}
 	}
 	if isChange {
-		change.Key, change.Default = api.EncodeKey(key), f.isDefault
+		change.Key, change.Default, change.Life = api.EncodeKey(key), f.isDefault, f.life
 		changed, err := s.ChangeLimits(s.command.Context(), change)
 		if err != nil {
 			return err

@@ -15,6 +15,7 @@ The next offence of the key is suspended for longer. The exit code is 3 if a nod
 
 func keysResumeCommand(o *clientFlags) *cobra.Command {
 	var all, isHex bool
+	var named lifeFlag
 	command := &cobra.Command{
 		Use: "resume {KEY | --all}", Short: "Let a suspended key run again", Long: keysResumeLong, Args: cobra.MaximumNArgs(1),
 		Example: "  stead keys resume acme\n  stead keys resume --all", ValidArgsFunction: o.complete(1, restrictedKeys),
@@ -22,8 +23,10 @@ func keysResumeCommand(o *clientFlags) *cobra.Command {
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
 		if all != (len(args) == 0) {
 			return usage("give either a KEY or --all")
+		} else if all && named.life != nil {
+			return usage("--life is for one key")
 		}
-		resume, what := api.KeyResume{All: all}, "all suspended keys and suspects"
+		resume, what := api.KeyResume{All: all, Life: named.life}, "all suspended keys and suspects"
 		if !all {
 			key, err := parseWholeKey(args[0], isHex)
 			if err != nil {
@@ -46,6 +49,7 @@ func keysResumeCommand(o *clientFlags) *cobra.Command {
 	})
 	command.Flags().BoolVar(&all, "all", false, "resume all suspended keys and suspects")
 	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	named.add(command)
 	return command
 }
 

@@ -12,6 +12,7 @@ and its alarms wait. Its state stays. The command returns when the nodes know th
 func keysSuspendCommand(o *clientFlags) *cobra.Command {
 	var reason, message string
 	var isHex bool
+	var named lifeFlag
 	command := &cobra.Command{
 		Use: "suspend KEY", Short: "Refuse all requests of a key until it is resumed", Long: keysSuspendLong, Args: cobra.ExactArgs(1),
 		Example: "  stead keys suspend acme --reason 'unpaid since March'\n  stead keys suspend acme --message 'Back at 10:00'", ValidArgsFunction: cobra.NoFileCompletions,
@@ -21,7 +22,7 @@ func keysSuspendCommand(o *clientFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		suspension := api.KeySuspension{Key: api.EncodeKey(key), Reason: reason}
+		suspension := api.KeySuspension{Key: api.EncodeKey(key), Reason: reason, Life: named.life}
 		if command.Flags().Changed("message") {
 			suspension.Message = &message
 		}
@@ -37,5 +38,6 @@ func keysSuspendCommand(o *clientFlags) *cobra.Command {
 	command.Flags().StringVar(&reason, "reason", "", "`text` that other operators see; clients do not")
 	command.Flags().StringVar(&message, "message", "", "`text` that clients see, also on the error page; '' removes it")
 	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	named.add(command)
 	return command
 }

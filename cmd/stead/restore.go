@@ -141,6 +141,9 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 	if !f.options.NewCluster && followsLives(s) {
 		s.say("keys that were created after the backup lose their hosts and limits; deleted keys get theirs back")
 	}
+	if f.options.Over || f.options.NewCluster {
+		s.say(formerOwnersWarning)
+	}
 	warnOfLaterHosts(s, manifest.Begun)
 	return confirm(s.command, "Restore it?", f.yes)
 }

@@ -8,7 +8,7 @@ import (
 
 // Result is what the proposer of a command receives.
 type Result struct {
-	// Problem is why the command was refused, or nil. A refused command changes only the index and the clock.
+	// Problem is why the command was refused, or nil. A refused command changes only the index, the clock and State.Attempts.
 	Problem *api.Problem
 	Change  api.ChangeID // that the command made, 0 if none
 	Version api.Version
@@ -44,6 +44,7 @@ func Apply(before *State, index uint64, entry []byte) (*State, Result, error) {
 	}
 	if problem != nil {
 		t = newTxn(before, index, header)
+		t.noteRefusal()
 		return t.newState(), Result{Problem: problem, Version: before.Version(), Index: index}, nil
 	}
 	t.planAfterRecovery()

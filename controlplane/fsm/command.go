@@ -133,6 +133,9 @@ type Origin struct {
 	// once; each repetition returns the result of the first.
 	Key     string `json:"key,omitempty"`
 	Request string `json:"request,omitempty"`
+	// Life is set for a request about a key that has an idempotency key: it is what this attempt has found, as package lifecheck names it.
+	// The state then also remembers a refusal. It needs AttemptsLevel.
+	Life api.Life `json:"life,omitempty"`
 	// BaseChange is the newest change that the requester knew. The command is refused if there is a newer one. 0: no condition.
 	BaseChange api.ChangeID `json:"base,omitempty"`
 }

@@ -13,8 +13,8 @@ const (
 	resultsMaxAge = 24 * time.Hour
 )
 
-// keyedResult is the result of a command with an idempotency key. Results of refused commands are not stored: they
-// changed nothing and may be tried again.
+// keyedResult is the result of a command with an idempotency key. Results of refused commands are not stored under that
+// key: they changed nothing and may be tried again.
 type keyedResult struct {
 	Key     string       `json:"key"`
 	Request string       `json:"request"` // digest of the request
@@ -24,6 +24,9 @@ type keyedResult struct {
 	Node    *Node        `json:"node,omitempty"`
 	Created bool         `json:"created,omitempty"`
 	Note    string       `json:"note,omitempty"`
+	// Life and IsRefused are as in Attempt.
+	Life      api.Life `json:"life,omitempty"`
+	IsRefused bool     `json:"refused,omitempty"`
 }
 
 // resultList has the stored results, the oldest first.
@@ -69,6 +72,6 @@ func (l *resultList) store(header Header, result Result) {
 	l.sharedList = l.append(&keyedResult{
 		Key: header.Key, Request: header.Request, Time: header.Time,
 		Change: result.Change, Version: result.Version, Node: result.Node,
-		Created: result.Created, Note: result.Note,
+		Created: result.Created, Note: result.Note, Life: header.Life,
 	})
 }

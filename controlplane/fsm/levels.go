@@ -30,6 +30,8 @@ const (
 	// SteadyLevel is the level from which on a node that was silent leads only when it is steady again, and a node that has missed
 	// a plan causes another one when it returns.
 	SteadyLevel = 14
+	// AttemptsLevel is the level from which on the cluster remembers for which life a request with an idempotency key was meant.
+	AttemptsLevel = 16
 	// LevelSupported is the highest level that this program supports.
 	LevelSupported = api.HistoryLevel
 )
@@ -43,6 +45,9 @@ func LevelOf(origin Origin, command Command) int {
 	level := spec.level
 	if origin.Key != "" || origin.BaseChange != 0 {
 		level = max(level, originLevel)
+	}
+	if origin.Life != "" {
+		level = max(level, AttemptsLevel)
 	}
 	if fields, differ := command.(fieldLeveler); differ {
 		level = max(level, fields.fieldLevel())

@@ -216,6 +216,9 @@ func (c AddDomain) ownedName() string    { return c.Key }
 func (c ChangeLimits) ownedName() string { return c.Key }
 func (c SuspendKey) ownedName() string   { return c.Key }
 
+// OwnerOf returns the life to which the hosts and limits of an encoded key belong, or "" if the state does not know it.
+func (s *State) OwnerOf(key string) api.Life { return s.parts.Owners.of(key).Life }
+
 // appendDoubted appends a suspension for each name whose owner is in doubt.
 func (o *owners) appendDoubted(list []api.Restriction, s *State) []api.Restriction {
 	for _, name := range o.Names {

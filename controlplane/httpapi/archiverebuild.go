@@ -26,10 +26,10 @@ func (g *rebuildRoutes) begin(w http.ResponseWriter, r *http.Request) error {
 	if problem := rebuild.Validate(); problem != nil {
 		return problem
 	}
-	return g.limits.propose(w, r, fsm.SetRebuild{Rebuild: &rebuild})
+	return g.limits.propose(w, r, "", nil, fsm.SetRebuild{Rebuild: &rebuild})
 }
 
 // end answers POST /v1/archive/rebuild/end.
 func (g *rebuildRoutes) end(w http.ResponseWriter, r *http.Request) error {
-	return g.limits.propose(w, r, fsm.SetRebuild{})
+	return g.limits.propose(w, r, "", nil, fsm.SetRebuild{})
 }

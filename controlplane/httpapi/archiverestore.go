@@ -24,6 +24,7 @@ const lateResult = " (changes since the plan: %d)"
 type restoreRoutes struct {
 	replica Replica
 	nodes   *keyNodes
+	owners  keyOwners
 	history keyHistory
 }
 
@@ -132,7 +133,7 @@ func (g *restoreRoutes) restore(w http.ResponseWriter, r *http.Request) error {
 	if asked.As != "" {
 		cause, keys = cause+" --as", append(keys, asked.As)
 	}
-	entry, err := g.history.begin(w, r, cause, keys...)
+	entry, err := g.history.begin(w, r, g.owners.aim(r, nil, nil), cause, keys...) // the plan names the life
 	if err != nil {
 		return err
 	}

@@ -36,24 +36,19 @@ type keyEntry struct {
 }
 
 // begin adds an entry, before anything is changed. All readers see the cause, and only operators the keys, which are encoded.
-func (h keyHistory) begin(w http.ResponseWriter, r *http.Request, cause string, keys ...string) (*keyEntry, error) {
-	command := fsm.RecordKeyChange{Cause: cause, Keys: strings.Join(keys, " ")}
-	begun, err := h.commands.propose(w, r, command)
-	if err != nil {
-		return nil, err
-	}
-	entry := &keyEntry{history: h, request: r, change: begun.Change, isRepeated: begun.Replayed}
-	earlier, problem := h.commands.replica.State().Change(begun.Change)
-	switch {
-	case !begun.Replayed || problem == nil && earlier.Finished == 0:
-		return entry, nil
-	case problem == nil && !strings.HasPrefix(earlier.Detail, failedResult):
-		entry.result = earlier.Detail
-		return entry, nil
-	}
-	w.Header().Del(api.HeaderReplayed)
-	begun, err = h.commands.proposer.Propose(r.Context(), fsm.Origin{Actor: actor(r)}, command)
-	entry.change = begun.Change
+func (h keyHistory) begin(w http.ResponseWriter, r *http.Request, aim *keyAim, cause string, keys ...string) (*keyEntry, error) {
+	entry := &keyEntry{history: h, request: r}
+	begun, err := aim.begin(w, r, fsm.RecordKeyChange{Cause: cause, Keys: strings.Join(keys, " ")}, func(id api.ChangeID) bool {
+		earlier, gone := h.commands.replica.State().Change(id)
+		if gone != nil || strings.HasPrefix(earlier.Detail, failedResult) {
+			return false
+		}
+		if earlier.Finished != 0 {
+			entry.result = earlier.Detail
+		}
+		return true
+	})
+	entry.change, entry.isRepeated = begun.Change, aim.isRepeated
 	return entry, err
 }
 

@@ -22,11 +22,11 @@ const proxiesPollInterval = 10 * time.Millisecond
 
 // domainRoutes list and change the hosts, and hand them to the proxies.
 type domainRoutes struct {
-	replica  Replica
-	beats    Beats
-	roster   RosterHolder
-	commands *commandWriter
-	issuer   issuer.Config
+	replica Replica
+	beats   Beats
+	roster  RosterHolder
+	owners  keyOwners
+	issuer  issuer.Config
 }
 
 func (g *domainRoutes) routes() []route {
@@ -107,7 +107,7 @@ func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
 			return err
 		}
 	}
-	return g.change(w, r, host, command)
+	return g.change(w, r, host, command.Key, command)
 }
 
 // seal checks an operator's certificate, and encrypts its key.
@@ -135,12 +135,16 @@ func (g *domainRoutes) remove(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	return g.change(w, r, host, fsm.RemoveDomains{Host: host, TokenPrefix: scopeOf(r).prefix()})
+	var key string
+	if listed := g.table().Find(host); listed != nil && !scopeOf(r).hides(listed.Key) {
+		key = listed.Key
+	}
+	return g.change(w, r, host, key, fsm.RemoveDomains{Host: host, TokenPrefix: scopeOf(r).prefix()})
 }
 
-// change proposes a command, and responds when the proxies know the result.
-func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host string, command fsm.Command) error {
-	result, err := g.commands.propose(w, r, command)
+// change proposes a command about the host of an encoded key, which may be empty, and responds when the proxies know the result.
+func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host, key string, command fsm.Command) error {
+	result, err := g.owners.propose(w, r, key, nil, command)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 const (
@@ -24,6 +25,7 @@ type erasureRoutes struct {
 	nodes    *keyNodes
 	archive  *archiveRoutes
 	lives    *lifeRoutes
+	owners   keyOwners
 }
 
 func (g *erasureRoutes) routes() []route {
@@ -50,36 +52,50 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	command := fsm.BeginErasure{Key: api.EncodeKey(key), Slot: nodes.View().Slot(key)}
-	begun, err := g.commands.propose(w, r, command)
+	aim := g.owners.aim(r, key, asked.Life)
+	aim.erases = true
+	encoded := api.EncodeKey(key)
+	begun, err := aim.begin(w, r, fsm.BeginErasure{Key: encoded, Slot: nodes.View().Slot(key)}, func(id api.ChangeID) bool {
+		_, isKnown := g.replica.State().Erasure(id) // one that has failed is not
+		return isKnown
+	})
 	if err != nil {
 		return err
 	}
-	earlier, isKnown := g.replica.State().Erasure(begun.Change)
-	if !isKnown { // an earlier request with this Idempotency-Key has failed
-		w.Header().Del(api.HeaderReplayed)
-		if begun, err = g.commands.proposer.Propose(ctx, fsm.By(actor(r)), command); err != nil {
-			return err
-		}
-	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
-		if !isKnown || earlier.Status == api.ErasureDeleting {
-			deleted, failure := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: command.Key, IsErasure: true}, progress)
-			start := fsm.StartErasure{
-				ID: begun.Change, Key: command.Key, Position: api.LogPosition{Epoch: deleted.Epoch, Seq: uint64(deleted.Seq)},
-				Found: deleted.Found || begun.Replayed,
-			}
-			if err := g.start(r, start, failure, begun.Replayed); err != nil {
-				return nil, err
-			}
-		}
-		if err := g.lives.change(r, key, fsm.ChangeLife{LifeChange: api.LifeChange{Ended: api.LifeUnknown}, IsErased: true}); err != nil {
+		if err := g.erase(ctx, r, nodes, aim, begun, progress); err != nil {
 			return nil, err
 		}
 		erasure, _ := g.replica.State().Erasure(begun.Change)
-		erasure.Key = command.Key
+		erasure.Key = encoded
 		return api.ErasureResponse{Erasure: erasure, Note: api.ErasureOutOfReach}, nil
 	})
+}
+
+// erase does what earlier attempts have left to do.
+func (g *erasureRoutes) erase(ctx context.Context, r *http.Request, nodes *slotclient.Client, aim *keyAim, begun fsm.Result, progress func(api.KeyProgress)) error {
+	state, key := g.replica.State(), api.EncodeKey(aim.key)
+	switch earlier, _ := state.Erasure(begun.Change); {
+	case !begun.Replayed || earlier.Status == api.ErasureDeleting:
+		deleted, failure := aim.deleteKey(ctx, nodes, keychange.Delete{Key: key, IsErasure: true}, progress)
+		start := fsm.StartErasure{
+			ID: begun.Change, Key: key, Position: api.LogPosition{Epoch: deleted.Epoch, Seq: uint64(deleted.Seq)},
+			Found: deleted.Found || begun.Replayed,
+		}
+		if err := g.start(r, start, failure, begun.Replayed); err != nil {
+			return err
+		}
+	case !state.KnowsOf(key) || state.MayHaveChangedOwner(key, begun.Change):
+		return nil
+	default: // the key is deleted, so one that has the name now is the next owner's, with its hosts and limits
+		present, err := keychange.AwaitLife(ctx, nodes, aim.key)
+		if present != "" {
+			return nil
+		} else if err != nil && api.CodeOf(err) != api.CodeUnsupported {
+			return err
+		}
+	}
+	return g.lives.change(r, aim.key, fsm.ChangeLife{LifeChange: api.LifeChange{Ended: api.LifeUnknown}, IsErased: true})
 }
 
 // start records the outcome of a deletion, also if the client has gone. If that is not known, the erasure stays in the list.

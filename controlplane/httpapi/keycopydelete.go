@@ -1,12 +1,14 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 // Paths whose requests take as long as a node needs.
@@ -25,6 +27,7 @@ const (
 type keyChangeRoutes struct {
 	nodes   *keyNodes
 	lives   *lifeRoutes
+	owners  keyOwners
 	history keyHistory
 }
 
@@ -41,7 +44,8 @@ func (g *keyChangeRoutes) copyKey(w http.ResponseWriter, r *http.Request) error 
 	if problem := decodeStrict(r, &asked); problem != nil {
 		return problem
 	}
-	if _, _, problem := asked.Keys(); problem != nil {
+	from, _, problem := asked.Keys()
+	if problem != nil {
 		return problem
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)
@@ -55,7 +59,8 @@ func (g *keyChangeRoutes) copyKey(w http.ResponseWriter, r *http.Request) error 
 	if asked.Force {
 		cause += " --force"
 	}
-	entry, err := g.history.begin(w, r, cause, asked.From, asked.To)
+	aim := g.owners.aim(r, from, nil) // a repetition never overwrites a target that has changed
+	entry, err := g.history.begin(w, r, aim, cause, asked.From, asked.To)
 	if err != nil {
 		return err
 	}
@@ -65,7 +70,13 @@ func (g *keyChangeRoutes) copyKey(w http.ResponseWriter, r *http.Request) error 
 			_, err := fmt.Sscanf(entry.result, copiedResult, &response.Bytes)
 			return response, err
 		}
-		copied, err := keychange.CopyKey(ctx, nodes, asked, entry.isRepeated, progress)
+		var copied api.KeyCopied
+		life, err := aim.confirm(ctx, nodes)
+		if err == nil {
+			copied, err = keychange.CopyKey(ctx, nodes, keychange.Copy{KeyCopy: asked, Life: life}, entry.isRepeated, progress)
+		} else if entry.isRepeated && api.CodeOf(err) != api.CodeOtherLife {
+			err = api.NewProblem(api.CodeOutcomeUnknown, "an attempt may have succeeded, and the last one has failed: %v", err)
+		}
 		entry.end(fmt.Sprintf(copiedResult, copied.Bytes), err)
 		response.Bytes = copied.Bytes
 		return response, err
@@ -86,7 +97,8 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	entry, err := g.history.begin(w, r, "keys delete", asked.Key)
+	aim := g.owners.aim(r, key, asked.Life)
+	entry, err := g.history.begin(w, r, aim, "keys delete", api.EncodeKey(key))
 	if err != nil {
 		return err
 	}
@@ -96,15 +108,35 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 			_, err := fmt.Sscanf(entry.result, deletedResult, &response.Alarms)
 			return response, err
 		}
-		deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: asked.Key}, progress)
-		if err == nil && !deleted.Found && !entry.isRepeated && !g.lives.hasLeftovers(key) {
-			err = keychange.Unknown()
-		}
+		deleted, err := aim.deleteKey(ctx, nodes, keychange.Delete{Key: asked.Key}, progress)
 		if err == nil {
-			err = g.lives.change(r, key, fsm.ChangeLife{LifeChange: api.LifeChange{Ended: deleted.Life}})
+			err = g.endLife(r, aim, deleted)
 		}
 		entry.end(fmt.Sprintf(deletedResult, deleted.Alarms), err)
 		response.Alarms = deleted.Alarms
 		return response, err
 	})
+}
+
+// endLife completes a deletion in the control plane. A named life that has ended before takes nothing that may be for the next owner.
+func (g *keyChangeRoutes) endLife(r *http.Request, aim *keyAim, deleted keychange.Deleted) error {
+	isUnnamedRepetition := aim.named == "" && aim.isRepeated
+	switch {
+	case deleted.Found || isUnnamedRepetition || g.lives.hasLeftovers(aim.key, aim.named):
+		return g.lives.change(r, aim.key, fsm.ChangeLife{LifeChange: api.LifeChange{Ended: deleted.Life}})
+	case aim.mayHaveDeleted():
+		return nil
+	default:
+		return keychange.Unknown()
+	}
+}
+
+// deleteKey has the key's node delete it, unless another key has its name.
+func (a *keyAim) deleteKey(ctx context.Context, nodes *slotclient.Client, asked keychange.Delete, progress func(api.KeyProgress)) (keychange.Deleted, error) {
+	life, err := a.confirm(ctx, nodes)
+	if err != nil {
+		return keychange.Deleted{}, err
+	}
+	asked.Life, asked.IsNamed = life, a.named != ""
+	return keychange.DeleteKey(ctx, nodes, asked, progress)
 }

@@ -17,8 +17,8 @@ const nodesNamed = 10
 // limitRoutes set the limits of keys, and suspend keys.
 type limitRoutes struct {
 	replica  Replica
-	commands *commandWriter
 	informed *informedNodes
+	owners   keyOwners
 }
 
 func (g *limitRoutes) routes() []route {
@@ -64,7 +64,9 @@ func (g *limitRoutes) change(w http.ResponseWriter, r *http.Request) error {
 	if err := g.checkEnforced(r.Context(), command.Apply(api.Limits{})); err != nil {
 		return err
 	}
-	return g.propose(w, r, command)
+	named := command.Life
+	command.Life = nil // the leader checks it, not the state machine
+	return g.propose(w, r, command.Key, named, command)
 }
 
 // checkEnforced refuses limits that a node cannot enforce.
@@ -94,12 +96,14 @@ func (g *limitRoutes) suspend(w http.ResponseWriter, r *http.Request) error {
 	if problem := command.Validate(); problem != nil {
 		return problem
 	}
-	return g.propose(w, r, command)
+	named := command.Life
+	command.Life = nil // as in change
+	return g.propose(w, r, command.Key, named, command)
 }
 
-// propose responds when the nodes know the result. The note names those that do not enforce it.
-func (g *limitRoutes) propose(w http.ResponseWriter, r *http.Request, command fsm.Command) error {
-	result, err := g.commands.propose(w, r, command)
+// propose responds when the nodes know the result. The note names those that do not enforce it. key and named are as in keyOwners.propose.
+func (g *limitRoutes) propose(w http.ResponseWriter, r *http.Request, key string, named *api.Life, command fsm.Command) error {
+	result, err := g.owners.propose(w, r, key, named, command)
 	if err != nil {
 		return err
 	}

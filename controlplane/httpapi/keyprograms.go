@@ -24,6 +24,7 @@ const programChangeTimeout = 5 * time.Minute
 type keyProgramRoutes struct {
 	replica Replica
 	nodes   *keyNodes
+	owners  keyOwners
 	history keyHistory
 }
 
@@ -85,7 +86,8 @@ func (g *keyProgramRoutes) apply(w http.ResponseWriter, r *http.Request, change 
 	ctx, cancel := context.WithTimeout(ctx, programChangeTimeout)
 	defer cancel()
 	encoded := api.EncodeKey(change.key)
-	entry, err := g.history.begin(w, r, change.cause, encoded)
+	aim := g.owners.aim(r, change.key, nil)
+	entry, err := g.history.begin(w, r, aim, change.cause, encoded)
 	if err != nil {
 		return err
 	}
@@ -94,7 +96,10 @@ func (g *keyProgramRoutes) apply(w http.ResponseWriter, r *http.Request, change 
 		if entry.result != "" {
 			return response, nil
 		}
-		err := keychange.ChangeProgram(ctx, nodes, change.key, change.name, change.body)
+		life, err := aim.confirm(ctx, nodes)
+		if err == nil {
+			err = keychange.ChangeProgram(ctx, nodes, change.key, life, change.name, change.body)
+		}
 		entry.end(change.result, err)
 		return response, err
 	})

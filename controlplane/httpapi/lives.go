@@ -50,9 +50,13 @@ func (g *lifeRoutes) changeForNode(w http.ResponseWriter, r *http.Request) error
 	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: g.commands.replica.State().Version()})
 }
 
-// hasLeftovers reports whether a key has hosts, limits or a pin. A deletion that was broken off leaves them.
-func (g *lifeRoutes) hasLeftovers(key []byte) bool {
+// hasLeftovers reports whether a key has hosts, limits or a pin. A deletion that was broken off leaves them. If a life is named, they must
+// be known to belong to it.
+func (g *lifeRoutes) hasLeftovers(key []byte, named api.Life) bool {
 	state := g.commands.replica.State()
+	if named != "" && state.OwnerOf(api.EncodeKey(key)) != named {
+		return false
+	}
 	return len(g.hosts.table().HostsOf(api.EncodeKey(key))) > 0 || state.LimitsOf(key).Own != api.Limits{} || state.IsPinned(key)
 }
 

@@ -29,6 +29,10 @@ func (c *commandWriter) propose(w http.ResponseWriter, r *http.Request, command 
 func (c *commandWriter) proposeFor(w http.ResponseWriter, r *http.Request, actor string, command fsm.Command) (fsm.Result, error) {
 	origin := conditions(r.Context())
 	origin.Actor = actor
+	return c.proposeFrom(w, r, origin, command)
+}
+
+func (c *commandWriter) proposeFrom(w http.ResponseWriter, r *http.Request, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
 	result, err := c.proposer.Propose(r.Context(), origin, command)
 	if err == nil && result.Replayed {
 		w.Header().Set(api.HeaderReplayed, "true")

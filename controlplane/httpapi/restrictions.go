@@ -21,6 +21,7 @@ type restrictionRoutes struct {
 	replica  Replica
 	commands *commandWriter
 	informed *informedNodes
+	owners   keyOwners
 	logger   *slog.Logger
 }
 
@@ -74,7 +75,9 @@ func (g *restrictionRoutes) resumeKeys(w http.ResponseWriter, r *http.Request) e
 	if problem := fsm.CheckOwner(g.replica.State(), command.Key); problem != nil && scopeOf(r) != nil { // only an operator may end a doubt
 		return problem
 	}
-	result, err := g.commands.propose(w, r, command)
+	named := command.Life
+	command.Life = nil // the leader checks it, not the state machine
+	result, err := g.owners.propose(w, r, command.Key, named, command)
 	if err != nil {
 		return err
 	}

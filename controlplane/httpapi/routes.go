@@ -50,7 +50,8 @@ func (s *Server) attachGroups(config Config) {
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
 	proxies := &proxyRoutes{replica: control, beats: control, links: control, addresses: control, scheme: scheme, members: s.members}
 	cluster := &clusterRoutes{replica: control, links: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
-	hosts := &domainRoutes{replica: control, beats: control, roster: control, commands: commands, issuer: config.Issuer}
+	owners := keyOwners{commands: commands, nodes: s.keyNodes}
+	hosts := &domainRoutes{replica: control, beats: control, roster: control, owners: owners, issuer: config.Issuer}
 	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}
 	s.metrics.registry.MustRegister(domainCollector{hosts}, stoppedRollouts(control))
 	s.overviews = newOverviewFeed(control, &overviewBuilder{
@@ -70,22 +71,22 @@ func (s *Server) attachGroups(config Config) {
 		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
 		&locateRoutes{replica: control}, &pastRoutes{replica: control},
 		&slotRoutes{replica: control, links: control, commands: commands, metrics: s.metrics},
-		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
-		&limitRoutes{replica: control, commands: commands, informed: informed},
-		&rebuildRoutes{limitRoutes{replica: control, commands: commands, informed: informed}},
+		&restrictionRoutes{replica: control, commands: commands, informed: informed, owners: owners, logger: logger},
+		&limitRoutes{replica: control, owners: owners, informed: informed},
+		&rebuildRoutes{limitRoutes{replica: control, owners: owners, informed: informed}},
 		&keyRecordRoutes{commands: commands},
 		&programRoutes{replica: control, commands: commands},
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
-		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive, lives: lives},
+		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive, lives: lives, owners: owners},
 		s.archive, &archiveSettingRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&drillRoutes{nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
-		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, history: keyHistory{commands: commands, logger: logger}},
+		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, owners: owners, history: keyHistory{commands: commands, logger: logger}},
 		&keyCreationRoutes{replica: control, nodes: s.keyNodes, hosts: hosts, creator: keycreator.New(control, control)},
 		&keyConditionRoutes{replica: control, beats: control, hosts: hosts, nodes: s.keyNodes},
-		&keyProgramRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
-		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
+		&keyProgramRoutes{replica: control, nodes: s.keyNodes, owners: owners, history: keyHistory{commands: commands, logger: logger}},
+		&restoreRoutes{replica: control, nodes: s.keyNodes, owners: owners, history: keyHistory{commands: commands, logger: logger}},
 		&tokenRoutes{replica: control, commands: commands},
 		&alarmRoutes{beats: control},
 		&loadRoutes{replica: control, beats: control},

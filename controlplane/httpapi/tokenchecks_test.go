@@ -36,10 +36,10 @@ func TestTokenChecksKnowEachField(t *testing.T) {
 		}
 	}
 	f(api.KeyCreation{}, "Key Program Env Limits Hosts")
-	f(api.KeySuspension{}, "Key Reason Message")
-	f(api.KeyResume{}, "Key All")
-	f(api.LimitChange{}, "Key Default Rate Concurrency Bytes Memory Processes")
-	f(api.KeyDelete{}, "Key")
+	f(api.KeySuspension{}, "Key Reason Message Life")
+	f(api.KeyResume{}, "Key All Life")
+	f(api.LimitChange{}, "Key Default Rate Concurrency Bytes Memory Processes Life")
+	f(api.KeyDelete{}, "Key Life")
 	f(api.DomainAdd{}, "Host Key Certificate PrivateKey Force SkipDNSCheck Renew Redirect API")
 	f(api.DomainRemove{}, "Host")
 }

@@ -12,6 +12,8 @@ import (
 // Copy asks the node of the target for a copy.
 type Copy struct {
 	api.KeyCopy
+	// Life is the one of the source for which the copy is meant, as in package lifecheck. Earlier nodes ignore it.
+	Life api.Life `json:"life,omitempty"`
 	// Earlier is nil unless an earlier attempt may have made the copy.
 	Earlier *Earlier `json:"earlier,omitempty"`
 }
@@ -45,7 +47,7 @@ func (e *Earlier) Decide(target, image string) (install bool, problem *api.Probl
 }
 
 // CopyKey copies a key. isRepeated says that an earlier call may have done so. progress may be nil. Errors are *api.Problem.
-func CopyKey(ctx context.Context, nodes *slotclient.Client, asked api.KeyCopy, isRepeated bool, progress func(api.KeyProgress)) (api.KeyCopied, error) {
+func CopyKey(ctx context.Context, nodes *slotclient.Client, asked Copy, isRepeated bool, progress func(api.KeyProgress)) (api.KeyCopied, error) {
 	var (
 		copied api.KeyCopied
 		before Digest
@@ -64,9 +66,9 @@ func CopyKey(ctx context.Context, nodes *slotclient.Client, asked api.KeyCopy, i
 	err := a.run(ctx, to, CopyName, func() any {
 		if !a.isUnsure {
 			a.images = nil
-			return Copy{KeyCopy: asked}
+			return asked
 		}
-		return Copy{KeyCopy: asked, Earlier: &Earlier{Before: before.Digest, Images: a.images}}
+		return Copy{KeyCopy: asked.KeyCopy, Life: asked.Life, Earlier: &Earlier{Before: before.Digest, Images: a.images}}
 	}, &copied)
 	return copied, err
 }

@@ -23,6 +23,8 @@ const (
 	ImageName  = "image"  // GET the image of a key; its digest is a trailer
 	DigestName = "digest" // GET the Digest of a key's image
 	LifeName   = "life"   // GET the Life of a key
+	// DeleteLifeName is DeleteName for nodes that obey Delete.Life. Earlier ones do not know the path, and so delete nothing.
+	DeleteLifeName = "delete-life"
 )
 
 // Event is a line of JSON in a node's response. The last one has a result or a problem.

@@ -24,7 +24,19 @@ func LifeOf(ctx context.Context, nodes *slotclient.Client, key []byte) (api.Life
 		return "", errNoPrimary
 	}
 	var found Life
-	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(api.NodeKeysPath+LifeName, key)}
-	err := nodes.Call(ctx, primary, request, &found)
+	err := nodes.Call(ctx, primary, lifeRequest(key), &found)
 	return found.Life, err
+}
+
+// AwaitLife is LifeOf with further attempts, as while the key's slot moves. Errors are *api.Problem.
+func AwaitLife(ctx context.Context, nodes *slotclient.Client, key []byte) (api.Life, error) {
+	var found Life
+	if err := nodes.CallSlot(ctx, nodes.View().Slot(key), lifeRequest(key), &found); err != nil {
+		return "", ProblemOf(err)
+	}
+	return found.Life, nil
+}
+
+func lifeRequest(key []byte) slotclient.Request {
+	return slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(api.NodeKeysPath+LifeName, key)}
 }

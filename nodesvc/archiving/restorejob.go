@@ -66,7 +66,8 @@ func (j jobRestorer) Select(ctx context.Context, job jobcall.Job, slot api.Slot)
 		} else if !bytes.HasPrefix(key, job.Prefix) || j.agent.Restrictions.IsReserved(key) {
 			continue
 		}
-		selected, refusal := reading.chain.Key(slot, key).WithErasure(erased.of(key)).Select(ctx, *job.Restore)
+		past := reading.chain.Key(slot, key).WithErasure(erased.of(key))
+		selected, refusal := past.Select(ctx, *job.Restore)
 		if refusal != nil && keypast.ProblemOf(refusal).Code != api.CodeNotRestorable && !isLost(refusal) {
 			return nil, counts, reading.failure(refusal)
 		}
@@ -74,7 +75,12 @@ func (j jobRestorer) Select(ctx context.Context, job jobcall.Job, slot api.Slot)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, counts, err
 		}
-		if counts.Add(countOf(selected, refusal, err == nil)); refusal != nil || selected.Fate == keypast.Changed {
+		hasState := err == nil
+		if hasState && selected.MayBeReplaced && !selected.IsDeletedSince && j.agent.Keys.Settings != nil {
+			selected.IsDeletedSince = work.mayBeOtherLife(ctx, key, past, selected.Point)
+		}
+		counts.Add(countOf(selected, refusal, hasState))
+		if refusal != nil || selected.Fate == keypast.Changed {
 			keys = append(keys, key)
 		}
 	}

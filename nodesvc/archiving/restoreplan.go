@@ -85,6 +85,9 @@ func (p *restorePlanning) look(ctx context.Context, encoded string) (plan api.Re
 	restore.ID = p.restoreID(target, rand.Text())
 	err := p.agent.Node.Read(ctx, key, func() (err error) {
 		restore.Digest, plan.Replaces, err = p.present(ctx, key, p.asked.As == "")
+		if err == nil && p.asked.Replace && p.asked.Source != nil {
+			err = p.noteTarget(restore, target)
+		}
 		return err
 	})
 	if err != nil {
@@ -135,7 +138,8 @@ func (p *restorePlanning) choose(ctx context.Context, plan *api.RestorePlan, pas
 	plan.Restore.Deletes, plan.Bytes = !state.exists, state.bytes
 	if _, target, _ := plan.Restore.Keys(); p.asked.As != "" && !p.asked.Force && state.exists {
 		err = p.agent.Keys.CheckImage(&state.image, target, p.report)
-	} else if p.asked.As == "" {
+	}
+	if err == nil {
 		err = p.noteLives(ctx, plan, past, state)
 	}
 	if len(p.asked.Keys) == 1 && !state.image.HasFile() {

@@ -9,10 +9,12 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -86,7 +88,11 @@ func (p keyPrograms) restart(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := p.programs.Restart(r.Context(), key); err != nil {
+	ctx, err := p.forLife(r, key)
+	if err != nil {
+		return err
+	}
+	if err := p.programs.Restart(ctx, key); err != nil {
 		return err
 	}
 	writeJSON(w, api.ProgramChanged{Key: asked.Key})
@@ -99,11 +105,40 @@ func (p keyPrograms) setVariables(w http.ResponseWriter, r *http.Request) error 
 	if err != nil {
 		return err
 	}
-	if err := p.programs.Set(r.Context(), key, api.KeySettingsChange{VariableChange: asked.VariableChange}); err != nil {
+	ctx, err := p.forLife(r, key)
+	if err != nil {
+		return err
+	}
+	if err := p.programs.Set(ctx, key, api.KeySettingsChange{VariableChange: asked.VariableChange}); err != nil {
 		return err
 	}
 	writeJSON(w, api.ProgramChanged{Key: asked.Key})
 	return nil
+}
+
+// forLife refuses a request that is meant for another life than the key's. Its context lets the change check that again.
+func (p keyPrograms) forLife(r *http.Request, key []byte) (context.Context, error) {
+	ctx, meant := r.Context(), api.Life(r.URL.Query().Get(keychange.LifeParameter))
+	view := p.node.View()
+	if meant == "" || view == nil { // without a ring, the change fails
+		return ctx, nil
+	}
+	check := func() error {
+		settings, _ := p.releases.Describe(view.Slot(key), key) // the change reports a key that is missing or damaged
+		if settings == nil {
+			return nil
+		}
+		if problem := lifecheck.Refuse(meant, settings.Life); problem != nil {
+			return problem
+		}
+		return nil
+	}
+	if check() != nil { // only a read proves that the state is current
+		if err := p.node.Read(ctx, key, check); err != nil {
+			return nil, err
+		}
+	}
+	return keyops.WithLifeCheck(ctx, check), nil
 }
 
 // readKeyRequest reads a body in JSON into request, and returns the key or keys that it names.

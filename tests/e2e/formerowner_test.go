@@ -65,6 +65,29 @@ var triedApart = []string{
 	"snapshot",
 }
 
+// crossings has the commands that reach a moment of a former owner, each with its exit code and with what it must say. Those with the code 2
+// have asked for confirmation. {at} is the moment, {backup} a backup of then, and {archive} stands for the flags of an export.
+var crossings = []struct {
+	command string
+	code    int
+	says    string
+}{
+	{"archive history acme", 0, "the name was used again"},
+	{"archive export acme --at {at} {archive}", 0, "ANOTHER KEY"},
+	{"archive export --all --at {at} {archive}", 0, "key acme: this is the data of ANOTHER KEY"},
+	{"archive restore acme --at {at}", 2, "REPLACES ANOTHER KEY"},
+	{"archive restore acme --at {at} --as aside", 2, "ANOTHER KEY"},
+	{"archive restore acme --at {at} --as aside --dry-run -o json", 0, `"from_other_life"`},
+	{"archive restore --all --at {at}", 2, "perhaps for another owner"},
+	{"restore --replace {backup}", 2, "returns to its former owner"},
+}
+
+// routesToThePast are the routes that read, copy or bring back an earlier state of a key. The commands of crossings use them.
+var routesToThePast = []string{"/v1/archive/history", "/v1/archive/plans", "/v1/archive/restore", "/v1/archive/job-plan", "/v1/archive/rebuild"}
+
+// otherArchiveRoutes hand out nothing of a key.
+var otherArchiveRoutes = []string{"check", "disable", "drill", "drop", "enable", "rebuild/end"}
+
 // otherCommands neither read nor bring back anything of a key, or are an operator's records of the cluster.
 var otherCommands = strings.Split("keys create,keys delete,keys each,keys erasures,keys restart,keys resume,keys set,keys suspend,keys unpin,"+
 	"alarms delete,alarms pause,alarms resume,domains add,domains remove,"+
@@ -84,6 +107,7 @@ func TestFormerOwner(t *testing.T) {
 	c.run("backup --out " + ofAnn)
 	c.checkKindsKnown(ofAnn)
 	c.checkCommandsKnown()
+	checkRoutesKnown(t)
 	if seen := c.readAll(a); slices.ContainsFunc(traces, func(trace string) bool { return !strings.Contains(seen, trace) }) {
 		t.Fatalf("the commands do not show all of %q while the key has it:\n%s", traces, seen)
 	}
@@ -108,10 +132,15 @@ func TestFormerOwner(t *testing.T) {
 		}
 	}
 	c.run("backup --out " + ofBob)
+	bobsMoment := restoreMomentNow()
+	c.checkCrossings(a, moment, ofAnn)
+	c.checkStaysInLife(a, bobsMoment)
+	c.checkJobWithoutPlan(moment)
 
 	c.run("archive restore acme --yes --at " + moment)
 	c.wantOwner("ann", "bob")
 	c.run("keys kept acme", keptName)
+	c.checkCrossings(a, bobsMoment, ofBob) // no deletion lies between these two lives
 	c.run("archive restore acme --yes --undo")
 	c.wantOwner("bob", "ann")
 	c.run("restore --replace --yes " + ofAnn)
@@ -127,7 +156,7 @@ func TestFormerOwner(t *testing.T) {
 	next := &releaseCluster{Cluster: startEmpty(t, 0, nil), t: t, options: c.options}
 	next.addSidecar()
 	next.Settle()
-	a.rebuild(t, next.Cluster, []string{"--no-archive", "--at", moment}, 0)
+	a.rebuild(t, next.Cluster, []string{"--no-archive", "--at", moment}, 0, "returns to its former owner")
 	addReadyProxy(next.Cluster)
 	next.wantOwner("ann", "bob")
 	exits(t, next.Cluster, 2, "keys delete acme --erase", "removes the usage of key acme", "billed")
@@ -182,6 +211,63 @@ func (c *releaseCluster) readAll(a *lostArchive) string {
 		c.t.Fatal(err)
 	}
 	return seen.String() + contentsBelow(c.t, out)
+}
+
+// checkCrossings expects each way to a moment of another life to say so.
+func (c *releaseCluster) checkCrossings(a *lostArchive, moment, backup string) {
+	c.t.Helper()
+	a.awaitUploads(c.t, c.Cluster)
+	for _, crossing := range crossings {
+		export := "--archive-key-file " + a.keyFile + " --out " + c.t.TempDir()
+		command := strings.NewReplacer("{at}", moment, "{backup}", backup, "{archive}", export).Replace(crossing.command)
+		exits(c.t, c.Cluster, crossing.code, command, crossing.says)
+	}
+}
+
+// checkStaysInLife expects no warning for a moment of the present life.
+func (c *releaseCluster) checkStaysInLife(a *lostArchive, moment string) {
+	c.t.Helper()
+	c.shell("acme", "echo x > later")
+	a.awaitUploads(c.t, c.Cluster)
+	said := c.run("archive restore acme --dry-run --at "+moment) + c.run("archive restore acme --dry-run --as aside --at "+moment) +
+		c.run("archive restore --all --dry-run --at "+moment) +
+		c.run("archive export --all --archive-key-file "+a.keyFile+" --out "+c.t.TempDir()+" --at "+moment)
+	if strings.Contains(said, "ANOTHER") || strings.Contains(said, "owner") {
+		c.t.Errorf("a command warns within one life:\n%s", said)
+	}
+}
+
+// checkJobWithoutPlan expects a job to spare the present owner if no plan has warned of it.
+func (c *releaseCluster) checkJobWithoutPlan(moment string) {
+	c.t.Helper()
+	life := c.lifeOf("acme")
+	at, _ := time.Parse(time.RFC3339Nano, moment)
+	job, err := c.Client.CreateJob(c.t.Context(), api.NewJob{Restore: &api.JobRestore{RestoreMoment: api.RestoreMoment{At: at}}, Prefix: "acme"})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	wait.For(c.t, "the job to end", func() bool {
+		now, _ := c.Client.Job(c.t.Context(), job.ID)
+		return now.Status == api.JobFailed
+	})
+	if now := c.lifeOf("acme"); now != life {
+		c.t.Fatalf("a job without a plan has replaced the life %s by %s", life, now)
+	}
+}
+
+// checkRoutesKnown fails for a route of the archive that none of the lists above has.
+func checkRoutesKnown(t *testing.T) {
+	t.Helper()
+	described, err := os.ReadFile("../../docs/reference/openapi.json")
+	routes := regexp.MustCompile(`"(/v1/archive/([a-z/-]+))": \{`).FindAllStringSubmatch(string(described), -1)
+	if err != nil || len(routes) == 0 {
+		t.Fatalf("cannot list the routes: %v", err)
+	}
+	for _, route := range routes {
+		if !slices.Contains(routesToThePast, route[1]) && !slices.Contains(otherArchiveRoutes, route[2]) {
+			t.Errorf("%s is new: add it to routesToThePast and try it in crossings, or add it to otherArchiveRoutes", route[1])
+		}
+	}
 }
 
 // wantOwner expects the name acme to have the data, the host and the log of one owner, and none of these of the other.

@@ -100,6 +100,14 @@ func TestRestoreSparesNewKey(t *testing.T) {
 		}, "created after the plan")
 		c.want("acme/", "1|1|new|")
 	}
+
+	c.run("keys create target --program notes")
+	c.confirms("archive restore acme --as target --replace --at "+moment, 1, func() {
+		c.run("keys delete target --yes")
+		c.run("keys create target --program notes")
+		c.want("target/add/new", "1|1|new|")
+	}, "created after the plan")
+	c.want("target/", "1|1|new|")
 }
 
 // TestCopiesAndSecrets: a key keeps its secret and its variables under a copy, and no copy has those of its source.

@@ -10,8 +10,11 @@ const withProgress = " It takes as long as the node needs. With Accept: text/eve
 
 var keyChangeCodes = []api.Code{
 	api.CodeKeyUnknown, api.CodeUnsupported, api.CodeOutcomeUnknown, api.CodeOwnerDown, api.CodeSlotMoving, api.CodeTooFewInSync, api.CodeStorageFull,
-	api.CodeBadKey, api.CodeKeyFull,
+	api.CodeBadKey, api.CodeKeyFull, api.CodeOtherLife,
 }
+
+// namedLifeCodes are those of a request that names a life, and does not otherwise need the key's node.
+var namedLifeCodes = []api.Code{api.CodeOtherLife, api.CodeKeyUnknown, api.CodeOwnerDown, api.CodeSlotMoving, api.CodeTooFewInSync, api.CodeConflict}
 
 var copyOperations = []operation{
 	{
@@ -28,7 +31,10 @@ var copyOperations = []operation{
 		endpoint: "POST /v1/keys/delete", id: "deleteKey", tag: keysTag, write: true,
 		summary: "Delete the state and the alarms of a key." + withProgress,
 		body:    api.KeyDelete{}, responses: responses{200: {api.TypeJSON: api.KeyDeleted{}, api.TypeEvents: api.KeyProgress{}}}, codes: keyChangeCodes,
-		node:     nodeResponses{keychange.DeleteName: map[string]any{"result": keychange.Deleted{Found: true, Alarms: 2}}},
-		requests: []apiRequest{{body: `{"key": "acme"}`, status: 200}, {body: `{"key": ""}`, status: 400}},
+		node: nodeResponses{keychange.DeleteName: map[string]any{"result": keychange.Deleted{Found: true, Alarms: 2}}},
+		requests: []apiRequest{
+			{body: `{"key": "acme"}`, status: 200}, {body: `{"key": ""}`, status: 400}, {body: `{"key": "acme", "life": ""}`, status: 400},
+			{body: `{"key": "acme", "life": "20270102T150405.000000Z"}`, status: 501}, // the node is of an earlier version
+		},
 	},
 }

@@ -7,7 +7,7 @@ var domainOperations = []operation{
 		endpoint: "POST /v1/domains/add", id: "addDomain", tag: keysTag, write: true, proxy: true,
 		summary: "List a host, or replace its certificate. The response comes when the proxies route it.",
 		body:    api.DomainAdd{}, responses: responses{200: jsonOf(api.DomainChanged{})},
-		codes: []api.Code{api.CodeBadKey, api.CodeHostTaken, api.CodeTooManyHosts, api.CodeProxiesBehind, api.CodeUnsupported},
+		codes: []api.Code{api.CodeBadKey, api.CodeHostTaken, api.CodeTooManyHosts, api.CodeProxiesBehind, api.CodeUnsupported, api.CodeOtherLife, api.CodeOwnerDown},
 		requests: []apiRequest{
 			{body: `{"host":"shop.acme.com","key":"acme"}`, status: 200}, {body: `{"host":"shop.acme.com","key":"other"}`, status: 409},
 			{body: `{"host":"a b"}`, status: 400},
@@ -32,13 +32,13 @@ var domainOperations = []operation{
 		endpoint: "POST /v1/domains/remove", id: "removeDomain", tag: keysTag, write: true, proxy: true,
 		summary: "Remove a host with its certificate. The response comes when the proxies know that.",
 		body:    api.DomainRemove{}, responses: responses{200: jsonOf(api.DomainChanged{})},
-		codes:    []api.Code{api.CodeNotFound, api.CodeProxiesBehind, api.CodeUnsupported},
+		codes:    []api.Code{api.CodeNotFound, api.CodeProxiesBehind, api.CodeUnsupported, api.CodeOtherLife, api.CodeOwnerDown},
 		requests: []apiRequest{{body: `{"host":"shop.acme.com"}`, status: 200}, {body: `{"host":"shop.acme.com"}`, status: 404}},
 	},
 	{
 		endpoint: "POST /v1/nodes/{id}/domains/remove", id: "removeDomainsOfKey", tag: nodesTag, write: true, proxy: true,
 		summary: "Remove the hosts, limits and pin of a key that a node has deleted, below level 13.",
-		body:    api.KeyDelete{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
+		body:    api.LifeChange{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
 		requests: []apiRequest{{path: "/v1/nodes/n1/domains/remove", body: `{"key":"acme"}`, status: 200}},
 	},
 	{

@@ -6,7 +6,8 @@ var limitOperations = []operation{
 	{
 		endpoint: "POST /v1/keys/limits", id: "changeLimits", tag: keysTag, write: true,
 		summary: "Change the limits of a key, or the default. The response comes when the nodes know them; its note names those that do not.",
-		body:    api.LimitChange{}, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeTooManyLimits, api.CodeUnsupported},
+		body:    api.LimitChange{}, responses: responses{200: jsonOf(api.ChangeResponse{})},
+		codes: append([]api.Code{api.CodeTooManyLimits, api.CodeUnsupported}, namedLifeCodes...),
 		requests: []apiRequest{
 			{body: `{"key":"acme","rate":"50/s","concurrency":-1}`, status: 200}, {body: `{"default":true,"concurrency":8}`, status: 200},
 			{body: `{"key":"acme","rate":"fast"}`, status: 400}, {body: `{"key":"acme"}`, status: 400},
@@ -21,7 +22,8 @@ var limitOperations = []operation{
 	{
 		endpoint: "POST /v1/keys/suspend", id: "suspendKey", tag: keysTag, write: true,
 		summary: "Suspend a key until it is resumed. The response comes when the nodes know that; its note names those that do not.",
-		body:    api.KeySuspension{}, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeTooManyLimits, api.CodeUnsupported},
+		body:    api.KeySuspension{}, responses: responses{200: jsonOf(api.ChangeResponse{})},
+		codes:    append([]api.Code{api.CodeTooManyLimits, api.CodeUnsupported}, namedLifeCodes...),
 		requests: []apiRequest{{body: `{"key":"debtor","reason":"unpaid"}`, status: 200}, {body: `{}`, status: 400}},
 	},
 	{

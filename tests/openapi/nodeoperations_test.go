@@ -115,7 +115,8 @@ var nodeOperations = []operation{
 	{
 		endpoint: "POST /v1/keys/resume", id: "resumeKeys", tag: keysTag, write: true,
 		summary: "Let a key run again that is suspended or a suspect, or all of them.",
-		body:    api.KeyResume{}, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeNotFound},
+		body:    api.KeyResume{}, responses: responses{200: jsonOf(api.ChangeResponse{})},
+		codes:    append([]api.Code{api.CodeNotFound, api.CodeUnsupported}, namedLifeCodes...),
 		requests: []apiRequest{{body: `{"key":"acme"}`, status: 200}, {body: `{"key":"acme"}`, status: 404}, {body: `{}`, status: 400}},
 	},
 	{

@@ -41,6 +41,8 @@ type Config struct {
 	At      time.Time // zero: the last upload
 	Dir     string    // created if need be
 	Replace bool      // files that are there, and differ
+	// Present is the life that Key has in a running cluster. It is empty if that is not known.
+	Present api.Life
 	// Progress is called after each key and slot. Calls do not overlap.
 	Progress func(Progress)
 }
@@ -65,6 +67,8 @@ type Result struct {
 	Failed  []Failure `json:"failed"`
 	Lacking []string  `json:"lacking"`
 	Foreign []string  `json:"foreign"` // objects that are not part of the archive
+	// OtherLives are the exported keys whose names other keys have by now: see api.EncodeKey.
+	OtherLives []string `json:"other_lives,omitempty"`
 	// Gap is the latest gap, if the last state was asked for. A slot that was forced has lost its keys there.
 	Gap *api.ArchiveGap `json:"gap,omitempty"`
 }
@@ -134,6 +138,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		e.result.Gap = &gaps[0]
 	}
 	slices.SortFunc(e.result.Failed, func(a, b Failure) int { return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key, b.Key)) })
+	slices.Sort(e.result.OtherLives)
 	return e.result, context.Cause(ctx)
 }
 
@@ -161,8 +166,10 @@ func (e *export) exportAll(ctx context.Context) {
 
 func (e *export) exportKey(ctx context.Context, slot api.Slot, key []byte) {
 	var done written
+	var isOfOtherLife bool
 	err := e.sources.use(ctx, slot, key, func(r *archive.Reader, at archive.Point) (err error) {
 		done, err = e.writeKey(ctx, r, slot, key, at)
+		isOfOtherLife = err == nil && e.isOfOtherLife(ctx, r, slot, key, at, done.life)
 		return err
 	})
 	isAsked := bytes.Equal(key, e.Key)
@@ -176,6 +183,9 @@ func (e *export) exportKey(ctx context.Context, slot api.Slot, key []byte) {
 		e.advance(func() {
 			if e.result.Keys, e.result.Bytes = e.result.Keys+1, e.result.Bytes+done.bytes; done.equal == done.files {
 				e.result.Equal++
+			}
+			if isOfOtherLife {
+				e.result.OtherLives = append(e.result.OtherLives, api.EncodeKey(key))
 			}
 		})
 	}

@@ -42,6 +42,7 @@ func scratchOf(kind api.Kind, view *ring.View) (func(dir string) (replay.Service
 type written struct {
 	files, equal int
 	bytes        int64
+	life         api.Life // empty: it had no state
 }
 
 // keyFiles writes the files of a key to a work directory, each under the name "key" with its suffix.
@@ -73,7 +74,10 @@ func (e *export) writeKey(ctx context.Context, r *archive.Reader, slot api.Slot,
 	defer safedir.RemoveAll(work)
 	f := &keyFiles{slot: slot, key: key, base: filepath.Join(work, "key"), hasFiles: e.hasFiles, hasSettings: r.Catalog().Cluster.Kind.RunsPrograms()}
 	if !state.IsEmpty() {
-		err = e.pool.Load(ctx, state, f.writeState)
+		err = e.pool.Load(ctx, state, func(service replay.Service) error {
+			done.life, _ = lifeIn(service, slot, key, f.hasSettings) // writeState fails too
+			return f.writeState(service)
+		})
 	}
 	if err == nil && !scheduled.IsEmpty() {
 		err = piped(func(w io.Writer) error { _, err := e.pool.Fold(ctx, scheduled, w); return err }, f.writeAlarms)

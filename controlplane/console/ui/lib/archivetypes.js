@@ -13,7 +13,7 @@
  * @typedef {{ at?: string, before?: string, change?: string, undo?: boolean }} Moment  one of them is set
  * @typedef {{ changes: number, requests?: string[], more_requests?: boolean }} ChangeCount
  * @typedef {{ restore: { deletes?: boolean }, last?: ArchivedChange, undone: ChangeCount, bytes: number, alarms: number, replaces: boolean,
- *   irreversible?: string, notes?: string[] }} RestorePlan
+ *   other_life?: boolean, irreversible?: string, notes?: string[] }} RestorePlan
  * @typedef {{ id: string, deleted?: boolean, bytes: number, alarms: number, late?: ChangeCount }} Restored
  */
 

@@ -9,7 +9,7 @@ import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
 import { propose } from '../parts/dialog.js'
 import { erasures } from '../parts/erasures.js'
-import { copy, deletion, detailOf, erasure } from '../parts/keychanges.js'
+import { copy, deletion, detailOf, erasure, lifeOf } from '../parts/keychanges.js'
 import { conditionsOf, keyHeadline } from '../parts/keycondition.js'
 import { keyHistory } from '../parts/keyhistory.js'
 import { addHost, hostSection } from '../parts/keyhosts.js'
@@ -111,12 +111,13 @@ export function keyDetail(app, _, query) {
   function buttons(found) {
     const button = (/** @type {string} */ text, /** @type {() => import('../parts/dialog.js').Proposal} */ proposal) =>
       h('button', { key: text, onclick: () => propose(app, proposal()) }, text)
+    const life = detail.problem ? undefined : lifeOf(app, found) // only the key's node can confirm a life
     return h('p', { class: 'buttons' },
       found?.has_state && found.process && [button('Restart …', () => restart(key)), button('Set a variable …', () => setVariable(key))],
       found?.has_state && hasSites(app.live) && button('Add a host …', () => addHost(key)),
       limits && [
-        button('Limit …', () => limit(key)),
-        !restriction?.by_operator && button('Suspend …', () => suspend(key)),
+        button('Limit …', () => limit(key, life)),
+        !restriction?.by_operator && button('Suspend …', () => suspend(key, life)),
         restriction && button('Resume …', () => resume(/** @type {Restriction} */ (restriction))),
       ],
       found?.has_state && button('Copy …', () => copy(app, key)),

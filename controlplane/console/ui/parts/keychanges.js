@@ -25,6 +25,16 @@ export const detailOf = (key, signal) => ask('keys/show', Object.fromEntries(key
   return null
 })
 
+/** The level from which on requests can name a life. */
+const namedLivesLevel = 16
+
+/**
+ * The life that a change names, so that it cannot reach a later owner of the name.
+ * @param {App} app
+ * @param {KeyDetail | null | undefined} detail  what the operator sees
+ */
+export const lifeOf = (app, detail) => (app.live.overview?.cluster.level ?? 0) >= namedLivesLevel ? detail?.process?.settings?.life : undefined
+
 /**
  * @param {App} app
  * @param {KeyDetail} detail
@@ -52,15 +62,18 @@ export const inWords = progressed => (/** @type {{ step: string, bytes?: number,
  * @returns {Proposal}
  */
 export function deletion(app, key) {
+  /** @type {KeyDetail | null} */
+  let shown = null
   return {
     title: ['Delete ', keyName(key), '?'], button: 'Delete the key', loses: true,
     async plan() {
-      const lost = loss(app, await detailOf(key))
+      shown = await detailOf(key)
+      const lost = loss(app, shown)
       const later = h('p', null, 'Its bytes leave the files of the nodes later. If you need proof of that, erase the key instead.')
       return { possible: Boolean(lost), view: () => lost ? [lost, later] : h('p', null, 'The key has neither state nor alarms.') }
     },
     async apply(progressed) {
-      await sendLong('keys/delete', { key }, inWords(progressed))
+      await sendLong('keys/delete', { key, life: lifeOf(app, shown) }, inWords(progressed))
       return 'The key is deleted.'
     },
   }
@@ -72,10 +85,13 @@ export function deletion(app, key) {
  * @returns {Proposal}
  */
 export function erasure(app, key) {
+  /** @type {KeyDetail | null} */
+  let shown = null
   return {
     title: ['Erase ', keyName(key), '?'], button: 'Erase the key', loses: true,
     async plan() {
-      const lost = loss(app, await detailOf(key))
+      shown = await detailOf(key)
+      const lost = loss(app, shown)
       return {
         possible: true, view: () => [
           lost || h('p', null, 'The key ', h('b', null, wholeKey(key)), ' has neither state nor alarms now.'),
@@ -84,7 +100,7 @@ export function erasure(app, key) {
       }
     },
     async apply(progressed) {
-      const begun = await sendLong('keys/erase', { key }, inWords(progressed))
+      const begun = await sendLong('keys/erase', { key, life: lifeOf(app, shown) }, inWords(progressed))
       progressed('The key is deleted. The nodes erase its bytes')
       return [erasureState(await ended(begun)), ' This is ', changeLink(begun.id), '. ', begun.note]
     },

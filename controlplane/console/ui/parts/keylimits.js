@@ -31,9 +31,10 @@ export function limitList(list) {
 
 /**
  * @param {string} key
+ * @param {string} [life]  that the key must have
  * @returns {Proposal}
  */
-export function limit(key) {
+export function limit(key, life) {
   let before = written({})
   let typed = before
   return {
@@ -53,16 +54,17 @@ export function limit(key) {
     },
     async apply() {
       const changed = changes(before, typed)
-      return Object.keys(changed).length ? outcome('The limits are set.', await send('keys/limits', { key, ...changed })) : 'Nothing had to change.'
+      return Object.keys(changed).length ? outcome('The limits are set.', await send('keys/limits', { key, life, ...changed })) : 'Nothing had to change.'
     },
   }
 }
 
 /**
  * @param {string} key
+ * @param {string} [life]  that the key must have
  * @returns {Proposal}
  */
-export function suspend(key) {
+export function suspend(key, life) {
   let reason = ''
   const view = () => [
     h('p', null, 'Its requests get the status 503 and its alarms wait, until an operator resumes it. Its state stays.'),
@@ -71,7 +73,7 @@ export function suspend(key) {
   return {
     title: ['Suspend ', keyName(key), '?'], button: 'Suspend the key',
     plan: async () => ({ possible: true, view }),
-    apply: async () => outcome('The key is suspended.', await send('keys/suspend', { key, reason })),
+    apply: async () => outcome('The key is suspended.', await send('keys/suspend', { key, life, reason })),
   }
 }
 

@@ -25,7 +25,8 @@ export function restore(app, key, moment, tried) {
   /** @type {RestorePlan} */
   let planned
   return {
-    title: ['Restore ', keyName(key), '?'], button: 'Restore the key', loses: true,
+    title: ['Restore ', keyName(key), '?'], loses: true,
+    get button() { return planned?.other_life ? 'Replace it by the other key' : 'Restore the key' },
     async plan() {
       if (moment.at && !timeWithZone.test(moment.at)) {
         throw new Problem('invalid', 'A time needs its seconds and its zone.', 'write it as 2026-12-31T14:03:00Z, or as 2026-12-31T15:03:00+01:00')
@@ -44,8 +45,10 @@ export function restore(app, key, moment, tried) {
  * @param {Moment} moment
  * @param {Date} now
  */
-function describe({ restore: { deletes }, last, undone, bytes, alarms, replaces, irreversible, notes = [] }, moment, now) {
+function describe({ restore: { deletes }, last, undone, bytes, alarms, replaces, other_life, irreversible, notes = [] }, moment, now) {
   return [
+    other_life && h('p', { class: 'note bad' }, h('b', null, 'This replaces the key by another key that has had its name, perhaps of a former owner.'),
+      ' The present key ends, and the name serves the other key\'s data. Check its hosts afterwards.'),
     facts([
       ['Returns to', when(moment)],
       ['Keeps', last ? [`the change of ${exactClock(last.time, now)} (${last.kind}), and earlier ones`] : 'no change that the archive has'],

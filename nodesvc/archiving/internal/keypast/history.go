@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
@@ -84,6 +85,7 @@ func (k Key) History(ctx context.Context, query api.ArchiveHistoryQuery, behind 
 		return history, err
 	}
 	limit, isNewer := cmp.Or(query.Limit, api.ArchiveHistoryDefault), query.After != ""
+	var reused time.Time
 	for s, err := range k.sources(ctx) {
 		if err != nil {
 			history.Notes = append(history.Notes, fmt.Sprintf("older changes are missing: %v", err))
@@ -93,7 +95,9 @@ func (k Key) History(ctx context.Context, query api.ArchiveHistoryQuery, behind 
 		if isNewer = isNewer && s.id != pageID; isNewer || len(history.Changes) > limit {
 			continue
 		}
+		var uses reuses
 		latest, err := k.latest(ctx, s, limit+1-len(history.Changes), func(c change) bool {
+			uses.add(c)
 			isInTime := !c.Time.Before(query.Since) && (query.Until.IsZero() || !c.Time.After(query.Until))
 			return isInTime && (!isValid || s.id != pageID || c.After.Before(pageEnd))
 		})
@@ -103,9 +107,14 @@ func (k Key) History(ctx context.Context, query api.ArchiveHistoryQuery, behind 
 		} else if err != nil {
 			return history, err
 		}
+		reused = cmp.Or(reused, uses.last)
 		for _, c := range slices.Backward(latest) {
 			history.Changes = append(history.Changes, c.describe())
 		}
+	}
+	if !reused.IsZero() {
+		history.Notes = append(history.Notes, "the name was used again after the deletion at "+formatTime(reused)+
+			": this list has the changes of more than one key, perhaps of different owners")
 	}
 	if len(history.Changes) > limit {
 		history.Changes, history.Next = history.Changes[:limit], history.Changes[limit-1].ID

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
@@ -83,3 +84,22 @@ func (k Key) Deletions(ctx context.Context, name string) (count int, _ error) {
 }
 
 func (c change) deletesState() bool { return c.Deletes && c.Part == archive.State }
+
+// reuses finds the last deletion after which a name got a new key, and not its former one by a restore.
+type reuses struct {
+	deleted time.Time // zero: the last change of the state was no deletion
+	last    time.Time
+}
+
+// add takes the changes in their order.
+func (r *reuses) add(c change) {
+	switch {
+	case c.Part != archive.State:
+	case c.Deletes:
+		r.deleted = c.Time
+	case c.restore == "" && !r.deleted.IsZero():
+		r.last, r.deleted = r.deleted, time.Time{}
+	default:
+		r.deleted = time.Time{}
+	}
+}

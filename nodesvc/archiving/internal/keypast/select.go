@@ -30,6 +30,8 @@ type Selection struct {
 	// IsUndo says that a restore is undone, so the key loses its state if it had none before. WasAbsent says that this is expected.
 	IsUndo, WasAbsent bool
 	IsDeletedSince    bool // the key may exist again
+	// MayBeReplaced says that another life may have the name without a deletion: a restore may have brought it back.
+	MayBeReplaced bool
 }
 
 // Keys yields the keys of a slot in all archives that a job may need, each once.
@@ -130,16 +132,22 @@ func (k Key) judge(ctx context.Context, s source, point archive.Point, isBefore 
 	}
 	line, _ := s.Catalog().Line(k.slot)
 	hasChanged, isAfter, isDeleted := s.isParent || point.Line != line.ID, false, make(map[archive.Part]bool)
+	selected.MayBeReplaced = hasChanged
+	wasDeleted := false
 	for c, err := range k.changes(ctx, s) {
 		if err != nil {
 			return selected, err
 		} else if !point.Before(c.After) {
+			wasDeleted = wasDeleted || c.deletesState()
 			isDeleted[c.Part] = c.Deletes && c.After.Line == point.Line
 			continue
 		} else if !isAfter {
 			hasChanged, selected.IsUndo, isAfter = true, isBefore && c.restore != "", true
 		}
 		selected.IsDeletedSince = selected.IsDeletedSince || c.deletesState()
+		if c.restore != "" && wasDeleted {
+			selected.MayBeReplaced = true
+		}
 	}
 	if !hasChanged {
 		return Selection{Fate: Unchanged}, nil

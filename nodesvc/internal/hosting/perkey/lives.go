@@ -27,6 +27,9 @@ func (l *lives) end(ctx context.Context, a *activation) error {
 
 // deleteAnnexes ends the key's life, and for an erasure deletes its usage. That comes first, because the archive erases up to the deletion.
 func (l *lives) deleteAnnexes(asked, held context.Context, a *activation) error {
+	if err := keyops.CheckLife(asked); err != nil {
+		return err
+	}
 	if err := l.end(held, a); err != nil || !keyops.IsErasure(asked) {
 		return err
 	}

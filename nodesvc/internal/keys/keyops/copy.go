@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
@@ -28,7 +29,8 @@ func (o *Operations) Copy(ctx context.Context, from, to []byte, replace bool) er
 	if err != nil {
 		return err
 	}
-	_, err = keychange.CopyKey(ctx, nodes, api.KeyCopy{From: api.EncodeKey(from), To: api.EncodeKey(to), Replace: replace}, false, nil)
+	asked := api.KeyCopy{From: api.EncodeKey(from), To: api.EncodeKey(to), Replace: replace}
+	_, err = keychange.CopyKey(ctx, nodes, keychange.Copy{KeyCopy: asked}, false, nil)
 	return err
 }
 
@@ -111,6 +113,9 @@ func (c *keyCopy) run(ctx context.Context) (copied api.KeyCopied, err error) {
 	if err := nodes.Retry(ctx, nodes.View().Slot(c.from), func(node ring.Node) error { return c.pull(ctx, nodes, node) }); err != nil {
 		return copied, errors.Join(keychange.ProblemOf(err), ErrFinal)
 	}
+	if err := c.checkSource(); err != nil {
+		return copied, err
+	}
 	if !c.asked.Force {
 		if err := c.CheckImage(c.image, c.to, c.report); err != nil {
 			return copied, err
@@ -126,6 +131,18 @@ func (c *keyCopy) run(ctx context.Context) (copied api.KeyCopied, err error) {
 		c.Created(ctx, c.to)
 	}
 	return api.KeyCopied{From: c.asked.From, To: c.asked.To, Bytes: c.bytes}, err
+}
+
+// checkSource refuses the image of a key that has got the source's name since the leader asked.
+func (c *keyCopy) checkSource() error {
+	if c.asked.Life == "" {
+		return nil
+	}
+	life, err := c.LifeIn(c.image.Reader(), c.from)
+	if problem := lifecheck.Refuse(c.asked.Life, life); err == nil && problem != nil {
+		return problem
+	}
+	return err
 }
 
 // pull gets the image from the source's node.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 )
@@ -56,7 +57,7 @@ func (o *Operations) serveDelete(w http.ResponseWriter, r *http.Request) error {
 		return problem
 	}
 	Respond(w, func(report *Report) (any, error) {
-		deletion := &keyDeletion{Operations: o, opened: opened, service: service, key: key}
+		deletion := &keyDeletion{Operations: o, opened: opened, service: service, key: key, meant: asked.Life}
 		return &deletion.result, deletion.attempt(context.WithValue(r.Context(), erasureKey{}, asked.IsErasure), asked.IsByAlarm, report)
 	})
 	return nil
@@ -68,11 +69,17 @@ type keyDeletion struct {
 	opened  *Slots
 	service Service
 	key     []byte
+	meant   api.Life // empty: any life
 	result  keychange.Deleted
 }
 
 func (d *keyDeletion) attempt(ctx context.Context, isByAlarm bool, report *Report) error {
 	d.result.Slot = d.Node.View().Slot(d.key)
+	if d.checkLife() != nil { // another owner's program must not even stop; only a read proves that the state is current
+		if err := d.Node.Read(ctx, d.key, d.checkLife); err != nil {
+			return err
+		}
+	}
 	if d.opened.Alarms != nil && !isByAlarm { // the alarm's handler could write to the key, or schedule another alarm
 		report.Begin("waiting for an alarm", 0)
 		release, err := d.opened.Alarms.Runner.HoldKey(ctx, d.result.Slot, d.key)
@@ -82,7 +89,19 @@ func (d *keyDeletion) attempt(ctx context.Context, isByAlarm bool, report *Repor
 		defer release()
 	}
 	report.Begin("deleting", 0)
-	return d.Around(ctx, d.key, true, d.run)
+	return d.Around(WithLifeCheck(ctx, d.checkLife), d.key, true, d.run)
+}
+
+// checkLife refuses a key for which the deletion is not meant.
+func (d *keyDeletion) checkLife() error {
+	if d.meant == "" {
+		return nil
+	}
+	present, err := d.LifeOf(d.service, d.result.Slot, d.key)
+	if problem := lifecheck.Refuse(d.meant, present); err == nil && problem != nil {
+		return problem
+	}
+	return err
 }
 
 // run deletes the alarms before the state: if the node ends in between, no alarm brings the state back.
@@ -119,7 +138,7 @@ func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
 // records runs with the key locked. It also deletes a key without state, of which the service may have remains, such as part of a copy.
 func (d *keyDeletion) records(yield func([]byte, error) bool) {
 	life, err := d.LifeOf(d.service, d.result.Slot, d.key)
-	if err != nil {
+	if err = cmp.Or(err, d.checkLife()); err != nil {
 		yield(nil, err)
 		return
 	}

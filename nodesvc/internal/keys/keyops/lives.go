@@ -110,6 +110,21 @@ func (o *Operations) Created(ctx context.Context, key []byte) {
 	}
 }
 
+type lifeCheckKey struct{}
+
+// WithLifeCheck returns the context for a change that is meant for one life. check refuses a key with another one.
+func WithLifeCheck(asked context.Context, check func() error) context.Context {
+	return context.WithValue(asked, lifeCheckKey{}, check)
+}
+
+// CheckLife calls the function of WithLifeCheck, if there is one. A change calls it when nothing else can change the key.
+func CheckLife(asked context.Context) error {
+	if check, has := asked.Value(lifeCheckKey{}).(func() error); has {
+		return check()
+	}
+	return nil
+}
+
 type lifeEndKey struct{}
 
 // WithLifeEnd is for Config.AroundKeyChange. end removes what the service keeps of the key's life outside of its state.
