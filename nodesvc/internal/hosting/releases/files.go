@@ -58,9 +58,10 @@ type placing struct {
 	manifest   manifest
 	restsUntil atomic.Pointer[time.Time]
 
-	verifying  sync.Mutex
-	verifiedAt time.Time
-	damaged    string // a path
+	verifying   sync.Mutex
+	verifiedAt  time.Time
+	suspectedAt time.Time // see suspectedSince
+	damaged     string    // a path
 }
 
 // path returns the directory of the files. It is empty for nil, which a release without files has.

@@ -117,6 +117,27 @@ func TestDamagedLayersAreUnpackedAgain(t *testing.T) {
 	}
 }
 
+func TestFailedStartsShareOneReadingOfLargeLayer(t *testing.T) {
+	n := newLayerNode(t)
+	layers := n.expect(n.start(), n.release("app"), "app", 1)
+	layer, run := layers[0], Run{host: &Host{}, layers: layers}
+	f := func(wantsReading bool) {
+		t.Helper()
+		before := layer.verifiedAt
+		if run.WasDamaged() || layer.verifiedAt.After(before) != wantsReading {
+			t.Errorf("the layer was read at %v and at %v; damaged: %q", before, layer.verifiedAt, layer.damaged)
+		}
+	}
+	f(true)
+	f(true)
+	layer.manifest.cost = quickMax + 1
+	f(true)
+	f(false)
+	layer.suspectedAt = layer.suspectedAt.Add(-suspicionTime)
+	f(true)
+	f(false)
+}
+
 // TestBadLayersLeaveNothing: a node does not rely on the command's checks.
 func TestBadLayersLeaveNothing(t *testing.T) {
 	n := newLayerNode(t)

@@ -23,6 +23,8 @@ const (
 	verifyInterval = time.Hour
 	// checkFreshness is how old the verification of a larger release may be that answers an operator's check, which asks for each slot.
 	checkFreshness = 10 * time.Second
+	// suspicionTime is for how long one verification of a larger layer answers all failed starts.
+	suspicionTime = 10 * time.Minute
 )
 
 // manifest has a checksum for each path of a release. Files that a program adds, such as caches, are no damage.
@@ -148,11 +150,25 @@ func (h *Host) verifyAll(withLayers bool) (differed []string) {
 func (r *Run) WasDamaged() bool {
 	now, wasDamaged := time.Now(), false
 	for _, p := range append([]*placing{r.placed}, r.layers...) {
-		if p != nil && r.host.files.verify(p, now) != "" {
+		if p != nil && r.host.files.verify(p, p.suspectedSince(now)) != "" {
 			wasDamaged = true
 		}
 	}
 	return wasDamaged
+}
+
+// suspectedSince returns from when on a verification answers a start that has failed now. No program can change a layer, so a key that
+// fails again and again must not have the node read gigabytes each time.
+func (p *placing) suspectedSince(now time.Time) time.Time {
+	if !p.isLayer || p.manifest.cost <= quickMax {
+		return now
+	}
+	p.verifying.Lock()
+	defer p.verifying.Unlock()
+	if now.Sub(p.suspectedAt) > suspicionTime {
+		p.suspectedAt = now
+	}
+	return p.suspectedAt
 }
 
 // stopDamaged tells the operator of a damaged file, and stops the programs that may have read it.
