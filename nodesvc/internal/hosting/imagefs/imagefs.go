@@ -1,6 +1,6 @@
 // Package imagefs reads the layers of a container image as one file system, as overlayfs would show them, without a mount. It finds the
-// image's user (user.go), checks volumes and copies what they begin with (volumes.go), and finds databases that a program has left outside of its volumes
-// (databases.go). Package process mounts the layers.
+// image's user (user.go), checks volumes and copies what they begin with (volumes.go), and finds what a program has left outside of its volumes
+// (written.go, lostfiles.go). Package process mounts the layers.
 //
 // The invariant: a symbolic link of the image leads only to another path of the image, never to a file of the machine.
 package imagefs

@@ -34,6 +34,8 @@ const (
 type User struct {
 	UID, GID int
 	Home     string
+	// ReplacesRoot says that the image has asked for root.
+	ReplacesRoot bool
 	// Files are those that must replace the image's, by their paths, so that the user and the group have names.
 	Files map[string]string
 }
@@ -51,7 +53,7 @@ func (l Layers) User(text string, mayBeRoot bool) (User, error) {
 		return User{}, err
 	}
 	if u.UID == 0 && !mayBeRoot {
-		u.UID = rootSubstitute
+		u.UID, u.ReplacesRoot = rootSubstitute, true
 		u.GID = cmp.Or(u.GID, rootSubstitute)
 	}
 	u.Files = make(map[string]string)

@@ -101,7 +101,7 @@ func (r *run) terminate() {
 }
 
 func (r *run) save() state {
-	r.program.WarnOfDatabases()
+	r.program.WarnOfLosses()
 	err := r.files.finish(false)
 	if err == nil && decide.IsForgiven(time.Since(r.began), r.config.Idle) {
 		r.runner.roster.forgive(r.key)
@@ -110,7 +110,7 @@ func (r *run) save() state {
 }
 
 func (r *run) undo() state {
-	r.program.WarnOfDatabases()
+	r.program.WarnOfLosses()
 	_ = r.files.finish(false) // it returns the failure that has led here
 	return stateClosing
 }

@@ -125,7 +125,7 @@ func (c *Commands) exec(ctx context.Context, a *activation, command Command) (st
 		}
 		a.files.fail(fmt.Errorf("the command was killed: %v", cause), true)
 	}
-	for _, warning := range p.WarnOfDatabases() {
+	for _, warning := range p.WarnOfLosses() {
 		command.Warn(warning)
 	}
 	if err := a.files.finish(true); errors.As(err, new(*site.Refusal)) {

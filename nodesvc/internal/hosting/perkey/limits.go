@@ -74,16 +74,21 @@ func (m *monitor) enforceLimits(a *activation, running *program.Program) {
 	}
 	m.roster.noteMemory(a, used.Memory)
 	var cause aboveLimit
+	var advice string
 	switch {
 	case limits.Processes > 0 && int64(used.Processes) > limits.Processes:
 		cause = aboveLimit{"processes", fmt.Sprint(used.Processes, " processes"), fmt.Sprint(limits.Processes)}
 	case used.Memory > memoryMax:
 		cause = aboveLimit{"memory", humanize.IBytes(used.Memory), humanize.IBytes(memoryMax)}
+		advice = running.MemoryAdvice(memoryMax)
 	default:
 		return
 	}
 	if running.Abort(cause) {
 		a.note(api.KeyLogCrashed, "the program has ended: %v", cause)
+		if advice != "" {
+			a.note(api.KeyLogWarning, "%s", advice)
+		}
 		a.config.Logger.Warn("a key's program is above its limit", "key", string(a.key), "reason", cause, "remedy", "stead keys limit raises it")
 	}
 }

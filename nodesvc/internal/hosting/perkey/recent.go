@@ -1,7 +1,9 @@
 package perkey
 
 import (
+	"hash/crc32"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +28,29 @@ type recent struct {
 	// Failed requests for pages count apart, so that scripts and images do not use up their share of the log.
 	failedPages, failedOthers window
 	connections               window // that were refused, or have failed
+	warned                    subjects
+}
+
+// subjectsMax is how many subjects a key is warned of for one release.
+const subjectsMax = 16
+
+// subjects are those of which a key was warned.
+type subjects struct {
+	release api.ChangeID // that has staged it
+	sums    []uint32
+}
+
+// add reports whether a subject is new for a release.
+func (s *subjects) add(release api.ChangeID, subject string) (isNew bool) {
+	if s.release != release {
+		*s = subjects{release: release}
+	}
+	sum := crc32.ChecksumIEEE([]byte(subject))
+	if len(s.sums) == subjectsMax || slices.Contains(s.sums, sum) {
+		return false
+	}
+	s.sums = append(s.sums, sum)
+	return true
 }
 
 // window counts events for some time, and then begins again.

@@ -50,5 +50,15 @@ func (r recorder) Connection(reason error) {
 // Warn adds a warning to the key's log.
 func (r recorder) Warn(text string) { r.activation.note(api.KeyLogWarning, "%s", text) }
 
+// WarnOnce implements program.Recorder. A key that moves to another node may be warned again.
+func (r recorder) WarnOnce(subject, text string) {
+	a := r.activation
+	var isNew bool
+	r.recent.change(a.slot, a.key, func(kept *recent) { isNew = kept.warned.add(a.release.Release.Change, subject) })
+	if isNew {
+		r.Warn(text)
+	}
+}
+
 // WatchCPU is keyusage.Meter.Watch.
 func (r recorder) WatchCPU(cpuTime func() time.Duration) { r.activation.meter.Watch(cpuTime) }

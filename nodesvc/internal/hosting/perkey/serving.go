@@ -25,7 +25,7 @@ func (r *run) watch() {
 	defer idle.Stop()
 	defer due.Stop()
 	restricted, check := r.stopIfSuspended(), r.checkTicks()
-	search := r.program.SearchForDatabases()
+	inspection := r.program.Inspect()
 	for changed, warned := (<-chan struct{})(nil), false; ; {
 		select {
 		case <-restricted:
@@ -36,8 +36,8 @@ func (r *run) watch() {
 			r.stop()
 		case <-check:
 			r.files.failIfOutdated()
-		case <-search:
-			search = r.program.SearchForDatabases()
+		case <-inspection:
+			inspection = r.program.Inspect()
 		case <-idle.C:
 			idle.Reset(r.runner.roster.stopIfIdle(r.activation))
 		case <-changed:

@@ -141,5 +141,6 @@ type noRecorder struct{}
 
 func (noRecorder) Output(string)                 {}
 func (noRecorder) Warn(string)                   {}
+func (noRecorder) WarnOnce(_, _ string)          {}
 func (noRecorder) Connection(error)              {}
 func (noRecorder) WatchCPU(func() time.Duration) {}

@@ -51,6 +51,8 @@ type Owner interface {
 type Recorder interface {
 	Output(line string)
 	Warn(text string)
+	// WarnOnce is Warn, unless an earlier program of the key with this release has warned of the subject.
+	WarnOnce(subject, text string)
 	// Connection gets the reason why a connection of the program was refused or has failed.
 	Connection(reason error)
 	// WatchCPU gets the function that measures a program, and nil after the program's end.
@@ -107,7 +109,11 @@ func (l *launcher) startOnce(ctx context.Context) (*Program, error) {
 	l.host.starts.Add(1)
 	l.Recorder.WatchCPU(p.CPUTime)
 	p.output = output
-	return p, p.awaitReady(ctx)
+	if err := p.awaitReady(ctx); err != nil {
+		return p, p.explainStart(err)
+	}
+	p.noteReady()
+	return p, nil
 }
 
 // StartCommand starts an operator's command in a key's directory, where no program runs. After a success, the caller calls End.

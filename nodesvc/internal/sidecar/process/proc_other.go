@@ -34,6 +34,9 @@ func (*Process) Listens(int) bool { return true }
 // Usage returns nothing.
 func (*Process) Usage(uint64) Usage { return Usage{} }
 
+// Executables returns none.
+func (*Process) Executables() []string { return nil }
+
 // MayMap returns true.
 func (*Process) MayMap(uint64, string) bool { return true }
 
