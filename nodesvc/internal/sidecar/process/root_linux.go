@@ -85,7 +85,7 @@ func (i Isolation) plan(child *exec.Cmd) (*os.File, error) {
 // inMemory returns the directories of a sandbox whose files count as its memory.
 func (i Isolation) inMemory() []string {
 	if i.Root != nil {
-		return []string{sharedMemory}
+		return []string{"/dev", sharedMemory}
 	}
 	return inMemory
 }

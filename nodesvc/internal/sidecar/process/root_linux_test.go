@@ -103,6 +103,22 @@ func TestOneUser(t *testing.T) {
 	}
 }
 
+// TestDevicesOfImage: /dev has the usual files. The program can add others up to a size, and these count as its memory.
+func TestDevicesOfImage(t *testing.T) {
+	child := scriptInImage(`echo /dev/*; head -c 1 /dev/urandom > /dev/null; : < /dev/ptmx; echo > /dev/shm/file
+		head -c 100M /dev/zero > /dev/large 2> /dev/null || stat -c %s /dev/large > /dev/stdout; exec sleep 600`)
+	lines := pipeOf(t, child)
+	p, err := startAlone(t, child, imageOf(t, []string{"sh", "head", "stat", "sleep"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantLine(t, lines, "/dev/"+strings.Join(strings.Fields("core fd full null ptmx pts random shm stderr stdin stdout tty urandom zero"), " /dev/"))
+	wantLine(t, lines, fmt.Sprint(64<<20))
+	if used := p.Usage(1 << 30).Memory; used < 64<<20 {
+		t.Errorf("the program uses %d bytes", used)
+	}
+}
+
 // TestLinksOfImageStayInside: the reaper writes files and makes directories at paths that the image has turned into links.
 func TestLinksOfImageStayInside(t *testing.T) {
 	i := imageOf(t, []string{"sh", "cat"}, layers.Of(t, "etc->../../../data", "data/own=", "job->/data"))

@@ -19,7 +19,7 @@ const (
 )
 
 // systemMounts are what an image keeps of its sandbox. /proc is the last, because its links lead out of any root.
-var systemMounts = []string{"/dev", "/sys", "/proc"}
+var systemMounts = []string{"/sys", "/proc"}
 
 // enter gives this thread and its children the root, and makes a working directory there. Whatever the image and the volumes have at a
 // path, no link leads outside: paths of the image are used only when nothing else is left. The reaper ends after an error.
@@ -29,6 +29,13 @@ func (r Root) enter(workingDir string) error {
 		return failed("make a namespace for mounts", err)
 	}
 	volumes, err := openTrees(r.Data, r.Volumes)
+	if err != nil {
+		return err
+	}
+	if err := makeDevices(r.Scratch); err != nil {
+		return failed("make /dev", err)
+	}
+	devices, err := openTrees(r.Scratch, []string{"/dev"})
 	if err != nil {
 		return err
 	}
@@ -53,7 +60,7 @@ func (r Root) enter(workingDir string) error {
 	if err := makeDirectory(workingDir); err != nil {
 		return failed("make the working directory "+workingDir, err)
 	}
-	if err := attach(system); err != nil {
+	if err := attach(append(devices, system...)); err != nil {
 		return err
 	}
 	return failed("drop capabilities", dropBoundingSet())
