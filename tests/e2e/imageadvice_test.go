@@ -1,0 +1,87 @@
+//go:build e2e && linux
+
+package e2e
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/layers"
+	"github.com/stead-io/stead/tests/tinyimage"
+)
+
+// scriptImage returns the archive of an image with the volume /data, whose entrypoint runs a script and then nginx. That serves the image's
+// files below each key's path, with WebDAV, and the client's address at /client.
+func scriptImage(t *testing.T, config v1.Config, script string, programs []string, files ...tinyimage.Entry) string {
+	system, err := os.ReadFile(tinyimage.Archive(t, layers.OfPrograms(t, append(programs, "sh", "nginx")...)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const server = `listen 80; root /; dav_methods PUT; create_full_put_path on;
+		location ~ /client$ { return 200 $remote_addr; } location / { rewrite ^/[^/]+(/.*) $1 break; }`
+	own := tinyimage.Layer(t, append(files,
+		tinyimage.File("start", "#!/bin/sh -e\n"+script+"\nexec nginx -e stderr -c /etc/nginx.conf\n"),
+		tinyimage.File("etc/nginx.conf", nginxWith("nginx", server)), tinyimage.File("run/.keep", ""), tinyimage.Symlink("var/log/access.log", "/dev/null"),
+		tinyimage.File("etc/passwd", "root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:\n"), tinyimage.File("etc/group", "root:x:0:\nnogroup:x:65534:\n"),
+	)...)
+	config.Entrypoint, config.Env = []string{"/start"}, []string{"PATH=/bin"}
+	config.ExposedPorts, config.Volumes = map[string]struct{}{"80/tcp": {}}, map[string]struct{}{"/data": {}}
+	return tinyimage.Save(t, tinyimage.New(t, config, system, own))
+}
+
+func startImages(t *testing.T) habitsCluster {
+	needsBubblewrap(t)
+	return habitsCluster{startReleases(t, cluster.Options{NodeArgs: []string{"--sandbox"}}, 1)}
+}
+
+func (c habitsCluster) put(path string) {
+	c.t.Helper()
+	if got := must(c.t, http.MethodPut, c.url(path), []byte("written")); got.status/100 != 2 {
+		c.t.Fatal(path, got.status, string(got.body))
+	}
+}
+
+// TestImageIsToldOfLostFiles: once, and neither of caches nor of what its start has written.
+func TestImageIsToldOfLostFiles(t *testing.T) {
+	t.Parallel()
+	c := startImages(t)
+	const script = `echo made > /etc/settings; sleep 0.05; test "$(id -u)" = 0 || { echo "only root may start me"; exit 2; }`
+	c.run("deploy files --image " + scriptImage(t, v1.Config{}, script, []string{"id", "sleep"}, tinyimage.File("app/uploads/.keep", "")))
+	c.run("keys create ann --program files")
+	must(t, http.MethodGet, c.url("ann/client"), nil)
+	c.awaitLog("ann", "as the user 1000 in place of root: if it needs root, deploy with --user 0")
+	c.run("deploy files --user 0")
+	for _, last := range []string{"/data/kept", "/tmp/sess_secret"} {
+		c.run("keys restart ann")
+		for _, path := range []string{"/app/uploads/2027/contract.pdf", "/app/cache/page", "/tmp/part", last} {
+			c.put("ann" + path)
+		}
+	}
+	c.run("keys restart ann")
+	c.awaitLog("ann", `--volume "/tmp"`)
+	log := c.run("keys logs ann", `each stop discards the files that the program has written to "/app/uploads"`, `--volume "/app/uploads"`)
+	if strings.Count(log, "each stop discards") != 2 || strings.Contains(log, "sess_secret") {
+		t.Error(log)
+	}
+}
+
+// TestKillAtMemoryLimitNamesTheHeap runs Node.js, which knows only the machine's memory.
+func TestKillAtMemoryLimitNamesTheHeap(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("node"); err != nil {
+		t.Skip("node is not installed")
+	}
+	c := habitsCluster{startReleases(t, cluster.Options{}, 1)}
+	const server = `const kept = []; require("http").createServer((_, response) => { kept.push(Buffer.alloc(1e8, 1)); response.end() }).listen(process.env.PORT)`
+	stead(t, c.Cluster, "deploy", "greedy", "--", "node", "-e", server)
+	c.run("keys create ann --program greedy")
+	c.run("keys limit ann --memory 80MiB")
+	must(t, http.MethodGet, c.url("ann/"), nil)
+	c.awaitLog("ann", "Node.js does not see this limit; unless you have limited its heap, give the key or the release --env NODE_OPTIONS=--max-old-space-size=40")
+}
