@@ -71,6 +71,18 @@ func TestImageIsToldOfLostFiles(t *testing.T) {
 	}
 }
 
+// TestImageIsToldWhyCronFails has a process that is only called crond.
+func TestImageIsToldWhyCronFails(t *testing.T) {
+	t.Parallel()
+	c := startImages(t)
+	c.run("deploy files --image " + scriptImage(t, v1.Config{}, "crond 600 &", []string{"sleep"},
+		tinyimage.Symlink("bin/crond", "sleep"), tinyimage.File("etc/crontabs/root", "* * * * * job > /proc/1/fd/1")))
+	c.run("keys create ann --program files")
+	c.put("ann/data/note")
+	c.awaitLog("ann", "cron runs none of the image's jobs")
+	c.awaitLog("ann", `a job in "/etc/crontabs/root" that writes to /proc/1 fails`)
+}
+
 // TestKillAtMemoryLimitNamesTheHeap runs Node.js, which knows only the machine's memory.
 func TestKillAtMemoryLimitNamesTheHeap(t *testing.T) {
 	t.Parallel()

@@ -157,3 +157,16 @@ func TestWrittenDirs(t *testing.T) {
 	f(time.Now().Add(time.Minute), "", "app/uploads/a=written by the start")
 	f(time.Time{}, "", "app/uploads/a=a", "tmp/sess_1=a")
 }
+
+func TestCrontabWith(t *testing.T) {
+	f := func(want string, entries ...string) {
+		t.Helper()
+		if got := (Layers{layers.Of(t, entries...)}).CrontabWith("/proc/1/"); got != want {
+			t.Errorf("%q: got %q, want %q", entries, got, want)
+		}
+	}
+	const job = "* * * * * job > /proc/1/fd/1"
+	f("/etc/crontab", "etc/crontab="+job)
+	f("/etc/crontabs/root", "etc/cron.d/other=@daily job", "etc/crontabs/root=MAILTO=\n"+job)
+	f("", "etc/cron.d/old= # "+job, "etc/cron.d/dir/", "etc/crontabs=no directory")
+}

@@ -7,7 +7,8 @@
 //
 // The turn is in startturn.go, the port in ports.go, the command in recipe.go (with placeholders.go and environment.go), and the probes in
 // ready.go. What a process may reach is in isolation.go and network.go. A release may be a container image (image.go, volumes.go), or have
-// directories that are the key's own (own.go). The key's log learns what an image loses (written.go), and what may mend a failure (advice.go).
+// directories that are the key's own (own.go). The key's log learns what an image loses (written.go),
+// why its jobs do not run (cron.go), and what may mend a failure (advice.go).
 //
 // The invariant: the Owner learns that a program's token is void before another program can get its port.
 package program

@@ -58,6 +58,7 @@ func (p *Program) Inspect() <-chan time.Time {
 	if p.image == nil {
 		return nil
 	}
+	p.warnOfCron()
 	if p.hasVolumes() {
 		p.warnOfDatabases(p.image.layers.Search(p.Written(), time.Time{}).Databases)
 	}

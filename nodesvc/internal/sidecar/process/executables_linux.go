@@ -4,6 +4,7 @@ import (
 	"os"
 	"path"
 	"strconv"
+	"strings"
 )
 
 // Executables returns the names of the files that the members run, without their directories.
@@ -12,6 +13,14 @@ func (p *Process) Executables() (names []string) {
 		if name := executableOf(pid); name != "" {
 			names = append(names, name)
 		}
+	}
+	return names
+}
+
+// Names returns those of the members, as ps shows them. A member that BusyBox runs has the name of its command.
+func (p *Process) Names() (names []string) {
+	for _, pid := range p.members.list() {
+		names = append(names, strings.TrimSpace(string(readProc(pid, "comm"))))
 	}
 	return names
 }

@@ -37,6 +37,9 @@ func (*Process) Usage(uint64) Usage { return Usage{} }
 // Executables returns none.
 func (*Process) Executables() []string { return nil }
 
+// Names returns none.
+func (*Process) Names() []string { return nil }
+
 // MayMap returns true.
 func (*Process) MayMap(uint64, string) bool { return true }
 

@@ -1,0 +1,22 @@
+package program
+
+import (
+	"fmt"
+	"slices"
+)
+
+// warnOfCron says why the periodic jobs of an image do not run. The daemons tell only syslog, or say nothing.
+func (p *Program) warnOfCron() {
+	isCron := func(name string) bool { return name == "cron" || name == "crond" }
+	if !slices.ContainsFunc(p.Names(), isCron) {
+		return
+	}
+	recorder := p.launcher.Recorder
+	if p.image.user.ReplacesRoot {
+		recorder.WarnOnce("cron", fmt.Sprintf("cron runs none of the image's jobs, because it wants crontabs that belong to root, "+
+			"and Stead runs the image as the user %d; deploy with --user 0", p.image.user.UID))
+	}
+	if crontab := p.image.layers.CrontabWith("/proc/1/"); crontab != "" {
+		recorder.WarnOnce("crontab", fmt.Sprintf("a job in %q that writes to /proc/1 fails, because the program is not process 1; have it write elsewhere", crontab))
+	}
+}
