@@ -181,7 +181,8 @@ func (f *deployFlags) stageWith(r *rollout, upload func(api.Release) error) (rel
 	r.nodes.Warn = func(node api.NodeID, text string) {
 		warning.Store(new(fmt.Sprintf("warning of node %s: %q", node, text)))
 	}
-	if _, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number}); warning.Load() != nil {
+	_, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number, InnerVolumes: f.image.innerVolumes})
+	if warning.Load() != nil {
 		r.say("%s", *warning.Load())
 	}
 	return release, err

@@ -77,6 +77,10 @@ func (r *rollout) architecture() (string, error) {
 func (f *deployFlags) checkImage(r *rollout, source *image.Source, finder *secrets.Finder) error {
 	declared := source.Image.Settings
 	_, overrides, problem := f.asked.ImageAfter(r.program.Base())
+	if count := len(source.Volumes); count > api.ImageVolumesMax && overrides.Volumes == nil {
+		err := fmt.Errorf("the image has %d volumes, and a release can have %d", count, api.ImageVolumesMax)
+		return advisedError{err, "add --volume with each directory that has its data; one directory can be above several volumes"}
+	}
 	if problem != nil {
 		return problem
 	} else if source.UnknownSignal != "" && overrides.StopSignal == 0 {
@@ -87,7 +91,8 @@ func (f *deployFlags) checkImage(r *rollout, source *image.Source, finder *secre
 			return fmt.Errorf("the image's variables or command contain %s, which every tenant would get", what)
 		}
 	}
-	if left := declared.VolumesOutside(declared.With(overrides)); len(left) > 0 {
+	all := api.ImageSettings{Volumes: source.Volumes}
+	if left := all.VolumesOutside(declared.With(overrides)); len(left) > 0 {
 		r.say("the image's volume %s is not replicated, because --volume does not name it", strings.Join(left, ", "))
 	}
 	return nil

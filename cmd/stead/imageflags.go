@@ -21,6 +21,7 @@ type imageFlags struct {
 	name                              string
 	port                              int
 	volumes                           []string
+	innerVolumes                      []string // those that read has left out, because they are inside another
 	user, workDir, entrypoint, signal string
 	own                               *pflag.FlagSet
 }
@@ -90,6 +91,7 @@ func (f *imageFlags) readVolumes() ([]string, error) {
 			volumes = append(volumes, path.Clean(volume))
 		}
 	}
+	f.innerVolumes = image.Inner(volumes)
 	return image.Outermost(volumes), nil
 }
 

@@ -77,6 +77,8 @@ func IsNeeded(list api.ProgramList, digest string) bool {
 type Prepare struct {
 	Program string `json:"program,omitempty"`
 	Release int    `json:"release,omitempty"`
+	// InnerVolumes are directories of an image that must be inside the release's volumes, also after their links are followed.
+	InnerVolumes []string `json:"inner_volumes,omitempty"`
 }
 
 // Prepared is the response to a Prepare.

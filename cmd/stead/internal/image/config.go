@@ -8,14 +8,13 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 )
 
 // exposedMax is how many ports a release lists. An image may expose a range of thousands.
 const exposedMax = 16
 
-// takeConfig sets what the image says about its program. It leaves the port and the volumes unset if they are unclear.
+// takeConfig sets what the image says about its program, except for the volumes. It leaves the port unset if that is unclear.
 func (s *Source) takeConfig(config v1.Config) {
 	image, settings := &s.Image, &s.Image.Settings
 	for _, variable := range config.Env {
@@ -40,9 +39,6 @@ func (s *Source) takeConfig(config v1.Config) {
 	if image.Exposed = tcpPorts(config.ExposedPorts); len(image.Exposed) == 1 {
 		settings.Port = image.Exposed[0]
 	}
-	if volumes := usableVolumes(config.Volumes); len(volumes) <= api.ImageVolumesMax {
-		settings.Volumes = volumes
-	}
 }
 
 func tcpPorts(exposed map[string]struct{}) (ports []int) {
@@ -54,29 +50,6 @@ func tcpPorts(exposed map[string]struct{}) (ports []int) {
 	slices.Sort(ports)
 	ports = slices.Compact(ports)
 	return ports[:min(len(ports), exposedMax)]
-}
-
-// usableVolumes leaves out those of the kernel, such as /sys/fs/cgroup.
-func usableVolumes(declared map[string]struct{}) (volumes []string) {
-	for name := range declared {
-		if volume := path.Join("/", name); api.CanBeVolume(volume) {
-			volumes = append(volumes, volume)
-		}
-	}
-	slices.Sort(volumes)
-	return Outermost(volumes)
-}
-
-// Outermost returns clean directories in their order, each once, without those that are inside another.
-func Outermost(dirs []string) []string {
-	kept := dirs[:0:0]
-	for _, dir := range dirs {
-		isInner := slices.ContainsFunc(dirs, func(other string) bool { return other != dir && api.IsInside(dir, other) })
-		if !isInner && !slices.Contains(kept, dir) {
-			kept = append(kept, dir)
-		}
-	}
-	return kept
 }
 
 // signals are those of Linux, from number 1 on. The command may run on another system.

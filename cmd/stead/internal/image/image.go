@@ -51,6 +51,8 @@ type Source struct {
 	Image api.Image
 	// UnknownSignal is the image's stop signal if Linux has no such signal.
 	UnknownSignal string
+	// Volumes are those of the image's settings, also if they are too many for a release.
+	Volumes []string
 
 	ctx    context.Context
 	store  store
@@ -71,14 +73,14 @@ func Open(ctx context.Context, name, architecture string, input io.Reader, progr
 		return nil, err
 	}
 	s := &Source{ctx: ctx, store: from, Image: api.Image{Name: shownName(name), Architecture: architecture}}
-	if err := s.describe(); err != nil {
+	if err := s.describe(progress); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *Source) describe() error {
+func (s *Source) describe(progress func(bytes int64)) error {
 	chosen, err := s.store.choose(s.Image.Architecture)
 	if err != nil {
 		return err
@@ -111,7 +113,7 @@ func (s *Source) describe() error {
 		s.Image.Layers = append(s.Image.Layers, api.Layer{Digest: digest.Hex})
 	}
 	s.takeConfig(config.Config)
-	return nil
+	return s.takeVolumes(config.Config.Volumes, progress)
 }
 
 // Size returns how many bytes Read takes from the registry or the archive for a layer.

@@ -250,13 +250,6 @@ func TestPlainHTTP(t *testing.T) {
 }
 
 func TestSettings(t *testing.T) {
-	set := func(names ...string) map[string]struct{} {
-		set := make(map[string]struct{})
-		for _, name := range names {
-			set[name] = struct{}{}
-		}
-		return set
-	}
 	f := func(config v1.Config, want api.ImageSettings) {
 		t.Helper()
 		var source Source
@@ -273,5 +266,48 @@ func TestSettings(t *testing.T) {
 	f(v1.Config{StopSignal: "SIGINFO"}, api.ImageSettings{})
 	f(v1.Config{ExposedPorts: set("80/tcp", "80", "53/udp")}, api.ImageSettings{Port: 80})
 	f(v1.Config{ExposedPorts: set("80/tcp", "443/tcp")}, api.ImageSettings{})
-	f(v1.Config{Volumes: set("/var/www/", "/var/www/uploads", "/var/www-logs", "/sys/fs/cgroup")}, api.ImageSettings{Volumes: []string{"/var/www", "/var/www-logs"}})
+}
+
+func set(names ...string) map[string]struct{} {
+	set := make(map[string]struct{})
+	for _, name := range names {
+		set[name] = struct{}{}
+	}
+	return set
+}
+
+// TestVolumes: a volume inside another one is left out only if its files are in a volume.
+func TestVolumes(t *testing.T) {
+	file, link := tinyimage.File, tinyimage.Symlink
+	layers := [][]byte{
+		tinyimage.Layer(t, link("www/uploads", "/srv/uploads"), link("www/logs", "../var/log/app"), link("www/inside", "real"), link("www/other", "/data/x"),
+			link("www/gone", "/a"), link("www/replaced", "/b"), link("www/emptied/link", "/c"), link("www/changed", "/d"), link("www/shm", "/dev/shm"),
+			link("www/loop", "loop"), link("www/up", "/srv"), link("site", "www"), link("srv/uploads/more", "/more")),
+		tinyimage.Layer(t, file("www/.wh.gone", ""), file("www/replaced/file", ""), file("www/emptied/.wh..wh..opq", ""), link("www/changed", "/e"),
+			link("var", "/private/var")),
+	}
+	f := func(declared, want string, wantRead int) {
+		t.Helper()
+		image := tinyimage.NewFor(t, "arm64", v1.Config{Volumes: set(strings.Fields(declared)...)}, layers...)
+		var read int64
+		source, err := Open(t.Context(), tinyimage.Save(t, image), "arm64", nil, func(bytes int64) { read = bytes })
+		got := fmt.Sprint(err)
+		if err == nil {
+			defer source.Close()
+			got = strings.Join(source.Image.Settings.Volumes, " ")
+		}
+		if got != want || read != int64(wantRead) {
+			t.Errorf("%s: got %s after %d bytes, want %s after %d", declared, got, read, want, wantRead)
+		}
+	}
+	upper, both := len(layers[1]), len(layers[0])+len(layers[1])
+	f("/www/ /www-logs /sys/fs/cgroup", "/www /www-logs", 0)
+	f("/www /www/replaced /www/gone /www/emptied/link", "/www", upper)
+	f("/www /www/changed", "/www /e", both)
+	f("/www /www/uploads /www/uploads/more /www/uploads/plain", "/www /srv/uploads /more", both)
+	f("/www /www/logs/old", "/www /private/var/log/app/old", both)
+	f("/data /www /www/inside /www/other /www/shm /www/missing", "/data /www", both)
+	f("/site /site/inside /site/uploads", "/site /srv/uploads", both)
+	f("/srv/notes /www /www/up", "/www /srv", both)
+	f("/www /www/loop", `cannot find its volume "/www/loop": it leads through more than 40 symbolic links`, both)
 }

@@ -25,6 +25,17 @@ func checkEntrypoint(release api.Release, layers imagefs.Layers) *api.Problem {
 	return nil
 }
 
+// checkInnerVolumes refuses a directory that only seems to be inside a volume, because the program's writes there would vanish.
+func checkInnerVolumes(release api.Release, inner []string, layers imagefs.Layers) *api.Problem {
+	for _, dir := range inner {
+		if place, isOutside := layers.LeadsOutside(dir, release.ImageSettings().Volumes); isOutside {
+			return api.NewProblem(api.CodeInvalid, "cannot use the release: a link of the image leads %q out of the volumes", api.Truncate(dir)).
+				WithNext("add --volume %q", api.Truncate(place))
+		}
+	}
+	return nil
+}
+
 // warningsOfVolumes names the volumes that only a flag of this deploy knows. After a mistake in one, the program's writes would vanish.
 func warningsOfVolumes(release, former api.Release, layers imagefs.Layers) (warnings []string) {
 	undeclared := api.ImageSettings{Volumes: release.ImageSettings().VolumesOutside(release.Image.Settings)}

@@ -80,6 +80,8 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 			return problem
 		} else if problem := checkEntrypoint(release, pathsOf(layers)); problem != nil {
 			return problem
+		} else if problem := checkInnerVolumes(release, asked.InnerVolumes, pathsOf(layers)); problem != nil {
+			return problem
 		}
 	} else if err == nil && release.Number > 0 {
 		dir := placed.path()
