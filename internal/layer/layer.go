@@ -68,12 +68,13 @@ type Entry struct {
 
 // Reader reads the entries of a layer, and the contents of its files.
 type Reader struct {
-	source  *meter
-	archive *tar.Reader
-	digest  string
-	kinds   map[string]Kind // of the paths so far
-	entries int
-	size    int64 // of the files so far
+	source   *meter
+	archive  *tar.Reader
+	digest   string
+	kinds    map[string]Kind // of the paths so far
+	removals []Entry         // whiteouts and opaque directories, which come last
+	entries  int
+	size     int64 // of the files so far
 }
 
 // NewReader returns the Reader of an uncompressed layer that must have a SHA-256, in hex.
@@ -93,7 +94,7 @@ func (r *Reader) Each(visit func(Entry) error) error {
 	for {
 		header, err := r.archive.Next()
 		if err == io.EOF {
-			return r.finish()
+			return r.finish(visit)
 		} else if err != nil {
 			return err
 		}
@@ -103,7 +104,12 @@ func (r *Reader) Each(visit func(Entry) error) error {
 	}
 }
 
-func (r *Reader) finish() error {
+func (r *Reader) finish(visit func(Entry) error) error {
+	for _, removal := range r.removals {
+		if err := r.visitRemoval(removal, visit); err != nil {
+			return err
+		}
+	}
 	if _, err := io.Copy(io.Discard, r.source); err != nil { // an archive may be padded
 		return err
 	}
@@ -125,23 +131,43 @@ func (r *Reader) visitHeader(header *tar.Header, visit func(Entry) error) error 
 	if base != opaqueName && strings.Contains("/"+name, "/"+reservedPrefix) {
 		return nil
 	}
-	if err := r.enter(dir, header.ModTime, visit); err != nil {
-		return err
-	}
 	if base == opaqueName {
-		return visit(Entry{Kind: Opaque, Path: dir})
+		r.removals = append(r.removals, Entry{Kind: Opaque, Path: dir, Modified: header.ModTime})
+		return nil
 	}
 	if removed, isWhiteout := strings.CutPrefix(base, whiteoutPrefix); isWhiteout {
 		if removed == "" || removed == "." || removed == ".." {
 			return fmt.Errorf("%q removes no file", name)
 		}
-		return visit(Entry{Kind: Whiteout, Path: path.Join(dir, removed)})
+		r.removals = append(r.removals, Entry{Kind: Whiteout, Path: path.Join(dir, removed), Modified: header.ModTime})
+		return nil
+	}
+	if err := r.enter(dir, header.ModTime, visit); err != nil {
+		return err
 	}
 	entry, err := r.add(name, header)
 	if err != nil || entry.Kind == dropped {
 		return err
 	}
 	return visit(entry)
+}
+
+// visitRemoval leaves out a removal in a directory that the layer has replaced by a link or a file, which hides all of it anyway.
+// kaniko writes such removals, before or after the link.
+func (r *Reader) visitRemoval(removal Entry, visit func(Entry) error) error {
+	dir := removal.Path
+	if removal.Kind == Whiteout {
+		dir = path.Dir(dir)
+	}
+	for above := dir; above != "."; above = path.Dir(above) {
+		if kind := r.kinds[above]; kind == Symlink || kind == File {
+			return nil
+		}
+	}
+	if err := r.enter(dir, removal.Modified, visit); err != nil {
+		return err
+	}
+	return visit(removal)
 }
 
 // count counts an entry with so many bytes.

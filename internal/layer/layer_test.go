@@ -92,6 +92,10 @@ func TestUnpack(t *testing.T) {
 		tar.Header{Name: "var/anew/", Mode: 0o755},
 		tar.Header{Name: "var/emptied/.wh..wh..opq"},
 		tar.Header{Name: ".wh..wh.plnk/1.2"},
+		tar.Header{Name: "was-dir/below/.wh.before"},
+		link(tar.TypeSymlink, "was-dir", "bin"),
+		tar.Header{Name: "was-dir/.wh.su"},
+		tar.Header{Name: "was-dir/.wh..wh..opq"},
 	)).Unpack(dir)
 	const want = `bin drwxr-xr-x
 bin/log Lrwxrwxrwx /dev/stdout
@@ -106,6 +110,7 @@ var drwxr-xr-x
 var/anew drwxr-xr-x opaque
 var/emptied drwxr-xr-x opaque
 var/gone Dc---------
+was-dir Lrwxrwxrwx bin
 `
 	if got := describe(t, dir); err != nil || got != want {
 		t.Fatalf("%v:\n%s", err, got)
@@ -144,7 +149,7 @@ func TestRefusals(t *testing.T) {
 	f("leads outside", tar.Header{Name: "../.wh.layer"})
 	f("leads outside", link(tar.TypeLink, "file", "../other"))
 	f(`leads through "up"`, link(tar.TypeSymlink, "up", ".."), tar.Header{Name: "up/file"})
-	f(`leads through "up"`, link(tar.TypeSymlink, "up", outside), tar.Header{Name: "up/a/.wh.file"})
+	f(`leads through "up"`, link(tar.TypeSymlink, "up", outside), tar.Header{Name: "up/a/file"})
 	f(`leads through "also"`, link(tar.TypeSymlink, "up", ".."), link(tar.TypeLink, "also", "up"), tar.Header{Name: "also/file"})
 	f("no earlier file", link(tar.TypeSymlink, "up", ".."), link(tar.TypeLink, "file", "up/other"))
 	f("no earlier file", tar.Header{Name: "file"}, link(tar.TypeLink, "file", "file"))
