@@ -86,6 +86,9 @@ func (f *deployFlags) checkImage(r *rollout, source *image.Source, finder *secre
 	} else if source.UnknownSignal != "" && overrides.StopSignal == 0 {
 		return advisedError{fmt.Errorf("the image's stop signal %q is no signal of Linux", api.Truncate(source.UnknownSignal)), "add --stop-signal"}
 	}
+	if problem := checkWithoutLayers(f.asked); problem != nil {
+		return problem
+	}
 	for _, words := range [][]string{source.Image.Env, declared.Entrypoint, declared.Command} {
 		if what := finder.In(strings.Join(words, " ")); what != "" {
 			return fmt.Errorf("the image's variables or command contain %s, which every tenant would get", what)
@@ -96,6 +99,14 @@ func (f *deployFlags) checkImage(r *rollout, source *image.Source, finder *secre
 		r.say("the image's volume %s is not replicated, because --volume does not name it", strings.Join(left, ", "))
 	}
 	return nil
+}
+
+// checkWithoutLayers validates a release with an image whose layers have no sizes and pieces yet.
+func checkWithoutLayers(asked api.NewRelease) *api.Problem {
+	described := *asked.Image
+	described.Layers = []api.Layer{{Digest: described.ID, Size: 1}}
+	asked.Image, asked.Pieces = &described, []string{described.ID}
+	return asked.Validate()
 }
 
 // explainImage adds advice to an error of reading an image.

@@ -231,6 +231,10 @@ func TestBadImages(t *testing.T) {
 	f(with(tinyimage.Symlink("out", outside), tinyimage.File("out/file", "")), `leads through "out"`)
 	f(with(tinyimage.Entry{Header: tar.Header{Name: "large", Size: api.LayerSizeMax + 1}}), "a layer can have 8 GiB")
 	f(with(tinyimage.File("app/seal.key", hex.EncodeToString(secrets.New()))), `"/app/seal.key" contains`, ".dockerignore")
+	wordy := tinyimage.NotesConfig()
+	wordy.Env = []string{"LONG=" + strings.Repeat("a", api.ImageEnvMax)}
+	unread := tinyimage.Layer(t, tinyimage.File("../unread", "")) // the refusal comes before that of this layer
+	f("--image "+tinyimage.Save(t, tinyimage.New(t, wordy, unread)), "at most 32768 bytes")
 	f("--volume /other", "has the volume /data", "--force")
 	f("--dir testdata/versioned -- app", "--force")
 

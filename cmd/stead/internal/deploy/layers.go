@@ -18,6 +18,12 @@ import (
 	"github.com/stead-io/stead/internal/secrets"
 )
 
+// downloadMax limits the layers of an image, of which the new ones count as their source has compressed them, in bytes. Only Stead's
+// own compression shows whether they fit into api.ImageSizeMax. This limit spares the download of an image that is far above that.
+const downloadMax = api.ImageSizeMax * 3 / 2
+
+var errTooLarge = fmt.Errorf("the layers of an image can have %d GiB together when they are compressed", api.ImageSizeMax>>30)
+
 // StoredLayer is a layer with the digests of its pieces.
 type StoredLayer struct {
 	api.Layer
@@ -71,6 +77,7 @@ type Layers struct {
 
 	file    *os.File // has no name
 	size    int64    // of the file
+	total   int64    // bytes that count against api.ImageSizeMax so far
 	content map[string]*io.SectionReader
 }
 
@@ -92,15 +99,11 @@ func PackLayers(ctx context.Context, source *image.Source, known map[string]Stor
 }
 
 func (l *Layers) pack(ctx context.Context, source *image.Source, known map[string]StoredLayer, finder *secrets.Finder, progress func(done, all int64)) error {
-	var done, all int64
-	var unknown []int
-	for i, wanted := range source.Image.Layers {
-		isFirst := slices.Index(source.Image.Layers, wanted) == i
-		if _, isKnown := known[wanted.Digest]; !isKnown && isFirst {
-			unknown = append(unknown, i)
-			all += source.Size(i)
-		}
+	unknown, all, err := l.plan(source, known)
+	if err != nil {
+		return err
 	}
+	var done int64
 	advance := func(bytes int) {
 		done += int64(bytes)
 		progress(done, all)
@@ -125,6 +128,28 @@ func (l *Layers) pack(ctx context.Context, source *image.Source, known map[strin
 		l.Image.Layers, l.Pieces = append(l.Image.Layers, stored.Layer), append(l.Pieces, stored.Pieces...)
 	}
 	return finder.Finish()
+}
+
+// plan returns the layers to read, and their bytes in the source. It counts the known ones, and refuses an image that cannot fit.
+func (l *Layers) plan(source *image.Source, known map[string]StoredLayer) (unknown []int, all int64, err error) {
+	var compressed int64
+	for i, wanted := range source.Image.Layers {
+		stored, isKnown := known[wanted.Digest]
+		l.total += stored.Size
+		isRepeated := slices.Index(source.Image.Layers, wanted) < i
+		if isKnown || isRepeated {
+			continue
+		}
+		unknown = append(unknown, i)
+		all += source.Size(i)
+		if source.IsCompressed(i) {
+			compressed += source.Size(i)
+		}
+	}
+	if l.total > api.ImageSizeMax || l.total+compressed > downloadMax {
+		return nil, 0, fmt.Errorf("%w, and these have %d MiB", errTooLarge, (l.total+compressed)>>20)
+	}
+	return unknown, all, nil
 }
 
 // add checks a layer while it compresses it. It always compresses the layer itself, so the pieces are the same from whatever source the layer comes.
@@ -156,8 +181,9 @@ func (l *Layers) add(ctx context.Context, digest string, archive io.Reader, find
 func (l *Layers) addPiece(digest string, piece []byte) error {
 	l.content[digest] = io.NewSectionReader(l.file, l.size, int64(len(piece)))
 	l.size += int64(len(piece))
-	if l.size > api.ImageSizeMax {
-		return fmt.Errorf("the layers of an image can have %d GiB together when they are compressed", api.ImageSizeMax>>30)
+	l.total += int64(len(piece))
+	if l.total > api.ImageSizeMax {
+		return errTooLarge
 	}
 	_, err := l.file.Write(piece)
 	return err

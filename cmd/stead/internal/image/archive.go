@@ -2,7 +2,6 @@ package image
 
 import (
 	"archive/tar"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,7 +35,7 @@ const (
 
 var (
 	// fileName matches what is meant as a file. A registry must not be asked for it if it is missing.
-	fileName = regexp.MustCompile(`^[-./~]|\.(tar|tar\.gz|tgz|tar\.zst|oci)$`)
+	fileName = regexp.MustCompile(`^[-./~]|\.(tar|tar\.gz|tgz|tar\.zst|tar\.xz|txz|tar\.bz2|oci)$`)
 	// namedByDigest matches the path that docker save gives a configuration.
 	namedByDigest = regexp.MustCompile(`(?:^|[/:])([0-9a-f]{64})(?:\.json)?$`)
 )
@@ -108,9 +107,9 @@ func openArchive(ctx context.Context, name string, input io.Reader, progress fun
 
 // isSeekable reports whether the members can be read where they are.
 func (a *archive) isSeekable() bool {
-	head := make([]byte, len(zstdMagic))
+	head := make([]byte, headSize)
 	_, err := a.file.ReadAt(head, 0) // it fails for a pipe, and without a file
-	return err == nil && !bytes.HasPrefix(head, gzipMagic) && !bytes.HasPrefix(head, zstdMagic)
+	return err == nil && decompressorOf(head) == nil
 }
 
 // copyFrom replaces the file by a temporary one without a name.
@@ -176,7 +175,7 @@ func (a *archive) choose(architecture string) (parts, error) {
 	content, err := a.readFile(indexName)
 	var index document
 	if err == nil && json.Unmarshal(content, &index) == nil && len(index.Manifests) > 0 {
-		return findImage(a, content, architecture)
+		return findImage(a, content, architecture, isSavedImage)
 	}
 	if content, err = a.readFile(dockerListName); errors.Is(err, fs.ErrNotExist) {
 		return parts{}, errNoImage
@@ -184,6 +183,11 @@ func (a *archive) choose(architecture string) (parts, error) {
 		return parts{}, fmt.Errorf("cannot read %s: %w", dockerListName, err)
 	}
 	return a.chooseInList(content)
+}
+
+// isSavedImage reports whether an entry of an archive's own index is one of the images that were saved, and not a variant of one.
+func isSavedImage(entry v1.Descriptor) bool {
+	return entry.Platform == nil || entry.Annotations["org.opencontainers.image.ref.name"] != ""
 }
 
 // chooseInList reads the format of Docker before version 25, which names the parts by their paths.

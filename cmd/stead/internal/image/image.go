@@ -7,28 +7,22 @@
 package image
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/klauspost/compress/zstd"
 
 	"github.com/stead-io/stead/api"
 )
 
-const (
-	// documentMax limits a manifest, an index or a configuration, in bytes.
-	documentMax = 4 << 20
-	// windowMax limits the memory for a layer that is compressed with Zstandard, in bytes.
-	windowMax = 128 << 20
-)
+// documentMax limits a manifest, an index or a configuration, in bytes.
+const documentMax = 4 << 20
 
 // store has the parts of images.
 type store interface {
@@ -119,6 +113,12 @@ func (s *Source) describe(progress func(bytes int64)) error {
 // Size returns how many bytes Read takes from the registry or the archive for a layer.
 func (s *Source) Size(index int) int64 { return s.layers[index].Size }
 
+// IsCompressed reports whether the manifest says that the Size of a layer is that after a compression.
+func (s *Source) IsCompressed(index int) bool {
+	kind := string(s.layers[index].MediaType)
+	return strings.HasSuffix(kind, "gzip") || strings.HasSuffix(kind, "zstd")
+}
+
 // Read gives use a layer as a tar archive, and tells progress of the bytes that it takes. use reads to the end, and checks the layer's digest.
 func (s *Source) Read(index int, progress func(bytes int), use func(archive io.Reader) error) error {
 	stored, err := s.store.open(s.layers[index])
@@ -130,8 +130,8 @@ func (s *Source) Read(index int, progress func(bytes int), use func(archive io.R
 	verified.progress = progress
 	archive, err := decompress(verified)
 	if err == nil {
-		defer archive.Close()
 		err = use(archive)
+		_ = archive.Close() // only then is the verifier free
 	}
 	if s.ctx.Err() == nil { // also after an error, which may only follow from damage
 		_, _ = io.Copy(io.Discard, verified) // the verifier keeps the error
@@ -141,28 +141,6 @@ func (s *Source) Read(index int, progress func(bytes int), use func(archive io.R
 
 // Close releases the Source.
 func (s *Source) Close() { s.store.close() }
-
-// decompress goes by the first bytes, because tools disagree about media types.
-func decompress(r io.Reader) (io.ReadCloser, error) {
-	buffered := bufio.NewReaderSize(r, 256<<10)
-	head, _ := buffered.Peek(len(zstdMagic)) // the next read has the error again
-	switch {
-	case bytes.HasPrefix(head, gzipMagic):
-		return gzip.NewReader(buffered)
-	case bytes.HasPrefix(head, zstdMagic):
-		decoder, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowMax))
-		if err != nil {
-			return nil, err
-		}
-		return decoder.IOReadCloser(), nil
-	}
-	return io.NopCloser(buffered), nil
-}
-
-var (
-	gzipMagic = []byte{0x1f, 0x8b}
-	zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
-)
 
 // readDocument returns a small part.
 func readDocument(from store, part v1.Descriptor) ([]byte, error) {

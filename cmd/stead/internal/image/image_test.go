@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/klauspost/compress/zstd"
 
@@ -68,8 +70,21 @@ func serveRegistry(t *testing.T, around func(w http.ResponseWriter, r *http.Requ
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { around(w, r, next) }))
 	t.Cleanup(server.Close)
 	address := server.Listener.Addr().String()
+	useEmptyHome(t)
 	t.Setenv("DOCKER_CONFIG", tinyimage.DockerConfig(t, address, tinyimage.Password))
 	return address
+}
+
+// useEmptyHome returns a directory below which all files with logins are.
+func useEmptyHome(t *testing.T) string {
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	t.Setenv("XDG_RUNTIME_DIR", home+"/run")
+	t.Setenv("REGISTRY_AUTH_FILE", home+"/named.json")
+	for _, name := range []string{"DOCKER_CONFIG", "DOCKER_AUTH_CONFIG", "XDG_CONFIG_HOME"} {
+		t.Setenv(name, "")
+	}
+	return home
 }
 
 func content(t *testing.T, path string) []byte {
@@ -90,7 +105,7 @@ func TestSources(t *testing.T) {
 	}
 	image := imageWith(t, "arm64", "a", "b", "a")
 	attestation := mutate.IndexAddendum{Add: imageWith(t, "unknown", "x"), Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "unknown", Architecture: "unknown"}}}
-	index := mutate.AppendManifests(tinyimage.Index(t, imageWith(t, "amd64", "other"), image), attestation)
+	index := mutate.AppendManifests(tinyimage.Index(t, imageWith(t, "amd64", "other"), image, imageWith(t, "arm64", "second")), attestation)
 
 	saved := tinyimage.Save(t, image)
 	f("docker save", saved, nil)
@@ -103,6 +118,9 @@ func TestSources(t *testing.T) {
 	}
 	f("docker save with gzip", saved+".gz", nil)
 	f("compressed layers, as crane saves them", saved, nil)
+
+	unknown := mutate.IndexAddendum{Add: static.NewLayer([]byte("no JSON"), "application/vnd.example.future")}
+	f("an unknown media type", tinyimage.Layout(t, mutate.AppendManifests(empty.Index, unknown, mutate.IndexAddendum{Add: index})), nil)
 
 	dir := tinyimage.Layout(t, index)
 	f("a directory", dir, nil)
@@ -120,6 +138,34 @@ func TestSources(t *testing.T) {
 	a, b := tinyimage.Layer(t, tinyimage.File("a", "")), encoder.EncodeAll(tinyimage.Layer(t, tinyimage.File("b", "")), nil)
 	tinyimage.Push(t, address+"/notes:zstd", tinyimage.NewFor(t, "arm64", v1.Config{}, a, b, a))
 	f("Zstandard", address+"/notes:zstd", nil)
+}
+
+// TestCompressions has real programs compress an archive.
+func TestCompressions(t *testing.T) {
+	saved := content(t, tinyimage.Save(t, imageWith(t, "arm64", "a")))
+	for _, program := range []string{"xz", "bzip2", "pzstd"} {
+		t.Run(program, func(t *testing.T) {
+			if _, err := exec.LookPath(program); err != nil {
+				t.Skip(err)
+			}
+			command, path := exec.Command(program, "-c"), filepath.Join(t.TempDir(), "notes")
+			command.Stdin = bytes.NewReader(saved)
+			compressed, err := command.Output()
+			if err := errors.Join(err, os.WriteFile(path, compressed, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			if got, err := readAll(t, path, nil); err != nil || got != "a " {
+				t.Errorf("got %q, %v", got, err)
+			}
+			if _, err := readAll(t, "-", bytes.NewReader(compressed[:len(compressed)/2])); !strings.Contains(fmt.Sprint(err), "cannot read the archive after") {
+				t.Errorf("half of it gives %v", err)
+			}
+		})
+	}
+	t.Setenv("PATH", t.TempDir())
+	if _, err := readAll(t, "-", strings.NewReader("\xfd7zXZ\x00")); !strings.Contains(fmt.Sprint(err), "compressed with xz") {
+		t.Errorf("without xz: %v", err)
+	}
 }
 
 func TestBadArchives(t *testing.T) {
@@ -150,7 +196,13 @@ func TestBadArchives(t *testing.T) {
 	f(changed(tinyimage.Save(t, image), replace("linux", "Linux")), "configuration: it has the digest")
 	f(tinyimage.Save(t, imageWith(t, "amd64", "a")), "it is for linux/amd64, and the nodes are linux/arm64")
 	f(tinyimage.Layout(t, tinyimage.Index(t, imageWith(t, "s390x", "a"), imageWith(t, "amd64", "a"))), "it is for linux/amd64, linux/s390x, and")
-	f(tinyimage.Layout(t, tinyimage.Index(t, image, imageWith(t, "arm64", "b"))), "it has 2 images")
+	saved := func(image v1.Image, tag string) mutate.IndexAddendum {
+		platform, names := &v1.Platform{OS: "linux", Architecture: "arm64"}, map[string]string{"org.opencontainers.image.ref.name": tag}
+		return mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: platform, Annotations: names}}
+	}
+	other := imageWith(t, "arm64", "b")
+	f(tinyimage.Layout(t, mutate.AppendManifests(empty.Index, saved(image, "1"), saved(other, "2"))), "it has 2 images")
+	f(tinyimage.Layout(t, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image}, mutate.IndexAddendum{Add: other})), "it has 2 images")
 	f(tinyimage.Layout(t, tinyimage.Index(t, imageWith(t, "arm64"))), "it has 0 layers")
 
 	dir := tinyimage.Layout(t, tinyimage.Index(t, image))

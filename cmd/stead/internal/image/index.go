@@ -36,15 +36,17 @@ type search struct {
 	store        store
 	architecture string
 	found        []parts
+	matches      int      // counts an image under each of its tags
 	others       []string // platforms
 	read         int
 	missing      error // an archive may list platforms that it lacks
 }
 
-// findImage returns the one image for an architecture in a manifest or an index.
-func findImage(from store, content []byte, architecture string) (parts, error) {
+// findImage returns the first image for an architecture in a manifest or an index, as the specification says. Those entries of the index
+// for which isSeparate is true are no alternatives, so they must all lead to the same image.
+func findImage(from store, content []byte, architecture string, isSeparate func(v1.Descriptor) bool) (parts, error) {
 	s := &search{store: from, architecture: architecture}
-	switch err := s.visit(content); {
+	switch err := s.visit(content, isSeparate); {
 	case err != nil:
 		return parts{}, err
 	case len(s.found) > 1:
@@ -61,20 +63,27 @@ func findImage(from store, content []byte, architecture string) (parts, error) {
 
 func errSeveral(count int) error { return fmt.Errorf("it has %d images; save only one", count) }
 
-func (s *search) visit(content []byte) error {
+func isNeverSeparate(v1.Descriptor) bool { return false }
+
+func (s *search) visit(content []byte, isSeparate func(v1.Descriptor) bool) error {
 	var d document
 	if err := json.Unmarshal(content, &d); err != nil {
 		return fmt.Errorf("cannot read a manifest: %w", err)
 	}
 	if d.Config != nil {
 		isKnown := slices.ContainsFunc(s.found, func(p parts) bool { return p.config.Digest == d.Config.Digest }) // under another tag
-		if !isKnown && d.Config.MediaType.IsConfig() {
-			s.found = append(s.found, parts{config: *d.Config, layers: d.Layers})
+		if d.Config.MediaType.IsConfig() {
+			s.matches++
+			if !isKnown {
+				s.found = append(s.found, parts{config: *d.Config, layers: d.Layers})
+			}
 		}
 		return nil
 	}
+	before := s.matches
 	for _, child := range d.Manifests {
-		if !s.mayFit(child) {
+		isAlternative := s.matches > before && !isSeparate(child)
+		if isAlternative || !s.mayFit(child) {
 			continue
 		}
 		s.read++
@@ -88,15 +97,18 @@ func (s *search) visit(content []byte) error {
 		} else if err != nil {
 			return fmt.Errorf("cannot read a manifest: %w", err)
 		}
-		if err := s.visit(content); err != nil {
+		if err := s.visit(content, isNeverSeparate); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mayFit leaves out other platforms, attestations, and variants that only newer processors run.
+// mayFit leaves out unknown media types, other platforms, attestations, and variants that only newer processors run.
 func (s *search) mayFit(child v1.Descriptor) bool {
+	if kind := child.MediaType; kind != "" && !kind.IsImage() && !kind.IsIndex() {
+		return false
+	}
 	platform := child.Platform
 	if child.Annotations["io.containerd.manifest.subject"] != "" || platform != nil && platform.OS == "unknown" {
 		return false

@@ -22,7 +22,7 @@ import (
 // silenceMax is for how long a registry may send nothing.
 const silenceMax = time.Minute
 
-// LoginError says that a registry has refused the Docker login, or its absence. Registries also say that of images that do not exist.
+// LoginError says that a registry has refused all logins, or their absence. Registries also say that of images that do not exist.
 type LoginError struct {
 	Registry string
 	cause    error
@@ -54,16 +54,40 @@ func openRegistry(ctx context.Context, text string) (*registry, error) {
 		}
 		return impatientConn{conn}, nil
 	}
-	r.puller, err = remote.NewPuller(remote.WithAuthFromKeychain(authn.DefaultKeychain), remote.WithTransport(onlyEncrypted{r.transport}), remote.WithUserAgent("stead"))
-	return r, err
+	return r, nil
 }
 
 func (r *registry) choose(architecture string) (parts, error) {
-	top, err := r.puller.Get(r.ctx, r.reference)
+	top, err := r.logIn()
 	if err != nil {
-		return parts{}, r.explain(err)
+		return parts{}, err
 	}
-	return findImage(r, top.Manifest, architecture)
+	return findImage(r, top.Manifest, architecture, isNeverSeparate)
+}
+
+// logIn returns the reference's manifest, and keeps the first login that the registry accepts. Another one may have expired.
+func (r *registry) logIn() (top *remote.Descriptor, err error) {
+	logins, unusable := findLogins(r.reference.Context())
+	authenticators := []authn.Authenticator{authn.Anonymous}
+	if len(logins) > 0 {
+		authenticators = nil
+	}
+	for _, login := range logins {
+		authenticators = append(authenticators, authn.FromConfig(login))
+	}
+	route := tokenPort{next: onlyEncrypted{r.transport}, registry: r.reference.Context().RegistryStr()}
+	for _, authenticator := range authenticators {
+		r.puller, err = remote.NewPuller(remote.WithAuth(authenticator), remote.WithTransport(route), remote.WithUserAgent("stead"))
+		if err != nil {
+			return nil, err
+		}
+		top, err = r.puller.Get(r.ctx, r.reference)
+		err = r.explain(err)
+		if _, isRefused := errors.AsType[*LoginError](err); !isRefused {
+			return top, err
+		}
+	}
+	return nil, errors.Join(err, unusable)
 }
 
 func (r *registry) open(part v1.Descriptor) (io.ReadCloser, error) {
