@@ -61,6 +61,7 @@ func TestOwnNetwork(t *testing.T) {
 	c.checkTenantsAreApart()
 	c.checkReach()
 	c.checkStreams()
+	c.checkClosedConnections()
 	c.checkConnectionLimit()
 	c.checkNetworksEnd()
 
@@ -170,6 +171,17 @@ func (c *evalCluster) checkReach() {
 func (c *evalCluster) checkStreams() {
 	c.want("acme", talk+`("`+publicHost+`", 7000, bytes(20_000_000))`, "got 20000000")
 	c.want("acme", talk+`("`+publicHost+`", 7000, b"break off")`, "reset by peer")
+}
+
+// checkClosedConnections: a host that hangs does not use up the connections of a program that closes them. A program that has only ended
+// its own direction gets a late reply.
+func (c *evalCluster) checkClosedConnections() {
+	c.eval("patient", `kept.extend(socket.create_connection(("`+publicHost+`", 7000)) for _ in range(256))`)
+	c.eval("patient", `[connection.sendall(b"hang") for connection in kept[-256:]]`)
+	c.wantRefusal("patient", publicHost, 7001, "has 256 connections already")
+	c.eval("patient", `[kept.pop().close() for _ in range(256)]`)
+	c.await("patient", talk+`("`+publicHost+`", 7000)`, "got 5")
+	c.want("patient", talk+`("`+publicHost+`", 7000, b"later")`, "got 5")
 }
 
 func (c *evalCluster) checkConnectionLimit() {

@@ -4,6 +4,7 @@ package network
 
 import (
 	"errors"
+	"net"
 	"syscall"
 )
 
@@ -22,3 +23,5 @@ func (*Network) openLowPorts() error { return errLinux }
 func (*Network) addRoutes() error { return errLinux }
 
 func (*Network) divertConnections() error { return errLinux }
+
+func (*Network) hasClosed(*net.TCPConn) bool { return false }

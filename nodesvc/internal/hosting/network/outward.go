@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
-	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -16,7 +13,6 @@ const (
 	// connectionsMax is how many connections one program can have through the sidecar. Each takes two of the sidecar's descriptors.
 	connectionsMax = 256
 	dialTimeout    = 30 * time.Second
-	bufferSize     = 16 << 10 // bytes, for each direction
 	// acceptPause follows an error such as a lack of descriptors.
 	acceptPause = 100 * time.Millisecond
 )
@@ -93,39 +89,14 @@ func (n *Network) carry(inner *net.TCPConn, address string) {
 	dialer := net.Dialer{Timeout: dialTimeout}
 	conn, err := dialer.DialContext(n.alive, "tcp", address)
 	if err != nil {
-		n.config.Report(fmt.Errorf("a connection has failed: %w", err)) // the program sees only a reset
+		n.config.Report(fmt.Errorf("a connection has failed: %w; the program saw it open and then reset, so it may not try a name's other addresses", err))
 		reset(inner)
 		return
 	}
 	outer := conn.(*net.TCPConn)
-	defer outer.Close()
 	defer context.AfterFunc(n.alive, func() { reset(outer) })()
-	var receiving sync.WaitGroup
-	var isBroken atomic.Bool
-	receiving.Go(func() { copyStream(inner, outer, &isBroken) })
-	copyStream(outer, inner, &isBroken)
-	defer context.AfterFunc(n.open, func() { _ = outer.Close() })() // all is sent, and no program is left to receive
-	receiving.Wait()
-}
-
-// copyStream passes on bytes, and how they end: a stream that was broken must not look complete. If the receiver takes no more, the
-// other direction still passes on its last reply.
-func copyStream(to, from *net.TCPConn, isBroken *atomic.Bool) {
-	buffer := make([]byte, bufferSize) // io.Copy would take a pipe for each direction
-	for {
-		size, err := from.Read(buffer)
-		if err == io.EOF && !isBroken.Load() {
-			_ = to.CloseWrite()
-			return
-		} else if err != nil {
-			reset(to)
-			return
-		}
-		if _, err := to.Write(buffer[:size]); err != nil {
-			isBroken.Store(true) // the kernel reports a reset only once, so the reader of that connection gets a plain end
-			return
-		}
-	}
+	r := &relay{inner: inner, outer: outer, stallTime: stallTime, hasClosed: func() bool { return n.hasClosed(inner) }}
+	r.run(n.open)
 }
 
 func reset(conn *net.TCPConn) {
@@ -133,7 +104,9 @@ func reset(conn *net.TCPConn) {
 	_ = conn.Close()
 }
 
-func localAddressOf(conn *net.TCPConn) netip.AddrPort {
-	address := conn.LocalAddr().(*net.TCPAddr).AddrPort()
+func localAddressOf(conn *net.TCPConn) netip.AddrPort { return unmapped(conn.LocalAddr()) }
+
+func unmapped(tcp net.Addr) netip.AddrPort {
+	address := tcp.(*net.TCPAddr).AddrPort()
 	return netip.AddrPortFrom(address.Addr().Unmap(), address.Port())
 }

@@ -4,6 +4,7 @@ import socketserver
 import struct
 import sys
 import threading
+import time
 
 
 def talk(host: str, port: int, message: bytes = b"hello") -> str:
@@ -23,6 +24,7 @@ def talk(host: str, port: int, message: bytes = b"hello") -> str:
 class Handler(socketserver.StreamRequestHandler):
     def handle(self) -> None:
         message = self.rfile.read()
+        time.sleep({b"later": 1, b"hang": 3600}.get(message, 0))
         self.wfile.write(b"got %d" % len(message))
         if message == b"break off":
             self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
