@@ -70,6 +70,28 @@ func TestChart(t *testing.T) {
 	refused("nodes.replicas=1", "1 nodes cannot hold 2 replicas")
 }
 
+// TestSettingsForImages has those of the manual for sandboxes and images. Each must reach the nodes' pods.
+func TestSettingsForImages(t *testing.T) {
+	needHelm(t)
+	r, err := render("service.image=example.com/notes:1,service.command={app},service.perKey=true,nodes.args={--sandbox,--allow-deploy}," +
+		"nodes.pod.hostUsers=false,service.securityContext.procMount=Unmasked," +
+		"service.securityContext.seccompProfile.type=Unconfined,service.securityContext.appArmorProfile.type=Unconfined")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod := r.statefulSets["stead-node"].Spec.Template.Spec
+	if pod.HostUsers == nil || *pod.HostUsers {
+		t.Error("the pod has the machine's users")
+	}
+	sidecar := pod.Containers[0]
+	if !slices.Contains(slices.Concat(sidecar.Command, sidecar.Args), "--sandbox") {
+		t.Fatalf("the first container runs %q", sidecar.Args)
+	}
+	if c := sidecar.SecurityContext; *c.ProcMount != "Unmasked" || c.SeccompProfile.Type != "Unconfined" || c.AppArmorProfile.Type != "Unconfined" {
+		t.Errorf("the sidecar has %v", c)
+	}
+}
+
 // TestNamesFit: Kubernetes accepts the names of all objects, up to the longest name of a release that Helm allows.
 func TestNamesFit(t *testing.T) {
 	needHelm(t)

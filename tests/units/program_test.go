@@ -14,6 +14,7 @@ import (
 	"time"
 
 	landlock "github.com/landlock-lsm/go-landlock/landlock/syscall"
+	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api"
 )
@@ -26,6 +27,9 @@ func serveProgram(address, dir string) error {
 	ctx, cancel := signals.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer cancel()
 	if err := os.Chdir(dir); err != nil {
+		return err
+	}
+	if err := callAsInDocker(); err != nil {
 		return err
 	}
 	saved, _ := os.ReadFile("saved") // a new key has none
@@ -45,6 +49,21 @@ func serveProgram(address, dir string) error {
 	}
 	time.Sleep(100 * time.Millisecond) // a SIGKILL would come first
 	return os.WriteFile("saved", saved, 0o644)
+}
+
+// callAsInDocker makes calls that Docker allows, and that systemd's usual rules forbid. None changes anything: most have invalid
+// arguments, and the others only read.
+func callAsInDocker() error {
+	const invalid = ^uintptr(0)
+	for _, number := range []uintptr{
+		unix.SYS_MINCORE, unix.SYS_PKEY_FREE, unix.SYS_ADJTIMEX, unix.SYS_CLOCK_ADJTIME, unix.SYS_FANOTIFY_MARK, unix.SYS_MEMFD_SECRET,
+		unix.SYS_PROCESS_MRELEASE, unix.SYS_PTRACE, unix.SYS_PERSONALITY,
+	} {
+		if _, _, errno := unix.Syscall(number, invalid, invalid, invalid); errno == unix.EPERM {
+			return fmt.Errorf("the system call %d is forbidden", number)
+		}
+	}
+	return nil
 }
 
 // TestProgramForEachKey runs programs in sandboxes, under the unit's rules. What they save at SIGTERM survives a join, and the stop of
