@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"os/exec"
 	"testing"
 
 	"github.com/stead-io/stead/tests/tinyimage"
@@ -31,11 +32,26 @@ func TestLinkedInnerVolume(t *testing.T) {
 
 	c.deploy(0, imageWith("/www", "/www/notes", "/www/plain"), "replicates /www, /data;")
 	c.run("keys create ann --program notes")
-	c.want("ann/add/a", "2|one|a|of-the-image|")
+	c.want("ann/add/a", "1|one|a|of-the-image|")
 	c.run("keys restart ann")
-	c.want("ann/add/b", "2|one|a b|of-the-image|")
+	c.want("ann/add/b", "1|one|a b|of-the-image|")
 
 	c.deploy(0, imageWith("/www", "/www/notes"), "replicates /www, /data;")
 	c.deploy(0, "--volume /www --volume /www/notes --volume /www/plain --volume /data")
 	c.deploy(0, imageWith(append(many, "/left")...), "the image's volume /left is not replicated")
+}
+
+// TestImageBelowSetgidDirectory: the data directory is as Kubernetes leaves it for an fsGroup.
+func TestImageBelowSetgidDirectory(t *testing.T) {
+	t.Parallel()
+	c := startWithImages(t, nil, 1)
+	if output, err := exec.Command("find", c.Dir("n1"), "-ignore_readdir_race", "-type", "d", "-exec", "chgrp", "4242", "{}", ";", "-exec", "chmod", "g+s", "{}", ";").CombinedOutput(); err != nil {
+		t.Skipf("only root can choose any group: %s", output)
+	}
+	c.deploy(0, "--image "+tinyimage.Save(t, c.version("one", tinyimage.Layer(t, tinyimage.File("data/words", "seed")))))
+	c.run("keys create ann --program notes")
+	c.want("ann/add/a", "1|one|seed a|")
+	c.deploy(0, "--volume '' --force --wait") // now the program changes a file of a layer
+	c.run("keys create bob --program notes")
+	c.want("bob/add/b", "2|one|seed b|")
 }

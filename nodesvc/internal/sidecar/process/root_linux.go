@@ -11,13 +11,19 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process/reaper"
 )
 
 // A sandbox with a Root begins as any other, with the layers at SandboxRelease. Its reaper then mounts them, and leaves all else behind.
 
-const rootRemedy = "images need Linux 5.14 with the module overlay, and a --data-dir on a file system with extended attributes, such as ext4 or XFS"
+const (
+	rootRemedy = "images need Linux 5.14 with the module overlay, and a --data-dir on a file system with extended attributes, such as ext4 or XFS"
+	// capabilitiesRemedy is for a reaper that is denied the capabilities that it has.
+	capabilitiesRemedy = "the sandbox may not use its capabilities, as under AppArmor's profile bwrap-userns-restrict; " +
+		"load the profile in docs/services/isolation.md instead, or see a pod's securityContext"
+)
 
 // CheckRoot returns an error unless a sandbox can have a Root. Isolation.Run is an empty directory on the disk that programs will use.
 func (f *Family) CheckRoot(isolation Isolation) error {
@@ -34,6 +40,9 @@ func (f *Family) CheckRoot(isolation Isolation) error {
 	}
 	if failure, isOfPath := errors.AsType[*os.PathError](err); isOfPath && failure.Path == missing && os.IsNotExist(failure) {
 		return nil // all steps before the execution have succeeded
+	}
+	if errors.Is(err, os.ErrPermission) && strings.Contains(err.Error(), reaper.FirstPrivilegedStep) {
+		return fmt.Errorf("%w; %s", errors.Unwrap(err), capabilitiesRemedy)
 	}
 	return fmt.Errorf("%w; %s", errors.Unwrap(err), rootRemedy)
 }
@@ -64,6 +73,10 @@ func (i Isolation) plan(child *exec.Cmd) (*os.File, error) {
 		return nil, errors.New("an image needs --sandbox")
 	case architectures[runtime.GOARCH] == 0:
 		return nil, fmt.Errorf("images run on amd64 and arm64, not on %s", runtime.GOARCH)
+	}
+	// With a setgid bit, the overlay's directories would get a group that the sandbox lacks, and its capabilities would not apply to them.
+	if err := os.Chmod(i.Run, 0o700); err != nil {
+		return nil, err
 	}
 	filter, err := detourFilter(identityCalls()...)
 	if err != nil {

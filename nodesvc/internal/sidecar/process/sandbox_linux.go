@@ -56,7 +56,21 @@ func (f *Family) CheckSandbox(isolation Isolation) error {
 		}
 		err = p.Exit()
 	}
+	if tooOld := checkBubblewrap(); tooOld != nil {
+		return tooOld
+	}
 	return fmt.Errorf("%w; %s; %s", err, strings.TrimSpace(output.String()), sandboxRemedy)
+}
+
+// checkBubblewrap returns an error if bwrap says that it is older than its option --disable-userns.
+func checkBubblewrap() error {
+	said, _ := exec.Command("bwrap", "--version").Output() // the start has named other failures
+	var version [2]int
+	_, err := fmt.Sscanf(string(said), "bubblewrap %d.%d", &version[0], &version[1])
+	if err == nil && slices.Compare(version[:], []int{0, 8}) < 0 {
+		return fmt.Errorf("%s is too old: install 0.8 or later", bytes.TrimSpace(said))
+	}
+	return nil
 }
 
 // enclose has the command of a reaper run as the first process of a sandbox. The caller closes the files after the start.

@@ -16,8 +16,12 @@ import (
 // skewMax is how far clocks may differ. It is well below the time by which certificates are dated back.
 const skewMax = time.Minute
 
-// appArmorCommands let bubblewrap make user namespaces on Ubuntu 24.04 and later.
+// bubblewrapMin is the first version with all options that a sandbox needs.
+const bubblewrapMin = "0.8"
+
+// appArmorCommands let bubblewrap make user namespaces on Ubuntu 24.04 and later. From 26.04 on, they replace a profile of the same name.
 const appArmorCommands = `  apt-get install --yes bubblewrap
+  find /etc/apparmor.d/ -maxdepth 1 -name bwrap-userns-restrict -exec ln -sf {} /etc/apparmor.d/disable/ \;
   echo 'abi <abi/4.0>, profile bwrap /usr/bin/bwrap flags=(unconfined) { userns, }' >/etc/apparmor.d/bwrap
   apparmor_parser --replace /etc/apparmor.d/bwrap`
 
@@ -61,6 +65,11 @@ func (p *planner) checkMachine(m spec.Machine) error {
 		check(isForbidden, "has AppArmor, which forbids sandboxes; to allow them, run there as root:\n%s", appArmorCommands)
 		check(!f.kernelIs("5.14") || !f.has("has", "namespaces") && !isForbidden, "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
 		check(!f.has("has", "bwrap") && !f.has("has", "apt-get"), "lacks bubblewrap: install it, or set sandbox = false")
+		version := f.get("bubblewrap")
+		check(version != "" && compareVersions(version, bubblewrapMin) < 0,
+			"has only bubblewrap %s, which is too old: install %s or later, or set sandbox = false", version, bubblewrapMin)
+		forbidsImages := f.has("has", "namespaces") && f.has("has", "apparmor") && f.has("denies", "capabilities")
+		check(forbidsImages && len(p.Sections[spec.Image]) > 0, "has AppArmor, which forbids images; to allow them, run there as root:\n%s", appArmorCommands)
 	}
 	confines := p.resolve(m).confines
 	check(!f.canConfine() && confines, "lacks Linux 6.12 with Landlock, which allow-port, more-ports and confine need: to do without, set confine = false")

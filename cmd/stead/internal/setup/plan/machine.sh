@@ -45,7 +45,9 @@ facts() (
 	if [ "$(binary)" = "$(cat $state/binary)" ]; then echo "installed $(cat $state/package)"; else digest_build "$(command -v stead)"; fi
 	for program in apt-get bwrap; do has $program && echo "has $program"; done
 	[ -d /run/systemd/system ] && echo 'has systemd'
-	try_sandbox && echo 'has namespaces'
+	try_sandbox true && echo 'has namespaces'
+	try_sandbox unshare --mount true || echo 'denies capabilities'
+	echo "bubblewrap $(bubblewrap_version)"
 	grep -qx 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns && echo 'has apparmor'
 	{ cat /sys/kernel/security/lsm || zcat /proc/config.gz | grep ^CONFIG_SECURITY_LANDLOCK=y; } | grep -qi landlock && echo 'has landlock'
 	for address in $(hostname -I); do echo "address $address"; done
@@ -70,10 +72,15 @@ facts() (
 	done
 )
 
-# AppArmor judges each program by itself, and lets root pass.
+# try_sandbox runs a command that has the capability for mounts. AppArmor judges each program by itself, and lets root pass.
 try_sandbox() {
-	if has bwrap; then set -- bwrap --unshare-user --unshare-pid --ro-bind / /; else set -- unshare --map-root-user --mount; fi
-	(cd / && setpriv --reuid 65534 --regid 65534 --clear-groups "$@" true)
+	if has bwrap; then set -- bwrap --unshare-user --unshare-pid --cap-add CAP_SYS_ADMIN --ro-bind / / "$@"; else set -- unshare --map-root-user --mount "$@"; fi
+	(cd / && setpriv --reuid 65534 --regid 65534 --clear-groups "$@")
+}
+
+# bubblewrap_version prints the one that is installed, or else the one that apt would install.
+bubblewrap_version() {
+	if has bwrap; then bwrap --version; else LC_ALL=C apt-cache policy bubblewrap | grep Candidate:; fi | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1
 }
 
 # The units hide these directories.

@@ -159,6 +159,16 @@ func TestRefusals(t *testing.T) {
 		in.set(spec.Node, "sandbox", "true")
 		in.Facts["m2"].lines["has"] = []string{"systemd", "apparmor"}
 	}, "m2 has AppArmor, which forbids sandboxes; to allow them, run there as root:\n  apt-get")
+	f(func(in *Input) {
+		in.set(spec.Node, "sandbox", "true")
+		in.Facts["m2"].lines["bubblewrap"] = []string{"0.6.3"}
+	}, "m2 has only bubblewrap 0.6.3, which is too old")
+	f(func(in *Input) {
+		in.set(spec.Node, "sandbox", "true")
+		in.set(spec.Image, "image", "notes.tar")
+		in.Facts["m2"].lines["has"] = []string{"systemd", "apparmor", "namespaces"}
+		in.Facts["m2"].lines["denies"] = []string{"capabilities"}
+	}, "m2 has AppArmor, which forbids images")
 	f(func(in *Input) { in.Facts["m1"].lines["loopback-port"] = []string{"80"} }, "m1 has another program on port 80")
 	f(func(in *Input) { in.ClusterID = "earlier" }, "is /var/lib/stead mounted")
 	f(func(in *Input) { in.Facts["m1"].digests[VariablesPath] = "00" }, "m1 has variables")

@@ -84,3 +84,6 @@ func decodePlan(text string) (p Plan) {
 	}
 	return p
 }
+
+// FirstPrivilegedStep is what the reaper of an image says it cannot do if it is denied its capabilities.
+const FirstPrivilegedStep = "make a namespace for mounts"

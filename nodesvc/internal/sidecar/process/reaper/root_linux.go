@@ -26,7 +26,7 @@ var systemMounts = []string{"/sys", "/proc"}
 func (r Root) enter(workingDir string) error {
 	runtime.LockOSThread() // so that no other thread descends from this one
 	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
-		return failed("make a namespace for mounts", err)
+		return failed(FirstPrivilegedStep, err)
 	}
 	volumes, err := openTrees(r.Data, r.Volumes)
 	if err != nil {
