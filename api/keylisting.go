@@ -151,4 +151,5 @@ const (
 	KeyLogWarning  KeyLogEvent = "warning" // the program is about to lose data
 	KeyLogFailed   KeyLogEvent = "failed"  // a request has got an error of Stead
 	KeyLogNetwork  KeyLogEvent = "network" // a connection of the program was refused, or has failed
+	KeyLogRemoved  KeyLogEvent = "removed" // an operator has removed files
 )

@@ -34,6 +34,11 @@ func (c *Client) DeleteKey(ctx context.Context, asked api.KeyDelete, progress fu
 	return callWithProgress[api.KeyDeleted](ctx, c, post("delete the key", "/v1/keys/delete", asked), progress)
 }
 
+// RemoveFiles removes files of a key that has a program of its own. progress and errors are as for CopyKey.
+func (c *Client) RemoveFiles(ctx context.Context, asked api.FileRemoval, progress func(api.KeyProgress)) (api.FilesRemoved, error) {
+	return callWithProgress[api.FilesRemoved](ctx, c, post("remove the files", "/v1/keys/remove-files", asked), progress)
+}
+
 // callWithProgress is call for a write that lasts as long as its member reports progress. It tries other members for callTimeout after
 // the last report, and only if a member has failed: the members make their own attempts at the nodes.
 func callWithProgress[Result any](ctx context.Context, c *Client, req request, progress func(api.KeyProgress)) (result Result, err error) {

@@ -35,6 +35,7 @@ func startAgreeingCluster(t *testing.T) string {
 	says("GET /v1/jobs/3", api.Job{ID: 3, Status: api.JobPaused})
 	says("GET /v1/jobs/4", api.Job{ID: 4, Status: api.JobCancelled})
 	says("POST /v1/keys/delete", map[string]string{"key": "list", "result": "deleted"})
+	says("POST /v1/keys/remove-files", api.FilesRemoved{Key: "list", Count: 1})
 	says("POST /v1/keys/copy", map[string]string{"from": "list", "to": "acme"})
 	says("POST /v1/domains/", map[string]string{"host": "acme.example"})
 	says("POST /v1/archive/enable", map[string]any{"url": "file:///archive", "id": "a1", "new": true})

@@ -13,7 +13,7 @@ func keysCommand() *cobra.Command {
 	command.AddCommand(keysKeptCommand(o), keysPutBackCommand(o))
 	command.AddCommand(keysEachCommand(o))
 	command.AddCommand(keysSQLCommand(o))
-	command.AddCommand(keysCopyCommand(o), keysDeleteCommand(o))
+	command.AddCommand(keysCopyCommand(o), keysDeleteCommand(o), keysRmCommand(o))
 	command.AddCommand(keysSuspendedCommand(o), keysResumeCommand(o))
 	command.AddCommand(keysSuspendCommand(o), keysLimitCommand(o))
 	command.AddCommand(keysErasuresCommand(o))
@@ -22,6 +22,6 @@ func keysCommand() *cobra.Command {
 	groupSubcommands(command, "Create and delete keys", "create copy delete erasures")
 	groupSubcommands(command, "Run their programs", "set restart exec each")
 	groupSubcommands(command, "Restrict and place them", "limit suspend suspended resume pin unpin")
-	groupSubcommands(command, "Get files back", "kept put-back")
+	groupSubcommands(command, "Remove files, and get them back", "rm kept put-back")
 	return command
 }

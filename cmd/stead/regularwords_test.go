@@ -33,6 +33,7 @@ var wordsOfCommands = map[string][]wordsCase{
 	"keys pin":         {{"list --node n1", "key list is pinned to n1"}},
 	"keys restart":     {{"list", "restarted  list"}},
 	"keys resume":      {{"list", "resumed key list"}, {"--all", "resumed all suspended keys"}},
+	"keys rm":          {{"list app.log --yes", "removed 1 file with"}},
 	"keys set":         {{"list --env A=b", "set  list"}},
 	"keys suspend": {
 		{"list", "suspended key list"}, {"list --actor unconfirmed", "recorded the suspension of key list"},

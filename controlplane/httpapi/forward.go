@@ -23,7 +23,7 @@ const refusalMax = 64 << 10
 const eventBufferSize = 16 << 10
 
 // longPaths are those whose requests take as long as a node needs.
-var longPaths = []string{keyCreatePath, keyCopyPath, keyDeletePath, keyErasePath, keyRestartPath, keyVariablesPath}
+var longPaths = []string{keyCreatePath, keyCopyPath, keyDeletePath, keyErasePath, keyRestartPath, keyVariablesPath, keyRemoveFilesPath}
 
 // forwarder forwards requests to the leader.
 type forwarder struct {

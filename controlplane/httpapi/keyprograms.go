@@ -20,7 +20,7 @@ const (
 // programChangeTimeout is how long a member waits for that.
 const programChangeTimeout = 5 * time.Minute
 
-// keyProgramRoutes restart the programs of keys, and change their variables.
+// keyProgramRoutes restart the programs of keys, change their variables, and remove their files.
 type keyProgramRoutes struct {
 	replica Replica
 	nodes   *keyNodes
@@ -32,6 +32,7 @@ func (g *keyProgramRoutes) routes() []route {
 	return []route{
 		{"POST", keyRestartPath, onLeader, g.restart},
 		{"POST", keyVariablesPath, onLeader, g.setVariables},
+		{"POST", keyRemoveFilesPath, onLeader, g.removeFiles},
 	}
 }
 
@@ -75,9 +76,16 @@ func (g *keyProgramRoutes) setVariables(w http.ResponseWriter, r *http.Request) 
 	return g.apply(w, r, change)
 }
 
-func (g *keyProgramRoutes) apply(w http.ResponseWriter, r *http.Request, change programChange) error {
+func (g *keyProgramRoutes) checkRunsPrograms() error {
 	if !slices.ContainsFunc(g.replica.State().Kinds(), api.Kind.RunsPrograms) {
 		return api.NewProblem(api.CodeUnsupported, "no node runs a program for each key").WithNext("start the sidecars with --per-key")
+	}
+	return nil
+}
+
+func (g *keyProgramRoutes) apply(w http.ResponseWriter, r *http.Request, change programChange) error {
+	if err := g.checkRunsPrograms(); err != nil {
+		return err
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)
 	if err != nil {

@@ -33,6 +33,7 @@ func (p keyPrograms) addRoutes(mux *http.ServeMux) {
 	mux.Handle("POST "+api.NodeKeysPath+keylist.ConditionsName, p.node.KeyHandler(p.conditions))
 	mux.Handle("POST "+api.NodeKeysPath+keychange.RestartName, p.node.KeyHandler(p.restart))
 	mux.Handle("POST "+api.NodeKeysPath+keychange.VariablesName, p.node.KeyHandler(p.setVariables))
+	mux.Handle("POST "+api.NodeKeysPath+keychange.RemoveFilesName, p.node.KeyHandler(p.removeFiles))
 }
 
 // conditions describes those keys of a query that the node serves, as their replicas confirm. It wakes no key.
@@ -139,6 +140,20 @@ func (p keyPrograms) forLife(r *http.Request, key []byte) (context.Context, erro
 		}
 	}
 	return keyops.WithLifeCheck(ctx, check), nil
+}
+
+func (p keyPrograms) removeFiles(w http.ResponseWriter, r *http.Request) error {
+	var asked api.FileRemoval
+	key, err := readKeyRequest(w, r, &asked)
+	if err != nil {
+		return err
+	}
+	removed, err := p.programs.RemoveFiles(r.Context(), key, asked)
+	if err != nil {
+		return err
+	}
+	writeJSON(w, removed)
+	return nil
 }
 
 // readKeyRequest reads a body in JSON into request, and returns the key or keys that it names.

@@ -89,7 +89,7 @@ var routesToThePast = []string{"/v1/archive/history", "/v1/archive/plans", "/v1/
 var otherArchiveRoutes = []string{"check", "disable", "drill", "drop", "enable", "rebuild/end"}
 
 // otherCommands neither read nor bring back anything of a key, or are an operator's records of the cluster.
-var otherCommands = strings.Split("keys create,keys delete,keys each,keys erasures,keys restart,keys resume,keys set,keys suspend,keys unpin,"+
+var otherCommands = strings.Split("keys create,keys delete,keys each,keys erasures,keys restart,keys resume,keys rm,keys set,keys suspend,keys unpin,"+
 	"alarms delete,alarms pause,alarms resume,domains add,domains remove,"+
 	"archive,archive disable,archive drill,archive drop,archive enable,archive keygen,archive rotate,archive status,"+
 	"cluster,completion,console,control,deploy,dev,doctor,environment,explain,help,import,jobs,members,node,nodes,pki,proxies,proxy,ring,setup,"+

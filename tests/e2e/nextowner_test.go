@@ -91,6 +91,7 @@ func TestRepetitionsSpareTheNextOwner(t *testing.T) {
 		{"keys/delete", `{"key": "acme"}`},
 		{"keys/copy", `{"from": "acme", "to": "copy"}`},
 		{"keys/restart", `{"key": "acme"}`},
+		{"keys/remove-files", `{"key": "acme", "paths": ["bob"]}`},
 		{"keys/variables", `{"key": "acme", "env": ["PLAN=ann"]}`},
 	}
 	c.sidecars[0].Kill()

@@ -36,6 +36,22 @@ var keyProgramOperations = []operation{
 		},
 	},
 	{
+		endpoint: "POST /v1/keys/remove-files", id: "removeKeyFiles", tag: keysTag, write: true,
+		summary: "Remove files of a key on all replicas, and stop its program. It follows no link, and works on a full disk. " +
+			"A request that is repeated with its Idempotency-Key removes nothing more. The sidecars need --per-key." + withProgress,
+		body:      api.FileRemoval{},
+		responses: responses{200: {api.TypeJSON: api.FilesRemoved{}, api.TypeEvents: api.KeyProgress{}}},
+		codes:     append([]api.Code{api.CodePrecondition, api.CodeConflict}, keyChangeCodes...),
+		node: nodeResponses{keychange.RemoveFilesName: api.FilesRemoved{
+			Key: "acme", Count: 1, Bytes: 4096, Files: []api.KeyFile{{Name: "app.log", Kind: "file", Bytes: 4096}},
+		}},
+		requests: []apiRequest{
+			{body: `{"key": "acme", "paths": ["app.log"], "dry_run": true}`, status: 200},
+			{body: `{"key": "acme", "paths": ["app.log", "tmp/a%20b"], "recursive": true, "allow_final": true}`, status: 200},
+			{body: `{"key": "acme", "paths": []}`, status: 400}, {body: `{"key": "acme", "paths": ["../a"]}`, status: 400},
+		},
+	},
+	{
 		endpoint: "GET /v1/keys/releases", id: "countReleases", tag: keysTag,
 		summary:   "Count the keys and requests of each release. The numbers lack the keys of the slots that the response names as missing.",
 		responses: responses{200: jsonOf(api.ReleaseCounts{})},
