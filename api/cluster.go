@@ -55,6 +55,9 @@ type Settings struct {
 	Direct int64 `json:"direct,omitempty"`
 	// Balance says what the nodes get equal shares of. It is left out for count.
 	Balance Balance `json:"balance,omitempty"`
+	// DiskMargin says that a key with a program stops growing before a disk is full for the other keys. A new cluster with managed
+	// state has it.
+	DiskMargin bool `json:"disk_margin,omitempty"`
 }
 
 // OnLastCopy says what happens to a slot whose last copy is lost.
@@ -80,7 +83,8 @@ func (s Settings) Equal(other Settings) bool {
 	return s.Service == other.Service && s.State == other.State && s.NoKey == other.NoKey &&
 		s.SlotBits == other.SlotBits && s.Replicas == other.Replicas &&
 		s.Hash == other.Hash && s.HashKey == other.HashKey &&
-		s.MinInSync == other.MinInSync && s.OnLastCopy == other.OnLastCopy && s.Direct == other.Direct && s.Balance == other.Balance
+		s.MinInSync == other.MinInSync && s.OnLastCopy == other.OnLastCopy && s.Direct == other.Direct && s.Balance == other.Balance &&
+		s.DiskMargin == other.DiskMargin
 }
 
 // Validate returns a problem that names the first invalid setting, or nil. It does not parse the key rules;
@@ -196,6 +200,7 @@ type SettingsPatch struct {
 	MinInSync  *int        `json:"min_in_sync,omitempty"`
 	OnLastCopy *OnLastCopy `json:"on_last_copy,omitempty"`
 	Balance    *Balance    `json:"balance,omitempty"`
+	DiskMargin *bool       `json:"disk_margin,omitempty"`
 	Direct     *int64      `json:"direct,omitempty"` // 0 turns direct answers off
 	Kind       *Kind       `json:"kind,omitempty"`   // of service that new nodes must have
 	Level      *int        `json:"level,omitempty"`  // a higher cluster level, after an upgrade of all members

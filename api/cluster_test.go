@@ -52,6 +52,7 @@ func TestSettingsValidate(t *testing.T) {
 func TestSettingsEqual(t *testing.T) {
 	full := validSettings()
 	full.MinInSync, full.OnLastCopy, full.Direct, full.Balance = 1, api.OnLastCopyWait, api.DirectMin, api.BalanceLoad
+	full.DiskMargin = true
 	raw, err := json.Marshal(full)
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +70,8 @@ func TestSettingsEqual(t *testing.T) {
 			fields[name] = value + "x"
 		case float64:
 			fields[name] = value + 1
+		case bool:
+			fields[name] = !value
 		case []any:
 			fields[name] = append(value, "query:tenant")
 		}

@@ -59,6 +59,8 @@ type KeyCondition struct {
 	Site string `json:"site,omitempty"`
 	// Hosts counts the listed hosts that belong to the key.
 	Hosts int `json:"hosts,omitempty"`
+	// Large is there if the key is too large for a disk or for its limit, or nearly so.
+	Large *LargeKey `json:"large,omitempty"`
 }
 
 // KeyRestart is the body of POST /v1/keys/restart.

@@ -152,4 +152,5 @@ const (
 	KeyLogFailed   KeyLogEvent = "failed"  // a request has got an error of Stead
 	KeyLogNetwork  KeyLogEvent = "network" // a connection of the program was refused, or has failed
 	KeyLogRemoved  KeyLogEvent = "removed" // an operator has removed files
+	KeyLogSize     KeyLogEvent = "size"    // the key is too large for a disk or for its limit, or nearly so
 )

@@ -187,7 +187,7 @@ var Codes = map[Code]CodeInfo{
 
 	CodeOutcomeUnknown: {503, false, "the slot moved, or lost a replica that it needs, while the write was in progress; it may or may not have been applied"},
 	CodeTooFewInSync:   {503, true, "fewer replicas of the slot are in sync than the cluster requires for writes"},
-	CodeStorageFull:    {507, true, "a disk that holds the slot is nearly full; reads are served, writes are not"},
+	CodeStorageFull:    {507, true, "a disk that holds the slot is nearly full, so the write is refused or undone"},
 	CodeNotConfirmed:   {503, true, "the slot's replicas could not confirm that the response would be current; nothing was applied"},
 	CodeWriteUndone:    {503, true, "what the service has written could not be replicated and was undone"},
 	CodeStateUnusable:  {500, false, "the service keeps its state in a way that cannot be replicated; detail says what to change"},
@@ -195,7 +195,7 @@ var Codes = map[Code]CodeInfo{
 	CodeRateLimited:        {429, true, "the key has had as many requests as its rate allows; the request was not sent"},
 	CodeConcurrencyLimited: {429, true, "the key has as many requests in progress as it may have; the request was not sent"},
 	CodeKeyBusy:            {429, true, "the service is saturated, and the request has waited too long behind others of its key; it was not sent"},
-	CodeKeyFull:            {507, true, "the key's state is as large as it may be; reads and DELETE are served, other requests are not sent"},
+	CodeKeyFull:            {507, true, "the key's state is as large as it may be, so the write is refused or undone"},
 	CodeTooManyHosts:       {409, false, "the table of hosts is full"},
 	CodeKeyExists:          {409, false, "the name is taken: a key has it, or hosts, limits or a suspension are set for it; nothing was created"},
 	CodeOtherLife:          {409, false, "another key has the name than the one for which the request is meant; that key was not changed"},

@@ -15,6 +15,8 @@ type ProgramReport struct {
 	Failed *FailedKeys `json:"failed,omitempty"`
 	// Unresponsive has the keys whose programs send nothing while their requests time out. It is missing if there is none.
 	Unresponsive *FailedKeys `json:"unresponsive,omitempty"`
+	// Large has the keys that are too large for a disk or for their limits, or nearly so. It is missing if there is none.
+	Large *LargeKeys `json:"large,omitempty"`
 }
 
 // FailedKeysNamed is the maximum length of FailedKeys.Examples.

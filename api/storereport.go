@@ -12,6 +12,8 @@ type StoreReport struct {
 	// Room is how many bytes the node can store before a disk is nearly full. Used is about how many its slots take.
 	Room uint64 `json:"room"`
 	Used uint64 `json:"used"`
+	// Size is that of the disk with the node's data directory. Nodes of earlier versions leave it out.
+	Size uint64 `json:"size,omitempty"`
 	// Damaged says which file is damaged. The node has ended because of it.
 	Damaged string `json:"damaged,omitempty"`
 	// Differing lists the first slots of the node whose replicas differed when they were last compared, at most DifferingMax.
@@ -47,7 +49,7 @@ const (
 // Limited returns the report within its limits.
 func (r StoreReport) Limited() StoreReport {
 	r.Full, r.Damaged = r.Full[:min(len(r.Full), storeTextMax)], r.Damaged[:min(len(r.Damaged), storeTextMax)]
-	r.Room, r.Used = min(r.Room, storeSizeMax), min(r.Used, storeSizeMax)
+	r.Room, r.Used, r.Size = min(r.Room, storeSizeMax), min(r.Used, storeSizeMax), min(r.Size, storeSizeMax)
 	r.Differing = r.Differing[:min(len(r.Differing), DifferingMax)]
 	r.DamagedSlots, r.Repairs = r.DamagedSlots[:min(len(r.DamagedSlots), DifferingMax)], slices.Clone(r.Repairs[max(0, len(r.Repairs)-repairsMax):])
 	for i, repair := range r.Repairs {

@@ -118,6 +118,7 @@ func (s *leadership) establishLeadership(ctx context.Context, replica *consensus
 	if level >= fsm.AddKeysLevel { // members of earlier versions store key rules as they are
 		settings.Keys = api.StoredKeyRules(settings.Keys, nil)
 	}
+	settings.DiskMargin = settings.State == api.StateManaged && level >= api.MarginLevel
 	founding := fsm.Bootstrap{Cluster: api.ClusterID(random.Hex(16)), Settings: settings, Level: level}
 	if _, err := s.proposer.Propose(ctx, bySystem, founding); err != nil {
 		return err

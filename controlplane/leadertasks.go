@@ -43,12 +43,13 @@ var bySystem = fsm.By("system")
 
 // leaderState is what the handlers of requests share with the leader's tasks. It lasts for one term, and is not replicated.
 type leaderState struct {
-	trackers *trackers
-	traffic  *trafficWindows
-	cuts     cutWatch
-	loads    loadWindow
-	marks    newMarks
-	wake     chan struct{} // capacity 1: the next round starts now
+	trackers   *trackers
+	traffic    *trafficWindows
+	cuts       cutWatch
+	loads      loadWindow
+	marks      newMarks
+	shortDisks shortDisks
+	wake       chan struct{} // capacity 1: the next round starts now
 }
 
 // leader does the work that only the Raft leader does. There is a new one for each term that this member leads.
@@ -72,6 +73,7 @@ type leader struct {
 	balancer     planner.Balancer
 	balanced     time.Time // the same for balanceLoad
 	steadiness   planner.Steadiness
+	largeKeys    largeKeyHistory
 
 	awakeMu sync.Mutex
 	awake   time.Time // when this process was last seen running
@@ -139,6 +141,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	l.markNodesSteady(ctx, now)
 	l.markNodesOut(ctx, now)
 	l.relieveStores(ctx, now)
+	l.recordLargeKeys(ctx, now)
 	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
 	due := planner.NextActions(state, l.config.planPolicy(), l.pendingSince, now)

@@ -52,6 +52,12 @@ func (n *Node) enforcement() api.Enforcement {
 // LimitsOf returns the limits that hold for a key.
 func (n *Node) LimitsOf(key []byte) api.Limits { return n.restrictions.RuleOf(key).Limits }
 
+// HasOwnByteLimit reports whether an operator has set a key's own limit of bytes, also to none.
+func (n *Node) HasOwnByteLimit(key []byte) bool { return n.restrictions.RuleOf(key).HasOwnBytes }
+
+// OnKeyFull has a function called whenever the node refuses something for a key's limit of bytes. The function must not wait.
+func (n *Node) OnKeyFull(note func(key []byte, problem *api.Problem)) { n.limiter.OnFull(note) }
+
 // CheckFull returns the problem key_full if a key's state has reached its limit, and otherwise nil. The guard refuses the writes of such
 // a key. A service that also stores something for reads, such as sessions, calls CheckFull before it does.
 func (n *Node) CheckFull(slot api.Slot, key []byte) *api.Problem {

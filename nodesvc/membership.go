@@ -56,6 +56,7 @@ type membership struct {
 	erasures      chan struct{} // holds a token after a beat has learned of erasures
 	hasDomains    atomic.Bool   // see api.BeatResponse.Domains
 	hasKeyRecords atomic.Bool   // see allowKeyRecords
+	shortDisks    atomic.Pointer[api.ShortDisks]
 	site          site.Site
 	moves         movesReport
 	alarms        keyalarms.Report
@@ -177,6 +178,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	m.level.Store(int64(response.Level))
 	m.hasDomains.Store(response.Domains)
 	m.hasKeyRecords.Store(response.KeyRecords)
+	m.shortDisks.Store(response.ShortDisks)
 	m.site.Learn(response)
 	m.archive.Take(response.Archive)
 	if response.Erasures && len(m.erasures) < cap(m.erasures) { // only beats send

@@ -18,6 +18,15 @@ func (n *Node) HasFullDisk(slot api.Slot) bool {
 	return opened != nil && opened.checks != nil && opened.checks.engine.HasFullDisk(slot)
 }
 
+// ShortDisks returns the nodes that are short of room, as of the last heartbeat: see api.BeatResponse.ShortDisks. The caller must not
+// change the list.
+func (n *Node) ShortDisks() []api.ShortDisk {
+	if short := n.membership.shortDisks.Load(); short != nil {
+		return short.Nodes
+	}
+	return nil
+}
+
 // withReserve lets the updates of a request that reads or deletes go on while a disk is nearly full.
 func withReserve(ctx context.Context) context.Context {
 	if c := requestContextFrom(ctx); c != nil && c.mayBorrow {

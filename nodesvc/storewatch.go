@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 
@@ -71,6 +72,7 @@ func (w *storeWatch) run(ctx context.Context) {
 		report.CheckEvery, report.CheckBehind = api.Duration(w.config.CheckEvery), api.Duration(w.checks.Behind(now))
 		w.repairs.report(&report)
 		report.Room, report.Full = w.room()
+		_, report.Size, _ = durable.DiskSpace(w.dir.path) // 0 if the node has no disk
 		if report.Full != last.Full {
 			w.logRoom(report.Full)
 		}

@@ -87,7 +87,7 @@ var importRules = []importRule{
 var purePackages = []string{
 	"api", "api/ring", "api/ownership", "dataplane/forwarded", "api/shardkey", "api/explain", "api/wire",
 	"controlplane/fsm", "controlplane/planner", "controlplane/liveness", "controlplane/membership", "controlplane/traffic", "cmd/stead/simulate",
-	"internal/balance", "internal/cuts", "internal/lifecheck",
+	"internal/balance", "internal/cuts", "internal/lifecheck", "internal/margin",
 	"cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/sidecar/keydir/verdict",
 	"nodesvc/internal/hosting/network/reach", "nodesvc/internal/hosting/perkey/decide",
 }

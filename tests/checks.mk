@@ -28,7 +28,7 @@ debian-kernel: e2e-binary ## the tests of images and of their networks on Debian
 	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/sidecar/process
 	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/sidecar/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests'
 
-bad-days: ## a hung disk, a full disk, a pause, a lost machine and cuts in the network: about 15 minutes, root on Linux
+bad-days: ## a hung disk, a full disk, a greedy tenant, a pause, a lost machine and cuts in the network: about 20 minutes, root on Linux
 	@cd tests/baddays && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 2h $(BAD_DAYS_FLAGS)
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes

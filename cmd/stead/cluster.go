@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -51,6 +52,9 @@ func showCluster(s *clientCommand, _ []string) error {
 	}
 	if settings.Direct > 0 {
 		facts.add("direct", "bodies from "+formatSize(settings.Direct)+" on")
+	}
+	if slices.ContainsFunc(cluster.Kinds, api.Kind.RunsPrograms) {
+		facts.add("disk margin", formatOnOff(settings.DiskMargin))
 	}
 	facts.add("unassigned", plural(cluster.Unassigned, "slot"))
 	if cluster.Recovering > 0 {

@@ -26,6 +26,7 @@ func clusterSetCommand(o *clientFlags) *cobra.Command {
   on-last-copy=wait|recreate    what to do with a slot whose last copy is lost
   balance=count|load            what nodes get equal shares of; with load, the leader moves slots by itself
   direct=SIZE|off               size from which on bodies go directly between client and node, such as 8MiB
+  disk-margin=on|off            whether a key with a program stops growing before a disk is full for the others
   kind=KIND                     kind of service that new nodes must have: kv, sqlite, memory, sqlite+memory, sqlite+files,
                                 sqlite+files+memory, per-key, hooks, plain, go
   level=N                       cluster level, after an upgrade of all processes
@@ -55,7 +56,8 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
   stead cluster set --dry-run --file requests.txt keys=path:/tenants/{key}/`,
 		Args: cobra.MinimumNArgs(1),
 		ValidArgs: []string{
-			"service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "balance=", "direct=", "kind=", "level=",
+			"service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "balance=", "direct=",
+			"disk-margin=", "kind=", "level=",
 		},
 	}
 	set := o.run(func(s *clientCommand, args []string) error {
@@ -137,12 +139,14 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 		patch.Balance = (*api.Balance)(&value)
 	case "direct":
 		patch.Direct, err = directSize(value)
+	case "disk-margin":
+		patch.DiskMargin, err = onOrOff(name, value)
 	case "kind":
 		patch.Kind = (*api.Kind)(&value)
 	case "level":
 		patch.Level, err = number(name, value)
 	default:
-		return usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, balance, direct, kind, level", name)
+		return usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, kind, level", name)
 	}
 	return err
 }
@@ -153,6 +157,20 @@ func number(name, text string) (*int, error) {
 		return nil, usage("%s=%s is not a number", name, text)
 	}
 	return &value, nil
+}
+
+func onOrOff(name, text string) (*bool, error) {
+	if text != "on" && text != "off" {
+		return nil, usage("%s=%s is neither on nor off", name, text)
+	}
+	return new(text == "on"), nil
+}
+
+func formatOnOff(isOn bool) string {
+	if isOn {
+		return "on"
+	}
+	return "off"
 }
 
 // slotBits parses a number of slots and returns its exponent.

@@ -11,10 +11,11 @@ import (
 // keysNamed is how many suspended keys, and how many suspects, the findings name.
 const keysNamed = 5
 
-// checkKeys: no key fails to start, is suspended, or is suspected of making a service fail.
+// checkKeys: no key fails to start, is too large, is suspended, or is suspected of making a service fail.
 func checkKeys(f *Facts, r *report) {
 	checkStarts(f, r)
 	checkUnresponsive(f, r)
+	checkLargeKeys(f, r)
 	if f.Restrictions == nil {
 		r.ok("not known: the members are of an earlier version")
 		return

@@ -101,7 +101,7 @@ func checkReportedDisk(node api.Node, r *report) {
 			"the disk of node %s is nearly full (%q): its slots move to other nodes, and writes may be rejected (507) until then", node.ID, node.Store.Full)
 	case isFull:
 		r.fail(fmt.Sprintf("enlarge that disk or remove other files from it; or delete keys: stead keys lists the largest first, and stead keys delete KEY "+
-			"works on a full disk, as does removing single files with stead keys exec if the sidecars have --allow-exec; "+
+			"works on a full disk, as does stead keys rm KEY PATH for single files; "+
 			"or add a node: the slots of %s move when other nodes have room for them", node.ID),
 			"the disk of node %s is nearly full (%q): writes to its slots may be rejected (507)", node.ID, node.Store.Full)
 	case node.DiskFull:

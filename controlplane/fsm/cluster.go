@@ -25,6 +25,9 @@ func (c Bootstrap) fieldLevel() int {
 	if c.Settings.Balance != "" {
 		level = max(level, api.BalanceLevel)
 	}
+	if c.Settings.DiskMargin {
+		level = max(level, api.MarginLevel)
+	}
 	return level
 }
 
@@ -84,6 +87,7 @@ type Settings struct {
 	OnLastCopy *api.OnLastCopy `json:"on_last_copy,omitempty"`
 	Direct     *int64          `json:"direct,omitempty"`
 	Balance    *api.Balance    `json:"balance,omitempty"`
+	DiskMargin *bool           `json:"disk_margin,omitempty"`
 }
 
 func (c Settings) fieldLevel() int {
@@ -96,6 +100,9 @@ func (c Settings) fieldLevel() int {
 	}
 	if c.Balance != nil {
 		level = max(level, api.BalanceLevel)
+	}
+	if c.DiskMargin != nil {
+		level = max(level, api.MarginLevel)
 	}
 	return level
 }
@@ -151,6 +158,9 @@ func (c Settings) applyTo(settings api.Settings) api.Settings {
 	}
 	if c.Direct != nil {
 		settings.Direct = *c.Direct
+	}
+	if c.DiskMargin != nil {
+		settings.DiskMargin = *c.DiskMargin
 	}
 	if c.Balance != nil {
 		if settings.Balance = *c.Balance; *c.Balance == api.BalanceCount {

@@ -6,12 +6,25 @@ import "github.com/stead-io/stead/api"
 type RecordKeyChange struct {
 	Cause string `json:"cause"` // for all readers, such as "keys copy --replace"
 	Keys  string `json:"keys"`  // encoded, with spaces between them; only operators see them, after the cause
+	// Result ends the change at once. Without it, a RecordData does that.
+	Result string `json:"result,omitempty"`
+}
+
+func (c RecordKeyChange) fieldLevel() int {
+	if c.Result != "" {
+		return api.MarginLevel
+	}
+	return 1
 }
 
 func (c RecordKeyChange) apply(t *txn) *api.Problem {
 	if problem := (RecordData{api.DataChange{Cause: c.Cause}}).apply(t); problem != nil {
 		return problem
 	}
-	t.newChanges[len(t.newChanges)-1].Key = c.Keys
+	change := t.newChanges[len(t.newChanges)-1]
+	change.Key = c.Keys
+	if c.Result != "" {
+		change.Detail, change.Finished = c.Result, t.header.Time
+	}
 	return nil
 }

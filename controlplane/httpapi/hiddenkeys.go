@@ -27,6 +27,9 @@ func nodeWithoutKeys(node api.Node) api.Node {
 		node.Load.Programs = new(*node.Load.Programs)
 		node.Load.Programs.Failed = onlyCounted(node.Load.Programs.Failed)
 		node.Load.Programs.Unresponsive = onlyCounted(node.Load.Programs.Unresponsive)
+		if large := node.Load.Programs.Large; large != nil {
+			node.Load.Programs.Large = &api.LargeKeys{Count: large.Count}
+		}
 	}
 	if node.Store != nil && node.Store.Damaged != "" {
 		node.Store = new(*node.Store)

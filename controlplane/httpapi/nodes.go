@@ -142,6 +142,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	if beat.Load != nil && beat.Load.Programs != nil {
 		beat.Load.Programs.Failed.Limit()
 		beat.Load.Programs.Unresponsive.Limit()
+		beat.Load.Programs.Large.Limit()
 	}
 	if beat.Links != nil {
 		beat.Links.Lost = beat.Links.Lost[:min(len(beat.Links.Lost), api.LinksLostMax)]
@@ -163,6 +164,9 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	response.Domains = len(fsm.DomainsOf(state).Hosts) > 0
 	response.Scheme, response.Hosts = g.scheme.Heard(), hostsFor(fsm.DomainsOf(state), beat.Hosts)
 	response.Archive = g.archive.exchange(state, id, beat)
+	if beat.Load != nil && beat.Load.Programs != nil {
+		response.ShortDisks = g.beats.ShortDisks(time.Now())
+	}
 	response.Erasures = len(state.ErasureTasks(id)) > 0
 	if node := state.Node(id); node != nil {
 		response.Status = node.Status

@@ -44,10 +44,10 @@ func TestProgramsOnFullDisk(t *testing.T) {
 	p.wantLeft(time.Now(), "")
 	p.enterReserve()
 	p.want(p.send("acme", "/write/other", photo), http.StatusInsufficientStorage, string(api.CodeStorageFull))
-	if p.succeed("acme", "/read/page", "") != photo {
+	if p.want(p.get("acme", "/read/page", nil), http.StatusOK, "") != photo {
 		t.Error("the page differs")
 	}
-	p.succeed("acme", "/remove/page", "")
+	p.want(p.sendAs(http.MethodDelete, "acme", "/remove/page", nil), http.StatusOK, "")
 	if _, isLeft := p.stored("acme")["page"]; isLeft {
 		t.Error("the page is left")
 	}

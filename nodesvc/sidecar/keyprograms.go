@@ -71,6 +71,7 @@ func (p keyPrograms) conditionOf(key []byte) api.KeyCondition {
 	var settings *api.KeySettings
 	if err == nil && version > 0 {
 		condition.State, condition.Reason = p.programs.Condition(key)
+		condition.Large = p.programs.TooLarge(key)
 		settings, err = p.releases.Describe(slot, key)
 	}
 	if err != nil {

@@ -5,6 +5,9 @@
 // only what the doctor says, and fails on advice to force something. At the end the doctor must find nothing, and each key must have
 // every acknowledged write. The test prints its times, and asserts none.
 //
+// TestGreedyTenant gives the three machines small disks, and one tenant that takes all it gets. Twelve others must have no failed request
+// and no restart. The doctor, the key's log and the history must name the tenant, and the doctor's advice must lead to a healthy cluster.
+//
 // TestCuts gives each of three nodes and three proxies a network namespace, and cuts links with nftables while clients write. Each cut
 // must be named, and heal as far as it can. After the repair the cluster must become whole without an operator. The variants of a cut
 // are the node's id, dropped or refused packets, and the service. They take turns, unless -cuts selects rows.

@@ -61,6 +61,13 @@ func (m *machine) fillDisk() {
 	}
 }
 
+// takeSpace stands for the data of other tenants.
+func (m *machine) takeSpace(bytes int64) {
+	file, err := os.Create(m.disk + "/filler")
+	must(m.t, err)
+	must(m.t, errors.Join(syscall.Fallocate(int(file.Fd()), 0, 0, bytes), file.Close()))
+}
+
 func (m *machine) freeSpace() { must(m.t, os.RemoveAll(m.disk+"/filler")) }
 
 func (m *machine) pause() {

@@ -55,6 +55,7 @@ var remedies = []struct {
 	follow func(*site, api.Finding)
 }{
 	{regexp.MustCompile(`force`), func(s *site, f api.Finding) { s.t.Fatalf("the advice would lose data: %+v", f) }},
+	{keyCommand, (*site).freeKey},
 	{regexp.MustCompile(`^repair .*disk`), func(s *site, _ api.Finding) { s.victim.repairDisk() }},
 	{regexp.MustCompile(`free .*space|remove other files`), func(s *site, _ api.Finding) { s.victim.freeSpace() }},
 	{regexp.MustCompile(`^start member c3 again, or replace it`), (*site).startOrReplaceMember},

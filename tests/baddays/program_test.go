@@ -23,6 +23,7 @@ func runProgram(address, dir string) error {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	})
+	addGreedyRoutes(routes, dir)
 	return http.ListenAndServe(address, routes)
 }
 

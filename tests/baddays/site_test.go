@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,23 +30,29 @@ type site struct {
 	*cluster.Cluster
 	t         *testing.T
 	victim    *machine // has c3 and n3
+	machines  []*machine
 	spareDisk string
+	nodeFlags []string
 }
 
-// startSite gives the nodes and the proxy only the victim's member in --control.
 func startSite(t *testing.T, victimLeads bool) *site {
+	return startSiteOn(t, victimLeads, func() string { return cluster.NewVolatileDisk(t).Dir })
+}
+
+// startSiteOn gives the nodes and the proxy only the victim's member in --control.
+func startSiteOn(t *testing.T, victimLeads bool, newDisk func() string, nodeFlags ...string) *site {
 	dir := t.TempDir()
 	var machines []*machine
 	for i := range machineCount {
-		m := &machine{t: t, disk: cluster.NewVolatileDisk(t).Dir}
+		m := &machine{t: t, disk: newDisk()}
 		must(t, os.Mkdir(m.disk+"/member", 0o700))
 		must(t, os.Symlink(m.disk+"/member", fmt.Sprintf("%s/c%d", dir, i+1)))
 		machines = append(machines, m)
 	}
-	s := &site{t: t, spareDisk: t.TempDir(), victim: machines[len(machines)-1]}
+	s := &site{t: t, spareDisk: t.TempDir(), nodeFlags: nodeFlags, machines: machines, victim: machines[len(machines)-1]}
 	s.Cluster = cluster.Start(t, cluster.Options{
 		Dir: dir, RealTimers: true, Members: machineCount, State: api.StateManaged, Replicas: 2,
-		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--slots", "256", "--plan-delay", "1s"},
+		ControlArgs: []string{"--keys", "path:/tenants/{key},path:/actions/{key}/", "--slots", "256", "--plan-delay", "1s"},
 	})
 	control := s.APIs[len(machines)-1]
 	for i, m := range machines {
@@ -74,9 +81,16 @@ func startSite(t *testing.T, victimLeads bool) *site {
 func (s *site) startNode(id, disk, control string) *cluster.Process {
 	self, err := os.Executable()
 	must(s.t, err)
-	return s.RunNode(s.t, id, cluster.Binary(s.t),
-		"sidecar", "--id", id, "--listen", cluster.FreeAddress(s.t), "--control", control, "--data-dir", disk+"/node",
-		"--per-key", "--create-on-request", "--", self, programArgument, "127.0.0.1:{port}", "{data}")
+	sidecar := []string{
+		"sidecar", "--id", id, "--listen", cluster.FreeAddress(s.t), "--control", control, "--data-dir", disk + "/node",
+		"--per-key", "--create-on-request",
+	}
+	program := []string{"--", self, programArgument, "127.0.0.1:{port}", "{data}"}
+	return s.RunNode(s.t, id, cluster.Binary(s.t), slices.Concat(sidecar, s.nodeFlags, program)...)
+}
+
+func (s *site) machineOf(id api.NodeID) *machine {
+	return s.machines[slices.IndexFunc(s.machines, func(m *machine) bool { return m.node.Name == string(id) })]
 }
 
 func (s *site) startProxy(control string) {

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const markupValue = "</textarea><script>alert(1)</script>\n<b>&amp; é"
@@ -44,6 +45,7 @@ func TestConsoleOfHost(t *testing.T) {
 	c.changeHosts()
 	c.followRollouts()
 	c.listStates()
+	c.showLargeKey()
 	checkFaults(t, c.page)
 
 	c.open(transport.RoleReader)
@@ -248,4 +250,18 @@ func (c *hostConsole) listStates() {
 	c.page.Click("Keys")
 	c.page.Click("unpaid")
 	c.awaitRow("Key unpaid", "✕suspended", c.ProxyAddrs[0]+"/unpaid")
+}
+
+func (c *hostConsole) showLargeKey() {
+	c.run("keys limit acme --bytes 1")
+	c.page.Click("Keys")
+	c.page.Click("acme")
+	wait.For(c.t, "a write to be refused", func() bool {
+		return must(c.t, http.MethodPost, c.url("acme/"), nil).status == http.StatusInsufficientStorage
+	})
+	c.page.Await("The key is refused writes for its size", "its limit is 1", "Its largest file is")
+	c.picture("host-key-too-large")
+	c.page.Click("The overview")
+	c.page.Await("key acme is refused writes for its size", "stead keys limit acme --bytes SIZE")
+	c.picture("host-overview-too-large")
 }

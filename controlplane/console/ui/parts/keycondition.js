@@ -1,6 +1,7 @@
 // Whether a key serves, which release it runs, and where its site is.
 
 import { inquire } from '../lib/api.js'
+import { counted, decode, size } from '../lib/format.js'
 import { hasSites } from '../lib/kinds.js'
 import { h } from '../lib/view.js'
 import { mark } from './mark.js'
@@ -72,7 +73,7 @@ export function keyHost(condition) {
  * @param {KeyCondition} condition
  */
 export function keyHeadline(app, condition) {
-  const { state, reason, program, release, next } = condition
+  const { state, reason, program, release, next, large } = condition
   const link = state !== 'absent' && hasSites(app.live) && siteLink(condition)
   const runs = program && [release ? `release ${release} of ${program}` : program, next && `, starts release ${next} next`]
   const isTroubled = state === 'failing' || state === 'unresponsive'
@@ -82,5 +83,20 @@ export function keyHeadline(app, condition) {
       link && h('span', null, link),
       runs && h('span', { class: 'quiet' }, runs)),
     isTroubled && reason && h('p', { class: 'note bad' }, 'What has failed: ', userText(reason)),
+    large && sizeNote(large),
   ]
+}
+
+/** @type {Record<string, string>} */
+const sizeStates = {
+  near: 'The key will soon be too large for a disk', refused: 'The key is refused writes for its size', killed: 'The key was killed for its size',
+}
+
+/** @param {import('../lib/keytypes.js').LargeKey} large */
+function sizeNote({ state, reason, largest, largest_bytes: bytes = 0, fullest, fullest_files: files = 0 }) {
+  return h('p', { class: state === 'near' ? 'note warn' : 'note bad' },
+    `${sizeStates[state] ?? sizeStates.refused}: `, userText(reason), '. ',
+    largest && ['Its largest file is ', userText(decode(largest)), `, with ${size(bytes)}. `],
+    fullest && [userText(decode(fullest)), ` has ${counted(files, 'file')}. `],
+    h('a', { href: '#/' }, 'The overview'), ' has the commands that help.')
 }

@@ -80,11 +80,14 @@ func (c *cutter) cutWhileRunning(isAnswering, isFirst bool) {
 	case c.program.Cause() != nil || c.program.HasDied():
 		c.last = outcome{err: keydir.ErrEnded}
 	default:
-		unanswered := c.dir.Unanswered()
+		unanswered, received := c.dir.Unanswered(), c.received.Load()
 		since, isForWrite := c.writes.since()
 		c.last = c.cut(keydir.Cut{
 			Program: c.program, IsFirst: isFirst, WritingSince: since, IsForWrite: isForWrite, IsAwaited: c.awaiting.Load() > 0, Waits: c.turns.release,
 		})
+		if c.last.err == nil {
+			c.covered.Store(received)
+		}
 		if c.last.isReplicated && unanswered != "" && !isFirst && c.guests.Load() == 0 {
 			c.shared.lateSaves.noteUnanswered(&c.writes, c.dir.Path(), unanswered)
 		}
@@ -143,6 +146,7 @@ func (c *cutter) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 	defer sender.Close()                           // only a cut that has failed leaves an update open
 	if c.program != nil && c.activation.serves() { // no limit holds for what an operator brings
 		how.MayGrow = c.mayGrow
+		how.AsksAlways = !c.hasAsked || c.shared.growth.large.hasCeiling(c.key)
 	}
 	how.LinksAreText = how.LinksAreText || c.activation.isImage()
 	how.Shrinks = func() { held = fulldisk.Freeing(held) }

@@ -23,6 +23,7 @@ type cutters struct {
 	audits    *audit.Queue
 	disk      disk
 	losses    *losses
+	growth    *growthGuard
 	lateSaves lateSaves
 
 	cuts, undone atomic.Uint64
@@ -45,6 +46,8 @@ type cutter struct {
 	commits  atomic.Uint64 // that have replicated something, or may have
 	awaiting atomic.Int64  // calls of settle
 	failure  atomic.Pointer[failure]
+	// received counts the bytes of requests' bodies. covered is its value at the beginning of the last cut that has succeeded.
+	received, covered atomic.Int64
 
 	// A cut depends on what is in the program. Visits keep these up to date.
 	purposes purposes
@@ -56,6 +59,7 @@ type cutter struct {
 	mu       sync.Mutex // is locked during a cut
 	last     outcome    // of the cut that has begun last
 	isClosed bool       // the directory is
+	hasAsked bool       // whether the key may grow
 	sleptAt  time.Time  // of a directory that an audit has opened
 }
 
@@ -102,8 +106,12 @@ func (c *cutter) place() (err error) {
 
 // fail kills the program, unless the activation has failed before.
 func (c *cutter) fail(err error, isTold bool) {
-	if c.failure.CompareAndSwap(nil, &failure{err, isTold}) && c.program != nil {
+	isFirst := c.failure.CompareAndSwap(nil, &failure{err, isTold})
+	if isFirst && c.program != nil {
 		c.program.Signal(syscall.SIGKILL)
+	}
+	if isFirst && c.activation.serves() {
+		c.shared.growth.noteFailure(c.slot, c.key, err)
 	}
 	c.activation.stop()
 }

@@ -34,7 +34,8 @@
 //   - Operators create a key (create.go, reserve.go), import it (import.go), copy or delete it (keychange.go, erase.go), run a command in its
 //     directory (exec.go, execlive.go), remove its files (removefiles.go), restore a slot (restore.go), or try a release (try.go, tryfirst.go).
 //   - Workers enforce a key's limits of memory and processes (limits.go), and guard the node's memory and disk (nodememory.go, fulldisk.go).
-//     Others wake the keys that are always awake (alwaysawake.go), sweep and audit directories (sweep.go, audit.go), remove those of cold
+//     Keys stop growing at their limits and margins (growth.go, margins.go), and the operator learns which (sizewatch.go, largekeys.go).
+//     Other workers wake the keys that are always awake (alwaysawake.go), sweep and audit directories (sweep.go, audit.go), remove those of cold
 //     keys (cold.go), and expire deleted files (keepdeleted.go).
 //
 // Keeper connects these parts (keeper.go).

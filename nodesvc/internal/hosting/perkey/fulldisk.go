@@ -1,9 +1,7 @@
 package perkey
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"syscall"
 	"time"
@@ -12,14 +10,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/margin"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 )
 
 const (
-	// A write can take a key beyond its limit of bytes by as much again, or by excessMin.
-	excessMin = 16 << 20
 	// While the disk is nearly full, a program is killed whose files take one part in greedShare of it more than the key's replicated state.
 	greedShare = 50
 	// After so many looks that have found no room, a program is killed for directories that cannot be measured.
@@ -53,6 +50,27 @@ func (d disk) mayPlace(bytes uint64) error {
 			humanize.IBytes(bytes), humanize.IBytes(free), humanize.IBytes(kept), syscall.ENOSPC)
 	}
 	return nil
+}
+
+// mayReplicate refuses files whose copy in the store would not fit.
+func (d disk) mayReplicate(bytes int64) error {
+	free, _, err := durable.DiskSpace(d.dir)
+	if err != nil || bytes <= int64(free) {
+		return nil
+	}
+	return tooLargeForDisk("the key would grow by %d bytes, more than its node has free; holes and hard links count", bytes)
+}
+
+// spaces returns the room beyond the reserve, and the free inodes. What cannot be measured has no limit.
+func (d disk) spaces() (bytes, inodes margin.Space) {
+	if free, size, err := durable.DiskSpace(d.dir); err == nil {
+		bytes = margin.Space{Room: int64(free) - int64(d.reserve(size)), Size: int64(size)}
+	}
+	var stat syscall.Statfs_t
+	if syscall.Statfs(d.dir, &stat) == nil && stat.Files <= math.MaxInt64 {
+		inodes = margin.Space{Room: int64(stat.Ffree), Size: int64(stat.Files)}
+	}
+	return bytes, inodes
 }
 
 // room is an amount of a disk.
@@ -89,30 +107,12 @@ func (used room) tooLarge() tooLarge {
 	if used.hasMore {
 		what += ", and directories that are too deep or cannot be read"
 	}
-	return tooLarge{api.NewProblem(api.CodeStorageFull, "the node's disk is nearly full, and the key has %s", what)}
+	return tooLargeForDisk("the node's disk is nearly full, and the key has %s", what)
 }
 
-// mayGrow is the keydir.Cut.MayGrow of a program.
-func (c *cutter) mayGrow(bytes int64) error {
-	if limit := c.activation.limits().Bytes; limit > 0 {
-		if size, err := c.storedBytes(); err != nil {
-			return err
-		} else if size+bytes-limit > max(limit, excessMin) {
-			return tooLarge{api.NewProblem(api.CodeKeyFull, "the key would have %d bytes, and its limit is %d; holes and hard links count", size+bytes, limit)}
-		}
-	}
-	if free, _, err := durable.DiskSpace(c.config.DataDir); err == nil && uint64(bytes) > free {
-		return tooLarge{api.NewProblem(api.CodeStorageFull, "the key would grow by %d bytes, more than its node has free; holes and hard links count", bytes)}
-	}
-	return nil
-}
-
-func (c *cutter) storedBytes() (int64, error) {
-	state, err := c.config.Store.Key(c.slot, c.key)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
-	}
-	return state.Bytes, err
+func tooLargeForDisk(format string, args ...any) tooLarge {
+	problem := api.NewProblem(api.CodeStorageFull, format, args...)
+	return tooLarge{problem, api.SizeCauseDisk, problem.Detail}
 }
 
 // hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.

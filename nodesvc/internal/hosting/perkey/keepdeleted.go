@@ -74,7 +74,7 @@ func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
 		return nil
 	}
 	sums, failures := e.sumsOf(slot, epoch)
-	if len(sums) > 0 && e.keeper.config.Node.HasFullDisk(slot) {
+	if len(sums) > 0 && e.keeper.needsRoom(slot) {
 		expiry.Keep = 0
 	}
 	for key, sum := range sums {
@@ -86,6 +86,12 @@ func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
 		}
 	}
 	return failures
+}
+
+// needsRoom reports whether the deleted files of a slot go at once, because they would keep keys from writing.
+func (k *Keeper) needsRoom(slot api.Slot) bool {
+	isForLargeKey := k.large.waitForRoom() && k.margins.isTight(slot)
+	return isForLargeKey || k.disk.isShort() || k.config.Node.HasFullDisk(slot)
 }
 
 func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]dirstore.DeletedSum, error) {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
@@ -51,6 +52,8 @@ type Keeper struct {
 	recent       *recentCounts
 	failedStarts *failedStarts
 	losses       *losses
+	margins      *margins
+	large        *largeKeys
 }
 
 // lifetime says when the goroutines of a Keeper end.
@@ -112,15 +115,18 @@ func (k *Keeper) siteConfig() site.Config {
 func (k *Keeper) connect() {
 	config := k.config
 	k.losses = &losses{config: config, dirs: k.dirs}
+	k.margins, k.large = &margins{config: config, disk: k.disk, dirs: k.dirs}, &largeKeys{byKey: make(map[string]*largeKey)}
+	growth := &growthGuard{config: config, margins: k.margins, large: k.large, undoneAt: make(map[string]time.Time)}
+	config.Node.OnKeyFull(growth.noteLimit)
 	k.cutters = &cutters{
-		config: config, life: k.life, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses,
+		config: config, life: k.life, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses, growth: growth,
 		lateSaves: lateSaves{warn: config.Warn, routine: make(map[string]bool)},
 	}
 
 	k.recent = &recentCounts{byKey: make(map[string]*recent)}
 	k.recent.forgetWith(config.Store)
 	k.failedStarts = &failedStarts{byKey: make(map[string]failedStart)}
-	k.lives = &lives{recent: k.recent, failedStarts: k.failedStarts, losses: k.losses}
+	k.lives = &lives{recent: k.recent, failedStarts: k.failedStarts, losses: k.losses, large: k.large}
 	k.lives.followDeletions(config.Store)
 	k.Usage, k.Logs = keyusage.NewBook(annexNode{config.Node}, config.Store), keylog.NewBook(annexNode{config.Node}, config.Store)
 
@@ -136,7 +142,7 @@ func (k *Keeper) connect() {
 		config: config, life: k.life, roster: k.roster, holder: k.holder, dirs: k.dirs, disk: k.disk, trash: k.trash, evictions: &k.Evictions,
 	}
 	k.Trials = &Trials{config: config, life: k.life, programs: k.programs, template: k.template}
-	k.Requests = &Requests{config: config, roster: k.roster, dirs: k.dirs, trials: k.Trials, logs: k.Logs, recent: k.recent}
+	k.Requests = &Requests{config: config, roster: k.roster, dirs: k.dirs, trials: k.Trials, logs: k.Logs, recent: k.recent, growth: growth}
 	k.Commands = &Commands{config: config, roster: k.roster, holder: k.holder, runner: k.runner, requests: k.Requests}
 	k.Restores = &Restores{config: config, roster: k.roster, restoring: restoring, lives: k.lives, usage: k.Usage, logs: k.Logs}
 }
@@ -149,11 +155,13 @@ func (k *Keeper) startWorkers() {
 		config: config, life: k.life, roster: k.roster, holder: k.holder, dirs: k.dirs, audits: k.audits, lives: k.lives,
 		discovered: make(map[api.Slot]bool),
 	}
+	sizes := &sizeWatch{config: config, life: k.life, dirs: k.dirs, logs: k.Logs, margins: k.margins, large: k.large}
 	running.Go(func() { k.Usage.Run(open) })
 	running.Go(func() { k.Logs.Run(open) })
 	running.Go(k.storeAtLeaving)
 	running.Go(monitor.measure)
 	running.Go(sweeper.run)
+	running.Go(sizes.run)
 	running.Go(k.evictor.run)
 	running.Go(newExpirer(k).run)
 	running.Go(func() {

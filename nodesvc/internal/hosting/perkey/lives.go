@@ -16,6 +16,7 @@ type lives struct {
 	recent       *recentCounts
 	failedStarts *failedStarts
 	losses       *losses
+	large        *largeKeys
 	unswept      sync.Map // api.Slot → nil, if the store has dropped keys there since the last sweep
 }
 
@@ -42,6 +43,7 @@ func (l *lives) forget(slot api.Slot, key []byte) {
 	l.recent.forget(slot, key)
 	l.failedStarts.forget(slot, key)
 	l.losses.forget(key)
+	l.large.forget(key)
 }
 
 // followDeletions notes the lives that end while the node is no primary, or in a restore.

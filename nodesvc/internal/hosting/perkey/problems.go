@@ -17,7 +17,11 @@ var errCrashed = errors.New("the key's program has ended")
 var errStuck = errors.New("the key's program has not ended after SIGKILL")
 
 // tooLarge says why a key's last writes are undone. Unlike its problem, it does not pass by itself.
-type tooLarge struct{ problem *api.Problem }
+type tooLarge struct {
+	problem *api.Problem
+	cause   api.SizeCause
+	reason  string // for operators
+}
 
 func (t tooLarge) Error() string { return t.problem.Detail }
 

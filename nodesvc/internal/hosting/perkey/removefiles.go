@@ -63,7 +63,7 @@ func (r *removal) withPlan(ctx context.Context, do func(*dirstore.Removal) error
 	}
 	r.result, r.plannedAt = plan.Describe(), time.Now()
 	r.result.Life = life
-	isFinal := k.disk.isShort() || k.config.Node.HasFullDisk(slot) // the expirer would free the files at once
+	isFinal := k.needsRoom(slot) // the expirer would free the files at once
 	if !isFinal {
 		r.result.KeptUntil = r.plannedAt.Add(k.config.KeepDeleted).UTC().Truncate(time.Second)
 	} else if !r.asked.AllowFinal && !r.asked.DryRun {
@@ -89,6 +89,7 @@ func (r *removal) run(a *activation) error {
 		return err
 	}
 	r.keeper.roster.forgive(a.key) // it may have crashed because of these files
+	r.keeper.large.forget(a.key)   // the doctor would name the next largest file
 	if err := r.keeper.dirs.Clean(a.slot, a.key, place.Leftovers{}); err != nil {
 		a.config.Logger.Error("cannot take removed files out of a directory; its key's next request tries again", "key", string(a.key), "error", err)
 	}

@@ -24,6 +24,7 @@ type Requests struct {
 	trials *Trials
 	logs   *keylog.Book
 	recent *recentCounts
+	growth *growthGuard
 }
 
 // Options implements gate.Keeper.
@@ -73,6 +74,9 @@ func (q *Requests) join(r *gate.Request) (a *activation, hasJoined bool, err err
 		if err != nil {
 			return nil, false, err
 		}
+	}
+	if err := q.growth.admit(r); err != nil {
+		return nil, false, err
 	}
 	return q.roster.join(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
 }

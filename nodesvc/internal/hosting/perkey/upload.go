@@ -165,6 +165,7 @@ type body struct {
 	fed                int64 // its part of uploadTurns.passed
 
 	passed, unpaced int64         // bytes: all, and since the last step
+	unchecked       int64         // bytes since checkRoom has last looked at the disks
 	cut             chan struct{} // is closed after the cut of the last step
 }
 
@@ -197,11 +198,14 @@ func (v *visit) isUpload() (is bool) {
 }
 
 // pace implements gate.Request.Pace.
-func (v *visit) pace(part []byte) {
+func (v *visit) pace(part []byte) error {
 	c, b, t := v.files, &v.body, &v.files.turns
+	if err := v.checkRoom(len(part)); err != nil {
+		return err
+	}
 	b.passed += int64(len(part))
 	if b.passed < uploadMin || len(part) == 0 {
-		return
+		return nil
 	}
 	v.keepUp(len(part))
 	t.mu.Lock()
@@ -222,6 +226,7 @@ func (v *visit) pace(part []byte) {
 	}
 	t.mu.Unlock()
 	c.dir.Feed(part)
+	return nil
 }
 
 // keepUp has the replicas keep up with a body. The response gets the errors of its cuts.

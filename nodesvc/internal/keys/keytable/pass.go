@@ -11,14 +11,15 @@ const prepaidMax = 1024
 
 // Rule has the limits of a key. The zero value has none.
 type Rule struct {
-	api.Limits // that hold
-	rate       rate
-	isOwn      bool
+	api.Limits  // that hold
+	HasOwnBytes bool
+	rate        rate
+	isOwn       bool
 }
 
 // NewRule returns the rule for a key's own limits and the default.
 func NewRule(own, defaults api.Limits) Rule {
-	rule := Rule{Limits: own.Or(defaults), isOwn: own != api.Limits{}}
+	rule := Rule{Limits: own.Or(defaults), HasOwnBytes: own.Bytes != 0, isOwn: own != api.Limits{}}
 	if count, per := rule.Rate.Parse(); count > 0 {
 		rule.rate = rate{interval: per / time.Duration(count), period: per}
 	}

@@ -30,11 +30,21 @@ func (l *Limiter) CheckSize(slot api.Slot, key []byte, bytesOfAlarms func(slot a
 	case size < limit:
 		return nil
 	default:
-		l.overBytes.Add(1)
 		problem := api.NewProblem(api.CodeKeyFull, "the key has %d bytes, and its limit is %d", size, limit)
 		problem.RetryAfter = operatorRetryAfter
-		return problem.WithNext("delete some of its state, or have an operator raise the limit: stead keys limit KEY --bytes SIZE")
+		return l.countFull(key, problem.WithNext("delete some of its state, or have an operator raise the limit: stead keys limit KEY --bytes SIZE"))
 	}
+}
+
+// OnFull sets the function that learns of each refusal for a limit of bytes.
+func (l *Limiter) OnFull(note func(key []byte, problem *api.Problem)) { l.onFull.Store(&note) }
+
+func (l *Limiter) countFull(key []byte, problem *api.Problem) *api.Problem {
+	l.overBytes.Add(1)
+	if note := l.onFull.Load(); note != nil {
+		(*note)(key, problem)
+	}
+	return problem
 }
 
 // MayStore reports whether a request's method is meant to store something.

@@ -37,6 +37,7 @@ type Limiter struct {
 	restrictions *Restrictions
 	sizeOf       func(api.Slot, []byte) (int64, error)
 	uploads      uploads
+	onFull       atomic.Pointer[func(key []byte, problem *api.Problem)]
 
 	overRate, overConcurrency, overBytes, overWait, suspended atomic.Uint64
 }

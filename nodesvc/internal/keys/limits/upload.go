@@ -84,8 +84,7 @@ func (u *Upload) claim(size int64) *api.Problem {
 	}
 	others := all.bytes[u.key] - u.claimed
 	if size > u.limit-others {
-		u.limiter.overBytes.Add(1)
-		return tooLong(size, others, u.limit)
+		return u.limiter.countFull([]byte(u.key), tooLong(size, others, u.limit))
 	}
 	if all.bytes == nil {
 		all.bytes = make(map[string]int64)

@@ -46,11 +46,11 @@ type Request struct {
 
 	// A keeper that runs a service for each key sets these in Begin. Target is where the service listens. Ending is closed when it is to
 	// stop, which ends sockets, event streams and polls as a move does. Pace gets each part of the body before the service
-	// does, and may hold it back. A part may be empty. Pace may be called at the same time as the methods of the
-	// Visit, and after them.
+	// does, and may hold it back, or break the body off with an *api.Problem. A part may be empty. Pace may be called at the same time as
+	// the methods of the Visit, and after them.
 	Target upstream.Target
 	Ending <-chan struct{}
-	Pace   func(part []byte)
+	Pace   func(part []byte) error
 	// Meter may be set in Begin too.
 	Meter Meter
 }

@@ -14,7 +14,8 @@ var errUploadCut = api.NewProblem(api.CodeOutcomeUnknown, "the key's program had
 // upload is the body of a request to a service that may have to stop. Other keys of its slot may wait for that.
 type upload struct {
 	io.ReadCloser
-	pace       func(part []byte)
+	pace       func(part []byte) error
+	refusal    error // of pace
 	left       int64 // bytes; negative: that is not known
 	hasArrived atomic.Bool
 	uncounted  atomic.Int64 // bytes
@@ -22,12 +23,18 @@ type upload struct {
 
 // Read implements io.Reader.
 func (u *upload) Read(to []byte) (int, error) {
+	if u.refusal != nil {
+		return 0, u.refusal
+	}
 	n, err := u.ReadCloser.Read(to)
 	if u.left -= int64(n); u.left == 0 || err != nil {
 		u.hasArrived.Store(true)
 	}
 	u.uncounted.Add(int64(n))
-	u.pace(to[:n])
+	u.refusal = u.pace(to[:n])
+	if u.refusal != nil {
+		return 0, u.refusal
+	}
 	return n, err
 }
 

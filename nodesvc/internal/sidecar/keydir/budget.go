@@ -14,6 +14,15 @@ import (
 // uncheckedMax is by how many bytes cuts let a directory grow before one asks Cut.MayGrow again, which reads the store.
 const uncheckedMax = 1 << 20
 
+// Growth is by how much a cut changes a directory.
+type Growth struct {
+	Bytes int64
+	Files int64 // with directories and links
+}
+
+// weight is in bytes. Empty files take room too.
+func (g Growth) weight() int64 { return g.Bytes + g.Files*dirstore.PageSize }
+
 // checkWanted returns an error if the cut or the store has failed, or the cut is interrupted.
 func (c *cut) checkWanted() error {
 	c.failed = cmp.Or(c.failed, c.host.CheckStore(), c.host.CheckWanted(c.key, c.began))
@@ -59,7 +68,26 @@ func (c *cut) growthOf(seen map[string]sighting) (bytes int64) {
 	return bytes
 }
 
-func (s *survey) checkGrowth() error { return s.allow(s.growthOf(s.seen)) }
+// addedFiles returns by how many files the directory has changed, as far as the survey has seen.
+func (s *survey) addedFiles() (files int64) {
+	for name, found := range s.seen {
+		_, isStored := s.index.Entries[name]
+		base, suffix := dirstore.SplitBeside(name)
+		isBesideDatabase := suffix != "" && s.databaseAt(base) != nil
+		switch {
+		case found.info == nil && isStored:
+			files--
+		case found.info != nil && !isStored && !isBesideDatabase:
+			files++
+		}
+	}
+	return files
+}
+
+func (s *survey) checkGrowth() error {
+	s.added = max(s.added, s.addedFiles())
+	return s.allow(s.growthOf(s.seen))
+}
 
 // checkSize is checkGrowth for a file that turns out to have another size than the survey has seen.
 func (s *survey) checkSize(name string, size int64) error {
@@ -69,10 +97,13 @@ func (s *survey) checkSize(name string, size int64) error {
 	return nil
 }
 
-func (c *cut) allow(growth int64) error {
-	if c.MayGrow != nil && c.failed == nil && growth > c.growth && c.grown+growth > uncheckedMax {
+func (c *cut) allow(bytes int64) error {
+	growth := Growth{Bytes: bytes, Files: c.added}
+	weight := growth.weight()
+	isWorthAsking := c.AsksAlways || c.grown+weight > uncheckedMax
+	if c.MayGrow != nil && c.failed == nil && weight > c.growth && isWorthAsking {
 		c.failed = c.MayGrow(growth)
-		c.growth = growth
+		c.growth = weight
 	}
 	return c.failed
 }

@@ -19,8 +19,9 @@ func TestGrowthIsAllowedFirst(t *testing.T) {
 	p, refused := newPair(t), errors.New("too large")
 	var asked []int64
 	cut := func() error {
-		_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, MayGrow: func(bytes int64) error {
-			if asked = append(asked, bytes); bytes > uncheckedMax {
+		_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, MayGrow: func(growth Growth) error {
+			asked = append(asked, growth.Bytes)
+			if growth.Bytes > uncheckedMax {
 				return refused
 			}
 			return nil

@@ -32,7 +32,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 	if growth < 0 && c.Shrinks != nil {
 		c.Shrinks()
 	}
-	c.grown += max(0, growth)
+	c.grown += max(0, Growth{Bytes: growth, Files: c.added}.weight())
 	if c.growth > 0 {
 		c.grown = 0
 	}

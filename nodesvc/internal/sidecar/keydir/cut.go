@@ -77,8 +77,10 @@ type Cut struct {
 	Witness Witness
 	// Loses gets the files that such a service has removed, while the store still has them. It may be nil.
 	Loses func([]dirstore.Entry)
-	// MayGrow returns an error unless the key can have so many bytes more than the store has. It may be nil.
-	MayGrow func(bytes int64) error
+	// MayGrow returns an error unless the key can have so much more than the store has. It may be nil. Small growth adds up before a cut
+	// asks, unless AsksAlways is set.
+	MayGrow    func(Growth) error
+	AsksAlways bool
 	// Shrinks is called before the last call of Replicate, if the directory has become smaller. It may be nil.
 	Shrinks func()
 	// Value becomes that of the key with the same record, unless it is nil.
@@ -94,7 +96,8 @@ type cut struct {
 	size   int   // of these
 	failed error // of Replicate, or of the budget
 	began  time.Time
-	growth int64 // bytes that Cut.MayGrow has allowed
+	growth int64 // the weight that Cut.MayGrow has allowed
+	added  int64 // files, as the last survey has counted them
 
 	taken        map[string]mark     // all marks so far
 	next         map[string]*version // what the cut has found

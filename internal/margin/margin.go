@@ -1,0 +1,58 @@
+// Package margin decides whether a key may grow on a disk that it shares with other keys. It is pure.
+//
+// A key's margin is its own size, or a tenth of the disk if that is less. The key may grow while the room beyond the disk's reserve is at
+// least its margin. So the largest keys stop first, and leave the room to the others.
+package margin
+
+const (
+	// capShare: no margin is more than one part in so many of the disk.
+	capShare = 10
+	// On a full disk, a key that has less than one part in smallShare of it is not to blame.
+	smallShare = 50
+	// nearFactor: a key is Near when the room is less than so many margins.
+	nearFactor = 2
+)
+
+// Space is what a disk has, in bytes or in inodes.
+type Space struct {
+	Room int64 // free, beyond the reserve
+	Size int64 // 0: there is no limit
+}
+
+// Standing says how close a key is to its margin. Later ones are worse.
+type Standing int
+
+// The standings of a key.
+const (
+	Roomy   Standing = iota
+	Near             // the operator is warned
+	Refused          // requests that store something do not reach the key's program
+	Stopped          // a program that grows all the same is killed
+)
+
+// Of returns the margin of a key of some size.
+func (s Space) Of(keySize int64) int64 { return min(keySize, s.Size/capShare) }
+
+// Judge returns the standing of a key of some size, once the disk has given so much more.
+func (s Space) Judge(keySize, needed int64) Standing {
+	isBystander := s.Room <= 0 && keySize < s.Size/smallShare // the rules of the reserve are enough for it
+	left, margin := s.Room-needed, s.Of(keySize)
+	switch {
+	case s.Size == 0, isBystander:
+		return Roomy
+	case left < margin/2:
+		return Stopped
+	case left < margin:
+		return Refused
+	case left < nearFactor*margin:
+		return Near
+	default:
+		return Roomy
+	}
+}
+
+// Worst returns the standing of the largest key that there can be. It tells whether the size of a key is worth reading.
+func (s Space) Worst(needed int64) Standing { return s.Judge(s.Size, needed) }
+
+// IsTight reports whether the largest keys are refused, or will be in a moment. Freed space takes a while to return.
+func (s Space) IsTight() bool { return s.Worst(s.Size/smallShare) >= Refused }
