@@ -25,6 +25,8 @@ func (n NewRelease) ImageAfter(base Release) (image *Image, overrides ImageSetti
 	if image == nil {
 		if !n.Overrides.IsZero() || n.Reset {
 			problem = NewProblem(CodeInvalid, "--port, --volume, --user, --workdir, --entrypoint, --stop-signal and --reset are for images").WithNext("add --image")
+		} else if n.LikeDocker != nil {
+			problem = NewProblem(CodeInvalid, "--like-docker is for images").WithNext("add --image")
 		}
 		return nil, overrides, problem
 	}

@@ -36,6 +36,9 @@ type Image struct {
 	Env          []string      `json:"env,omitempty"`     // names of its own variables; only nodes get NAME=VALUE, which has no placeholders
 	Exposed      []int         `json:"exposed,omitempty"` // the first TCP ports that it names
 	Settings     ImageSettings `json:"settings"`          // as it declares them
+	// HealthCheck is the command of its HEALTHCHECK, which has no placeholders. An empty list says that it has none. It is left out if the
+	// image was deployed below LikeDockerLevel.
+	HealthCheck []string `json:"health_check,omitzero"`
 }
 
 // Layer is a tar archive with changes to the layers below it. It is compressed with Zstandard, padded, and cut into pieces of its own.
@@ -118,7 +121,7 @@ func (i *Image) validate(pieces int) *Problem {
 		size += layer.Size
 		pieces -= layer.PieceCount()
 	}
-	variables := strings.Join(i.Env, " ")
+	variables, check := strings.Join(i.Env, " "), strings.Join(i.HealthCheck, " ")
 	lacksValue := func(variable string) bool { return strings.Index(variable, "=") < 1 }
 	switch {
 	case len(i.Layers) == 0 || len(i.Layers) > ImageLayersMax || size > ImageSizeMax:
@@ -135,6 +138,8 @@ func (i *Image) validate(pieces int) *Problem {
 		return NewProblem(CodeInvalid, "each is NAME=VALUE, with at most %d bytes of UTF-8 together", ImageEnvMax).InField("image.env")
 	case slices.ContainsFunc(i.Exposed, func(port int) bool { return port < 1 || port > 65535 }):
 		return NewProblem(CodeInvalid, "a port is from 1 to 65535").InField("image.exposed")
+	case len(check) > ReleaseCommandMax || !isArgument(check) || len(i.HealthCheck) > 0 && i.HealthCheck[0] == "":
+		return NewProblem(CodeInvalid, "a command has a name, and at most %d bytes of UTF-8", ReleaseCommandMax).InField("image.health_check")
 	}
 	return i.Settings.validate("image.settings.")
 }

@@ -59,6 +59,9 @@ type Release struct {
 	Image *Image `json:"image,omitempty"`
 	// Overrides are the settings that the operator has given in place of the image's.
 	Overrides ImageSettings `json:"overrides,omitzero"`
+	// LikeDocker makes the image's program process 1, with random ids for the others. The image's HEALTHCHECK then decides when a start is
+	// ready, and requests come from LikeDockerGateway.
+	LikeDocker bool `json:"like_docker,omitempty"`
 	// Attempt is how often it was promoted. A key tries to start it once in each attempt.
 	Attempt int `json:"attempt,omitempty"`
 	// Failures has ReleaseFailure.Tag of the keys for which it has not started in this attempt.
@@ -172,6 +175,9 @@ type NewRelease struct {
 	Reset bool `json:"reset,omitempty"`
 	// Force allows a release that no longer shows the keys some of their data, as when it lacks a volume of the earlier one.
 	Force bool `json:"force,omitempty"`
+	// LikeDocker replaces Release.LikeDocker unless it is nil; Reset does not. A program's first image has it by default if the cluster
+	// was founded at LikeDockerLevel or later. It needs that level.
+	LikeDocker *bool `json:"like_docker,omitempty"`
 	VariableChange
 }
 

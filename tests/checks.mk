@@ -26,7 +26,7 @@ debian-kernel: e2e-binary ## the tests of images and of their networks on Debian
 	@go test -tags $(TAGS),e2e -vet=off -c -o bin/e2e/tests ./tests/e2e
 	@tests/kernel/run 0 bin/e2e/stead tests/e2e bin/e2e/tests -test.v -test.run '^TestOwnNetwork$$'
 	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/sidecar/process
-	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/sidecar/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests'
+	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/sidecar/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests|First'
 
 bad-days: ## a hung disk, a full disk, a greedy tenant, a pause, a lost machine and cuts in the network: about 20 minutes, root on Linux
 	@cd tests/baddays && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 2h $(BAD_DAYS_FLAGS)

@@ -84,6 +84,7 @@ func (f *deployFlags) parse(command *cobra.Command, args []string) (err error) {
 	if f.asked.Overrides, err = f.image.read(); err != nil {
 		return err
 	}
+	f.asked.LikeDocker = f.image.likeDocker()
 	if f.asked.Program, f.asked.Command = args[0], args[1:]; command.Flags().Changed("health") {
 		f.asked.Health = &f.health
 	}
@@ -109,6 +110,9 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 	if err != nil {
 		return fmt.Errorf("cannot deploy; no key has got the release: %w", err)
 	}
+	for _, notice := range likeDockerNotices(release, r.program.Base()) {
+		r.say("%s", notice)
+	}
 	if err := r.apply(api.ActivateRelease, release); err != nil {
 		return err
 	}
@@ -133,6 +137,9 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 	ctx, finder := r.command.Context(), f.secretFinder(r)
 	if err = f.checkWords(finder); err != nil {
+		return release, err
+	}
+	if err = f.checkLikeDocker(r); err != nil {
 		return release, err
 	}
 	switch {

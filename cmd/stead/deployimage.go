@@ -23,6 +23,9 @@ func (f *deployFlags) packImage(r *rollout, finder *secrets.Finder) (*deploy.Lay
 		return nil, explainImage(f.image.name, err)
 	}
 	defer source.Close()
+	if err := r.fitHealthCheck(&source.Image); err != nil {
+		return nil, err
+	}
 	f.asked.Image = &source.Image
 	if err := f.checkImage(r, source, finder); err != nil {
 		return nil, err
@@ -89,7 +92,7 @@ func (f *deployFlags) checkImage(r *rollout, source *image.Source, finder *secre
 	if problem := checkWithoutLayers(f.asked); problem != nil {
 		return problem
 	}
-	for _, words := range [][]string{source.Image.Env, declared.Entrypoint, declared.Command} {
+	for _, words := range [][]string{source.Image.Env, declared.Entrypoint, declared.Command, source.Image.HealthCheck} {
 		if what := finder.In(strings.Join(words, " ")); what != "" {
 			return fmt.Errorf("the image's variables or command contain %s, which every tenant would get", what)
 		}

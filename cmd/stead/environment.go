@@ -16,8 +16,8 @@ These flags have another variable, or none:
 
   archive history --before   STEAD_AFTER
   deploy --canary --dir --env --env-file --force --health --message --own --reset --unset --wait  none
-  deploy --entrypoint --image --port --stop-signal --user --volume --workdir  none
-  dev --entrypoint --image --port --stop-signal --user --volume --workdir  none
+  deploy --entrypoint --image --like-docker --port --stop-signal --user --volume --workdir  none
+  dev --entrypoint --image --like-docker --port --stop-signal --user --volume --workdir  none
   dev --output               none
   export --out               none
   keys create --always-awake --env --env-file --program --release --settings  none
@@ -32,7 +32,7 @@ These flags have another variable, or none:
   programs rollback --key --release --undo --with-data  none
   proxy --keys               STEAD_KEY
   restore --replace          STEAD_OVER
-  setup init --entrypoint --image --port --stop-signal --user --volume --workdir  none
+  setup init --entrypoint --image --like-docker --port --stop-signal --user --volume --workdir  none
   slots check --timeout      STEAD_WAIT
   snapshot save --replace    STEAD_FORCE
 

@@ -12,7 +12,7 @@ import (
 )
 
 // imageFlagNames are those of imageFlags.
-const imageFlagNames = "image port volume user workdir entrypoint stop-signal"
+const imageFlagNames = "image port volume user workdir entrypoint stop-signal like-docker"
 
 var imageFlagGroup = flagGroup{"Flags for a container image", imageFlagNames}
 
@@ -23,6 +23,7 @@ type imageFlags struct {
 	volumes                           []string
 	innerVolumes                      []string // those that read has left out, because they are inside another
 	user, workDir, entrypoint, signal string
+	isLikeDocker                      bool
 	own                               *pflag.FlagSet
 }
 
@@ -35,6 +36,7 @@ func (f *imageFlags) add(flags *pflag.FlagSet) {
 	own.StringVar(&f.workDir, "workdir", "", "`path` in the image at which its program starts")
 	own.StringVar(&f.entrypoint, "entrypoint", "", "`program` that replaces the image's entrypoint and its command; with '', the command after -- runs without one")
 	own.StringVar(&f.signal, "stop-signal", "", "`signal` that tells the image's program to stop, such as SIGQUIT")
+	own.BoolVar(&f.isLikeDocker, "like-docker", false, "make the program process 1, wait for the image's HEALTHCHECK, and send requests from a private address; by default as in the last release, and on in new clusters")
 	omitVariables(own) // Kubernetes sets STEAD_PORT
 	flags.AddFlagSet(own)
 	f.own = own
@@ -72,6 +74,14 @@ func (f *imageFlags) read() (overrides api.ImageSettings, err error) {
 		return overrides, usageError{problem}
 	}
 	return overrides, nil
+}
+
+// likeDocker returns nil without the flag.
+func (f *imageFlags) likeDocker() *bool {
+	if !f.own.Changed("like-docker") {
+		return nil
+	}
+	return &f.isLikeDocker
 }
 
 // readVolumes returns nil without the flag.

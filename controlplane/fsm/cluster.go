@@ -59,6 +59,7 @@ func (c Bootstrap) apply(t *txn) *api.Problem {
 	t.state.Cluster = c.Cluster
 	t.state.Settings = c.Settings
 	t.state.Level = max(t.state.Level, c.Level)
+	t.state.parts.Programs.LikeDocker = c.Level >= api.LikeDockerLevel
 	slots := 1 << c.Settings.SlotBits
 	t.state.slots = newSlotTable(slots)
 	t.state.want = newWantTable(slots, c.Settings.Replicas)

@@ -55,7 +55,7 @@ var fates = map[string]struct{ restore, rebuild fate }{
 
 	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
 	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},
-	"parts.EndedLives": {taken, taken},
+	"parts.Programs.LikeDocker": {taken, taken}, "parts.EndedLives": {taken, taken},
 
 	"parts.KeyCreations": {renewed, renewed},
 

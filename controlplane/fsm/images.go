@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/stead-io/stead/api"
@@ -25,7 +26,8 @@ func checkRunsImage(node api.Registration, image *api.Image, code api.Code) *api
 func (p *programs) checkRunsImages(node api.Registration) *api.Problem {
 	for _, program := range p.Programs {
 		for _, release := range program.Releases {
-			if problem := checkRunsImage(node, release.Image, api.CodeServiceMismatch); problem != nil {
+			problem := cmp.Or(checkRunsImage(node, release.Image, api.CodeServiceMismatch), checkKnows(node, release, api.CodeServiceMismatch))
+			if problem != nil {
 				return problem
 			}
 		}
@@ -41,6 +43,36 @@ func checkNodesRunImage(s *State, image *api.Image) *api.Problem {
 		}
 	}
 	return nil
+}
+
+// checkKnows refuses a node that would ignore Release.LikeDocker.
+func checkKnows(node api.Registration, release api.Release, code api.Code) *api.Problem {
+	if !release.LikeDocker || node.Meta[api.MetaLikeDocker] != "" {
+		return nil
+	}
+	return api.NewProblem(code, "node %s is too old for a release with --like-docker", node.ID).WithNext("upgrade the node")
+}
+
+// checkNodesKnow is checkKnows for all nodes.
+func checkNodesKnow(s *State, release api.Release) *api.Problem {
+	for _, node := range s.Nodes() {
+		if problem := checkKnows(node.Registration, release, api.CodeUnsupported); problem != nil {
+			return problem
+		}
+	}
+	return nil
+}
+
+// isLikeDocker returns Release.LikeDocker of an image that follows a release.
+func (c StageRelease) isLikeDocker(base api.Release, byDefault bool) bool {
+	switch {
+	case c.LikeDocker != nil:
+		return *c.LikeDocker
+	case base.Image != nil:
+		return base.LikeDocker
+	default:
+		return byDefault
+	}
 }
 
 // completeImage changes a release that follows another one, if either has an image. Neither keeps the command or directories of the other.

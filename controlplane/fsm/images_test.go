@@ -19,6 +19,7 @@ func imageRelease(settings api.ImageSettings) api.NewRelease {
 func nodeFor(architecture string, boot uint64) Register {
 	r := onDisk("n1", 1, 'a', boot).Registration.WithKind(api.KindPerKey)
 	r.Meta[api.MetaDeploy], r.Meta[api.MetaImages] = "true", architecture
+	r.Meta[api.MetaLikeDocker] = "true"
 	return Register{r}
 }
 
@@ -93,4 +94,73 @@ func TestImageReleasesKeepOverrides(t *testing.T) {
 	f(n{Pieces: []string{testDigest}, Force: true}, same, "does not keep the command")
 	f(n{Pieces: []string{testDigest}, Force: true, Command: []string{"app"}}, same, "[app]  0 []string(nil)")
 	f(whole, same, "add --force")
+}
+
+// foundedAt returns a cluster of today's level with a node for images.
+func foundedAt(t *testing.T, level int) *history {
+	h := &history{t: t, state: New()}
+	settings := testSettings()
+	settings.State = api.StateManaged
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: level})
+	h.must(Level{Level: LevelSupported})
+	h.must(nodeFor("arm64", 1))
+	return h
+}
+
+func servingImage() api.NewRelease {
+	return imageRelease(api.ImageSettings{Command: []string{"app"}, Port: 80, Volumes: []string{}})
+}
+
+func TestLikeDockerIsTheDefaultOfNewClusters(t *testing.T) {
+	for level, byDefault := range map[int]bool{api.ImageLevel: false, api.LikeDockerLevel: true} {
+		h := foundedAt(t, level)
+		f := func(program string, given *bool, want bool) {
+			t.Helper()
+			asked := servingImage()
+			asked.Program, asked.LikeDocker, asked.Reset = program, given, true
+			h.must(StageRelease{asked})
+			staged, _ := ProgramsOf(h.state).Program(program)
+			release := staged.Release(staged.Newest + 1)
+			h.must(ChangeRelease{api.ReleaseChange{Program: program, Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
+			if release.LikeDocker != want {
+				t.Errorf("founded at level %d, release %d of %s has %v", level, release.Number, program, release.LikeDocker)
+			}
+		}
+		f("p", nil, byDefault)
+		f("p", new(!byDefault), !byDefault)
+		f("p", nil, !byDefault)
+		restored, err := DecodeState(bytes.NewReader(encode(t, h.state)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.state = restored
+		f("other", nil, byDefault)
+	}
+}
+
+func TestLikeDockerNeedsItsNodesAndLevel(t *testing.T) {
+	older := func(boot uint64) Register {
+		r := nodeFor("arm64", boot)
+		delete(r.Registration.Meta, api.MetaLikeDocker)
+		return r
+	}
+	h := foundedAt(t, api.LikeDockerLevel)
+	h.must(older(2))
+	h.refuse(api.CodeUnsupported, StageRelease{servingImage()})
+	h.must(nodeFor("arm64", 3))
+	h.must(StageRelease{servingImage()})
+	h.refuse(api.CodeServiceMismatch, older(4))
+	h.refuse(api.CodeInvalid, StageRelease{api.NewRelease{Program: "files", Share: 100, Command: []string{"app"}, LikeDocker: new(true)}})
+
+	checked := servingImage()
+	checked.Image.HealthCheck = []string{}
+	for _, asked := range []api.NewRelease{checked, {LikeDocker: new(false)}} {
+		if level := LevelOf(Origin{}, StageRelease{asked}); level != api.LikeDockerLevel {
+			t.Errorf("%+v needs level %d", asked, level)
+		}
+	}
+	for _, check := range []string{"", "a\x00", strings.Repeat("a", api.ReleaseCommandMax+1)} {
+		checked.Image.HealthCheck = []string{check}
+		h.refuse(api.CodeInvalid, StageRelease{checked})
+	}
 }

@@ -11,7 +11,11 @@ import (
 )
 
 // programs is the part with the releases. Which key runs which, only the nodes know. They get the part with the restrictions.
-type programs struct{ api.ProgramList }
+type programs struct {
+	api.ProgramList
+	// LikeDocker is Release.LikeDocker of a program's first image, unless its deploy says otherwise. Only the founding sets it.
+	LikeDocker bool `json:"like_docker,omitempty"`
+}
 
 // ProgramsOf returns the programs with the values of their variables. The caller must not change them.
 func ProgramsOf(s *State) api.ProgramList { return s.parts.Programs.ProgramList }
@@ -49,6 +53,7 @@ func (p *programs) restore(t *txn, from *State, _ GenerationStart) {
 }
 
 func (p *programs) rebuild(t *txn, lost *State) {
+	p.LikeDocker = lost.parts.Programs.LikeDocker
 	if revision := max(p.Revision, lost.parts.Programs.Revision); revision > 0 {
 		p.Revision, p.Programs = revision+1, lost.parts.Programs.Programs
 		t.editKeys()
@@ -134,6 +139,9 @@ type StageRelease struct {
 }
 
 func (c StageRelease) fieldLevel() int {
+	if c.UsesLikeDocker() {
+		return api.LikeDockerLevel
+	}
 	if c.UsesImages() {
 		return api.ImageLevel
 	}
@@ -150,7 +158,8 @@ func (c StageRelease) apply(t *txn) *api.Problem {
 	}
 	program, _ := p.Program(c.Program)
 	release, problem := c.complete(program, t.state.Level)
-	if problem = cmp.Or(checkNodesRunImage(&t.state, c.Image), problem); problem != nil {
+	release.LikeDocker = release.Image != nil && c.isLikeDocker(program.Base(), p.LikeDocker)
+	if problem = cmp.Or(checkNodesRunImage(&t.state, c.Image), problem, checkNodesKnow(&t.state, release)); problem != nil {
 		return problem
 	}
 	release.Change, release.Created = recordRelease(t, "stage", c.Program, release.Number).ID, t.state.Time()

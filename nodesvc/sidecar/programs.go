@@ -52,7 +52,7 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	if s.releases.IsAllowed {
 		meta := map[string]string{api.MetaDeploy: "true"}
 		if s.config.PerKey.Sandbox {
-			meta[api.MetaImages] = runtime.GOARCH
+			meta[api.MetaImages], meta[api.MetaLikeDocker] = runtime.GOARCH, "true"
 		}
 		maps.Copy(meta, config.Meta)
 		config.Meta = meta

@@ -75,7 +75,7 @@ func TestImageIsToldOfLostFiles(t *testing.T) {
 func TestImageIsToldWhyCronFails(t *testing.T) {
 	t.Parallel()
 	c := startImages(t)
-	c.run("deploy files --image " + scriptImage(t, v1.Config{}, "crond 600 &", []string{"sleep"},
+	c.run("deploy files --like-docker=false --image " + scriptImage(t, v1.Config{}, "crond 600 &", []string{"sleep"},
 		tinyimage.Symlink("bin/crond", "sleep"), tinyimage.File("etc/crontabs/root", "* * * * * job > /proc/1/fd/1")))
 	c.run("keys create ann --program files")
 	c.put("ann/data/note")

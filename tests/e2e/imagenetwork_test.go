@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/layers"
 	"github.com/stead-io/stead/tests/tinyimage"
@@ -28,5 +29,5 @@ func TestVisitorsOfImageAreNotLocal(t *testing.T) {
 	steadRefuses(t, c.Cluster, "the sidecar itself uses port 53", "deploy", "client", "--image", image, "--volume", "/data", "--port", "53")
 	c.run("deploy client --volume /data --port 80 --image " + image)
 	c.run("keys create ann --program client")
-	c.wantPage("ann/", "192.0.0.2")
+	c.wantPage("ann/", api.LikeDockerGateway)
 }

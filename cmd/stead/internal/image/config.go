@@ -26,6 +26,7 @@ func (s *Source) takeConfig(config v1.Config) {
 		settings.Entrypoint = releasecall.KeepText(config.Entrypoint)
 	}
 	settings.Command = releasecall.KeepText(config.Cmd)
+	image.HealthCheck = healthCheckOf(config)
 	settings.User = strings.TrimSuffix(config.User, ":")
 	if config.WorkingDir != "" {
 		settings.WorkDir = path.Join("/", config.WorkingDir)
@@ -38,6 +39,23 @@ func (s *Source) takeConfig(config v1.Config) {
 	}
 	if image.Exposed = tcpPorts(config.ExposedPorts); len(image.Exposed) == 1 {
 		settings.Port = image.Exposed[0]
+	}
+}
+
+// healthCheckOf returns an empty list for an image without a check. Like Docker, it ignores a kind of check that it does not know.
+func healthCheckOf(config v1.Config) []string {
+	if config.Healthcheck == nil || len(config.Healthcheck.Test) < 2 || config.Healthcheck.Test[1] == "" {
+		return []string{}
+	}
+	switch kind, words := config.Healthcheck.Test[0], config.Healthcheck.Test[1:]; {
+	case kind == "CMD":
+		return words
+	case kind == "CMD-SHELL" && len(config.Shell) > 0:
+		return slices.Concat(config.Shell, words)
+	case kind == "CMD-SHELL":
+		return slices.Concat([]string{"/bin/sh", "-c"}, words)
+	default:
+		return []string{}
 	}
 }
 

@@ -6,6 +6,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 )
 
@@ -23,8 +25,8 @@ const lingerTime = time.Second
 
 // Addresses in each network.
 var (
-	// ownAddress is the source of the program's connections. Without one beside 127.0.0.1, some resolvers return no IPv4 address.
-	ownAddress = netip.MustParseAddr("192.0.0.2")
+	// usualAddress is the default of Config.Address.
+	usualAddress = netip.MustParseAddr(api.ImageGateway)
 	// exitAddress is where the kernel delivers all connections to other hosts.
 	exitAddress = netip.MustParseAddrPort("127.0.0.1:1")
 )
@@ -41,8 +43,8 @@ func CheckPort(port int) error {
 }
 
 // HostsFile returns an /etc/hosts for a program that does not see the machine's. With it, no request waits for a look-up of its client.
-func HostsFile(hostName string) string {
-	return fmt.Sprintf("127.0.0.1 localhost %s\n%s stead\n", hostName, ownAddress)
+func HostsFile(hostName string, address netip.Addr) string {
+	return fmt.Sprintf("127.0.0.1 localhost %s\n%s stead\n", hostName, address)
 }
 
 // Config configures a Network.
@@ -51,7 +53,10 @@ type Config struct {
 	Rules reach.Rules
 	// Sidecar is an address on the machine's loopback that the program finds on its own too, as host:port. It may be empty.
 	Sidecar string
-	// DialsAsGateway has connections to the program come from another address than 127.0.0.1, which images take for their operator.
+	// Address is the source of the program's connections, and hides any host that has it too. Without one beside 127.0.0.1, some resolvers
+	// return no IPv4 address. It may be zero.
+	Address netip.Addr
+	// DialsAsGateway has connections to the program come from Address, not from 127.0.0.1, which images take for their operator.
 	DialsAsGateway bool
 	// Report is told of each connection that is refused or fails. It must not wait.
 	Report func(error)
@@ -77,6 +82,7 @@ func New(config Config) (*Network, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot make a network: %w", err)
 	}
+	config.Address = cmp.Or(config.Address, usualAddress)
 	n := &Network{config: config, reaper: reaper, connections: make(quota, connectionsMax), queries: make(quota, queriesMax)}
 	n.alive, n.abandon = context.WithCancel(context.Background())
 	n.open, n.close = context.WithCancel(n.alive)
@@ -102,7 +108,7 @@ func (n *Network) SetUp() error {
 func (n *Network) Dial(ctx context.Context, address string) (net.Conn, error) {
 	dialer := net.Dialer{Control: n.reaper.replaceSocket}
 	if n.config.DialsAsGateway {
-		dialer = net.Dialer{Control: n.reaper.replaceByBound, LocalAddr: &net.TCPAddr{IP: ownAddress.AsSlice()}}
+		dialer = net.Dialer{Control: n.reaper.replaceByBound, LocalAddr: &net.TCPAddr{IP: n.config.Address.AsSlice()}}
 	}
 	return dialer.DialContext(ctx, "tcp4", address)
 }

@@ -3,6 +3,7 @@ package network
 import (
 	"encoding/binary"
 	"fmt"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
@@ -33,7 +34,7 @@ func (n *Network) openLowPorts() error {
 //	ip address add 192.0.0.2/32 dev lo
 //	ip route add local default dev lo src 192.0.0.2
 func (n *Network) addRoutes() error {
-	device, own := native.AppendUint32(nil, loopbackIndex), ownAddress.AsSlice()
+	device, own := native.AppendUint32(nil, loopbackIndex), n.config.Address.AsSlice()
 	address := message(unix.RTM_NEWADDR, create,
 		[]byte{unix.AF_INET, 32, 0, unix.RT_SCOPE_UNIVERSE}, device, attribute(unix.IFA_LOCAL, own))
 	route := message(unix.RTM_NEWROUTE, create,
@@ -54,7 +55,7 @@ func (n *Network) addRoutes() error {
 func (n *Network) divertConnections() error {
 	socket, err := n.Socket(unix.AF_NETLINK, unix.SOCK_RAW, unix.NETLINK_NETFILTER)
 	if err == nil {
-		err = send(socket, ruleSet(), 3)
+		err = send(socket, ruleSet(n.config.Address), 3)
 		n.running.Go(func() { _ = unix.Close(socket) }) // this waits for the kernel's clean-up, which takes several milliseconds
 	}
 	if err != nil {
@@ -66,7 +67,7 @@ func (n *Network) divertConnections() error {
 // ruleSet returns a transaction of nftables with a table, a chain at the hook prerouting, and this rule:
 //
 //	meta l4proto tcp ip daddr != 127.0.0.0/8 ip daddr != 192.0.0.2 tproxy to 127.0.0.1:1
-func ruleSet() []byte {
+func ruleSet(own netip.Addr) []byte {
 	const table, chain = "stead", "exit"
 	const tproxyFamily, tproxyAddress, tproxyPort = 1, 2, 3 // NFTA_TPROXY_*
 	change := func(kind uint16, attributes ...[]byte) []byte {
@@ -78,7 +79,7 @@ func ruleSet() []byte {
 		expression("meta", number(unix.NFTA_META_KEY, unix.NFT_META_L4PROTO), number(unix.NFTA_META_DREG, unix.NFT_REG_1)),
 		compare(unix.NFT_CMP_EQ, []byte{unix.IPPROTO_TCP}),
 		destinationIsNot([]byte{127}),
-		destinationIsNot(ownAddress.AsSlice()),
+		destinationIsNot(own.AsSlice()),
 		load(unix.NFT_REG_1, exitAddress.Addr().AsSlice()),
 		load(unix.NFT_REG_2, binary.BigEndian.AppendUint16(nil, exitAddress.Port())),
 		expression("tproxy", number(tproxyFamily, unix.NFPROTO_IPV4), number(tproxyAddress, unix.NFT_REG_1), number(tproxyPort, unix.NFT_REG_2)),

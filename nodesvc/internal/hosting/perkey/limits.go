@@ -78,6 +78,7 @@ func (m *monitor) enforceLimits(a *activation, running *program.Program) {
 	switch {
 	case limits.Processes > 0 && int64(used.Processes) > limits.Processes:
 		cause = aboveLimit{"processes", fmt.Sprint(used.Processes, " processes"), fmt.Sprint(limits.Processes)}
+		advice = running.ProcessAdvice(used.Processes, int(limits.Processes))
 	case used.Memory > memoryMax:
 		cause = aboveLimit{"memory", humanize.IBytes(used.Memory), humanize.IBytes(memoryMax)}
 		advice = running.MemoryAdvice(memoryMax)

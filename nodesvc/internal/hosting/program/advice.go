@@ -30,3 +30,12 @@ func (p *Program) MemoryAdvice(limit uint64) string {
 		return ""
 	}
 }
+
+// ProcessAdvice returns what to do about zombies, if the program would be within a limit of processes without them. Otherwise it returns "".
+func (p *Program) ProcessAdvice(processes, limit int) string {
+	zombies := p.Zombies()
+	if processes-zombies > limit {
+		return ""
+	}
+	return fmt.Sprintf("%d of its processes were zombies, which process 1 must collect; put an init such as tini before the image's entrypoint", zombies)
+}

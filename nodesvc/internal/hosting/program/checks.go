@@ -58,6 +58,9 @@ func (h *Host) CheckImage(release api.Release, layers []string) error {
 	if err := h.checkRunsImages(); err != nil {
 		return api.NewProblem(api.CodeInvalid, "it cannot run images: %v", err).WithNext("see docs/services/images.md#what-the-nodes-need")
 	}
+	if err := h.checkRunsFirst(release); err != nil {
+		return api.NewProblem(api.CodeInvalid, "it cannot make an image's program process 1: %v", err).WithNext("deploy with --like-docker=false")
+	}
 	if err := network.CheckPort(release.ImageSettings().Port); err != nil {
 		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err).WithNext("have the program listen on another one, and name it with --port")
 	}
@@ -72,20 +75,39 @@ func (h *Host) CheckImage(release api.Release, layers []string) error {
 
 // checkRunsImages tries an overlay and a network, and returns all that is missing.
 func (h *Host) checkRunsImages() error {
-	data, run := h.NewScratch(), h.NewScratch()
-	defer h.Discard(data, nil)
-	defer h.Discard(run, nil)
-	if err := errors.Join(safedir.Trusted.Mkdir(data, 0o700), safedir.Trusted.Mkdir(run, 0o700)); err != nil {
+	isolation, err := h.scratchIsolation()
+	defer h.Discard(isolation.Data, nil)
+	defer h.Discard(isolation.Run, nil)
+	if err != nil {
 		return err
 	}
 	var missing []error
-	isolation := h.config.isolation(data, 0)
-	isolation.Run = run
-	if err := h.family.CheckRoot(isolation); err != nil {
+	if err := h.family.CheckRoot(isolation, false); err != nil {
 		missing = append(missing, fmt.Errorf("a sandbox with an overlay fails: %w", err))
 	}
-	if err := h.checkNetwork(data); err != nil {
+	if err := h.checkNetwork(isolation.Data); err != nil {
 		missing = append(missing, fmt.Errorf("a sandbox with a network fails: %w", err))
 	}
 	return errors.Join(missing...)
+}
+
+// checkRunsFirst tries a namespace and a /proc for process 1, if the release needs them.
+func (h *Host) checkRunsFirst(release api.Release) error {
+	if !release.LikeDocker {
+		return nil
+	}
+	isolation, err := h.scratchIsolation()
+	defer h.Discard(isolation.Data, nil)
+	defer h.Discard(isolation.Run, nil)
+	if err != nil {
+		return err
+	}
+	return h.family.CheckRoot(isolation, true)
+}
+
+// scratchIsolation returns one with two empty directories. The caller discards them, also after an error.
+func (h *Host) scratchIsolation() (process.Isolation, error) {
+	isolation := h.config.isolation(h.NewScratch(), 0)
+	isolation.Run = h.NewScratch()
+	return isolation, errors.Join(safedir.Trusted.Mkdir(isolation.Data, 0o700), safedir.Trusted.Mkdir(isolation.Run, 0o700))
 }

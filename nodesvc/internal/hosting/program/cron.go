@@ -16,7 +16,7 @@ func (p *Program) warnOfCron() {
 		recorder.WarnOnce("cron", fmt.Sprintf("cron runs none of the image's jobs, because it wants crontabs that belong to root, "+
 			"and Stead runs the image as the user %d; deploy with --user 0", p.image.user.UID))
 	}
-	if crontab := p.image.layers.CrontabWith("/proc/1/"); crontab != "" {
-		recorder.WarnOnce("crontab", fmt.Sprintf("a job in %q that writes to /proc/1 fails, because the program is not process 1; have it write elsewhere", crontab))
+	if crontab := p.image.layers.CrontabWith("/proc/1/"); crontab != "" && !p.image.isFirst {
+		recorder.WarnOnce("crontab", fmt.Sprintf("a job in %q that writes to /proc/1 fails, because the program is not process 1; deploy with --like-docker", crontab))
 	}
 }

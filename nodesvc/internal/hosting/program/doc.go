@@ -6,7 +6,7 @@
 //	Host.Start: turn ──► port ──► command ──► isolation ──► network ──► process ──► probes ──► ready
 //
 // The turn is in startturn.go, the port in ports.go, the command in recipe.go (with placeholders.go and environment.go), and the probes in
-// ready.go. What a process may reach is in isolation.go and network.go. A release may be a container image (image.go, volumes.go), or have
+// ready.go and healthcheck.go. What a process may reach is in isolation.go and network.go. A release may be a container image (image.go, volumes.go), or have
 // directories that are the key's own (own.go). The key's log learns what an image loses (written.go),
 // why its jobs do not run (cron.go), and what may mend a failure (advice.go).
 //

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"net/netip"
 	"os"
 	"syscall"
 	"time"
@@ -20,9 +21,12 @@ const imagePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 // image is what a program knows of its container image.
 type image struct {
 	api.ImageSettings
-	layers imagefs.Layers
-	user   imagefs.User
-	env    []string // the image's own, above some defaults
+	layers      imagefs.Layers
+	user        imagefs.User
+	env         []string // the image's own, above some defaults
+	isFirst     bool     // the program is process 1
+	healthCheck []string // nil: it has none that is of use
+	gateway     netip.Addr
 
 	warned  []string  // see warnOfDatabases
 	readyAt time.Time // by the clock of the file system; zero until the program is ready
@@ -40,12 +44,14 @@ func (l *launcher) readImage() (*image, error) {
 	}
 	release := l.Run.Release
 	i := &image{ImageSettings: release.ImageSettings(), layers: l.Run.Layers}
+	// As process 1, an operator's command would ignore Ctrl-C.
+	i.isFirst, i.healthCheck, i.gateway = release.LikeDocker && !l.isCommand, release.HealthCheck(), l.gateway()
 	var err error
 	i.user, err = i.layers.User(i.User, release.Overrides.User != "")
 	if err != nil {
 		return nil, err
 	}
-	// tini would warn that it is not the first process.
+	// tini would warn where it is not the first process.
 	i.env = append([]string{"PATH=" + imagePath, "HOME=" + i.user.Home, "HOSTNAME=" + hostName(), "TINI_SUBREAPER=1"}, release.Image.Env...)
 	return i, nil
 }
@@ -65,7 +71,9 @@ func (i *image) data() string {
 
 // root returns the file system of the image's program. Some programs do not start unless they can look up the machine's name.
 func (i *image) root() *process.Root {
-	files := map[string]string{"/etc/resolv.conf": string(network.ResolverFile()), "/etc/hosts": network.HostsFile(hostName())}
+	files := map[string]string{"/etc/resolv.conf": string(network.ResolverFile()), "/etc/hosts": network.HostsFile(hostName(), i.gateway)}
 	maps.Copy(files, i.user.Files)
-	return &process.Root{Layers: i.layers, Volumes: i.Volumes, Files: files, UID: i.user.UID, GID: i.user.GID, StopSignal: syscall.Signal(i.StopSignal)}
+	return &process.Root{
+		Layers: i.layers, Volumes: i.Volumes, Files: files, UID: i.user.UID, GID: i.user.GID, StopSignal: syscall.Signal(i.StopSignal), IsFirst: i.isFirst,
+	}
 }

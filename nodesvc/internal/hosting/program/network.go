@@ -1,6 +1,9 @@
 package program
 
 import (
+	"net/netip"
+
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/backlog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
@@ -20,6 +23,14 @@ func (l *launcher) reach() reach.Rules {
 	return reach.Rules{Exceptions: exceptions, HasPortList: isConfined || len(l.host.config.AllowPorts) > 0, Ports: l.host.config.AllowPorts}
 }
 
+// gateway returns the address of the program's own network.
+func (l *launcher) gateway() netip.Addr {
+	if l.Run.Release.LikeDocker {
+		return netip.MustParseAddr(api.LikeDockerGateway)
+	}
+	return netip.MustParseAddr(api.ImageGateway)
+}
+
 // giveNetwork gives a program that is about to start a network of its own, if it is to have one. release closes it.
 func (l *launcher) giveNetwork(p *Program, isolation *process.Isolation) (err error) {
 	if !l.hasOwnNetwork() {
@@ -27,6 +38,7 @@ func (l *launcher) giveNetwork(p *Program, isolation *process.Isolation) (err er
 	}
 	p.network, err = network.New(network.Config{
 		Host: l.host.networks, Rules: l.reach(), Sidecar: l.host.config.LocalPort, DialsAsGateway: l.isImage(), Report: l.Recorder.Connection,
+		Address: l.gateway(),
 	})
 	if err != nil {
 		return err

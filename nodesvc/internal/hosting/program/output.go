@@ -100,7 +100,10 @@ func (p *Program) LastOutput(lines int) string {
 	if p == nil || p.output == nil {
 		return ""
 	}
-	o := p.output
+	return p.output.lastLines(lines)
+}
+
+func (o *output) lastLines(lines int) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return strings.Join(o.last[max(0, len(o.last)-lines):], "\n")

@@ -37,7 +37,7 @@ var (
 // frontErrors are the statuses of a web server whose program does not respond yet.
 var frontErrors = []int{http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
-// badStatus is the error of a health check that has got a response.
+// badStatus is the error of a health check that has got a response, or of an image's check that has run.
 type badStatus struct{ error }
 
 func (p *Program) awaitReady(running context.Context) error {
@@ -89,6 +89,8 @@ func (p *Program) probe(ctx context.Context) error {
 	switch {
 	case p.launcher.Recipe.HealthPath != "":
 		return p.checkHealth(ctx)
+	case p.image != nil && p.image.healthCheck != nil:
+		return p.checkImage(ctx)
 	case p.image != nil:
 		return p.checkFront(ctx)
 	default:
@@ -134,7 +136,7 @@ func (p *Program) checkFront(ctx context.Context) error {
 		err = badStatus{fmt.Errorf("GET / returned %d %s; if that is as it should be, deploy with --health PATH", status, http.StatusText(status))}
 	}
 	if err != nil {
-		_ = pace.Sleep(ctx, max(probeLater, time.Since(p.Started)/frontShare))
+		p.restAfterCheck(ctx)
 	}
 	return err
 }

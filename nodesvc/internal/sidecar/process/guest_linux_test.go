@@ -11,10 +11,11 @@ import (
 
 // TestGuests runs commands beside a program, with each kind of isolation.
 func TestGuests(t *testing.T) {
-	for _, kind := range []string{"plain", "confined", "sandbox", "confined sandbox", "image"} {
+	for _, kind := range []string{"plain", "confined", "sandbox", "confined sandbox", "image", "image as process 1"} {
 		t.Run(kind, func(t *testing.T) {
 			i := imageOf(t, []string{"sh", "sleep", "cat", "grep"})
-			dir, isImage := i.Data, kind == "image"
+			dir, isImage := i.Data, strings.Contains(kind, "image")
+			i.Root.IsFirst = kind == "image as process 1"
 			if !isImage {
 				i.Root, i.Sandbox, i.Confine = nil, strings.Contains(kind, "sandbox"), strings.Contains(kind, "confined")
 			}
@@ -34,7 +35,7 @@ func TestGuests(t *testing.T) {
 }
 
 func testGuests(t *testing.T, i Isolation, command func(script string) *exec.Cmd) {
-	const guards = `grep -E '^(Seccomp_filters|CapEff|NoNewPrivs|SigIgn)' /proc/self/status`
+	const guards = `grep -E '^(Seccomp_filters|CapEff|NoNewPrivs|SigIgn)|^[0-9]+$' -h /proc/self/status /proc/self/oom_score_adj`
 	child := command(guards + " > guards; echo ready; exec sleep 600")
 	lines := pipeOf(t, child)
 	p, err := startAlone(t, child, i)
@@ -60,10 +61,10 @@ func testGuests(t *testing.T, i Isolation, command func(script string) *exec.Cmd
 	<-g.Ended()
 	wantExit(t, g.Err(), 3<<8)
 	g.Kill()
-	wait.For(t, "the end of the guest's background process", func() bool { return len(p.members.list()) == 2 })
+	wait.For(t, "the end of the guest's background process", func() bool { return len(p.others()) == 1 })
 	waiting.Kill()
 	wantExit(t, waiting.Err(), syscall.WaitStatus(syscall.SIGKILL))
-	wait.For(t, "the end of the guest", func() bool { return len(p.members.list()) == 1 })
+	wait.For(t, "the end of the guest", func() bool { return len(p.members.list())-p.Zombies() == 1 })
 
 	if missing := command(""); !i.Confine {
 		missing.Path = "/missing"

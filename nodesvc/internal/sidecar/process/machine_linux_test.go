@@ -21,7 +21,7 @@ func TestDeniedCapabilities(t *testing.T) {
 	i := imageOf(t, nil)
 	wrapBubblewrap(t, `exec BWRAP "$1" "$2" --cap-drop ALL "${@:3}"`)
 	family, _ := NewFamily(t.Name(), discard)
-	if got := fmt.Sprint(family.CheckRoot(i)); !strings.Contains(got, "AppArmor") || strings.Contains(got, "file system") {
+	if got := fmt.Sprint(family.CheckRoot(i, false)); !strings.Contains(got, "AppArmor") || strings.Contains(got, "file system") {
 		t.Error(got)
 	}
 }

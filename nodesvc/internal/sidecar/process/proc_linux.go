@@ -31,6 +31,8 @@ func sysProcAttr() *syscall.SysProcAttr {
 type status struct {
 	isZombie bool
 	flags    uint64
+	parent   int
+	threads  int
 }
 
 func readProc(pid int, name string) []byte {
@@ -41,11 +43,13 @@ func readProc(pid int, name string) []byte {
 func statusOf(pid int) (s status, exists bool) {
 	text := readProc(pid, "stat")
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])) // after the program's name, which may contain anything
-	if len(fields) < 7 {
+	if len(fields) < 18 {
 		return s, false
 	}
 	s.isZombie = fields[0] == "Z"
+	s.parent, _ = strconv.Atoi(fields[1])
 	s.flags, _ = strconv.ParseUint(fields[6], 10, 64)
+	s.threads, _ = strconv.Atoi(fields[17])
 	return s, true
 }
 
@@ -88,12 +92,14 @@ func (p *Process) IsEnding() bool {
 // heeds reports whether the process runs, and would not ignore a signal. A shell around a server ignores SIGWINCH, and bash also SIGQUIT.
 func (p *Process) heeds(signal syscall.Signal) bool {
 	text := readProc(p.pid, "status")
-	has := func(field string) bool {
-		set, _ := strconv.ParseUint(append(fieldOf(text, field), "0")[0], 16, 64)
-		return set&(1<<(signal-1)) != 0
-	}
-	isIgnored := has("SigIgn") || signal == syscall.SIGWINCH && !has("SigCgt")
+	isIgnored := hasSignal(text, "SigIgn", signal) || signal == syscall.SIGWINCH && !hasSignal(text, "SigCgt", signal)
 	return len(text) > 0 && !p.HasEnded() && !isIgnored
+}
+
+// hasSignal reports whether a signal is in a set of a process's file status.
+func hasSignal(status []byte, field string, signal syscall.Signal) bool {
+	set, _ := strconv.ParseUint(append(fieldOf(status, field), "0")[0], 16, 64)
+	return set&(1<<(signal-1)) != 0
 }
 
 // Listens reports whether the socket that listens on a TCP port is open in a member. It is also true if /proc does not say.

@@ -28,6 +28,11 @@ func (p *Process) IsEnding() bool { return p.HasEnded() }
 
 func (*Process) heeds(syscall.Signal) bool { return false }
 
+func (*Process) terminateFirst(context.Context, time.Duration) bool { return false }
+
+// Zombies returns 0.
+func (*Process) Zombies() int { return 0 }
+
 // Listens returns true.
 func (*Process) Listens(int) bool { return true }
 
@@ -64,7 +69,7 @@ func CheckConfinement() error { return errLinux }
 func (*Family) CheckSandbox(Isolation) error { return errLinux }
 
 // CheckRoot returns an error.
-func (*Family) CheckRoot(Isolation) error { return errLinux }
+func (*Family) CheckRoot(Isolation, bool) error { return errLinux }
 
 // StartGuest returns an error.
 func (*Process) StartGuest(context.Context, *exec.Cmd) (*Guest, error) { return nil, errLinux }

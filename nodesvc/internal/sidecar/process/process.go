@@ -56,6 +56,7 @@ type Process struct {
 	err     error // of Wait; written before ended is closed
 	// stopSignal is that of an image. Unless the process ignores it, it gets it alone, and stops the others in its own order. 0: there is none.
 	stopSignal syscall.Signal
+	isFirst    bool // see Root.IsFirst
 
 	terminated atomic.Bool // it was told to end
 	killed     atomic.Bool
@@ -125,6 +126,9 @@ func (p *Process) Terminate(ctx context.Context, grace time.Duration) (hasEnded 
 			return true
 		}
 		p.terminated.Store(true)
+		if p.isFirst {
+			return p.terminateFirst(ctx, grace)
+		}
 		if p.stopSignal != 0 && p.heeds(p.stopSignal) {
 			return p.terminateInOrder(ctx, grace)
 		}

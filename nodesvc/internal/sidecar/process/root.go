@@ -22,6 +22,9 @@ type Root struct {
 	UID, GID int
 	// StopSignal asks the command to end. 0: SIGTERM.
 	StopSignal syscall.Signal
+	// IsFirst makes the command process 1, with a /proc of its own. Its end then kills the other processes, and it inherits their orphans.
+	// Their ids begin at a random number, so that a pid file of an earlier start hardly ever names one. The command has no terminal.
+	IsFirst bool
 }
 
 // UpperDir returns the directory in an Isolation.Run that has what the program of an image has written outside of its volumes.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,9 @@ import (
 
 // A sandbox with a Root begins as any other, with the layers at SandboxRelease. Its reaper then mounts them, and leaves all else behind.
 
+// machineProc is where a reaper finds the machine's /proc; see wholeProc.
+const machineProc = "/run/machine-proc"
+
 const (
 	rootRemedy = "images need Linux 5.14 with the module overlay, and a --data-dir on a file system with extended attributes, such as ext4 or XFS"
 	// capabilitiesRemedy is for a reaper that is denied the capabilities that it has.
@@ -26,13 +30,14 @@ const (
 )
 
 // CheckRoot returns an error unless a sandbox can have a Root. Isolation.Run is an empty directory on the disk that programs will use.
-func (f *Family) CheckRoot(isolation Isolation) error {
+// isFirst is Root.IsFirst.
+func (f *Family) CheckRoot(isolation Isolation, isFirst bool) error {
 	const missing = "/missing"
 	layer := filepath.Join(isolation.Run, "layer")
 	if err := os.Mkdir(layer, 0o755); err != nil {
 		return err
 	}
-	isolation.Root = &Root{Layers: []string{layer}}
+	isolation.Root = &Root{Layers: []string{layer}, IsFirst: isFirst}
 	p, err := f.Start(&exec.Cmd{Path: missing, Args: []string{missing}, Env: []string{}}, isolation)
 	if err == nil {
 		p.Kill()
@@ -43,6 +48,9 @@ func (f *Family) CheckRoot(isolation Isolation) error {
 	}
 	if errors.Is(err, os.ErrPermission) && strings.Contains(err.Error(), reaper.FirstPrivilegedStep) {
 		return fmt.Errorf("%w; %s", errors.Unwrap(err), capabilitiesRemedy)
+	}
+	if isFirst { // the caller has tried the rest before
+		return errors.Unwrap(err)
 	}
 	return fmt.Errorf("%w; %s", errors.Unwrap(err), rootRemedy)
 }
@@ -83,6 +91,9 @@ func (i Isolation) plan(child *exec.Cmd) (*os.File, error) {
 		return nil, err
 	}
 	root := reaper.Root{Scratch: SandboxRun, Data: SandboxData, Volumes: i.Root.Volumes, Filter: string(filter)}
+	if i.Root.IsFirst {
+		root.Proc, root.LastID = wholeProc(), strconv.Itoa(randomID())
+	}
 	above := i.Root.layersDir()
 	for _, layer := range i.Root.Layers {
 		root.Layers = append(root.Layers, filepath.Join(SandboxRelease, layer[len(above):]))
@@ -93,6 +104,26 @@ func (i Isolation) plan(child *exec.Cmd) (*os.File, error) {
 	plan := reaper.Plan{Path: child.Path, Dir: cmp.Or(child.Dir, "/"), Args: child.Args, Env: child.Environ(), Root: root}
 	child.Path, child.Dir, child.Env = reaper.Planned, "/", nil
 	return memoryFile("plan", plan.Encode())
+}
+
+// wholeProc returns where a sandbox has a /proc of which no part is covered. For root, bwrap covers parts of the sandbox's own, so the
+// reaper gets the machine's. It lets go of that before the program starts.
+func wholeProc() string {
+	if os.Geteuid() == 0 {
+		return machineProc
+	}
+	return "/proc"
+}
+
+// randomID returns a process id that the kernel can give.
+func randomID() int {
+	const reserved, usualMax = 300, 32768
+	text, _ := os.ReadFile("/proc/sys/kernel/pid_max")
+	limit, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil || limit <= reserved {
+		limit = usualMax
+	}
+	return reserved + rand.IntN(limit-reserved)
 }
 
 // inMemory returns the directories of a sandbox whose files count as its memory.

@@ -158,10 +158,11 @@ func TestRootThatCannotStart(t *testing.T) {
 }
 
 func TestCheckRoot(t *testing.T) {
-	i := imageOf(t, nil)
 	family, _ := NewFamily(t.Name(), discard)
-	if err := family.CheckRoot(i); err != nil {
-		t.Error(err)
+	for _, isFirst := range []bool{false, true} {
+		if err := family.CheckRoot(imageOf(t, nil), isFirst); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

@@ -120,10 +120,11 @@ func memoryFile(name string, content []byte) (*os.File, error) {
 	return file, nil
 }
 
-// idOutside returns the id here of a process in the sandbox below bwrap, or 0 if it has ended.
+// idOutside returns the id here of a process in the sandbox below bwrap, or 0 if it has ended. inside is the id that the reaper sees.
 func idOutside(bwrap, inside int) int {
+	depth := len(fieldOf(readProc(bwrap, "status"), "NSpid"))
 	for _, pid := range reaper.Below(bwrap) {
-		if ids := fieldOf(readProc(pid, "status"), "NSpid"); len(ids) > 1 && ids[len(ids)-1] == strconv.Itoa(inside) {
+		if ids := fieldOf(readProc(pid, "status"), "NSpid"); len(ids) > depth && ids[depth] == strconv.Itoa(inside) {
 			return pid
 		}
 	}

@@ -54,6 +54,9 @@ func (i Isolation) view() *view {
 	} else if i.Release != "" {
 		v.add("--ro-bind", i.Release, SandboxRelease)
 	}
+	if i.Root != nil && i.Root.IsFirst && wholeProc() == machineProc {
+		v.add("--bind", "/proc", machineProc)
+	}
 	for _, own := range i.Own {
 		v.add("--bind", filepath.Join(i.Data, own), filepath.Join(SandboxRelease, own))
 	}

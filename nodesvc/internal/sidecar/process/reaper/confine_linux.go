@@ -7,7 +7,12 @@ import (
 	"unsafe"
 )
 
-const noNewPrivileges = 38 // for prctl
+// Numbers of Linux for prctl and capset.
+const (
+	noNewPrivileges        = 38
+	setSeccomp, modeFilter = 22, 2
+	capabilitiesVersion    = 0x20080522
+)
 
 // confine restricts this thread, and has it execute a program. filter is a seccomp filter, with two letters from a to p for each byte.
 func confine(filter, path string, argv []string) error {
@@ -35,16 +40,18 @@ func confine(filter, path string, argv []string) error {
 
 // installFilter gives this thread a seccomp filter. The thread must have given up new privileges, as in each sandbox.
 func installFilter(code []byte) syscall.Errno {
-	const setSeccomp, modeFilter, instructionSize = 22, 2, 8
-	program := syscall.SockFprog{Len: uint16(len(code) / instructionSize), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
-	_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setSeccomp, modeFilter, uintptr(unsafe.Pointer(&program)))
+	_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setSeccomp, modeFilter, uintptr(unsafe.Pointer(filterProgram(code))))
 	return errno
+}
+
+func filterProgram(code []byte) *syscall.SockFprog {
+	const instructionSize = 8
+	return &syscall.SockFprog{Len: uint16(len(code) / instructionSize), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
 }
 
 // dropCapabilities drops those of this thread.
 func dropCapabilities() syscall.Errno {
-	const version = 0x20080522
-	header, none := [2]uint32{version}, [6]uint32{}
+	header, none := [2]uint32{capabilitiesVersion}, [6]uint32{}
 	_, _, errno := syscall.RawSyscall(syscall.SYS_CAPSET, uintptr(unsafe.Pointer(&header)), uintptr(unsafe.Pointer(&none)), 0)
 	return errno
 }

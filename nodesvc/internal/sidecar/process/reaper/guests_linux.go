@@ -9,6 +9,8 @@ import (
 
 // guests are the commands that the reaper has started beside the program. Each leads a session, and has a socket to the sidecar.
 type guests struct {
+	score score
+
 	mu      sync.Mutex
 	sockets map[int]int // by the id of a guest that has not ended
 }
@@ -76,7 +78,7 @@ func (g *guests) admit(descriptors []int) {
 func (g *guests) start(plan Plan, files []uintptr, socket int) error {
 	g.mu.Lock() // so that its end is not collected before it is known
 	defer g.mu.Unlock()
-	defer raiseScore()()
+	defer g.score.raise()()
 	pid, err := spawn(plan, files, true)
 	if err != nil {
 		return err

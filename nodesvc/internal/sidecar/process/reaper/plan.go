@@ -27,6 +27,9 @@ type Root struct {
 	Volumes []string
 	Files   []string // paths, each followed by its content
 	Filter  string   // for seccomp
+	// Proc is empty unless the program is process 1. It is the path of a /proc of which no part is covered: the kernel mounts a further one
+	// only beside that. LastID is the number after which the ids of the other processes begin.
+	Proc, LastID string
 }
 
 // UpperName is the directory in Root.Scratch that has what the program has written outside of its volumes.
@@ -34,7 +37,7 @@ const UpperName = "upper"
 
 // fields returns the parts of a plan in the order in which they are encoded.
 func (p *Plan) fields() (words []*string, lists []*[]string) {
-	words = []*string{&p.Path, &p.Dir, &p.Root.Scratch, &p.Root.Data, &p.Root.Filter}
+	words = []*string{&p.Path, &p.Dir, &p.Root.Scratch, &p.Root.Data, &p.Root.Filter, &p.Root.Proc, &p.Root.LastID}
 	lists = []*[]string{&p.Args, &p.Env, &p.Root.Layers, &p.Root.Volumes, &p.Root.Files}
 	return words, lists
 }

@@ -11,9 +11,6 @@ import (
 
 const (
 	confineName = "stead-confine"
-	// programScore has the kernel end a program before the sidecar when memory runs out.
-	programScore = "1000"
-	scorePath    = "/proc/self/oom_score_adj"
 	// niceness is by how much a program's priority is lower than the sidecar's.
 	niceness = 5
 	// tasksMax is how many processes and threads a sandbox can have. It stops a loop of forks until the sidecar has measured it.
@@ -36,14 +33,15 @@ func init() {
 }
 
 func run(path string, argv []string) {
-	program, err := start(path, argv)
+	own := openScore()
+	program, err := start(path, argv, own)
 	if err != nil {
 		tellFailure(Descriptor, err)
 		return
 	}
 	setAction(actionIgnore, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // these may reach all processes of a service
 	tell(Descriptor, int32(program))
-	g := &guests{sockets: make(map[int]int)}
+	g := &guests{score: own, sockets: make(map[int]int)}
 	go collect(program, g)
 	g.serve()
 	killAll()
@@ -66,7 +64,7 @@ func collect(program int, g *guests) {
 }
 
 // start runs on the main thread, whose end sends the parent-death signal.
-func start(path string, argv []string) (pid int, err error) {
+func start(path string, argv []string, own score) (pid int, err error) {
 	const setChildSubreaper = 36
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setChildSubreaper, 1, 0); errno != 0 {
 		return 0, errno
@@ -87,12 +85,18 @@ func start(path string, argv []string) (pid int, err error) {
 			return 0, err
 		}
 	}
-	defer raiseScore()()
+	defer own.raise()()
 	if inverted, err := syscall.Getpriority(syscall.PRIO_PROCESS, 0); err == nil {
 		_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, 20-inverted+niceness) // anybody may lower it
 	}
+	if plan.Root.hasOwnProcesses() {
+		return startFirst(plan)
+	}
 	if os.Getpid() == 1 {
 		if err := guardSandbox(plan); err != nil {
+			return 0, err
+		}
+		if err := dropPrivileges(plan.Root); err != nil {
 			return 0, err
 		}
 	}
@@ -103,13 +107,17 @@ func start(path string, argv []string) (pid int, err error) {
 	return spawn(plan, files, false)
 }
 
-// raiseScore gives programScore to the processes that start until the caller restores the reaper's own.
-func raiseScore() (restore func()) {
-	own, err := os.ReadFile(scorePath)
-	if err != nil || os.WriteFile(scorePath, []byte(programScore), 0) != nil {
-		return func() {}
+// startFirst starts the program of an image as process 1. After an error, the reaper's end kills it.
+func startFirst(plan Plan) (pid int, err error) {
+	lastID := openLastID()
+	if err := guardSandbox(plan); err != nil {
+		return 0, err
 	}
-	return func() { _ = os.WriteFile(scorePath, own, 0) }
+	pid, err = spawnFirst(plan, lastID)
+	if err != nil {
+		return 0, err
+	}
+	return pid, dropPrivileges(plan.Root)
 }
 
 // spawn starts a command as the leader of a process group, or of a session.
@@ -126,10 +134,12 @@ func spawn(plan Plan, files []uintptr, hasSession bool) (pid int, err error) {
 		defer setAction(actionIgnore, syscall.SIGINT)
 	}
 	hasSession = hasSession || hasTerminal
-	return syscall.ForkExec(path, plan.Args, &syscall.ProcAttr{
-		Dir: plan.Dir, Env: plan.Env, Files: files,
-		Sys: &syscall.SysProcAttr{Setpgid: !hasSession, Setsid: hasSession, Setctty: hasTerminal, Pdeathsig: syscall.SIGKILL},
-	})
+	system := &syscall.SysProcAttr{Setpgid: !hasSession, Setsid: hasSession, Setctty: hasTerminal}
+	// The end of a sandbox's reaper kills all anyway. And Go would take the reaper for dead in a namespace that does not show it.
+	if os.Getpid() != 1 {
+		system.Pdeathsig = syscall.SIGKILL
+	}
+	return syscall.ForkExec(path, plan.Args, &syscall.ProcAttr{Dir: plan.Dir, Env: plan.Env, Files: files, Sys: system})
 }
 
 // guardSandbox limits the processes and the inotify watches of a sandbox, and keeps them from the reaper's memory and descriptors, and from its binary.
@@ -143,18 +153,9 @@ func guardSandbox(plan Plan) error {
 			_ = os.WriteFile("/proc/sys/user/max_inotify_"+name, []byte(strconv.Itoa(max(1, quota/inotifyShare))), 0)
 		}
 	}
-	isImage := len(plan.Root.Layers) > 0
-	if isImage {
+	if plan.Root.isSet() {
 		if err := plan.Root.enter(plan.Dir); err != nil {
 			return err
-		}
-	}
-	if errno := dropCapabilities(); errno != 0 {
-		return errno
-	}
-	if isImage { // last, because it turns a change of capabilities into nothing
-		if errno := installFilter([]byte(plan.Root.Filter)); errno != 0 {
-			return failed("install a filter with seccomp", errno)
 		}
 	}
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setDumpable, 0, 0); errno != 0 {
@@ -163,6 +164,20 @@ func guardSandbox(plan Plan) error {
 	var limit syscall.Rlimit
 	_ = syscall.Getrlimit(limitOfTasks, &limit) // it cannot fail
 	return syscall.Setrlimit(limitOfTasks, &syscall.Rlimit{Cur: min(limit.Cur, tasksMax), Max: min(limit.Max, tasksMax)})
+}
+
+// dropPrivileges installs the filter of an image last, because that turns a change of capabilities into nothing.
+func dropPrivileges(root Root) error {
+	if errno := dropCapabilities(); errno != 0 {
+		return errno
+	}
+	if !root.isSet() {
+		return nil
+	}
+	if errno := installFilter([]byte(root.Filter)); errno != 0 {
+		return failed("install a filter with seccomp", errno)
+	}
+	return nil
 }
 
 func tell(socket int, number int32) {

@@ -1,6 +1,7 @@
 package reaper
 
 import (
+	"cmp"
 	"os"
 	"runtime"
 	"strconv"
@@ -18,8 +19,9 @@ const (
 	onlyPath                    = 0x200000
 )
 
-// systemMounts are what an image keeps of its sandbox. /proc is the last, because its links lead out of any root.
-var systemMounts = []string{"/sys", "/proc"}
+func (r Root) isSet() bool { return len(r.Layers) > 0 }
+
+func (r Root) hasOwnProcesses() bool { return r.Proc != "" }
 
 // enter gives this thread and its children the root, and makes a working directory there. Whatever the image and the volumes have at a
 // path, no link leads outside: paths of the image are used only when nothing else is left. The reaper ends after an error.
@@ -32,14 +34,7 @@ func (r Root) enter(workingDir string) error {
 	if err != nil {
 		return err
 	}
-	if err := makeDevices(r.Scratch); err != nil {
-		return failed("make /dev", err)
-	}
-	devices, err := openTrees(r.Scratch, []string{"/dev"})
-	if err != nil {
-		return err
-	}
-	system, err := openTrees("", systemMounts)
+	system, err := r.openSystem()
 	if err != nil {
 		return err
 	}
@@ -48,6 +43,11 @@ func (r Root) enter(workingDir string) error {
 	}
 	if err := pivot(r.Scratch + "/root"); err != nil {
 		return failed("change the root", err)
+	}
+	if r.hasOwnProcesses() {
+		if err := clearSystem(); err != nil {
+			return err
+		}
 	}
 	for i := 0; i < len(r.Files); i += 2 {
 		if err := replaceFile(r.Files[i], r.Files[i+1]); err != nil {
@@ -60,10 +60,40 @@ func (r Root) enter(workingDir string) error {
 	if err := makeDirectory(workingDir); err != nil {
 		return failed("make the working directory "+workingDir, err)
 	}
-	if err := attach(append(devices, system...)); err != nil {
+	if err := attach(system); err != nil {
 		return err
 	}
 	return failed("drop capabilities", dropBoundingSet())
+}
+
+// openSystem returns what an image keeps of its sandbox. /proc is the last, because its links lead out of any root.
+func (r Root) openSystem() ([]tree, error) {
+	if err := makeDevices(r.Scratch); err != nil {
+		return nil, failed("make /dev", err)
+	}
+	devices, err := openTrees(r.Scratch, []string{"/dev"})
+	if err != nil {
+		return nil, err
+	}
+	kept, err := openTrees("", []string{"/sys", cmp.Or(r.Proc, "/proc")})
+	if err == nil && r.hasOwnProcesses() {
+		kept[len(kept)-1].path = wholeProc
+	}
+	return append(devices, kept...), err
+}
+
+// clearSystem replaces links at the system's paths by directories. Process 1 protects and unmounts paths below them, and a link of the
+// image could lead those calls to other mounts.
+func clearSystem() error {
+	for _, path := range []string{"/dev", "/sys", "/proc"} {
+		if err := syscall.Unlink(path); err != nil && err != syscall.EISDIR && err != syscall.ENOENT {
+			return failed("remove "+path, err)
+		}
+		if err := makeDirectory(path); err != nil {
+			return failed("make the directory "+path, err)
+		}
+	}
+	return nil
 }
 
 // mountOverlay names the layers by descriptors, because the options of a mount have only 4 KiB. With the option volatile, the end of the

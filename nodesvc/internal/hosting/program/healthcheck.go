@@ -1,0 +1,102 @@
+package program
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+)
+
+const (
+	// checkTimeout is how long one run of an image's HEALTHCHECK may take. It is Docker's default.
+	checkTimeout = 30 * time.Second
+	// checkOutputMax is how many bytes of a check's last line an error has. That line may be a whole page.
+	checkOutputMax = 200
+)
+
+// Statuses of a shell whose command cannot be executed, or is missing.
+const statusNotExecutable, statusNotFound = 126, 127
+
+// errNoCheck says that the image's check cannot tell anything.
+var errNoCheck = errors.New("the image's HEALTHCHECK cannot be started")
+
+// checkImage returns nil if the image's HEALTHCHECK succeeds. If that cannot be started, checkFront decides from then on.
+func (p *Program) checkImage(ctx context.Context) error {
+	err := p.runCheck(ctx)
+	if errors.Is(err, errNoCheck) {
+		p.image.healthCheck = nil
+		p.launcher.Recorder.WarnOnce("HEALTHCHECK", fmt.Sprintf("%v; the program counts as ready when GET / responds, unless you deploy with --health PATH", err))
+		return p.checkFront(ctx)
+	}
+	if err != nil {
+		p.restAfterCheck(ctx)
+	}
+	return err
+}
+
+// restAfterCheck delays the next check of an image.
+func (p *Program) restAfterCheck(ctx context.Context) {
+	_ = pace.Sleep(ctx, max(probeLater, time.Since(p.Started)/frontShare))
+}
+
+// runCheck runs the check once, beside the program. Its output goes only into the error, because most checks fail a few times.
+func (p *Program) runCheck(ctx context.Context) error {
+	output, err := newOutput(func(string) {})
+	if err != nil {
+		return err
+	}
+	err = p.awaitCheck(ctx, output.writer)
+	_ = output.writer.Close()
+	output.close()
+	if err == nil {
+		return nil
+	}
+	if line := output.lastLines(1); line != "" {
+		err = fmt.Errorf("%w: %q", err, line[:min(len(line), checkOutputMax)])
+	}
+	if errors.Is(err, errNoCheck) || ctx.Err() != nil {
+		return err
+	}
+	return badStatus{fmt.Errorf("%w; to do without that check, deploy with --health PATH", err)}
+}
+
+func (p *Program) awaitCheck(ctx context.Context, output *os.File) error {
+	input, empty, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer input.Close()
+	_ = empty.Close()
+	child := p.launcher.command(p, p.launcher.Recipe)
+	child.Path, child.Args = p.image.healthCheck[0], p.image.healthCheck
+	child.Stdin, child.Stdout, child.Stderr = input, output, output
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	guest, err := p.StartGuest(ctx, child)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOEXEC) {
+		return fmt.Errorf("%w: %w", errNoCheck, err)
+	} else if err != nil {
+		return err
+	}
+	defer guest.Kill()
+	select {
+	case <-guest.Ended():
+	case <-ctx.Done():
+		return errors.New("the image's HEALTHCHECK has not ended in time")
+	}
+	exit, hasFailed := errors.AsType[process.ExitError](guest.Err())
+	switch {
+	case !hasFailed:
+		return nil
+	case exit.ExitCode() == statusNotExecutable || exit.ExitCode() == statusNotFound:
+		return errNoCheck
+	default:
+		return fmt.Errorf("the image's HEALTHCHECK has failed with %v", exit)
+	}
+}

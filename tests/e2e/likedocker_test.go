@@ -1,0 +1,136 @@
+//go:build e2e && linux
+
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
+	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+// checkedImage writes to /run/first whether it is process 1. Its HEALTHCHECK counts its runs in /run/checks, and passes at the third.
+func checkedImage(t *testing.T, files ...tinyimage.Entry) string {
+	const check = `test -z "$CHECK" || exec $CHECK; echo -n x >> /run/checks; grep -q xxx /run/checks`
+	const script = `: > /run/checks; if test $$ = 1; then echo -n yes; else echo -n no; fi > /run/first`
+	return scriptImage(t, v1.Config{Healthcheck: &v1.HealthConfig{Test: []string{"CMD-SHELL", check}}}, script, []string{"grep", "sleep"},
+		append(files, tinyimage.File("bin/unwell", "#!/bin/sh\necho the database is down; exit 1"))...)
+}
+
+// wantLikeDocker expects all changes of the flag in a release of checkedImage, or none.
+func (c habitsCluster) wantLikeDocker(key string, release int, isOn bool) {
+	c.t.Helper()
+	c.awaitProcess(key, func(detail api.KeyDetail) bool {
+		must(c.t, http.MethodGet, c.url(key+"/client"), nil)
+		return detail.Process.Settings != nil && detail.Process.Settings.Release == release
+	})
+	first, checks, client := "no", "", api.ImageGateway
+	if isOn {
+		first, checks, client = "yes", "xxx", api.LikeDockerGateway
+	}
+	c.wantPage(key+"/run/first", first)
+	c.wantPage(key+"/run/checks", checks)
+	c.wantPage(key+"/client", client)
+}
+
+// TestLikeDocker: a new cluster has the flag by default, and each deploy keeps the choice of the last one.
+func TestLikeDocker(t *testing.T) {
+	t.Parallel()
+	c := startImages(t)
+	c.run("deploy files --image "+checkedImage(t), "from the private address "+api.LikeDockerGateway)
+	c.run("keys create ann --program files")
+	c.wantLikeDocker("ann", 1, true)
+	stead(t, c.Cluster, "keys", "exec", "--live", "ann", "--", "sh", "-ec", "grep -q nginx /proc/1/comm; echo a job has run > /proc/1/fd/1")
+	c.awaitLog("ann", "Z a job has run")
+	stead(t, c.Cluster, "keys", "exec", "ann", "--", "sh", "-c", "test $$ != 1")
+
+	if output := c.run("deploy files --reset"); strings.Contains(output, "address") {
+		t.Error(output)
+	}
+	c.wantLikeDocker("ann", 2, true)
+	c.run("deploy files --like-docker=false", "from "+api.ImageGateway+" again", "HEALTHCHECK is used only with --like-docker")
+	c.wantLikeDocker("ann", 3, false)
+	c.run("deploy files --reset")
+	c.wantLikeDocker("ann", 4, false)
+	c.run("deploy files --like-docker", "waives logins", "must include the new address")
+	c.wantLikeDocker("ann", 5, true)
+}
+
+func TestKillForZombiesAdvisesAnInit(t *testing.T) {
+	t.Parallel()
+	c := startImages(t)
+	const script = "#!/bin/sh\n/start & for i in 1 2 3 4; do until read name < /proc/1/comm; test $name = sleep; do :; done & done; exec sleep 600"
+	c.run("deploy files --entrypoint /idle --image "+checkedImage(t, tinyimage.File("idle", script)), "HEALTHCHECK is not used, because of --entrypoint")
+	c.run("keys create ann --program files")
+	c.put("ann/data/note")
+	c.run("keys limit ann --processes 3")
+	c.awaitLog("ann", "of its processes were zombies, which process 1 must collect")
+}
+
+func TestHealthCheckThatDoesNotPass(t *testing.T) {
+	t.Parallel()
+	needsBubblewrap(t)
+	c := habitsCluster{startReleases(t, cluster.Options{NodeArgs: []string{"--sandbox", "--start-timeout", "8s"}}, 1)}
+	c.run("deploy files --image " + checkedImage(t))
+	c.run("keys create missing --program files --env CHECK=curl")
+	c.put("missing/data/note")
+	c.awaitLog("missing", "the image's HEALTHCHECK cannot be started")
+
+	c.run("keys create unwell --program files --env CHECK=unwell")
+	if got := must(t, http.MethodGet, c.url("unwell/client"), nil); got.status == http.StatusOK {
+		t.Error("the key is ready although its check fails")
+	}
+	c.awaitLog("unwell", `HEALTHCHECK has failed with exit status 1: "the database is down"; to do without that check, deploy with --health PATH`)
+	c.run("deploy files --health /client")
+	wait.For(t, "a start without the check", func() bool { return must(t, http.MethodGet, c.url("unwell/client"), nil).status == http.StatusOK })
+}
+
+// TestUpgradeLeavesImagesAsTheyAre: neither an upgrade, nor a higher level, nor a deploy turns --like-docker on.
+func TestUpgradeLeavesImagesAsTheyAre(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	needsBubblewrap(t)
+	released, image := cluster.BinaryOf(t, level15Release), checkedImage(t)
+	c := habitsCluster{startReleases(t, cluster.Options{Binary: released, NodeArgs: []string{"--sandbox"}}, 1)}
+	earlier := exec.Command(released, "deploy", "files", "--image", image)
+	earlier.Env = append(os.Environ(), c.Environment()...)
+	if output, err := earlier.CombinedOutput(); err != nil {
+		t.Fatal(err, string(output))
+	}
+	c.run("keys create ann --program files")
+	c.put("ann/data/note")
+	c.run("deploy files --image " + image)
+	c.refuses("deploy files --like-docker", "needs level 16")
+
+	upgradeEach(t, c.Cluster, c.Members, c.APIs)
+	c.run(fmt.Sprint("cluster set level=", api.LikeDockerLevel))
+	c.refuses("deploy files --like-docker", "node n1 is too old")
+	c.sidecars[0].StopOrKill()
+	c.sidecars[0].Upgrade(cluster.Binary(t))
+	c.sidecars[0].Start()
+	wait.For(t, "the upgraded node", func() bool {
+		list, err := c.Client.Nodes(t.Context())
+		return err == nil && list.Nodes[0].Meta[api.MetaLikeDocker] != ""
+	})
+	c.Settle()
+	c.wantLikeDocker("ann", 2, false)
+	c.wantPage("ann/data/note", "written")
+
+	c.run("deploy other --reset --image " + image)
+	c.run("keys create bob --program other")
+	c.wantLikeDocker("bob", 1, false)
+	c.run("deploy files --like-docker", "private address", "stored without its HEALTHCHECK")
+	c.run("deploy files --image " + image)
+	c.wantLikeDocker("ann", 4, true)
+	c.wantPage("ann/data/note", "written")
+}
