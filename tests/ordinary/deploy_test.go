@@ -31,6 +31,7 @@ type image struct {
 	config v1.Config
 	build  func(*images.Builder)
 	flags  []string // for stead deploy
+	kills  int      // how often TestLifeOfImages kills the key's node; 0: once
 }
 
 // repository has the versions of a program's image, in Debian's registry with a login.

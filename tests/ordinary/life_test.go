@@ -26,7 +26,7 @@ func TestLifeOfImages(t *testing.T) {
 		t.Skip("needs root, to run the nodes as another user")
 	}
 	binary := shareBinary(t)
-	for _, p := range choosePrograms(t) {
+	for _, p := range choosePrograms(t, slices.Concat(programs, serviceImages)) {
 		if p.image != nil {
 			t.Run(p.name, func(t *testing.T) { newLife(t, p, binary).run() })
 		}
@@ -59,7 +59,9 @@ func newLife(t *testing.T, p program, binary string) *life {
 func (l *life) run() {
 	l.step("install", 1, l.user.install)
 	l.step("sleep", 1, func() { l.client.await("the key to sleep", l.isAsleep) })
-	l.step("kill", 1, l.kill)
+	for range max(1, l.image.kills) {
+		l.step("kill", 1, l.kill)
+	}
 	l.step("drain", 1, l.drain)
 	var before map[int]string
 	l.step("upgrade", 2, func() {

@@ -35,7 +35,7 @@ func TestOrdinaryDay(t *testing.T) {
 		t.Skip("needs root, to read the counters of other processes")
 	}
 	var plain, withImages []program
-	for _, p := range choosePrograms(t) {
+	for _, p := range choosePrograms(t, programs) {
 		if p.image == nil {
 			plain = append(plain, p)
 		} else {
@@ -77,17 +77,17 @@ func runDays(t *testing.T, chosen []program, binary string) (results []*result) 
 	return results
 }
 
-func choosePrograms(t *testing.T) []program {
+func choosePrograms(t *testing.T, all []program) []program {
 	var chosen []program
 	for name := range strings.FieldsSeq(*programsFlag) {
-		i := slices.IndexFunc(programs, func(p program) bool { return p.name == name })
+		i := slices.IndexFunc(all, func(p program) bool { return p.name == name })
 		if i < 0 {
 			t.Fatalf("no program is called %q: docs/internals/testing.md lists them", name)
 		}
-		chosen = append(chosen, programs[i])
+		chosen = append(chosen, all[i])
 	}
 	if len(chosen) == 0 {
-		return programs
+		return all
 	}
 	return chosen
 }
