@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,10 @@ const (
 	// scriptWait is how long process 1 may keep working after the end of the others. A script then runs its last lines.
 	scriptWait = time.Second
 )
+
+// raisingRuntime matches the runtimes that have a handler also if the script has none. That handler only removes itself, and raises the
+// signal again. For a script's handler, PHP keeps its own, and Node.js writes to a pipe.
+var raisingRuntime = regexp.MustCompile(`^(node|php[\d.]*)$`)
 
 // reception is what process 1 does with a signal.
 type reception int
@@ -74,8 +79,7 @@ func (p *Process) offer(ctx context.Context, signal syscall.Signal) (isTaken boo
 	switch {
 	case before == blocked:
 		return !p.lookUntil(ctx, isDropped)
-	case before == caught && executableOf(p.pid) == "node":
-		// Node.js has a handler that only removes itself and raises the signal again. For a script's handler, it writes to a pipe.
+	case before == caught && raisingRuntime.MatchString(executableOf(p.pid)):
 		return !p.lookUntil(ctx, isDropped) || writes == "" || p.writeCalls() != writes
 	default:
 		return before == caught || before == awaited

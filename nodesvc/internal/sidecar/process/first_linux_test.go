@@ -101,7 +101,7 @@ func TestFirstStops(t *testing.T) {
 			i := firstOf(t, []string{"sh", "sleep", program}, modulesOf(t, program))
 			i.Root.StopSignal = signal
 			p, lines := startFirst(t, scriptInImage(script), i)
-			if program == "node" { // a write that is still under way would look like that of a handler
+			if program == "node" || program == "php" { // a write that is still under way would look like that of a handler
 				wait.For(t, "the end of its start", func() bool { return !p.IsWorking() })
 			}
 			if !p.Terminate(t.Context(), 30*time.Second) {
@@ -120,13 +120,18 @@ func TestFirstStops(t *testing.T) {
 	f("script", "sh", 0, server+"; echo last", "saved", "last")
 	f("daemon", "sh", 0, server+" & exec sleep 600", "saved")
 	f("init", "tini", syscall.SIGUSR1, `exec tini -- sh -c 'trap "echo wrong" TERM; trap "sleep 0.2; echo saved; exit" USR1; `+idle+`'`, "saved")
+	f("php", "php", 0, `exec php -n -r 'echo "ready\n"; for (;;) sleep(1);'`)
+	f("php with a handler", "php", 0, `exec php -n -r 'pcntl_async_signals(true);
+		pcntl_signal(SIGTERM, function () { pcntl_signal(SIGTERM, SIG_DFL); usleep(300000); exit("saved\n"); }); echo "ready\n"; for (;;) sleep(1);'`, "saved")
 	f("node", "node", 0, fmt.Sprintf(node, ""))
 	f("node with a handler", "node", 0, fmt.Sprintf(node, `process.once("SIGTERM", () => setTimeout(() => { console.log("saved"); process.exit() }, 300))`), "saved")
 }
 
-// modulesOf returns a layer with what a program loads besides libraries. Debian's Node.js has parts of itself in files.
+// modulesOf returns a layer with what a program loads besides libraries. Debian's Node.js has parts of itself in files, and its PHP
+// needs a time zone.
 func modulesOf(t *testing.T, program string) string {
-	layer := t.TempDir()
+	zone, _ := os.ReadFile("/usr/share/zoneinfo/UTC") // other builds need none
+	layer := layers.Of(t, "usr/share/zoneinfo/UTC="+string(zone))
 	for _, name := range []string{"acorn", "acorn-walk", "cjs-module-lexer", "minimatch", "undici"} {
 		if dir := "/usr/share/nodejs/" + name; program == "node" {
 			_ = os.CopyFS(layer+dir, os.DirFS(dir)) // other builds have none
