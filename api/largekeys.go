@@ -44,9 +44,8 @@ type SizeCause string
 
 // The causes of a LargeKey.
 const (
-	SizeCauseDisk   SizeCause = "disk"   // the room on a disk of its replicas, in bytes or in inodes
-	SizeCauseUpload SizeCause = "upload" // the same, but only together with an upload
-	SizeCauseLimit  SizeCause = "limit"  // its limit of bytes
+	SizeCauseDisk  SizeCause = "disk"  // the room on a disk of its replicas, in bytes or in inodes
+	SizeCauseLimit SizeCause = "limit" // its limit of bytes
 )
 
 // LargeKeys are the keys of a node that are too large, or nearly so.
@@ -62,8 +61,10 @@ type LargeKey struct {
 	State  SizeState `json:"state"`
 	Cause  SizeCause `json:"cause"`
 	Reason string    `json:"reason"`
-	Bytes  int64     `json:"bytes"`
-	Files  int       `json:"files"` // with directories and links
+	// ByOneWrite says that the key was too large only together with a write that was refused or undone. Its files are not to blame.
+	ByOneWrite bool  `json:"by_one_write,omitempty"`
+	Bytes      int64 `json:"bytes"`
+	Files      int   `json:"files"` // with directories and links
 	// Largest is the path of its largest file, encoded as a key is. It is absent if the key has no file.
 	Largest      string `json:"largest,omitempty"`
 	LargestBytes int64  `json:"largest_bytes,omitempty"`

@@ -32,8 +32,8 @@ func Remedy(key api.LargeKey) string {
 	}
 	var removal string
 	switch {
-	case key.Cause == api.SizeCauseUpload:
-		return "nothing if the upload is unwanted; otherwise " + room
+	case key.ByOneWrite:
+		return "nothing if that write is unwanted; otherwise " + room
 	case key.Fullest != "":
 		removal = fmt.Sprintf("if that directory can go: stead keys rm %s --recursive %s", name, argument(key.Fullest, "PATH"))
 	case key.Largest != "":

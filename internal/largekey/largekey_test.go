@@ -26,7 +26,7 @@ func TestRemedy(t *testing.T) {
 	f(api.LargeKey{Largest: "logs%2Fapp.log"}, "if that file can go: stead keys rm acme logs/app.log ;", "the last room")
 	f(api.LargeKey{Largest: "a", Fullest: "cache"}, "if that directory can go: stead keys rm acme --recursive cache ;", "the last room")
 	f(api.LargeKey{Largest: "a", Cause: api.SizeCauseLimit}, "if that file can go", "raise its limit")
-	f(api.LargeKey{Largest: "main.db", Cause: api.SizeCauseUpload}, "nothing if the upload is unwanted", "the last room")
+	f(api.LargeKey{Largest: "main.db", ByOneWrite: true}, "nothing if that write is unwanted", "the last room")
 	f(api.LargeKey{}, "enlarge the disk", "the last room")
 
 	// An operator pastes the command, and a tenant has chosen the name.

@@ -117,23 +117,25 @@ func TestUploadAboveLimit(t *testing.T) {
 	const limit = 2 << 20
 	p := openPerKey(t, func(c *Config) { c.Node.ControlPlane = limitingControl{c.Node.ControlPlane.(*takingControl), limit} }, "acme")
 	pid, video := p.succeed("acme", "/", ""), strings.Repeat("x", limit+1)
-	f := func(rest string) { // http.Transport would report a failed write in place of the early response
-		t.Helper()
-		conn, err := net.Dial("tcp", p.sidecar.Addr())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		_, _ = fmt.Fprintf(conn, "PUT / HTTP/1.1\r\nHost: acme\r\n%s: acme\r\n%s", api.HeaderKey, rest)
-		got, err := http.ReadResponse(bufio.NewReader(conn), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, _ := io.ReadAll(got.Body)
-		p.want(response{status: got.StatusCode, body: string(body)}, http.StatusInsufficientStorage, string(api.CodeKeyFull))
-	}
-	f(fmt.Sprintf("Content-Length: %d\r\n\r\n", len(video)))
-	f(fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(video), video))
+	p.wantKeyFull(fmt.Sprintf("Content-Length: %d\r\n\r\n", len(video)))
+	p.wantKeyFull(fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(video), video))
 	p.succeed("acme", "/write/page", video[:limit*3/4])
 	p.want(p.send("acme", "/", ""), http.StatusOK, pid)
+}
+
+// wantKeyFull sends a PUT that ends with some text. http.Transport would report a failed write in place of the early response.
+func (p perKey) wantKeyFull(rest string) {
+	p.t.Helper()
+	conn, err := net.Dial("tcp", p.sidecar.Addr())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer conn.Close()
+	_, _ = fmt.Fprintf(conn, "PUT / HTTP/1.1\r\nHost: acme\r\n%s: acme\r\n%s", api.HeaderKey, rest)
+	got, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	body, _ := io.ReadAll(got.Body)
+	p.want(response{status: got.StatusCode, body: string(body)}, http.StatusInsufficientStorage, string(api.CodeKeyFull))
 }

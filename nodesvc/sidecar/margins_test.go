@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -199,6 +200,19 @@ func TestFullDiskSparesThePrograms(t *testing.T) {
 	wait.For(t, "the disk to have room", func() bool { return !p.sidecar.node.HasFullDisk(p.slot("acme")) })
 	p.succeed("acme", "/write/other", photo)
 	p.want(p.get("acme", "/", nil), http.StatusOK, pid)
+}
+
+// TestRefusedUploadBlamesNoFile: the operator must not be told to remove the tenant's database.
+func TestRefusedUploadBlamesNoFile(t *testing.T) {
+	p := openWithMargins(t, true, api.LimitList{})
+	p.want(p.sendAs(http.MethodDelete, "acme", "/remove/video", nil), http.StatusOK, "")
+	pid := p.succeed("acme", "/", "")
+	p.wantKeyFull(fmt.Sprintf("Content-Length: %d\r\n\r\n", largeKeySize))
+	p.wantKeyFull(fmt.Sprintf("Content-Length: %d\r\n\r\n", math.MaxInt64))
+	if large := p.awaitLarge(api.SizeRefused, api.SizeCauseDisk); !large.ByOneWrite {
+		t.Errorf("%+v", large)
+	}
+	p.want(p.send("acme", "/", ""), http.StatusOK, pid)
 }
 
 func TestKeyAtItsLimitIsNamed(t *testing.T) {

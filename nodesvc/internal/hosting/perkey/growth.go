@@ -61,11 +61,7 @@ func (g *growthGuard) refuse(slot api.Slot, key []byte, growth keydir.Growth, co
 	if short == nil {
 		return nil
 	}
-	cause := api.SizeCauseDisk
-	if growth.Bytes > 0 && !short.isInodes {
-		cause = api.SizeCauseUpload
-	}
-	g.large.note(slot, key, incident{api.SizeRefused, cause, short.reason()})
+	g.large.note(slot, key, short.incident())
 	return short.problem()
 }
 
@@ -83,14 +79,14 @@ func (g *growthGuard) checkFullDisk(slot api.Slot, key []byte) *api.Problem {
 // noteLimit learns that the node has refused a request for its key's limit of bytes.
 func (g *growthGuard) noteLimit(key []byte, problem *api.Problem) {
 	if slot, err := g.config.slotOf(key); err == nil {
-		g.large.note(slot, key, incident{api.SizeRefused, api.SizeCauseLimit, problem.Detail})
+		g.large.note(slot, key, incident{state: api.SizeRefused, cause: api.SizeCauseLimit, reason: problem.Detail})
 	}
 }
 
 // noteFailure learns why a key's last writes are undone.
 func (g *growthGuard) noteFailure(slot api.Slot, key []byte, err error) {
 	if excess, isTooLarge := errors.AsType[tooLarge](err); isTooLarge {
-		g.large.note(slot, key, incident{api.SizeKilled, excess.cause, excess.reason})
+		g.large.note(slot, key, incident{state: api.SizeKilled, cause: excess.cause, reason: excess.reason})
 	}
 	if problemOf(err).Code != api.CodeStorageFull {
 		return

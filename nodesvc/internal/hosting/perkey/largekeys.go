@@ -25,6 +25,8 @@ type incident struct {
 	state  api.SizeState
 	cause  api.SizeCause
 	reason string
+	// isLasting says that the key's size alone has led to it. Other incidents are single writes, and are reported for incidentSpan.
+	isLasting bool
 }
 
 type largeKey struct {
@@ -38,15 +40,17 @@ type largeKey struct {
 	logged api.SizeState // the worst one that the key's log has
 }
 
-// note records an incident, unless the key has had a worse one just before.
+// note records an incident, unless a write has just led to one that says more.
 func (l *largeKeys) note(slot api.Slot, key []byte, next incident) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known := l.entry(slot, key)
-	if next.state.Severity() >= known.state.Severity() || time.Since(known.at) > incidentSpan {
+	if !known.isRecentWrite() || next.state.Severity() >= known.state.Severity() {
 		known.incident, known.at = next, time.Now()
 	}
 }
+
+func (k *largeKey) isRecentWrite() bool { return !k.isLasting && time.Since(k.at) < incidentSpan }
 
 // entry returns that of a key, which may be new. Beyond largeKeysMax, a new one is not kept. The list is locked.
 func (l *largeKeys) entry(slot api.Slot, key []byte) *largeKey {
@@ -66,7 +70,7 @@ func (l *largeKeys) lowerCeiling(slot api.Slot, key []byte, found *excess) int64
 	defer l.mu.Unlock()
 	known := l.entry(slot, key)
 	if known.state == "" {
-		known.incident, known.at = incident{api.SizeRefused, found.cause, found.reason}, time.Now()
+		known.incident, known.at = incident{state: api.SizeRefused, cause: found.cause, reason: found.reason}, time.Now()
 	}
 	if old := known.ceiling; old.size == 0 || old.isInodes != found.ceiling.isInodes || old.size > found.ceiling.size {
 		known.ceiling = found.ceiling

@@ -118,6 +118,14 @@ func (m *margins) storedBytes(slot api.Slot, key []byte) (int64, error) {
 	return state.Bytes, err
 }
 
+func (s *shortage) incident() incident {
+	state := api.SizeRefused
+	if s.standing == margin.Near {
+		state = api.SizeNear
+	}
+	return incident{state: state, cause: api.SizeCauseDisk, reason: s.reason(), isLasting: s.growth == 0}
+}
+
 // reason is for operators. Clients get problem, which has no figures of a node's disk.
 func (s *shortage) reason() string {
 	room, kept := max(0, s.Room), s.Of(s.stored+s.growth)

@@ -74,22 +74,15 @@ func (w *sizeWatch) searchSlot(slot api.Slot) {
 		}
 	}
 	for _, key := range keys {
-		if lasting, lasts := w.atMargin(slot, key); lasts {
-			w.large.note(slot, key, lasting)
+		if short := w.shortageOf(slot, key); short != nil {
+			w.large.note(slot, key, short.incident())
 		}
 	}
 }
 
-func (w *sizeWatch) atMargin(slot api.Slot, key []byte) (_ incident, lasts bool) {
-	short := w.margins.find(slot, key, keydir.Growth{}, 0, margin.Near)
-	switch {
-	case short == nil:
-		return incident{}, false
-	case short.standing == margin.Near:
-		return incident{api.SizeNear, api.SizeCauseDisk, short.reason()}, true
-	default:
-		return incident{api.SizeRefused, api.SizeCauseDisk, short.reason()}, true
-	}
+// shortageOf returns nil unless a key is near its margin without any write.
+func (w *sizeWatch) shortageOf(slot api.Slot, key []byte) *shortage {
+	return w.margins.find(slot, key, keydir.Growth{}, 0, margin.Near)
 }
 
 // review describes a key anew, or takes it out of the list.
@@ -99,25 +92,32 @@ func (w *sizeWatch) review(key []byte, known largeKey) {
 		w.large.forget(key)
 		return
 	}
-	limits := w.config.Node.LimitsOf(key)
+	limits, short := w.config.Node.LimitsOf(key), w.shortageOf(known.slot, key)
 	wasHelped := known.shown.Key != "" && (shown.Bytes < known.shown.Bytes || limits != known.limits)
-	isOver := wasHelped || known.state == api.SizeNear || time.Since(known.at) > incidentSpan
 	isAtLimit := known.cause == api.SizeCauseLimit && limits.Bytes > 0 && shown.Bytes >= limits.Bytes
-	_, isAtMargin := w.atMargin(known.slot, key)
-	if isOver && !isAtLimit && !isAtMargin {
+	current := known.incident
+	switch {
+	case isAtLimit:
+	case known.isRecentWrite() && !wasHelped:
+		shown.ByOneWrite = short == nil
+	case short != nil:
+		current = short.incident()
+	default:
 		w.large.forget(key)
 		return
 	}
 
-	shown.State, shown.Cause, shown.Reason = known.state, known.cause, known.reason
-	if isAtMargin && shown.Cause == api.SizeCauseUpload {
-		shown.Cause = api.SizeCauseDisk
-	}
+	shown.State, shown.Cause, shown.Reason = current.state, current.cause, current.reason
 	if shown.State.Severity() > known.logged.Severity() {
 		known.logged = shown.State
 		w.log(known.slot, key, shown)
 	}
-	w.large.change(string(key), func(now *largeKey) { now.shown, now.limits, now.logged = shown, limits, known.logged })
+	w.large.change(string(key), func(now *largeKey) {
+		now.shown, now.limits, now.logged = shown, limits, known.logged
+		if now.at.Equal(known.at) {
+			now.incident = current
+		}
+	})
 }
 
 // describe returns the size and the files of a key, if this node serves it and it has a directory.
