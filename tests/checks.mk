@@ -7,17 +7,20 @@ MUTANT_TIME ?= 4m
 ORDINARY_TIME ?= 4m
 TWIN_TIME ?= 5m
 
-.PHONY: images debian-kernel bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
+.PHONY: images undo debian-kernel bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
 .PHONY: twin-mutants audit-mutants damage damage-mutants fuzz
 
 # .ci/tools installs rclone there if Debian's is too old.
-ordinary images test-install: export PATH := $(CURDIR)/bin/rclone/only:$(PATH)
+ordinary images undo test-install: export PATH := $(CURDIR)/bin/rclone/only:$(PATH)
 
 ordinary: ORDINARY_BINARY ?= $(STEAD_TEST_BINARY)
 ordinary: ## programs that others wrote, without a fault: fails on any warning, and prints the costs; ORDINARY_TIME (4m), root on Linux
 	@cd tests/ordinary && STEAD_TEST_BINARY='$(abspath $(ORDINARY_BINARY))' go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 \
 		-run '^TestOrdinaryDay$$' \
 		-ordinary-time $(ORDINARY_TIME) -ordinary-programs '$(ORDINARY_PROGRAMS)' -ordinary-logs '$(abspath $(ORDINARY_LOGS))'
+
+undo: ## such programs after rm -rf of their data, and stead keys put-back: ORDINARY_PROGRAMS, root on Linux
+	@cd tests/ordinary && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 45m -run '^TestUndoOfDeletion$$' -ordinary-programs '$(ORDINARY_PROGRAMS)'
 
 images: ## such programs as container images, through a kill, a drain, a rollback, an import and a rebuild: ORDINARY_PROGRAMS, root on Linux
 	@cd tests/ordinary && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 45m -run '^TestLifeOfImages$$' -ordinary-programs '$(ORDINARY_PROGRAMS)'

@@ -154,8 +154,8 @@ test-programs: e2e-binary ## Fossil and DokuWiki behind sidecars
 ordinary-sample: e2e-binary ## a hurried round of `make ordinary` for DokuWiki and Redis, about a minute
 	@set -o pipefail; $(GO_E2E) -run '^TestOrdinaryDay$$' ./tests/ordinary -ordinary-programs 'dokuwiki redis' | $(REPORT)
 
-test-images: e2e-binary ## `make images` without its progress
-	@set -o pipefail; $(GO_E2E) -run '^TestLifeOfImages$$' ./tests/ordinary | $(REPORT)
+test-images: e2e-binary ## `make images` and `make undo` without their progress
+	@set -o pipefail; $(GO_E2E) -run '^Test(LifeOfImages|UndoOfDeletion)$$' ./tests/ordinary | $(REPORT)
 
 test-ordinary: e2e-binary ## one round of `make ordinary` for all programs, about ten minutes
 	@set -o pipefail; $(GO_E2E) -run '^TestOrdinaryDay$$' ./tests/ordinary -ordinary-time 1m | $(REPORT)

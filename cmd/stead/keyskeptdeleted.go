@@ -129,7 +129,8 @@ func (f *deletedFlags) checkFree(chosen []api.KeptFile, wanted []string) error {
 	}
 	return advisedError{
 		fmt.Errorf("other files have %d of the %s by now (%s); nothing was changed", len(taken), plural(len(chosen), "path"), someFileNames(taken)),
-		"add --replace, which sets those aside; or, if the other deleted files do not depend on these, --partial",
+		"add --replace, which sets those aside; or, if the other deleted files do not depend on these, --partial. Newer files at other " +
+			"paths stay: if the program has begun a database of many files, first suspend the key, and remove that database with stead keys rm",
 	}
 }
 

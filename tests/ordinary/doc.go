@@ -14,6 +14,7 @@
 // The test collects complaints (complaints_test.go), and fails at its end if there are any. So it also measures a binary that fails.
 //
 // Programs also run as container images (images_test.go). TestLifeOfImages takes those through faults, a rollback and a rebuild.
+// TestUndoOfDeletion removes all files of each program, and brings them back.
 //
 // To add a program, write a file like nginx_test.go, and add it to programs in program_test.go.
 package ordinary

@@ -40,14 +40,15 @@ type life struct {
 	client     *client
 	repository *repository
 
-	random   *rand.Rand
-	notes    map[int]string // "": it must not exist
-	lastID   int
-	failures []error // of the client, since the last look
+	noteBytes int
+	random    *rand.Rand
+	notes     map[int]string // "": it must not exist
+	lastID    int
+	failures  []error // of the client, since the last look
 }
 
 func newLife(t *testing.T, p program, binary string) *life {
-	l := &life{random: rand.New(rand.NewPCG(1, 1)), notes: make(map[int]string)}
+	l := &life{noteBytes: p.noteBytes, random: rand.New(rand.NewPCG(1, 1)), notes: make(map[int]string)}
 	shared := p.share(t)
 	l.repository = newRepository(t, p, shared)
 	l.site = startSite(t, p, shared, binary, l.repository)
@@ -79,8 +80,17 @@ func (l *life) run() {
 	l.step("rebuild", 1, l.rebuild)
 }
 
-// step does something, and then checks that the program has its notes, takes new ones, and runs in a version of the image.
+// step is checkAfter, and also checks that the program runs in a version of the image.
 func (l *life) step(name string, version int, do func()) {
+	l.checkAfter(name, do)
+	wait.For(l.t, fmt.Sprint("a process in version ", version), func() bool {
+		l.user.read(l.lastID) // the key may have fallen asleep
+		return slices.Equal(versionsBelow(l.primary().PID()), []string{fmt.Sprint(version)})
+	})
+}
+
+// checkAfter does something, and then checks that the program has its notes, and takes new ones.
+func (l *life) checkAfter(name string, do func()) {
 	defer func(began time.Time) { l.t.Logf("%s: %.0f s", name, time.Since(began).Seconds()) }(time.Now())
 	do()
 	for _, id := range slices.Sorted(maps.Keys(l.notes)) {
@@ -95,16 +105,12 @@ func (l *life) step(name string, version int, do func()) {
 		log, _ := l.stead("keys", "logs", key)
 		l.t.Fatalf("%s: %d failures, the first: %v\n%s", name, len(l.failures), l.failures[0], log)
 	}
-	wait.For(l.t, fmt.Sprint("a process in version ", version), func() bool {
-		l.user.read(l.lastID) // the key may have fallen asleep
-		return slices.Equal(versionsBelow(l.primary().PID()), []string{fmt.Sprint(version)})
-	})
 }
 
 // write creates a note, and reports whether the program has acknowledged that.
 func (l *life) write() (isAcknowledged bool) {
 	l.lastID++
-	text, failed := newText(l.random, l.repository.program.noteBytes), len(l.failures)
+	text, failed := newText(l.random, l.noteBytes), len(l.failures)
 	l.user.create(l.lastID, text)
 	if len(l.failures) > failed {
 		return false
