@@ -61,6 +61,8 @@ type KeyCondition struct {
 	Hosts int `json:"hosts,omitempty"`
 	// Large is there if the key is too large for a disk or for its limit, or nearly so.
 	Large *LargeKey `json:"large,omitempty"`
+	// Remedy says what an operator can type for a key that is Large.
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // KeyRestart is the body of POST /v1/keys/restart.

@@ -46,6 +46,8 @@ type SizeCause string
 const (
 	SizeCauseDisk  SizeCause = "disk"  // the room on a disk of its replicas, in bytes or in inodes
 	SizeCauseLimit SizeCause = "limit" // its limit of bytes
+	// SizeCauseUnreplicated is the room on its primary's disk, which its program takes with temporary, excluded or deleted files.
+	SizeCauseUnreplicated SizeCause = "unreplicated"
 )
 
 // LargeKeys are the keys of a node that are too large, or nearly so.

@@ -391,7 +391,7 @@ type BeatResponse struct {
 	Archive      *ArchiveOrder `json:"archive,omitempty"` // nil: the cluster has no archive
 	Scheme       string        `json:"scheme,omitempty"`  // https if a proxy has named that, otherwise http; empty: not known
 	Hosts        *KeyHosts     `json:"hosts,omitempty"`   // if the beat has named another revision of them
-	// ShortDisks is there if the node runs programs, the cluster has margins, and a node is short of room.
+	// ShortDisks is there if the node runs programs, the cluster has margins, and a node is short of room or has much less than this one.
 	ShortDisks *ShortDisks `json:"short_disks,omitempty"`
 }
 

@@ -133,6 +133,11 @@ func (r *rollout) judge(t triedKeys, before releasecall.Count) error {
 		return nil
 	case t.failed == 0 && t.shown == nil:
 		return advisedError{fmt.Errorf("release %d is deployed, but no key could try it", t.release), "see: stead programs"}
+	case t.shown == nil && before.Failed == 0: // a node notes each start for which it blames the release
+		return advisedError{
+			fmt.Errorf("release %d is deployed, but the nodes have postponed it for %s", t.release, plural(t.failed, "key")),
+			"a disk may lack room for what its start writes; see: stead doctor, and stead keys logs KEY",
+		}
 	}
 	for _, failure := range t.shown {
 		writeFailure(stderr, r.name, "has not started", failure)

@@ -18,7 +18,7 @@ func checkLargeKeys(f *Facts, r *report) {
 			r.warn(largekey.Remedy(key), "key %s %s", key.Key, largekey.Finding(key))
 		}
 		if keys.Count > len(keys.Examples) {
-			r.warn("operators see the first names; stead keys lists the largest keys first",
+			r.warn("for an operator, stead doctor names the first ones; stead keys lists the largest keys first",
 				"node %s has too little room or too low limits for %s", node.ID, counted(int64(keys.Count), "key"))
 		}
 	}

@@ -82,8 +82,8 @@ type Beats interface {
 	MoveRate(since, now time.Time) liveness.Pace
 	// TimeLeft estimates how long a running change takes to move its last slots. known is false if it has not moved any lately.
 	TimeLeft(id api.ChangeID, slots int, now time.Time) (estimate time.Duration, known bool)
-	// ShortDisks lists the nodes on whose disks the margins of keys matter, or is nil.
-	ShortDisks(now time.Time) *api.ShortDisks
+	// ShortDisks lists the disks that may stop a key of a node before its own disk does, or is nil.
+	ShortDisks(id api.NodeID, now time.Time) *api.ShortDisks
 	// FilesOf is what a node reports about files that are not replicated.
 	FilesOf(id api.NodeID) *api.FileReport
 	// StoreOf is what a node reports about its data directory and its disks. Every member knows of damage.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 const keyRemoveFilesPath = "/v1/keys/remove-files"
@@ -30,27 +31,37 @@ func (g *keyProgramRoutes) removeFiles(w http.ResponseWriter, r *http.Request) e
 	}
 	ctx, cancel := context.WithTimeout(ctx, programChangeTimeout)
 	defer cancel()
-	remove := func() (api.FilesRemoved, error) { return keychange.RemoveFiles(ctx, nodes, key, asked) }
 	if asked.DryRun {
-		return respondWithProgress(w, r, func(func(api.KeyProgress)) (any, error) { return remove() })
+		return respondWithProgress(w, r, func(func(api.KeyProgress)) (any, error) { return keychange.RemoveFiles(ctx, nodes, key, asked) })
 	}
-	entry, err := g.history.begin(w, r, g.owners.aim(r, key, &asked.Life), "keys rm", asked.Key)
+	aim := g.owners.aim(r, key, &asked.Life)
+	entry, err := g.history.begin(w, r, aim, "keys rm", asked.Key)
 	if err != nil {
 		return err
 	}
-	return respondWithProgress(w, r, func(func(api.KeyProgress)) (any, error) { return removeOnce(entry, asked.Key, remove) })
+	return respondWithProgress(w, r, func(func(api.KeyProgress)) (any, error) {
+		if entry.result != "" {
+			return api.FilesRemoved{Key: asked.Key, Change: entry.change}, nil
+		}
+		removed, err := removeOnce(ctx, nodes, aim, asked)
+		return recordRemoval(entry, removed, err)
+	})
 }
 
-// removeOnce removes nothing for a repeated request. Its paths may be those of new files by now, or of the name's next owner.
-func removeOnce(entry *keyEntry, key string, remove func() (api.FilesRemoved, error)) (removed api.FilesRemoved, err error) {
-	switch {
-	case entry.result != "":
-		removed.Key = key
-	case entry.isRepeated:
-		err = keychange.UnknownRemoval("an earlier request had this Idempotency-Key, and a removal is never repeated")
-	default:
-		removed, err = remove()
+// removeOnce removes nothing for a repeated request. Its paths may be those of new files by now.
+func removeOnce(ctx context.Context, nodes *slotclient.Client, aim *keyAim, asked api.FileRemoval) (api.FilesRemoved, error) {
+	life, err := aim.confirm(ctx, nodes)
+	if err != nil {
+		return api.FilesRemoved{}, err
 	}
+	if aim.isRepeated {
+		return api.FilesRemoved{}, keychange.UnknownRemoval("an earlier request had this Idempotency-Key, and a removal is never repeated")
+	}
+	asked.Life = life
+	return keychange.RemoveFiles(ctx, nodes, aim.key, asked)
+}
+
+func recordRemoval(entry *keyEntry, removed api.FilesRemoved, err error) (api.FilesRemoved, error) {
 	result := fmt.Sprintf("removed %v with %d bytes", api.FileCount{Count: removed.Count}, removed.Bytes)
 	if removed.KeptUntil.IsZero() {
 		result += ", for good"

@@ -165,7 +165,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	response.Scheme, response.Hosts = g.scheme.Heard(), hostsFor(fsm.DomainsOf(state), beat.Hosts)
 	response.Archive = g.archive.exchange(state, id, beat)
 	if beat.Load != nil && beat.Load.Programs != nil {
-		response.ShortDisks = g.beats.ShortDisks(time.Now())
+		response.ShortDisks = g.beats.ShortDisks(id, time.Now())
 	}
 	response.Erasures = len(state.ErasureTasks(id)) > 0
 	if node := state.Node(id); node != nil {

@@ -32,6 +32,9 @@ func Remedy(key api.LargeKey) string {
 	}
 	var removal string
 	switch {
+	case key.Cause == api.SizeCauseUnreplicated:
+		return fmt.Sprintf("to drop its temporary files: stead keys restart %s ; if its program keeps writing: stead keys suspend %s ; "+
+			"or enlarge the disk", name, name)
 	case key.ByOneWrite:
 		return "nothing if that write is unwanted; otherwise " + room
 	case key.Fullest != "":

@@ -29,6 +29,10 @@ func TestRemedy(t *testing.T) {
 	f(api.LargeKey{Largest: "main.db", ByOneWrite: true}, "nothing if that write is unwanted", "the last room")
 	f(api.LargeKey{}, "enlarge the disk", "the last room")
 
+	if got := Remedy(api.LargeKey{Key: "acme", Cause: api.SizeCauseUnreplicated, Largest: "main.db"}); strings.Contains(got, "keys rm") {
+		t.Errorf("for files that are not replicated: %q", got)
+	}
+
 	// An operator pastes the command, and a tenant has chosen the name.
 	for _, name := range []string{"a b", "$(reboot)", "a;b", "--yes", "~", "*", "a\nb", "é"} {
 		f(api.LargeKey{Largest: api.EncodeKey([]byte(name))}, "if that file can go: stead keys rm acme PATH ;", "the last room")

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/internal/largekey"
 	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
@@ -76,6 +77,9 @@ func (p keyPrograms) conditionOf(key []byte) api.KeyCondition {
 	}
 	if err != nil {
 		condition.State, condition.Reason = api.ProgramUnknown, err.Error()
+	}
+	if condition.Large != nil {
+		condition.Remedy = largekey.Remedy(*condition.Large)
 	}
 	if settings != nil {
 		condition.Program, condition.Release = settings.Program, settings.Release

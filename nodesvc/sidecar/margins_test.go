@@ -109,7 +109,7 @@ func TestLargeKeyStopsFirst(t *testing.T) {
 	p.want(p.send("acme", "/write/page", "other"), http.StatusInsufficientStorage, string(api.CodeKeyFull))
 	p.succeed("small", "/write/page", "other")
 	p.want(p.get("acme", "/read/page", nil), http.StatusOK, "text")
-	p.want(p.get("acme", "/", nil), http.StatusOK, pid)
+	p.want(p.sendAs("PROPFIND", "acme", "/", nil), http.StatusOK, pid)
 	p.awaitLarge(api.SizeRefused, api.SizeCauseDisk)
 	if report := p.sidecar.programs.Report().Large; report.Count != 1 {
 		t.Errorf("the node names %+v", report)
@@ -213,6 +213,17 @@ func TestRefusedUploadBlamesNoFile(t *testing.T) {
 		t.Errorf("%+v", large)
 	}
 	p.want(p.send("acme", "/", ""), http.StatusOK, pid)
+}
+
+// TestDeletedOpenFileIsNamed: no walk of a directory finds it.
+func TestDeletedOpenFileIsNamed(t *testing.T) {
+	tier.Long(t)
+	p := openWithMargins(t, true, api.LimitList{})
+	p.want(p.sendAs(http.MethodDelete, "acme", "/remove/video", nil), http.StatusOK, "")
+	p.succeed("acme", "/ghost/log", fmt.Sprint(largeKeySize))
+	p.awaitLarge(api.SizeNear, api.SizeCauseUnreplicated)
+	p.leaveRoom(0)
+	p.awaitLarge(api.SizeKilled, api.SizeCauseUnreplicated)
 }
 
 func TestKeyAtItsLimitIsNamed(t *testing.T) {

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -77,6 +78,15 @@ func programDoes(verb, name, body string, write func(name, content string) error
 		return "", write(name, body)
 	case "remove":
 		return "", os.Remove(full)
+	case "ghost": // keeps a deleted file open, with as many bytes as the body says
+		size, _ := strconv.Atoi(body)
+		path := filepath.Join(os.TempDir(), name)
+		file, err := syscall.Open(path, syscall.O_WRONLY|syscall.O_CREAT, 0o600)
+		err = errors.Join(err, os.Remove(path))
+		for piece := make([]byte, 1<<20); err == nil && size > 0; size -= len(piece) {
+			_, err = syscall.Write(file, piece)
+		}
+		return "", err
 	case "later":
 		time.AfterFunc(50*time.Millisecond, func() { _ = write(name, body) })
 	case "link":

@@ -259,9 +259,6 @@ func (c *hostConsole) showLargeKey() {
 	wait.For(c.t, "a write to be refused", func() bool {
 		return must(c.t, http.MethodPost, c.url("acme/"), nil).status == http.StatusInsufficientStorage
 	})
-	c.page.Await("The key is refused writes for its size", "its limit is 1", "Its largest file is")
+	c.page.Await("The key is refused writes for its size", "its limit is 1", "Its largest file is", "stead keys limit acme --bytes SIZE")
 	c.picture("host-key-too-large")
-	c.page.Click("The overview")
-	c.page.Await("key acme is refused writes for its size", "stead keys limit acme --bytes SIZE")
-	c.picture("host-overview-too-large")
 }

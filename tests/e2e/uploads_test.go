@@ -287,6 +287,7 @@ func anyFileHas(dir, marker string) bool {
 func TestUploadMeetsFullDisk(t *testing.T) {
 	t.Parallel()
 	c := startUploads(t, "400m")
+	stead(t, c.Cluster, "cluster", "set", "disk-margin=off") // on so small a disk, the second upload would not begin
 	for node, name := range []string{"primary", "follower"} {
 		u := c.begin("/"+name, 24*mebibyte)
 		u.pass(18 * mebibyte)

@@ -18,7 +18,7 @@
  * @typedef {{ time: string, text: string, release?: number, event?: string }} KeyLogLine
  * @typedef {Record<'requests' | 'bytes_in' | 'bytes_out' | 'awake_seconds' | 'cpu_seconds' | 'stored_bytes', number[]> & { life?: string }} KeyUsage  by day
  * @typedef {{ key: string, restriction?: Restriction, state?: string, reason?: string, program?: string, release?: number, next?: number,
- *   pinned?: number, site?: string, hosts?: number, large?: LargeKey }} KeyCondition
+ *   pinned?: number, site?: string, hosts?: number, large?: LargeKey, remedy?: string }} KeyCondition
  * @typedef {{ state: string, cause: string, reason: string, largest?: string, largest_bytes?: number, fullest?: string, fullest_files?: number }} LargeKey
  *
  * @typedef {{ number: number, status: string, share: number, created: string, message?: string, image?: { name: string }, failures?: number[] }} Release

@@ -73,7 +73,7 @@ export function keyHost(condition) {
  * @param {KeyCondition} condition
  */
 export function keyHeadline(app, condition) {
-  const { state, reason, program, release, next, large } = condition
+  const { state, reason, program, release, next, large, remedy = '' } = condition
   const link = state !== 'absent' && hasSites(app.live) && siteLink(condition)
   const runs = program && [release ? `release ${release} of ${program}` : program, next && `, starts release ${next} next`]
   const isTroubled = state === 'failing' || state === 'unresponsive'
@@ -83,7 +83,7 @@ export function keyHeadline(app, condition) {
       link && h('span', null, link),
       runs && h('span', { class: 'quiet' }, runs)),
     isTroubled && reason && h('p', { class: 'note bad' }, 'What has failed: ', userText(reason)),
-    large && sizeNote(large),
+    large && sizeNote(large, remedy),
   ]
 }
 
@@ -92,11 +92,14 @@ const sizeStates = {
   near: 'The key will soon be too large for a disk', refused: 'The key is refused writes for its size', killed: 'The key was killed for its size',
 }
 
-/** @param {import('../lib/keytypes.js').LargeKey} large */
-function sizeNote({ state, reason, largest, largest_bytes: bytes = 0, fullest, fullest_files: files = 0 }) {
+/**
+ * @param {import('../lib/keytypes.js').LargeKey} large
+ * @param {string} remedy
+ */
+function sizeNote({ state, reason, largest, largest_bytes: bytes = 0, fullest, fullest_files: files = 0 }, remedy) {
   return h('p', { class: state === 'near' ? 'note warn' : 'note bad' },
     `${sizeStates[state] ?? sizeStates.refused}: `, userText(reason), '. ',
     largest && ['Its largest file is ', userText(decode(largest)), `, with ${size(bytes)}. `],
     fullest && [userText(decode(fullest)), ` has ${counted(files, 'file')}. `],
-    h('a', { href: '#/' }, 'The overview'), ' has the commands that help.')
+    h('br', null), 'What to do: ', userText(remedy))
 }

@@ -70,21 +70,21 @@ func (w *waker) list() {
 }
 
 func (w *waker) wakeAll() {
-	left := w.keeper.roster.wakeAll(w.slots)
+	left := w.keeper.roster.wakeAll(w.slots, w.keeper.large.wasJustKilled)
 	if left > 0 && !w.isWarned {
 		w.keeper.config.Logger.Warn("keys that should be always awake sleep: they get only four fifths of --awake-max", "count", left)
 	}
 	w.isWarned = left > 0
 }
 
-// wakeAll wakes those of some keys that are free, to stay awake. It returns for how many there is no room.
-func (r *roster) wakeAll(slots map[api.Slot]wakeList) (left int) {
+// wakeAll wakes those of some keys that are free and need not wait, to stay awake. It returns for how many there is no room.
+func (r *roster) wakeAll(slots map[api.Slot]wakeList, mustWait func(key []byte) bool) (left int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	room := r.roomToStay()
 	for slot, list := range slots {
 		for _, key := range list.keys {
-			if !r.isFree(key) {
+			if !r.isFree(key) || mustWait(key) {
 				continue
 			}
 			if room <= 0 {

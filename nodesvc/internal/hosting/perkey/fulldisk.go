@@ -58,7 +58,8 @@ func (d disk) mayReplicate(bytes int64) error {
 	if err != nil || bytes <= int64(free) {
 		return nil
 	}
-	return tooLargeForDisk("the key would grow by %d bytes, more than its node has free; holes and hard links count", bytes)
+	problem := api.NewProblem(api.CodeStorageFull, "the key would grow by %d bytes, more than its node has free; holes and hard links count", bytes)
+	return tooLarge{problem, api.SizeCauseDisk, problem.Detail}
 }
 
 // spaces returns the room beyond the reserve, and the free inodes. What cannot be measured has no limit.
@@ -107,12 +108,8 @@ func (used room) tooLarge() tooLarge {
 	if used.hasMore {
 		what += ", and directories that are too deep or cannot be read"
 	}
-	return tooLargeForDisk("the node's disk is nearly full, and the key has %s", what)
-}
-
-func tooLargeForDisk(format string, args ...any) tooLarge {
-	problem := api.NewProblem(api.CodeStorageFull, format, args...)
-	return tooLarge{problem, api.SizeCauseDisk, problem.Detail}
+	problem := api.NewProblem(api.CodeStorageFull, "the node's disk is nearly full, and the key has %s", what)
+	return tooLarge{problem, api.SizeCauseUnreplicated, problem.Detail}
 }
 
 // hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.
@@ -134,28 +131,42 @@ func (c *cutter) unreplicated(further ...string) (used room) {
 }
 
 // guardDisk kills the program or the operator's command that fills the disk, before the node has to refuse the writes of all keys. For a
-// program that counts as a crash.
+// program that counts as a crash. While only large keys are refused, it just names the programs that take the room, and looks less often.
 func (m *monitor) guardDisk() {
 	allowed, isShort := m.disk.allowance()
-	if !isShort {
-		m.shortLooks = 0
+	share := time.Duration(measureShare)
+	if isShort {
+		m.shortLooks++
+	} else {
+		m.shortLooks, share = 0, sizeRestShare
+	}
+	isWorthALook := isShort || m.margins.isOwnTight()
+	if !isWorthALook || time.Since(m.guardedAt) < share*m.guardTook {
 		return
 	}
-	m.shortLooks++
-	if time.Now().Before(m.nextGuard) {
-		return
-	}
-	defer func(began time.Time) { m.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
+	defer func(began time.Time) { m.guardedAt, m.guardTook = time.Now(), time.Since(began) }(time.Now())
 	var greediest *program.Program
 	var most room
 	for a, p := range m.roster.running() {
 		used := a.files.unreplicated(p.Written())
+		used.bytes += p.DeletedBytes(m.disk.dir)
 		used.hasMore = used.hasMore && m.shortLooks > suspectAfter
+		m.noteUnreplicated(a, used)
 		if used.greed(allowed) >= max(1, most.greed(allowed)) {
 			greediest, most = p, used
 		}
 	}
 	if greediest != nil {
 		greediest.Abort(most.tooLarge())
+	}
+}
+
+// noteUnreplicated names a key whose program guardDisk would kill if the disk were nearly full.
+func (m *monitor) noteUnreplicated(a *activation, used room) {
+	space, _ := m.disk.spaces()
+	if a.serves() && space.Size > 0 && used.bytes > space.Size/greedShare {
+		reason := fmt.Sprintf("the disk of node %s has %s of room, and the key has %s beyond its replicated state",
+			m.config.Node.ID(), formatBytes(space.Room), formatBytes(used.bytes))
+		m.large.note(a.slot, a.key, incident{state: api.SizeNear, cause: api.SizeCauseUnreplicated, reason: reason})
 	}
 }

@@ -150,7 +150,7 @@ func (k *Keeper) connect() {
 // startWorkers starts the goroutines that run until Close.
 func (k *Keeper) startWorkers() {
 	config, running, open := k.config, &k.life.running, k.life.open
-	monitor := &monitor{config: config, life: k.life, roster: k.roster, programs: k.programs, disk: k.disk}
+	monitor := &monitor{config: config, life: k.life, roster: k.roster, programs: k.programs, disk: k.disk, margins: k.margins, large: k.large}
 	sweeper := &sweeper{
 		config: config, life: k.life, roster: k.roster, holder: k.holder, dirs: k.dirs, audits: k.audits, lives: k.lives,
 		discovered: make(map[api.Slot]bool),

@@ -35,9 +35,10 @@ type largeKey struct {
 	at      time.Time // of the incident
 	ceiling ceiling
 
-	shown  api.LargeKey  // zero: the watch has not described it yet
-	limits api.Limits    // of the key then
-	logged api.SizeState // the worst one that the key's log has
+	shown      api.LargeKey  // zero: the watch has not described it yet
+	limits     api.Limits    // of the key then
+	isAtMargin bool          // then, or near it
+	logged     api.SizeState // the worst one that the key's log has
 }
 
 // note records an incident, unless a write has just led to one that says more.
@@ -113,16 +114,22 @@ func (l *largeKeys) all() map[string]largeKey {
 	return copied
 }
 
-// waitForRoom reports whether some key is in the list because of a disk.
+// waitForRoom reports whether some key is near its margin by its size alone. A single request, which any visitor can send, does not count.
 func (l *largeKeys) waitForRoom() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for known := range maps.Values(l.byKey) {
-		if known.cause != api.SizeCauseLimit {
+		if known.isAtMargin {
 			return true
 		}
 	}
 	return false
+}
+
+// wasJustKilled reports whether a key's program was killed for its size within incidentSpan.
+func (l *largeKeys) wasJustKilled(key []byte) (was bool) {
+	l.change(string(key), func(known *largeKey) { was = known.state == api.SizeKilled && known.isRecentWrite() })
+	return was
 }
 
 // report returns nil if no key is described.

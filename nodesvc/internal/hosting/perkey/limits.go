@@ -31,9 +31,12 @@ type monitor struct {
 	roster   *roster
 	programs *program.Host
 	disk     disk
+	margins  *margins
+	large    *largeKeys
 
 	isGuarding atomic.Bool // guardDisk runs; only that uses the next fields
-	nextGuard  time.Time
+	guardedAt  time.Time
+	guardTook  time.Duration
 	shortLooks int // since the disk last had room
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/margin"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
@@ -61,22 +60,31 @@ func (m *margins) withFollowers(own []supply, slot api.Slot) []supply {
 		return own
 	}
 	all, table := slices.Clone(own), m.config.Node.View().Table
-	for _, other := range short {
-		index := table.IndexOf(other.Node)
-		isFollower := other.Node != m.config.Node.ID() && index != ring.NoNode && slices.Contains(table.ReplicasOf(slot), index)
-		if isFollower {
-			all = append(all, supply{Space: margin.Space{Room: int64(other.Room), Size: int64(other.Size)}, node: other.Node})
+	for _, index := range table.ReplicasOf(slot) {
+		replica, _ := table.Node(index)
+		i := slices.IndexFunc(short, func(disk api.ShortDisk) bool { return disk.Node == replica.ID })
+		if i >= 0 && replica.ID != m.config.Node.ID() {
+			all = append(all, supply{Space: spaceOf(short[i]), node: replica.ID})
 		}
 	}
 	return all
+}
+
+func spaceOf(disk api.ShortDisk) margin.Space {
+	return margin.Space{Room: int64(disk.Room), Size: int64(disk.Size)}
 }
 
 func (m *margins) supplies(slot api.Slot) []supply { return m.withFollowers(m.ownSupplies(), slot) }
 
 // isTight reports whether the largest keys of a slot are refused for lack of bytes, or will be in a moment.
 func (m *margins) isTight(slot api.Slot) bool {
-	return slices.ContainsFunc(m.supplies(slot), func(s supply) bool { return !s.isInodes && s.IsTight() })
+	return slices.ContainsFunc(m.supplies(slot), supply.lacksBytes)
 }
+
+// isOwnTight is isTight for the node's own disk.
+func (m *margins) isOwnTight() bool { return slices.ContainsFunc(m.ownSupplies(), supply.lacksBytes) }
+
+func (s supply) lacksBytes() bool { return !s.isInodes && s.IsTight() }
 
 // find returns the worst shortage of a key that grows, or nil if none has at least some standing. It reads the store only if a disk is short.
 func (m *margins) find(slot api.Slot, key []byte, growth keydir.Growth, cost int64, atLeast margin.Standing) (worst *shortage) {

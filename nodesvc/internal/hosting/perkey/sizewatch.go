@@ -54,7 +54,8 @@ func (w *sizeWatch) run() {
 func (w *sizeWatch) search() {
 	isShort := func(s supply) bool { return s.Worst(0) >= margin.Near }
 	own := w.margins.ownSupplies()
-	haveAllRoom := !slices.ContainsFunc(own, isShort) && len(w.config.Node.ShortDisks()) == 0
+	isOtherShort := func(disk api.ShortDisk) bool { return isShort(supply{Space: spaceOf(disk)}) }
+	haveAllRoom := !slices.ContainsFunc(own, isShort) && !slices.ContainsFunc(w.config.Node.ShortDisks(), isOtherShort)
 	if own == nil || haveAllRoom {
 		return
 	}
@@ -114,6 +115,7 @@ func (w *sizeWatch) review(key []byte, known largeKey) {
 	}
 	w.large.change(string(key), func(now *largeKey) {
 		now.shown, now.limits, now.logged = shown, limits, known.logged
+		now.isAtMargin = short != nil
 		if now.at.Equal(known.at) {
 			now.incident = current
 		}

@@ -49,7 +49,12 @@ func (l *Limiter) countFull(key []byte, problem *api.Problem) *api.Problem {
 
 // MayStore reports whether a request's method is meant to store something.
 func MayStore(r *http.Request) bool {
-	return !wire.IsSafeMethod(r.Method) && r.Method != http.MethodDelete
+	switch r.Method {
+	case http.MethodDelete, "PROPFIND", "REPORT", "SEARCH", "QUERY": // the last four read, but have a body, so no proxy repeats them
+		return false
+	default:
+		return !wire.IsSafeMethod(r.Method)
+	}
 }
 
 // ReadsOrDeletes reports whether a request is not meant to store anything, and opens no socket whose messages may.

@@ -76,3 +76,6 @@ func (*Process) StartGuest(context.Context, *exec.Cmd) (*Guest, error) { return 
 
 // PickedPorts returns an error.
 func PickedPorts() (first, last int, err error) { return 0, 0, errLinux }
+
+// DeletedBytes returns 0: only Linux says which files a process has open.
+func (*Process) DeletedBytes(string) int64 { return 0 }
