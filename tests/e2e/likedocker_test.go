@@ -24,7 +24,8 @@ func checkedImage(t *testing.T, files ...tinyimage.Entry) string {
 	const check = `test -z "$CHECK" || exec $CHECK; echo -n x >> /run/checks; grep -q xxx /run/checks`
 	const script = `: > /run/checks; if test $$ = 1; then echo -n yes; else echo -n no; fi > /run/first`
 	return scriptImage(t, v1.Config{Healthcheck: &v1.HealthConfig{Test: []string{"CMD-SHELL", check}}}, script, []string{"grep", "sleep"},
-		append(files, tinyimage.File("bin/unwell", "#!/bin/sh\necho the database is down; exit 1"))...)
+		append(files, tinyimage.File("bin/unwell", "#!/bin/sh\necho the database is down; exit 1"),
+			tinyimage.File("bin/hiding", "#!/bin/sh\nsh -c 'curl || exit 1'"))...)
 }
 
 // wantLikeDocker expects all changes of the flag in a release of checkedImage, or none.
@@ -84,7 +85,10 @@ func TestHealthCheckThatDoesNotPass(t *testing.T) {
 	c.run("deploy files --image " + checkedImage(t))
 	c.run("keys create missing --program files --env CHECK=curl")
 	c.put("missing/data/note")
-	c.awaitLog("missing", "the image's HEALTHCHECK cannot be started")
+	c.awaitLog("missing", "the image's HEALTHCHECK cannot be used")
+	c.run("keys create hidden --program files --env CHECK=hiding")
+	c.put("hidden/data/note")
+	c.awaitLog("hidden", "curl: not found")
 
 	c.run("keys create unwell --program files --env CHECK=unwell")
 	if got := must(t, http.MethodGet, c.url("unwell/client"), nil); got.status == http.StatusOK {
@@ -93,6 +97,12 @@ func TestHealthCheckThatDoesNotPass(t *testing.T) {
 	c.awaitLog("unwell", `HEALTHCHECK has failed with exit status 1: "the database is down"; to do without that check, deploy with --health PATH`)
 	c.run("deploy files --health /client")
 	wait.For(t, "a start without the check", func() bool { return must(t, http.MethodGet, c.url("unwell/client"), nil).status == http.StatusOK })
+
+	killing := v1.Config{Healthcheck: &v1.HealthConfig{Test: []string{"CMD-SHELL", "false || kill 1"}}}
+	c.run("deploy watched --image " + scriptImage(t, killing, ":", nil))
+	c.run("keys create watched --program watched")
+	c.put("watched/data/note")
+	c.awaitLog("watched", "it would kill a program that is still starting")
 }
 
 // TestUpgradeLeavesImagesAsTheyAre: neither an upgrade, nor a higher level, nor a deploy turns --like-docker on.

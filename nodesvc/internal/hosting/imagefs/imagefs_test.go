@@ -152,7 +152,7 @@ func TestWrittenDirs(t *testing.T) {
 	f(before, "/app /", "app/settings.json={}", "note=a", "other=b")
 	f(before, "/tmp /var/lib/php/sessions", "tmp/sess_1=a", "tmp/sess_2=a", "var/lib/php/sessions/sess_3=a")
 	f(before, "", "tmp/upload=a", "tmp/sess_empty=", "app/uploads/empty=", "app/__pycache__/a.pyc=a", "app/var/Cache/a=a", "run/a=a",
-		"var/log/nginx/error=a", "app/error.log=a", "app/server.pid=1", "root/.bash_history=ls", "app/link->index.php")
+		"var/log/nginx/error=a", "app/error.log=a", "app/server.pid=1", "etc/s6/web/supervise/status=up", "root/.bash_history=ls", "app/link->index.php")
 	f(before, "", "pg/PG_VERSION=17", "pg/base/1/2=page")
 	f(time.Now().Add(time.Minute), "", "app/uploads/a=written by the start")
 	f(time.Time{}, "", "app/uploads/a=a", "tmp/sess_1=a")

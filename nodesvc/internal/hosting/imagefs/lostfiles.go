@@ -12,7 +12,7 @@ const sessionPrefix = "sess_"
 
 var (
 	// passingDirs have logs, compiled files, and what only a running process needs.
-	passingDirs = []string{"run", "lock", "locks", "log", "logs", "templates_c", ".npm", "_temp"}
+	passingDirs = []string{"run", "lock", "locks", "log", "logs", "templates_c", ".npm", "_temp", "supervise", ".s6-svscan"}
 	// passingEndings are those of the names of such files.
 	passingEndings = []string{".log", ".pid", ".lock", ".tmp", ".pyc", "_history", "-shm"}
 )

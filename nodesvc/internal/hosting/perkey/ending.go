@@ -98,6 +98,7 @@ func (r *run) terminate() {
 	r.runner.lastKilled.Store(new(time.Now()))
 	r.config.Logger.Warn("a key's program is killed, because its time after SIGTERM is over or its slot has gone; what it has not saved is lost",
 		"key", string(r.key), "waited", time.Since(began).Round(time.Millisecond))
+	r.note(api.KeyLogWarning, "the program has not ended in time after its stop signal, and is killed; what it has not saved is lost")
 }
 
 func (r *run) save() state {

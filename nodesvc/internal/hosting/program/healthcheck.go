@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
+	"strings"
 	"syscall"
 	"time"
 
@@ -24,9 +26,16 @@ const (
 const statusNotExecutable, statusNotFound = 126, 127
 
 // errNoCheck says that the image's check cannot tell anything.
-var errNoCheck = errors.New("the image's HEALTHCHECK cannot be started")
+var errNoCheck = errors.New("the image's HEALTHCHECK cannot be used")
 
-// checkImage returns nil if the image's HEALTHCHECK succeeds. If that cannot be started, checkFront decides from then on.
+var (
+	// lacksCommand matches what a shell says of a missing command. A check that ends with "|| exit 1" hides statusNotFound.
+	lacksCommand = regexp.MustCompile(`^\S*sh: .*: (command )?not found$`)
+	// killingCommand matches a check that ends its container after a failure. Docker runs a first check only when the start is long over.
+	killingCommand = regexp.MustCompile(`\|\|.*\b(p?kill|killall5?)\b`)
+)
+
+// checkImage returns nil if the image's HEALTHCHECK succeeds. If that cannot be used, checkFront decides from then on.
 func (p *Program) checkImage(ctx context.Context) error {
 	err := p.runCheck(ctx)
 	if errors.Is(err, errNoCheck) {
@@ -47,6 +56,9 @@ func (p *Program) restAfterCheck(ctx context.Context) {
 
 // runCheck runs the check once, beside the program. Its output goes only into the error, because most checks fail a few times.
 func (p *Program) runCheck(ctx context.Context) error {
+	if killingCommand.MatchString(strings.Join(p.image.healthCheck, " ")) {
+		return fmt.Errorf("%w: it would kill a program that is still starting", errNoCheck)
+	}
 	output, err := newOutput(func(string) {})
 	if err != nil {
 		return err
@@ -57,7 +69,11 @@ func (p *Program) runCheck(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	if line := output.lastLines(1); line != "" {
+	line := output.lastLines(1)
+	if lacksCommand.MatchString(line) {
+		err = errNoCheck
+	}
+	if line != "" {
 		err = fmt.Errorf("%w: %q", err, line[:min(len(line), checkOutputMax)])
 	}
 	if errors.Is(err, errNoCheck) || ctx.Err() != nil {

@@ -43,19 +43,19 @@ const (
 func (p *Process) terminateFirst(ctx context.Context, grace time.Duration) (haveEnded bool) {
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
-	if p.offer(ctx, p.stopSignal) {
+	isTaken := p.offer(ctx, p.stopSignal)
+	if !isTaken && p.stopSignal != syscall.SIGTERM {
+		isTaken = p.offer(ctx, syscall.SIGTERM)
+	}
+	if isTaken {
 		return p.AwaitAll(ctx)
 	}
-	others := p.others()
-	for _, pid := range others {
-		_ = syscall.Kill(pid, syscall.SIGTERM) // it may just have ended
-	}
-	takesTerm := p.stopSignal != syscall.SIGTERM && p.offer(ctx, syscall.SIGTERM)
-	if takesTerm || p.receptionOf(ctx, syscall.SIGTERM) == ignored {
+	wantsItsTime := p.receptionOf(ctx, syscall.SIGTERM) == ignored
+	hadOthers := p.terminateOthers(ctx)
+	if wantsItsTime {
 		return p.AwaitAll(ctx)
 	}
-	if len(others) > 0 {
-		p.lookUntil(ctx, func() bool { return !slices.ContainsFunc(others, isAlive) })
+	if hadOthers {
 		script, cancel := context.WithTimeout(ctx, scriptWait)
 		defer cancel()
 		p.lookUntil(script, p.isIdleAlone)
@@ -64,6 +64,19 @@ func (p *Process) terminateFirst(ctx context.Context, grace time.Duration) (have
 		p.signalFirst(syscall.SIGKILL)
 	}
 	return p.AwaitAll(ctx)
+}
+
+// terminateOthers gives the others SIGTERM, and waits for their end. Process 1 is paused meanwhile: a script may end with its quickest
+// child, and the kernel would then kill a server in the middle of saving.
+func (p *Process) terminateOthers(ctx context.Context) (hadOthers bool) {
+	p.signalFirst(syscall.SIGSTOP)
+	defer p.signalFirst(syscall.SIGCONT)
+	others := p.others()
+	for _, pid := range others {
+		_ = syscall.Kill(pid, syscall.SIGTERM) // it may just have ended
+	}
+	p.lookUntil(ctx, func() bool { return !slices.ContainsFunc(others, isAlive) })
+	return len(others) > 0
 }
 
 // isIdleAlone counts the others twice, because process 1 may start one and wait for it between two looks.

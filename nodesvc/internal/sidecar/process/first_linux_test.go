@@ -119,6 +119,7 @@ func TestFirstStops(t *testing.T) {
 	f("handler of another signal", "sh", syscall.SIGWINCH, "exec "+server, "saved")
 	f("script", "sh", 0, server+"; echo last", "saved", "last")
 	f("daemon", "sh", 0, server+" & exec sleep 600", "saved")
+	f("script that ends with a quicker child", "sh", 0, "sleep 600 & quick=$!; "+server+" & wait $quick", "saved")
 	f("init", "tini", syscall.SIGUSR1, `exec tini -- sh -c 'trap "echo wrong" TERM; trap "sleep 0.2; echo saved; exit" USR1; `+idle+`'`, "saved")
 	f("php", "php", 0, `exec php -n -r 'echo "ready\n"; for (;;) sleep(1);'`)
 	f("php with a handler", "php", 0, `exec php -n -r 'pcntl_async_signals(true);
