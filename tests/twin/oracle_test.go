@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -106,9 +105,6 @@ func (r *trial) judge(a *action) (err error) {
 	expect, got := r.expectation(a), a.got[0]
 	if expect != expectEqual {
 		r.excused[a.key] = true
-	}
-	if strings.HasSuffix(a.habit.Name, "-template-over") {
-		r.replaced[a.key] = true
 	}
 	if expect == expectGarbage {
 		defer func() { r.undone[a.key] = time.Now() }()
@@ -249,10 +245,7 @@ var harmless = regexp.MustCompile(`kind=unmatched .*\.db(\.tmp|-mj)| expected=|a
 func (r *trial) checkNoOtherWarnings() error {
 	for _, n := range r.nodes {
 		for _, line := range n.warnings() {
-			isAboutKey := slices.ContainsFunc(r.keys, func(key string) bool {
-				isAboutTemplate := r.replaced[key] && strings.Contains(line, dbfile.DoubtOlder)
-				return !r.excused[key] && !isAboutTemplate && names(line, n, key)
-			})
+			isAboutKey := slices.ContainsFunc(r.keys, func(key string) bool { return !r.excused[key] && names(line, n, key) })
 			if !harmless.MatchString(line) && (isAboutKey || r.hasFiles() && strings.Contains(line, r.prefix)) {
 				return differs("false alarm", "%s warns: %s", n.id, line)
 			}

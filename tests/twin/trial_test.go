@@ -22,10 +22,8 @@ type trial struct {
 	undone  map[string]time.Time // when a write to a key was last refused as garbage
 	created map[place]bool       // the service has created a database there, for another node
 	excused map[string]bool      // keys about whose files the cluster may warn
-	// replaced has the keys that have got a template in place of a database. The manual says that this can look like an older copy.
-	replaced map[string]bool
-	placed   map[string]bool // keys that have had a request since slots last moved
-	done     int             // steps that have begun
+	placed  map[string]bool      // keys that have had a request since slots last moved
+	done    int                  // steps that have begun
 }
 
 // place is where a node's service has the files of a key.
@@ -39,7 +37,7 @@ func (w *twins) try(q sequence, habits []habit) (steps int, err error) {
 	w.trials++
 	r := &trial{twins: w, habits: map[string]habit{}, prefix: w.keyPrefix(),
 		jobs: map[place]bool{}, farJobs: map[place]time.Time{}, undone: map[string]time.Time{}, created: map[place]bool{},
-		placed: map[string]bool{}, excused: map[string]bool{}, replaced: map[string]bool{}}
+		placed: map[string]bool{}, excused: map[string]bool{}}
 	for _, h := range habits {
 		r.habits[h.Name] = h
 	}
