@@ -18,7 +18,7 @@ func (n *Node) HasFullDisk(slot api.Slot) bool {
 	return opened != nil && opened.checks != nil && opened.checks.engine.HasFullDisk(slot)
 }
 
-// ShortDisks returns the nodes that are short of room, as of the last heartbeat: see api.BeatResponse.ShortDisks. The caller must not
+// ShortDisks returns the disks that are short of room, as of the last heartbeat: see api.BeatResponse.ShortDisks. The caller must not
 // change the list.
 func (n *Node) ShortDisks() []api.ShortDisk {
 	if short := n.membership.shortDisks.Load(); short != nil {

@@ -86,7 +86,7 @@ func (w *sizeWatch) shortageOf(slot api.Slot, key []byte) *shortage {
 	return w.margins.find(slot, key, keydir.Growth{}, 0, margin.Near)
 }
 
-// review describes a key anew, or takes it out of the list.
+// review describes a key again, or takes it out of the list.
 func (w *sizeWatch) review(key []byte, known largeKey) {
 	shown, exists := w.describe(known.slot, key)
 	if !exists {
