@@ -22,7 +22,7 @@ func TestUndoOfDeletion(t *testing.T) {
 		t.Skip("needs root, to run the nodes as another user")
 	}
 	binary := shareBinary(t)
-	for _, p := range choosePrograms(t) {
+	for _, p := range choosePrograms(t, programs) {
 		t.Run(p.name, func(t *testing.T) {
 			l := newLife(t, p, binary)
 			l.checkAfter("install", l.user.install)
