@@ -105,7 +105,7 @@ func TestLargeKeyStopsFirst(t *testing.T) {
 	}
 	p.succeed("acme", "/write/page", "text")
 
-	p.leaveRoom(largeKeySize * 3 / 4)
+	p.leaveRoom(largeKeySize * 5 / 8)
 	p.want(p.send("acme", "/write/page", "other"), http.StatusInsufficientStorage, string(api.CodeKeyFull))
 	p.succeed("small", "/write/page", "other")
 	p.want(p.get("acme", "/read/page", nil), http.StatusOK, "text")
@@ -143,7 +143,7 @@ func TestMarginsThatDoNotHold(t *testing.T) {
 // TestKeyCannotCreep: each write is too small for a cut to ask by itself, and each kill is followed by a new start.
 func TestKeyCannotCreep(t *testing.T) {
 	p := openWithMargins(t, true, api.LimitList{})
-	p.leaveRoom(largeKeySize / 3)
+	p.leaveRoom(largeKeySize / 16)
 	kills := 0
 	for i := 0; kills < 6; i++ {
 		if i > 30 {
@@ -159,6 +159,9 @@ func TestKeyCannotCreep(t *testing.T) {
 		t.Errorf("the key has grown by %d bytes", grown)
 	}
 	p.awaitLarge(api.SizeKilled, api.SizeCauseDisk)
+	pid := p.want(p.get("acme", "/", nil), http.StatusOK, "")
+	p.get("acme", "/later/unasked", strings.NewReader(photo)) // no request is told of this one
+	wait.For(t, "the kill", func() bool { return hasEnded(pid) })
 	p.want(p.get("acme", "/read/log0", nil), http.StatusOK, "")
 	p.wantNothingSetAside()
 }

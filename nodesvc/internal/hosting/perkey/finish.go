@@ -60,7 +60,11 @@ func (c *cutter) undo(isUnused bool) {
 	failed := c.failure.Load()
 	isTold := func() bool { return failed.isTold && c.dir.Unanswered() == "" }
 	leftovers := place.Leftovers{Discard: isUnused || isTold(), Reason: "its last writes were undone: " + failed.Error()}
-	leftovers.AreTooLarge = errors.As(failed.error, new(tooLarge)) || c.hasLeftTooMuch()
+	excess, isTooLarge := errors.AsType[tooLarge](failed.error)
+	leftovers.AreTooLarge = isTooLarge || c.hasLeftTooMuch()
+	if isTooLarge && excess.isAtMargin() { // a copy at each kill would take the room that the margin keeps
+		leftovers.Discard = true
+	}
 	if c.activation.serves() && (!isUnused || !c.dir.IsInPlace()) {
 		c.shared.losses.note(c.activation, c.dir)
 	}

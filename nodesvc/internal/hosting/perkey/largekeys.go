@@ -35,7 +35,8 @@ type largeKey struct {
 	at      time.Time // of the incident
 	ceiling ceiling
 
-	shown      api.LargeKey  // zero: the watch has not described it yet
+	shown      api.LargeKey // zero: the watch has not described it yet
+	shownAt    time.Time
 	limits     api.Limits    // of the key then
 	isAtMargin bool          // then, or near it
 	logged     api.SizeState // the worst one that the key's log has

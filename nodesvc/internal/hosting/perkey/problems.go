@@ -25,6 +25,10 @@ type tooLarge struct {
 
 func (t tooLarge) Error() string { return t.problem.Detail }
 
+func (t tooLarge) isAtMargin() bool {
+	return t.cause == api.SizeCauseDisk && t.problem.Code == api.CodeKeyFull
+}
+
 // aboveLimit says why a program was killed.
 type aboveLimit struct{ flag, used, limit string }
 

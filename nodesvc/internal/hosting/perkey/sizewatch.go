@@ -94,7 +94,8 @@ func (w *sizeWatch) review(key []byte, known largeKey) {
 		return
 	}
 	limits, short := w.config.Node.LimitsOf(key), w.shortageOf(known.slot, key)
-	wasHelped := known.shown.Key != "" && (shown.Bytes < known.shown.Bytes || limits != known.limits)
+	hasChanged := shown.Bytes < known.shown.Bytes || limits != known.limits
+	wasHelped := hasChanged && known.shownAt.After(known.at)
 	isAtLimit := known.cause == api.SizeCauseLimit && limits.Bytes > 0 && shown.Bytes >= limits.Bytes
 	current := known.incident
 	switch {
@@ -115,7 +116,7 @@ func (w *sizeWatch) review(key []byte, known largeKey) {
 	}
 	w.large.change(string(key), func(now *largeKey) {
 		now.shown, now.limits, now.logged = shown, limits, known.logged
-		now.isAtMargin = short != nil
+		now.shownAt, now.isAtMargin = time.Now(), short != nil
 		if now.at.Equal(known.at) {
 			now.incident = current
 		}
