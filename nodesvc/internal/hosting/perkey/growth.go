@@ -118,7 +118,7 @@ func (g *growthGuard) mayGrow(slot api.Slot, key []byte, growth keydir.Growth) e
 	}
 	if found == nil {
 		g.large.liftCeiling(key)
-		return g.margins.disk.mayReplicate(growth.Bytes)
+		return nil
 	}
 	if found.size <= g.large.lowerCeiling(slot, key, found) {
 		return nil
@@ -136,6 +136,9 @@ func (g *growthGuard) findExcess(slot api.Slot, key []byte, growth keydir.Growth
 			problem := api.NewProblem(api.CodeKeyFull, "the key would have %d bytes, and its limit is %d; holes and hard links count", size, limit)
 			return &excess{tooLarge{problem, api.SizeCauseLimit, problem.Detail}, ceiling{size: stored + graceBytes}, size}, nil
 		}
+	}
+	if err := g.margins.disk.mayReplicate(growth.Bytes); err != nil {
+		return nil, err
 	}
 	short := g.margins.find(slot, key, growth, costOfWritten, margin.Stopped)
 	if short == nil {
