@@ -40,6 +40,7 @@ var notRun = map[string][]string{
 	"docs/operating/keys/large.md":      {"needs a cluster with --per-key", "needs a cluster with --per-key"},
 	"docs/operating/keys/rm.md":         {"needs a cluster with --per-key"},
 	"docs/operating/keys/limits.md":     {"it would limit the keys of other examples"},
+	"docs/operating/keys/lives.md":      {"TestNamedLives runs such commands"},
 	"docs/operating/keys/see.md":        {"needs a cluster with tenants"},
 	"docs/operating/keys/sql.md":        {"it needs a service with these tables"},
 	"docs/services/other-keys.md":       {"needs a service behind a sidecar"},
