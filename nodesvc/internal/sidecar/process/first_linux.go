@@ -69,19 +69,22 @@ func (p *Process) terminateFirst(ctx context.Context, grace time.Duration) (have
 // terminateOthers gives the others SIGTERM, and waits for their end. Process 1 is paused meanwhile: a script may end with its quickest
 // child, and the kernel would then kill a server in the middle of saving.
 func (p *Process) terminateOthers(ctx context.Context) (hadOthers bool) {
-	p.signalFirst(syscall.SIGSTOP)
-	defer p.signalFirst(syscall.SIGCONT)
+	p.pauseFirst()
+	defer p.resumeFirst()
 	others := p.others()
 	for _, pid := range others {
 		_ = syscall.Kill(pid, syscall.SIGTERM) // it may just have ended
 	}
-	p.lookUntil(ctx, func() bool { return !slices.ContainsFunc(others, isAlive) })
+	p.lookUntil(ctx, func() bool {
+		p.resumeMissed()
+		return !slices.ContainsFunc(others, isAlive)
+	})
 	return len(others) > 0
 }
 
 // isIdleAlone counts the others twice, because process 1 may start one and wait for it between two looks.
 func (p *Process) isIdleAlone() bool {
-	return len(p.others()) == 0 && !p.IsWorking() && len(p.others()) == 0
+	return len(p.others()) == 0 && p.isIdle() && len(p.others()) == 0
 }
 
 // offer sends process 1 a signal. It returns false if the signal has had no effect.

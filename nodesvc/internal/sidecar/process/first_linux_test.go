@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -126,6 +127,59 @@ func TestFirstStops(t *testing.T) {
 		pcntl_signal(SIGTERM, function () { pcntl_signal(SIGTERM, SIG_DFL); usleep(300000); exit("saved\n"); }); echo "ready\n"; for (;;) sleep(1);'`, "saved")
 	f("node", "node", 0, fmt.Sprintf(node, ""))
 	f("node with a handler", "node", 0, fmt.Sprintf(node, `process.once("SIGTERM", () => setTimeout(() => { console.log("saved"); process.exit() }, 300))`), "saved")
+}
+
+// startSaver starts a script that ends with its quicker child, and so kills a server that takes a moment to save.
+func startSaver(t *testing.T) (*Process, *bufio.Scanner) {
+	const script = `exec 2> /dev/null
+		sh -c 'trap "echo saving; sleep 0.3; echo saved; exit" TERM; echo ready; while :; do sleep 600 & wait; done' & sleep 600; exit`
+	p, lines := startFirst(t, scriptInImage(script), firstOf(t, []string{"sh", "sleep"}))
+	wait.For(t, "the server, and two that sleep", func() bool { return len(p.others()) == 3 && !p.IsWorking() })
+	return p, lines
+}
+
+// wantSaved stops the program of startSaver, and calls a function meanwhile.
+func wantSaved(t *testing.T, p *Process, lines *bufio.Scanner, meanwhile func()) {
+	t.Helper()
+	hasEnded := make(chan bool, 1)
+	go func() { hasEnded <- p.Terminate(t.Context(), 30*time.Second) }()
+	meanwhile()
+	wantLine(t, lines, "saved")
+	if !<-hasEnded {
+		t.Error("it has not ended")
+	}
+}
+
+func TestFirstIsCutWhileOthersSave(t *testing.T) {
+	p, lines := startSaver(t)
+	wantSaved(t, p, lines, func() {
+		wantLine(t, lines, "saving")
+		p.Signal(syscall.SIGSTOP)
+		p.Signal(syscall.SIGCONT)
+	})
+}
+
+func TestFirstStopsDuringCut(t *testing.T) {
+	p, lines := startSaver(t)
+	p.Signal(syscall.SIGSTOP)
+	wait.For(t, "the pause", func() bool { return !p.IsWorking() })
+	wantSaved(t, p, lines, func() {
+		wait.For(t, "a pending SIGTERM", func() bool {
+			return slices.ContainsFunc(p.members.list(), func(pid int) bool { return hasSignal(readProc(pid, "status"), "ShdPnd", syscall.SIGTERM) })
+		})
+		p.Signal(syscall.SIGCONT)
+		wantLine(t, lines, "saving")
+	})
+}
+
+// TestFirstIsNotIdleDuringCut: a stop would kill a script before its last lines.
+func TestFirstIsNotIdleDuringCut(t *testing.T) {
+	p, _ := startFirst(t, scriptInImage("echo ready; while :; do :; done"), firstOf(t, []string{"sh"}))
+	p.Signal(syscall.SIGSTOP)
+	wait.For(t, "the pause", func() bool { return !p.IsWorking() })
+	if p.isIdleAlone() {
+		t.Error("a busy script counts as idle")
+	}
 }
 
 // modulesOf returns a layer with what a program loads besides libraries. Debian's Node.js has parts of itself in files, and its PHP

@@ -30,6 +30,7 @@ func sysProcAttr() *syscall.SysProcAttr {
 // status is what /proc says about a process.
 type status struct {
 	isZombie bool
+	isPaused bool
 	flags    uint64
 	parent   int
 	threads  int
@@ -47,6 +48,7 @@ func statusOf(pid int) (s status, exists bool) {
 		return s, false
 	}
 	s.isZombie = fields[0] == "Z"
+	s.isPaused = fields[0] == "T"
 	s.parent, _ = strconv.Atoi(fields[1])
 	s.flags, _ = strconv.ParseUint(fields[6], 10, 64)
 	s.threads, _ = strconv.Atoi(fields[17])

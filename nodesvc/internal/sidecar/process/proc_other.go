@@ -30,6 +30,8 @@ func (*Process) heeds(syscall.Signal) bool { return false }
 
 func (*Process) terminateFirst(context.Context, time.Duration) bool { return false }
 
+func (*Process) pauseMembers(syscall.Signal) {}
+
 // Zombies returns 0.
 func (*Process) Zombies() int { return 0 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os/exec"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -57,11 +58,19 @@ type Process struct {
 	// stopSignal is that of an image. Unless the process ignores it, it gets it alone, and stops the others in its own order. 0: there is none.
 	stopSignal syscall.Signal
 	isFirst    bool // see Root.IsFirst
+	pauses     pauses
 
 	terminated atomic.Bool // it was told to end
 	killed     atomic.Bool
 	cause      atomic.Pointer[error] // see Abort
 	measured   atomic.Pointer[measurement]
+}
+
+// pauses says which pauses are in effect, if the command is process 1.
+type pauses struct {
+	sync.Mutex      // is also held while their signals are sent
+	isOfAll    bool // by Signal
+	isOfFirst  bool // by a stop
 }
 
 // Usage is what the members of a Process use.
@@ -200,8 +209,15 @@ func (p *Process) await(ctx context.Context, limit time.Duration) (haveEnded boo
 }
 
 // Signal sends a signal to all members. After Kill it does nothing: another process may have the id by then.
+// SIGCONT does not reach a process 1 that Terminate has paused.
 func (p *Process) Signal(signal syscall.Signal) {
-	if !p.killed.Load() {
-		p.members.signal(signal)
+	if p.killed.Load() {
+		return
 	}
+	isOfPause := signal == syscall.SIGSTOP || signal == syscall.SIGCONT
+	if p.isFirst && isOfPause {
+		p.pauseMembers(signal)
+		return
+	}
+	p.members.signal(signal)
 }
