@@ -89,13 +89,7 @@ func (w workload) isAsked(operation string) bool {
 // start runs today's build, the other builds and the peer, in this order, and writes every key once.
 func (w workload) start(t *testing.T) (all []system, hasPeer bool) {
 	for _, build := range append([]string{"stead"}, commaList(*peersBeside)...) {
-		binary := build
-		if build == "stead" {
-			binary = cluster.Binary(t)
-		} else if !strings.Contains(build, "/") {
-			binary = cluster.BinaryOf(t, build)
-		}
-		s := w.stead(t, binary)
+		s := w.stead(t, binaryOfBuild(t, build))
 		s.name = build
 		all = append(all, s)
 	}
@@ -115,6 +109,17 @@ func (w workload) start(t *testing.T) (all []system, hasPeer bool) {
 		})
 	}
 	return all, hasPeer
+}
+
+// binaryOfBuild returns the path of a build, which is "stead" for today's, a commit, or a path.
+func binaryOfBuild(t *testing.T, build string) string {
+	switch {
+	case build == "stead":
+		return cluster.Binary(t)
+	case strings.Contains(build, "/"):
+		return build
+	}
+	return cluster.BinaryOf(t, build)
 }
 
 func commaList(text string) []string {

@@ -149,15 +149,11 @@ http {
   fastcgi_temp_path %[1]s/fastcgi;
   uwsgi_temp_path %[1]s/uwsgi;
   scgi_temp_path %[1]s/scgi;
-  upstream nodes {
-    hash $http_` + benchKeyVariable + ` consistent;
-%[3]s    keepalive %[4]d;
-    keepalive_requests 1000000000;
-  }
+%[3]s
   server {
     listen %[2]s;
     location / {
-      proxy_pass http://nodes;
+      proxy_pass http://%[4]s;
       proxy_http_version 1.1;
       proxy_set_header Connection "";
       proxy_set_header Host $http_host;
@@ -167,16 +163,25 @@ http {
 `
 
 func startNginx(t testing.TB, at backends) (*cluster.Process, string, error) {
+	lines := "hash $http_" + benchKeyVariable + " consistent;"
+	for _, backend := range at.plain {
+		lines += " server " + backend + ";"
+	}
+	return runNginx(t, nginxUpstream("nodes", lines), "nodes")
+}
+
+func nginxUpstream(name, lines string) string {
+	return fmt.Sprintf("upstream %s { %s keepalive %d; keepalive_requests 1000000000; }\n", name, lines, upstreamIdle)
+}
+
+// runNginx passes each request to the upstream with the name target, which may be a variable of nginx.
+func runNginx(t testing.TB, upstreams, target string) (*cluster.Process, string, error) {
 	path, err := findTool("nginx", "apt-get install nginx")
 	if err != nil {
 		return nil, "", err
 	}
-	var servers strings.Builder
-	for _, backend := range at.plain {
-		fmt.Fprintf(&servers, "    server %s;\n", backend)
-	}
 	dir, address := t.TempDir(), cluster.FreeAddress(t)
-	config := writeConfig(t, fmt.Sprintf(nginxConfig, dir, address, servers.String(), upstreamIdle))
+	config := writeConfig(t, fmt.Sprintf(nginxConfig, dir, address, upstreams, target))
 	return cluster.Run(t, "nginx", path, "-p", dir, "-c", config), address, nil
 }
 

@@ -76,27 +76,37 @@ func startSessions(t *testing.T, name, binary string, flags ...string) *sessions
 	c := &sessionsCluster{t: t, name: name, noise: rand.NewChaCha8([32]byte{})}
 	c.Cluster = cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
 		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
-	stead := func(args ...string) {
-		command := exec.Command(binary, args...)
-		command.Env = append(os.Environ(), c.Environment()...)
-		if output, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v: %s", args, err, output)
-		}
-	}
-	stead("archive", "keygen", c.Dir("archive.key"))
-	for _, id := range []string{"n1", "n2", "n3"} {
+	program := []string{"--env", roleVariable + "=" + roleOneTenant, "--", self, "127.0.0.1:{port}", "{data}"}
+	c.nodes = startArchivedNodes(t, c.Cluster, binary, 3, slices.Concat(flags, program))
+	return c
+}
+
+// startArchivedNodes starts sidecars with --per-key, and an archive in a directory. The arguments end with the program.
+func startArchivedNodes(t *testing.T, c *cluster.Cluster, binary string, count int, arguments []string) (nodes []*cluster.Process) {
+	runStead(t, c, binary, "archive", "keygen", c.Dir("archive.key"))
+	for i := range count {
+		id := fmt.Sprint("n", i+1)
 		args := slices.Concat([]string{
 			"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", c.Dir(id),
-			"--archive-key-file", c.Dir("archive.key"), "--per-key", "--create-on-request", "--env", roleVariable + "=" + roleOneTenant,
-		}, flags, []string{"--", self, "127.0.0.1:{port}", "{data}"})
-		c.nodes = append(c.nodes, c.RunNode(t, id, binary, args...))
+			"--archive-key-file", c.Dir("archive.key"), "--per-key", "--create-on-request",
+		}, arguments)
+		nodes = append(nodes, c.RunNode(t, id, binary, args...))
 	}
 	c.Settle()
 	if err := os.Mkdir(c.Dir("archive"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	stead("archive", "enable", "file://"+c.Dir("archive"))
-	return c
+	runStead(t, c, binary, "archive", "enable", "file://"+c.Dir("archive"))
+	return nodes
+}
+
+// runStead runs a command against a cluster.
+func runStead(t *testing.T, c *cluster.Cluster, binary string, args ...string) {
+	command := exec.Command(binary, args...)
+	command.Env = append(os.Environ(), c.Environment()...)
+	if output, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v: %s", args, err, output)
+	}
 }
 
 // measure returns the cluster's row of the table.

@@ -52,15 +52,7 @@ func TestSizing(t *testing.T) {
 }
 
 func startPocketBases(t *testing.T) perKeyRun {
-	shared := t.TempDir()
-	program := filepath.Join(shared, "pocketbase")
-	template := filepath.Join(shared, "template")
-	build := exec.Command("go", "build", "-o", program)
-	build.Dir = "../programs/testdata/pocketbase"
-	if output, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("cannot build PocketBase: %v\n%s", err, output)
-	}
-	installPocketBase(t, program, template)
+	program, template := preparePocketBase(t)
 	files, _ := filepath.Glob(template + "/*") // the pattern is valid
 	cluster.Expose(t, append(files, program)...)
 
@@ -80,12 +72,26 @@ func startPocketBases(t *testing.T) perKeyRun {
 	return perKeyRun{&tenantsRun{tenantsCluster: c}, view}
 }
 
+// preparePocketBase builds PocketBase, and installs it in a template.
+func preparePocketBase(t *testing.T) (program, template string) {
+	shared := t.TempDir()
+	program = filepath.Join(shared, "pocketbase")
+	template = filepath.Join(shared, "template")
+	build := exec.Command("go", "build", "-o", program)
+	build.Dir = "../programs/testdata/pocketbase"
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("cannot build PocketBase: %v\n%s", err, output)
+	}
+	installPocketBase(t, program, template)
+	return program, template
+}
+
 // installPocketBase makes a directory with a collection of notes, which anyone may read and add to.
 func installPocketBase(t *testing.T, program, dir string) {
 	const (
 		user       = "ann@example.com"
 		password   = "long enough"
-		collection = `{"name": "notes", "listRule": "", "createRule": "", "fields": [{"name": "text", "type": "text"}]}`
+		collection = `{"name": "notes", "listRule": "", "viewRule": "", "createRule": "", "fields": [{"name": "text", "type": "text"}]}`
 	)
 	if output, err := exec.Command(program, "superuser", "upsert", user, password, "--dev=false", "--dir", dir).CombinedOutput(); err != nil {
 		t.Fatalf("cannot install PocketBase: %v\n%s", err, output)

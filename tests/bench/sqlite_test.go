@@ -102,7 +102,13 @@ func startSQLiteServices(t *testing.T) []*sqliteService {
 	}
 	services := []*sqliteService{visitsAlone(t, "alone", nil)}
 	if litestream, err := exec.LookPath("litestream"); err == nil {
-		services = append(services, visitsAlone(t, "with Litestream, asynchronous", func(dir string) { startLitestream(t, litestream, dir) }))
+		services = append(services, visitsAlone(t, "with Litestream, asynchronous", func(dir string) {
+			var databases []string
+			for _, tenant := range sqliteTenantNames() {
+				databases = append(databases, filepath.Join(dir, tenant+".db"))
+			}
+			startLitestream(t, litestream, databases)
+		}))
 	} else {
 		t.Log("Litestream is not installed, so there is no comparison")
 	}
@@ -137,17 +143,14 @@ func visitsAlone(t *testing.T, name string, beside func(dir string)) *sqliteServ
 	return s
 }
 
-func startLitestream(t *testing.T, litestream, dir string) {
+// startLitestream copies databases to a directory.
+func startLitestream(t *testing.T, litestream string, databases []string) *cluster.Process {
 	var config strings.Builder
 	config.WriteString("dbs:\n")
-	for _, tenant := range sqliteTenantNames() {
-		fmt.Fprintf(&config, "  - path: %s/%s.db\n    replica:\n      type: file\n      path: %s\n", dir, tenant, filepath.Join(t.TempDir(), tenant))
+	for _, database := range databases {
+		fmt.Fprintf(&config, "  - path: %s\n    replica:\n      type: file\n      path: %s\n", database, t.TempDir())
 	}
-	file := filepath.Join(t.TempDir(), "litestream.yml")
-	if err := os.WriteFile(file, []byte(config.String()), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	cluster.Run(t, "litestream", litestream, "replicate", "-config", file)
+	return cluster.Run(t, "litestream", litestream, "replicate", "-config", writeConfig(t, config.String()))
 }
 
 // visitsReplicated runs the service on as many nodes as there are replicas.
