@@ -31,7 +31,9 @@ func Split(path string) (database, suffix string) {
 // Activity is what has happened to the files of a database. Events say when to look, and can force a comparison of all pages.
 type Activity struct {
 	Alias Alias // of the paths that the service writes into journals; set before Open
-	drain func()
+	// FollowsJournals lets a File keep an empty rollback journal beside the database, see journals_linux.go. It is set before Open.
+	FollowsJournals bool
+	drain           func()
 
 	mu        sync.Mutex
 	last      moments
@@ -41,6 +43,8 @@ type Activity struct {
 	isOpen    bool // the last write was to the database itself; SQLite would go on with its journal or log before it closes the file
 	hasIndex  bool // a process may have the index open
 	isMuted   bool // the writes are those of a File
+
+	expectsJournal bool // a File is creating an empty one
 
 	sums []uint64 // of the last accepted states, see Judge. Only a File uses them, with its lock
 }
@@ -62,6 +66,8 @@ type moments struct {
 	gap     uint64
 	foreign uint64 // another program may have written the database
 	loss    uint64 // of events
+
+	journals journalMoments
 }
 
 // NewActivity returns the Activity of a database whose files were as stamp says until now. drain returns when Note has been called for
@@ -87,7 +93,13 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	if op == dirwatch.Written && a.isMuted {
 		return NoEffect
 	}
+	if suffix == journalSuffix && op == dirwatch.Created && a.expectsJournal {
+		return NoEffect
+	}
 	a.last.now++
+	if suffix == journalSuffix {
+		a.last.journals.noteJournal(op, a.last.now)
+	}
 	switch {
 	case suffix == "":
 		return a.noteDatabase(op)
@@ -122,6 +134,7 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 		m.foreign, a.isOpen = m.now, false
 		return Upkeep
 	case dirwatch.Written:
+		m.journals.noteWrite(m.now)
 		if m.index < m.unindexed { // a checkpoint with locking_mode=EXCLUSIVE
 			m.unindexed = 0
 		}
@@ -157,6 +170,7 @@ func (a *Activity) noteLog(op dirwatch.Op) Effect {
 func (a *Activity) Lose() {
 	a.update(func() {
 		a.last.now++
+		a.last.journals = journalMoments{removal: a.last.now, gap: a.last.now}
 		a.last.write, a.last.foreign, a.last.commit, a.last.loss, a.lastWrite = a.last.now, a.last.now, a.last.now, a.last.now, time.Now()
 	})
 }

@@ -64,6 +64,9 @@ func (f *File) Changes(wait time.Duration) (*Changes, error) {
 	if f.hold == holdNone && (f.current == nil || f.current.snapshot == nil) {
 		f.awaitLog()
 	}
+	if f.hold <= holdReader {
+		f.awaitJournal()
+	}
 	return f.current, nil
 }
 
@@ -75,6 +78,9 @@ func (f *File) readChanges() (*Changes, error) {
 		return nil, err
 	}
 	s, err := f.snapshot()
+	if err == nil {
+		err = f.checkOwed(s)
+	}
 	var c *Changes
 	if err == nil {
 		c, err = f.compare(s)
@@ -88,8 +94,9 @@ func (f *File) readChanges() (*Changes, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.covered, f.pending = f.pending, pending{}
-	if s.journal != nil { // the transaction may have written all its pages by now
+	c.covered, f.pending = f.pending, pending{isOwed: f.pending.isOwed}
+	if s.journal != nil && (!f.journals.isFollowing || s.journal.super != "") { // the transaction may have written all its pages by now
+		f.stopJournals()
 		f.pending = pending{extent: extentAny, isBlind: true, isAttached: s.journal.super != ""}
 	}
 	if len(c.numbers) == 0 && s.pageCount == f.accepted.pageCount && s.pageCount > 0 {

@@ -19,6 +19,7 @@ func TestConcurrentWriters(t *testing.T) {
 	names := []string{
 		"plain WAL", "close WAL", "vacuum WAL", "checkpoint WAL", "large WAL", "truncate TRUNCATE", "plain DELETE", "close DELETE",
 		"plain WAL enlarged", "close WAL enlarged", "checkpoint WAL enlarged", "restart WAL enlarged", "plain DELETE enlarged",
+		"plain DELETE followed", "close DELETE followed", "vacuum DELETE followed", "large DELETE followed",
 	}
 	for _, name := range tier.Size(names[:1], names) {
 		t.Run(name, func(t *testing.T) {
@@ -29,6 +30,10 @@ func TestConcurrentWriters(t *testing.T) {
 			if strings.HasSuffix(name, "enlarged") {
 				c.enlarge()
 			}
+			followsJournals := strings.HasSuffix(name, "followed")
+			if followsJournals {
+				c.do("CREATE TABLE ballast AS SELECT zeroblob(?)", 2*journalsMin)
+			}
 			c.do("CREATE TABLE t(who, a)")
 			c.do("CREATE TABLE sums(bytes)")
 			c.do("INSERT INTO sums VALUES (0)")
@@ -36,6 +41,7 @@ func TestConcurrentWriters(t *testing.T) {
 				c.close()
 			}
 			f := open(t, path)
+			f.activity.FollowsJournals = followsJournals
 			ended := runWriters(t, path, 500*time.Millisecond, kind)
 			replica := &copyOf{}
 			for calls, running := 0, true; running; calls++ {

@@ -8,8 +8,8 @@
 // No commit is missed, for this reason. The accepted state equals the database at a Mark: a stamp of its file, and a Position in its log.
 // In WAL mode SQLite changes a database only by appending commits, and drops them from the log only after it has written them to the
 // file. So the log names every changed page if the file is unwritten, if the log continues the position, if the same live index counts
-// exactly the commits that were found, or if the events show that only the logs that were read can have been copied. In every other case,
-// and always with a rollback journal, all pages are compared. File.follow is that rule.
+// exactly the commits that were found, or if the events show that only the logs that were read can have been copied. A rollback journal
+// that SQLite has deleted can name the pages too (journals_linux.go). In every other case, all pages are compared. File.follow is that rule.
 //
 // A page that a log has named is a write. Others that differ are suspects. They count only if they fit into the database's structure
 // (structure.go), and Changes.Judge says whether a write explains them.

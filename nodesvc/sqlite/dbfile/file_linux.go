@@ -24,6 +24,7 @@ type File struct {
 	db          *os.File
 	stat        unix.Stat_t // when Replaced was last called
 	wal         wal
+	journals    journals
 	hold        hold
 	readerIndex *os.File // has a lock of holdReader
 	habits      habits
@@ -108,7 +109,7 @@ func (f *File) open(known Mark) error {
 	return f.wal.open(known.Position)
 }
 
-// Follow reads which pages the log names, before it restarts or is deleted. It saves Changes the comparison of all pages. It does
+// Follow reads which pages a log or journal names, before it restarts or is deleted. It saves Changes the comparison of all pages. It does
 // nothing if the File is in use. It reports whether that comparison would take long, so that it pays to call it again soon.
 func (f *File) Follow() (isUrgent bool) {
 	if !f.mu.TryLock() {
@@ -118,10 +119,12 @@ func (f *File) Follow() (isUrgent bool) {
 	if f.db == nil || f.hold != holdNone || f.current != nil && f.current.snapshot != nil {
 		return false
 	}
-	if f.habits.observe(f.db); f.stat.Size <= SmallMax {
+	f.habits.observe(f.db)
+	if max(f.stat.Size, f.looked.file.Size) <= SmallMax && !f.journals.isFollowing {
 		return false
 	}
 	_ = f.follow() // the next call of Changes returns the error
+	f.beginJournals()
 	f.awaitLog()
 	return true
 }
@@ -221,6 +224,7 @@ func (f *File) Close() error {
 		f.activity.Lose()
 	}
 	f.wal.close()
+	f.closeJournal()
 	f.activity.update(func() { f.activity.isMuted, f.activity.isOpen = false, false })
 	db := f.db
 	f.db = nil

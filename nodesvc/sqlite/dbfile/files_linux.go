@@ -37,9 +37,16 @@ type beside struct {
 }
 
 // open opens the file that is at the path now, if there is one.
-func (b *beside) open(path string) (err error) {
+func (b *beside) open(path string) error { return b.openWith(openWritable, path) }
+
+// openToRead is open for a file whose closing must have no event.
+func (b *beside) openToRead(path string) error {
+	return b.openWith(func(path string) (*os.File, error) { return openFile(path, unix.O_RDONLY, 0) }, path)
+}
+
+func (b *beside) openWith(open func(path string) (*os.File, error), path string) (err error) {
 	b.close()
-	if b.File, err = openWritable(path); errors.Is(err, fs.ErrNotExist) {
+	if b.File, err = open(path); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err

@@ -36,6 +36,10 @@ func (f *File) followOnce(mayRepeat bool) error {
 	if now == before && f.wal.isCurrent && !f.wal.isWriting {
 		return nil
 	}
+	if f.followJournals() {
+		f.markIfAccepted()
+		return nil
+	}
 	isSameLog := f.wal.isSame()
 	if !isSameLog { // the checkpoint that has removed a log belongs to the look that reads its rest
 		now = f.lookNow()
@@ -75,10 +79,16 @@ func (f *File) followOnce(mayRepeat bool) error {
 	if found.hasLost || !found.continues && !isCounted && !isWritten && f.lacks(earlier.frames.Position, before) {
 		f.pending.damage = errLostCommits
 	}
-	if f.looked = now; f.pending.isEmpty() && f.current == nil {
+	f.looked = now
+	f.markIfAccepted()
+	return nil
+}
+
+// markIfAccepted takes the mark of the last look, unless that has found changes.
+func (f *File) markIfAccepted() {
+	if f.pending.isEmpty() && f.current == nil {
 		f.setMark(f.markNow())
 	}
-	return nil
 }
 
 // isLogCopied reports whether a log has come since a look that no connection has written, such as one from a backup. SQLite would take its
@@ -140,6 +150,8 @@ func (f *File) setMark(mark Mark, moment uint64) {
 
 // resume follows the files from their present state on, which is the File's own work. It has others locked out.
 func (f *File) resume() error {
+	f.stopJournals()
+	f.journals.next.close()
 	f.wal.progress, f.looked = progress{}, f.lookNow()
 	f.replaced() // for Info
 	if _, err := f.wal.read(&pending{}, f.wal.isSame()); err != nil {
@@ -158,7 +170,7 @@ func (f *File) Pending() (isNamed func(page uint32) bool, isAll, isAny bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	isAll = f.follow() != nil || f.pending.extent != extentNamed || f.pending.damage != nil
+	isAll = f.follow() != nil || f.pending.extent != extentNamed || f.pending.damage != nil || f.pending.isOwed
 	named := pending{pages: maps.Clone(f.pending.pages)}
 	return named.has, isAll, isAll || len(named.pages) > 0
 }

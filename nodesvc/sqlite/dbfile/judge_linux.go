@@ -35,6 +35,9 @@ func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 	if f.pending.hasCopiedLog {
 		return signs{isSuspect: true, isCopy: true, isOlder: true}
 	}
+	if f.pending.former != nil {
+		return signs{isSuspect: true}
+	}
 	isOther := old.Inode != s.stat.Ino && !old.isDistrusted
 	if !isOther && !h.wal && old.counter != 0 && h.counter > old.counter { // each commit without a log raises it
 		return signs{}
@@ -61,12 +64,14 @@ func (a *Activity) remember(sum uint64) {
 	}
 }
 
-// Recheck has the next call of Changes compare all pages, if the database has rested and no log will name the pages of its next commit.
-// That commit would pass for the cause of every difference. If it returns true, the caller calls Changes before the service writes.
+// Recheck has the next call of Changes compare all pages, if the database has rested and no log or journal will name the pages of its
+// next commit. That commit would pass for the cause of every difference. If it returns true, the caller calls Changes before the service
+// writes.
 func (f *File) Recheck() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.wal.log.File != nil || time.Since(f.comparedAt) < restMin+restPerSmall*time.Duration(f.stat.Size/SmallMax) {
+	willBeNamed := f.wal.log.File != nil || f.journals.hasNamed && f.journals.next.File != nil
+	if willBeNamed || time.Since(f.comparedAt) < restMin+restPerSmall*time.Duration(f.stat.Size/SmallMax) {
 		return false
 	}
 	f.pending.suspect(extentAny)
@@ -83,6 +88,9 @@ func (c *Changes) IsForeign() bool { return c.signs.isForeign }
 // The error wraps ErrDamaged if the changes are no write: the store wins. If they may be one or not, doubt says why: the caller keeps what
 // the replicas have, tells the operator, and replicates them.
 func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err error) {
+	if c.covered.former != nil {
+		return c.covered.former.judge(stored)
+	}
 	first := make([]byte, stored.PageSize())
 	if err := stored.ReadPage(1, first); err != nil {
 		return "", err
@@ -98,7 +106,7 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 	case err != nil || flipped == 0:
 		return "", err
 	case flipped == 1 && !s.isBlind && !s.isMapped:
-		return "", fmt.Errorf("%w: one bit of page %d has changed, and no commit explains that", ErrDamaged, number)
+		return "", errOneBit(number)
 	case s.isCopy && !isRequested && !s.isOlder && !s.isLapse:
 		return "", ErrOverwritten
 	case s.isLapse || s.isCopy && !isRequested:
@@ -110,7 +118,44 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 	case isRequested && c.covered.extent == extentForeign: // the service has written the whole file
 		return "", nil
 	}
-	return fmt.Sprintf("its page %d has changed, and no commit explains that", number), nil
+	return doubtOfPage(number), nil
+}
+
+func errOneBit(number uint32) error {
+	return fmt.Errorf("%w: one bit of page %d has changed, and no commit explains that", ErrDamaged, number)
+}
+
+func doubtOfPage(number uint32) string {
+	return fmt.Sprintf("its page %d has changed, and no commit explains that", number)
+}
+
+// judge is Changes.Judge for a page that had changed before a transaction wrote it.
+func (p *formerPage) judge(stored Content) (doubt string, err error) {
+	if p.number > stored.PageCount() || len(p.content) != stored.PageSize() {
+		return doubtOfPage(p.number), nil
+	}
+	was := make([]byte, stored.PageSize())
+	if err := stored.ReadPage(p.number, was); err != nil {
+		return "", err
+	}
+	switch flippedBits(p.number, p.content, was) {
+	case 0:
+		return "", nil
+	case 1:
+		return "", errOneBit(p.number)
+	}
+	return doubtOfPage(p.number), nil
+}
+
+// flippedBits returns in how many bits two versions of a page differ. It clears what is incidental in both.
+func flippedBits(number uint32, is, was []byte) (flipped int) {
+	if number == 1 {
+		*(*head)(is), *(*head)(was) = head(is).essence(), head(was).essence()
+	}
+	for i := range is {
+		flipped += bits.OnesCount8(is[i] ^ was[i])
+	}
+	return flipped
 }
 
 // unnamedDifference returns a page that differs from the store although no log has named it, and in how many bits such pages differ:
@@ -127,13 +172,8 @@ func (c *Changes) unnamedDifference(stored Content) (found uint32, flipped int, 
 		if err := errors.Join(c.ReadPage(number, is), stored.ReadPage(number, was)); err != nil {
 			return 0, 0, err
 		}
-		if number == 1 {
-			*(*head)(is), *(*head)(was) = head(is).essence(), head(was).essence()
-		}
-		for i := range is {
-			if is[i] != was[i] {
-				found, flipped = number, flipped+bits.OnesCount8(is[i]^was[i])
-			}
+		if more := flippedBits(number, is, was); more > 0 {
+			found, flipped = number, flipped+more
 		}
 	}
 	return found, flipped, nil

@@ -25,8 +25,8 @@ type subject struct {
 	isDisk        bool // events are dropped
 }
 
-// journals are the ways to commit. "wal, closed" has a connection for each write.
-var journals = []string{"delete", "truncate", "persist", "memory", "off", "wal", "wal, closed"}
+// journalModes are the ways to commit. "wal, closed" has a connection for each write.
+var journalModes = []string{"delete", "truncate", "persist", "memory", "off", "wal", "wal, closed"}
 
 func newSubject(t *testing.T, journal string, isLarge bool) *subject {
 	s := &subject{T: t, journal: journal, replica: &copyOf{}}
@@ -134,7 +134,7 @@ func TestCommitDoesNotExplainDamage(t *testing.T) {
 			return content
 		},
 	}
-	for _, journal := range journals {
+	for _, journal := range journalModes {
 		for name, damage := range damages {
 			t.Run(journal+", "+name, func(t *testing.T) {
 				s := newSubject(t, journal, name == "leaf" && journal != "wal")
@@ -159,7 +159,7 @@ func TestLogNamesAllWrites(t *testing.T) {
 // TestAuditedBit: a single bit is no write that the capture has missed.
 func TestAuditedBit(t *testing.T) {
 	tier.Long(t)
-	for _, journal := range journals {
+	for _, journal := range journalModes {
 		for verdict, row := range map[string]string{"damage": "row 20=9000", "write": "row 20=2345"} {
 			s := newSubject(t, journal, false)
 			s.rot(replace("row 20=1000", row))
@@ -171,7 +171,7 @@ func TestAuditedBit(t *testing.T) {
 
 // TestWriteOfOneBit is one, in every mode.
 func TestWriteOfOneBit(t *testing.T) {
-	for _, journal := range journals {
+	for _, journal := range journalModes {
 		s := newSubject(t, journal, false)
 		for _, value := range []int{4, 5, 4, 5} {
 			s.c.do("UPDATE t SET a = ? WHERE rowid = 1", value)
@@ -188,7 +188,7 @@ func TestWriteOfOneBit(t *testing.T) {
 // TestOlderCopy loses, unless a request may have put it there.
 func TestOlderCopy(t *testing.T) {
 	tier.Long(t)
-	for _, journal := range journals {
+	for _, journal := range journalModes {
 		for isRequested, verdict := range map[bool]string{false: "damage", true: "doubt"} {
 			t.Run(fmt.Sprint(journal, ", ", isRequested), func(t *testing.T) {
 				s := newSubject(t, journal, false)
@@ -227,7 +227,7 @@ func TestEarlierDamageAllowsWrites(t *testing.T) {
 
 // TestRecheck finds a bit before a commit hides it, unless a log will name the pages of that commit.
 func TestRecheck(t *testing.T) {
-	for _, journal := range journals {
+	for _, journal := range journalModes {
 		s := newSubject(t, journal, false)
 		s.rot(replace("row 20=1000", "row 20=9000"))
 		if s.file.comparedAt = time.Now().Add(time.Hour); s.file.Recheck() {

@@ -1,6 +1,7 @@
 package dbfile
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -16,13 +17,22 @@ type pending struct {
 	hasCopiedLog bool
 	// isAttached says that a journal waits for the commit of several databases, which has no event of this one's files.
 	isAttached bool
+	// isOwed says that an open transaction has written pages, which its journal will name when it has ended.
+	isOwed bool
+	former *formerPage
+}
+
+// formerPage is a page as a transaction has found it, although the accepted state has another one.
+type formerPage struct {
+	number  uint32
+	content []byte
 }
 
 // extent says which pages may have changed.
 type extent uint8
 
 const (
-	extentNamed   extent = iota // those that the log has named
+	extentNamed   extent = iota // those that a log or journal has named
 	extentAny                   // SQLite may have changed any
 	extentForeign               // another program may have changed any
 )
@@ -50,6 +60,7 @@ func (p *pending) merge(other pending) {
 	for page := range other.pages {
 		p.add(page)
 	}
+	p.former = cmp.Or(other.former, p.former)
 	p.hasCopiedLog = p.hasCopiedLog || other.hasCopiedLog
 	if p.extent, p.isBlind = max(p.extent, other.extent), p.isBlind || other.isBlind; p.damage == nil {
 		p.damage = other.damage
@@ -57,7 +68,7 @@ func (p *pending) merge(other pending) {
 }
 
 func (p *pending) isEmpty() bool {
-	return p.extent == extentNamed && len(p.pages) == 0 && p.damage == nil
+	return p.extent == extentNamed && len(p.pages) == 0 && p.damage == nil && !p.isOwed
 }
 
 // numbers returns the pages to look at in a database of count pages, in ascending order. more are further ones. If it has grown from

@@ -20,7 +20,10 @@ var seedFlag = flag.Uint64("seed", 0, "of TestRandomTransactions; 0 is a random 
 // TestRandomTransactions has several connections of two services do random things, while the file is followed, tidied
 // and put back to older states. Replicas always are what the connections see.
 func TestRandomTransactions(t *testing.T) {
-	for _, kind := range []randomKind{{512, "WAL", false}, {1024, "DELETE", false}, {4096, "WAL", true}, {4096, "PERSIST", true}, {65536, "WAL", false}} {
+	kinds := []randomKind{
+		{512, "WAL", false}, {1024, "DELETE", false}, {4096, "WAL", true}, {4096, "DELETE", true}, {4096, "PERSIST", true}, {65536, "WAL", false},
+	}
+	for _, kind := range kinds {
 		t.Run(fmt.Sprint(kind), func(t *testing.T) {
 			seed := *seedFlag
 			if seed == 0 {
@@ -71,6 +74,10 @@ func newRandomRun(t *testing.T, seed uint64, kind randomKind) *randomRun {
 		r.connections[0].enlarge()
 	}
 	r.file = open(t, r.path)
+	if kind.isLarge && kind.journal == "DELETE" {
+		r.connections[0].do("CREATE TABLE ballast AS SELECT zeroblob(?)", 4*journalsMin)
+		r.file.activity.FollowsJournals = true
+	}
 	return r
 }
 
@@ -167,6 +174,9 @@ func (r *randomRun) run(c connection) {
 	}[r.random.IntN(15)] {
 		if _, err := c.try(sql); err != nil {
 			return
+		}
+		if r.file.activity.FollowsJournals && r.random.IntN(4) > 0 { // otherwise most journals are missed
+			r.replica.follow(r.t, r.file)
 		}
 	}
 }

@@ -33,11 +33,12 @@ type snapshot struct {
 	aheadFrom uint32 // the first page in ahead
 }
 
-// newest follows the files, and returns their newest state. The caller closes it, also after an error.
+// newest follows the files, and returns their newest state to a caller that will write them. The caller closes it, also after an error.
 func (f *File) newest() (*snapshot, error) {
 	if err := f.follow(); err != nil {
 		return &snapshot{file: f}, err
 	}
+	f.stopJournals()
 	return f.snapshot()
 }
 

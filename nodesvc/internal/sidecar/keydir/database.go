@@ -47,6 +47,7 @@ func (db *database) isWriting() bool { return db.file.IsWriting() }
 func (d *Directory) addDatabase(name string, now disk.Stamp, isStored bool) *database {
 	db := &database{name: name, inode: now.Inode, activity: dbfile.NewActivity(now.OfDatabase(), d.host.watches.Drain)}
 	db.activity.Alias = dbfile.Alias{Dir: d.path, Path: d.host.Config.Alias}
+	db.activity.FollowsJournals = !d.host.IsShared()
 	if isStored {
 		db.known.Stamp = now.OfDatabase()
 	}

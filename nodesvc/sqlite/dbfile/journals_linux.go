@@ -1,0 +1,216 @@
+package dbfile
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// journalsMin is the size of a database from which its journals are followed, in bytes. Smaller ones are compared as quickly.
+const journalsMin = 256 << 10
+
+// journals follows a database whose transactions delete their rollback journals. The File keeps each journal open, so it can still read
+// it after the commit. It creates the next one empty, which SQLite takes for none.
+//
+// A journal has the former content of each page that its transaction overwrites, except for new pages and free ones. So it names all
+// writes since the last look if all of this is true:
+//
+//   - The events are those of one transaction, and of the journal that the File has open: see journalMoments.
+//   - The transaction has begun at the change counter that the File knows. With locking_mode=EXCLUSIVE, many share one journal.
+//   - It has raised the counter, so it was not rolled back.
+type journals struct {
+	next  beside
+	after uint64 // the removal that has preceded it
+	isOwn bool   // the File has created it
+
+	isFollowing bool   // journals name all writes since the counter was read
+	counter     uint32 // after the last commit
+	hasNamed    bool   // they have named a commit since then
+}
+
+// beginJournals begins to follow the journals, if the database deletes them and no transaction has begun to write it.
+func (f *File) beginJournals() {
+	mayPay := f.activity.FollowsJournals && f.looked.file.Size >= journalsMin && f.wal.log.File == nil && f.stat.Nlink == 1
+	if !mayPay || f.journals.isFollowing || !f.activity.soFar().journals.areDeleted() {
+		return
+	}
+	h, err := f.readHeader()
+	isLocked := lockedBy(f.db, shared, lockShared) == exclusive // a write shows before its event does
+	if err == nil && !h.wal && !isLocked && f.activity.read().journals.phase < journalInUse {
+		f.journals.isFollowing = true
+		f.journals.counter = h.counter
+	}
+}
+
+// awaitJournal creates the next journal, so that the File has it open however briefly a transaction uses it.
+func (f *File) awaitJournal() {
+	f.beginJournals()
+	j := &f.journals
+	if !j.isFollowing {
+		return
+	}
+	f.openJournal()
+	if j.next.File != nil || !f.activity.soFar().journals.areDeleted() || f.replaced() {
+		return
+	}
+	f.activity.update(func() { f.activity.expectsJournal = true })
+	_ = createBeside(f.path+journalSuffix, f.db) // without a journal, all pages are compared
+	f.openJournal()
+	f.activity.update(func() { f.activity.expectsJournal = false })
+	j.isOwn = j.next.File != nil
+}
+
+// openJournal opens the journal that is there, unless one is open. Linux has the event of a removal before it lets the next file come.
+func (f *File) openJournal() {
+	j := &f.journals
+	if j.next.File != nil {
+		return
+	}
+	err := j.next.openToRead(f.path + journalSuffix)
+	j.after = f.activity.read().journals.removal
+	j.isOwn = false
+	if err != nil || j.next.File != nil && !j.next.isAt(f.path+journalSuffix) {
+		j.next.close()
+	}
+}
+
+// followJournals takes a look, if journals name all writes since the last one.
+func (f *File) followJournals() (areNamed bool) {
+	j := &f.journals
+	if !j.isFollowing && j.next.File == nil {
+		return false
+	}
+	events := f.activity.read()
+	now := look{events.now, f.stampNow()}
+	areNamed = j.isFollowing && f.addCommit(events)
+	if j.after != events.journals.removal || f.wal.log.File != nil {
+		j.next.close()
+	}
+	if areNamed {
+		f.openJournal()
+		areNamed = f.noteOpenTransaction(now, events)
+	}
+	if areNamed {
+		f.looked = now
+		return true
+	}
+	f.stopJournals()
+	return false
+}
+
+// addCommit adds the pages of the transaction that has committed since the last look, if there is one. It reports whether the events
+// show no other writes, except those of a transaction that is open.
+func (f *File) addCommit(events moments) bool {
+	j := &f.journals
+	if max(events.journals.gap, events.foreign, events.loss, events.logArrival, events.logWrite) > f.looked.moment {
+		return false
+	}
+	if events.journals.commit <= f.looked.moment {
+		return true
+	}
+	if j.next.File == nil || j.after != events.journals.commitAfter || !f.addJournal() {
+		return false
+	}
+	j.counter++
+	j.hasNamed = true
+	f.pending.isOwed = false
+	return true
+}
+
+// noteOpenTransaction notes whether a transaction has written pages that its journal will name. It returns false if none explains a write.
+func (f *File) noteOpenTransaction(now look, events moments) bool {
+	j := &f.journals
+	lacksEvent := now.file != f.looked.file && events.write <= f.looked.moment
+	if events.journals.phase < journalInUse && !lacksEvent && !f.pending.isOwed {
+		return true
+	}
+	f.pending.isOwed = true
+	return events.journals.phase >= journalWritten && j.next.File != nil && j.after == events.journals.removal
+}
+
+// addJournal adds the pages that the transaction of a deleted journal may have written, and reports whether these are all.
+func (f *File) addJournal() bool {
+	file := f.journals.next.File
+	size := f.stampNow().Size
+	info, err := file.Stat()
+	if err != nil || info.Size() > size/2 { // comparing all costs no more
+		return false
+	}
+	written, err := readWritten(file, size)
+	if err != nil || written == nil || written.counter != f.journals.counter {
+		return false
+	}
+	h, err := f.readHeader()
+	if err != nil || h.wal || h.counter == written.counter {
+		return false
+	}
+	f.checkFormer(file, written)
+	for number := range written.journaled {
+		f.pending.add(number)
+	}
+	for number := range written.unused {
+		f.pending.add(number)
+	}
+	return true
+}
+
+// checkFormer has the changes judged if a transaction has found another page than the replicas have. Its commit would hide that.
+func (f *File) checkFormer(file *os.File, written *writtenPages) {
+	changed := []*pending{&f.pending}
+	if f.current != nil {
+		changed = append(changed, &f.current.covered)
+	}
+	for number, former := range written.journaled {
+		accepted := f.accepted.hashes.of(number)
+		isExpected := accepted == 0 || accepted == former.hash || written.unused[number]
+		for _, p := range changed {
+			isExpected = isExpected || p.extent != extentNamed || p.has(number)
+		}
+		if isExpected {
+			continue
+		}
+		page := make([]byte, written.pageSize)
+		if _, err := file.ReadAt(page, former.at); err == nil {
+			f.pending.former = &formerPage{number, page}
+		}
+		f.pending.suspect(extentAny)
+	}
+}
+
+// checkOwed is called with a snapshot while a transaction was open at the last look. Unless the snapshot leaves that transaction out,
+// it has ended since.
+func (f *File) checkOwed(s *snapshot) error {
+	if !f.pending.isOwed || s.journal != nil {
+		return nil
+	}
+	if !f.journals.next.isAt(f.path + journalSuffix) {
+		return ErrChanged // the next look reads its journal
+	}
+	f.stopJournals()
+	return nil
+}
+
+// stopJournals stops to follow the journals, and has all pages compared if a transaction is open.
+func (f *File) stopJournals() {
+	if f.pending.isOwed {
+		f.pending.widen(extentAny)
+		f.pending.isOwed = false
+	}
+	f.journals.isFollowing = false
+	f.journals.hasNamed = false
+}
+
+// closeJournal closes the journal. It removes an empty one of its own if the database has gone, because SQLite would have left none.
+func (f *File) closeJournal() {
+	j := &f.journals
+	defer j.next.close()
+	if !j.isOwn || j.next.File == nil || !j.next.isAt(f.path+journalSuffix) || j.next.stamp.Size > 0 {
+		return
+	}
+	var s unix.Stat_t
+	if errors.Is(unix.Lstat(f.path, &s), fs.ErrNotExist) {
+		_ = remove(f.path + journalSuffix) // it is only litter
+	}
+}
