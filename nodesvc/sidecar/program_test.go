@@ -71,6 +71,9 @@ func programDoes(verb, name, body string, write func(name, content string) error
 		full = filepath.Join(os.Getenv("DATA"), name)
 	}
 	switch verb {
+	case "touch":
+		later := time.Now().Add(time.Minute)
+		return "", os.Chtimes(full, later, later)
 	case "read":
 		content, err := os.ReadFile(full)
 		return string(content), err

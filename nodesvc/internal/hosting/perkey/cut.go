@@ -26,6 +26,13 @@ func (c *cutter) firstCut() error {
 
 // settle returns when a cut has ended that began after the call. isAnswering says that the caller can tell a client of an error.
 func (c *cutter) settle(isAnswering bool) (isReplicated bool, err error) {
+	c.awaitingTimes.Add(1)
+	defer c.awaitingTimes.Add(-1)
+	return c.settleRead(isAnswering)
+}
+
+// settleRead is settle for the response to a safe request. It does not wait for times of files that were only renewed.
+func (c *cutter) settleRead(isAnswering bool) (isReplicated bool, err error) {
 	c.awaiting.Add(1)
 	defer c.awaiting.Add(-1)
 	before := c.begun.Load()
@@ -84,6 +91,7 @@ func (c *cutter) cutWhileRunning(isAnswering, isFirst bool) {
 		since, isForWrite := c.writes.since()
 		c.last = c.cut(keydir.Cut{
 			Program: c.program, IsFirst: isFirst, WritingSince: since, IsForWrite: isForWrite, IsAwaited: c.awaiting.Load() > 0, Waits: c.turns.release,
+			MayDeferTimes: c.awaitingTimes.Load() == 0,
 		})
 		if c.last.err == nil {
 			c.covered.Store(received)

@@ -42,10 +42,11 @@ type cutter struct {
 	dir     *keydir.Directory // nil: it is not placed
 	program *program.Program  // nil: none was started
 
-	begun    atomic.Uint64 // cuts
-	commits  atomic.Uint64 // that have replicated something, or may have
-	awaiting atomic.Int64  // calls of settle
-	failure  atomic.Pointer[failure]
+	begun         atomic.Uint64 // cuts
+	commits       atomic.Uint64 // that have replicated something, or may have
+	awaiting      atomic.Int64  // calls of settle and settleRead
+	awaitingTimes atomic.Int64  // calls of settle
+	failure       atomic.Pointer[failure]
 	// received counts the bytes of requests' bodies. covered is its value at the beginning of the last cut that has succeeded.
 	received, covered atomic.Int64
 

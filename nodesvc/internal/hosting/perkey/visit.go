@@ -111,7 +111,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 		defer v.endAnswering()
 	}
 	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
-		return v.files.settle(v.isAnswering)
+		return v.files.settleRead(v.isAnswering)
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
 	if isConfirmation {

@@ -74,7 +74,11 @@ type audited struct{ *Directory }
 
 func (d audited) FileAt(name string) diraudit.Captured {
 	note := d.notes[name]
-	return diraudit.Captured{IsOpen: d.writers[name] != nil, IsAppended: note.isAppended, RestsAt: note.restsAt}
+	captured := diraudit.Captured{IsOpen: d.writers[name] != nil, IsAppended: note.isAppended, RestsAt: note.restsAt}
+	if proof := d.appends[name]; proof != nil && proof.tripwire.IsIntact() && !d.isMarked(name, marksEndingAppends) {
+		captured.GrowsSince = proof.since
+	}
+	return captured
 }
 
 func (d audited) Recall(name string) fs.FileInfo {

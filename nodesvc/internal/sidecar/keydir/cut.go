@@ -3,6 +3,7 @@ package keydir
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"syscall"
 	"time"
 
@@ -53,6 +54,8 @@ type Program interface {
 	MayMap(inode uint64, name string) bool
 	// MayWriteMapped is MayMap for a mapping that can be written.
 	MayWriteMapped(inode uint64, name string) bool
+	// OnlyAppends reports whether it can write a file, and only with O_APPEND. mayMap says that such a descriptor allows a mapping.
+	OnlyAppends(fs.FileInfo) (isSo, mayMap bool)
 }
 
 // Cut says how a directory is replicated.
@@ -68,6 +71,8 @@ type Cut struct {
 	WritingSince time.Time
 	// IsAwaited says that a response waits for the cut, and IsForWrite that it is one to an unsafe request.
 	IsAwaited, IsForWrite bool
+	// MayDeferTimes says that only responses to reads can be waiting for the cut. See touches.go.
+	MayDeferTimes bool
 	// Waits is called while the cut waits for the program to finish a file. It may be nil.
 	Waits  func()
 	Origin dirstore.Origin
@@ -109,6 +114,7 @@ type cut struct {
 	inUse        map[string]bool // databases that have gone while the program had them open
 	damage       error           // the site.Refusal of a file that no further pass can mend
 	stagesAtOnce bool            // see stageGrown
+	proofs       []*appendProof  // that it has made
 
 	// Of the present pass.
 	passBegan            time.Time
@@ -127,13 +133,14 @@ type version struct {
 	// stageLate is nil once the commit has its pages, see growing.go.
 	stageLate func() (isSame bool)
 
-	hashes        []uint64   // of a plain file
-	isOverwritten bool       // and it lacks some of its former bytes
-	lags          bool       // only its end was read
-	isUpload      bool       // and nothing but its upload can have overwritten the rest
-	accessed      int64      // its time of access
-	restsAt       disk.Stamp // zero: it does not rest
-	restsBriefly  bool       // only until the end of the cut
+	hashes        []uint64     // of a plain file
+	isOverwritten bool         // and it lacks some of its former bytes
+	lags          bool         // only its end was read
+	isUpload      bool         // and nothing but its upload can have overwritten the rest
+	accessed      int64        // its time of access
+	restsAt       disk.Stamp   // zero: it does not rest
+	restsBriefly  bool         // only until the end of the cut
+	proof         *appendProof // nil: the program may overwrite it
 	database      databaseVersion
 }
 
@@ -142,15 +149,23 @@ type version struct {
 // After other errors, the next cut has these changes, too.
 func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	c := d.newCut(how)
+	defer c.closeProofs()
 	d.host.watches.Drain()
 	unanswered := d.swapUnanswered("")
 	if how.Program == nil {
 		d.addMark(".", markNamed)
 	}
+	mayDefer := c.mayDeferTouches(unanswered != "")
+	if !mayDefer {
+		c.markTouched()
+	}
 	if err = d.Check(); err == nil {
 		err = c.capture()
 	}
-	if err == nil {
+	isDeferred := err == nil && mayDefer && c.deferTouches()
+	if isDeferred {
+		c.accept(false)
+	} else if err == nil {
 		isChanged, err = c.replicate()
 	}
 	if err != nil {
@@ -235,6 +250,7 @@ func (c *cut) pass(isFirst bool) error {
 	}
 	for name, m := range marks {
 		c.taken[name] |= m
+		c.endAppends(name, m)
 		marks[name] &^= markUnlinked | markUnrequested // they are about the stored file, so no pass may hand them on
 		if isFirst && c.databaseAt(name) != nil {
 			c.anchor = name

@@ -37,7 +37,9 @@ type Directory struct {
 	hashes  map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
 	watches map[string]*dirwatch.Watch
 	writers map[string]*writer // of the plain files that are open for writing
+	appends appendProofs
 	notes   fileNotes
+	touched touches
 
 	grown     int64      // bytes, see cut.allow
 	extended  []extended // see recheck.go
@@ -102,6 +104,7 @@ func (h *Host) newDirectory(slot api.Slot, key []byte, placed *place.Placed) *Di
 		hashes:  make(map[keystate.FileID][]uint64),
 		watches: make(map[string]*dirwatch.Watch),
 		writers: make(map[string]*writer),
+		appends: make(appendProofs),
 		notes:   make(fileNotes, len(placed.Unverified)),
 		events:  newEvents(placed.Index.Version),
 	}
@@ -175,7 +178,7 @@ func (d *Directory) MayChange() bool {
 	isMarked := len(d.marks) > 0
 	d.mu.Unlock()
 	mayVanish := time.Since(d.deletedAt) < site.ReturnWindow // the removal of the directory itself has no event
-	return isMarked || mayVanish || len(d.writers) > 0 || d.MayCommit()
+	return isMarked || mayVanish || len(d.writers) > 0 || len(d.touched.names) > 0 || d.MayCommit()
 }
 
 // MayCommit reports whether the last cut has found a transaction that can commit without another event.
@@ -197,6 +200,9 @@ func (d *Directory) unwatchAll() {
 func (d *Directory) Close() {
 	d.host.opened.CompareAndDelete(string(d.key), d)
 	d.unwatchAll()
+	for name := range d.appends {
+		d.appends.set(name, nil)
+	}
 	d.stamps.Close()
 	d.root.Close()
 }

@@ -28,7 +28,8 @@
 //	dirstore  is the directory in the store: its index and its deleted files
 //	disk      has what the file system says about files
 //
-// To read less, a cut knows of files that stay open (writer.go), uploads (upload.go, growing.go) and renamed directories (moved.go).
+// To read less, a cut knows of files that stay open (writer.go, appends.go), uploads (upload.go, growing.go) and renamed directories
+// (moved.go). To write less, it lets the times wait that reads have renewed (touches.go).
 // With --files, one service has the directories of all keys (service.go, witness.go, oddities.go).
 //
 // # Invariants

@@ -3,6 +3,7 @@
 package keydir
 
 import (
+	"database/sql"
 	"fmt"
 	"os"
 	"testing"
@@ -54,6 +55,48 @@ func TestBudgets(t *testing.T) {
 				p.Sleep()
 				p.wake()
 			})
+		}
+	})
+}
+
+// TestBudgetsOfLargeFiles: a commit with a rollback journal and an append to an open log cost the same in ten times the bytes.
+func TestBudgetsOfLargeFiles(t *testing.T) {
+	tier.Long(t)
+	traced(t, func(effortOf func(func()) effort) {
+		type large struct {
+			*pair
+			db  *sql.DB
+			log *os.File
+		}
+		keys := make(map[int]large)
+		for _, size := range []int{1 << 20, 10 << 20} {
+			p := newPair(t)
+			db := connect(t, p.at("notes.db"), insertRow)
+			_, err := db.Exec("CREATE TABLE filler AS SELECT ?", []byte(noise(size)))
+			check(t, err)
+			p.cut()
+			_, err = db.Exec(insertRow)
+			check(t, err)
+			keys[size] = large{p, db, p.openLog("log", os.O_WRONLY, size)}
+		}
+		for size, p := range keys {
+			f := func(what string, write func() (any, error)) {
+				t.Helper()
+				_, err := write()
+				check(t, err)
+				budget := effort{calls: 200, bytes: 100 << 10}
+				got := effortOf(func() { p.here.watches.Drain(); p.cut() })
+				t.Logf("%d bytes: %s: %+v", size, what, got)
+				if got.calls > budget.calls || got.bytes > budget.bytes {
+					t.Errorf("%d bytes: %s costs %+v, and its budget is %+v", size, what, got, budget)
+				}
+				if p.Recheck() {
+					t.Errorf("%d bytes: a cut has to precede the next write", size)
+				}
+			}
+			f("a commit", func() (any, error) { return p.db.Exec(insertRow) })
+			f("an append", func() (any, error) { return p.log.WriteString(noise(200)) })
+			p.wantReplicated()
 		}
 	})
 }

@@ -5,19 +5,15 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"syscall"
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 )
 
-// open opens the regular file that a pass has seen. Reads leave its time of access alone, if the sidecar owns it.
+// open opens the regular file that a pass has seen.
 func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
-	file, err := c.root.OpenFile(name, os.O_RDONLY|disk.NoAccessTime, 0)
-	if errors.Is(err, syscall.EPERM) {
-		file, err = c.root.Open(name)
-	}
+	file, err := disk.OpenUnseen(c.root, name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -132,6 +128,7 @@ func (d *Directory) acceptPlain(v *version, base dirstore.Entry, lacksHashes boo
 	if lacksHashes {
 		delete(d.hashes, v.ID)
 	}
+	d.appends.set(v.Path, v.proof)
 	d.noteExtended(v, base)
 	isAppended := lacksHashes || v.lags
 	d.notes.change(v.Path, func(n *fileNote) {

@@ -119,7 +119,7 @@ func (s *step) comparePlain(wanted dirstore.Entry, info fs.FileInfo) (isDone boo
 		}
 		return true, nil
 	}
-	file, err := s.Root.Open(wanted.Path)
+	file, err := disk.OpenUnseen(s.Root, wanted.Path)
 	if err != nil {
 		return false, errors.Join(audit.ErrLater, err)
 	}

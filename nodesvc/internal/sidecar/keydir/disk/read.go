@@ -4,7 +4,11 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"sync"
+	"syscall"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // ReadSize is how many bytes of a file are read at once.
@@ -12,6 +16,15 @@ const ReadSize = 64 << 10
 
 // Buffers has buffers of ReadSize.
 var Buffers = sync.Pool{New: func() any { return new([ReadSize]byte) }}
+
+// OpenUnseen opens a file so that reads leave its time of access alone, if the sidecar owns it.
+func OpenUnseen(root *safedir.Dir, name string) (*os.File, error) {
+	file, err := root.OpenFile(name, os.O_RDONLY|NoAccessTime, 0)
+	if errors.Is(err, syscall.EPERM) {
+		return root.Open(name)
+	}
+	return file, err
+}
 
 // ReadAt fills a buffer, with zeros if the file has shrunk. An event follows then.
 func ReadAt(file io.ReaderAt, buffer []byte, at int64) error {

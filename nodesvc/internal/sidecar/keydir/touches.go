@@ -1,0 +1,56 @@
+package keydir
+
+import (
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+)
+
+// PHP renews the time of a session's file at each request. A cut does not replicate that for a read, if it finds nothing else. The time
+// follows with the next write's cut, or after touchDelay. So a failover can set it back by that much.
+const touchDelay = 30 * time.Second
+
+// touches are the plain files whose times the store lacks.
+type touches struct {
+	names map[string]bool
+	since time.Time // the first of them
+}
+
+// mayDeferTouches reports whether the cut may leave new times to a later one. isUnanswered says that something has changed outside of requests.
+func (c *cut) mayDeferTouches(isUnanswered bool) bool {
+	isOverdue := len(c.touched.names) > 0 && time.Since(c.touched.since) > touchDelay
+	mustReplicate := c.IsFirst || c.Value != nil || c.index.Version == 0 || c.form() != c.index.Form
+	return c.MayDeferTimes && !mustReplicate && !isUnanswered && !isOverdue
+}
+
+// markTouched has the cut replicate the times that earlier ones have left.
+func (c *cut) markTouched() {
+	for name := range c.touched.names {
+		c.addMark(name, markAttributes)
+	}
+	c.touched = touches{}
+}
+
+// deferTouches reports whether the cut has found later times of plain files, and nothing else. It then notes these files.
+func (c *cut) deferTouches() bool {
+	var names []string
+	for name, v := range c.next {
+		if !c.differs(v) {
+			continue
+		}
+		renewed := c.index.Entries[name].Entry
+		isLater := v.Modified > renewed.Modified
+		renewed.Modified = v.Modified
+		if v.Kind != dirstore.KindPlain || v.Entry != renewed || !isLater || c.taken[name]&markNamed != 0 {
+			return false
+		}
+		names = append(names, name)
+	}
+	if len(names) > 0 && c.touched.names == nil {
+		c.touched = touches{make(map[string]bool), time.Now()}
+	}
+	for _, name := range names {
+		c.touched.names[name] = true
+	}
+	return len(names) > 0
+}
