@@ -10,8 +10,8 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// auditDelayMax is how long a write may wait for an audit. That of a database of 1 GB takes less.
-const auditDelayMax = 15 * time.Minute
+// auditDelayMax is how long a write may wait for an audit. That of a busy database of 1 GB begins after 10 minutes, and takes less than 15.
+const auditDelayMax = 25 * time.Minute
 
 // fileTexts say for each kind what is wrong with files, and what to do if the node's own remedy is not known.
 var fileTexts = map[api.FileWarningKind]struct{ what, do string }{

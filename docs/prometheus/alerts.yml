@@ -309,7 +309,7 @@ groups:
           summary: An audit on {{ $labels.instance }} has found a file that differed from the replicated state.
           description: The sidecar has made them equal, and kept the loser. `stead doctor` names the file.
       - alert: SteadAuditLags
-        expr: stead_sidecar_audit_oldest_seconds > 900
+        expr: stead_sidecar_audit_oldest_seconds > 1500
         for: 5m
         labels: {severity: ticket}
         annotations:

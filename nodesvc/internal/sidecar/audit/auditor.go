@@ -90,6 +90,7 @@ type Auditor struct {
 	queues    []*Queue
 	slots     map[api.Slot]*slotRounds // that have some
 	due       dueRounds
+	pauses    pauses
 	restUntil time.Time
 	backlog   api.AuditReport
 	countedAt time.Time
@@ -98,6 +99,7 @@ type Auditor struct {
 // New returns an Auditor. It audits nothing before Start.
 func New(config Config) *Auditor {
 	a := &Auditor{config: config, added: make(chan struct{}, 1), slots: make(map[api.Slot]*slotRounds)}
+	a.pauses.until = make(map[roundID]time.Time)
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	return a
 }

@@ -1,9 +1,9 @@
 // Package audit checks what a sidecar has concluded from a service's writes: it reads the files again, and compares them with the store.
 //
-// An Auditor knows which files have writes that no audit has covered, and has their keepers audit them in short steps (auditor.go), at
-// once before a slot leaves (finish.go). A Round says who wins a difference, and reports it (round.go). Databases are read by code that
-// shares nothing with package dbfile, which has captured them (database.go), and compared range by range (pages.go). The package heals
-// nothing: a keeper has the capture read the whole file again, or puts the store's version back.
+// An Auditor knows which files have writes that no audit has covered, and has their keepers audit them in short steps (auditor.go), seldom
+// if they are large (pacing.go), and at once before a slot leaves (finish.go). A Round says who wins a difference, and reports it
+// (round.go). Databases are read by code that shares nothing with package dbfile, which has captured them (database.go), and compared range
+// by range (pages.go). The package heals nothing: a keeper has the capture read the whole file again, or puts the store's version back.
 //
 // The invariants:
 //

@@ -118,7 +118,7 @@ func (a *Auditor) Check(ctx context.Context, slot api.Slot) (differed []string, 
 		}
 		for _, file := range files {
 			a.mu.Lock()
-			r := q.add(file.Name, file.Standing, 0)
+			r := q.add(file.Name, file.Standing)
 			r.isAskedFor, r.began, r.differed = true, time.Time{}, nil
 			a.mu.Unlock()
 			err = a.finish(ctx, r, a.hold)

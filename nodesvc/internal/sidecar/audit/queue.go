@@ -39,7 +39,12 @@ func (a *Auditor) For(keeper Keeper) *Queue {
 func (q *Queue) Written(name keystate.Name, before Standing) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if r := q.add(name, before, writeDelay); r.isBegun() && r.nextSince.IsZero() {
+	r := q.find(name)
+	if r == nil {
+		r = q.add(name, before)
+		q.schedule(r, q.pauses.dueAfterWrite(r))
+	}
+	if r.isBegun() && r.nextSince.IsZero() {
 		r.nextSince = time.Now()
 	}
 }
@@ -48,7 +53,7 @@ func (q *Queue) Written(name keystate.Name, before Standing) {
 func (q *Queue) Found(name keystate.Name, standing Standing) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.add(name, standing, 0)
+	q.add(name, standing)
 }
 
 // Discover calls Found for the files of a slot that has arrived, except audited ones.
@@ -65,7 +70,7 @@ func (q *Queue) Discover(slot api.Slot) {
 func (q *Queue) Doubt(name keystate.Name) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	r := q.add(name, Unaudited, 0)
+	r := q.add(name, Unaudited)
 	r.mayWin, r.began = false, time.Time{}
 	q.schedule(r, time.Now())
 }
@@ -105,6 +110,7 @@ func (q *Queue) Step(name keystate.Name, step func(*Round) (isDone bool, err err
 	r := q.find(name)
 	if r != nil && !r.isBegun() {
 		r.began, r.nextSince, r.Progress, r.IsThorough = began, time.Time{}, nil, r.isAskedFor
+		r.steps = 0
 	}
 	q.mu.Unlock()
 	if r == nil {
@@ -116,16 +122,21 @@ func (q *Queue) Step(name keystate.Name, step func(*Round) (isDone bool, err err
 	if r.Progress == nil {
 		r.began = time.Time{}
 	}
-	if q.schedule(r, time.Now()); !isDone || err != nil || !r.isBegun() {
+	if err == nil {
+		r.steps++
+	}
+	q.schedule(r, time.Now())
+	if !isDone || err != nil || !r.isBegun() {
 		return false, err
 	}
+	q.pauses.begin(r, time.Now())
 	r.covered, r.began, r.Progress, r.isAskedFor = r.began, time.Time{}, nil, false
 	if r.nextSince.IsZero() {
 		q.remove(r)
 		return true, nil
 	}
 	r.since, r.mayWin = r.nextSince, true
-	q.schedule(r, r.since.Add(writeDelay))
+	q.schedule(r, q.pauses.dueAfterWrite(r))
 	return false, nil
 }
 
@@ -137,9 +148,9 @@ func (q *Queue) find(name keystate.Name) *Round {
 	return nil
 }
 
-// add returns the round of a file, which it adds if need be. A file that is Unaudited without a round is from before the node has
-// begun to serve its key, or from before the process. The Auditor is locked.
-func (q *Queue) add(name keystate.Name, standing Standing, delay time.Duration) *Round {
+// add returns the round of a file, which it adds as due if need be. A file that is Unaudited without a round is from before the node
+// has begun to serve its key, or from before the process. The Auditor is locked.
+func (q *Queue) add(name keystate.Name, standing Standing) *Round {
 	if r := q.find(name); r != nil {
 		return r
 	}
@@ -152,7 +163,7 @@ func (q *Queue) add(name keystate.Name, standing Standing, delay time.Duration) 
 	}
 	s.rounds[r.id()] = r
 	heap.Push(&q.due, r)
-	q.schedule(r, r.since.Add(delay))
+	q.schedule(r, r.since)
 	return r
 }
 

@@ -25,6 +25,7 @@ type Round struct {
 	began      time.Time // zero: no step was taken
 	nextSince  time.Time // the first write after that
 	covered    time.Time // when the last round began that has ended
+	steps      int       // since it began
 	mayWin     bool
 	isAskedFor bool
 	differed   []string
