@@ -76,7 +76,7 @@ func startDeployed(t *testing.T, perNode int) perKeyRun {
 }
 
 func (r perKeyRun) timeCommand(args ...string) string {
-	command, began := exec.Command(cluster.Binary(r.t), args...), time.Now()
+	command, began := exec.Command(r.binary, args...), time.Now()
 	command.Env = append(os.Environ(), r.Environment()...)
 	if output, err := command.CombinedOutput(); err != nil {
 		r.t.Fatalf("stead %v: %v\n%s", args, err, output)

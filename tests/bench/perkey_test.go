@@ -54,7 +54,8 @@ func TestPerKeySleeping(t *testing.T) {
 
 type perKeyRun struct {
 	*tenantsRun
-	view *ring.View
+	view   *ring.View
+	binary string
 }
 
 // startPerKey starts two unprivileged sidecars that run oneTenantMain.
@@ -79,7 +80,7 @@ func startPerKey(t *testing.T, run *tenantsRun, binary string, flags ...string) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	return perKeyRun{run, view}
+	return perKeyRun{run, view, binary}
 }
 
 // change creates or restarts a key.

@@ -53,7 +53,7 @@ func TestPerKey(t *testing.T) {
 	sides := []*perKeySide{
 		behind(*perKeyRelease, cluster.BinaryOf(t, *perKeyRelease)), behind("today", today), behind("--sandbox", today, "--sandbox"),
 		behind("and --confine", today, "--sandbox", "--confine"), behind("and --more-ports", today, "--sandbox", "--confine", "--more-ports"),
-		behind("--own-network", today, "--sandbox", "--own-network"), side("an image", newTenantImage(t).start()),
+		behind("--own-network", today, "--sandbox", "--own-network"), side("an image", newTenantImage(t).start(today)),
 	}
 	small := perKeyTable{sides: append(sides, startAlone(sides[0].run))}
 	small.addHead("p50 in ms")
@@ -177,8 +177,8 @@ func (p *perKeyTable) addHead(unit string) {
 	p.add(head...)
 }
 
-// compare adds a row. In each turn, each side is prepared, unless that is nil, and does something count times.
-func (p *perKeyTable) compare(name string, turns, count int, prepare func(*perKeySide), do func(*perKeySide) error) {
+// compare adds a row. In each turn, each side is prepared, unless that is nil, and does something count times. It returns the medians.
+func (p *perKeyTable) compare(name string, turns, count int, prepare func(*perKeySide), do func(*perKeySide) error) (medians []time.Duration) {
 	fmt.Println(name)
 	times, errs := make([][]time.Duration, len(p.sides)), make([]error, len(p.sides))
 	random := rand.New(rand.NewPCG(1, 1))
@@ -199,12 +199,22 @@ func (p *perKeyTable) compare(name string, turns, count int, prepare func(*perKe
 	}
 	row := []any{name}
 	for i := range p.sides {
-		median := quantile(times[i], 0.5).Seconds()
-		cell := fmt.Sprintf("%.2f (%.2f)", median*1000, median/quantile(times[0], 0.5).Seconds())
+		medians = append(medians, quantile(times[i], 0.5))
+		cell := fmt.Sprintf("%.2f (%.2f)", medians[i].Seconds()*1000, medians[i].Seconds()/medians[0].Seconds())
 		if errs[i] != nil {
 			cell += fmt.Sprintf(" FAILED: %.20s", errs[i])
 		}
 		row = append(row, cell)
+	}
+	p.add(row...)
+	return medians
+}
+
+// addDifferences adds a row with what each median has above the first.
+func (p *perKeyTable) addDifferences(medians []time.Duration) {
+	row := []any{"ms more"}
+	for _, median := range medians {
+		row = append(row, fmt.Sprintf("%+.2f", (median-medians[0]).Seconds()*1000))
 	}
 	p.add(row...)
 }

@@ -48,10 +48,10 @@ func (i tenantImage) save(more ...[]byte) string {
 	return tinyimage.Save(i.t, tinyimage.New(i.t, config, slices.Concat(i.layers, more)...))
 }
 
-// start is startPerKey for keys that run the image.
-func (i tenantImage) start() perKeyRun {
-	r := startPerKey(i.t, &tenantsRun{}, cluster.Binary(i.t), "--sandbox", "--allow-deploy")
-	r.timeCommand("deploy", "tenant", "--image", i.save())
+// start is startPerKey for keys that run the image. flags are those of the deploy.
+func (i tenantImage) start(binary string, flags ...string) perKeyRun {
+	r := startPerKey(i.t, &tenantsRun{}, binary, "--sandbox", "--allow-deploy")
+	r.timeCommand(append([]string{"deploy", "tenant", "--image", i.save()}, flags...)...)
 	r.timeCommand("programs", "default", "tenant")
 	return r
 }
@@ -72,6 +72,37 @@ func TestPerKeyImage(t *testing.T) {
 	table.print("Three keys of one node; one client. Ratios are to the first column")
 }
 
+// TestPerKeyImageBuilds measures wakes and sleeps of an image behind the last release and today's sidecars, in turns. The image has no
+// HEALTHCHECK. Its second command is a script without a handler for the stop signal, which the sidecar has to find out of process 1.
+func TestPerKeyImageBuilds(t *testing.T) {
+	image := newTenantImage(t)
+	side := func(name, binary string, flags ...string) *perKeySide {
+		r := image.start(binary, flags...)
+		r.change(http.MethodPut, sidecar.KeyPath, "acme")
+		return r.sideOf(name, "acme")
+	}
+	table := perKeyTable{sides: []*perKeySide{
+		side(*perKeyRelease, cluster.BinaryOf(t, *perKeyRelease)),
+		side("--like-docker", cluster.Binary(t), "--like-docker"),
+		side("--like-docker=false", cluster.Binary(t), "--like-docker=false"),
+	}}
+	table.addHead("p50 in ms")
+	table.compareWakeAndSleep("a server")
+	for _, side := range table.sides {
+		side.run.timeCommand("deploy", "tenant", "--", "sh", "-c", "/tenant :80 /data; exit")
+	}
+	table.compareWakeAndSleep("a script with a server")
+	table.print("An image behind the last release and today's sidecars; one client. Ratios and differences are to the first column")
+}
+
+func (p *perKeyTable) compareWakeAndSleep(what string) {
+	for _, side := range p.sides {
+		side.run.awaitQuietStores()
+	}
+	p.addDifferences(p.compare("wake of "+what, *perKeyTurns, 1, func(s *perKeySide) { s.sleep() }, func(s *perKeySide) error { s.wake(); return nil }))
+	p.addDifferences(p.compare("sleep of "+what, *perKeyTurns, 1, func(s *perKeySide) { s.wake() }, func(s *perKeySide) error { s.sleep(); return nil }))
+}
+
 // keysOfOneNode returns keys that have the same primary.
 func (r perKeyRun) keysOfOneNode(count int) (keys []string) {
 	_, _, wanted, _ := r.view.Locate([]byte(tenantKey(0)))
@@ -87,7 +118,7 @@ func (r perKeyRun) keysOfOneNode(count int) (keys []string) {
 func TestPerKeyImageDeploys(t *testing.T) {
 	const changedBytes, copyMax = 1e6, 5e6
 	image := newTenantImage(t)
-	r := image.start()
+	r := image.start(cluster.Binary(t))
 	r.change(http.MethodPut, sidecar.KeyPath, "acme")
 	large := randomLayer(t, 0, *perKeyImageBytes)
 	var table figures

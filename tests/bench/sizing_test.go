@@ -69,7 +69,7 @@ func startPocketBases(t *testing.T) perKeyRun {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return perKeyRun{&tenantsRun{tenantsCluster: c}, view}
+	return perKeyRun{&tenantsRun{tenantsCluster: c}, view, binary}
 }
 
 // preparePocketBase builds PocketBase, and installs it in a template.
