@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 // Paths whose requests wait until a key's program has stopped.
@@ -76,22 +77,24 @@ func (g *keyProgramRoutes) setVariables(w http.ResponseWriter, r *http.Request) 
 	return g.apply(w, r, change)
 }
 
-func (g *keyProgramRoutes) checkRunsPrograms() error {
+// nodesFor returns a client for the nodes, and a context that ends after programChangeTimeout.
+func (g *keyProgramRoutes) nodesFor(r *http.Request) (context.Context, context.CancelFunc, *slotclient.Client, error) {
 	if !slices.ContainsFunc(g.replica.State().Kinds(), api.Kind.RunsPrograms) {
-		return api.NewProblem(api.CodeUnsupported, "no node runs a program for each key").WithNext("start the sidecars with --per-key")
-	}
-	return nil
-}
-
-func (g *keyProgramRoutes) apply(w http.ResponseWriter, r *http.Request, change programChange) error {
-	if err := g.checkRunsPrograms(); err != nil {
-		return err
+		return nil, nil, nil, api.NewProblem(api.CodeUnsupported, "no node runs a program for each key").WithNext("start the sidecars with --per-key")
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)
 	if err != nil {
-		return err
+		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, programChangeTimeout)
+	return ctx, cancel, nodes, nil
+}
+
+func (g *keyProgramRoutes) apply(w http.ResponseWriter, r *http.Request, change programChange) error {
+	ctx, cancel, nodes, err := g.nodesFor(r)
+	if err != nil {
+		return err
+	}
 	defer cancel()
 	encoded := api.EncodeKey(change.key)
 	aim := g.owners.aim(r, change.key, nil)

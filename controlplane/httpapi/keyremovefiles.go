@@ -22,14 +22,10 @@ func (g *keyProgramRoutes) removeFiles(w http.ResponseWriter, r *http.Request) e
 	if problem != nil {
 		return problem
 	}
-	if err := g.checkRunsPrograms(); err != nil {
-		return err
-	}
-	ctx, nodes, err := g.nodes.forRequest(r)
+	ctx, cancel, nodes, err := g.nodesFor(r)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, programChangeTimeout)
 	defer cancel()
 	if asked.DryRun {
 		return respondWithProgress(w, r, func(func(api.KeyProgress)) (any, error) { return keychange.RemoveFiles(ctx, nodes, key, asked) })
