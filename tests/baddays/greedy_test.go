@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"text/tabwriter"
 	"time"
@@ -26,6 +27,9 @@ const (
 	// Each disk has 1 GiB, of which a quarter is its reserve.
 	greedyDisk     = "1g,nr_inodes=20000"
 	greedyDiskSize = 1 << 30
+	greedyReserve  = greedyDiskSize / 4
+	// unreportedMax is how many bytes the greedy tenant takes of a follower's disk before it waits for that node's next report.
+	unreportedMax = 12 << 20
 	// refusalsMin is how often the greedy tenant tries again.
 	refusalsMin = 4
 )
@@ -116,9 +120,26 @@ func (g *greedy) uploadToShortFollower() {
 	follower, _ := view.Table.Node(view.Table.ReplicasOf(view.Slot([]byte(greedyKey)))[1])
 	g.machineOf(follower.ID).takeSpace(greedyDiskSize / 2)
 	g.untilRefused(func() error {
-		time.Sleep(500 * time.Millisecond) // the primary hears of that disk every few seconds
+		g.await("the follower to report its room", func() error { return g.checkReportedRoom(follower.ID) })
 		return g.post("upload", 2<<20, true)
 	})
+}
+
+// checkReportedRoom fails if the leader believes in much more room than a node has. Primaries learn of that disk only from the leader.
+func (g *greedy) checkReportedRoom(id api.NodeID) error {
+	var disk syscall.Statfs_t
+	must(g.t, syscall.Statfs(g.machineOf(id).disk, &disk))
+	room := int64(disk.Bavail)*disk.Bsize - greedyReserve
+	list, err := g.Client.Nodes(g.t.Context())
+	if err != nil {
+		return err
+	}
+	for _, node := range list.Nodes {
+		if node.ID == id && node.Store != nil && int64(node.Store.Room) <= max(0, room)+unreportedMax {
+			return nil
+		}
+	}
+	return fmt.Errorf("it has %d bytes", room)
 }
 
 func (g *greedy) addSmallFiles() { g.untilRefused(func() error { return g.post("files", 0, true) }) }
