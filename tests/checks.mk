@@ -27,7 +27,7 @@ images: ## such programs as container images, through a kill, a drain, a rollbac
 
 debian-kernel: e2e-binary ## the tests of images and of their networks on Debian's kernel, in qemu; root on Debian
 	@go test -tags $(TAGS),e2e -vet=off -c -o bin/e2e/tests ./tests/e2e
-	@tests/kernel/run 0 bin/e2e/stead tests/e2e bin/e2e/tests -test.v -test.run '^TestOwnNetwork$$'
+	@tests/kernel/run 0 bin/e2e/stead tests/e2e bin/e2e/tests -test.v -test.run '^Test(OwnNetwork|VisitorsOfImageAreNotLocal|LikeDocker)$$'
 	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/sidecar/process
 	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/sidecar/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests|First'
 
