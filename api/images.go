@@ -39,6 +39,8 @@ type Image struct {
 	// HealthCheck is the command of its HEALTHCHECK, which has no placeholders. An empty list says that it has none. It is left out if the
 	// image was deployed below LikeDockerLevel.
 	HealthCheck []string `json:"health_check,omitzero"`
+	// HealthCheckTimeout is how long one run of HealthCheck may take; by default 30 s, as in Docker.
+	HealthCheckTimeout Duration `json:"health_check_timeout,omitempty"`
 }
 
 // Layer is a tar archive with changes to the layers below it. It is compressed with Zstandard, padded, and cut into pieces of its own.
@@ -140,6 +142,8 @@ func (i *Image) validate(pieces int) *Problem {
 		return NewProblem(CodeInvalid, "a port is from 1 to 65535").InField("image.exposed")
 	case len(check) > ReleaseCommandMax || !isArgument(check) || len(i.HealthCheck) > 0 && i.HealthCheck[0] == "":
 		return NewProblem(CodeInvalid, "a command has a name, and at most %d bytes of UTF-8", ReleaseCommandMax).InField("image.health_check")
+	case i.HealthCheckTimeout < 0 || i.HealthCheckTimeout > 0 && len(i.HealthCheck) == 0:
+		return NewProblem(CodeInvalid, "it must be positive, and needs a health check").InField("image.health_check_timeout")
 	}
 	return i.Settings.validate("image.settings.")
 }

@@ -27,7 +27,7 @@ func (f *deployFlags) checkLikeDocker(r *rollout) error {
 func (r *rollout) fitHealthCheck(image *api.Image) error {
 	isKnown, err := r.knowsLikeDocker()
 	if !isKnown {
-		image.HealthCheck = nil
+		image.HealthCheck, image.HealthCheckTimeout = nil, 0
 	}
 	return err
 }

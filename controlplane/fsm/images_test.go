@@ -163,4 +163,8 @@ func TestLikeDockerNeedsItsNodesAndLevel(t *testing.T) {
 		checked.Image.HealthCheck = []string{check}
 		h.refuse(api.CodeInvalid, StageRelease{checked})
 	}
+	checked.Image.HealthCheck, checked.Image.HealthCheckTimeout = []string{"check"}, -1
+	h.refuse(api.CodeInvalid, StageRelease{checked})
+	checked.Image.HealthCheck, checked.Image.HealthCheckTimeout = nil, 1
+	h.refuse(api.CodeInvalid, StageRelease{checked})
 }

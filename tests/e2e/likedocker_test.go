@@ -9,11 +9,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/layers"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/tinyimage"
 	"github.com/stead-io/stead/tests/wait"
@@ -67,6 +69,22 @@ func TestLikeDocker(t *testing.T) {
 	c.wantLikeDocker("ann", 5, true)
 }
 
+// TestNodeThatCannotMountProc: its bwrap covers a part of /proc, and the kernel then refuses to mount another one.
+func TestNodeThatCannotMountProc(t *testing.T) {
+	t.Parallel()
+	c := startImages(t)
+	bwrap, _ := exec.LookPath("bwrap") // startImages has found it
+	wrapper := layers.Of(t, "bwrap=#!/bin/bash\nexec "+bwrap+` "$1" "$2" --ro-bind /dev/null /proc/uptime "${@:3}"`)
+	cluster.Expose(t, wrapper+"/bwrap", cluster.Binary(t))
+	c.Adopt(cluster.RunUnprivileged(t, c.Dir("n2"), "n2", "/usr/bin/env", "PATH="+wrapper+":"+os.Getenv("PATH"), cluster.Binary(t),
+		"sidecar", "--id", "n2", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", c.Dir("n2"),
+		"--per-key", "--sandbox", "--allow-deploy", "--", "/bin/sleep", "{port}"))
+	c.Settle()
+	image := checkedImage(t)
+	c.refuses("deploy files --image "+image, "n2: it cannot make an image's program process 1", "cannot mount /proc", "--like-docker=false")
+	c.run("deploy files --like-docker=false --image " + image)
+}
+
 func TestKillForZombiesAdvisesAnInit(t *testing.T) {
 	t.Parallel()
 	c := startImages(t)
@@ -103,6 +121,18 @@ func TestHealthCheckThatDoesNotPass(t *testing.T) {
 	c.run("keys create watched --program watched")
 	c.put("watched/data/note")
 	c.awaitLog("watched", "it would kill a program that is still starting")
+}
+
+// TestHealthCheckThatHangs: its first run never ends. Without the image's timeout, that run would use up the time of the start.
+func TestHealthCheckThatHangs(t *testing.T) {
+	t.Parallel()
+	needsBubblewrap(t)
+	c := habitsCluster{startReleases(t, cluster.Options{NodeArgs: []string{"--sandbox", "--start-timeout", "25s"}}, 1)}
+	check := &v1.HealthConfig{Test: []string{"CMD-SHELL", "test -e /run/hung || { echo -n once > /run/hung; sleep 600; }"}, Timeout: 2 * time.Second}
+	c.run("deploy files --image " + scriptImage(t, v1.Config{Healthcheck: check}, ":", []string{"sleep"}))
+	c.run("keys create ann --program files")
+	wait.For(t, "a second run of the check", func() bool { return must(t, http.MethodGet, c.url("ann/client"), nil).status == http.StatusOK })
+	c.wantPage("ann/run/hung", "once")
 }
 
 // TestUpgradeLeavesImagesAsTheyAre: neither an upgrade, nor a higher level, nor a deploy turns --like-docker on.

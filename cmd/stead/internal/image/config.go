@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 )
 
@@ -27,6 +28,9 @@ func (s *Source) takeConfig(config v1.Config) {
 	}
 	settings.Command = releasecall.KeepText(config.Cmd)
 	image.HealthCheck = healthCheckOf(config)
+	if len(image.HealthCheck) > 0 {
+		image.HealthCheckTimeout = api.Duration(max(0, config.Healthcheck.Timeout))
+	}
 	settings.User = strings.TrimSuffix(config.User, ":")
 	if config.WorkingDir != "" {
 		settings.WorkDir = path.Join("/", config.WorkingDir)

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,8 @@ import (
 )
 
 const (
-	// checkTimeout is how long one run of an image's HEALTHCHECK may take. It is Docker's default.
-	checkTimeout = 30 * time.Second
+	// checkTimeoutDefault is how long one run of an image's HEALTHCHECK may take, unless the image says otherwise. It is Docker's default.
+	checkTimeoutDefault = 30 * time.Second
 	// checkOutputMax is how many bytes of a check's last line an error has. That line may be a whole page.
 	checkOutputMax = 200
 )
@@ -92,7 +93,8 @@ func (p *Program) awaitCheck(ctx context.Context, output *os.File) error {
 	child := p.launcher.command(p, p.launcher.Recipe)
 	child.Path, child.Args = p.image.healthCheck[0], p.image.healthCheck
 	child.Stdin, child.Stdout, child.Stderr = input, output, output
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	timeout := cmp.Or(time.Duration(p.launcher.Run.Release.Image.HealthCheckTimeout), checkTimeoutDefault)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	guest, err := p.StartGuest(ctx, child)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOEXEC) {
