@@ -21,10 +21,12 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// checkedImage writes to /run/first whether it is process 1. Its HEALTHCHECK counts its runs in /run/checks, and passes at the third.
+// checkedImage writes to /run/first whether it is process 1, and to /run/ids whether others get small ids. Its HEALTHCHECK counts its runs in
+// /run/checks, and passes at the third.
 func checkedImage(t *testing.T, files ...tinyimage.Entry) string {
 	const check = `test -z "$CHECK" || exec $CHECK; echo -n x >> /run/checks; grep -q xxx /run/checks`
-	const script = `: > /run/checks; if test $$ = 1; then echo -n yes; else echo -n no; fi > /run/first`
+	const script = `: > /run/checks; if test $$ = 1; then echo -n yes; else echo -n no; fi > /run/first
+		sh -c 'if test $$ -lt 300; then echo -n small; else echo -n large; fi' > /run/ids`
 	return scriptImage(t, v1.Config{Healthcheck: &v1.HealthConfig{Test: []string{"CMD-SHELL", check}}}, script, []string{"grep", "sleep"},
 		append(files, tinyimage.File("bin/unwell", "#!/bin/sh\necho the database is down; exit 1"),
 			tinyimage.File("bin/hiding", "#!/bin/sh\nsh -c 'curl || exit 1'"))...)
@@ -37,11 +39,12 @@ func (c habitsCluster) wantLikeDocker(key string, release int, isOn bool) {
 		must(c.t, http.MethodGet, c.url(key+"/client"), nil)
 		return detail.Process.Settings != nil && detail.Process.Settings.Release == release
 	})
-	first, checks, client := "no", "", api.ImageGateway
+	first, ids, checks, client := "no", "small", "", api.ImageGateway
 	if isOn {
-		first, checks, client = "yes", "xxx", api.LikeDockerGateway
+		first, ids, checks, client = "yes", "large", "xxx", api.LikeDockerGateway
 	}
 	c.wantPage(key+"/run/first", first)
+	c.wantPage(key+"/run/ids", ids)
 	c.wantPage(key+"/run/checks", checks)
 	c.wantPage(key+"/client", client)
 }
@@ -149,7 +152,8 @@ func TestUpgradeLeavesImagesAsTheyAre(t *testing.T) {
 	}
 	c.run("keys create ann --program files")
 	c.put("ann/data/note")
-	c.run("deploy files --image " + image)
+	c.run("deploy newer --image " + image)
+	c.run("keys create eve --program newer")
 	c.refuses("deploy files --like-docker", "needs level 16")
 
 	upgradeEach(t, c.Cluster, c.Members, c.APIs)
@@ -163,14 +167,16 @@ func TestUpgradeLeavesImagesAsTheyAre(t *testing.T) {
 		return err == nil && list.Nodes[0].Meta[api.MetaLikeDocker] != ""
 	})
 	c.Settle()
-	c.wantLikeDocker("ann", 2, false)
+	c.wantLikeDocker("ann", 1, false)
 	c.wantPage("ann/data/note", "written")
+	c.wantLikeDocker("eve", 1, false)
 
 	c.run("deploy other --reset --image " + image)
 	c.run("keys create bob --program other")
 	c.wantLikeDocker("bob", 1, false)
+	c.run("deploy newer --like-docker", "stored without its HEALTHCHECK")
 	c.run("deploy files --like-docker", "private address", "stored without its HEALTHCHECK")
 	c.run("deploy files --image " + image)
-	c.wantLikeDocker("ann", 4, true)
+	c.wantLikeDocker("ann", 3, true)
 	c.wantPage("ann/data/note", "written")
 }
