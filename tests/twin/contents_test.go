@@ -12,11 +12,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/stead-io/stead/tests/cluster"
 )
 
 // compareAll compares the databases of all keys with those of the service alone: each after its node was killed, and in an export.
 func (r *trial) compareAll() error {
-	if err := r.audit(); err != nil {
+	if err := r.bringBack(); err != nil {
+		return err
+	}
+	if err := r.auditKeys(r.keys...); err != nil {
 		return err
 	}
 	for left := slices.Clone(r.keys); len(left) > 0; {
@@ -43,26 +48,58 @@ func (r *trial) compareAll() error {
 	if err := r.compareExport(); err != nil {
 		return err
 	}
+	if err := r.checkNoDifferences(); err != nil {
+		return err
+	}
 	return r.checkNoOtherWarnings()
 }
 
-// audit has the files of all keys audited. Every difference that a node has found counts, also one that it has healed.
-func (r *trial) audit() error {
-	if err := r.bringBack(); err != nil {
-		return err
-	}
+// auditKeys has the files of keys audited at once.
+func (r *trial) auditKeys(keys ...string) error {
 	args := []string{"slots", "check", "--control", r.cluster.APIs[0], "--wait", "0s"}
-	for _, key := range r.keys {
+	for _, key := range keys {
 		args = append(args, fmt.Sprint(r.slotOf(key).Slot))
 	}
-	_ = exec.CommandContext(r.t.Context(), r.binary, args...).Run() // a connection that keeps its lock leaves the audit incomplete
+	said, err := exec.CommandContext(r.t.Context(), r.binary, args...).CombinedOutput()
+	if err := r.checkNoDifferences(); err != nil {
+		return err
+	}
+	mayBeIncomplete := r.away != nil || !r.isLarge // other habits may leave a connection that keeps its lock
+	switch {
+	case err == nil:
+		r.counts.add("audits", "complete")
+	case mayBeIncomplete:
+		r.counts.add("audits", "incomplete")
+	default:
+		return differs("no audit", "%v: %s", err, said)
+	}
+	return nil
+}
+
+// checkNoDifferences fails for every difference that an audit has found, also one that it has healed, except in auditedFile.
+func (r *trial) checkNoDifferences() error {
 	for _, n := range r.nodes {
-		if line := n.Difference(); line != "" && !n.MayDiffer {
-			n.MayDiffer = true // the sequences that are tried next are not to blame
-			return differs("audit", "%s: %s", n.id, line)
+		for _, line := range n.newDifferences() {
+			if !strings.Contains(line, auditedFile) {
+				return differs("audit", "%s: %s", n.id, line)
+			}
+			r.counts.add("warnings", string(expectAudited))
 		}
 	}
 	return nil
+}
+
+// newDifferences returns the lines about differences that it has not returned before. The sequences that are tried next are not to blame
+// for them.
+func (n *node) newDifferences() (lines []string) {
+	for line := range strings.Lines(n.Output()) {
+		if strings.Contains(line, cluster.AuditMessage) && !n.differences[line] {
+			n.differences[line] = true
+			n.MayDiffer = true
+			lines = append(lines, line)
+		}
+	}
+	return lines
 }
 
 func contentsOf(key string) call { return call{action: "contents", query: url.Values{"owner": {key}}} }
@@ -74,14 +111,8 @@ func (r *trial) compareExport() error {
 	dir := r.t.TempDir()
 	defer os.RemoveAll(dir)
 	pattern := filepath.Join(dir, r.pattern)
-	targets := []string{"--sqlite=" + pattern}
-	if r.isPerKey() {
-		targets = []string{"--directories=" + dir + "/{key}/"}
-	} else if r.hasFiles() {
-		targets = append(targets, "--directories="+filesOf(pattern))
-	}
 	var output []byte
-	for _, target := range targets {
+	for _, target := range r.exportTargets(dir) {
 		said, err := exec.CommandContext(r.t.Context(), r.binary, "export", "--control", r.cluster.APIs[0], target).CombinedOutput()
 		if output = append(output, said...); err != nil && strings.Contains(string(said), r.prefix) { // not for what an earlier trial has damaged
 			return differs("export", "%v: %s", err, said)
@@ -95,6 +126,18 @@ func (r *trial) compareExport() error {
 		}
 	}
 	return nil
+}
+
+// exportTargets returns a flag for each export that is needed to copy all files to a directory.
+func (w *twins) exportTargets(dir string) []string {
+	pattern := filepath.Join(dir, w.pattern)
+	switch {
+	case w.isPerKey():
+		return []string{"--directories=" + dir + "/{key}/"}
+	case w.hasFiles():
+		return []string{"--sqlite=" + pattern, "--directories=" + filesOf(pattern)}
+	}
+	return []string{"--sqlite=" + pattern}
 }
 
 // compare compares the contents of a key with those of the service alone, except for what matches ignored, which may be nil.

@@ -16,6 +16,14 @@
 // that are appended to, overwritten, renamed, linked, mapped or kept open, and directories that come, move and go. Their bytes, modes
 // and the times that were set must be equal, too. With --files, no file stays open.
 //
+// # Large files
+//
+// A sidecar with --per-key takes shortcuts for large files, and the variant "large" tries to fool them. Its habits are in
+// testdata/journals.py, logs.py and sessions.py. Each step is a series of requests for its key: four lead the sidecar to a shortcut, and the
+// others do what it could miss. After each of those, an export of the key must equal the service alone. An audit follows every second step.
+// It may find a difference only if the program has overwritten a file through an appending descriptor, or through a hard link that it has
+// removed at once. It must then replicate that write.
+//
 // # What is right
 //
 // At the end, the tables, integrity_check, page size and file mode of each database must be equal after its node was killed, and all
@@ -36,9 +44,10 @@
 //
 // # Variables of make twin
 //
-//   - TWIN_TIME (5m): how long new sequences begin; 0: one for each pattern.
+//   - TWIN_TIME (5m): how long new sequences begin; 0: one for each variant.
 //   - TWIN_SEED (by the clock, printed): of the first sequence. It fixes the steps, but not which keys share a node.
 //   - TWIN_STEPS: steps as a failure prints them, to run instead.
+//   - TWIN_ONLY: regular expression for the names of the variants to run, such as "large".
 //   - TWIN_SKIP: regular expression for steps to leave out.
 //   - TWIN_BINARY (built from the source): another binary for the cluster.
 package twin

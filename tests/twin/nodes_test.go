@@ -39,15 +39,17 @@ type node struct {
 	service
 	id      api.NodeID
 	dataDir string
+
+	differences map[string]bool // lines of its log that newDifferences has returned
 }
 
 func (n *node) setAside() string { return filepath.Join(n.dataDir, "set-aside") }
 
 // twins are the service alone, and the cluster. At most one node is away at a time.
 type twins struct {
-	t        *testing.T
-	binary   string
-	pattern  string
+	t      *testing.T
+	binary string
+	variant
 	alone    service
 	cluster  *cluster.Cluster
 	nodes    []*node
@@ -61,9 +63,9 @@ type twins struct {
 	trials int
 }
 
-func startTwins(t *testing.T, binary, pattern string, counts *counts) *twins {
-	w := &twins{t: t, binary: binary, pattern: pattern, counts: counts, patience: patience}
-	alone, command := newService(t, pattern)
+func startTwins(t *testing.T, binary string, v variant, counts *counts) *twins {
+	w := &twins{t: t, binary: binary, variant: v, counts: counts, patience: patience}
+	alone, command := newService(t, v.pattern)
 	w.alone = alone
 	cluster.Run(t, "the service alone", command[0], command[1:]...)
 	w.cluster = cluster.Start(t, cluster.Options{Members: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
@@ -86,7 +88,7 @@ func startTwins(t *testing.T, binary, pattern string, counts *counts) *twins {
 // startNode starts a node that is not taken for down on a busy machine, so that slots move only after the faults of a sequence.
 func (w *twins) startNode(id api.NodeID) *node {
 	s, command := newService(w.t, w.pattern)
-	n := &node{service: s, id: id, dataDir: w.t.TempDir()}
+	n := &node{service: s, id: id, dataDir: w.t.TempDir(), differences: map[string]bool{}}
 	mode := append([]string{"--health", "", "--health-interval", "100ms", "--health-failures", "200", "--sqlite", s.pattern,
 		"--upstream", s.address, "--"}, command...)
 	if w.isPerKey() {

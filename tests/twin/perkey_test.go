@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -26,6 +25,9 @@ func filesOf(databases string) string { return strings.TrimSuffix(databases, "db
 
 // suits reports whether a habit makes sense for these twins. A key's own program cannot write other keys, or outside of its directory.
 func (w *twins) suits(h habit) bool {
+	if w.isLarge || h.Shortcut != "" {
+		return w.isLarge && h.Shortcut != ""
+	}
 	if w.isPerKey() {
 		return h.Expect == expectEqual && !h.NewKey
 	}
@@ -40,20 +42,23 @@ func perKeyArguments(python, outside string) []string {
 	return []string{"--per-key", "--create-on-request", "--", python, "-BS", "testdata/service.py", "{port}", "{data}/db/*.db", outside}
 }
 
-// runWithFiles runs a step, always as a request for its key, and its fault. Nothing excuses a difference.
-func (r *trial) runWithFiles(s step) error {
+// beginStep returns the key of a step that is always a request for its key, and that request.
+func (r *trial) beginStep(s step) (key string, c call, err error) {
 	if s.fault != noFault && s.fault != back {
-		if err := r.fault(back, nil); err != nil {
-			return err
-		}
+		err = r.fault(back, nil)
 	}
 	r.done++
-	key := keyName(r.prefix, s.key)
-	if !slices.Contains(r.keys, key) {
-		r.keys = append(r.keys, key)
+	key = r.use(keyName(r.prefix, s.key))
+	query := url.Values{"owner": {key}, "file": {fmt.Sprint(s.file)}, "n": {fmt.Sprint(s.n)}, "tag": {fmt.Sprint(r.done)}}
+	return key, call{action: s.habit, upgrade: s.route == byUpgrade, query: query}, err
+}
+
+// runWithFiles runs a step and its fault. Nothing excuses a difference.
+func (r *trial) runWithFiles(s step) error {
+	key, c, err := r.beginStep(s)
+	if err != nil {
+		return err
 	}
-	c := call{action: s.habit, upgrade: s.route == byUpgrade,
-		query: url.Values{"owner": {key}, "file": {fmt.Sprint(s.file)}, "n": {fmt.Sprint(s.n)}, "tag": {fmt.Sprint(r.done)}}}
 	a := &action{call: c}
 	for range r.habits[s.habit].Requests {
 		if a.got = append(a.got, r.throughProxy(c.withKey(key))); a.got[len(a.got)-1].status != http.StatusOK {

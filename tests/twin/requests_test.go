@@ -20,6 +20,15 @@ type call struct {
 	action  string
 	query   url.Values
 	upgrade bool
+	isGet   bool
+}
+
+// asRequest returns the call as one of a habit's requests.
+func (c call) asRequest(h habit, number int) call {
+	c.query = maps.Clone(c.query)
+	c.query.Set("request", fmt.Sprint(number))
+	c.isGet = slices.Contains(h.Gets, number)
+	return c
 }
 
 // withKey returns the call with a sharding key.
@@ -44,7 +53,11 @@ var client = &http.Client{Timeout: 2 * patience, Transport: &http.Transport{Disa
 
 func (c call) send(address string) response {
 	query := strings.ReplaceAll(c.query.Encode(), "+", "%20") // for the proxy, + is no space
-	request, err := http.NewRequest(http.MethodPost, "http://"+address+"/"+c.action+"?"+query, nil)
+	method := http.MethodPost
+	if c.isGet {
+		method = http.MethodGet
+	}
+	request, err := http.NewRequest(method, "http://"+address+"/"+c.action+"?"+query, nil)
 	if err != nil {
 		return response{body: err.Error()}
 	}
@@ -98,7 +111,7 @@ func (w *twins) unlock(key string, r response) (wasLocked bool) {
 	return wasLocked
 }
 
-// habits returns the rows of testdata/habits.py and files.py that suit the twins.
+// habits returns the rows of the tables in testdata that suit the twins.
 func (w *twins) habits() (habits []habit) {
 	var err error
 	if !w.eventually(func() bool {

@@ -14,11 +14,13 @@ import (
 type habit struct {
 	Name     string
 	Expect   expectation
-	Anywhere bool // it also makes sense on a node that does not serve the key, and leaves its tag in the file
-	NewKey   bool `json:"new_key"` // it creates the database of a key that has none
-	Rare     bool // it is expensive, so few sequences have it
-	Files    bool // it writes plain files
-	Requests int  // how many a step sends
+	Anywhere bool     // it also makes sense on a node that does not serve the key, and leaves its tag in the file
+	NewKey   bool     `json:"new_key"` // it creates the database of a key that has none
+	Rare     bool     // it is expensive, so few sequences have it
+	Files    bool     // it writes plain files
+	Requests int      // how many a step sends
+	Gets     []int    // the numbers of those that are no POSTs
+	Shortcut shortcut // that it could fool; only the twins with large files have such habits
 }
 
 // route is how a habit reaches the database of its key.

@@ -42,9 +42,12 @@ func (w *twins) try(q sequence, habits []habit) (steps int, err error) {
 		r.habits[h.Name] = h
 	}
 	for err == nil && r.done < len(q) {
-		if w.hasFiles() {
+		switch {
+		case w.isLarge:
+			err = r.runLarge(q[r.done])
+		case w.hasFiles():
 			err = r.runWithFiles(q[r.done])
-		} else {
+		default:
 			err = r.run(nextBatch(q[r.done:]))
 		}
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	runTime    = flag.Duration("twin-time", 0, "how long to draw sequences; 0: one for each pattern")
+	runTime    = flag.Duration("twin-time", 0, "how long to draw sequences; 0: one for each variant")
 	firstSeed  = flag.Uint64("twin-seed", 0, "seed of the first sequence; 0: a fixed one, or with -twin-time one by the clock")
 	binary     = flag.String("twin-binary", "", "another build of stead, by its absolute path")
 	skipped    = flag.String("twin-skip", "", "regular expression for steps that are left out, such as those of a known fault")
@@ -27,7 +27,19 @@ var (
 	shrinkTime = flag.Duration("twin-shrink-time", 3*time.Minute, "time limit for shortening a sequence that fails")
 )
 
-var patterns = []string{"{key}.db", "{key}/*.db", perKeyPattern, filesPattern}
+// variant is a mode of the sidecars, with the habits that suit it.
+type variant struct {
+	name, pattern string
+	isLarge       bool // it has the habits that could fool a shortcut, and no others
+}
+
+var variants = []variant{
+	{name: "file", pattern: "{key}.db"},
+	{name: "directory", pattern: "{key}/*.db"},
+	{name: "per-key", pattern: perKeyPattern},
+	{name: "files", pattern: filesPattern},
+	{name: "large", pattern: perKeyPattern, isLarge: true},
+}
 
 // sequencesPerCluster is for long runs: some faults need a cluster that has been in use.
 const sequencesPerCluster = 6
@@ -38,7 +50,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// TestTwins runs sequences for all patterns at the same time, and stops at the first difference.
+// TestTwins runs sequences for all variants at the same time, and stops at the first difference.
 func TestTwins(t *testing.T) {
 	cluster.Python(t)
 	began, counts, stead := time.Now(), &counts{}, *binary
@@ -46,10 +58,10 @@ func TestTwins(t *testing.T) {
 		stead = cluster.Binary(t)
 	}
 	t.Cleanup(func() { t.Logf("in %v: %v", time.Since(began).Round(time.Second), counts) })
-	for i, name := range []string{"file", "directory", "per-key", "files"} {
-		t.Run(name, func(inner *testing.T) {
+	for i, v := range variants {
+		t.Run(v.name, func(inner *testing.T) {
 			inner.Parallel()
-			run := testRun{all: t, binary: stead, pattern: patterns[i], seed: cmp.Or(*firstSeed, uint64(2+2*i)), began: time.Now(), counts: counts}
+			run := testRun{all: t, binary: stead, variant: v, seed: cmp.Or(*firstSeed, uint64(2+2*i)), began: time.Now(), counts: counts}
 			if *firstSeed == 0 && *runTime > 0 {
 				run.seed = uint64(began.Unix())*10_000 + uint64(i)*5_001
 			}
@@ -59,11 +71,11 @@ func TestTwins(t *testing.T) {
 	}
 }
 
-// testRun draws the sequences for one pattern.
+// testRun draws the sequences for one variant.
 type testRun struct {
-	all     *testing.T // of all patterns
+	all     *testing.T // of all variants
 	binary  string
-	pattern string
+	variant variant
 	seed    uint64 // of the next sequence
 	began   time.Time
 	counts  *counts
@@ -72,7 +84,7 @@ type testRun struct {
 func (r *testRun) continues() bool { return time.Since(r.began) < *runTime && !r.all.Failed() }
 
 func (r *testRun) withCluster(t *testing.T) {
-	w := startTwins(t, r.binary, r.pattern, r.counts)
+	w := startTwins(t, r.binary, r.variant, r.counts)
 	habits := w.habits()
 	for i := 0; i == 0 || i < sequencesPerCluster && r.continues(); i++ {
 		q := draw(r.seed, habits)
@@ -88,7 +100,7 @@ func (r *testRun) withCluster(t *testing.T) {
 		}
 		r.counts.add("sequences", "")
 		if steps, err := w.try(q, habits); err != nil {
-			t.Errorf("seed %d, pattern %s: %v", r.seed, r.pattern, err)
+			t.Errorf("seed %d, %s: %v", r.seed, r.variant.name, err)
 			w.report(q[:steps], habits, err)
 			return
 		}
@@ -155,7 +167,7 @@ func (c *counts) String() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var parts []string
-	for _, what := range []string{"sequences", "requests", "faults", "refusals", "warnings"} {
+	for _, what := range []string{"sequences", "requests", "faults", "audits", "refusals", "warnings", "warm-ups", "shortcuts"} {
 		total, kinds := 0, []string{}
 		for _, kind := range slices.Sorted(maps.Keys(c.byKind[what])) {
 			total += c.byKind[what][kind]

@@ -1,7 +1,7 @@
 """What habits are made of: one database during one request, and the connections that outlive requests."""
-import contextlib, glob, hashlib, os, random, sqlite3, subprocess, sys, uuid
+import contextlib, functools, glob, hashlib, os, random, sqlite3, subprocess, sys, uuid
 from dataclasses import dataclass, replace
-from typing import Any, Iterator
+from typing import Any, ContextManager, Iterator
 from urllib.parse import quote
 
 SCHEMA = "CREATE TABLE IF NOT EXISTS {}.note (id INTEGER PRIMARY KEY, tag TEXT, pad BLOB)"
@@ -22,7 +22,13 @@ class Database:
     n: int = 0
     tag: str = ""
     new_key: str = ""  # a key that has no database
+    request: int = 0  # which of its habit's requests this is
     elsewhere: str = ""  # replaces the path of the pattern
+
+    @functools.cached_property
+    def dice(self) -> random.Random:
+        """Has other numbers for each request, and the same ones in both twins."""
+        return random.Random(f"{self.tag} {self.n} {self.request}")
 
     @property
     def path(self) -> str:
@@ -130,9 +136,14 @@ class Database:
         program = "import os, sqlite3, sys; db = sqlite3.connect(sys.argv[1], 30); db.executescript(sys.argv[2]); os._exit(0)"
         subprocess.run([sys.executable, "-S", "-c", program, self.path, script], check=True)
 
+    def reader(self) -> ContextManager[sqlite3.Connection]:
+        """Returns a new connection, unless the steady one of journals.py locks all others out."""
+        is_locked = self.keeps("steady") and self.keep("steady").execute("PRAGMA locking_mode").fetchall() == [("exclusive",)]
+        return contextlib.nullcontext(self.keep("steady")) if is_locked else self.open()
+
     def contents(self) -> dict[str, Any]:
         """Returns all that must be equal in the twins, or nothing if the database is empty."""
-        with self.open() as db:
+        with self.reader() as db:
             schema = db.execute("SELECT type, name, sql FROM sqlite_schema ORDER BY name").fetchall()
             if not schema:
                 return {}

@@ -3,13 +3,16 @@
 A new habit is one row in HABITS. What its function returns is the response, which must be equal in the twins."""
 import _sqlite3, ctypes, os, shutil, sqlite3
 from dataclasses import dataclass
-from typing import Any, Callable
+from typing import Any, Callable, Sequence
 
 from database import Database, summary
 
 WAL, DELETE = "journal_mode=WAL", "journal_mode=DELETE"
 SMALL_CACHE = "cache_size=5"  # pages: a transaction spills to the file or the log before it commits
 MIB = 1 << 20
+WARM_UP = 4  # requests
+
+Request = Callable[[Database], Any]
 
 
 @dataclass
@@ -22,6 +25,14 @@ class Habit:
     rare: bool = False
     files: bool = False
     requests: int = 1
+    gets: Sequence[int] = ()
+    shortcut: str = ""
+
+
+def after_warm_up(shortcut: str, prepare: Request, plain: Request, *others: Request) -> Habit:
+    """Has a request that prepares, plain ones that lead a sidecar to a shortcut, and then one for each other function."""
+    requests = [prepare] + [plain] * (WARM_UP - 1) + list(others)
+    return Habit(lambda d: requests[d.request](d), requests=len(requests), shortcut=shortcut)
 
 
 def sql(*statements: str, pragmas: tuple[str, ...] = (), keep: bool = False) -> Callable[[Database], Any]:

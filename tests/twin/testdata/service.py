@@ -3,7 +3,7 @@
 Usage: service.py PORT PATTERN OUTSIDE
 
 GET  /habits                                    lists the habits
-POST /HABIT?owner=KEY&file=&n=&tag=&new_key=    runs one on a database of the key
+POST /HABIT?owner=KEY&file=&n=&tag=&new_key=    runs one on a database of the key; some of its requests, which &request= counts, may be GETs
 POST /contents?owner=KEY[&pattern=]             returns what the key's databases have; with a pattern, those of an export
 POST /exists?owner=KEY&file=                    returns whether the database exists
 POST /unlock?owner=KEY                          closes the key's connections that keep a lock, and returns whether there were any
@@ -16,9 +16,12 @@ from urllib.parse import parse_qsl, urlsplit
 from database import Database
 from files import FILE_HABITS, tree
 from habits import HABITS
+from journals import JOURNAL_HABITS
+from logs import LOG_HABITS
+from sessions import SESSION_HABITS
 
 PORT, PATTERN, OUTSIDE = sys.argv[1:]
-ALL_HABITS = {**HABITS, **FILE_HABITS}
+ALL_HABITS = {**HABITS, **FILE_HABITS, **JOURNAL_HABITS, **LOG_HABITS, **SESSION_HABITS}
 
 
 def contents(d: Database) -> dict[str, Any]:
@@ -33,7 +36,7 @@ def run(action: str, query: dict[str, str]) -> Any:
     if action == "nothing":
         return None
     d = Database(query.get("pattern", PATTERN), OUTSIDE, query["owner"], int(query.get("file", 0)), int(query.get("n", 0)),
-                 query.get("tag", ""), query.get("new_key", ""))
+                 query.get("tag", ""), query.get("new_key", ""), int(query.get("request", 0)))
     if action == "exists":
         return os.path.exists(d.path) and os.path.getsize(d.path) > 0
     if action == "unlock":
@@ -50,7 +53,9 @@ class Handler(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def do_GET(self) -> None:
-        self.respond(200, [{**vars(habit), "run": None, "name": name} for name, habit in ALL_HABITS.items()])
+        if self.path != "/habits":
+            return self.do_POST()
+        self.respond(200, [{**vars(habit), "run": None, "gets": list(habit.gets), "name": name} for name, habit in ALL_HABITS.items()])
 
     def do_POST(self) -> None:
         url = urlsplit(self.path)
