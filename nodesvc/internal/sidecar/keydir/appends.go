@@ -15,8 +15,10 @@ import (
 //   - No process has opened or closed the file, so no other descriptor has come and gone.
 //   - The program has not mapped it. It had no mapping then, and either cannot make one, or the time of access is the same.
 //   - It was not truncated, as a disk.Tripwire shows.
+//   - It has no hole, which an appending descriptor can punch.
 //
-// Only the audit notices a program that overwrites through an appending descriptor and also appends: see diraudit.
+// Only the audit notices a program that appends, and also overwrites the file in a way that leaves no trace: while it has cleared O_APPEND,
+// through a hard link that it removes at once, or with a hole that is smaller than a block.
 
 // marksEndingAppends say that a file may have got or lost a descriptor, or another time of access.
 const marksEndingAppends = markRead | markClosed | markAttributes | markNamed | markLost
@@ -73,7 +75,7 @@ func (s *survey) proveAppends(file *os.File, v *version, base dirstore.Entry, m 
 	}
 	onlyAppends, mayMap := s.askAppends(file, info, w)
 	showsMappings := !mayMap || v.accessed < v.stamp.Written // with relatime, only then does the next access change that time
-	if !onlyAppends || !showsMappings {
+	if !onlyAppends || !showsMappings || disk.HasHole(file, v.Size) {
 		return 0
 	}
 	proof := &appendProof{tripwire: disk.SetTripwire(file, v.Size), accessed: v.accessed, since: time.Now()}

@@ -103,11 +103,16 @@ func TestAppendsAreProven(t *testing.T) {
 		return
 	}
 	f("append by a descriptor that reads", os.O_RDWR, true, func(p *pair, log *os.File) { p.append(log); p.cut(); check(t, p.audit()) })
+	f("hole", os.O_WRONLY, false, func(_ *pair, log *os.File) {
+		check(t, unix.Fallocate(int(log.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, 0, restSizeMin/2))
+	})
 	f("truncated within its last page", os.O_WRONLY, true, func(p *pair, log *os.File) {
 		check(t, log.Truncate(restSizeMin-10), log.Truncate(restSizeMin+200))
 	})
-	f("truncated by its path", os.O_WRONLY, false, func(p *pair, _ *os.File) {
-		check(t, os.Truncate(p.at("log"), 1000), os.Truncate(p.at("log"), 2*restSizeMin))
+	f("truncated by its path", os.O_WRONLY, false, func(p *pair, log *os.File) {
+		check(t, os.Truncate(p.at("log"), 1000))
+		_, err := log.WriteString(noise(2 * restSizeMin))
+		check(t, err)
 	})
 	f("emptied", os.O_WRONLY, false, func(_ *pair, log *os.File) { check(t, log.Truncate(0)) })
 	f("rotated", os.O_WRONLY, false, func(p *pair, _ *os.File) {
