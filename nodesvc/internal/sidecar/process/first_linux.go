@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -75,11 +76,28 @@ func (p *Process) terminateOthers(ctx context.Context) (hadOthers bool) {
 	for _, pid := range others {
 		_ = syscall.Kill(pid, syscall.SIGTERM) // it may just have ended
 	}
-	p.lookUntil(ctx, func() bool {
-		p.resumeMissed()
-		return !slices.ContainsFunc(others, isAlive)
-	})
+	for _, pid := range others {
+		for !endsWithin(pid, lookMax) && ctx.Err() == nil {
+			p.resumeMissed()
+		}
+	}
 	return len(others) > 0
+}
+
+// endsWithin waits for the end of a process that is no child of this one. The kernel says when that is; looks would delay each sleep.
+func endsWithin(pid int, limit time.Duration) bool {
+	descriptor, err := unix.PidfdOpen(pid, unix.PIDFD_NONBLOCK)
+	if err != nil { // it is gone, or the sidecar has no descriptor left
+		if isAlive(pid) {
+			time.Sleep(limit)
+		}
+		return !isAlive(pid)
+	}
+	file := os.NewFile(uintptr(descriptor), "process")
+	defer file.Close()
+	_ = file.SetReadDeadline(time.Now().Add(limit)) // the runtime can poll such a file
+	events, _ := file.SyscallConn()                 // the file is open
+	return events.Read(func(uintptr) bool { return !isAlive(pid) }) == nil
 }
 
 // isIdleAlone counts the others twice, because process 1 may start one and wait for it between two looks.
