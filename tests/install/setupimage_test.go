@@ -52,7 +52,7 @@ func TestSetupImage(t *testing.T) {
 	})
 	l.apply(t, "three machines with an image")
 	l.run(t, rest)
-	l.run(t, `stead programs -o json | grep '"like_docker": true'`)
+	l.run(t, `stead programs -o json | grep '"like_docker":true'`)
 	registry.Kill()
 	expect := func(machine, path, want string) {
 		t.Helper()
