@@ -102,7 +102,7 @@ twin: ## the same requests to a service with SQLite and plain files, alone and b
 twin-mutants: ## the twin test with sidecars that are broken on purpose, at most MUTANT_TIME (4m) each: fails unless it finds them all
 	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants twin)}; do \
 		go run ./tests/chaos/mutants $$mutant bin/stead-$$mutant >/dev/null || exit 1; \
-		$(MAKE) twin TWIN_BINARY=bin/stead-$$mutant TWIN_TIME=$(MUTANT_TIME) \
+		$(MAKE) twin TWIN_BINARY=bin/stead-$$mutant TWIN_TIME=$(MUTANT_TIME) $$(go run ./tests/chaos/mutants twin $$mutant) \
 			TWIN_FLAGS=-twin-shrink-time=1m >bin/twin-$$mutant.log 2>&1; \
 		echo "== $$mutant"; grep -m 1 -A 100 'the shortest sequence' bin/twin-$$mutant.log | sed '1d; /fails with/q' | grep . || \
 			{ echo "no difference was found: bin/twin-$$mutant.log"; exit 1; }; \

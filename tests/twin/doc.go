@@ -21,8 +21,7 @@
 // A sidecar with --per-key takes shortcuts for large files, and the variant "large" tries to fool them. Its habits are in
 // testdata/journals.py, logs.py and sessions.py. Each step is a series of requests for its key: four lead the sidecar to a shortcut, and the
 // others do what it could miss. After each of those, an export of the key must equal the service alone. An audit follows every second step.
-// It may find a difference only if the program has overwritten a file through an appending descriptor, or through a hard link that it has
-// removed at once. It must then replicate that write.
+// It may find a difference only after a write that docs/reference/per-key.md says a sidecar can miss, and must then replicate it.
 //
 // # What is right
 //

@@ -67,6 +67,10 @@ func TestTwins(t *testing.T) {
 			}
 			for inner.Run("cluster", run.withCluster) && run.continues() {
 			}
+			hasEveryHabit := *firstSeed == 0 && *runTime == 0 && *replayed == "" && *skipped == ""
+			if v.isLarge && hasEveryHabit && !t.Failed() {
+				counts.checkShortcuts(inner)
+			}
 		})
 	}
 }
@@ -161,6 +165,19 @@ func (c *counts) add(what, kind string) {
 		c.byKind[what] = map[string]int{}
 	}
 	c.byKind[what][kind]++
+}
+
+// checkShortcuts fails if the habits no longer lead a sidecar to a shortcut, so that they prove nothing about it.
+func (c *counts) checkShortcuts(t *testing.T) {
+	const share = 8 // it is usually half: some habits rule a shortcut out, and work in the background hides it
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for kind, warmUps := range c.byKind["warm-ups"] {
+		taken := c.byKind["shortcuts"][kind]
+		if taken*share < warmUps {
+			t.Errorf("sidecars have taken the shortcut %q after only %d of %d warm-ups", kind, taken, warmUps)
+		}
+	}
 }
 
 func (c *counts) String() string {

@@ -3,6 +3,7 @@
 //
 //	mutants                list the mutants for chaos runs
 //	mutants twin           list those for the twin test
+//	mutants twin NAME      print the variables with which make twin looks for one
 //	mutants sim            list those for the simulation
 //	mutants audit          list those that the audit must heal
 //	mutants damage         list those for the matrix of damage, each with an outcome and the cells of which one must have it
@@ -104,7 +105,10 @@ func run(args []string) error {
 		list(mutants)
 		return nil
 	case len(args) == 1 && args[0] == "twin":
-		list(twinMutants)
+		list(allTwinMutants())
+		return nil
+	case len(args) == 2 && args[0] == "twin":
+		fmt.Println(twinVariables(args[1]))
 		return nil
 	case len(args) == 1 && args[0] == "sim":
 		list(simMutants)
@@ -131,12 +135,12 @@ func run(args []string) error {
 		}
 		return m.build("test", "-vet=off", "-c", "-o", args[2], "./tests/simulation")
 	default:
-		return errors.New("usage: mutants [twin | sim | audit | damage | [sim] NAME OUTPUT]")
+		return errors.New("usage: mutants [twin [NAME] | sim | audit | damage | [sim] NAME OUTPUT]")
 	}
 }
 
 func all() []mutant {
-	found := slices.Concat(mutants, twinMutants, simMutants, auditMutants)
+	found := slices.Concat(mutants, allTwinMutants(), simMutants, auditMutants)
 	for _, m := range damageMutants {
 		found = append(found, m.mutant)
 	}

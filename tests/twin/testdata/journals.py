@@ -2,7 +2,7 @@
 
 A new habit is one row in JOURNAL_HABITS. Its first requests prepare a large database, and make small commits. Each of its functions then
 gets a request of its own."""
-import sqlite3, threading
+import sqlite3, threading, time
 from typing import Any, Callable
 
 from database import SCHEMA, Database, digest
@@ -15,6 +15,8 @@ MODES = ("delete", "truncate", "persist", "memory", "off", "wal")
 AUTO_VACUUM = {"none": 0, "full": 1, "incremental": 2}
 
 Change = Callable[[Database, sqlite3.Connection], Any]
+
+writers: dict[str, threading.Thread] = {}  # by path
 
 
 def prepare(d: Database, mode: str, auto_vacuum: str) -> None:
@@ -127,16 +129,33 @@ def only(change: Change) -> Request:
     return lambda d: change(d, d.keep("steady"))
 
 
-def at_once(d: Database, db: sqlite3.Connection) -> None:
-    """Two connections commit at the same time. Their order does not matter for the result."""
-    def commit(writer: sqlite3.Connection, rest: int) -> None:
-        for number in range(rest, 20, 2):
-            writer.execute(f"UPDATE note SET pad = zeroblob({d.n + d.request}) WHERE id % 200 = {number * 7}")
+def commit_series(d: Database, db: sqlite3.Connection, writer: int) -> None:
+    """Makes ten commits. Writers 0 and 1 have different rows, so their order does not matter for the result."""
+    for number in range(writer, 20, 2):
+        db.execute(f"UPDATE note SET pad = zeroblob({d.n + d.request}) WHERE id % 200 = {number * 7}")
+        time.sleep(d.pick(0, 0.001, 0.005))
 
-    other = threading.Thread(target=commit, args=(d.keep("second"), 1))
-    other.start()
-    commit(db, 0)
-    other.join()
+
+def start_writer(d: Database, db: sqlite3.Connection) -> None:
+    writers[d.path] = threading.Thread(target=commit_series, args=(d, d.keep("second", "synchronous=OFF"), 1))
+    writers[d.path].start()
+
+
+def await_writer(d: Database, db: sqlite3.Connection) -> None:
+    writers.pop(d.path).join()
+
+
+def beside_writer() -> Habit:
+    """A thread goes on committing while the sidecar reads the database for the last responses of the warm-up."""
+    def plain(d: Database) -> None:
+        db = d.keep("steady")
+        if d.request == 1:
+            update(d, db)
+        elif d.request == 2:
+            start_writer(d, db)
+        else:
+            db.execute(f"UPDATE note SET pad = zeroblob({d.n}) WHERE id % 200 = 199")
+    return after_warm_up("journal", lambda d: prepare(d, "delete", "none"), plain, request(await_writer))
 
 
 def restore(d: Database, db: sqlite3.Connection) -> None:
@@ -220,7 +239,8 @@ JOURNAL_HABITS = {
     "steady-crash-within": habit(request(free), request(update, crash, update)),
     "steady-crash-last": habit(only(crash)),
     "steady-other-process": habit(request(other_process), request(update, other_process)),
-    "steady-two-writers": habit(request(at_once)),
+    "steady-two-writers": habit(request(start_writer, lambda d, db: commit_series(d, db, 0), await_writer)),
+    "steady-beside-writer": beside_writer(),
     "steady-copy-next-commit": habit(copy_next_commit, mode="delete"),
 
     **{"steady-then-" + name: ordinary(name) for name in ("kept-mapped", "migrate", "page-size", "delete-and-create")},

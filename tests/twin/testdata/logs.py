@@ -61,7 +61,15 @@ def prepare(d: Database, access: int) -> None:
         log.reopen()
     with open(path, "rb") as file:
         log.appended = bytearray(file.read())
+    fill_holes(log)
     write(log, d.dice.randbytes(max(1, SIZE - len(log.appended))))
+
+
+def fill_holes(log: Log) -> None:
+    """Keeps the content. With a hole, the log would rule out the shortcut for all later habits."""
+    if log.appended and os.lseek(log.descriptor, 0, os.SEEK_HOLE) < len(log.appended):
+        os.ftruncate(log.descriptor, 0)
+        os.write(log.descriptor, log.appended)
 
 
 def habit(*requests: Request, before: Change | None = None, access: int = 0) -> Habit:
@@ -238,8 +246,10 @@ def overwrite(d: Database, log: Log) -> None:
     os.pwrite(log.descriptor, d.dice.randbytes(100), offset(d))
 
 
-def punch_hole(d: Database, log: Log) -> None:
-    assert libc.fallocate(log.descriptor, PUNCH_HOLE, d.dice.randrange(300_000), 20_000) == 0
+def punch_hole(size: int) -> Change:
+    def run(d: Database, log: Log) -> None:
+        assert libc.fallocate(log.descriptor, PUNCH_HOLE, d.dice.randrange(300_000), size) == 0
+    return run
 
 
 LOG_HABITS = {
@@ -274,5 +284,6 @@ LOG_HABITS = {
     "log-flag-cleared": habit(request(clear_flag, overwrite, append)),
     "log-flag-cleared-before": habit(request(clear_flag, append), request(overwrite, set_flag, append)),
     "log-flag-cleared-brief": audited(clear_flag, overwrite, set_flag, append),
-    "log-punch-hole": audited(punch_hole, append),
+    "log-punch-hole": habit(request(punch_hole(20_000), append)),
+    "log-punch-small-hole": audited(punch_hole(100), append),
 }

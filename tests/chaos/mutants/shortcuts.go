@@ -1,0 +1,56 @@
+package main
+
+import "slices"
+
+// shortcut has mutants that each lack one part of its proof. docs/internals/decisions/0082-shortcuts.md describes the proofs.
+type shortcut struct {
+	otherHabits string // matches the steps of the twin test that are for other shortcuts
+	mutants     []mutant
+}
+
+var shortcuts = []shortcut{
+	{"^(log|session)-", []mutant{
+		// A journal counts as complete although the events show further writes.
+		{"trusts-any-events", "nodesvc/sqlite/dbfile/journals_linux.go", "max(events.journals.gap, events.foreign,", "max(events.foreign,"},
+		// A journal counts as complete although its transaction has begun at another change counter.
+		{"trusts-any-counter", "nodesvc/sqlite/dbfile/journals_linux.go", " || written.counter != f.journals.counter", ""},
+		// The free pages that a transaction has filled are not read.
+		{"forgets-free-pages", "nodesvc/sqlite/dbfile/written.go", "w.addFree(page, j.pageCount)", "w.addFree(page, 0)"},
+	}},
+	{"^(steady|session)-", []mutant{
+		// A log that was truncated and filled again counts as appended to.
+		{"misses-truncations", "nodesvc/internal/sidecar/keydir/appends.go", " && old.tripwire.IsIntact()", ""},
+		// Each descriptor counts as one with O_APPEND.
+		{"trusts-any-descriptor", "nodesvc/internal/sidecar/process/appends_linux.go", "flags&syscall.O_APPEND == 0 || ", ""},
+		// A descriptor may come and go between two cuts.
+		{"misses-descriptors", "nodesvc/internal/sidecar/keydir/appends.go", "= markRead | markClosed | markAttributes", "= markAttributes"},
+		// A hole that was punched into a log is not read.
+		{"misses-holes", "nodesvc/internal/sidecar/keydir/appends.go", " || disk.HasHole(file, v.Size)", ""},
+		// A mapping may come and go between two cuts.
+		{"misses-mappings", "nodesvc/internal/sidecar/keydir/appends.go", "old.accessed == v.accessed", "old.accessed <= v.accessed"},
+	}},
+	{"^(steady|log)-", []mutant{
+		// All that a GET does to a file waits with its time.
+		{"defers-contents", "nodesvc/internal/sidecar/keydir/touches.go", " || v.Entry != renewed", ""},
+		// A time waits although a write has set it.
+		{"defers-for-writes", "nodesvc/internal/sidecar/keydir/touches.go", "c.MayDeferTimes && ", "c.Program != nil && "},
+	}},
+}
+
+func allTwinMutants() []mutant {
+	found := slices.Clone(twinMutants)
+	for _, s := range shortcuts {
+		found = append(found, s.mutants...)
+	}
+	return found
+}
+
+// twinVariables returns the variables of make twin that leave out the steps which cannot show a mutant.
+func twinVariables(name string) string {
+	for _, s := range shortcuts {
+		if slices.ContainsFunc(s.mutants, func(m mutant) bool { return m.name == name }) {
+			return "TWIN_ONLY=large TWIN_SKIP=" + s.otherHabits
+		}
+	}
+	return ""
+}
