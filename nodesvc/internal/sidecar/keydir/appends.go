@@ -26,6 +26,7 @@ const marksEndingAppends = markRead | markClosed | markAttributes | markNamed | 
 // appendProof shows that a file keeps the bytes before its tripwire, as a version has them.
 type appendProof struct {
 	tripwire *disk.Tripwire
+	mayMap   bool      // a descriptor allows that. It can be closed without an event while its mapping stays
 	accessed int64     // the file's time of access
 	since    time.Time // when the whole file was read
 	isStored bool      // the store has got its version
@@ -78,13 +79,13 @@ func (s *survey) proveAppends(file *os.File, v *version, base dirstore.Entry, m 
 	if !onlyAppends || !showsMappings || disk.HasHole(file, v.Size) {
 		return 0
 	}
-	proof := &appendProof{tripwire: disk.SetTripwire(file, v.Size), accessed: v.accessed, since: time.Now()}
+	proof := &appendProof{tripwire: disk.SetTripwire(file, v.Size), mayMap: mayMap, accessed: v.accessed, since: time.Now()}
 	if proof.tripwire == nil {
 		return 0
 	}
 	s.proofs = append(s.proofs, proof)
 	old := s.appends[v.Path]
-	isUnmapped := old != nil && (!mayMap || old.accessed == v.accessed)
+	isUnmapped := old != nil && (!old.mayMap || old.accessed == v.accessed)
 	if isUnmapped && s.hasOnlyGrown(v, base) && old.tripwire.IsIntact() { // after the new one is set, so that no moment lacks one
 		proof.since = old.since
 		v.proof = proof

@@ -147,6 +147,16 @@ func TestAppendsAreProven(t *testing.T) {
 		mapping[9]++
 		check(t, unix.Munmap(mapping))
 	})
+	f("mapped by a descriptor that is closed", os.O_RDWR, false, func(p *pair, log *os.File) {
+		mapping, err := unix.Mmap(int(log.Fd()), 0, restSizeMin, unix.PROT_WRITE, unix.MAP_SHARED)
+		check(t, err)
+		t.Cleanup(func() { _ = unix.Munmap(mapping) })
+		second := p.openAgain("log", os.O_WRONLY|os.O_APPEND)
+		p.forgetOpen("log")
+		check(t, unix.Dup3(int(second.Fd()), int(log.Fd()), unix.O_CLOEXEC))
+		p.program.(*logger).hasMapping = true
+		mapping[9]++
+	})
 	f("mapped while it rests", os.O_WRONLY, false, func(p *pair, log *os.File) {
 		p.awaitRest("log")
 		second := p.openAgain("log", os.O_RDWR)
