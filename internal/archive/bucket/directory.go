@@ -31,11 +31,17 @@ const (
 type directory struct {
 	root    string
 	counter *Counter
+	sync    func(dir string) error // syncNames, except in tests
+	synced  syncedDirs
+}
+
+func newDirectory(root string, counter *Counter) *directory {
+	return &directory{root: root, counter: counter, sync: syncNames}
 }
 
 // Dir returns the bucket in a directory, which must exist. What it creates there gets the permissions of that directory, whatever the
 // umask is, so that the users of a group can share it. Files and directories whose names begin with a dot are not listed.
-func Dir(path string) Bucket { return &directory{root: filepath.Clean(path), counter: new(Counter)} }
+func Dir(path string) Bucket { return newDirectory(filepath.Clean(path), new(Counter)) }
 
 func (d *directory) Put(ctx context.Context, name string, data []byte) error {
 	d.counter.writes.Add(1)
@@ -68,31 +74,44 @@ func (d *directory) put(name string, data []byte) error {
 		dirs = append(dirs, dir)
 	}
 	temp := filepath.Join(dirs[len(dirs)-1], tempPrefix+random.Hex(8))
-	if err = writeSynced(temp, data, root.Mode()&0o666); err == nil {
+	info, err := writeSynced(temp, data, root.Mode()&0o666)
+	if err == nil {
 		err = os.Rename(temp, d.path(name))
 	}
 	if err != nil {
 		_ = os.Remove(temp)
 		return err
 	}
-	for _, dir := range slices.Backward(dirs) { // all: the process that has created one may not have synced it yet
-		if err := syncNames(dir); err != nil {
+	return d.syncPath(dirs, writtenObject{d.path(name), info})
+}
+
+// syncPath makes the name of an object durable. dirs lead from the root to the object. The parents are synced also if they existed: the
+// process that has created a directory may not have synced it yet.
+func (d *directory) syncPath(dirs []string, object writtenObject) error {
+	own := dirs[len(dirs)-1]
+	if d.synced.has(own) { // only after the rename does this prove that the object is in the same directory
+		dirs = []string{own}
+	}
+	for _, dir := range slices.Backward(dirs) {
+		if err := d.sync(dir); err != nil {
 			return err
 		}
 	}
+	d.synced.add(object)
 	return nil
 }
 
-func writeSynced(path string, data []byte, mode fs.FileMode) error {
+func writeSynced(path string, data []byte, mode fs.FileMode) (fs.FileInfo, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	_ = file.Chmod(mode) // some shares have no modes
 	if _, err = file.Write(data); err == nil {
 		err = file.Sync()
 	}
-	return errors.Join(err, file.Close())
+	info, statErr := file.Stat()
+	return info, errors.Join(err, statErr, file.Close())
 }
 
 // syncNames accepts file systems that cannot sync a directory, such as SMB, whose server does that.
@@ -216,7 +235,7 @@ func (d *directory) Delete(ctx context.Context, names ...string) error {
 		dirs[path.Dir(name)] = true
 	}
 	for dir := range dirs {
-		if err := syncNames(d.path(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) { // or a crash could undo an erasure
+		if err := d.sync(d.path(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) { // or a crash could undo an erasure
 			return d.end("delete in", dir, err)
 		}
 		for dir != "." && syscall.Rmdir(d.path(dir)) == nil { // as in S3, a directory goes with its last object

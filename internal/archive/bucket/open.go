@@ -37,7 +37,7 @@ func Open(location api.ArchiveLocation, options Options) (b Bucket, release func
 	}
 	options.Counter = cmp.Or(options.Counter, new(Counter))
 	if at.bucket == "" {
-		return share{&directory{root: at.path, counter: options.Counter}, make(chan struct{}, callsMax)}, func() {}, nil
+		return share{newDirectory(at.path, options.Counter), make(chan struct{}, callsMax)}, func() {}, nil
 	}
 	return openS3(at, options, stallMax)
 }

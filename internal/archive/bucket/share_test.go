@@ -12,7 +12,7 @@ import (
 // TestHangingShare: calls end with their contexts, only some of them take a thread, and the share works again afterwards.
 func TestHangingShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, back := share{&directory{root: t.TempDir(), counter: new(Counter)}, make(chan struct{}, 2)}, make(chan struct{})
+		s, back := share{newDirectory(t.TempDir(), new(Counter)), make(chan struct{}, 2)}, make(chan struct{})
 		begun := make(chan bool, 3)
 		for range cap(begun) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
