@@ -6,20 +6,27 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api/processmetrics"
+	"github.com/stead-io/stead/api/socket"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/httpapi"
 )
 
-// listen opens the API for every client that can authenticate, and Raft for other members only.
+// listen opens the API for every client that can authenticate, and Raft for other members only. Connections to and between members are
+// quiet: otherwise each heartbeat would wake a second thread.
 func (m *Member) listen() (err error) {
 	clients := transport.ClientPolicy{Optional: m.config.Tokens != nil, OptionalWhile: keptTokens{m}, Renewal: true}
-	m.apiListener, err = m.config.Security.ListenFor(m.config.Listen, clients)
+	m.apiListener, err = m.config.Security.ListenFor(m.config.Listen, clients, socket.Quiet)
 	if err != nil {
 		return err
 	}
-	m.raftListener, err = m.config.Security.ListenFor(m.config.RaftListen, transport.ClientPolicy{Role: transport.RoleMember})
+	m.raftListener, err = m.config.Security.ListenFor(m.config.RaftListen, transport.ClientPolicy{Role: transport.RoleMember}, socket.Quiet)
 	return err
+}
+
+func dialQuietly(security transport.Security) transport.Security {
+	security.DialWrapper = new(transport.ConnWrapper(socket.Quiet))
+	return security
 }
 
 // keptTokens tells the API's listener whether the cluster keeps tokens. Until it does, clients without a certificate fail in the handshake.
@@ -31,7 +38,7 @@ func (k keptTokens) AcceptsTokens() bool { return fsm.TokensOf(k.member.control.
 // memberTransport connects to the API of other members. It accepts any member's certificate, because the names behind the
 // addresses in Join are not known yet.
 func memberTransport(security transport.Security) *http.Transport {
-	via := security.Transport(transport.Identity{Role: transport.RoleMember})
+	via := dialQuietly(security).Transport(transport.Identity{Role: transport.RoleMember})
 	via.MaxIdleConnsPerHost = idleConnections
 	return via
 }

@@ -114,5 +114,5 @@ func (r *raftRunner) openReplica(decision peers.Decision) (*consensus.Replica, e
 
 // dialMember connects to the Raft port of a member. With TLS it fails if another member is at the address.
 func (r *raftRunner) dialMember(ctx context.Context, id api.MemberID, address string) (net.Conn, error) {
-	return r.config.Security.Dial(ctx, address, transport.Identity{Role: transport.RoleMember, Name: peers.NameOf(id)})
+	return dialQuietly(r.config.Security).Dial(ctx, address, transport.Identity{Role: transport.RoleMember, Name: peers.NameOf(id)})
 }

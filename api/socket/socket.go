@@ -95,6 +95,9 @@ type quietConn struct {
 func (c quietConn) Read(p []byte) (int, error)  { return c.plain.Read(p) }
 func (c quietConn) Write(p []byte) (int, error) { return c.plain.Write(p) }
 
+// CloseWrite is that of net.TCPConn. net/http calls it before it closes a connection with an unread body, so that the response arrives.
+func (c quietConn) CloseWrite() error { return c.Conn.(interface{ CloseWrite() error }).CloseWrite() }
+
 // NetConn returns the connection that c wraps, as that of tls.Conn does.
 func (c quietConn) NetConn() net.Conn { return c.Conn }
 

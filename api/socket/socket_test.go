@@ -223,6 +223,10 @@ func TestQuiet(t *testing.T) {
 		t.Errorf("a write after the deadline returned %d, %v", n, err)
 	}
 	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
+	_ = quiet.(interface{ CloseWrite() error }).CloseWrite()
+	if n, err := peer.Read(got); err != io.EOF {
+		t.Errorf("after CloseWrite the peer has read %d, %v", n, err)
+	}
 	_ = peer.Close()
 	f(io.EOF)
 	_ = conn.Close()

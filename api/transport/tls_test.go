@@ -76,6 +76,25 @@ func connect(t *testing.T, security transport.Security, address string, expected
 	return string(said), err
 }
 
+func TestDialWrapperIsBelowTLS(t *testing.T) {
+	ours := authority.New(t)
+	address := listen(t, ours.Security(transport.RoleNode, "n1"), transport.ClientPolicy{})
+	var below net.Conn
+	client := ours.Security(transport.RoleProxy, "p1")
+	client.DialWrapper = new(transport.ConnWrapper(func(conn net.Conn) net.Conn {
+		below = &struct{ net.Conn }{conn}
+		return below
+	}))
+	conn, err := client.Dial(t.Context(), address, transport.Identity{Role: transport.RoleNode})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if got := conn.(*tls.Conn).NetConn(); got != below {
+		t.Errorf("TLS runs over a %T", got)
+	}
+}
+
 func TestMutualAuthentication(t *testing.T) {
 	ours, theirs := authority.New(t), authority.New(t)
 	server := ours.Security(transport.RoleNode, "n1")

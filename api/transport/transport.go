@@ -44,6 +44,8 @@ type Security struct {
 	Resolver *resolver.Resolver
 	// Dialer, if not nil, makes the connections of Dial, such as through a tunnel. It gets names as they are.
 	Dialer Dialer
+	// DialWrapper, if not nil, wraps the connections of Dial. It is a pointer so that a Security can be compared.
+	DialWrapper *ConnWrapper
 }
 
 // Dialer makes TCP connections. *net.Dialer implements it.
@@ -63,7 +65,7 @@ func (s Security) WithResolver() (with Security, closeResolver func()) {
 // Encrypted reports whether listeners use TLS.
 func (s Security) Encrypted() bool { return s.TLS != nil || s.Certificate != nil }
 
-// ConnWrapper wraps an accepted connection below TLS. It is called by Accept, so it must not block.
+// ConnWrapper wraps a connection below TLS. Accept calls it, so it must not block.
 type ConnWrapper func(net.Conn) net.Conn
 
 // Listen is like ListenFor and accepts every client with a certificate of the cluster.
@@ -188,6 +190,9 @@ func (s Security) connect(ctx context.Context, address string, expected Identity
 	} else {
 		dialer := net.Dialer{Timeout: DialTimeout}
 		conn, err = dialer.DialContext(ctx, "tcp", address)
+	}
+	if err == nil && s.DialWrapper != nil {
+		conn = (*s.DialWrapper)(conn)
 	}
 	if err != nil || s.TLS == nil {
 		return conn, err
