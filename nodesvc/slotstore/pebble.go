@@ -118,7 +118,7 @@ func openMemory(config Config) (*Store, error) {
 
 func (s *Store) open(path string, options *pebble.Options) (err error) {
 	if s.lock == nil { // nothing outlives the process
-		s.db, err = pebble.Open(path, options)
+		s.db, err = scrub.OpenPebble(path, options)
 	} else {
 		schema := scrub.Schema{SlotPrefixes: []byte{slotRecords}, Slots: 1 << 16, LayoutKey: layoutKey, Layout: []byte(s.format.Layout)}
 		schema.Check = s.blobs.checker(s.format)

@@ -113,7 +113,7 @@ func (d *Database) open(options *pebble.Options, known error) error {
 	if err := d.fs.MkdirAll(d.path(receiptsDir), 0o700); err != nil {
 		return err
 	}
-	if d.db, err = pebble.Open(d.dir, options); err != nil {
+	if d.db, err = OpenPebble(d.dir, options); err != nil {
 		return sticky.OpenError(cmp.Or(d.checkOptions(options), err))
 	}
 	if err := d.settle(); err != nil {
