@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -26,7 +27,7 @@ type leaderLog struct {
 // logLeader runs a leaderLog until ctx ends.
 func (r *raftRunner) logLeader(ctx context.Context) {
 	log := leaderLog{logger: r.logger, self: r.local.ID(), contact: time.Now()}
-	tick := time.NewTicker(leaderLogInterval)
+	tick := pace.NewTicker(leaderLogInterval)
 	defer tick.Stop()
 	for {
 		select {

@@ -24,7 +24,7 @@ const (
 func (l *leader) watchSuspensions(ctx context.Context) {
 	for ctx.Err() == nil {
 		l.noticeSuspension()
-		_ = pace.Sleep(ctx, stallMax/4)
+		_ = pace.Sleep(ctx, pace.Align(stallMax/4))
 	}
 }
 

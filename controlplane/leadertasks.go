@@ -81,7 +81,7 @@ type leader struct {
 
 // repeatTasks runs the leader's tasks when the state has changed, and at least every taskInterval.
 func (l *leader) repeatTasks(ctx context.Context) {
-	tick := time.NewTicker(taskInterval)
+	tick := pace.NewTicker(taskInterval)
 	defer tick.Stop()
 	lastForget, lastRound, lastRecord := time.Now(), time.Now(), time.Time{}
 	for {

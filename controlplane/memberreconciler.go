@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/controlplane/consensus"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/membership"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // reconcileInterval is how often the leader checks whether a member is to be added, promoted or removed.
@@ -40,7 +41,7 @@ func newMemberReconciler(replica *consensus.Replica, members *memberSet) *member
 
 // run takes one step at a time until ctx ends.
 func (r *memberReconciler) run(ctx context.Context) {
-	tick := time.NewTicker(reconcileInterval)
+	tick := pace.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	for {
 		select {

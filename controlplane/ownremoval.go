@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/consensus"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // removalInterval is how often a member checks whether it is still in the cluster.
@@ -13,7 +14,7 @@ const removalInterval = 250 * time.Millisecond
 
 // watchRemoval stops this member once it has been removed from the cluster. Every member runs it, not only the leader.
 func (r *raftRunner) watchRemoval(ctx context.Context, replica *consensus.Replica) {
-	tick := time.NewTicker(removalInterval)
+	tick := pace.NewTicker(removalInterval)
 	defer tick.Stop()
 	for {
 		err := r.saveMembership(replica)

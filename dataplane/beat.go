@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -36,7 +37,7 @@ func (t *beatTimeout) adapt(took time.Duration) {
 
 // beatLoop sends beats to the control plane until the context ends. They show that the proxy is running.
 func (p *Proxy) beatLoop(ctx context.Context) {
-	ticker := time.NewTicker(api.ProxyBeatInterval)
+	ticker := pace.NewTicker(api.ProxyBeatInterval)
 	defer ticker.Stop()
 	warned, received := false, time.Now()
 	for {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc/archiving"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
@@ -118,7 +119,7 @@ func (m *membership) sendBeats(ctx context.Context) memberState {
 	if interval <= 0 {
 		interval = api.NodeBeatInterval
 	}
-	ticker := time.NewTicker(min(interval, m.ttl()/2))
+	ticker := pace.NewTicker(min(interval, m.ttl()/2))
 	defer ticker.Stop()
 	failures := 0
 	for {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 
@@ -58,7 +59,7 @@ type storeWatch struct {
 // run keeps the report for heartbeats current, and fails the node when one of its parts has found damage. A disk that hangs
 // delays only this goroutine.
 func (w *storeWatch) run(ctx context.Context) {
-	ticker := time.NewTicker(storeInterval)
+	ticker := pace.NewTicker(storeInterval)
 	defer ticker.Stop()
 	var last api.StoreReport
 	var sizes sizeSchedule

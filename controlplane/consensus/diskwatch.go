@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -59,7 +60,7 @@ func (d *DiskWatch) Run(ctx context.Context, reportOf func(api.MemberID) api.Mem
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(diskWatchInterval):
+		case <-time.After(pace.Align(diskWatchInterval)):
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -102,7 +104,7 @@ func (s *Server) Close() {
 
 // watchRoster builds a new zone when the roster, the nameservers or the challenges change.
 func (s *Server) watchRoster(ctx context.Context) {
-	tick := time.NewTicker(RefreshInterval)
+	tick := pace.NewTicker(RefreshInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		changed := s.config.Source.RosterChanged()

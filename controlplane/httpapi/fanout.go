@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // responsesMax is how many encodings of one publication are kept for later requests. Deltas differ by the version that clients
@@ -87,7 +88,7 @@ type body struct {
 }
 
 func (f *fanout) run(ctx context.Context) {
-	check := time.NewTicker(contactCheckInterval)
+	check := pace.NewTicker(contactCheckInterval)
 	defer check.Stop()
 	for ctx.Err() == nil {
 		changed := f.replica.Changed()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // notFollowingKept is how long after its last beat a process is named as one that does not follow the members.
@@ -34,7 +35,7 @@ func newMemberFeed(replica Replica, members Membership) *memberFeed {
 }
 
 func (f *memberFeed) run(ctx context.Context) {
-	tick := time.NewTicker(contactCheckInterval)
+	tick := pace.NewTicker(contactCheckInterval)
 	defer tick.Stop()
 	for {
 		select {

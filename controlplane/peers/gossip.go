@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // How often members exchange their addresses: often until the cluster is founded, then less often.
@@ -54,7 +55,7 @@ func (g *Gossip) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(interval):
+		case <-time.After(pace.Align(interval)):
 		}
 	}
 }

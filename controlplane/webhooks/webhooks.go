@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -128,7 +129,7 @@ func (w *Webhooks) awaitLevel(ctx context.Context) bool {
 // record records in the log how far each webhook has got: at once for a new webhook, so that the next leader knows where it started,
 // and then every recordInterval if that has changed.
 func (w *Webhooks) record(ctx context.Context) {
-	tick := time.NewTicker(recordInterval)
+	tick := pace.NewTicker(recordInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		for _, delivery := range w.deliveries {

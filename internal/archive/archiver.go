@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -117,7 +118,7 @@ func (a *archiver) repeat(ctx context.Context, outcome *error, step func(context
 		a.Report(a.roundErr, a.mergeErr)
 		a.reporting.Unlock()
 		settings := a.Order().ArchiveSettings
-		pause := max(min(orderPoll, time.Duration(settings.Every)), time.Duration(settings.Every)/4)
+		pause := pace.Align(max(min(orderPoll, time.Duration(settings.Every)), time.Duration(settings.Every)/4))
 		if err == nil {
 			failures = -1
 		} else {

@@ -1,4 +1,5 @@
 // Package pace has the two ways in which a task limits its speed: it pauses, and it works on a few items at a time. Both end with a context.
+// It also aligns the periodic jobs of a process, so that the process wakes once for several of them.
 package pace
 
 import (

@@ -166,7 +166,7 @@ func (a *Archiving) IsDiskNearlyFull() bool {
 func (a *Archiving) heldLogs(withStates bool) (logs []heldLog, total int64) {
 	store := a.engine.options.Log
 	sizer, isExact := store.(interface{ SizeAfter(api.Slot, seq) int64 })
-	a.engine.lockEachSlot(func(s *slot) {
+	a.engine.readActiveSlots(func(s *slot) {
 		if !s.isHeld() {
 			return
 		}

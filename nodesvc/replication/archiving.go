@@ -74,9 +74,16 @@ func (e *Engine) Archiving() *Archiving { return e.archiving }
 
 // Enable says whether the cluster has an archive.
 func (a *Archiving) Enable(isOn bool) {
+	mode := archiveOff
 	if isOn {
-		a.mode.Store(archiveOn)
-	} else if a.mode.Swap(archiveOff) != archiveOff {
+		mode = archiveOn
+	}
+	before := a.mode.Swap(mode)
+	switch {
+	case before == mode:
+	case isOn:
+		a.engine.activateAll() // their records are held now
+	default:
 		a.Forget()
 	}
 }

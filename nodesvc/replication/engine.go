@@ -46,8 +46,10 @@ type Engine struct {
 	leaving   atomic.Bool               // HandOverAll was called
 	delaysEnd atomic.Pointer[time.Time] // from then on, handovers wait for no HandoverDelay; nil: there is no such time
 
-	creating sync.Mutex // held while a slot is created
-	slots    []atomic.Pointer[slot]
+	creating  sync.Mutex // held while a slot is created
+	slots     []atomic.Pointer[slot]
+	active    slotSet // see slotLock
+	following slotSet // the slots that have begun to rest as followers; see activatePreparing
 
 	work         *workQueue // slots whose log or replicas have advanced
 	stateChanges *workQueue // slots with records to apply, or with a state to delete
@@ -90,6 +92,7 @@ func Open(config Config) (*Engine, error) {
 		mover:  managedMover{}, disk: diskSpace{log: config.Log, reserve: config.Reserve, isServiceFull: config.IsServiceFull},
 		work: newWorkQueue(1<<config.Bits, 0), stateChanges: newWorkQueue(1<<config.Bits, max(stateWorkersMin, 2*runtime.GOMAXPROCS(0))),
 		reconciles: newReconcileQueue(), stopping: newStoppingPeers(), acked: newAckTimes(),
+		active: newSlotSet(1 << config.Bits), following: newSlotSet(1 << config.Bits),
 		notices: make(chan struct{}, 1),
 		closing: make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config), paces: newCheckPaces(),
 	}
@@ -184,6 +187,15 @@ func (e *Engine) forEachSlot(f func(*slot)) {
 func (e *Engine) lockEachSlot(f func(*slot)) {
 	e.forEachSlot(func(s *slot) {
 		s.mu.Lock()
+		defer s.mu.Unlock()
+		f(s)
+	})
+}
+
+// readEachSlot is lockEachSlot for an f that changes nothing.
+func (e *Engine) readEachSlot(f func(*slot)) {
+	e.forEachSlot(func(s *slot) {
+		s.mu.lockToRead()
 		defer s.mu.Unlock()
 		f(s)
 	})

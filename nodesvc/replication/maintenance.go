@@ -3,11 +3,15 @@ package replication
 import (
 	"context"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
 	maintenanceInterval = time.Second
 	pulseInterval       = paceInterval / 2
+	// ticksPerFullVisit says how often maintenanceLoop visits the resting slots too, in case one of them needs it after all.
+	ticksPerFullVisit = 60
 )
 
 // countLatency counts an update or read that began at start and ends now.
@@ -19,7 +23,7 @@ func (e *Engine) countLatency(start time.Time) {
 
 // pulseLoop shows that the process runs, and adjusts the pace of changes. It waits for neither slots nor disks.
 func (e *Engine) pulseLoop(ctx context.Context) {
-	tick := time.NewTicker(pulseInterval)
+	tick := pace.NewTicker(pulseInterval)
 	defer tick.Stop()
 	for pulses := 1; ; pulses++ {
 		select {
@@ -37,9 +41,9 @@ func (e *Engine) pulseLoop(ctx context.Context) {
 // maintenanceLoop trims logs, watches the disk, adapts how fast copies are sent, deletes copies that stopped arriving, and
 // looks again at slots that are not where they are wanted.
 func (e *Engine) maintenanceLoop(ctx context.Context) {
-	tick := time.NewTicker(maintenanceInterval)
+	tick := pace.NewTicker(maintenanceInterval)
 	defer tick.Stop()
-	for {
+	for ticks := 1; ; ticks++ {
 		select {
 		case <-ctx.Done():
 			return
@@ -53,21 +57,32 @@ func (e *Engine) maintenanceLoop(ctx context.Context) {
 				// Reports it to the primaries: while they refuse writes they receive no other acknowledgement.
 				e.forEachSlot(e.scheduleWork)
 				e.forEachSlot(e.scheduleReconcile)
+				e.activateAll()
 			}
 			p99 := e.latencies.p99()
 			e.copies.sendRate.AdjustRate(p99, e.copies.sent.Swap(false))
 			e.limits.pace.learn(p99)
 			e.reconcileStopped()
-			e.lockEachSlot(func(s *slot) {
-				s.repay()
-				if s.isUnfinished() {
-					e.scheduleReconcile(s)
-				}
-				s.follower.expireIncoming(now)
-				if s.follower.answered {
-					s.follower.reportPreparing()
-				}
-			})
+			e.activatePreparing()
+			if ticks%ticksPerFullVisit == 0 {
+				e.activateAll()
+			}
+			e.forActiveSlots(func(s *slot) { s.maintain(now) })
 		}
 	}
+}
+
+// maintain is the visit of maintenanceLoop. Whatever it does belongs in needsVisits, too.
+func (s *slot) maintain(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.repay()
+	if s.isUnfinished() {
+		s.engine.scheduleReconcile(s)
+	}
+	s.follower.expireIncoming(now)
+	if s.follower.answered {
+		s.follower.reportPreparing()
+	}
+	s.restIfSettled()
 }

@@ -8,10 +8,10 @@ import "github.com/stead-io/stead/api"
 // stillPreparing is why a replica is not given the slot although it has the state. Operators see it.
 const stillPreparing = "its service is preparing for the slot"
 
-// isPreparing reports whether the service still needs time before it can serve the slot.
-func (s *slot) isPreparing() bool {
-	preparer, ok := s.engine.options.Service.(Preparer)
-	return ok && !preparer.IsPrepared(s.number)
+// isPreparing reports whether the service still needs time before it can serve a slot.
+func (e *Engine) isPreparing(number api.Slot) bool {
+	preparer, ok := e.options.Service.(Preparer)
+	return ok && !preparer.IsPrepared(number)
 }
 
 // reportPreparing tells the primary if it has changed whether this store is preparing for the slot.
@@ -20,7 +20,7 @@ func (f *follower) reportPreparing() {
 		return
 	}
 	f.reportRoom()
-	if now := f.slot.isPreparing() || f.noRoom; now != f.preparing {
+	if now := f.engine.isPreparing(f.slot.number) || f.noRoom; now != f.preparing {
 		f.preparing = now
 		f.engine.send(f.following.Node, Preparing{SlotEpoch: f.slotEpoch(), Preparing: now})
 	}

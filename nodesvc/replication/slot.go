@@ -2,7 +2,6 @@ package replication
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
@@ -26,7 +25,7 @@ type slot struct {
 	applier *applier     // its lock is taken before mu
 	inSync  atomic.Int32 // replicas in config, for those who do not have mu
 
-	mu             sync.Mutex
+	mu             slotLock
 	config         slotConfig    // the newest known
 	configPosition uint64        // where in the control plane's log config is from; 0: another replica sent it
 	otherEpoch     api.Epoch     // the last one in which another store is known to have been primary
@@ -54,6 +53,8 @@ type slot struct {
 
 func newSlot(engine *Engine, number api.Slot, found slotlog.LoadedSlot) *slot {
 	s := &slot{engine: engine, number: number, statusChanged: make(chan struct{})}
+	s.mu.active, s.mu.number = engine.active, number
+	engine.active.add(number)
 	s.log, s.applier = newReplicaLog(s, found), &applier{slot: s}
 	s.follower = &follower{slot: s, engine: engine, log: s.log}
 	return s

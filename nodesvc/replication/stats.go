@@ -70,7 +70,7 @@ func (e *Engine) Stats() Stats {
 	for i := range c.freezes {
 		stats.Freezes[i] = c.freezes[i].Load()
 	}
-	e.lockEachSlot(func(s *slot) { s.addStats(&stats) })
+	e.readEachSlot(func(s *slot) { s.addStats(&stats) })
 	stats.Backups = stats.Followers
 	return stats
 }
@@ -116,7 +116,7 @@ func (e *Engine) Slots() []Holding {
 }
 
 func (s *slot) holding() (h Holding, ok bool) {
-	s.mu.Lock()
+	s.mu.lockToRead()
 	defer s.mu.Unlock()
 	h = Holding{
 		Slot: s.number, Epoch: s.log.meta.AdoptedEpoch, Role: s.role(),

@@ -123,7 +123,7 @@ type Findings struct {
 
 // Differing returns the slots of this store whose replicas differed when they were last compared, in ascending order.
 func (e *Engine) Differing() (slots []api.Slot) {
-	e.lockEachSlot(func(s *slot) {
+	e.readActiveSlots(func(s *slot) {
 		if s.check.differs && (s.log.meta.HasState || s.isWanted(e.options.Self.Node)) {
 			slots = append(slots, s.number)
 		}
@@ -134,7 +134,7 @@ func (e *Engine) Differing() (slots []api.Slot) {
 // Findings returns what comparisons have shown about the slots that this store holds.
 func (e *Engine) Findings() (found Findings) {
 	found = Findings{Differing: e.Differing(), Agreed: make(map[api.Slot]ownership.Seq)}
-	e.lockEachSlot(func(s *slot) {
+	e.readEachSlot(func(s *slot) {
 		if s.check.agreedBase > 0 {
 			found.Agreed[s.number] = s.check.agreedBase
 		}

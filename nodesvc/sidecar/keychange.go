@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -130,7 +131,7 @@ func (c *keyChanges) pauseWrites(slot api.Slot, key []byte) (resume func()) {
 // has failed.
 func (c *keyChanges) sweep(ctx context.Context) {
 	node := c.sidecar.node
-	tick := time.NewTicker(stagedInterval)
+	tick := pace.NewTicker(stagedInterval)
 	defer tick.Stop()
 	for {
 		select {

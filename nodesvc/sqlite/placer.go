@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -70,7 +71,7 @@ func (r *Replicator) AwaitPlaced(ctx context.Context) error {
 
 func (p *placer) run() {
 	r := p.replicator
-	tick := time.NewTicker(placeInterval)
+	tick := pace.NewTicker(placeInterval)
 	defer tick.Stop()
 	for {
 		select {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
@@ -159,7 +160,7 @@ func (r *Replicator) Start(node Node) {
 
 // every calls do at intervals, until Close.
 func (r *Replicator) every(interval time.Duration, do func()) {
-	tick := time.NewTicker(interval)
+	tick := pace.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		select {

@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -104,7 +105,7 @@ func Run(ctx context.Context, config Config, cluster Cluster, logger *slog.Logge
 			hasRoom = i.ended
 		}
 		select {
-		case <-time.After(roundInterval):
+		case <-time.After(pace.Align(roundInterval)):
 		case <-hasRoom:
 		case <-ctx.Done():
 		}

@@ -51,7 +51,7 @@ func Run(ctx context.Context, leader Leader, client *nodeclient.Client, logger *
 		}
 		return keychange.LifeOf(ctx, nodes, key)
 	}
-	for pace.Sleep(ctx, roundDelay) == nil {
+	for pace.Sleep(ctx, pace.Align(roundDelay)) == nil {
 		c.round(ctx)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -98,7 +99,7 @@ func (c *Checker) Run(ctx context.Context, isRegistered func() bool) {
 	if every := c.config.Every; every > 0 {
 		interval, delay = min(interval, every/2), min(delay, every/2)
 	}
-	ticker := time.NewTicker(interval)
+	ticker := pace.NewTicker(interval)
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		c.save()

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // canariesPerTTL is how often a node checks its disk within its TTL.
@@ -32,7 +34,7 @@ func (c *Canary) Run(ctx context.Context) {
 	if c.write == nil {
 		return
 	}
-	ticker := time.NewTicker(c.timeout / canariesPerTTL)
+	ticker := pace.NewTicker(c.timeout / canariesPerTTL)
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		c.writeOnce()

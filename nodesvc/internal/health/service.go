@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // Service calls the service's health check at intervals and keeps the last result. A check that does not return counts
@@ -38,7 +40,7 @@ func (s *Service) FirstSuccess() <-chan struct{} { return s.firstSuccess }
 
 // Run checks once per interval until ctx ends.
 func (s *Service) Run(ctx context.Context, interval time.Duration) {
-	ticker := time.NewTicker(interval)
+	ticker := pace.NewTicker(interval)
 	defer ticker.Stop()
 	for s.check != nil && ctx.Err() == nil {
 		s.runOnce(ctx)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/socket"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -156,7 +157,7 @@ func (c *peerConn) writeLoop(config Config) error {
 		if err := c.writeFrames(w, urgent, last); err != nil {
 			return fmt.Errorf("cannot write to the node: %w", err)
 		}
-		idle.Reset(config.Heartbeat)
+		idle.Reset(pace.Align(config.Heartbeat))
 	}
 }
 

@@ -37,7 +37,7 @@ type Config struct {
 	HasAlarms func() bool
 
 	DialTimeout  time.Duration // for connecting, and again for the exchange of greetings
-	Heartbeat    time.Duration // a heartbeat is sent after this time without another frame
+	Heartbeat    time.Duration // a heartbeat is sent after at most this time without another frame
 	SilenceMax   time.Duration // a connection ends if nothing is received for this time
 	WriteTimeout time.Duration // a connection ends if a write makes no progress for this time
 	QueueMax     int           // bytes of urgent frames that may be queued for a node. With more, its connection ends

@@ -142,7 +142,7 @@ func (w *Writer[B]) Run(ctx context.Context) {
 	defer running.Wait()
 	defer w.deferrals.close()
 	places := make(chan struct{}, writesAtOnce)
-	for delay := tick; pace.Sleep(ctx, delay) == nil; {
+	for delay := tick; pace.Sleep(ctx, pace.Align(delay)) == nil; {
 		isOn := w.IsOn()
 		if delay = tick; !isOn {
 			delay = tickWhileOff

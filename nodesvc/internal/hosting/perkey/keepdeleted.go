@@ -36,7 +36,7 @@ func newExpirer(k *Keeper) expirer { return expirer{keeper: k, slots: make(map[a
 
 func (e expirer) run() {
 	k := e.keeper
-	for last := time.Now(); pace.Sleep(k.life.open, shortInterval) == nil; {
+	for last := time.Now(); pace.Sleep(k.life.open, pace.Align(shortInterval)) == nil; {
 		k.losses.sweep(k.holder.whileAsleep)
 		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
 		if k.disk.isShort() {

@@ -49,7 +49,7 @@ func (m *monitor) measure() {
 			return
 		case <-m.roster.measuring:
 		}
-		for delay, hasPrograms := busyInterval, true; hasPrograms && pace.Sleep(m.life.open, delay) == nil; {
+		for delay, hasPrograms := busyInterval, true; hasPrograms && pace.Sleep(m.life.open, pace.Align(delay)) == nil; {
 			began := time.Now()
 			for a, running := range m.roster.dueForMeasuring() {
 				m.enforceLimits(a, running)

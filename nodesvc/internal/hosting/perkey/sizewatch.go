@@ -32,7 +32,7 @@ type sizeWatch struct {
 }
 
 func (w *sizeWatch) run() {
-	for due := time.Now(); pace.Sleep(w.life.open, sizeInterval) == nil; {
+	for due := time.Now(); pace.Sleep(w.life.open, pace.Align(sizeInterval)) == nil; {
 		began := time.Now()
 		isDue := began.After(due)
 		if isDue {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
@@ -133,7 +134,7 @@ func (k *Keeper) Start(node *nodesvc.Node) {
 
 // every calls do at intervals, until Close.
 func (k *Keeper) every(interval time.Duration, do func()) {
-	tick := time.NewTicker(interval)
+	tick := pace.NewTicker(interval)
 	defer tick.Stop()
 	for k.open.Err() == nil {
 		select {
