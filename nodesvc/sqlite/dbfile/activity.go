@@ -94,6 +94,7 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 		return NoEffect
 	}
 	if suffix == journalSuffix && op == dirwatch.Created && a.expectsJournal {
+		a.last.journals.isAwaited = true
 		return NoEffect
 	}
 	a.last.now++
@@ -212,6 +213,9 @@ func (a *Activity) IsOwn() bool {
 	defer a.mu.Unlock()
 	return a.isMuted
 }
+
+// HasAwaitedJournal reports whether the journal is the empty one of File.AwaitJournal.
+func (a *Activity) HasAwaitedJournal() bool { return a.read().journals.isAwaited }
 
 // read returns the moments of all that has happened so far.
 func (a *Activity) read() moments {

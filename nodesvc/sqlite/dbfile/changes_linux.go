@@ -64,9 +64,7 @@ func (f *File) Changes(wait time.Duration) (*Changes, error) {
 	if f.hold == holdNone && (f.current == nil || f.current.snapshot == nil) {
 		f.awaitLog()
 	}
-	if f.hold <= holdReader {
-		f.awaitJournal()
-	}
+	f.beginJournals()
 	return f.current, nil
 }
 

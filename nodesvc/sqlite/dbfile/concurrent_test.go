@@ -54,6 +54,7 @@ func TestConcurrentWriters(t *testing.T) {
 				default:
 				}
 				replica.follow(t, f)
+				f.AwaitJournal()
 				if err := CheckStructure(replica); err != nil {
 					t.Fatalf("what was read is of no single commit: %v", err)
 				}

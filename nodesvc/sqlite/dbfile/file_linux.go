@@ -14,7 +14,8 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 )
 
-// File is a database that other processes have open. Follow may be called at any time; the other methods, one at a time.
+// File is a database that other processes have open. Follow and AwaitJournal may be called at any time; the other methods, one
+// at a time.
 type File struct {
 	name     string // as the service calls it
 	path     string // without a symbolic link as its last element: the log is beside this one
@@ -116,7 +117,7 @@ func (f *File) Follow() (isUrgent bool) {
 		return false
 	}
 	defer f.mu.Unlock()
-	if f.db == nil || f.hold != holdNone || f.current != nil && f.current.snapshot != nil {
+	if f.isBusy() {
 		return false
 	}
 	f.habits.observe(f.db)
@@ -127,6 +128,11 @@ func (f *File) Follow() (isUrgent bool) {
 	f.beginJournals()
 	f.awaitLog()
 	return true
+}
+
+// isBusy reports whether the File cannot take a look now: it is closed, has locks, or its changes are still being read.
+func (f *File) isBusy() bool {
+	return f.db == nil || f.hold != holdNone || f.current != nil && f.current.snapshot != nil
 }
 
 // awaitLog creates the next log of a large database, as SQLite would. So the File has it open, however briefly it exists.
@@ -224,7 +230,7 @@ func (f *File) Close() error {
 		f.activity.Lose()
 	}
 	f.wal.close()
-	f.closeJournal()
+	f.journals.next.close()
 	f.activity.update(func() { f.activity.isMuted, f.activity.isOpen = false, false })
 	db := f.db
 	f.db = nil

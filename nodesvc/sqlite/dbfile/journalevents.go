@@ -17,7 +17,9 @@ const (
 
 // journalMoments are the moments of rollback journals.
 type journalMoments struct {
-	phase   journalPhase
+	phase     journalPhase
+	isAwaited bool // a File has created the journal, and nothing has written it
+
 	removal uint64 // it also identifies the next journal
 	end     uint64 // a removal that has ended a transaction
 
@@ -29,6 +31,7 @@ type journalMoments struct {
 
 // noteJournal records an event of the journal.
 func (j *journalMoments) noteJournal(op dirwatch.Op, now uint64) {
+	j.isAwaited = j.isAwaited && (op == dirwatch.Attributes || op == dirwatch.Closed)
 	switch {
 	case op == dirwatch.Removed:
 		j.noteRemoval(now)

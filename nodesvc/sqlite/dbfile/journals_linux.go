@@ -1,18 +1,15 @@
 package dbfile
 
 import (
-	"errors"
-	"io/fs"
+	"encoding/binary"
 	"os"
-
-	"golang.org/x/sys/unix"
 )
 
 // journalsMin is the size of a database from which its journals are followed, in bytes. Smaller ones are compared as quickly.
 const journalsMin = 256 << 10
 
 // journals follows a database whose transactions delete their rollback journals. The File keeps each journal open, so it can still read
-// it after the commit. It creates the next one empty, which SQLite takes for none.
+// it after the commit. AwaitJournal creates the next one empty, which SQLite takes for none.
 //
 // A journal has the former content of each page that its transaction overwrites, except for new pages and free ones. So it names all
 // writes since the last look if all of this is true:
@@ -20,10 +17,11 @@ const journalsMin = 256 << 10
 //   - The events are those of one transaction, and of the journal that the File has open: see journalMoments.
 //   - The transaction has begun at the change counter that the File knows. With locking_mode=EXCLUSIVE, many share one journal.
 //   - It has raised the counter, so it was not rolled back.
+//
+// While a transaction is open, Changes returns the state before it, if that has the same counter.
 type journals struct {
 	next  beside
 	after uint64 // the removal that has preceded it
-	isOwn bool   // the File has created it
 
 	isFollowing bool   // journals name all writes since the counter was read
 	counter     uint32 // after the last commit
@@ -44,22 +42,33 @@ func (f *File) beginJournals() {
 	}
 }
 
-// awaitJournal creates the next journal, so that the File has it open however briefly a transaction uses it.
-func (f *File) awaitJournal() {
-	f.beginJournals()
-	j := &f.journals
-	if !j.isFollowing {
+// AwaitJournal creates the next journal, so that the File has it open however briefly a transaction uses it. The caller expects a commit.
+// It may be called at any time, after the events so far were noted.
+func (f *File) AwaitJournal() {
+	events := f.activity.soFar()
+	if !f.activity.FollowsJournals || !events.journals.areDeleted() || events.logWrite > events.journals.end { // the others need not wait for a cut
 		return
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.isBusy() {
+		return
+	}
+	f.beginJournals()
+	if !f.journals.isFollowing {
+		return
+	}
+	_ = f.follow() // the next call of Changes returns the error
+	f.beginJournals()
 	f.openJournal()
-	if j.next.File != nil || !f.activity.soFar().journals.areDeleted() || f.replaced() {
+	isMissing := f.journals.isFollowing && f.journals.next.File == nil && f.activity.soFar().journals.areDeleted()
+	if !isMissing || f.replaced() || f.stat.Mode&0o200 == 0 { // the journal gets that mode, and would keep it
 		return
 	}
 	f.activity.update(func() { f.activity.expectsJournal = true })
 	_ = createBeside(f.path+journalSuffix, f.db) // without a journal, all pages are compared
 	f.openJournal()
 	f.activity.update(func() { f.activity.expectsJournal = false })
-	j.isOwn = j.next.File != nil
 }
 
 // openJournal opens the journal that is there, unless one is open. Linux has the event of a removal before it lets the next file come.
@@ -70,7 +79,6 @@ func (f *File) openJournal() {
 	}
 	err := j.next.openToRead(f.path + journalSuffix)
 	j.after = f.activity.read().journals.removal
-	j.isOwn = false
 	if err != nil || j.next.File != nil && !j.next.isAt(f.path+journalSuffix) {
 		j.next.close()
 	}
@@ -179,11 +187,18 @@ func (f *File) checkFormer(file *os.File, written *writtenPages) {
 	}
 }
 
-// checkOwed is called with a snapshot while a transaction was open at the last look. Unless the snapshot leaves that transaction out,
-// it has ended since.
+// checkOwed is called with a snapshot. If a transaction was open at the last look, the snapshot has to leave that one out. It does not if
+// the transaction has committed, although the next one may have a journal by now.
 func (f *File) checkOwed(s *snapshot) error {
-	if !f.pending.isOwed || s.journal != nil {
+	if !f.pending.isOwed {
 		return nil
+	}
+	if s.journal != nil && s.pageCount > 0 {
+		first := make([]byte, s.pageSize)
+		err := s.ReadPage(1, first)
+		if err != nil || binary.BigEndian.Uint32(first[counterAt:]) == f.journals.counter {
+			return err
+		}
 	}
 	if !f.journals.next.isAt(f.path + journalSuffix) {
 		return ErrChanged // the next look reads its journal
@@ -200,17 +215,4 @@ func (f *File) stopJournals() {
 	}
 	f.journals.isFollowing = false
 	f.journals.hasNamed = false
-}
-
-// closeJournal closes the journal. It removes an empty one of its own if the database has gone, because SQLite would have left none.
-func (f *File) closeJournal() {
-	j := &f.journals
-	defer j.next.close()
-	if !j.isOwn || j.next.File == nil || !j.next.isAt(f.path+journalSuffix) || j.next.stamp.Size > 0 {
-		return
-	}
-	var s unix.Stat_t
-	if errors.Is(unix.Lstat(f.path, &s), fs.ErrNotExist) {
-		_ = remove(f.path + journalSuffix) // it is only litter
-	}
 }

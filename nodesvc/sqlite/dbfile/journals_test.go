@@ -4,7 +4,7 @@ package dbfile
 
 import (
 	"bytes"
-	"errors"
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -23,10 +23,17 @@ func newJournaled(t *testing.T, pragmas ...string) *subject {
 	for _, pragma := range pragmas {
 		s.c.do(pragma)
 	}
-	s.replica.follow(t, s.file)
+	s.cut()
 	s.commit()
 	s.follow(true)
 	return s
+}
+
+// cut replicates the changes, and expects a commit.
+func (s *subject) cut() {
+	s.Helper()
+	s.replica.follow(s.T, s.file)
+	s.file.AwaitJournal()
 }
 
 // follow replicates the changes, and checks that the replicas have every page, also the free ones.
@@ -35,7 +42,7 @@ func (s *subject) follow(areNamed bool) {
 	if _, isAll, _ := s.file.Pending(); isAll == areNamed {
 		s.Fatalf("all pages are compared: %v", isAll)
 	}
-	s.replica.follow(s.T, s.file)
+	s.cut()
 	s.checkPages()
 }
 
@@ -67,7 +74,7 @@ func TestJournalNamesPages(t *testing.T) {
 				if sql == "look" {
 					s.file.Follow()
 				} else if sql == "cut" {
-					s.replica.follow(t, s.file)
+					s.cut()
 				} else {
 					s.c.do(sql)
 				}
@@ -76,7 +83,7 @@ func TestJournalNamesPages(t *testing.T) {
 			s.c.do("PRAGMA locking_mode=NORMAL")
 			s.c.do("PRAGMA journal_mode=DELETE")
 			s.commit()
-			s.replica.follow(t, s.file)
+			s.cut()
 			s.commit()
 			s.follow(true)
 		})
@@ -119,7 +126,7 @@ func TestJournalOfPreallocatedFile(t *testing.T) {
 	}
 	s.c = s.c.service.connect(s.path, 0)
 	s.commit()
-	s.replica.follow(t, s.file)
+	s.cut()
 	s.c.do(insertLarge)
 	s.follow(true)
 }
@@ -132,11 +139,11 @@ func TestHotJournal(t *testing.T) {
 	s.c.do("BEGIN")
 	s.c.do(updateOther)
 	s.c.do(insertLarge)
-	s.replica.follow(t, s.file)
+	s.cut()
 	if err := s.c.service.kill(); err != nil {
 		t.Fatal(err)
 	}
-	s.replica.follow(t, s.file)
+	s.cut()
 	s.c = startService(t).connect(s.path, 0)
 	if s.c.dump() != before {
 		t.Fatal("the transaction is not undone")
@@ -157,7 +164,7 @@ func TestJournalShowsDamage(t *testing.T) {
 		s.c.close()
 		s.c = s.c.service.connect(s.path, 0)
 		s.commit()
-		s.replica.follow(t, s.file)
+		s.cut()
 		if !bytes.Contains(bytes.Join(s.replica.pages, nil), []byte("row 20=1000")) {
 			t.Fatal("a commit to another table has replicated the damage")
 		}
@@ -166,28 +173,41 @@ func TestJournalShowsDamage(t *testing.T) {
 	}
 }
 
-// TestEmptyJournalGoes with its database, at a Tidy, and when the program deletes it.
-func TestEmptyJournalGoes(t *testing.T) {
+// TestCommitBeforeOpenTransaction is replicated, although no event separates the two.
+func TestCommitBeforeOpenTransaction(t *testing.T) {
+	s := newJournaled(t, "PRAGMA cache_size=5")
+	s.c.do("PRAGMA locking_mode=EXCLUSIVE")
+	for rows := range 3 {
+		s.c.do("INSERT INTO t VALUES (?)", fmt.Sprint("commit ", rows))
+		s.c.do("BEGIN")
+		s.c.do(updateOther)
+		s.cut()
+		if !bytes.Contains(bytes.Join(s.replica.pages, nil), fmt.Append(nil, "commit ", rows)) {
+			t.Fatal("the replicas lack commit", rows)
+		}
+		s.c.do("ROLLBACK")
+	}
+}
+
+// TestNoJournalIsAwaited after a Tidy, after the program has deleted one, or beside a database that cannot be written.
+func TestNoJournalIsAwaited(t *testing.T) {
 	tier.Long(t)
 	f := func(name string, end func(s *subject) error) {
 		t.Run(name, func(t *testing.T) {
 			s := newJournaled(t)
-			s.c.close()
-			if _, err := os.Lstat(s.path + journalSuffix); err != nil {
-				t.Fatal(err)
+			if !s.file.activity.HasAwaitedJournal() {
+				t.Fatal("no journal is awaited")
 			}
 			if err := end(s); err != nil {
 				t.Fatal(err)
 			}
-			if s.file.db != nil {
-				s.replica.follow(t, s.file)
-			}
-			if _, err := os.Lstat(s.path + journalSuffix); err == nil {
+			s.cut()
+			if _, err := os.Lstat(s.path + journalSuffix); err == nil || s.file.activity.HasAwaitedJournal() {
 				t.Error("the journal is there")
 			}
 		})
 	}
-	f("tidy", func(s *subject) error { return s.file.Tidy() })
+	f("tidy", func(s *subject) error { s.c.close(); return s.file.Tidy() })
 	f("deletion", func(s *subject) error { return os.Remove(s.path + journalSuffix) })
-	f("rename", func(s *subject) error { return errors.Join(os.Rename(s.path, s.path+".old"), s.file.Close()) })
+	f("read-only", func(s *subject) error { s.commit(); return os.Chmod(s.path, 0o444) })
 }

@@ -177,6 +177,7 @@ func (r *randomRun) run(c connection) {
 		}
 		if r.file.activity.FollowsJournals && r.random.IntN(4) > 0 { // otherwise most journals are missed
 			r.replica.follow(r.t, r.file)
+			r.file.AwaitJournal()
 		}
 	}
 }

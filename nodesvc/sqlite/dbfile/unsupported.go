@@ -93,6 +93,7 @@ func (*Changes) Sum() uint64                           { return 0 }
 func (*Changes) IsForeign() bool                       { return false }
 func (*Changes) IsSuspect() bool                       { return false }
 func (*Changes) Judge(Content, bool) (string, error)   { return "", errLinux }
+func (*File) AwaitJournal()                            {}
 func (*File) Recheck() bool                            { return false }
 func (*File) CheckIndex() error                        { return errLinux }
 func (*File) Distrust()                                {}

@@ -27,7 +27,7 @@ var shortcuts = []shortcut{
 		// A hole that was punched into a log is not read.
 		{"misses-holes", "nodesvc/internal/sidecar/keydir/appends.go", " || disk.HasHole(file, v.Size)", ""},
 		// A mapping may come and go between two cuts.
-		{"misses-mappings", "nodesvc/internal/sidecar/keydir/appends.go", "old.accessed == v.accessed", "old.accessed <= v.accessed"},
+		{"misses-mappings", "nodesvc/internal/sidecar/keydir/appends.go", "since.accessed == v.accessed", "since.accessed <= v.accessed"},
 	}},
 	{"^(steady|log)-", []mutant{
 		// All that a GET does to a file waits with its time.

@@ -1,7 +1,6 @@
 package keydir
 
 import (
-	"io/fs"
 	"os"
 	"time"
 
@@ -12,8 +11,8 @@ import (
 // A cut reads only the end of a file that has only grown. It knows that if all of this is true since a cut has read the whole file:
 //
 //   - Each descriptor with which the program can write the file has O_APPEND. Each cut asks that.
-//   - No process has opened or closed the file, so no other descriptor has come and gone.
-//   - The program has not mapped it. It had no mapping then, and either cannot make one, or the time of access is the same.
+//   - No event says that a process has opened or closed the file, so no other descriptor has come and gone.
+//   - The program has not mapped it: see isUnmapped.
 //   - It was not truncated, as a disk.Tripwire shows.
 //   - It has no hole, which an appending descriptor can punch.
 //
@@ -27,7 +26,7 @@ const marksEndingAppends = markRead | markClosed | markAttributes | markNamed | 
 type appendProof struct {
 	tripwire *disk.Tripwire
 	mayMap   bool      // a descriptor allows that. It can be closed without an event while its mapping stays
-	accessed int64     // the file's time of access
+	accessed int64     // the file's time of access; 0: an access would not change it
 	since    time.Time // when the whole file was read
 	isStored bool      // the store has got its version
 }
@@ -74,19 +73,23 @@ func (s *survey) proveAppends(file *os.File, v *version, base dirstore.Entry, m 
 	if err != nil {
 		return 0
 	}
-	onlyAppends, mayMap := s.askAppends(file, info, w)
-	showsMappings := !mayMap || v.accessed < v.stamp.Written // with relatime, only then does the next access change that time
-	if !onlyAppends || !showsMappings || disk.HasHole(file, v.Size) {
+	onlyAppends, mayMap := s.Program.OnlyAppends(info)
+	if w != nil {
+		w.mayOverwrite = !onlyAppends
+	}
+	if !onlyAppends || disk.HasHole(file, v.Size) {
 		return 0
 	}
-	proof := &appendProof{tripwire: disk.SetTripwire(file, v.Size), mayMap: mayMap, accessed: v.accessed, since: time.Now()}
+	proof := &appendProof{tripwire: disk.SetTripwire(file, v.Size), mayMap: mayMap, since: time.Now()}
 	if proof.tripwire == nil {
 		return 0
 	}
 	s.proofs = append(s.proofs, proof)
+	if v.accessed < v.stamp.Written && disk.StampsReads(file) { // with relatime, only then does the next access change that time
+		proof.accessed = v.accessed
+	}
 	old := s.appends[v.Path]
-	isUnmapped := old != nil && (!old.mayMap || old.accessed == v.accessed)
-	if isUnmapped && s.hasOnlyGrown(v, base) && old.tripwire.IsIntact() { // after the new one is set, so that no moment lacks one
+	if old != nil && s.hasOnlyGrown(v, base) && old.tripwire.IsIntact() && s.isUnmapped(v, old) { // the new tripwire is set by now
 		proof.since = old.since
 		v.proof = proof
 		return old.tripwire.At
@@ -97,16 +100,13 @@ func (s *survey) proveAppends(file *os.File, v *version, base dirstore.Entry, m 
 	return 0
 }
 
-// askAppends is Program.OnlyAppends. It spares later cuts the question if the answer is no. w may be nil.
-func (c *cut) askAppends(file *os.File, info fs.FileInfo, w *writer) (onlyAppends, mayMap bool) {
-	onlyAppends, mayMap = c.Program.OnlyAppends(info)
-	if mayMap && !disk.StampsReads(file) {
-		onlyAppends = false
+// isUnmapped reports whether the program has not mapped a file since a proof. A new mapping changes the time of access. Without that sign,
+// the program is asked, which is enough unless its descriptors allow a mapping that comes and goes: that of another one has a close.
+func (c *cut) isUnmapped(v *version, since *appendProof) bool {
+	if since.accessed != 0 && since.accessed == v.accessed {
+		return true
 	}
-	if w != nil {
-		w.mayOverwrite = !onlyAppends
-	}
-	return onlyAppends, mayMap
+	return !since.mayMap && !c.Program.MayMap(v.stamp.Inode, v.Path)
 }
 
 // hasOnlyGrown reports whether appends can explain all that is known about a file. One that was written must be larger.

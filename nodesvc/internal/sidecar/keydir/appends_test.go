@@ -3,6 +3,7 @@
 package keydir
 
 import (
+	"io"
 	"io/fs"
 	"os"
 	"testing"
@@ -44,7 +45,7 @@ func (p *pair) openLog(name string, access, size int) *os.File {
 	p.isImpatient = true
 	p.cut()
 	p.isImpatient = false
-	if p.appends[name] == nil && access == os.O_RDWR {
+	if p.appends[name].accessed == 0 && access == os.O_RDWR {
 		p.t.Skip("the file system of temporary files keeps no times of access")
 	}
 	return log
@@ -157,6 +158,15 @@ func TestAppendsAreProven(t *testing.T) {
 		p.program.(*logger).hasMapping = true
 		mapping[9]++
 	})
+	f("mapped while a cut opens it", os.O_WRONLY, false, func(p *pair, _ *os.File) {
+		second := p.openAgain("log", os.O_RDWR)
+		mapping, err := unix.Mmap(int(second.Fd()), 0, restSizeMin, unix.PROT_WRITE, unix.MAP_SHARED)
+		check(t, err, second.Close())
+		t.Cleanup(func() { _ = unix.Munmap(mapping) })
+		p.forgetOpen("log")
+		p.program.(*logger).hasMapping = true
+		mapping[9]++
+	})
 	f("mapped while it rests", os.O_WRONLY, false, func(p *pair, log *os.File) {
 		p.awaitRest("log")
 		second := p.openAgain("log", os.O_RDWR)
@@ -190,5 +200,20 @@ func TestAuditOfGrowingFile(t *testing.T) {
 		t.Fatalf("%+v", p.warnings)
 	}
 	p.warnings = nil
+	p.wantReplicated()
+}
+
+// TestAuditOfRewrittenEnd: a program may cut off a file's last byte before each append, as for a JSON array.
+func TestAuditOfRewrittenEnd(t *testing.T) {
+	tier.Long(t)
+	p := newPair(t)
+	log := p.openLog("log", os.O_WRONLY, restSizeMin+100)
+	wait.For(t, "an audit to end", func() bool {
+		end, err := log.Seek(0, io.SeekEnd)
+		check(t, err, log.Truncate(end-1))
+		p.append(log)
+		isDone, _ := p.Audit(p.tryCut, true)
+		return isDone
+	})
 	p.wantReplicated()
 }

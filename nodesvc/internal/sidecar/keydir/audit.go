@@ -77,6 +77,7 @@ func (d audited) FileAt(name string) diraudit.Captured {
 	captured := diraudit.Captured{IsOpen: d.writers[name] != nil, IsAppended: note.isAppended, RestsAt: note.restsAt}
 	if proof := d.appends[name]; proof != nil && proof.tripwire.IsIntact() && !d.isMarked(name, marksEndingAppends) {
 		captured.GrowsSince = proof.since
+		captured.Unread = proof.tripwire.At
 	}
 	return captured
 }

@@ -88,6 +88,9 @@ func (c *cut) accept(isWritten bool) {
 		c.NoteWrite()
 	}
 	c.closeSomeDatabases()
+	if c.Program != nil && !c.IsAwaited {
+		c.awaitJournals()
+	}
 }
 
 // draft returns the change of the index.

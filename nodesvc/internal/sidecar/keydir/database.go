@@ -65,7 +65,35 @@ func (d *Directory) dropDatabase(name string) {
 		delete(d.databases, name)
 		delete(d.unlinked, name)
 		d.mu.Unlock()
+		d.removeAwaitedJournal(db)
 		d.markBesides(name)
+	}
+}
+
+// awaitJournals prepares the databases for commits, see dbfile.File.AwaitJournal. The program can see these journals. So they come when a
+// request enters or a job is at work, and not just after a response, when the program may be cleaning up.
+func (d *Directory) awaitJournals() {
+	var files []*dbfile.File
+	d.mu.Lock()
+	for _, db := range d.databases {
+		if db.file != nil {
+			files = append(files, db.file)
+		}
+	}
+	d.mu.Unlock()
+	for _, file := range files {
+		file.AwaitJournal()
+	}
+}
+
+// removeAwaitedJournal removes the empty journal of a database that has gone. It would become a file of the key.
+func (d *Directory) removeAwaitedJournal(db *database) {
+	if !db.activity.HasAwaitedJournal() {
+		return
+	}
+	_, err := d.root.Lstat(db.name)
+	if errors.Is(err, fs.ErrNotExist) {
+		_ = d.root.Remove(db.name + "-journal") // it may have gone with its directory
 	}
 }
 

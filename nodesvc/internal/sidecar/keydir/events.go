@@ -79,6 +79,9 @@ func (d *Directory) ChangedAt() time.Time {
 // AddRequests counts requests that wait for the program's response. Changes during one of them may be its own.
 func (d *Directory) AddRequests(count int) {
 	d.host.watches.Drain()
+	if count > 0 {
+		d.awaitJournals()
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.requests += count

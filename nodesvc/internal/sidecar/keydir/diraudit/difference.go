@@ -20,10 +20,10 @@ const eventWait = 250 * time.Millisecond
 // outlasts a cut, and no event explains it.
 func (s *step) judge(name string, difference *audit.Difference) (isDone bool, err error) {
 	isNew := s.file.suspectedAt.IsZero() || s.file.suspect != s.Index.Entries[name].Entry
-	growsSince := s.Capture.FileAt(name).GrowsSince
-	isBeforeEnd := s.IsRunning && !growsSince.IsZero() && s.file.offset < s.Index.Entries[name].Size
+	captured := s.Capture.FileAt(name)
+	isBeforeEnd := s.IsRunning && s.file.offset < captured.Unread
 	switch {
-	case isBeforeEnd && !growsSince.Before(s.file.suspectedAt): // appends do not explain it, but the cut may find something that does
+	case isBeforeEnd && !captured.GrowsSince.Before(s.file.suspectedAt): // appends do not explain it, but the cut may find something that does
 		s.file.suspectedAt = time.Now()
 		return false, errors.Join(audit.ErrLater, s.Cut())
 	case isBeforeEnd && time.Since(s.file.suspectedAt) < eventWait:
