@@ -70,7 +70,7 @@ func (a *Activity) remember(sum uint64) {
 func (f *File) Recheck() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	willBeNamed := f.wal.log.File != nil || f.journals.hasNamed && f.journals.next.File != nil
+	willBeNamed := f.wal.log.File != nil || f.journals.hasNamed
 	if willBeNamed || time.Since(f.comparedAt) < restMin+restPerSmall*time.Duration(f.stat.Size/SmallMax) {
 		return false
 	}

@@ -62,6 +62,7 @@ func TestBudgets(t *testing.T) {
 // TestBudgetsOfLargeFiles: a commit with a rollback journal and an append to an open log cost the same in ten times the bytes.
 func TestBudgetsOfLargeFiles(t *testing.T) {
 	tier.Long(t)
+	const longPause = 110 * time.Millisecond // after which a database of 10 MiB may be compared before a write
 	traced(t, func(effortOf func(func()) effort) {
 		type large struct {
 			*pair
@@ -82,19 +83,26 @@ func TestBudgetsOfLargeFiles(t *testing.T) {
 		for size, p := range keys {
 			f := func(what string, write func() (any, error)) {
 				t.Helper()
+				p.AddRequests(1)
 				_, err := write()
 				check(t, err)
 				budget := effort{calls: 200, bytes: 100 << 10}
-				got := effortOf(func() { p.here.watches.Drain(); p.cut() })
+				got := effortOf(func() {
+					_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, IsAwaited: true})
+					check(t, err)
+				})
+				p.AddRequests(-1)
 				t.Logf("%d bytes: %s: %+v", size, what, got)
 				if got.calls > budget.calls || got.bytes > budget.bytes {
 					t.Errorf("%d bytes: %s costs %+v, and its budget is %+v", size, what, got, budget)
 				}
+				time.Sleep(longPause)
 				if p.Recheck() {
 					t.Errorf("%d bytes: a cut has to precede the next write", size)
 				}
 			}
 			f("a commit", func() (any, error) { return p.db.Exec(insertRow) })
+			f("another commit", func() (any, error) { return p.db.Exec(insertRow) })
 			f("an append", func() (any, error) { return p.log.WriteString(noise(200)) })
 			p.wantReplicated()
 		}
