@@ -23,6 +23,7 @@ func serveEngine(t *testing.T, f *fakeEngine, change func(*Config)) (*Node, *htt
 	change(&config)
 	node := openNode(t, config)
 	<-node.slots.ready
+	wait.For(t, "the ring", func() bool { return node.View() != nil }) // the slots can open before it has arrived
 	server := httptest.NewUnstartedServer(nil)
 	server.Config = NewServer(node.Guard(noResponse(node)), node.logger).Server
 	server.Start()
