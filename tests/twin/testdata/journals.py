@@ -215,6 +215,7 @@ JOURNAL_HABITS = {
     "steady-exclusive-ends": habit(request(LOCK, update, UNLOCK, grow)),
     "steady-exclusive-rollback": habit(request(free), request(SPILL, LOCK, "BEGIN", grow, update_many, "ROLLBACK", UNLOCK, update)),
     "steady-exclusive-unjournaled": habit(request(LOCK, update, any_mode, update, "PRAGMA " + DELETE, update, UNLOCK)),
+    "steady-exclusive-open": habit(request("PRAGMA synchronous=OFF", LOCK, update, "BEGIN", update), request("COMMIT", UNLOCK), mode="delete"),
     "steady-exclusive-stays": habit(request(LOCK, update), request(update), request(several(update)), request(UNLOCK)),
 
     "steady-rollback": habit(request("BEGIN", update, "ROLLBACK", update)),
