@@ -98,7 +98,10 @@ func compareLargeFiles(sides []*perKeySide) {
 	}
 	large.compare("write of 48 MiB, left open", 1, 1, create("open"), does("open", http.MethodPost, "open"))
 	large.compare("download of 16 MiB beside it", 3, 1, nil, does("open", http.MethodGet, "download"))
-	large.compare("write of 5,000 files, ten times", 1, 10, create("many"), does("many", http.MethodPost, "files"))
+	for _, side := range sides {
+		create("many")(side)
+	}
+	large.compare("write of 5,000 files", 10, 1, nil, does("many", http.MethodPost, "files"))
 	large.compare("start beside these 50,000", 3, 1, func(s *perKeySide) { s.run.change(http.MethodPost, sidecar.KeyRestartPath, "many") }, does("many", http.MethodGet, ""))
 	large.compare("small write beside them", 3, 20, nil, does("many", http.MethodPost, ""))
 	large.compare(fmt.Sprintf("upload of %d MB", *perKeyUpload/1e6), 1, 1, create("upload"), func(s *perKeySide) error {
