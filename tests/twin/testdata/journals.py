@@ -192,6 +192,7 @@ def ordinary(name: str) -> Habit:
 
 
 SPILL = "PRAGMA " + SMALL_CACHE
+UNSYNCED = "PRAGMA synchronous=OFF"
 LOCK, UNLOCK = "PRAGMA locking_mode=EXCLUSIVE", "PRAGMA locking_mode=NORMAL"
 FREE_LARGE_ROWS = "DELETE FROM note WHERE length(pad) > 10000"
 CREATE_SPARE = "CREATE TABLE IF NOT EXISTS spare AS SELECT * FROM note LIMIT 100"
@@ -215,7 +216,7 @@ JOURNAL_HABITS = {
     "steady-exclusive-ends": habit(request(LOCK, update, UNLOCK, grow)),
     "steady-exclusive-rollback": habit(request(free), request(SPILL, LOCK, "BEGIN", grow, update_many, "ROLLBACK", UNLOCK, update)),
     "steady-exclusive-unjournaled": habit(request(LOCK, update, any_mode, update, "PRAGMA " + DELETE, update, UNLOCK)),
-    "steady-exclusive-open": habit(request("PRAGMA synchronous=OFF", LOCK, update, "BEGIN", update), request("COMMIT", UNLOCK), mode="delete"),
+    "steady-exclusive-open": habit(request(UNSYNCED, LOCK, update, "BEGIN", update), request("COMMIT", UNLOCK), mode="delete"),
     "steady-exclusive-stays": habit(request(LOCK, update), request(update), request(several(update)), request(UNLOCK)),
 
     "steady-rollback": habit(request("BEGIN", update, "ROLLBACK", update)),
