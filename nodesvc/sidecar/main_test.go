@@ -223,7 +223,9 @@ func try(method, address, path string, body io.Reader, header ...string) (respon
 			request.Header.Del(name)
 		}
 	}
-	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
+	// After "Connection: close", net/http would reset the connection at an early refusal, and the body's write could fail first.
+	transport := &http.Transport{DisableCompression: true}
+	defer transport.CloseIdleConnections()
 	got, err := transport.RoundTrip(request)
 	if err != nil {
 		return response{}, err
