@@ -97,6 +97,11 @@ def free(d: Database, db: sqlite3.Connection) -> None:
     db.execute(f"DELETE FROM note WHERE id IN ({rows})")
 
 
+def begin_in_vain(d: Database, db: sqlite3.Connection) -> None:
+    """Leaves a transaction open that has a journal, and in which the connection sees only committed rows."""
+    apply(d, db, ("BEGIN", "SAVEPOINT s", update, "ROLLBACK TO s"))
+
+
 def several(change: Change) -> Change:
     return lambda d, db: [change(d, db) for _ in range(d.pick(2, 3, 20))]
 
@@ -216,7 +221,7 @@ JOURNAL_HABITS = {
     "steady-exclusive-ends": habit(request(LOCK, update, UNLOCK, grow)),
     "steady-exclusive-rollback": habit(request(free), request(SPILL, LOCK, "BEGIN", grow, update_many, "ROLLBACK", UNLOCK, update)),
     "steady-exclusive-unjournaled": habit(request(LOCK, update, any_mode, update, "PRAGMA " + DELETE, update, UNLOCK)),
-    "steady-exclusive-open": habit(request(UNSYNCED, LOCK, update, "BEGIN", update), request("COMMIT", UNLOCK), mode="delete"),
+    "steady-exclusive-open": habit(request(UNSYNCED, LOCK, update, begin_in_vain), request("COMMIT", UNLOCK), mode="delete"),
     "steady-exclusive-stays": habit(request(LOCK, update), request(update), request(several(update)), request(UNLOCK)),
 
     "steady-rollback": habit(request("BEGIN", update, "ROLLBACK", update)),
