@@ -10,10 +10,15 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/pace"
 )
 
-// connectTimeout limits an attempt to connect to a node whose process may have ended. The kernel refuses connections at once.
-const connectTimeout = time.Second
+const (
+	// connectTimeout limits an attempt to connect to a node whose process may have ended. The kernel refuses connections at once.
+	connectTimeout = time.Second
+	// exitTime is how long the kernel usually takes at most to close all sockets of a process that ends.
+	exitTime = 20 * time.Millisecond
+)
 
 // connectToLostNodes finds out whether the processes of nodes have ended that other nodes have lost their connections with. It
 // connects only to the addresses that the nodes have registered.
@@ -29,7 +34,7 @@ func (l *leader) connectToLostNodes(ctx context.Context, now time.Time) {
 func (l *leader) connectToNode(ctx context.Context, state *fsm.State, id api.NodeID) {
 	session, refused := api.SessionID(""), false
 	if node := state.Node(id); node != nil {
-		session, refused = node.Session, refusesConnections(ctx, l.config.Security, id, node.Registration.Address)
+		session, refused = node.Session, refusesSoon(ctx, l.config.Security, id, node.Registration.Address)
 	}
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
 		nodes.RecordConnect(id, session, refused, time.Now())
@@ -37,6 +42,18 @@ func (l *leader) connectToNode(ctx context.Context, state *fsm.State, id api.Nod
 	if refused {
 		time.AfterFunc(liveness.RefusalWait, l.wakeUp) // the node may be down then
 	}
+}
+
+// refusesSoon tries twice. The kernel closes the sockets of a process one by one, so another node may report its lost connection while the
+// listener still accepts.
+func refusesSoon(ctx context.Context, security transport.Security, id api.NodeID, address string) bool {
+	if refusesConnections(ctx, security, id, address) {
+		return true
+	}
+	if err := pace.Sleep(ctx, exitTime); err != nil {
+		return false
+	}
+	return refusesConnections(ctx, security, id, address)
 }
 
 // refusesConnections reports whether nothing listens at a node's address. It is false if the address does not respond.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -60,6 +61,28 @@ func TestCrashedNodeIsDownAtOnce(t *testing.T) {
 		return change.Node == "crashed" && strings.Contains(change.Detail, "its process has ended")
 	}) {
 		t.Error("history does not say why the node is down")
+	}
+}
+
+// TestListenerClosesLast: the leader's first connection may reach a process that is ending. That must not delay the failover by a beat.
+func TestListenerClosesLast(t *testing.T) {
+	t.Parallel()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	address := listener.Addr().String()
+	if refusesSoon(t.Context(), transport.Security{}, "n1", address) {
+		t.Error("a node that listens refuses connections")
+	}
+
+	closeListener := transport.ConnWrapper(func(conn net.Conn) net.Conn {
+		_ = listener.Close()
+		return conn
+	})
+	if !refusesSoon(t.Context(), transport.Security{DialWrapper: &closeListener}, "n1", address) {
+		t.Error("a node that has accepted one last connection does not refuse connections")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,10 +65,8 @@ func TestBesideRelease(t *testing.T) {
 func (f *releaseFigures) measureCluster(t *testing.T, build string) {
 	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 2, Nodes: 3, State: api.StateManaged, Replicas: 3, Binary: build})
 	store, all := newKV(c.ProxyAddrs[0]), values{count: releaseKeys}
-	writeAll := func() {
-		all.each(t, releaseKeys, func(i int) error { return store.put(t.Context(), keyOf(i), []byte("value")) })
-	}
-	writeAll()
+	write := func(i int) error { return store.put(t.Context(), keyOf(i), []byte("value")) }
+	all.each(t, releaseKeys, write)
 	time.Sleep(releaseWarmUp)
 
 	var pids []int
@@ -81,7 +80,13 @@ func (f *releaseFigures) measureCluster(t *testing.T, build string) {
 
 	began = time.Now()
 	c.Nodes[2].Kill()
-	writeAll()
+	all.each(t, releaseKeys, func(i int) error {
+		err := write(i)
+		if err != nil && strings.Contains(err.Error(), string(api.CodeOwnerFailed)) { // the proxy had not noticed the kill yet
+			return write(i)
+		}
+		return err
+	})
 	f.failovers = append(f.failovers, time.Since(began).Seconds())
 }
 
