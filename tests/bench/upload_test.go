@@ -89,9 +89,11 @@ func compareUploads(t *testing.T, table *figures, sides []*uploadSide, megabytes
 	if megabytes <= 100 {
 		turns *= 3
 	}
+	order := rand.New(rand.NewPCG(1, 2)) // the disk may still work for the side before
 	for turn := range turns {
 		fmt.Printf("%d MB, beside small requests: %t, turn %d of %d\n", megabytes, isBeside, turn+1, turns)
-		for i, side := range sides {
+		for _, i := range order.Perm(len(sides)) {
+			side := sides[i]
 			if side.name != *uploadRelease || !isBeside || megabytes <= *uploadPatient {
 				costs[i] = append(costs[i], side.measure(t, fmt.Sprintf("t%d-%t-%d", megabytes, isBeside, turn), int64(megabytes)*1e6, isBeside))
 			}
