@@ -45,9 +45,10 @@ func startDirectNodeWith(t *testing.T, stallTimeout time.Duration) *directNode {
 	config.PublicListen = "127.0.0.1:0"
 	n := &directNode{T: t, Node: openNode(t, config), control: control, seen: make(chan *http.Request, 10), unread: make(chan error, 1)}
 	n.client = &http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true},
+		Transport:     &http.Transport{}, // after "Connection: close", a server that refuses a request would not read its body
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+	t.Cleanup(n.client.CloseIdleConnections)
 	n.public.StallTimeout = stallTimeout
 	n.guarded = n.Guard(http.HandlerFunc(n.serve))
 	n.ServePublic(n.guarded)
