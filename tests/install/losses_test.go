@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
 )
@@ -171,7 +172,7 @@ func TestSetupUpgradeFromLevel13(t *testing.T) { testSetupUpgrade(t, "88799e3", 
 func TestSetupUpgradeFromLevel12(t *testing.T) { testSetupUpgrade(t, "7ad4e89", 12) }
 
 func testSetupUpgrade(t *testing.T, release string, level int) {
-	const todaysLevel = 15
+	const todaysLevel = fsm.LevelSupported
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
 		packages := t.TempDir()
