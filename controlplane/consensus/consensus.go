@@ -86,7 +86,7 @@ type Replica struct {
 	transport filteredTransport
 	conf      *raft.Config
 	logger    *raftLogger
-	logs      raft.LogStore
+	logs      *replacingStore
 	calls     *calls
 	snapshots raft.SnapshotStore
 
@@ -137,7 +137,7 @@ func Open(config Config, founders []api.MemberID) (_ *Replica, err error) {
 	}
 	replica := &Replica{
 		id: config.ID, logger: logger, store: store, transport: transport,
-		logs: logs, calls: newCalls(), resignation: resignation,
+		logs: newReplacingStore(logs, logger.sink), calls: newCalls(), resignation: resignation,
 		conf: raftConfig(config, logger),
 	}
 	replica.disk = &DiskWatch{replica: replica, logger: config.Logger}
@@ -221,6 +221,7 @@ func (r *Replica) shutDown() error {
 	done := make(chan error, 1)
 	stopping := r.raft.Shutdown()
 	r.transport.pipelines.close()
+	r.logs.stop()
 	go func() { done <- stopping.Error() }()
 	select {
 	case err := <-done:

@@ -35,6 +35,7 @@ func (t filteredTransport) AppendEntriesPipeline(id raft.ServerID, target raft.S
 	if err != nil {
 		return nil, err
 	}
+	pipeline = endAfterFailure(pipeline)
 	t.pipelines.add(pipeline)
 	return &filteredPipeline{AppendPipeline: pipeline, open: t.pipelines, log: t.log}, nil
 }

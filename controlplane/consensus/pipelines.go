@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// openPipelines are the pipelines to other members that are in use. Close ends them all, because Raft does not always: raft
-// 1.8.0 can leave a goroutine that sends entries to a member of a higher term waiting for responses that no goroutine reads.
+// openPipelines are the pipelines to other members that are in use. Close ends them all, because Raft would wait for the
+// responses of a member that hangs.
 type openPipelines struct {
 	mu     sync.Mutex
 	open   map[raft.AppendPipeline]bool
