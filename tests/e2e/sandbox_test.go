@@ -292,6 +292,26 @@ func TestLateSaves(t *testing.T) {
 	}
 }
 
+// TestStartIsNoLateSave: like etcd, the program writes its log while it starts, and its tables after the first read by POST.
+func TestStartIsNoLateSave(t *testing.T) {
+	c := startEval(t, "{port}")
+	source, err := os.ReadFile("testdata/tenant/tenant.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.write("tenant.py", `import os; open(os.environ["DATA"] + "/log", "w").close()`+"\n"+string(source))
+	for _, key := range []string{"ann", "bob", "cy", "dan"} {
+		c.eval(key, `threading.Timer(0.1, lambda: open(os.environ["DATA"] + "/tables", "w").close()).start()`)
+		wait.For(t, "the log and the tables", func() bool {
+			detail, _ := c.Client.Key(t.Context(), []byte(key))
+			return len(detail.Files) == 2
+		})
+	}
+	if strings.Contains(c.sidecar.Output(), string(api.FileSavedLate)) {
+		t.Error("the sidecar warns of a late save")
+	}
+}
+
 // TestRestoreAsNamesSource: already the plan refuses files that have the path of their key's directory.
 func TestRestoreAsNamesSource(t *testing.T) {
 	t.Parallel()

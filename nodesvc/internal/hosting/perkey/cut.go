@@ -18,6 +18,9 @@ func (c *cutter) firstCut() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cutWhileRunning(false, true)
+	if c.last.isReplicated {
+		c.writes.noteSavedAtStart()
+	}
 	if c.activation.release.IsUpgrading() {
 		c.fail(fmt.Errorf("%w: %v", errUncommitted, c.last.err), false)
 	}

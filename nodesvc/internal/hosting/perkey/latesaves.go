@@ -25,6 +25,10 @@ func (w *writes) mayBeLateSave() (may bool) {
 	return may
 }
 
+// noteSavedAtStart makes the writes of the program's start count like those of a request. A storage engine such as etcd moves them to its
+// tables a moment later, which would look like a late save for the first read by POST.
+func (w *writes) noteSavedAtStart() { w.change(func() { w.savedAt = time.Now() }) }
+
 // lateSaves notices the habit. All keys have the same program, so it counts for all, and warns once.
 type lateSaves struct {
 	warn func(api.FileWarning)

@@ -12,7 +12,7 @@ type writes struct {
 	acknowledging int                  // responses to them that wait for a cut
 	overlapping   int                  // the same for uploads and sockets, which do not take turns with an upload
 	confirmedAt   time.Time            // of the last successful response
-	savedAt       time.Time            // of one that has changed a file
+	savedAt       time.Time            // of one that has changed a file, or of such a start
 	unsavedAt     time.Time            // of one that has changed no file, if none has changed since
 }
 
