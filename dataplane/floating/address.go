@@ -20,6 +20,7 @@ type address struct {
 	asked    time.Time                  // when the other proxies were asked that have all consented
 
 	asking      bool      // they are being asked
+	wasHeld     bool      // this process has put the address on the interface at some time
 	probing     bool      // the proxy is finding out whether another machine has the address
 	probed      bool      // none had it, or the holder knows this proxy
 	holderSince time.Time // since when another proxy is named as the holder

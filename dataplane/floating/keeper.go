@@ -139,7 +139,16 @@ func (k *Keeper) Close(ctx context.Context) {
 	k.stop()
 	k.running.Wait()
 	k.mu.Lock()
-	k.giveUp(ctx, "", k.addresses...)
+	var own, others []*address
+	for _, a := range k.addresses {
+		if a.wasHeld {
+			own = append(own, a)
+		} else {
+			others = append(others, a)
+		}
+	}
+	k.giveUp(ctx, "", own...)
+	k.release(ctx, others, k.ID) // the process that this one replaces may have left them on the interface
 	k.mu.Unlock()
 	k.running.Wait()
 	for _, m := range k.members {
@@ -250,7 +259,7 @@ func (k *Keeper) renew(a *address, since time.Time) {
 		_ = k.Interface.Remove(a.prefix)
 		return
 	}
-	a.renewed = time.Now()
+	a.renewed, a.wasHeld = time.Now(), true
 	if !a.isHeld {
 		a.isHeld, a.announced = true, 0
 		k.Logger.Info("this proxy has a floating address now", "address", a.name)

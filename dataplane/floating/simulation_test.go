@@ -305,6 +305,12 @@ func TestHandovers(t *testing.T) {
 		s.setMembersDown(false)
 		go p.keeper.Close(context.Background())
 	})
+	f("the process that replaces it stops at once", 1000*time.Millisecond, func(s *simulation, p *simulatedProxy) {
+		p.keeper.Leave(context.Background())
+		s.start(p.id, testAddress)
+		time.Sleep(probeTime / 2)
+		p.keeper.Close(context.Background())
+	})
 	f("it is cut off", 1500*time.Millisecond, func(s *simulation, p *simulatedProxy) {
 		s.change(func() {
 			for _, other := range []string{"c1", "c2", "c3", "p1", "p2", "p3"} {
