@@ -40,6 +40,7 @@ func openFrozen(t *testing.T, health string) frozen {
 	f.pid, _ = strconv.Atoi(f.succeed("acme", "/", ""))
 	f.readClock()
 	f.signal(syscall.SIGSTOP)
+	wait.ForStop(t, f.pid)
 	return f
 }
 

@@ -294,7 +294,7 @@ var _ io.Writer = (*tail)(nil)
 func (p *Process) Pause() {
 	p.t.Helper()
 	p.Signal(syscall.SIGSTOP)
-	wait.For(p.t, p.Name+" to stop", p.stopped)
+	wait.ForStop(p.t, p.PID())
 }
 
 // runs reports whether the process has neither exited nor been paused. It fails the test if the process has exited unexpectedly.
@@ -306,26 +306,8 @@ func (p *Process) runs() bool {
 		}
 		return false
 	default:
-		return !p.stopped()
+		return !wait.HasStopped(p.PID())
 	}
-}
-
-// stopped reports whether all threads have stopped; the kernel stops them one by one.
-func (p *Process) stopped() bool {
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", p.cmd.Process.Pid))
-	if err != nil || len(threads) == 0 {
-		return false
-	}
-	for _, thread := range threads {
-		content, err := os.ReadFile(thread)
-		if err != nil {
-			continue // it has exited
-		}
-		if _, state, found := bytes.Cut(content, []byte(") ")); found && state[0] != 'T' {
-			return false
-		}
-	}
-	return true
 }
 
 // ChildrenOf returns the ids of the processes that a process has started, on Linux.

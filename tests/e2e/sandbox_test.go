@@ -246,6 +246,7 @@ func TestCrashReportedLate(t *testing.T) {
 		if err != nil || syscall.Kill(reaper, syscall.SIGSTOP) != nil {
 			t.Fatal("cannot pause the reaper", err)
 		}
+		wait.ForStop(t, reaper)
 		resume := time.AfterFunc(2*time.Second, func() { _ = syscall.Kill(reaper, syscall.SIGCONT) })
 		c.want(crash.key, crash.code, crash.want)
 		c.await(crash.key, "len(kept)", "0")
