@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -29,7 +30,7 @@ const (
 )
 
 // openWithMargins returns a sidecar on a small disk. Its key acme has largeKeySize, and its key small nearly nothing.
-func openWithMargins(t *testing.T, hasMargins bool, limits api.LimitList) perKey {
+func openWithMargins(t *testing.T, hasMargins bool, limits api.LimitList, changes ...func(*Config)) perKey {
 	dir := t.TempDir()
 	cluster.SmallDisk(t, dir, fmt.Sprint(int64(marginDiskSize), ",nr_inodes=10000"))
 	p := openPerKey(t, func(c *Config) {
@@ -43,6 +44,9 @@ func openWithMargins(t *testing.T, hasMargins bool, limits api.LimitList) perKey
 		}
 		control.SetView(view)
 		c.Node.ControlPlane = listingControl{control, limits}
+		for _, change := range changes {
+			change(c)
+		}
 	}, "acme", "small")
 	p.succeed("acme", "/write/video", "")
 	for _, size := range []int64{largeKeySize / 2, largeKeySize} {
@@ -216,6 +220,32 @@ func TestRefusedUploadBlamesNoFile(t *testing.T) {
 		t.Errorf("%+v", large)
 	}
 	p.want(p.send("acme", "/", ""), http.StatusOK, pid)
+}
+
+// TestDeletedFilesGoOnlyForALargeKey: any visitor can announce an upload that is too large, so that frees no files of other keys.
+func TestDeletedFilesGoOnlyForALargeKey(t *testing.T) {
+	tier.Long(t)
+	const room = largeKeySize * 3 / 2
+	t.Run("large key", func(t *testing.T) {
+		p := openWithMargins(t, true, api.LimitList{}, keepForAnHour)
+		p.writeAndDeletePhoto("small")
+		p.wantDeleted("small", "photo")
+		p.leaveRoom(room)
+		wait.For(t, "the photo to be freed", func() bool {
+			p.sidecar.programs.ExpireDeleted(time.Now())
+			return p.deleted("small") == ""
+		})
+	})
+	t.Run("large upload", func(t *testing.T) {
+		p := openWithMargins(t, true, api.LimitList{}, keepForAnHour)
+		p.want(p.sendAs(http.MethodDelete, "acme", "/remove/video", nil), http.StatusOK, "")
+		p.writeAndDeletePhoto("small")
+		p.leaveRoom(room)
+		p.wantKeyFull(fmt.Sprintf("Content-Length: %d\r\n\r\n", largeKeySize))
+		p.awaitLarge(api.SizeRefused, api.SizeCauseDisk)
+		p.sidecar.programs.ExpireDeleted(time.Now())
+		p.wantDeleted("small", "photo")
+	})
 }
 
 // TestDeletedOpenFileIsNamed: no walk of a directory finds it.

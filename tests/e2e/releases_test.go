@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
@@ -21,6 +22,7 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -251,6 +253,38 @@ func TestAlwaysAwake(t *testing.T) {
 	node := c.awaitProcess("worker", func(d api.KeyDetail) bool { return isAwake(d) && d.Process.Settings.Release == 2 }).Node
 	c.sidecars[node[1]-'1'].Kill()
 	c.awaitProcess("worker", func(d api.KeyDetail) bool { return isAwake(d) && d.Node != node })
+}
+
+// TestAlwaysAwakeRestsAfterKillForSize: a program that outgrows its limit whenever it runs is not started again and again.
+func TestAlwaysAwakeRestsAfterKillForSize(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c, dir := startReleases(t, cluster.Options{}, 1), t.TempDir()
+	script := `#!/bin/sh
+echo start >>"$MARKS/starts"
+/usr/bin/python3 -S versioned.py $1 &
+until test -e "$MARKS/grow"; do sleep 0.05; done
+truncate --size 100M "$DATA/log"
+wait
+`
+	c.run("keys limit --default --bytes 1MiB")
+	c.run("deploy notes --env MARKS=" + dir + " --dir " + withFiles(t, "run.sh", script) + " -- ./run.sh {port}")
+	c.run("keys create worker --program notes --always-awake")
+	c.want("worker/", "1|")
+	before, _ := os.ReadFile(dir + "/starts")
+	if err := os.WriteFile(dir+"/grow", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.awaitProcess("worker", func(d api.KeyDetail) bool { return !isAwake(d) })
+	time.Sleep(4 * time.Second) // a node looks for such keys each second
+	after, _ := os.ReadFile(dir + "/starts")
+	if len(before) == 0 || len(after) != len(before) {
+		t.Errorf("the program has noted %q before the kill, and %q by now", before, after)
+	}
+	if err := os.Remove(dir + "/grow"); err != nil {
+		t.Fatal(err)
+	}
+	c.want("worker/", "1|")
 }
 
 // TestSettingsStayWithTheirKey: a key from a template has settings, an import keeps them, and a deletion or an erasure leaves none.
