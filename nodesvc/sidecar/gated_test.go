@@ -82,6 +82,7 @@ func openGated(t *testing.T, k keepers, changes ...func(*Config)) *gated {
 		change(&config)
 	}
 	g.sidecar = openSidecar(t, config)
+	awaitSlots(t, g.sidecar)
 	awaitStatus(t, g.sidecar, http.StatusNoContent)
 	return g
 }

@@ -186,6 +186,14 @@ func openSidecar(t *testing.T, config Config) *Sidecar {
 	return sidecar
 }
 
+// awaitSlots returns when a sidecar is ready and serves all slots. It takes them one by one, so one key says nothing about another.
+func awaitSlots(t *testing.T, sidecar *Sidecar) {
+	t.Helper()
+	wait.For(t, "all slots", func() bool {
+		return sidecar.Ready() == nil && len(sidecar.node.Slots()) == sidecar.node.View().Table.Bits.Slots()
+	})
+}
+
 func closeSidecar(t *testing.T, sidecar *Sidecar) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)

@@ -27,6 +27,7 @@ func openWithMemory(t *testing.T, service http.HandlerFunc) *Sidecar {
 	config := testConfig(nil, strings.TrimPrefix(upstream.URL, "http://"))
 	config.Node.ControlPlane, config.Node.DataDir, config.MemoryState = newManagedControl(t), t.TempDir(), true
 	sidecar := openSidecar(t, config)
+	awaitSlots(t, sidecar)
 	wait.For(t, "the sidecar to serve", func() bool { return get(t, sidecar.Addr(), "/ready").status == http.StatusOK })
 	return sidecar
 }

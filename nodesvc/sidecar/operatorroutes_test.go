@@ -23,6 +23,7 @@ func openWithDatabases(t *testing.T, directory string) *Sidecar {
 	config := testConfig(nil, strings.TrimPrefix(upstream.URL, "http://"))
 	config.Node.ControlPlane, config.Node.DataDir, config.SQLite = newManagedControl(t), t.TempDir(), filepath.Join(directory, "{key}.db")
 	sidecar := openSidecar(t, config)
+	awaitSlots(t, sidecar)
 	wait.For(t, "the sidecar to serve", func() bool { return get(t, sidecar.Addr(), "/ready").status == http.StatusOK })
 	return sidecar
 }

@@ -36,7 +36,7 @@ func openPerKey(t *testing.T, change func(*Config), keys ...string) perKey {
 		change(&config)
 	}
 	p.sidecar = openSidecar(t, config)
-	wait.For(t, "the slots", func() bool { return p.sidecar.Ready() == nil && p.sidecar.node.Owns(p.slot("acme")) })
+	awaitSlots(t, p.sidecar)
 	for _, key := range keys {
 		p.want(p.operate("PUT", KeyPath, key, ""), http.StatusOK, "created")
 	}

@@ -61,6 +61,7 @@ func testWaitingAlarm(t *testing.T, control nodesvc.ControlPlane, blocker func(k
 	sidecar := openSidecar(t, config)
 	defer closeSidecar(t, sidecar)
 	defer close(proceed)
+	awaitSlots(t, sidecar)
 	awaitStatus(t, sidecar, http.StatusOK)
 	node := sidecar.node
 	f := func(key string, change func() error) {
