@@ -113,14 +113,11 @@ func (p *Proxy) replaceLog(next accesslog.Config) (replace func(), err error) {
 	}, nil
 }
 
-// logTimeout is how long writing the last lines may take, even after the deadline of Close.
-const logTimeout = time.Second
-
 func closeLog(ctx context.Context, log *accesslog.Log) error {
 	if log == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), logTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
 	return log.Close(ctx)
 }

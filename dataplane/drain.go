@@ -7,6 +7,10 @@ import (
 	"time"
 )
 
+// flushTimeout is how long the last spans may take to leave, even after the deadline of Close. The last lines of the access log have as
+// long. Tests raise it.
+var flushTimeout = time.Second
+
 // Close drains the proxy. It tells the control plane that the proxy stops, continues to serve for DrainDelay, closes the
 // listener, and waits for requests and tunnels. When the context ends, it aborts the remaining ones.
 func (p *Proxy) Close(ctx context.Context) error {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestMain runs up to parallelMax tests at a time; -parallel overrides that.
@@ -13,6 +15,7 @@ import (
 // stopped; the other keeps the time for Date headers until the process ends.
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", parallelMax)
+	flushTimeout = wait.Limit // tests read what a proxy has written at its end, and a busy machine can stall for a second
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"))
 }

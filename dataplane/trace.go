@@ -183,14 +183,11 @@ func peerAddr(addr net.Addr) netip.AddrPort {
 	return netip.AddrPortFrom(addressOf(addr), uint16(tcp.Port))
 }
 
-// spanTimeout is how long exporting the last spans may take, even after the deadline of Close.
-const spanTimeout = time.Second
-
 func (p *Proxy) closeTracer(ctx context.Context) {
 	if p.tracer == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), spanTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
 	p.tracer.Close(ctx)
 }
