@@ -18,20 +18,15 @@ func TestManagedNodesAreReplaced(t *testing.T) {
 		config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = api.StateManaged, 2, api.SlotBitsMin
 		config.ReplaceAfter, config.EvictShare = api.TTLDefault, 0.5
 	})
-	n3 := managed("n3", 3)
-	n3.TTL = api.Duration(api.TTLMin)
-	l.registerTogether(managed("n1", 1), managed("n2", 2), n3)
-	beatAt := func(now time.Time) {
-		t.Helper()
-		if problem := l.Beat("n3", api.Beat{}, now); problem != nil {
-			t.Fatal(problem)
-		}
-	}
-	beatAt(time.Now().Add(time.Hour)) // n3 must not be down before it has slots
+	l.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
 	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == 3 })
 	index := l.State().Node("n3").Index
-	beatAt(time.Now())
-	wait.For(t, "the failover", func() bool { return l.State().SlotsHeld()[index] == 0 })
+	wait.For(t, "the failover", func() bool { // a leader restarts the ttl when it first sees a session, and after a stall
+		if problem := l.Beat("n3", api.Beat{}, time.Now().Add(-api.TTLMax)); problem != nil {
+			t.Fatal(problem)
+		}
+		return l.State().SlotsHeld()[index] == 0
+	})
 	if node := l.State().Node("n3"); node.Status != api.NodeDown || node.Out {
 		t.Errorf("after the failover n3 is %+v", node)
 	}
