@@ -109,6 +109,30 @@ func TestBudgetsOfLargeFiles(t *testing.T) {
 	})
 }
 
+// TestBudgetWhileATimeWaits: each cut reads a small file that stays open. A time that the store still lacks is no reason to read it twice.
+func TestBudgetWhileATimeWaits(t *testing.T) {
+	tier.Long(t)
+	const size = restSizeMin / 2
+	traced(t, func(effortOf func(func()) effort) {
+		p := newPair(t)
+		p.write("table", noise(size))
+		table, err := os.OpenFile(p.at("table"), os.O_RDWR, 0)
+		check(t, err)
+		defer table.Close()
+		p.cut()
+		later := time.Now().Add(time.Second)
+		if p.get(func() { check(t, os.Chtimes(p.at("table"), later, later)) }) {
+			t.Fatal("a read has replicated a time")
+		}
+		got := effortOf(func() { p.get(func() {}) })
+		if got.bytes < size || got.bytes > size*3/2 {
+			t.Errorf("a cut of %d bytes costs %+v", size, got)
+		}
+		p.cut()
+		p.wantReplicated()
+	})
+}
+
 // newOldKey returns a key with audited files. The small ones were written long ago.
 func newOldKey(t *testing.T, size keySize) *pair {
 	p, then := newPair(t), time.Now().Add(-2*place.OldAfter)

@@ -98,7 +98,7 @@ func (s *survey) addPlain(name string, file *os.File, info fs.FileInfo, m mark) 
 	}
 	v.accept = func() { s.acceptPlain(v, base, changes.skipped > 0) }
 	wasChanged := s.isChanged
-	s.set(v, before, m)
+	s.set(v, s.withWaitingTime(before, v), m)
 	onlyGrows := s.writers[name] != nil && !v.isOverwritten && m&markNamed == 0
 	if onlyGrows && (v.lags || s.host.IsShared()) {
 		s.isChanged = wasChanged // it only grows, and its writer is not paused for that

@@ -31,6 +31,15 @@ func (c *cut) markTouched() {
 	c.touched = touches{}
 }
 
+// withWaitingTime gives an entry the time of a version, if an earlier cut has found that time and has left it. It is then no change that
+// calls for another pass.
+func (c *cut) withWaitingTime(before dirstore.Entry, v *version) dirstore.Entry {
+	if c.touched.names[v.Path] && v.stamp == c.stamps.Files[v.Path].Stamp {
+		before.Modified = v.Modified
+	}
+	return before
+}
+
 // deferTouches reports whether the cut has found later times of plain files, and nothing else. It then notes these files.
 func (c *cut) deferTouches() bool {
 	var names []string
