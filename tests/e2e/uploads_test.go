@@ -252,6 +252,7 @@ func TestUploadMeetsMoveAndErasure(t *testing.T) {
 	c.Settle()
 	stead(t, c.Cluster, "slots", "check")
 
+	c.want("/photo", photo.content)
 	c.send("DELETE", "/photo", nil)
 	erased := c.begin("/erased", 24*mebibyte)
 	erased.pass(20 * mebibyte)

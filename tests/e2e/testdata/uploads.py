@@ -5,6 +5,7 @@ import mmap
 import os
 import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 
 uploading: dict[str, int] = {}  # descriptors, by path
 mappings: dict[str, mmap.mmap] = {}
@@ -51,7 +52,8 @@ class Handler(BaseHTTPRequestHandler):
         self.respond(200, content[:5].hex() + " " + hashlib.sha256(content).hexdigest())
 
     def do_DELETE(self) -> None:
-        os.remove("." + self.path)
+        """Can be repeated, because a test gives up on a request that takes long."""
+        Path("." + self.path).unlink(missing_ok=True)
         self.respond(200)
 
     def log_message(self, format: str, *args: object) -> None:
