@@ -4,11 +4,13 @@ import hashlib
 import mmap
 import os
 import sys
+import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 
 uploading: dict[str, int] = {}  # descriptors, by path
 mappings: dict[str, mmap.mmap] = {}
+deleted: set[str] = set()  # paths
+deleting = threading.Lock()
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -52,8 +54,11 @@ class Handler(BaseHTTPRequestHandler):
         self.respond(200, content[:5].hex() + " " + hashlib.sha256(content).hexdigest())
 
     def do_DELETE(self) -> None:
-        """Can be repeated, because a test gives up on a request that takes long."""
-        Path("." + self.path).unlink(missing_ok=True)
+        """A test repeats a request that takes long. It fails for a missing file that this process has not deleted."""
+        with deleting:
+            if self.path not in deleted:
+                os.remove("." + self.path)
+                deleted.add(self.path)
         self.respond(200)
 
     def log_message(self, format: str, *args: object) -> None:
