@@ -55,7 +55,7 @@ type engine interface {
 	// Moves returns the progress that heartbeats report, Stats the values of metrics, and Slots what operators query.
 	Moves() api.Moves
 	Stats() replication.Stats
-	Slots() []replication.Holding
+	Slots() []ownership.Holding
 	// Digest returns the digest of the slot's state after record seq.
 	Digest(slot api.Slot) (seq ownership.Seq, digest [32]byte, err error)
 	// Backup writes the slot's state as of some moment during the call. It calls begin for the writer.

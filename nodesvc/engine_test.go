@@ -151,8 +151,8 @@ func (f *fakeEngine) Moves() api.Moves {
 }
 
 func (f *fakeEngine) Stats() replication.Stats { return replication.Stats{Primaries: 7, LagRecords: 2} }
-func (f *fakeEngine) Slots() []replication.Holding {
-	return []replication.Holding{{Slot: 1, Role: "backup"}}
+func (f *fakeEngine) Slots() []ownership.Holding {
+	return []ownership.Holding{{Slot: 1, Role: "backup"}}
 }
 func (f *fakeEngine) Digest(api.Slot) (ownership.Seq, [32]byte, error) {
 	return 9, [32]byte{1, 2}, nil

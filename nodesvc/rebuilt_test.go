@@ -19,8 +19,8 @@ type writtenEngine struct {
 	last ownership.Seq
 }
 
-func (e writtenEngine) Slots() []replication.Holding {
-	return []replication.Holding{{Slot: 1, Last: e.last}}
+func (e writtenEngine) Slots() []ownership.Holding {
+	return []ownership.Holding{{Slot: 1, Last: e.last}}
 }
 
 // rebuiltView returns a node's ring with another hash key.

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/cmd/stead/internal/archiveexport"
+	"github.com/stead-io/stead/cmd/stead/internal/databases"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/lifecheck"
 )
@@ -85,7 +87,7 @@ func (f *archiveExportFlags) run(s *clientCommand, args []string) error {
 }
 
 func (f *archiveExportFlags) config(s *clientCommand, args []string) (config archiveexport.Config, err error) {
-	config = archiveexport.Config{Dir: f.out, Replace: f.replace}
+	config = archiveexport.Config{Dir: f.out, Output: &databases.Output{Dir: filepath.Clean(f.out), Replace: f.replace}}
 	switch changed := s.command.Flags().Changed; {
 	case f.all == (len(args) == 1):
 		return config, usage("name either one key, or --all")

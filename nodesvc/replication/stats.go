@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 )
 
@@ -87,20 +86,9 @@ func (s *slot) addStats(stats *Stats) {
 	}
 }
 
-// Holding is what a node has of one slot.
-type Holding struct {
-	Slot      api.Slot      `json:"slot"`
-	Role      string        `json:"role"` // primary, opening, sealed, backup, joining or outside
-	Epoch     api.Epoch     `json:"epoch"`
-	Last      ownership.Seq `json:"last"`
-	Committed ownership.Seq `json:"committed"`
-	Applied   ownership.Seq `json:"applied"`
-	LogBytes  int64         `json:"log_bytes"`
-}
-
 // Slots lists the slots in which this store has a role, or of which it has state.
-func (e *Engine) Slots() []Holding {
-	held := []Holding{}
+func (e *Engine) Slots() []ownership.Holding {
+	held := []ownership.Holding{}
 	e.forEachSlot(func(s *slot) {
 		if holding, ok := s.holding(); ok {
 			holding.LogBytes = e.options.Log.Size(s.number)
@@ -110,10 +98,10 @@ func (e *Engine) Slots() []Holding {
 	return held
 }
 
-func (s *slot) holding() (h Holding, ok bool) {
+func (s *slot) holding() (h ownership.Holding, ok bool) {
 	s.mu.lockToRead()
 	defer s.mu.Unlock()
-	h = Holding{
+	h = ownership.Holding{
 		Slot: s.number, Epoch: s.log.meta.AdoptedEpoch, Role: s.role(),
 		Last: s.log.last, Committed: s.log.commit, Applied: s.applier.applied,
 	}

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/tests/chaos"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/history"
@@ -79,7 +79,7 @@ func (a *lostArchive) awaitUploads(t *testing.T, c *cluster.Cluster) {
 		}
 		last := make([]uint64, len(feed.Slots))
 		for _, node := range feed.Nodes {
-			var holdings []replication.Holding
+			var holdings []ownership.Holding
 			got, err := try(t.Context(), "GET", "http://"+node.Address+"/.stead/slots", nil)
 			if err = errors.Join(err, json.Unmarshal(got.body, &holdings)); err != nil {
 				return err

@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -55,7 +55,7 @@ func (s *site) compareSlots(reader *archive.Reader) error {
 	return nil
 }
 
-func (s *site) holdingsOf(address string) (holdings []replication.Holding) {
+func (s *site) holdingsOf(address string) (holdings []ownership.Holding) {
 	operator := s.Security(transport.RoleOperator, "ann")
 	asker := http.Client{Transport: operator.Transport(transport.Identity{Role: transport.RoleNode}), Timeout: stepMax}
 	defer asker.CloseIdleConnections()

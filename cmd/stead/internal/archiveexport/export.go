@@ -14,14 +14,12 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/cmd/stead/internal/databases"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/internal/durable"
@@ -31,16 +29,24 @@ import (
 // workers is how many keys are exported at once.
 const workers = 16
 
+// Output gives finished files their names.
+type Output interface {
+	// NewWork returns a new directory for files that are not complete yet. The caller removes it.
+	NewWork() (string, error)
+	// Put moves a file or directory from there to its name. It reports whether an equal one was there.
+	Put(part, name string, key []byte, isDatabase bool) (isEqual bool, err error)
+}
+
 // Config configures Run.
 type Config struct {
 	Bucket     bucket.Bucket
 	ArchiveKey archive.Key
 	ID         string // of the archive; empty: the bucket's current one
 
-	Key     []byte    // nil: all keys
-	At      time.Time // zero: the last upload
-	Dir     string    // created if need be
-	Replace bool      // files that are there, and differ
+	Key    []byte    // nil: all keys
+	At     time.Time // zero: the last upload
+	Dir    string    // created if need be
+	Output Output    // writes to Dir
 	// Present is the life that Key has in a running cluster. It is empty if that is not known.
 	Present api.Life
 	// Progress is called after each key and slot. Calls do not overlap.
@@ -91,7 +97,6 @@ type export struct {
 	sources *sources
 	view    *ring.View
 	pool    *replay.Pool
-	output  *databases.Output
 	// hasFiles says that the nodes have --files.
 	hasFiles bool
 
@@ -107,7 +112,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		return Result{}, err
 	}
 	defer os.RemoveAll(temp)
-	e := &export{Config: config, output: &databases.Output{Dir: filepath.Clean(config.Dir), Replace: config.Replace}}
+	e := &export{Config: config}
 	if e.sources, err = openSources(ctx, config, temp); err != nil {
 		return Result{}, err
 	}

@@ -67,7 +67,7 @@ func (e *export) writeKey(ctx context.Context, r *archive.Reader, slot api.Slot,
 	if err != nil || state.IsEmpty() && scheduled.IsEmpty() {
 		return done, err
 	}
-	work, err := e.output.NewWork()
+	work, err := e.Output.NewWork()
 	if err != nil {
 		return done, err
 	}
@@ -89,7 +89,7 @@ func (e *export) writeKey(ctx context.Context, r *archive.Reader, slot api.Slot,
 		if _, err := os.Lstat(f.base + suffix); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		isEqual, err := e.output.Put(f.base+suffix, nameOf(key)+suffix, key, suffix == suffixDatabase)
+		isEqual, err := e.Output.Put(f.base+suffix, nameOf(key)+suffix, key, suffix == suffixDatabase)
 		if err != nil {
 			return done, err
 		}

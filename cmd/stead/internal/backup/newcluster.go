@@ -9,9 +9,9 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/replication"
 )
 
 // slotListSizeMax limits a node's list of its slots, in bytes.
@@ -85,7 +85,7 @@ func (r *restoreRun) checkNewCluster(ctx context.Context, feed api.SlotFeed, nex
 }
 
 // holdings returns the slots that a node holds.
-func (r *restoreRun) holdings(ctx context.Context, node ring.Node) (slots []replication.Holding, err error) {
+func (r *restoreRun) holdings(ctx context.Context, node ring.Node) (slots []ownership.Holding, err error) {
 	response, err := r.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: "/.stead/slots", Unsupported: unsupported})
 	if err != nil {
 		return nil, err

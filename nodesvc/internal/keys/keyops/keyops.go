@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/keychange"
@@ -40,7 +41,7 @@ type Engine interface {
 	keyalarms.Engine
 	Hold(ctx context.Context, slot api.Slot, during func(context.Context)) error
 	Holds(ctx context.Context, slot api.Slot) bool
-	Slots() []replication.Holding
+	Slots() []ownership.Holding
 }
 
 // Service is the part of a nodesvc.Keyed that reads and replaces the state of keys.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/alarms"
-	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
 
@@ -23,7 +23,7 @@ const purgesMax = 1024
 
 // Engine is a replication.Engine, which can remove records for good.
 type Engine interface {
-	Slots() []replication.Holding
+	Slots() []ownership.Holding
 	Applied(api.Slot) api.LogPosition
 	CutLogs(map[api.Slot]api.LogPosition) map[api.Slot]error
 }
