@@ -16,8 +16,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/testkit/logs"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/traffic"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/internal/cuts"
+	"github.com/stead-io/stead/internal/control/cuts"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // beats implements httpapi.Beats. Nodes and proxies send beats to the leader, which keeps what they say in its trackers. On other

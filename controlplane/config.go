@@ -14,8 +14,8 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/dns"
 	"github.com/stead-io/stead/controlplane/internal/membership"
 	"github.com/stead-io/stead/controlplane/internal/webhooks"
-	"github.com/stead-io/stead/controlplane/planner"
 	"github.com/stead-io/stead/internal/access"
+	"github.com/stead-io/stead/internal/control/planner"
 )
 
 // Defaults of a member.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/consensus"
 	"github.com/stead-io/stead/controlplane/internal/dns"
 	"github.com/stead-io/stead/controlplane/internal/httpapi"
@@ -21,6 +20,7 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/ownercheck"
 	"github.com/stead-io/stead/controlplane/internal/peers"
 	"github.com/stead-io/stead/controlplane/internal/webhooks"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/reach"
 )

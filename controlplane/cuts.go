@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/internal/cuts"
+	"github.com/stead-io/stead/internal/control/cuts"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // cutWatch has what nodes and proxies have reported to this leader about their links.

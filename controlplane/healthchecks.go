@@ -8,10 +8,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/healthcheck"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/internal/cuts"
+	"github.com/stead-io/stead/internal/control/cuts"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/internal/pace"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/internal/resolver"
-	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/internal/testkit/nameserver"
 	"github.com/stead-io/stead/tests/wait"
 )
 

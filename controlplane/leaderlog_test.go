@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/internal/testkit/logs"
 	"github.com/stead-io/stead/tests/wait"
 )
 

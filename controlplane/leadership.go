@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/consensus"
 	"github.com/stead-io/stead/controlplane/internal/jobdriver"
 	"github.com/stead-io/stead/controlplane/internal/keycreator"
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/controlplane/internal/webhooks"
-	"github.com/stead-io/stead/internal/cuts"
+	"github.com/stead-io/stead/internal/control/cuts"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/internal/reach"
 )

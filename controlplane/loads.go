@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/internal/balance"
+	"github.com/stead-io/stead/internal/control/balance"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // loadsAgeMax is how long a sum of the loads serves all readers.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/consensus"
 	"github.com/stead-io/stead/controlplane/internal/membership"
 	"github.com/stead-io/stead/controlplane/internal/peers"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // removeAttempts is how often a removal starts again because the members changed in the meantime.

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/consensus"
 	"github.com/stead-io/stead/controlplane/internal/membership"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/pace"
 )
 

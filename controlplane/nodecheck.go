@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // storeSilenceMin is how long a node must have been silent before its store may be registered at another address.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/controlplane/planner"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
+	"github.com/stead-io/stead/internal/control/planner"
 )
 
 // storesInterval is the time between two looks at what the nodes say about their stores.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // marksInterval is the least time between two entries in the log with marks. Nodes report a new one with every beat while clients

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/consensus"
-	"github.com/stead-io/stead/controlplane/planner"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/planner"
 )
 
 // proposer puts commands into the replicated log. It implements httpapi.Proposer.

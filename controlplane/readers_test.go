@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/httpapi"
 	"github.com/stead-io/stead/internal/access"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

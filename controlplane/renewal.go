@@ -12,8 +12,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // catchUpTimeout is how long a member waits for the others' log indexes before a renewal, and then for the entries that it lacks.

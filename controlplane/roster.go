@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // rosterHolder holds the newest list of proxies that this member knows: its own while it leads, otherwise the leader's. If

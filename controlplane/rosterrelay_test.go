@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

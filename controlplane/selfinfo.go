@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // selfInfo is what this member tells the others about itself. The part that changes while it runs comes from describe.

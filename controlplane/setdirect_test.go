@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // TestSetDirectOverHTTP sets the size from which on bodies go directly. A note says if no node can be reached by clients.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/internal/testkit/logs"
 )
 
 // TestSlowLog checks that a slow node is logged once when it becomes slow, and once when it has not been slow for a while.

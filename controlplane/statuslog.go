@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/internal/cuts"
+	"github.com/stead-io/stead/internal/control/cuts"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // loggedMax is how many nodes or proxies whose status changes at the same time have a line each in the log. One more line names some of

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/tests/fakelog"
-	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/testkit/fakelog"
+	"github.com/stead-io/stead/internal/testkit/logs"
 )
 
 // statusLog returns a leader that only logs, and what it has logged: messages and attributes.

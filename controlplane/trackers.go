@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/internal/cuts"
+	"github.com/stead-io/stead/internal/control/cuts"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // reportsTime is how long a leader needs until it knows what is wrong. Nodes find it within a second. They then report about their stores,

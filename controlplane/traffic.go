@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/traffic"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // trafficWindows has what the proxies have reported to this leader about requests. A new leader starts without it.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // startWebhooks starts sending events. The function it returns stops that, and waits until no request is in progress.

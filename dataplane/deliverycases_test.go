@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/tests/delivery"
+	"github.com/stead-io/stead/internal/testkit/delivery"
 )
 
 func TestDeliveryCases(t *testing.T) {

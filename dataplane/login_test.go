@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/mux"
-	"github.com/stead-io/stead/tests/intranet"
+	"github.com/stead-io/stead/internal/http/muxserver"
+	"github.com/stead-io/stead/internal/testkit/intranet"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -22,7 +22,7 @@ func startIntranet(t *testing.T, protocol string) (service *intranet.Service, ad
 	address = server.Listener.Addr().String()
 	switch protocol {
 	case "mux":
-		streams := mux.NewServer(service, discard)
+		streams := muxserver.NewServer(service, discard)
 		t.Cleanup(streams.Close)
 		server.Config.Handler = streams
 	case "h2c":

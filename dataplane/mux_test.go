@@ -12,14 +12,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/mux"
+	"github.com/stead-io/stead/internal/http/muxserver"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // startMuxed starts a node that speaks stead-mux.
 func startMuxed(t testing.TB, handler http.HandlerFunc) string {
 	t.Helper()
-	streams := mux.NewServer(handler, discard)
+	streams := muxserver.NewServer(handler, discard)
 	server := httptest.NewServer(streams)
 	t.Cleanup(func() {
 		streams.Close()
@@ -135,7 +135,7 @@ func TestMuxDeclined(t *testing.T) {
 func TestMuxNodeFails(t *testing.T) {
 	t.Parallel()
 	arrived := make(chan struct{})
-	streams := mux.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	streams := muxserver.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {
 			close(arrived)
 			<-r.Context().Done()

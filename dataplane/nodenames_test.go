@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/resolver"
-	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/internal/testkit/nameserver"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -20,7 +20,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/mux"
+	"github.com/stead-io/stead/internal/http/muxserver"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -50,7 +50,7 @@ func muxedPipeline(t testing.TB) *pipeline {
 	var mu sync.Mutex
 	var requests []parsedRequest
 	errors := &recordedLog{level: slog.LevelError}
-	streams := mux.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	streams := muxserver.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		read, err := parseBody(r)
 		if err != nil {
 			panic(http.ErrAbortHandler)

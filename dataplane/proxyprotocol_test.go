@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/forwarded"
-	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/internal/testkit/logs"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
 

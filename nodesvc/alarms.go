@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
-	"github.com/stead-io/stead/nodesvc/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
 // alarmsName is the directory with the alarms, in that of the log.

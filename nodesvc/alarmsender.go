@@ -20,7 +20,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/internal/site"
-	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/health"
 	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/alarms"
-	"github.com/stead-io/stead/nodesvc/archiving"
-	"github.com/stead-io/stead/nodesvc/archiving/replay"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // ArchiveHoldDefault is the default of ArchiveConfig.Hold.

@@ -13,8 +13,8 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/nodesvc/replication/transfer"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication/transfer"
 )
 
 // Defaults of limits in Config.

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
 
 // damagedName is a file in the directory of the log. It says that a process has found damage.

@@ -3,7 +3,7 @@ package nodesvc
 import (
 	"testing"
 
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 
 // sizedLog is a log on a disk of a given size.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/nodesvc/replication/peer"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 )
 
 // engine replicates the slots of a node. *replication.Engine implements it.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/nodesvc/replication/peer"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 )
 
 // fakeEngine is an engine that checks nothing. Tests set its role in the slots and the results of calls.

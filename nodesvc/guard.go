@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/keys/keytable"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/internal/public"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // decision is what the guard does with a request for a slot.

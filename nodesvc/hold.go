@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // Hold keeps a slot on this node until it is released. It is [Node.HoldSlot] as a value.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/nodesvc/replication/peer"
+	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 )
 
 // InternalPrefix is the prefix of the paths that a node with a Service keeps for other nodes and for operators.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/resolver"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/internal/testkit/nameserver"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/tests/wait"
 )
 

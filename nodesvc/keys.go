@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops/purge"
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 
 // PurgeDelayDefault is the default of Config.PurgeDelay.

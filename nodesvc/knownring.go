@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // knownRing is a ring and this node's place in it. It is immutable: requests share it without locks, and wait on

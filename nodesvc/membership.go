@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/site"
-	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/archiving"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"

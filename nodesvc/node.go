@@ -13,7 +13,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/random"
-	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/archiving"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/health"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 
 // A node reports the mark of its log with its registration and its beats. By that the control plane recognizes a data directory that

@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 
 // runSlots opens the slots, keeps the engine informed about them, and fails the node when they can no longer be trusted.

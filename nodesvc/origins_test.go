@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/archiving"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // Cost of a parked request, in bytes.

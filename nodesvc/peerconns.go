@@ -9,8 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/nodesvc/alarms"
-	"github.com/stead-io/stead/nodesvc/replication/peer"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 )
 
 // peerHandler passes messages of other nodes to the engine. The engine and the connections need each other, so the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/nodesvc/mux"
+	"github.com/stead-io/stead/internal/http/muxserver"
 )
 
 // Limits of a node's HTTP server. Bodies have no deadline: only the service can distinguish a slow body from a stream.
@@ -23,13 +23,13 @@ const (
 // Server is an http.Server that also accepts stead-mux: with it, a proxy sends many requests over one connection.
 type Server struct {
 	*http.Server
-	streams *mux.Server
+	streams *muxserver.Server
 }
 
 // NewServer returns a server for a node. It has limits on headers and idle connections; set http.Server's other
 // fields, such as ReadTimeout, before serving.
 func NewServer(handler http.Handler, logger *slog.Logger) *Server {
-	streams := mux.NewServer(handler, logger)
+	streams := muxserver.NewServer(handler, logger)
 	server := newHTTPServer(logger)
 	server.Handler = streams
 	server.RegisterOnShutdown(streams.GoAway) // called once the listener is closed

@@ -1,6 +1,6 @@
 package nodesvc
 
-import "github.com/stead-io/stead/nodesvc/replication"
+import "github.com/stead-io/stead/nodesvc/internal/replication"
 
 // Service holds the state of slots. The node calls it on every replica; a service need not import more than this
 // package:

@@ -10,9 +10,9 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/nodesvc/replication/peer"
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 
 // nodeSlots gives the parts of a node access to its slots. Without a Service, the ring alone says which slots the node serves. With

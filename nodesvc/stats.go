@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/alarms"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 type counters struct {

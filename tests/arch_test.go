@@ -33,6 +33,9 @@ func (r importRule) forbids(path string) bool {
 	return isLocal || strings.HasPrefix(path, r.to)
 }
 
+// sidecarPackages are those of a node that a service on the SDK does not get.
+var sidecarPackages = []string{"nodesvc/sidecar", "nodesvc/archiveexport", "nodesvc/sqlite", "nodesvc/internal/state", "nodesvc/internal/supervision", "nodesvc/internal/hosting"}
+
 var importRules = []importRule{
 	{from: "controlplane", to: "dataplane", reason: "control plane, proxy and nodes share only api: each can be replaced alone"},
 	{from: "controlplane", to: "nodesvc", reason: "control plane, proxy and nodes share only api: each can be replaced alone"},
@@ -40,14 +43,15 @@ var importRules = []importRule{
 	{from: "dataplane", to: "nodesvc", reason: "control plane, proxy and nodes share only api: each can be replaced alone"},
 	{from: "nodesvc", to: "controlplane", reason: "services import nodesvc; they must not get Raft with it"},
 	{from: "nodesvc", to: "dataplane", reason: "services import nodesvc; they must not get the proxy with it"},
-	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar"}, to: "github.com/prometheus/", direct: true, reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector (Pebble imports the library too, but registers nothing)"},
-	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar"}, to: "nodesvc/collector", reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector"},
-	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/sqlite", "nodesvc/internal/memorystate", "nodesvc/keystate", "nodesvc/internal/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/sidecar", reason: "these packages serve only the sidecar; what every kind of node needs is in nodesvc/internal/keys, or beside it"},
+	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar", "nodesvc/archiveexport"}, to: "github.com/prometheus/", direct: true, reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector (Pebble imports the library too, but registers nothing)"},
+	{from: "nodesvc", except: []string{"nodesvc/collector", "nodesvc/kv", "nodesvc/sidecar", "nodesvc/archiveexport"}, to: "nodesvc/collector", reason: "a service may use other metrics; those that want Prometheus import nodesvc/collector"},
+	{from: "nodesvc", except: sidecarPackages, to: "nodesvc/internal/state", reason: "these packages serve only the sidecar; what every kind of node needs is in nodesvc/internal/keys, or beside it"},
+	{from: "nodesvc", except: sidecarPackages, to: "nodesvc/internal/supervision", reason: "these packages serve only the sidecar; what every kind of node needs is in nodesvc/internal/keys, or beside it"},
 	{from: "", except: []string{"nodesvc/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/hosting", direct: true, reason: "imports run one way: hosting, sidecar, package nodesvc, keys. Only nodesvc/sidecar attaches hosting"},
-	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/internal/hosting"}, to: "nodesvc/internal/hosting", reason: "imports run one way: hosting, sidecar, package nodesvc, keys. A service that imports the SDK must not get hosting with it"},
+	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/archiveexport", "nodesvc/internal/hosting"}, to: "nodesvc/internal/hosting", reason: "imports run one way: hosting, sidecar, package nodesvc, keys. A service that imports the SDK must not get hosting with it"},
 	{from: "nodesvc/internal/keys", to: "nodesvc", alone: true, reason: "imports run one way: hosting, sidecar, package nodesvc, keys. Every kind of node uses these packages, so they declare what they need of it"},
-	{from: "nodesvc/replication/transfer", to: "nodesvc/replication/slotlog", reason: "a transfer needs somewhere to store the state, not a log"},
-	{from: "nodesvc/replication", to: "internal/archive/bucket", reason: "replication needs only internal/archive/record; the S3 client enters a service through nodesvc/archiving, whose comment says why"},
+	{from: "nodesvc/internal/replication/transfer", to: "nodesvc/internal/replication/slotlog", reason: "a transfer needs somewhere to store the state, not a log"},
+	{from: "nodesvc/internal/replication", to: "internal/archive/bucket", reason: "replication needs only internal/archive/record; the S3 client enters a service through nodesvc/internal/archiving, whose comment says why"},
 	{from: "api", to: "controlplane", reason: "the contract depends on none of the programs that use it"},
 	{from: "api", to: "dataplane", reason: "the contract depends on none of the programs that use it"},
 	{from: "api", to: "nodesvc", reason: "the contract depends on none of the programs that use it"},
@@ -60,21 +64,21 @@ var importRules = []importRule{
 	{from: "controlplane/internal/webhooks", to: "controlplane/internal/consensus", reason: "webhooks use a Log, so that they do not depend on Raft"},
 	{from: "controlplane/internal/webhooks", to: "controlplane/internal/httpapi", reason: "events have the form that api defines"},
 	{from: "", except: []string{"controlplane/internal/consensus"}, to: "github.com/hashicorp/", direct: true, reason: "only controlplane/internal/consensus imports Raft, so that it can be replaced"},
-	{from: "", except: []string{"controlplane/internal/dns", "tests/acme"}, to: "github.com/miekg/dns", direct: true, reason: "only controlplane/internal/dns handles DNS messages; other packages use rosters"},
+	{from: "", except: []string{"controlplane/internal/dns", "internal/testkit/acme"}, to: "github.com/miekg/dns", direct: true, reason: "only controlplane/internal/dns handles DNS messages; other packages use rosters"},
 	{from: "", except: []string{"dataplane/internal/tracing"}, to: "go.opentelemetry.io/", direct: true, reason: "only dataplane/internal/tracing imports OpenTelemetry, in a goroutine that delays no request"},
 	{from: "", except: []string{"dataplane/internal/floating/netif"}, to: "github.com/vishvananda/", direct: true, reason: "only dataplane/internal/floating/netif changes the addresses of the host"},
 	{from: "", except: []string{"internal/archive/bucket"}, to: "github.com/minio/", direct: true, reason: "only internal/archive/bucket speaks S3; other packages use a Bucket"},
 	{from: "", except: []string{"controlplane/internal/issuer"}, to: "github.com/mholt/", direct: true, reason: "only the leader's issuer speaks ACME, so that no handshake can cause an order"},
-	{from: "", except: []string{"cmd/stead/internal/image", "tests"}, to: "github.com/google/go-containerregistry", direct: true, reason: "only the command reads images, so that no node depends on a registry"},
-	{from: "controlplane/internal/dns", to: "controlplane/fsm", reason: "DNS responds from rosters and works without a leader; it does not need the replicated state"},
+	{from: "", except: []string{"cmd/stead/internal/image", "tests", "internal/testkit"}, to: "github.com/google/go-containerregistry", direct: true, reason: "only the command reads images, so that no node depends on a registry"},
+	{from: "controlplane/internal/dns", to: "internal/control/fsm", reason: "DNS responds from rosters and works without a leader; it does not need the replicated state"},
 	{from: "controlplane/internal/dns", to: "controlplane/internal/consensus", reason: "DNS responds from rosters and works without a leader; it does not need Raft"},
 	{from: "", except: []string{"dataplane/internal/admin", "dataplane/internal/inbound", "tests"}, to: "github.com/valyala/fasthttp", direct: true, reason: "fasthttp serves the proxy's two ports; other servers use net/http, which notices a client that disconnects"},
-	{from: "", except: []string{"nodesvc/slotstore", "nodesvc/replication/slotlog", "nodesvc/internal/scrub"}, to: "github.com/cockroachdb/", direct: true, reason: "Pebble stores the state of slots and the replication log; services choose their own storage"},
-	{from: "", except: []string{"examples/sqlite", "internal/integrity", "nodesvc/internal/sidecar/sqlquery", "tests/chaos"}, to: "modernc.org/", direct: true, reason: "SQLite is only for an example, for integrity checks before an import and after a test, and for operators' queries, in a process of their own; nodes replicate databases by their documented format"},
-	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/internal/sidecar/keyquery", "nodesvc/internal/sidecar/sqlquery"}, to: "modernc.org/", reason: "only the sidecar runs queries; services import nodesvc, and must not get SQLite with it"},
-	{from: "nodesvc/kv", to: "nodesvc/replication", direct: true, reason: "the key-value store uses only the SDK, so whatever it needs, every service gets"},
-	{from: "nodesvc/sidecar", to: "nodesvc/replication", direct: true, reason: "the sidecar uses only the SDK, like any other service"},
-	{from: "examples", to: "nodesvc/replication", direct: true, reason: "examples show what a service imports: only the SDK"},
+	{from: "", except: []string{"nodesvc/internal/slotstore", "nodesvc/internal/replication/slotlog", "nodesvc/internal/scrub"}, to: "github.com/cockroachdb/", direct: true, reason: "Pebble stores the state of slots and the replication log; services choose their own storage"},
+	{from: "", except: []string{"examples/sqlite", "internal/integrity", "nodesvc/internal/state/sqlquery", "tests/chaos"}, to: "modernc.org/", direct: true, reason: "SQLite is only for an example, for integrity checks before an import and after a test, and for operators' queries, in a process of their own; nodes replicate databases by their documented format"},
+	{from: "nodesvc", except: []string{"nodesvc/sidecar", "nodesvc/archiveexport", "nodesvc/internal/state/keyquery", "nodesvc/internal/state/sqlquery"}, to: "modernc.org/", reason: "only the sidecar runs queries; services import nodesvc, and must not get SQLite with it"},
+	{from: "nodesvc/kv", to: "nodesvc/internal/replication", direct: true, reason: "the key-value store uses only the SDK, so whatever it needs, every service gets"},
+	{from: "nodesvc/sidecar", to: "nodesvc/internal/replication", direct: true, reason: "the sidecar uses only the SDK, like any other service"},
+	{from: "examples", to: "nodesvc/internal/replication", direct: true, reason: "examples show what a service imports: only the SDK"},
 	{from: "", except: []string{"cmd", "tests"}, to: "github.com/spf13/", direct: true, reason: "only cmd reads flags and environment variables; packages get a Config"},
 	{from: "", to: "github.com/dgryski/", reason: "other hash rings are only for the comparison in tests/bench"},
 	{from: "", to: "github.com/serialx/", reason: "other hash rings are only for the comparison in tests/bench"},
@@ -86,9 +90,9 @@ var importRules = []importRule{
 // purePackages get time, seeds and I/O as arguments, so that tests can fuzz and replay them.
 var purePackages = []string{
 	"api", "api/ring", "api/ownership", "internal/http/forwarded", "internal/shardkey", "internal/explain", "internal/http/wire",
-	"controlplane/fsm", "controlplane/planner", "controlplane/liveness", "controlplane/internal/membership", "controlplane/internal/traffic", "cmd/stead/internal/simulate",
-	"internal/balance", "internal/cuts", "internal/lifecheck", "internal/margin",
-	"cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/sidecar/keydir/verdict",
+	"internal/control/fsm", "internal/control/planner", "internal/control/liveness", "controlplane/internal/membership", "controlplane/internal/traffic", "cmd/stead/internal/simulate",
+	"internal/control/balance", "internal/control/cuts", "internal/lifecheck", "internal/margin",
+	"cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/state/keydir/verdict",
 	"nodesvc/internal/hosting/network/reach", "nodesvc/internal/hosting/perkey/decide",
 }
 
@@ -105,6 +109,8 @@ var rootPackages = []string{"controlplane", "dataplane"}
 
 type goPackage struct {
 	ImportPath string
+	Name       string
+	GoFiles    []string
 	Imports    []string
 	Deps       []string
 }
@@ -113,7 +119,7 @@ type goPackage struct {
 func (p goPackage) name() string { return strings.TrimPrefix(p.ImportPath, module) }
 
 var goList = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("go", "list", "-C", "..", "-tags", "bench,chaos,e2e", "-json=ImportPath,Imports,Deps", "./...").Output()
+	return exec.Command("go", "list", "-C", "..", "-tags", "bench,chaos,e2e", "-json=ImportPath,Name,GoFiles,Imports,Deps", "./...").Output()
 })
 
 func listPackages(t *testing.T) []goPackage {
@@ -206,8 +212,8 @@ func TestStandardLibraryOnly(t *testing.T) {
 
 func TestProductionCodeDoesNotImportTesting(t *testing.T) {
 	for _, p := range listPackages(t) {
-		if !isIn(p.name(), "tests") && slices.Contains(p.Imports, "testing") {
-			t.Errorf("%s must not import testing: test code belongs in _test.go files and in tests", p.name())
+		if !isIn(p.name(), "tests") && !isIn(p.name(), "internal/testkit") && slices.Contains(p.Imports, "testing") {
+			t.Errorf("%s must not import testing: test code belongs in _test.go files, tests and internal/testkit", p.name())
 		}
 	}
 }

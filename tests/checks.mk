@@ -28,8 +28,8 @@ images: ## such programs as container images, through a kill, a drain, a rollbac
 debian-kernel: e2e-binary ## the tests of images and of their networks on Debian's kernel, in qemu; root on Debian
 	@go test -tags $(TAGS),e2e -vet=off -c -o bin/e2e/tests ./tests/e2e
 	@tests/kernel/run 0 bin/e2e/stead tests/e2e bin/e2e/tests -test.v -test.run '^Test(OwnNetwork|VisitorsOfImageAreNotLocal|LikeDocker)$$'
-	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/sidecar/process
-	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/sidecar/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests|First'
+	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/supervision/process
+	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/supervision/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests|First'
 
 bad-days: ## a hung disk, a full disk, a greedy tenant, a pause, a lost machine and cuts in the network: about 20 minutes, root on Linux
 	@cd tests/baddays && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 2h $(BAD_DAYS_FLAGS)
@@ -59,7 +59,7 @@ model-releases: ## all sequences of eight deploys, rollbacks and other steps on 
 	@GOMEMLIMIT=13GiB go test -count=1 -v -timeout 3h -run '^Test(Search|Mutants)$$' ./internal/keysettings -search-steps 8
 
 sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of three minutes, from SIM_SEED on
-	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./tests/simulation
+	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./nodesvc/internal/simulation
 
 sim-mutants: ## the simulation with nodes that drop records before the archive has them: fails unless it finds them all
 	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants sim)}; do \

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/internal/tokens"
-	"github.com/stead-io/stead/tests/routes"
+	"github.com/stead-io/stead/tests/internal/routes"
 )
 
 // TestEveryRouteIsDecided fails for a route of a member, node or proxy for which routes.txt does not say what a token gets.

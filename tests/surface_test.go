@@ -19,21 +19,20 @@ var publicPackages = []string{
 	"controlplane", "dataplane", "nodesvc", "nodesvc/collector", "nodesvc/fulldisk", "nodesvc/kv",
 }
 
-// reachedPackages are not for users. They are outside of internal only because the command or the simulation imports them. Add none.
-var reachedPackages = []string{
-	"controlplane/fsm", "controlplane/liveness", "controlplane/planner", "docs",
-	"nodesvc/alarms", "nodesvc/archiving", "nodesvc/archiving/replay", "nodesvc/archiving/shipper", "nodesvc/keystate", "nodesvc/mux",
-	"nodesvc/replication", "nodesvc/replication/peer", "nodesvc/replication/slotlog", "nodesvc/replication/transfer",
-	"nodesvc/sidecar", "nodesvc/slotstore", "nodesvc/sqlite", "nodesvc/sqlite/dbfile",
-}
+// commandPackages are outside of internal because the command opens them, and testPackages because the examples' tests or several
+// directories of tests import them. Add none.
+var (
+	commandPackages = []string{"docs", "nodesvc/archiveexport", "nodesvc/sidecar", "nodesvc/sqlite", "nodesvc/sqlite/dbfile"}
+	testPackages    = []string{"tests/chaos", "tests/cluster", "tests/solo", "tests/tier", "tests/wait"}
+)
 
 func TestOtherPackagesAreInternal(t *testing.T) {
+	listed := slices.Concat(publicPackages, commandPackages, testPackages)
 	for _, p := range listPackages(t) {
-		name := p.name()
-		isHidden := slices.Contains(strings.Split(name, "/"), "internal")
-		isNoLibrary := name == "cmd/stead" || isIn(name, "examples") || isIn(name, "tests")
-		if !isHidden && !isNoLibrary && !slices.Contains(publicPackages, name) && !slices.Contains(reachedPackages, name) {
-			t.Errorf("%s can be imported from outside of the module: move it below a directory named internal", name)
+		isHidden := slices.Contains(strings.Split(p.name(), "/"), "internal")
+		hasCode := slices.ContainsFunc(p.GoFiles, func(file string) bool { return file != "doc.go" })
+		if isImportable := p.Name != "main" && hasCode && !isHidden; isImportable != slices.Contains(listed, p.name()) {
+			t.Errorf("%s: only the listed packages may be importable from outside of the module; the others belong below internal", p.name())
 		}
 	}
 }

@@ -28,13 +28,13 @@ GO_TEST_RACE = CGO_ENABLED=1 $(GO_TEST) -race -tags $(RACE_TAGS)
 export GORACE ?= clear_shadow_mmap_threshold=67108864
 # The tests of these packages have nothing for the race detector to find, or would take ten times as long with it.
 # The issuer's tests run Let's Encrypt's Pebble, which has a race of its own.
-UNRACED := ./nodesvc/internal/sidecar/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
-	./controlplane/internal/membership ./controlplane/planner ./internal/shardkey ./internal/http/wire ./tests/history ./controlplane/internal/issuer \
+UNRACED := ./nodesvc/internal/state/stops ./nodesvc/internal/simulation ./api/ownership ./api/ring ./internal/control/fsm ./internal/control/liveness \
+	./controlplane/internal/membership ./internal/control/planner ./internal/shardkey ./internal/http/wire ./internal/testkit/history ./controlplane/internal/issuer \
 	./tests ./tests/internal/report ./internal/keysettings
 
 # The packages whose tests take longest begin first.
-SLOWEST := ./controlplane ./tests/simulation ./nodesvc/internal/sidecar/stops ./nodesvc/sidecar ./dataplane ./cmd/stead ./nodesvc/sqlite \
-	./nodesvc/sqlite/dbfile ./nodesvc/internal/sidecar/keydir ./tests/observability
+SLOWEST := ./controlplane ./nodesvc/internal/simulation ./nodesvc/internal/state/stops ./nodesvc/sidecar ./dataplane ./cmd/stead ./nodesvc/sqlite \
+	./nodesvc/sqlite/dbfile ./nodesvc/internal/state/keydir ./tests/observability
 # These have no build tag, but run clusters of real processes.
 STATE_TESTS := ./tests/compat ./tests/twin
 LISTED = $(patsubst github.com/stead-io/stead/%,./%,$(shell go list -e $(SLOWEST) ./...))

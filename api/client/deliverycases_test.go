@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api/ring"
-	cases "github.com/stead-io/stead/tests/delivery"
+	cases "github.com/stead-io/stead/internal/testkit/delivery"
 )
 
 func TestDeliveryCases(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/intranet"
+	"github.com/stead-io/stead/internal/testkit/intranet"
 	testwait "github.com/stead-io/stead/tests/wait"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/resolver"
-	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/internal/testkit/nameserver"
 )
 
 // TestMemberByNameWithoutNameServer checks that a client reaches each of its members by name although the name server has failed

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 )
 
 // TestPEMFilesOfEditors: certificates and keys are the same however an editor saves their files.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/pki"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 )
 
 // TestRenewedAndReplaced: a member renews its certificate, restarts, and gets files of another CA.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/stead-io/stead/cmd/stead/internal/archiveexport"
 	"github.com/stead-io/stead/cmd/stead/internal/databases"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/lifecheck"
+	"github.com/stead-io/stead/nodesvc/archiveexport"
 )
 
 const archiveExportLong = `Write keys from the archive as plain files: KEY.db, a directory KEY/, KEY.state and KEY.alarms.json. With --from it needs no

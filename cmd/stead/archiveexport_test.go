@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stead-io/stead/cmd/stead/internal/archiveexport"
+	"github.com/stead-io/stead/nodesvc/archiveexport"
 )
 
 func TestSlotsWithOneCauseShareALine(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
 

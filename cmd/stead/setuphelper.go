@@ -12,8 +12,8 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/backup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/build"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // setupHelperCommands run as root on the machines of stead setup. Later versions call them, so their arguments must stay.

@@ -12,7 +12,7 @@ import (
 )
 
 // level1 is a snapshot of the first version.
-const level1 = "../../controlplane/fsm/testdata/snapshot/level1.snapshot"
+const level1 = "../../internal/control/fsm/testdata/snapshot/level1.snapshot"
 
 func TestSnapshotInspect(t *testing.T) {
 	whole, err := os.ReadFile(level1)

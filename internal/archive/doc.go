@@ -6,7 +6,7 @@
 //
 // Package bucket reaches the storage, and package record has what replication hands to the archive. Packages archiveprobe and archivefill
 // have the messages with which members and the command ask nodes to try a bucket, or to rebuild a cluster from it. The node's side is
-// nodesvc/archiving.
+// nodesvc/internal/archiving.
 //
 // Below the archive's ID, a bucket has:
 //

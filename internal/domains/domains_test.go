@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 )
 
 func TestParseHost(t *testing.T) {

@@ -1,6 +1,6 @@
 // Package domains has what members and proxies share about listed hosts: their spelling, and the sealing of their certificates.
 //
-// The way of a host: controlplane/internal/httpapi checks it, and controlplane/fsm puts it into the table (domains.go in both). The response to
+// The way of a host: controlplane/internal/httpapi checks it, and internal/control/fsm puts it into the table (domains.go in both). The response to
 // a proxy's beat names the table's revision. dataplane/internal/hosttable fetches and saves the changes, and dataplane/domains.go routes by
 // them. Then controlplane/internal/issuer orders a certificate, which takes the same way.
 package domains

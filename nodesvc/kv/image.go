@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
 // The image of a key, from which it is copied. Numbers are big-endian.

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
 var (

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyfiles"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 

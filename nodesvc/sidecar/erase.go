@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
+	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 )
 
 // fileEraser is a keeper that has files of keys.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/suspects"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 	"github.com/stead-io/stead/tests/wait"
 )
 

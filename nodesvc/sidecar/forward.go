@@ -19,8 +19,8 @@ import (
 	"github.com/stead-io/stead/internal/resolver"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/suspects"
 )
 
 // flushDelay is how long the service may pause within a response whose length is known, before what has arrived is flushed.

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/internal/http/h1"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
 // relay writes the response to the client as it arrives. The error is that of reading or writing it.

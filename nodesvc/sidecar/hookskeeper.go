@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
 // hooksKeeper is the gate's keeper for a service with hooks. The service keeps its state itself, so there is nothing to replicate. The

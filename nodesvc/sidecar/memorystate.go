@@ -1,8 +1,8 @@
 package sidecar
 
 import (
-	"github.com/stead-io/stead/nodesvc/internal/memorystate"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 )
 
 // openMemory begins to replicate what the service keeps in memory. The node is open.

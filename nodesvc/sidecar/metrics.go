@@ -6,7 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/processmetrics"
 	"github.com/stead-io/stead/nodesvc/collector"
-	"github.com/stead-io/stead/nodesvc/internal/memorystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/sqlquery"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlquery"
 )
 
 // PerKey says how the program of each key runs. NewPerKey returns one with defaults.

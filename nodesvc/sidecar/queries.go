@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/internal/keysql"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyquery"
+	"github.com/stead-io/stead/nodesvc/internal/state/keyquery"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 

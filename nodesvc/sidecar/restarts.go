@@ -7,8 +7,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/restarts"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/restarts"
 )
 
 // flushMax is how long a restart waits until the last writes of the former process are replicated or set aside.

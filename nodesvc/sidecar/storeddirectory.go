@@ -4,8 +4,8 @@ import (
 	"io"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // WriteDirectory writes the directory that a store has of a key, as the tar archive that a GET of KeyFilesPath returns.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // supervisor runs the command of the service. The command may be stopped and started again; any other end of it is final.

@@ -6,8 +6,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/suspects"
 )
 
 // The request of a client or an alarm is tracked from just before it is sent until the service's response has arrived. It is not tracked

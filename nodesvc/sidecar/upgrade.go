@@ -13,8 +13,8 @@ import (
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/suspects"
 )
 
 // tunnelCounts count the connections that have switched to another protocol.

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/memorystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 )
 
 // applyPath is where a service on a replica gets the changes that other nodes have replicated.

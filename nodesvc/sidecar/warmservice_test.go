@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stead-io/stead/nodesvc/internal/memorystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 )
 
 // A service that cannot apply a change says why. The log has that once.

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyfiles"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 

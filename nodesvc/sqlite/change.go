@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
 const (

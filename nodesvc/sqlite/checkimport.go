@@ -2,7 +2,7 @@ package sqlite
 
 import (
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // CheckImport returns the error with which Import would refuse a key or a file's name.

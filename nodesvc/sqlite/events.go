@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // Stored is a database that the replicas have.

@@ -15,9 +15,9 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // ledgerName is the file of the ledger in the sidecar's data directory. The service may have its own directory there, by any usual name.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 var chosenCuts = flag.String("cuts", "", "run the rows of TestCuts that match this `regexp`; by default, the variants take turns")

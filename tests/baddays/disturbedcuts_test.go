@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // servedWithin is how long a key may wait during a cut that meets a second fault.

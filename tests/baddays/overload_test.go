@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 var overloadTime = flag.Duration("overload-time", 30*time.Second, "how long TestOverloadIsNoCut loads the cluster")

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // TestLeaderCutFromStaticNodes: unchanged servers keep their slots while only the leader cannot connect to them.

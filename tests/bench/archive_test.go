@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/s3"
 )
 
 var (

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/s3"
 )
 
 // litestreamRestores is how many processes restore at once. Each restores one database.

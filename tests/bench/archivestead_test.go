@@ -16,8 +16,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/s3"
 )
 
 // archiveRun has two equal clusters, of which one gets an archive. Both get the same writes at the same time. CPU and memory are those of

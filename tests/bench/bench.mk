@@ -57,7 +57,7 @@ bench-direct: TEST := TestDirect ## 1 GB down and up, directly between client an
 
 bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; the cost of 10 million waiting ones: about ten minutes
 	@go test -tags $(TAGS),e2e -count=1 -v -timeout 30m -run '^TestAlarmsUnderFaults$$' ./tests/e2e -alarms 100000
-	@go test -timeout 30m -run '^$$' -bench '^BenchmarkWaiting$$' -benchtime 30x ./nodesvc/alarms -waiting-slots 1000
+	@go test -timeout 30m -run '^$$' -bench '^BenchmarkWaiting$$' -benchtime 30x ./nodesvc/internal/alarms -waiting-slots 1000
 
 bench-jobs: ## a migration of 100,000 SQLite tenants while nodes and the leader are killed, nodes drain and join, and tenants sign up
 	@go test -tags $(TAGS),e2e -count=1 -v -timeout 30m -run '^TestMigrationUnderFaults$$' ./tests/e2e -job-tenants 100000

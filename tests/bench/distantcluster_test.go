@@ -16,7 +16,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
 

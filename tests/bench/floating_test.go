@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/floating"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/floating"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // keepalived moves the address between proxies that know nothing of it, by VRRP.

@@ -17,10 +17,10 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/images"
-	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/tests/internal/images"
 )
 
 var perKeyImageBytes = flag.Int("per-key-image-bytes", 300e6, "random bytes of the image of which a deploy changes 1 MB")

@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/replication"
-	links "github.com/stead-io/stead/nodesvc/replication/peer"
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	links "github.com/stead-io/stead/nodesvc/internal/replication/peer"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 	"github.com/stead-io/stead/tests/cluster"
 )
 

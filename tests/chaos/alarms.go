@@ -16,7 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/internal/testkit/history"
 )
 
 const (

@@ -19,8 +19,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/tests/hosts"
-	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/internal/testkit/s3"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // TestMain runs all tests in their own namespaces. Started by a sidecar, it is the program of a key.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/client"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/internal/testkit/s3"
 )
 
 // Config configures a run. ReadConfig reads it from the environment.

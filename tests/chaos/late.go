@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/internal/testkit/history"
 )
 
 // delayer makes requests of one proxy arrive late, again and again, while other faults happen. Each time it writes to keys of its

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/internal/testkit/history"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // nemesis injects the faults of the schedule one after another, and waits in between until the cluster has recovered.

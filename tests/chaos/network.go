@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // Network gives each process a network namespace, as its host. A router in the run's own namespace connects them. It sends

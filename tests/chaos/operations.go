@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/internal/testkit/history"
 )
 
 // bodyMax limits what is read of a response, in bytes.

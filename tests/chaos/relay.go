@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // relay carries all packets between two processes. Each takes hostDelay; traffic decides which get through. It works on

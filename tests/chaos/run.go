@@ -15,7 +15,7 @@ import (
 
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/internal/durable"
-	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/internal/testkit/history"
 )
 
 // Errors of Run.

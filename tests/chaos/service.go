@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/internal/testkit/history"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/history"
 )
 
 //go:embed service.py

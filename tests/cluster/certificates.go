@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/pki"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 )
 
 // certificateDays is how long the certificates of a test are valid. The doctor warns of 30.

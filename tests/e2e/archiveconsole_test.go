@@ -5,7 +5,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/stead-io/stead/tests/browser"
+	"github.com/stead-io/stead/tests/internal/browser"
 	"github.com/stead-io/stead/tests/tier"
 )
 

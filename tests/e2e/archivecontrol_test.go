@@ -16,8 +16,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/s3"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

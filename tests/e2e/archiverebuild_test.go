@@ -21,10 +21,10 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/testkit/history"
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/chaos"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/history"
-	"github.com/stead-io/stead/tests/s3"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

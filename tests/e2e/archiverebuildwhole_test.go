@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/s3"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/internal/conformance"
 	"github.com/stead-io/stead/tests/tier"
 )
 

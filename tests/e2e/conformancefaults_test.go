@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/internal/conformance"
 	"github.com/stead-io/stead/tests/tier"
 )
 

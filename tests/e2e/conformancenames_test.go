@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/testkit/nameserver"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/conformance"
-	"github.com/stead-io/stead/tests/hosts"
-	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/internal/conformance"
+	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/tier"
 )
 

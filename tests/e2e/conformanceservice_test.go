@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/internal/conformance"
 )
 
 // echo is what a request looked like when it arrived at a node.

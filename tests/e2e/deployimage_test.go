@@ -29,9 +29,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/secrets"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
-	"github.com/stead-io/stead/tests/tinyimage"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/internal/browser"
 )
 
 // returningPage sends each upload through the proxy and directly, and shows what it gets.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/internal/browser"
 	"github.com/stead-io/stead/tests/tier"
 )
 

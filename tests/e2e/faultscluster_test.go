@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/pki"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
 

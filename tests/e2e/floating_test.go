@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/floating"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/floating"
+	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/tier"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/stead-io/stead/internal/testkit/layers"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/layers"
-	"github.com/stead-io/stead/tests/tinyimage"
 )
 
 // scriptImage returns the archive of an image with the volume /data, whose entrypoint runs a script and then nginx. That serves the image's

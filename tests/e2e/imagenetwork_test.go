@@ -9,9 +9,9 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/testkit/layers"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/layers"
-	"github.com/stead-io/stead/tests/tinyimage"
 )
 
 // TestVisitorsOfImageAreNotLocal: also for a server on 127.0.0.1. A deploy refuses the port at which the sidecar itself would respond.

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 )
 
 // TestLinkedInnerVolume: the program writes to /data, which the image declares only by the link /www/notes inside its volume /www.

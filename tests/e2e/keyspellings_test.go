@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/internal/conformance"
 	"github.com/stead-io/stead/tests/tier"
 )
 

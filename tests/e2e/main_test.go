@@ -18,7 +18,7 @@ import (
 
 	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/internal/conformance"
 )
 
 func TestMain(m *testing.M) {

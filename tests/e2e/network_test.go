@@ -14,9 +14,9 @@ import (
 
 	landlock "github.com/landlock-lsm/go-landlock/landlock/syscall"
 
+	"github.com/stead-io/stead/internal/testkit/nameserver"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
-	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/internal/contract"
 )

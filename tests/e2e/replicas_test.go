@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/testkit/history"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/history"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

@@ -12,9 +12,9 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/testkit/layers"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/layers"
-	"github.com/stead-io/stead/tests/tinyimage"
 	"github.com/stead-io/stead/tests/wait"
 )
 

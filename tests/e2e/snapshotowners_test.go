@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )

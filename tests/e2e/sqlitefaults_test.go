@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/testkit/history"
 	"github.com/stead-io/stead/tests/chaos"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/history"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

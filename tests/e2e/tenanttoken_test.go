@@ -21,10 +21,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/internal/tokens"
-	"github.com/stead-io/stead/tests/authority"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/routes"
+	"github.com/stead-io/stead/tests/internal/routes"
 	"github.com/stead-io/stead/tests/wait"
 )
 

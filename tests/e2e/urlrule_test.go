@@ -13,7 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/internal/conformance"
 )
 
 // TestConformanceOfURLs: with the rule url, a proxy, the client libraries and the commands find the same key for a URL.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // TestBinaryNeedsOnlyDebian runs the binary where there is no Go, no /proc and no package.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // oddText means something in shells, units, environment files and TOML.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // startForLosses writes the stead.toml of a cluster on the first machines, whose program is outside the directories that sandboxes show.

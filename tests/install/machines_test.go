@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // machinesCount is the number of machines in the examples of the documentation. Their addresses are 10.0.0.1 and so on.

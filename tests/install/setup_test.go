@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
-	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
-	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // TestSetupImage follows docs/services/images.md, from three empty machines to tenants that run an image within the units. Only the laptop

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // slip is a mistake in a file of the laptop.

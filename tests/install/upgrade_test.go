@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // earlierPackage is built from the first release whose files are promised to remain usable.

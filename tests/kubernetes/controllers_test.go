@@ -21,10 +21,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/stead-io/stead/internal/testkit/kubeapi"
+	"github.com/stead-io/stead/internal/testkit/nameserver"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/hosts"
-	"github.com/stead-io/stead/tests/kubeapi"
-	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/stead-io/stead/tests/kubeapi"
+	"github.com/stead-io/stead/internal/testkit/kubeapi"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/stead-io/stead/tests/intranet"
+	"github.com/stead-io/stead/internal/testkit/intranet"
 	"github.com/stead-io/stead/tests/wait"
 )
 

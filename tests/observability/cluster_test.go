@@ -23,9 +23,9 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/dataplane"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/nodesvc/kv"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/tests/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
 

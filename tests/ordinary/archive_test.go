@@ -14,9 +14,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/tests/wait"
 )
 

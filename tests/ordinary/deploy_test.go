@@ -10,8 +10,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/stead-io/stead/tests/images"
-	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
+	"github.com/stead-io/stead/tests/internal/images"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/stead-io/stead/tests/images"
+	"github.com/stead-io/stead/tests/internal/images"
 )
 
 // imagePrograms have the habits of popular images, which their comments name. Each has the directory SHARED at /app.

@@ -9,7 +9,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/stead-io/stead/tests/images"
+	"github.com/stead-io/stead/tests/internal/images"
 )
 
 // serviceImages run several services each, and rely on what Docker gives a container. Only TestLifeOfImages runs them.

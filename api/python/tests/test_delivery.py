@@ -19,7 +19,7 @@ from stead.client.transport import run
 
 from .fakecluster import make_ring
 
-CASES = Path(__file__).parents[3] / "tests/delivery/testdata/cases.json"
+CASES = Path(__file__).parents[3] / "internal/testkit/delivery/testdata/cases.json"
 
 N1, N2 = Node("n1", "10.0.0.1:7500", "up"), Node("n2", "h2c://10.0.0.2:7500", "up")
 TO_N1, TO_N2, PROXY = "http://10.0.0.1:7500", "http://10.0.0.2:7500", "http://10.0.0.9:8080"
@@ -81,7 +81,7 @@ class TestDelivery(unittest.TestCase):
         return [step.base for step in self.sent], self.problem.code if isinstance(self.problem, Problem) else self.last.status
 
     def test_cases(self) -> None:
-        """All implementations of delivery must pass these. tests/delivery/delivery.go describes them."""
+        """All implementations of delivery must pass these. internal/testkit/delivery/delivery.go describes them."""
         for case in json.loads(CASES.read_text()):
             with self.subTest(case["name"]):
                 nodes = [node._replace(status="down") if node.id == case.get("down") else node for node in (N1, N2)]

@@ -19,7 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/internal/testkit/logs"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/internal/testkit/logs"
 	"github.com/stead-io/stead/tests/wait"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // textMax is how many characters of a path and of an error a failed check shows. The history keeps them.

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/archivewatch"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // archiveTextMax is how many bytes of a node's text about the archive are kept.

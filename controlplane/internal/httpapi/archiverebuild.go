@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // rebuildRoutes keep clients away from a cluster while its nodes fill their slots from an archive.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/internal/balance"
+	"github.com/stead-io/stead/internal/control/balance"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
 )
 
 // Control is what the API needs from a member. Each group of routes gets only the parts that it uses.

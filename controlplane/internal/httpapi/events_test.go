@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/internal/balance"
-	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/internal/control/balance"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
 // fakeControl is a Control whose state a test changes, without Raft.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // A response says which member has forwarded the request, and names the leader as the leader does.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/access"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // TestJobsOfReaders: readers see a job's counts, but neither its request, nor keys, nor responses.

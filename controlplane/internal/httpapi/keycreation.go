@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/keycreator"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/site"
 )

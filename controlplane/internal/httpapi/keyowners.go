@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/internal/slotclient"

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/releasecall/census"

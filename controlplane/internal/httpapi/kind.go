@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // setKind answers PATCH /v1/cluster if the patch has a kind.

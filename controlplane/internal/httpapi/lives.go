@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // lifeRoutes end and begin the lives of keys in the control plane, whichever route has deleted, created or restored the key.

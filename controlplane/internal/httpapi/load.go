@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/planner"
-	"github.com/stead-io/stead/internal/balance"
+	"github.com/stead-io/stead/internal/control/balance"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/planner"
 )
 
 // loadRoutes show the load of nodes and slots, and the pins. planRoutes changes where slots are.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // nodePage selects nodes for GET /v1/nodes, so that a console or a script needs not read all of a large cluster.

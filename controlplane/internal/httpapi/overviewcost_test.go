@@ -8,9 +8,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/doctor"
-	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
 // BenchmarkOverview computes the overview of a cluster with 10,000 nodes. Members do so once a second while someone looks.

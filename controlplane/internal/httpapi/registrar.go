@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // registrationLanes is how many registrations the log works on at once. Raft sends up to as many entries in one round trip.

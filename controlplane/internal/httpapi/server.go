@@ -16,9 +16,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/internal/issuer"
-	"github.com/stead-io/stead/controlplane/planner"
 	"github.com/stead-io/stead/internal/access"
 	"github.com/stead-io/stead/internal/console"
+	"github.com/stead-io/stead/internal/control/planner"
 	"github.com/stead-io/stead/internal/noroute"
 	"github.com/stead-io/stead/internal/reach"
 )

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/planner"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/planner"
 )
 
 // setReplicas answers PATCH /v1/cluster if it changes the number of replicas. That is a plan: nodes copy and delete slots.

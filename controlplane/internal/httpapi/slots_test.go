@@ -20,9 +20,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/slotfeed"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/controlplane/liveness"
-	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/liveness"
+	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
 // slotServer is an API server for a managed cluster with two replicas, whose slots are on n1, n2 and n3. The test changes its state.

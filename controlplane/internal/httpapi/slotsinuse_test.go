@@ -9,8 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
 // roomsControl has a node n1 that reports slots in use.

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // adviseUndrained says which slots a node gets after an undrain in mode none, or returns "" if it simply gets its share.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
 // TestWarningsOutlastHistory: a held node remains a warning after its change has left the history.

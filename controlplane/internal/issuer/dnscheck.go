@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/random"
 )

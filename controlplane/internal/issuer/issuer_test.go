@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/domains"
-	"github.com/stead-io/stead/tests/acme"
-	testauthority "github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/internal/testkit/acme"
+	testauthority "github.com/stead-io/stead/internal/testkit/authority"
 )
 
 // issued returns a scene in which shop has its first certificate.

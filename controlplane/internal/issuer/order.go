@@ -16,7 +16,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/random"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // These begin the failure of an order that has met an outage. The replicated state thus says which hosts wait only for the CA.

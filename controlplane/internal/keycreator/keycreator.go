@@ -18,7 +18,7 @@ import (
 	"fmt"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/keylocks"
 	"github.com/stead-io/stead/internal/slotclient"

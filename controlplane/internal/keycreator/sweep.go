@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/pace"
 )
 

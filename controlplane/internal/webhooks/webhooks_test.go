@@ -20,8 +20,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
-	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/tier"
 )
 

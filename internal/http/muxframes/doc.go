@@ -2,7 +2,7 @@
 // connection to a node. docs/internals/mux.md specifies it.
 //
 // It owns the encoding of frames, the queue that writes them, and flow control in both directions of a stream. It does not own
-// connections or HTTP: internal/http/mux opens streams, nodesvc/mux serves them. Its invariants:
+// connections or HTTP: internal/http/mux opens streams, internal/http/muxserver serves them. Its invariants:
 //
 //   - Every sequence of bytes has at most one meaning.
 //   - No stream has more bytes in memory than its window.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
 // Suffixes of the files that SQLite keeps beside a database.

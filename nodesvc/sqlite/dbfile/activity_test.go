@@ -3,7 +3,7 @@ package dbfile
 import (
 	"testing"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
 // TestCommitIsWrite: a look can come between a transaction's last page and the end of its journal. That end must then name the

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
 // patientWait only ends tests that hang.

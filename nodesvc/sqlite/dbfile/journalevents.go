@@ -1,6 +1,6 @@
 package dbfile
 
-import "github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+import "github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 
 // In its default mode, SQLite commits with these events: it writes a journal, writes the database, closes the journal, and deletes it.
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/tests/tier"
 )
 

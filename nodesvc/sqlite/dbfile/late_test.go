@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
 // TestRemovalShowsBeforeItsEvent: a log that the File has never opened is gone, and Linux has not reported that yet.

@@ -15,7 +15,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 const mebibyte = 1 << 20

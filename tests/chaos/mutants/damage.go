@@ -9,7 +9,7 @@ type damageMutant struct {
 
 var damageMutants = []damageMutant{
 	// With --per-key, a wake trusts a file whose size and times are as before.
-	{mutant{"trusts-sleeping-files", "nodesvc/internal/sidecar/keydir/place/examine.go", "before.IsExact && p.mayTrust(wanted, before)", "before.IsExact && (true || p.mayTrust(wanted, before))"},
+	{mutant{"trusts-sleeping-files", "nodesvc/internal/state/keydir/place/examine.go", "before.IsExact && p.mayTrust(wanted, before)", "before.IsExact && (true || p.mayTrust(wanted, before))"},
 		"failed", "per-key/asleep/(plain|db-wal)-large/flip"},
 	// With --sqlite, a database that no program had open counts as verified.
 	{mutant{"trusts-closed-databases", "nodesvc/sqlite/verify.go", "if isSmall && d.compareAll() == nil {", "if true || isSmall && d.compareAll() == nil {"},
@@ -24,13 +24,13 @@ var damageMutants = []damageMutant{
 	{mutant{"trusts-older-raft-logs", "controlplane/internal/consensus/receipt.go", "	if raw == nil {", "	if true || raw == nil {"},
 		"failed", "member/stopped/raft-log/older"},
 	// The files that rm -r has taken do not return when their directory has gone.
-	{mutant{"retains-no-files", "nodesvc/internal/sidecar/keydir/verdict/verdict.go", "return Retain", "return Replicate"},
+	{mutant{"retains-no-files", "nodesvc/internal/state/keydir/verdict/verdict.go", "return Retain", "return Replicate"},
 		"failed", "per-key/(idle|busy)/plain-among-many/rm-rf"},
 	// The deletion of many databases is replicated while it goes on.
 	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "func() *wave { return d.wave }", "func() *wave { return nil }"},
 		"failed", "sqlite/(idle|busy)/all-databases/rm-rf"},
 	// A node that cannot tell damage from a write does not keep what the replicas had.
-	{mutant{"keeps-nothing", "nodesvc/internal/sidecar/audit/keep.go", "\ta := b.auditor\n", "\ta := b.auditor\n\tif true {\n\t\treturn\n\t}\n"},
+	{mutant{"keeps-nothing", "nodesvc/internal/state/audit/keep.go", "\ta := b.auditor\n", "\ta := b.auditor\n\tif true {\n\t\treturn\n\t}\n"},
 		"failed", "files/idle/plain/(truncate|older)"},
 	// A node leaves its write-ahead logs to Pebble, which takes a bad record for a torn tail.
 	{mutant{"takes-damage-for-a-tail", "nodesvc/internal/scrub/inspect.go", "if err == nil && !in.isCut {", "if false && err == nil && !in.isCut {"},

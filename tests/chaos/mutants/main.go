@@ -34,7 +34,7 @@ var mutants = []mutant{
 	{"commits-alone", "api/ownership/rules.go", "for _, m := range need {\n\t\tseq, known := acked(m)", "for _, m := range need[:0] {\n\t\tseq, known := acked(m)"},
 	// A primary serves reads without confirming that it still is the primary. If it was cut off, it returns
 	// overwritten values.
-	{"reads-unasked", "nodesvc/replication/read.go", "if local {", "if local || number >= 0 {"},
+	{"reads-unasked", "nodesvc/internal/replication/read.go", "if local {", "if local || number >= 0 {"},
 	// A new primary serves at once: it may lack records of the others, and has not applied its log.
 	{"opens-at-once", "api/ownership/rules.go", "if durable < last || applied < last {\n\t\treturn false", "if durable < last || durable >= last {\n\t\treturn true"},
 	// A node serves requests that arrive after their deadline. Writes that timed out overwrite newer ones.
@@ -42,38 +42,38 @@ var mutants = []mutant{
 	// A node serves requests for another node, or another cluster, that had its address before.
 	{"serves-foreign", "nodesvc/wrongnode.go", "len(nodes) == 0 && len(clusters) == 0", "len(nodes) >= 0 && len(clusters) >= 0"},
 	// A replica counts as complete before it has stored the copy. It may take over without the state.
-	{"joins-empty", "nodesvc/replication/applier.go", "if err := a.slot.engine.states.replace(a.slot.number, at, digest, r, state); err != nil {", "if err := error(nil); err != nil {"},
+	{"joins-empty", "nodesvc/internal/replication/applier.go", "if err := a.slot.engine.states.replace(a.slot.number, at, digest, r, state); err != nil {", "if err := error(nil); err != nil {"},
 	// A new replica counts as in sync before it has acknowledged what was committed. It may take over without that.
 	{"expands-unacked", "api/ownership/rules.go", "return slices.Contains(pending, m) && known && seq >= commit", "return slices.Contains(pending, m) && (known || !known) && (seq >= commit || seq < commit)"},
 	// Copies of slots lack their alarms. After a move or a fail-over, nothing sends them.
-	{"forgets-alarms", "nodesvc/replication/servicestates.go", "if err != nil || !s.keepsAlarms() {\n\t\treturn state, err", "if err != nil || s.keepsAlarms() {\n\t\treturn state, err"},
+	{"forgets-alarms", "nodesvc/internal/replication/servicestates.go", "if err != nil || !s.keepsAlarms() {\n\t\treturn state, err", "if err != nil || s.keepsAlarms() {\n\t\treturn state, err"},
 	// Nodes send alarms a second before their time.
-	{"sends-early", "nodesvc/alarms/runner.go", "config.Now = time.Now", "config.Now = func() time.Time { return time.Now().Add(time.Second) }"},
+	{"sends-early", "nodesvc/internal/alarms/runner.go", "config.Now = time.Now", "config.Now = func() time.Time { return time.Now().Add(time.Second) }"},
 	// Nodes report no marks, so the control plane trusts a disk that was restored. Its node serves outdated state.
 	{"trusts-old-disk", "nodesvc/olderdisk.go", "opened != nil && opened.state == api.StateManaged {", "opened != nil && opened.state == api.StateNone {"},
 	// A leader confirms a read with responses to heartbeats that it has sent before the read began. After a pause, it serves outdated state.
 	{"reads-on-old-responses", "controlplane/internal/consensus/linearize.go", "r.awaitQuorum(ctx, term, r.latestServers, fresh); err != nil", "translate(r.calls.await(r.raft.VerifyLeader())); err != nil && fresh.request > 0"},
 	// A sidecar relays responses before the replicas have acknowledged what the service has written.
-	{"responds-early", "nodesvc/internal/sidecar/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
+	{"responds-early", "nodesvc/internal/state/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
 }
 
 var twinMutants = []mutant{
 	// A sidecar does not see that a file or directory was renamed.
-	{"ignores-renames", "nodesvc/internal/sidecar/dirwatch/events_linux.go", `case name != "":`, `case name != "" && event&unix.IN_MOVE == 0:`},
+	{"ignores-renames", "nodesvc/internal/state/dirwatch/events_linux.go", `case name != "":`, `case name != "" && event&unix.IN_MOVE == 0:`},
 	// A sidecar takes the response to every request with Upgrade for a tunnel, and relays it at once.
-	{"releases-upgrades", "nodesvc/internal/sidecar/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
+	{"releases-upgrades", "nodesvc/internal/state/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
 	// A sidecar does not see what a request writes to the databases of other keys.
 	{"skips-other-keys", "nodesvc/sqlite/events.go", "k.changed(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.changed(effect == dbfile.Write)\n\t}"},
 	// A sidecar with --per-key lists a new subdirectory, but does not see what happens in it afterwards.
-	{"misses-subdirectories", "nodesvc/internal/sidecar/keydir/events.go", "m := marksOfOps[op]", "m := marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
+	{"misses-subdirectories", "nodesvc/internal/state/keydir/events.go", "m := marksOfOps[op]", "m := marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
 }
 
 // simMutants break the hold of the archive. TestArchive of the simulation must fail with each.
 var simMutants = []mutant{
 	// Replicas trim records that the archive lacks.
-	{"trims-unarchived", "nodesvc/replication/logtrim.go", "saved = min(saved, s.holdLimit())", "saved = min(saved, s.log.last)"},
+	{"trims-unarchived", "nodesvc/internal/replication/logtrim.go", "saved = min(saved, s.holdLimit())", "saved = min(saved, s.log.last)"},
 	// A node deletes a slot that has moved, with records that its successor and the archive lack.
-	{"deletes-unarchived", "nodesvc/replication/deletestate.go", "!s.isHeld() &&", ""},
+	{"deletes-unarchived", "nodesvc/internal/replication/deletestate.go", "!s.isHeld() &&", ""},
 }
 
 // auditMutants break the capture of SQLite's writes. TestAuditHeals of tests/e2e must find what each has dropped, and no row may be lost.
@@ -91,7 +91,7 @@ func (m mutant) chaosVariables(binary string) string {
 	switch {
 	case strings.HasPrefix(m.file, "controlplane/"):
 		return "CHAOS_SERVICE=kv CHAOS_BINARY=" + binary
-	case strings.HasPrefix(m.file, "nodesvc/internal/sidecar/gate/"):
+	case strings.HasPrefix(m.file, "nodesvc/internal/state/gate/"):
 		return "CHAOS_SERVICE=python CHAOS_NODE_BINARY=" + binary
 	default:
 		return "CHAOS_SERVICE=kv CHAOS_NODE_BINARY=" + binary
@@ -139,7 +139,7 @@ func run(args []string) error {
 		if err != nil {
 			return err
 		}
-		return m.build("test", "-vet=off", "-c", "-o", args[2], "./tests/simulation")
+		return m.build("test", "-vet=off", "-c", "-o", args[2], "./nodesvc/internal/simulation")
 	default:
 		return errors.New("usage: mutants [twin [NAME] | sim | audit | damage | [sim] NAME OUTPUT]")
 	}

@@ -1,5 +1,5 @@
 'use strict'
-// The cases that all implementations of delivery must pass. tests/delivery/delivery.go describes them.
+// The cases that all implementations of delivery must pass. internal/testkit/delivery/delivery.go describes them.
 const assert = require('node:assert/strict')
 const { readFileSync } = require('node:fs')
 const { join } = require('node:path')
@@ -14,7 +14,7 @@ const { Member, ringOf, serve } = require('./cluster')
 /** @typedef {{node: string, epoch?: string, status?: number, headers?: Fields}} Attempt */
 
 /** @type {{name: string, method: string, headers: Fields, no_key?: string, down?: string, attempts: Attempt[], want: string}[]} */
-const cases = JSON.parse(readFileSync(join(__dirname, '../../../../tests/delivery/testdata/cases.json'), 'utf8'))
+const cases = JSON.parse(readFileSync(join(__dirname, '../../../../internal/testkit/delivery/testdata/cases.json'), 'utf8'))
 
 /**
  * Returns the result of a request. It uses the router, because fetch does not allow TRACE.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 func (f *fakeNode) Slots(context.Context) (api.SlotFeed, error) {

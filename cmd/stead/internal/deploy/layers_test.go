@@ -13,7 +13,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/image"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/secrets"
-	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 )
 
 // TestLargeImageIsRefusedEarly: the cluster has the first layer, with a size that the test chooses.

@@ -28,7 +28,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/layer"
-	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 )
 
 // readAll reads an image for arm64 as a deploy does, and returns the paths of its layers' entries.

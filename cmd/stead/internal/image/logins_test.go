@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 
-	"github.com/stead-io/stead/tests/tinyimage"
+	"github.com/stead-io/stead/internal/testkit/tinyimage"
 )
 
 // auths returns what a file has below "auths", for pairs of a key and a password.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/tests/kubeapi"
+	"github.com/stead-io/stead/internal/testkit/kubeapi"
 )
 
 func open(t *testing.T, server *kubeapi.Server) *API {

@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/keyfile"
-	"github.com/stead-io/stead/internal/balance"
+	"github.com/stead-io/stead/internal/control/balance"
 )
 
 // Limits of a simulation with loads.

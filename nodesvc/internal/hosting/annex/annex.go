@@ -24,7 +24,7 @@ import (
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // The value of an annex has a frame for each batch, and is folded into one after framesMax:

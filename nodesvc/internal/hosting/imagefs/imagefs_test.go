@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/tests/layers"
+	"github.com/stead-io/stead/internal/testkit/layers"
 )
 
 // describe returns the entries of a directory in the form of layers.Of.

@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/annex"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // Limits, in bytes.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 )
 
 // A kill loses the last batch of a key, but none of its writes. So each write carries the key's floor: how many requests its name has had

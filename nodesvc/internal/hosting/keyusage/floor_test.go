@@ -9,8 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keylist"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 type nodeAt struct {

@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/annex"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 func TestDays(t *testing.T) {

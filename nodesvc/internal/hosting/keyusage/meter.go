@@ -16,8 +16,8 @@ import (
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/annex"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylife"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keylife"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 const (

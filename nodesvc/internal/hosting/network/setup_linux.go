@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process/reaper"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process/reaper"
 )
 
 // loopbackIndex is that of the device lo in every network.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process/reaper"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process/reaper"
 )
 
 // reaperSockets gets sockets from a reaper. reaper.SocketsDescriptor describes the messages.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // backoff is why a key's program is not started for a while.

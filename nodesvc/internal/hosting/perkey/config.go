@@ -17,9 +17,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // Defaults and limits of Settings.

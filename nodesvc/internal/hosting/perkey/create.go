@@ -6,7 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 )
 
 // Create creates a key from the template. If it exists, the error is api.CodePrecondition, and its program keeps running. Without force,

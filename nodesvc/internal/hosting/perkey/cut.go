@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 )
 
 // firstCut replicates what the program has written until it was ready. No request reaches a release before the key's settings name it.

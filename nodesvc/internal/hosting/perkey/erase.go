@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
+	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 )
 
 var errChanging = errors.New("the key's program is starting or stopping")

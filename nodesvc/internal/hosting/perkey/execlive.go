@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // execLive wakes a key, and runs a command as a part of its program. Like a request, it keeps the key awake, and ends with a cut.

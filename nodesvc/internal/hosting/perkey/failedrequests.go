@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
 // A key's log names so many failed requests in a minute. More would push out the output that explains them.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // lastCutWait is how long the cut after a program's end waits for replicas that refuse it.

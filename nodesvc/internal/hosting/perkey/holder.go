@@ -10,8 +10,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // holder keeps a key's slot on this node while a job runs, and has the job stop when the slot is to move.

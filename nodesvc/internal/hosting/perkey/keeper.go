@@ -13,10 +13,10 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // trashDir is a subdirectory of the sidecar's data directory.

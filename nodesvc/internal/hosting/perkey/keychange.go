@@ -6,7 +6,7 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
 )
 
 // CheckKey returns a problem if a key cannot have a program, unless it holds files of a release, which a rebuild writes.

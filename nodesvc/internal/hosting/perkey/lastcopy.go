@@ -6,9 +6,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // storeLastCopy replicates the key's directory if the store has lost it by damage. It comes before all other work on the key, so that no

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // A life ends when its key is deleted, or replaced by another life. Nothing that this node has of it may reach the next one.

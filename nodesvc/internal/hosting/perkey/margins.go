@@ -10,7 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/margin"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 )
 
 // How many bytes of a disk a new byte of a key still takes. The directory, the log and the store each have a copy.

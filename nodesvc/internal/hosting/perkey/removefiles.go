@@ -11,9 +11,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylife"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/state/keylife"
 )
 
 // RemoveFiles removes some of a key's files on all replicas, and then from its directory. The key's program is stopped meanwhile, unless

@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylife"
+	"github.com/stead-io/stead/nodesvc/internal/state/keylife"
 )
 
 // The restore of a slot from a backup ends the lives that the backup lacks before it changes any data, and begins those of the backup

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 )
 
 // quietTries is how many times SaveWait a response waits at most for files that keep changing.

@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/internal/margin"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 func (r *run) place() state {

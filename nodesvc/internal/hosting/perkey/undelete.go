@@ -3,7 +3,7 @@ package perkey
 import (
 	"context"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 )
 
 // Undelete has deleted files return, by their names. The key's program is stopped meanwhile.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 )
 
 // An unsafe request is an upload once uploadMin bytes of its body have passed. The rest is paced in two ways:

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
 // visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.

@@ -8,7 +8,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // Try returns an error if this machine cannot isolate programs as a Config says. It uses the Config's DataDir as an empty directory.

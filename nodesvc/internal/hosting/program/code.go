@@ -10,7 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/codepaths"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // codeAge is how long starts use the same search for a command's files, beyond a hundred times as long as the search has taken.

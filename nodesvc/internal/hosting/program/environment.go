@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // inherited are the variables that programs get from the sidecar. Others may be secrets.

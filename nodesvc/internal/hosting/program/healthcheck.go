@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 const (

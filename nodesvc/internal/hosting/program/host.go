@@ -20,7 +20,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // runDir is a subdirectory of the sidecar's data directory. It has one for each program that runs, with its socket and temporary files.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // paths are those that a program sees.

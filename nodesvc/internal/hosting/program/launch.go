@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/backlog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // strangersMax is how often a program is started again because something else has taken its port.

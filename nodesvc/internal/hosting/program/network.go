@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/backlog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // ownPort is {port} in a network of the program's own.

@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/backlog"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/outside"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // EndDelay is the usual time between the end of a program and the end of its connections, in either order.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/outside"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // checkVolumes returns an error unless all that a program writes to each volume would be replicated.

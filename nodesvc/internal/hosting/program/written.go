@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/outside"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // readyName is a file in the directory of a run, which is written when an image's program is ready.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
-	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // Check returns an error for a change that no key could get. It comes before Initial and Set, so that no program is stopped needlessly.

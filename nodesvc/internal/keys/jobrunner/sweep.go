@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/internal/jobcall"
-	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
 )
 
 // sweep deletes the marks of jobs that the cluster has forgotten, and all but the failures of those that have ended.

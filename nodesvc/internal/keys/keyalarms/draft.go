@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
 )
 
 // draftMax limits a Draft, in bytes of JSON.

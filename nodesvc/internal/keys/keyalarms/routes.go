@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // alarmRequestMax limits the JSON of an alarm, in which each byte of the body may take six.

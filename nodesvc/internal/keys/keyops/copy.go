@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // CopiesMax is how many keys are copied to a node at a time. Others wait.

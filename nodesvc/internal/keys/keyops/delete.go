@@ -8,8 +8,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/lifecheck"
-	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
 )
 
 // Delete has the node that serves a key delete it, see nodesvc.Node.DeleteKey.

@@ -23,7 +23,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // Node is what operations need of a nodesvc.Node.

@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // Settings are those of the keys of a sidecar with a program for each key. Each key has them as the value in its image.

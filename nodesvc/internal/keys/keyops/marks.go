@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
 )
 
 // DeleteMarks deletes the marks that jobs have for a key, with their responses. That of one job stays, unless it is 0.

@@ -3,7 +3,7 @@ package keyops
 import (
 	"context"
 
-	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 type (

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
 func TestWhichDeletionsWait(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/alarms"
-	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/internal/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 
 // purgesMax is how many slots are purged at a time. Pebble does the work of all of them at once.

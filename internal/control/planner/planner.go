@@ -1,0 +1,155 @@
+// Package planner computes which replicas each slot should have.
+//
+// The package is pure and runs only on the leader, which then commits the result through Raft. It decides when a plan is
+// due, which nodes may hold slots, and which changes may move which slots. Package api/ring distributes the slots evenly,
+// and package fsm applies the plan. A second pass makes the exceptions: for pins, moves by hand, and what package balance decides.
+//
+// A Proposal is a plan requested by an operator: a command, and its effect on a copy of the state.
+//
+// Invariants: with on_down "wait", slots leave a node that is down only if an operator requested it. A slot in recovery is
+// never changed. In managed clusters a plan starts from the wanted replicas, not from the present ones, which may still be
+// moving; and a node that is down remains a wanted replica until it is out. In mode none, a node keeps the share that it has lent.
+package planner
+
+import (
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/balance"
+	"github.com/stead-io/stead/internal/control/fsm"
+)
+
+// Policy holds the planner's settings.
+type Policy struct {
+	// Delay is the time between the last join and the next plan, so that nodes that start together cause only one plan.
+	Delay time.Duration
+	// EvictShare is the share of the nodes, at least one node, whose slots may go to other nodes within EvictWindow because
+	// the nodes failed. Further ones are held until an operator decides.
+	EvictShare  float64
+	EvictWindow time.Duration
+}
+
+const maxInt = int(^uint(0) >> 1)
+
+// Plan returns the wanted replicas of every slot, and the number of slots for which they change.
+func Plan(state *fsm.State, changes []api.ChangeID) (want []ring.NodeIndex, moved int) {
+	want, _, moved = plan(state, changes, nil)
+	return want, moved
+}
+
+// Command is Plan, as the command that applies it.
+func Command(state *fsm.State, changes []api.ChangeID) (command fsm.Want, moved int) {
+	return CommandWithLoads(state, changes, nil)
+}
+
+// CommandWithLoads is Command for a plan that spares filling disks. loads may be nil.
+func CommandWithLoads(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (command fsm.Want, moved int) {
+	want, homes, moved := plan(state, changes, loads)
+	command = fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: changes, Homes: homes}
+	if due := state.ReplicasDue(); due != state.Settings.Replicas {
+		command.Replicas = due
+	}
+	return command, moved
+}
+
+func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want []ring.NodeIndex, homes *fsm.Homes, moved int) {
+	before := state
+	if due := state.ReplicasDue(); due != state.Settings.Replicas {
+		state, _, _ = state.WithEdits(fsm.Edits{Replicas: due, IsAuto: true})
+	}
+	table, ends := current(state), endsExceptions(state, false, changes)
+	even := evenTable(state)
+	switch {
+	case state != before:
+		even.Owners = resize(before, state, changes)
+	case needsSpreading(state, changes):
+		even.Owners = spread(state, even, changes, mayMoveWaiting(state, changes))
+	}
+	l := newLayout(state, even.Owners, changes)
+	l.keepExceptions(func(ring.Slot) bool { return !ends })
+	l.applyPins(changes)
+	l.spareDisks(state, loads, nil)
+	want, homes = l.want, l.homes()
+	keepCopies(state, want, nil)
+	for slot := range table.Epochs {
+		row := want[slot*table.Replicas : (slot+1)*table.Replicas]
+		if !slices.Equal(row, table.ReplicasOf(ring.Slot(slot))) {
+			moved++
+		}
+	}
+	return want, homes, moved
+}
+
+// current returns the ring that a plan starts from: the one without lent slots, or in managed clusters the wanted one.
+func current(state *fsm.State) *ring.Table {
+	if state.HandsOver() {
+		return state.WantTable()
+	}
+	return state.UnlentTable()
+}
+
+// settled returns the ring as it is once all moves have ended. Unlike in current, lent slots are with their stand-ins.
+func settled(state *fsm.State) *ring.Table {
+	if state.HandsOver() {
+		return state.WantTable()
+	}
+	return state.Table()
+}
+
+// spread returns the wanted replicas of all slots. Slots that the plan may not move keep theirs.
+func spread(state *fsm.State, table *ring.Table, changes []api.ChangeID, takeFromWaiting bool) []ring.NodeIndex {
+	if state.HandsOver() {
+		return spreadManaged(state, table, changes)
+	}
+	nodes, want := candidates(state, takeFromWaiting), slices.Clone(table.Owners)
+	if len(nodes) == 0 && state.Lends() {
+		return withoutLeaving(state, want)
+	}
+	free := movableSlots(state, table, changes)
+	current := make([]ring.NodeIndex, len(free))
+	for i, slot := range free {
+		current[i] = table.Primary(slot)
+	}
+	for i, index := range ring.Assign(current, 1, nodes).Want {
+		want[free[i]] = index
+	}
+	preferStandIns(state, table.Owners, want)
+	return want
+}
+
+// withoutLeaving is the plan for a cluster in which no node can take slots: they stay, except on nodes that a plan removes.
+func withoutLeaving(state *fsm.State, want []ring.NodeIndex) []ring.NodeIndex {
+	for slot, index := range want {
+		if node := state.NodeAt(index); node != nil && node.Out {
+			want[slot] = ring.NoNode
+		}
+	}
+	return want
+}
+
+// candidates returns the nodes that may have slots. Draining nodes are not among them unless they lend theirs, nor those that are set
+// aside, nor new ones that are cut off. With takeFromWaiting, slots may also leave nodes with on_down "wait".
+func candidates(state *fsm.State, takeFromWaiting bool) []ring.Candidate {
+	var list []ring.Candidate
+	aside, lends := setAside(state), lenders(state)
+	for _, node := range state.Nodes() {
+		mayHaveSlots := node.Schedulable() || lends[node.Index]
+		if !mayHaveSlots || aside[node.Index] || awaitsRepair(state, node) {
+			continue
+		}
+		list = append(list, ring.Candidate{
+			Index: node.Index, ID: node.Registration.ID,
+			Weight: node.Registration.Weight, Zone: node.Registration.Zone,
+			Pinned: !state.HandsOver() && !node.ResetsOnDown() && !takeFromWaiting,
+		})
+	}
+	return list
+}
+
+// awaitsRepair reports whether a node is cut off, and its first plan has not been made yet.
+func awaitsRepair(state *fsm.State, node *fsm.Node) bool {
+	return node.CutOff != "" && !slices.Contains(current(state).Owners, node.Index) &&
+		slices.ContainsFunc(state.Pending(), func(change *fsm.Change) bool { return change.Node == node.Registration.ID && change.IsJoin() })
+}

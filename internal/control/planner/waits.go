@@ -1,0 +1,154 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm"
+)
+
+// Waits returns the nodes that are down and for which slots of a change wait, by id.
+func Waits(state *fsm.State, id api.ChangeID, times ReplaceTimes, now time.Time) []api.MoveWait {
+	change, problem := state.Change(id)
+	if problem == nil && AwaitsReports(state, change) {
+		return reportWaits(state)
+	}
+	if problem != nil || !state.HandsOver() || change.Status != api.ChangeRunning || change.Progress.Done == change.Progress.Total {
+		return nil
+	}
+	if state.Recovering() > 0 {
+		return reportWaits(state)
+	}
+	available := countSchedulable(state)
+	waits := make(map[ring.NodeIndex]*nodeWait)
+	for number := range state.SlotCount() {
+		if slot := ring.Slot(number); state.Slot(slot).WantedBy == id {
+			addWaits(waits, state, slot, available, now)
+		}
+	}
+	var list []api.MoveWait
+	for index, wait := range waits {
+		list = append(list, wait.describe(state.NodeAt(index), times, now))
+	}
+	slices.SortFunc(list, func(a, b api.MoveWait) int { return cmp.Compare(a.Node, b.Node) })
+	return list
+}
+
+// reportWaits returns the nodes for whose reports slots wait after a restore, except those that are about to send them.
+func reportWaits(state *fsm.State) (list []api.MoveWait) {
+	for _, id := range state.Awaiting() {
+		wait := api.MoveWait{Node: id, Since: state.Time().UTC(), Slots: state.RecoveringFrom(id)}
+		wait.Next = fmt.Sprintf("start it: it has not reported its slots since the restore; if it is lost: stead nodes remove %s --force", id)
+		if node := state.Node(id); node != nil && node.Status != api.NodeDown {
+			continue
+		} else if node != nil {
+			wait.Since = time.UnixMilli(node.Since).UTC()
+		}
+		list = append(list, wait)
+	}
+	return list
+}
+
+// BlockedByCuts returns, for each node that is cut off, the first slot of a change that cannot move because it wants that node.
+func BlockedByCuts(state *fsm.State, id api.ChangeID) (blocked []api.MoveBlocked) {
+	isNamed := make(map[ring.NodeIndex]bool)
+	for number := range state.SlotCount() {
+		slot := ring.Slot(number)
+		if state.Slot(slot).WantedBy != id {
+			continue
+		}
+		for place, index := range state.Wanted(slot) {
+			node := state.NodeAt(index)
+			if node == nil || node.CutOff == "" || isNamed[index] {
+				continue
+			}
+			isInSync := slices.ContainsFunc(state.Slot(slot).ISR, func(replica fsm.Replica) bool { return replica.Node == index })
+			isToServe := place == 0 && state.Slot(slot).Primary != index
+			if !isInSync || isToServe {
+				isNamed[index] = true
+				reason := fmt.Sprintf("it is cut off; repair its network, or go on without it: stead nodes drain %s", node.Registration.ID)
+				blocked = append(blocked, api.MoveBlocked{Slot: api.Slot(slot), To: node.Registration.ID, Reason: reason})
+			}
+		}
+	}
+	return blocked
+}
+
+// nodeWait counts the slots that wait for a node.
+type nodeWait struct {
+	slots    int
+	stranded int  // slots that are not served without the node
+	stuck    int  // slots whose place on the node no other node can take
+	unblocks bool // slots get another wanted replica instead; see Unblock
+	last     bool // a slot has only one copy left
+}
+
+// addWaits counts a slot for each node that is down and that the slot needs to get its wanted replicas.
+func addWaits(waits map[ring.NodeIndex]*nodeWait, state *fsm.State, slot ring.Slot, available int, now time.Time) {
+	wanted, stranded := state.Wanted(slot), state.Slot(slot).Primary != ring.NoNode && state.CopiesUp(slot) == 0
+	needed := slices.Clone(wanted)
+	if stranded {
+		needed = needed[:0]
+		for _, replica := range state.Slot(slot).ISR {
+			needed = append(needed, replica.Node)
+		}
+	}
+	leaving, draining := leavingCopies(state, holdersUp(state, slot), wanted)
+	leaving = leaving || isDrain(state, state.Slot(slot).WantedBy)
+	for _, index := range needed {
+		node := state.NodeAt(index)
+		if node == nil || node.Status != api.NodeDown {
+			continue
+		}
+		if waits[index] == nil {
+			waits[index] = &nodeWait{}
+		}
+		wait := waits[index]
+		wait.slots++
+		wait.unblocks = wait.unblocks || leaving && (draining || !keepsPlaces(node, now))
+		wait.last = wait.last || state.CopiesUp(slot) == 1
+		switch {
+		case stranded:
+			wait.stranded++
+		case available < len(wanted):
+			wait.stuck++
+		}
+	}
+}
+
+func (w *nodeWait) describe(node *fsm.Node, times ReplaceTimes, now time.Time) api.MoveWait {
+	id, since := node.Registration.ID, time.UnixMilli(node.Since).UTC()
+	wait := api.MoveWait{Node: id, Since: since, Slots: w.slots}
+	switch {
+	case w.stranded > 0:
+		wait.Next = fmt.Sprintf("start it: no node that is up has the state of %d slots; to give that state up: stead slots force", w.stranded)
+	case w.stuck > 0:
+		wait.Next = fmt.Sprintf("start it, or add a node; to go on with fewer copies: stead nodes remove %s", id)
+	case node.Held && !w.unblocks:
+		wait.Next = fmt.Sprintf("start it; or, because too many nodes went down at once: stead nodes drain %s", id)
+	default:
+		at := w.replacedAt(node, times)
+		wait.Until = &at
+		wait.Next = "wait: other nodes are about to replace it"
+		if at.After(now) {
+			wait.Next = fmt.Sprintf("start it, or wait: other nodes replace it from %s on", at.Format(time.RFC3339))
+		}
+	}
+	return wait
+}
+
+// replacedAt returns when other nodes get the places for which slots wait.
+func (w *nodeWait) replacedAt(node *fsm.Node, times ReplaceTimes) time.Time {
+	if w.unblocks {
+		return time.UnixMilli(node.Since).Add(times.Moving).UTC()
+	}
+	after := times.Any
+	if times.LastCopy > 0 && w.last {
+		after = min(after, times.LastCopy)
+	}
+	return time.UnixMilli(max(node.Since+after.Milliseconds(), node.Maintenance)).UTC()
+}

@@ -1,0 +1,332 @@
+package alarms
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+)
+
+// ErrAbsent says that a key has no alarm of a name.
+var ErrAbsent = slotstore.ErrAbsent
+
+// StoreConfig configures a Store.
+type StoreConfig struct {
+	slotstore.Config     // without Format. Dir is created with the first alarm
+	Slots            int // of the ring
+}
+
+// Store keeps the alarms of slots. It implements replication.Alarms. Its methods can be called from several goroutines.
+type Store struct {
+	config StoreConfig
+	used   usedSlots
+	wake   atomic.Pointer[func(api.Slot, moment)] // called when a slot may have to be looked at, at a time; nil: never
+
+	opening sync.Mutex
+	slots   atomic.Pointer[slotstore.Store] // nil: no slot has ever had an alarm
+
+	mu    sync.RWMutex
+	known []slotInfo // by slot
+}
+
+// slotInfo is what a Store knows of a slot without reading.
+type slotInfo struct {
+	position replication.AlarmsPosition // zero: there has been no record of alarms
+	totals   totals
+	first    string // the first database key of firstPart; empty: there is none
+}
+
+// next returns when an alarm is due next; 0: never.
+func (i slotInfo) next() moment {
+	if i.first == "" {
+		return 0
+	}
+	return readMoment([]byte(i.first[1:]))
+}
+
+// Open opens the alarms in the directory, if there are any.
+func Open(config StoreConfig) (*Store, error) {
+	s := &Store{config: config, used: newUsedSlots(config), known: make([]slotInfo, config.Slots)}
+	if config.Memory || !exists(config.Config) {
+		return s, nil
+	}
+	if _, err := s.open(); err != nil {
+		return nil, fmt.Errorf("cannot open the alarms: %w", err)
+	}
+	return s, nil
+}
+
+func exists(config slotstore.Config) bool {
+	if config.FS != nil {
+		_, err := config.FS.Stat(config.Dir)
+		return err == nil
+	}
+	_, err := os.Stat(config.Dir)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// open returns the database, which it creates if need be.
+func (s *Store) open() (*slotstore.Store, error) {
+	if slots := s.slots.Load(); slots != nil {
+		return slots, nil
+	}
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if slots := s.slots.Load(); slots != nil {
+		return slots, nil
+	}
+	config := s.config.Config
+	config.Format = format
+	slots, err := slotstore.Open(config)
+	if err != nil {
+		return nil, errors.Join(err, replication.ErrBroken)
+	}
+	headers, err := slots.Headers()
+	for slot, header := range headers {
+		if int(slot) < len(s.known) {
+			err = errors.Join(err, s.learnAll(slots, slot, header))
+		}
+	}
+	if err != nil {
+		return nil, errors.Join(err, slots.Close())
+	}
+	s.used.sync()
+	s.slots.Store(slots)
+	return slots, nil
+}
+
+// learnAll finds out when the next alarm of a slot is due, and updates what is known of the slot.
+func (s *Store) learnAll(slots *slotstore.Store, slot api.Slot, header slotstore.Header) error {
+	first, err := firstFrom(slots.Slot(slot), []byte{firstPart})
+	if err == nil {
+		s.learn(slot, header, first)
+	}
+	return err
+}
+
+// firstFrom returns the first database key of firstPart that is not before from; empty: there is none. The database has to go past all
+// that was deleted after from.
+func firstFrom(slot slotstore.Reader, from []byte) (first string, err error) {
+	for found, err := range slot.Range(from, []byte{firstPart + 1}) {
+		return string(found.Key), err
+	}
+	return "", nil
+}
+
+// learn updates what is known of a slot.
+func (s *Store) learn(slot api.Slot, header slotstore.Header, first string) {
+	info := slotInfo{position: readPosition(header), totals: readTotals(header.User), first: first}
+	s.mu.Lock()
+	isSame := s.known[slot].next() == info.next() && s.known[slot].totals.paused == info.totals.paused
+	isFirst := s.known[slot].position == replication.AlarmsPosition{}
+	s.known[slot] = info
+	s.mu.Unlock()
+	if isFirst {
+		s.used.add(slot)
+	}
+	if !isSame {
+		s.ServingChanged(slot)
+	}
+}
+
+func (s *Store) info(slot api.Slot) slotInfo {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.known[slot]
+}
+
+// InUse reports whether any slot has ever had an alarm here.
+func (s *Store) InUse() bool { return s.slots.Load() != nil }
+
+// Position implements replication.Alarms.
+func (s *Store) Position(slot api.Slot) (replication.AlarmsPosition, error) {
+	if position := s.info(slot).position; position != (replication.AlarmsPosition{}) {
+		return position, nil
+	}
+	return replication.AlarmsPosition{}, s.used.checkUnused(slot)
+}
+
+// Apply implements replication.Alarms. The result of a record that schedules an alarm is whether the key had none of its name.
+func (s *Store) Apply(slot api.Slot, at replication.AlarmsPosition, raw []byte) (result any, err error) {
+	slots, err := s.open()
+	if err != nil {
+		return nil, err
+	}
+	r, err := decodeRecord(raw)
+	if err != nil {
+		return nil, slots.Fail("apply a record of alarms", err)
+	}
+	var refused error
+	c := &change{stored: slots.Slot(slot)}
+	err = s.update(slots, slot, at, c, func(batch *slotstore.Batch) error {
+		c.batch, c.totals = batch, readTotals(batch.Header)
+		result, refused = c.apply(r, uint64(at.Applied))
+		c.totals.put(batch.Header)
+		return c.err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return result, refused
+}
+
+// update changes the alarms of a slot, and stores their position.
+func (s *Store) update(
+	slots *slotstore.Store, slot api.Slot, at replication.AlarmsPosition, c *change, apply func(*slotstore.Batch) error,
+) error {
+	before := s.info(slot)
+	var header slotstore.Header
+	err := slots.Update(slot, at.Applied, func(batch *slotstore.Batch) error {
+		putPosition(batch.Local, at)
+		err := apply(batch)
+		header = slotstore.Header{Applied: at.Applied, Local: batch.Local, User: batch.Header}
+		return err
+	})
+	if err == nil && before.position == (replication.AlarmsPosition{}) {
+		err = slots.Sync()
+	}
+	first := before.first
+	switch was, is := c.firstKeys(); {
+	case err != nil:
+		return err
+	case is != "" && (first == "" || is <= first):
+		first = is
+	case was != "" && was == first:
+		first, err = firstFrom(c.stored, []byte(first))
+	}
+	if err == nil {
+		if s.learn(slot, header, first); before.position == (replication.AlarmsPosition{}) {
+			s.used.sync()
+		}
+		if c.info.first != c.wasKey.first { // the slot's next time stays the same while another key has earlier alarms
+			s.wakeAt(slot, c.info.first)
+		}
+	}
+	return err
+}
+
+// Advance implements replication.Alarms.
+func (s *Store) Advance(slot api.Slot, at replication.AlarmsPosition) error {
+	if before := s.info(slot).position; before == (replication.AlarmsPosition{}) || before == at {
+		return nil
+	}
+	return s.update(s.slots.Load(), slot, at, &change{}, func(*slotstore.Batch) error { return nil })
+}
+
+// View implements replication.Alarms. A slot whose alarms are all gone is like one that never had any, so that replicas have the same
+// state.
+func (s *Store) View(slot api.Slot) (replication.View, error) {
+	if s.info(slot).totals == (totals{}) {
+		return nil, nil
+	}
+	return s.slots.Load().View(slot)
+}
+
+// Restore implements replication.Alarms.
+func (s *Store) Restore(slot api.Slot, at ownership.Seq, r io.Reader) error {
+	slots, err := s.open()
+	if err = cmp.Or(err, s.used.remove(slot)); err != nil {
+		return err
+	}
+	err = slots.RestoreAt(slot, at, r)
+	header, found, headerErr := slots.Header(slot)
+	if headerErr != nil {
+		return errors.Join(err, headerErr)
+	}
+	if !found {
+		s.forget(slot)
+		return err
+	}
+	s.used.add(slot)
+	s.used.sync()
+	return errors.Join(err, s.learnAll(slots, slot, header))
+}
+
+func (s *Store) forget(slot api.Slot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.known[slot] = slotInfo{}
+}
+
+// Drop implements replication.Alarms.
+func (s *Store) Drop(slot api.Slot) error {
+	if err := s.used.remove(slot); err != nil || s.info(slot).position == (replication.AlarmsPosition{}) {
+		return err
+	}
+	if err := s.slots.Load().Drop(slot); err != nil {
+		return err
+	}
+	s.forget(slot)
+	return nil
+}
+
+// Check implements replication.Alarms.
+func (s *Store) Check(_ api.Slot, r io.Reader) error { return format.Check(r) }
+
+// PausedState implements replication.Alarms.
+func (s *Store) PausedState(r io.Reader) (begin []byte, err error) {
+	if r == nil {
+		header := make([]byte, totalsSize)
+		totals{paused: true}.put(header)
+		return format.EmptySnapshot(header), nil
+	}
+	begin, header, err := format.ReadFront(r)
+	if err != nil {
+		return nil, err
+	}
+	all := readTotals(header)
+	all.paused = true
+	all.put(header)
+	return begin, nil
+}
+
+// Size implements replication.Alarms.
+func (s *Store) Size(slot api.Slot) uint64 {
+	if s.info(slot).totals == (totals{}) {
+		return 0
+	}
+	return s.slots.Load().Size(slot)
+}
+
+// Sync implements replication.Alarms.
+func (s *Store) Sync() error {
+	if slots := s.slots.Load(); slots != nil {
+		return slots.Sync()
+	}
+	return nil
+}
+
+// ServingChanged implements replication.Alarms.
+func (s *Store) ServingChanged(slot api.Slot) { s.wakeAt(slot, s.info(slot).next()) }
+
+// wakeAt has the runner look at a slot at a time, unless that is 0 or the slot is paused.
+func (s *Store) wakeAt(slot api.Slot, at moment) {
+	if wake := s.wake.Load(); wake != nil && at != 0 && !s.info(slot).totals.paused {
+		(*wake)(slot, at)
+	}
+}
+
+// Close closes the database.
+func (s *Store) Close() error {
+	if slots := s.slots.Load(); slots != nil {
+		return slots.Close()
+	}
+	return nil
+}
+
+// CloseFailed closes the database if it has failed, see slotstore.Store.
+func (s *Store) CloseFailed() error {
+	if slots := s.slots.Load(); slots != nil {
+		return slots.CloseFailed()
+	}
+	return nil
+}

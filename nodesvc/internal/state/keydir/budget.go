@@ -1,0 +1,109 @@
+package keydir
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+)
+
+// A tenant decides what its directory has, and so how much work it is. Sizes and counts are checked before any file is read, and an
+// operator can interrupt the rest.
+
+// uncheckedMax is by how many bytes cuts let a directory grow before one asks Cut.MayGrow again, which reads the store.
+const uncheckedMax = 1 << 20
+
+// Growth is by how much a cut changes a directory.
+type Growth struct {
+	Bytes int64
+	Files int64 // with directories and links
+}
+
+// weight is in bytes. Empty files take room too.
+func (g Growth) weight() int64 { return g.Bytes + g.Files*dirstore.PageSize }
+
+// checkWanted returns an error if the cut or the store has failed, or the cut is interrupted.
+func (c *cut) checkWanted() error {
+	c.failed = cmp.Or(c.failed, c.host.CheckStore(), c.host.CheckWanted(c.key, c.began))
+	return c.failed
+}
+
+// checkPath ends a survey that has found more than a directory can have. All keys share the watches of the sidecar's user.
+func (s *survey) checkPath(name string, found sighting) error {
+	switch {
+	case len(s.seen) > 2*max(dirstore.FilesMax, len(s.index.Entries)): // a renamed file is seen twice
+		return errTooMany()
+	case found.info != nil && found.info.IsDir() && s.watches[name] == nil && s.index.Entries[name].Kind != dirstore.KindDirectory &&
+		s.host.watchesMax > 0 && len(s.watches) >= s.host.watchesMax:
+		return &site.Refusal{Path: name, Reason: fmt.Errorf("its key has %d directories, which take half of the inotify watches", len(s.watches)),
+			Remedy: "keep fewer, or raise the sysctl fs.inotify.max_user_watches"}
+	}
+	return s.checkWanted()
+}
+
+func errTooMany() error {
+	return &site.Refusal{Path: ".", Reason: fmt.Errorf("it has more than %d files", dirstore.FilesMax), Remedy: "keep fewer, or leave some out with --exclude"}
+}
+
+// growthOf returns by how many bytes the cut changes the size of the directory, if it reads what it has seen. As in the store, holes
+// count, and each name of a file does.
+func (c *cut) growthOf(seen map[string]sighting) (bytes int64) {
+	const sizeMax = 1 << 43 // so that no sum overflows
+	for name, v := range c.next {
+		if _, isSeen := seen[name]; !isSeen {
+			bytes += v.Size - c.index.Entries[name].Size
+		}
+	}
+	for name, found := range seen {
+		stored := c.index.Entries[name]
+		base, suffix := dirstore.SplitBeside(name)
+		switch {
+		case found.info == nil, !found.info.Mode().IsRegular(), suffix != "" && c.databaseAt(base) != nil:
+			bytes -= stored.Size
+		case stored.Kind != dirstore.KindDatabase || found.info.Size() > stored.Size: // otherwise the rest is in its log
+			bytes += min(found.info.Size(), sizeMax) - stored.Size
+		}
+	}
+	return bytes
+}
+
+// addedFiles returns by how many files the directory has changed, as far as the survey has seen.
+func (s *survey) addedFiles() (files int64) {
+	for name, found := range s.seen {
+		_, isStored := s.index.Entries[name]
+		base, suffix := dirstore.SplitBeside(name)
+		isBesideDatabase := suffix != "" && s.databaseAt(base) != nil
+		switch {
+		case found.info == nil && isStored:
+			files--
+		case found.info != nil && !isStored && !isBesideDatabase:
+			files++
+		}
+	}
+	return files
+}
+
+func (s *survey) checkGrowth() error {
+	s.added = max(s.added, s.addedFiles())
+	return s.allow(s.growthOf(s.seen))
+}
+
+// checkSize is checkGrowth for a file that turns out to have another size than the survey has seen.
+func (s *survey) checkSize(name string, size int64) error {
+	if more := size - max(s.seen[name].info.Size(), s.index.Entries[name].Size); more > uncheckedMax {
+		return s.allow(s.growthOf(s.seen) + more)
+	}
+	return nil
+}
+
+func (c *cut) allow(bytes int64) error {
+	growth := Growth{Bytes: bytes, Files: c.added}
+	weight := growth.weight()
+	isWorthAsking := c.AsksAlways || c.grown+weight > uncheckedMax
+	if c.MayGrow != nil && c.failed == nil && weight > c.growth && isWorthAsking {
+		c.failed = c.MayGrow(growth)
+		c.growth = weight
+	}
+	return c.failed
+}

@@ -1,0 +1,64 @@
+package keydir
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+)
+
+// lateSizeMin is by how many bytes a file has grown at least whose pages a cut stages only after its last pass. Each further pass would
+// find more of them, and stage all again.
+const lateSizeMin = 256 << 10
+
+// stagePlain has the commit change the pages of a plain file, now or after the last pass.
+func (s *survey) stagePlain(changes *plainChanges, earlier *version, base dirstore.Entry) error {
+	v := changes.version
+	switch {
+	case earlier != nil && v.repeats(earlier) && (earlier.stageLate == nil || !s.stagesAtOnce):
+		v.Tag = earlier.Tag
+		if earlier.stageLate == nil {
+			return nil
+		}
+	case s.stagesAtOnce || s.Program == nil || s.writers[v.Path] == nil || v.isOverwritten || v.Size-base.Size < lateSizeMin:
+		return s.setContent(v, base, changes)
+	default:
+		v.Tag = rand.Uint64()
+	}
+	seen, err := changes.File.Stat()
+	v.stageLate = func() (isSame bool) {
+		file, _, err := s.open(v.Path, seen)
+		s.addMark(v.Path, markOpened) // open has cleared that
+		if err != nil {
+			return false
+		}
+		defer file.Close()
+		compared := slices.Clone(v.hashes)
+		changes.File = file
+		if len(changes.Holes) > 0 {
+			disk.StopReadahead(file)
+		}
+		if _, err := s.commit.Set(v.ID, changes); err != nil {
+			return false
+		}
+		v.stageLate = nil
+		return slices.Equal(v.hashes, compared)
+	}
+	return err
+}
+
+// stageGrown stages the pages that have waited for the last pass. It reports whether they are still those that the pass has seen. If not,
+// further passes stage at once, and meet the errors.
+func (c *cut) stageGrown() (isSame bool) {
+	isSame = true
+	for name, v := range c.next {
+		if v.stageLate != nil && !v.stageLate() {
+			c.addMark(name, markPolled)
+			v.restsAt = disk.Stamp{}
+			c.stagesAtOnce = true
+			isSame = false
+		}
+	}
+	return isSame
+}

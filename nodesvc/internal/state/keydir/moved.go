@@ -1,0 +1,54 @@
+package keydir
+
+import (
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+)
+
+// When a directory is renamed, Linux changes neither the inodes nor the times of its files. So a cut moves their entries, and reads none
+// of them. A file that is renamed itself gets a new time of change, which could hide a write, so that one is read.
+
+// hasOnlyMoved reports whether a file has the bytes that the store has at its former path.
+func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool {
+	now := disk.StampOf(info)
+	former, hasMoved := s.former[now.Inode]
+	if !hasMoved || s.next[name] != nil || s.host.IsShared() || disk.NamesOf(info) > 1 {
+		return false
+	}
+	known := s.stamps.Files[former]
+	base := s.baseOf(name, now.Inode)
+	if base.Path != former || base.Kind != dirstore.KindPlain || known.Tag != base.Tag || known.Stamp != now {
+		return false
+	}
+	marks := s.seen[name].mark | s.taken[name] | s.taken[former]
+	if marks&(markChanged|markClosed|markMapped) != 0 || s.writers[former] != nil || s.notes[former].isAppended {
+		return false
+	}
+	// The marks have all writes from before the cut. A later one changes the stamp, unless that is from the same tick of the clock.
+	if s.began.Sub(time.Unix(0, now.Changed)) <= restAfter || !s.host.stampsMappings() {
+		return false
+	}
+	isOpen, _ := disk.HasWriter(file) // true after an error
+	return !isOpen
+}
+
+// addMoved adds such a file to the cut. It stays as audited and as verified as it was.
+func (s *survey) addMoved(name string, info fs.FileInfo) {
+	before := s.entryAt(name)
+	v, base := s.claim(name, info)
+	v.Kind = dirstore.KindPlain
+	v.Size = base.Size
+	v.Attributes = base.Attributes
+	v.stamp = disk.StampOf(info)
+	v.standing = s.stamps.Files[base.Path].Standing
+	isUnverified := s.notes[base.Path].isUnverified
+	v.accept = func() {
+		s.notes.change(name, func(n *fileNote) { *n = fileNote{isUnverified: isUnverified} })
+	}
+	delete(s.writers, name)
+	s.set(v, before, s.seen[name].mark)
+}

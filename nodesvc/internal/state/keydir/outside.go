@@ -1,0 +1,50 @@
+package keydir
+
+import (
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
+)
+
+// outsideWatchesShare is which part of a key's watches its program gets for the directories outside of its volumes. These can do without.
+const outsideWatchesShare = 4
+
+// FollowOutside has the cuts include what an image's program writes outside of its volumes. It does nothing for nil. The upper directory
+// has to exist until Close.
+func (d *Directory) FollowOutside(files *outside.Files) error {
+	if files == nil {
+		return nil
+	}
+	err := files.Follow(outside.Follower{
+		Data: d.root, Watches: d.host.watches, WatchesMax: d.host.watchesMax / outsideWatchesShare,
+		HasWriteEvents: d.host.hasOverlayEvents, StampsMappings: d.host.stampsMappings, Notice: d.noteOutside,
+	})
+	if err == nil {
+		d.outside = files
+	}
+	return err
+}
+
+func (d *Directory) noteOutside(changed string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	notify(d.changed)
+	if changed != "" {
+		d.noteChange(changed)
+	}
+}
+
+// copyOutside begins a pass. The events of the copies then have the pass read them.
+func (c *cut) copyOutside() error {
+	if c.outside == nil {
+		return nil
+	}
+	result, err := c.outside.Copy(outside.Pass{
+		HasEnded: c.Program == nil, MayPostpone: !c.WritingSince.IsZero() && !c.IsAwaited,
+		MayGrow: func(bytes int64) error { return c.allow(c.growthOf(nil) + bytes) }, CheckWanted: c.checkWanted,
+	})
+	c.isChanged, c.isWaiting = result.IsChanged, result.IsWaiting
+	return err
+}
+
+// isCopy reports whether package outside writes a path. It writes a database and its log as plain files, without SQLite's rules.
+func (d *Directory) isCopy(name string) bool { return !d.host.IsShared() && dirstore.IsOutside(name) }

@@ -1,0 +1,165 @@
+package outside
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// copy brings the copy of a file or link up to date.
+func (p *pass) copy(name string, found sighting) error {
+	if p.parentOf(name) == nil { // its directory has gone since
+		return nil
+	}
+	if found.info.Mode().IsRegular() {
+		return p.copyFile(name, found.mark)
+	}
+	n, err := p.keep(name, fs.ModeSymlink)
+	if err != nil {
+		return err
+	}
+	differs, err := equalizeLink(p.upper, name, p.Data, copyOf(name))
+	if err == nil {
+		p.IsChanged = p.IsChanged || differs
+		p.noteCopy(n, disk.StampOf(found.info))
+		n.isSettled = true
+	}
+	return err
+}
+
+func (p *pass) copyFile(name string, m mark) error {
+	file, err := disk.OpenUnseen(p.upper, name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	p.forgetOpen(name)
+	isOpen, err := disk.HasWriter(file)
+	info, statErr := file.Stat()
+	if err := errors.Join(err, statErr); err != nil {
+		return err
+	}
+	n, stamp := p.nodes[name], disk.StampOf(info)
+	isWritten := n == nil || stamp != n.stamp || m&markWritten != 0
+	switch {
+	case !isWritten && n.isSettled && isOpen == n.isOpen && m&markClosed == 0:
+		return nil
+	case n == nil && isOpen && p.MayPostpone:
+		p.addMark(name, m|markNew)
+		return nil
+	case n != nil && isOpen && p.isHalfWritten(n, stamp, m):
+		p.addMark(name, m|markPolled)
+		p.IsWaiting = true
+		return nil
+	}
+	if err := p.checkSize(name, stamp.Size); err != nil {
+		return err
+	}
+	if n, err = p.keep(name, 0); err != nil {
+		return err
+	}
+	isSettled := p.settles(file, stamp, isOpen)
+	differs, err := equalizeFile(file, info, p.Data, copyOf(name), p.CheckWanted)
+	if err != nil {
+		return err
+	}
+	p.IsChanged = p.IsChanged || isWritten || differs
+	p.noteCopy(n, stamp)
+	n.isSettled, n.isOpen, n.awaitedSince = isSettled, isOpen, time.Time{}
+	delete(p.polled, name)
+	if isOpen || disk.NamesOf(info) > 1 { // a write to a mapping has no event, and one by another name has none for this name
+		p.polled[name] = true
+	}
+	return nil
+}
+
+// isHalfWritten reports whether the cut waits for the close of an open file, which the program has begun afresh. It does not for a file
+// that the program keeps open.
+func (p *pass) isHalfWritten(n *node, now disk.Stamp, m mark) bool {
+	staysOpen := n.isOpen && m&markClosed == 0
+	if p.HasEnded || staysOpen || now.Size >= n.stamp.Size {
+		return false
+	}
+	if n.awaitedSince.IsZero() {
+		n.awaitedSince = time.Now()
+	}
+	return time.Since(n.awaitedSince) < disk.Patience
+}
+
+// checkSize asks again for a file that has grown since the pass has seen it.
+func (p *pass) checkSize(name string, size int64) error {
+	if more := size - p.due[name].info.Size(); more > 0 {
+		return p.MayGrow(p.growth + more)
+	}
+	return nil
+}
+
+// settles reports whether each later write to a file will change its stamp. One to a mapping does so only if its page is on the disk.
+func (p *pass) settles(file *os.File, stamp disk.Stamp, isOpen bool) bool {
+	if time.Since(time.Unix(0, stamp.Changed)) <= disk.RestAfter {
+		return false
+	}
+	return !isOpen || stamp.Size >= disk.RestSizeMin && p.StampsMappings() && disk.SyncData(file) == nil
+}
+
+// keep returns the node of a file or link that is about to be copied. A new one brings along what belongs to it.
+func (p *pass) keep(name string, kind fs.FileMode) (*node, error) {
+	if n := p.nodes[name]; n != nil {
+		return n, nil
+	}
+	dir := p.parentOf(name)
+	if !dir.isKept {
+		if err := p.keepDirectory(dir); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.Data.RemoveAll(context.Background(), copyOf(name)); err != nil { // an import may have put anything there
+		return nil, err
+	}
+	base, _ := dirstore.SplitBeside(name)
+	for _, suffix := range dbfile.Suffixes { // SQLite's log is of no use without its database, which the start may have made
+		if _, err := p.upper.Lstat(base + suffix); err == nil && base+suffix != name && p.nodes[base+suffix] == nil {
+			p.lookAgain(base+suffix, markNew)
+		}
+	}
+	n := p.add(dir, name, kind)
+	p.noteCopy(n, disk.Stamp{}) // so that a part of a copy goes with its file
+	return n, nil
+}
+
+// keepDirectory gives a directory and those above it their copies.
+func (p *pass) keepDirectory(dir *node) error {
+	if dir.parent == nil {
+		if err := (Copies{Data: p.Data}).noteImage(p.image.ID); err != nil {
+			return err
+		}
+	} else if !dir.parent.isKept {
+		if err := p.keepDirectory(dir.parent); err != nil {
+			return err
+		}
+	}
+	err := equalizeDirectory(p.upper, dir.name, dir.mode, p.Data, copyOf(dir.name))
+	if errors.Is(err, fs.ErrPermission) { // the listing decides what becomes of a directory that cannot be read
+		err = nil
+	}
+	if err != nil {
+		return err
+	}
+	p.noteCopy(dir, dir.stamp)
+	if !dir.isWhole && p.isProgramsOwn(dir) {
+		dir.isWhole = true
+		p.lookAgain(dir.name, markBelow)
+	}
+	return nil
+}
+
+// isProgramsOwn reports whether a directory is kept as a whole, if anything in it is.
+func (f *Files) isProgramsOwn(dir *node) bool {
+	return dir.parent != nil && (dir.isDatabase.Load() || f.image.IsVacant(dir.name))
+}

@@ -1,0 +1,156 @@
+package keydir
+
+import (
+	"cmp"
+	"hash/maphash"
+	"os"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+)
+
+// plainChanges are the pages in which a file differs from the store. It implements keystate.Changes.
+type plainChanges struct {
+	disk.SparseFile
+	version *version
+	seed    maphash.Seed
+	skipped int // pages at its beginning that were not read, and have no hashes
+	numbers []uint32
+
+	next   uint32 // the page after that of the last ReadPage
+	ahead  []byte // of the file, from that page on
+	buffer []byte
+}
+
+// comparePlain reads a file, and sets the hashes of its version.
+func (s *survey) comparePlain(file *os.File, v *version, base dirstore.Entry, m mark) (*plainChanges, error) {
+	c := &plainChanges{File: file, version: v, seed: s.host.seed, numbers: []uint32{}}
+	isAppendOnly := s.host.Config.AppendOnly.Have(v.Path) && s.continues(v, base)
+	var stored []uint64
+	var err error
+	if isAppendOnly && s.Program != nil {
+		c.skipped = int(base.Size / dirstore.PageSize)
+	} else if stored, err = s.hashesOf(base); err != nil {
+		return nil, err
+	} else if s.mayLag(file, v, base, m) {
+		v.lags = true
+		v.hashes = slices.Clone(stored[:base.Size/dirstore.PageSize])
+	} else {
+		s.prepareRest(file, v, m)
+	}
+	v.isOverwritten = v.Size < base.Size || base.Kind == dirstore.KindDatabase
+	if err := s.hashPages(c, stored, base.Size); err != nil {
+		return nil, err
+	}
+	if isAppendOnly && v.isOverwritten && s.notes[v.Path].isAppended {
+		s.host.Config.Warn(api.FileWarning{
+			Kind: api.FileUnwatched, Path: s.path + "/" + v.Path, Remedy: "remove it from --append-only",
+			Reason: "it is declared as append-only, and was overwritten; such writes are replicated only when its program has stopped",
+		})
+	}
+	return c, nil
+}
+
+// hashPages reads the pages that have no hashes yet, and compares them with those of a stored file.
+func (s *survey) hashPages(c *plainChanges, stored []uint64, storedSize int64) error {
+	v := c.version
+	buffer := disk.Buffers.Get().(*[disk.ReadSize]byte)
+	defer disk.Buffers.Put(buffer)
+	at := int64(c.skipped+len(v.hashes)) * dirstore.PageSize
+	c.SparseFile = disk.WithoutHoles(c.File, at, v.Size, v.Size)
+	for at < v.Size {
+		chunk := buffer[:min(disk.ReadSize, v.Size-at)]
+		if err := cmp.Or(s.checkWanted(), disk.ReadAt(c, chunk, at)); err != nil {
+			return err
+		}
+		isHole := len(chunk) == disk.ReadSize && c.Holes.Cover(at, len(chunk))
+		for page := range slices.Chunk(chunk, dirstore.PageSize) {
+			hash := s.host.zerosHash
+			if !isHole {
+				hash = maphash.Bytes(c.seed, page)
+			}
+			v.hashes = append(v.hashes, hash)
+			i := int(at / dirstore.PageSize)
+			if i >= len(stored) {
+				c.numbers = append(c.numbers, uint32(i+1))
+			} else if stored[i] != hash {
+				c.numbers = append(c.numbers, uint32(i+1))
+				formerPart := page[:min(int64(len(page)), storedSize-at)]
+				v.isOverwritten = v.isOverwritten || stored[i] != maphash.Bytes(c.seed, formerPart)
+			}
+			at += int64(len(page))
+		}
+	}
+	return nil
+}
+
+// continues reports whether a file is the one that the store has at its path, and has not shrunk. The inode alone does not tell: a new
+// file often gets that of one that was just removed.
+func (c *cut) continues(v *version, base dirstore.Entry) bool {
+	isSameFile := base.Path == v.Path && c.stamps.Files[v.Path].Inode == v.stamp.Inode && c.taken[v.Path]&markNamed == 0
+	return isSameFile && base.Kind == dirstore.KindPlain && v.Size >= base.Size
+}
+
+// hashesOf returns the hashes of the pages that the store has of a plain file.
+func (d *Directory) hashesOf(stored dirstore.Entry) ([]uint64, error) {
+	if hashes, areKnown := d.hashes[stored.ID]; areKnown || stored.Kind != dirstore.KindPlain {
+		return hashes, nil
+	}
+	files, err := d.host.Config.Store.Directory(d.slot, d.key)
+	if err != nil {
+		return nil, err
+	}
+	defer files.Close()
+	pages := hasher{seed: d.host.seed}
+	if err := dirstore.WriteContent(&pages, files, stored); err != nil {
+		return nil, err
+	}
+	d.hashes[stored.ID] = pages.hashes
+	return pages.hashes, nil
+}
+
+// hasher keeps the hash of each write.
+type hasher struct {
+	seed   maphash.Seed
+	hashes []uint64
+}
+
+func (h *hasher) Write(page []byte) (int, error) {
+	h.hashes = append(h.hashes, maphash.Bytes(h.seed, page))
+	return len(page), nil
+}
+
+// PageSize implements keystate.Changes.
+func (c *plainChanges) PageSize() int { return dirstore.PageSize }
+
+// PageCount implements keystate.Changes.
+func (c *plainChanges) PageCount() uint32 {
+	return uint32((c.version.Size + dirstore.PageSize - 1) / dirstore.PageSize)
+}
+
+// Numbers implements keystate.Changes.
+func (c *plainChanges) Numbers() []uint32 { return c.numbers }
+
+// ReadPage implements keystate.Changes. The page may have changed since it was compared, so its hash becomes that of what is sent.
+func (c *plainChanges) ReadPage(number uint32, dst []byte) error {
+	at := int64(number-1) * dirstore.PageSize
+	page := dst[:min(dirstore.PageSize, c.version.Size-at)]
+	clear(dst[len(page):])
+	var err error
+	if number != c.next || c.version.Size-at < disk.ReadSize {
+		c.ahead = nil
+		err = disk.ReadAt(c, page, at)
+	} else {
+		if len(c.ahead) == 0 {
+			c.buffer = slices.Grow(c.buffer, disk.ReadSize)
+			c.ahead = c.buffer[:disk.ReadSize]
+			err = disk.ReadAt(c, c.ahead, at)
+		}
+		c.ahead = c.ahead[copy(page, c.ahead):]
+	}
+	c.next = number + 1
+	c.version.hashes[int(number)-1-c.skipped] = maphash.Bytes(c.seed, page)
+	return err
+}

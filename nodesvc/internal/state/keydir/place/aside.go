@@ -1,0 +1,133 @@
+package place
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// Once so many bytes or files of a key are set aside, the copies of each placement replace those of the one before. The copies of files
+// that an audit or a check has found to differ always stay.
+const (
+	AsideBytesMax = 64 << 20
+	asideFilesMax = 1000
+)
+
+// copies are the paths to which this process has set a key's files aside.
+type copies struct{ earlier, last []string }
+
+// setAside moves a file with those beside it to where the operator finds them, and syncs them. It keeps only regular files.
+func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, loss api.FileWarning) error {
+	config := p.placer.Config
+	full := name
+	if dir != safedir.Trusted {
+		full = filepath.Join(p.data, name)
+	}
+	loss.Path = full
+	loss.Time = time.Now()
+	if loss.Reason == "" {
+		loss.Reason = reasonUnknown
+	}
+	asideName := filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time)
+	loss.KeptAt = filepath.Join(config.Aside, filewarnings.WithLife(asideName, p.placer.LifeAt(p.base)))
+	err := durable.MakeDirectories(config.Aside, 0o700)
+	for i := 0; err == nil && i < len(suffixes); i++ {
+		kept := loss.KeptAt + suffixes[i]
+		if info, missing := dir.Lstat(name + suffixes[i]); missing == nil && !info.Mode().IsRegular() {
+			err = p.remove(dir, name+suffixes[i])
+			continue
+		}
+		if err = move(dir, name+suffixes[i], kept); err == nil {
+			err = errors.Join(safedir.Trusted.Chmod(kept, 0o600), dbfile.Sync(kept))
+		}
+		if err == nil && loss.Remedy == remedyCheck {
+			p.noteCopy(kept)
+		}
+		err = disk.IgnoreMissing(err)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot set %s aside: %w", full, err)
+	}
+	p.asideCount++
+	if p.asideCount == asideFilesMax && p.isWorthless(".") {
+		config.Logger.Warn("too much of a key is set aside, so its further files that were never replicated are deleted", "key", string(p.key))
+	}
+	config.Warn(loss)
+	return dbfile.Sync(config.Aside)
+}
+
+func (p *placement) noteCopy(path string) {
+	if p.copies == nil {
+		known, _ := p.placer.copies.LoadOrStore(string(p.key), new(copies))
+		p.copies = known.(*copies)
+		if p.copies.areTooMany() {
+			for _, path := range p.copies.last {
+				if safedir.Trusted.Remove(path) == nil {
+					p.placer.Config.Logger.Warn("too much of a key is set aside, so a copy is deleted; the first ones and the newest stay",
+						"key", string(p.key), "path", path)
+				}
+			}
+		} else {
+			p.copies.earlier = append(p.copies.earlier, p.copies.last...)
+		}
+		p.copies.last = nil
+	}
+	p.copies.last = append(p.copies.last, path)
+}
+
+// areTooMany counts the earlier copies that the operator has not deleted.
+func (c *copies) areTooMany() bool {
+	var size int64
+	c.earlier = slices.DeleteFunc(c.earlier, func(path string) bool {
+		info, err := safedir.Trusted.Lstat(path)
+		if err == nil {
+			size += info.Size()
+		}
+		return err != nil
+	})
+	return size >= AsideBytesMax || len(c.earlier) >= asideFilesMax
+}
+
+// move renames a file. To another mount it copies the file, and removes it once the copy is durable and the file has not changed.
+func move(dir *safedir.Dir, from, to string) error {
+	if err := dir.Rename(from, safedir.Trusted, to); !errors.Is(err, syscall.EXDEV) {
+		return err
+	}
+	source, err := dir.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	before, err := source.Stat()
+	if err != nil {
+		return err
+	}
+	target, err := safedir.Trusted.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(target, source); errors.Is(err, syscall.EIO) { // the copy has what the disk still gives
+		err = nil
+	}
+	err = errors.Join(err, target.Sync(), target.Close(), dbfile.Sync(filepath.Dir(to)))
+	if now, statErr := dir.Lstat(from); err == nil && statErr == nil && disk.StampOf(now) != disk.StampOf(before) {
+		err = errors.New("the service has written it meanwhile")
+	}
+	if err != nil {
+		return errors.Join(err, safedir.Trusted.Remove(to))
+	}
+	return disk.IgnoreMissing(dir.Remove(from))
+}

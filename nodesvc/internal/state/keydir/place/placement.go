@@ -1,0 +1,186 @@
+package place
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
+)
+
+const (
+	// comparedMax is by how many bytes an unknown file can exceed the stored one, and still be compared: its log may have shrunk it.
+	comparedMax = 1 << 30
+
+	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
+	remedyCheck   = "it usually has only writes that no response has confirmed, but may have one that the sidecar has missed; " +
+		"take what you need from the copy, then delete the copy"
+	remedyMissed = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
+)
+
+// placement makes a directory equal to the store.
+type placement struct {
+	placer       *Placer
+	key          []byte
+	name         keystate.Name
+	base         string
+	data         string
+	root         *safedir.Dir // at data; nil: there is no directory
+	guard        string       // its path; empty: there is none
+	hasLostGuard bool
+	hasEnded     bool // the directory is that of another life than the store has
+	began        time.Time
+	stored       *dirstore.Stored
+	scan         *keystate.FileScan // of stored; nil: it was not needed yet
+	leftovers    Leftovers
+
+	before     map[string]disk.Stamped
+	stamps     *disk.Stamps          // of the files that are right
+	linked     map[uint64]string     // a file that is right, for each group of hard links
+	linkStamps map[uint64]disk.Stamp // of files with hard links, by inode: removing one name changes the stamp of the others
+	examined   map[string]disk.Stamp // of the files that are right and not in unchanged, when that was found
+	excluded   []string
+	asideCount int // of files that it has set aside
+	asideBytes int64
+	unchanged  map[string]fs.FileInfo // of paths that are right, as long as nothing can have changed them
+	copies     *copies                // nil: it has set nothing aside
+	removed    map[string]bool        // files that had bytes
+	isChanged  bool
+	isWake     bool            // a program is about to use the files
+	isRewake   bool            // and its key was compared as a whole lately
+	isRemoval  bool            // the files go, so no audit follows
+	cancelled  <-chan struct{} // once it is closed, no file compares as equal
+
+	verified   int64 // bytes, see mayDefer
+	sampled    int64 // bytes, see passesSample
+	unverified map[string]bool
+	missed     []string // databases that may have a write which the capture has missed
+}
+
+func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*placement, error) {
+	stored, err := pl.Stored(slot, key)
+	if err != nil {
+		return nil, err
+	}
+	base := pl.BaseOf(slot, key)
+	count := len(stored.Index.Entries)
+	p := &placement{
+		placer: pl, key: key, base: base, data: pl.DataOf(slot, key), stored: stored, leftovers: leftovers,
+		stamps: disk.ReadStamps(filepath.Join(base, disk.StampsName), key, pl.Boot),
+		linked: make(map[uint64]string), linkStamps: make(map[uint64]disk.Stamp),
+		examined: make(map[string]disk.Stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
+		name: keystate.Name{Slot: slot, Key: key}, began: time.Now(), unchanged: make(map[string]fs.FileInfo, count),
+	}
+	p.before = p.stamps.Files
+	p.stamps.Files = make(map[string]disk.Stamped, count+1)
+	p.stamps.Files["."] = disk.Stamped{Tag: stored.Index.Tag, IsExact: true}
+	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
+	if !pl.IsShared() {
+		p.readGuard()
+	}
+	p.hasEnded = p.root != nil && pl.HasEnded(slot, key)
+	hasStamps := len(p.before) > 1 // after damage to the store it has none, and its files may be last copies
+	if p.hasEnded && hasStamps {
+		p.leftovers.Discard = true
+	}
+	return p, nil
+}
+
+func (p *placement) close() {
+	if p.scan != nil {
+		_ = p.scan.Close() // each read has returned its error
+	}
+	p.stored.Close()
+	p.root.Close()
+}
+
+// checkWanted returns an error if a wake is interrupted. Other placements clean up.
+func (p *placement) checkWanted() error {
+	if !p.isWake {
+		return nil
+	}
+	return p.placer.CheckWanted(p.key, p.began)
+}
+
+func (p *placement) removeAll() (err error) {
+	p.placer.Config.Audits.Forget(p.name)
+	p.isRemoval = true
+	if p.placer.IsShared() || !p.leftovers.Discard {
+		err = p.removeWrong()
+	}
+	if p.hasLostGuard {
+		err = disk.IgnoreMissing(err)
+	}
+	return errors.Join(err, p.removeIf(err == nil))
+}
+
+func (p *placement) removeIf(isSafe bool) error {
+	if !isSafe {
+		return nil
+	}
+	if p.placer.IsShared() {
+		if err := p.removeRight(); err != nil {
+			return err
+		}
+	}
+	p.placer.forgetComparison(p.key)
+	return p.placer.Config.Trash.Discard(safedir.Trusted, p.base, p.key)
+}
+
+// wake is run for a program that is about to use the files.
+func (p *placement) wake() error {
+	p.isWake = true
+	p.isRewake = p.placer.wasComparedLately(p.key)
+	if err := p.run(); err != nil {
+		return err
+	}
+	p.noteComparison()
+	return nil
+}
+
+// run makes the directory equal to the store.
+func (p *placement) run() error {
+	if err := p.removeWrong(); err != nil {
+		return err
+	}
+	err := p.makeDirectories()
+	p.root.Close()
+	if err == nil {
+		p.root, err = safedir.Trusted.Sub(p.data)
+	}
+	if err != nil {
+		return err
+	}
+	p.placer.NoteLife(p.name.Slot, p.key)
+	paths := slices.DeleteFunc(p.stored.Index.Paths(), p.placer.Config.Exclude.Have)
+	if err := p.createMissing(paths); err != nil {
+		return err
+	}
+	p.removeExcluded()
+	for _, name := range slices.Backward(paths) { // directories last: they may be read-only, and new entries change their times
+		if err := p.finish(p.stored.Index.Entries[name].Entry); err != nil {
+			return err
+		}
+	}
+	if maps.Equal(p.before, p.stamps.Files) {
+		return nil
+	}
+	return p.stamps.Save()
+}
+
+// removeExcluded removes the files that are not replicated, unless the directory is as the program has left it: they may be caches of
+// what has changed since.
+func (p *placement) removeExcluded() {
+	if p.isChanged || p.leftovers.AreTooLarge || p.before["."].Tag != p.stored.Index.Tag {
+		for _, name := range p.excluded {
+			_ = p.placer.Config.Trash.Discard(p.root, name, p.key) // the program can use what is left
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package place
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+)
+
+// With site.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
+// any time: a placement removes only what it has examined, and no file that is open.
+
+// WasPlaced reports whether the node has had the key's directory equal to the store, at some time.
+func (pl *Placer) WasPlaced(slot api.Slot, key []byte) bool {
+	return disk.KeyIn(filepath.Join(pl.BaseOf(slot, key), disk.StampsName)) != ""
+}
+
+// Forget removes the stamps of a directory of which the store has nothing.
+func (pl *Placer) Forget(slot api.Slot, key []byte) error {
+	return safedir.RemoveAll(pl.BaseOf(slot, key))
+}
+
+func (p *placement) resume() error {
+	if p.before["."].Tag != p.stored.Index.Tag {
+		return site.ErrOutdated
+	}
+	for name, known := range p.before {
+		e, isStored := p.stored.Index.Entries[name]
+		if !isStored {
+			continue
+		}
+		if p.isRotten(e.Entry, known) {
+			return site.ErrOutdated
+		}
+		if !known.IsExact && e.Kind == dirstore.KindPlain {
+			known.Size = disk.SizeUnread
+		}
+		p.stamps.Files[name] = known
+	}
+	if p.stored.Exists() {
+		return nil
+	}
+	return errors.Join(site.MakeOwn(p.base), p.stamps.Save())
+}
+
+// unfinished returns where a file is written before it gets its name.
+func (p *placement) unfinished() string {
+	if !p.placer.IsShared() {
+		return filepath.Join(p.base, "unfinished")
+	}
+	_ = site.MakeOwn(p.placer.Config.Scratch) // it vanishes with the root; after an error, the write fails
+	return filepath.Join(p.placer.Config.Scratch, rand.Text())
+}
+
+// remove removes a path that was examined, with what was examined in it.
+func (p *placement) remove(dir *safedir.Dir, name string) error {
+	if p.placer.IsShared() {
+		return disk.IgnoreMissing(dir.Remove(name))
+	}
+	return p.placer.Config.Trash.Discard(dir, name, p.key)
+}
+
+// checkClosed returns a site.Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
+func (p *placement) checkClosed(name string) error {
+	if !p.placer.IsShared() {
+		return nil
+	}
+	file, err := p.root.Open(name)
+	if err != nil {
+		return nil // what follows fails, too, or keeps the bytes
+	}
+	defer file.Close()
+	if isOpen, _ := disk.HasWriter(file); isOpen {
+		return &site.Refusal{Path: name, Reason: errors.New("the service has it open for writing, and the replicas have other content"),
+			Remedy: "have the service close its files before it responds, and restart it"}
+	}
+	return nil
+}
+
+// checkUnwritten returns an error if the service has written a file since it was examined, or was found missing. The next
+// placement sets it aside.
+func (p *placement) checkUnwritten(e dirstore.Entry) error {
+	info, err := p.root.Lstat(e.Path)
+	if err != nil {
+		return disk.IgnoreMissing(err)
+	}
+	return p.checkUnwrittenAt(e, info)
+}
+
+// checkUnwrittenAt is checkUnwritten for the moment of an earlier look at the file.
+func (p *placement) checkUnwrittenAt(e dirstore.Entry, info fs.FileInfo) error {
+	if !p.placer.IsShared() || !e.Kind.HasContent() || e.Links != 0 {
+		return nil
+	}
+	now := disk.StampOf(info)
+	then := p.examined[e.Path]
+	isSame := now.Inode == then.Inode && now.Size == then.Size && now.Written == then.Written
+	if e.Kind == dirstore.KindDatabase { // the placement's own checkpoint changes the stamp, too
+		hasLog := disk.DatabaseStamp(p.root, e.Path).LogSize > 0
+		isSame = !hasLog && now.Inode == then.Inode && (isSame || p.isEqual(e))
+	}
+	if !isSame {
+		return fmt.Errorf("the service has written %s meanwhile", e.Path)
+	}
+	return nil
+}
+
+// removeRight removes the paths that are equal to the store, which are all that is left.
+func (p *placement) removeRight() error {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.stamps.Files)), func(name string) bool { return name == "." })
+	for _, name := range slices.Backward(names) {
+		if e := p.stored.Index.Entries[name].Entry; e.Kind.HasContent() {
+			if err := cmp.Or(p.checkClosed(name), p.checkUnwritten(e)); err != nil {
+				return err
+			}
+		}
+		if err := p.remove(p.root, name); err != nil {
+			return err
+		}
+	}
+	return p.remove(safedir.Trusted, p.data)
+}

@@ -1,0 +1,53 @@
+package keydir
+
+import (
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+)
+
+// A write to a file explains every difference in it, and so would hide rot. After a pause, the files that the next write will probably
+// extend are therefore compared first: the last recheckFilesMax that have grown, if they are closed and have at most recheckSizeMax bytes.
+const (
+	recheckAfter    = 50 * time.Millisecond
+	recheckFilesMax = 4
+	recheckSizeMax  = 256 << 10
+)
+
+// extended is a file that has grown.
+type extended struct {
+	name       string
+	comparedAt time.Time
+}
+
+// noteExtended is called when the store has a version in place of base. A shared service has oddities.go instead.
+func (d *Directory) noteExtended(v *version, base dirstore.Entry) {
+	d.extended = slices.DeleteFunc(d.extended, func(f extended) bool { return f.name == v.Path })
+	if v.habitSince(base) != appends || v.Size > recheckSizeMax || d.writers[v.Path] != nil || d.host.IsShared() {
+		return
+	}
+	if len(d.extended) == recheckFilesMax {
+		d.extended = slices.Delete(d.extended, 0, 1)
+	}
+	d.extended = append(d.extended, extended{v.Path, time.Now()})
+}
+
+// Recheck reports whether a cut should precede a request that may write. For databases, see dbfile.File.Recheck.
+func (d *Directory) Recheck() (isDue bool) {
+	for i, f := range d.extended {
+		if time.Since(f.comparedAt) < recheckAfter || d.index.Entries[f.name].Kind != dirstore.KindPlain {
+			continue
+		}
+		d.extended[i].comparedAt = time.Now()
+		d.notes.change(f.name, func(n *fileNote) { n.isUnverified = true })
+		d.addMark(f.name, markOpened|markRead)
+		isDue = true
+	}
+	for _, db := range d.openDatabases() {
+		if db.file.Recheck() {
+			isDue = true
+		}
+	}
+	return isDue
+}

@@ -1,0 +1,66 @@
+package keydir
+
+import (
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// forkWait is how long a database may seem open after its program has ended: a child of this process has our descriptors until its exec.
+// If the log stayed, the next placement would miss its commits without checksums, and set the database aside.
+const forkWait = 250 * time.Millisecond
+
+// Tidy leaves each database as one file, unless it has hard links or a process has it open; then its stamp is not exact. The last cut has
+// replicated the directory.
+func (d *Directory) Tidy() {
+	began := time.Now()
+	for _, db := range d.allDatabases() {
+		known := d.stamps.Files[db.name]
+		info, err := d.root.Lstat(db.name)
+		if err != nil || disk.IsAlone(d.root, db.name) || disk.NamesOf(info) > 1 {
+			continue
+		}
+		if db.file == nil && d.openDatabase(db, info) != nil {
+			continue
+		}
+		for db.file.Tidy() == nil && !d.host.IsShared() && disk.DatabaseStamp(d.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
+			time.Sleep(forkWait / 100)
+		}
+		d.closeDatabase(db)
+		if db.activity.IsUnchanged() && disk.StampOfDatabase(db.known.Stamp) != known.Stamp {
+			d.stamps.Set(db.name, disk.Stamped{Stamp: disk.StampOfDatabase(db.known.Stamp), Tag: known.Tag})
+			d.stamps.Flush()
+			d.NoteWrite()
+		}
+	}
+}
+
+// Sleep is Close for a directory whose program has ended, and that the last cut has replicated.
+func (d *Directory) Sleep() {
+	d.Tidy()
+	databases := d.allDatabases()
+	marks := make(map[string]dbfile.Mark)
+	d.Close()
+	for name, known := range d.stamps.Files {
+		known.IsExact = !d.host.IsShared() || time.Since(time.Unix(0, known.Changed)).Abs() > restAfter // a write now may leave the stamp
+		if d.host.IsShared() && d.writers[name] != nil {                                                // it may be mapped
+			known.Size = disk.SizeUnread
+		}
+		d.stamps.Files[name] = known
+	}
+	for _, db := range databases {
+		known := d.stamps.Files[db.name]
+		known.IsExact = disk.IsAlone(d.root, db.name)
+		if !db.activity.IsUnchanged() { // also if a transaction was open
+			known.Size = disk.SizeUnread
+		} else if !known.IsExact && d.host.IsShared() {
+			marks[db.name] = db.known
+		}
+		d.stamps.Files[db.name] = known
+	}
+	if len(marks) > 0 {
+		d.host.marks.Store(string(d.key), marks)
+	}
+	_ = d.stamps.Save() // otherwise files are compared
+}

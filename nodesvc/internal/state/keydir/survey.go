@@ -1,0 +1,303 @@
+package keydir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"syscall"
+
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+)
+
+// sighting is what a pass has found at a path, before it reads any content.
+type sighting struct {
+	info fs.FileInfo // nil: there is nothing
+	mark mark
+}
+
+// survey finds out what is at the marked paths, and below them.
+type survey struct {
+	*cut
+	seen   map[string]sighting
+	listed map[string]bool   // paths that were directories, and have been listed or are gone
+	inodes map[uint64]int    // how many of the files that were seen have each inode
+	former map[uint64]string // the paths that had inodes at the last cut, and have no longer
+	links  map[uint64]uint64 // dirstore.Entry.Links, by inode
+}
+
+// read reads the marked paths.
+func (c *cut) read(marks map[string]mark) error {
+	if len(marks) == 0 {
+		return nil
+	}
+	s := &survey{
+		cut: c, seen: make(map[string]sighting), listed: make(map[string]bool),
+		inodes: make(map[uint64]int), former: make(map[uint64]string), links: make(map[uint64]uint64),
+	}
+	if c.Program != nil {
+		c.recall = nil
+	}
+	if marks["."]&markNamed != 0 { // all will be listed
+		s.seen = make(map[string]sighting, len(c.index.Entries)+1)
+		s.inodes = make(map[uint64]int, len(c.index.Entries))
+		if seen := s.seen; c.Program == nil && !c.host.IsShared() {
+			c.recall = func(name string) fs.FileInfo { return seen[name].info }
+		}
+	}
+	for _, name := range parentsFirst(marks) {
+		if err := s.see(name, marks[name]); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(s.seeVanished(), s.seeLinks()); err != nil {
+		return err
+	}
+	for name, found := range s.seen {
+		inode := c.stamps.Files[name].Inode
+		hasLeft := found.info == nil || disk.StampOf(found.info).Inode != inode
+		if inode != 0 && hasLeft {
+			s.former[inode] = name
+		}
+		if hasLeft && marks["."]&markLost != 0 && !c.host.IsShared() && c.Program != nil { // no event tells a deletion from a rename
+			c.taken[name] |= markUnlinked
+		}
+	}
+	if err := s.checkGrowth(); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.seen)) { // and each database before its log
+		c.readLast = ""
+		if err := s.retried(name, s.seen[name].mark, s.readPath(name, s.seen[name])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parentsFirst returns the marked paths, each directory before what is in it.
+func parentsFirst(marks map[string]mark) []string {
+	names := slices.Sorted(maps.Keys(marks))
+	if i := slices.Index(names, "."); i > 0 { // "-" and others sort before it
+		names = slices.Insert(slices.Delete(names, i, i+1), 0, ".")
+	}
+	return names
+}
+
+// retried returns the error of reading a path, unless the next pass is to try again.
+func (s *survey) retried(name string, m mark, err error) error {
+	var refusal *site.Refusal
+	switch {
+	case s.checkWanted() != nil || err == nil:
+		return s.failed
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR): // it has gone since it was seen
+	case s.damage != nil:
+		return s.damage
+	case s.attempts[name] < attemptsMax:
+		s.attempts[name]++
+	case errors.As(err, &refusal):
+		return err
+	case errors.Is(err, syscall.EIO):
+		return s.refuseDamaged(name, err)
+	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
+		return fmt.Errorf("%w: cannot read %s: %w", ErrRestless, name, err)
+	default:
+		return &site.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
+	}
+	s.addMark(name, m|markPolled)
+	s.isChanged = true
+	return nil
+}
+
+// kindAt returns what the cut has at a path so far.
+func (c *cut) kindAt(name string) dirstore.Kind {
+	if name == "." {
+		return dirstore.KindDirectory
+	}
+	return c.entryAt(name).Kind
+}
+
+func (c *cut) entryAt(name string) dirstore.Entry {
+	if v := c.next[name]; v != nil {
+		return v.Entry
+	}
+	return c.index.Entries[name].Entry
+}
+
+// isDirectory is false below a directory that has gone, although a symbolic link in its place may lead to the same names.
+func (s *survey) isDirectory(name string) bool {
+	if found, isSeen := s.seen[name]; isSeen {
+		return found.info != nil && found.info.IsDir()
+	}
+	if name == "." {
+		return true
+	}
+	return s.kindAt(name) == dirstore.KindDirectory && s.isDirectory(path.Dir(name))
+}
+
+func (s *survey) see(name string, m mark) error { return s.seeAs(name, m, nil) }
+
+// seeAs is see for a path that a listing has just described, unless info is nil.
+func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
+	found, isSeen := s.seen[name]
+	found.mark |= m
+	if isSeen || s.host.Config.Exclude.Have(name) {
+		if isSeen {
+			s.seen[name] = found
+		}
+		return nil
+	}
+	found.info = info
+	if info == nil && (name == "." || s.isDirectory(path.Dir(name))) {
+		info, err := s.root.Lstat(name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+			return s.retried(name, m, err)
+		}
+		found.info = info
+	}
+	if err := s.checkPath(name, found); err != nil {
+		return err
+	}
+	s.seen[name] = found
+	isDirectory := s.isDirectory(name)
+	wasDirectory := s.kindAt(name) == dirstore.KindDirectory
+	if isDirectory && len(name) <= dirstore.PathMax && (m&(markNamed|markLost) != 0 || s.watches[name] == nil) {
+		return s.list(name, m, wasDirectory)
+	}
+	if !isDirectory && wasDirectory {
+		s.listed[name] = true
+	}
+	if found.info != nil && found.info.Mode().IsRegular() {
+		s.inodes[disk.StampOf(found.info).Inode]++
+	}
+	return nil
+}
+
+// list sees all that is in a directory.
+func (s *survey) list(name string, m mark, wasDirectory bool) error {
+	dir, err := s.watch(name)
+	var entries []fs.FileInfo
+	if err == nil {
+		entries, err = safedir.List(dir)
+		err = errors.Join(err, dir.Close())
+	}
+	if err != nil {
+		return s.retried(name, m|markNamed, err)
+	}
+	if wasDirectory {
+		s.listed[name] = true
+	}
+	for _, info := range entries {
+		child := path.Join(name, info.Name())
+		inherited := m & markLost
+		if info.IsDir() {
+			inherited |= markNamed
+		} else if s.Program != nil {
+			inherited |= markOpened
+		}
+		if err := s.seeAs(child, inherited, info); err != nil {
+			return err
+		}
+		if base, suffix := dirstore.SplitBeside(child); suffix != "" && s.seen[base].info != nil {
+			s.seen[base] = sighting{s.seen[base].info, s.seen[base].mark | markJournaled}
+		}
+	}
+	return nil
+}
+
+// eachPath yields the paths that the cut has so far, and some that it has not.
+func (c *cut) eachPath(yield func(string) bool) {
+	for name := range c.index.Entries {
+		if !yield(name) {
+			return
+		}
+	}
+	for name := range c.next {
+		if _, isStored := c.index.Entries[name]; !isStored && !yield(name) {
+			return
+		}
+	}
+}
+
+// seeVanished adds the paths that have left with their directories, which have no events of their own.
+func (s *survey) seeVanished() error {
+	if len(s.listed) == 0 {
+		return nil
+	}
+	paths := maps.Keys(s.next)
+	for dir := range s.listed {
+		if s.index.Inside[dir] > 0 {
+			paths = s.eachPath
+		}
+	}
+	var missing []string
+	for name := range paths {
+		_, isSeen := s.seen[name]
+		for dir := name; !isSeen && dir != "."; {
+			dir = path.Dir(dir)
+			if s.listed[dir] {
+				missing = append(missing, name)
+				isSeen = true
+			}
+		}
+	}
+	slices.Sort(missing)
+	for _, name := range missing {
+		if !s.isDirectory(path.Dir(name)) {
+			s.seen[name] = sighting{} // also one that is excluded by now
+		} else if err := s.see(name, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// seeLinks adds the other names of files that have hard links: an event has only the name by which a file was opened.
+func (s *survey) seeLinks() error {
+	wanted := make(map[uint64]mark)
+	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
+	for name, found := range s.seen {
+		if inode := s.stampAt(name).Inode; s.entryAt(name).Links != 0 && (found.info == nil || disk.StampOf(found.info).Inode != inode) {
+			left[inode] |= found.mark | markPolled
+		}
+		if found.info != nil && found.info.Mode().IsRegular() && disk.NamesOf(found.info) > 1 {
+			wanted[disk.StampOf(found.info).Inode] |= found.mark
+		}
+	}
+	if len(wanted)+len(left) == 0 {
+		return nil
+	}
+	for _, name := range slices.Collect(s.eachPath) {
+		inode := s.stampAt(name).Inode
+		m, isWanted := wanted[inode]
+		if !isWanted && left[inode] == 0 {
+			continue
+		}
+		if err := s.see(name, (m|left[inode])&^markNamed); err != nil {
+			return err
+		}
+		info := s.seen[name].info
+		isStillLinked := info != nil && disk.StampOf(info).Inode == inode && disk.NamesOf(info) > 1
+		if isWanted || isStillLinked {
+			s.links[inode] = max(s.links[inode], s.entryAt(name).Links)
+		}
+	}
+	for inode := range wanted {
+		s.links[inode] = cmp.Or(s.links[inode], rand.Uint64())
+	}
+	return nil
+}
+
+func (c *cut) stampAt(name string) disk.Stamp {
+	if v := c.next[name]; v != nil {
+		return v.stamp
+	}
+	return c.stamps.Files[name].Stamp
+}

@@ -1,0 +1,71 @@
+package keydir
+
+import (
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+)
+
+// PHP renews the time of a session's file at each request. A cut does not replicate that for a read, if it finds nothing else. The time
+// follows with the next write's cut, or after touchDelay. A time that is more than that after the stored one does not wait, so a failover
+// sets none back by more.
+const touchDelay = 30 * time.Second
+
+// mayLackTime reports whether the store can keep the time of an entry in place of a later one.
+func mayLackTime(stored, now dirstore.Entry) bool {
+	return now.ModifiedAt().Sub(stored.ModifiedAt()) <= touchDelay
+}
+
+// touches are the plain files whose times the store lacks.
+type touches struct {
+	names map[string]bool
+	since time.Time // the first of them
+}
+
+// mayDeferTouches reports whether the cut may leave new times to a later one. isUnanswered says that something has changed outside of requests.
+func (c *cut) mayDeferTouches(isUnanswered bool) bool {
+	isOverdue := len(c.touched.names) > 0 && time.Since(c.touched.since) > touchDelay
+	mustReplicate := c.IsFirst || c.Value != nil || c.index.Version == 0 || c.form() != c.index.Form
+	return c.MayDeferTimes && !mustReplicate && !isUnanswered && !isOverdue
+}
+
+// markTouched has the cut replicate the times that earlier ones have left.
+func (c *cut) markTouched() {
+	for name := range c.touched.names {
+		c.addMark(name, markAttributes)
+	}
+	c.touched = touches{}
+}
+
+// withWaitingTime gives an entry the time of a version, if an earlier cut has found that time and has left it. It is then no change that
+// calls for another pass.
+func (c *cut) withWaitingTime(before dirstore.Entry, v *version) dirstore.Entry {
+	if c.touched.names[v.Path] && v.stamp == c.stamps.Files[v.Path].Stamp {
+		before.Modified = v.Modified
+	}
+	return before
+}
+
+// deferTouches reports whether the cut has found slightly later times of plain files, and nothing else. It then notes these files.
+func (c *cut) deferTouches() bool {
+	var names []string
+	for name, v := range c.next {
+		if !c.differs(v) {
+			continue
+		}
+		renewed := c.index.Entries[name].Entry
+		isSlightlyLater := v.Modified > renewed.Modified && mayLackTime(renewed, v.Entry)
+		renewed.Modified = v.Modified
+		if v.Kind != dirstore.KindPlain || v.Entry != renewed || !isSlightlyLater || c.taken[name]&markNamed != 0 {
+			return false
+		}
+		names = append(names, name)
+	}
+	if len(names) > 0 && c.touched.names == nil {
+		c.touched = touches{make(map[string]bool), time.Now()}
+	}
+	for _, name := range names {
+		c.touched.names[name] = true
+	}
+	return len(names) > 0
+}

@@ -1,0 +1,264 @@
+package keyfiles
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+)
+
+const (
+	// holdWait is how long a round waits for a slot that is changing hands.
+	holdWait = 5 * time.Second
+	// delayMax is how long writes may wait for a round that succeeds before the operator is told.
+	delayMax = 15 * time.Second
+	// retryPause is the time between a round that has failed and the next one in the background.
+	retryPause = time.Second
+	// restShare: after a round, the next one in the background waits so many times as long. Each reads all of a file that grows.
+	restShare = 4
+	// attemptsMax is how often a round begins again because the service has replaced the whole directory.
+	attemptsMax = 3
+	// jobMemory is for how long after a job's write to a key of another node the next ones count as those of the same job.
+	jobMemory = 10 * time.Second
+
+	reasonElsewhere = "it was written while another node served its key"
+)
+
+// work runs a round for which no request holds the slot. It returns an error if writes are not replicated.
+func (k *key) work() (err error) {
+	ctx, cancel := context.WithTimeout(k.patient, holdWait)
+	defer cancel()
+	// Not with the turn: the slot may be about to be handed over, which waits for those who have it.
+	holdErr := k.node.HoldSlot(ctx, []byte(k.name), func(held context.Context) {
+		k.turn.Lock()
+		defer k.turn.Unlock()
+		err = k.serve(held)
+	})
+	if holdErr == nil {
+		return err
+	}
+	k.turn.Lock()
+	defer k.turn.Unlock()
+	if api.CodeOf(holdErr) == api.CodeNotOwner && site.HasLeft(k.node, k.slot()) {
+		return k.round(k.divert)
+	}
+	return k.round(func(change) error { return holdErr })
+}
+
+// serve runs a round that replicates what the service has changed. The caller has the turn, and holds the slot.
+func (k *key) serve(held context.Context) error {
+	return k.round(func(c change) (err error) {
+		before := k.placings
+		for range attemptsMax {
+			if err = k.wake(k.replicateFunc(held), false); err == nil && k.dir != nil {
+				err = k.cut(held, dirstore.Origin{})
+			}
+			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, site.ErrOutdated) {
+				break
+			}
+		}
+		if err == nil && c.isService && k.placings != before {
+			return k.errSetAside("the directory did not have the key's latest files")
+		}
+		return err
+	})
+}
+
+// round runs a round, and returns the problem for those who wait for it. Changes that have failed stay for the next one.
+func (k *key) round(run func(change) error) error {
+	k.tree.Verify()
+	k.mu.Lock()
+	c, began := k.change, time.Now()
+	k.change, k.isInRound = change{paths: c.paths}, true
+	k.begun++
+	k.mu.Unlock()
+	var err error
+	if !k.isOtherFile() {
+		err = run(c)
+	}
+	if refusal, isRefusal := errors.AsType[*site.Refusal](err); isRefusal && k.dir != nil {
+		err = k.refuse(refusal)
+	}
+	isLost := api.CodeOf(err) == api.CodeStateUnusable // nothing is left to do
+	if err == nil || isLost {
+		k.resolve()
+	} else if c.exists() {
+		k.warnOfDelay(c, err)
+	}
+	k.served = k.problemOf(err)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.isInRound, k.nextRound = false, time.Now().Add(restShare*time.Since(began))
+	if err != nil && !isLost && c.exists() {
+		k.change.add(c)
+		k.nextRound = time.Now().Add(retryPause)
+	}
+	k.hasStray = k.hasStray && k.change.exists()
+	return k.served
+}
+
+// isOtherFile reports whether a file is at the path of a sleeping key's directory, and warns of it. It may be a temporary one.
+func (k *key) isOtherFile() bool {
+	if k.dir != nil {
+		return false
+	}
+	info, err := os.Lstat(k.path)
+	if err != nil || info.IsDir() {
+		return false
+	}
+	k.config.Warn(api.FileWarning{
+		Kind: api.FileUnmatched, Path: k.path, Reason: "it is no directory of a key, so it is not replicated, and stays behind when keys move",
+		Remedy: "have the service keep it in the directory of its key, which must not be a symbolic link",
+	})
+	return true
+}
+
+func (k *key) cut(held context.Context, origin dirstore.Origin) error {
+	var sender dirstore.Sender
+	defer sender.Close() // only a cut that has failed leaves an update open
+	how := keydir.Cut{Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.remember}
+	how.KeepsAttributes = k.node.Level() >= api.AttributesLevel
+	how.Shrinks = func() { held = fulldisk.Freeing(held) }
+	how.Replicate = func(records [][]byte) error { return k.replicateBy(held, &sender)(records) }
+	began := time.Now()
+	_, err := k.dir.Cut(how)
+	if errors.Is(err, site.ErrOutdated) { // the replicas have lost nothing
+		k.lastDeleted.forget(func(f deletedFile) bool { return f.key == k.name && f.at.After(began) })
+	}
+	if err != nil {
+		return err
+	}
+	mayCommit := k.dir.MayCommit()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.notePlaced(); mayCommit {
+		k.change.add(change{since: time.Now(), hasWrites: true})
+	}
+	return nil
+}
+
+// replicateFunc returns a function that replicates the deletion of the key's directory, unless that has vanished with the root.
+func (k *key) replicateFunc(held context.Context) func([][]byte) error {
+	return k.replicateBy(fulldisk.Freeing(held), new(dirstore.Sender))
+}
+
+// replicateBy is replicateFunc for any records, which may be only staged.
+func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([][]byte) error {
+	update := func(records iter.Seq2[[]byte, error]) error {
+		ctx, cancel := k.lasting(held)
+		defer cancel()
+		return k.node.UpdateParts(ctx, []byte(k.name), k.config.Store.Stamped(k.slot(), []byte(k.name), records))
+	}
+	return func(records [][]byte) error {
+		k.awaitQuiet(ownWaitMax)
+		k.mu.Lock()
+		if k.root != k.rootsLost {
+			k.mu.Unlock()
+			return site.ErrOutdated
+		}
+		k.commits++
+		k.lastWrite = time.Now()
+		k.mu.Unlock()
+		return sender.Send(records, update)
+	}
+}
+
+// refuse sets aside what the replicas do not have of a directory that cannot be replicated.
+func (k *key) refuse(refusal *site.Refusal) error {
+	problem := k.problemOf(refusal)
+	k.config.Logger.Warn("a file cannot be replicated, so its key's last writes to files are set aside", "key", k.name,
+		"path", filepath.Join(k.path, refusal.Path), "reason", refusal.Reason)
+	k.mu.Lock()
+	k.failVisits(problem)
+	k.mu.Unlock()
+	if err := k.clean(problem.Error()); err != nil {
+		return err
+	}
+	return problem
+}
+
+// divert is the round of a key that another node serves.
+func (k *key) divert(c change) error {
+	if c.isJob {
+		k.mu.Lock()
+		k.jobs[k.name] = time.Now()
+		k.mu.Unlock()
+	}
+	if _, err := os.Lstat(k.path); err != nil && !k.dirs.WasPlaced(k.slot(), []byte(k.name)) {
+		return nil
+	}
+	if err := k.clean(reasonElsewhere); err != nil || !c.isService {
+		return err
+	}
+	return k.errSetAside("another node serves its key")
+}
+
+func (k *key) errSetAside(why string) error {
+	problem := api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", k.path, why)
+	return k.unfinished.Blame(k.name, problem)
+}
+
+// clean removes what differs from the store. Bytes that the replicas do not have are set aside.
+func (k *key) clean(reason string) error {
+	k.closeDirectory()
+	return k.place(func() error { return k.dirs.Clean(k.slot(), []byte(k.name), place.Leftovers{Reason: reason}) })
+}
+
+// finish is the last round.
+func (k *key) finish() {
+	if k.pending().exists() && k.work() != nil && k.pending().hasWrites {
+		k.turn.Lock()
+		k.warn(k.path, "it has writes that were not replicated when the sidecar stopped", "they are set aside when the sidecar starts")
+		k.turn.Unlock()
+	}
+	k.rest()
+	k.turn.Lock()
+	defer k.turn.Unlock()
+	k.closeDirectory()
+}
+
+// warnOfDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
+func (k *key) warnOfDelay(c change, cause error) {
+	if refusal, isRefusal := errors.AsType[*site.Refusal](cause); isRefusal {
+		k.warn(filepath.Join(k.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
+	} else if c.hasWrites && time.Since(c.since) > delayMax {
+		k.warn(k.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
+	}
+}
+
+func (k *key) warn(path, reason, remedy string) {
+	if k.warned != path {
+		k.resolve()
+	}
+	k.warned = path
+	k.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy})
+}
+
+func (k *key) resolve() {
+	if k.config.Resolve(k.path); k.warned != "" {
+		k.config.Resolve(k.warned)
+	}
+	k.warned = ""
+}
+
+// problemOf returns what a client is told of a round's error. The writes are not undone, so none says that the request had no effect.
+func (k *key) problemOf(err error) error {
+	refusal, isRefusal := errors.AsType[*site.Refusal](err)
+	switch {
+	case err == nil || api.CodeOf(err) == api.CodeStateUnusable:
+		return err
+	case isRefusal && !keydir.IsFull(err):
+		return api.NewProblem(api.CodeStateUnusable, "%s cannot be replicated: %v", filepath.Join(k.path, refusal.Path), refusal.Reason)
+	default:
+		return api.NewProblem(api.CodeOutcomeUnknown, "what was written to the key's files is not replicated yet: %v", err)
+	}
+}
