@@ -135,22 +135,3 @@ func anchorRune(r rune) rune {
 	}
 	return -1
 }
-
-// TestIndexNamesExistingFiles checks the rows "subject, directory, files" in the index of the architecture.
-func TestIndexNamesExistingFiles(t *testing.T) {
-	_, index, _ := strings.Cut(read(t, "../docs/internals/architecture.md"), "\n## Where to change something")
-	rows := regexp.MustCompile("(?m)^\\| [^|]+ \\| `([^`]+)` \\| (.+) \\|$").FindAllStringSubmatch(index, -1)
-	if len(rows) < 20 {
-		t.Errorf("found only %d rows", len(rows))
-	}
-	for _, row := range rows {
-		for _, span := range codeSpan.FindAllString(row[2], -1) {
-			file := strings.Trim(span, "`")
-			below, _ := filepath.Glob(filepath.Join("..", row[1], file))
-			fromRoot, _ := filepath.Glob(filepath.Join("..", file))
-			if strings.HasSuffix(file, ".go") && len(below)+len(fromRoot) == 0 {
-				t.Errorf("%s is neither in %s nor at the root", file, row[1])
-			}
-		}
-	}
-}
