@@ -13,7 +13,7 @@ const (
 
 	// A node that has registered is being checked until its links work, and for at most checkingMax: by then they count as broken.
 	checkingMax = 5 * time.Second
-	// proxyReportMax is how long the first report of a proxy about a node is awaited. Proxies of earlier versions send none.
+	// proxyReportMax is how long the first report of a proxy about a node is awaited.
 	proxyReportMax = 2 * time.Second
 	// peerReportMax is how long other nodes take to learn of a node, and to report a connection that fails.
 	peerReportMax = 2 * api.NodeBeatInterval

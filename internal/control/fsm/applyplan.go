@@ -30,20 +30,6 @@ type ApplyPlan struct {
 	Balance string   `json:"balance,omitempty"`
 }
 
-func (c ApplyPlan) fieldLevel() int {
-	level := 1
-	if c.Edits.Replicas != 0 {
-		level = ReplicasLevel
-	}
-	if c.Homes != nil || len(c.Edits.Pin)+len(c.Edits.Unpin)+len(c.Places) > 0 || c.Balance != "" {
-		level = api.BalanceLevel
-	}
-	for _, added := range c.Edits.Add {
-		level = max(level, registrationLevel(added))
-	}
-	return level
-}
-
 func (c ApplyPlan) apply(t *txn) *api.Problem {
 	if problem := c.checkUnchanged(t.before); problem != nil {
 		return problem

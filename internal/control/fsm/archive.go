@@ -34,13 +34,13 @@ type Archive struct {
 
 func (*archives) commands() commandTable {
 	return commandTable{
-		42: spec[EnableArchive](api.ArchiveLevel),
-		43: spec[DisableArchive](api.ArchiveLevel),
-		44: spec[ForgetArchive](api.ArchiveLevel),
-		45: spec[BeginArchiveTerm](api.ArchiveLevel),
-		46: spec[CommitArchive](api.ArchiveLevel),
-		47: spec[RecordDrill](api.ArchiveLevel),
-		48: spec[RecordBackup](api.ArchiveLevel),
+		42: spec[EnableArchive](),
+		43: spec[DisableArchive](),
+		44: spec[ForgetArchive](),
+		45: spec[BeginArchiveTerm](),
+		46: spec[CommitArchive](),
+		47: spec[RecordDrill](),
+		48: spec[RecordBackup](),
 	}
 }
 

@@ -21,13 +21,6 @@ type EnableArchive struct {
 	Ancestors []api.ArchiveSettings `json:"ancestors,omitempty"`
 }
 
-func (c EnableArchive) fieldLevel() int {
-	if c.Settings.OldKeyID != "" {
-		return api.RecoveryLevel
-	}
-	return api.ArchiveLevel
-}
-
 func (c EnableArchive) apply(t *txn) *api.Problem {
 	if problem := c.check(&t.state); problem != nil {
 		return problem

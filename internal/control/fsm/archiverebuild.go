@@ -7,7 +7,7 @@ import "github.com/stead-io/stead/api"
 type archiveRebuild struct{ *api.ArchiveRebuild }
 
 func (*archiveRebuild) commands() commandTable {
-	return commandTable{49: spec[SetRebuild](api.ArchiveLevel)}
+	return commandTable{49: spec[SetRebuild]()}
 }
 
 func (*archiveRebuild) check(*State) error                    { return nil }

@@ -26,9 +26,6 @@ func TestAttempts(t *testing.T) {
 	if len(attempts) != 2 || attempts[0].Life != "1" || attempts[0].Change != first.Change || attempts[1].Change != second.Change {
 		t.Errorf("the attempts are %+v", attempts)
 	}
-	if level := LevelOf(origin, deletion); level != AttemptsLevel {
-		t.Errorf("a life in the origin needs level %d", level)
-	}
 }
 
 func TestRefusedAttempts(t *testing.T) {

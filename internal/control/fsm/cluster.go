@@ -14,29 +14,6 @@ type Bootstrap struct {
 	Level    int           `json:"level,omitempty"` // that all founding members support; 0 means 1
 }
 
-func (c Bootstrap) fieldLevel() int {
-	level, _ := api.KeysLevel(c.Settings.Keys, c.Settings.NoKey)
-	if c.needsManaged() {
-		level = max(level, ManagedLevel)
-	}
-	if c.Settings.Direct != 0 {
-		level = max(level, DirectLevel)
-	}
-	if c.Settings.Balance != "" {
-		level = max(level, api.BalanceLevel)
-	}
-	if c.Settings.DiskMargin {
-		level = max(level, api.MarginLevel)
-	}
-	if c.Settings.Cache {
-		level = max(level, api.CacheLevel)
-	}
-	if c.Settings.AutoReplicas || c.Settings.AutoMinInSync {
-		level = max(level, api.AutoReplicasLevel)
-	}
-	return level
-}
-
 func (c Bootstrap) needsManaged() bool {
 	is := c.Settings
 	return is.State != api.StateNone || is.Replicas > 1 || is.MinInSync != 0 || is.OnLastCopy != ""
@@ -99,29 +76,6 @@ type Settings struct {
 
 	AutoReplicas  bool `json:"auto_replicas,omitempty"`
 	AutoMinInSync bool `json:"auto_min_in_sync,omitempty"`
-}
-
-func (c Settings) fieldLevel() int {
-	level, _ := api.KeysLevel(c.Keys, c.NoKey)
-	if c.MinInSync != nil || c.OnLastCopy != nil {
-		level = max(level, ManagedLevel)
-	}
-	if c.Direct != nil {
-		level = max(level, DirectLevel)
-	}
-	if c.Balance != nil {
-		level = max(level, api.BalanceLevel)
-	}
-	if c.DiskMargin != nil {
-		level = max(level, api.MarginLevel)
-	}
-	if c.Cache != nil {
-		level = max(level, api.CacheLevel)
-	}
-	if c.AutoReplicas || c.AutoMinInSync {
-		level = max(level, api.AutoReplicasLevel)
-	}
-	return level
 }
 
 func (c Settings) apply(t *txn) *api.Problem {

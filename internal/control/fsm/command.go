@@ -22,41 +22,41 @@ type commandTable map[byte]commandSpec
 
 // coreCommands are those that belong to no part.
 var coreCommands = commandTable{
-	1:  spec[Bootstrap](1),
-	2:  spec[Member](1),
-	3:  spec[Register](1),
-	4:  spec[Status](1),
-	5:  spec[Drain](1),
-	6:  spec[Patch](1),
-	7:  spec[Remove](1),
-	8:  spec[Rebalance](1),
-	9:  spec[Settings](1),
-	10: spec[Want](1),
-	11: spec[Hold](1),
-	12: spec[Level](1),
-	13: spec[ApplyPlan](2),
-	14: spec[Maintenance](2),
-	15: spec[Report](2),
-	16: spec[ForgetMember](2),
-	17: spec[WebhookProgress](2),
-	18: spec[RequestMember](2),
-	19: spec[Restore](2),
+	1:  spec[Bootstrap](),
+	2:  spec[Member](),
+	3:  spec[Register](),
+	4:  spec[Status](),
+	5:  spec[Drain](),
+	6:  spec[Patch](),
+	7:  spec[Remove](),
+	8:  spec[Rebalance](),
+	9:  spec[Settings](),
+	10: spec[Want](),
+	11: spec[Hold](),
+	12: spec[Level](),
+	13: spec[ApplyPlan](),
+	14: spec[Maintenance](),
+	15: spec[Report](),
+	16: spec[ForgetMember](),
+	17: spec[WebhookProgress](),
+	18: spec[RequestMember](),
+	19: spec[Restore](),
 	20: handoverSpec[ProposeSlots](),
 	21: handoverSpec[Cancel](),
 	22: handoverSpec[Evict](),
 	23: handoverSpec[Force](),
-	24: spec[MarkOut](ManagedLevel),
-	25: spec[RecordData](DataLevel),
-	26: spec[Rebuild](DataLevel),
-	27: spec[RecreateLost](DataLevel),
-	28: spec[SetKind](KindLevel),
-	29: spec[Marks](api.OlderDisksLevel),
-	30: spec[ReportSuspects](api.SuspectsLevel),
-	31: spec[ResumeKeys](api.SuspectsLevel),
-	33: spec[RecordKeyChange](api.KeyOperationsLevel),
-	57: spec[MarkSteady](SteadyLevel),
-	76: spec[MarkCutOff](api.CutsLevel),
-	77: spec[RecordProxyCuts](api.CutsLevel),
+	24: spec[MarkOut](),
+	25: spec[RecordData](),
+	26: spec[Rebuild](),
+	27: spec[RecreateLost](),
+	28: spec[SetKind](),
+	29: spec[Marks](),
+	30: spec[ReportSuspects](),
+	31: spec[ResumeKeys](),
+	33: spec[RecordKeyChange](),
+	57: spec[MarkSteady](),
+	76: spec[MarkCutOff](),
+	77: spec[RecordProxyCuts](),
 }
 
 // commands has all types of commands, by number.
@@ -85,12 +85,11 @@ func allCommands() (list []commandSpec) {
 type commandSpec struct {
 	goType    reflect.Type
 	decode    func(body []byte) (Command, error)
-	level     int  // FSM level from which on all members know the type
 	handsOver bool // refused unless State.HandsOver
 }
 
-func spec[C Command](level int) commandSpec {
-	return commandSpec{goType: reflect.TypeFor[C](), level: level, decode: func(body []byte) (Command, error) {
+func spec[C Command]() commandSpec {
+	return commandSpec{goType: reflect.TypeFor[C](), decode: func(body []byte) (Command, error) {
 		var command C
 		err := json.Unmarshal(body, &command)
 		return command, err
@@ -98,7 +97,7 @@ func spec[C Command](level int) commandSpec {
 }
 
 func handoverSpec[C Command]() commandSpec {
-	found := spec[C](ManagedLevel)
+	found := spec[C]()
 	found.handsOver = true
 	return found
 }
@@ -134,7 +133,7 @@ type Origin struct {
 	Key     string `json:"key,omitempty"`
 	Request string `json:"request,omitempty"`
 	// Life is set for a request about a key that has an idempotency key: it is what this attempt has found, as package lifecheck names it.
-	// The state then also remembers a refusal. It needs AttemptsLevel.
+	// The state then also remembers a refusal.
 	Life api.Life `json:"life,omitempty"`
 	// BaseChange is the newest change that the requester knew. The command is refused if there is a newer one. 0: no condition.
 	BaseChange api.ChangeID `json:"base,omitempty"`

@@ -173,13 +173,6 @@ type RecordOrder struct {
 	Certificate *domains.Certificate `json:"certificate,omitempty"`
 }
 
-func (c RecordOrder) fieldLevel() int {
-	if c.Order.Placed != (PlacedOrder{}) {
-		return api.OrdersLevel
-	}
-	return api.DomainsLevel
-}
-
 func (c RecordOrder) apply(t *txn) *api.Problem {
 	table := &t.state.parts.Domains
 	earlier := table.Find(c.Host)

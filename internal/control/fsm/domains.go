@@ -61,9 +61,9 @@ func DomainsOf(s *State) *Domains { return &s.parts.Domains }
 
 func (*Domains) commands() commandTable {
 	return commandTable{
-		50: spec[AddDomain](api.DomainsLevel),
-		51: spec[RemoveDomains](api.DomainsLevel),
-		52: spec[RecordOrder](api.DomainsLevel),
+		50: spec[AddDomain](),
+		51: spec[RemoveDomains](),
+		52: spec[RecordOrder](),
 	}
 }
 

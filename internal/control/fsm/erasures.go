@@ -51,9 +51,9 @@ type erasures struct {
 
 func (*erasures) commands() commandTable {
 	return commandTable{
-		36: spec[BeginErasure](api.KeyOperationsLevel),
-		37: spec[StartErasure](api.KeyOperationsLevel),
-		38: spec[ReportErasures](api.KeyOperationsLevel),
+		36: spec[BeginErasure](),
+		37: spec[StartErasure](),
+		38: spec[ReportErasures](),
 	}
 }
 

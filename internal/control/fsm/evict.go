@@ -57,13 +57,6 @@ type MarkOut struct {
 // DamageLevel is the level from which on the state says which nodes have ended because of a damaged file.
 const DamageLevel = 10
 
-func (c MarkOut) fieldLevel() int {
-	if c.Damaged != "" {
-		return DamageLevel
-	}
-	return 1
-}
-
 func (c MarkOut) apply(t *txn) *api.Problem {
 	known, problem := t.state.nodes.require(c.Node)
 	switch {

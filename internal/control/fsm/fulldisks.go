@@ -5,13 +5,6 @@ import "github.com/stead-io/stead/api"
 // FullDisksLevel is the level from which on the leader drains nodes whose disks are nearly full.
 const FullDisksLevel = 10
 
-func (c Drain) fieldLevel() int {
-	if c.DiskFull {
-		return FullDisksLevel
-	}
-	return 1
-}
-
 // applyForDisk is apply for a command of the leader. It neither takes over nor ends the drain of an operator.
 func (c Drain) applyForDisk(t *txn, known *Node) *api.Problem {
 	if known.Draining == c.On || !c.On && !known.DiskFull {

@@ -134,9 +134,7 @@ func TestGoldenLogEntries(t *testing.T) {
 		if !listed {
 			continue
 		}
-		if level := commands[number].level; level < 1 || level > LevelSupported {
-			t.Errorf("command %d needs level %d", number, level)
-		} else if (number > releasedCommand) != (level > releasedLevel) {
+		if level := LevelOf(Origin{}, command); (number > releasedCommand) != (level > releasedLevel) {
 			t.Errorf("command %d needs level %d, but the released level %d has exactly the commands up to %d", number, level, releasedLevel, releasedCommand)
 		}
 		header := Header{Time: 1_700_000_000_000, Origin: By("alice@host")}

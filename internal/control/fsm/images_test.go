@@ -38,11 +38,6 @@ func TestImagesNeedTheirNodesAndLevel(t *testing.T) {
 
 	stage.Pieces = append(stage.Pieces, testDigest)
 	h.refuse(api.CodeInvalid, stage)
-	for _, asked := range []api.NewRelease{stage.NewRelease, {Overrides: api.ImageSettings{Volumes: []string{}}}, {Reset: true}, {Force: true}} {
-		if level := LevelOf(Origin{}, StageRelease{asked}); level != api.ImageLevel {
-			t.Errorf("%+v needs level %d", asked, level)
-		}
-	}
 }
 
 func TestImageReleasesKeepOverrides(t *testing.T) {
@@ -153,12 +148,6 @@ func TestLikeDockerNeedsItsNodesAndLevel(t *testing.T) {
 	h.refuse(api.CodeInvalid, StageRelease{api.NewRelease{Program: "files", Share: 100, Command: []string{"app"}, LikeDocker: new(true)}})
 
 	checked := servingImage()
-	checked.Image.HealthCheck = []string{}
-	for _, asked := range []api.NewRelease{checked, {LikeDocker: new(false)}} {
-		if level := LevelOf(Origin{}, StageRelease{asked}); level != api.LikeDockerLevel {
-			t.Errorf("%+v needs level %d", asked, level)
-		}
-	}
 	for _, check := range []string{"", "a\x00", strings.Repeat("a", api.ReleaseCommandMax+1)} {
 		checked.Image.HealthCheck = []string{check}
 		h.refuse(api.CodeInvalid, StageRelease{checked})

@@ -9,17 +9,6 @@ import (
 // restoreFailuresMax keeps failures from pausing a job that restores keys: one says nothing about the next key.
 const restoreFailuresMax = 1e12
 
-func (c CreateJob) fieldLevel() int {
-	if c.Restore != nil && (!c.Restore.Planned.IsZero() || c.Restore.Rollback != nil && c.Restore.Rollback.Key != "") {
-		return api.LivesLevel
-	} else if c.Restore != nil && c.Restore.Rollback != nil {
-		return api.ProgramsLevel
-	} else if c.Restore != nil {
-		return api.RecoveryLevel
-	}
-	return api.KeyOperationsLevel
-}
-
 // restore makes a new job one that restores keys.
 func (j *Job) restore(t *txn, asked api.JobRestore) (problem *api.Problem) {
 	s := &t.state

@@ -39,9 +39,9 @@ type jobList struct {
 
 func (*jobList) commands() commandTable {
 	return commandTable{
-		39: spec[CreateJob](api.KeyOperationsLevel),
-		40: spec[ChangeJob](api.KeyOperationsLevel),
-		41: spec[JobProgress](api.KeyOperationsLevel),
+		39: spec[CreateJob](),
+		40: spec[ChangeJob](),
+		41: spec[JobProgress](),
 	}
 }
 

@@ -10,13 +10,6 @@ type RecordKeyChange struct {
 	Result string `json:"result,omitempty"`
 }
 
-func (c RecordKeyChange) fieldLevel() int {
-	if c.Result != "" {
-		return api.MarginLevel
-	}
-	return 1
-}
-
 func (c RecordKeyChange) apply(t *txn) *api.Problem {
 	if problem := (RecordData{api.DataChange{Cause: c.Cause}}).apply(t); problem != nil {
 		return problem

@@ -34,8 +34,8 @@ func OpenCreationOf(s *State, key string) (OpenCreation, bool) {
 
 func (*keyCreations) commands() commandTable {
 	return commandTable{
-		60: spec[BeginKeyCreation](api.KeyCreationLevel),
-		61: spec[EndKeyCreation](api.KeyCreationLevel),
+		60: spec[BeginKeyCreation](),
+		61: spec[EndKeyCreation](),
 	}
 }
 

@@ -6,7 +6,7 @@ import "github.com/stead-io/stead/api"
 type hasKeyRecords bool
 
 func (*hasKeyRecords) commands() commandTable {
-	return commandTable{32: spec[AllowKeyRecords](api.KeyOperationsLevel)}
+	return commandTable{32: spec[AllowKeyRecords]()}
 }
 
 func (*hasKeyRecords) check(*State) error                               { return nil }

@@ -73,13 +73,6 @@ type SetKind struct {
 	Force bool `json:"force,omitempty"`
 }
 
-func (c SetKind) fieldLevel() int {
-	if c.Kind == api.KindPerKeySandbox {
-		return api.ProgramsLevel
-	}
-	return KindLevel
-}
-
 func (c SetKind) apply(t *txn) *api.Problem {
 	if c.Kind != "" && c.Kind == t.state.kind {
 		t.result.Note = "the cluster has this kind already"

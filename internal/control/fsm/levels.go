@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/stead-io/stead/api"
 )
 
@@ -36,43 +38,40 @@ const (
 	LevelSupported = api.CacheLevel
 )
 
-// originLevel is needed by commands with an idempotency key or a base.
-const originLevel = 2
-
-// LevelOf is the level that the cluster must have reached before the command may be proposed.
-func LevelOf(origin Origin, command Command) int {
-	_, spec := specOf(command)
-	level := spec.level
-	if origin.Key != "" || origin.BaseChange != 0 {
-		level = max(level, originLevel)
+// LevelOf is the level that the cluster must have reached before the command may be proposed. It is 1 for all that level 16 has,
+// because a leader raises the cluster to that level before it proposes anything else.
+func LevelOf(_ Origin, command Command) int {
+	if needsLevel17(command) {
+		return 17
 	}
-	if origin.Life != "" {
-		level = max(level, AttemptsLevel)
-	}
-	if fields, differ := command.(fieldLeveler); differ {
-		level = max(level, fields.fieldLevel())
-	}
-	return level
+	return 1
 }
 
-// fieldLeveler is a command whose fields may need a higher level than its type.
-type fieldLeveler interface {
-	fieldLevel() int
-}
-
-// registrationLevel is the level that a registration needs.
-func registrationLevel(registration api.Registration) int {
-	switch {
-	case registration.Check != nil && !registration.Check.IsBasic():
-		return api.CacheLevel
-	case usesH2C(registration):
-		return H2CLevel
-	case registration.State != "" && registration.State != api.StateNone:
-		return ManagedLevel
+// needsLevel17 reports whether a command has a field that members of level 16 would ignore.
+func needsLevel17(command Command) bool {
+	switch c := command.(type) {
+	case Bootstrap:
+		is := c.Settings
+		return keysNeedLevel17(is.Keys, is.NoKey) || is.Cache || is.AutoReplicas || is.AutoMinInSync
+	case Settings:
+		return keysNeedLevel17(c.Keys, c.NoKey) || c.Cache != nil || c.AutoReplicas || c.AutoMinInSync
+	case Register:
+		return checkNeedsLevel17(c.Registration)
+	case ApplyPlan:
+		return slices.ContainsFunc(c.Edits.Add, checkNeedsLevel17)
+	case Want:
+		return c.Replicas != 0
 	default:
-		return 1
+		return false
 	}
 }
+
+func keysNeedLevel17(rules []string, noKey api.NoKey) bool {
+	level, _ := api.KeysLevel(rules, noKey)
+	return level == 17
+}
+
+func checkNeedsLevel17(r api.Registration) bool { return r.Check != nil && !r.Check.IsBasic() }
 
 func usesH2C(registration api.Registration) bool {
 	_, h2c := api.SplitH2C(registration.Address)

@@ -14,50 +14,31 @@ func TestLevelsOfCommands(t *testing.T) {
 	if problem := h.apply(Bootstrap{Cluster: testCluster, Settings: settings, Level: 2}).Problem; problem == nil || problem.Code != api.CodeUnsupported {
 		t.Errorf("got %v", problem)
 	}
-	least := 1
 	f := func(want int, command Command) {
 		t.Helper()
 		if got := LevelOf(By("test"), command); got != want {
 			t.Errorf("%T needs level %d, want %d", command, got, want)
 		}
 	}
-	f(1, Bootstrap{Settings: testSettings()})
-	f(3, Bootstrap{Settings: settings})
-	f(1, Register{node("n1", 1)})
-	f(3, onDisk("n1", 1, 'a', 1))
-	f(1, Settings{})
-	f(3, Settings{MinInSync: &least})
-	large, off := int64(8<<20), int64(0)
-	f(8, Settings{Direct: &large})
-	f(8, Settings{Direct: &off})
-	f(3, ProposeSlots{})
-	f(4, Settings{Keys: []string{"query:a", "cookie:sid"}})
-	f(4, Settings{Keys: []string{"host:{key...}"}})
-	f(4, Settings{Keys: []string{"json:/id"}, MinInSync: &least})
-	f(4, Settings{NoKey: api.NoKeySticky})
-	f(5, Settings{Keys: []string{"path:/t/{key}/{rest...}", "cookie:sid"}})
-	f(1, Settings{Keys: []string{"header:cookie", "path:/host:json:{key}"}, NoKey: api.NoKeyAny})
-	settings.NoKey = api.NoKeySticky
-	f(4, Bootstrap{Settings: settings})
-	settings.Direct = large
-	f(8, Bootstrap{Settings: settings})
-	f(2, Restore{})
-	f(2, ApplyPlan{})
-	f(1, Status{[]Transition{{Left: true}}})
-	f(7, Status{[]Transition{{Left: true}, {Ended: true}}})
-	f(6, ApplyPlan{Edits: Edits{Replicas: 3}})
+	f(1, Bootstrap{Settings: settings})
+	f(1, Settings{Keys: []string{"path:/t/{key}/{rest...}", "cookie:sid"}, MinInSync: new(1)})
+	f(17, Settings{Keys: []string{"url"}})
+	f(17, Settings{Cache: new(false)})
+	f(17, Settings{AutoReplicas: true})
+	f(17, Settings{AutoMinInSync: true})
+	settings.AutoReplicas = true
+	f(17, Bootstrap{Settings: settings})
+	f(1, Want{})
+	f(17, Want{Replicas: 2})
+	checked := node("n1", 1)
+	f(1, Register{checked})
+	checked.Check = &api.Check{TCP: true}
+	f(17, Register{checked})
+	f(1, ApplyPlan{Edits: Edits{Replicas: 3}})
+	f(17, ApplyPlan{Edits: Edits{Add: []api.Registration{checked}}})
 }
 
 func TestLevelsOfOrigins(t *testing.T) {
-	if level := LevelOf(By("test"), Drain{}); level != 1 {
-		t.Errorf("a plain drain needs level %d", level)
-	}
-	if level := LevelOf(Origin{Key: "k"}, Drain{}); level != 2 {
-		t.Errorf("a keyed drain needs level %d", level)
-	}
-	if level := LevelOf(Origin{BaseChange: 1}, Drain{}); level != 2 {
-		t.Errorf("a drain with a base needs level %d", level)
-	}
 	h := newHistory(t)
 	h.must(Register{node("n1", 1)})
 	if change, _ := h.state.Change(h.state.NewestChange()); change.Updated != 0 {
@@ -96,12 +77,6 @@ func TestH2CNeedsItsLevel(t *testing.T) {
 	h := newHistory(t)
 	h.must(Level{Level: H2CLevel - 1})
 	h.refuse(api.CodeUnsupported, Register{h2c})
-	if got := LevelOf(Origin{}, Register{h2c}); got != H2CLevel {
-		t.Errorf("it needs level %d", got)
-	}
-	if got := LevelOf(Origin{}, ApplyPlan{Edits: Edits{Add: []api.Registration{h2c}}}); got != H2CLevel {
-		t.Errorf("as an edit it needs level %d", got)
-	}
 	h.must(Level{Level: H2CLevel})
 	h.must(Register{h2c})
 	if got := h.state.Node("n1").Registration.Address; got != h2c.Address {

@@ -32,8 +32,8 @@ type limitedKey struct {
 
 func (*keyLimits) commands() commandTable {
 	return commandTable{
-		34: spec[ChangeLimits](api.KeyOperationsLevel),
-		35: spec[SuspendKey](api.KeyOperationsLevel),
+		34: spec[ChangeLimits](),
+		35: spec[SuspendKey](),
 	}
 }
 
@@ -139,13 +139,6 @@ type ChangeLimits struct {
 	api.LimitChange
 }
 
-func (c ChangeLimits) fieldLevel() int {
-	if c.Memory != nil || c.Processes != nil {
-		return api.ProgramsLevel
-	}
-	return api.KeyOperationsLevel
-}
-
 func (c ChangeLimits) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
@@ -172,13 +165,6 @@ func (c ChangeLimits) apply(t *txn) *api.Problem {
 // SuspendKey suspends a key until ResumeKeys.
 type SuspendKey struct {
 	api.KeySuspension
-}
-
-func (c SuspendKey) fieldLevel() int {
-	if c.Message != nil {
-		return api.VisitorsLevel
-	}
-	return api.KeyOperationsLevel
 }
 
 func (c SuspendKey) apply(t *txn) *api.Problem {

@@ -23,7 +23,7 @@ type EndedLife struct {
 	Redirects map[string]string `json:"redirects,omitempty"`
 }
 
-func (*endedLives) commands() commandTable { return commandTable{56: spec[ChangeLife](api.LivesLevel)} }
+func (*endedLives) commands() commandTable { return commandTable{56: spec[ChangeLife]()} }
 
 func (*endedLives) check(*State) error            { return nil }
 func (e *endedLives) rebuild(_ *txn, lost *State) { *e = lost.parts.EndedLives }

@@ -24,16 +24,6 @@ type Transition struct {
 	Reason  string         `json:"reason,omitempty"`
 }
 
-func (c Status) fieldLevel() int {
-	if slices.ContainsFunc(c.Transitions, func(tr Transition) bool { return tr.Silent }) {
-		return SteadyLevel
-	}
-	if slices.ContainsFunc(c.Transitions, func(tr Transition) bool { return tr.Ended }) {
-		return StopsLevel
-	}
-	return 1
-}
-
 func (c Status) apply(t *txn) *api.Problem {
 	upOrDown := false // a node went down or came back
 	var down []*Change

@@ -31,7 +31,7 @@ type owner struct {
 }
 
 func (*owners) commands() commandTable {
-	return commandTable{62: spec[ConfirmOwners](api.EveryLifeLevel)}
+	return commandTable{62: spec[ConfirmOwners]()}
 }
 
 func (o *owners) check(*State) error {

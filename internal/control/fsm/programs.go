@@ -22,9 +22,9 @@ func ProgramsOf(s *State) api.ProgramList { return s.parts.Programs.ProgramList 
 
 func (*programs) commands() commandTable {
 	return commandTable{
-		53: spec[StageRelease](api.ProgramsLevel),
-		54: spec[ChangeRelease](api.ProgramsLevel),
-		55: spec[ReportRelease](api.ProgramsLevel),
+		53: spec[StageRelease](),
+		54: spec[ChangeRelease](),
+		55: spec[ReportRelease](),
 	}
 }
 
@@ -136,19 +136,6 @@ func recordRelease(t *txn, verb, program string, number int) *Change {
 // StageRelease adds a release that no key gets yet, in place of the program's staged one.
 type StageRelease struct {
 	api.NewRelease
-}
-
-func (c StageRelease) fieldLevel() int {
-	if c.UsesLikeDocker() {
-		return api.LikeDockerLevel
-	}
-	if c.UsesImages() {
-		return api.ImageLevel
-	}
-	if c.Message != "" || c.Own != nil {
-		return api.PipelineLevel
-	}
-	return api.ProgramsLevel
 }
 
 func (c StageRelease) apply(t *txn) *api.Problem {

@@ -19,16 +19,6 @@ type ProposeSlots struct {
 	Proposals  []api.SlotProposal `json:"proposals"`
 }
 
-func (c ProposeSlots) fieldLevel() int {
-	if slices.ContainsFunc(c.Proposals, func(p api.SlotProposal) bool { return p.Log != nil && p.Log.Damaged }) {
-		return api.DiskFaultsLevel
-	}
-	if slices.ContainsFunc(c.Proposals, func(p api.SlotProposal) bool { return p.Log != nil }) {
-		return api.OlderDisksLevel
-	}
-	return 1
-}
-
 func (c ProposeSlots) apply(t *txn) *api.Problem {
 	by, problem := c.check(&t.state)
 	if problem != nil {

@@ -28,13 +28,6 @@ type Report struct {
 
 const reportRowSize = 2 + 8 + 2
 
-func (c Report) fieldLevel() int {
-	if len(c.Configs) > 0 {
-		return ManagedLevel
-	}
-	return 1
-}
-
 // ReportOf returns the report of a node that last acted on the table, without what the state knows already. The table is
 // nil if the node had none.
 func (s *State) ReportOf(node api.NodeID, session api.SessionID, table *ring.Table) Report {

@@ -7,16 +7,6 @@ import (
 	"github.com/stead-io/stead/internal/domains"
 )
 
-func (c AddDomain) fieldLevel() int {
-	if c.API || c.ByToken {
-		return api.TokensLevel
-	}
-	if c.Redirect != "" {
-		return api.VisitorsLevel
-	}
-	return api.DomainsLevel
-}
-
 // chooseRedirectKey returns the key of a host that redirects: the one that it has, or else its target's. So the host goes and returns
 // with that key.
 func (c AddDomain) chooseRedirectKey(settings api.Settings, table *Domains) (string, *api.Problem) {

@@ -48,14 +48,3 @@ func TestRedirects(t *testing.T) {
 	h.state = h.state.WithNewGeneration(h.state, GenerationStart{Kind: "restore"})
 	want("www.acme.com", "acme", "acme.com")
 }
-
-func TestMessagesAndRedirectsNeedTheirLevel(t *testing.T) {
-	f := func(with, without Command) {
-		t.Helper()
-		if LevelOf(Origin{}, with) < api.VisitorsLevel || LevelOf(Origin{}, without) >= api.VisitorsLevel {
-			t.Errorf("%T needs the wrong level", with)
-		}
-	}
-	f(AddDomain{Redirect: "b.test"}, AddDomain{})
-	f(SuspendKey{api.KeySuspension{Message: new("")}}, SuspendKey{})
-}

@@ -14,8 +14,6 @@ type Register struct {
 	Registration api.Registration `json:"registration"`
 }
 
-func (c Register) fieldLevel() int { return registrationLevel(c.Registration) }
-
 func (c Register) apply(t *txn) *api.Problem {
 	c.Registration = t.state.WithDefaults(c.Registration)
 	c.Registration.Reports = c.Registration.Reports && t.state.Level >= 2

@@ -13,13 +13,6 @@ type ChangeRelease struct {
 	api.ReleaseChange
 }
 
-func (c ChangeRelease) fieldLevel() int {
-	if c.Do == api.SetDefault || c.Do == api.UnsetDefault {
-		return api.PipelineLevel
-	}
-	return api.ProgramsLevel
-}
-
 func (c ChangeRelease) apply(t *txn) *api.Problem {
 	p := &t.state.parts.Programs
 	program, r, problem := p.find(c.Program, c.Release)

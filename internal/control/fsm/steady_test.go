@@ -35,10 +35,6 @@ func TestUnsteady(t *testing.T) {
 	f(2, nil, MarkSteady{Nodes: []api.NodeID{"n9", "n1"}}, false)
 	f(2, nil, onDisk("n1", 1, 'a', 1), true)
 	f(2, nil, onDisk("n1", 1, 'a', 2), false)
-
-	if level := LevelOf(Origin{}, Status{[]Transition{{Silent: true}}}); level != SteadyLevel {
-		t.Errorf("a silence needs level %d", level)
-	}
 }
 
 func TestFailoverPrefersSteadyNodes(t *testing.T) {

@@ -62,13 +62,6 @@ func (d *Domains) isNeededByOthers(rules []api.KeyRule, host, key string) bool {
 	return false
 }
 
-func (c RemoveDomains) fieldLevel() int {
-	if c.TokenPrefix != nil {
-		return api.TokensLevel
-	}
-	return api.DomainsLevel
-}
-
 // mayRemove reports whether the sender of the command may remove a host.
 func (c RemoveDomains) mayRemove(listed *Domain) bool {
 	return c.TokenPrefix == nil || tokens.Covers(*c.TokenPrefix, listed.Key)

@@ -48,8 +48,8 @@ func (p *Tokens) search(name string) (int, bool) {
 
 func (*Tokens) commands() commandTable {
 	return commandTable{
-		65: spec[CreateToken](api.TokensLevel),
-		66: spec[RevokeToken](api.TokensLevel),
+		65: spec[CreateToken](),
+		66: spec[RevokeToken](),
 	}
 }
 

@@ -117,9 +117,4 @@ func TestAPIHosts(t *testing.T) {
 	if got := DomainsOf(h.state).APIHosts(); !slices.Equal(got, []string{"api.example.com", "api.test"}) {
 		t.Errorf("the hosts of the API are %q", got)
 	}
-	for _, command := range []Command{AddDomain{API: true}, AddDomain{ByToken: true}, RemoveDomains{TokenPrefix: new("")}} {
-		if level := LevelOf(Origin{}, command); level != api.TokensLevel {
-			t.Errorf("%+v needs level %d, whose members may ignore a field", command, level)
-		}
-	}
 }

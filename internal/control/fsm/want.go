@@ -18,16 +18,6 @@ type Want struct {
 	Replicas int            `json:"replicas,omitempty"` // State.ReplicasDue, if that is another number
 }
 
-func (c Want) fieldLevel() int {
-	if c.Replicas != 0 {
-		return api.AutoReplicasLevel
-	}
-	if c.Homes != nil {
-		return api.BalanceLevel
-	}
-	return 1
-}
-
 func (c Want) apply(t *txn) *api.Problem {
 	if c.PlanBase != t.before.PlanBase() {
 		return outdatedPlan()

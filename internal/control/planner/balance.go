@@ -93,7 +93,7 @@ func cannotBalance(state *fsm.State, loads *balance.Loads) string {
 		case node.Maintained(state.Time()):
 			return fmt.Sprintf("node %s is in maintenance", id)
 		case !reports:
-			return fmt.Sprintf("node %s reports no load: it has just started, or is of an earlier version", id)
+			return fmt.Sprintf("node %s reports no load: it has just started", id)
 		case !reporter.IsComplete:
 			return fmt.Sprintf("node %s has reported its load for less than %v", id, balance.WindowLength)
 		}

@@ -21,7 +21,7 @@ type Disk struct {
 // ForFullDisks returns a command that drains a node whose disk is nearly full, if the other nodes have room for its slots. Or it returns
 // one that ends such a drain, if the node has room for its share of all slots. found is false if there is neither.
 func ForFullDisks(state *fsm.State, disks map[api.NodeID]Disk, now time.Time) (command fsm.Drain, found bool) {
-	if state.Settings.State != api.StateManaged || state.Level < fsm.FullDisksLevel {
+	if state.Settings.State != api.StateManaged {
 		return command, false
 	}
 	space := sumUp(state, disks)
