@@ -18,17 +18,17 @@ var pathCalls = regexp.MustCompile(`^(os|unix|syscall)\.(Open|OpenFile|OpenRoot|
 
 // ownPaths are the functions that use only the machine's own paths, which no tenant can change.
 var ownPaths = map[string][]string{
-	"internal/xattr":                         nil,
-	"internal/dirtar":                        nil,
-	"nodesvc/internal/state/keydir":          {"Open"}, // a setting of the kernel
-	"nodesvc/internal/state/keydir/diraudit": nil,
-	"nodesvc/internal/state/keydir/disk":     {"StampsMappings", "ReadStamps", "KeyIn", "write", "Save", "BornAt"}, // stamps, and a path from safedir
-	"nodesvc/internal/state/keydir/outside":  nil,
-	"nodesvc/internal/state/keydir/place":    {"makeDirectories"},                  // the key's directory itself
-	"nodesvc/internal/state/keydir/site":     {"Open", "Slots", "Keys", "MakeOwn"}, // the directories above those of keys
-	"nodesvc/internal/hosting/perkey":        {"templatePaths", "TryIsolation"},    // the operator's path, not what is below it; an empty directory
-	"nodesvc/internal/hosting/program":       nil,
-	"nodesvc/internal/hosting/releases":      {"place", "sweep"}, // the directories above a release, and its sum
+	"internal/xattr":                          nil,
+	"internal/dirtar":                         nil,
+	"nodesvc/internal/state/keydir":           {"Open"}, // a setting of the kernel
+	"nodesvc/internal/state/keydir/diraudit":  nil,
+	"nodesvc/internal/state/keydir/filestat":  {"StampsMappings", "ReadStamps", "KeyIn", "write", "Save", "BornAt"}, // stamps, and a path from safedir
+	"nodesvc/internal/state/keydir/outside":   nil,
+	"nodesvc/internal/state/keydir/place":     {"makeDirectories"},                  // the key's directory itself
+	"nodesvc/internal/state/keydir/localdirs": {"Open", "Slots", "Keys", "MakeOwn"}, // the directories above those of keys
+	"nodesvc/internal/hosting/perkey":         {"templatePaths", "TryIsolation"},    // the operator's path, not what is below it; an empty directory
+	"nodesvc/internal/hosting/program":        nil,
+	"nodesvc/internal/hosting/releases":       {"place", "sweep"}, // the directories above a release, and its sum
 }
 
 // TestOnlySafedirLeadsToTenantsFiles: a path in a key's directory may be a link, a pipe or too long by the time that it is used.

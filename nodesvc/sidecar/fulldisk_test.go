@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -75,8 +75,8 @@ func TestDeletionsOnFullDisk(t *testing.T) {
 	}
 
 	store, slot, key := p.sidecar.state, p.slot("lost"), []byte("lost")
-	dirs := site.Site{Config: site.Config{Root: filepath.Join(p.sidecar.config.Node.DataDir, site.RootName), Store: store}}
-	if err := errors.Join(site.MakeOwn(dirs.DataOf(slot, key)), store.NoteDamage(slot)); err != nil {
+	dirs := localdirs.Set{Config: localdirs.Config{Root: filepath.Join(p.sidecar.config.Node.DataDir, localdirs.RootName), Store: store}}
+	if err := errors.Join(localdirs.MakeOwn(dirs.DataOf(slot, key)), store.NoteDamage(slot)); err != nil {
 		t.Fatal(err)
 	}
 	store.AcceptDamage(slot)

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // stateDir is the subdirectory of the data directory that has the replicated state.
@@ -35,7 +35,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 		if s.config.triesFirst() {
 			s.checker.problem = errTrying
 		}
-		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, site.CheckCopy
+		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, localdirs.CheckCopy
 		config.AroundRestore, config.BeforeRestore = s.aroundRestore, s.beforeRestore
 		config.LongPurgeDelay = longPurgeDelay(s.config.PerKey.KeepDeleted)
 		if err := s.openReleases(config); err != nil {

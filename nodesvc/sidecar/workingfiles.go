@@ -8,7 +8,7 @@ import (
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -17,7 +17,7 @@ import (
 // workingFiles finds the service's files before their keepers are open, so that the store can mend its pages from them.
 type workingFiles struct {
 	databases   *sqlite.Pattern // nil: there are none
-	directories *site.Site      // nil: there are none
+	directories *localdirs.Set  // nil: there are none
 
 	key   []byte // whose index was read last
 	paths map[keystate.FileID]string
@@ -32,10 +32,10 @@ func (s *Sidecar) openStore(dir string) (*keystate.Store, error) {
 	}
 	if s.config.Files != "" {
 		pattern, _ := keyfiles.ParsePattern(s.config.Files)
-		working.directories = &site.Site{Config: pattern.Paths(s.config.Node.DataDir)}
+		working.directories = &localdirs.Set{Config: pattern.Paths(s.config.Node.DataDir)}
 	}
 	if s.config.PerKey != nil {
-		working.directories = &site.Site{Config: site.Config{Root: filepath.Join(s.config.Node.DataDir, site.RootName)}}
+		working.directories = &localdirs.Set{Config: localdirs.Config{Root: filepath.Join(s.config.Node.DataDir, localdirs.RootName)}}
 	}
 	store, err := keystate.OpenWith(dir, working.open, s.logger)
 	if err == nil && working.directories != nil {

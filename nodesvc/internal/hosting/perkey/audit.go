@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -48,7 +48,7 @@ func (c *cutter) auditStep(held context.Context) (err error) {
 // audit takes a step. If the store wins a difference, the activation fails. The cutter is locked.
 func (c *cutter) audit(cut func() error, isRunning bool) (isDone bool, err error) {
 	isDone, err = c.dir.Audit(cut, isRunning)
-	_, isRefusal := errors.AsType[*site.Refusal](err)
+	_, isRefusal := errors.AsType[*localdirs.Refusal](err)
 	if _, differs := errors.AsType[*audit.Difference](err); differs || isRefusal {
 		c.fail(err, false)
 		return false, audit.ErrLater // the round goes on when the files are put back

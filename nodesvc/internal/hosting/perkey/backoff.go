@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // backoff is why a key's program is not started for a while.
@@ -19,7 +19,7 @@ type backoff struct {
 }
 
 func (b backoff) problem() *api.Problem {
-	if errors.As(b.cause, new(*site.Refusal)) {
+	if errors.As(b.cause, new(*localdirs.Refusal)) {
 		return problemOf(b.cause)
 	}
 	reason := "the key's log says why"

@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -99,7 +99,7 @@ func NewSettings() Settings {
 
 // Validate returns an error for the first invalid field. It allows for what ChooseIsolation may add.
 func (s Settings) Validate() error {
-	if err := errors.Join(site.Patterns(s.Exclude).Validate(), site.Patterns(s.AppendOnly).Validate()); err != nil {
+	if err := errors.Join(localdirs.Patterns(s.Exclude).Validate(), localdirs.Patterns(s.AppendOnly).Validate()); err != nil {
 		return err
 	}
 	for _, variable := range s.Env {

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // cutters is what the cutters of all keys share.
@@ -93,7 +93,7 @@ func (c *cutter) place() (err error) {
 	}
 	c.shared.losses.forget(c.key)
 	c.dir, err = c.shared.dirs.Place(c.slot, c.key)
-	if errors.Is(err, site.ErrInterrupted) {
+	if errors.Is(err, localdirs.ErrInterrupted) {
 		return c.config.errStarting()
 	} else if err != nil {
 		c.config.Logger.Error("cannot put a key's directory in place", "key", string(c.key), "error", err)

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
@@ -127,7 +127,7 @@ func (c *Commands) exec(ctx context.Context, a *activation, command Command) (st
 	if err := a.files.dir.FollowOutside(p.Outside); err != nil {
 		a.files.fail(err, true)
 	}
-	if err := a.files.finish(true); errors.As(err, new(*site.Refusal)) {
+	if err := a.files.finish(true); errors.As(err, new(*localdirs.Refusal)) {
 		return 0, problemOf(fmt.Errorf("all writes of the command are undone, because %w", err))
 	} else if err != nil {
 		return 0, problemOf(err)

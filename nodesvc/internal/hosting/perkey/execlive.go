@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
@@ -93,7 +93,7 @@ func settleGuest(a *activation) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, new(*site.Refusal)):
+	case errors.As(err, new(*localdirs.Refusal)):
 		return api.NewProblem(api.CodeStateUnusable, "the key's program was killed, and the last writes are undone, because %v", err)
 	default:
 		return api.NewProblem(api.CodeOutcomeUnknown, "the last writes of the command may be lost: %v", err)

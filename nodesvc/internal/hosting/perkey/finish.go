@@ -7,8 +7,8 @@ import (
 
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
@@ -94,7 +94,7 @@ func (c *cutter) undo(isUnused bool) {
 	c.dir.Close()
 	c.isClosed = true
 	c.shared.undone.Add(1)
-	if refusal, isRefusal := errors.AsType[*site.Refusal](failed.error); isRefusal {
+	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](failed.error); isRefusal {
 		c.config.Logger.Warn("a file cannot be replicated, so its key's last writes are undone", "key", string(c.key),
 			"path", filepath.Join(c.dir.Path(), refusal.Path), "reason", refusal.Reason, "remedy", refusal.Remedy)
 	} else if leftovers.AreTooLarge {

@@ -41,7 +41,7 @@ func (d disk) isShort() bool {
 	return err == nil && free < d.reserve(size)+size/greedShare
 }
 
-// mayPlace is site.Config.MayPlace. Reads depend on a wake, so it may use the disk's reserve down to the floor.
+// mayPlace is localdirs.Config.MayPlace. Reads depend on a wake, so it may use the disk's reserve down to the floor.
 func (d disk) mayPlace(bytes uint64) error {
 	free, size, err := durable.DiskSpace(d.dir)
 	kept := fulldisk.Floor(d.reserve(size))

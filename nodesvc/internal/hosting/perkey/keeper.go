@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
@@ -97,10 +97,10 @@ func Open(config Config) (*Keeper, error) {
 	return k, nil
 }
 
-func (k *Keeper) siteConfig() site.Config {
+func (k *Keeper) siteConfig() localdirs.Config {
 	config := k.config
-	dirs := site.Config{
-		Root: filepath.Join(config.DataDir, site.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
+	dirs := localdirs.Config{
+		Root: filepath.Join(config.DataDir, localdirs.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
 		Trash: k.trash, IsUnwanted: k.roster.isUnwanted, MayPlace: k.disk.mayPlace,
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // storeLastCopy replicates the key's directory if the store has lost it by damage. It comes before all other work on the key, so that no
@@ -30,7 +30,7 @@ func (c *cutter) storeLastCopy() (err error) {
 	}
 	c.dir.Close()
 	c.config.Logger.Error("cannot store the last copy of a key's files", "key", string(c.key), "error", err)
-	if errors.As(err, new(*site.Refusal)) {
+	if errors.As(err, new(*localdirs.Refusal)) {
 		return c.shared.dirs.Remove(c.slot, c.key, place.Leftovers{})
 	}
 	return problemOf(err)

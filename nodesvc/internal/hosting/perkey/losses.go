@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // namedMax is how many of the files that have returned are named in a line of a log.
@@ -89,7 +89,7 @@ func (s *losses) sweep(whileAsleep func(slot api.Slot, key []byte, job job) erro
 		if isServed {
 			_ = whileAsleep(l.slot, []byte(key.(string)), s.returnVanished) // the next sweep tries again
 		}
-		hasStayed := !l.isProven && time.Since(l.at) > site.ReturnWindow
+		hasStayed := !l.isProven && time.Since(l.at) > localdirs.ReturnWindow
 		if hasStayed || !isServed {
 			s.byKey.CompareAndDelete(key, l)
 		}

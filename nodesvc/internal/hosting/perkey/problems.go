@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 var errCrashed = errors.New("the key's program has ended")
@@ -57,7 +57,7 @@ func excessIn(err error) error {
 // problemOf returns what a client is told of an error after which a key's writes are undone.
 func problemOf(err error) *api.Problem {
 	problem, isProblem := errors.AsType[*api.Problem](err)
-	_, isRefusal := errors.AsType[*site.Refusal](err)
+	_, isRefusal := errors.AsType[*localdirs.Refusal](err)
 	excess, isTooLarge := errors.AsType[tooLarge](err)
 	switch {
 	case isTooLarge:

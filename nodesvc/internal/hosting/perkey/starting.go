@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey/decide"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 func (r *run) place() state {
@@ -73,9 +73,9 @@ func (r *run) abort() state {
 	cause := r.startErr
 	start := decide.FailedStart{
 		IsInterrupted: errors.Is(cause, context.Canceled),
-		IsOutdated:    errors.Is(cause, site.ErrOutdated),
+		IsOutdated:    errors.Is(cause, localdirs.ErrOutdated),
 		IsDiskFull:    keydir.IsFull(cause),
-		IsRefused:     errors.As(cause, new(*site.Refusal)),
+		IsRefused:     errors.As(cause, new(*localdirs.Refusal)),
 		LacksRoom:     errors.As(cause, new(tooLarge)),
 		Failure:       r.files.failureKind(),
 		CanFallBack:   r.release.CanFallBack,

@@ -7,8 +7,8 @@ import (
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // sweeper looks after the directories of sleeping keys: it removes those that other nodes serve or whose lives have ended, stores last
@@ -25,7 +25,7 @@ type sweeper struct {
 }
 
 func (s *sweeper) run() {
-	for pace.Sleep(s.life.open, site.SweepInterval) == nil {
+	for pace.Sleep(s.life.open, localdirs.SweepInterval) == nil {
 		s.discover()
 		s.roster.forgiveOld()
 		if err := s.dirs.Sweep(s.config.Node, s.removeDirectory); err != nil {

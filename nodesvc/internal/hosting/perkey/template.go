@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/secrets"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
@@ -53,7 +53,7 @@ func (t *template) create(a *activation, force bool, value []byte) error {
 	if err == nil && t.config.Template != "" {
 		err = secrets.NewFinder().Write(io.Discard, from) // the copy, because the template may change meanwhile
 		if err == nil && !force {
-			err = t.programs.ReadArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, t.templatePaths()...) })
+			err = t.programs.ReadArchive(from, func(archive io.Reader) error { return localdirs.CheckTemplate(archive, a.key, t.templatePaths()...) })
 		}
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {

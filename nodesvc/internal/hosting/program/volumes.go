@@ -12,9 +12,9 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // checkVolumes returns an error unless all that a program writes to each volume would be replicated.
@@ -23,7 +23,7 @@ func (c Config) checkVolumes(layers imagefs.Layers, volumes []string) error {
 		if dirstore.IsOutside(volume[1:]) {
 			return fmt.Errorf("cannot use the volume %s: Stead keeps other files under that name", volume)
 		}
-		if site.Patterns(c.Exclude).Have(volume[1:]) {
+		if localdirs.Patterns(c.Exclude).Have(volume[1:]) {
 			return fmt.Errorf("cannot use the volume %s: a pattern of the node's --exclude covers all of it", volume)
 		}
 	}
@@ -94,7 +94,7 @@ func (l *launcher) fillVolume(ctx context.Context, copies outside.Copies, layers
 func displaceTaken(copies outside.Copies, place, name string, former []string) error {
 	existing, err := copies.Data.Lstat(name)
 	if err != nil {
-		return disk.IgnoreMissing(err)
+		return filestat.IgnoreMissing(err)
 	}
 	if !existing.IsDir() || !isAboveAny("/"+name, former) {
 		return copies.Displace(place)

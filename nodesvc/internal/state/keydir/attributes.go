@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/xattr"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // An entry has the extended attributes of its file. A change of these has the same event as one of the mode.
@@ -26,7 +26,7 @@ func (c *cut) attributesOf(file *os.File) (xattr.Set, error) {
 
 // attributesAt returns those of a directory or database. It opens a database only if they may have changed, which no commit does.
 func (s *survey) attributesAt(name string, found sighting, before dirstore.Entry) (xattr.Set, error) {
-	isOther := disk.StampOf(found.info).Inode != s.stamps.Files[name].Inode
+	isOther := filestat.StampOf(found.info).Inode != s.stamps.Files[name].Inode
 	mayDiffer := (found.mark|s.taken[name])&(markAttributes|markNamed|markLost) != 0 || isOther
 	if !s.keepsAttributes() || before.Kind == dirstore.KindDatabase && !mayDiffer {
 		return before.Attributes, nil

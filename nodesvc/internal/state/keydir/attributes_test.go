@@ -17,8 +17,8 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/xattr"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // annotated are the paths that newAnnotated makes.
@@ -140,7 +140,7 @@ func TestLimitOfAttributes(t *testing.T) {
 	p.cut()
 	wantAttributes(t, p.elsewhere(), "map[user.a:"+value+"]", name)
 	annotate(t, p.at(name), "user.a", value+"v")
-	if err := p.tryCut(); !errors.As(err, new(*site.Refusal)) || !strings.Contains(err.Error(), "extended attributes") {
+	if err := p.tryCut(); !errors.As(err, new(*localdirs.Refusal)) || !strings.Contains(err.Error(), "extended attributes") {
 		t.Errorf("larger attributes get %v", err)
 	}
 	check(t, os.Remove(p.at(name)))

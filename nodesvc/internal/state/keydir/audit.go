@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/diraudit"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -22,7 +22,7 @@ func (h *Host) Files(slot api.Slot) (files []audit.File, err error) {
 		if d, isOpen := h.opened.Load(string(key)); isOpen {
 			file.Standing = d.(*Directory).standing()
 		} else {
-			file.Standing = disk.ReadStamps(filepath.Join(h.BaseOf(slot, key), disk.StampsName), key, h.Boot).Standing()
+			file.Standing = filestat.ReadStamps(filepath.Join(h.BaseOf(slot, key), filestat.StampsName), key, h.Boot).Standing()
 		}
 		files = append(files, file)
 	}
@@ -49,7 +49,7 @@ func (d *Directory) NoteWrite() {
 // Host.Clean.
 func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err error) {
 	subject := diraudit.Subject{
-		Site:      d.host.Site,
+		Local:     d.host.Set,
 		Name:      d.auditName(),
 		Root:      d.root,
 		Index:     d.index,
@@ -88,14 +88,14 @@ func (d audited) IsChanged(name string) bool { return d.isMarked(name, markChang
 
 func (d audited) IgnoreOpen(name string, file *os.File) {
 	d.forgetOpen(name)
-	if isOpen, _ := disk.HasWriter(file); isOpen {
+	if isOpen, _ := filestat.HasWriter(file); isOpen {
 		d.addMark(name, markOpened)
 	}
 }
 
 func (d audited) WithDatabase(name string, info fs.FileInfo, compare func(*dbfile.File) (bool, error)) (isDone bool, err error) {
 	db := d.databaseAt(name)
-	if db == nil || db.inode != disk.StampOf(info).Inode {
+	if db == nil || db.inode != filestat.StampOf(info).Inode {
 		return false, &audit.Difference{What: "it is another file than the replicas have"}
 	}
 	if db.file == nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
 )
 
@@ -56,7 +56,7 @@ func TestFileIsAuditedBeforeItGoes(t *testing.T) {
 	p.write("file", "after!")
 	p.takeMarks()
 	info, err := os.Stat(p.at("file"))
-	p.stamps.Set("file", disk.Stamped{Stamp: disk.StampOf(info), Tag: p.stamps.Files["file"].Tag})
+	p.stamps.Set("file", filestat.Stamped{Stamp: filestat.StampOf(info), Tag: p.stamps.Files["file"].Tag})
 	p.Sleep()
 	check(t, err, p.here.Remove(1, key, place.Leftovers{}))
 	if len(p.warnings) != 1 || !strings.HasPrefix(p.warnings[0].Remedy, "it may have an acknowledged write") {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // Work that meets damage in the store leaves the key's file alone, and does not blame it.
@@ -46,7 +46,7 @@ func TestBrokenStoreWinsNothing(t *testing.T) {
 				for _, path := range blobs {
 					check(t, err, damage(path))
 				}
-				if err := use(p); !errors.Is(err, site.ErrStoreFailed) || errors.As(err, new(*site.Refusal)) {
+				if err := use(p); !errors.Is(err, localdirs.ErrStoreFailed) || errors.As(err, new(*localdirs.Refusal)) {
 					t.Errorf("the error is %v", err)
 				}
 				if len(p.warnings) > 0 || !strings.HasPrefix(p.read("file"), content) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // A tenant decides what its directory has, and so how much work it is. Sizes and counts are checked before any file is read, and an
@@ -36,14 +36,14 @@ func (s *survey) checkPath(name string, found sighting) error {
 		return errTooMany()
 	case found.info != nil && found.info.IsDir() && s.watches[name] == nil && s.index.Entries[name].Kind != dirstore.KindDirectory &&
 		s.host.watchesMax > 0 && len(s.watches) >= s.host.watchesMax:
-		return &site.Refusal{Path: name, Reason: fmt.Errorf("its key has %d directories, which take half of the inotify watches", len(s.watches)),
+		return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its key has %d directories, which take half of the inotify watches", len(s.watches)),
 			Remedy: "keep fewer, or raise the sysctl fs.inotify.max_user_watches"}
 	}
 	return s.checkWanted()
 }
 
 func errTooMany() error {
-	return &site.Refusal{Path: ".", Reason: fmt.Errorf("it has more than %d files", dirstore.FilesMax), Remedy: "keep fewer, or leave some out with --exclude"}
+	return &localdirs.Refusal{Path: ".", Reason: fmt.Errorf("it has more than %d files", dirstore.FilesMax), Remedy: "keep fewer, or leave some out with --exclude"}
 }
 
 // growthOf returns by how many bytes the cut changes the size of the directory, if it reads what it has seen. As in the store, holes

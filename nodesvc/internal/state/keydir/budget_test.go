@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // TestGrowthIsAllowedFirst: small writes add up before the cut asks, and it reads nothing that is refused.
@@ -41,12 +41,12 @@ func TestGrowthIsAllowedFirst(t *testing.T) {
 }
 
 func TestLongWorkIsInterrupted(t *testing.T) {
-	p := newPair(t, func(c *site.Config) { c.IsUnwanted = func([]byte) bool { return true } })
+	p := newPair(t, func(c *localdirs.Config) { c.IsUnwanted = func([]byte) bool { return true } })
 	p.write("stored", "text")
 	p.cut() // it is short
 	p.write("next", "text")
 	long := p.newCut(Cut{Replicate: p.replicate, Program: p.program})
-	if long.began = time.Now().Add(-time.Minute); long.capture() != site.ErrInterrupted {
+	if long.began = time.Now().Add(-time.Minute); long.capture() != localdirs.ErrInterrupted {
 		t.Error("the cut goes on")
 	}
 }
@@ -57,7 +57,7 @@ func TestLaterLinkLeadsOutside(t *testing.T) {
 	check(t, os.Mkdir(p.at("sub"), 0o755), os.Symlink("sub/up/../bob", p.at("photo")))
 	p.cut()
 	check(t, os.Symlink("..", p.at("sub/up")))
-	if refusal, _ := errors.AsType[*site.Refusal](p.tryCut()); refusal == nil || refusal.Path != "photo" {
+	if refusal, _ := errors.AsType[*localdirs.Refusal](p.tryCut()); refusal == nil || refusal.Path != "photo" {
 		t.Errorf("the refusal is %v", refusal)
 	}
 }

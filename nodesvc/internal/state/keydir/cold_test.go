@@ -12,14 +12,14 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 // newSleeper returns an audited directory with each kind of path, whose key sleeps.
-func newSleeper(t *testing.T, change ...func(*site.Config)) *pair {
-	p := newPair(t, append(change, func(c *site.Config) { c.Exclude = site.Patterns{"cache/"} })...)
+func newSleeper(t *testing.T, change ...func(*localdirs.Config)) *pair {
+	p := newPair(t, append(change, func(c *localdirs.Config) { c.Exclude = localdirs.Patterns{"cache/"} })...)
 	p.write("a/plain", noise(300_000))
 	p.write("empty", "")
 	p.write("first", "linked")
@@ -61,11 +61,11 @@ func TestEvictNeedsProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newSleeper(t)
 			change(p)
-			before, stamps := describe(t, p.Path()), disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files
+			before, stamps := describe(t, p.Path()), filestat.ReadStamps(p.stamps.Path, key, p.here.Boot).Files
 			if err := p.evict(); err == nil || errors.Is(err, place.ErrUnaudited) != (name == "unaudited" || name == "rebooted") {
 				t.Fatalf("got %v", err)
 			}
-			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files) {
+			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, filestat.ReadStamps(p.stamps.Path, key, p.here.Boot).Files) {
 				t.Error("the directory has changed")
 			}
 		})
@@ -99,9 +99,9 @@ func TestEvictIsCancelled(t *testing.T) {
 
 // TestCrashDuringEviction: a tree that goes file by file may be left with its stamps and any of its files.
 func TestCrashDuringEviction(t *testing.T) {
-	for _, gone := range [][]string{nil, {"data/a/plain", "data/wal.db", "data/first"}, {"data"}, {disk.StampsName, "data/a"}} {
+	for _, gone := range [][]string{nil, {"data/a/plain", "data/wal.db", "data/first"}, {"data"}, {filestat.StampsName, "data/a"}} {
 		trash := t.TempDir()
-		p := newSleeper(t, func(c *site.Config) { c.Trash = safedir.NewTrash(trash) })
+		p := newSleeper(t, func(c *localdirs.Config) { c.Trash = safedir.NewTrash(trash) })
 		want, base := describe(t, p.Path()), filepath.Dir(p.Path())
 		check(t, p.evict())
 		trees, _ := filepath.Glob(trash + "/*")

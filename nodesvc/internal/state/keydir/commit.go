@@ -4,7 +4,7 @@ import (
 	"path"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // stage sends records that have no effect without the last one.
@@ -52,7 +52,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 		if err := c.send(draft); err != nil {
 			return false, err
 		}
-		c.stamps.Set(".", disk.Stamped{Stamp: c.stamps.Files["."].Stamp, Tag: c.index.Tag})
+		c.stamps.Set(".", filestat.Stamped{Stamp: c.stamps.Files["."].Stamp, Tag: c.index.Tag})
 	}
 	c.accept(isChanged)
 	return isChanged, nil
@@ -77,7 +77,7 @@ func (c *cut) accept(isWritten bool) {
 		if v.Kind == dirstore.KindNone {
 			delete(c.stamps.Files, name)
 		} else {
-			isRestamped := c.stamps.Set(name, disk.Stamped{Stamp: v.stamp, Tag: v.Tag, Standing: v.standing})
+			isRestamped := c.stamps.Set(name, filestat.Stamped{Stamp: v.stamp, Tag: v.Tag, Standing: v.standing})
 			if isRestamped && v.Kind.HasContent() {
 				isWritten = true
 			}

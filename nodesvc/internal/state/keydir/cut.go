@@ -8,8 +8,8 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -36,7 +36,7 @@ const (
 var (
 	// ErrRestless says that a later cut may succeed.
 	ErrRestless = errors.New("the program has not stopped changing its files for a moment")
-	// ErrReplaced is the reason of a site.Refusal of the whole directory.
+	// ErrReplaced is the reason of a localdirs.Refusal of the whole directory.
 	ErrReplaced = errors.New("the key's directory itself was removed or replaced")
 	// ErrEnded says that the program has ended by itself, perhaps in the middle of a file.
 	ErrEnded = errors.New("the program has ended")
@@ -117,7 +117,7 @@ type cut struct {
 	anchor       string          // the database that is to be read last, see pass
 	readLast     string          // the path that was read last, if it is a database and that has succeeded
 	inUse        map[string]bool // databases that have gone while the program had them open
-	damage       error           // the site.Refusal of a file that no further pass can mend
+	damage       error           // the localdirs.Refusal of a file that no further pass can mend
 	stagesAtOnce bool            // see stageGrown
 
 	// Of the present pass.
@@ -129,7 +129,7 @@ type cut struct {
 // version is what a cut has found at a path.
 type version struct {
 	dirstore.Entry // of kind none: nothing
-	stamp          disk.Stamp
+	stamp          filestat.Stamp
 	standing       audit.Standing // unaudited, unless the file has only moved
 	basePath       string         // of the stored entry whose pages it changes
 	doubt          string         // why its difference from those pages may be no write
@@ -138,18 +138,18 @@ type version struct {
 	// stageLate is nil once the commit has its pages, see growing.go.
 	stageLate func() (isSame bool)
 
-	hashes        []uint64   // of a plain file
-	isOverwritten bool       // and it lacks some of its former bytes
-	lags          bool       // only its end was read
-	isUpload      bool       // and nothing but its upload can have overwritten the rest
-	accessed      int64      // its time of access
-	restsAt       disk.Stamp // zero: it does not rest
-	restsBriefly  bool       // only until the end of the cut
+	hashes        []uint64       // of a plain file
+	isOverwritten bool           // and it lacks some of its former bytes
+	lags          bool           // only its end was read
+	isUpload      bool           // and nothing but its upload can have overwritten the rest
+	accessed      int64          // its time of access
+	restsAt       filestat.Stamp // zero: it does not rest
+	restsBriefly  bool           // only until the end of the cut
 	database      databaseVersion
 }
 
 // Cut replicates the directory as it is at one moment after the call, and reports whether it had changed. After an error of Replicate
-// that may have had an effect, or one that wraps site.ErrOutdated or a site.Refusal, the caller stops the program, and places the directory again.
+// that may have had an effect, or one that wraps localdirs.ErrOutdated or a localdirs.Refusal, the caller stops the program, and places the directory again.
 // After other errors, the next cut has these changes, too.
 func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	c := d.newCut(how)
@@ -181,7 +181,7 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 		}
 	}
 	if errors.Is(err, keystate.ErrStale) {
-		err = site.ErrOutdated
+		err = localdirs.ErrOutdated
 	}
 	return isChanged, err
 }

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
@@ -33,7 +33,7 @@ func noise(size int) string {
 // TestCutSendsOnlyChanges: what a cut sends does not grow with the file, nor with the number of files.
 func TestCutSendsOnlyChanges(t *testing.T) {
 	tier.Long(t)
-	p := newPair(t, func(c *site.Config) { c.AppendOnly = site.Patterns{"*.log"} })
+	p := newPair(t, func(c *localdirs.Config) { c.AppendOnly = localdirs.Patterns{"*.log"} })
 	for i := range 1500 { // more than one record has
 		p.write(fmt.Sprint("many/", i), noise(3000))
 	}
@@ -145,12 +145,12 @@ func checkUploads(t *testing.T, dir string) (rows int) {
 func TestRefusals(t *testing.T) {
 	f := func(name, reason string, create func(p *pair, path string) error) {
 		t.Run(name, func(t *testing.T) {
-			p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"cache/"} })
+			p := newPair(t, func(c *localdirs.Config) { c.Exclude = localdirs.Patterns{"cache/"} })
 			p.write("cache/file", "")
 			check(t, create(p, p.at("cache/it")))
 			p.cut()
 			check(t, create(p, p.at("it")))
-			refusal, isRefusal := errors.AsType[*site.Refusal](p.tryCut())
+			refusal, isRefusal := errors.AsType[*localdirs.Refusal](p.tryCut())
 			if !isRefusal || !strings.HasPrefix(refusal.Path, "it") || !strings.Contains(refusal.Error(), reason) || refusal.Remedy == "" {
 				t.Errorf("got %v, want %q", refusal, reason)
 			}
@@ -173,7 +173,7 @@ func TestNoLinkIsFollowed(t *testing.T) {
 	check(t, connect(t, p.at("app.db"), "PRAGMA journal_mode=WAL;"+insertRow).Close())
 	p.cut()
 	check(t, os.Symlink(other+"-wal", p.at("app.db-wal")), syscall.Mkfifo(p.at("app.db-journal"), 0o600))
-	if err := p.tryCut(); !errors.As(err, new(*site.Refusal)) || countRows(t, p.elsewhere()+"/app.db") != 1 {
+	if err := p.tryCut(); !errors.As(err, new(*localdirs.Refusal)) || countRows(t, p.elsewhere()+"/app.db") != 1 {
 		t.Error(err)
 	}
 }
@@ -217,7 +217,7 @@ func TestDamagedDatabase(t *testing.T) {
 	check(t, err)
 	_, err = file.WriteAt([]byte(noise(5000)), 0)
 	check(t, err, file.Close())
-	if err := p.tryCut(); !errors.As(err, new(*site.Refusal)) || !strings.Contains(err.Error(), "app.db") || strings.Contains(err.Error(), "/proc") {
+	if err := p.tryCut(); !errors.As(err, new(*localdirs.Refusal)) || !strings.Contains(err.Error(), "app.db") || strings.Contains(err.Error(), "/proc") {
 		t.Error(err)
 	}
 }
@@ -226,7 +226,7 @@ func TestDamagedDatabase(t *testing.T) {
 func TestPlace(t *testing.T) {
 	f := func(name string, kind api.FileWarningKind, keepsCache bool, change func(p *pair)) {
 		t.Run(name, func(t *testing.T) {
-			p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"*.cache"} })
+			p := newPair(t, func(c *localdirs.Config) { c.Exclude = localdirs.Patterns{"*.cache"} })
 			p.write("dir/page", "first")
 			p.write("a.cache", "")
 			check(t, connect(t, p.at("app.db"), insertRow).Close())
@@ -267,7 +267,7 @@ func TestPlace(t *testing.T) {
 		check(p.t, err, os.WriteFile(d.Path()+"/dir/page", []byte("newer"), 0o600), connect(p.t, d.Path()+"/app.db", insertRow).Close())
 		_, err = d.Cut(Cut{Replicate: p.replicate})
 		d.Sleep()
-		if check(p.t, err); !errors.Is(p.Check(), site.ErrOutdated) {
+		if check(p.t, err); !errors.Is(p.Check(), localdirs.ErrOutdated) {
 			p.t.Error("the first node has not noticed")
 		}
 	})
@@ -275,7 +275,7 @@ func TestPlace(t *testing.T) {
 
 // TestAppendOnlyIsOverwritten: a false declaration is found out when the program has stopped, and loses nothing then.
 func TestAppendOnlyIsOverwritten(t *testing.T) {
-	p := newPair(t, func(c *site.Config) { c.AppendOnly = site.Patterns{"*.log"} })
+	p := newPair(t, func(c *localdirs.Config) { c.AppendOnly = localdirs.Patterns{"*.log"} })
 	p.write("a.log", noise(20_000))
 	p.cut()
 	p.write("a.log", noise(20_000))
@@ -311,7 +311,7 @@ func TestFileStaysOpen(t *testing.T) {
 // TestLargeFileStaysOpen: it is replicated although it is overwritten in place, and the log says once what it costs. It keeps its hole.
 func TestLargeFileStaysOpen(t *testing.T) {
 	var log strings.Builder
-	p := newPair(t, func(c *site.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	p := newPair(t, func(c *localdirs.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	file, err := os.Create(p.at("table"))
 	check(t, err, file.Truncate(slowSize+1))
 	defer file.Close()

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -44,7 +44,7 @@ func (v databaseVersion) is(of *database, changes *dbfile.Changes) bool {
 func (db *database) isWriting() bool { return db.file.IsWriting() }
 
 // addDatabase begins to follow a database. isStored says that the store has what it holds with this stamp.
-func (d *Directory) addDatabase(name string, now disk.Stamp, isStored bool) *database {
+func (d *Directory) addDatabase(name string, now filestat.Stamp, isStored bool) *database {
 	db := &database{name: name, inode: now.Inode, activity: dbfile.NewActivity(now.OfDatabase(), d.host.watches.Drain)}
 	db.activity.Alias = dbfile.Alias{Dir: d.path, Path: d.host.Config.Alias}
 	db.activity.FollowsJournals = !d.host.IsShared()
@@ -134,7 +134,7 @@ func (d *Directory) openDatabase(db *database, seen fs.FileInfo) (err error) {
 		return err
 	}
 	file, err := dbfile.OpenExactly(db.pathInDir(), db.activity, db.known)
-	if err == nil && file.Info().Inode != disk.StampOf(seen).Inode {
+	if err == nil && file.Info().Inode != filestat.StampOf(seen).Inode {
 		err = errors.Join(fs.ErrNotExist, file.Close())
 	}
 	if err != nil {

@@ -8,21 +8,21 @@ import (
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
-// checkPlace returns a site.Refusal if the directory or its guard is gone. A cut calls it after its last read, so none of its deletions
+// checkPlace returns a localdirs.Refusal if the directory or its guard is gone. A cut calls it after its last read, so none of its deletions
 // is that of a removal which has taken the guard first.
 func (d *Directory) checkPlace() error {
-	var refusal *site.Refusal
+	var refusal *localdirs.Refusal
 	switch {
 	case !d.IsInPlace():
-		refusal = &site.Refusal{Path: ".", Reason: ErrReplaced, Remedy: "change only what is in it"}
+		refusal = &localdirs.Refusal{Path: ".", Reason: ErrReplaced, Remedy: "change only what is in it"}
 	case !d.IsGuarded():
-		refusal = &site.Refusal{Path: ".", Reason: site.ErrUnguarded, Remedy: "keep cleanup jobs out of the node's data directory"}
+		refusal = &localdirs.Refusal{Path: ".", Reason: localdirs.ErrUnguarded, Remedy: "keep cleanup jobs out of the node's data directory"}
 	default:
 		return nil
 	}
@@ -89,10 +89,10 @@ func (s *survey) awaitsClose(name string) bool {
 // deleted then, perhaps under a third name, for which no event names the stored path.
 func (s *survey) hasReusedInode(name, former string) bool {
 	known := s.stamps.Files[former]
-	if name == former || known.Changed == 0 || s.host.IsShared() || disk.StampOf(s.seen[name].info) == known.Stamp {
+	if name == former || known.Changed == 0 || s.host.IsShared() || filestat.StampOf(s.seen[name].info) == known.Stamp {
 		return false
 	}
-	return disk.BornAt(s.root, name) > known.Changed
+	return filestat.BornAt(s.root, name) > known.Changed
 }
 
 // isDeleted reports whether the cut deletes a stored path. It does not if the file was renamed or overwritten.
@@ -108,7 +108,7 @@ func (c *cut) isDeleted(old dirstore.Entry) bool {
 	return !isClaimed && !isMerged && !isOverwritten
 }
 
-// judgeDeletion reports whether a deleted path is retained. The error is a site.Refusal.
+// judgeDeletion reports whether a deleted path is retained. The error is a localdirs.Refusal.
 func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
 	isMadeAgain := c.kindAt(old.Path).HasContent()
 	wasOpen := c.inUse[old.Path] || c.taken[old.Path]&markLeftOpen != 0

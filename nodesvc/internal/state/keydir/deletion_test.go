@@ -15,9 +15,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -167,7 +167,7 @@ func TestRemovalOfTheDirectory(t *testing.T) {
 	p := newSite(t)
 	check(t, os.Remove(p.at("uploads/empty")))
 	p.cut()
-	lostAt := time.Now().Add(site.ReturnWindow)
+	lostAt := time.Now().Add(localdirs.ReturnWindow)
 	want := describe(t, p.Path())
 	p.empty()
 	p.write("run", "afresh")
@@ -217,7 +217,7 @@ func TestGuard(t *testing.T) {
 func TestDirectoryOfEarlierVersion(t *testing.T) {
 	p := newSite(t)
 	p.sleep()
-	p.stamps.Files["."] = disk.Stamped{Tag: p.index.Tag, IsExact: true}
+	p.stamps.Files["."] = filestat.Stamped{Tag: p.index.Tag, IsExact: true}
 	check(t, p.stamps.Save(), os.Remove(p.guard))
 	before := p.stamps.Files["run"]
 	p.wake()
@@ -295,7 +295,7 @@ func TestFileIsDeletedUnderAnotherName(t *testing.T) {
 	p := newPair(t)
 	p.write("a", "first")
 	p.cut()
-	if disk.BornAt(p.root, "a") == 0 {
+	if filestat.BornAt(p.root, "a") == 0 {
 		t.Skip("the file system of temporary files has no times of creation")
 	}
 	p.awaitAge("a")

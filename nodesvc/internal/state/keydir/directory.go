@@ -11,10 +11,10 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -34,7 +34,7 @@ type Directory struct {
 	restores uint64 // of the slot, before the directory was placed
 
 	index   *dirstore.Index
-	stamps  *disk.Stamps
+	stamps  *filestat.Stamps
 	hashes  map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
 	watches map[string]*dirwatch.Watch
 	writers map[string]*writer // of the plain files that are open for writing
@@ -64,7 +64,7 @@ func (h *Host) PlaceUnverified(slot api.Slot, key []byte) (*Directory, error) {
 	return h.open(slot, key, h.ForAudit)
 }
 
-// OpenLastCopy opens a directory of which site.Site.IsLastCopy is true. The next cut replicates all of its files.
+// OpenLastCopy opens a directory of which localdirs.Set.IsLastCopy is true. The next cut replicates all of its files.
 func (h *Host) OpenLastCopy(slot api.Slot, key []byte) (*Directory, error) {
 	return h.open(slot, key, h.AsLastCopy)
 }
@@ -131,7 +131,7 @@ func (d *Directory) watchAll() (err error) {
 	for name, placed := range d.stamps.Files {
 		switch kind := d.index.Entries[name].Kind; {
 		case kind == dirstore.KindDatabase:
-			isUnwritten := placed.Stamp == disk.DatabaseStamp(d.root, name)
+			isUnwritten := placed.Stamp == filestat.DatabaseStamp(d.root, name)
 			if db := d.addDatabase(name, placed.Stamp, isUnwritten && placed.IsExact); isUnwritten && marks[name].Stamp == placed.OfDatabase() {
 				db.known = marks[name]
 			}
@@ -140,7 +140,7 @@ func (d *Directory) watchAll() (err error) {
 			if err != nil && d.host.IsShared() {
 				continue // the first cut finds out why
 			} else if err != nil {
-				return &site.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
+				return &localdirs.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
 			}
 			_ = dir.Close()
 		}
@@ -156,7 +156,7 @@ func (d *Directory) IsSandboxed() bool {
 	return d.index.Form == dirstore.FormSandboxed || d.index.Form == dirstore.FormImage
 }
 
-// Check returns site.ErrOutdated unless the store has what the directory was placed with, or its last cut.
+// Check returns localdirs.ErrOutdated unless the store has what the directory was placed with, or its last cut.
 func (d *Directory) Check() error {
 	d.mu.Lock()
 	before := d.version
@@ -169,7 +169,7 @@ func (d *Directory) Check() error {
 	isOwn := before == versionPending || before != d.version || before == version
 	d.mu.Unlock()
 	if !isOwn || d.host.restoresOf(d.slot) != d.restores {
-		return site.ErrOutdated
+		return localdirs.ErrOutdated
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (d *Directory) MayChange() bool {
 	d.mu.Lock()
 	isMarked := len(d.marks) > 0
 	d.mu.Unlock()
-	mayVanish := time.Since(d.deletedAt) < site.ReturnWindow // the removal of the directory itself has no event
+	mayVanish := time.Since(d.deletedAt) < localdirs.ReturnWindow // the removal of the directory itself has no event
 	mayChangeOutside := d.outside != nil && d.outside.MayChange()
 	return isMarked || mayVanish || mayChangeOutside || len(d.writers) > 0 || len(d.touched.names) > 0 || d.MayCommit()
 }

@@ -25,9 +25,9 @@
 //	place     places a directory that no program uses
 //	diraudit  audits what was captured
 //	verdict   decides between a file and the store
-//	site      has what these share on a node: settings, paths, kept copies and the return of deleted files
+//	localdirs has what these share on a node: settings, paths, kept copies and the return of deleted files
 //	dirstore  is the directory in the store: its index and its deleted files
-//	disk      has what the file system says about files
+//	filestat  has what the file system says about files
 //
 // To read less, a cut knows of files that stay open (writer.go, appends.go), uploads (upload.go, growing.go) and renamed directories
 // (moved.go). To write less, it lets the times wait that reads have renewed (touches.go). Entries also have extended attributes (attributes.go).

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -47,7 +47,7 @@ func TestBudgets(t *testing.T) {
 
 			// Each file is listed twice, and has a stamp that is read and written. A wake opens, reads and closes those that it verifies.
 			verified := min(size.files, place.EagerMax/place.CostMin)
-			f("a sleep and a wake", effort{500 + 2*size.files + 3*verified + size.bytes/disk.ReadSize, 16<<10 + 160*size.files + size.bytes}, func() {
+			f("a sleep and a wake", effort{500 + 2*size.files + 3*verified + size.bytes/filestat.ReadSize, 16<<10 + 160*size.files + size.bytes}, func() {
 				_, err := p.Cut(Cut{Replicate: p.replicate})
 				for p.NoteWrite(); err == nil && p.here.Config.Audits.Waits(p.auditName()); {
 					_, err = p.Audit(p.tryCut, false)
@@ -72,7 +72,7 @@ func TestBudgetsOfLargeFiles(t *testing.T) {
 		}
 		keys := make(map[int]large)
 		for _, size := range []int{1 << 20, 10 << 20} {
-			p := newPair(t, func(c *site.Config) { c.AppendOnly = site.Patterns{"log"} })
+			p := newPair(t, func(c *localdirs.Config) { c.AppendOnly = localdirs.Patterns{"log"} })
 			db := connect(t, p.at("notes.db"), insertRow)
 			_, err := db.Exec("CREATE TABLE filler AS SELECT ?", []byte(noise(size)))
 			check(t, err)

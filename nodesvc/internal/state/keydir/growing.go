@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // lateSizeMin is by how many bytes a file has grown at least whose pages a cut stages only after its last pass. Each further pass would
@@ -37,7 +37,7 @@ func (s *survey) stagePlain(changes *plainChanges, earlier *version, base dirsto
 		compared := slices.Clone(v.hashes)
 		changes.File = file
 		if len(changes.Holes) > 0 {
-			disk.StopReadahead(file)
+			filestat.StopReadahead(file)
 		}
 		if _, err := s.commit.Set(v.ID, changes); err != nil {
 			return false
@@ -55,7 +55,7 @@ func (c *cut) stageGrown() (isSame bool) {
 	for name, v := range c.next {
 		if v.stageLate != nil && !v.stageLate() {
 			c.addMark(name, markPolled)
-			v.restsAt = disk.Stamp{}
+			v.restsAt = filestat.Stamp{}
 			c.stagesAtOnce = true
 			isSame = false
 		}

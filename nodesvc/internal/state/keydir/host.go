@@ -14,9 +14,9 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -40,7 +40,7 @@ type Host struct {
 	zerosHash        uint64      // of a page
 	watchesMax       int         // of a key that has a program; 0: there is no limit
 	stampsMappings   func() bool // whether files can rest, see writer.go
-	hasOverlayEvents bool        // see disk.HasOverlayEvents
+	hasOverlayEvents bool        // see filestat.HasOverlayEvents
 
 	mu       sync.Mutex
 	logged   map[*dbfile.File]bool // whose logs were written, and are not followed yet
@@ -48,20 +48,20 @@ type Host struct {
 }
 
 // Open returns a Host.
-func Open(config site.Config) (*Host, error) {
-	opened, err := site.Open(config)
+func Open(config localdirs.Config) (*Host, error) {
+	opened, err := localdirs.Open(config)
 	if err != nil {
 		return nil, err
 	}
 	h := &Host{
-		Placer:   &place.Placer{Site: opened},
+		Placer:   &place.Placer{Set: opened},
 		seed:     maphash.MakeSeed(),
 		logged:   make(map[*dbfile.File]bool),
 		restores: make(map[api.Slot]uint64),
 	}
 	h.zerosHash = maphash.Bytes(h.seed, make([]byte, dirstore.PageSize))
-	h.hasOverlayEvents = disk.HasOverlayEvents()
-	h.stampsMappings = sync.OnceValue(func() bool { return disk.StampsMappings(cmp.Or(config.Scratch, config.Root)) })
+	h.hasOverlayEvents = filestat.HasOverlayEvents()
+	h.stampsMappings = sync.OnceValue(func() bool { return filestat.StampsMappings(cmp.Or(config.Scratch, config.Root)) })
 	if h.watches, err = dirwatch.NewSet(); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (h *Host) Remove(slot api.Slot, key []byte, leftovers place.Leftovers) erro
 func (h *Host) Erase(slot api.Slot, key []byte) error {
 	data := h.DataOf(slot, key)
 	if _, err := safedir.Trusted.Lstat(data); err != nil && h.IsShared() {
-		return disk.IgnoreMissing(err)
+		return filestat.IgnoreMissing(err)
 	}
 	if err := h.Remove(slot, key, place.Leftovers{Discard: true}); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (h *Host) Erase(slot api.Slot, key []byte) error {
 	if !h.IsShared() {
 		data = filepath.Dir(data)
 	}
-	return disk.IgnoreMissing(dbfile.Sync(filepath.Dir(data)))
+	return filestat.IgnoreMissing(dbfile.Sync(filepath.Dir(data)))
 }
 
 func (h *Host) applied(name keystate.Name, _ []uint32) {

@@ -10,15 +10,15 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // This file finds the facts about a file that a cut has read, and does what package verdict decides.
 
-// obey returns a site.Refusal if the store wins. what describes the change for the operator.
+// obey returns a localdirs.Refusal if the store wins. what describes the change for the operator.
 func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
 	facts.IsShared = c.host.IsShared()
 	switch verdict.Decide(facts) {
@@ -30,11 +30,11 @@ func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
 	return nil
 }
 
-// refuseDamaged returns the site.Refusal of a file with a difference that no write explains. The next placement sets the file aside.
+// refuseDamaged returns the localdirs.Refusal of a file with a difference that no write explains. The next placement sets the file aside.
 func (c *cut) refuseDamaged(name string, reason error) error {
 	c.stamps.Distrust(name)
 	c.swapUnanswered(name) // so that no undo discards it
-	c.damage = &site.Refusal{Path: name, Reason: reason, Remedy: "check the disk and what else uses the directory; change a database only with SQLite"}
+	c.damage = &localdirs.Refusal{Path: name, Reason: reason, Remedy: "check the disk and what else uses the directory; change a database only with SQLite"}
 	return c.damage
 }
 
@@ -101,7 +101,7 @@ func (s *survey) judgeUnsound(db *database, found sighting, damage error) error 
 	if errors.Is(damage, dbfile.ErrDamaged) && s.index.Entries[db.name].Kind == dirstore.KindDatabase {
 		facts.Content = verdict.Unsound
 	}
-	if s.stamps.Files[db.name].Inode != disk.StampOf(found.info).Inode || s.isUnlinked(db.name) {
+	if s.stamps.Files[db.name].Inode != filestat.StampOf(found.info).Inode || s.isUnlinked(db.name) {
 		facts.Change = verdict.Replaced
 	}
 	what := errors.New(strings.ReplaceAll(damage.Error(), db.pathInDir(), db.name))
@@ -158,12 +158,12 @@ func useIf(isOpen bool) verdict.Use {
 }
 
 // isUnwritten reports whether no stamp, event or descriptor explains a difference in a file.
-func (s *survey) isUnwritten(changes *plainChanges, known disk.Stamp, m mark) bool {
+func (s *survey) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark) bool {
 	v := changes.version
 	if v.Size != known.Size || v.stamp.Written != known.Written {
 		return false
 	}
-	isOpen, _ := disk.HasWriter(changes.File)
+	isOpen, _ := filestat.HasWriter(changes.File)
 	mayLackEvents := isOpen || m&(markMapped|markLost) != 0
 	if mayLackEvents || s.notes[v.Path].isAppended || s.isMarked(v.Path, markChanged|markClosed) {
 		return false
@@ -179,7 +179,7 @@ func (s *survey) isUnwritten(changes *plainChanges, known disk.Stamp, m mark) bo
 		return age > patience && s.host.stampsMappings()
 	}
 	info, err := changes.File.Stat()
-	return err == nil && disk.StampOf(info) == known
+	return err == nil && filestat.StampOf(info) == known
 }
 
 // isBrokenDatabase reports whether a file that has shrunk, or has got a page of zeros, is a database that is not sound. SQLite writes
@@ -193,10 +193,10 @@ func (s *survey) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bo
 		return false
 	}
 	header := make([]byte, dbfile.HeaderSize)
-	if disk.ReadAt(changes.File, header, 0) != nil {
+	if filestat.ReadAt(changes.File, header, 0) != nil {
 		return false
 	}
-	if _, err := dbfile.PageSizeOf(header); err != nil || disk.IsLocked(changes.File) {
+	if _, err := dbfile.PageSizeOf(header); err != nil || filestat.IsLocked(changes.File) {
 		return false
 	}
 	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return s.root.Open(v.Path + suffix) }, false)
@@ -205,5 +205,5 @@ func (s *survey) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bo
 	}
 	defer database.Close()
 	isUnsound := errors.Is(dbfile.CheckStructure(database), dbfile.ErrDamaged)
-	return isUnsound && !disk.IsLocked(changes.File) && !s.isMarked(v.Path, markChanged)
+	return isUnsound && !filestat.IsLocked(changes.File) && !s.isMarked(v.Path, markChanged)
 }

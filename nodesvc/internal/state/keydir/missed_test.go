@@ -9,12 +9,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // newSharedPair returns a pair in which one service has all directories.
 func newSharedPair(t *testing.T) *pair {
-	p := newPair(t, func(c *site.Config) {
+	p := newPair(t, func(c *localdirs.Config) {
 		root := t.TempDir()
 		c.Scratch, c.Locate = t.TempDir(), func(key []byte) string { return filepath.Join(root, string(key)) }
 	})

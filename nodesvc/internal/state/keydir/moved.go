@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // When a directory is renamed, Linux changes neither the inodes nor the times of its files. So a cut moves their entries, and reads none
@@ -14,9 +14,9 @@ import (
 
 // hasOnlyMoved reports whether a file has the bytes that the store has at its former path.
 func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool {
-	now := disk.StampOf(info)
+	now := filestat.StampOf(info)
 	former, hasMoved := s.former[now.Inode]
-	if !hasMoved || s.next[name] != nil || s.host.IsShared() || disk.NamesOf(info) > 1 {
+	if !hasMoved || s.next[name] != nil || s.host.IsShared() || filestat.NamesOf(info) > 1 {
 		return false
 	}
 	known := s.stamps.Files[former]
@@ -32,7 +32,7 @@ func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool
 	if s.began.Sub(time.Unix(0, now.Changed)) <= restAfter || !s.host.stampsMappings() {
 		return false
 	}
-	isOpen, _ := disk.HasWriter(file) // true after an error
+	isOpen, _ := filestat.HasWriter(file) // true after an error
 	return !isOpen
 }
 
@@ -43,7 +43,7 @@ func (s *survey) addMoved(name string, info fs.FileInfo) {
 	v.Kind = dirstore.KindPlain
 	v.Size = base.Size
 	v.Attributes = base.Attributes
-	v.stamp = disk.StampOf(info)
+	v.stamp = filestat.StampOf(info)
 	v.standing = s.stamps.Files[base.Path].Standing
 	isUnverified := s.notes[base.Path].isUnverified
 	v.accept = func() {

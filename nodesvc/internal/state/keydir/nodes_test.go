@@ -21,8 +21,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/wait"
@@ -55,16 +55,18 @@ func (idle) MayMap(uint64, string) bool { return false }
 
 func (idle) MayWriteMapped(uint64, string) bool { return false }
 
-func newPair(t *testing.T, change ...func(*site.Config)) *pair { return newPairOn(t, "", change...) }
+func newPair(t *testing.T, change ...func(*localdirs.Config)) *pair {
+	return newPairOn(t, "", change...)
+}
 
 // newPairOn has the store in a directory, or without one in memory.
-func newPairOn(t *testing.T, dir string, change ...func(*site.Config)) *pair {
+func newPairOn(t *testing.T, dir string, change ...func(*localdirs.Config)) *pair {
 	store, err := keystate.Open(dir, slog.New(slog.DiscardHandler))
 	check(t, err)
 	t.Cleanup(func() { check(t, store.Close(), store.CloseFailed()) })
 	p := &pair{t: t, store: store, program: idle{}}
 	for _, host := range []**Host{&p.here, &p.there} {
-		config := site.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Warn: func(w api.FileWarning) { p.warnings = append(p.warnings, w) }}
+		config := localdirs.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Warn: func(w api.FileWarning) { p.warnings = append(p.warnings, w) }}
 		config.Audits = audit.New(audit.Config{Aside: config.Aside, Warn: config.Warn, Logger: slog.New(slog.DiscardHandler)}).For(nil)
 		for _, change := range change {
 			change(&config)
@@ -174,10 +176,10 @@ func describe(t *testing.T, root string) map[string]string {
 			found[name] += fmt.Sprint(" rows ", countRows(t, full))
 		} else if info.Mode().IsRegular() {
 			content, _ := os.ReadFile(full)
-			if firsts[disk.StampOf(info).Inode] == "" {
-				firsts[disk.StampOf(info).Inode] = name
+			if firsts[filestat.StampOf(info).Inode] == "" {
+				firsts[filestat.StampOf(info).Inode] = name
 			}
-			found[name] += fmt.Sprintf(" %d %.6x %d %s", len(content), sha256.Sum256(content), info.ModTime().UnixNano(), firsts[disk.StampOf(info).Inode])
+			found[name] += fmt.Sprintf(" %d %.6x %d %s", len(content), sha256.Sum256(content), info.ModTime().UnixNano(), firsts[filestat.StampOf(info).Inode])
 		}
 		return nil
 	}))

@@ -1,15 +1,15 @@
 package keydir
 
-import "github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+import "github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 
 // fileNote is what cuts remember about a file while its key is awake. For most files it is zero.
 type fileNote struct {
-	restsAt      disk.Stamp // see writer.go; zero: it does not rest
-	keptTag      uint64     // of the stored version that a cut has kept before it failed
-	isOpaque     bool       // it looks like a database, and has to be replicated byte by byte
-	isAppended   bool       // only its end was read
-	isSlow       bool       // the log has named it for its cost
-	isUnverified bool       // it is compared with the store when it is next opened
+	restsAt      filestat.Stamp // see writer.go; zero: it does not rest
+	keptTag      uint64         // of the stored version that a cut has kept before it failed
+	isOpaque     bool           // it looks like a database, and has to be replicated byte by byte
+	isAppended   bool           // only its end was read
+	isSlow       bool           // the log has named it for its cost
+	isUnverified bool           // it is compared with the store when it is next opened
 
 	// These are only for a service that has all directories.
 	habit   habit

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 )
 
@@ -78,7 +78,7 @@ func (s *survey) bothPages(changes *plainChanges, base dirstore.Entry, number ui
 	is = make([]byte, dirstore.PageSize)
 	was = make([]byte, dirstore.PageSize)
 	at := int64(number-1) * dirstore.PageSize
-	if stored == nil || stored.ReadPage(number, was) != nil || disk.ReadAt(changes.File, is, at) != nil {
+	if stored == nil || stored.ReadPage(number, was) != nil || filestat.ReadAt(changes.File, is, at) != nil {
 		return nil, nil
 	}
 	size := min(dirstore.PageSize, min(base.Size, changes.version.Size)-at)

@@ -16,9 +16,9 @@ import (
 	"github.com/stead-io/stead/internal/testkit/layers"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/imagefs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -76,7 +76,7 @@ func (c *container) nextTick() time.Time {
 		check(c.t, os.WriteFile(clock, []byte("x"), 0o600))
 		info, err := os.Stat(clock)
 		check(c.t, err)
-		return disk.StampOf(info).Changed
+		return filestat.StampOf(info).Changed
 	}
 	before := read()
 	wait.For(c.t, "the next tick", func() bool { return read() > before })
@@ -275,7 +275,7 @@ func TestLimitsOutside(t *testing.T) {
 		check(t, os.Truncate(c.upper+"/app/sparse", 0))
 		c.wantKept("app/sparse=")
 		c.put("app/" + long)
-		if err := c.tryCut(); !errors.As(err, new(*site.Refusal)) {
+		if err := c.tryCut(); !errors.As(err, new(*localdirs.Refusal)) {
 			t.Errorf("a long path gets %v", err)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // TestOwnPath: a copy and a template are refused if a file names the directory of another key, wherever its pages end.
@@ -27,7 +27,7 @@ func TestOwnPath(t *testing.T) {
 		check(t, err)
 		_, err = view.WriteTo(&image)
 		check(t, err, view.Close(), dirtar.Write(&archive, p.Path()))
-		copyErr, templateErr := site.CheckCopy(&image, []byte("bob")), site.CheckTemplate(&archive, []byte("bob"), "/srv/seed")
+		copyErr, templateErr := localdirs.CheckCopy(&image, []byte("bob")), localdirs.CheckTemplate(&archive, []byte("bob"), "/srv/seed")
 		names := func(err error) bool { return strings.Contains(fmt.Sprint(err), `"conf/settings"`) }
 		if names(copyErr) != isCopyRefused || names(templateErr) != isTemplateRefused || (copyErr != nil) != isCopyRefused {
 			t.Errorf("%s: %v; %v", text, copyErr, templateErr)

@@ -8,12 +8,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // plainChanges are the pages in which a file differs from the store. It implements keystate.Changes.
 type plainChanges struct {
-	disk.SparseFile
+	filestat.SparseFile
 	version *version
 	seed    maphash.Seed
 	skipped int // pages at its beginning that were not read, and have no hashes
@@ -56,16 +56,16 @@ func (s *survey) comparePlain(file *os.File, v *version, base dirstore.Entry, m 
 // hashPages reads the pages that have no hashes yet, and compares them with those of a stored file.
 func (s *survey) hashPages(c *plainChanges, stored []uint64, storedSize int64) error {
 	v := c.version
-	buffer := disk.Buffers.Get().(*[disk.ReadSize]byte)
-	defer disk.Buffers.Put(buffer)
+	buffer := filestat.Buffers.Get().(*[filestat.ReadSize]byte)
+	defer filestat.Buffers.Put(buffer)
 	at := int64(c.skipped+len(v.hashes)) * dirstore.PageSize
-	c.SparseFile = disk.WithoutHoles(c.File, at, v.Size, v.Size)
+	c.SparseFile = filestat.WithoutHoles(c.File, at, v.Size, v.Size)
 	for at < v.Size {
-		chunk := buffer[:min(disk.ReadSize, v.Size-at)]
-		if err := cmp.Or(s.checkWanted(), disk.ReadAt(c, chunk, at)); err != nil {
+		chunk := buffer[:min(filestat.ReadSize, v.Size-at)]
+		if err := cmp.Or(s.checkWanted(), filestat.ReadAt(c, chunk, at)); err != nil {
 			return err
 		}
-		isHole := len(chunk) == disk.ReadSize && c.Holes.Cover(at, len(chunk))
+		isHole := len(chunk) == filestat.ReadSize && c.Holes.Cover(at, len(chunk))
 		for page := range slices.Chunk(chunk, dirstore.PageSize) {
 			hash := s.host.zerosHash
 			if !isHole {
@@ -139,14 +139,14 @@ func (c *plainChanges) ReadPage(number uint32, dst []byte) error {
 	page := dst[:min(dirstore.PageSize, c.version.Size-at)]
 	clear(dst[len(page):])
 	var err error
-	if number != c.next || c.version.Size-at < disk.ReadSize {
+	if number != c.next || c.version.Size-at < filestat.ReadSize {
 		c.ahead = nil
-		err = disk.ReadAt(c, page, at)
+		err = filestat.ReadAt(c, page, at)
 	} else {
 		if len(c.ahead) == 0 {
-			c.buffer = slices.Grow(c.buffer, disk.ReadSize)
-			c.ahead = c.buffer[:disk.ReadSize]
-			err = disk.ReadAt(c, c.ahead, at)
+			c.buffer = slices.Grow(c.buffer, filestat.ReadSize)
+			c.ahead = c.buffer[:filestat.ReadSize]
+			err = filestat.ReadAt(c, c.ahead, at)
 		}
 		c.ahead = c.ahead[copy(page, c.ahead):]
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // cutAround makes a cut, and calls between after its first pass.
@@ -112,7 +112,7 @@ func TestNamedLikeSuffix(t *testing.T) {
 
 // TestLinkReplacesDirectory: what the link leads to is not stored below the link.
 func TestLinkReplacesDirectory(t *testing.T) {
-	p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"current/cache"} })
+	p := newPair(t, func(c *localdirs.Config) { c.Exclude = localdirs.Patterns{"current/cache"} })
 	p.write("current/deep/page", "first")
 	p.cut()
 	check(t, os.WriteFile(p.elsewhere()+"/current/cache", nil, 0o600))
@@ -124,7 +124,7 @@ func TestLinkReplacesDirectory(t *testing.T) {
 
 // TestAppendOnlyIsReplaced: a new file is read from its beginning, although it may have the inode of the old one.
 func TestAppendOnlyIsReplaced(t *testing.T) {
-	p := newPair(t, func(c *site.Config) { c.AppendOnly = site.Patterns{"*.log"} })
+	p := newPair(t, func(c *localdirs.Config) { c.AppendOnly = localdirs.Patterns{"*.log"} })
 	p.write("a.log", noise(20_000))
 	p.cut()
 	outside := t.TempDir() + "/a.log" // so that the inode is the same on every file system
@@ -134,7 +134,7 @@ func TestAppendOnlyIsReplaced(t *testing.T) {
 
 // TestLogIsExcluded: a database keeps its commits, whatever the patterns say about the files beside it.
 func TestLogIsExcluded(t *testing.T) {
-	p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"*-wal", "*-shm", "*-journal"} })
+	p := newPair(t, func(c *localdirs.Config) { c.Exclude = localdirs.Patterns{"*-wal", "*-shm", "*-journal"} })
 	db := connect(t, p.at("app.db"), "PRAGMA journal_mode=WAL;"+insertRow)
 	p.wantReplicated()
 	_, err := db.Exec(insertRow)
@@ -166,7 +166,7 @@ func TestUnreadableDirectory(t *testing.T) {
 	p.cut()
 	check(t, os.Chmod(p.at("dir"), 0o300))
 	defer os.Chmod(p.at("dir"), 0o700)
-	if err := p.tryCut(); !errors.As(err, new(*site.Refusal)) {
+	if err := p.tryCut(); !errors.As(err, new(*localdirs.Refusal)) {
 		t.Error(err)
 	}
 	p.elsewhere()

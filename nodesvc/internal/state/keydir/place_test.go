@@ -13,15 +13,15 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // TestTidySavesStamps: after a crash in the audit that follows, its checkpoint is no write of a program.
 func TestTidySavesStamps(t *testing.T) {
 	p := newPairWithLog(t)
 	p.Tidy()
-	saved := disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files["a.db"].Stamp
-	if now := disk.DatabaseStamp(safedir.Trusted, p.at("a.db")); !disk.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
+	saved := filestat.ReadStamps(p.stamps.Path, key, p.here.Boot).Files["a.db"].Stamp
+	if now := filestat.DatabaseStamp(safedir.Trusted, p.at("a.db")); !filestat.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 		t.Errorf("%+v is saved, and the file has %+v", saved, now)
 	}
 }
@@ -86,7 +86,7 @@ func TestTidyOutwaitsFork(t *testing.T) {
 		time.AfterFunc(forkWait/2, func() { _ = inherited.Close() })
 		p.Tidy()
 	})
-	if !disk.IsAlone(safedir.Trusted, p.at("a.db")) {
+	if !filestat.IsAlone(safedir.Trusted, p.at("a.db")) {
 		t.Error("the log is left")
 	}
 }
@@ -105,8 +105,8 @@ func TestInterruptedTransactionSleeps(t *testing.T) {
 		p.write("a.db", string(file))
 		p.cut()
 		p.Sleep()
-		saved := disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files["a.db"].Stamp
-		if now := disk.DatabaseStamp(safedir.Trusted, p.at("a.db")); disk.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
+		saved := filestat.ReadStamps(p.stamps.Path, key, p.here.Boot).Files["a.db"].Stamp
+		if now := filestat.DatabaseStamp(safedir.Trusted, p.at("a.db")); filestat.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 			t.Errorf("%+v is saved, and the file has %+v", saved, now)
 		}
 	}

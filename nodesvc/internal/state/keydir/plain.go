@@ -8,12 +8,12 @@ import (
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // open opens the regular file that a pass has seen.
 func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
-	file, err := disk.OpenUnseen(c.root, name)
+	file, err := filestat.OpenUnseen(c.root, name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -32,7 +32,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	isTouched := s.isTouched(name, found)
 	isUnused := !isTouched && m&markOpened == 0
 	staysOpen := s.writers[name] != nil && m&markClosed == 0
-	isResting := staysOpen && s.rests(name, disk.StampOf(found.info), m)
+	isResting := staysOpen && s.rests(name, filestat.StampOf(found.info), m)
 	if isUnused || isResting {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	if err := s.checkSize(name, info.Size()); err != nil {
 		return err
 	}
-	if s.rests(name, disk.StampOf(info), m) {
+	if s.rests(name, filestat.StampOf(info), m) {
 		return s.followResting(name, file)
 	}
 	if s.hasOnlyMoved(name, file, info) {
@@ -52,7 +52,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 		return nil
 	}
 	if !isTouched {
-		isOpen, err := disk.HasWriter(file)
+		isOpen, err := filestat.HasWriter(file)
 		isSame := !isOpen && s.isAsStored(file, before, m)
 		if err != nil || isSame {
 			return err
@@ -64,7 +64,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 // isTouched reports whether there is more reason to read a file than that it was opened.
 func (s *survey) isTouched(name string, found sighting) bool {
 	before := s.entryAt(name)
-	now := disk.StampOf(found.info)
+	now := filestat.StampOf(found.info)
 	hasEvents := found.mark&^(markOpened|markRead|markJournaled) != 0
 	isOther := before.Kind != dirstore.KindPlain || now != s.stampAt(name) || before.Links != s.links[now.Inode]
 	isDue := s.Program == nil && s.notes[name].isAppended
@@ -86,8 +86,8 @@ func (s *survey) addPlain(name string, file *os.File, info fs.FileInfo, m mark) 
 	v.Attributes = attributes
 	v.Kind = dirstore.KindPlain
 	v.Size = info.Size()
-	v.stamp = disk.StampOf(info)
-	v.accessed = disk.AccessOf(info)
+	v.stamp = filestat.StampOf(info)
+	v.accessed = filestat.AccessOf(info)
 	changes, err := s.comparePlain(file, v, base, m)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (s *survey) addPlain(name string, file *os.File, info fs.FileInfo, m mark) 
 // waits for this. It reads small files each time, and once those that the wake has left unverified.
 func (s *survey) isAsStored(file *os.File, stored dirstore.Entry, m mark) bool {
 	note := s.notes[stored.Path]
-	isDue := stored.Size <= disk.ReadSize || note.isUnverified
+	isDue := stored.Size <= filestat.ReadSize || note.isUnverified
 	if m&markRead == 0 || !isDue || note.isAppended || s.next[stored.Path] != nil {
 		return true
 	}
@@ -138,7 +138,7 @@ func (d *Directory) acceptPlain(v *version, base dirstore.Entry, lacksHashes boo
 	d.notes.change(v.Path, func(n *fileNote) {
 		n.isAppended = isAppended
 		n.isUnverified = false
-		n.restsAt = disk.Stamp{}
+		n.restsAt = filestat.Stamp{}
 		if !v.restsBriefly {
 			n.restsAt = v.restsAt
 		}

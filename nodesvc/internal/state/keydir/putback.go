@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -56,7 +56,7 @@ func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Di
 		}
 	}
 	for _, suffix := range suffixes {
-		if err := disk.IgnoreMissing(d.root.Remove(name + suffix)); err != nil {
+		if err := filestat.IgnoreMissing(d.root.Remove(name + suffix)); err != nil {
 			return err
 		}
 	}

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // isDatabase reports whether a file is to be read as a database. If it has become one, it is followed from now on.
 func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	db := s.databaseAt(name)
-	inode := disk.StampOf(found.info).Inode
+	inode := filestat.StampOf(found.info).Inode
 	if found.mark&markNamed != 0 {
 		s.notes.change(name, func(n *fileNote) { n.isOpaque = false })
 	}
@@ -37,14 +37,14 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	}
 	defer file.Close()
 	if !hasSigns { // with locking_mode=EXCLUSIVE and no journal, nothing would show the end of a transaction
-		w.isExamined = !disk.IsLocked(file)
+		w.isExamined = !filestat.IsLocked(file)
 		if !w.isExamined {
 			return false, nil
 		}
 	}
-	disk.StopReadahead(file) // see disk.Holes
+	filestat.StopReadahead(file) // see filestat.Holes
 	header := make([]byte, dbfile.HeaderSize)
-	if err := disk.ReadAt(file, header, 0); err != nil {
+	if err := filestat.ReadAt(file, header, 0); err != nil {
 		return false, err
 	}
 	if _, err := dbfile.PageSizeOf(header); err != nil {
@@ -54,7 +54,7 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 		return false, nil
 	}
 	s.dropDatabase(name)
-	s.addDatabase(name, disk.DatabaseStamp(s.root, name), false)
+	s.addDatabase(name, filestat.DatabaseStamp(s.root, name), false)
 	s.markBesides(name)
 	delete(s.writers, name)
 	return true, nil
@@ -64,14 +64,14 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 // them, so they all keep their bytes. SQLite has a lock for as long as it has a log open, and keeps a journal that is not in use empty,
 // or with zeros at its start.
 func (s *survey) isUploadedWithOthers(name string, file *os.File) bool {
-	if disk.IsLocked(file) {
+	if filestat.IsLocked(file) {
 		return false
 	}
 	for _, suffix := range dbfile.Suffixes {
 		if info, err := s.root.Lstat(name + suffix); suffix == "" || err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		if isOpen, _ := disk.HasWriter(file); suffix != "-journal" || !isOpen || !s.beginsWithZero(name+suffix) {
+		if isOpen, _ := filestat.HasWriter(file); suffix != "-journal" || !isOpen || !s.beginsWithZero(name+suffix) {
 			return true
 		}
 	}
@@ -86,7 +86,7 @@ func (s *survey) beginsWithZero(name string) bool {
 	defer file.Close()
 	s.forgetOpen(name)
 	var first [1]byte
-	return disk.ReadAt(file, first[:], 0) == nil && first[0] == 0
+	return filestat.ReadAt(file, first[:], 0) == nil && first[0] == 0
 }
 
 // hasJournal reports whether a file that was written has a log or journal beside it, from before it had a header.
@@ -99,7 +99,7 @@ func (s *survey) readDatabase(name string, found sighting) (isDatabase bool, err
 	db := s.databaseAt(name)
 	before := s.entryAt(name)
 	earlier := s.next[name]
-	now := disk.DatabaseStamp(s.root, name)
+	now := filestat.DatabaseStamp(s.root, name)
 	if db.file == nil {
 		mayRecover := s.Program == nil && now.LogSize > 0 // a commit that a killed process has left
 		if db.activity.IsUnchanged() && now.OfDatabase() == db.known.Stamp && found.mark&markChanged == 0 && earlier == nil && !mayRecover {
@@ -203,7 +203,7 @@ func (s *survey) mayBeHalfway(db *database, found sighting) bool {
 		return false
 	}
 	isRecent := func(info fs.FileInfo) bool {
-		return time.Since(time.Unix(0, disk.StampOf(info).Changed)).Abs() < patience
+		return time.Since(time.Unix(0, filestat.StampOf(info).Changed)).Abs() < patience
 	}
 	dir, err := db.dir.Lstat(".")
 	areNamesChanging := err == nil && isRecent(dir) && time.Since(s.began) < patience

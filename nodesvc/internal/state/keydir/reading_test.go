@@ -15,7 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
 	"github.com/stead-io/stead/tests/tier"
 )
@@ -43,7 +43,7 @@ func TestReservedSpaceIsNotRead(t *testing.T) {
 	p := newPair(t)
 	p.isImpatient = true
 	file := p.keepOpen("segment", 0)
-	if !disk.ReportsHoles(file) {
+	if !filestat.ReportsHoles(file) {
 		t.Skip("the file system of temporary files is not trusted with holes")
 	}
 	check(t, unix.Fallocate(int(file.Fd()), 0, 0, size))
@@ -174,7 +174,7 @@ func TestRepeatedWake(t *testing.T) {
 		p.sleep()
 		p.wake()
 		p.sleep()
-		wantReads(t, "a repeated wake", place.RewakeSize+2*disk.ReadSize, p.wake)
+		wantReads(t, "a repeated wake", place.RewakeSize+2*filestat.ReadSize, p.wake)
 		p.sleep()
 		p.rot("large", text, "round")
 		meanwhile()
@@ -196,7 +196,7 @@ func TestOnePassForWriteInPlace(t *testing.T) {
 	for at := range int64(3) {
 		_, err := file.WriteAt([]byte("row"), at*dirstore.PageSize)
 		check(t, err)
-		wantReads(t, "two cuts", restEarlySizeMin+2*disk.ReadSize, func() {
+		wantReads(t, "two cuts", restEarlySizeMin+2*filestat.ReadSize, func() {
 			p.cut()
 			p.cut()
 		})

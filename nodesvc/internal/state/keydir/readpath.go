@@ -12,12 +12,12 @@ import (
 
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
-const patience = disk.Patience
+const patience = filestat.Patience
 
 // readPath adds to the cut what is at a path.
 func (s *survey) readPath(name string, found sighting) error {
@@ -34,11 +34,11 @@ func (s *survey) readPath(name string, found sighting) error {
 		return nil
 	case found.info == nil || isBeside || found.info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
 	case len(name) > dirstore.PathMax:
-		return &site.Refusal{Path: name, Reason: fmt.Errorf("its path has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
+		return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its path has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
 	case found.info.Mode().IsRegular():
 		return s.readFile(name, found)
 	case found.info.IsDir() && found.info.Mode()&0o500 != 0o500:
-		return &site.Refusal{Path: name, Reason: errors.New("it is a directory that its owner cannot read or enter"), Remedy: remedyExclude}
+		return &localdirs.Refusal{Path: name, Reason: errors.New("it is a directory that its owner cannot read or enter"), Remedy: remedyExclude}
 	case found.info.IsDir():
 		v.Kind = dirstore.KindDirectory
 		v.Mode = dirtar.KeptMode(found.info.Mode())
@@ -54,7 +54,7 @@ func (s *survey) readPath(name string, found sighting) error {
 		}
 		v.Kind = dirstore.KindLink
 	default:
-		return &site.Refusal{Path: name, Reason: errors.New("it is a device"), Remedy: remedyExclude}
+		return &localdirs.Refusal{Path: name, Reason: errors.New("it is a device"), Remedy: remedyExclude}
 	}
 	if v.Kind != dirstore.KindDirectory {
 		s.host.watches.Remove(s.watches[name])
@@ -66,7 +66,7 @@ func (s *survey) readPath(name string, found sighting) error {
 	}
 	delete(s.writers, name)
 	s.notes.change(name, func(n *fileNote) {
-		n.restsAt = disk.Stamp{}
+		n.restsAt = filestat.Stamp{}
 		n.isOpaque = false
 	})
 	s.release(name)
@@ -91,7 +91,7 @@ func (c *cut) readLink(name string) (string, error) {
 		return "", err
 	}
 	if len(target) > dirstore.PathMax {
-		return "", &site.Refusal{Path: name, Reason: fmt.Errorf("its target has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
+		return "", &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its target has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
 	}
 	stored := c.host.StoredTarget(c.path, target)
 	isUnchanged := stored == c.index.Entries[name].Target
@@ -101,7 +101,7 @@ func (c *cut) readLink(name string) (string, error) {
 	return stored, nil
 }
 
-// checkLinks returns a site.Refusal if the cut has a symbolic link lead to outside. One link can change where all others lead.
+// checkLinks returns a localdirs.Refusal if the cut has a symbolic link lead to outside. One link can change where all others lead.
 func (c *cut) checkLinks() error {
 	hasChanged := false
 	for name, v := range c.next {
@@ -119,7 +119,7 @@ func (c *cut) checkLinks() error {
 		target := now(name).Target
 		if target != "" && dirstore.LeadsOutside(c.path, name, now) && !dirstore.LeadsOutside(c.path, name, before) {
 			target = strings.Replace(target, dirstore.RootMark, cmp.Or(c.host.Config.Alias, c.path), 1)
-			return &site.Refusal{Path: name, Reason: fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), Remedy: remedyExclude}
+			return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), Remedy: remedyExclude}
 		}
 	}
 	return nil
@@ -142,12 +142,12 @@ func (s *survey) readFile(name string, found sighting) error {
 
 // hasLinkOutside reports whether a file has a name by which writes have no events. The program gets a moment to remove that name.
 func (s *survey) hasLinkOutside(name string, found sighting) (bool, error) {
-	now := disk.StampOf(found.info)
+	now := filestat.StampOf(found.info)
 	switch {
-	case s.Program == nil || disk.NamesOf(found.info) <= s.inodes[now.Inode]:
+	case s.Program == nil || filestat.NamesOf(found.info) <= s.inodes[now.Inode]:
 		return false, nil
 	case time.Since(time.Unix(0, now.Changed)).Abs() > patience:
-		return true, &site.Refusal{Path: name, Reason: errors.New("it has a hard link outside of the key's directory"), Remedy: "copy files instead of linking them"}
+		return true, &localdirs.Refusal{Path: name, Reason: errors.New("it has a hard link outside of the key's directory"), Remedy: "copy files instead of linking them"}
 	}
 	s.wait(name, found.mark)
 	return true, nil
@@ -169,7 +169,7 @@ func (c *cut) release(name string) {
 
 // claim returns a new version of a file, with an id, and the stored entry that has this id, if there is one.
 func (s *survey) claim(name string, info fs.FileInfo) (v *version, base dirstore.Entry) {
-	inode := disk.StampOf(info).Inode
+	inode := filestat.StampOf(info).Inode
 	v = &version{Path: name, Mode: info.Mode().Perm(), Modified: info.ModTime().UnixNano()}
 	earlier := s.next[name]
 	isClaimed := earlier != nil && earlier.stamp.Inode == inode && s.claims[earlier.ID] == name
@@ -191,7 +191,7 @@ func (s *survey) claim(name string, info fs.FileInfo) (v *version, base dirstore
 	v.Links = s.links[inode]
 	s.claims[v.ID] = name
 	s.taken[name] |= markPolled
-	s.next[name] = &version{Path: name, ID: v.ID, basePath: base.Path, stamp: disk.Stamp{Inode: inode}} // until it is read
+	s.next[name] = &version{Path: name, ID: v.ID, basePath: base.Path, stamp: filestat.Stamp{Inode: inode}} // until it is read
 	return v, base
 }
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // A program rewrites a file when it truncates the file, writes it, and closes it. Until then, the store has the only whole version. So a
@@ -18,7 +18,9 @@ var ErrRewriting = errors.New("the program is rewriting a file")
 
 func (w *writer) isRewriting() bool { return w.hasTruncated && time.Since(w.since) < rewriteMax }
 
-func isFresh(stamp disk.Stamp) bool { return time.Since(time.Unix(0, stamp.Changed)).Abs() < patience }
+func isFresh(stamp filestat.Stamp) bool {
+	return time.Since(time.Unix(0, stamp.Changed)).Abs() < patience
+}
 
 // postpones reports whether the cut ends because of an open file, for which it has no more patience. A file that has been quiet for that
 // long is whole if it has bytes, and the program can also read it: stores such as TinyDB keep their file open, and cut its end off.
@@ -46,8 +48,8 @@ func (d *Directory) Rewrites() (names []string, goesOn bool) {
 		if err != nil {
 			continue
 		}
-		goesOn = goesOn || isFresh(disk.StampOf(info))
-		if !w.isLasting && disk.NamesOf(info) == 1 {
+		goesOn = goesOn || isFresh(filestat.StampOf(info))
+		if !w.isLasting && filestat.NamesOf(info) == 1 {
 			names = append(names, name)
 		}
 	}

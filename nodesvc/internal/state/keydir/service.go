@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
-// With site.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so a cut does not wait
+// With localdirs.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so a cut does not wait
 // for a file that grows.
 
 // Service is the Program of a cut if one service has all directories.
@@ -32,7 +32,7 @@ func (Service) MayWriteMapped(uint64, string) bool { return true }
 func (d *Directory) Touch(name string) { d.note(".", name, dirwatch.Written) }
 
 // Resume is Place for a directory that only the service has changed since it was last equal to the store. The next cut has these
-// changes. The error may be site.ErrOutdated.
+// changes. The error may be localdirs.ErrOutdated.
 func (h *Host) Resume(slot api.Slot, key []byte) (*Directory, error) {
 	return h.open(slot, key, h.AsItIs)
 }

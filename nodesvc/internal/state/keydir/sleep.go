@@ -3,7 +3,7 @@ package keydir
 import (
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -18,18 +18,18 @@ func (d *Directory) Tidy() {
 	for _, db := range d.allDatabases() {
 		known := d.stamps.Files[db.name]
 		info, err := d.root.Lstat(db.name)
-		if err != nil || disk.IsAlone(d.root, db.name) || disk.NamesOf(info) > 1 {
+		if err != nil || filestat.IsAlone(d.root, db.name) || filestat.NamesOf(info) > 1 {
 			continue
 		}
 		if db.file == nil && d.openDatabase(db, info) != nil {
 			continue
 		}
-		for db.file.Tidy() == nil && !d.host.IsShared() && disk.DatabaseStamp(d.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
+		for db.file.Tidy() == nil && !d.host.IsShared() && filestat.DatabaseStamp(d.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
 			time.Sleep(forkWait / 100)
 		}
 		d.closeDatabase(db)
-		if db.activity.IsUnchanged() && disk.StampOfDatabase(db.known.Stamp) != known.Stamp {
-			d.stamps.Set(db.name, disk.Stamped{Stamp: disk.StampOfDatabase(db.known.Stamp), Tag: known.Tag})
+		if db.activity.IsUnchanged() && filestat.StampOfDatabase(db.known.Stamp) != known.Stamp {
+			d.stamps.Set(db.name, filestat.Stamped{Stamp: filestat.StampOfDatabase(db.known.Stamp), Tag: known.Tag})
 			d.stamps.Flush()
 			d.NoteWrite()
 		}
@@ -45,15 +45,15 @@ func (d *Directory) Sleep() {
 	for name, known := range d.stamps.Files {
 		known.IsExact = !d.host.IsShared() || time.Since(time.Unix(0, known.Changed)).Abs() > restAfter // a write now may leave the stamp
 		if d.host.IsShared() && d.writers[name] != nil {                                                // it may be mapped
-			known.Size = disk.SizeUnread
+			known.Size = filestat.SizeUnread
 		}
 		d.stamps.Files[name] = known
 	}
 	for _, db := range databases {
 		known := d.stamps.Files[db.name]
-		known.IsExact = disk.IsAlone(d.root, db.name)
+		known.IsExact = filestat.IsAlone(d.root, db.name)
 		if !db.activity.IsUnchanged() { // also if a transaction was open
-			known.Size = disk.SizeUnread
+			known.Size = filestat.SizeUnread
 		} else if !known.IsExact && d.host.IsShared() {
 			marks[db.name] = db.known
 		}

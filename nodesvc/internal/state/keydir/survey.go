@@ -13,8 +13,8 @@ import (
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // sighting is what a pass has found at a path, before it reads any content.
@@ -62,7 +62,7 @@ func (c *cut) read(marks map[string]mark) error {
 	}
 	for name, found := range s.seen {
 		inode := c.stamps.Files[name].Inode
-		hasLeft := found.info == nil || disk.StampOf(found.info).Inode != inode
+		hasLeft := found.info == nil || filestat.StampOf(found.info).Inode != inode
 		if inode != 0 && hasLeft {
 			s.former[inode] = name
 		}
@@ -93,7 +93,7 @@ func parentsFirst(marks map[string]mark) []string {
 
 // retried returns the error of reading a path, unless the next pass is to try again.
 func (s *survey) retried(name string, m mark, err error) error {
-	var refusal *site.Refusal
+	var refusal *localdirs.Refusal
 	switch {
 	case s.checkWanted() != nil || err == nil:
 		return s.failed
@@ -109,7 +109,7 @@ func (s *survey) retried(name string, m mark, err error) error {
 	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
 		return fmt.Errorf("%w: cannot read %s: %w", ErrRestless, name, err)
 	default:
-		return &site.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
+		return &localdirs.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
 	}
 	s.addMark(name, m|markPolled)
 	s.isChanged = true
@@ -175,7 +175,7 @@ func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 		s.listed[name] = true
 	}
 	if found.info != nil && found.info.Mode().IsRegular() {
-		s.inodes[disk.StampOf(found.info).Inode]++
+		s.inodes[filestat.StampOf(found.info).Inode]++
 	}
 	return nil
 }
@@ -264,11 +264,11 @@ func (s *survey) seeLinks() error {
 	wanted := make(map[uint64]mark)
 	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
 	for name, found := range s.seen {
-		if inode := s.stampAt(name).Inode; s.entryAt(name).Links != 0 && (found.info == nil || disk.StampOf(found.info).Inode != inode) {
+		if inode := s.stampAt(name).Inode; s.entryAt(name).Links != 0 && (found.info == nil || filestat.StampOf(found.info).Inode != inode) {
 			left[inode] |= found.mark | markPolled
 		}
-		if found.info != nil && found.info.Mode().IsRegular() && disk.NamesOf(found.info) > 1 {
-			wanted[disk.StampOf(found.info).Inode] |= found.mark
+		if found.info != nil && found.info.Mode().IsRegular() && filestat.NamesOf(found.info) > 1 {
+			wanted[filestat.StampOf(found.info).Inode] |= found.mark
 		}
 	}
 	if len(wanted)+len(left) == 0 {
@@ -284,7 +284,7 @@ func (s *survey) seeLinks() error {
 			return err
 		}
 		info := s.seen[name].info
-		isStillLinked := info != nil && disk.StampOf(info).Inode == inode && disk.NamesOf(info) > 1
+		isStillLinked := info != nil && filestat.StampOf(info).Inode == inode && filestat.NamesOf(info) > 1
 		if isWanted || isStillLinked {
 			s.links[inode] = max(s.links[inode], s.entryAt(name).Links)
 		}
@@ -295,7 +295,7 @@ func (s *survey) seeLinks() error {
 	return nil
 }
 
-func (c *cut) stampAt(name string) disk.Stamp {
+func (c *cut) stampAt(name string) filestat.Stamp {
 	if v := c.next[name]; v != nil {
 		return v.stamp
 	}

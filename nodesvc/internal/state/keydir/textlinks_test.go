@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // TestLinksAsText: from an image's first cut until an import, each node has the links as the program has made them.
@@ -33,7 +33,7 @@ func TestLinksAsText(t *testing.T) {
 		}
 	}
 	check(t, os.Symlink("/bin", p.at("imported")))
-	if _, err := p.Cut(Cut{Replicate: p.replicate, Origin: dirstore.Origin{1}}); !errors.As(err, new(*site.Refusal)) {
+	if _, err := p.Cut(Cut{Replicate: p.replicate, Origin: dirstore.Origin{1}}); !errors.As(err, new(*localdirs.Refusal)) {
 		t.Errorf("an import without an image: %v", err)
 	}
 }

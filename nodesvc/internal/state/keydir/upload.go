@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // A file may also lag in a cut that has other changes, or that answers another write, if nothing but its upload can have overwritten it:
@@ -117,7 +117,7 @@ func (c *cut) isUpload(file *os.File, v *version, w *writer) bool {
 	if !w.hasBody && len(samples) > 0 {
 		end := make([]byte, lagSizeMin)
 		isInEnd := func(sample []byte) bool { return bytes.Contains(end, sample) }
-		w.hasBody = disk.ReadAt(file, end, v.Size-lagSizeMin) == nil && slices.ContainsFunc(samples, isInEnd) &&
+		w.hasBody = filestat.ReadAt(file, end, v.Size-lagSizeMin) == nil && slices.ContainsFunc(samples, isInEnd) &&
 			!c.Program.MayMap(v.stamp.Inode, v.Path) // a later mapping changes its time of access
 	}
 	return w.hasBody && len(samples) > 0

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // TestUploadBesideWrite: the cut for another write leaves out the beginning of an upload only if events prove that the upload alone has written
@@ -20,7 +20,7 @@ func TestUploadBesideWrite(t *testing.T) {
 		p, began, body := newPair(t), time.Now(), make([]byte, 2*lagSizeMin)
 		_, _ = rand.Read(body)
 		file := p.keepOpen("upload", 0)
-		if !disk.StampsReads(file) {
+		if !filestat.StampsReads(file) {
 			t.Skip("the file system of temporary files has noatime")
 		}
 		check(t, os.Chtimes(p.at("upload"), time.Unix(1, 0), time.Time{})) // reads within one tick of the kernel's clock have the same time

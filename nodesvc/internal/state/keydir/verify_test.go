@@ -17,9 +17,9 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -29,7 +29,7 @@ import (
 func (p *pair) awaitAge(name string) {
 	info, err := os.Stat(p.at(name))
 	check(p.t, err)
-	wait.For(p.t, name+" to age", func() bool { return time.Since(time.Unix(0, disk.StampOf(info).Changed)) > 2*restAfter })
+	wait.For(p.t, name+" to age", func() bool { return time.Since(time.Unix(0, filestat.StampOf(info).Changed)) > 2*restAfter })
 }
 
 func (p *pair) read(name string) string {
@@ -50,7 +50,7 @@ func (p *pair) rot(name, text, by string) {
 	check(p.t, os.Chtimes(unwatched, before.ModTime(), before.ModTime()), os.Remove(unwatched))
 	after, err := os.Stat(p.at(name))
 	known := p.stamps.Files[name]
-	known.Stamp = disk.StampFor(safedir.Trusted, dirstore.Entry{Path: p.at(name), Kind: p.index.Entries[name].Kind}, after)
+	known.Stamp = filestat.StampFor(safedir.Trusted, dirstore.Entry{Path: p.at(name), Kind: p.index.Entries[name].Kind}, after)
 	p.stamps.Files[name] = known
 	check(p.t, err, p.stamps.Save())
 }
@@ -74,10 +74,10 @@ func (p *pair) wantKept(kind api.FileWarningKind, text string, names ...string) 
 // wantStoreWins wants a Refusal, and then does what its caller would.
 func (p *pair) wantStoreWins(err error) {
 	p.t.Helper()
-	if !errors.As(err, new(*site.Refusal)) && !errors.As(err, new(*audit.Difference)) {
+	if !errors.As(err, new(*localdirs.Refusal)) && !errors.As(err, new(*audit.Difference)) {
 		p.t.Fatalf("the store has not won: %v", err)
 	}
-	leftovers := place.Leftovers{Discard: errors.As(err, new(*site.Refusal)) && p.Unanswered() == ""}
+	leftovers := place.Leftovers{Discard: errors.As(err, new(*localdirs.Refusal)) && p.Unanswered() == ""}
 	p.Close()
 	check(p.t, p.here.Clean(1, key, leftovers))
 	p.wake()
@@ -112,7 +112,7 @@ func TestWakeVerifies(t *testing.T) {
 				p.awaitAge(name)
 				p.sleep()
 				p.rot(name, "sound", "round")
-				if _, err := p.here.Resume(1, key); how == "shared" && !errors.Is(err, site.ErrOutdated) {
+				if _, err := p.here.Resume(1, key); how == "shared" && !errors.Is(err, localdirs.ErrOutdated) {
 					t.Fatalf("the service goes on with the file: %v", err)
 				}
 				if p.wake(); !strings.Contains(p.read(name), "sound") || len(p.warnings) != 1 {

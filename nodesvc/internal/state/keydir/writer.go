@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // A file that is open for writing may be mapped, and change without an event. So each pass reads all of it, with two exceptions. O_APPEND
@@ -19,9 +19,9 @@ import (
 // write's response reads all of it, and so does that for any response unless the file's time of access proves that it was never read.
 // upload.go says when it may lag beside other writes.
 const (
-	restAfter = disk.RestAfter
+	restAfter = filestat.RestAfter
 	// Smaller files are read as a whole.
-	restSizeMin = disk.RestSizeMin
+	restSizeMin = filestat.RestSizeMin
 	lagSizeMin  = 1 << 20
 	// restEarlySizeMin is the size from which a second pass over a file costs more than the wait for the next tick of the clock.
 	restEarlySizeMin = 4 << 20
@@ -52,7 +52,7 @@ const (
 )
 
 // rests reports whether the cut has the content of a file that has a stamp.
-func (c *cut) rests(name string, now disk.Stamp, m mark) bool {
+func (c *cut) rests(name string, now filestat.Stamp, m mark) bool {
 	at := c.notes[name].restsAt
 	if v := c.next[name]; v != nil {
 		at = v.restsAt
@@ -62,7 +62,7 @@ func (c *cut) rests(name string, now disk.Stamp, m mark) bool {
 
 // followResting has passes look at a file that rests for as long as it is open.
 func (c *cut) followResting(name string, file *os.File) error {
-	isOpen, err := disk.HasWriter(file)
+	isOpen, err := filestat.HasWriter(file)
 	if !isOpen {
 		delete(c.writers, name)
 	} else if c.writers[name] == nil {
@@ -81,13 +81,13 @@ func (c *cut) prepareRest(file *os.File, v *version, m mark) {
 	isRecent := time.Since(time.Unix(0, v.stamp.Changed)) <= restAfter
 	if isRecent {
 		isWorthTheWait := w != nil && w.isLasting && v.Size >= restEarlySizeMin
-		if !isWorthTheWait || !disk.OutwaitStamp(file, v.stamp) {
+		if !isWorthTheWait || !filestat.OutwaitStamp(file, v.stamp) {
 			return
 		}
 		// A write to a mapping may have set the stamp, and reach its page only after the sync. No event would follow.
 		v.restsBriefly = c.Program.MayWriteMapped(v.stamp.Inode, v.Path)
 	}
-	if disk.SyncData(file) == nil {
+	if filestat.SyncData(file) == nil {
 		v.restsAt = v.stamp
 	}
 }
@@ -130,7 +130,7 @@ func (c *cut) catchUp() (isNeeded bool) {
 // is still open. If it has no writer now, every write so far has its event.
 func (s *survey) isHalfWritten(changes *plainChanges, base dirstore.Entry, m mark) (bool, error) {
 	v := changes.version
-	isOpen, err := disk.HasWriter(changes.File)
+	isOpen, err := filestat.HasWriter(changes.File)
 	if err != nil || !isOpen {
 		delete(s.writers, v.Path)
 		return false, err
@@ -143,7 +143,7 @@ func (s *survey) isHalfWritten(changes *plainChanges, base dirstore.Entry, m mar
 		isAllNew := changes.skipped == 0 && len(changes.numbers) == len(v.hashes)
 		if isAllNew || v.Size < base.Size/2 {
 			w.begunAt = time.Now()
-			if disk.StampsReads(changes.File) {
+			if filestat.StampsReads(changes.File) {
 				w.accessed = v.accessed
 			}
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -30,7 +30,7 @@ func (p *pair) awaitRest(name string) {
 	if !p.here.stampsMappings() {
 		p.t.Skip("the file system of temporary files does not stamp writes to mappings")
 	}
-	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.notes[name].restsAt != disk.Stamp{} })
+	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.notes[name].restsAt != filestat.Stamp{} })
 }
 
 // TestRestingFile: an open file is not read again until it changes, also if that is by a page that was written through its mapping before.
@@ -62,7 +62,7 @@ func TestAuditOfRestingFile(t *testing.T) {
 	info, statErr := file.Stat()
 	check(t, err, statErr)
 	p.takeMarks()
-	p.notes["data"] = fileNote{restsAt: disk.StampOf(info)}
+	p.notes["data"] = fileNote{restsAt: filestat.StampOf(info)}
 	p.writers["data"].isLasting = true
 	if check(t, p.audit()); len(p.warnings) != 1 || p.warnings[0].Kind != api.FileHealed {
 		t.Fatalf("%+v", p.warnings)
@@ -109,7 +109,7 @@ func TestLaggingFile(t *testing.T) {
 	probe, err := os.Open(t.TempDir())
 	check(t, err)
 	defer probe.Close()
-	f("for a GET that has not read it", true, !disk.StampsReads(probe), age)
+	f("for a GET that has not read it", true, !filestat.StampsReads(probe), age)
 	f("for a GET that has read it", true, true, func(p *pair) { age(p); read(p) })
 	f("for a GET, on a disk with noatime", true, true, func(p *pair) { p.writers["upload"].accessed = 0 })
 	f("in the background, after a read", true, false, read)

@@ -19,11 +19,11 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
-// stampsDir is a subdirectory of the sidecar's data directory, see site.Config.Root.
+// stampsDir is a subdirectory of the sidecar's data directory, see localdirs.Config.Root.
 const stampsDir = "files.stamps"
 
 const (
@@ -104,7 +104,7 @@ func Open(config Config) (_ *Keeper, err error) {
 	}
 	k.audits = config.Auditor.For(audited{k})
 	paths := config.Pattern.Paths(config.DataDir)
-	k.dirs, err = keydir.Open(site.Config{
+	k.dirs, err = keydir.Open(localdirs.Config{
 		Root: paths.Root, Aside: config.Aside, Store: config.Store, Audits: k.audits, Warn: config.Warn,
 		Scratch: config.Pattern.scratch(), Locate: paths.Locate, Logger: config.Logger,
 	})
@@ -129,7 +129,7 @@ func (k *Keeper) Start(node *nodesvc.Node) {
 	k.running.Go(k.watch)
 	k.running.Go(func() { k.every(roundInterval, k.startRounds) })
 	k.running.Go(func() { k.every(placeInterval, (&placer{Keeper: k, epochs: make(map[api.Slot]api.Epoch)}).run) })
-	k.running.Go(func() { k.every(site.SweepInterval, k.sweep) })
+	k.running.Go(func() { k.every(localdirs.SweepInterval, k.sweep) })
 }
 
 // every calls do at intervals, until Close.
@@ -201,7 +201,7 @@ func (k *Keeper) lasting(held context.Context) (context.Context, context.CancelF
 	return ctx, func() { stop(); cancel() }
 }
 
-// Paths returns the part of a site.Config that says where the directories and their stamps are.
-func (p Pattern) Paths(dataDir string) site.Config {
-	return site.Config{Root: filepath.Join(dataDir, stampsDir), Locate: func(key []byte) string { return p.path(string(key)) }}
+// Paths returns the part of a localdirs.Config that says where the directories and their stamps are.
+func (p Pattern) Paths(dataDir string) localdirs.Config {
+	return localdirs.Config{Root: filepath.Join(dataDir, stampsDir), Locate: func(key []byte) string { return p.path(string(key)) }}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // key is a key that is in use, changed or awake.
@@ -120,7 +120,7 @@ func (k *key) wake(replicate func([][]byte) error, isNeeded bool) error {
 		}
 		stored = 0
 	case err == nil && info.IsDir() && (isPlaced || stored == 0):
-		if err := k.setDirectory(k.dirs.Resume(slot, name)); !errors.Is(err, site.ErrOutdated) {
+		if err := k.setDirectory(k.dirs.Resume(slot, name)); !errors.Is(err, localdirs.ErrOutdated) {
 			return err
 		}
 	}
@@ -168,7 +168,7 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 		return err
 	}
 	if k.awaitQuiet(ownWaitMax); !k.hasRoot() {
-		return site.ErrOutdated
+		return localdirs.ErrOutdated
 	}
 	var removed []dirstore.Entry
 	for _, e := range stored.Index.Entries {

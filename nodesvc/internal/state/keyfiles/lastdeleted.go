@@ -10,7 +10,7 @@ import (
 )
 
 // Requests may seem to explain the first deletions of a slow rm -r of the root. So the keeper remembers the files that were deleted in the
-// last site.ReturnWindow, and sets them aside if the root proves gone. They are in memory, so that the store purges them as soon as ever.
+// last localdirs.ReturnWindow, and sets them aside if the root proves gone. They are in memory, so that the store purges them as soon as ever.
 const (
 	rememberedFilesMax = 10_000
 	rememberedBytesMax = 32 << 20

@@ -12,8 +12,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 const (
@@ -48,7 +48,7 @@ func (k *key) work() (err error) {
 	}
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if api.CodeOf(holdErr) == api.CodeNotOwner && site.HasLeft(k.node, k.slot()) {
+	if api.CodeOf(holdErr) == api.CodeNotOwner && localdirs.HasLeft(k.node, k.slot()) {
 		return k.round(k.divert)
 	}
 	return k.round(func(change) error { return holdErr })
@@ -62,7 +62,7 @@ func (k *key) serve(held context.Context) error {
 			if err = k.wake(k.replicateFunc(held), false); err == nil && k.dir != nil {
 				err = k.cut(held, dirstore.Origin{})
 			}
-			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, site.ErrOutdated) {
+			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, localdirs.ErrOutdated) {
 				break
 			}
 		}
@@ -85,7 +85,7 @@ func (k *key) round(run func(change) error) error {
 	if !k.isOtherFile() {
 		err = run(c)
 	}
-	if refusal, isRefusal := errors.AsType[*site.Refusal](err); isRefusal && k.dir != nil {
+	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](err); isRefusal && k.dir != nil {
 		err = k.refuse(refusal)
 	}
 	isLost := api.CodeOf(err) == api.CodeStateUnusable // nothing is left to do
@@ -131,7 +131,7 @@ func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	how.Replicate = func(records [][]byte) error { return k.replicateBy(held, &sender)(records) }
 	began := time.Now()
 	_, err := k.dir.Cut(how)
-	if errors.Is(err, site.ErrOutdated) { // the replicas have lost nothing
+	if errors.Is(err, localdirs.ErrOutdated) { // the replicas have lost nothing
 		k.lastDeleted.forget(func(f deletedFile) bool { return f.key == k.name && f.at.After(began) })
 	}
 	if err != nil {
@@ -163,7 +163,7 @@ func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([]
 		k.mu.Lock()
 		if k.root != k.rootsLost {
 			k.mu.Unlock()
-			return site.ErrOutdated
+			return localdirs.ErrOutdated
 		}
 		k.commits++
 		k.lastWrite = time.Now()
@@ -173,7 +173,7 @@ func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([]
 }
 
 // refuse sets aside what the replicas do not have of a directory that cannot be replicated.
-func (k *key) refuse(refusal *site.Refusal) error {
+func (k *key) refuse(refusal *localdirs.Refusal) error {
 	problem := k.problemOf(refusal)
 	k.config.Logger.Warn("a file cannot be replicated, so its key's last writes to files are set aside", "key", k.name,
 		"path", filepath.Join(k.path, refusal.Path), "reason", refusal.Reason)
@@ -228,7 +228,7 @@ func (k *key) finish() {
 
 // warnOfDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
 func (k *key) warnOfDelay(c change, cause error) {
-	if refusal, isRefusal := errors.AsType[*site.Refusal](cause); isRefusal {
+	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](cause); isRefusal {
 		k.warn(filepath.Join(k.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
 	} else if c.hasWrites && time.Since(c.since) > delayMax {
 		k.warn(k.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
@@ -252,7 +252,7 @@ func (k *key) resolve() {
 
 // problemOf returns what a client is told of a round's error. The writes are not undone, so none says that the request had no effect.
 func (k *key) problemOf(err error) error {
-	refusal, isRefusal := errors.AsType[*site.Refusal](err)
+	refusal, isRefusal := errors.AsType[*localdirs.Refusal](err)
 	switch {
 	case err == nil || api.CodeOf(err) == api.CodeStateUnusable:
 		return err

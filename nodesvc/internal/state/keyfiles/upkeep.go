@@ -8,8 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
 )
 
 const (
@@ -86,7 +86,7 @@ func (p *placer) run() {
 	isLost := p.roots != p.rootsLost
 	p.roots = p.rootsLost
 	p.mu.Unlock()
-	p.lastDeleted.forget(func(f deletedFile) bool { return time.Since(f.at) > site.ReturnWindow })
+	p.lastDeleted.forget(func(f deletedFile) bool { return time.Since(f.at) > localdirs.ReturnWindow })
 	if isLost {
 		p.keepLastDeleted()
 		clear(p.epochs)
@@ -141,7 +141,7 @@ func (p *placer) examineFound() {
 			return
 		case p.node.Owns(slot):
 			p.placeKey(name)
-		case !site.HasLeft(p.node, slot):
+		case !localdirs.HasLeft(p.node, slot):
 			continue
 		case !p.dirs.WasPlaced(slot, []byte(name)):
 			p.config.Warn(api.FileWarning{
@@ -165,7 +165,7 @@ func (k *Keeper) sweep() {
 		defer key.release()
 		key.turn.Lock()
 		defer key.turn.Unlock()
-		if k.open.Err() != nil || !site.HasLeft(k.node, slot) {
+		if k.open.Err() != nil || !localdirs.HasLeft(k.node, slot) {
 			return nil
 		}
 		key.closeDirectory()

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // Options implements gate.Keeper.
@@ -74,10 +74,10 @@ func (v *visit) Enter(held context.Context) error {
 // admit has the directory in place for a request. The caller has the turn.
 func (k *key) admit(held context.Context) error {
 	err := k.wake(k.replicateFunc(held), true)
-	if errors.Is(err, site.ErrOutdated) {
+	if errors.Is(err, localdirs.ErrOutdated) {
 		err = k.wake(k.replicateFunc(held), true)
 	}
-	_, isRefusal := errors.AsType[*site.Refusal](err)
+	_, isRefusal := errors.AsType[*localdirs.Refusal](err)
 	switch {
 	case err == nil:
 		if err := k.tree.Check(k.path + "/x"); err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -141,7 +141,7 @@ func newDirectory(t *testing.T, isShared bool) capture {
 	store, err := keystate.Open("", logger)
 	check(t, err)
 	c := &directory{t: t, store: store, isShared: isShared, audits: audit.New(audit.Config{Aside: t.TempDir(), Warn: warn, Logger: logger}).For(nil)}
-	config := site.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Audits: c.audits, Warn: warn}
+	config := localdirs.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Audits: c.audits, Warn: warn}
 	if root := t.TempDir(); isShared {
 		config.Scratch, config.Locate = root, func([]byte) string { return root + "/acme" }
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -29,7 +29,7 @@ func (s *step) compare(name string) (isDone bool, err error) {
 	isOmitted := err == nil && info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0
 	isMissing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || isOmitted
 	switch {
-	case s.Site.Config.Exclude.Have(name), !isStored && (isMissing || isBeside):
+	case s.Local.Config.Exclude.Have(name), !isStored && (isMissing || isBeside):
 		return true, nil
 	case isMissing:
 		return false, &audit.Difference{What: "it is gone, and the replicas have it"}
@@ -41,7 +41,7 @@ func (s *step) compare(name string) (isDone bool, err error) {
 		return s.compareFile(wanted.Entry, info)
 	}
 	target, err := s.Root.Readlink(name)
-	if err == nil && s.Site.IsTarget(s.path, target, wanted.Entry) {
+	if err == nil && s.Local.IsTarget(s.path, target, wanted.Entry) {
 		return true, nil
 	}
 	return false, &audit.Difference{What: "the replicas do not have it"}
@@ -51,7 +51,7 @@ func (s *step) compare(name string) (isDone bool, err error) {
 func (s *step) listUnknown(dir string) error {
 	file, err := s.Root.OpenDir(dir)
 	if err != nil {
-		return disk.IgnoreMissing(err)
+		return filestat.IgnoreMissing(err)
 	}
 	defer file.Close()
 	names, err := file.Readdirnames(0)
@@ -60,12 +60,12 @@ func (s *step) listUnknown(dir string) error {
 			s.paths = append(s.paths, path.Join(dir, name))
 		}
 	}
-	return disk.IgnoreMissing(err)
+	return filestat.IgnoreMissing(err)
 }
 
 func (s *step) compareFile(wanted dirstore.Entry, info fs.FileInfo) (isDone bool, err error) {
 	known := s.Stamps.Files[wanted.Path]
-	now := disk.StampFor(s.Root, wanted, info)
+	now := filestat.StampFor(s.Root, wanted, info)
 	captured := s.Capture.FileAt(wanted.Path)
 	switch {
 	case captured.IsAppended && s.IsRunning: // no cut has looked for overwrites yet
@@ -107,7 +107,7 @@ func (s *step) compareDatabase(wanted dirstore.Entry, db *dbfile.File) (isDone b
 	_, s.isProven = errors.AsType[*audit.Difference](err)
 	if isDone && errors.Is(db.CheckIndex(), dbfile.ErrDamaged) {
 		s.Stamps.Distrust(wanted.Path)
-		return false, &site.Refusal{Path: wanted.Path, Reason: errors.New("the index of its log hides commits"), Remedy: "check the disk and what else uses the directory"}
+		return false, &localdirs.Refusal{Path: wanted.Path, Reason: errors.New("the index of its log hides commits"), Remedy: "check the disk and what else uses the directory"}
 	}
 	return isDone, err
 }
@@ -119,7 +119,7 @@ func (s *step) comparePlain(wanted dirstore.Entry, info fs.FileInfo) (isDone boo
 		}
 		return true, nil
 	}
-	file, err := disk.OpenUnseen(s.Root, wanted.Path)
+	file, err := filestat.OpenUnseen(s.Root, wanted.Path)
 	if err != nil {
 		return false, errors.Join(audit.ErrLater, err)
 	}
@@ -130,7 +130,7 @@ func (s *step) comparePlain(wanted dirstore.Entry, info fs.FileInfo) (isDone boo
 		return false, err
 	}
 	defer content.Close()
-	sparse := disk.WithoutHoles(file, s.file.offset, s.file.offset+audit.StepSize, wanted.Size)
+	sparse := filestat.WithoutHoles(file, s.file.offset, s.file.offset+audit.StepSize, wanted.Size)
 	return false, s.comparePages(sparse, content, wanted.Size)
 }
 
@@ -142,7 +142,7 @@ func (s *step) comparePages(file io.ReaderAt, stored dbfile.Content, fileSize in
 	for s.file.offset < fileSize && s.left > -pathCost {
 		size := min(pageSize, fileSize-s.file.offset)
 		number := uint32(s.file.offset/pageSize) + 1
-		if err := errors.Join(disk.ReadAt(file, is[:size], s.file.offset), stored.ReadPage(number, shouldBe)); err != nil {
+		if err := errors.Join(filestat.ReadAt(file, is[:size], s.file.offset), stored.ReadPage(number, shouldBe)); err != nil {
 			return err
 		}
 		if !bytes.Equal(is[:size], shouldBe[:size]) {

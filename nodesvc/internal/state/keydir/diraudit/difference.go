@@ -8,8 +8,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 )
 
@@ -44,7 +44,7 @@ func (s *step) isReadByEachCut(name string) bool {
 		return false
 	}
 	info, err := s.Root.Lstat(name)
-	return err != nil || disk.StampOf(info) != captured.RestsAt
+	return err != nil || filestat.StampOf(info) != captured.RestsAt
 }
 
 // suspect gives a cut the chance to replicate a difference.
@@ -82,7 +82,7 @@ func (s *step) standingOf(name string) audit.Standing {
 
 // count counts and logs a difference, and returns it.
 func (s *step) count(name string, difference *audit.Difference) *audit.Difference {
-	s.Site.Config.Audits.Count(s.Name.Key, filepath.Join(s.path, name), difference)
+	s.Local.Config.Audits.Count(s.Name.Key, filepath.Join(s.path, name), difference)
 	return difference
 }
 
@@ -100,10 +100,10 @@ func (s *step) heal(name string, difference *audit.Difference) error {
 	stored := s.Index.Entries[name].Entry
 	s.Capture.Reread(name)
 	err := s.Cut()
-	if _, isRefusal := errors.AsType[*site.Refusal](err); isRefusal || api.CodeOf(err) == api.CodeStateUnusable {
+	if _, isRefusal := errors.AsType[*localdirs.Refusal](err); isRefusal || api.CodeOf(err) == api.CodeStateUnusable {
 		return err // the file is set aside
 	}
-	loser := s.Site.LoserAt(s.path, name, stored.Size)
+	loser := s.Local.LoserAt(s.path, name, stored.Size)
 	if !stored.Kind.HasContent() {
 		loser.Size = -1
 	}
@@ -111,7 +111,7 @@ func (s *step) heal(name string, difference *audit.Difference) error {
 	loser.Before, done = dirstore.PagesOf(s.files, stored)
 	defer done()
 	if err == nil {
-		loser.After, done = s.Site.StoredPages(s.Name.Slot, s.Name.Key, stored)
+		loser.After, done = s.Local.StoredPages(s.Name.Slot, s.Name.Key, stored)
 		defer done()
 	}
 	s.round.Healed(difference, loser)

@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // Nearly all files are as the last audit has left them. An audit passes those with one system call, or with none if a listing has just
@@ -44,5 +44,5 @@ func (s *step) isAsAudited(name string) bool {
 		info = s.glance.lstat(s.Root, name)
 		s.left -= pathCost
 	}
-	return info != nil && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && disk.StampOf(info) == known.Stamp
+	return info != nil && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && filestat.StampOf(info) == known.Stamp
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -47,18 +47,18 @@ type Capture interface {
 
 // Captured says how cuts treat a plain file.
 type Captured struct {
-	IsOpen     bool       // for writing, so each cut reads it unless it rests
-	IsAppended bool       // they have read only its end
-	RestsAt    disk.Stamp // with this stamp, they do not read it
+	IsOpen     bool           // for writing, so each cut reads it unless it rests
+	IsAppended bool           // they have read only its end
+	RestsAt    filestat.Stamp // with this stamp, they do not read it
 }
 
 // Subject is an open directory that is audited.
 type Subject struct {
-	Site    *site.Site
+	Local   *localdirs.Set
 	Name    keystate.Name
 	Root    *safedir.Dir
 	Index   *dirstore.Index
-	Stamps  *disk.Stamps
+	Stamps  *filestat.Stamps
 	Capture Capture
 	// Cut replicates the directory.
 	Cut func() error
@@ -75,7 +75,7 @@ type walk struct {
 // fileProgress is how far a path is audited.
 type fileProgress struct {
 	isBegun    bool
-	stamp      disk.Stamp // then
+	stamp      filestat.Stamp // then
 	pages      audit.Pages
 	offset     int64 // in a plain file
 	hasSkipped bool  // a part of it was being replicated
@@ -103,13 +103,13 @@ func (d Subject) Step(round *audit.Round) (isDone bool, err error) {
 		round.Progress = &walk{paths: append(d.Index.PathsByDirectory(), ".")}
 	}
 	s := step{Subject: d, walk: round.Progress.(*walk), round: round, left: audit.StepSize}
-	s.path = d.Site.DataOf(d.Name.Slot, d.Name.Key)
+	s.path = d.Local.DataOf(d.Name.Slot, d.Name.Key)
 	err = s.run()
 	return len(s.paths) == 0, err
 }
 
 func (s *step) run() (err error) {
-	if s.files, err = s.Site.Config.Store.Directory(s.Name.Slot, s.Name.Key); err != nil {
+	if s.files, err = s.Local.Config.Store.Directory(s.Name.Slot, s.Name.Key); err != nil {
 		return err
 	}
 	defer s.files.Close()
@@ -134,7 +134,7 @@ func (s *step) run() (err error) {
 // auditPath reports whether the audit goes on with the next path.
 func (s *step) auditPath(name string) (isDone bool, err error) {
 	isDone, err = s.compare(name)
-	if err := s.Site.CheckStore(); err != nil {
+	if err := s.Local.CheckStore(); err != nil {
 		return false, err
 	}
 	difference, differs := errors.AsType[*audit.Difference](err)

@@ -26,7 +26,7 @@ const usualEntrySize = 64
 // Forms of an index. They differ only in who may use the directory.
 const (
 	FormPlain     = 1
-	FormSandboxed = 2 // its files may name site.Config.Alias. Nodes below api.ProgramsLevel refuse it
+	FormSandboxed = 2 // its files may name localdirs.Config.Alias. Nodes below api.ProgramsLevel refuse it
 	// FormImage is FormSandboxed for the volumes of an image. Its links may lead into the image, so they are text that Stead never follows or
 	// changes. Nodes below api.ImageLevel refuse it.
 	FormImage = 3

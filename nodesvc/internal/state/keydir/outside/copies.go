@@ -10,7 +10,7 @@ import (
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // Copies are the files that a key has from outside of its volumes, while no program runs. Their paths are those in the image, without a
@@ -25,7 +25,7 @@ type Copies struct {
 // YieldTo displaces the files that an image has too, and forgets the deletions, unless the program has made them above that very image.
 func (c Copies) YieldTo(image Image) error {
 	if _, err := c.Data.Lstat(dirstore.OutsideDir); err != nil {
-		return disk.IgnoreMissing(err)
+		return filestat.IgnoreMissing(err)
 	}
 	id := make([]byte, len(image.ID)+1)
 	if length, _ := c.Data.ReadStart(dirstore.OutsideImage, id); string(id[:length]) == image.ID {

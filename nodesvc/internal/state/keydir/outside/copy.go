@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -27,25 +27,25 @@ func (p *pass) copy(name string, found sighting) error {
 	differs, err := equalizeLink(p.upper, name, p.Data, copyOf(name))
 	if err == nil {
 		p.IsChanged = p.IsChanged || differs
-		p.noteCopy(n, disk.StampOf(found.info))
+		p.noteCopy(n, filestat.StampOf(found.info))
 		n.isSettled = true
 	}
 	return err
 }
 
 func (p *pass) copyFile(name string, m mark) error {
-	file, err := disk.OpenUnseen(p.upper, name)
+	file, err := filestat.OpenUnseen(p.upper, name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	p.forgetOpen(name)
-	isOpen, err := disk.HasWriter(file)
+	isOpen, err := filestat.HasWriter(file)
 	info, statErr := file.Stat()
 	if err := errors.Join(err, statErr); err != nil {
 		return err
 	}
-	n, stamp := p.nodes[name], disk.StampOf(info)
+	n, stamp := p.nodes[name], filestat.StampOf(info)
 	isWritten := n == nil || stamp != n.stamp || m&markWritten != 0
 	switch {
 	case !isWritten && n.isSettled && isOpen == n.isOpen && m&markClosed == 0:
@@ -73,7 +73,7 @@ func (p *pass) copyFile(name string, m mark) error {
 	p.noteCopy(n, stamp)
 	n.isSettled, n.isOpen, n.awaitedSince = isSettled, isOpen, time.Time{}
 	delete(p.polled, name)
-	if isOpen || disk.NamesOf(info) > 1 { // a write to a mapping has no event, and one by another name has none for this name
+	if isOpen || filestat.NamesOf(info) > 1 { // a write to a mapping has no event, and one by another name has none for this name
 		p.polled[name] = true
 	}
 	return nil
@@ -81,7 +81,7 @@ func (p *pass) copyFile(name string, m mark) error {
 
 // isHalfWritten reports whether the cut waits for the close of an open file, which the program has begun afresh. It does not for a file
 // that the program keeps open.
-func (p *pass) isHalfWritten(n *node, now disk.Stamp, m mark) bool {
+func (p *pass) isHalfWritten(n *node, now filestat.Stamp, m mark) bool {
 	staysOpen := n.isOpen && m&markClosed == 0
 	if p.HasEnded || staysOpen || now.Size >= n.stamp.Size {
 		return false
@@ -89,7 +89,7 @@ func (p *pass) isHalfWritten(n *node, now disk.Stamp, m mark) bool {
 	if n.awaitedSince.IsZero() {
 		n.awaitedSince = time.Now()
 	}
-	return time.Since(n.awaitedSince) < disk.Patience
+	return time.Since(n.awaitedSince) < filestat.Patience
 }
 
 // checkSize asks again for a file that has grown since the pass has seen it.
@@ -101,11 +101,11 @@ func (p *pass) checkSize(name string, size int64) error {
 }
 
 // settles reports whether each later write to a file will change its stamp. One to a mapping does so only if its page is on the disk.
-func (p *pass) settles(file *os.File, stamp disk.Stamp, isOpen bool) bool {
-	if time.Since(time.Unix(0, stamp.Changed)) <= disk.RestAfter {
+func (p *pass) settles(file *os.File, stamp filestat.Stamp, isOpen bool) bool {
+	if time.Since(time.Unix(0, stamp.Changed)) <= filestat.RestAfter {
 		return false
 	}
-	return !isOpen || stamp.Size >= disk.RestSizeMin && p.StampsMappings() && disk.SyncData(file) == nil
+	return !isOpen || stamp.Size >= filestat.RestSizeMin && p.StampsMappings() && filestat.SyncData(file) == nil
 }
 
 // keep returns the node of a file or link that is about to be copied. A new one brings along what belongs to it.
@@ -129,7 +129,7 @@ func (p *pass) keep(name string, kind fs.FileMode) (*node, error) {
 		}
 	}
 	n := p.add(dir, name, kind)
-	p.noteCopy(n, disk.Stamp{}) // so that a part of a copy goes with its file
+	p.noteCopy(n, filestat.Stamp{}) // so that a part of a copy goes with its file
 	return n, nil
 }
 

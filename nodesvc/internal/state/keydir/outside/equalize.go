@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/xattr"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // equalizeFile gives a file the bytes, mode, time and extended attributes of another, and reports whether any of these differed. check can end it.
@@ -48,16 +48,16 @@ func equalizeFile(source *os.File, info fs.FileInfo, to *safedir.Dir, name strin
 
 // equalizeBytes writes only the blocks that differ, so holes stay holes. The target has zeros beyond its former size.
 func equalizeBytes(source, target *os.File, size, formerSize int64, check func() error) (isWritten bool, err error) {
-	first, second := disk.Buffers.Get().(*[disk.ReadSize]byte), disk.Buffers.Get().(*[disk.ReadSize]byte)
-	defer disk.Buffers.Put(first)
-	defer disk.Buffers.Put(second)
-	for offset := int64(0); offset < size; offset += disk.ReadSize {
-		length := min(disk.ReadSize, size-offset)
+	first, second := filestat.Buffers.Get().(*[filestat.ReadSize]byte), filestat.Buffers.Get().(*[filestat.ReadSize]byte)
+	defer filestat.Buffers.Put(first)
+	defer filestat.Buffers.Put(second)
+	for offset := int64(0); offset < size; offset += filestat.ReadSize {
+		length := min(filestat.ReadSize, size-offset)
 		wanted, present := first[:length], second[:length]
 		clear(present)
-		err := errors.Join(check(), disk.ReadAt(source, wanted, offset))
+		err := errors.Join(check(), filestat.ReadAt(source, wanted, offset))
 		if err == nil && offset < formerSize {
-			err = disk.ReadAt(target, present, offset)
+			err = filestat.ReadAt(target, present, offset)
 		}
 		if err == nil && !bytes.Equal(wanted, present) {
 			isWritten = true
@@ -84,7 +84,7 @@ func equalizeExtended(source, target *os.File) (differs bool, err error) {
 func equalizeDirectory(from *safedir.Dir, name string, mode fs.FileMode, to *safedir.Dir, toName string) error {
 	present, err := to.Lstat(toName)
 	if err != nil || !present.IsDir() {
-		if err := errors.Join(disk.IgnoreMissing(to.Remove(toName)), to.Mkdir(toName, 0o700)); err != nil {
+		if err := errors.Join(filestat.IgnoreMissing(to.Remove(toName)), to.Mkdir(toName, 0o700)); err != nil {
 			return err
 		}
 	}
@@ -117,5 +117,5 @@ func equalizeLink(from *safedir.Dir, name string, to *safedir.Dir, toName string
 	if present, _ := to.Readlink(toName); present == target {
 		return false, nil
 	}
-	return true, errors.Join(disk.IgnoreMissing(to.Remove(toName)), to.Symlink(target, toName))
+	return true, errors.Join(filestat.IgnoreMissing(to.Remove(toName)), to.Symlink(target, toName))
 }

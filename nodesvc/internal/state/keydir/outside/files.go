@@ -50,7 +50,7 @@ type Follower struct {
 	WatchesMax int // each pass lists the directories beyond that; 0: there is no limit
 	// HasWriteEvents says that the kernel reports writes through an overlay to its upper directory. Otherwise each pass lists all of that.
 	HasWriteEvents bool
-	// StampsMappings is disk.StampsMappings for the upper directory.
+	// StampsMappings is filestat.StampsMappings for the upper directory.
 	StampsMappings func() bool
 	// Notice is called at an event, with the path of the file's copy if the event is a change, and otherwise with "". It must not wait.
 	Notice func(changed string)

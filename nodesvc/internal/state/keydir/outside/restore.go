@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // rootMode is that of an upper directory.
@@ -33,7 +33,7 @@ func (c Copies) Restore(ctx context.Context, image Image, upper string) (*Files,
 	}
 	from, err := c.Data.Sub(dirstore.OutsideDir)
 	if err != nil {
-		return f, disk.IgnoreMissing(err)
+		return f, filestat.IgnoreMissing(err)
 	}
 	defer from.Close()
 	to, err := safedir.Trusted.Sub(upper)
@@ -51,7 +51,7 @@ func (c Copies) Restore(ctx context.Context, image Image, upper string) (*Files,
 
 // fill copies all that a directory has.
 func (r restore) fill(dir *node) error {
-	r.noteCopy(dir, disk.Stamp{})
+	r.noteCopy(dir, filestat.Stamp{})
 	if dir.isPassing() {
 		return nil
 	}
@@ -86,14 +86,14 @@ func (r restore) copy(n *node, info fs.FileInfo) (err error) {
 	}
 	made, err := r.to.Lstat(n.name)
 	if err == nil {
-		r.noteCopy(n, disk.StampOf(made))
+		r.noteCopy(n, filestat.StampOf(made))
 		n.isSettled = true // it has an earlier time of modification than a write would give it
 	}
 	return err
 }
 
 func (r restore) copyFile(name string, info fs.FileInfo) error {
-	source, err := disk.OpenUnseen(r.from, name)
+	source, err := filestat.OpenUnseen(r.from, name)
 	if err != nil {
 		return err
 	}

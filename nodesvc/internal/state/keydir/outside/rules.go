@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 const (
@@ -43,7 +43,7 @@ type Image struct {
 	Layers
 	// Covered are the paths at which the sandbox mounts something, or puts a file of its own.
 	Covered []string
-	Exclude site.Patterns
+	Exclude localdirs.Patterns
 }
 
 // covers reports whether a path is none of the program's, or the operator has excluded it.

@@ -14,8 +14,8 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/xattr"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // Pass says how the changes of one pass of a cut are copied.
@@ -168,10 +168,10 @@ func (p *pass) isNewData(dir *node, name string, info fs.FileInfo, m mark) bool 
 }
 
 // isLate reports whether a file has changed since the program became ready.
-func (p *pass) isLate(info fs.FileInfo) bool { return disk.StampOf(info).Changed >= p.since }
+func (p *pass) isLate(info fs.FileInfo) bool { return filestat.StampOf(info).Changed >= p.since }
 
 func (n *node) mayDiffer(info fs.FileInfo, m mark) bool {
-	return m&^(markPolled|markBelow) != 0 || disk.StampOf(info) != n.stamp || !n.isSettled
+	return m&^(markPolled|markBelow) != 0 || filestat.StampOf(info) != n.stamp || !n.isSettled
 }
 
 func (p *pass) seeDirectory(parent *node, name string, info fs.FileInfo, m mark) error {
@@ -179,7 +179,7 @@ func (p *pass) seeDirectory(parent *node, name string, info fs.FileInfo, m mark)
 	if dir == nil {
 		dir = p.add(parent, name, fs.ModeDir)
 	}
-	isOther := dir.stamp.Inode != disk.StampOf(info).Inode
+	isOther := dir.stamp.Inode != filestat.StampOf(info).Inode
 	if isOther {
 		m |= markBelow
 	}
@@ -188,7 +188,7 @@ func (p *pass) seeDirectory(parent *node, name string, info fs.FileInfo, m mark)
 	}
 	lacksEvents := (!p.isListed || parent.watch == nil) && p.isLate(info)
 	mayDiffer := dir.mode != dirtar.KeptMode(info.Mode()) || m&markWritten != 0 || lacksEvents
-	dir.stamp.Inode, dir.mode = disk.StampOf(info).Inode, dirtar.KeptMode(info.Mode())
+	dir.stamp.Inode, dir.mode = filestat.StampOf(info).Inode, dirtar.KeptMode(info.Mode())
 	dir.isOpaque = parent.isOpaque || p.marked[name]
 	dir.isWhole = dir.isWhole || parent.isWhole || dir.isOpaque
 	dir.isDatabase.Store(dir.isDatabase.Load() || parent.isDatabase.Load())
@@ -211,7 +211,7 @@ func (p *pass) isNewDirectory(dir *node, info fs.FileInfo, m mark) bool {
 	if dir.isPassing() || dir.hasOnlySessions() || p.image.leadsToCovered(dir.name) {
 		return false
 	}
-	isLate := m&markNew != 0 || p.isLate(info) && disk.BornAt(p.upper, dir.name) >= p.since
+	isLate := m&markNew != 0 || p.isLate(info) && filestat.BornAt(p.upper, dir.name) >= p.since
 	return isLate && p.image.At(dir.name) == nil
 }
 
@@ -275,7 +275,7 @@ var (
 
 // explain returns the error of the cut for that of a path. What only the start has written is no reason to fail a request.
 func (p *pass) explain(name string, found sighting, err error) error {
-	_, isRefusal := errors.AsType[*site.Refusal](err)
+	_, isRefusal := errors.AsType[*localdirs.Refusal](err)
 	isUnreadable := errors.Is(err, fs.ErrPermission) || err == errTooLong || err == xattr.ErrTooLarge
 	switch {
 	case err == nil || isRefusal:
@@ -293,7 +293,7 @@ func (p *pass) explain(name string, found sighting, err error) error {
 }
 
 func (p *pass) refusal(name string, reason error) error {
-	return &site.Refusal{Path: copyOf(name), Reason: reason, Remedy: "change that, or leave it out with --exclude"}
+	return &localdirs.Refusal{Path: copyOf(name), Reason: reason, Remedy: "change that, or leave it out with --exclude"}
 }
 
 // hasGone reports whether an error says that the program has removed or replaced a path since it was seen.

@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // node is a directory below the upper one, or a file or link that is kept.
 type node struct {
 	name   string
-	parent *node       // nil: it is the root
-	kind   fs.FileMode // the bits of its type
-	isKept bool        // the key's directory has a copy
-	stamp  disk.Stamp  // of a file, when it was last copied; a directory has only its inode
+	parent *node          // nil: it is the root
+	kind   fs.FileMode    // the bits of its type
+	isKept bool           // the key's directory has a copy
+	stamp  filestat.Stamp // of a file, when it was last copied; a directory has only its inode
 
 	// Of a directory.
 	inside     map[string]*node // by path
@@ -64,7 +64,7 @@ func (t *tree) parentOf(name string) *node {
 }
 
 // noteCopy notes that the key's directory has a node, as it was with a stamp.
-func (t *tree) noteCopy(n *node, stamp disk.Stamp) {
+func (t *tree) noteCopy(n *node, stamp filestat.Stamp) {
 	if !n.isKept {
 		t.keptFiles.Add(1)
 	}

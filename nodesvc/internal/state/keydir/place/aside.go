@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -56,7 +56,7 @@ func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, l
 		if err == nil && loss.Remedy == remedyCheck {
 			p.noteCopy(kept)
 		}
-		err = disk.IgnoreMissing(err)
+		err = filestat.IgnoreMissing(err)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot set %s aside: %w", full, err)
@@ -123,11 +123,11 @@ func move(dir *safedir.Dir, from, to string) error {
 		err = nil
 	}
 	err = errors.Join(err, target.Sync(), target.Close(), dbfile.Sync(filepath.Dir(to)))
-	if now, statErr := dir.Lstat(from); err == nil && statErr == nil && disk.StampOf(now) != disk.StampOf(before) {
+	if now, statErr := dir.Lstat(from); err == nil && statErr == nil && filestat.StampOf(now) != filestat.StampOf(before) {
 		err = errors.New("the service has written it meanwhile")
 	}
 	if err != nil {
 		return errors.Join(err, safedir.Trusted.Remove(to))
 	}
-	return disk.IgnoreMissing(dir.Remove(from))
+	return filestat.IgnoreMissing(dir.Remove(from))
 }

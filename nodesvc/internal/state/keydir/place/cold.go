@@ -13,7 +13,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // ErrUnaudited says that a directory waits for its audit.
@@ -21,7 +21,7 @@ var ErrUnaudited = errors.New("it is not audited")
 
 // SleptAt returns when a key's directory was last used, or the zero time if the node has none. That is the time of its stamps.
 func (pl *Placer) SleptAt(slot api.Slot, key []byte) time.Time {
-	for _, name := range [...]string{disk.StampsName, ""} {
+	for _, name := range [...]string{filestat.StampsName, ""} {
 		if info, err := safedir.Trusted.Lstat(filepath.Join(pl.BaseOf(slot, key), name)); err == nil {
 			return info.ModTime()
 		}
@@ -31,7 +31,7 @@ func (pl *Placer) SleptAt(slot api.Slot, key []byte) time.Time {
 
 // SetSleptAt changes that time. If it fails, the directory goes at another time.
 func (pl *Placer) SetSleptAt(slot api.Slot, key []byte, at time.Time) {
-	_ = safedir.Trusted.SetModified(filepath.Join(pl.BaseOf(slot, key), disk.StampsName), at)
+	_ = safedir.Trusted.SetModified(filepath.Join(pl.BaseOf(slot, key), filestat.StampsName), at)
 }
 
 // Evict is Remove for the directory of a sleeping key that the node still serves. It reads each file from the disk and from the store,
@@ -42,7 +42,7 @@ func (pl *Placer) Evict(ctx context.Context, slot api.Slot, key []byte) error {
 		return err
 	}
 	defer p.close()
-	if (&disk.Stamps{Files: p.before}).Standing() != audit.Audited || pl.Config.Audits.Waits(p.name) {
+	if (&filestat.Stamps{Files: p.before}).Standing() != audit.Audited || pl.Config.Audits.Waits(p.name) {
 		return ErrUnaudited
 	}
 	p.cancelled = ctx.Done()
@@ -50,7 +50,7 @@ func (pl *Placer) Evict(ctx context.Context, slot api.Slot, key []byte) error {
 		return err
 	}
 	// If the trash cannot take the tree, it goes file by file. After a crash, no stamp must say that these files should be there.
-	err = disk.IgnoreMissing(p.stamps.Truncate())
+	err = filestat.IgnoreMissing(p.stamps.Truncate())
 	return errors.Join(err, p.removeIf(err == nil))
 }
 
@@ -84,7 +84,7 @@ func (p *placement) prove(ctx context.Context, dir string) error {
 		case info.IsDir() && wanted.Kind == dirstore.KindDirectory:
 			err = p.prove(ctx, name)
 		case p.isStored(wanted, info):
-			p.examined[name] = disk.StampOf(info)
+			p.examined[name] = filestat.StampOf(info)
 		default:
 			return fmt.Errorf("%q differs from the store, or one of the two cannot be read", name)
 		}

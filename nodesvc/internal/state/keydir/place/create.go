@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // createMissing saves the stamp of each file at once. So after a crash, the next placement knows that no program has written it.
@@ -75,7 +75,7 @@ func (p *placement) create(e dirstore.Entry) (err error) {
 		return err
 	}
 	err = dirtar.WriteSparse(file, func(w io.Writer) error {
-		buffered := bufio.NewWriterSize(wantedWriter{w, p}, int(min(e.Size+1, disk.ReadSize)))
+		buffered := bufio.NewWriterSize(wantedWriter{w, p}, int(min(e.Size+1, filestat.ReadSize)))
 		return errors.Join(dirstore.WriteContent(buffered, p.stored.Files, e), buffered.Flush())
 	})
 	err = errors.Join(err, dirtar.SetAttributes(safedir.Trusted, unfinished, e.Mode, e.ModifiedAt()))
@@ -83,7 +83,7 @@ func (p *placement) create(e dirstore.Entry) (err error) {
 	if err := errors.Join(err, statErr, file.Close(), p.checkUnwritten(e)); err != nil {
 		return errors.Join(err, safedir.Trusted.Remove(unfinished))
 	}
-	p.examined[e.Path] = disk.StampOf(info)
+	p.examined[e.Path] = filestat.StampOf(info)
 	return safedir.Trusted.Rename(unfinished, p.root, e.Path)
 }
 
@@ -100,7 +100,7 @@ func (p *placement) finish(e dirstore.Entry) (err error) {
 		return err
 	}
 	now, isKept := p.stamps.Files[e.Path]
-	now.Stamp = disk.StampFor(p.root, e, info)
+	now.Stamp = filestat.StampFor(p.root, e, info)
 	now.Tag = e.Tag
 	now.IsExact = true
 	if !isKept {
@@ -113,7 +113,7 @@ func (p *placement) finish(e dirstore.Entry) (err error) {
 			info, err = p.root.Lstat(e.Path)
 		}
 		if err == nil {
-			now.Stamp = disk.StampFor(p.root, e, info)
+			now.Stamp = filestat.StampFor(p.root, e, info)
 		}
 		if p.placer.IsShared() && now.Standing == audit.Audited {
 			now.Standing = audit.Earlier
@@ -143,7 +143,7 @@ func (p *placement) putExtended(e dirstore.Entry, info fs.FileInfo) (fs.FileInfo
 // mayHaveOtherExtended is false for a plain file whose stamp shows that neither it nor the store has changed.
 func (p *placement) mayHaveOtherExtended(e dirstore.Entry, info fs.FileInfo) bool {
 	now, isKept := p.stamps.Files[e.Path]
-	switch before, stamp := p.before[e.Path], disk.StampOf(info); {
+	switch before, stamp := p.before[e.Path], filestat.StampOf(info); {
 	case !p.stored.Index.HasAttributes || e.Kind == dirstore.KindLink:
 		return false
 	case !isKept:
@@ -156,7 +156,7 @@ func (p *placement) mayHaveOtherExtended(e dirstore.Entry, info fs.FileInfo) boo
 	}
 }
 
-// checkRoom asks site.Config.MayPlace before a wake writes the files that are missing.
+// checkRoom asks localdirs.Config.MayPlace before a wake writes the files that are missing.
 func (p *placement) checkRoom(paths []string) error {
 	bytes := uint64(0)
 	linked := make(map[uint64]bool)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -23,10 +23,10 @@ func linksOf(e dirstore.Entry) uint64 {
 // tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked. That would also change
 // what its other names have, so one with hard links stays as it is.
 func (p *placement) tidyDatabase(name string, info fs.FileInfo) bool {
-	if disk.IsAlone(p.root, name) {
+	if filestat.IsAlone(p.root, name) {
 		return true
 	}
-	return disk.NamesOf(info) == 1 && p.withDatabase(name, (*dbfile.File).Tidy) == nil && disk.IsAlone(p.root, name)
+	return filestat.NamesOf(info) == 1 && p.withDatabase(name, (*dbfile.File).Tidy) == nil && filestat.IsAlone(p.root, name)
 }
 
 func (p *placement) withDatabase(name string, use func(*dbfile.File) error) error {
@@ -35,7 +35,7 @@ func (p *placement) withDatabase(name string, use func(*dbfile.File) error) erro
 		return err
 	}
 	defer dir.Close()
-	activity := dbfile.NewActivity(disk.DatabaseStamp(p.root, name).OfDatabase(), func() {})
+	activity := dbfile.NewActivity(filestat.DatabaseStamp(p.root, name).OfDatabase(), func() {})
 	activity.Alias = dbfile.Alias{Dir: p.data, Path: p.placer.Config.Alias}
 	file, err := dbfile.OpenExactly(dir.Path(path.Base(name)), activity, dbfile.Mark{})
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -23,13 +23,13 @@ func (p *placement) removeWrong() error {
 	info, err := safedir.Trusted.Lstat(p.data)
 	switch {
 	case err != nil:
-		return disk.IgnoreMissing(err)
+		return filestat.IgnoreMissing(err)
 	case info.IsDir() && p.root == nil:
 		return fmt.Errorf("cannot open %s", p.data)
 	case info.IsDir():
 		return p.examineDirectory(".", info)
 	case p.placer.IsShared():
-		return &site.Refusal{Path: ".", Reason: errors.New("it is no directory"), Remedy: "move it away; a key's directory cannot be a symbolic link"}
+		return &localdirs.Refusal{Path: ".", Reason: errors.New("it is no directory"), Remedy: "move it away; a key's directory cannot be a symbolic link"}
 	}
 	p.isChanged = true
 	return p.setAside(safedir.Trusted, p.data, []string{""}, api.FileWarning{Kind: api.FileSetAside, Remedy: remedyCheck})
@@ -44,7 +44,7 @@ func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
 		name := path.Join(dir, entries[i].Name())
 		info := entries[i]
 		_, suffix := dirstore.SplitBeside(name)
-		isLinked := !info.IsDir() && disk.NamesOf(info) > 1
+		isLinked := !info.IsDir() && filestat.NamesOf(info) > 1
 		if suffix != "" || p.placer.IsShared() || isLinked {
 			info, err = p.root.Lstat(name) // it may have gone with its database, or have lost another name
 		}
@@ -54,7 +54,7 @@ func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
 			err = cmp.Or(p.examine(name, info), p.checkWanted())
 			continue
 		}
-		err = disk.IgnoreMissing(err)
+		err = filestat.IgnoreMissing(err)
 	}
 	return err
 }
@@ -88,7 +88,7 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 		isRight = target == p.targetOf(wanted)
 	}
 	if isRight {
-		p.stamps.Files[name] = disk.Stamped{IsExact: true}
+		p.stamps.Files[name] = filestat.Stamped{IsExact: true}
 		return nil
 	}
 	p.isChanged = p.isChanged || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) == 0
@@ -115,10 +115,10 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted dirstore.E
 	f := finding{name: name, info: info, suffixes: []string{""}, standing: before.Standing}
 	f.loss = api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
 	f.isKnown = p.firstStampOf(info) == before.Stamp
-	wasDatabase := before.Inode != 0 && before.Changed == 0 // see disk.DatabaseStamp
+	wasDatabase := before.Inode != 0 && before.Changed == 0 // see filestat.DatabaseStamp
 	if wanted.Kind == dirstore.KindDatabase || wasDatabase {
 		f.suffixes = dbfile.Suffixes[:]
-		f.isKnown = f.isKnown || disk.DatabaseStamp(p.root, name) == before.Stamp
+		f.isKnown = f.isKnown || filestat.DatabaseStamp(p.root, name) == before.Stamp
 	}
 	if err := p.compare(&f, wanted); err != nil {
 		return err
@@ -130,12 +130,12 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted dirstore.E
 }
 
 // firstStampOf returns the stamp that a file had before the placement removed any of its other names.
-func (p *placement) firstStampOf(info fs.FileInfo) disk.Stamp {
-	now := disk.StampOf(info)
+func (p *placement) firstStampOf(info fs.FileInfo) filestat.Stamp {
+	now := filestat.StampOf(info)
 	if first, isSeen := p.linkStamps[now.Inode]; isSeen {
 		return first
 	}
-	if disk.NamesOf(info) > 1 {
+	if filestat.NamesOf(info) > 1 {
 		p.linkStamps[now.Inode] = now
 	}
 	return now
@@ -176,7 +176,7 @@ func (p *placement) removeFile(f finding, wanted dirstore.Entry) error {
 	}
 	size := f.info.Size()
 	closed, err := p.root.Lstat(f.name)
-	if err == nil && !f.isRight && disk.StampOf(closed) != disk.StampOf(f.info) { // the service has written it meanwhile
+	if err == nil && !f.isRight && filestat.StampOf(closed) != filestat.StampOf(f.info) { // the service has written it meanwhile
 		f.isKnown = false
 		size = closed.Size()
 	}
@@ -199,7 +199,7 @@ func (p *placement) removeFile(f finding, wanted dirstore.Entry) error {
 }
 
 // mayTrust reports whether a file whose stamp fits need not be compared.
-func (p *placement) mayTrust(wanted dirstore.Entry, known disk.Stamped) bool {
+func (p *placement) mayTrust(wanted dirstore.Entry, known filestat.Stamped) bool {
 	isAudited := known.Standing == audit.Audited
 	switch {
 	case !p.isWake:
@@ -237,8 +237,8 @@ func (p *placement) judgeDifference(wanted dirstore.Entry, standing audit.Standi
 func (p *placement) keep(info fs.FileInfo, wanted dirstore.Entry, standing audit.Standing) bool {
 	links := linksOf(wanted)
 	first, hasFirst := p.linked[links]
-	lacksLink := hasFirst && p.examined[first].Inode != disk.StampOf(info).Inode
-	hasStrayLink := wanted.Links == 0 && disk.NamesOf(info) > 1
+	lacksLink := hasFirst && p.examined[first].Inode != filestat.StampOf(info).Inode
+	hasStrayLink := wanted.Links == 0 && filestat.NamesOf(info) > 1
 	if lacksLink || hasStrayLink {
 		return false
 	}
@@ -248,9 +248,9 @@ func (p *placement) keep(info fs.FileInfo, wanted dirstore.Entry, standing audit
 	if wanted.Kind == dirstore.KindPlain && wanted.Links == 0 && !p.placer.IsShared() {
 		p.unchanged[wanted.Path] = info
 	} else {
-		p.examined[wanted.Path] = disk.StampOf(info)
+		p.examined[wanted.Path] = filestat.StampOf(info)
 	}
-	p.stamps.Files[wanted.Path] = disk.Stamped{Tag: wanted.Tag, IsExact: true, Standing: standing}
+	p.stamps.Files[wanted.Path] = filestat.Stamped{Tag: wanted.Tag, IsExact: true, Standing: standing}
 	if links != 0 {
 		p.linked[links] = wanted.Path
 	}

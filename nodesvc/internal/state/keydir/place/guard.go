@@ -10,8 +10,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // The guard is an empty file beside a key's directory. It is both listed and sorted before the directory, and it is older than every
@@ -28,15 +28,15 @@ const (
 func (p *placement) findGuard() (guard string, isFirst bool, err error) {
 	base, err := safedir.Trusted.OpenDir(p.base)
 	if err != nil {
-		return "", false, disk.IgnoreMissing(err)
+		return "", false, filestat.IgnoreMissing(err)
 	}
 	defer base.Close()
 	names, err := base.Readdirnames(0)
 	i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, guardPrefix) })
 	if i < 0 {
-		return "", false, disk.IgnoreMissing(err)
+		return "", false, filestat.IgnoreMissing(err)
 	}
-	return filepath.Join(p.base, names[i]), i < slices.Index(names, site.DataName), nil
+	return filepath.Join(p.base, names[i]), i < slices.Index(names, localdirs.DataName), nil
 }
 
 // readGuard notes the guard that the directory has, if any.
@@ -50,7 +50,7 @@ func (p *placement) readGuard() {
 
 func (p *placement) setGuard(guard string) {
 	p.guard = guard
-	root := disk.Stamped{Tag: p.stored.Index.Tag, IsExact: true}
+	root := filestat.Stamped{Tag: p.stored.Index.Tag, IsExact: true}
 	if guard != "" {
 		root.Size = guardedSize
 	}
@@ -59,18 +59,18 @@ func (p *placement) setGuard(guard string) {
 
 // makeDirectories makes the key's directory, the one for its stamps, and its guard.
 func (p *placement) makeDirectories() error {
-	if err := site.MakeOwn(p.base); err != nil {
+	if err := localdirs.MakeOwn(p.base); err != nil {
 		return err
 	}
 	if p.placer.IsShared() {
 		return os.MkdirAll(p.data, 0o755) // a web server beside the service may have to read it
 	}
 	if p.guard != "" {
-		return site.MakeOwn(p.data)
+		return localdirs.MakeOwn(p.data)
 	}
 	number := p.placer.guardNumber.Load()
 	p.replaceGuard(number) // before the directory, because XFS and Btrfs list in the order of creation
-	if err := site.MakeOwn(p.data); err != nil {
+	if err := localdirs.MakeOwn(p.data); err != nil {
 		return err
 	}
 	for i := 0; i < guardTries && p.guard != ""; i++ {
@@ -109,7 +109,7 @@ func (pl *Placer) newGuarded(slot api.Slot, key []byte) (*placement, error) {
 	}
 	defer p.close()
 	if p.before["."].Size == guardedSize && !p.hasEnded {
-		pl.ReportVanished(p.data, ".", site.ErrUnguarded.Error())
+		pl.ReportVanished(p.data, ".", localdirs.ErrUnguarded.Error())
 	}
 	if err := p.removeAll(); err != nil {
 		return nil, err

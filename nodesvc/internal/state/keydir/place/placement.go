@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -41,11 +41,11 @@ type placement struct {
 	scan         *keystate.FileScan // of stored; nil: it was not needed yet
 	leftovers    Leftovers
 
-	before     map[string]disk.Stamped
-	stamps     *disk.Stamps          // of the files that are right
-	linked     map[uint64]string     // a file that is right, for each group of hard links
-	linkStamps map[uint64]disk.Stamp // of files with hard links, by inode: removing one name changes the stamp of the others
-	examined   map[string]disk.Stamp // of the files that are right and not in unchanged, when that was found
+	before     map[string]filestat.Stamped
+	stamps     *filestat.Stamps          // of the files that are right
+	linked     map[uint64]string         // a file that is right, for each group of hard links
+	linkStamps map[uint64]filestat.Stamp // of files with hard links, by inode: removing one name changes the stamp of the others
+	examined   map[string]filestat.Stamp // of the files that are right and not in unchanged, when that was found
 	excluded   []string
 	asideCount int // of files that it has set aside
 	asideBytes int64
@@ -73,14 +73,14 @@ func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (
 	count := len(stored.Index.Entries)
 	p := &placement{
 		placer: pl, key: key, base: base, data: pl.DataOf(slot, key), stored: stored, leftovers: leftovers,
-		stamps: disk.ReadStamps(filepath.Join(base, disk.StampsName), key, pl.Boot),
-		linked: make(map[uint64]string), linkStamps: make(map[uint64]disk.Stamp),
-		examined: make(map[string]disk.Stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
+		stamps: filestat.ReadStamps(filepath.Join(base, filestat.StampsName), key, pl.Boot),
+		linked: make(map[uint64]string), linkStamps: make(map[uint64]filestat.Stamp),
+		examined: make(map[string]filestat.Stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
 		name: keystate.Name{Slot: slot, Key: key}, began: time.Now(), unchanged: make(map[string]fs.FileInfo, count),
 	}
 	p.before = p.stamps.Files
-	p.stamps.Files = make(map[string]disk.Stamped, count+1)
-	p.stamps.Files["."] = disk.Stamped{Tag: stored.Index.Tag, IsExact: true}
+	p.stamps.Files = make(map[string]filestat.Stamped, count+1)
+	p.stamps.Files["."] = filestat.Stamped{Tag: stored.Index.Tag, IsExact: true}
 	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
 	if !pl.IsShared() {
 		p.readGuard()
@@ -116,7 +116,7 @@ func (p *placement) removeAll() (err error) {
 		err = p.removeWrong()
 	}
 	if p.hasLostGuard {
-		err = disk.IgnoreMissing(err)
+		err = filestat.IgnoreMissing(err)
 	}
 	return errors.Join(err, p.removeIf(err == nil))
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -41,7 +41,7 @@ func newRig(t *testing.T, isShared bool) *rig {
 	must(t, err)
 	t.Cleanup(func() { must(t, store.Close()) })
 	r := &rig{t: t}
-	config := site.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store}
+	config := localdirs.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store}
 	config.Warn = func(w api.FileWarning) {
 		content, _ := os.ReadFile(w.KeptAt)
 		r.aside = append(r.aside, string(content))
@@ -52,9 +52,9 @@ func newRig(t *testing.T, isShared bool) *rig {
 		config.Scratch = t.TempDir()
 		config.Locate = func([]byte) string { return dir }
 	}
-	opened, err := site.Open(config)
+	opened, err := localdirs.Open(config)
 	must(t, err)
-	r.Placer = &Placer{Site: opened}
+	r.Placer = &Placer{Set: opened}
 	r.path = filepath.Join(r.DataOf(1, testKey), "file")
 	return r
 }
@@ -219,7 +219,7 @@ func TestLongWakeIsInterrupted(t *testing.T) {
 	r.store(dirstore.KindPlain, "text")
 	p := r.begin()
 	p.began = time.Now().Add(-time.Minute)
-	if err := p.wake(); !errors.Is(err, site.ErrInterrupted) {
+	if err := p.wake(); !errors.Is(err, localdirs.ErrInterrupted) {
 		t.Errorf("the wake ends with %v", err)
 	}
 }

@@ -8,13 +8,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
-// Placer places the directories of a Site. Calls for one key do not overlap.
+// Placer places the directories of a localdirs.Set. Calls for one key do not overlap.
 type Placer struct {
-	*site.Site
+	*localdirs.Set
 	copies      sync.Map      // key → *copies
 	compared    sync.Map      // key → time.Time, see rewake.go
 	guardNumber atomic.Uint64 // of the last guard that was listed first
@@ -24,7 +24,7 @@ type Placer struct {
 type Placed struct {
 	Guard  string // its path; empty: there is none
 	Index  *dirstore.Index
-	Stamps *disk.Stamps
+	Stamps *filestat.Stamps
 	// Unverified are the files that were not compared with the store, and have to be at their first use.
 	Unverified map[string]bool
 	// Missed are the databases that may have a write which the capture has missed.
@@ -44,7 +44,7 @@ func (pl *Placer) ForAudit(slot api.Slot, key []byte) (*Placed, error) {
 }
 
 // AsItIs changes no file of a directory that only the service has changed since it was last equal to the store. If the store has
-// changed meanwhile, or the disk has changed a file, the error is site.ErrOutdated.
+// changed meanwhile, or the disk has changed a file, the error is localdirs.ErrOutdated.
 func (pl *Placer) AsItIs(slot api.Slot, key []byte) (*Placed, error) {
 	return pl.prepare(slot, key, (*placement).resume)
 }
@@ -100,7 +100,7 @@ func (pl *Placer) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
 			err = errors.Join(err, p.finish(e.Entry))
 		}
 	}
-	return errors.Join(err, disk.IgnoreMissing(p.stamps.Save()))
+	return errors.Join(err, filestat.IgnoreMissing(p.stamps.Save()))
 }
 
 // Remove removes a key's directory from this node. The store keeps what it has.

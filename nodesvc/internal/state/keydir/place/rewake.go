@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // A key may wake every minute, and a short sleep puts its files at no more risk than staying awake. So one wake in wholeEvery compares
@@ -38,13 +38,13 @@ func (p *placement) passesSample(e dirstore.Entry) bool {
 	left := RewakeSize - p.sampled
 	p.sampled += max(e.Size, CostMin)
 	switch {
-	case e.Kind == dirstore.KindDatabase && !disk.IsAlone(p.root, e.Path):
+	case e.Kind == dirstore.KindDatabase && !filestat.IsAlone(p.root, e.Path):
 		return false
 	case left <= 0:
 		return true
 	case e.Size <= left:
 		return false
 	default:
-		return p.hasBeginning(e, min(e.Size, max(left, disk.ReadSize))) // a database's first page has to be whole
+		return p.hasBeginning(e, min(e.Size, max(left, filestat.ReadSize))) // a database's first page has to be whole
 	}
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
-// With site.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
+// With localdirs.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
 // any time: a placement removes only what it has examined, and no file that is open.
 
 // WasPlaced reports whether the node has had the key's directory equal to the store, at some time.
 func (pl *Placer) WasPlaced(slot api.Slot, key []byte) bool {
-	return disk.KeyIn(filepath.Join(pl.BaseOf(slot, key), disk.StampsName)) != ""
+	return filestat.KeyIn(filepath.Join(pl.BaseOf(slot, key), filestat.StampsName)) != ""
 }
 
 // Forget removes the stamps of a directory of which the store has nothing.
@@ -32,7 +32,7 @@ func (pl *Placer) Forget(slot api.Slot, key []byte) error {
 
 func (p *placement) resume() error {
 	if p.before["."].Tag != p.stored.Index.Tag {
-		return site.ErrOutdated
+		return localdirs.ErrOutdated
 	}
 	for name, known := range p.before {
 		e, isStored := p.stored.Index.Entries[name]
@@ -40,17 +40,17 @@ func (p *placement) resume() error {
 			continue
 		}
 		if p.isRotten(e.Entry, known) {
-			return site.ErrOutdated
+			return localdirs.ErrOutdated
 		}
 		if !known.IsExact && e.Kind == dirstore.KindPlain {
-			known.Size = disk.SizeUnread
+			known.Size = filestat.SizeUnread
 		}
 		p.stamps.Files[name] = known
 	}
 	if p.stored.Exists() {
 		return nil
 	}
-	return errors.Join(site.MakeOwn(p.base), p.stamps.Save())
+	return errors.Join(localdirs.MakeOwn(p.base), p.stamps.Save())
 }
 
 // unfinished returns where a file is written before it gets its name.
@@ -58,19 +58,19 @@ func (p *placement) unfinished() string {
 	if !p.placer.IsShared() {
 		return filepath.Join(p.base, "unfinished")
 	}
-	_ = site.MakeOwn(p.placer.Config.Scratch) // it vanishes with the root; after an error, the write fails
+	_ = localdirs.MakeOwn(p.placer.Config.Scratch) // it vanishes with the root; after an error, the write fails
 	return filepath.Join(p.placer.Config.Scratch, rand.Text())
 }
 
 // remove removes a path that was examined, with what was examined in it.
 func (p *placement) remove(dir *safedir.Dir, name string) error {
 	if p.placer.IsShared() {
-		return disk.IgnoreMissing(dir.Remove(name))
+		return filestat.IgnoreMissing(dir.Remove(name))
 	}
 	return p.placer.Config.Trash.Discard(dir, name, p.key)
 }
 
-// checkClosed returns a site.Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
+// checkClosed returns a localdirs.Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
 func (p *placement) checkClosed(name string) error {
 	if !p.placer.IsShared() {
 		return nil
@@ -80,8 +80,8 @@ func (p *placement) checkClosed(name string) error {
 		return nil // what follows fails, too, or keeps the bytes
 	}
 	defer file.Close()
-	if isOpen, _ := disk.HasWriter(file); isOpen {
-		return &site.Refusal{Path: name, Reason: errors.New("the service has it open for writing, and the replicas have other content"),
+	if isOpen, _ := filestat.HasWriter(file); isOpen {
+		return &localdirs.Refusal{Path: name, Reason: errors.New("the service has it open for writing, and the replicas have other content"),
 			Remedy: "have the service close its files before it responds, and restart it"}
 	}
 	return nil
@@ -92,7 +92,7 @@ func (p *placement) checkClosed(name string) error {
 func (p *placement) checkUnwritten(e dirstore.Entry) error {
 	info, err := p.root.Lstat(e.Path)
 	if err != nil {
-		return disk.IgnoreMissing(err)
+		return filestat.IgnoreMissing(err)
 	}
 	return p.checkUnwrittenAt(e, info)
 }
@@ -102,11 +102,11 @@ func (p *placement) checkUnwrittenAt(e dirstore.Entry, info fs.FileInfo) error {
 	if !p.placer.IsShared() || !e.Kind.HasContent() || e.Links != 0 {
 		return nil
 	}
-	now := disk.StampOf(info)
+	now := filestat.StampOf(info)
 	then := p.examined[e.Path]
 	isSame := now.Inode == then.Inode && now.Size == then.Size && now.Written == then.Written
 	if e.Kind == dirstore.KindDatabase { // the placement's own checkpoint changes the stamp, too
-		hasLog := disk.DatabaseStamp(p.root, e.Path).LogSize > 0
+		hasLog := filestat.DatabaseStamp(p.root, e.Path).LogSize > 0
 		isSame = !hasLog && now.Inode == then.Inode && (isSame || p.isEqual(e))
 	}
 	if !isSame {

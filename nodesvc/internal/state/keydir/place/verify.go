@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // A wake compares each file with the store, whatever its stamp says. Only once it has read EagerMax bytes, it leaves old plain files
@@ -24,7 +24,7 @@ const (
 )
 
 // mayDefer reports whether a wake leaves a file unverified, and notes that.
-func (p *placement) mayDefer(e dirstore.Entry, known disk.Stamped) bool {
+func (p *placement) mayDefer(e dirstore.Entry, known filestat.Stamped) bool {
 	p.verified += max(e.Size, CostMin)
 	isOld := time.Since(time.Unix(0, known.Written)) > OldAfter
 	isQuiet := e.Kind == dirstore.KindPlain && known.Standing == audit.Audited && isOld
@@ -37,10 +37,10 @@ func (p *placement) mayDefer(e dirstore.Entry, known disk.Stamped) bool {
 }
 
 // isRotten reports whether a file of a service differs from the store, although the service has not written it since its audit.
-func (p *placement) isRotten(e dirstore.Entry, known disk.Stamped) bool {
+func (p *placement) isRotten(e dirstore.Entry, known filestat.Stamped) bool {
 	isUntouched := func() bool {
 		info, err := p.root.Lstat(e.Path)
-		return err == nil && disk.StampFor(p.root, e, info) == known.Stamp && (e.Kind == dirstore.KindPlain || disk.IsAlone(p.root, e.Path))
+		return err == nil && filestat.StampFor(p.root, e, info) == known.Stamp && (e.Kind == dirstore.KindPlain || filestat.IsAlone(p.root, e.Path))
 	}
 	mayHaveWrite := e.Kind == dirstore.KindDatabase && known.Standing != audit.Audited
 	if !e.Kind.HasContent() || !known.IsExact || known.Tag != e.Tag || mayHaveWrite {
@@ -51,7 +51,7 @@ func (p *placement) isRotten(e dirstore.Entry, known disk.Stamped) bool {
 
 // isEqual reports whether a file has the content of an entry.
 func (p *placement) isEqual(wanted dirstore.Entry) bool {
-	if wanted.Kind == dirstore.KindDatabase && !disk.IsAlone(p.root, wanted.Path) {
+	if wanted.Kind == dirstore.KindDatabase && !filestat.IsAlone(p.root, wanted.Path) {
 		isEqual, _ := p.compareDatabase(wanted)
 		return isEqual
 	}
@@ -60,13 +60,13 @@ func (p *placement) isEqual(wanted dirstore.Entry) bool {
 
 // isSmallAndEqual is a short way to find that a small plain file is equal. If it reports false, isEqual decides.
 func (p *placement) isSmallAndEqual(info fs.FileInfo, wanted dirstore.Entry) bool {
-	if wanted.Kind != dirstore.KindPlain || wanted.Size >= disk.ReadSize || info.Size() != wanted.Size {
+	if wanted.Kind != dirstore.KindPlain || wanted.Size >= filestat.ReadSize || info.Size() != wanted.Size {
 		return false
 	}
-	is := disk.Buffers.Get().(*[disk.ReadSize]byte)
-	shouldBe := disk.Buffers.Get().(*[disk.ReadSize]byte)
-	defer disk.Buffers.Put(is)
-	defer disk.Buffers.Put(shouldBe)
+	is := filestat.Buffers.Get().(*[filestat.ReadSize]byte)
+	shouldBe := filestat.Buffers.Get().(*[filestat.ReadSize]byte)
+	defer filestat.Buffers.Put(is)
+	defer filestat.Buffers.Put(shouldBe)
 	n, err := p.root.ReadStart(wanted.Path, is[:wanted.Size+1])
 	if err == nil && p.scan == nil {
 		p.scan, err = p.stored.Files.Scan()
@@ -90,8 +90,8 @@ func (p *placement) isComparable(name string, suffixes []string) bool {
 		if err != nil {
 			return false
 		}
-		_, wasLinked := p.linkStamps[disk.StampOf(info).Inode]
-		return !info.Mode().IsRegular() || info.Mode()&needed != needed || disk.NamesOf(info) > 1 || wasLinked
+		_, wasLinked := p.linkStamps[filestat.StampOf(info).Inode]
+		return !info.Mode().IsRegular() || info.Mode()&needed != needed || filestat.NamesOf(info) > 1 || wasLinked
 	})
 }
 
@@ -105,8 +105,8 @@ func (p *placement) hasBeginning(wanted dirstore.Entry, size int64) bool {
 		return false
 	}
 	defer file.Close()
-	content := io.NewSectionReader(disk.WithoutHoles(file, 0, size, wanted.Size), 0, size)
-	buffered := bufio.NewReaderSize(content, int(min(size, disk.ReadSize)))
+	content := io.NewSectionReader(filestat.WithoutHoles(file, 0, size, wanted.Size), 0, size)
+	buffered := bufio.NewReaderSize(content, int(min(size, filestat.ReadSize)))
 	beginning := wanted
 	beginning.Size = size
 	compared := &comparer{from: buffered, hasHeader: wanted.Kind == dirstore.KindDatabase, cancelled: p.cancelled}

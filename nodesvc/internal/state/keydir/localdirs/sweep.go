@@ -1,4 +1,4 @@
-package site
+package localdirs
 
 import (
 	"time"
@@ -30,7 +30,7 @@ func HasLeft(node Node, slot api.Slot) bool {
 
 // Sweep calls remove for the directories of slots that have left, and had at the call before. It returns the first error. Calls do not
 // overlap. The directories of a damaged slot stay, see lastcopy.go.
-func (s *Site) Sweep(node Node, remove func(slot api.Slot, key []byte) error) error {
+func (s *Set) Sweep(node Node, remove func(slot api.Slot, key []byte) error) error {
 	slots, first := s.Slots()
 	note := func(err error) {
 		if first == nil {

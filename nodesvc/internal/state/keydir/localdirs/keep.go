@@ -1,4 +1,4 @@
-package site
+package localdirs
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ import (
 const remedyDoubt = "if that was not the program's doing, check the disk and what else uses the directory"
 
 // Keep keeps stored files of the directory at a path, each for its reason.
-func (s *Site) Keep(dir string, files *keystate.Directory, reasons map[dirstore.Entry]string) {
+func (s *Set) Keep(dir string, files *keystate.Directory, reasons map[dirstore.Entry]string) {
 	if !s.mayKeep(dir, len(reasons)) {
 		return
 	}
@@ -32,7 +32,7 @@ func (s *Site) Keep(dir string, files *keystate.Directory, reasons map[dirstore.
 }
 
 // mayKeep reports whether there is room for copies of so many files of a directory, and logs if there is not.
-func (s *Site) mayKeep(dir string, count int) bool {
+func (s *Set) mayKeep(dir string, count int) bool {
 	if count == 0 || s.Config.Audits.HasRoom(s.LoserAt(dir, ".", 0).Name) {
 		return true
 	}
@@ -42,7 +42,7 @@ func (s *Site) mayKeep(dir string, count int) bool {
 }
 
 // ReportVanished tells the operator of a file that the directory at a path has lost, and the replicas have.
-func (s *Site) ReportVanished(dir, name, reason string) {
+func (s *Set) ReportVanished(dir, name, reason string) {
 	if s.IsShared() {
 		s.Config.Audits.ReportVanished(s.LoserAt(dir, name, 0), reason)
 		return
@@ -51,13 +51,13 @@ func (s *Site) ReportVanished(dir, name, reason string) {
 }
 
 // LoserAt describes a file in the directory at a path, without its pages.
-func (s *Site) LoserAt(dir, name string, size int64) audit.Loser {
+func (s *Set) LoserAt(dir, name string, size int64) audit.Loser {
 	full := filepath.Join(dir, name)
 	return audit.Loser{Path: full, Name: strings.TrimPrefix(full, s.Config.Root+"/"), Life: s.LifeAt(filepath.Dir(dir)), Size: size}
 }
 
 // KeepReplaced keeps all of some stored files that others are about to replace. After an error, they must stay.
-func (s *Site) KeepReplaced(dir string, files *keystate.Directory, replaced ...dirstore.Entry) error {
+func (s *Set) KeepReplaced(dir string, files *keystate.Directory, replaced ...dirstore.Entry) error {
 	for _, e := range replaced {
 		pages, done := dirstore.PagesOf(files, e)
 		if pages == nil && e.Size > 0 {
@@ -75,7 +75,7 @@ func (s *Site) KeepReplaced(dir string, files *keystate.Directory, replaced ...d
 }
 
 // Owner says which of the files that were set aside are from a key's directory.
-func (s *Site) Owner(slot api.Slot, key []byte) filewarnings.Owner {
+func (s *Set) Owner(slot api.Slot, key []byte) filewarnings.Owner {
 	owner := filewarnings.Owner{Path: s.DataOf(slot, key) + "/"}
 	if strings.HasPrefix(owner.Path, s.Config.Root+"/") {
 		owner.Root = s.Config.Root + "/"

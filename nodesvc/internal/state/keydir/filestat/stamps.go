@@ -1,4 +1,4 @@
-package disk
+package filestat
 
 import (
 	"encoding/binary"

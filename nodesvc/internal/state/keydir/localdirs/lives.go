@@ -1,4 +1,4 @@
-package site
+package localdirs
 
 import (
 	"os"
@@ -15,7 +15,7 @@ import (
 const lifePrefix = "life."
 
 // LifeAt returns the life of the directory in a base, see BaseOf. It is empty if an earlier version has made the directory, or there is none.
-func (s *Site) LifeAt(base string) api.Life {
+func (s *Set) LifeAt(base string) api.Life {
 	if s.IsShared() {
 		return ""
 	}
@@ -34,7 +34,7 @@ func (s *Site) LifeAt(base string) api.Life {
 }
 
 // NoteLife says that a key's directory has the files of the life that the store has. If that fails, the next placement tries again.
-func (s *Site) NoteLife(slot api.Slot, key []byte) {
+func (s *Set) NoteLife(slot api.Slot, key []byte) {
 	base := s.BaseOf(slot, key)
 	noted := s.LifeAt(base)
 	stored, exists := s.storedLife(slot, key)
@@ -51,7 +51,7 @@ func (s *Site) NoteLife(slot api.Slot, key []byte) {
 
 // HasEnded reports whether a key's directory is that of a life which the store has deleted, or replaced by another one. That the store
 // merely lacks the key proves nothing: it may have lost it.
-func (s *Site) HasEnded(slot api.Slot, key []byte) bool {
+func (s *Set) HasEnded(slot api.Slot, key []byte) bool {
 	if s.IsShared() || s.Config.Store.IsDamaged(slot) {
 		return false
 	}
@@ -69,7 +69,7 @@ func (s *Site) HasEnded(slot api.Slot, key []byte) bool {
 }
 
 // storedLife returns an empty life for a key whose life cannot be read, or that has no program of its own.
-func (s *Site) storedLife(slot api.Slot, key []byte) (life api.Life, exists bool) {
+func (s *Set) storedLife(slot api.Slot, key []byte) (life api.Life, exists bool) {
 	if s.IsShared() {
 		return "", true
 	}

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package disk
+package filestat
 
 import (
 	"io/fs"
@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 )
 
-// These are never called, because site.Open fails.
+// These are never called, because localdirs.Open fails.
 
 // NoAccessTime is no flag.
 const NoAccessTime = 0

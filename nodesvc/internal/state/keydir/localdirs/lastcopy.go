@@ -1,10 +1,10 @@
-package site
+package localdirs
 
 import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // A placement deletes a file whose stamp says that it was replicated. After damage to the store, that file may be the last copy. So it
@@ -19,7 +19,7 @@ const (
 )
 
 // ProtectLastCopies has the stamps follow the store's damage and deletions. It is called before the node opens.
-func (s *Site) ProtectLastCopies() {
+func (s *Set) ProtectLastCopies() {
 	store := s.Config.Store
 	store.OnDamage(s.forEachKey(s.distrust))
 	store.OnAccept(s.forEachKey(s.markLastCopy))
@@ -27,7 +27,7 @@ func (s *Site) ProtectLastCopies() {
 	store.OnDelete(func(slot api.Slot, key []byte) { s.logUnmarked(slot, s.markDeleted(slot, key)) })
 }
 
-func (s *Site) forEachKey(mark func(api.Slot, []byte) error) func(api.Slot) {
+func (s *Set) forEachKey(mark func(api.Slot, []byte) error) func(api.Slot) {
 	return func(slot api.Slot) {
 		keys, err := s.Keys(slot)
 		s.logUnmarked(slot, err)
@@ -37,14 +37,14 @@ func (s *Site) forEachKey(mark func(api.Slot, []byte) error) func(api.Slot) {
 	}
 }
 
-func (s *Site) logUnmarked(slot api.Slot, err error) {
+func (s *Set) logUnmarked(slot api.Slot, err error) {
 	if err != nil {
 		s.Config.Logger.Error("cannot note whether a directory may be the last copy of its key", "slot", slot, "error", err)
 	}
 }
 
 // distrust removes the stamps of all files. The directory is not open.
-func (s *Site) distrust(slot api.Slot, key []byte) error {
+func (s *Set) distrust(slot api.Slot, key []byte) error {
 	stamps := s.stampsOf(slot, key)
 	if stamps.Files["."].Tag == tagDeleted { // the key may have returned since, if the log was applied again
 		return stamps.Reset(tagDeleted)
@@ -53,7 +53,7 @@ func (s *Site) distrust(slot api.Slot, key []byte) error {
 }
 
 // markLastCopy has a directory replicated again if the store has lost it. The directory is not open.
-func (s *Site) markLastCopy(slot api.Slot, key []byte) error {
+func (s *Set) markLastCopy(slot api.Slot, key []byte) error {
 	version, err := s.Config.Store.DirectoryVersion(slot, key)
 	if err != nil || version != 0 {
 		return err
@@ -69,7 +69,7 @@ func (s *Site) markLastCopy(slot api.Slot, key []byte) error {
 }
 
 // markDeleted marks a directory that a whole store no longer has. Its removal may come much later, or never after a crash.
-func (s *Site) markDeleted(slot api.Slot, key []byte) error {
+func (s *Set) markDeleted(slot api.Slot, key []byte) error {
 	version, err := s.Config.Store.DirectoryVersion(slot, key)
 	if err != nil || version != 0 {
 		return err
@@ -78,15 +78,15 @@ func (s *Site) markDeleted(slot api.Slot, key []byte) error {
 	if tag := stamps.Files["."].Tag; tag == tagNew || tag == tagDeleted {
 		return nil
 	}
-	return disk.IgnoreMissing(stamps.Retag(tagDeleted))
+	return filestat.IgnoreMissing(stamps.Retag(tagDeleted))
 }
 
 // IsLastCopy reports whether the store has lost a key's directory, and an operator has let its slot continue on this node, which has the files.
-func (s *Site) IsLastCopy(slot api.Slot, key []byte) bool {
+func (s *Set) IsLastCopy(slot api.Slot, key []byte) bool {
 	version, err := s.Config.Store.DirectoryVersion(slot, key)
 	return err == nil && version == 0 && s.HasData(slot, key) && s.stampsOf(slot, key).Files["."].Tag == tagLastCopy
 }
 
-func (s *Site) stampsOf(slot api.Slot, key []byte) *disk.Stamps {
-	return disk.ReadStamps(filepath.Join(s.BaseOf(slot, key), disk.StampsName), key, s.Boot)
+func (s *Set) stampsOf(slot api.Slot, key []byte) *filestat.Stamps {
+	return filestat.ReadStamps(filepath.Join(s.BaseOf(slot, key), filestat.StampsName), key, s.Boot)
 }

@@ -1,4 +1,4 @@
-package site
+package localdirs
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// Config configures a Site.
+// Config configures a Set.
 type Config struct {
 	Root  string // has the directories of all keys, as SLOT/KEY/data; absolute
 	Aside string // directory for files whose bytes the replicas do not have
@@ -39,15 +39,15 @@ type Config struct {
 	Logger *slog.Logger // nil: the default one
 }
 
-// Site is the place on a node where the directories of keys are.
-type Site struct {
+// Set is the directories that keys have on a node.
+type Set struct {
 	Config Config
 	Boot   string            // the kernel's boot id
 	gone   map[api.Slot]bool // at the last Sweep
 }
 
-// Open returns a Site, if its file system can have the directories.
-func Open(config Config) (*Site, error) {
+// Open returns a Set, if its file system can have the directories.
+func Open(config Config) (*Set, error) {
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	if err := MakeOwn(config.Root); err != nil {
 		return nil, err
@@ -61,17 +61,17 @@ func Open(config Config) (*Site, error) {
 		return nil, fmt.Errorf("cannot keep directories in %s: %w", checked, err)
 	}
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // if there is none, no stamp is trusted
-	return &Site{Config: config, Boot: string(boot)}, nil
+	return &Set{Config: config, Boot: string(boot)}, nil
 }
 
 // IsShared reports whether one service has the directories of all keys.
-func (s *Site) IsShared() bool { return s.Config.Locate != nil }
+func (s *Set) IsShared() bool { return s.Config.Locate != nil }
 
 // interruptAfter is how long a cut or a wake goes on although it is unwanted.
 const interruptAfter = 5 * time.Second
 
 // CheckWanted returns ErrInterrupted if an operator waits for work on a key that has taken long.
-func (s *Site) CheckWanted(key []byte, began time.Time) error {
+func (s *Set) CheckWanted(key []byte, began time.Time) error {
 	if s.Config.IsUnwanted != nil && time.Since(began) > interruptAfter && s.Config.IsUnwanted(key) {
 		return ErrInterrupted
 	}

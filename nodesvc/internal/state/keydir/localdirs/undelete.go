@@ -1,4 +1,4 @@
-package site
+package localdirs
 
 import (
 	"maps"
@@ -14,7 +14,7 @@ import (
 const ReturnWindow = time.Minute
 
 // Undelete has the deleted files with some names return to a key that sleeps. The node keeps the files that they replace.
-func (s *Site) Undelete(slot api.Slot, key []byte, names []string, replicate dirstore.Replicate) error {
+func (s *Set) Undelete(slot api.Slot, key []byte, names []string, replicate dirstore.Replicate) error {
 	stored, err := s.Stored(slot, key)
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func deletedByName(stored *dirstore.Stored, names []string) ([]dirstore.DeletedF
 
 // UndeleteLast has the files return that were deleted just before a directory was lost, and returns their paths. No program runs.
 // Of several files with one path, the newest has it, and the node keeps the oldest.
-func (s *Site) UndeleteLast(slot api.Slot, key []byte, lostAt time.Time, replicate dirstore.Replicate) (paths []string, err error) {
+func (s *Set) UndeleteLast(slot api.Slot, key []byte, lostAt time.Time, replicate dirstore.Replicate) (paths []string, err error) {
 	stored, err := s.Stored(slot, key)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package site
+package localdirs
 
 import (
 	"crypto/sha256"
@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 const (
@@ -27,12 +27,12 @@ const (
 )
 
 // BaseOf returns the directory that has a key's directory and its stamps.
-func (s *Site) BaseOf(slot api.Slot, key []byte) string {
+func (s *Set) BaseOf(slot api.Slot, key []byte) string {
 	return filepath.Join(s.Config.Root, strconv.Itoa(int(slot)), directoryName(key))
 }
 
 // DataOf returns the path of a key's directory.
-func (s *Site) DataOf(slot api.Slot, key []byte) string {
+func (s *Set) DataOf(slot api.Slot, key []byte) string {
 	if s.IsShared() {
 		return s.Config.Locate(key)
 	}
@@ -53,7 +53,7 @@ func directoryName(key []byte) string {
 }
 
 // Slots returns the slots of which the node has directories.
-func (s *Site) Slots() (slots []api.Slot, err error) {
+func (s *Set) Slots() (slots []api.Slot, err error) {
 	entries, err := os.ReadDir(s.Config.Root)
 	for _, entry := range entries {
 		if slot, err := strconv.ParseUint(entry.Name(), 10, 32); err == nil {
@@ -64,13 +64,13 @@ func (s *Site) Slots() (slots []api.Slot, err error) {
 }
 
 // Keys returns the keys of a slot of which the node has directories. If there are none, the slot leaves Slots.
-func (s *Site) Keys(slot api.Slot) (keys [][]byte, err error) {
+func (s *Set) Keys(slot api.Slot) (keys [][]byte, err error) {
 	dir := filepath.Join(s.Config.Root, strconv.Itoa(int(slot)))
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		key, _ := url.QueryUnescape(entry.Name())
 		if strings.Contains(entry.Name(), "~") {
-			key = disk.KeyIn(filepath.Join(dir, entry.Name(), disk.StampsName))
+			key = filestat.KeyIn(filepath.Join(dir, entry.Name(), filestat.StampsName))
 		}
 		if key != "" && s.BaseOf(slot, []byte(key)) == filepath.Join(dir, entry.Name()) {
 			keys = append(keys, []byte(key))
@@ -89,13 +89,13 @@ func (s *Site) Keys(slot api.Slot) (keys [][]byte, err error) {
 func MakeOwn(path string) error { return os.MkdirAll(path, 0o700) }
 
 // HasData reports whether a key's directory exists on this node, or may.
-func (s *Site) HasData(slot api.Slot, key []byte) bool {
+func (s *Set) HasData(slot api.Slot, key []byte) bool {
 	_, err := safedir.Trusted.Lstat(s.DataOf(slot, key))
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // StoredTarget returns the target of a link with dirstore.RootMark in place of the path of its key's directory.
-func (s *Site) StoredTarget(dir, target string) string {
+func (s *Set) StoredTarget(dir, target string) string {
 	for _, root := range [...]string{dir, s.Config.Alias} {
 		if root != "" && isBelow(target, root) {
 			return dirstore.RootMark + target[len(root):]
@@ -105,7 +105,7 @@ func (s *Site) StoredTarget(dir, target string) string {
 }
 
 // IsTarget reports whether a link in a key's directory has the target of an entry, which may be stored as text.
-func (s *Site) IsTarget(dir, target string, link dirstore.Entry) bool {
+func (s *Set) IsTarget(dir, target string, link dirstore.Entry) bool {
 	return target == link.Target || s.StoredTarget(dir, target) == link.Target
 }
 

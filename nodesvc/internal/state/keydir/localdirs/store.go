@@ -1,4 +1,4 @@
-package site
+package localdirs
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 var ErrStoreFailed = errors.New("the node's store has failed")
 
 // CheckStore is called before a file is blamed for an error or a difference. A read of the store that fails, fails the store.
-func (s *Site) CheckStore() error {
+func (s *Set) CheckStore() error {
 	if s.Config.Store.Err() != nil {
 		return ErrStoreFailed
 	}
@@ -21,7 +21,7 @@ func (s *Site) CheckStore() error {
 }
 
 // Stored returns what the store has of a key, which may be nothing. The caller closes it.
-func (s *Site) Stored(slot api.Slot, key []byte) (*dirstore.Stored, error) {
+func (s *Set) Stored(slot api.Slot, key []byte) (*dirstore.Stored, error) {
 	return dirstore.Open(s.Config.Store, slot, key)
 }
 
@@ -31,7 +31,7 @@ type Reader interface {
 }
 
 // Confirmed is Stored, once the replicas have confirmed that the store is current.
-func (s *Site) Confirmed(ctx context.Context, node Reader, slot api.Slot, key []byte) (stored *dirstore.Stored, err error) {
+func (s *Set) Confirmed(ctx context.Context, node Reader, slot api.Slot, key []byte) (stored *dirstore.Stored, err error) {
 	err = node.Read(ctx, key, func() (err error) {
 		if stored != nil {
 			stored.Close() // read is called again
@@ -47,7 +47,7 @@ func (s *Site) Confirmed(ctx context.Context, node Reader, slot api.Slot, key []
 }
 
 // StoredUsage returns about how much of a disk the files take that the store has of a key. After an error, that is nothing.
-func (s *Site) StoredUsage(slot api.Slot, key []byte) (bytes, files int64) {
+func (s *Set) StoredUsage(slot api.Slot, key []byte) (bytes, files int64) {
 	stored, err := s.Stored(slot, key)
 	if err != nil {
 		return 0, 0
@@ -60,7 +60,7 @@ func (s *Site) StoredUsage(slot api.Slot, key []byte) (bytes, files int64) {
 }
 
 // StoredPages is dirstore.PagesOf for the store as it is now.
-func (s *Site) StoredPages(slot api.Slot, key []byte, e dirstore.Entry) (pages dbfile.Content, done func()) {
+func (s *Set) StoredPages(slot api.Slot, key []byte, e dirstore.Entry) (pages dbfile.Content, done func()) {
 	files, err := s.Config.Store.Directory(slot, key)
 	if err != nil {
 		return nil, func() {}
