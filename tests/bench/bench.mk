@@ -11,9 +11,10 @@ bench: ## the benchmarks of the ring and the control plane, about four minutes; 
 	@$(MAKE) bench-rings bench-watchers bench-nodes
 
 # Most benchmarks are a test in tests/bench. The variable with a benchmark's name has its flags, such as PER_KEY_FLAGS for bench-per-key.
+bench-%: PACKAGE := ./tests/bench
 bench-%:
 	$(if $(TEST),,$(error there is no benchmark $@; `make help-all` lists them))
-	@go test -tags $(TAGS),bench -count=1 -v -timeout 3h -run '^$(strip $(TEST))$$' ./tests/bench $($(shell echo $* | tr a-z- A-Z_)_FLAGS)
+	@go test -tags $(TAGS),bench -count=1 -v -timeout 3h -run '^$(strip $(TEST))$$' $(PACKAGE) $($(shell echo $* | tr a-z- A-Z_)_FLAGS)
 
 bench-rings: TEST := TestRings ## the ring beside other libraries: lookup, movement, evenness
 bench-cache: TEST := TestCaches ## 5 and 16 nginx caches behind Stead and behind HAProxy: failed requests, moved keys, load and hits, about six minutes
@@ -34,6 +35,7 @@ bench-scale: TEST := TestScale ## ten times the keys, values, slots and nodes be
 bench-history: TEST := TestHistoryMemory ## the memory of members with 10,000 versions of the ring, some minutes
 bench-year: TEST := TestYear ## a simulated year of the ring's history beside the last release without a ledger: memory, snapshot, start, log entries and questions, about five minutes
 bench-replication: TEST := TestReplication ## updates of one, two and three replicas beside an append that is synced
+bench-replication: PACKAGE := ./nodesvc/internal/replication
 bench-sqlite: TEST := TestSQLite ## a Python service with SQLite files, alone and behind today's and released sidecars; with Litestream if it is installed
 bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
 bench-per-key: TEST := TestPerKey(Defaults|Image|ImageBuilds|ImageDeploys)? ## a program for each key, beside the program alone and the last release, with and without a sandbox, and as an image: starts, requests, large files, deploys

@@ -9,7 +9,6 @@ import (
 	"flag"
 	"fmt"
 	"iter"
-	"log/slog"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,7 +18,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -89,25 +87,12 @@ func restoreGeneratedKeys(t *testing.T, c *cluster.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bySlot := make([][]int, view.Table.Bits.Slots())
-	for number := 1; number <= *largestKeys; number++ {
-		slot := view.Slot([]byte(tenantKey(number)))
-		bySlot[slot] = append(bySlot[slot], number)
-	}
-	store, err := keystate.Open("", slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
-	store.StampWhen(func() bool { return true })
-	database := smallestDatabase(t)
 	restoring := make(chan struct{}, restoresAtOnce)
-	for slot, numbers := range bySlot {
-		state := generateSlot(t, store, api.Slot(slot), numbers, database)
+	for slot, state := range generateSlots(t, view) {
 		restoring <- struct{}{}
 		go func() {
 			defer func() { <-restoring }()
-			if err := restoreSlot(t.Context(), view, api.Slot(slot), state); err != nil {
+			if err := restoreSlot(t.Context(), view, slot, state); err != nil {
 				t.Errorf("slot %d: %v", slot, err)
 			}
 		}()
@@ -120,6 +105,55 @@ func restoreGeneratedKeys(t *testing.T, c *cluster.Cluster) {
 	}
 }
 
+// generateSlots yields the state of each slot. A command writes them, because their format is internal to nodesvc.
+func generateSlots(t *testing.T, view *ring.View) iter.Seq2[api.Slot, []byte] {
+	return func(yield func(api.Slot, []byte) bool) {
+		command := exec.CommandContext(t.Context(), "go", "run", "-tags", "bench", "./nodesvc/internal/state/keystate/genslots")
+		command.Dir, command.Stdin, command.Stderr = cluster.Root(t), bytes.NewReader(slotsToGenerate(t, view)), os.Stderr
+		output, err := command.StdoutPipe()
+		if err == nil {
+			err = command.Start()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _, _ = output.Close(), command.Wait() }() // if the command fails, a state is missing
+		states := json.NewDecoder(output)
+		for slot := range view.Table.Bits.Slots() {
+			var state []byte
+			if err := states.Decode(&state); err != nil {
+				t.Errorf("cannot generate slot %d: %v", slot, err)
+				return
+			}
+			if !yield(api.Slot(slot), state) {
+				return
+			}
+		}
+	}
+}
+
+// slotsToGenerate returns the request for genslots.
+func slotsToGenerate(t *testing.T, view *ring.View) []byte {
+	type key struct {
+		Key   string
+		Extra int
+	}
+	slots := make([][]key, view.Table.Bits.Slots())
+	for number := 1; number <= *largestKeys; number++ {
+		slot := view.Slot([]byte(tenantKey(number)))
+		slots[slot] = append(slots[slot], key{tenantKey(number), max(0, number-(*largestKeys-10)) * largestPageSize})
+	}
+	request := map[string]any{"Slots": slots, "PageSize": largestPageSize}
+	if *largestSQLite {
+		request["Database"] = smallestDatabase(t)
+	}
+	encoded, err := json.Marshal(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return encoded
+}
+
 func smallestDatabase(t *testing.T) []byte {
 	path := filepath.Join(t.TempDir(), "smallest.db")
 	if err := runSQL(path, "rwc", fmt.Sprintf("PRAGMA page_size = %d; CREATE TABLE note (text)", largestPageSize)); err != nil {
@@ -130,41 +164,6 @@ func smallestDatabase(t *testing.T) []byte {
 		t.Fatal(err)
 	}
 	return content
-}
-
-// generateSlot returns the state of a slot with some tenants. It leaves the store empty.
-func generateSlot(t *testing.T, store *keystate.Store, slot api.Slot, numbers []int, database []byte) []byte {
-	for _, number := range numbers {
-		key, extra := []byte(tenantKey(number)), max(0, number-(*largestKeys-10))*largestPageSize
-		var records iter.Seq2[[]byte, error] = func(yield func([]byte, error) bool) { yield(keystate.ValueRecord(key, make([]byte, 100+extra)), nil) }
-		if *largestSQLite {
-			records = store.Records(keystate.Name{Slot: slot, Key: key}, wholePages(append(bytes.Clone(database), make([]byte, extra)...)))
-		}
-		for record, err := range store.Stamped(slot, key, records) {
-			if err == nil {
-				_, err = store.Apply(slot, record)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	var state bytes.Buffer
-	if err := store.Snapshot(slot, &state); err != nil || store.Drop(slot) != nil {
-		t.Fatalf("cannot generate slot %d: %v", slot, err)
-	}
-	return state.Bytes()
-}
-
-// wholePages is a new database. It implements keystate.Changes.
-type wholePages []byte
-
-func (p wholePages) PageSize() int     { return largestPageSize }
-func (p wholePages) PageCount() uint32 { return uint32(len(p) / largestPageSize) }
-func (p wholePages) Numbers() []uint32 { return nil }
-func (p wholePages) ReadPage(number uint32, dst []byte) error {
-	copy(dst, p[(number-1)*largestPageSize:])
-	return nil
 }
 
 func restoreSlot(ctx context.Context, view *ring.View, slot api.Slot, state []byte) error {

@@ -14,11 +14,12 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/stead-io/stead/internal/testkit/machine"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
 func TestMain(m *testing.M) {
-	noteLoadBefore()
+	machine.NoteLoadBefore()
 	code := m.Run()
 	cluster.RemoveBinary()
 	fmt.Print(lastLine)
@@ -41,7 +42,7 @@ func (f *figures) add(cells ...any) {
 
 // print writes the table with its title and the state of the machine.
 func (f *figures) print(title string) {
-	fmt.Printf("\n%s\n%s\n", title, describeMachine())
+	fmt.Printf("\n%s\n%s\n", title, machine.Describe())
 	aligned := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, row := range f.rows {
 		fmt.Fprintln(aligned, row+"\t")

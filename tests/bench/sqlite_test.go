@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/testkit/machine"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -89,9 +90,9 @@ func TestSQLite(t *testing.T) {
 				milliseconds(l.at(0.5)), milliseconds(l.at(0.99)), milliseconds(l.at(0.5)-alone.at(0.5)), rateRatio, timeRatio)
 		}
 	}
-	synced := appendAlone(t)
+	synced := machine.SyncedAppends(t, 256, 5*time.Second)
 	table.print(fmt.Sprintf("A Python service with an SQLite database per tenant; milliseconds. A synced append to a file takes %s (p50)",
-		milliseconds(synced.at(0.5))))
+		milliseconds(quantile(synced, 0.5))))
 }
 
 // startSQLiteServices starts all services. The first one runs alone.
@@ -241,3 +242,12 @@ func (s *sqliteService) load(t *testing.T, load sqliteLoad) {
 	total.took += time.Since(start)
 	s.loads[load] = total
 }
+
+// loaded has the figures of a load.
+type loaded struct {
+	took      time.Duration
+	latencies []time.Duration
+}
+
+func (l loaded) rate() float64              { return float64(len(l.latencies)) / l.took.Seconds() }
+func (l loaded) at(q float64) time.Duration { return quantile(l.latencies, q) }

@@ -1,6 +1,6 @@
 //go:build bench && linux
 
-package bench
+package replication_test
 
 import (
 	"context"
@@ -11,17 +11,18 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"text/tabwriter"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/testkit/machine"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
-	links "github.com/stead-io/stead/nodesvc/internal/replication/peer"
+	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 	"github.com/stead-io/stead/tests/cluster"
 )
@@ -42,67 +43,53 @@ const (
 // The nodes run in one process and share one disk. With one replica, a single writer waits for one sync; with more, for the slowest of
 // the parallel ones. Many writers share each sync. Every p99 varies with the disk's sync times; medians and CPU are more stable.
 func TestReplication(t *testing.T) {
-	var table figures
-	table.add("replicas", "writers", "updates/s", "p50", "p99", "CPU/update", "syncs alone/s", "p50", "p99")
+	machine.NoteLoadBefore()
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight) // prints nothing before Flush
+	fmt.Fprintln(table, "replicas\twriters\tupdates/s\tp50\tp99\tCPU/update\tsyncs alone/s\tp50\tp99\t")
 	for _, replicas := range []int{1, 2, 3} {
 		engines := startEngines(t, replicas)
 		for _, writers := range []int{1, 16, 128} {
-			plain := appendAlone(t)
+			plain := machine.SyncedAppends(t, *recordSize, *updating)
+			start, cpuBefore := time.Now(), cpuTime(t)
 			got := update(t, engines[0], writers)
-			table.add(replicas, writers, fmt.Sprintf("%.0f", got.rate()), milliseconds(got.at(0.5)), milliseconds(got.at(0.99)),
-				got.cpu/time.Duration(len(got.latencies)), fmt.Sprintf("%.0f", plain.rate()), milliseconds(plain.at(0.5)), milliseconds(plain.at(0.99)))
+			took, cpu := time.Since(start), cpuTime(t)-cpuBefore
+			fmt.Fprintf(table, "%d\t%d\t%s\t%v\t%s\t\n", replicas, writers, cells(got, took), cpu/time.Duration(len(got)), cells(plain, *updating))
 		}
 	}
-	table.print(fmt.Sprintf("Updates of %d bytes; milliseconds; CPU of all replicas and the load together", *recordSize))
+	fmt.Printf("\nUpdates of %d bytes; milliseconds; CPU of all replicas and the load together\n%s\n", *recordSize, machine.Describe())
+	_ = table.Flush() // to stdout
 }
 
-// loaded has the figures of a load.
-type loaded struct {
-	took      time.Duration
-	latencies []time.Duration
-	cpu       time.Duration
+// cells returns the rate of a load, and the median and p99 of its latencies in milliseconds.
+func cells(latencies []time.Duration, took time.Duration) string {
+	slices.Sort(latencies)
+	count := len(latencies)
+	return fmt.Sprintf("%.0f\t%.1f\t%.1f", float64(count)/took.Seconds(), latencies[count/2].Seconds()*1000, latencies[count*99/100].Seconds()*1000)
 }
 
-func (l loaded) rate() float64              { return float64(len(l.latencies)) / l.took.Seconds() }
-func (l loaded) at(q float64) time.Duration { return quantile(l.latencies, q) }
-
-// update has writers update keys of all slots, each waiting for one update before the next.
-func update(t *testing.T, engine *replication.Engine, writers int) loaded {
+// cpuTime returns how much CPU time the process has used.
+func cpuTime(t *testing.T) time.Duration {
 	t.Helper()
-	record := make([]byte, *recordSize)
-	return measure(t, writers, func(writer, i int) error {
-		slot := api.Slot((writer + i*writers) % (1 << slotBits))
-		_, err := engine.Update(t.Context(), slot, fmt.Appendf(nil, "%d", writer), func() ([]byte, error) { return record, nil })
-		return err
-	})
-}
-
-// appendAlone appends and syncs records, one after another.
-func appendAlone(t *testing.T) loaded {
-	t.Helper()
-	file, err := os.Create(filepath.Join(t.TempDir(), "alone"))
-	if err != nil {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
 		t.Fatal(err)
 	}
-	defer file.Close()
-	record := make([]byte, *recordSize)
-	return measure(t, 1, func(int, int) error {
-		_, err := file.Write(record)
-		return errors.Join(err, syscall.Fdatasync(int(file.Fd())))
-	})
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-func measure(t *testing.T, writers int, do func(writer, i int) error) loaded {
+// update has writers update keys of all slots, each waiting for one update before the next. It returns how long each update took.
+func update(t *testing.T, engine *replication.Engine, writers int) []time.Duration {
 	t.Helper()
-	latencies := make([][]time.Duration, writers)
+	record, latencies := make([]byte, *recordSize), make([][]time.Duration, writers)
 	var failed atomic.Pointer[error]
 	var all sync.WaitGroup
-	start, before := time.Now(), cpuOf(t, os.Getpid())
+	start := time.Now()
 	for writer := range writers {
 		all.Go(func() {
 			for i := 0; time.Since(start) < *updating && failed.Load() == nil; i++ {
-				began := time.Now()
-				if err := do(writer, i); err != nil {
+				began, slot := time.Now(), api.Slot((writer+i*writers)%(1<<slotBits))
+				_, err := engine.Update(t.Context(), slot, fmt.Appendf(nil, "%d", writer), func() ([]byte, error) { return record, nil })
+				if err != nil {
 					failed.CompareAndSwap(nil, &err)
 				}
 				latencies[writer] = append(latencies[writer], time.Since(began))
@@ -113,7 +100,7 @@ func measure(t *testing.T, writers int, do func(writer, i int) error) loaded {
 	if err := failed.Load(); err != nil {
 		t.Fatal(*err)
 	}
-	return loaded{time.Since(start), slices.Concat(latencies...), cpuOf(t, os.Getpid()) - before}
+	return slices.Concat(latencies...)
 }
 
 // nothing is a service without state, so that only replication is measured.
@@ -165,7 +152,7 @@ func startEngines(t *testing.T, replicas int) []*replication.Engine {
 }
 
 // lateHandler passes messages to the engine, which is opened after the connections.
-type lateHandler struct{ links.Handler }
+type lateHandler struct{ peer.Handler }
 
 func startEngine(t *testing.T, self api.Replica, address string) *replication.Engine {
 	t.Helper()
@@ -174,10 +161,10 @@ func startEngine(t *testing.T, self api.Replica, address string) *replication.En
 		t.Fatal(err)
 	}
 	handler := &lateHandler{}
-	network := links.Open(links.Config{
-		Self:    links.Hello{Cluster: "00112233445566778899aabbccddeeff", Node: self.Node, Store: self.Store, Nonce: "1", SlotBits: slotBits, State: api.StateManaged},
+	network := peer.Open(peer.Config{
+		Self:    peer.Hello{Cluster: "00112233445566778899aabbccddeeff", Node: self.Node, Store: self.Store, Nonce: "1", SlotBits: slotBits, State: api.StateManaged},
 		Handler: handler,
-		Dial: links.DialHTTP(func(ctx context.Context, _ api.NodeID, address string) (net.Conn, error) {
+		Dial: peer.DialHTTP(func(ctx context.Context, _ api.NodeID, address string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		}),
 	})
@@ -196,14 +183,14 @@ func startEngine(t *testing.T, self api.Replica, address string) *replication.En
 }
 
 // serveLinks takes the connections of other nodes.
-func serveLinks(t *testing.T, address string, network *links.Manager) {
+func serveLinks(t *testing.T, address string, network *peer.Manager) {
 	t.Helper()
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	server := &http.Server{ReadHeaderTimeout: time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if conn, err := links.Upgrade(w, r); err == nil {
+		if conn, err := peer.Upgrade(w, r); err == nil {
 			network.Accept(conn, "")
 		}
 	})}

@@ -1,6 +1,5 @@
-//go:build bench
-
-package bench
+// Package machine describes the machine on which a benchmark runs: its cores, its load, and how fast its disk syncs.
+package machine
 
 import (
 	"cmp"
@@ -19,8 +18,8 @@ const (
 	loadBeforeVariable = "BENCH_LOAD_BEFORE"
 )
 
-// noteLoadBefore notes the load average, and warns if the machine is busy: figures mean little then.
-func noteLoadBefore() {
+// NoteLoadBefore notes the load average, and warns if the machine is busy: figures mean little then.
+func NoteLoadBefore() {
 	if os.Getenv(loadBeforeVariable) != "" {
 		return
 	}
@@ -30,8 +29,8 @@ func noteLoadBefore() {
 	}
 }
 
-// describeMachine returns the lines that go with every table.
-func describeMachine() string {
+// Describe returns the lines that go with every table.
+func Describe() string {
 	return strings.TrimSpace(fmt.Sprintf("%d cores, load average %s before the benchmarks and %s now\n%s",
 		runtime.NumCPU(), os.Getenv(loadBeforeVariable), loadAverage(), busyWarning()))
 }
