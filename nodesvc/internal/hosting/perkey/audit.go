@@ -82,7 +82,7 @@ func (c *cutter) auditAsleep(held context.Context) (err error) {
 		}
 	}()
 	if began := time.Now(); c.dir == nil {
-		c.sleptAt = c.shared.dirs.SleptAt(c.slot, c.key) // zero: the directory has gone since it was listed
+		c.sleptAt = c.shared.dirs.Placer.SleptAt(c.slot, c.key) // zero: the directory has gone since it was listed
 		if version, err := c.config.Store.DirectoryVersion(c.slot, c.key); err != nil || version == 0 || c.sleptAt.IsZero() {
 			c.shared.audits.Forget(keystate.Name{Slot: c.slot, Key: c.key})
 			return err
@@ -123,5 +123,5 @@ func (c *cutter) closeAfterAudit() {
 	} else {
 		c.dir.Sleep()
 	}
-	c.shared.dirs.SetSleptAt(c.slot, c.key, c.sleptAt) // an audit is no use of the key
+	c.shared.dirs.Placer.SetSleptAt(c.slot, c.key, c.sleptAt) // an audit is no use of the key
 }

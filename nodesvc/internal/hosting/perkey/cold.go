@@ -80,12 +80,12 @@ func (e *evictor) evictCold(now time.Time) (wasted time.Duration) {
 
 // sleepers returns the keys whose directories have been unused for coldAfterMin, the one that was used longest ago first.
 func (e *evictor) sleepers(now time.Time) (found []sleeper) {
-	slots, _ := e.dirs.Slots() // the sweep reports the error
+	slots, _ := e.dirs.Local.Slots() // the sweep reports the error
 	for _, slot := range slices.DeleteFunc(slots, func(slot api.Slot) bool { return !e.config.Node.Owns(slot) }) {
-		keys, _ := e.dirs.Keys(slot) // the next look tries again
+		keys, _ := e.dirs.Local.Keys(slot) // the next look tries again
 		for _, key := range keys {
-			if since := e.dirs.SleptAt(slot, key); since.Sub(now) > coldAfterMin { // the clock was set back
-				e.dirs.SetSleptAt(slot, key, now)
+			if since := e.dirs.Placer.SleptAt(slot, key); since.Sub(now) > coldAfterMin { // the clock was set back
+				e.dirs.Placer.SetSleptAt(slot, key, now)
 			} else if !since.IsZero() && now.Sub(since) >= coldAfterMin {
 				found = append(found, sleeper{slot, key, since})
 			}
@@ -98,18 +98,18 @@ func (e *evictor) sleepers(now time.Time) (found []sleeper) {
 // evict reports whether it has removed a directory. A request or job for the key cancels it, and waits for its end.
 func (e *evictor) evict(s sleeper, now time.Time) (isRemoved bool) {
 	job := e.holder.holding(func(a *activation) error {
-		if !e.dirs.SleptAt(s.slot, s.key).Equal(s.since) {
+		if !e.dirs.Placer.SleptAt(s.slot, s.key).Equal(s.since) {
 			return nil
 		}
 		if err := e.config.Node.Read(a.stopping, s.key, func() error { return nil }); err != nil { // the replicas may lack what the store has
 			return err
 		}
-		err := e.dirs.Evict(a.stopping, s.slot, s.key)
+		err := e.dirs.Placer.Evict(a.stopping, s.slot, s.key)
 		isRemoved = err == nil
 		if isRemoved {
 			e.evictions.Add(1)
 		} else if a.stopping.Err() == nil && !errors.Is(err, place.ErrUnaudited) {
-			e.dirs.SetSleptAt(s.slot, s.key, now) // or each look would read it again
+			e.dirs.Placer.SetSleptAt(s.slot, s.key, now) // or each look would read it again
 			e.config.Logger.Warn("the directory of a sleeping key stays on the disk", "key", string(s.key), "reason", err,
 				"remedy", "stead slots check makes it equal to the store")
 		}

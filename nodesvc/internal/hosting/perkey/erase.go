@@ -40,4 +40,6 @@ func (k *Keeper) eraseDirectory(ctx context.Context, slot api.Slot, key []byte) 
 }
 
 // Owner says which of the files that were set aside are from a key's directory.
-func (k *Keeper) Owner(slot api.Slot, key []byte) filewarnings.Owner { return k.dirs.Owner(slot, key) }
+func (k *Keeper) Owner(slot api.Slot, key []byte) filewarnings.Owner {
+	return k.dirs.Local.Owner(slot, key)
+}

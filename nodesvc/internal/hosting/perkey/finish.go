@@ -109,7 +109,7 @@ func (c *cutter) undo(isUnused bool) {
 }
 
 func (c *cutter) clean(leftovers place.Leftovers) {
-	if err := c.shared.dirs.Clean(c.slot, c.key, leftovers); err != nil && !(leftovers.AreTooLarge && keydir.IsFull(err)) { // the trash is still full
+	if err := c.shared.dirs.Placer.Clean(c.slot, c.key, leftovers); err != nil && !(leftovers.AreTooLarge && keydir.IsFull(err)) { // the trash is still full
 		c.config.Logger.Error("cannot undo the writes to a directory; its key's next request tries again", "key", string(c.key), "error", err)
 	} else if c.activation.release.IsUpgrading() {
 		c.discardUpgrade()

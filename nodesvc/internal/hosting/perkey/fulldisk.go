@@ -126,7 +126,7 @@ func (c *cutter) unreplicated(further ...string) (used room) {
 		dir.Close()
 		used = room{used.bytes + bytes, used.files + files, used.hasMore || hasMore}
 	}
-	bytes, files := c.shared.dirs.StoredUsage(c.slot, c.key)
+	bytes, files := c.shared.dirs.Local.StoredUsage(c.slot, c.key)
 	return room{used.bytes - bytes, used.files - files, used.hasMore}
 }
 

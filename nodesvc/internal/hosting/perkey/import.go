@@ -82,7 +82,7 @@ func (k *Keeper) confirmed(ctx context.Context, key []byte) (*dirstore.Stored, e
 	if err != nil {
 		return nil, err
 	}
-	return k.dirs.Confirmed(ctx, k.config.Node, slot, key)
+	return k.dirs.Local.Confirmed(ctx, k.config.Node, slot, key)
 }
 
 // checkRunsImage returns a problem unless a key may get links that lead out of its directory.
@@ -109,7 +109,7 @@ func (c *cutter) replace(from string, what keydir.Import, how keydir.Cut) (err e
 		c.undo(true)
 		return problemOf(err)
 	}
-	c.shared.dirs.NoteLife(c.slot, c.key)
+	c.shared.dirs.Local.NoteLife(c.slot, c.key)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.auditBeforeSleep() // in the background, many new keys would hold up the audits of all others for hours

@@ -125,7 +125,7 @@ func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasM
 		return a.files.expireAwake(expiry)
 	}
 	err = e.keeper.holder.whileAsleep(slot, key, func(a *activation) error {
-		stored, err := e.keeper.dirs.Stored(slot, key)
+		stored, err := e.keeper.dirs.Local.Stored(slot, key)
 		if err != nil {
 			return err
 		}

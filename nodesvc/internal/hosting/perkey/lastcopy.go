@@ -14,7 +14,7 @@ import (
 // storeLastCopy replicates the key's directory if the store has lost it by damage. It comes before all other work on the key, so that no
 // command takes the key for a new one. After an error the files stay, or are set aside if they can never be replicated.
 func (c *cutter) storeLastCopy() (err error) {
-	if !c.shared.dirs.IsLastCopy(c.slot, c.key) {
+	if !c.shared.dirs.Local.IsLastCopy(c.slot, c.key) {
 		return nil
 	}
 	defer func() { c.dir = nil }()
@@ -39,7 +39,7 @@ func (c *cutter) storeLastCopy() (err error) {
 // lostSettings returns the settings for a key whose own are lost, or nil. They have the life of its directory, so the key keeps its hosts.
 func (c *cutter) lostSettings() []byte {
 	settings := keysettings.Settings{Program: c.config.Node.Programs().Default()}
-	if life := c.shared.dirs.LifeAt(c.shared.dirs.BaseOf(c.slot, c.key)); life != api.LifeUnnamed {
+	if life := c.shared.dirs.Local.LifeAt(c.shared.dirs.Local.BaseOf(c.slot, c.key)); life != api.LifeUnnamed {
 		settings.Life = life
 	}
 	isEmpty := settings.Program == "" && settings.Life == ""

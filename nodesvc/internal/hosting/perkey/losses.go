@@ -61,12 +61,12 @@ func (s *losses) returnVanished(a *activation) error {
 		s.byKey.Delete(string(a.key))
 		return nil
 	}
-	if !l.isProven && s.dirs.HasData(a.slot, a.key) {
+	if !l.isProven && s.dirs.Local.HasData(a.slot, a.key) {
 		return nil
 	}
 	l.isProven = true
 	s.byKey.Store(string(a.key), l)
-	paths, err := s.dirs.UndeleteLast(a.slot, a.key, l.at, func(records [][]byte) error {
+	paths, err := s.dirs.Local.UndeleteLast(a.slot, a.key, l.at, func(records [][]byte) error {
 		return a.update(fulldisk.Freeing(a.held), dirstore.Each(records)) // it takes no room, and the key's reads wait for it
 	})
 	if err != nil && api.CodeOf(err) != api.CodeTooLarge {

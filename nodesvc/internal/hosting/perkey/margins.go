@@ -111,7 +111,7 @@ func (m *margins) find(slot api.Slot, key []byte, growth keydir.Growth, cost int
 // sizeOf returns 0 if the store cannot be read. The key's next cut then fails with that error.
 func (m *margins) sizeOf(slot api.Slot, key []byte, inInodes bool) int64 {
 	if inInodes {
-		_, files := m.dirs.StoredUsage(slot, key)
+		_, files := m.dirs.Local.StoredUsage(slot, key)
 		return files
 	}
 	bytes, _ := m.storedBytes(slot, key)

@@ -90,7 +90,7 @@ func (r *removal) run(a *activation) error {
 	}
 	r.keeper.roster.forgive(a.key) // it may have crashed because of these files
 	r.keeper.large.forget(a.key)   // the doctor would name the next largest file
-	if err := r.keeper.dirs.Clean(a.slot, a.key, place.Leftovers{}); err != nil {
+	if err := r.keeper.dirs.Placer.Clean(a.slot, a.key, place.Leftovers{}); err != nil {
 		a.config.Logger.Error("cannot take removed files out of a directory; its key's next request tries again", "key", string(a.key), "error", err)
 	}
 	r.note(a)

@@ -91,7 +91,7 @@ func (q *Requests) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 		}
 		return err
 	}
-	if check() == nil || q.dirs.IsLastCopy(r.Slot, r.Key) {
+	if check() == nil || q.dirs.Local.IsLastCopy(r.Slot, r.Key) {
 		return false, nil
 	}
 	if q.config.CreateOnRequest {

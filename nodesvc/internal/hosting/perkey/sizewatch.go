@@ -129,7 +129,7 @@ func (w *sizeWatch) describe(slot api.Slot, key []byte) (shown api.LargeKey, exi
 	if version == 0 || !w.config.Node.Owns(slot) {
 		return shown, false
 	}
-	stored, err := w.dirs.Stored(slot, key)
+	stored, err := w.dirs.Local.Stored(slot, key)
 	if err != nil {
 		return shown, false
 	}

@@ -28,7 +28,7 @@ func (s *sweeper) run() {
 	for pace.Sleep(s.life.open, localdirs.SweepInterval) == nil {
 		s.discover()
 		s.roster.forgiveOld()
-		if err := s.dirs.Sweep(s.config.Node, s.removeDirectory); err != nil {
+		if err := s.dirs.Local.Sweep(s.config.Node, s.removeDirectory); err != nil {
 			s.config.Logger.Warn("cannot remove the directories of keys that other nodes serve", "error", err)
 		}
 	}
@@ -40,7 +40,7 @@ func (s *sweeper) removeDirectory(slot api.Slot, key []byte) error {
 
 // discover has the sleeping keys audited that an earlier process or version has left unaudited, once each time that their slot arrives.
 func (s *sweeper) discover() {
-	slots, _ := s.dirs.Slots() // the sweep reports the error
+	slots, _ := s.dirs.Local.Slots() // the sweep reports the error
 	for _, slot := range slots {
 		isServed := s.config.Node.Owns(slot)
 		_, isUnswept := s.lives.unswept.LoadAndDelete(slot)
@@ -59,9 +59,9 @@ func (s *sweeper) discover() {
 
 // sweepEnded removes the directories of ended lives in a slot that the node serves. It reports whether none is left.
 func (s *sweeper) sweepEnded(slot api.Slot) (isDone bool) {
-	keys, err := s.dirs.Keys(slot)
+	keys, err := s.dirs.Local.Keys(slot)
 	for _, key := range keys {
-		if s.dirs.HasEnded(slot, key) {
+		if s.dirs.Local.HasEnded(slot, key) {
 			err = errors.Join(err, s.holder.whileAsleep(slot, key, s.removeEnded))
 		}
 	}
@@ -72,7 +72,7 @@ func (s *sweeper) sweepEnded(slot api.Slot) (isDone bool) {
 func (s *sweeper) removeEnded(a *activation) error {
 	hasEnded := false
 	err := a.config.Node.Read(a.stopping, a.key, func() error {
-		hasEnded = s.dirs.HasEnded(a.slot, a.key)
+		hasEnded = s.dirs.Local.HasEnded(a.slot, a.key)
 		return nil
 	})
 	if err != nil || !hasEnded {
@@ -83,9 +83,9 @@ func (s *sweeper) removeEnded(a *activation) error {
 
 // storeLastCopies brings back the keys of a slot that no request has brought back yet. It reports whether none is left.
 func (s *sweeper) storeLastCopies(slot api.Slot) (isDone bool) {
-	keys, err := s.dirs.Keys(slot)
+	keys, err := s.dirs.Local.Keys(slot)
 	for _, key := range keys {
-		if s.dirs.IsLastCopy(slot, key) {
+		if s.dirs.Local.IsLastCopy(slot, key) {
 			err = errors.Join(err, s.holder.whileAsleep(slot, key, func(a *activation) error { return a.files.storeLastCopy() }))
 		}
 	}

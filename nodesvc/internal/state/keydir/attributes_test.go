@@ -96,7 +96,7 @@ func TestAttributesAreUndone(t *testing.T) {
 	p.annotateAll("user.state", "lost")
 	p.annotateAll("user.other", "lost")
 	p.Close()
-	check(t, p.here.Clean(1, key, place.Leftovers{Discard: true}))
+	check(t, p.here.Placer.Clean(1, key, place.Leftovers{Discard: true}))
 	p.wake()
 	wantAttributes(t, p.Path(), "map[user.state:acknowledged]", annotated...)
 }
@@ -119,7 +119,7 @@ func TestAttributesAreExportedAndImported(t *testing.T) {
 	p.annotateAll("user.a=%3D", "\x00\n")
 	p.annotateAll("user.empty", "")
 	p.cut()
-	stored, err := p.here.Stored(1, key)
+	stored, err := p.here.Local.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
 	var exported, again bytes.Buffer
@@ -145,7 +145,7 @@ func TestLimitOfAttributes(t *testing.T) {
 	}
 	check(t, os.Remove(p.at(name)))
 	p.cut()
-	stored, err := p.here.Stored(1, key)
+	stored, err := p.here.Local.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
 	if deleted, err := stored.Deleted(); err != nil || len(deleted) != 1 || len(deleted[0].Attributes) != xattr.SizeMax {

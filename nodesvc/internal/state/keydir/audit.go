@@ -16,13 +16,13 @@ import (
 
 // Files returns the keys of a slot that have directories on this node, for audit.Keeper.
 func (h *Host) Files(slot api.Slot) (files []audit.File, err error) {
-	keys, err := h.Keys(slot)
+	keys, err := h.Local.Keys(slot)
 	for _, key := range keys {
 		file := audit.File{Name: keystate.Name{Slot: slot, Key: key}}
 		if d, isOpen := h.opened.Load(string(key)); isOpen {
 			file.Standing = d.(*Directory).standing()
 		} else {
-			file.Standing = filestat.ReadStamps(filepath.Join(h.BaseOf(slot, key), filestat.StampsName), key, h.Boot).Standing()
+			file.Standing = filestat.ReadStamps(filepath.Join(h.Local.BaseOf(slot, key), filestat.StampsName), key, h.Local.Boot).Standing()
 		}
 		files = append(files, file)
 	}
@@ -40,16 +40,16 @@ func (d *Directory) auditName() keystate.Name { return keystate.Name{Slot: d.slo
 
 // NoteWrite has the directory audited.
 func (d *Directory) NoteWrite() {
-	d.host.Config.Audits.Written(d.auditName(), d.standing())
+	d.host.Local.Config.Audits.Written(d.auditName(), d.standing())
 	d.isUnaudited.Store(true)
 }
 
 // Audit takes a step of the directory's audit, and reports whether none is left to take now. cut replicates the directory, and isRunning
 // says that a program may write it. If the error is a *audit.Difference, the store has won: the caller closes the directory, and calls
-// Host.Clean.
+// place.Placer.Clean.
 func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err error) {
 	subject := diraudit.Subject{
-		Local:     d.host.Set,
+		Local:     d.host.Local,
 		Name:      d.auditName(),
 		Root:      d.root,
 		Index:     d.index,
@@ -59,7 +59,7 @@ func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err er
 		IsRunning: isRunning,
 	}
 	isDone = true
-	isAudited, err := d.host.Config.Audits.Step(subject.Name, func(round *audit.Round) (_ bool, err error) {
+	isAudited, err := d.host.Local.Config.Audits.Step(subject.Name, func(round *audit.Round) (_ bool, err error) {
 		isDone, err = subject.Step(round)
 		return isDone, err
 	})

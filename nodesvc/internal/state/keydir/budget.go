@@ -25,7 +25,7 @@ func (g Growth) weight() int64 { return g.Bytes + g.Files*dirstore.PageSize }
 
 // checkWanted returns an error if the cut or the store has failed, or the cut is interrupted.
 func (c *cut) checkWanted() error {
-	c.failed = cmp.Or(c.failed, c.host.CheckStore(), c.host.CheckWanted(c.key, c.began))
+	c.failed = cmp.Or(c.failed, c.host.Local.CheckStore(), c.host.Local.CheckWanted(c.key, c.began))
 	return c.failed
 }
 

@@ -33,7 +33,7 @@ func newSleeper(t *testing.T, change ...func(*localdirs.Config)) *pair {
 	return p
 }
 
-func (p *pair) evict() error { return p.here.Evict(p.t.Context(), 1, key) }
+func (p *pair) evict() error { return p.here.Placer.Evict(p.t.Context(), 1, key) }
 
 // wantAwake wakes the key, which must have these files, without a word to the operator.
 func (p *pair) wantAwake(want map[string]string) {
@@ -50,7 +50,7 @@ func TestEvict(t *testing.T) {
 	want := describe(t, p.Path())
 	p.write("cache/page", "excluded")
 	check(t, syscall.Mkfifo(p.at("pipe"), 0o600), p.evict())
-	if files, err := p.here.Files(1); len(files) > 0 || err != nil || !p.here.SleptAt(1, key).IsZero() {
+	if files, err := p.here.Files(1); len(files) > 0 || err != nil || !p.here.Placer.SleptAt(1, key).IsZero() {
 		t.Fatalf("%v is left, %v", files, err)
 	}
 	p.wantAwake(want)
@@ -61,11 +61,11 @@ func TestEvictNeedsProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newSleeper(t)
 			change(p)
-			before, stamps := describe(t, p.Path()), filestat.ReadStamps(p.stamps.Path, key, p.here.Boot).Files
+			before, stamps := describe(t, p.Path()), filestat.ReadStamps(p.stamps.Path, key, p.here.Local.Boot).Files
 			if err := p.evict(); err == nil || errors.Is(err, place.ErrUnaudited) != (name == "unaudited" || name == "rebooted") {
 				t.Fatalf("got %v", err)
 			}
-			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, filestat.ReadStamps(p.stamps.Path, key, p.here.Boot).Files) {
+			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, filestat.ReadStamps(p.stamps.Path, key, p.here.Local.Boot).Files) {
 				t.Error("the directory has changed")
 			}
 		})
@@ -78,7 +78,7 @@ func TestEvictNeedsProof(t *testing.T) {
 	f("commit in a log", func(p *pair) { connect(p.t, p.at("wal.db"), insertRow) })
 	f("vanished", func(p *pair) { check(p.t, os.Remove(p.at("a/plain"))) })
 	f("store lacks it", func(p *pair) { check(p.t, p.store.Drop(1)) })
-	f("rebooted", func(p *pair) { p.here.Boot = "another" })
+	f("rebooted", func(p *pair) { p.here.Local.Boot = "another" })
 	f("unaudited", func(p *pair) {
 		p.wake()
 		p.write("late", "bytes")
@@ -91,7 +91,7 @@ func TestEvictIsCancelled(t *testing.T) {
 	want := describe(t, p.Path())
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := p.here.Evict(ctx, 1, key); !errors.Is(err, context.Canceled) || !maps.Equal(describe(t, p.Path()), want) {
+	if err := p.here.Placer.Evict(ctx, 1, key); !errors.Is(err, context.Canceled) || !maps.Equal(describe(t, p.Path()), want) {
 		t.Fatalf("got %v, or the directory has changed", err)
 	}
 	p.wantAwake(want)

@@ -46,7 +46,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 	if removed := c.removedFiles(); len(removed) > 0 && c.Loses != nil {
 		c.Loses(removed)
 	}
-	isNew := c.index.Version == 0 && !c.host.IsShared()
+	isNew := c.index.Version == 0 && !c.host.Local.IsShared()
 	isChanged = !draft.IsEmpty() || isNew || c.Origin != (dirstore.Origin{}) || c.Value != nil
 	if isChanged {
 		if err := c.send(draft); err != nil {
@@ -127,7 +127,7 @@ func (c *cut) form() byte {
 		return dirstore.FormImage
 	}
 	staysSandboxed := c.IsSandboxed() && c.Origin == (dirstore.Origin{})
-	if c.host.Config.Alias != "" || staysSandboxed {
+	if c.host.Local.Config.Alias != "" || staysSandboxed {
 		return dirstore.FormSandboxed
 	}
 	return dirstore.FormPlain
@@ -166,7 +166,7 @@ func (c *cut) send(draft *dirstore.Draft) error {
 	if err := c.Replicate(append(c.staged, record)); err != nil {
 		return err
 	}
-	version, _ := c.host.Config.Store.DirectoryVersion(c.slot, c.key) // after an error, Check fails
+	version, _ := c.host.Local.Config.Store.DirectoryVersion(c.slot, c.key) // after an error, Check fails
 	draft.Accept(version)
 	return nil
 }

@@ -191,7 +191,7 @@ func (d *Directory) newCut(how Cut) *cut {
 		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
 		lastID: d.index.LastID, attempts: make(map[string]int), inUse: make(map[string]bool), began: time.Now(),
 	}
-	c.commit = d.host.Config.Store.NewCommit(d.slot, d.key, c.stage)
+	c.commit = d.host.Local.Config.Store.NewCommit(d.slot, d.key, c.stage)
 	return c
 }
 

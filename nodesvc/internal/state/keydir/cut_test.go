@@ -69,7 +69,7 @@ func TestCutSendsOnlyChanges(t *testing.T) {
 	check(t, os.RemoveAll(p.at("more")))
 	p.wantReplicated()
 	p.expire(0)
-	stored, err := p.here.Stored(1, key)
+	stored, err := p.here.Local.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
 	if ids, err := stored.Files.IDs(); err != nil || len(ids) != 3 {
@@ -259,7 +259,7 @@ func TestPlace(t *testing.T) {
 		p.write("dir/page", "other")
 		p.write("new/file", "other")
 		p.Close()
-		check(p.t, p.here.Clean(1, key, place.Leftovers{Discard: true}))
+		check(p.t, p.here.Placer.Clean(1, key, place.Leftovers{Discard: true}))
 	})
 	f("changed elsewhere", "", false, func(p *pair) {
 		p.Close()

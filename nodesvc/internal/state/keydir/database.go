@@ -46,8 +46,8 @@ func (db *database) isWriting() bool { return db.file.IsWriting() }
 // addDatabase begins to follow a database. isStored says that the store has what it holds with this stamp.
 func (d *Directory) addDatabase(name string, now filestat.Stamp, isStored bool) *database {
 	db := &database{name: name, inode: now.Inode, activity: dbfile.NewActivity(now.OfDatabase(), d.host.watches.Drain)}
-	db.activity.Alias = dbfile.Alias{Dir: d.path, Path: d.host.Config.Alias}
-	db.activity.FollowsJournals = !d.host.IsShared()
+	db.activity.Alias = dbfile.Alias{Dir: d.path, Path: d.host.Local.Config.Alias}
+	db.activity.FollowsJournals = !d.host.Local.IsShared()
 	if isStored {
 		db.known.Stamp = now.OfDatabase()
 	}

@@ -26,8 +26,8 @@ func (d *Directory) checkPlace() error {
 	default:
 		return nil
 	}
-	if !d.host.IsShared() {
-		d.host.ReportVanished(d.path, ".", refusal.Reason.Error())
+	if !d.host.Local.IsShared() {
+		d.host.Local.ReportVanished(d.path, ".", refusal.Reason.Error())
 	}
 	return refusal
 }
@@ -51,7 +51,7 @@ func (c *cut) isUnlinked(name string) bool {
 
 // deletionFacts returns the facts about a stored path that has gone.
 func (c *cut) deletionFacts(old dirstore.Entry, isOpen bool) verdict.Facts {
-	facts := verdict.Facts{Change: verdict.Deleted, IsShared: c.host.IsShared(), Cause: c.traceOf(old.Path).Removal}
+	facts := verdict.Facts{Change: verdict.Deleted, IsShared: c.host.Local.IsShared(), Cause: c.traceOf(old.Path).Removal}
 	if c.hasLeftUnrequested(old.Path) {
 		facts.Cause = verdict.WhileIdle
 	}
@@ -75,7 +75,7 @@ func (c *cut) hasLeftUnrequested(name string) bool {
 // But a close proves nothing once a request has entered: that may have failed on the missing file.
 func (s *survey) awaitsClose(name string) bool {
 	db := s.databaseAt(name)
-	if db == nil || db.file == nil || s.host.IsShared() || s.inodes[db.inode] > 0 { // or it was renamed
+	if db == nil || db.file == nil || s.host.Local.IsShared() || s.inodes[db.inode] > 0 { // or it was renamed
 		return false
 	}
 	if s.hasRequests() || time.Since(s.began) > patience {
@@ -89,7 +89,7 @@ func (s *survey) awaitsClose(name string) bool {
 // deleted then, perhaps under a third name, for which no event names the stored path.
 func (s *survey) hasReusedInode(name, former string) bool {
 	known := s.stamps.Files[former]
-	if name == former || known.Changed == 0 || s.host.IsShared() || filestat.StampOf(s.seen[name].info) == known.Stamp {
+	if name == former || known.Changed == 0 || s.host.Local.IsShared() || filestat.StampOf(s.seen[name].info) == known.Stamp {
 		return false
 	}
 	return filestat.BornAt(s.root, name) > known.Changed
@@ -119,7 +119,7 @@ func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
 	action := verdict.Decide(facts)
 	if action == verdict.StoreWins {
 		const reason = "it was deleted while the program had it open"
-		c.host.ReportVanished(c.path, old.Path, reason)
+		c.host.Local.ReportVanished(c.path, old.Path, reason)
 		return false, c.refuseDamaged(old.Path, errors.New(reason))
 	}
 	return action == verdict.Retain, nil
@@ -167,7 +167,7 @@ func (c *cut) retain(change *dirstore.Draft, deleted []dirstore.Entry) error {
 	if len(deleted) == 0 {
 		return nil
 	}
-	stored, err := dirstore.OpenWith(c.host.Config.Store, c.slot, c.key, c.index)
+	stored, err := dirstore.OpenWith(c.host.Local.Config.Store, c.slot, c.key, c.index)
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (d *Directory) Expire(expiry dirstore.Expiry, replicate dirstore.Replicate)
 	if err := d.Check(); err != nil {
 		return false, err
 	}
-	stored, err := dirstore.OpenWith(d.host.Config.Store, d.slot, d.key, d.index)
+	stored, err := dirstore.OpenWith(d.host.Local.Config.Store, d.slot, d.key, d.index)
 	if err != nil {
 		return false, err
 	}

@@ -44,7 +44,7 @@ func (p *pair) empty() {
 // wantDeleted returns the names of the deleted files, which must have some paths.
 func (p *pair) wantDeleted(want ...string) (names []string) {
 	p.t.Helper()
-	stored, err := p.here.Stored(1, key)
+	stored, err := p.here.Local.Stored(1, key)
 	check(p.t, err)
 	defer stored.Close()
 	deleted, err := stored.Deleted()
@@ -86,7 +86,7 @@ func TestDeletedFilesReturn(t *testing.T) {
 	p.empty()
 	p.wantReplicated()
 	p.sleep()
-	check(t, p.here.Undelete(1, key, p.wantDeleted(sitePaths...), p.replicate))
+	check(t, p.here.Local.Undelete(1, key, p.wantDeleted(sitePaths...), p.replicate))
 	p.wantAwake(want)
 	p.wantDeleted()
 	if after, _ := p.bytes(); after != before || p.sent-sent > 4000 {
@@ -113,7 +113,7 @@ func TestDeletedFilesExpire(t *testing.T) {
 	p.write("later", "text")
 	p.wantReplicated()
 	p.sleep()
-	if err := p.here.Undelete(1, key, names, p.replicate); api.CodeOf(err) != api.CodePrecondition {
+	if err := p.here.Local.Undelete(1, key, names, p.replicate); api.CodeOf(err) != api.CodePrecondition {
 		t.Errorf("got %v", err)
 	}
 }
@@ -134,7 +134,7 @@ func TestOnlyDeletedFilesAreRetained(t *testing.T) {
 	p.refusal = nil
 	p.wantReplicated()
 	p.sleep()
-	check(t, p.here.Undelete(1, key, p.wantDeleted("run", "uploads/photo"), p.replicate))
+	check(t, p.here.Local.Undelete(1, key, p.wantDeleted("run", "uploads/photo"), p.replicate))
 	p.wake()
 	if p.read("run") != "script" || p.read("uploads/photo") != photo || p.read("uploads/next") != "next" {
 		t.Error("the files have other bytes")
@@ -154,7 +154,7 @@ func TestCopyDoesNotShowDeletedFiles(t *testing.T) {
 	for record, err := range p.store.Install(1, []byte("other"), &image) {
 		check(t, err, p.replicate([][]byte{record}))
 	}
-	copied, err := p.here.Stored(1, []byte("other"))
+	copied, err := p.here.Local.Stored(1, []byte("other"))
 	check(t, err)
 	defer copied.Close()
 	if deleted, err := copied.Deleted(); len(deleted) > 0 || err != nil {
@@ -179,8 +179,8 @@ func TestRemovalOfTheDirectory(t *testing.T) {
 	}
 	p.wantKept(api.FileDamaged, "", "")
 	p.Close()
-	check(t, p.here.Clean(1, key, place.Leftovers{}))
-	_, err := p.here.UndeleteLast(1, key, lostAt, p.replicate)
+	check(t, p.here.Placer.Clean(1, key, place.Leftovers{}))
+	_, err := p.here.Local.UndeleteLast(1, key, lostAt, p.replicate)
 	check(t, err)
 	p.wantKept(api.FileHealed, "script", "run")
 	p.wantAwake(want)

@@ -56,17 +56,17 @@ type Directory struct {
 
 // Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
 func (h *Host) Place(slot api.Slot, key []byte) (*Directory, error) {
-	return h.open(slot, key, h.ForProgram)
+	return h.open(slot, key, h.Placer.ForProgram)
 }
 
 // PlaceUnverified is Place for a caller that gives the files to no program. It trusts their stamps.
 func (h *Host) PlaceUnverified(slot api.Slot, key []byte) (*Directory, error) {
-	return h.open(slot, key, h.ForAudit)
+	return h.open(slot, key, h.Placer.ForAudit)
 }
 
 // OpenLastCopy opens a directory of which localdirs.Set.IsLastCopy is true. The next cut replicates all of its files.
 func (h *Host) OpenLastCopy(slot api.Slot, key []byte) (*Directory, error) {
-	return h.open(slot, key, h.AsLastCopy)
+	return h.open(slot, key, h.Placer.AsLastCopy)
 }
 
 func (h *Host) open(slot api.Slot, key []byte, prepare func(api.Slot, []byte) (*place.Placed, error)) (*Directory, error) {
@@ -84,11 +84,11 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(api.Slot, []byte) (*
 		d.Close()
 		return nil, err
 	}
-	if h.IsShared() { // the service may have written before the watch began
+	if h.Local.IsShared() { // the service may have written before the watch began
 		d.addMark(".", markNamed)
 	}
 	if standing := d.stamps.Standing(); standing != audit.Audited {
-		h.Config.Audits.Found(d.auditName(), standing)
+		h.Local.Config.Audits.Found(d.auditName(), standing)
 		d.isUnaudited.Store(true)
 	}
 	h.opened.Store(string(key), d)
@@ -100,7 +100,7 @@ func (h *Host) newDirectory(slot api.Slot, key []byte, placed *place.Placed) *Di
 		host:    h,
 		slot:    slot,
 		key:     key,
-		path:    h.DataOf(slot, key),
+		path:    h.Local.DataOf(slot, key),
 		guard:   placed.Guard,
 		index:   placed.Index,
 		stamps:  placed.Stamps,
@@ -137,7 +137,7 @@ func (d *Directory) watchAll() (err error) {
 			}
 		case kind == dirstore.KindDirectory || name == ".":
 			dir, err := d.watch(name)
-			if err != nil && d.host.IsShared() {
+			if err != nil && d.host.Local.IsShared() {
 				continue // the first cut finds out why
 			} else if err != nil {
 				return &localdirs.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
@@ -161,7 +161,7 @@ func (d *Directory) Check() error {
 	d.mu.Lock()
 	before := d.version
 	d.mu.Unlock()
-	version, err := d.host.Config.Store.DirectoryVersion(d.slot, d.key)
+	version, err := d.host.Local.Config.Store.DirectoryVersion(d.slot, d.key)
 	if err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func (d *Directory) unwatchAll() {
 	}
 }
 
-// Close ends the watch. The caller then calls Host.Clean, unless nothing has changed since the last cut.
+// Close ends the watch. The caller then calls place.Placer.Clean, unless nothing has changed since the last cut.
 func (d *Directory) Close() {
 	d.host.opened.CompareAndDelete(string(d.key), d)
 	d.unwatchAll()

@@ -144,7 +144,7 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 		name = "."
 	}
 	base, suffix := dirstore.SplitBeside(name)
-	if excluded := d.host.Config.Exclude; excluded.Have(name) && excluded.Have(base) { // a log has commits of its database
+	if excluded := d.host.Local.Config.Exclude; excluded.Have(name) && excluded.Have(base) { // a log has commits of its database
 		return
 	}
 	d.mu.Lock()
@@ -167,7 +167,7 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 		m |= markShared
 	}
 	mayHaveLeft := op == dirwatch.Removed || op == dirwatch.Overflow
-	if mayHaveLeft && m&(markNamed|markLost) != 0 && d.requests == 0 && !d.host.IsShared() {
+	if mayHaveLeft && m&(markNamed|markLost) != 0 && d.requests == 0 && !d.host.Local.IsShared() {
 		m |= markUnrequested
 	}
 	d.marks[name] |= m
@@ -190,7 +190,7 @@ func (d *Directory) noteChange(name string) {
 func (d *Directory) noteUnlinked(name string) {
 	base, suffix := dirstore.SplitBeside(name)
 	isOfDatabase := suffix != "" && d.databases[base] != nil
-	if isOfDatabase || d.host.IsShared() {
+	if isOfDatabase || d.host.Local.IsShared() {
 		return
 	}
 	d.marks[name] |= markUnlinked | markNamed

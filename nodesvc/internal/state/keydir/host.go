@@ -30,7 +30,9 @@ const (
 
 // Host has what the open directories of a node share.
 type Host struct {
-	*place.Placer
+	Local  *localdirs.Set // where the directories are
+	Placer *place.Placer  // changes those that are not open. Callers remove one with Host.Remove
+
 	watches *dirwatch.Set
 	running sync.WaitGroup
 	opened  sync.Map // key → its *Directory
@@ -54,7 +56,8 @@ func Open(config localdirs.Config) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{
-		Placer:   &place.Placer{Set: opened},
+		Local:    opened,
+		Placer:   place.New(opened),
 		seed:     maphash.MakeSeed(),
 		logged:   make(map[*dbfile.File]bool),
 		restores: make(map[api.Slot]uint64),
@@ -65,7 +68,7 @@ func Open(config localdirs.Config) (*Host, error) {
 	if h.watches, err = dirwatch.NewSet(); err != nil {
 		return nil, err
 	}
-	if quota, err := os.ReadFile("/proc/sys/fs/inotify/max_user_watches"); err == nil && !h.IsShared() {
+	if quota, err := os.ReadFile("/proc/sys/fs/inotify/max_user_watches"); err == nil && !h.Local.IsShared() {
 		h.watchesMax, _ = strconv.Atoi(strings.TrimSpace(string(quota)))
 		h.watchesMax /= 2
 	}
@@ -82,14 +85,14 @@ func (h *Host) Remove(slot api.Slot, key []byte, leftovers place.Leftovers) erro
 
 // Erase is Remove that keeps nothing, and is durable.
 func (h *Host) Erase(slot api.Slot, key []byte) error {
-	data := h.DataOf(slot, key)
-	if _, err := safedir.Trusted.Lstat(data); err != nil && h.IsShared() {
+	data := h.Local.DataOf(slot, key)
+	if _, err := safedir.Trusted.Lstat(data); err != nil && h.Local.IsShared() {
 		return filestat.IgnoreMissing(err)
 	}
 	if err := h.Remove(slot, key, place.Leftovers{Discard: true}); err != nil {
 		return err
 	}
-	if !h.IsShared() {
+	if !h.Local.IsShared() {
 		data = filepath.Dir(data)
 	}
 	return filestat.IgnoreMissing(dbfile.Sync(filepath.Dir(data)))

@@ -103,7 +103,7 @@ func (d *Directory) Fill(from string) error {
 	d.recall = nil
 	d.unwatchAll()
 	d.root.Close()
-	err := errors.Join(d.host.Config.Trash.Discard(safedir.Trusted, d.path, d.key), safedir.Trusted.Rename(from, safedir.Trusted, d.path))
+	err := errors.Join(d.host.Local.Config.Trash.Discard(safedir.Trusted, d.path, d.key), safedir.Trusted.Rename(from, safedir.Trusted, d.path))
 	if err != nil {
 		return err
 	}

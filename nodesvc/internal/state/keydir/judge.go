@@ -20,7 +20,7 @@ import (
 
 // obey returns a localdirs.Refusal if the store wins. what describes the change for the operator.
 func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
-	facts.IsShared = c.host.IsShared()
+	facts.IsShared = c.host.Local.IsShared()
 	switch verdict.Decide(facts) {
 	case verdict.StoreWins:
 		return c.refuseDamaged(v.Path, what)
@@ -51,12 +51,12 @@ func (c *cut) keepDoubted() error {
 	if len(doubts) == 0 {
 		return nil
 	}
-	files, err := c.host.Config.Store.Directory(c.slot, c.key)
+	files, err := c.host.Local.Config.Store.Directory(c.slot, c.key)
 	if err != nil {
 		return err
 	}
 	defer files.Close()
-	c.host.Keep(c.path, files, doubts)
+	c.host.Local.Keep(c.path, files, doubts)
 	for e := range doubts {
 		c.notes.change(e.Path, func(n *fileNote) { n.keptTag = e.Tag })
 	}
@@ -70,11 +70,11 @@ func (s *survey) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.
 	}
 	cause := max(s.traceOf(v.Path).Write, s.traceOf(v.Path+"-wal").Write)
 	isReplaced := s.taken[v.Path]&markNamed != 0 || s.stamps.Files[v.Path].Inode != s.stampAt(v.Path).Inode
-	isCopiedOver := changes.IsForeign() && !s.host.IsShared()
+	isCopiedOver := changes.IsForeign() && !s.host.Local.IsShared()
 	if cause == verdict.InRequest && (isReplaced || isCopiedOver) {
 		return nil // a write explains every page
 	}
-	stored, done := s.host.StoredPages(s.slot, s.key, base)
+	stored, done := s.host.Local.StoredPages(s.slot, s.key, base)
 	defer done()
 	if stored == nil {
 		return fmt.Errorf("cannot read the pages of %s", base.Path)

@@ -16,7 +16,7 @@ func TestLastCopies(t *testing.T) {
 	f := func(name string, wantLastCopy bool, wantAside int, events ...func(*pair)) {
 		t.Helper()
 		p := newPair(t)
-		p.here.ProtectLastCopies()
+		p.here.Local.ProtectLastCopies()
 		save := func(to *bytes.Buffer) {
 			to.Reset()
 			check(t, p.store.Snapshot(1, to))
@@ -32,7 +32,7 @@ func TestLastCopies(t *testing.T) {
 		for _, event := range events {
 			event(p)
 		}
-		isLastCopy := p.here.IsLastCopy(1, key)
+		isLastCopy := p.here.Local.IsLastCopy(1, key)
 		check(t, p.here.Remove(1, key, place.Leftovers{}))
 		if isLastCopy != wantLastCopy || len(p.warnings) != wantAside {
 			t.Errorf("%s: last copy: %t, set aside: %+v", name, isLastCopy, p.warnings)

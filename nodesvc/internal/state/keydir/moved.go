@@ -16,7 +16,7 @@ import (
 func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool {
 	now := filestat.StampOf(info)
 	former, hasMoved := s.former[now.Inode]
-	if !hasMoved || s.next[name] != nil || s.host.IsShared() || filestat.NamesOf(info) > 1 {
+	if !hasMoved || s.next[name] != nil || s.host.Local.IsShared() || filestat.NamesOf(info) > 1 {
 		return false
 	}
 	known := s.stamps.Files[former]

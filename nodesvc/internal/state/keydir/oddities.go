@@ -25,7 +25,7 @@ func (s *survey) oddityOf(changes *plainChanges, base dirstore.Entry, isInPlace 
 	isUnrequested := trace.Write != verdict.InRequest
 	isBuiltUpon := trace.Write == verdict.WhileIdle && trace.IsReused
 	switch {
-	case !s.host.IsShared(), s.notes[v.Path].isOfJob:
+	case !s.host.Local.IsShared(), s.notes[v.Path].isOfJob:
 		return ""
 	case isUnrequested && v.Size < base.Size && (isBuiltUpon || s.isBeginning(changes, base)):
 		return "it was cut short outside of a request, by the program or by something else"
@@ -73,7 +73,7 @@ func (s *survey) hasRottenBeginning(changes *plainChanges, base dirstore.Entry) 
 
 // bothPages returns the part of a page that both the file and the store have, from each. They are nil after an error.
 func (s *survey) bothPages(changes *plainChanges, base dirstore.Entry, number uint32) (is, was []byte) {
-	stored, done := s.host.StoredPages(s.slot, s.key, base)
+	stored, done := s.host.Local.StoredPages(s.slot, s.key, base)
 	defer done()
 	is = make([]byte, dirstore.PageSize)
 	was = make([]byte, dirstore.PageSize)

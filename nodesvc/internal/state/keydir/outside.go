@@ -47,4 +47,6 @@ func (c *cut) copyOutside() error {
 }
 
 // isCopy reports whether package outside writes a path. It writes a database and its log as plain files, without SQLite's rules.
-func (d *Directory) isCopy(name string) bool { return !d.host.IsShared() && dirstore.IsOutside(name) }
+func (d *Directory) isCopy(name string) bool {
+	return !d.host.Local.IsShared() && dirstore.IsOutside(name)
+}

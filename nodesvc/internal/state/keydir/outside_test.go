@@ -240,7 +240,7 @@ func TestNewImageWins(t *testing.T) {
 		c.useImage("2", "app/index.php=new", "app/a.db=seed", "app/dir->/data", "pg/PG_VERSION=17")
 		c.wantAtNextStart("app/uploads/b=b")
 		c.sleep()
-		stored, err := c.here.Stored(1, key)
+		stored, err := c.here.Local.Stored(1, key)
 		check(t, err)
 		_, err = stored.Expire(dirstore.Expiry{Now: time.Now()}, c.replicate)
 		files, listErr := stored.Returnable()
@@ -252,7 +252,7 @@ func TestNewImageWins(t *testing.T) {
 				names = append(names, f.Name())
 			}
 		}
-		check(t, c.here.Undelete(1, key, names, c.replicate))
+		check(t, c.here.Local.Undelete(1, key, names, c.replicate))
 		c.wake()
 		c.wantAtNextStart("app/a.db=a app/a.db-wal=frames app/index.php=mine app/uploads/b=b pg/PG_VERSION=16 pg/base=d")
 		if len(c.warnings) > 0 {

@@ -45,14 +45,14 @@ func TestOwnPath(t *testing.T) {
 // TestLinksInSandbox: absolute links lead into the directory, with and without a sandbox, and only an import leaves that.
 func TestLinksInSandbox(t *testing.T) {
 	p := newPair(t)
-	p.here.Config.Alias = "/data"
+	p.here.Local.Config.Alias = "/data"
 	check(t, os.Symlink("/data/page", p.at("new")), os.Symlink(p.at("page"), p.at("former")))
 	p.cut()
 	if check(t, p.audit()); len(p.warnings) > 0 {
 		t.Fatal(p.warnings)
 	}
 	f := func(alias string) {
-		p.there.Config.Alias = alias
+		p.there.Local.Config.Alias = alias
 		dir := p.elsewhere()
 		for _, name := range []string{"/new", "/former"} {
 			if target, _ := os.Readlink(dir + name); target != alias+"/page" && target != dir+"/page" || (target == "/data/page") != (alias != "") {
@@ -62,7 +62,7 @@ func TestLinksInSandbox(t *testing.T) {
 	}
 	f("/data")
 	f("")
-	p.here.Config.Alias = ""
+	p.here.Local.Config.Alias = ""
 	for _, origin := range []dirstore.Origin{{}, {1}} {
 		check(t, os.RemoveAll(p.at("new")))
 		if _, err := p.Cut(Cut{Replicate: p.replicate, Origin: origin}); err != nil || p.IsSandboxed() != (origin == dirstore.Origin{}) {
@@ -76,7 +76,7 @@ func TestLinkThatReturns(t *testing.T) {
 	p, out := newPair(t), t.TempDir()
 	p.write("sub/page", "text")
 	check(t, os.Symlink("../../../acme/data/sub/page", p.at("sub/link")), p.tryCut())
-	stored, err := p.here.Stored(1, key)
+	stored, err := p.here.Local.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
 	var archive bytes.Buffer

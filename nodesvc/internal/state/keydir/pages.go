@@ -27,7 +27,7 @@ type plainChanges struct {
 // comparePlain reads a file, and sets the hashes of its version.
 func (s *survey) comparePlain(file *os.File, v *version, base dirstore.Entry, m mark) (*plainChanges, error) {
 	c := &plainChanges{File: file, version: v, seed: s.host.seed, numbers: []uint32{}}
-	isAppendOnly := s.host.Config.AppendOnly.Have(v.Path) && s.continues(v, base)
+	isAppendOnly := s.host.Local.Config.AppendOnly.Have(v.Path) && s.continues(v, base)
 	var stored []uint64
 	var err error
 	if isAppendOnly && s.Program != nil {
@@ -45,7 +45,7 @@ func (s *survey) comparePlain(file *os.File, v *version, base dirstore.Entry, m 
 		return nil, err
 	}
 	if isAppendOnly && v.isOverwritten && s.notes[v.Path].isAppended {
-		s.host.Config.Warn(api.FileWarning{
+		s.host.Local.Config.Warn(api.FileWarning{
 			Kind: api.FileUnwatched, Path: s.path + "/" + v.Path, Remedy: "remove it from --append-only",
 			Reason: "it is declared as append-only, and was overwritten; such writes are replicated only when its program has stopped",
 		})
@@ -98,7 +98,7 @@ func (d *Directory) hashesOf(stored dirstore.Entry) ([]uint64, error) {
 	if hashes, areKnown := d.hashes[stored.ID]; areKnown || stored.Kind != dirstore.KindPlain {
 		return hashes, nil
 	}
-	files, err := d.host.Config.Store.Directory(d.slot, d.key)
+	files, err := d.host.Local.Config.Store.Directory(d.slot, d.key)
 	if err != nil {
 		return nil, err
 	}

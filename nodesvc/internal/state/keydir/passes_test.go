@@ -193,7 +193,7 @@ func TestLargeFileComesAndGoes(t *testing.T) {
 	p.write("upload.part", noise(3<<20))
 	p.cutAround(func(*cut) { check(t, os.Rename(p.at("upload.part"), p.at("upload"))) })
 	p.wantReplicated()
-	stored, err := p.here.Stored(1, key)
+	stored, err := p.here.Local.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
 	if ids, err := stored.Files.IDs(); err != nil || len(ids) != 2 {

@@ -105,7 +105,7 @@ func (s *survey) addPlain(name string, file *os.File, info fs.FileInfo, m mark) 
 	wasChanged := s.isChanged
 	s.set(v, s.withWaitingTime(before, v), m)
 	onlyGrows := s.writers[name] != nil && !v.isOverwritten && m&markNamed == 0
-	if onlyGrows && (v.lags || s.host.IsShared()) {
+	if onlyGrows && (v.lags || s.host.Local.IsShared()) {
 		s.isChanged = wasChanged // it only grows, and its writer is not paused for that
 	}
 	return nil
@@ -142,7 +142,7 @@ func (d *Directory) acceptPlain(v *version, base dirstore.Entry, lacksHashes boo
 		if !v.restsBriefly {
 			n.restsAt = v.restsAt
 		}
-		if d.host.IsShared() {
+		if d.host.Local.IsShared() {
 			n.habit = max(n.habit, v.habitSince(base))
 		}
 	})

@@ -18,7 +18,7 @@ import (
 // PutBack copies the regular files of another directory into this one, which is replicated, and keeps those that they replace. The next
 // cut replicates them.
 func (d *Directory) PutBack(from string) error {
-	files, err := d.host.Config.Store.Directory(d.slot, d.key)
+	files, err := d.host.Local.Config.Store.Directory(d.slot, d.key)
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (d *Directory) PutBack(from string) error {
 		switch stored, isStored := d.index.Entries[name]; {
 		case found.IsDir() && (!isStored || stored.Kind == dirstore.KindDirectory):
 			return d.root.MkdirAll(name, 0o755)
-		case !found.Mode().IsRegular(), isStored && !stored.Kind.HasContent(), d.host.Config.Exclude.Have(name):
+		case !found.Mode().IsRegular(), isStored && !stored.Kind.HasContent(), d.host.Local.Config.Exclude.Have(name):
 			return api.NewProblem(api.CodeInvalid, "cannot put %q back: the key has another kind of file there, or it is excluded", name)
 		default:
 			return d.putBack(source, name, files)
@@ -47,7 +47,7 @@ func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Di
 		if isEqual, err := hasContent(source, name, files, stored.Entry); isEqual || err != nil {
 			return err
 		}
-		if err := d.host.KeepReplaced(d.path, files, stored.Entry); err != nil {
+		if err := d.host.Local.KeepReplaced(d.path, files, stored.Entry); err != nil {
 			return err
 		}
 		mode = stored.Mode

@@ -134,7 +134,7 @@ func (h *habits) wantNoStrayPages() {
 	h.cut()
 	before, _ := h.pair.bytes()
 	h.expire(0)
-	stored, err := h.here.Stored(1, key)
+	stored, err := h.here.Local.Stored(1, key)
 	check(h.t, err)
 	defer stored.Close()
 	ids, err := stored.Files.IDs()

@@ -213,7 +213,7 @@ func (s *survey) mayBeHalfway(db *database, found sighting) bool {
 // changesWait returns how long a cut waits for a database that keeps changing. A service cannot be paused, and has a busy timeout: after a
 // while it has to wait for a lock.
 func (h *Host) changesWait() time.Duration {
-	if h.IsShared() {
+	if h.Local.IsShared() {
 		return patience / 2
 	}
 	return 0

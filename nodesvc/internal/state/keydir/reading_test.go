@@ -182,7 +182,7 @@ func TestRepeatedWake(t *testing.T) {
 		p.wantKept(api.FileDamaged, "round", "large")
 	}
 	f("first", func() {})
-	f("sound", func() { check(t, p.here.Clean(1, key, place.Leftovers{})) }) // as after a crash of the program
+	f("sound", func() { check(t, p.here.Placer.Clean(1, key, place.Leftovers{})) }) // as after a crash of the program
 }
 
 // TestOnePassForWriteInPlace: neither the cut's last pass nor the next cut reads the file again, and no later write is missed.

@@ -93,7 +93,7 @@ func (c *cut) readLink(name string) (string, error) {
 	if len(target) > dirstore.PathMax {
 		return "", &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its target has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
 	}
-	stored := c.host.StoredTarget(c.path, target)
+	stored := c.host.Local.StoredTarget(c.path, target)
 	isUnchanged := stored == c.index.Entries[name].Target
 	if c.keepsLinksAsText() && !isUnchanged {
 		return target, nil
@@ -118,7 +118,7 @@ func (c *cut) checkLinks() error {
 		}
 		target := now(name).Target
 		if target != "" && dirstore.LeadsOutside(c.path, name, now) && !dirstore.LeadsOutside(c.path, name, before) {
-			target = strings.Replace(target, dirstore.RootMark, cmp.Or(c.host.Config.Alias, c.path), 1)
+			target = strings.Replace(target, dirstore.RootMark, cmp.Or(c.host.Local.Config.Alias, c.path), 1)
 			return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), Remedy: remedyExclude}
 		}
 	}

@@ -24,7 +24,7 @@ type extended struct {
 // noteExtended is called when the store has a version in place of base. A shared service has oddities.go instead.
 func (d *Directory) noteExtended(v *version, base dirstore.Entry) {
 	d.extended = slices.DeleteFunc(d.extended, func(f extended) bool { return f.name == v.Path })
-	if v.habitSince(base) != appends || v.Size > recheckSizeMax || d.writers[v.Path] != nil || d.host.IsShared() {
+	if v.habitSince(base) != appends || v.Size > recheckSizeMax || d.writers[v.Path] != nil || d.host.Local.IsShared() {
 		return
 	}
 	if len(d.extended) == recheckFilesMax {

@@ -15,7 +15,7 @@ import (
 )
 
 func (p *pair) planRemoval(isRecursive bool, paths ...string) (*dirstore.Removal, error) {
-	stored, err := p.here.Stored(1, key)
+	stored, err := p.here.Local.Stored(1, key)
 	check(p.t, err)
 	p.t.Cleanup(stored.Close)
 	return stored.PlanRemoval(paths, isRecursive)
@@ -65,11 +65,11 @@ func TestRemovedFilesReturn(t *testing.T) {
 	p.sleep()
 	plan, err := p.planRemoval(true, "a.db", "link", "run", "spool", "uploads")
 	check(t, err)
-	check(t, plan.Retain(time.Now(), p.replicate), p.here.Clean(1, key, place.Leftovers{}))
+	check(t, plan.Retain(time.Now(), p.replicate), p.here.Placer.Clean(1, key, place.Leftovers{}))
 	if left, err := os.ReadDir(p.Path()); len(left) > 0 || len(p.warnings) > 0 || err != nil {
 		t.Errorf("the directory has %v; %+v, %v", left, p.warnings, err)
 	}
-	check(t, p.here.Undelete(1, key, p.wantDeleted(sitePaths...), p.replicate))
+	check(t, p.here.Local.Undelete(1, key, p.wantDeleted(sitePaths...), p.replicate))
 	p.wantAwake(want)
 }
 
@@ -90,7 +90,7 @@ func TestRemovalFreesPages(t *testing.T) {
 	if removed.Count != 2*api.RemovedListedMax+len(paths) || len(removed.Files) != api.RemovedListedMax {
 		t.Errorf("%d files, of which %d are listed", removed.Count, len(removed.Files))
 	}
-	check(t, plan.Free(p.replicate), p.here.Clean(1, key, place.Leftovers{}))
+	check(t, plan.Free(p.replicate), p.here.Placer.Clean(1, key, place.Leftovers{}))
 	p.wantDeleted()
 	if used, free := p.bytes(); used > before-removed.Bytes || free != 0 {
 		t.Errorf("the key had %d bytes, and has %d and %d free ones", before, used, free)

@@ -34,5 +34,5 @@ func (d *Directory) Touch(name string) { d.note(".", name, dirwatch.Written) }
 // Resume is Place for a directory that only the service has changed since it was last equal to the store. The next cut has these
 // changes. The error may be localdirs.ErrOutdated.
 func (h *Host) Resume(slot api.Slot, key []byte) (*Directory, error) {
-	return h.open(slot, key, h.AsItIs)
+	return h.open(slot, key, h.Placer.AsItIs)
 }

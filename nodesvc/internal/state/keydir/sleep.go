@@ -24,7 +24,7 @@ func (d *Directory) Tidy() {
 		if db.file == nil && d.openDatabase(db, info) != nil {
 			continue
 		}
-		for db.file.Tidy() == nil && !d.host.IsShared() && filestat.DatabaseStamp(d.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
+		for db.file.Tidy() == nil && !d.host.Local.IsShared() && filestat.DatabaseStamp(d.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
 			time.Sleep(forkWait / 100)
 		}
 		d.closeDatabase(db)
@@ -43,8 +43,8 @@ func (d *Directory) Sleep() {
 	marks := make(map[string]dbfile.Mark)
 	d.Close()
 	for name, known := range d.stamps.Files {
-		known.IsExact = !d.host.IsShared() || time.Since(time.Unix(0, known.Changed)).Abs() > restAfter // a write now may leave the stamp
-		if d.host.IsShared() && d.writers[name] != nil {                                                // it may be mapped
+		known.IsExact = !d.host.Local.IsShared() || time.Since(time.Unix(0, known.Changed)).Abs() > restAfter // a write now may leave the stamp
+		if d.host.Local.IsShared() && d.writers[name] != nil {                                                // it may be mapped
 			known.Size = filestat.SizeUnread
 		}
 		d.stamps.Files[name] = known
@@ -54,7 +54,7 @@ func (d *Directory) Sleep() {
 		known.IsExact = filestat.IsAlone(d.root, db.name)
 		if !db.activity.IsUnchanged() { // also if a transaction was open
 			known.Size = filestat.SizeUnread
-		} else if !known.IsExact && d.host.IsShared() {
+		} else if !known.IsExact && d.host.Local.IsShared() {
 			marks[db.name] = db.known
 		}
 		d.stamps.Files[db.name] = known

@@ -48,7 +48,7 @@ func (c *cut) read(marks map[string]mark) error {
 	if marks["."]&markNamed != 0 { // all will be listed
 		s.seen = make(map[string]sighting, len(c.index.Entries)+1)
 		s.inodes = make(map[uint64]int, len(c.index.Entries))
-		if seen := s.seen; c.Program == nil && !c.host.IsShared() {
+		if seen := s.seen; c.Program == nil && !c.host.Local.IsShared() {
 			c.recall = func(name string) fs.FileInfo { return seen[name].info }
 		}
 	}
@@ -66,7 +66,7 @@ func (c *cut) read(marks map[string]mark) error {
 		if inode != 0 && hasLeft {
 			s.former[inode] = name
 		}
-		if hasLeft && marks["."]&markLost != 0 && !c.host.IsShared() && c.Program != nil { // no event tells a deletion from a rename
+		if hasLeft && marks["."]&markLost != 0 && !c.host.Local.IsShared() && c.Program != nil { // no event tells a deletion from a rename
 			c.taken[name] |= markUnlinked
 		}
 	}
@@ -148,7 +148,7 @@ func (s *survey) see(name string, m mark) error { return s.seeAs(name, m, nil) }
 func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 	found, isSeen := s.seen[name]
 	found.mark |= m
-	if isSeen || s.host.Config.Exclude.Have(name) {
+	if isSeen || s.host.Local.Config.Exclude.Have(name) {
 		if isSeen {
 			s.seen[name] = found
 		}

@@ -14,7 +14,7 @@ import (
 // TestLinksAsText: from an image's first cut until an import, each node has the links as the program has made them.
 func TestLinksAsText(t *testing.T) {
 	p := newPair(t)
-	p.here.Config.Alias, p.there.Config.Alias = "/data", "/data"
+	p.here.Local.Config.Alias, p.there.Local.Config.Alias = "/data", "/data"
 	links := map[string]string{"absolute": "/usr/themes", "relative": "../../lib/./x", "volume": "/data/page"}
 	for name, target := range links {
 		check(t, os.Symlink(target, p.at(name)))

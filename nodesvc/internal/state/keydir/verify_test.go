@@ -79,7 +79,7 @@ func (p *pair) wantStoreWins(err error) {
 	}
 	leftovers := place.Leftovers{Discard: errors.As(err, new(*localdirs.Refusal)) && p.Unanswered() == ""}
 	p.Close()
-	check(p.t, p.here.Clean(1, key, leftovers))
+	check(p.t, p.here.Placer.Clean(1, key, leftovers))
 	p.wake()
 }
 

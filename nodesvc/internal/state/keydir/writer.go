@@ -170,7 +170,7 @@ func (s *survey) isHalfWritten(changes *plainChanges, base dirstore.Entry, m mar
 func (s *survey) logCost(v *version) {
 	if !s.notes[v.Path].isSlow {
 		s.notes.change(v.Path, func(n *fileNote) { n.isSlow = true })
-		s.host.Config.Logger.Info("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
+		s.host.Local.Config.Logger.Info("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
 			"key", string(s.key), "path", s.path+"/"+v.Path, "size", v.Size,
 			"remedy", "keep the data in SQLite or in smaller files; with --per-key, name a file that only grows in --append-only")
 	}

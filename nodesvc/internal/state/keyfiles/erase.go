@@ -47,5 +47,5 @@ func (k *Keeper) Owner(slot api.Slot, name []byte) filewarnings.Owner {
 	if k.config.Pattern.check(string(name)) != nil {
 		return filewarnings.Owner{}
 	}
-	return k.dirs.Owner(slot, name)
+	return k.dirs.Local.Owner(slot, name)
 }

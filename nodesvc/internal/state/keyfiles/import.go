@@ -99,5 +99,5 @@ func (k *Keeper) confirmed(ctx context.Context, name []byte) (*dirstore.Stored, 
 	if err := k.config.Pattern.check(string(name)); err != nil {
 		return nil, err
 	}
-	return k.dirs.Confirmed(ctx, k.node, view.Slot(name), name)
+	return k.dirs.Local.Confirmed(ctx, k.node, view.Slot(name), name)
 }

@@ -131,7 +131,7 @@ func (k *key) wake(replicate func([][]byte) error, isNeeded bool) error {
 		return nil
 	}
 	// There is nothing to replace, so the requests and jobs that are in the service go on.
-	if err := errors.Join(k.dirs.Forget(slot, name), os.MkdirAll(k.path, 0o755)); err != nil {
+	if err := errors.Join(k.dirs.Placer.Forget(slot, name), os.MkdirAll(k.path, 0o755)); err != nil {
 		return err
 	}
 	return k.setDirectory(k.dirs.Resume(slot, name))
@@ -158,7 +158,7 @@ func (k *key) hasRoot() bool {
 // replicateDeletion deletes a directory on all replicas that the service has deleted.
 func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 	k.tree.DrainRemoval(k.path)
-	stored, err := k.dirs.Stored(k.slot(), []byte(k.name))
+	stored, err := k.dirs.Local.Stored(k.slot(), []byte(k.name))
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.placed, k.name)
-	return k.dirs.Forget(k.slot(), []byte(k.name))
+	return k.dirs.Placer.Forget(k.slot(), []byte(k.name))
 }
 
 // place runs what changes the directory under the service. The requests that are in the service fail: they may have lost writes.
@@ -271,5 +271,5 @@ func (k *key) rest() {
 	k.mu.Lock()
 	delete(k.placed, k.name)
 	k.mu.Unlock()
-	_ = k.dirs.Forget(k.slot(), []byte(k.name)) // the stamps of no files do no harm
+	_ = k.dirs.Placer.Forget(k.slot(), []byte(k.name)) // the stamps of no files do no harm
 }

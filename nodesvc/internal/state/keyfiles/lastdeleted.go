@@ -93,7 +93,7 @@ func (k *Keeper) keepLastDeleted() {
 	defer batch.Flush()
 	isKept := make(map[string]bool)
 	for _, f := range k.lastDeleted.forget(func(deletedFile) bool { return true }) {
-		loser := k.dirs.LoserAt(k.config.Pattern.path(f.key), f.path, f.size)
+		loser := k.dirs.Local.LoserAt(k.config.Pattern.path(f.key), f.path, f.size)
 		switch {
 		case isKept[loser.Path]:
 		case int64(len(f.content)) < f.size:

@@ -58,6 +58,6 @@ func (k *key) keepUnrequested(stored *dirstore.Stored) {
 		}
 	}
 	if !isExplained {
-		k.dirs.Keep(k.path, stored.Files, reasons)
+		k.dirs.Local.Keep(k.path, stored.Files, reasons)
 	}
 }

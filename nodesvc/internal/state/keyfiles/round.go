@@ -193,7 +193,7 @@ func (k *key) divert(c change) error {
 		k.jobs[k.name] = time.Now()
 		k.mu.Unlock()
 	}
-	if _, err := os.Lstat(k.path); err != nil && !k.dirs.WasPlaced(k.slot(), []byte(k.name)) {
+	if _, err := os.Lstat(k.path); err != nil && !k.dirs.Placer.WasPlaced(k.slot(), []byte(k.name)) {
 		return nil
 	}
 	if err := k.clean(reasonElsewhere); err != nil || !c.isService {
@@ -210,7 +210,7 @@ func (k *key) errSetAside(why string) error {
 // clean removes what differs from the store. Bytes that the replicas do not have are set aside.
 func (k *key) clean(reason string) error {
 	k.closeDirectory()
-	return k.place(func() error { return k.dirs.Clean(k.slot(), []byte(k.name), place.Leftovers{Reason: reason}) })
+	return k.place(func() error { return k.dirs.Placer.Clean(k.slot(), []byte(k.name), place.Leftovers{Reason: reason}) })
 }
 
 // finish is the last round.

@@ -143,7 +143,7 @@ func (p *placer) examineFound() {
 			p.placeKey(name)
 		case !localdirs.HasLeft(p.node, slot):
 			continue
-		case !p.dirs.WasPlaced(slot, []byte(name)):
+		case !p.dirs.Placer.WasPlaced(slot, []byte(name)):
 			p.config.Warn(api.FileWarning{
 				Kind: api.FileSetAside, Path: path, Reason: "it was there before the sidecar started, and another node serves its key",
 				Remedy: "stead import --directories brings it into the cluster; then delete it here",
@@ -160,7 +160,7 @@ func (k *Keeper) sweep() {
 	k.mu.Lock()
 	maps.DeleteFunc(k.jobs, func(_ string, last time.Time) bool { return time.Since(last) > jobMemory })
 	k.mu.Unlock()
-	err := k.dirs.Sweep(k.node, func(slot api.Slot, name []byte) error {
+	err := k.dirs.Local.Sweep(k.node, func(slot api.Slot, name []byte) error {
 		key := k.use(string(name))
 		defer key.release()
 		key.turn.Lock()

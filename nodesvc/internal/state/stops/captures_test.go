@@ -206,7 +206,7 @@ func (c *directory) audit() (err error) {
 }
 
 func (c *directory) stored(name string) []byte {
-	stored, err := c.host.Stored(key.Slot, key.Key)
+	stored, err := c.host.Local.Stored(key.Slot, key.Key)
 	check(c.t, err)
 	defer stored.Close()
 	var all bytes.Buffer

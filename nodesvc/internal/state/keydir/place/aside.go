@@ -31,7 +31,7 @@ type copies struct{ earlier, last []string }
 
 // setAside moves a file with those beside it to where the operator finds them, and syncs them. It keeps only regular files.
 func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, loss api.FileWarning) error {
-	config := p.placer.Config
+	config := p.local.Config
 	full := name
 	if dir != safedir.Trusted {
 		full = filepath.Join(p.data, name)
@@ -42,7 +42,7 @@ func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, l
 		loss.Reason = reasonUnknown
 	}
 	asideName := filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time)
-	loss.KeptAt = filepath.Join(config.Aside, filewarnings.WithLife(asideName, p.placer.LifeAt(p.base)))
+	loss.KeptAt = filepath.Join(config.Aside, filewarnings.WithLife(asideName, p.local.LifeAt(p.base)))
 	err := durable.MakeDirectories(config.Aside, 0o700)
 	for i := 0; err == nil && i < len(suffixes); i++ {
 		kept := loss.KeptAt + suffixes[i]
@@ -76,7 +76,7 @@ func (p *placement) noteCopy(path string) {
 		if p.copies.areTooMany() {
 			for _, path := range p.copies.last {
 				if safedir.Trusted.Remove(path) == nil {
-					p.placer.Config.Logger.Warn("too much of a key is set aside, so a copy is deleted; the first ones and the newest stay",
+					p.local.Config.Logger.Warn("too much of a key is set aside, so a copy is deleted; the first ones and the newest stay",
 						"key", string(p.key), "path", path)
 				}
 			}

@@ -22,7 +22,7 @@ var ErrUnaudited = errors.New("it is not audited")
 // SleptAt returns when a key's directory was last used, or the zero time if the node has none. That is the time of its stamps.
 func (pl *Placer) SleptAt(slot api.Slot, key []byte) time.Time {
 	for _, name := range [...]string{filestat.StampsName, ""} {
-		if info, err := safedir.Trusted.Lstat(filepath.Join(pl.BaseOf(slot, key), name)); err == nil {
+		if info, err := safedir.Trusted.Lstat(filepath.Join(pl.local.BaseOf(slot, key), name)); err == nil {
 			return info.ModTime()
 		}
 	}
@@ -31,7 +31,7 @@ func (pl *Placer) SleptAt(slot api.Slot, key []byte) time.Time {
 
 // SetSleptAt changes that time. If it fails, the directory goes at another time.
 func (pl *Placer) SetSleptAt(slot api.Slot, key []byte, at time.Time) {
-	_ = safedir.Trusted.SetModified(filepath.Join(pl.BaseOf(slot, key), filestat.StampsName), at)
+	_ = safedir.Trusted.SetModified(filepath.Join(pl.local.BaseOf(slot, key), filestat.StampsName), at)
 }
 
 // Evict is Remove for the directory of a sleeping key that the node still serves. It reads each file from the disk and from the store,
@@ -42,7 +42,7 @@ func (pl *Placer) Evict(ctx context.Context, slot api.Slot, key []byte) error {
 		return err
 	}
 	defer p.close()
-	if (&filestat.Stamps{Files: p.before}).Standing() != audit.Audited || pl.Config.Audits.Waits(p.name) {
+	if (&filestat.Stamps{Files: p.before}).Standing() != audit.Audited || pl.local.Config.Audits.Waits(p.name) {
 		return ErrUnaudited
 	}
 	p.cancelled = ctx.Done()
@@ -64,7 +64,7 @@ func (p *placement) proveAll(ctx context.Context) error {
 		return fmt.Errorf("cannot open %s", p.data)
 	}
 	for name, known := range p.before {
-		if _, isProven := p.examined[name]; !isProven && known.Inode != 0 && !p.placer.Config.Exclude.Have(name) {
+		if _, isProven := p.examined[name]; !isProven && known.Inode != 0 && !p.local.Config.Exclude.Have(name) {
 			return fmt.Errorf("%q has vanished", name)
 		}
 	}
@@ -80,7 +80,7 @@ func (p *placement) prove(ctx context.Context, dir string) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case p.placer.Config.Exclude.Have(name), info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
+		case p.local.Config.Exclude.Have(name), info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
 		case info.IsDir() && wanted.Kind == dirstore.KindDirectory:
 			err = p.prove(ctx, name)
 		case p.isStored(wanted, info):
@@ -95,7 +95,7 @@ func (p *placement) prove(ctx context.Context, dir string) error {
 func (p *placement) isStored(wanted dirstore.Entry, info fs.FileInfo) bool {
 	if wanted.Kind == dirstore.KindLink {
 		target, err := p.root.Readlink(wanted.Path)
-		return err == nil && p.placer.IsTarget(p.data, target, wanted)
+		return err == nil && p.local.IsTarget(p.data, target, wanted)
 	}
 	return wanted.Kind.HasContent() && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && p.hasBytes(wanted)
 }

@@ -50,8 +50,8 @@ func (p *placement) reportMissing(paths []string) {
 		e := p.stored.Index.Entries[name]
 		return isRight || !e.Kind.HasContent() || p.before[name].Tag != e.Tag || !p.before[name].IsExact || p.removed[name]
 	})
-	if len(lost) > 0 && !p.placer.IsShared() {
-		p.placer.ReportVanished(p.data, lost[0], fmt.Sprintf("it has vanished or is empty, as one of %d of its key", len(lost)))
+	if len(lost) > 0 && !p.local.IsShared() {
+		p.local.ReportVanished(p.data, lost[0], fmt.Sprintf("it has vanished or is empty, as one of %d of its key", len(lost)))
 	}
 }
 
@@ -115,7 +115,7 @@ func (p *placement) finish(e dirstore.Entry) (err error) {
 		if err == nil {
 			now.Stamp = filestat.StampFor(p.root, e, info)
 		}
-		if p.placer.IsShared() && now.Standing == audit.Audited {
+		if p.local.IsShared() && now.Standing == audit.Audited {
 			now.Standing = audit.Earlier
 		}
 	}
@@ -169,10 +169,10 @@ func (p *placement) checkRoom(paths []string) error {
 			linked[e.Links] = e.Links != 0
 		}
 	}
-	if bytes == 0 || !p.isWake || p.placer.Config.MayPlace == nil {
+	if bytes == 0 || !p.isWake || p.local.Config.MayPlace == nil {
 		return nil
 	}
-	return p.placer.Config.MayPlace(bytes)
+	return p.local.Config.MayPlace(bytes)
 }
 
 // wantedWriter fails when its placement is interrupted.

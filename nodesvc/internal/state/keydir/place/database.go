@@ -36,7 +36,7 @@ func (p *placement) withDatabase(name string, use func(*dbfile.File) error) erro
 	}
 	defer dir.Close()
 	activity := dbfile.NewActivity(filestat.DatabaseStamp(p.root, name).OfDatabase(), func() {})
-	activity.Alias = dbfile.Alias{Dir: p.data, Path: p.placer.Config.Alias}
+	activity.Alias = dbfile.Alias{Dir: p.data, Path: p.local.Config.Alias}
 	file, err := dbfile.OpenExactly(dir.Path(path.Base(name)), activity, dbfile.Mark{})
 	if err != nil {
 		return err

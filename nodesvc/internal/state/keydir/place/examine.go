@@ -28,7 +28,7 @@ func (p *placement) removeWrong() error {
 		return fmt.Errorf("cannot open %s", p.data)
 	case info.IsDir():
 		return p.examineDirectory(".", info)
-	case p.placer.IsShared():
+	case p.local.IsShared():
 		return &localdirs.Refusal{Path: ".", Reason: errors.New("it is no directory"), Remedy: "move it away; a key's directory cannot be a symbolic link"}
 	}
 	p.isChanged = true
@@ -45,10 +45,10 @@ func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
 		info := entries[i]
 		_, suffix := dirstore.SplitBeside(name)
 		isLinked := !info.IsDir() && filestat.NamesOf(info) > 1
-		if suffix != "" || p.placer.IsShared() || isLinked {
+		if suffix != "" || p.local.IsShared() || isLinked {
 			info, err = p.root.Lstat(name) // it may have gone with its database, or have lost another name
 		}
-		if p.placer.Config.Exclude.Have(name) {
+		if p.local.Config.Exclude.Have(name) {
 			p.excluded = append(p.excluded, name)
 		} else if err == nil {
 			err = cmp.Or(p.examine(name, info), p.checkWanted())
@@ -63,7 +63,7 @@ func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
 // an undo, which has a reason, knows that all those files are newer than the last cut.
 func (p *placement) isWorthless(name string) bool {
 	areTooMany := p.leftovers.Reason != "" && p.asideCount >= asideFilesMax
-	return !p.placer.IsShared() && (p.leftovers.Discard || len(name) > dirstore.PathMax || areTooMany)
+	return !p.local.IsShared() && (p.leftovers.Discard || len(name) > dirstore.PathMax || areTooMany)
 }
 
 // examine removes a path unless it is right.
@@ -96,7 +96,7 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 }
 
 func (p *placement) targetOf(link dirstore.Entry) string {
-	return strings.Replace(link.Target, dirstore.RootMark, cmp.Or(p.placer.Config.Alias, p.data), 1)
+	return strings.Replace(link.Target, dirstore.RootMark, cmp.Or(p.local.Config.Alias, p.data), 1)
 }
 
 // finding is what a placement has found out about a regular file.
@@ -155,7 +155,7 @@ func (p *placement) compare(f *finding, wanted dirstore.Entry) error {
 	}
 	f.isRight = p.isSmallAndEqual(f.info, wanted) || p.isEqual(wanted)
 	f.isKnown = f.isRight
-	if err := p.placer.CheckStore(); err != nil {
+	if err := p.local.CheckStore(); err != nil {
 		return err
 	}
 	switch {
@@ -223,13 +223,13 @@ func (p *placement) judgeDifference(wanted dirstore.Entry, standing audit.Standi
 	switch {
 	case wins:
 		p.missed = append(p.missed, wanted.Path)
-		p.placer.Keep(p.data, p.stored.Files, map[dirstore.Entry]string{wanted: loss.Reason + ", and may have a write that the sidecar had missed"})
+		p.local.Keep(p.data, p.stored.Files, map[dirstore.Entry]string{wanted: loss.Reason + ", and may have a write that the sidecar had missed"})
 	case standing == audit.Audited, p.isWake && wanted.Kind == dirstore.KindPlain:
 		loss.Kind = api.FileDamaged
 		loss.Reason = "its bytes have changed while its key was asleep, and its times have not"
 		loss.Remedy = "check the disk; if that is sound, " + remedyMissed
 	}
-	p.placer.Config.Audits.Count(p.key, filepath.Join(p.data, wanted.Path), &audit.Difference{What: loss.Reason})
+	p.local.Config.Audits.Count(p.key, filepath.Join(p.data, wanted.Path), &audit.Difference{What: loss.Reason})
 	return wins
 }
 
@@ -245,7 +245,7 @@ func (p *placement) keep(info fs.FileInfo, wanted dirstore.Entry, standing audit
 	if wanted.Kind == dirstore.KindDatabase && !p.tidyDatabase(wanted.Path, info) {
 		return false
 	}
-	if wanted.Kind == dirstore.KindPlain && wanted.Links == 0 && !p.placer.IsShared() {
+	if wanted.Kind == dirstore.KindPlain && wanted.Links == 0 && !p.local.IsShared() {
 		p.unchanged[wanted.Path] = info
 	} else {
 		p.examined[wanted.Path] = filestat.StampOf(info)

@@ -62,7 +62,7 @@ func (p *placement) makeDirectories() error {
 	if err := localdirs.MakeOwn(p.base); err != nil {
 		return err
 	}
-	if p.placer.IsShared() {
+	if p.local.IsShared() {
 		return os.MkdirAll(p.data, 0o755) // a web server beside the service may have to read it
 	}
 	if p.guard != "" {
@@ -109,7 +109,7 @@ func (pl *Placer) newGuarded(slot api.Slot, key []byte) (*placement, error) {
 	}
 	defer p.close()
 	if p.before["."].Size == guardedSize && !p.hasEnded {
-		pl.ReportVanished(p.data, ".", localdirs.ErrUnguarded.Error())
+		pl.local.ReportVanished(p.data, ".", localdirs.ErrUnguarded.Error())
 	}
 	if err := p.removeAll(); err != nil {
 		return nil, err

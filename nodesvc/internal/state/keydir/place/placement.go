@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -28,6 +29,7 @@ const (
 // placement makes a directory equal to the store.
 type placement struct {
 	placer       *Placer
+	local        *localdirs.Set
 	key          []byte
 	name         keystate.Name
 	base         string
@@ -65,15 +67,15 @@ type placement struct {
 }
 
 func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*placement, error) {
-	stored, err := pl.Stored(slot, key)
+	stored, err := pl.local.Stored(slot, key)
 	if err != nil {
 		return nil, err
 	}
-	base := pl.BaseOf(slot, key)
+	base := pl.local.BaseOf(slot, key)
 	count := len(stored.Index.Entries)
 	p := &placement{
-		placer: pl, key: key, base: base, data: pl.DataOf(slot, key), stored: stored, leftovers: leftovers,
-		stamps: filestat.ReadStamps(filepath.Join(base, filestat.StampsName), key, pl.Boot),
+		placer: pl, local: pl.local, key: key, base: base, data: pl.local.DataOf(slot, key), stored: stored, leftovers: leftovers,
+		stamps: filestat.ReadStamps(filepath.Join(base, filestat.StampsName), key, pl.local.Boot),
 		linked: make(map[uint64]string), linkStamps: make(map[uint64]filestat.Stamp),
 		examined: make(map[string]filestat.Stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
 		name: keystate.Name{Slot: slot, Key: key}, began: time.Now(), unchanged: make(map[string]fs.FileInfo, count),
@@ -82,10 +84,10 @@ func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (
 	p.stamps.Files = make(map[string]filestat.Stamped, count+1)
 	p.stamps.Files["."] = filestat.Stamped{Tag: stored.Index.Tag, IsExact: true}
 	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
-	if !pl.IsShared() {
+	if !pl.local.IsShared() {
 		p.readGuard()
 	}
-	p.hasEnded = p.root != nil && pl.HasEnded(slot, key)
+	p.hasEnded = p.root != nil && pl.local.HasEnded(slot, key)
 	hasStamps := len(p.before) > 1 // after damage to the store it has none, and its files may be last copies
 	if p.hasEnded && hasStamps {
 		p.leftovers.Discard = true
@@ -106,13 +108,13 @@ func (p *placement) checkWanted() error {
 	if !p.isWake {
 		return nil
 	}
-	return p.placer.CheckWanted(p.key, p.began)
+	return p.local.CheckWanted(p.key, p.began)
 }
 
 func (p *placement) removeAll() (err error) {
-	p.placer.Config.Audits.Forget(p.name)
+	p.local.Config.Audits.Forget(p.name)
 	p.isRemoval = true
-	if p.placer.IsShared() || !p.leftovers.Discard {
+	if p.local.IsShared() || !p.leftovers.Discard {
 		err = p.removeWrong()
 	}
 	if p.hasLostGuard {
@@ -125,13 +127,13 @@ func (p *placement) removeIf(isSafe bool) error {
 	if !isSafe {
 		return nil
 	}
-	if p.placer.IsShared() {
+	if p.local.IsShared() {
 		if err := p.removeRight(); err != nil {
 			return err
 		}
 	}
 	p.placer.forgetComparison(p.key)
-	return p.placer.Config.Trash.Discard(safedir.Trusted, p.base, p.key)
+	return p.local.Config.Trash.Discard(safedir.Trusted, p.base, p.key)
 }
 
 // wake is run for a program that is about to use the files.
@@ -158,8 +160,8 @@ func (p *placement) run() error {
 	if err != nil {
 		return err
 	}
-	p.placer.NoteLife(p.name.Slot, p.key)
-	paths := slices.DeleteFunc(p.stored.Index.Paths(), p.placer.Config.Exclude.Have)
+	p.local.NoteLife(p.name.Slot, p.key)
+	paths := slices.DeleteFunc(p.stored.Index.Paths(), p.local.Config.Exclude.Have)
 	if err := p.createMissing(paths); err != nil {
 		return err
 	}
@@ -180,7 +182,7 @@ func (p *placement) run() error {
 func (p *placement) removeExcluded() {
 	if p.isChanged || p.leftovers.AreTooLarge || p.before["."].Tag != p.stored.Index.Tag {
 		for _, name := range p.excluded {
-			_ = p.placer.Config.Trash.Discard(p.root, name, p.key) // the program can use what is left
+			_ = p.local.Config.Trash.Discard(p.root, name, p.key) // the program can use what is left
 		}
 	}
 }

@@ -54,8 +54,8 @@ func newRig(t *testing.T, isShared bool) *rig {
 	}
 	opened, err := localdirs.Open(config)
 	must(t, err)
-	r.Placer = &Placer{Set: opened}
-	r.path = filepath.Join(r.DataOf(1, testKey), "file")
+	r.Placer = New(opened)
+	r.path = filepath.Join(r.local.DataOf(1, testKey), "file")
 	return r
 }
 
@@ -80,18 +80,18 @@ func (c text) ReadPage(number uint32, dst []byte) error {
 
 // store changes the file in the store, as a cut on another node would.
 func (r *rig) store(as dirstore.Kind, content text) dirstore.Entry {
-	stored, err := r.Stored(1, testKey)
+	stored, err := r.local.Stored(1, testKey)
 	must(r.t, err)
 	defer stored.Close()
 	e := dirstore.Entry{Path: "file", Kind: as, Mode: 0o644, Size: int64(len(content)), ID: 1, Tag: rand.Uint64()}
 	change := stored.Index.NewDraft(dirstore.FormPlain, e.ID, dirstore.Origin{})
 	change.Set(e)
-	commit := r.Config.Store.NewCommit(1, testKey, nil)
+	commit := r.local.Config.Store.NewCommit(1, testKey, nil)
 	_, err = commit.Set(e.ID, content)
 	must(r.t, err)
 	record, err := change.Finish(commit)
 	must(r.t, err)
-	_, err = r.Config.Store.Apply(1, record)
+	_, err = r.local.Config.Store.Apply(1, record)
 	must(r.t, err)
 	return e
 }
@@ -215,7 +215,7 @@ func TestGuardIsListedFirst(t *testing.T) {
 
 func TestLongWakeIsInterrupted(t *testing.T) {
 	r := newRig(t, false)
-	r.Config.IsUnwanted = func([]byte) bool { return true }
+	r.local.Config.IsUnwanted = func([]byte) bool { return true }
 	r.store(dirstore.KindPlain, "text")
 	p := r.begin()
 	p.began = time.Now().Add(-time.Minute)

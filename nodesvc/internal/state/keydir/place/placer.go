@@ -14,11 +14,14 @@ import (
 
 // Placer places the directories of a localdirs.Set. Calls for one key do not overlap.
 type Placer struct {
-	*localdirs.Set
+	local       *localdirs.Set
 	copies      sync.Map      // key → *copies
 	compared    sync.Map      // key → time.Time, see rewake.go
 	guardNumber atomic.Uint64 // of the last guard that was listed first
 }
+
+// New returns a Placer.
+func New(local *localdirs.Set) *Placer { return &Placer{local: local} }
 
 // Placed is a directory that is ready for its capture.
 type Placed struct {
@@ -64,7 +67,7 @@ func (pl *Placer) prepare(slot api.Slot, key []byte, run func(*placement) error)
 		return nil, err
 	}
 	placed := &Placed{Guard: p.guard, Index: p.stored.Index, Stamps: p.stamps, Unverified: p.unverified, Missed: p.missed}
-	if !p.isWake && !pl.IsShared() {
+	if !p.isWake && !pl.local.IsShared() {
 		placed.Listed = p.unchanged
 	}
 	return placed, nil

@@ -28,7 +28,7 @@ func (p *placement) noteComparison() {
 	switch {
 	case p.isRewake && p.isChanged: // what has changed one file may have changed others
 		p.placer.forgetComparison(p.key)
-	case !p.isRewake && !p.placer.IsShared() && p.verified > RewakeSize:
+	case !p.isRewake && !p.local.IsShared() && p.verified > RewakeSize:
 		p.placer.compared.Store(string(p.key), p.began)
 	}
 }

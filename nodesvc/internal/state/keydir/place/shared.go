@@ -22,12 +22,12 @@ import (
 
 // WasPlaced reports whether the node has had the key's directory equal to the store, at some time.
 func (pl *Placer) WasPlaced(slot api.Slot, key []byte) bool {
-	return filestat.KeyIn(filepath.Join(pl.BaseOf(slot, key), filestat.StampsName)) != ""
+	return filestat.KeyIn(filepath.Join(pl.local.BaseOf(slot, key), filestat.StampsName)) != ""
 }
 
 // Forget removes the stamps of a directory of which the store has nothing.
 func (pl *Placer) Forget(slot api.Slot, key []byte) error {
-	return safedir.RemoveAll(pl.BaseOf(slot, key))
+	return safedir.RemoveAll(pl.local.BaseOf(slot, key))
 }
 
 func (p *placement) resume() error {
@@ -55,24 +55,24 @@ func (p *placement) resume() error {
 
 // unfinished returns where a file is written before it gets its name.
 func (p *placement) unfinished() string {
-	if !p.placer.IsShared() {
+	if !p.local.IsShared() {
 		return filepath.Join(p.base, "unfinished")
 	}
-	_ = localdirs.MakeOwn(p.placer.Config.Scratch) // it vanishes with the root; after an error, the write fails
-	return filepath.Join(p.placer.Config.Scratch, rand.Text())
+	_ = localdirs.MakeOwn(p.local.Config.Scratch) // it vanishes with the root; after an error, the write fails
+	return filepath.Join(p.local.Config.Scratch, rand.Text())
 }
 
 // remove removes a path that was examined, with what was examined in it.
 func (p *placement) remove(dir *safedir.Dir, name string) error {
-	if p.placer.IsShared() {
+	if p.local.IsShared() {
 		return filestat.IgnoreMissing(dir.Remove(name))
 	}
-	return p.placer.Config.Trash.Discard(dir, name, p.key)
+	return p.local.Config.Trash.Discard(dir, name, p.key)
 }
 
 // checkClosed returns a localdirs.Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
 func (p *placement) checkClosed(name string) error {
-	if !p.placer.IsShared() {
+	if !p.local.IsShared() {
 		return nil
 	}
 	file, err := p.root.Open(name)
@@ -99,7 +99,7 @@ func (p *placement) checkUnwritten(e dirstore.Entry) error {
 
 // checkUnwrittenAt is checkUnwritten for the moment of an earlier look at the file.
 func (p *placement) checkUnwrittenAt(e dirstore.Entry, info fs.FileInfo) error {
-	if !p.placer.IsShared() || !e.Kind.HasContent() || e.Links != 0 {
+	if !p.local.IsShared() || !e.Kind.HasContent() || e.Links != 0 {
 		return nil
 	}
 	now := filestat.StampOf(info)

@@ -28,7 +28,7 @@ func (p *placement) mayDefer(e dirstore.Entry, known filestat.Stamped) bool {
 	p.verified += max(e.Size, CostMin)
 	isOld := time.Since(time.Unix(0, known.Written)) > OldAfter
 	isQuiet := e.Kind == dirstore.KindPlain && known.Standing == audit.Audited && isOld
-	mayBeTable := e.Size > EagerMax && !p.placer.IsShared() // a program may overwrite such a file at its start
+	mayBeTable := e.Size > EagerMax && !p.local.IsShared() // a program may overwrite such a file at its start
 	if !isQuiet || p.verified <= EagerMax || mayBeTable {
 		return false
 	}
@@ -141,7 +141,7 @@ func (c *comparer) Write(data []byte) (int, error) {
 
 // mayBeMissedWrite reports whether a database that differs wins, as it would in the audit that it is waiting for.
 func (p *placement) mayBeMissedWrite(wanted dirstore.Entry, standing audit.Standing) bool {
-	if wanted.Kind != dirstore.KindDatabase || !p.isWake || !p.placer.Config.Audits.MayWin(p.name, standing) {
+	if wanted.Kind != dirstore.KindDatabase || !p.isWake || !p.local.Config.Audits.MayWin(p.name, standing) {
 		return false
 	}
 	_, isWrite := p.compareDatabase(wanted)
