@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/databases"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // listedMax is how many files of one kind a table names.
@@ -85,7 +85,7 @@ func (s *clientCommand) parsePatterns(config *databases.Config, keys *keySelecti
 	case config.ChoosePattern:
 		return s.exportsDirectories()
 	case config.Path == "":
-		if config.Pattern, err = sqlite.ParsePattern(text + directories); err != nil {
+		if config.Pattern, err = dbpath.ParsePattern(text + directories); err != nil {
 			return false, usageError{err}
 		}
 	}

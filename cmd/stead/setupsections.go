@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/dataplane"
 	"github.com/stead-io/stead/internal/domains"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // checkSpec checks each section of stead.toml with the flags of its command, as far as that is possible away from the machines.
@@ -91,7 +91,7 @@ func sidecarSection() spec.Command {
 		here.settings.Template, here.settings.Shared = "", nil
 		_, err := here.read()
 		if pattern, _ := flags.GetString("sqlite"); pattern != "" && err == nil {
-			_, err = sqlite.ParsePattern(strings.NewReplacer("{data}", "/data", "{id}", "m1").Replace(pattern))
+			_, err = dbpath.ParsePattern(strings.NewReplacer("{data}", "/data", "{id}", "m1").Replace(pattern))
 		}
 		return cmp.Or(err, checkRoomsFlags(flags), checkLogLevel(flags))
 	}}

@@ -16,12 +16,12 @@ import (
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/kv"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // scratchOf returns the function that opens scratch instances of a kind of service.
@@ -213,7 +213,7 @@ func (f *keyFiles) writeDatabase(store *keystate.Store, file string) error {
 				return err
 			}
 			if i == 0 {
-				dbfile.SetLogMode(page, false)
+				dbformat.SetLogMode(page, false)
 			}
 			if _, err := w.Write(page); err != nil {
 				return err

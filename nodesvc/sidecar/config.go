@@ -11,10 +11,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/tunnel"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // Defaults of Config.
@@ -54,13 +54,13 @@ type Config struct {
 	// HealthFailures is how many checks in a row must fail before the service counts as unhealthy. After one success it is healthy
 	// again.
 	HealthFailures int
-	// SQLite is where the service keeps the SQLite databases of a key, such as data/{key}.db, see sqlite.ParsePattern. They are
+	// SQLite is where the service keeps the SQLite databases of a key, such as data/{key}.db, see dbpath.ParsePattern. They are
 	// replicated, and move with their slots. Empty: there are none. It needs a cluster of state managed, and Node.DataDir.
 	SQLite string
 	// Files is where the service keeps the other files of a key, such as uploads/{key}/. They are replicated, and move with their slots.
 	// Empty: there are none. It needs SQLite.
 	Files string
-	// Local are patterns of the files beside the databases that need not be replicated, see sqlite.ParseLocal. The sidecar warns of all
+	// Local are patterns of the files beside the databases that need not be replicated, see dbpath.ParseLocal. The sidecar warns of all
 	// other files that the service writes there. They need SQLite.
 	Local []string
 	// Caches says whether the service keeps data of its databases in memory. It is then restarted before it gets a request for a key whose
@@ -172,9 +172,9 @@ func (c Config) Validate() error {
 		return errors.New("--files replicates files beside SQLite databases: it needs --sqlite. For a program of one tenant, use --per-key")
 	}
 	if c.SQLite != "" {
-		pattern, err := sqlite.ParsePattern(c.SQLite)
+		pattern, err := dbpath.ParsePattern(c.SQLite)
 		if err == nil {
-			_, err = sqlite.ParseLocal(pattern, c.Local)
+			_, err = dbpath.ParseLocal(pattern, c.Local)
 		}
 		if err == nil && c.Files != "" {
 			err = c.validateFiles(pattern)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
@@ -19,8 +20,8 @@ const asideDir = "set-aside"
 
 // openDatabases prepares to replicate the service's databases.
 func (s *Sidecar) openDatabases() error {
-	pattern, _ := sqlite.ParsePattern(s.config.SQLite) // Validate has checked both
-	local, _ := sqlite.ParseLocal(pattern, s.config.Local)
+	pattern, _ := dbpath.ParsePattern(s.config.SQLite) // Validate has checked both
+	local, _ := dbpath.ParseLocal(pattern, s.config.Local)
 	dataDir, err := filepath.Abs(s.config.Node.DataDir)
 	if err != nil {
 		return err
@@ -55,7 +56,7 @@ func (s *Sidecar) openFiles(beside sqlite.Config) (err error) {
 }
 
 // validateFiles checks Files against the other paths.
-func (c Config) validateFiles(databases sqlite.Pattern) error {
+func (c Config) validateFiles(databases dbpath.Pattern) error {
 	pattern, err := keyfiles.ParsePattern(c.Files)
 	if err != nil {
 		return err

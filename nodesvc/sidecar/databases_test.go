@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // A database that something else has replaced by a file of another kind is put back, and the file is kept.
@@ -86,11 +86,11 @@ func importNote(t *testing.T, sidecar *Sidecar, directory string) (path string, 
 		t.Fatal(err)
 	}
 	defer file.Close()
-	whole, err := sqlite.NewWholeFile(file)
+	whole, err := dbformat.NewWholeFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	digest, err := sqlite.DigestOf(whole, nil)
+	digest, err := dbformat.DigestOf(whole, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

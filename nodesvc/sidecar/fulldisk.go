@@ -5,13 +5,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // databasesDir returns the directory below which the service has its databases.
 func (c Config) databasesDir() string {
-	pattern, _ := sqlite.ParsePattern(c.SQLite) // Validate has checked it
+	pattern, _ := dbpath.ParsePattern(c.SQLite) // Validate has checked it
 	return pattern.Root()
 }
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // incomingDir is the subdirectory of the data directory for databases that are being received.
@@ -45,8 +45,8 @@ func (s *Sidecar) checkImport(w http.ResponseWriter, r *http.Request) {
 }
 
 // receiveDatabase returns the digest of what the replicas have afterwards.
-func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (stored sqlite.Digest, err error) {
-	sent, err := sqlite.ParseDigest(r.Header.Get(HeaderDigest))
+func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (stored dbformat.Digest, err error) {
+	sent, err := dbformat.ParseDigest(r.Header.Get(HeaderDigest))
 	if err != nil {
 		return stored, api.NewProblem(api.CodeInvalid, "%s: %v", HeaderDigest, err)
 	}
@@ -59,7 +59,7 @@ func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (sto
 		return stored, err
 	}
 	defer file.Close()
-	received, err := sqlite.DigestOf(content, nil)
+	received, err := dbformat.DigestOf(content, nil)
 	if err == nil && received != sent {
 		err = api.NewProblem(api.CodeInvalid, "the database was damaged on its way: %s is %s, and %s was sent", HeaderDigest, received, sent)
 	}
@@ -73,7 +73,7 @@ func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (sto
 }
 
 // receiveFile returns the database in a request's body. The caller closes the file.
-func (s *Sidecar) receiveFile(r *http.Request) (*os.File, *sqlite.WholeFile, error) {
+func (s *Sidecar) receiveFile(r *http.Request) (*os.File, *dbformat.WholeFile, error) {
 	file, err := s.incomingFile()
 	if err != nil {
 		return nil, nil, api.NewProblem(api.CodeStorageFailed, "%v", err)
@@ -81,7 +81,7 @@ func (s *Sidecar) receiveFile(r *http.Request) (*os.File, *sqlite.WholeFile, err
 	if err := receive(file, r); err != nil {
 		return nil, nil, errors.Join(err, file.Close())
 	}
-	content, err := sqlite.NewWholeFile(file)
+	content, err := dbformat.NewWholeFile(file)
 	if err != nil {
 		return nil, nil, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), file.Close())
 	}

@@ -9,19 +9,19 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // keyShower describes the files and the program of a key, from the store and from memory. It wakes no key.
 type keyShower struct {
 	node     *nodesvc.Node
 	state    *keystate.Store
-	pattern  *sqlite.Pattern // nil: the service has no databases
+	pattern  *dbpath.Pattern // nil: the service has no databases
 	programs *perkey.Keeper  // nil: one service has all keys
 	releases *releases.Host  // of programs
 }

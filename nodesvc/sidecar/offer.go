@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -48,7 +49,7 @@ func (s *Sidecar) offerDatabase(ctx context.Context, offer sqlite.Offer) error {
 	request.Close = true
 	body := &pageStream{content: offer.Content, closed: make(chan struct{})}
 	if offer.Content != nil {
-		request.Body, request.ContentLength = body, dbfile.SizeOf(offer.Content)
+		request.Body, request.ContentLength = body, dbformat.SizeOf(offer.Content)
 		defer func() { <-body.closed }() // the transport may read on after the response, and the content is the caller's
 	}
 	response, err := security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(primary.ID)}).RoundTrip(request)
@@ -79,7 +80,7 @@ func offerRequest(ctx context.Context, node string, offer sqlite.Offer) (*http.R
 
 // pageStream reads the pages of a database one after another.
 type pageStream struct {
-	content dbfile.Content
+	content dbformat.Content
 	closed  chan struct{}
 	page    []byte
 	unread  []byte // of page

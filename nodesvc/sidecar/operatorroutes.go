@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // Paths for operators who move databases in or out. Clients cannot use them, see nodesvc.OperatorHandler.
@@ -20,7 +20,7 @@ const (
 	DatabaseCheckPath = DatabasePath + "/check"
 )
 
-// HeaderDigest has the digest of a database, see sqlite.Digest.
+// HeaderDigest has the digest of a database, see dbformat.Digest.
 const HeaderDigest = "Stead-Digest"
 
 // databaseType is the media type of SQLite databases.
@@ -149,7 +149,7 @@ func (s *Sidecar) exportDatabase(w http.ResponseWriter, r *http.Request) {
 	defer database.Close()
 	w.Header().Set("Content-Type", databaseType)
 	if r.Method == http.MethodHead {
-		digest, err := sqlite.DigestOf(database, nil)
+		digest, err := dbformat.DigestOf(database, nil)
 		if err != nil {
 			s.refuseOperator(w, r, err)
 			return
@@ -158,7 +158,7 @@ func (s *Sidecar) exportDatabase(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Trailer", HeaderDigest)
-	digest, err := sqlite.DigestOf(database, func(page []byte) error {
+	digest, err := dbformat.DigestOf(database, func(page []byte) error {
 		_, err := w.Write(page)
 		return err
 	})

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -43,11 +43,11 @@ func databaseOf(t *testing.T, text string) (content []byte, digest string) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	whole, err := sqlite.NewWholeFile(file)
+	whole, err := dbformat.NewWholeFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	of, err := sqlite.DigestOf(whole, nil)
+	of, err := dbformat.DigestOf(whole, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,14 +9,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/wire"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // patternCheck looks, after the first write, whether the key has a database where the pattern leads. If it has not, the service may
 // keep its databases elsewhere, and they are not replicated.
 type patternCheck struct {
-	pattern sqlite.Pattern
+	pattern dbpath.Pattern
 	logger  *slog.Logger
 	done    atomic.Bool
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // TestPatternCheck: there is one warning if the first successful write has left no database.
@@ -20,7 +20,7 @@ func TestPatternCheck(t *testing.T) {
 	}
 	f := func(pattern, requests string, want int) {
 		t.Helper()
-		parsed, err := sqlite.ParsePattern(filepath.Join(dir, pattern))
+		parsed, err := dbpath.ParsePattern(filepath.Join(dir, pattern))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +53,7 @@ func TestDatabaseWithUndecodedName(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	pattern, err := sqlite.ParsePattern(filepath.Join(dir, "{key}.db"))
+	pattern, err := dbpath.ParsePattern(filepath.Join(dir, "{key}.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,15 +4,15 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/internal/keysql"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keyquery"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // openQueries prepares to run operators' SQL statements, if keys can have databases. The node is open.
 func (s *Sidecar) openQueries() {
 	databases := keyquery.Databases{Store: s.state}
 	if s.config.SQLite != "" {
-		pattern, _ := sqlite.ParsePattern(s.config.SQLite) // Validate has checked it
+		pattern, _ := dbpath.ParsePattern(s.config.SQLite) // Validate has checked it
 		databases.Pattern = &pattern
 	} else if s.config.PerKey == nil {
 		return

@@ -7,16 +7,16 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // workingFiles finds the service's files before their keepers are open, so that the store can mend its pages from them.
 type workingFiles struct {
-	databases   *sqlite.Pattern // nil: there are none
+	databases   *dbpath.Pattern // nil: there are none
 	directories *localdirs.Set  // nil: there are none
 
 	key   []byte // whose index was read last
@@ -27,7 +27,7 @@ type workingFiles struct {
 func (s *Sidecar) openStore(dir string) (*keystate.Store, error) {
 	var working workingFiles
 	if s.config.SQLite != "" {
-		pattern, _ := sqlite.ParsePattern(s.config.SQLite) // Validate has checked both patterns
+		pattern, _ := dbpath.ParsePattern(s.config.SQLite) // Validate has checked both patterns
 		working.databases = &pattern
 	}
 	if s.config.Files != "" {
@@ -52,7 +52,7 @@ func (w *workingFiles) open(store *keystate.Store, name keystate.Name) (*os.File
 	case name.IsInDirectory() && w.directories != nil:
 		return w.openInDirectory(store, name)
 	case !name.IsInDirectory() && w.databases != nil:
-		return w.databases.Open(name)
+		return w.databases.Open(name.Slot, name.Key, name.File)
 	}
 	return nil, fs.ErrNotExist
 }

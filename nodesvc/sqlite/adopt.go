@@ -9,6 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -33,9 +35,9 @@ var errArrived = errors.New("this node serves the key by now")
 // writing to it, so offers follow each other.
 type Offer struct {
 	Key     []byte
-	File    string         // what stands for the * in the pattern
-	Content dbfile.Content // nil: the service has deleted it again
-	Sum     uint64         // of Content, see dbfile.SumOf
+	File    string           // what stands for the * in the pattern
+	Content dbformat.Content // nil: the service has deleted it again
+	Sum     uint64           // of Content, see dbfile.SumOf
 	Mode    fs.FileMode
 	// The key's node takes the offer only if it has what the service has gone on from. Base is the sum of that, or 0 if there was no such
 	// database. Unconfirmed are the sums of the offers since then whose outcome is not known.
@@ -73,12 +75,12 @@ func (d *database) offer(ctx context.Context, c *change) error {
 		events := d.eventsSoFar()
 		err := d.offerOnce()
 		var problem *api.Problem
-		mayPass := errors.Is(err, dbfile.ErrChanged) || errors.As(err, &problem) && (problem.Retryable() || problem.Code == api.CodeOutcomeUnknown)
+		mayPass := errors.Is(err, dbformat.ErrChanged) || errors.As(err, &problem) && (problem.Retryable() || problem.Code == api.CodeOutcomeUnknown)
 		switch {
 		case err == nil:
 			d.cover(events)
 			return nil
-		case errors.Is(err, dbfile.ErrBusy):
+		case errors.Is(err, dbdisk.ErrBusy):
 			d.key.delayed(c, err)
 			return err
 		case d.key.slot.isServed():
@@ -137,7 +139,7 @@ func (d *database) offerOnce() error {
 func (r *Replicator) sendOffer(offer Offer) error {
 	timeout := holdWait
 	if offer.Content != nil {
-		timeout += time.Duration(dbfile.SizeOf(offer.Content)/offerRateMin) * time.Second
+		timeout += time.Duration(dbformat.SizeOf(offer.Content)/offerRateMin) * time.Second
 	}
 	ctx, cancel := context.WithTimeout(r.waiting, timeout)
 	defer cancel()

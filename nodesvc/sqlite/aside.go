@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -65,13 +66,13 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 	changes, err := d.file.Changes(backgroundWait)
 	difference, hasDiffered := errors.AsType[*audit.Difference](d.refusal)
 	switch {
-	case hasDiffered && errors.Is(d.refusal, dbfile.ErrDamaged):
+	case hasDiffered && errors.Is(d.refusal, dbformat.ErrDamaged):
 		return d.loss(api.FileDamaged, difference.Error()+", and the sidecar has seen no write there", "check the disk; if that is sound, "+remedyMissed), nil
 	case errors.Is(d.refusal, dbfile.ErrOverwritten) && !e.standing.MayRot():
 		return d.loss(api.FileSetAside, reasonOverwritten, remedyMissed), nil
-	case errors.Is(d.refusal, dbfile.ErrDamaged):
+	case errors.Is(d.refusal, dbformat.ErrDamaged):
 		return d.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
-	case errors.Is(err, dbfile.ErrDamaged) || errors.Is(err, dbfile.ErrUnsupported):
+	case errors.Is(err, dbformat.ErrDamaged) || errors.Is(err, dbformat.ErrUnsupported):
 		return d.loss(api.FileDamaged, err.Error(), remedyDamage), nil
 	case e.version == versionLost:
 		return d.lossOfLastCopy(content, changes)
@@ -153,7 +154,7 @@ func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, e
 		return false, fmt.Errorf("cannot set %s aside: %w", d.path, err)
 	}
 	if loss.KeptAt = d.kept.path; loss.KeptAt == "" {
-		loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.root), loss.Time))
+		loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.Root()), loss.Time))
 		if isMoved = mayMove && d.file.Move(loss.KeptAt) == nil; isMoved {
 			err = errors.Join(dbfile.Sync(loss.KeptAt), dbfile.Sync(r.config.Aside), os.Chmod(loss.KeptAt, 0o600))
 		}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -74,7 +76,7 @@ func (d *database) audit(held context.Context) (isDone bool, err error) {
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			round.Progress = nil
 			return false, d.heal(held, round, difference)
-		} else if isUnreadable(err, d.path) || errors.Is(err, dbfile.ErrDamaged) {
+		} else if isUnreadable(err, d.path) || errors.Is(err, dbformat.ErrDamaged) {
 			round.Progress = nil
 			return false, d.refuse(held, err)
 		}
@@ -122,7 +124,7 @@ func (d *database) compare(pages *audit.Pages) (isDone bool, err error) {
 }
 
 func (d *database) openForAudit(suffix string) (*os.File, error) {
-	path, err := dbfile.Target(d.path)
+	path, err := dbdisk.Target(d.path)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +137,7 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 	e, _ := d.entry()
 	if !round.FileWins(d.path, e.standing, difference) {
 		if (e.standing.MayRot() || difference.IsOneBit) && !difference.IsInLog {
-			return d.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbfile.ErrDamaged, difference))
+			return d.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbformat.ErrDamaged, difference))
 		}
 		return d.refuse(held, difference)
 	}
@@ -153,15 +155,15 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 		_, err = d.key.serve(r.Lasting(held), backgroundWait) // it sets the file aside
 		return err
 	} else if err != nil && d.file != nil {
-		if _, unread := d.file.Changes(0); errors.Is(unread, dbfile.ErrDamaged) {
+		if _, unread := d.file.Changes(0); errors.Is(unread, dbformat.ErrDamaged) {
 			return err // so it will be, unless its writer makes it sound
 		}
 	}
 	after, doneAfter, _ := d.stored()
 	defer doneAfter()
-	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root), Size: -1}
+	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.Root()), Size: -1}
 	if before != nil {
-		loser.Size, loser.Before = dbfile.SizeOf(before), before
+		loser.Size, loser.Before = dbformat.SizeOf(before), before
 	}
 	if after != nil && (before == nil || after.Version() != before.Version()) {
 		loser.After = after

@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -84,8 +85,8 @@ func (c *cluster) newNode() *testNode {
 }
 
 func (n *testNode) start() {
-	pattern, err := ParsePattern(filepath.Join(n.data, n.pattern))
-	local, localErr := ParseLocal(pattern, n.local)
+	pattern, err := dbpath.ParsePattern(filepath.Join(n.data, n.pattern))
+	local, localErr := dbpath.ParseLocal(pattern, n.local)
 	if err = errors.Join(err, localErr); err != nil {
 		n.t.Fatal(err)
 	}

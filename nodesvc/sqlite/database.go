@@ -68,7 +68,7 @@ func newDatabase(k *keyFiles, file string) *database {
 	r := k.replicator
 	d := &database{
 		replicator: r, key: k, name: keystate.Name{Slot: k.slot.number, Key: k.key, File: file},
-		path: r.config.Pattern.path(k.slot.number, k.key, file), wrong: pageSet{all: true},
+		path: r.config.Pattern.PathOf(k.slot.number, k.key, file), wrong: pageSet{all: true},
 	}
 	d.isLocal = r.config.Local.Has(d.path)
 	e, _ := d.entry()

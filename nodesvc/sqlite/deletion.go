@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -29,7 +31,7 @@ const (
 	waveMax  = time.Minute
 )
 
-var errDeleting = fmt.Errorf("%w, or other databases are being deleted", dbfile.ErrBusy)
+var errDeleting = fmt.Errorf("%w, or other databases are being deleted", dbdisk.ErrBusy)
 
 // wave is deletions that follow each other. The Replicator's lock guards it until it is over.
 type wave struct {
@@ -154,7 +156,7 @@ func (r *Replicator) hasSurvivor(w *wave, exceptKey []byte) bool {
 			continue
 		}
 		r.mu.Lock()
-		_, isDeleted := w.deleted[r.config.Pattern.path(name.Slot, name.Key, name.File)]
+		_, isDeleted := w.deleted[r.config.Pattern.PathOf(name.Slot, name.Key, name.File)]
 		r.mu.Unlock()
 		if !isDeleted {
 			return true
@@ -220,7 +222,7 @@ func (r *Replicator) check(w *wave) {
 // replicateDeletion deletes the database on all replicas, unless it has vanished with its directory.
 func (d *database) replicateDeletion(ctx context.Context) (replicated bool, err error) {
 	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp.Size > 0 {
-		return false, dbfile.ErrChanged // another file has taken its place
+		return false, dbformat.ErrChanged // another file has taken its place
 	}
 	if _, replicated, err = d.send(ctx, nil, 0); err == nil {
 		d.forget()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -92,11 +94,11 @@ func (d *database) dismiss(how dismissal) error {
 		if !how.removes {
 			return nil
 		}
-	case err != errLater && !errors.Is(err, dbfile.ErrChanged) && (!errors.Is(err, dbfile.ErrBusy) || how.isLast) && d.isFirst(err.Error()):
+	case err != errLater && !errors.Is(err, dbformat.ErrChanged) && (!errors.Is(err, dbdisk.ErrBusy) || how.isLast) && d.isFirst(err.Error()):
 		d.replicator.warnInPlace(d.path, "it may have writes that are not replicated, and cannot be set aside: "+err.Error(),
 			"remove that cause, and keep this node running until this warning has ended")
 		fallthrough
-	case errors.Is(err, dbfile.ErrBusy) || errors.Is(err, dbfile.ErrUnsupported):
+	case errors.Is(err, dbdisk.ErrBusy) || errors.Is(err, dbformat.ErrUnsupported):
 		if events.unanswered != d.covered.unanswered {
 			d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, how.reason))
 		}
@@ -174,7 +176,7 @@ func (d *database) dismissLocked(content *keystate.Database, how dismissal) (isG
 // keepStale takes what a locked file has now as its known state, which is not one of the store's. Further writes are set aside again.
 func (d *database) keepStale(content *keystate.Database) error {
 	changes, err := d.file.Changes(backgroundWait)
-	if errors.Is(err, dbfile.ErrDamaged) || errors.Is(d.refusal, dbfile.ErrDamaged) {
+	if errors.Is(err, dbformat.ErrDamaged) || errors.Is(d.refusal, dbformat.ErrDamaged) {
 		d.giveUp()
 		return d.put(content, pageSet{all: true})
 	}

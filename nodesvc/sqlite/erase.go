@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -33,26 +34,26 @@ func (r *Replicator) Erase(ctx context.Context, slot api.Slot, key []byte) error
 				failure = d.emptyLog()
 			}
 		}
-		standbys := filepath.Join(filepath.Dir(r.config.Pattern.path(slot, key, "x")), standbyDir)
+		standbys := filepath.Join(filepath.Dir(r.config.Pattern.PathOf(slot, key, "x")), dbpath.StandbyDir)
 		return errors.Join(failure, r.removeTemporary(standbys), r.removeTemporary(r.config.Aside), syncIfThere(standbys), syncIfThere(filepath.Dir(standbys)))
 	})
 }
 
 // Owner says which of the files that were set aside are databases of a key.
 func (r *Replicator) Owner(slot api.Slot, key []byte) filewarnings.Owner {
-	if r.config.Pattern.check(slot, key, "x") != nil {
+	if r.config.Pattern.Check(slot, key, "x") != nil {
 		return filewarnings.Owner{}
 	}
-	path := r.config.Pattern.path(slot, key, "x")
+	path := r.config.Pattern.PathOf(slot, key, "x")
 	if r.config.Pattern.HasFiles() {
 		path = filepath.Dir(path) + "/"
 	}
-	return filewarnings.Owner{Root: r.matcher.root, Path: path}
+	return filewarnings.Owner{Root: r.matcher.Root(), Path: path}
 }
 
 // withTurn calls do with the turn of a key. If the node serves the key, it holds the slot, and has replicated the service's commits.
 func (r *Replicator) withTurn(ctx context.Context, slot api.Slot, key []byte, do func(k *keyFiles, isServed bool) error) (err error) {
-	if r.config.Pattern.check(slot, key, "x") != nil {
+	if r.config.Pattern.Check(slot, key, "x") != nil {
 		return nil // the key can have no databases
 	}
 	k := r.use(slot, key)
@@ -87,15 +88,15 @@ func (k *keyFiles) findAll() error {
 	if err := k.find(); err != nil || !r.config.Pattern.HasFiles() {
 		return err
 	}
-	dir := filepath.Dir(r.config.Pattern.path(k.slot.number, k.key, "x"))
-	for _, listed := range []string{dir, filepath.Join(dir, standbyDir)} {
+	dir := filepath.Dir(r.config.Pattern.PathOf(k.slot.number, k.key, "x"))
+	for _, listed := range []string{dir, filepath.Join(dir, dbpath.StandbyDir)} {
 		entries, err := os.ReadDir(listed)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		for _, entry := range entries {
-			path, _ := dbfile.Split(filepath.Join(dir, entry.Name()))
-			if found, isDatabase := r.matcher.database(path); isDatabase && !entry.IsDir() && !isReserved(entry.Name()) {
+			path, _ := dbpath.Split(filepath.Join(dir, entry.Name()))
+			if found, isDatabase := r.matcher.Database(path); isDatabase && !entry.IsDir() && !dbpath.IsReserved(entry.Name()) {
 				r.mu.Lock()
 				k.add(found.File)
 				r.mu.Unlock()
@@ -191,7 +192,7 @@ func (r *Replicator) removeTemporary(dir string) error {
 		return nil
 	}
 	for _, entry := range entries {
-		if !dbfile.IsTemporary(entry.Name()) {
+		if !dbpath.IsTemporary(entry.Name()) {
 			continue
 		}
 		if path := filepath.Join(dir, entry.Name()); !r.isNew(path) {
@@ -215,16 +216,16 @@ func (r *Replicator) RemoveLeftovers(ctx context.Context) (failure error) {
 	if view == nil {
 		return errors.New("the node has no ring")
 	}
-	err := filepath.WalkDir(r.matcher.root, func(file string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(r.matcher.Root(), func(file string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
-			if err == nil && file != r.matcher.root && entry.Name() != standbyDir && !r.matcher.leadsToDatabases(file) {
+			if err == nil && file != r.matcher.Root() && entry.Name() != dbpath.StandbyDir && !r.matcher.LeadsToDatabases(file) {
 				return fs.SkipDir
 			}
 			return ctx.Err() // the service may have removed it
 		}
-		path, _ := dbfile.Split(strings.Replace(file, "/"+standbyDir+"/"+entry.Name(), "/"+entry.Name(), 1))
-		found, isDatabase := r.matcher.database(path)
-		if !isDatabase || isReserved(entry.Name()) || r.config.Local.Has(path) {
+		path, _ := dbpath.Split(strings.Replace(file, "/"+dbpath.StandbyDir+"/"+entry.Name(), "/"+entry.Name(), 1))
+		found, isDatabase := r.matcher.Database(path)
+		if !isDatabase || dbpath.IsReserved(entry.Name()) || r.config.Local.Has(path) {
 			return nil
 		}
 		name := keystate.Name{Slot: view.Slot(found.Key), Key: found.Key, File: found.File}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -25,7 +26,7 @@ func TestLeftoversGo(t *testing.T) {
 		})
 		dir, name := filepath.Split(deleted)
 		for _, n := range []*testNode{c.here, c.there} {
-			leftovers := []string{n.path(deleted + "-wal"), n.path(deleted + "-journal"), n.path(filepath.Join(dir, standbyDir, name))}
+			leftovers := []string{n.path(deleted + "-wal"), n.path(deleted + "-journal"), n.path(filepath.Join(dir, dbpath.StandbyDir, name))}
 			check(t, os.MkdirAll(filepath.Dir(leftovers[2]), 0o700))
 			addRow(t, leftovers[2])
 			check(t, os.WriteFile(leftovers[0], []byte("rows"), 0o600), os.WriteFile(leftovers[1], []byte("rows"), 0o600))

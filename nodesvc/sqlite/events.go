@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -29,7 +30,7 @@ type directory struct {
 	early     map[string]bool     // paths of databases that have changed before the node knew the slots of keys
 	unmatched map[string]bool     // paths that were written, and are not reported yet
 	logged    map[*database]bool  // whose logs or journals were written, and are not followed yet
-	stock     []Found             // the databases that were there at the start; nil afterwards
+	stock     []dbpath.Found      // the databases that were there at the start; nil afterwards
 	orphans   []orphan            // see findOrphans
 	wave      *wave               // the last one
 }
@@ -66,8 +67,8 @@ func (r *Replicator) watchLoop() {
 // skips reports whether a directory is not watched.
 func (r *Replicator) skips(dir string) bool {
 	name := filepath.Base(dir)
-	isOwn := dir == r.config.DataDir || filepath.Dir(dir) == r.config.DataDir && !r.matcher.leadsToDatabases(dir)
-	return isOwn || name == standbyDir || name == "lost+found" && !r.matcher.leadsToDatabases(dir) || r.config.Local.Has(dir) || r.config.Files.Has(dir)
+	isOwn := dir == r.config.DataDir || filepath.Dir(dir) == r.config.DataDir && !r.matcher.LeadsToDatabases(dir)
+	return isOwn || name == dbpath.StandbyDir || name == "lost+found" && !r.matcher.LeadsToDatabases(dir) || r.config.Local.Has(dir) || r.config.Files.Has(dir)
 }
 
 // handle handles an event of the service's directory.
@@ -84,7 +85,7 @@ func (r *Replicator) handle(e dirwatch.Event) {
 	case dirwatch.Found:
 		r.found(e.Path)
 	default:
-		path, suffix := dbfile.Split(e.Path)
+		path, suffix := dbpath.Split(e.Path)
 		if !r.note(path, suffix, e.Op) && !e.IsLinked && e.Op != dirwatch.Removed && e.Op != dirwatch.Attributes {
 			r.noteUnmatched(e.Path)
 		}
@@ -132,8 +133,8 @@ func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool)
 // nameOf returns the name of the database at a path. While the node does not know the slots of keys, the name has no key, and the path is
 // looked at later.
 func (r *Replicator) nameOf(path string) (name keystate.Name, isDatabase bool) {
-	found, isDatabase := r.matcher.database(path)
-	if !isDatabase || isReserved(filepath.Base(path)) || r.config.Local.Has(path) {
+	found, isDatabase := r.matcher.Database(path)
+	if !isDatabase || dbpath.IsReserved(filepath.Base(path)) || r.config.Local.Has(path) {
 		return name, false
 	}
 	if r.node == nil || r.node.View() == nil {
@@ -143,7 +144,7 @@ func (r *Replicator) nameOf(path string) (name keystate.Name, isDatabase bool) {
 		return name, true
 	}
 	name = keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}
-	return name, r.config.Pattern.check(name.Slot, name.Key, name.File) == nil && r.config.Pattern.path(name.Slot, name.Key, name.File) == path
+	return name, r.config.Pattern.Check(name.Slot, name.Key, name.File) == nil && r.config.Pattern.PathOf(name.Slot, name.Key, name.File) == path
 }
 
 // note records an event. The Replicator is locked.
@@ -238,7 +239,7 @@ func (r *Replicator) overflowed() {
 	r.logger.Info("the service has written faster than its writes could be noted; all of its files are looked at")
 	recent := time.Now().Add(-stampStep).UnixNano()
 	for name, e := range r.ledger.all() {
-		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
+		path := r.config.Pattern.PathOf(name.Slot, name.Key, name.File)
 		if stamp, err := dbfile.StampOf(path); err != nil || stamp != e.mark.Stamp || max(stamp.Written, stamp.LogWritten) > recent {
 			paths = append(paths, path)
 		}
@@ -250,7 +251,7 @@ func (r *Replicator) overflowed() {
 
 // directoryMoved handles the databases of a directory that the service has renamed as deleted.
 func (r *Replicator) directoryMoved(dir string) {
-	if !r.matcher.leadsToDatabases(dir) {
+	if !r.matcher.LeadsToDatabases(dir) {
 		return
 	}
 	moved := make(map[string]bool)
@@ -265,7 +266,7 @@ func (r *Replicator) directoryMoved(dir string) {
 	}
 	r.mu.Unlock()
 	for name := range r.ledger.all() {
-		add(r.config.Pattern.path(name.Slot, name.Key, name.File))
+		add(r.config.Pattern.PathOf(name.Slot, name.Key, name.File))
 	}
 	for path := range moved {
 		r.note(path, "", dirwatch.Removed)
@@ -301,7 +302,7 @@ func (r *Replicator) watchLink(path string) error {
 	} else if !filepath.IsAbs(target) {
 		target = filepath.Dir(path) + "/" + target
 	}
-	if err := r.tree.Link(target, path, dbfile.Suffixes[:]); !errors.Is(err, os.ErrNotExist) {
+	if err := r.tree.Link(target, path, dbpath.Suffixes[:]); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil

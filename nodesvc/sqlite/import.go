@@ -8,16 +8,17 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Import makes one of a key's databases equal to content, on all replicas. Requests for the key wait meanwhile, and what the service
 // was writing is undone. The service finds the database in its place afterwards. file is what stands for the * in the pattern, and
 // digest is that of content. If the key has another database there already, it is kept and the error is api.CodePrecondition, unless
 // replace is set. Import returns the digest of what the replicas have.
-func (r *Replicator) Import(ctx context.Context, key []byte, file string, content dbfile.Content, digest Digest, replace bool) (Digest, error) {
+func (r *Replicator) Import(ctx context.Context, key []byte, file string, content dbformat.Content, digest dbformat.Digest, replace bool) (dbformat.Digest, error) {
 	return r.importWith(ctx, keystate.Name{Key: key, File: file}, content, digest, func(*keystate.Database) error {
 		if !replace {
 			return api.NewProblem(api.CodePrecondition, "the key has a database with other content")
@@ -27,36 +28,36 @@ func (r *Replicator) Import(ctx context.Context, key []byte, file string, conten
 }
 
 // PutBack is Import for a database that was set aside. It keeps the one that it replaces.
-func (r *Replicator) PutBack(ctx context.Context, key []byte, file string, content dbfile.Content, digest Digest) (Digest, error) {
+func (r *Replicator) PutBack(ctx context.Context, key []byte, file string, content dbformat.Content, digest dbformat.Digest) (dbformat.Digest, error) {
 	return r.importWith(ctx, keystate.Name{Key: key, File: file}, content, digest, func(stored *keystate.Database) error {
-		path := r.config.Pattern.path(r.node.View().Slot(key), key, file)
-		return r.audits.KeepReplaced(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.root), Size: dbfile.SizeOf(stored), Before: stored})
+		path := r.config.Pattern.PathOf(r.node.View().Slot(key), key, file)
+		return r.audits.KeepReplaced(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.Root()), Size: dbformat.SizeOf(stored), Before: stored})
 	})
 }
 
 // FileAt returns what stands for the * in the path of a database.
 func (r *Replicator) FileAt(path string) (file string, isDatabase bool) {
-	found, isDatabase := r.matcher.database(path)
+	found, isDatabase := r.matcher.Database(path)
 	return found.File, isDatabase
 }
 
 // importWith calls replacing before it replaces a database with other content.
 func (r *Replicator) importWith(
-	ctx context.Context, name keystate.Name, content dbfile.Content, digest Digest, replacing func(*keystate.Database) error,
-) (Digest, error) {
+	ctx context.Context, name keystate.Name, content dbformat.Content, digest dbformat.Digest, replacing func(*keystate.Database) error,
+) (dbformat.Digest, error) {
 	with := replacement{name: name, content: content}
 	with.before = func(stored *keystate.Database) (isNeeded bool, err error) {
 		if stored == nil {
 			return true, nil
 		}
-		found, err := DigestOf(stored, nil)
+		found, err := dbformat.DigestOf(stored, nil)
 		if err == nil && found != digest {
 			err = replacing(stored)
 		}
 		return found != digest, err
 	}
 	with.after = func(stored *keystate.Database) (err error) {
-		digest, err = DigestOf(stored, nil)
+		digest, err = dbformat.DigestOf(stored, nil)
 		return err
 	}
 	err := r.replace(ctx, with)
@@ -76,19 +77,19 @@ func (r *Replicator) checkName(name keystate.Name) error {
 	switch file := name.File; {
 	case !pattern.HasFiles() && file != "":
 		return api.NewProblem(api.CodeInvalid, "a key has only one database here, not %q: the service's databases are %s", file, pattern).InField("file")
-	case pattern.HasFiles() && (file == "" || checkKey([]byte(file)) != nil || pattern.check(name.Slot, name.Key, file) != nil):
+	case pattern.HasFiles() && (file == "" || dbpath.CheckKey([]byte(file)) != nil || pattern.Check(name.Slot, name.Key, file) != nil):
 		return api.NewProblem(api.CodeInvalid, "%q cannot stand for the * in %s, where the service's databases are", file, pattern).InField("file")
-	case r.config.Local.Has(pattern.path(name.Slot, name.Key, file)):
-		return api.NewProblem(api.CodeInvalid, "%s is a local file here (--local), so it is not replicated", pattern.path(name.Slot, name.Key, file))
+	case r.config.Local.Has(pattern.PathOf(name.Slot, name.Key, file)):
+		return api.NewProblem(api.CodeInvalid, "%s is a local file here (--local), so it is not replicated", pattern.PathOf(name.Slot, name.Key, file))
 	}
 	return nil
 }
 
 // replacement is a database that comes from elsewhere than the service's directory.
 type replacement struct {
-	name    keystate.Name  // without the slot
-	content dbfile.Content // nil: the database is deleted
-	mode    fs.FileMode    // 0: it stays
+	name    keystate.Name    // without the slot
+	content dbformat.Content // nil: the database is deleted
+	mode    fs.FileMode      // 0: it stays
 	// before gets what the store has, or nil, and says whether it is to be replaced.
 	before func(stored *keystate.Database) (isNeeded bool, err error)
 	// after gets what the store has afterwards, if it was. It may be nil.
@@ -168,7 +169,7 @@ func (d *database) readStored(read func(*keystate.Database) error) error {
 }
 
 // wholeChanges are changes after which a database has some content.
-type wholeChanges struct{ dbfile.Content }
+type wholeChanges struct{ dbformat.Content }
 
 // Numbers says that any page may have changed.
 func (wholeChanges) Numbers() []uint32 { return nil }

@@ -13,7 +13,7 @@ import (
 // service's last commits are replicated before. The caller holds the slot, and keeps the key's requests out. replace must not return
 // while a record of it may still be applied. What a job writes meanwhile is set aside.
 func (r *Replicator) AroundKeyChange(held context.Context, slot api.Slot, key []byte, replace func() error) error {
-	if r.config.Pattern.check(slot, key, "x") != nil {
+	if r.config.Pattern.Check(slot, key, "x") != nil {
 		return replace() // the key has no databases
 	}
 	k := r.use(slot, key)
@@ -54,14 +54,14 @@ func (k *keyFiles) placeAfterChange(held context.Context) {
 	if stored, err := r.config.Store.Files(k.slot.number, k.key); err != nil || len(stored) > 0 {
 		return
 	}
-	for path := r.config.Pattern.path(k.slot.number, k.key, "x"); r.matcher.isOfKey(path) && os.Remove(filepath.Dir(path)) == nil; {
+	for path := r.config.Pattern.PathOf(k.slot.number, k.key, "x"); r.matcher.IsOfKey(path) && os.Remove(filepath.Dir(path)) == nil; {
 		path = filepath.Dir(path)
 	}
 }
 
 // CheckKey returns a problem if a key cannot have databases.
 func (r *Replicator) CheckKey(slot api.Slot, key []byte) error {
-	if err := r.config.Pattern.check(slot, key, "x"); err != nil {
+	if err := r.config.Pattern.Check(slot, key, "x"); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v; the service's databases are %s", err, r.config.Pattern)
 	}
 	return nil

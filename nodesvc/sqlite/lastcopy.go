@@ -1,10 +1,7 @@
 package sqlite
 
 import (
-	"os"
-
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -17,14 +14,6 @@ const (
 	reasonLost = "it may have writes that the store has lost by damage"
 	remedyLost = "if the key lacks writes, stead keys put-back KEY NAME brings it back; then delete the copy"
 )
-
-// Open opens the service's file of a database to read it.
-func (p Pattern) Open(name keystate.Name) (*os.File, error) {
-	if err := p.check(name.Slot, name.Key, name.File); err != nil {
-		return nil, err
-	}
-	return safedir.Trusted.Open(p.path(name.Slot, name.Key, name.File))
-}
 
 // markLastCopies durably marks the files of a damaged slot. Versions cannot tell which are outdated: the slot may continue with an older state.
 func (r *Replicator) markLastCopies(slot api.Slot) {

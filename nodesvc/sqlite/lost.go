@@ -11,10 +11,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // isUnreadable reports whether the disk has failed for a file of the database at a path.
@@ -41,11 +41,11 @@ func (d *database) replaceUnreadable(content *keystate.Database, cause error) er
 // moveAside renames the damaged files at a path without reading them, and tells the operator.
 func (d *database) moveAside(path, reason string) error {
 	r, loss := d.replicator, d.loss(api.FileDamaged, reason, remedyDamage)
-	loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.root), loss.Time))
+	loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.Root()), loss.Time))
 	if err := errors.Join(durable.MakeDirectories(r.config.Aside, 0o700), os.Rename(path, loss.KeptAt)); err != nil {
 		return err
 	}
-	for _, suffix := range dbfile.Suffixes {
+	for _, suffix := range dbpath.Suffixes {
 		if suffix != "" {
 			_ = os.Rename(path+suffix, loss.KeptAt+suffix) // there may be none
 		}
@@ -56,5 +56,5 @@ func (d *database) moveAside(path, reason string) error {
 
 // warnLost tells the operator of damage that has left nothing to keep.
 func (r *Replicator) warnLost(path, reason string) {
-	r.audits.ReportVanished(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.root)}, reason)
+	r.audits.ReportVanished(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.Root())}, reason)
 }

@@ -31,7 +31,7 @@ func (r *Replicator) findOrphans(databases iter.Seq2[keystate.Name, entry]) (orp
 	}
 	known, names := make(map[file]orphan), make(map[string]bool)
 	for name, e := range databases {
-		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
+		path := r.config.Pattern.PathOf(name.Slot, name.Key, name.File)
 		known[file{filepath.Base(path), e.mark.Inode}] = orphan{key: string(name.Key), path: path, inode: e.mark.Inode, notedAt: e.notedAt}
 		names[filepath.Base(path)] = true
 	}
@@ -44,7 +44,7 @@ func (r *Replicator) findOrphans(databases iter.Seq2[keystate.Name, entry]) (orp
 		if !names[name] || strings.HasPrefix(descriptor, own) {
 			continue
 		}
-		if _, hasPath := r.matcher.database(target); hasPath && !isDeleted {
+		if _, hasPath := r.matcher.Database(target); hasPath && !isDeleted {
 			continue // a new database often gets the inode of one that was just deleted
 		}
 		o, isKnown := known[file{name, dbfile.InodeOf(descriptor)}]

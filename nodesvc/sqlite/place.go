@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -20,7 +21,7 @@ import (
 // afterwards, the caller tries again. The caller has the turn.
 func (k *keyFiles) wake(held context.Context) error {
 	r := k.replicator
-	if err := r.config.Pattern.check(k.slot.number, k.key, "x"); err != nil {
+	if err := r.config.Pattern.Check(k.slot.number, k.key, "x"); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v, and the service keeps a file for each key", err)
 	}
 	if err := k.checkWatched(); err != nil {
@@ -154,7 +155,7 @@ func (d *database) place(content *keystate.Database, wrong pageSet, isOutdated b
 		if err = d.restore(content, wrong, wait); isUnreadable(err, d.path) {
 			err = d.replaceUnreadable(content, err)
 		}
-		if !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbfile.ErrChanged) {
+		if !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbformat.ErrChanged) {
 			break // otherwise the service has made another file meanwhile
 		}
 	}
@@ -196,7 +197,7 @@ func (d *database) isCurrent(content *keystate.Database, isOutdated bool) (bool,
 		return false, nil
 	case e.version == content.Version() && !isOutdated:
 		return true, nil
-	case e.mark.Sum == 0 || dbfile.SizeOf(content) > dbfile.SmallMax && d.activity.IsUnchanged():
+	case e.mark.Sum == 0 || dbformat.SizeOf(content) > dbfile.SmallMax && d.activity.IsUnchanged():
 		return false, nil
 	default:
 		if sum, err := dbfile.SumOf(content); err != nil || sum != e.mark.Sum {
@@ -240,7 +241,7 @@ func (d *database) lock(wait time.Duration) error {
 		}
 	}
 	err := d.file.Lock(wait)
-	if errors.Is(err, dbfile.ErrUnsupported) && wait >= busyWait && d.isFirst(warnedOfLock) {
+	if errors.Is(err, dbformat.ErrUnsupported) && wait >= busyWait && d.isFirst(warnedOfLock) {
 		d.replicator.warnInPlace(d.path, "it is outdated, and requests for its key fail: "+err.Error(), "remove that cause, and restart the service")
 	}
 	return err
@@ -295,7 +296,7 @@ func (d *database) put(content *keystate.Database, wrong pageSet) error {
 		}
 		d.record(content.Version())
 	}
-	d.notePut(content == nil || wrong.all || dbfile.SizeOf(content) <= dbfile.SmallMax)
+	d.notePut(content == nil || wrong.all || dbformat.SizeOf(content) <= dbfile.SmallMax)
 	d.replicator.forgetForeign(d.name)
 	return d.removeStandby()
 }

@@ -189,7 +189,7 @@ func (s *slotFiles) outdatedKeys() (outdated []string, example []byte, err error
 // placeKey puts the databases of a key in place, and closes them again. It returns an error if the node does not serve the key.
 func (s *slotFiles) placeKey(key []byte) error {
 	r := s.replicator
-	if r.config.Pattern.check(s.number, key, "x") != nil || r.ctx.Err() != nil {
+	if r.config.Pattern.Check(s.number, key, "x") != nil || r.ctx.Err() != nil {
 		return r.ctx.Err() // requests for such a key are refused
 	}
 	k := r.use(s.number, key)

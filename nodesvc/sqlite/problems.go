@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // refusalTime is how long the requests for a key are refused after the service has twice made it a database that can never be
@@ -34,7 +35,7 @@ func errUndone() *api.Problem {
 // errPending returns the error for a request whose writes are neither replicated nor undone yet.
 func (k *keyFiles) errPending(cause error) *api.Problem {
 	code := api.CodeOutcomeUnknown
-	if errors.Is(cause, dbfile.ErrUnsupported) || api.CodeOf(cause) == api.CodeStateUnusable {
+	if errors.Is(cause, dbformat.ErrUnsupported) || api.CodeOf(cause) == api.CodeStateUnusable {
 		code = api.CodeStateUnusable
 	}
 	return api.NewProblem(code, "what was written to the databases of key %q is not replicated yet: %v", api.Truncate(string(k.key)), cause)
@@ -51,9 +52,9 @@ func placeProblem(err error) *api.Problem {
 		return api.NewProblem(api.CodeStorageFailed, "%v", err)
 	case isDiskFull(err):
 		return api.NewProblem(api.CodeStorageFull, "%v", err)
-	case errors.Is(err, dbfile.ErrBusy): // the service may be paused, or its disk slow
+	case errors.Is(err, dbdisk.ErrBusy): // the service may be paused, or its disk slow
 		return api.NewProblem(api.CodeServiceUnhealthy, "%v; the service must end every transaction before it responds", err)
-	case errors.Is(err, dbfile.ErrChanged) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
+	case errors.Is(err, dbformat.ErrChanged) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
 		return api.NewProblem(api.CodeServiceUnhealthy, "%v", err)
 	default:
 		return api.NewProblem(api.CodeStateUnusable, "%v", err)

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // TestWhoseDamage: a damaged store is the node's fault, and only a damaged database the service's.
@@ -19,5 +19,5 @@ func TestWhoseDamage(t *testing.T) {
 		}
 	}
 	f(sticky.ErrDamaged, api.CodeStorageFailed)
-	f(dbfile.ErrDamaged, api.CodeStateUnusable)
+	f(dbformat.ErrDamaged, api.CodeStateUnusable)
 }

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -20,8 +22,8 @@ const (
 )
 
 var (
-	errUnfinished = fmt.Errorf("%w: the file is being written", dbfile.ErrBusy)
-	errEmptied    = fmt.Errorf("%w: it was cut to 0 bytes; to empty a database, delete it", dbfile.ErrDamaged)
+	errUnfinished = fmt.Errorf("%w: the file is being written", dbdisk.ErrBusy)
+	errEmptied    = fmt.Errorf("%w: it was cut to 0 bytes; to empty a database, delete it", dbformat.ErrDamaged)
 )
 
 // replicate replicates what the service has committed, and reports whether there was anything.
@@ -37,7 +39,7 @@ func (d *database) replicate(ctx context.Context, c *change, wait time.Duration)
 			d.noteWrites(replicated || events.writes != d.covered.writes)
 			d.cover(events)
 		}
-		if !errors.Is(err, dbfile.ErrChanged) {
+		if !errors.Is(err, dbformat.ErrChanged) {
 			return replicated, err
 		}
 	}
@@ -59,7 +61,7 @@ func (d *database) replicateOnce(ctx context.Context, c *change, events eventCou
 	}
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
 	case isStored && d.eventsSoFar().deletions != deletions: // it is not judged yet
-		return false, dbfile.ErrChanged
+		return false, dbformat.ErrChanged
 	case err != nil && !isMissing:
 		return false, err
 	case changes != nil && changes.IsSame() && d.isEmptied(): // the service has only closed it
@@ -98,7 +100,7 @@ func (d *database) changes(wait time.Duration, whole bool) (*dbfile.Changes, err
 		}
 		e, _ := d.entry()
 		isEmptied := changes != nil && changes.PageCount() == 0 && e.mark.Size > 0 && d.eventsSoFar().deletions == d.covered.deletions
-		if !isEmptied && !errors.Is(err, dbfile.ErrDamaged) {
+		if !isEmptied && !errors.Is(err, dbformat.ErrDamaged) {
 			return changes, err
 		}
 		isOpen := d.activity.IsBeingWritten() && d.file.IsOpenElsewhere()

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
@@ -53,8 +54,8 @@ func (noFiles) Flush(context.Context, api.Slot)       {}
 
 // Config configures a Replicator.
 type Config struct {
-	Pattern Pattern
-	Local   Local
+	Pattern dbpath.Pattern
+	Local   dbpath.Local
 	Files   Files           // nil: there are none
 	Store   *keystate.Store // the node's Service
 	Auditor *audit.Auditor
@@ -75,7 +76,7 @@ type Replicator struct {
 	node    Node
 	logger  *slog.Logger
 	stats   counters
-	matcher matcher
+	matcher dbpath.Matcher
 	tree    *dirwatch.Tree
 	ledger  *ledger
 	audits  *audit.Queue
@@ -118,7 +119,7 @@ func New(config Config) (_ *Replicator, err error) {
 		config.Files = noFiles{}
 	}
 	r := &Replicator{
-		config: config, logger: config.Logger, matcher: newMatcher(config.Pattern), started: time.Now(),
+		config: config, logger: config.Logger, matcher: dbpath.NewMatcher(config.Pattern), started: time.Now(),
 		openMax: openMax(), rounds: make(chan struct{}, roundsMax), placeNow: make(chan chan struct{}),
 		slots: make(map[api.Slot]*slotFiles), paths: make(map[string]*database), refused: make(map[string]refusal),
 		changes: newChanges(), directory: newDirectory(),
@@ -128,7 +129,7 @@ func New(config Config) (_ *Replicator, err error) {
 	if r.ledger, err = openLedger(filepath.Join(config.DataDir, ledgerName)); err != nil {
 		return nil, fmt.Errorf("cannot read which databases the service's directory has: %w", err)
 	}
-	r.tree, err = dirwatch.New(dirwatch.Config{Root: config.Pattern.Root(), Handle: r.handle, Skips: r.skips, Follows: r.matcher.leadsToDatabases})
+	r.tree, err = dirwatch.New(dirwatch.Config{Root: config.Pattern.Root(), Handle: r.handle, Skips: r.skips, Follows: r.matcher.LeadsToDatabases})
 	if err != nil {
 		r.ledger.close()
 		return nil, err

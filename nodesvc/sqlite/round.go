@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 const (
@@ -101,7 +102,7 @@ func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bo
 // checkWatched returns a problem if writes to the key's databases would have no events.
 func (k *keyFiles) checkWatched() error {
 	r := k.replicator
-	if err := r.tree.Check(r.config.Pattern.path(k.slot.number, k.key, "x")); err != nil {
+	if err := r.tree.Check(r.config.Pattern.PathOf(k.slot.number, k.key, "x")); err != nil {
 		return api.NewProblem(api.CodeStateUnusable, "%v", err)
 	}
 	return nil
@@ -113,7 +114,7 @@ func (k *keyFiles) delayed(c *change, cause error) {
 	if !c.hasWrites {
 		return
 	}
-	isBusy := errors.Is(cause, dbfile.ErrBusy)
+	isBusy := errors.Is(cause, dbdisk.ErrBusy)
 	if !isBusy || errors.Is(cause, errDeleting) {
 		k.blame(k.errPending(cause))
 	}
@@ -163,8 +164,8 @@ func (k *keyFiles) failed(d *database, c *change, err error) error {
 	r := k.replicator
 	var problem *api.Problem
 	mayPass := errors.As(err, &problem) && problem.Retryable() && problem.Code != api.CodeWriteUndone && k.slot.isServed()
-	if errors.Is(err, dbfile.ErrBusy) || mayPass && slices.ContainsFunc(k.list(), (*database).hasWritesOfJob) {
-		if errors.Is(err, dbfile.ErrBusy) && d.file != nil && d.activity.Quiet() > busyWait {
+	if errors.Is(err, dbdisk.ErrBusy) || mayPass && slices.ContainsFunc(k.list(), (*database).hasWritesOfJob) {
+		if errors.Is(err, dbdisk.ErrBusy) && d.file != nil && d.activity.Quiet() > busyWait {
 			err = cmp.Or(d.file.KeptLocked(), err)
 		}
 		k.delayed(c, err)
@@ -176,7 +177,7 @@ func (k *keyFiles) failed(d *database, c *change, err error) error {
 		if _, isKnown := d.entry(); isKnown { // otherwise its directory has
 			r.warnLost(d.path, "it has vanished, and is put back")
 		}
-	} else if api.CodeOf(err) == "" && !errors.Is(err, dbfile.ErrDamaged) {
+	} else if api.CodeOf(err) == "" && !errors.Is(err, dbformat.ErrDamaged) {
 		r.logger.Error("cannot replicate a database", "path", d.path, "error", err)
 	}
 	for _, other := range k.list() {
@@ -214,7 +215,7 @@ func (k *keyFiles) undo(d *database, problem *api.Problem) {
 	if problem.Code == api.CodeOutcomeUnknown {
 		k.commits++
 	}
-	if problem.Code == api.CodeStateUnusable && e.version == 0 && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbfile.ErrEncrypted) {
+	if problem.Code == api.CodeStateUnusable && e.version == 0 && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbformat.ErrEncrypted) {
 		_, isRepeated := r.refused[string(k.key)]
 		r.refused[string(k.key)] = refusal{problem, isRepeated, time.Now().Add(refusalTime)}
 	}

@@ -7,6 +7,8 @@ import (
 	"iter"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -66,11 +68,11 @@ func (d *database) withReserve(ctx context.Context, changes *dbfile.Changes, mod
 // lateError says that the key's other files wait for the replicas. The change waits with them, as it does for an open transaction.
 type lateError struct{ error }
 
-// Is has errors.Is report dbfile.ErrBusy.
-func (lateError) Is(target error) bool { return target == dbfile.ErrBusy }
+// Is has errors.Is report dbdisk.ErrBusy.
+func (lateError) Is(target error) bool { return target == dbdisk.ErrBusy }
 
 func ignoreChanged(err error) error {
-	if errors.Is(err, dbfile.ErrChanged) {
+	if errors.Is(err, dbformat.ErrChanged) {
 		return nil
 	}
 	return err

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -17,8 +19,6 @@ import (
 // service would look for it, and keeps it current. When the node begins to serve the database, it only moves the file.
 
 const (
-	// standbyDir is the directory of standbys, beside the databases.
-	standbyDir = ".stead"
 	// standbySizeMin is how large a database must be, in bytes. A smaller one is written in a fraction of a second.
 	standbySizeMin = 32 << 20
 	// standbyPageMin is a page that only databases have that may be so large.
@@ -34,7 +34,7 @@ type preparation struct {
 	isBehind   bool   // a large database has changed since the standbys were last updated
 }
 
-func isLarge(content dbfile.Content) bool { return dbfile.SizeOf(content) >= standbySizeMin }
+func isLarge(content dbformat.Content) bool { return dbformat.SizeOf(content) >= standbySizeMin }
 
 // isPrepared reports whether a request for the slot would not have to wait until large files are written, see nodesvc.Preparer.
 func (r *Replicator) isPrepared(number api.Slot) bool {
@@ -58,7 +58,7 @@ func (r *Replicator) weigh(name keystate.Name, numbers []uint32) (isLarge, isLar
 	}
 	info, _ := r.config.Store.Info(name)              // after an error the node stops
 	if info.Size < standbySizeMin && numbers == nil { // a standby from before the start has to go
-		_, err := os.Lstat(standbyOf(r.config.Pattern.path(name.Slot, name.Key, name.File)))
+		_, err := os.Lstat(standbyOf(r.config.Pattern.PathOf(name.Slot, name.Key, name.File)))
 		return err == nil, false
 	}
 	return info.Size >= standbySizeMin, info.Size >= standbySizeMin && numbers == nil
@@ -176,20 +176,20 @@ func (d *database) setLarge(content *keystate.Database) {
 func (d *database) standbyPath() string { return standbyOf(d.path) }
 
 func standbyOf(path string) string {
-	return filepath.Join(filepath.Dir(path), standbyDir, filepath.Base(path))
+	return filepath.Join(filepath.Dir(path), dbpath.StandbyDir, filepath.Base(path))
 }
 
 func (d *database) removeStandby() error {
 	d.standbyStamp = dbfile.Stamp{}
 	err := dbfile.Remove(d.standbyPath(), 0)
-	if d.replicator.matcher.isOfKey(d.path) {
+	if d.replicator.matcher.IsOfKey(d.path) {
 		_ = os.Remove(filepath.Dir(d.standbyPath())) // if it is empty: the service may want to remove the key's directory
 	}
 	return err
 }
 
 // writeStandby makes the standby equal to content, and calls then with it, locked.
-func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func(*dbfile.File) error) (err error) {
+func (d *database) writeStandby(content dbformat.Content, wrong pageSet, then func(*dbfile.File) error) (err error) {
 	path := d.standbyPath()
 	defer func() {
 		if d.standbyStamp, _ = dbfile.StampOf(path); isUnreadable(err, path) {
@@ -219,7 +219,7 @@ func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func
 }
 
 // moveFromStandby puts the standby in place. The error is fs.ErrNotExist if there is none.
-func (d *database) moveFromStandby(content dbfile.Content, wrong pageSet, mode fs.FileMode) (mark dbfile.Mark, err error) {
+func (d *database) moveFromStandby(content dbformat.Content, wrong pageSet, mode fs.FileMode) (mark dbfile.Mark, err error) {
 	d.checkStandbyStamp(content, wrong)
 	if _, err := os.Lstat(d.standbyPath()); err != nil {
 		return mark, err

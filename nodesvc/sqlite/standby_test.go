@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -16,7 +17,7 @@ import (
 func TestStandby(t *testing.T) {
 	tier.Long(t)
 	c := newCluster(t, "{key}.db")
-	slot, standby := c.view.Slot([]byte("acme")), standbyDir+"/acme.db"
+	slot, standby := c.view.Slot([]byte("acme")), dbpath.StandbyDir+"/acme.db"
 	c.here.succeed("acme", func() {
 		db := connect(t, c.here.path("acme.db"))
 		defer db.Close()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -56,14 +57,14 @@ func (d *database) verifyStandby(done uint32) (_ uint32, isDone bool) {
 }
 
 // checkStandbyStamp compares all of the standby at once if something else has written or removed it.
-func (d *database) checkStandbyStamp(content dbfile.Content, wrong pageSet) {
+func (d *database) checkStandbyStamp(content dbformat.Content, wrong pageSet) {
 	if stamp, _ := dbfile.StampOf(d.standbyPath()); d.standbyStamp != (dbfile.Stamp{}) && stamp != d.standbyStamp {
 		d.checkStandby(content, 0, content.PageCount(), wrong)
 	}
 }
 
 // checkStandby sets the standby aside if it differs in pages that are not known to be outdated, and reports whether it stays.
-func (d *database) checkStandby(content dbfile.Content, done, last uint32, wrong pageSet) (isSound bool) {
+func (d *database) checkStandby(content dbformat.Content, done, last uint32, wrong pageSet) (isSound bool) {
 	for isRepeated := false; ; isRepeated = true {
 		d.replicator.mu.Lock()
 		changed := pageSet{wrong.all || d.wrong.all, slices.Concat(wrong.numbers, d.wrong.numbers)}
@@ -83,13 +84,13 @@ func (d *database) checkStandby(content dbfile.Content, done, last uint32, wrong
 }
 
 // compareStandby compares the pages after done up to last, except those that the store has changed since.
-func (d *database) compareStandby(content dbfile.Content, done, last uint32, changed []uint32) error {
+func (d *database) compareStandby(content dbformat.Content, done, last uint32, changed []uint32) error {
 	file, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return os.Open(d.standbyPath() + suffix) }, false)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if file.PageSize() != content.PageSize() || dbfile.SizeOf(file) != d.standbyStamp.Size {
+	if file.PageSize() != content.PageSize() || dbformat.SizeOf(file) != d.standbyStamp.Size {
 		return errors.New("its size has changed")
 	}
 	is, shouldBe := make([]byte, content.PageSize()), make([]byte, content.PageSize())

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -18,15 +19,15 @@ const progressInterval = 10 * time.Second
 
 // takeStock compares the service's directory with the ledger, when the process starts. It opens no database.
 func (r *Replicator) takeStock() error {
-	r.stock = []Found{}
+	r.stock = []dbpath.Found{}
 	r.tree.Drain()
-	unknown := make(map[string]Found, len(r.stock))
+	unknown := make(map[string]dbpath.Found, len(r.stock))
 	for _, found := range r.stock {
 		unknown[found.Path] = found
 	}
 	r.stock = nil
 	for name, e := range r.ledger.all() {
-		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
+		path := r.config.Pattern.PathOf(name.Slot, name.Key, name.File)
 		_, wasFound := unknown[path]
 		stamp, err := dbfile.StampOf(path)
 		if !wasFound || errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +56,7 @@ func (r *Replicator) takeStock() error {
 
 // recognize enters those of the unknown files into the ledger that the store has a database for. A version without a ledger has left
 // them. The sum of the stored database shows later whether the file had anything else, even if other nodes have changed it by then.
-func (r *Replicator) recognize(unknown map[string]Found) error {
+func (r *Replicator) recognize(unknown map[string]dbpath.Found) error {
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -66,7 +67,7 @@ func (r *Replicator) recognize(unknown map[string]Found) error {
 	reported := time.Now()
 	for slot := range headers {
 		for name, err := range r.config.Store.Names(slot) {
-			path := r.config.Pattern.path(slot, name.Key, name.File)
+			path := r.config.Pattern.PathOf(slot, name.Key, name.File)
 			if _, isUnknown := unknown[path]; err == nil && isUnknown {
 				delete(unknown, path)
 				err = r.enterUnseen(name)
@@ -99,14 +100,14 @@ func (r *Replicator) enterUnseen(name keystate.Name) error {
 // found handles a file that has no event, because it was there when the watch began: at the start, in a directory that has taken the
 // place of the former one, or after events were lost.
 func (r *Replicator) found(file string) {
-	path, suffix := dbfile.Split(file)
-	found, isDatabase := r.matcher.database(path)
-	isDatabase = isDatabase && !isReserved(filepath.Base(path)) && !r.config.Local.Has(path)
+	path, suffix := dbpath.Split(file)
+	found, isDatabase := r.matcher.Database(path)
+	isDatabase = isDatabase && !dbpath.IsReserved(filepath.Base(path)) && !r.config.Local.Has(path)
 	switch {
-	case r.stock != nil && dbfile.IsTemporary(filepath.Base(file)):
+	case r.stock != nil && dbpath.IsTemporary(filepath.Base(file)):
 		_ = os.Remove(file) // a crash has left it
 	case !isDatabase:
-		if r.matcher.isOfKey(file) || r.stock == nil && r.isNew(file) {
+		if r.matcher.IsOfKey(file) || r.stock == nil && r.isNew(file) {
 			r.noteUnmatched(file)
 		}
 	case suffix != "":
@@ -117,7 +118,7 @@ func (r *Replicator) found(file string) {
 	}
 }
 
-func (r *Replicator) foundDatabase(found Found) {
+func (r *Replicator) foundDatabase(found dbpath.Found) {
 	if r.node != nil && r.node.View() != nil {
 		if _, isKnown := r.ledger.get(keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}); isKnown {
 			return

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -188,7 +189,7 @@ func TestLostEvents(t *testing.T) {
 // TestKeysThatCannotHaveFiles are refused before the service sees them.
 func TestKeysThatCannotHaveFiles(t *testing.T) {
 	c := newCluster(t, "{key}")
-	for _, key := range []string{"ann-wal", "ann-journal", ".stead", ".stead-" + strings.Repeat("A", 26), strings.Repeat("k", nameMax+1), "a/b"} {
+	for _, key := range []string{"ann-wal", "ann-journal", ".stead", ".stead-" + strings.Repeat("A", 26), strings.Repeat("k", dbpath.NameMax+1), "a/b"} {
 		if _, err := c.here.Enter(t.Context(), 0, []byte(key)); api.CodeOf(err) != api.CodeBadKey {
 			t.Errorf("%s: %v", key, err)
 		}

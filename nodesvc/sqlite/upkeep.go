@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -135,7 +136,7 @@ func (d *database) rest() {
 	r := d.replicator
 	_, isKnown := d.entry()
 	if isKnown && d.refusal == nil {
-		if err := d.file.Tidy(); err != nil && !errors.Is(err, dbfile.ErrDamaged) {
+		if err := d.file.Tidy(); err != nil && !errors.Is(err, dbformat.ErrDamaged) {
 			r.logger.Warn("cannot leave an idle database as one file", "error", err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -152,7 +153,7 @@ func (d *database) keepStored(changes *dbfile.Changes, reason string) error {
 		return err
 	}
 	r := d.replicator
-	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root), Size: dbfile.SizeOf(content), Before: content}
+	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.Root()), Size: dbformat.SizeOf(content), Before: content}
 	loser.After = overlay{changes, content}
 	d.keptVersion = content.Version()
 	r.audits.Keep(loser, reason+"; the replicas of key "+api.Truncate(string(d.name.Key))+" take that change", "find out what has done that")
@@ -162,10 +163,10 @@ func (d *database) keepStored(changes *dbfile.Changes, reason string) error {
 // overlay is a database with changes.
 type overlay struct {
 	*dbfile.Changes
-	before dbfile.Content
+	before dbformat.Content
 }
 
-// ReadPage implements dbfile.Content.
+// ReadPage implements dbformat.Content.
 func (o overlay) ReadPage(number uint32, dst []byte) error {
 	if _, isChanged := slices.BinarySearch(o.Numbers(), number); isChanged {
 		return o.Changes.ReadPage(number, dst)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -23,7 +24,7 @@ func newStandby(t *testing.T) (c *cluster, standby string) {
 		defer db.Close()
 		execute(t, db, "PRAGMA page_size=65536; PRAGMA journal_mode=WAL; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
 	})
-	standby = c.there.path(standbyDir + "/ann.db")
+	standby = c.there.path(dbpath.StandbyDir + "/ann.db")
 	c.awaitStandby(standby, 1)
 	return c, standby
 }

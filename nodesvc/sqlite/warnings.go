@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // unmatchedMax is how many files that match no pattern wait to be reported. Waiting leaves out those that vanish at once.
@@ -26,8 +26,8 @@ var superJournal = regexp.MustCompile(`-mj[0-9A-F]{6}9[0-9A-F]{2}$`)
 
 // noteUnmatched records that the service has written a file that is no database of a key.
 func (r *Replicator) noteUnmatched(file string) {
-	path, _ := dbfile.Split(file)
-	if isReserved(filepath.Base(file)) || filepath.Dir(file) == r.config.DataDir || r.config.Local.Has(path) || r.config.Local.Has(file) {
+	path, _ := dbpath.Split(file)
+	if dbpath.IsReserved(filepath.Base(file)) || filepath.Dir(file) == r.config.DataDir || r.config.Local.Has(path) || r.config.Local.Has(file) {
 		return
 	}
 	r.mu.Lock()
@@ -52,7 +52,7 @@ func (r *Replicator) reportUnmatched() {
 	clear(r.unmatched)
 	r.mu.Unlock()
 	for _, file := range files {
-		if database, _ := dbfile.Split(file); isFile(database) {
+		if database, _ := dbpath.Split(file); isFile(database) {
 			file = database
 		} else if !isFile(file) || superJournal.MatchString(file) {
 			continue

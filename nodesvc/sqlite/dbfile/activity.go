@@ -1,32 +1,12 @@
 package dbfile
 
 import (
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
-
-// Suffixes of the files that SQLite keeps beside a database.
-const (
-	journalSuffix = "-journal"
-	logSuffix     = "-wal"
-	indexSuffix   = "-shm"
-)
-
-// Suffixes are those of all files that a database consists of.
-var Suffixes = [...]string{journalSuffix, logSuffix, indexSuffix, ""}
-
-// Split returns the database to which a file belongs, and the file's suffix.
-func Split(path string) (database, suffix string) {
-	for _, suffix = range Suffixes {
-		if database, found := strings.CutSuffix(path, suffix); found {
-			return database, suffix
-		}
-	}
-	return path, ""
-}
 
 // Activity is what has happened to the files of a database. Events say when to look, and can force a comparison of all pages.
 type Activity struct {
@@ -93,29 +73,29 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	if op == dirwatch.Written && a.isMuted {
 		return NoEffect
 	}
-	if suffix == journalSuffix && op == dirwatch.Created && a.expectsJournal {
+	if suffix == dbpath.JournalSuffix && op == dirwatch.Created && a.expectsJournal {
 		a.last.journals.isAwaited = true
 		return NoEffect
 	}
 	a.last.now++
-	if suffix == journalSuffix {
+	if suffix == dbpath.JournalSuffix {
 		a.last.journals.noteJournal(op, a.last.now)
 	}
 	switch {
 	case suffix == "":
 		return a.noteDatabase(op)
 	case op == dirwatch.Closed || op == dirwatch.Attributes:
-		a.hasIndex = a.hasIndex && (suffix != indexSuffix || op != dirwatch.Closed)
+		a.hasIndex = a.hasIndex && (suffix != dbpath.IndexSuffix || op != dirwatch.Closed)
 		return NoEffect
-	case suffix == indexSuffix:
+	case suffix == dbpath.IndexSuffix:
 		a.last.index, a.hasIndex = a.last.now, op != dirwatch.Removed
 		return NoEffect
 	}
-	if suffix != logSuffix || op == dirwatch.Written {
+	if suffix != dbpath.LogSuffix || op == dirwatch.Written {
 		a.last.commit = a.last.now
 	}
 	mayCommit := a.isOpen // the end of a journal commits what was written to the database
-	if a.last.journal, a.isOpen = a.last.now, false; suffix == logSuffix {
+	if a.last.journal, a.isOpen = a.last.now, false; suffix == dbpath.LogSuffix {
 		return a.noteLog(op)
 	} else if mayCommit {
 		return Write

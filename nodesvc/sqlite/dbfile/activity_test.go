@@ -3,6 +3,7 @@ package dbfile
 import (
 	"testing"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
@@ -11,10 +12,10 @@ import (
 func TestCommitIsWrite(t *testing.T) {
 	for _, end := range []dirwatch.Op{dirwatch.Removed, dirwatch.Written} {
 		a := NewActivity(Stamp{}, func() {})
-		if a.Note(journalSuffix, dirwatch.Written); a.Note(journalSuffix, end) != Upkeep {
+		if a.Note(dbpath.JournalSuffix, dirwatch.Written); a.Note(dbpath.JournalSuffix, end) != Upkeep {
 			t.Errorf("%v: a transaction that has not reached the database counts as a write", end)
 		}
-		if a.Note("", dirwatch.Written); a.Note(journalSuffix, end) != Write {
+		if a.Note("", dirwatch.Written); a.Note(dbpath.JournalSuffix, end) != Write {
 			t.Errorf("%v: a commit counts as no write", end)
 		}
 	}

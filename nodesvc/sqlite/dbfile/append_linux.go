@@ -6,13 +6,16 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // append commits pages to the log, as a connection does: readers that have begun keep their state. The File has the writer's lock, and
 // has read the whole log.
-func (w *wal) append(content Content, numbers []uint32) error {
+func (w *wal) append(content dbformat.Content, numbers []uint32) error {
 	if w.log.File == nil || !w.header.isValid() {
-		return ErrBusy // connections use a log that was deleted
+		return dbdisk.ErrBusy // connections use a log that was deleted
 	}
 	l := w.frames
 	if l.sum = w.header.sum(); l.Frames == 0 {
@@ -47,7 +50,7 @@ func (l *frames) restart(log io.WriterAt, pageSize int) error {
 }
 
 // write writes a transaction after the last commit.
-func (l *frames) write(log io.WriterAt, content Content, numbers []uint32) error {
+func (l *frames) write(log io.WriterAt, content dbformat.Content, numbers []uint32) error {
 	out := bufio.NewWriterSize(io.NewOffsetWriter(log, l.offset(l.Frames+1)), pageBufferSize)
 	page := make([]byte, l.pageSize)
 	for i, number := range numbers {

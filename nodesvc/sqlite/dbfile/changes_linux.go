@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // patience is for how long others may change the database while it is read. Then they have to wait, which fails a connection without a busy
 // timeout. Writes of requests usually end before, because their clients wait for the responses.
 const patience = 250 * time.Millisecond
 
-var errOwnTime = fmt.Errorf("%w: its bytes have changed, and its time has not", ErrDamaged)
+var errOwnTime = fmt.Errorf("%w: its bytes have changed, and its time has not", dbformat.ErrDamaged)
 
 // Changes are the pages that may differ from the state that was accepted last, as they were after the newest commit. It is a Content
 // of which only these pages can be read, until the next call of a method of the File.
@@ -43,16 +46,16 @@ func (f *File) Changes(wait time.Duration) (*Changes, error) {
 	}
 	f.endReading()
 	var last error
-	err := retry(wait, func() error {
+	err := dbdisk.Retry(wait, func() error {
 		if time.Since(began) >= patience {
 			f.holdReader()
 		}
-		if f.current, last = f.readChanges(); errors.Is(last, ErrChanged) {
-			return errLocked
+		if f.current, last = f.readChanges(); errors.Is(last, dbformat.ErrChanged) {
+			return dbdisk.ErrLocked
 		}
 		return last
 	})
-	if err == ErrBusy && last != errWriting {
+	if err == dbdisk.ErrBusy && last != errWriting {
 		err = ErrRestless
 	}
 	if f.current == nil || f.current.snapshot == nil {
@@ -112,7 +115,7 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 		f.pending.widen(extentAny)
 	}
 	isKnown := old.hashes.sum() != 0
-	if !isKnown && SizeOf(s) <= SmallMax {
+	if !isKnown && dbformat.SizeOf(s) <= SmallMax {
 		f.pending.suspect(extentAny)
 	}
 	before := old.pageCount
@@ -130,20 +133,20 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 		f.comparedAt = time.Now()
 	}
 	c.isSame = extent != extentNamed && max(sum, 1) == old.Sum || len(c.numbers) == 0 && s.pageCount == old.pageCount
-	h, _ := parseHeader(c.next.head[:]) // zero if it is damaged
-	c.mayBeOld = extent != extentNamed && !isNamed && h.wal && SizeOf(s) > SmallMax
+	h, _ := dbformat.ParseHeader(c.next.head[:]) // zero if it is damaged
+	c.mayBeOld = extent != extentNamed && !isNamed && h.WAL && dbformat.SizeOf(s) > SmallMax
 	// SQLite writes a journal or a log with each change, unless it is told not to.
 	isForeign := extent == extentForeign || f.activity.soFar().journal <= old.moment
 	switch {
 	case c.isSame || s.pageCount == 0 || extent == extentNamed || isNamed && s.log != nil && !f.pending.hasCopiedLog:
 	case isForeign && old.Sum != 0 && old.LogSize == 0 && s.log == nil && f.hasOldTime(s):
 		err = errOwnTime
-	case s.log == nil && s.journal == nil && int64(declaredPages(c.next.head[:]))*int64(s.pageSize) > s.stat.Size:
-		err = fmt.Errorf("%w: its end is cut off", ErrDamaged)
+	case s.log == nil && s.journal == nil && int64(dbformat.DeclaredPages(c.next.head[:]))*int64(s.pageSize) > s.stat.Size:
+		err = fmt.Errorf("%w: its end is cut off", dbformat.ErrDamaged)
 	default:
 		now := c.hashesAfter()
 		c.signs = f.signsOf(s, h, sum)
-		if err = f.shapes.check(s, &old.hashes, &now); errors.Is(err, ErrDamaged) { // only the pages themselves prove that
+		if err = f.shapes.check(s, &old.hashes, &now); errors.Is(err, dbformat.ErrDamaged) { // only the pages themselves prove that
 			f.shapes = shapes{}
 			err = f.shapes.check(s, &old.hashes, &now)
 		}
@@ -175,7 +178,7 @@ func (c *Changes) read(s *snapshot, numbers []uint32) (sum uint64, isNamed bool,
 			if c.next.head = head(page); hasChecksum(page) {
 				return 0, false, errChecksumVFS
 			}
-			c.next.counter = binary.BigEndian.Uint32(page[counterAt:])
+			c.next.counter = binary.BigEndian.Uint32(page[dbformat.CounterAt:])
 		}
 		if hash == f.accepted.hashes.of(number) && (number > 1 || c.next.head == f.accepted.head) {
 			continue
@@ -210,7 +213,7 @@ func (f *File) Distrust() {
 }
 
 // Learn keeps the hash of a page of the accepted state, so that a comparison of all pages need not return it.
-func (f *File) Learn(content Content, number uint32, page []byte) {
+func (f *File) Learn(content dbformat.Content, number uint32, page []byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	a := &f.accepted
@@ -301,7 +304,7 @@ func (c *Changes) applyTo(known *hashes) uint64 {
 }
 
 // AreIn reports whether a database has all of these pages already, and no others.
-func (c *Changes) AreIn(content Content) (bool, error) {
+func (c *Changes) AreIn(content dbformat.Content) (bool, error) {
 	if content.PageSize() != c.PageSize() || content.PageCount() != c.PageCount() {
 		return false, nil
 	}

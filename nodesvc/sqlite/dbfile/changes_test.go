@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -170,7 +172,7 @@ func TestDamageBesideJournal(t *testing.T) {
 	if err := os.WriteFile(path, []byte("garbage"), 0); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Changes(patientWait); !errors.Is(err, ErrDamaged) {
+	if _, err := f.Changes(patientWait); !errors.Is(err, dbformat.ErrDamaged) {
 		t.Fatal(err)
 	}
 }
@@ -209,7 +211,7 @@ func TestManyChangesAreOneState(t *testing.T) {
 			err = replica.apply(changes)
 			if isRead = err == nil; isRead && attempt > 1 {
 				f.Accept(changes)
-			} else if !errors.Is(err, ErrChanged) || attempt == 3 { // a log that is copied back can restart once more
+			} else if !errors.Is(err, dbformat.ErrChanged) || attempt == 3 { // a log that is copied back can restart once more
 				t.Fatalf("%s, attempt %d: %v", journal, attempt, err)
 			}
 		}
@@ -236,7 +238,7 @@ func TestDamageIsNoChange(t *testing.T) {
 			if err = errors.Join(err, damage(file, before), file.Close()); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := followed.Changes(patientWait); !errors.Is(err, ErrDamaged) {
+			if _, err := followed.Changes(patientWait); !errors.Is(err, dbformat.ErrDamaged) {
 				t.Fatal(err)
 			}
 			put(t, followed, replica, nil)
@@ -253,7 +255,7 @@ func TestDamageIsNoChange(t *testing.T) {
 		f(journal, "header", garbage(0))
 		f(journal, "page", garbage(4096))
 		f(journal, "format", func(file *os.File, _ os.FileInfo) error {
-			_, err := file.WriteAt([]byte{3}, formatAt+1)
+			_, err := file.WriteAt([]byte{3}, dbformat.FormatAt+1)
 			return err
 		})
 		f(journal, "cut", func(file *os.File, _ os.FileInfo) error { return file.Truncate(4096) })
@@ -279,7 +281,7 @@ func TestDeletedLogIsDamage(t *testing.T) {
 	if err := errors.Join(c.service.kill(), os.Remove(path+"-wal")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Changes(patientWait); !errors.Is(err, ErrDamaged) {
+	if _, err := f.Changes(patientWait); !errors.Is(err, dbformat.ErrDamaged) {
 		t.Fatal(err)
 	}
 	put(t, f, replica, []uint32{})
@@ -315,7 +317,7 @@ func TestOpenTransactionWithoutJournal(t *testing.T) {
 	c.do("BEGIN")
 	c.do("UPDATE t SET a = randomblob(length(a))")
 	startService(t).connect(path, 0).close()
-	if _, err := f.Changes(0); !errors.Is(err, ErrBusy) {
+	if _, err := f.Changes(0); !errors.Is(err, dbdisk.ErrBusy) {
 		t.Fatal(err)
 	}
 	c.do("COMMIT")
@@ -327,7 +329,7 @@ func TestOpenTransactionWithoutJournal(t *testing.T) {
 func TestChecksumVFS(t *testing.T) {
 	page, path := make([]byte, 4096), filepath.Join(t.TempDir(), "x.db")
 	err := Empty(len(page)).ReadPage(1, page)
-	page[reservedAt] = 8
+	page[dbformat.ReservedAt] = 8
 	sum := checksum(false, [2]uint32{}, page[:len(page)-8])
 	page = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(page[:len(page)-8], sum[0]), sum[1])
 	if err = errors.Join(err, os.WriteFile(path, page, 0o600)); err != nil {

@@ -8,11 +8,15 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // Create writes a new database, with the owner of its directory. If mode is 0, it gets the directory's, too. If path exists, the error
 // is fs.ErrExist.
-func Create(path string, mode fs.FileMode, content Content) (Mark, error) {
+func Create(path string, mode fs.FileMode, content dbformat.Content) (Mark, error) {
 	mark, err := create(path, mode, content)
 	if err != nil {
 		return Mark{}, fmt.Errorf("cannot create %s: %w", path, err)
@@ -20,7 +24,7 @@ func Create(path string, mode fs.FileMode, content Content) (Mark, error) {
 	return mark, nil
 }
 
-func create(path string, mode fs.FileMode, content Content) (Mark, error) {
+func create(path string, mode fs.FileMode, content dbformat.Content) (Mark, error) {
 	dir, err := os.Stat(filepath.Dir(path))
 	if err != nil {
 		return Mark{}, err
@@ -40,27 +44,27 @@ func create(path string, mode fs.FileMode, content Content) (Mark, error) {
 		return Mark{}, err
 	}
 	if err := moveNew(unfinished, path); err != nil {
-		return Mark{}, errors.Join(err, remove(unfinished))
+		return Mark{}, errors.Join(err, dbdisk.Unlink(unfinished))
 	}
 	return Mark{Stamp: stampOf(&stat), Sum: max(summed.sum, 1)}, nil
 }
 
 // writeTemporary writes a new file beside path, and returns its name. After an error nothing is left.
 func writeTemporary(path string, write func(*os.File) error) (string, error) {
-	temporary := temporaryPath(path)
+	temporary := dbpath.Temporary(path)
 	file, err := openFile(temporary, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL, 0o600)
 	if err != nil {
 		return "", err
 	}
 	if err := errors.Join(write(file), file.Close()); err != nil {
-		return "", errors.Join(err, remove(temporary))
+		return "", errors.Join(err, dbdisk.Unlink(temporary))
 	}
 	return temporary, nil
 }
 
 // summing is a Content that adds up the hashes of the pages that are read.
 type summing struct {
-	Content
+	dbformat.Content
 	sum uint64
 }
 
@@ -77,13 +81,13 @@ func moveNew(from, to string) error {
 		return fs.ErrExist
 	}
 	// A log that a crash has left would be played into the new file.
-	if err := removeBesides(to); err != nil {
+	if err := dbdisk.RemoveBesides(to); err != nil {
 		return err
 	}
 	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
 	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) { // not all file systems know the flag
 		if err = os.Link(from, to); err == nil {
-			err = remove(from)
+			err = dbdisk.Unlink(from)
 		}
 	}
 	return err

@@ -22,40 +22,23 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 var (
-	// ErrBusy says that a transaction of another process is open for longer than the caller wanted to wait.
-	ErrBusy = errors.New("a transaction is open")
 	// ErrRestless is the ErrBusy of a database that has changed each time that it was read. Pausing its writers helps.
-	ErrRestless = fmt.Errorf("%w, or one follows another", ErrBusy)
+	ErrRestless = fmt.Errorf("%w, or one follows another", dbdisk.ErrBusy)
 	// ErrOpen says that another process has the database open.
 	ErrOpen = errors.New("another process has the database open")
-	// ErrChanged says that the database has changed while it was read: the caller calls Changes again.
-	ErrChanged = errors.New("the database has changed while it was read; read its changes again")
-	// ErrUnsupported is wrapped by errors that name the cause and the way out.
-	ErrUnsupported = errors.New("cannot follow this database")
-	// ErrDamaged says that a file does not have SQLite's format.
-	ErrDamaged = errors.New("the file does not read as SQLite's")
 	// ErrOverwritten is the ErrDamaged of a sound file that was written beside its log. It is an older copy, or has a write that had passed
 	// for a checkpoint until its writer closed the file.
-	ErrOverwritten = fmt.Errorf("%w: pages were written that its log has not named", ErrDamaged)
-	// ErrEncrypted is the ErrDamaged of a file that does not even begin like a database.
-	ErrEncrypted = fmt.Errorf("%w: it is no SQLite database, or an encrypted one; encrypt the disk instead", ErrDamaged)
+	ErrOverwritten = fmt.Errorf("%w: pages were written that its log has not named", dbformat.ErrDamaged)
 )
 
 // DoubtOlder is one of the doubts of Changes.Judge.
 const DoubtOlder = "it may be an older copy of the database"
-
-// Content is a database as it should be. Pages have numbers from 1.
-type Content interface {
-	PageSize() int
-	PageCount() uint32
-	ReadPage(number uint32, dst []byte) error // len(dst) == PageSize()
-}
-
-// SizeOf returns the bytes of a database.
-func SizeOf(content Content) int64 { return int64(content.PageSize()) * int64(content.PageCount()) }
 
 // Stamp is what the file system says about a database and its log. A write changes it.
 type Stamp struct {

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
@@ -22,7 +25,7 @@ func watch(t testing.TB, path string) *Activity {
 // watchThrough is watch, but leaves it to note to pass the events on.
 func watchThrough(t testing.TB, path string, note func(a *Activity, suffix string, op dirwatch.Op)) *Activity {
 	t.Helper()
-	path, err := Target(path)
+	path, err := dbdisk.Target(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +33,7 @@ func watchThrough(t testing.TB, path string, note func(a *Activity, suffix strin
 	tree, err := dirwatch.New(dirwatch.Config{
 		Root: filepath.Dir(path), Skips: func(string) bool { return true }, Follows: func(string) bool { return false },
 		Handle: func(e dirwatch.Event) {
-			if database, suffix := Split(e.Path); e.Op == dirwatch.Overflow {
+			if database, suffix := dbpath.Split(e.Path); e.Op == dirwatch.Overflow {
 				activity.Lose()
 			} else if database == path && e.Op != dirwatch.Found {
 				note(activity, suffix, e.Op)
@@ -72,7 +75,7 @@ func reopen(t testing.TB, f *File) *File {
 	return openKnown(t, f.name, f.activity, mark)
 }
 
-func put(t testing.TB, f *File, content Content, differing []uint32) {
+func put(t testing.TB, f *File, content dbformat.Content, differing []uint32) {
 	t.Helper()
 	if err := f.Lock(patientWait); err != nil {
 		t.Fatal(err)

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // File is a database that other processes have open. Follow and AwaitJournal may be called at any time; the other methods, one
@@ -57,7 +59,7 @@ type accepted struct {
 // activity began or a File was last closed; if it is zero, the first call of Changes returns every page. The error is fs.ErrNotExist
 // if there is no file.
 func Open(path string, activity *Activity, known Mark) (*File, error) {
-	real, err := Target(path)
+	real, err := dbdisk.Target(path)
 	if err != nil {
 		return nil, err
 	}
@@ -70,9 +72,9 @@ func OpenExactly(path string, activity *Activity, known Mark) (*File, error) {
 }
 
 func openAt(path, real string, activity *Activity, known Mark) (*File, error) {
-	db, err := openWritable(real)
+	db, err := dbdisk.OpenWritable(real)
 	if errors.Is(err, safedir.ErrIrregular) {
-		return nil, fmt.Errorf("%w: %w", ErrUnsupported, err)
+		return nil, fmt.Errorf("%w: %w", dbformat.ErrUnsupported, err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -83,20 +85,11 @@ func openAt(path, real string, activity *Activity, known Mark) (*File, error) {
 	return f, nil
 }
 
-// Target returns the file to which a symbolic link leads, or path if it is none.
-func Target(path string) (string, error) {
-	info, err := os.Lstat(path)
-	if err != nil || info.Mode()&fs.ModeSymlink == 0 {
-		return path, err
-	}
-	return filepath.EvalSymlinks(path)
-}
-
 func (f *File) open(known Mark) error {
 	if err := unix.Fstat(int(f.db.Fd()), &f.stat); err != nil {
 		return err
 	}
-	if err := CheckFileSystem(f.db); err != nil {
+	if err := dbdisk.CheckFileSystem(f.db); err != nil {
 		return err
 	}
 	f.accepted.Mark = known
@@ -105,7 +98,7 @@ func (f *File) open(known Mark) error {
 		f.pending.widen(extentForeign)
 		known.Position = Position{}
 	} else if h, err := f.readHeader(); err == nil && stampOf(&f.stat) == known.withoutLog() {
-		f.accepted.counter = h.counter
+		f.accepted.counter = h.Counter
 	}
 	return f.wal.open(known.Position)
 }
@@ -140,17 +133,17 @@ func (f *File) awaitLog() {
 	if f.stat.Size < largeMin || f.wal.log.File != nil {
 		return
 	}
-	if h, err := f.readHeader(); err == nil && h.wal && !f.replaced() && createBeside(f.path+logSuffix, f.db) == nil {
+	if h, err := f.readHeader(); err == nil && h.WAL && !f.replaced() && createBeside(f.path+dbpath.LogSuffix, f.db) == nil {
 		_ = f.follow() // without the log, all pages are compared
 	}
 }
 
-func (f *File) readHeader() (header, error) {
+func (f *File) readHeader() (dbformat.Header, error) {
 	var page head
 	if _, err := f.db.ReadAt(page[:], 0); ignoreEOF(err) != nil {
-		return header{}, err
+		return dbformat.Header{}, err
 	}
-	return parseHeader(page[:])
+	return dbformat.ParseHeader(page[:])
 }
 
 // Replaced reports whether the path leads to another file now, or to none.
@@ -179,14 +172,14 @@ func (f *File) Info() Info {
 // PageSize returns the size of the database's pages, or SQLite's default if the file does not say.
 func (f *File) PageSize() int {
 	if h, err := f.readHeader(); err == nil {
-		return h.pageSize
+		return h.PageSize
 	}
 	return 4096
 }
 
 // IsOpenElsewhere reports whether another process has the database open. It may be false if that process is another user's.
 func (f *File) IsOpenElsewhere() bool {
-	isOpen, _ := isOpenElsewhere(f.db)
+	isOpen, _ := dbdisk.IsOpenElsewhere(f.db)
 	return isOpen
 }
 

@@ -13,24 +13,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // openFile opens a regular file. Like SQLite, it does not follow a symbolic link.
 var openFile = safedir.Trusted.OpenFile
-
-// openWritable opens a file to read and write, also if its owner, who is this process, has made it read-only.
-func openWritable(path string) (*os.File, error) {
-	file, err := openFile(path, unix.O_RDWR, 0)
-	if !errors.Is(err, fs.ErrPermission) {
-		return file, err
-	}
-	info, statErr := os.Lstat(path)
-	if statErr != nil || safedir.Trusted.Chmod(path, info.Mode()|0o600) != nil {
-		return nil, err
-	}
-	defer safedir.Trusted.Chmod(path, info.Mode()) //nolint:errcheck // the file may be gone
-	return openFile(path, unix.O_RDWR, 0)
-}
 
 // beside is a file that SQLite keeps beside a database.
 type beside struct {
@@ -39,7 +27,7 @@ type beside struct {
 }
 
 // open opens the file that is at the path now, if there is one.
-func (b *beside) open(path string) error { return b.openWith(openWritable, path) }
+func (b *beside) open(path string) error { return b.openWith(dbdisk.OpenWritable, path) }
 
 // openToRead is open for a file whose closing must have no event.
 func (b *beside) openToRead(path string) error {
@@ -82,7 +70,7 @@ func createBeside(path string, db *os.File) error {
 	}
 	if os.Geteuid() == 0 && info.Sys().(*syscall.Stat_t).Uid != 0 {
 		err := createForOwner(path, info)
-		isOptional := strings.HasSuffix(path, journalSuffix)
+		isOptional := strings.HasSuffix(path, dbpath.JournalSuffix)
 		if isOptional || !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
@@ -137,7 +125,7 @@ func StampOf(path string) (Stamp, error) {
 		return Stamp{}, err
 	}
 	stamp := stampOf(&s)
-	if unix.Lstat(path+logSuffix, &s) == nil && s.Size > 0 {
+	if unix.Lstat(path+dbpath.LogSuffix, &s) == nil && s.Size > 0 {
 		stamp.LogSize, stamp.LogWritten = s.Size, s.Mtim.Nano()
 	}
 	return stamp, nil
@@ -174,17 +162,6 @@ func truncate(file *os.File, size int64) error {
 		return err
 	}
 	return file.Truncate(size)
-}
-
-func remove(path string) error {
-	if err := unix.Unlink(path); err != nil && err != unix.ENOENT {
-		return &fs.PathError{Op: "remove", Path: path, Err: err}
-	}
-	return nil
-}
-
-func removeBesides(path string) error {
-	return errors.Join(remove(path+journalSuffix), remove(path+indexSuffix), remove(path+logSuffix))
 }
 
 func closeFile(file **os.File) {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // TestFileBesideHasItsOwnerAtOnce: a program of another user must never find a journal that it cannot write.
@@ -29,14 +31,14 @@ func TestFileBesideHasItsOwnerAtOnce(t *testing.T) {
 	}
 	defer unix.Close(events)
 	_, err = unix.InotifyAddWatch(events, dir, unix.IN_CREATE|unix.IN_ATTRIB)
-	journal := db.Name() + journalSuffix
+	journal := db.Name() + dbpath.JournalSuffix
 	if err = errors.Join(err, createBeside(journal, db)); err != nil {
 		t.Fatal(err)
 	}
 
 	buffer := make([]byte, 4096)
 	n, err := unix.Read(events, buffer)
-	if err != nil || bytes.Count(buffer[:n], []byte(journalSuffix)) != 1 {
+	if err != nil || bytes.Count(buffer[:n], []byte(dbpath.JournalSuffix)) != 1 {
 		t.Errorf("the journal has changed after it was created: %q, %v", buffer[:max(n, 0)], err)
 	}
 	info, err := os.Stat(journal)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 )
 
 // eventWait is how long a write of a checkpoint may take. Linux sets the file's time before the write, and sends the event after it.
@@ -24,7 +26,7 @@ func (f *File) lookNow() look { return look{f.activity.read().now, f.stampNow()}
 // A look that overlaps a checkpoint may see writes without the commits or events that explain them. It is repeated, because a comparison
 // of all pages takes long, and takes a flipped bit for a write.
 func (f *File) follow() error {
-	if err := retry(eventWait, func() error { return f.followOnce(true) }); err != ErrBusy {
+	if err := dbdisk.Retry(eventWait, func() error { return f.followOnce(true) }); err != dbdisk.ErrBusy {
 		return err
 	}
 	return f.followOnce(false)
@@ -72,7 +74,7 @@ func (f *File) followOnce(mayRepeat bool) error {
 	case wasRead && events.write > before.moment && events.gap <= before.moment:
 	case mayRepeat && f.pending.extent == extentNamed && f.overlapsCheckpoint(now, found.hasCommits && events.write <= before.moment):
 		f.wal.progress = earlier
-		return errLocked
+		return dbdisk.ErrLocked
 	default:
 		f.pending.widen(extentAny)
 	}
@@ -101,7 +103,7 @@ func (f *File) isLogCopied(before look, events moments, found reading) bool {
 		return false
 	case isUnindexed && events.index > events.unindexed:
 		return true
-	case lockedBy(f.db, shared, lockShared) == exclusive || f.IsOpenElsewhere():
+	case dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive || f.IsOpenElsewhere():
 		return false
 	}
 	now := f.activity.read() // a process that has ended meanwhile has closed the database

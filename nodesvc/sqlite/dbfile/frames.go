@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 const (
@@ -44,7 +47,7 @@ func beginFrames(log io.ReaderAt) (frames, error) {
 	}
 	kind, size := binary.BigEndian.Uint32(header[:]), int(binary.BigEndian.Uint32(header[8:]))
 	l := frames{pageSize: size, bigEndian: kind&1 == 1, Salt: [8]byte(header[16:]), sum: readSum(header[24:])}
-	if kind&^1 != logMagic || !validPageSize(size) || l.add([2]uint32{}, header[:24]) != l.sum {
+	if kind&^1 != logMagic || !dbformat.ValidPageSize(size) || l.add([2]uint32{}, header[:24]) != l.sum {
 		return frames{}, nil
 	}
 	return l, nil
@@ -60,12 +63,12 @@ func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page uint
 	for l.Frames < last {
 		read := buffer[:size*int(min(last-l.Frames, uint32(len(buffer)/size)))]
 		if n, err := log.ReadAt(read, l.offset(l.Frames+1)); n < len(read) {
-			return cmp.Or(ignoreEOF(err), ErrChanged)
+			return cmp.Or(ignoreEOF(err), dbformat.ErrChanged)
 		}
 		for frame := range slices.Chunk(read, size) {
 			h := frameHeader(frame)
 			if !l.owns(&h) {
-				return ErrChanged
+				return dbformat.ErrChanged
 			}
 			l.lacksSums = l.lacksSums || h.salt() != l.Salt
 			isSound = isSound && l.add(l.add(l.sum, frame[:8]), frame[frameHeaderSize:]) == h.sum()
@@ -77,7 +80,7 @@ func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page uint
 		}
 	}
 	if !isSound && !l.lacksSums {
-		return ErrChanged
+		return dbformat.ErrChanged
 	}
 	return nil
 }
@@ -137,7 +140,7 @@ func (l *frames) checkSalt(log io.ReaderAt) error {
 		return nil
 	}
 	if begun, err := beginFrames(log); err != nil || begun.Salt != l.Salt {
-		return errors.Join(ErrChanged, err)
+		return errors.Join(dbformat.ErrChanged, err)
 	}
 	return nil
 }
@@ -194,4 +197,14 @@ func checksum(bigEndian bool, sum [2]uint32, data []byte) [2]uint32 {
 		b += binary.LittleEndian.Uint32(data[4:]) + a
 	}
 	return [2]uint32{a, b}
+}
+
+// errChecksumVFS: a File changes headers and copies pages from the log, and that VFS would take both for damage.
+var errChecksumVFS = fmt.Errorf("%w: its pages end in checksums; open it without the checksum VFS (cksumvfs)", dbformat.ErrUnsupported)
+
+// hasChecksum reports whether SQLite's checksum VFS has written a first page.
+func hasChecksum(page []byte) bool {
+	end := len(page) - 8
+	return page[dbformat.ReservedAt] == 8 &&
+		checksum(false, [2]uint32{}, page[:end]) == [2]uint32{binary.LittleEndian.Uint32(page[end:]), binary.LittleEndian.Uint32(page[end+4:])}
 }

@@ -4,6 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // hold says which locks a File has.
@@ -18,25 +22,25 @@ const (
 )
 
 // errExclusive says that a connection keeps the database for itself.
-var errExclusive = fmt.Errorf("%w: a connection keeps it locked; remove PRAGMA locking_mode=EXCLUSIVE from the service", ErrUnsupported)
+var errExclusive = fmt.Errorf("%w: a connection keeps it locked; remove PRAGMA locking_mode=EXCLUSIVE from the service", dbformat.ErrUnsupported)
 
 // holdReader takes the locks of a reader, if that is possible at once.
 func (f *File) holdReader() {
 	if f.hold != holdNone {
 		return
 	}
-	if lockedBy(f.db, shared, lockPending) == exclusive || lock(f.db, shared, lockShared) != nil {
+	if dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockPending) == dbdisk.Exclusive || dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.LockShared) != nil {
 		return
 	}
 	f.hold = holdReader
-	if h, err := f.readHeader(); err != nil || !h.wal {
+	if h, err := f.readHeader(); err != nil || !h.WAL {
 		return
 	}
 	// The lock is on a descriptor of its own, because the index may be opened again meanwhile.
-	if createBeside(f.path+indexSuffix, f.db) == nil {
-		f.readerIndex, _ = openWritable(f.path + indexSuffix)
+	if createBeside(f.path+dbpath.IndexSuffix, f.db) == nil {
+		f.readerIndex, _ = dbdisk.OpenWritable(f.path + dbpath.IndexSuffix)
 	}
-	if f.readerIndex == nil || retry(patience, func() error { return lock(f.readerIndex, shared, lockDatabaseReader) }) != nil {
+	if f.readerIndex == nil || dbdisk.Retry(patience, func() error { return dbdisk.Lock(f.readerIndex, dbdisk.Shared, dbdisk.LockDatabaseReader) }) != nil {
 		f.releaseReader()
 	}
 }
@@ -55,8 +59,8 @@ func (f *File) Lock(wait time.Duration) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	err := retry(wait, f.tryLock)
-	if err == ErrBusy && wait > 0 && f.isKeptLocked() {
+	err := dbdisk.Retry(wait, f.tryLock)
+	if err == dbdisk.ErrBusy && wait > 0 && f.isKeptLocked() {
 		err = errExclusive
 	}
 	if err != nil {
@@ -69,7 +73,7 @@ func (f *File) tryLock() error {
 	err := f.lockAlone()
 	if err == nil {
 		f.hold = holdAlone
-	} else if errors.Is(err, errLocked) {
+	} else if errors.Is(err, dbdisk.ErrLocked) {
 		err = f.lockLog()
 	}
 	if err != nil {
@@ -82,22 +86,22 @@ func (f *File) tryLock() error {
 // lockAlone locks the database if no connection has it open in WAL mode. Its lock does not prove that: a process loses its locks on a file
 // when it closes any descriptor of it, for example after it has read the file for a download.
 func (f *File) lockAlone() (err error) {
-	if err := lockDatabase(f.db); err != nil {
+	if err := dbdisk.LockDatabase(f.db); err != nil {
 		return err
 	}
 	w := &f.wal
-	if err = w.index.open(f.path + indexSuffix); err == nil && w.isIndexUsed() {
-		err = errLocked
+	if err = w.index.open(f.path + dbpath.IndexSuffix); err == nil && w.isIndexUsed() {
+		err = dbdisk.ErrLocked
 	}
 	if err != nil {
-		unlockAll(f.db)
+		dbdisk.UnlockAll(f.db)
 	}
 	return err
 }
 
 // lockLog joins the connections that use the log, and keeps them from writing. If none reads, it keeps them from that too.
 func (f *File) lockLog() (err error) {
-	if err := lock(f.db, shared, lockShared); err != nil {
+	if err := dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.LockShared); err != nil {
 		return err
 	}
 	defer func() {
@@ -106,24 +110,24 @@ func (f *File) lockLog() (err error) {
 		}
 	}()
 	w := &f.wal
-	if err = w.index.open(f.path + indexSuffix); err != nil {
+	if err = w.index.open(f.path + dbpath.IndexSuffix); err != nil {
 		return err
 	}
 	if !w.isIndexUsed() {
-		return errLocked
+		return dbdisk.ErrLocked
 	}
-	if err := lock(w.index.File, shared, lockInUse); err != nil {
+	if err := dbdisk.Lock(w.index.File, dbdisk.Shared, dbdisk.LockInUse); err != nil {
 		return err
 	}
-	if w.isJoined, f.hold = true, holdIdle; lock(w.index.File, exclusive, lockAll) == nil {
+	if w.isJoined, f.hold = true, holdIdle; dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockAll) == nil {
 		return nil
 	}
 	f.hold = holdWriters
-	if err := lock(w.index.File, exclusive, lockWriters); err != nil {
+	if err := dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockWriters); err != nil {
 		return err
 	}
 	if header, err := w.liveHeader(); err != nil || !header.isValid() {
-		return errors.Join(errLocked, err)
+		return errors.Join(dbdisk.ErrLocked, err)
 	}
 	return nil
 }
@@ -140,7 +144,7 @@ func (f *File) KeptLocked() error {
 func (f *File) isKeptLocked() bool {
 	s := snapshot{file: f}
 	defer s.close()
-	return lockedBy(f.db, shared, lockShared) == exclusive && s.openJournal() == nil && s.journal == nil
+	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive && s.openJournal() == nil && s.journal == nil
 }
 
 // Unlock lets others write again.
@@ -160,9 +164,9 @@ func (f *File) unlock() {
 // completing the database. Then release does that.
 func (f *File) release(wasConnection bool) {
 	if f.wal.isJoined {
-		unlockAll(f.wal.index.File)
+		dbdisk.UnlockAll(f.wal.index.File)
 	}
-	unlockAll(f.db)
+	dbdisk.UnlockAll(f.db)
 	if f.hold, f.wal.isJoined = holdNone, false; wasConnection {
 		_ = f.tidy() // the next connection does it
 	}

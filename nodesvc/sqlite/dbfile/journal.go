@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 const (
@@ -73,7 +75,7 @@ func readJournal(file io.ReaderAt) (*journal, error) {
 	}
 	sector := int64(binary.BigEndian.Uint32(header[20:]))
 	j := &journal{pageSize: int(binary.BigEndian.Uint32(header[24:])), pageCount: binary.BigEndian.Uint32(header[16:]), pages: map[uint32]int64{}}
-	if !validPageSize(j.pageSize) || sector < 32 || sector > 65536 || sector&(sector-1) != 0 {
+	if !dbformat.ValidPageSize(j.pageSize) || sector < 32 || sector > 65536 || sector&(sector-1) != 0 {
 		return nil, nil
 	}
 	j.nonce = binary.BigEndian.Uint32(header[12:])

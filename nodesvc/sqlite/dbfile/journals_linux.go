@@ -3,6 +3,10 @@ package dbfile
 import (
 	"encoding/binary"
 	"os"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // journalsMin is the size of a database from which its journals are followed, in bytes. Smaller ones are compared as quickly.
@@ -35,10 +39,10 @@ func (f *File) beginJournals() {
 		return
 	}
 	h, err := f.readHeader()
-	isLocked := lockedBy(f.db, shared, lockShared) == exclusive // a write shows before its event does
-	if err == nil && !h.wal && !isLocked && f.activity.read().journals.phase < journalInUse {
+	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive // a write shows before its event does
+	if err == nil && !h.WAL && !isLocked && f.activity.read().journals.phase < journalInUse {
 		f.journals.isFollowing = true
-		f.journals.counter = h.counter
+		f.journals.counter = h.Counter
 	}
 }
 
@@ -66,7 +70,7 @@ func (f *File) AwaitJournal() {
 		return
 	}
 	f.activity.update(func() { f.activity.expectsJournal = true })
-	_ = createBeside(f.path+journalSuffix, f.db) // without a journal, all pages are compared
+	_ = createBeside(f.path+dbpath.JournalSuffix, f.db) // without a journal, all pages are compared
 	f.openJournal()
 	f.activity.update(func() { f.activity.expectsJournal = false })
 }
@@ -77,9 +81,9 @@ func (f *File) openJournal() {
 	if j.next.File != nil {
 		return
 	}
-	err := j.next.openToRead(f.path + journalSuffix)
+	err := j.next.openToRead(f.path + dbpath.JournalSuffix)
 	j.after = f.activity.read().journals.removal
-	if err != nil || j.next.File != nil && !j.next.isAt(f.path+journalSuffix) {
+	if err != nil || j.next.File != nil && !j.next.isAt(f.path+dbpath.JournalSuffix) {
 		j.next.close()
 	}
 }
@@ -151,7 +155,7 @@ func (f *File) addJournal() bool {
 		return false
 	}
 	h, err := f.readHeader()
-	if err != nil || h.wal || h.counter == written.counter {
+	if err != nil || h.WAL || h.Counter == written.counter {
 		return false
 	}
 	f.checkFormer(file, written)
@@ -196,12 +200,12 @@ func (f *File) checkOwed(s *snapshot) error {
 	if s.journal != nil && s.pageCount > 0 {
 		first := make([]byte, s.pageSize)
 		err := s.ReadPage(1, first)
-		if err != nil || binary.BigEndian.Uint32(first[counterAt:]) == f.journals.counter {
+		if err != nil || binary.BigEndian.Uint32(first[dbformat.CounterAt:]) == f.journals.counter {
 			return err
 		}
 	}
-	if !f.journals.next.isAt(f.path + journalSuffix) {
-		return ErrChanged // the next look reads its journal
+	if !f.journals.next.isAt(f.path + dbpath.JournalSuffix) {
+		return dbformat.ErrChanged // the next look reads its journal
 	}
 	f.stopJournals()
 	return nil

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -49,8 +51,8 @@ func (s *subject) follow(areNamed bool) {
 func (s *subject) checkPages() {
 	s.Helper()
 	content := s.bytes()
-	if int64(len(content)) != SizeOf(s.replica) {
-		s.Fatalf("the file has %d bytes, and the replicas have %d", len(content), SizeOf(s.replica))
+	if int64(len(content)) != dbformat.SizeOf(s.replica) {
+		s.Fatalf("the file has %d bytes, and the replicas have %d", len(content), dbformat.SizeOf(s.replica))
 	}
 	for i, page := range s.replica.pages {
 		if !AreEqual(uint32(i+1), page, content[i*len(page):][:len(page)]) {
@@ -202,12 +204,12 @@ func TestNoJournalIsAwaited(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.cut()
-			if _, err := os.Lstat(s.path + journalSuffix); err == nil || s.file.activity.HasAwaitedJournal() {
+			if _, err := os.Lstat(s.path + dbpath.JournalSuffix); err == nil || s.file.activity.HasAwaitedJournal() {
 				t.Error("the journal is there")
 			}
 		})
 	}
 	f("tidy", func(s *subject) error { s.c.close(); return s.file.Tidy() })
-	f("deletion", func(s *subject) error { return os.Remove(s.path + journalSuffix) })
+	f("deletion", func(s *subject) error { return os.Remove(s.path + dbpath.JournalSuffix) })
 	f("read-only", func(s *subject) error { s.commit(); return os.Chmod(s.path, 0o444) })
 }

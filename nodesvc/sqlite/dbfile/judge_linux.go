@@ -6,6 +6,8 @@ import (
 	"math/bits"
 	"slices"
 	"time"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 const (
@@ -31,7 +33,7 @@ type signs struct {
 }
 
 // signsOf collects what the files and the events say about a snapshot with a header and a sum.
-func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
+func (f *File) signsOf(s *snapshot, h dbformat.Header, sum uint64) signs {
 	old, isForeign := &f.accepted, f.pending.extent == extentForeign
 	if f.pending.hasCopiedLog {
 		return signs{isSuspect: true, isCopy: true, isOlder: true}
@@ -40,7 +42,7 @@ func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 		return signs{isSuspect: true}
 	}
 	isOther := old.Inode != s.stat.Ino && !old.isDistrusted
-	if !isOther && !h.wal && old.counter != 0 && h.counter > old.counter { // each commit without a log raises it
+	if !isOther && !h.WAL && old.counter != 0 && h.Counter > old.counter { // each commit without a log raises it
 		return signs{}
 	}
 	events := f.activity.soFar()
@@ -49,7 +51,7 @@ func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 	isKnown := (!isBlind || isOther) && !mayHaveCommits && slices.Contains(f.activity.sums, sum) // SQLite can build the same file twice
 	isOlder := isKnown || s.stat.Mtim.Nano() < old.Written
 	isCopy := isForeign && old.Written != 0 && (isOlder || !isBlind && s.log != nil)
-	isBack := h.counter < old.counter
+	isBack := h.Counter < old.counter
 	return signs{
 		isSuspect: !isBlind || isForeign || isBack, isBlind: isBlind, isOther: isOther, isCopy: isCopy, isOlder: isOlder,
 		isLapse: isBack && !isForeign && !f.activity.IsBeingWritten(), isAudited: old.isDistrusted,
@@ -94,7 +96,7 @@ func (c *Changes) IsCopy() bool { return c.signs.isCopy }
 // Judge compares suspect changes with what the replicas have. isRequested says that a request may have replaced the database on purpose.
 // The error wraps ErrDamaged if the changes are no write: the store wins. If they may be one or not, doubt says why: the caller keeps what
 // the replicas have, tells the operator, and replicates them.
-func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err error) {
+func (c *Changes) Judge(stored dbformat.Content, isRequested bool) (doubt string, err error) {
 	if c.covered.former != nil {
 		return c.covered.former.judge(stored)
 	}
@@ -102,10 +104,10 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 	if err := stored.ReadPage(1, first); err != nil {
 		return "", err
 	}
-	was, _ := parseHeader(first) // zero if it is damaged
-	is, _ := parseHeader(c.next.head[:])
-	s, isBack := c.signs, is.counter < was.counter && is.schema <= was.schema // VACUUM INTO begins to count again, and raises the other one
-	if !is.wal && is.counter > was.counter || s.isBlind && !isBack && !s.isCopy {
+	was, _ := dbformat.ParseHeader(first) // zero if it is damaged
+	is, _ := dbformat.ParseHeader(c.next.head[:])
+	s, isBack := c.signs, is.Counter < was.Counter && is.Schema <= was.Schema // VACUUM INTO begins to count again, and raises the other one
+	if !is.WAL && is.Counter > was.Counter || s.isBlind && !isBack && !s.isCopy {
 		return "", nil
 	}
 	number, flipped, err := c.unnamedDifference(stored)
@@ -117,7 +119,7 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 	case s.isCopy && !isRequested && !s.isOlder && !s.isLapse:
 		return "", ErrOverwritten
 	case s.isLapse || s.isCopy && !isRequested:
-		return "", fmt.Errorf("%w: it seems to be an older copy, and no request has put it there", ErrDamaged)
+		return "", fmt.Errorf("%w: it seems to be an older copy, and no request has put it there", dbformat.ErrDamaged)
 	case s.isAudited:
 		return "", nil
 	case s.isCopy || isBack:
@@ -129,7 +131,7 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 }
 
 func errOneBit(number uint32) error {
-	return fmt.Errorf("%w: one bit of page %d has changed, and no commit explains that", ErrDamaged, number)
+	return fmt.Errorf("%w: one bit of page %d has changed, and no commit explains that", dbformat.ErrDamaged, number)
 }
 
 func doubtOfPage(number uint32) string {
@@ -137,7 +139,7 @@ func doubtOfPage(number uint32) string {
 }
 
 // judge is Changes.Judge for a page that had changed before a transaction wrote it.
-func (p *formerPage) judge(stored Content) (doubt string, err error) {
+func (p *formerPage) judge(stored dbformat.Content) (doubt string, err error) {
 	if p.number > stored.PageCount() || len(p.content) != stored.PageSize() {
 		return doubtOfPage(p.number), nil
 	}
@@ -167,7 +169,7 @@ func flippedBits(number uint32, is, was []byte) (flipped int) {
 
 // unnamedDifference returns a page that differs from the store although no log has named it, and in how many bits such pages differ:
 // 0, 1 or more.
-func (c *Changes) unnamedDifference(stored Content) (found uint32, flipped int, err error) {
+func (c *Changes) unnamedDifference(stored dbformat.Content) (found uint32, flipped int, err error) {
 	if c.covered.hasCopiedLog || stored.PageSize() != c.PageSize() || stored.PageCount() != c.PageCount() && !c.covered.has(1) {
 		return 1, 2, nil
 	}

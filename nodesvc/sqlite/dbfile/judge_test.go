@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/tests/tier"
 )
@@ -98,7 +100,7 @@ func (s *subject) want(verdict string, isRequested bool) {
 	if err == nil {
 		doubt, err = s.replica.judge(changes, isRequested)
 	}
-	if errors.Is(err, ErrDamaged) {
+	if errors.Is(err, dbformat.ErrDamaged) {
 		got = "damage"
 	} else if err != nil {
 		s.Fatal(err)
@@ -250,8 +252,8 @@ func TestDamagedIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := s.c.do("SELECT a FROM t")
-	clear(mapFile(t, s.path+indexSuffix, indexBlockSize)[4*blockFrames:])
-	if err := s.file.CheckIndex(); !errors.Is(err, ErrDamaged) {
+	clear(mapFile(t, s.path+dbpath.IndexSuffix, indexBlockSize)[4*blockFrames:])
+	if err := s.file.CheckIndex(); !errors.Is(err, dbformat.ErrDamaged) {
 		t.Fatal(err)
 	}
 	s.c.do("INSERT INTO t VALUES (4)")
@@ -267,8 +269,8 @@ func TestOlderLogIsNoCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSubject(t, "wal", false)
 			s.c.do("INSERT INTO t VALUES (3)")
-			log, logErr := os.ReadFile(s.path + logSuffix)
-			index, indexErr := os.ReadFile(s.path + indexSuffix)
+			log, logErr := os.ReadFile(s.path + dbpath.LogSuffix)
+			index, indexErr := os.ReadFile(s.path + dbpath.IndexSuffix)
 			s.c.do("INSERT INTO t VALUES (4)")
 			s.c.close()
 			s.replica.follow(t, s.file)
@@ -278,17 +280,17 @@ func TestOlderLogIsNoCommit(t *testing.T) {
 			s.want(verdict, isRequested)
 		})
 	}
-	copyLog := func(s *subject, log, _ []byte) error { return os.WriteFile(s.path+logSuffix, log, 0o600) }
+	copyLog := func(s *subject, log, _ []byte) error { return os.WriteFile(s.path+dbpath.LogSuffix, log, 0o600) }
 	f("copied", "damage", false, copyLog)
 	f("copied in a request", "doubt", true, copyLog)
 	f("with its index", "damage", false, func(s *subject, log, index []byte) error {
-		return errors.Join(os.WriteFile(s.path+indexSuffix, index, 0o600), copyLog(s, log, nil))
+		return errors.Join(os.WriteFile(s.path+dbpath.IndexSuffix, index, 0o600), copyLog(s, log, nil))
 	})
 	f("with its database", "damage", false, func(s *subject, log, _ []byte) error {
 		return errors.Join(os.WriteFile(s.path, s.bytes(), 0o600), copyLog(s, log, nil))
 	})
 	f("moved", "damage", false, func(s *subject, log, _ []byte) error {
-		return errors.Join(os.WriteFile(s.path+".next", log, 0o600), os.Rename(s.path+".next", s.path+logSuffix))
+		return errors.Join(os.WriteFile(s.path+".next", log, 0o600), os.Rename(s.path+".next", s.path+dbpath.LogSuffix))
 	})
 	f("copied back by a connection", "damage", false, func(s *subject, log, _ []byte) error {
 		err, reader := copyLog(s, log, nil), s.c.service.connect(s.path, 0)

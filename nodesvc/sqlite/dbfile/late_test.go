@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
@@ -20,7 +23,7 @@ func TestRemovalShowsBeforeItsEvent(t *testing.T) {
 	c.close()
 	isLate := false
 	activity := watchThrough(t, path, func(a *Activity, suffix string, op dirwatch.Op) {
-		if isLate = isLate || suffix == logSuffix && op == dirwatch.Removed; !isLate {
+		if isLate = isLate || suffix == dbpath.LogSuffix && op == dirwatch.Removed; !isLate {
 			a.Note(suffix, op)
 		}
 	})
@@ -53,7 +56,7 @@ func TestTruncationShowsBeforeItsEvent(t *testing.T) {
 				c.do("PRAGMA wal_checkpoint(TRUNCATE)")
 				mute(false)
 				replica.follow(t, f)
-				f.activity.Note(logSuffix, dirwatch.Written)
+				f.activity.Note(dbpath.LogSuffix, dirwatch.Written)
 				replica.follow(t, f)
 				replica.check(t, c)
 			})
@@ -114,7 +117,7 @@ func TestCommitOfOldFrames(t *testing.T) {
 	path, c := newLogged(t)
 	c.enlarge()
 	c.do("PRAGMA user_version=7")
-	headers := mapFile(t, path+indexSuffix, 2*indexHeaderSize)
+	headers := mapFile(t, path+dbpath.IndexSuffix, 2*indexHeaderSize)
 	old := bytes.Clone(headers)
 	c.do("INSERT INTO t VALUES (2)")
 	committed := bytes.Clone(headers)
@@ -150,7 +153,7 @@ func TestCheckpointShowsBeforeItsEvent(t *testing.T) {
 	f.activity.update(func() { f.activity.isMuted = true })
 	c.do("PRAGMA wal_checkpoint(PASSIVE)")
 	copy(pageOfU, old)
-	if err := replica.apply(changes); !errors.Is(err, ErrChanged) {
+	if err := replica.apply(changes); !errors.Is(err, dbformat.ErrChanged) {
 		t.Errorf("half of a checkpoint is read with the error %v", err)
 	}
 }
@@ -180,7 +183,7 @@ func TestFirstWriteWithoutJournalShowsBeforeItsEvent(t *testing.T) {
 				c.do(sql)
 			}
 			copy(pageOfU, old)
-			if err := replica.apply(changes); !errors.Is(err, ErrChanged) {
+			if err := replica.apply(changes); !errors.Is(err, dbformat.ErrChanged) {
 				t.Errorf("half of a commit is read with the error %v", err)
 			}
 		})
@@ -213,14 +216,14 @@ func TestWriteWithoutEventDuringOpen(t *testing.T) {
 func TestEmptyLogExcusesNoWriter(t *testing.T) {
 	path, c := newDatabase(t, "PRAGMA journal_mode=MEMORY", "PRAGMA cache_size=5")
 	c.do("INSERT INTO t VALUES (zeroblob(500000))")
-	if err := os.WriteFile(path+logSuffix, nil, 0o600); err != nil {
+	if err := os.WriteFile(path+dbpath.LogSuffix, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	f, replica := open(t, path), &copyOf{}
 	replica.follow(t, f)
 	c.do("BEGIN")
 	c.do("UPDATE t SET a = randomblob(length(a))")
-	if _, err := f.Changes(0); !errors.Is(err, ErrBusy) {
+	if _, err := f.Changes(0); !errors.Is(err, dbdisk.ErrBusy) {
 		t.Fatal(err)
 	}
 }
@@ -251,7 +254,7 @@ func TestCheckpointDuringLook(t *testing.T) {
 			}
 			f.activity.drain = func() { act(); drain(); act() }
 			for range drains + 1 {
-				f.activity.Note(indexSuffix, dirwatch.Closed) // without any event, the log is not read
+				f.activity.Note(dbpath.IndexSuffix, dirwatch.Closed) // without any event, the log is not read
 				if _, isAll, _ := f.Pending(); isAll {
 					t.Errorf("commit at step %d, end at step %d: all pages are compared", commitAt, closeAt)
 					break
@@ -273,7 +276,7 @@ func TestLookWaitsForEvent(t *testing.T) {
 		path, c := newLogged(t)
 		c.enlarge()
 		c.close()
-		if err := errors.Join(os.WriteFile(path+logSuffix, nil, 0o600), os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+		if err := errors.Join(os.WriteFile(path+dbpath.LogSuffix, nil, 0o600), os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
 			t.Fatal(err)
 		}
 		activity := watchThrough(t, path, func(a *Activity, suffix string, op dirwatch.Op) {

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 func TestChangesNameTheCause(t *testing.T) {
@@ -31,12 +33,12 @@ func TestChangesNameTheCause(t *testing.T) {
 	if _, err := Open(filepath.Join(dir, "none.db"), nil, Mark{}); !errors.Is(err, fs.ErrNotExist) {
 		t.Error(err)
 	}
-	f(write("text.db", bytes.Repeat([]byte("text "), 1000)), ErrDamaged, "no SQLite database")
-	f(write("short.db", []byte(magic)), ErrDamaged, "0 bytes")
+	f(write("text.db", bytes.Repeat([]byte("text "), 1000)), dbformat.ErrDamaged, "no SQLite database")
+	f(write("short.db", []byte(dbformat.Magic)), dbformat.ErrDamaged, "0 bytes")
 	odd := make([]byte, 4096)
-	copy(odd, magic)
+	copy(odd, dbformat.Magic)
 	odd[16] = 3
-	f(write("odd.db", odd), ErrDamaged, "768 bytes")
+	f(write("odd.db", odd), dbformat.ErrDamaged, "768 bytes")
 
 	path, c := newLogged(t)
 	c.do("PRAGMA journal_mode=WAL")
@@ -45,7 +47,7 @@ func TestChangesNameTheCause(t *testing.T) {
 	if err := os.WriteFile(path+"-wal", log, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f(path, ErrDamaged, "pages of the log have 512 bytes")
+	f(path, dbformat.ErrDamaged, "pages of the log have 512 bytes")
 }
 
 func TestDamagedLogIsRepairedByPut(t *testing.T) {
@@ -64,7 +66,7 @@ func TestDamagedLogIsRepairedByPut(t *testing.T) {
 	if _, err := log.WriteAt([]byte("not what it was"), 200); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Changes(patientWait); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "-wal") {
+	if _, err := f.Changes(patientWait); !errors.Is(err, dbformat.ErrDamaged) || !strings.Contains(err.Error(), "-wal") {
 		t.Fatal(err)
 	}
 	put(t, f, &replica, nil)

@@ -4,6 +4,8 @@ import (
 	"io"
 	"iter"
 	"sync"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // pageBufferSize is how many bytes of pages are read or written at once. It is a multiple of every page size.
@@ -19,7 +21,7 @@ type pageWriter struct {
 }
 
 // writePages writes some pages of content, in that order.
-func writePages(db io.WriterAt, content Content, numbers iter.Seq[uint32]) error {
+func writePages(db io.WriterAt, content dbformat.Content, numbers iter.Seq[uint32]) error {
 	buffer := buffers.Get().(*[pageBufferSize]byte)
 	defer buffers.Put(buffer)
 	w, page := pageWriter{db: db, buffer: buffer[:0]}, make([]byte, content.PageSize())
@@ -35,7 +37,7 @@ func writePages(db io.WriterAt, content Content, numbers iter.Seq[uint32]) error
 }
 
 // allPages yields the numbers of all pages.
-func allPages(content Content) iter.Seq[uint32] {
+func allPages(content dbformat.Content) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		for number := uint32(1); number <= content.PageCount() && yield(number); {
 			number++

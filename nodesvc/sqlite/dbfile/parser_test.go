@@ -8,6 +8,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // logOf returns a log as SQLite writes it. Each transaction changes some pages.
@@ -97,9 +99,9 @@ func FuzzFrames(f *testing.F) {
 func FuzzHeaders(f *testing.F) {
 	empty := emptyIndex([8]byte{1}, 2)
 	f.Add(empty[:])
-	f.Add(append([]byte(magic), make([]byte, 100)...))
+	f.Add(append([]byte(dbformat.Magic), make([]byte, 100)...))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if h, err := parseHeader(data); err == nil && !validPageSize(h.pageSize) {
+		if h, err := dbformat.ParseHeader(data); err == nil && !dbformat.ValidPageSize(h.PageSize) {
 			t.Fatalf("%+v", h)
 		}
 		if h, ok := parseIndex(data); ok {
@@ -138,7 +140,7 @@ func FuzzStructure(f *testing.F) {
 	f.Add(page)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		content := &copyOf{pageSize: 512, pages: slices.Collect(slices.Chunk(append(data, 0), 512))}
-		if err := CheckStructure(content); err != nil && !errors.Is(err, ErrDamaged) {
+		if err := CheckStructure(content); err != nil && !errors.Is(err, dbformat.ErrDamaged) {
 			t.Fatal(err)
 		}
 	})

@@ -7,13 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // Put makes the database equal to content, in place: open connections, caches and mmaps follow as if another connection had committed,
 // and readers keep their state. The caller has called Lock. differing are the pages in which content differs from what was accepted or
 // put last; nil: any. What was committed since is gone afterwards, and Changes starts from there. After an error the database may be
 // half written: the caller calls Put again before the service uses it.
-func (f *File) Put(content Content, differing []uint32) error {
+func (f *File) Put(content dbformat.Content, differing []uint32) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
@@ -25,13 +28,13 @@ func (f *File) Put(content Content, differing []uint32) error {
 	return nil
 }
 
-func (f *File) put(content Content, differing []uint32) error {
+func (f *File) put(content dbformat.Content, differing []uint32) error {
 	s, err := f.snapshotToReplace(content)
 	defer s.close()
 	if err != nil {
 		return err
 	}
-	if differing == nil || SizeOf(content) <= SmallMax || f.pending.damage != nil || s.pageSize != f.accepted.pageSize && f.accepted.pageSize != 0 {
+	if differing == nil || dbformat.SizeOf(content) <= SmallMax || f.pending.damage != nil || s.pageSize != f.accepted.pageSize && f.accepted.pageSize != 0 {
 		f.pending.widen(extentAny)
 		f.accepted.hashes = hashes{}
 	}
@@ -40,7 +43,7 @@ func (f *File) put(content Content, differing []uint32) error {
 		return err
 	}
 	if f.hold != holdAlone {
-		setFormat(p.head[:], formatWAL) // open connections rely on it
+		dbformat.SetFormat(p.head[:], dbformat.FormatWAL) // open connections rely on it
 	}
 	switch {
 	case f.hold != holdWriters:
@@ -53,21 +56,21 @@ func (f *File) put(content Content, differing []uint32) error {
 	}
 	a := &f.accepted
 	a.Sum, a.pageSize, a.pageCount, a.head, f.pending = a.hashes.sum(), content.PageSize(), content.PageCount(), p.head, pending{}
-	a.counter = binary.BigEndian.Uint32(p.head[counterAt:])
+	a.counter = binary.BigEndian.Uint32(p.head[dbformat.CounterAt:])
 	return f.resume()
 }
 
 // snapshotToReplace returns the newest state. If it is damaged or has pages of another size, that is the file as it is, in pages of
 // content's size.
-func (f *File) snapshotToReplace(content Content) (*snapshot, error) {
+func (f *File) snapshotToReplace(content dbformat.Content) (*snapshot, error) {
 	s, err := f.newest()
 	switch {
 	case err == nil && s.pageSize == content.PageSize():
 		return s, nil
-	case err != nil && !errors.Is(err, ErrDamaged):
+	case err != nil && !errors.Is(err, dbformat.ErrDamaged):
 		return s, err
 	case f.hold == holdWriters:
-		return s, ErrBusy // the log cannot repair that, so the readers have to end
+		return s, dbdisk.ErrBusy // the log cannot repair that, so the readers have to end
 	}
 	s.close()
 	f.pending.widen(extentForeign)
@@ -83,7 +86,7 @@ func (f *File) snapshotToReplace(content Content) (*snapshot, error) {
 // counters in the header stay the same, so these only go up. Otherwise a connection could take the schema of an undone transaction for
 // the one that another transaction has made since.
 type placement struct {
-	Content
+	dbformat.Content
 	head    head
 	numbers []uint32 // of the pages to write, in ascending order
 }
@@ -123,10 +126,10 @@ func (p *placement) compare(s *snapshot, numbers []uint32, known *hashes) error 
 }
 
 func (p *placement) raiseCounters(old head) error {
-	shouldBe, err := parseHeader(p.head[:])
-	is, _ := parseHeader(old[:]) // zero if it is damaged
-	setSchema(p.head[:], max(is.schema, shouldBe.schema)+1)
-	setCounter(p.head[:], max(is.counter, shouldBe.counter)+1)
+	shouldBe, err := dbformat.ParseHeader(p.head[:])
+	is, _ := dbformat.ParseHeader(old[:]) // zero if it is damaged
+	dbformat.SetSchema(p.head[:], max(is.Schema, shouldBe.Schema)+1)
+	dbformat.SetCounter(p.head[:], max(is.Counter, shouldBe.Counter)+1)
 	return err
 }
 
@@ -149,7 +152,7 @@ func (f *File) overwrite(s *snapshot, p *placement) error {
 	if err := writePages(f.db, p, slices.Values(slices.Concat(p.numbers[added:], p.numbers[:added]))); err != nil {
 		return err
 	}
-	if err := truncate(f.db, SizeOf(p)); err != nil {
+	if err := truncate(f.db, dbformat.SizeOf(p)); err != nil {
 		return err
 	}
 	return f.endLog()
@@ -158,7 +161,7 @@ func (f *File) overwrite(s *snapshot, p *placement) error {
 // endLog discards the log or journal. The caller has locked everyone out.
 func (f *File) endLog() error {
 	if f.hold == holdAlone {
-		return removeBesides(f.path)
+		return dbdisk.RemoveBesides(f.path)
 	}
 	// The index goes first: if the process ends after it, no connection reads the old log.
 	var random [12]byte

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -61,7 +62,7 @@ func TestPutBesideTransactions(t *testing.T) {
 	replica.follow(t, f)
 	c.do("INSERT INTO t VALUES (2)")
 	c.do("BEGIN IMMEDIATE")
-	if err := f.Lock(10 * time.Millisecond); !errors.Is(err, ErrBusy) {
+	if err := f.Lock(10 * time.Millisecond); !errors.Is(err, dbdisk.ErrBusy) {
 		t.Fatal(err)
 	}
 	c.do("COMMIT")

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -132,7 +134,7 @@ func (r *randomRun) emptyLog() {
 		err = r.file.EmptyLog()
 		r.file.Unlock()
 	}
-	if err != nil && !errors.Is(err, ErrBusy) {
+	if err != nil && !errors.Is(err, dbdisk.ErrBusy) {
 		r.t.Fatal(err)
 	}
 }
@@ -191,7 +193,7 @@ func (r *randomRun) readWithoutAccept() {
 	if changes == nil {
 		return
 	}
-	if err := (&copyOf{}).apply(changes); err != nil && !errors.Is(err, ErrChanged) {
+	if err := (&copyOf{}).apply(changes); err != nil && !errors.Is(err, dbformat.ErrChanged) {
 		r.t.Fatal(err)
 	}
 }

@@ -12,6 +12,10 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // Remove deletes a database that no File follows, and the files beside it. Of a symbolic link it deletes only the link.
@@ -19,19 +23,19 @@ import (
 func Remove(path string, wait time.Duration) error {
 	f, err := Open(path, NewActivity(Stamp{}, func() {}), Mark{})
 	if errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(removeBesides(path), remove(path))
+		return errors.Join(dbdisk.RemoveBesides(path), dbdisk.Unlink(path))
 	} else if err != nil {
 		return err
 	}
 	defer f.Close()
-	return retry(wait, func() error {
+	return dbdisk.Retry(wait, func() error {
 		err := f.Lock(0)
 		if err == nil {
 			err = f.Remove()
 			f.Unlock()
 		}
-		if errors.Is(err, ErrBusy) || errors.Is(err, ErrOpen) {
-			return errLocked
+		if errors.Is(err, dbdisk.ErrBusy) || errors.Is(err, ErrOpen) {
+			return dbdisk.ErrLocked
 		}
 		return err
 	})
@@ -40,7 +44,7 @@ func Remove(path string, wait time.Duration) error {
 // Remove deletes the database and the files beside it. Of a symbolic link it deletes only the link. The caller has called Lock. The
 // error is ErrOpen if a connection has the database open: it would go on with the deleted file.
 func (f *File) Remove() error {
-	err := f.whileUnused(func() error { return errors.Join(removeBesides(f.name), remove(f.name)) })
+	err := f.whileUnused(func() error { return errors.Join(dbdisk.RemoveBesides(f.name), dbdisk.Unlink(f.name)) })
 	if err != nil {
 		return fmt.Errorf("cannot remove %s: %w", f.name, err)
 	}
@@ -59,7 +63,7 @@ func (f *File) Move(to string) error {
 		} else if err != nil {
 			return err
 		}
-		return removeBesides(f.name)
+		return dbdisk.RemoveBesides(f.name)
 	})
 	if err != nil {
 		return fmt.Errorf("cannot move %s: %w", f.name, err)
@@ -69,14 +73,14 @@ func (f *File) Move(to string) error {
 
 // RemoveEmptyLog removes the empty log that a File has created for a database, if the database is gone.
 func RemoveEmptyLog(path string) {
-	log, err := os.Lstat(path + logSuffix)
+	log, err := os.Lstat(path + dbpath.LogSuffix)
 	if _, gone := os.Lstat(path); err == nil && log.Size() == 0 && gone != nil {
-		_ = remove(path + logSuffix) // it does no harm if it stays
+		_ = dbdisk.Unlink(path + dbpath.LogSuffix) // it does no harm if it stays
 	}
 }
 
 func hasContentBesides(path string) bool {
-	for _, suffix := range []string{logSuffix, journalSuffix} {
+	for _, suffix := range []string{dbpath.LogSuffix, dbpath.JournalSuffix} {
 		if info, err := os.Lstat(path + suffix); err == nil && info.Size() > 0 {
 			return true
 		}
@@ -89,12 +93,12 @@ func (f *File) whileUnused(do func() error) error {
 	defer f.mu.Unlock()
 	switch {
 	case f.replaced():
-		return ErrChanged
+		return dbformat.ErrChanged
 	case f.hold != holdAlone:
 		return ErrOpen
 	}
-	isOpen, isKnown := isOpenElsewhere(f.db)
-	if h, err := f.readHeader(); isOpen || !isKnown && (err != nil || !h.wal) { // in WAL mode a connection would have a lock
+	isOpen, isKnown := dbdisk.IsOpenElsewhere(f.db)
+	if h, err := f.readHeader(); isOpen || !isKnown && (err != nil || !h.WAL) { // in WAL mode a connection would have a lock
 		return ErrOpen
 	}
 	return do()
@@ -121,7 +125,7 @@ func (f *File) copy(to string) error {
 	if err := copyBytes(f.db, to); err != nil {
 		return err
 	}
-	for _, suffix := range []string{logSuffix, journalSuffix} {
+	for _, suffix := range []string{dbpath.LogSuffix, dbpath.JournalSuffix} {
 		if info, err := os.Lstat(f.path + suffix); err != nil || info.Size() == 0 {
 			continue
 		}
@@ -155,7 +159,7 @@ func replaceSynced(path string, write func(*os.File) error) error {
 		return err
 	}
 	if err := os.Rename(temporary, path); err != nil {
-		return errors.Join(err, remove(temporary))
+		return errors.Join(err, dbdisk.Unlink(temporary))
 	}
 	return Sync(filepath.Dir(path))
 }

@@ -9,6 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 func TestCreateAndRemove(t *testing.T) {
@@ -19,7 +22,7 @@ func TestCreateAndRemove(t *testing.T) {
 	if _, err := Create(path, 0, replica); !errors.Is(err, fs.ErrExist) {
 		t.Fatal(err)
 	}
-	if err := Remove(path, 0); !errors.Is(err, ErrBusy) { // the idle connection has no lock
+	if err := Remove(path, 0); !errors.Is(err, dbdisk.ErrBusy) { // the idle connection has no lock
 		t.Fatal(err)
 	}
 	c.close()
@@ -28,7 +31,7 @@ func TestCreateAndRemove(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	path = filepath.Join(filepath.Dir(path), strings.Repeat("n", 255-len(journalSuffix)))
+	path = filepath.Join(filepath.Dir(path), strings.Repeat("n", 255-len(dbpath.JournalSuffix)))
 	if err := os.WriteFile(path+"-wal", []byte("left by a crash"), 0o600); err != nil {
 		t.Fatal(err)
 	}

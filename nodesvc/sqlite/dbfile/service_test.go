@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -199,10 +200,10 @@ func (c *copyOf) follow(t testing.TB, f *File) (hasChanged bool) {
 		if changes == nil {
 			return false
 		}
-		if doubt, err := c.judge(changes, c.allowsDoubt); err != nil && !errors.Is(err, ErrChanged) || doubt != "" && !c.allowsDoubt {
+		if doubt, err := c.judge(changes, c.allowsDoubt); err != nil && !errors.Is(err, dbformat.ErrChanged) || doubt != "" && !c.allowsDoubt {
 			t.Fatalf("a write counts as damage: %q, %v", doubt, err)
 		}
-		if err := c.apply(changes); errors.Is(err, ErrChanged) {
+		if err := c.apply(changes); errors.Is(err, dbformat.ErrChanged) {
 			continue
 		} else if err != nil {
 			t.Fatal(err)

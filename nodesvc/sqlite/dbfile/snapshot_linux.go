@@ -8,10 +8,14 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // errWriting is the ErrChanged of a database that a connection may be writing just now. Pausing that connection does not help.
-var errWriting = fmt.Errorf("%w", ErrChanged)
+var errWriting = fmt.Errorf("%w", dbformat.ErrChanged)
 
 // snapshot is a database as it is after its newest commit: the file, with some pages from a log or a journal in their places. It
 // implements Content. What was read from it counts only if check succeeds afterwards.
@@ -50,8 +54,8 @@ func (f *File) snapshot() (*snapshot, error) {
 	}
 	if w := &f.wal; w.frames.Frames > 0 {
 		s.log, s.frames, s.newest, s.pageSize, s.pageCount = w.log.File, w.frames, w.newest, w.frames.pageSize, w.frames.pageCount
-		if h, err := f.readHeader(); err == nil && h.pageSize != s.pageSize {
-			return s, fmt.Errorf("%w: pages of the log have %d bytes, those of the database %d", ErrDamaged, s.pageSize, h.pageSize)
+		if h, err := f.readHeader(); err == nil && h.PageSize != s.pageSize {
+			return s, fmt.Errorf("%w: pages of the log have %d bytes, those of the database %d", dbformat.ErrDamaged, s.pageSize, h.PageSize)
 		}
 		return s, s.checkSize(len(s.newest))
 	}
@@ -64,7 +68,7 @@ func (f *File) snapshot() (*snapshot, error) {
 	}
 	h, err := f.readHeader()
 	if err == nil {
-		s.pageSize, s.pageCount = h.pageSize, uint32((s.stat.Size+int64(h.pageSize)-1)/int64(h.pageSize))
+		s.pageSize, s.pageCount = h.PageSize, uint32((s.stat.Size+int64(h.PageSize)-1)/int64(h.PageSize))
 	}
 	return s, err
 }
@@ -73,14 +77,14 @@ func (f *File) snapshot() (*snapshot, error) {
 // allows 64 KiB.
 func (s *snapshot) checkSize(pages int) error {
 	const unwrittenMax = 1 << 30
-	if SizeOf(s) > s.stat.Size+int64(pages)*int64(s.pageSize)+unwrittenMax {
-		return fmt.Errorf("%w: its log or journal claims %d pages, which its files do not have", ErrDamaged, s.pageCount)
+	if dbformat.SizeOf(s) > s.stat.Size+int64(pages)*int64(s.pageSize)+unwrittenMax {
+		return fmt.Errorf("%w: its log or journal claims %d pages, which its files do not have", dbformat.ErrDamaged, s.pageCount)
 	}
 	return nil
 }
 
 func (s *snapshot) openJournal() (err error) {
-	s.journalFile, err = openFile(s.file.path+journalSuffix, unix.O_RDONLY, 0)
+	s.journalFile, err = openFile(s.file.path+dbpath.JournalSuffix, unix.O_RDONLY, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -108,12 +112,12 @@ func (s *snapshot) ReadPage(number uint32, dst []byte) error {
 	}
 	if from, at := s.placeOf(number); from != nil {
 		if n, err := from.ReadAt(dst, at); n < len(dst) {
-			return errors.Join(ErrChanged, ignoreEOF(err))
+			return errors.Join(dbformat.ErrChanged, ignoreEOF(err))
 		}
 		if from == s.journalFile { // the next transaction may have rewritten it, which only shows in the page's number
 			var before [4]byte
 			if _, err := from.ReadAt(before[:], at-4); err != nil || binary.BigEndian.Uint32(before[:]) != number {
-				return errors.Join(ErrChanged, ignoreEOF(err))
+				return errors.Join(dbformat.ErrChanged, ignoreEOF(err))
 			}
 		}
 		return nil
@@ -172,7 +176,7 @@ func (s *snapshot) check() error {
 	// A write shows before its event does, so the writers come first.
 	f, isCopying, err := s.file, s.file.isCopying(), s.checkWriters()
 	if events := f.activity.read(); events.write > s.began.moment || f.stampNow() != s.began.file {
-		return ErrChanged
+		return dbformat.ErrChanged
 	} else if isCopying && (f.wal.isWriting || events.logWrite > s.began.moment) { // it may have commits that the snapshot lacks
 		return errWriting
 	}
@@ -185,17 +189,17 @@ func (s *snapshot) checkWriters() error {
 		return nil
 	}
 	f := s.file
-	isLocked := lockedBy(f.db, shared, lockShared) == exclusive
+	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive
 	again := snapshot{file: f}
 	defer again.close()
 	if err := again.openJournal(); err != nil || !again.journal.equals(s.journal) {
-		return errors.Join(ErrChanged, err)
+		return errors.Join(dbformat.ErrChanged, err)
 	}
-	if h, _ := f.readHeader(); !isLocked || s.journal != nil || h.wal {
+	if h, _ := f.readHeader(); !isLocked || s.journal != nil || h.WAL {
 		return nil
 	}
 	// With locking_mode=EXCLUSIVE a connection keeps its lock and its journal between transactions.
-	if again.journalFile != nil && hasWriter(again.journalFile) {
+	if again.journalFile != nil && dbdisk.HasWriter(again.journalFile) {
 		return nil
 	}
 	return errWriting
@@ -204,7 +208,7 @@ func (s *snapshot) checkWriters() error {
 // isCopying reports whether a connection has the locks with which it may copy a log to the database.
 func (f *File) isCopying() bool {
 	index := f.wal.index.File
-	return lockedBy(f.db, shared, lockShared) == exclusive || index == nil || lockedBy(index, shared, lockDatabaseReader) == exclusive
+	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive || index == nil || dbdisk.LockedBy(index, dbdisk.Shared, dbdisk.LockDatabaseReader) == dbdisk.Exclusive
 }
 
 func (s *snapshot) close() {

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // depthMax is how deep SQLite lets a b-tree become.
@@ -12,7 +14,9 @@ const depthMax = 20
 // CheckStructure returns ErrDamaged unless the pages of a database fit together: its size is that of its header, the b-trees of all
 // tables and indexes can be walked, and no page is used twice. Like PRAGMA quick_check, it does not compare indexes with tables. Unlike
 // it, it needs none of the service's extensions.
-func CheckStructure(content Content) error { return new(shapes).check(content, &hashes{}, &hashes{}) }
+func CheckStructure(content dbformat.Content) error {
+	return new(shapes).check(content, &hashes{}, &hashes{})
+}
 
 // shapes are what earlier checks have read of the pages, so that the next one reads only those that have changed.
 type shapes struct {
@@ -22,7 +26,7 @@ type shapes struct {
 
 // check is CheckStructure for a database whose pages had some hashes before, and have others now. A fault counts only if one of the pages
 // that it concerns may have changed. So a database that was damaged when it came into the cluster can still be written.
-func (s *shapes) check(content Content, before, now *hashes) error {
+func (s *shapes) check(content dbformat.Content, before, now *hashes) error {
 	if s.hashes.resize(content.PageCount()); s.links == nil {
 		s.links = map[uint32][]links{}
 	}
@@ -30,15 +34,15 @@ func (s *shapes) check(content Content, before, now *hashes) error {
 	if err := content.ReadPage(1, first); err != nil {
 		return err
 	}
-	if _, err := parseHeader(first); err != nil {
+	if _, err := dbformat.ParseHeader(first); err != nil {
 		return err
 	}
-	if first[formatAt+1] > formatWAL || [3]byte(first[fractionsAt:]) != fractions {
-		return fmt.Errorf("%w: page 1 has a header that SQLite does not accept", ErrDamaged)
+	if first[dbformat.FormatAt+1] > dbformat.FormatWAL || [3]byte(first[dbformat.FractionsAt:]) != dbformat.Fractions {
+		return fmt.Errorf("%w: page 1 has a header that SQLite does not accept", dbformat.ErrDamaged)
 	}
-	w := walker{shapes: s, content: content, before: before, now: now, usable: len(first) - int(first[reservedAt])}
-	if count := declaredPages(first); count > content.PageCount() || w.usable < 480 {
-		return fmt.Errorf("%w: it has %d pages of %d", ErrDamaged, content.PageCount(), count)
+	w := walker{shapes: s, content: content, before: before, now: now, usable: len(first) - int(first[dbformat.ReservedAt])}
+	if count := dbformat.DeclaredPages(first); count > content.PageCount() || w.usable < 480 {
+		return fmt.Errorf("%w: it has %d pages of %d", dbformat.ErrDamaged, content.PageCount(), count)
 	}
 	h := head(first)
 	w.parents, w.page, w.inPage = make([]uint32, content.PageCount()+1), first, 1
@@ -46,8 +50,8 @@ func (s *shapes) check(content Content, before, now *hashes) error {
 	for _, root := range w.roots {
 		w.tree(root[0], root[1], 0, false)
 	}
-	w.freeList(binary.BigEndian.Uint32(h[freeListAt:]), binary.BigEndian.Uint32(h[freeCountAt:]))
-	if binary.BigEndian.Uint32(h[largestRootAt:]) != 0 {
+	w.freeList(binary.BigEndian.Uint32(h[dbformat.FreeListAt:]), binary.BigEndian.Uint32(h[dbformat.FreeCountAt:]))
+	if binary.BigEndian.Uint32(h[dbformat.LargestRootAt:]) != 0 {
 		w.pointerMaps()
 	}
 	return w.err
@@ -56,7 +60,7 @@ func (s *shapes) check(content Content, before, now *hashes) error {
 // walker visits each page that is in use.
 type walker struct {
 	*shapes
-	content     Content
+	content     dbformat.Content
 	before, now *hashes
 	usable      int         // bytes of a page, without those that an extension has reserved
 	parents     []uint32    // by page: the one that leads to it; 0: none so far
@@ -73,7 +77,7 @@ func (w *walker) mayHaveChanged(number uint32) bool {
 // fail records a fault of a page, unless all pages that it concerns are as they were.
 func (w *walker) fail(number uint32, what string, concerned ...uint32) {
 	if w.err == nil && slices.ContainsFunc(concerned, w.mayHaveChanged) {
-		w.err = fmt.Errorf("%w: page %d %s", ErrDamaged, number, what)
+		w.err = fmt.Errorf("%w: page %d %s", dbformat.ErrDamaged, number, what)
 	}
 }
 
@@ -123,7 +127,7 @@ func (w *walker) tree(parent, number uint32, depth int, isSchema bool) {
 		var found []links
 		start := 0
 		if number == 1 {
-			start = headerSize
+			start = dbformat.HeaderSize
 		}
 		if !readCells(w.read(number), start, func(c cell) {
 			if isSchema {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -36,7 +37,7 @@ func TestCheckStructure(t *testing.T) {
 			if len(damaged.pages) == len(replica.pages) {
 				damaged.pages[root-1] = make([]byte, replica.pageSize)
 			}
-			if err := CheckStructure(damaged); !errors.Is(err, ErrDamaged) {
+			if err := CheckStructure(damaged); !errors.Is(err, dbformat.ErrDamaged) {
 				t.Errorf("%s: %v", pragma, err)
 			}
 		}

@@ -1,22 +1,26 @@
 package dbfile
 
-import "github.com/cespare/xxhash/v2"
+import (
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+)
 
 // incidental are the parts of the first page that differ between files with the same content: the kind of journal, the counters that
 // tell connections to drop their caches, and the version of SQLite.
-var incidental = [][2]int{{formatAt, formatAt + 2}, {counterAt, counterAt + 4}, {schemaAt, schemaAt + 4}, {counterOfSizeAt, headerSize}}
+var incidental = [][2]int{{dbformat.FormatAt, dbformat.FormatAt + 2}, {dbformat.CounterAt, dbformat.CounterAt + 4}, {dbformat.SchemaAt, dbformat.SchemaAt + 4}, {dbformat.CounterOfSizeAt, dbformat.HeaderSize}}
 
 // head is the header of a database.
-type head [headerSize]byte
+type head [dbformat.HeaderSize]byte
 
 // essence returns the header without what is incidental.
 func (h head) essence() head {
-	format := [2]byte(h[formatAt:])
+	format := [2]byte(h[dbformat.FormatAt:])
 	for _, part := range incidental {
 		clear(h[part[0]:part[1]])
 	}
-	if format != [2]byte{formatJournal, formatJournal} && format != [2]byte{formatWAL, formatWAL} { // SQLite writes no others
-		copy(h[formatAt:], format[:])
+	if format != [2]byte{dbformat.FormatJournal, dbformat.FormatJournal} && format != [2]byte{dbformat.FormatWAL, dbformat.FormatWAL} { // SQLite writes no others
+		copy(h[dbformat.FormatAt:], format[:])
 	}
 	return h
 }
@@ -28,7 +32,7 @@ func hashPage(number uint32, page []byte) uint64 {
 	if number == 1 {
 		h := head(page).essence()
 		_, _ = digest.Write(h[:]) // never fails
-		page = page[headerSize:]
+		page = page[dbformat.HeaderSize:]
 	}
 	_, _ = digest.Write(page)
 	return max(digest.Sum64(), 1)
@@ -76,7 +80,7 @@ func (h *hashes) sum() uint64 {
 }
 
 // SumOf reads a database and returns a hash of it that is never 0. Files in which SQLite finds the same content have the same sum.
-func SumOf(content Content) (sum uint64, err error) {
+func SumOf(content dbformat.Content) (sum uint64, err error) {
 	page := make([]byte, content.PageSize())
 	for number := uint32(1); number <= content.PageCount(); number++ {
 		if err := content.ReadPage(number, page); err != nil {

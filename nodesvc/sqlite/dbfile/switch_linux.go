@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // A database keeps its kind of journal, unless a rollback journal costs too much: then the File does what PRAGMA journal_mode=WAL does.
@@ -28,7 +31,7 @@ type habits struct {
 
 // observe looks for the locks of a transaction.
 func (h *habits) observe(db *os.File) {
-	h.usesLocks = h.usesLocks || lockedBy(db, exclusive, lockReserved) != unix.F_UNLCK
+	h.usesLocks = h.usesLocks || dbdisk.LockedBy(db, dbdisk.Exclusive, dbdisk.LockReserved) != unix.F_UNLCK
 }
 
 // isBusy counts a commit, and reports whether connections that stay open have made many. A pool closes one now and then.
@@ -59,8 +62,8 @@ func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 	if mayHaveLog := h.usesLocks || othersUseLocks && f.stat.Size >= largeMin; !pays || !mayHaveLog {
 		return false
 	}
-	if header, err := f.readHeader(); err != nil || header.wal {
-		h.hadLog = header.wal
+	if header, err := f.readHeader(); err != nil || header.WAL {
+		h.hadLog = header.WAL
 		return false
 	}
 	if hasBesides(f.path) || f.tryLock() != nil {
@@ -84,13 +87,13 @@ func (f *File) switchToLog() error {
 	if _, err := f.db.ReadAt(page[:], 0); err != nil {
 		return err
 	}
-	h, err := parseHeader(page[:])
+	h, err := dbformat.ParseHeader(page[:])
 	if err != nil {
 		return err
 	}
 	isAccepted := page == f.accepted.head
-	setFormat(page[:], formatWAL)
-	setCounter(page[:], h.counter+1)
+	dbformat.SetFormat(page[:], dbformat.FormatWAL)
+	dbformat.SetCounter(page[:], h.Counter+1)
 	if _, err := f.db.WriteAt(page[:], 0); err != nil {
 		return err
 	}
@@ -108,5 +111,5 @@ func (f *File) IsCompared() bool {
 		return false
 	}
 	h, err := f.readHeader()
-	return err == nil && !h.wal
+	return err == nil && !h.WAL
 }

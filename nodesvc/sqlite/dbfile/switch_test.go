@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -53,7 +54,7 @@ func TestPreferLog(t *testing.T) {
 func TestExclusiveLockingPreventsPut(t *testing.T) {
 	for _, journal := range []string{"DELETE", "WAL"} {
 		path, _ := newDatabase(t, "PRAGMA locking_mode=EXCLUSIVE", "PRAGMA journal_mode="+journal)
-		if err := open(t, path).Lock(10 * time.Millisecond); !errors.Is(err, ErrUnsupported) || !strings.Contains(err.Error(), "locking_mode") {
+		if err := open(t, path).Lock(10 * time.Millisecond); !errors.Is(err, dbformat.ErrUnsupported) || !strings.Contains(err.Error(), "locking_mode") {
 			t.Errorf("%s: %v", journal, err)
 		}
 	}

@@ -6,6 +6,10 @@ import (
 	"maps"
 	"os"
 	"slices"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // Tidy leaves the database as one file, as SQLite's last connection does, unless a connection has it open. Nothing is lost by it. If
@@ -14,7 +18,7 @@ func (f *File) Tidy() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	if err := errors.Join(f.tidy(), f.follow()); err != nil && !errors.Is(err, ErrChanged) { // a connection is at work
+	if err := errors.Join(f.tidy(), f.follow()); err != nil && !errors.Is(err, dbformat.ErrChanged) { // a connection is at work
 		return fmt.Errorf("cannot copy the log of %s back: %w", f.name, err)
 	}
 	return nil
@@ -47,7 +51,7 @@ func (f *File) tidy() error {
 			return err
 		}
 	}
-	return errors.Join(removeBesides(f.path), f.resume())
+	return errors.Join(dbdisk.RemoveBesides(f.path), f.resume())
 }
 
 // EmptyLog copies the log into the database and cuts it to 0 bytes, also while connections are open. Then neither has an earlier version
@@ -64,7 +68,7 @@ func (f *File) EmptyLog() error {
 
 func (f *File) emptyLog() error {
 	if f.hold == holdWriters {
-		return ErrBusy
+		return dbdisk.ErrBusy
 	}
 	s, err := f.newest()
 	defer s.close()
@@ -72,7 +76,7 @@ func (f *File) emptyLog() error {
 		return errors.Join(err, f.pending.damage)
 	}
 	if s.journal != nil || s.pageCount == 0 { // SQLite decides what becomes of an interrupted transaction
-		return ErrBusy
+		return dbdisk.ErrBusy
 	}
 	if err := s.flatten(); err != nil {
 		return err
@@ -84,7 +88,7 @@ func (f *File) emptyLog() error {
 }
 
 func hasBesides(path string) bool {
-	return slices.ContainsFunc(Suffixes[:], func(suffix string) bool {
+	return slices.ContainsFunc(dbpath.Suffixes[:], func(suffix string) bool {
 		if suffix == "" {
 			return false
 		}
@@ -107,5 +111,5 @@ func (s *snapshot) flatten() error {
 	if err := writePages(s.file.db, s, slices.Values(numbers)); err != nil {
 		return err
 	}
-	return truncate(s.file.db, SizeOf(s))
+	return truncate(s.file.db, dbformat.SizeOf(s))
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // mapFile maps the beginning of a file. Writes to the result cause no events.
@@ -36,7 +38,7 @@ func TestCommitWithoutWritersLock(t *testing.T) {
 		c.do(before)
 		f, replica := open(t, path), &copyOf{}
 		replica.follow(t, f)
-		headers := mapFile(t, path+indexSuffix, 2*indexHeaderSize)
+		headers := mapFile(t, path+dbpath.IndexSuffix, 2*indexHeaderSize)
 		old := bytes.Clone(headers)
 		c.do("INSERT INTO t VALUES (3)")
 		committed := bytes.Clone(headers)
@@ -53,7 +55,7 @@ func TestCommitWithoutWritersLock(t *testing.T) {
 
 // TestLostLocks: the service has read its files, which ends its locks on them. Its connection still follows Put, and is followed.
 func TestLostLocks(t *testing.T) {
-	for _, suffixes := range [][]string{{""}, {"", logSuffix, indexSuffix}} {
+	for _, suffixes := range [][]string{{""}, {"", dbpath.LogSuffix, dbpath.IndexSuffix}} {
 		path, c := newLogged(t)
 		f, replica := open(t, path), &copyOf{}
 		replica.follow(t, f)

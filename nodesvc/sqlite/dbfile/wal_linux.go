@@ -8,13 +8,17 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 var (
-	errLostCommits = fmt.Errorf("%w: its log (-wal) was removed or has lost commits that no checkpoint had copied", ErrDamaged)
-	errLogHeader   = fmt.Errorf("%w: its log (-wal) is not what the index (-shm) says", ErrDamaged)
+	errLostCommits = fmt.Errorf("%w: its log (-wal) was removed or has lost commits that no checkpoint had copied", dbformat.ErrDamaged)
+	errLogHeader   = fmt.Errorf("%w: its log (-wal) is not what the index (-shm) says", dbformat.ErrDamaged)
 	errNoChecksums = fmt.Errorf("%w: SQLite has committed frames without checksums, which only an index (-shm) tells from others; "+
-		"remove PRAGMA locking_mode=EXCLUSIVE from the service", ErrUnsupported)
+		"remove PRAGMA locking_mode=EXCLUSIVE from the service", dbformat.ErrUnsupported)
 )
 
 const (
@@ -56,7 +60,7 @@ type reading struct {
 
 // open goes to a position that an earlier File has read. Its frames count as committed, also if they have no checksums.
 func (w *wal) open(position Position) error {
-	err := w.log.open(w.path + logSuffix)
+	err := w.log.open(w.path + dbpath.LogSuffix)
 	if w.frames.Position = position; err != nil || w.log.File == nil || position.Frames == 0 {
 		return err
 	}
@@ -70,7 +74,7 @@ func (w *wal) open(position Position) error {
 }
 
 // isSame reports whether the open log is still the database's, or there still is none.
-func (w *wal) isSame() bool { return w.log.isAt(w.path + logSuffix) }
+func (w *wal) isSame() bool { return w.log.isAt(w.path + dbpath.LogSuffix) }
 
 // read reads what was committed since the last call, and adds its pages to p. After an error, the next call reads them again.
 // isSame is what that method has just returned.
@@ -82,7 +86,7 @@ func (w *wal) read(p *pending, isSame bool) (found reading, err error) {
 			found, err = w.readRemoved(p)
 		}
 		w.progress = progress{}
-		err = errors.Join(err, w.log.open(w.path+logSuffix))
+		err = errors.Join(err, w.log.open(w.path+dbpath.LogSuffix))
 	}
 	if w.log.File == nil {
 		if w.frames, w.isWriting = (frames{}), false; !w.isJoined {
@@ -174,8 +178,8 @@ func (w *wal) readIndex() (header indexHeader, err error) {
 	if err := w.openIndex(); err != nil {
 		return header, err
 	}
-	w.isWriting = w.index.File != nil && lockedBy(w.index.File, shared, lockWriter) == exclusive // first: a commit ends before the lock does
-	if header, err = w.liveHeader(); err != nil || !header.isValid() || w.isWriting || lockedBy(w.db, shared, lockShared) != exclusive {
+	w.isWriting = w.index.File != nil && dbdisk.LockedBy(w.index.File, dbdisk.Shared, dbdisk.LockWriter) == dbdisk.Exclusive // first: a commit ends before the lock does
+	if header, err = w.liveHeader(); err != nil || !header.isValid() || w.isWriting || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.LockShared) != dbdisk.Exclusive {
 		return header, err
 	}
 	// A connection that has turned to locking_mode=EXCLUSIVE keeps the index, but does not take the writer's lock.
@@ -187,10 +191,10 @@ func (w *wal) readIndex() (header indexHeader, err error) {
 }
 
 func (w *wal) openIndex() error {
-	if w.isJoined || w.index.isAt(w.path+indexSuffix) {
+	if w.isJoined || w.index.isAt(w.path+dbpath.IndexSuffix) {
 		return nil
 	}
-	return w.index.open(w.path + indexSuffix)
+	return w.index.open(w.path + dbpath.IndexSuffix)
 }
 
 // liveHeader returns the header of the index if connections use it. Otherwise it may be from before a crash, and the result is zero.
@@ -198,7 +202,7 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 	if w.index.File == nil {
 		return header, nil
 	}
-	err = retry(indexWait, func() error {
+	err = dbdisk.Retry(indexWait, func() error {
 		if !w.isJoined && !w.isIndexUsed() {
 			return nil
 		}
@@ -210,15 +214,15 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 		if ok {
 			header = h
 		} else if info != [len(info)]byte{} { // zeros: the first connection is about to read the log by its checksums
-			return errLocked
+			return dbdisk.ErrLocked
 		}
 		return nil
 	})
 	// A connection has the old index open for a moment before it locks and empties it. An index gets its log's salt only with
 	// the first commit, so it lacks that if its writer was killed just before.
 	isOfLog := header.salt() == w.frames.Salt || header.frames() == 0 && !w.header.isValid()
-	isOld := isOfLog && header.frames() < w.frames.Frames && !w.isJoined && lockedBy(w.index.File, exclusive, lockInUse) != shared
-	if err == ErrBusy || isOld {
+	isOld := isOfLog && header.frames() < w.frames.Frames && !w.isJoined && dbdisk.LockedBy(w.index.File, dbdisk.Exclusive, dbdisk.LockInUse) != dbdisk.Shared
+	if err == dbdisk.ErrBusy || isOld {
 		return indexHeader{}, nil
 	}
 	return header, err
@@ -249,10 +253,10 @@ func (w *wal) isIndexUsed() bool {
 	if w.index.File == nil {
 		return false
 	}
-	if kind := lockedBy(w.index.File, exclusive, lockInUse); kind != unix.F_UNLCK {
-		return kind == shared // otherwise the first connection is about to rebuild it
+	if kind := dbdisk.LockedBy(w.index.File, dbdisk.Exclusive, dbdisk.LockInUse); kind != unix.F_UNLCK {
+		return kind == dbdisk.Shared // otherwise the first connection is about to rebuild it
 	}
-	isOpen, _ := isOpenElsewhere(w.index.File)
+	isOpen, _ := dbdisk.IsOpenElsewhere(w.index.File)
 	return isOpen
 }
 
@@ -271,7 +275,7 @@ func (w *wal) begin(header indexHeader) (frames, error) {
 // mismatch returns the error for a log that does not have what a header of the index says.
 func (w *wal) mismatch(header indexHeader) error {
 	if again, err := w.liveHeader(); err != nil || again != header || !w.isSame() {
-		return errors.Join(ErrChanged, err)
+		return errors.Join(dbformat.ErrChanged, err)
 	}
 	return errLogHeader
 }
@@ -280,7 +284,7 @@ func (w *wal) mismatch(header indexHeader) error {
 func (w *wal) readFrames(l *frames, header indexHeader, each func(page uint32)) error {
 	if header.isValid() {
 		err := l.readCommitted(w.log, header.frames(), each)
-		if err == ErrChanged {
+		if err == dbformat.ErrChanged {
 			err = w.mismatch(header)
 		}
 		return err
@@ -288,7 +292,7 @@ func (w *wal) readFrames(l *frames, header indexHeader, each func(page uint32)) 
 	err := errors.Join(l.readValid(w.log, each), l.checkSalt(w.log), w.checkRest(l)) // a restart looks like the log's end
 	// A connection that has come meanwhile may have a commit with checksums that is not in its index yet.
 	if again, _ := w.readIndex(); again.isValid() {
-		return ErrChanged
+		return dbformat.ErrChanged
 	}
 	return err
 }
@@ -299,11 +303,11 @@ func (w *wal) checkRest(l *frames) error {
 	err := l.readRest(w.log, func(h *frameHeader) {
 		isCommitted = isCommitted || h.salt() == [8]byte{} && h.pageCount() > 0
 	})
-	if !isCommitted || w.index.File != nil || lockedBy(w.db, shared, lockShared) != exclusive {
+	if !isCommitted || w.index.File != nil || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.LockShared) != dbdisk.Exclusive {
 		return err
 	}
 	if info, err := w.log.Stat(); err != nil || time.Since(info.ModTime()).Abs() < checksumWait {
-		return errors.Join(ErrChanged, err)
+		return errors.Join(dbformat.ErrChanged, err)
 	}
 	return errNoChecksums
 }

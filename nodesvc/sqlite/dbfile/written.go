@@ -3,6 +3,8 @@ package dbfile
 import (
 	"encoding/binary"
 	"io"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // writtenPages are the pages that a committed transaction may have written, as its rollback journal tells.
@@ -33,8 +35,8 @@ func readWritten(file io.ReaderAt, size int64) (*writtenPages, error) {
 		}
 		w.journaled[number] = journaledPage{at, hashPage(number, page)}
 		if number == 1 {
-			w.counter = binary.BigEndian.Uint32(page[counterAt:])
-			w.addNew(min(j.pageCount, declaredPages(page)), size) // a file that grows in chunks is larger than its header says
+			w.counter = binary.BigEndian.Uint32(page[dbformat.CounterAt:])
+			w.addNew(min(j.pageCount, dbformat.DeclaredPages(page)), size) // a file that grows in chunks is larger than its header says
 		} else {
 			w.addFree(page, j.pageCount)
 		}

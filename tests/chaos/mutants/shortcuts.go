@@ -15,7 +15,7 @@ var shortcuts = []shortcut{
 		// A journal counts as complete although its transaction has begun at another change counter.
 		{"trusts-any-counter", "nodesvc/sqlite/dbfile/journals_linux.go", " || written.counter != f.journals.counter", ""},
 		// An open transaction counts as the one that was open at the last look, although that one has committed.
-		{"trusts-any-snapshot", "nodesvc/sqlite/dbfile/journals_linux.go", "counterAt:]) == f.journals.counter", "counterAt:]) >= f.journals.counter"},
+		{"trusts-any-snapshot", "nodesvc/sqlite/dbfile/journals_linux.go", "dbformat.CounterAt:]) == f.journals.counter", "dbformat.CounterAt:]) >= f.journals.counter"},
 		// The free pages that a transaction has filled are not read.
 		{"forgets-free-pages", "nodesvc/sqlite/dbfile/written.go", "w.addFree(page, j.pageCount)", "w.addFree(page, 0)"},
 	}},

@@ -19,8 +19,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -96,7 +96,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // run imports or exports.
 func (c *fakeCluster) run(move func(context.Context, Config) (Result, error), pattern string, replace bool) Result {
 	c.t.Helper()
-	parsed, err := sqlite.ParsePattern(pattern)
+	parsed, err := dbpath.ParsePattern(pattern)
 	must(c.t, err)
 	result, err := move(c.t.Context(), Config{Nodes: c.nodes, Pattern: parsed, Parallel: ParallelDefault, Replace: replace, TempDir: c.t.TempDir()})
 	must(c.t, err)

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 const (
@@ -89,7 +89,7 @@ func copyOnce(ctx context.Context, name, to string) (doubt string, err error) {
 // usesLog reports whether SQLite reads a database with a log: if its header says so, or if there is one.
 func usesLog(db *os.File) (bool, error) {
 	const writerFormat, withLog = 18, 2
-	head := make([]byte, dbfile.HeaderSize)
+	head := make([]byte, dbformat.HeaderSize)
 	if _, err := db.ReadAt(head, 0); errors.Is(err, io.EOF) {
 		return false, nil // it is empty, or damaged
 	} else if err != nil {
@@ -147,7 +147,7 @@ type stamp struct {
 
 func stampOf(db *os.File) (stamp, error) {
 	info, err := db.Stat()
-	if err != nil || info.Size() < dbfile.HeaderSize {
+	if err != nil || info.Size() < dbformat.HeaderSize {
 		return stamp{}, err
 	}
 	counter := make([]byte, 4)

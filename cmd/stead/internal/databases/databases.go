@@ -19,8 +19,9 @@ import (
 	"github.com/stead-io/stead/internal/integrity"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // ParallelDefault is how many databases are copied at once.
@@ -29,7 +30,7 @@ const ParallelDefault = 4
 // Config configures Import and Export.
 type Config struct {
 	Nodes     *slotclient.Client
-	Pattern   sqlite.Pattern // of the files outside of the cluster
+	Pattern   dbpath.Pattern // of the files outside of the cluster
 	Parallel  int            // databases that are copied at once
 	Replace   bool           // databases that exist with other content
 	DryRun    bool           // an import checks everything, and changes nothing
@@ -204,7 +205,7 @@ func (i item) request(method, path string) slotclient.Request {
 }
 
 // storedDigest returns the digest of a database in the cluster. ok is false if there is none.
-func (r *run) storedDigest(ctx context.Context, i item) (digest sqlite.Digest, ok bool, err error) {
+func (r *run) storedDigest(ctx context.Context, i item) (digest dbformat.Digest, ok bool, err error) {
 	err = r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error {
 		response, err := r.Nodes.Open(ctx, node, i.request(http.MethodHead, sidecar.DatabasePath))
 		switch status := slotclient.StatusOf(err); {
@@ -216,7 +217,7 @@ func (r *run) storedDigest(ctx context.Context, i item) (digest sqlite.Digest, o
 			return err
 		}
 		defer response.Body.Close()
-		digest, err = sqlite.ParseDigest(response.Header.Get(sidecar.HeaderDigest))
+		digest, err = dbformat.ParseDigest(response.Header.Get(sidecar.HeaderDigest))
 		ok = err == nil
 		return err
 	})

@@ -22,8 +22,8 @@ import (
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 var (
@@ -37,7 +37,7 @@ func ImportDirectories(ctx context.Context, config Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	found = slices.DeleteFunc(found, func(dir sqlite.Found) bool { return strings.HasPrefix(filepath.Base(dir.Path), workPrefix) })
+	found = slices.DeleteFunc(found, func(dir dbpath.Found) bool { return strings.HasPrefix(filepath.Base(dir.Path), workPrefix) })
 	if len(found) == 0 {
 		return Result{}, fmt.Errorf("%w as %s/", ErrNoFiles, config.Pattern)
 	}

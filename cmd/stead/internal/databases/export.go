@@ -16,8 +16,8 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // Export copies the databases of all keys, or of the selected ones, to where the pattern says. The error says why it could not begin, or was interrupted;
@@ -132,7 +132,7 @@ func checkName(name string) error {
 // isEqual reports whether a file has the content of a database in the cluster.
 func (r *run) isEqual(ctx context.Context, i item, path string) (bool, error) {
 	local, err := copyLocal(ctx, r.TempDir, path)
-	if errors.Is(err, sqlite.ErrEmpty) {
+	if errors.Is(err, dbformat.ErrEmpty) {
 		return false, nil
 	}
 	if err != nil {
@@ -171,11 +171,11 @@ func (r *run) download(ctx context.Context, node ring.Node, i item, path string)
 // finishExport compares what was received with its digest, and makes it a database without a log, which can also be opened where
 // SQLite cannot write.
 func finishExport(file *os.File, sent string) error {
-	content, err := sqlite.NewWholeFile(file)
+	content, err := dbformat.NewWholeFile(file)
 	if err != nil {
 		return err
 	}
-	digest, err := sqlite.DigestOf(content, nil)
+	digest, err := dbformat.DigestOf(content, nil)
 	if err == nil && digest.String() != sent {
 		err = fmt.Errorf("%w: the database was damaged on its way: its digest is %s, not %q", slotclient.ErrAgain, digest, sent)
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/integrity"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // ErrNoFiles says that no file is where the pattern says.
@@ -54,7 +54,7 @@ func Import(ctx context.Context, config Config) (Result, error) {
 
 func (r *run) importOne(ctx context.Context, i item) (outcome, error) {
 	local, err := copyLocal(ctx, r.TempDir, i.path)
-	if errors.Is(err, sqlite.ErrEmpty) {
+	if errors.Is(err, dbformat.ErrEmpty) {
 		return empty, nil
 	}
 	if err != nil {

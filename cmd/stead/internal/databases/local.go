@@ -9,19 +9,18 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/internal/integrity"
-	"github.com/stead-io/stead/nodesvc/sqlite"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // localCopy is a consistent copy of a database that a service may use.
 type localCopy struct {
-	*sqlite.WholeFile
+	*dbformat.WholeFile
 	file   *os.File
-	digest sqlite.Digest
+	digest dbformat.Digest
 	doubt  string // why it may lack transactions, or empty
 }
 
-// copyLocal copies a database to a temporary directory. The error is sqlite.ErrEmpty if it has no content.
+// copyLocal copies a database to a temporary directory. The error is dbformat.ErrEmpty if it has no content.
 func copyLocal(ctx context.Context, tempDir, path string) (_ *localCopy, err error) {
 	dir, err := os.MkdirTemp(tempDir, "stead-database-")
 	if err != nil {
@@ -46,12 +45,12 @@ func copyLocal(ctx context.Context, tempDir, path string) (_ *localCopy, err err
 		return nil, err
 	}
 	if err = trimTail(c.file); err == nil {
-		c.WholeFile, err = sqlite.NewWholeFile(c.file)
+		c.WholeFile, err = dbformat.NewWholeFile(c.file)
 	}
 	if err == nil {
-		c.digest, err = sqlite.DigestOf(c.WholeFile, nil)
+		c.digest, err = dbformat.DigestOf(c.WholeFile, nil)
 	}
-	if errors.Is(err, dbfile.ErrDamaged) {
+	if errors.Is(err, dbformat.ErrDamaged) {
 		err = fmt.Errorf("%w: %w", integrity.ErrDamaged, err)
 	}
 	if err != nil {
@@ -64,15 +63,15 @@ func copyLocal(ctx context.Context, tempDir, path string) (_ *localCopy, err err
 // the number of pages.
 func trimTail(file *os.File) error {
 	const counterAt, pagesAt, validForAt = 24, 28, 92
-	head := make([]byte, dbfile.HeaderSize)
+	head := make([]byte, dbformat.HeaderSize)
 	info, err := file.Stat()
-	if err != nil || info.Size() < dbfile.HeaderSize {
+	if err != nil || info.Size() < dbformat.HeaderSize {
 		return err
 	}
 	if _, err := file.ReadAt(head, 0); err != nil {
 		return err
 	}
-	pageSize, err := dbfile.PageSizeOf(head)
+	pageSize, err := dbformat.PageSizeOf(head)
 	if err != nil {
 		return err
 	}
@@ -93,11 +92,11 @@ func (c *localCopy) close() error {
 
 // setLogMode marks a database as one with a write-ahead log, or as one without.
 func setLogMode(file *os.File, log bool) error {
-	head := make([]byte, dbfile.HeaderSize)
+	head := make([]byte, dbformat.HeaderSize)
 	if _, err := file.ReadAt(head, 0); err != nil {
 		return err
 	}
-	dbfile.SetLogMode(head, log)
+	dbformat.SetLogMode(head, log)
 	_, err := file.WriteAt(head, 0)
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -102,7 +103,7 @@ func (o *Output) removeDatabase(path string) error {
 	case !o.Replace:
 		return errExists
 	}
-	if err = dbfile.Remove(path, lockWait); errors.Is(err, dbfile.ErrBusy) {
+	if err = dbfile.Remove(path, lockWait); errors.Is(err, dbdisk.ErrBusy) {
 		return fmt.Errorf("%w: %w", errInUse, err)
 	}
 	return err

@@ -18,8 +18,8 @@ import (
 	"github.com/stead-io/stead/internal/integrity"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/sidecar"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 const keepsNothing = "it keeps no files of keys, or is of an earlier version"
@@ -108,9 +108,9 @@ func (r *run) fetchKept(ctx context.Context, file api.KeptFile, to string) error
 		return err
 	}
 	defer copied.Close()
-	head := make([]byte, dbfile.HeaderSize)
+	head := make([]byte, dbformat.HeaderSize)
 	_, _ = copied.ReadAt(head, 0) // a shorter file is no database
-	if _, err := dbfile.PageSizeOf(head); err != nil && !file.IsDatabase {
+	if _, err := dbformat.PageSizeOf(head); err != nil && !file.IsDatabase {
 		return nil
 	}
 	for _, suffix := range journalSuffixes {

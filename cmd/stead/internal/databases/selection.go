@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // ReasonUnknown means that an export has named a key of which the cluster has nothing to export.
@@ -47,7 +47,7 @@ func (r *run) selected(ctx context.Context, list func(context.Context, api.Slot)
 // choosePattern sets the pattern, unless the export has one.
 func (r *run) choosePattern(pattern string) (err error) {
 	if r.ChoosePattern {
-		r.Pattern, err = sqlite.ParsePattern(filepath.Join(r.Dir, pattern))
+		r.Pattern, err = dbpath.ParsePattern(filepath.Join(r.Dir, pattern))
 	}
 	return err
 }

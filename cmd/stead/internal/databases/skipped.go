@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/stead-io/stead/nodesvc/sqlite"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // SkippedMax is how many skipped files an import names. From then on it names only databases, and enters no more directories.
@@ -32,7 +31,7 @@ type skippedSearch struct {
 
 // findSkipped returns the files below the root of a pattern that do not belong to the matched ones, databases first. It opens them,
 // which would end this process's locks: call it before any copy begins.
-func findSkipped(pattern sqlite.Pattern, matched []sqlite.Found) []Skipped {
+func findSkipped(pattern dbpath.Pattern, matched []dbpath.Found) []Skipped {
 	s := &skippedSearch{matched: make(map[string]bool), directories: make(map[string]bool), skipped: []Skipped{}}
 	for _, found := range matched {
 		s.matched[found.Path] = true
@@ -65,7 +64,7 @@ func (s *skippedSearch) search(directory string) {
 	resolved, _ := filepath.EvalSymlinks(directory)
 	for _, entry := range entries {
 		path := filepath.Join(directory, entry.Name())
-		name, _ := dbfile.Split(entry.Name())
+		name, _ := dbpath.Split(entry.Name())
 		isMatched := s.matched[filepath.Join(directory, name)] || s.matched[filepath.Join(resolved, name)]
 		info, err := os.Stat(path)
 		switch {

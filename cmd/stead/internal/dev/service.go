@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 const (
@@ -103,7 +103,7 @@ func (s Service) validate(state api.State, nodes int) error {
 	case nodes > 1 && s.isShared(s.Files):
 		return fmt.Errorf("files: "+sharedPattern, s.Files)
 	case s.SQLite != "":
-		_, err := sqlite.ParsePattern(s.expand(s.SQLite, processSpec{id: "n1", data: "/1"}))
+		_, err := dbpath.ParsePattern(s.expand(s.SQLite, processSpec{id: "n1", data: "/1"}))
 		return err
 	default:
 		return nil

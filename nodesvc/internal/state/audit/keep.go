@@ -2,8 +2,8 @@ package audit
 
 import (
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 const (
@@ -17,12 +17,12 @@ const (
 
 // Loser is what the store had of a file before it became equal to it.
 type Loser struct {
-	Path   string         // of the file
-	Name   string         // its end, for filewarnings.StoredName
-	Life   api.Life       // of its key; empty: it is not known
-	Size   int64          // negative: the store had no such file
-	Before dbfile.Content // nil: the store had no pages
-	After  dbfile.Content // nil: it is not known
+	Path   string           // of the file
+	Name   string           // its end, for filewarnings.StoredName
+	Life   api.Life         // of its key; empty: it is not known
+	Size   int64            // negative: the store had no such file
+	Before dbformat.Content // nil: the store had no pages
+	After  dbformat.Content // nil: it is not known
 	// IsWhole has Keep exceed its limit. It is for the files of one fault, after HasRoom has allowed them.
 	IsWhole bool
 }

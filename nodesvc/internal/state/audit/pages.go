@@ -8,7 +8,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // StepSize is how many bytes a step compares. The key's requests wait meanwhile, for about a millisecond.
@@ -18,7 +18,7 @@ const StepSize = 512 << 10
 type Capture interface {
 	IsIndexUsed() bool
 	Pending() (isNamed func(page uint32) bool, isAll, isAny bool)
-	Learn(content dbfile.Content, number uint32, page []byte)
+	Learn(content dbformat.Content, number uint32, page []byte)
 }
 
 // Difference is the error for a file that the store should be equal to, and is not.
@@ -39,7 +39,7 @@ type Pages struct {
 
 // Step compares the next pages with stored, which is the state that the capture has accepted last, and reports whether all are equal.
 // The error is a *Difference, or ErrLater if the capture has to go on first.
-func (p *Pages) Step(open Opener, stored dbfile.Content, capture Capture) (isDone bool, err error) {
+func (p *Pages) Step(open Opener, stored dbformat.Content, capture Capture) (isDone bool, err error) {
 	isIndexUsed := capture.IsIndexUsed()
 	file, err := OpenDatabase(open, isIndexUsed)
 	if err != nil {
@@ -70,11 +70,11 @@ func (p *Pages) Step(open Opener, stored dbfile.Content, capture Capture) (isDon
 }
 
 // compare returns the pages that differ, except suspects that the capture has replicated since.
-func (p *Pages) compare(file *Database, stored dbfile.Content, numbers []uint32, capture Capture) (map[uint32]uint32, error) {
+func (p *Pages) compare(file *Database, stored dbformat.Content, numbers []uint32, capture Capture) (map[uint32]uint32, error) {
 	differing := make(map[uint32]uint32)
 	is, shouldBe := make([]byte, stored.PageSize()), make([]byte, stored.PageSize())
 	for _, number := range numbers {
-		sum, isEqual := stored.PageCount(), dbfile.SizeOf(file) == dbfile.SizeOf(stored)
+		sum, isEqual := stored.PageCount(), dbformat.SizeOf(file) == dbformat.SizeOf(stored)
 		if number > stored.PageCount() {
 			continue
 		} else if number > 0 {
@@ -120,11 +120,11 @@ func DiffersInOneBit(is, shouldBe []byte) bool {
 }
 
 // IsOneBitApart reports whether two databases differ in exactly one bit.
-func IsOneBitApart(file, stored dbfile.Content) bool {
+func IsOneBitApart(file, stored dbformat.Content) bool {
 	return file.PageCount() == stored.PageCount() && isOneBitApart(file, stored, 1, stored.PageCount())
 }
 
-func isOneBitApart(file, stored dbfile.Content, first, last uint32) (isApart bool) {
+func isOneBitApart(file, stored dbformat.Content, first, last uint32) (isApart bool) {
 	is, shouldBe := make([]byte, file.PageSize()), make([]byte, stored.PageSize())
 	for number := first; number <= last; number++ {
 		if len(is) != len(shouldBe) || file.ReadPage(number, is) != nil || stored.ReadPage(number, shouldBe) != nil {
@@ -141,7 +141,7 @@ func isOneBitApart(file, stored dbfile.Content, first, last uint32) (isApart boo
 }
 
 // judge removes the pages that the log has named since the last capture, and returns a *Difference for one that no commit explains.
-func judge(differing map[uint32]uint32, file *Database, stored dbfile.Content, capture Capture) error {
+func judge(differing map[uint32]uint32, file *Database, stored dbformat.Content, capture Capture) error {
 	isNamed, isAll, isAny := capture.Pending()
 	maps.DeleteFunc(differing, func(number, _ uint32) bool { return isNamed(number) })
 	for _, number := range slices.Sorted(maps.Keys(differing)) {
@@ -149,7 +149,7 @@ func judge(differing map[uint32]uint32, file *Database, stored dbfile.Content, c
 		switch isOfSize := number == 0 || number > file.pageCount; {
 		case isAll || isAny && isOfSize:
 		case isOfSize:
-			return &Difference{What: fmt.Sprintf("it has %d bytes, and the replicas have %d", dbfile.SizeOf(file), dbfile.SizeOf(stored)), IsInLog: file.isLog}
+			return &Difference{What: fmt.Sprintf("it has %d bytes, and the replicas have %d", dbformat.SizeOf(file), dbformat.SizeOf(stored)), IsInLog: file.isLog}
 		default:
 			isOneBit := len(differing) == 1 && isOneBitApart(file, stored, number, number)
 			return &Difference{fmt.Sprintf("its page %d differs from that of the replicas", number), isInLog && file.isLog, isOneBit}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -106,7 +107,7 @@ func (c *cut) loseDatabase(name string) {
 }
 
 func (d *Directory) markBesides(name string) {
-	for _, suffix := range dbfile.Suffixes {
+	for _, suffix := range dbpath.Suffixes {
 		if suffix != "" {
 			d.addMark(name+suffix, markPolled)
 		}

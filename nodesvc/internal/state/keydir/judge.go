@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
@@ -82,7 +83,7 @@ func (s *survey) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.
 	facts := verdict.Facts{Content: verdict.Database, Cause: cause}
 	doubt, err := changes.Judge(stored, cause != verdict.WhileIdle)
 	switch {
-	case errors.Is(err, dbfile.ErrDamaged):
+	case errors.Is(err, dbformat.ErrDamaged):
 		facts.Write = verdict.Unwritten
 		return s.obey(v, facts, err)
 	case err != nil:
@@ -98,7 +99,7 @@ func (s *survey) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.
 // judgeUnsound judges a file that cannot be read as a database. Unless the store wins, it is a plain file from now on.
 func (s *survey) judgeUnsound(db *database, found sighting, damage error) error {
 	facts := verdict.Facts{Cause: s.traceOf(db.name).Write}
-	if errors.Is(damage, dbfile.ErrDamaged) && s.index.Entries[db.name].Kind == dirstore.KindDatabase {
+	if errors.Is(damage, dbformat.ErrDamaged) && s.index.Entries[db.name].Kind == dirstore.KindDatabase {
 		facts.Content = verdict.Unsound
 	}
 	if s.stamps.Files[db.name].Inode != filestat.StampOf(found.info).Inode || s.isUnlinked(db.name) {
@@ -192,11 +193,11 @@ func (s *survey) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bo
 	if v.Size >= base.Size && !isZeroed {
 		return false
 	}
-	header := make([]byte, dbfile.HeaderSize)
+	header := make([]byte, dbformat.HeaderSize)
 	if filestat.ReadAt(changes.File, header, 0) != nil {
 		return false
 	}
-	if _, err := dbfile.PageSizeOf(header); err != nil || filestat.IsLocked(changes.File) {
+	if _, err := dbformat.PageSizeOf(header); err != nil || filestat.IsLocked(changes.File) {
 		return false
 	}
 	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return s.root.Open(v.Path + suffix) }, false)
@@ -204,6 +205,6 @@ func (s *survey) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bo
 		return false
 	}
 	defer database.Close()
-	isUnsound := errors.Is(dbfile.CheckStructure(database), dbfile.ErrDamaged)
+	isUnsound := errors.Is(dbfile.CheckStructure(database), dbformat.ErrDamaged)
 	return isUnsound && !filestat.IsLocked(changes.File) && !s.isMarked(v.Path, markChanged)
 }

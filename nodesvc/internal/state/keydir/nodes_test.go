@@ -20,11 +20,11 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -163,7 +163,7 @@ func describe(t *testing.T, root string) map[string]string {
 	found, firsts := make(map[string]string), make(map[uint64]string)
 	check(t, filepath.WalkDir(root, func(full string, entry fs.DirEntry, err error) error {
 		name := strings.TrimPrefix(full, root)
-		if _, suffix := dbfile.Split(name); err != nil || name == "" || suffix != "" && strings.HasSuffix(name, ".db"+suffix) {
+		if _, suffix := dbpath.Split(name); err != nil || name == "" || suffix != "" && strings.HasSuffix(name, ".db"+suffix) {
 			return err
 		}
 		info, err := entry.Info()

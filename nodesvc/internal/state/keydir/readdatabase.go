@@ -7,6 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -25,7 +28,7 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	kinds := []dirstore.Kind{s.kindAt(name), s.index.Entries[name].Kind, s.index.Entries[s.former[inode]].Kind}
 	wasOne := db != nil || slices.Contains(kinds, dirstore.KindDatabase)
 	w := s.writers[name]
-	isKeptOpen := w != nil && w.isLasting && w.habit == overwrites && !w.isExamined && found.info.Size() >= dbfile.HeaderSize
+	isKeptOpen := w != nil && w.isLasting && w.habit == overwrites && !w.isExamined && found.info.Size() >= dbformat.HeaderSize
 	hasSigns := wasOne || found.mark&markJournaled != 0 || s.hasJournal(name, found)
 	mayBeOne := hasSigns || isKeptOpen
 	if s.notes[name].isOpaque || !mayBeOne || s.isCopy(name) {
@@ -43,11 +46,11 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 		}
 	}
 	filestat.StopReadahead(file) // see filestat.Holes
-	header := make([]byte, dbfile.HeaderSize)
+	header := make([]byte, dbformat.HeaderSize)
 	if err := filestat.ReadAt(file, header, 0); err != nil {
 		return false, err
 	}
-	if _, err := dbfile.PageSizeOf(header); err != nil {
+	if _, err := dbformat.PageSizeOf(header); err != nil {
 		return false, nil
 	}
 	if !wasOne && s.isUploadedWithOthers(name, file) {
@@ -67,7 +70,7 @@ func (s *survey) isUploadedWithOthers(name string, file *os.File) bool {
 	if filestat.IsLocked(file) {
 		return false
 	}
-	for _, suffix := range dbfile.Suffixes {
+	for _, suffix := range dbpath.Suffixes {
 		if info, err := s.root.Lstat(name + suffix); suffix == "" || err != nil || !info.Mode().IsRegular() {
 			continue
 		}
@@ -150,12 +153,12 @@ func (s *survey) newDatabaseVersion(db *database, info fs.FileInfo, changes *dbf
 	v.Size = base.Size
 	if isOwn := base.Path == db.name && base.Kind == dirstore.KindDatabase; !isOwn && (changes == nil || !changes.AreWhole()) {
 		db.file.Forget()
-		return nil, dbfile.ErrChanged
+		return nil, dbformat.ErrChanged
 	}
 	if changes == nil {
 		s.commit.Unset(v.ID) // an earlier pass may have found changes that a later transaction has reversed
 	} else {
-		v.Size = dbfile.SizeOf(changes)
+		v.Size = dbformat.SizeOf(changes)
 		if err := s.checkSize(db.name, v.Size); err != nil {
 			return nil, err
 		}
@@ -179,18 +182,18 @@ func (s *survey) onUnreadable(db *database, found sighting, err error) (isDataba
 	if earlier := s.next[db.name]; earlier != nil {
 		earlier.database = databaseVersion{}
 	}
-	isDamaged := errors.Is(err, dbfile.ErrDamaged)
+	isDamaged := errors.Is(err, dbformat.ErrDamaged)
 	switch {
 	case s.failed != nil || s.damage != nil:
 		return true, err
-	case errors.Is(err, dbfile.ErrRestless) || errors.Is(err, dbfile.ErrChanged): // the cut pauses the program in the end
+	case errors.Is(err, dbfile.ErrRestless) || errors.Is(err, dbformat.ErrChanged): // the cut pauses the program in the end
 		s.addMark(db.name, found.mark&^(markNamed|markLost)|markPolled)
 		s.isChanged = true
 		return true, nil
-	case errors.Is(err, dbfile.ErrBusy), isDamaged && s.mayBeHalfway(db, found):
+	case errors.Is(err, dbdisk.ErrBusy), isDamaged && s.mayBeHalfway(db, found):
 		s.wait(db.name, found.mark&^(markNamed|markLost))
 		return true, nil
-	case isDamaged, errors.Is(err, dbfile.ErrUnsupported):
+	case isDamaged, errors.Is(err, dbformat.ErrUnsupported):
 		return false, s.judgeUnsound(db, found, err)
 	}
 	return true, err

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 const (
@@ -33,7 +33,7 @@ var errNoDatabase = errors.New("the key has no SQLite database")
 type Databases struct {
 	Store *keystate.Store
 	// Pattern is that of --sqlite. Nil: all databases are in the directories of keys.
-	Pattern *sqlite.Pattern
+	Pattern *dbpath.Pattern
 }
 
 // keys returns the keys of a slot that have databases or directories, in order.

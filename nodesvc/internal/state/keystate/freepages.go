@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // freeCountsMax is of how many files a store remembers the free pages, in about 50 bytes each. Beyond that it forgets all.
@@ -81,7 +81,7 @@ func (k *keyScan) usageOf(d database) (usage, error) {
 	if err := file.ReadPage(1, page); err != nil {
 		return usage{}, err
 	}
-	free := dbfile.FreeBytesOf(page, size)
+	free := dbformat.FreeBytesOf(page, size)
 	if !d.staged.moving { // otherwise the pages are those of the next version
 		k.free.set(k.counts, d, free)
 	}

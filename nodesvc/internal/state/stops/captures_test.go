@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
@@ -37,7 +39,7 @@ type capture interface {
 	stored(name string) []byte
 }
 
-// pages is a database in memory. It implements dbfile.Content.
+// pages is a database in memory. It implements dbformat.Content.
 type pages []byte
 
 func (pages) PageSize() int       { return pageSize }
@@ -61,7 +63,7 @@ func newOneFile(t *testing.T) capture {
 	tree, err := dirwatch.New(dirwatch.Config{
 		Root: c.directory(), Skips: func(string) bool { return true }, Follows: func(string) bool { return false },
 		Handle: func(e dirwatch.Event) {
-			if path, suffix := dbfile.Split(e.Path); path == c.path {
+			if path, suffix := dbpath.Split(e.Path); path == c.path {
 				c.activity.Note(suffix, e.Op)
 			}
 		},
@@ -88,7 +90,7 @@ func (c *oneFile) look() (err error) {
 	if changes == nil {
 		return err
 	}
-	size := int(dbfile.SizeOf(changes))
+	size := int(dbformat.SizeOf(changes))
 	c.store = slices.Grow(c.store, max(0, size-len(c.store)))[:size]
 	for _, number := range changes.Numbers() {
 		err = errors.Join(err, changes.ReadPage(number, c.store[(number-1)*pageSize:][:pageSize]))

@@ -9,6 +9,7 @@ import (
 	"path"
 	"syscall"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
@@ -105,7 +106,7 @@ func (s *step) compareDatabase(wanted dirstore.Entry, db *dbfile.File) (isDone b
 	open := func(suffix string) (*os.File, error) { return s.Root.Open(wanted.Path + suffix) }
 	isDone, err = s.file.pages.Step(open, content, db)
 	_, s.isProven = errors.AsType[*audit.Difference](err)
-	if isDone && errors.Is(db.CheckIndex(), dbfile.ErrDamaged) {
+	if isDone && errors.Is(db.CheckIndex(), dbformat.ErrDamaged) {
 		s.Stamps.Distrust(wanted.Path)
 		return false, &localdirs.Refusal{Path: wanted.Path, Reason: errors.New("the index of its log hides commits"), Remedy: "check the disk and what else uses the directory"}
 	}
@@ -135,7 +136,7 @@ func (s *step) comparePlain(wanted dirstore.Entry, info fs.FileInfo) (isDone boo
 }
 
 // comparePages compares as many pages of a plain file as the step has room for.
-func (s *step) comparePages(file io.ReaderAt, stored dbfile.Content, fileSize int64) error {
+func (s *step) comparePages(file io.ReaderAt, stored dbformat.Content, fileSize int64) error {
 	pageSize := int64(stored.PageSize())
 	is := make([]byte, pageSize)
 	shouldBe := make([]byte, pageSize)

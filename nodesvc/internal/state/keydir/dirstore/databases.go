@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // ErrUnsettled says that a file may lack transactions, or have a part of one.
@@ -38,7 +38,7 @@ func (s *Stored) isDatabase(e Entry) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	_, err = dbfile.PageSizeOf(page[:dbfile.HeaderSize])
+	_, err = dbformat.PageSizeOf(page[:dbformat.HeaderSize])
 	return err == nil, nil
 }
 

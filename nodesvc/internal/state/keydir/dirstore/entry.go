@@ -12,9 +12,9 @@ import (
 
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/internal/xattr"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Limits of a directory.
@@ -135,7 +135,7 @@ func isPath(name string) bool {
 // SplitBeside returns the database beside which SQLite would keep a file, and the file's suffix. If there can be none, as for a file
 // that is named "-wal", it returns the path itself.
 func SplitBeside(name string) (base, suffix string) {
-	base, suffix = dbfile.Split(name)
+	base, suffix = dbpath.Split(name)
 	if _, last := path.Split(base); last == "" || last == "." || last == ".." {
 		return name, ""
 	}

@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Stored is a key's directory as the store has it at one moment.
@@ -88,7 +88,7 @@ func (s *Stored) Deletion() ([]byte, error) {
 }
 
 // PagesOf returns the stored pages of an entry, or nil. The caller calls done when it has read them.
-func PagesOf(files *keystate.Directory, e Entry) (pages dbfile.Content, done func()) {
+func PagesOf(files *keystate.Directory, e Entry) (pages dbformat.Content, done func()) {
 	if e.Kind.HasContent() {
 		if content, err := files.File(e.ID); err == nil {
 			return content, func() { _ = content.Close() }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
 // Undeletion gives deleted files their entries in the index again. No page is copied.
@@ -109,7 +109,7 @@ func (u *Undeletion) makeWay(f DeletedFile) {
 	}
 	suffixes := []string{""}
 	if f.Kind == KindDatabase {
-		suffixes = dbfile.Suffixes[:]
+		suffixes = dbpath.Suffixes[:]
 	}
 	for _, suffix := range suffixes {
 		if present := u.at(f.Path + suffix); present.Kind.HasContent() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -36,7 +37,7 @@ func (s Stamp) OfDatabase() dbfile.Stamp {
 
 // IsAlone reports whether a database is one file.
 func IsAlone(root *safedir.Dir, name string) bool {
-	return !slices.ContainsFunc(dbfile.Suffixes[:], func(suffix string) bool {
+	return !slices.ContainsFunc(dbpath.Suffixes[:], func(suffix string) bool {
 		if suffix == "" {
 			return false
 		}

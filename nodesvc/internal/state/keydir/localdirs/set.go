@@ -10,9 +10,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Config configures a Set.
@@ -57,7 +57,7 @@ func Open(config Config) (*Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(dbfile.CheckFileSystem(root), root.Close()); err != nil {
+	if err := errors.Join(dbdisk.CheckFileSystem(root), root.Close()); err != nil {
 		return nil, fmt.Errorf("cannot keep directories in %s: %w", checked, err)
 	}
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // if there is none, no stamp is trusted

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // ErrStoreFailed wraps no cause, because that could pass for an error of one of the key's files. The node logs it.
@@ -60,7 +60,7 @@ func (s *Set) StoredUsage(slot api.Slot, key []byte) (bytes, files int64) {
 }
 
 // StoredPages is dirstore.PagesOf for the store as it is now.
-func (s *Set) StoredPages(slot api.Slot, key []byte, e dirstore.Entry) (pages dbfile.Content, done func()) {
+func (s *Set) StoredPages(slot api.Slot, key []byte, e dirstore.Entry) (pages dbformat.Content, done func()) {
 	files, err := s.Config.Store.Directory(slot, key)
 	if err != nil {
 		return nil, func() {}

@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // copy brings the copy of a file or link up to date.
@@ -123,7 +123,7 @@ func (p *pass) keep(name string, kind fs.FileMode) (*node, error) {
 		return nil, err
 	}
 	base, _ := dirstore.SplitBeside(name)
-	for _, suffix := range dbfile.Suffixes { // SQLite's log is of no use without its database, which the start may have made
+	for _, suffix := range dbpath.Suffixes { // SQLite's log is of no use without its database, which the start may have made
 		if _, err := p.upper.Lstat(base + suffix); err == nil && base+suffix != name && p.nodes[base+suffix] == nil {
 			p.lookAgain(base+suffix, markNew)
 		}

@@ -11,12 +11,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 func (p *placement) removeWrong() error {
@@ -117,7 +117,7 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted dirstore.E
 	f.isKnown = p.firstStampOf(info) == before.Stamp
 	wasDatabase := before.Inode != 0 && before.Changed == 0 // see filestat.DatabaseStamp
 	if wanted.Kind == dirstore.KindDatabase || wasDatabase {
-		f.suffixes = dbfile.Suffixes[:]
+		f.suffixes = dbpath.Suffixes[:]
 		f.isKnown = f.isKnown || filestat.DatabaseStamp(p.root, name) == before.Stamp
 	}
 	if err := p.compare(&f, wanted); err != nil {

@@ -1,11 +1,9 @@
-package sqlite
+package dbformat
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Digest identifies the content of a database: two databases with the same digest have the same pages. It leaves out what SQLite
@@ -32,7 +30,7 @@ func ParseDigest(text string) (d Digest, err error) {
 func (d Digest) String() string { return hex.EncodeToString(d[:]) }
 
 // DigestOf reads a whole database and returns its digest. Each page is also passed to use, if that is not nil.
-func DigestOf(content dbfile.Content, use func(page []byte) error) (d Digest, err error) {
+func DigestOf(content Content, use func(page []byte) error) (d Digest, err error) {
 	hash, page := sha256.New(), make([]byte, content.PageSize())
 	for number := uint32(1); number <= content.PageCount(); number++ {
 		if err := content.ReadPage(number, page); err != nil {

@@ -1,4 +1,6 @@
-package sqlite
+// Package dbpath names the files of SQLite databases: a Pattern says where a service keeps those of each key, a Matcher says whose
+// database a path is, and Split knows the files that SQLite keeps beside a database. The package reads no database.
+package dbpath
 
 import (
 	"errors"
@@ -10,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // Parts of a pattern.
@@ -19,8 +21,8 @@ const (
 	slotPart = "{slot}"
 )
 
-// nameMax is how long a file's name may be, with the suffixes that SQLite adds, in bytes.
-const nameMax = 255 - len("-journal")
+// NameMax is how long a file's name may be, with the suffixes that SQLite adds, in bytes.
+const NameMax = 255 - len("-journal")
 
 // Pattern says where the service keeps the databases of a key, such as data/{key}.db or data/{key}/*.db. With {slot} the path has
 // the number of the key's slot.
@@ -69,10 +71,10 @@ func (p Pattern) String() string { return p.text }
 // errKey says that a key cannot be part of a file's name, so the service cannot keep its database there.
 var errKey = errors.New("the key cannot be part of a file's name")
 
-// checkKey returns errKey if the key cannot be part of a file's name.
-func checkKey(key []byte) error {
-	if len(key) > nameMax {
-		return fmt.Errorf("%w, which can have %d bytes", errKey, nameMax)
+// CheckKey returns errKey if the key cannot be part of a file's name.
+func CheckKey(key []byte) error {
+	if len(key) > NameMax {
+		return fmt.Errorf("%w, which can have %d bytes", errKey, NameMax)
 	}
 	if name := string(key); name == "." || name == ".." || strings.ContainsAny(name, "/\x00") {
 		return errKey
@@ -80,17 +82,17 @@ func checkKey(key []byte) error {
 	return nil
 }
 
-// check returns an error if a key cannot have a database at the path to which the pattern leads.
-func (p Pattern) check(slot api.Slot, key []byte, file string) error {
-	if err := checkKey(key); err != nil {
+// Check returns an error if a key cannot have a database at the path to which the pattern leads.
+func (p Pattern) Check(slot api.Slot, key []byte, file string) error {
+	if err := CheckKey(key); err != nil {
 		return err
 	}
-	path := p.path(slot, key, file)
-	if len(filepath.Base(path)) > nameMax {
-		return fmt.Errorf("%w, which can have %d bytes", errKey, nameMax)
+	path := p.PathOf(slot, key, file)
+	if len(filepath.Base(path)) > NameMax {
+		return fmt.Errorf("%w, which can have %d bytes", errKey, NameMax)
 	}
 	for name := range strings.SplitSeq(strings.TrimPrefix(path, p.Root()), "/") {
-		if len(name) > 255 || isReserved(name) {
+		if len(name) > 255 || IsReserved(name) {
 			return errKey
 		}
 	}
@@ -104,8 +106,8 @@ func (p Pattern) expand(text string, slot api.Slot, key []byte) string {
 	return strings.Replace(strings.Replace(text, slotPart, strconv.Itoa(int(slot)), 1), keyPart, string(key), 1)
 }
 
-// path returns the path of a key's database. file is what stands for the *.
-func (p Pattern) path(slot api.Slot, key []byte, file string) string {
+// PathOf returns the path of a key's database. file is what stands for the *. Unlike Path, it checks neither.
+func (p Pattern) PathOf(slot api.Slot, key []byte, file string) string {
 	if p.wildcard == "" {
 		return p.expand(p.text, slot, key)
 	}
@@ -114,12 +116,12 @@ func (p Pattern) path(slot api.Slot, key []byte, file string) string {
 
 // Find returns the path of a key's databases, which may have a *, and whether there is one.
 func (p Pattern) Find(slot api.Slot, key []byte) (path string, exists bool) {
-	files, _ := p.files(slot, key) // what cannot be read is not there for the service either
-	return p.path(slot, key, "*"), len(files) > 0
+	files, _ := p.Files(slot, key) // what cannot be read is not there for the service either
+	return p.PathOf(slot, key, "*"), len(files) > 0
 }
 
-// files returns which of a key's databases exist, each by what stands for the *.
-func (p Pattern) files(slot api.Slot, key []byte) ([]string, error) {
+// Files returns which of a key's databases exist, each by what stands for the *.
+func (p Pattern) Files(slot api.Slot, key []byte) ([]string, error) {
 	if p.wildcard == "" {
 		info, err := os.Stat(p.expand(p.text, slot, key))
 		if errors.Is(err, os.ErrNotExist) {
@@ -147,8 +149,10 @@ func (p Pattern) files(slot api.Slot, key []byte) ([]string, error) {
 	return files, err
 }
 
-// isAuxiliary reports whether a file is one that SQLite keeps beside a database.
-func isAuxiliary(name string) bool {
-	_, suffix := dbfile.Split(name)
-	return suffix != ""
+// Open opens the service's file of a database to read it.
+func (p Pattern) Open(slot api.Slot, key []byte, file string) (*os.File, error) {
+	if err := p.Check(slot, key, file); err != nil {
+		return nil, err
+	}
+	return safedir.Trusted.Open(p.PathOf(slot, key, file))
 }

@@ -1,12 +1,10 @@
-package sqlite
+package dbpath
 
 import (
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
-
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Root returns the directory in which the paths of all keys are. The sidecar watches all that is below it.
@@ -14,15 +12,16 @@ func (p Pattern) Root() string {
 	return filepath.Dir(p.text[:strings.IndexAny(p.text, "{*")] + "x")
 }
 
-// matcher finds out whose database a path is.
-type matcher struct {
+// Matcher finds out whose database a path is.
+type Matcher struct {
 	root     string           // with a slash at its end
 	elements []*regexp.Regexp // of the pattern below the root
 	keyAt    int              // the element that has the key
 }
 
-func newMatcher(p Pattern) matcher {
-	m := matcher{root: strings.TrimSuffix(p.Root(), "/") + "/"}
+// NewMatcher returns the Matcher of a pattern.
+func NewMatcher(p Pattern) Matcher {
+	m := Matcher{root: strings.TrimSuffix(p.Root(), "/") + "/"}
 	for i, element := range strings.Split(strings.TrimPrefix(p.text, m.root), "/") {
 		if m.elements = append(m.elements, elementExpression(element)); strings.Contains(element, keyPart) {
 			m.keyAt = i
@@ -31,8 +30,11 @@ func newMatcher(p Pattern) matcher {
 	return m
 }
 
+// Root returns the root of the pattern, with a slash at its end.
+func (m Matcher) Root() string { return m.root }
+
 // match returns how many elements of a path match those of the pattern, and what these say.
-func (m matcher) match(path string) (found Found, matching, all int) {
+func (m Matcher) match(path string) (found Found, matching, all int) {
 	elements := strings.Split(strings.TrimPrefix(path, m.root), "/")
 	for found.Path = path; matching < min(len(elements), len(m.elements)); matching++ {
 		if !found.read(m.elements[matching], elements[matching]) {
@@ -42,14 +44,14 @@ func (m matcher) match(path string) (found Found, matching, all int) {
 	return found, matching, len(elements)
 }
 
-// database returns the database that a path is, if it is one. A number in the place of {slot} may be the wrong one.
-func (m matcher) database(path string) (found Found, isDatabase bool) {
+// Database returns the database that a path is, if it is one. A number in the place of {slot} may be the wrong one.
+func (m Matcher) Database(path string) (found Found, isDatabase bool) {
 	found, matching, all := m.match(path)
-	return found, matching == all && all == len(m.elements) && checkKey(found.Key) == nil
+	return found, matching == all && all == len(m.elements) && CheckKey(found.Key) == nil
 }
 
-// leadsToDatabases reports whether the pattern has a directory at a path.
-func (m matcher) leadsToDatabases(path string) bool {
+// LeadsToDatabases reports whether the pattern has a directory at a path.
+func (m Matcher) LeadsToDatabases(path string) bool {
 	if len(m.elements) == 1 {
 		return false
 	}
@@ -57,14 +59,11 @@ func (m matcher) leadsToDatabases(path string) bool {
 	return matching == all && all < len(m.elements)
 }
 
-// isOfKey reports whether a path is in a directory that belongs to a key.
-func (m matcher) isOfKey(path string) bool {
+// IsOfKey reports whether a path is in a directory that belongs to a key.
+func (m Matcher) IsOfKey(path string) bool {
 	_, matching, all := m.match(path)
 	return matching > m.keyAt && m.keyAt < min(all, len(m.elements))-1
 }
-
-// isReserved reports whether a name in the service's directory is the sidecar's own.
-func isReserved(name string) bool { return name == standbyDir || dbfile.IsTemporary(name) }
 
 // LocalMax is how many patterns of local files there may be.
 const LocalMax = 100
@@ -102,7 +101,7 @@ func ParseLocal(databases Pattern, patterns []string) (local Local, err error) {
 		}
 		local.patterns = append(local.patterns, p)
 	}
-	if example := databases.path(1, []byte("\x01"), "\x01"); local.Has(example) {
+	if example := databases.PathOf(1, []byte("\x01"), "\x01"); local.Has(example) {
 		return Local{}, fmt.Errorf("the patterns of local files cover all of %s, so no database would be replicated", databases)
 	}
 	return local, nil

@@ -1,4 +1,4 @@
-package sqlite
+package dbpath
 
 import (
 	"errors"
@@ -20,13 +20,13 @@ type Found struct {
 
 // Path returns the path of a key's database. file is what stands for the *. It returns an error if there can be no such file.
 func (p Pattern) Path(slot api.Slot, key []byte, file string) (string, error) {
-	if err := checkKey(key); err != nil {
+	if err := CheckKey(key); err != nil {
 		return "", err
 	}
-	if err := checkKey([]byte(file)); err != nil {
+	if err := CheckKey([]byte(file)); err != nil {
 		return "", err
 	}
-	return p.path(slot, key, file), nil
+	return p.PathOf(slot, key, file), nil
 }
 
 // HasFiles reports whether a key can have several databases: whether the pattern has a *.
@@ -59,7 +59,7 @@ func findFiles(at Found, elements []string, kind fs.FileMode) (found []Found, er
 	expression := elementExpression(elements[0])
 	for _, entry := range entries {
 		next := at
-		if !next.read(expression, entry.Name()) || isReserved(entry.Name()) || len(elements) == 1 && kind == 0 && isAuxiliary(entry.Name()) {
+		if !next.read(expression, entry.Name()) || IsReserved(entry.Name()) || len(elements) == 1 && kind == 0 && isAuxiliary(entry.Name()) {
 			continue
 		}
 		next.Path = filepath.Join(at.Path, entry.Name())

@@ -1,4 +1,4 @@
-package sqlite
+package dbpath
 
 import (
 	"os"
@@ -37,7 +37,7 @@ func TestPatternPaths(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.path(7, []byte(key), file); got != filepath.Join(dir, want) {
+		if got := p.PathOf(7, []byte(key), file); got != filepath.Join(dir, want) {
 			t.Errorf("%s: path %s, want %s", text, got, want)
 		}
 	}
@@ -65,7 +65,7 @@ func TestPatternFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := p.files(7, []byte(key)); err != nil || !slices.Equal(got, want) {
+		if got, err := p.Files(7, []byte(key)); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s of %s: %q %v, want %q", text, key, got, err, want)
 		}
 	}
@@ -79,7 +79,7 @@ func TestPatternFiles(t *testing.T) {
 func TestKeysThatAreNoNames(t *testing.T) {
 	f := func(key string, want bool) {
 		t.Helper()
-		if err := checkKey([]byte(key)); (err == nil) != want {
+		if err := CheckKey([]byte(key)); (err == nil) != want {
 			t.Errorf("%q: %v", key, err)
 		}
 	}

@@ -1,10 +1,12 @@
-package dbfile
+package dbdisk
 
 import (
 	"fmt"
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
 // networkFileSystems are those whose locks or shared memory do not reach other machines.
@@ -30,7 +32,7 @@ func CheckFileSystem(file *os.File) error {
 		return err
 	}
 	if name := networkFileSystems[int64(uint32(s.Type))]; name != "" {
-		return fmt.Errorf("%w: it is on a network file system (%s); put it on a local disk", ErrUnsupported, name)
+		return fmt.Errorf("%w: it is on a network file system (%s); put it on a local disk", dbformat.ErrUnsupported, name)
 	}
 	return nil
 }

@@ -1,12 +1,10 @@
-package sqlite
+package dbformat
 
 import (
 	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // TestDigest checks what makes two databases differ.
@@ -37,7 +35,7 @@ func TestDigest(t *testing.T) {
 		return digest
 	}
 	same := f(func([]byte) {})
-	if f(func(pages []byte) { dbfile.SetLogMode(pages, true); pages[24]++; pages[95]++; pages[96]++ }) != same {
+	if f(func(pages []byte) { SetLogMode(pages, true); pages[24]++; pages[95]++; pages[96]++ }) != same {
 		t.Error("how the file was written makes a difference")
 	}
 	for _, at := range []int{28, 40, 100, 512, 3*512 - 1} {
