@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -140,7 +141,7 @@ func (d *database) erase(isServed bool) error {
 		return fmt.Errorf("cannot erase %s: %w", d.path, err)
 	}
 	if _, err = os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
-		err = dbfile.Remove(d.path, 0) // the files beside it
+		err = dbdisk.Remove(d.path, 0) // the files beside it
 	} else {
 		err = dbfile.Sync(d.path)
 	}

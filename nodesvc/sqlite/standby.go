@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -181,7 +182,7 @@ func standbyOf(path string) string {
 
 func (d *database) removeStandby() error {
 	d.standbyStamp = dbfile.Stamp{}
-	err := dbfile.Remove(d.standbyPath(), 0)
+	err := dbdisk.Remove(d.standbyPath(), 0)
 	if d.replicator.matcher.IsOfKey(d.path) {
 		_ = os.Remove(filepath.Dir(d.standbyPath())) // if it is empty: the service may want to remove the key's directory
 	}

@@ -84,6 +84,28 @@ func IsOpenElsewhere(db *os.File) (isOpen, isKnown bool) {
 	return err == unix.EAGAIN, err == nil || err == unix.EAGAIN
 }
 
+// IsIndexUsed reports whether a connection has the index open, with its lock or after it has lost that. index is nil if there is none.
+func IsIndexUsed(index *os.File) bool {
+	if index == nil {
+		return false
+	}
+	if kind := LockedBy(index, Exclusive, LockInUse); kind != unix.F_UNLCK {
+		return kind == Shared // otherwise the first connection is about to rebuild it
+	}
+	isOpen, _ := IsOpenElsewhere(index)
+	return isOpen
+}
+
+// MayBeOpen reports whether a connection without a lock may have a database open. The caller has found the index unused.
+func MayBeOpen(db *os.File) bool {
+	isOpen, isKnown := IsOpenElsewhere(db)
+	if isKnown {
+		return isOpen
+	}
+	h, err := dbformat.ReadHeader(db)
+	return err != nil || !h.WAL // in WAL mode a connection would have a lock
+}
+
 // HasWriter reports whether a file that is open for reading may be open for writing elsewhere.
 func HasWriter(file *os.File) bool { return tryLease(file, Shared) != nil }
 

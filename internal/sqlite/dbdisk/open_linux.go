@@ -2,6 +2,7 @@ package dbdisk
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -9,7 +10,17 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
+
+// OpenDatabase opens a database to read, write and lock it. It follows no symbolic link in the last element of the path.
+func OpenDatabase(path string) (*os.File, error) {
+	db, err := OpenWritable(path)
+	if errors.Is(err, safedir.ErrIrregular) {
+		return nil, fmt.Errorf("%w: %w", dbformat.ErrUnsupported, err)
+	}
+	return db, err
+}
 
 // OpenWritable opens a file to read and write, also if its owner, who is this process, has made it read-only.
 func OpenWritable(path string) (*os.File, error) {

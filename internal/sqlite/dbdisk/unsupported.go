@@ -5,6 +5,7 @@ package dbdisk
 import (
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
@@ -16,3 +17,6 @@ func Target(string) (string, error) { return "", errLinux }
 
 // CheckFileSystem returns ErrUnsupported.
 func CheckFileSystem(*os.File) error { return errLinux }
+
+// Remove returns ErrUnsupported.
+func Remove(string, time.Duration) error { return errLinux }

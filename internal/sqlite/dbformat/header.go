@@ -3,6 +3,8 @@ package dbformat
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
+	"os"
 )
 
 // Parts of the first page of a database.
@@ -56,6 +58,15 @@ func ParseHeader(page []byte) (Header, error) {
 		Counter:  binary.BigEndian.Uint32(page[CounterAt:]),
 		Schema:   binary.BigEndian.Uint32(page[SchemaAt:]),
 	}, nil
+}
+
+// ReadHeader is ParseHeader for a database's file.
+func ReadHeader(db *os.File) (Header, error) {
+	var page [HeaderSize]byte
+	if _, err := db.ReadAt(page[:], 0); err != nil && err != io.EOF {
+		return Header{}, err
+	}
+	return ParseHeader(page[:])
 }
 
 // DeclaredPages returns how many pages the header says that the database has, or 0 if a very old SQLite has written it last.

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
@@ -72,10 +71,8 @@ func OpenExactly(path string, activity *Activity, known Mark) (*File, error) {
 }
 
 func openAt(path, real string, activity *Activity, known Mark) (*File, error) {
-	db, err := dbdisk.OpenWritable(real)
-	if errors.Is(err, safedir.ErrIrregular) {
-		return nil, fmt.Errorf("%w: %w", dbformat.ErrUnsupported, err)
-	} else if err != nil {
+	db, err := dbdisk.OpenDatabase(real)
+	if err != nil {
 		return nil, err
 	}
 	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db}, comparedAt: time.Now()}
@@ -97,7 +94,7 @@ func (f *File) open(known Mark) error {
 	if f.looked = (look{f.accepted.moment, known.withoutLog()}); known.Inode != f.stat.Ino {
 		f.pending.widen(extentForeign)
 		known.Position = Position{}
-	} else if h, err := f.readHeader(); err == nil && stampOf(&f.stat) == known.withoutLog() {
+	} else if h, err := dbformat.ReadHeader(f.db); err == nil && stampOf(&f.stat) == known.withoutLog() {
 		f.accepted.counter = h.Counter
 	}
 	return f.wal.open(known.Position)
@@ -133,17 +130,9 @@ func (f *File) awaitLog() {
 	if f.stat.Size < largeMin || f.wal.log.File != nil {
 		return
 	}
-	if h, err := f.readHeader(); err == nil && h.WAL && !f.replaced() && createBeside(f.path+dbpath.LogSuffix, f.db) == nil {
+	if h, err := dbformat.ReadHeader(f.db); err == nil && h.WAL && !f.replaced() && createBeside(f.path+dbpath.LogSuffix, f.db) == nil {
 		_ = f.follow() // without the log, all pages are compared
 	}
-}
-
-func (f *File) readHeader() (dbformat.Header, error) {
-	var page head
-	if _, err := f.db.ReadAt(page[:], 0); ignoreEOF(err) != nil {
-		return dbformat.Header{}, err
-	}
-	return dbformat.ParseHeader(page[:])
 }
 
 // Replaced reports whether the path leads to another file now, or to none.
@@ -171,7 +160,7 @@ func (f *File) Info() Info {
 
 // PageSize returns the size of the database's pages, or SQLite's default if the file does not say.
 func (f *File) PageSize() int {
-	if h, err := f.readHeader(); err == nil {
+	if h, err := dbformat.ReadHeader(f.db); err == nil {
 		return h.PageSize
 	}
 	return 4096
@@ -187,7 +176,7 @@ func (f *File) IsOpenElsewhere() bool {
 func (f *File) IsIndexUsed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.wal.openIndex() == nil && f.wal.isIndexUsed()
+	return f.wal.openIndex() == nil && dbdisk.IsIndexUsed(f.wal.index.File)
 }
 
 // CheckIndex returns ErrDamaged if the index of the log hides commits from connections. Changes checks only its last part.

@@ -33,7 +33,7 @@ func (f *File) holdReader() {
 		return
 	}
 	f.hold = holdReader
-	if h, err := f.readHeader(); err != nil || !h.WAL {
+	if h, err := dbformat.ReadHeader(f.db); err != nil || !h.WAL {
 		return
 	}
 	// The lock is on a descriptor of its own, because the index may be opened again meanwhile.
@@ -90,7 +90,7 @@ func (f *File) lockAlone() (err error) {
 		return err
 	}
 	w := &f.wal
-	if err = w.index.open(f.path + dbpath.IndexSuffix); err == nil && w.isIndexUsed() {
+	if err = w.index.open(f.path + dbpath.IndexSuffix); err == nil && dbdisk.IsIndexUsed(w.index.File) {
 		err = dbdisk.ErrLocked
 	}
 	if err != nil {
@@ -113,7 +113,7 @@ func (f *File) lockLog() (err error) {
 	if err = w.index.open(f.path + dbpath.IndexSuffix); err != nil {
 		return err
 	}
-	if !w.isIndexUsed() {
+	if !dbdisk.IsIndexUsed(w.index.File) {
 		return dbdisk.ErrLocked
 	}
 	if err := dbdisk.Lock(w.index.File, dbdisk.Shared, dbdisk.LockInUse); err != nil {

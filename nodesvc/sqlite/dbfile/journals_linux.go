@@ -38,7 +38,7 @@ func (f *File) beginJournals() {
 	if !mayPay || f.journals.isFollowing || !f.activity.soFar().journals.areDeleted() {
 		return
 	}
-	h, err := f.readHeader()
+	h, err := dbformat.ReadHeader(f.db)
 	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive // a write shows before its event does
 	if err == nil && !h.WAL && !isLocked && f.activity.read().journals.phase < journalInUse {
 		f.journals.isFollowing = true
@@ -154,7 +154,7 @@ func (f *File) addJournal() bool {
 	if err != nil || written == nil || written.counter != f.journals.counter {
 		return false
 	}
-	h, err := f.readHeader()
+	h, err := dbformat.ReadHeader(f.db)
 	if err != nil || h.WAL || h.Counter == written.counter {
 		return false
 	}

@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -17,29 +15,6 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
-
-// Remove deletes a database that no File follows, and the files beside it. Of a symbolic link it deletes only the link.
-// It returns ErrBusy if a connection has it open for longer than wait.
-func Remove(path string, wait time.Duration) error {
-	f, err := Open(path, NewActivity(Stamp{}, func() {}), Mark{})
-	if errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(dbdisk.RemoveBesides(path), dbdisk.Unlink(path))
-	} else if err != nil {
-		return err
-	}
-	defer f.Close()
-	return dbdisk.Retry(wait, func() error {
-		err := f.Lock(0)
-		if err == nil {
-			err = f.Remove()
-			f.Unlock()
-		}
-		if errors.Is(err, dbdisk.ErrBusy) || errors.Is(err, ErrOpen) {
-			return dbdisk.ErrLocked
-		}
-		return err
-	})
-}
 
 // Remove deletes the database and the files beside it. Of a symbolic link it deletes only the link. The caller has called Lock. The
 // error is ErrOpen if a connection has the database open: it would go on with the deleted file.
@@ -94,11 +69,7 @@ func (f *File) whileUnused(do func() error) error {
 	switch {
 	case f.replaced():
 		return dbformat.ErrChanged
-	case f.hold != holdAlone:
-		return ErrOpen
-	}
-	isOpen, isKnown := dbdisk.IsOpenElsewhere(f.db)
-	if h, err := f.readHeader(); isOpen || !isKnown && (err != nil || !h.WAL) { // in WAL mode a connection would have a lock
+	case f.hold != holdAlone || dbdisk.MayBeOpen(f.db):
 		return ErrOpen
 	}
 	return do()

@@ -22,12 +22,12 @@ func TestCreateAndRemove(t *testing.T) {
 	if _, err := Create(path, 0, replica); !errors.Is(err, fs.ErrExist) {
 		t.Fatal(err)
 	}
-	if err := Remove(path, 0); !errors.Is(err, dbdisk.ErrBusy) { // the idle connection has no lock
+	if err := dbdisk.Remove(path, 0); !errors.Is(err, dbdisk.ErrBusy) { // the idle connection has no lock
 		t.Fatal(err)
 	}
 	c.close()
 	for range 2 {
-		if err := Remove(path, 0); err != nil {
+		if err := dbdisk.Remove(path, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -52,7 +52,7 @@ func TestCreateAndRemove(t *testing.T) {
 func TestRemoveLink(t *testing.T) {
 	path, c := newDatabase(t)
 	c.close()
-	if err := errors.Join(os.Symlink(path, path+".link"), Remove(path+".link", 0)); err != nil {
+	if err := errors.Join(os.Symlink(path, path+".link"), dbdisk.Remove(path+".link", 0)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Lstat(path + ".link"); err == nil {

@@ -54,7 +54,7 @@ func (f *File) snapshot() (*snapshot, error) {
 	}
 	if w := &f.wal; w.frames.Frames > 0 {
 		s.log, s.frames, s.newest, s.pageSize, s.pageCount = w.log.File, w.frames, w.newest, w.frames.pageSize, w.frames.pageCount
-		if h, err := f.readHeader(); err == nil && h.PageSize != s.pageSize {
+		if h, err := dbformat.ReadHeader(f.db); err == nil && h.PageSize != s.pageSize {
 			return s, fmt.Errorf("%w: pages of the log have %d bytes, those of the database %d", dbformat.ErrDamaged, s.pageSize, h.PageSize)
 		}
 		return s, s.checkSize(len(s.newest))
@@ -66,7 +66,7 @@ func (f *File) snapshot() (*snapshot, error) {
 		s.pageSize, s.pageCount = s.journal.pageSize, s.journal.pageCount
 		return s, s.checkSize(len(s.journal.pages))
 	}
-	h, err := f.readHeader()
+	h, err := dbformat.ReadHeader(f.db)
 	if err == nil {
 		s.pageSize, s.pageCount = h.PageSize, uint32((s.stat.Size+int64(h.PageSize)-1)/int64(h.PageSize))
 	}
@@ -195,7 +195,7 @@ func (s *snapshot) checkWriters() error {
 	if err := again.openJournal(); err != nil || !again.journal.equals(s.journal) {
 		return errors.Join(dbformat.ErrChanged, err)
 	}
-	if h, _ := f.readHeader(); !isLocked || s.journal != nil || h.WAL {
+	if h, _ := dbformat.ReadHeader(f.db); !isLocked || s.journal != nil || h.WAL {
 		return nil
 	}
 	// With locking_mode=EXCLUSIVE a connection keeps its lock and its journal between transactions.

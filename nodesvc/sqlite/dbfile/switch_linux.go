@@ -62,7 +62,7 @@ func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 	if mayHaveLog := h.usesLocks || othersUseLocks && f.stat.Size >= largeMin; !pays || !mayHaveLog {
 		return false
 	}
-	if header, err := f.readHeader(); err != nil || header.WAL {
+	if header, err := dbformat.ReadHeader(f.db); err != nil || header.WAL {
 		h.hadLog = header.WAL
 		return false
 	}
@@ -110,6 +110,6 @@ func (f *File) IsCompared() bool {
 	if f.stat.Size < largeMin || f.wal.log.File != nil {
 		return false
 	}
-	h, err := f.readHeader()
+	h, err := dbformat.ReadHeader(f.db)
 	return err == nil && !h.WAL
 }

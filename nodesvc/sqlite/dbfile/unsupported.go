@@ -38,9 +38,6 @@ func BornAt(string) int64 { return 0 }
 // Create returns ErrUnsupported.
 func Create(string, fs.FileMode, dbformat.Content) (Mark, error) { return Mark{}, errLinux }
 
-// Remove returns ErrUnsupported.
-func Remove(string, time.Duration) error { return errLinux }
-
 // SetOwner returns ErrUnsupported.
 func SetOwner(*os.File, fs.FileInfo, fs.FileMode) error { return errLinux }
 

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
@@ -203,7 +201,7 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 		return header, nil
 	}
 	err = dbdisk.Retry(indexWait, func() error {
-		if !w.isJoined && !w.isIndexUsed() {
+		if !w.isJoined && !dbdisk.IsIndexUsed(w.index.File) {
 			return nil
 		}
 		var info [2 * indexHeaderSize]byte
@@ -246,18 +244,6 @@ func (w *wal) checkIndex(from int) error {
 		}
 	}
 	return nil
-}
-
-// isIndexUsed reports whether a connection has the index open, with its lock or after it has lost that.
-func (w *wal) isIndexUsed() bool {
-	if w.index.File == nil {
-		return false
-	}
-	if kind := dbdisk.LockedBy(w.index.File, dbdisk.Exclusive, dbdisk.LockInUse); kind != unix.F_UNLCK {
-		return kind == dbdisk.Shared // otherwise the first connection is about to rebuild it
-	}
-	isOpen, _ := dbdisk.IsOpenElsewhere(w.index.File)
-	return isOpen
 }
 
 // begin returns the beginning of the log that a header of the index is about.

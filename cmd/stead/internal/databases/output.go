@@ -15,7 +15,6 @@ import (
 
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // workPrefix begins the name of the directory in which an export works. One that was killed leaves it.
@@ -103,7 +102,7 @@ func (o *Output) removeDatabase(path string) error {
 	case !o.Replace:
 		return errExists
 	}
-	if err = dbfile.Remove(path, lockWait); errors.Is(err, dbdisk.ErrBusy) {
+	if err = dbdisk.Remove(path, lockWait); errors.Is(err, dbdisk.ErrBusy) {
 		return fmt.Errorf("%w: %w", errInUse, err)
 	}
 	return err
