@@ -22,7 +22,7 @@ var publicPackages = []string{
 // commandPackages are outside of internal because the command opens them, and testPackages because the examples' tests or several
 // directories of tests import them. Add none.
 var (
-	commandPackages = []string{"docs", "nodesvc/archiveexport", "nodesvc/sidecar", "nodesvc/sqlite", "nodesvc/sqlite/dbfile"}
+	commandPackages = []string{"docs", "nodesvc/archiveexport", "nodesvc/sidecar"}
 	testPackages    = []string{"tests/chaos", "tests/cluster", "tests/solo", "tests/tier", "tests/wait"}
 )
 

@@ -33,8 +33,8 @@ UNRACED := ./nodesvc/internal/state/stops ./nodesvc/internal/simulation ./api/ow
 	./tests ./tests/internal/report ./internal/keysettings
 
 # The packages whose tests take longest begin first.
-SLOWEST := ./controlplane ./nodesvc/internal/simulation ./nodesvc/internal/state/stops ./nodesvc/sidecar ./dataplane ./cmd/stead ./nodesvc/sqlite \
-	./nodesvc/sqlite/dbfile ./nodesvc/internal/state/keydir ./tests/observability
+SLOWEST := ./controlplane ./nodesvc/internal/simulation ./nodesvc/internal/state/stops ./nodesvc/sidecar ./dataplane ./cmd/stead ./nodesvc/internal/state/sqlite \
+	./nodesvc/internal/state/sqlite/dbfile ./nodesvc/internal/state/keydir ./tests/observability
 # These have no build tag, but run clusters of real processes.
 STATE_TESTS := ./tests/compat ./tests/twin
 LISTED = $(patsubst github.com/stead-io/stead/%,./%,$(shell go list -e $(SLOWEST) ./...))

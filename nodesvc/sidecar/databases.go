@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
 )
 
 // asideDir is the subdirectory of the data directory for databases that were in the way.

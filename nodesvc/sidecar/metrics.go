@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/internal/processmetrics"
 	"github.com/stead-io/stead/nodesvc/collector"
 	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
-	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
 )
 
 // registry returns the metrics of the node and of the sidecar.

@@ -16,8 +16,8 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/sqlite"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // offerPath is where a sidecar gets the databases that the services of other nodes have created for its keys, see sqlite.Offer. The

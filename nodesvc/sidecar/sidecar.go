@@ -23,9 +23,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keyquery"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/restarts"
-	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
 // Sidecar is a node that forwards requests to a service.

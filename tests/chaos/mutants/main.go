@@ -63,7 +63,7 @@ var twinMutants = []mutant{
 	// A sidecar takes the response to every request with Upgrade for a tunnel, and relays it at once.
 	{"releases-upgrades", "nodesvc/internal/state/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
 	// A sidecar does not see what a request writes to the databases of other keys.
-	{"skips-other-keys", "nodesvc/sqlite/events.go", "k.changed(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.changed(effect == dbfile.Write)\n\t}"},
+	{"skips-other-keys", "nodesvc/internal/state/sqlite/events.go", "k.changed(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.changed(effect == dbfile.Write)\n\t}"},
 	// A sidecar with --per-key lists a new subdirectory, but does not see what happens in it afterwards.
 	{"misses-subdirectories", "nodesvc/internal/state/keydir/events.go", "m := marksOfOps[op]", "m := marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
 }
@@ -79,11 +79,11 @@ var simMutants = []mutant{
 // auditMutants break the capture of SQLite's writes. TestAuditHeals of tests/e2e must find what each has dropped, and no row may be lost.
 var auditMutants = []mutant{
 	// The pages of every fifth commit are not read.
-	{"drops-commits", "nodesvc/sqlite/dbfile/wal_linux.go", "uint32(len(pages)-1-i)\n\t\tp.add(page)", "uint32(len(pages)-1-i)\n\t\tif next.commits%5 != 0 {\n\t\t\tp.add(page)\n\t\t}"},
+	{"drops-commits", "nodesvc/internal/state/sqlite/dbfile/wal_linux.go", "uint32(len(pages)-1-i)\n\t\tp.add(page)", "uint32(len(pages)-1-i)\n\t\tif next.commits%5 != 0 {\n\t\t\tp.add(page)\n\t\t}"},
 	// Every third page that a log has named is read, and not sent.
-	{"drops-pages", "nodesvc/sqlite/dbfile/changes_linux.go", "if hash == f.accepted.hashes.of(number) &&", "if f.pending.extent == extentNamed && number%3 == 0 && number <= f.accepted.pageCount || hash == f.accepted.hashes.of(number) &&"},
+	{"drops-pages", "nodesvc/internal/state/sqlite/dbfile/changes_linux.go", "if hash == f.accepted.hashes.of(number) &&", "if f.pending.extent == extentNamed && number%3 == 0 && number <= f.accepted.pageCount || hash == f.accepted.hashes.of(number) &&"},
 	// A database never becomes shorter.
-	{"drops-truncations", "nodesvc/sqlite/dbfile/changes_linux.go", "accepted{pageSize: s.pageSize, pageCount: s.pageCount,", "accepted{pageSize: s.pageSize, pageCount: max(s.pageCount, old.pageCount),"},
+	{"drops-truncations", "nodesvc/internal/state/sqlite/dbfile/changes_linux.go", "accepted{pageSize: s.pageSize, pageCount: s.pageCount,", "accepted{pageSize: s.pageSize, pageCount: max(s.pageCount, old.pageCount),"},
 }
 
 // chaosVariables returns the settings of a chaos run with the mutant's binary.

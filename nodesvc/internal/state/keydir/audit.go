@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/diraudit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // Files returns the keys of a slot that have directories on this node, for audit.Keeper.

@@ -16,7 +16,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 const remedyExclude = "change that, or leave it out with --exclude"

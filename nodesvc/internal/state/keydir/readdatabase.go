@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // isDatabase reports whether a file is to be read as a database. If it has become one, it is followed from now on.

@@ -22,7 +22,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 const pageSize = 4096

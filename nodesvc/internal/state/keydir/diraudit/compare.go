@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // compare compares the next part of a path with the store, and reports whether it was the last one.

@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // DatabaseStamp returns the stamp of a database with its log. It has no time of the last change, unlike that of a plain file.

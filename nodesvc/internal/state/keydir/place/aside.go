@@ -16,7 +16,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // Once so many bytes or files of a key are set aside, the copies of each placement replace those of the one before. The copies of files

@@ -8,7 +8,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // linksOf returns the group of hard links that a file joins, or 0. A database joins none: the store has it as its log or journal completes

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 const (

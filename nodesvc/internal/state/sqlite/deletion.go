@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // A deletion may be the beginning of rm -r of the whole directory, which must not reach the replicas. So it waits for those that follow it.

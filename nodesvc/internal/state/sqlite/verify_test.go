@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // TestLedgerIsSaved: entries are there after a crash, except one that was written in part. The file does not grow without end.

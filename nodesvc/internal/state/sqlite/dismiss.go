@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // copyInterval is the time between two copies of a file that the service goes on writing while another node serves its key.

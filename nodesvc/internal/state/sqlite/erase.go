@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // errKeyInUse says that files cannot be removed now.

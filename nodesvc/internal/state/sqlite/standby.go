@@ -13,7 +13,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // A large database takes long to be written. So a node that holds a replica keeps a file of it, the standby, beside the place where the

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // database is one of a key's databases, whether it exists or not.

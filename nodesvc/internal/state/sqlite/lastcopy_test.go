@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 // TestLastCopy: a large database of a damaged slot is set aside only if it differs from the slot's copy, also after a boot.

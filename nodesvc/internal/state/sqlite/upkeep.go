@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
 const (
