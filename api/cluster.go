@@ -213,10 +213,11 @@ type SettingsPatch struct {
 	Balance    *Balance    `json:"balance,omitempty"`
 	DiskMargin *bool       `json:"disk_margin,omitempty"`
 	Cache      *bool       `json:"cache,omitempty"`
-	Direct     *int64      `json:"direct,omitempty"` // 0 turns direct answers off
-	Kind       *Kind       `json:"kind,omitempty"`   // of service that new nodes must have
-	Level      *int        `json:"level,omitempty"`  // a higher cluster level, after an upgrade of all members
-	Force      bool        `json:"force,omitempty"`  // change Keys, NoKey or Kind even if requests no longer find their state
+	Direct     *int64      `json:"direct,omitempty"`     // 0 turns direct answers off
+	Kind       *Kind       `json:"kind,omitempty"`       // of service that new nodes must have
+	Level      *int        `json:"level,omitempty"`      // a higher cluster level, after an upgrade of all members
+	HoldLevel  *bool       `json:"hold_level,omitempty"` // true: the level does not rise by itself, so that you can go back to the earlier release
+	Force      bool        `json:"force,omitempty"`      // change Keys, NoKey or Kind even if requests no longer find their state
 
 	// AutoReplicas and AutoMinInSync let these numbers follow the nodes, until a later patch has the number.
 	AutoReplicas  bool `json:"auto_replicas,omitempty"`
@@ -238,11 +239,10 @@ type Cluster struct {
 	Recovering int       `json:"recovering"` // slots that wait for the reports of nodes after a restore
 	// Kinds are the kinds of service that new nodes may have: the one that was set, or else those of the nodes. Empty: any.
 	Kinds []Kind `json:"kinds,omitempty"`
-	// Slots has the number of slots by condition: settled, moving, degraded, stranded, recovering or unassigned. Control
-	// planes of earlier versions leave it out.
+	// Slots has the number of slots by condition: settled, moving, degraded, stranded, recovering or unassigned.
 	Slots map[SlotHealth]int `json:"slots,omitempty"`
 	// Copies is the number of copies below which a slot is degraded: Settings.Replicas, or the earlier number as long as nodes
-	// copy slots because it was raised. Control planes of earlier versions leave it out.
+	// copy slots because it was raised.
 	Copies int `json:"copies,omitempty"`
 	// Degraded describes the degraded slots. It is left out if there are none.
 	Degraded *Degraded `json:"degraded,omitempty"`
@@ -251,6 +251,10 @@ type Cluster struct {
 	Time   time.Time `json:"time"`
 	// APIHosts are the listed hosts that lead to the control API.
 	APIHosts []string `json:"api_hosts,omitempty"`
+	// LevelHeld says that the level does not rise by itself.
+	LevelHeld bool `json:"level_held,omitempty"`
+	// NextLevel is there while the leader supports a higher level than the cluster has. Only the leader knows.
+	NextLevel *NextLevel `json:"next_level,omitempty"`
 }
 
 // NodeCount has the number of nodes by status.

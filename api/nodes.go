@@ -202,7 +202,7 @@ type RegisterResponse struct {
 	// Cursor is the position at which the session began in the slot feed. Earlier configurations were for an earlier
 	// session.
 	Cursor SlotCursor `json:"cursor"`
-	Level  int        `json:"level,omitempty"` // of the cluster; earlier versions leave it out
+	Level  int        `json:"level,omitempty"` // of the cluster
 	Mark   uint64     `json:"mark,omitempty"`  // the highest that the store has reported; it continues above it
 	// Restrictions are the keys that are suspended or suspects, if there have ever been any.
 	Restrictions *Restrictions `json:"restrictions,omitempty"`
@@ -315,6 +315,8 @@ type Beat struct {
 	// Challenge is that of the last response, or 0. A node that is down returns only with a beat that repeats one, so a beat that arrives
 	// after its process has ended changes nothing. Without this field, any beat is a return.
 	Challenge *uint64 `json:"challenge,omitempty"`
+	// Level is the highest cluster level that the process supports. Without it, that is LevelOldest.
+	Level int `json:"level,omitempty"`
 }
 
 // Links says what a node knows of its connections with other nodes.
@@ -356,7 +358,7 @@ type MoveBlocked struct {
 type BeatResponse struct {
 	Version Version    `json:"version"`
 	Status  NodeStatus `json:"status"`
-	Level   int        `json:"level,omitempty"` // of the cluster; earlier versions leave it out
+	Level   int        `json:"level,omitempty"` // of the cluster
 	// KeyRecords says that nodes may write the records that need KeyOperationsLevel.
 	KeyRecords bool `json:"key_records,omitempty"`
 	// Domains says that hosts are listed, so that the deletion of a key needs the control plane.

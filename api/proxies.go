@@ -36,6 +36,8 @@ type ProxyBeat struct {
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 	// Challenge is as in the beat of a node.
 	Challenge *uint64 `json:"challenge,omitempty"`
+	// Level is the highest cluster level that the process supports. Without it, that is LevelOldest.
+	Level int `json:"level,omitempty"`
 }
 
 // CertifiedNamesMax is the maximum length of ProxyBeat.CertifiedNames.

@@ -22,6 +22,8 @@ const RosterMax = 8 << 20
 type Roster struct {
 	Mark    RosterVersion `json:"mark"`
 	Proxies []RosterEntry `json:"proxies"` // by id
+	// Upgrade is there while the cluster waits for its next level.
+	Upgrade RosterUpgrade `json:"upgrade,omitzero"`
 }
 
 // RosterEntry is a proxy in a roster.

@@ -96,6 +96,7 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 		Checks:   p.links.results.Load(),
 
 		Challenge: new(p.challenge.Load()),
+		Level:     api.LevelSupported,
 	}
 	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {
 		beat.Version, beat.InFlight = ring.Version(), p.inFlightAtLeaving(ring)

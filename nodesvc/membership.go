@@ -172,7 +172,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	ctx, cancel := context.WithTimeout(ctx, m.ttl())
 	defer cancel()
 	seen := m.seenVersion()
-	beat.Time, beat.Challenge = time.Now(), new(m.challenge)
+	beat.Time, beat.Challenge, beat.Level = time.Now(), new(m.challenge), api.LevelSupported
 	response, err := m.control.Beat(ctx, m.registration.ID, beat)
 	if err != nil {
 		m.stats.beatFailures.Add(1)

@@ -86,6 +86,10 @@ func (m *membership) registerOnce(ctx context.Context, registration api.Registra
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
 	registered, err := m.control.Register(ctx, registration)
+	if err == nil && registered.Level > 0 && registered.Level < api.LevelOldest {
+		err = api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, and this build needs level %d", registered.Level, api.LevelOldest).
+			WithNext("upgrade all members before the nodes")
+	}
 	if err == nil {
 		m.stats.registrations.Add(1)
 		m.archive.Take(registered.Archive)

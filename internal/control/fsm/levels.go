@@ -35,7 +35,7 @@ const (
 	// AttemptsLevel is the level from which on the cluster remembers for which life a request with an idempotency key was meant.
 	AttemptsLevel = 16
 	// LevelSupported is the highest level that this program supports.
-	LevelSupported = api.CacheLevel
+	LevelSupported = api.LevelSupported
 )
 
 // LevelOf is the level that the cluster must have reached before the command may be proposed. It is 1 for all that level 16 has,

@@ -1,0 +1,41 @@
+package api
+
+import "time"
+
+// A cluster's level says which commands and stored formats its processes may use. It only rises.
+const (
+	// LevelOldest is the highest level of the oldest release that can run beside this one. A leader raises its cluster to it first.
+	LevelOldest = 16
+	// LevelSupported is the highest level that this build supports.
+	LevelSupported = CacheLevel
+)
+
+// NextLevel says when a cluster gets a higher level by itself.
+type NextLevel struct {
+	Level int `json:"level"` // the highest that the leader supports
+	// Awaited are the processes that hold it up.
+	Awaited []AwaitedProcess `json:"awaited,omitempty"`
+	// Due is when the leader raises the level. It is missing while a process is awaited, or the level is held.
+	Due time.Time `json:"due,omitzero"`
+}
+
+// AwaitedProcess is a member, proxy or node that has not shown that it supports the next level.
+type AwaitedProcess struct {
+	Role   string `json:"role"`             // member, proxy or node
+	Name   string `json:"name"`             // its name or id
+	Silent bool   `json:"silent,omitempty"` // the leader does not hear from it; otherwise it runs an earlier build
+}
+
+// RosterUpgrade is what a new leader must know of an upgrade. Members of f6cd4ee1 drop it, so their term ends the wait.
+type RosterUpgrade struct {
+	// FitSince is when all processes had reported builds that support the next level, by the clock of the leader at that time.
+	FitSince time.Time `json:"fit_since,omitzero"`
+	// Awaited are the proxies that have not, also those that have been silent for too long to be listed.
+	Awaited []RosterEntry `json:"awaited,omitempty"`
+}
+
+// TooOld is the refusal of a process of a release before f6cd4ee1, such as "node n1".
+func TooOld(process string) *Problem {
+	return NewProblem(CodeUnsupported, "%s is older than the release f6cd4ee1, and cannot run beside this one", process).
+		WithNext("replace its binary, and keep its data directory")
+}
