@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
@@ -29,7 +30,7 @@ type PausedSlots = keyalarms.PausedSlots
 
 func (n *Node) newAlarms() *keyalarms.Alarms {
 	return &keyalarms.Alarms{
-		Node: n, Open: n.slots.alarms, Usable: n.usableAlarms, Update: n.slots.updateAlarms, AllowKeyRecords: n.membership.allowKeyRecords,
+		Node: n, Open: n.slots.alarms, Usable: n.usableAlarms, Update: n.slots.updateAlarms,
 		Limiter: n.limiter, Logger: n.logger,
 		Redirect: func(w http.ResponseWriter, r *http.Request, slot api.Slot) {
 			n.responder.redirect(w, r, n.slots.status(slot), slot)
@@ -54,7 +55,7 @@ func (o slotsOpener) openAlarms(layout storeLayout) (*keyalarms.Slots, error) {
 	return &keyalarms.Slots{Store: store}, nil
 }
 
-// alarms returns the alarms of all slots, whatever the cluster's level is, or why the node has none.
+// alarms returns the alarms of all slots, also before the node has registered, or why the node has none.
 func (s *nodeSlots) alarms() (*keyalarms.Slots, *api.Problem) {
 	opened, problem := s.require()
 	switch {
@@ -75,13 +76,8 @@ func (n *Node) usableAlarms() (*keyalarms.Slots, *api.Problem) {
 		return nil, problem
 	case opened.alarms == nil:
 		return nil, alarmsUnsupported(opened.state)
-	case n.Level() < api.AlarmsLevel:
-		return nil, api.NewProblem(api.CodeUnsupported, "alarms need cluster level %d", api.AlarmsLevel).
-			WithNext("when all nodes run this version: stead cluster set level=%d", api.AlarmsLevel)
-	case !opened.alarms.Store.InUse():
-		if node, found := opened.peers.LacksAlarms(); found { // later, this node connects with none
-			return nil, api.NewProblem(api.CodeUnsupported, "node %s runs a version that cannot read alarms", node).WithNext("replace the binary of all nodes")
-		}
+	case !n.IsRegistered():
+		return nil, endpoint.NotRegistered()
 	}
 	return opened.alarms, nil
 }

@@ -1,8 +1,6 @@
 package nodesvc_test
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,28 +40,5 @@ func TestBeatsReportAlarms(t *testing.T) {
 		case <-time.After(wait.Limit):
 			t.Fatal("no heartbeat reports the dead alarm")
 		}
-	})
-}
-
-// TestAlarmsNeedALevel: a node accepts alarms only when all nodes can read them.
-func TestAlarmsNeedALevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		control := newManagedControl(1)
-		control.level = api.AlarmsLevel - 1
-		node := openOnlyNode(t, control, "")
-		defer node.close(t)
-		status, body := node.request(t, "PUT", "/.stead/alarms/x", "acme", `{"path": "/"}`)
-		if status != 501 || !strings.Contains(body, "stead cluster set level=9") {
-			t.Errorf("level 8: %d %s", status, body)
-		}
-		control.mu.Lock()
-		control.level = api.AlarmsLevel
-		control.mu.Unlock()
-		wait.NoError(t, func() error {
-			if status, body := node.request(t, "PUT", "/.stead/alarms/x", "acme", `{"path": "/"}`); status != 201 {
-				return fmt.Errorf("level 9: %d %s", status, body)
-			}
-			return nil
-		})
 	})
 }

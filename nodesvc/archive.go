@@ -41,7 +41,7 @@ func (n *Node) newArchiveAgent(buckets *archiving.Buckets) *archiving.Agent {
 	config := archiving.Config{
 		ID: n.config.ID, Kind: n.config.kind(), Node: n, Open: n.slots.archived, Keys: n.keys, Restrictions: n.restrictions,
 		Buckets: buckets, HoldBytes: n.config.Archive.holdBytes(), Dir: n.dir.path, ScratchDir: n.dir.scratchDir(),
-		Draining: n.life.draining, Logger: n.logger,
+		Committer: n.control, Erasures: n.control, Draining: n.life.draining, Logger: n.logger,
 	}
 	if service, isKeyed := n.config.Service.(Keyed); isKeyed {
 		config.Service = keyedService{service}
@@ -50,8 +50,6 @@ func (n *Node) newArchiveAgent(buckets *archiving.Buckets) *archiving.Agent {
 		config.OpenScratch = func(dir string) (replay.Service, error) { return service.OpenScratch(dir) }
 		config.KeysOfScratch = func(scratch replay.Service) keyops.Service { return keyedService{scratch.(Scratch)} }
 	}
-	config.Committer, _ = n.control.(archiving.Committer)
-	config.Erasures, _ = n.control.(archiving.Erasures)
 	return archiving.New(config)
 }
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/transfer"
@@ -28,25 +28,8 @@ const (
 // as 4 KiB plus the part of its body that may have arrived, at most 64 KiB.
 const ParkedBytesMax = 64 << 20
 
-// ControlPlane is the part of the control plane's API that a node uses. *client.Client implements it.
-type ControlPlane interface {
-	Register(context.Context, api.Registration) (api.RegisterResponse, error)
-	Beat(context.Context, api.NodeID, api.Beat) (api.BeatResponse, error)
-	// Report sends the ring that the node acted on before the control plane's state was restored; nil means none.
-	Report(ctx context.Context, id api.NodeID, session api.SessionID, view *ring.View) error
-	Node(context.Context, api.NodeID) (api.Node, error)
-	Drain(context.Context, api.NodeID) (api.ChangeResponse, error)
-	Remove(ctx context.Context, id api.NodeID, force bool) (api.ChangeResponse, error)
-	// Watch calls onView with every ring newer than have until ctx ends.
-	Watch(ctx context.Context, have *ring.View, onView func(*ring.View)) error
-	// ReportSlots sends the slot configurations that the node had adopted before the control plane's state was
-	// restored.
-	ReportSlots(context.Context, api.NodeID, api.SlotReport) error
-	// WatchSlots calls onFeed with the configurations of all slots, then with each change, until ctx ends.
-	WatchSlots(ctx context.Context, onFeed func(api.SlotFeed)) error
-	// ProposeSlots proposes the next configurations of slots.
-	ProposeSlots(context.Context, api.SlotProposals) (api.ProposalResults, error)
-}
+// ControlPlane is what a test gives a node in place of the members.
+type ControlPlane = controlclient.Basic
 
 // Config configures a node. Start from NewConfig, which sets all defaults. ID, Advertise and Control are required.
 type Config struct {

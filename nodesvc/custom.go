@@ -7,18 +7,13 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 )
 
 // Custom is how a cluster runs programs. A sidecar must know it before it opens its node.
 type Custom struct {
 	Kinds    []api.Kind // that fit; empty: any
 	Isolates bool       // programs are isolated without a flag
-}
-
-// describer is a control plane that describes its cluster.
-type describer interface {
-	Cluster(context.Context) (api.Cluster, error)
-	Nodes(context.Context) (api.NodeList, error)
 }
 
 // LearnCustom returns the Custom with which the node has last registered. If it never has, it asks the control plane until ctx ends.
@@ -34,7 +29,7 @@ func LearnCustom(ctx context.Context, config Config) (Custom, error) {
 	}
 	defer closeControl()
 	for attempt := 0; ; attempt++ {
-		custom, err := askCustom(ctx, control.(describer))
+		custom, err := askCustom(ctx, control)
 		switch {
 		case err == nil:
 			return custom, nil
@@ -51,7 +46,7 @@ func LearnCustom(ctx context.Context, config Config) (Custom, error) {
 	}
 }
 
-func askCustom(ctx context.Context, control describer) (Custom, error) {
+func askCustom(ctx context.Context, control controlclient.Plane) (Custom, error) {
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
 	cluster, err := control.Cluster(ctx)

@@ -66,7 +66,7 @@ func (j *jobRoutes) serve(w http.ResponseWriter, r *http.Request, verb jobcall.V
 func (j *jobRoutes) open() {
 	opened := j.slots.opened.Load()
 	config := jobrunner.Config{
-		Store: opened.alarms.Store, Engine: opened.engine, AllowMarks: j.membership.allowKeyRecords, Stopping: j.life.draining, Restorer: j.restorer,
+		Store: opened.alarms.Store, Engine: opened.engine, Stopping: j.life.draining, Restorer: j.restorer,
 		Send: func(ctx context.Context, job jobcall.Job, slot api.Slot, key []byte) jobrunner.Outcome {
 			return j.sender.sendForJob(ctx, opened.engine, job, slot, key)
 		},

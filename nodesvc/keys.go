@@ -16,7 +16,7 @@ import (
 const PurgeDelayDefault = 5 * time.Minute
 
 // CopyKey copies the state of a key to another one, whichever nodes serve them. The copy takes effect as a whole or not at all, and has no
-// alarms. The service must be [Keyed], and the cluster at api.KeyOperationsLevel.
+// alarms. The service must be [Keyed].
 //
 // Errors are *api.Problem: key_unknown if from has no state, and precondition_failed if to has some and replace is false. After
 // outcome_unknown the copy may have been made; after any other error it was not. Do not call CopyKey while Update has locked to.
@@ -29,7 +29,7 @@ func (n *Node) CopyKey(ctx context.Context, from, to []byte, replace bool) error
 func (n *Node) DeleteKey(ctx context.Context, key []byte) error { return n.keys.Delete(ctx, key) }
 
 // DeleteOwnKey is DeleteKey without another node, and without a second attempt: the error is not_owner unless this node serves the key. It
-// is for a sidecar with a program for each key, whose cluster has no node from before api.KeyOperationsLevel.
+// is for a sidecar with a program for each key.
 func (n *Node) DeleteOwnKey(ctx context.Context, key []byte) error {
 	return n.keys.DeleteHere(ctx, key)
 }
@@ -43,7 +43,7 @@ func (n *Node) KeyCreated(ctx context.Context, key []byte) { n.keys.Created(ctx,
 
 func (n *Node) newKeyOperations() *keyops.Operations {
 	return keyops.New(keyops.Config{
-		Node: n, Open: n.slots.keyed, UpdateAlarms: n.slots.updateAlarms, AllowKeyRecords: n.membership.allowKeyRecords,
+		Node: n, Open: n.slots.keyed, UpdateAlarms: n.slots.updateAlarms,
 		ChangeLife: n.changeLife, ChangeLives: n.ChangeLives, Settings: n.config.KeySettings,
 		Deleted:         func(key []byte) { n.archive.ForgetPlan(key) },
 		AroundKeyChange: n.config.AroundKeyChange, CheckCopy: n.config.CheckCopy, CreateKey: n.config.CreateKey,
@@ -51,30 +51,16 @@ func (n *Node) newKeyOperations() *keyops.Operations {
 	})
 }
 
-// hostRemover is a ControlPlane that lists hosts, and lifeChanger one that has api.LivesLevel.
-type (
-	hostRemover interface {
-		RemoveDomainsOf(ctx context.Context, id api.NodeID, key []byte) error
-	}
-	lifeChanger interface {
-		ChangeLife(ctx context.Context, id api.NodeID, change api.LifeChange) error
-	}
-)
-
 // changeLife is keyops.Config.ChangeLife. A deletion needs the control plane only if the last beat's response says that the key may have
 // hosts or limits.
-func (n *Node) changeLife(ctx context.Context, key []byte, ended, begun api.Life) (err error) {
+func (n *Node) changeLife(ctx context.Context, key []byte, ended, begun api.Life) error {
 	isNeeded := begun != "" || n.membership.hasDomains.Load() || n.restrictions.Names(key)
 	if !isNeeded { // the first one may have been added since
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, api.NodeBeatInterval)
 		defer cancel()
 	}
-	if changer, can := n.control.(lifeChanger); can && n.Level() >= api.LivesLevel {
-		err = changer.ChangeLife(ctx, n.config.ID, api.LifeChange{Key: api.EncodeKey(key), Ended: ended, Begun: begun})
-	} else if remover, can := n.control.(hostRemover); can && n.Level() >= api.DomainsLevel && begun == "" {
-		err = remover.RemoveDomainsOf(ctx, n.config.ID, key)
-	}
+	err := n.control.ChangeLife(ctx, n.config.ID, api.LifeChange{Key: api.EncodeKey(key), Ended: ended, Begun: begun})
 	if err == nil || !isNeeded {
 		return nil
 	}
@@ -132,13 +118,12 @@ func (n *Node) startPurges(ctx context.Context, opened *openedSlots, layout stor
 		return
 	}
 	config := purge.Config{
-		Engine: engine, Log: log, Service: service, Archive: n.archive, Slots: 1 << layout.SlotBits,
+		Control: n.control, Engine: engine, Log: log, Service: service, Archive: n.archive, Slots: 1 << layout.SlotBits,
 		Delay: cmp.Or(n.config.PurgeDelay, PurgeDelayDefault), PurgeFiles: n.config.PurgeFiles,
 		LongDelay: n.config.LongPurgeDelay, IsDiskShort: n.config.isDiskShort, IsDiskFull: n.config.isDiskFull,
 		EraseFiles: opened.repairs.erasing(n.config.EraseFiles),
 		Self:       api.Replica{Node: n.config.ID, Store: n.registration.StoreID}, Wanted: n.membership.erasures, Logger: n.logger,
 	}
-	config.Control, _ = n.control.(purge.Control)
 	if opened.alarms != nil {
 		config.Alarms = opened.alarms.Store
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 )
 
 const (
@@ -40,7 +41,7 @@ func (n *Node) Leave(ctx context.Context) error {
 // departure takes a node out of service.
 type departure struct {
 	config     Config
-	control    ControlPlane
+	control    controlclient.Plane
 	membership *membership
 	slots      *nodeSlots
 	dir        *dataDir

@@ -2,9 +2,9 @@ package nodesvc
 
 import (
 	"context"
-	"errors"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 )
 
@@ -31,8 +31,7 @@ func (n *Node) newLimits() {
 	n.restrictions = limits.NewRestrictions()
 	n.restrictions.HasAnnexes = n.config.Programs != nil
 	n.limiter = limits.NewLimiter(n.restrictions, sizeOf)
-	n.limits = &limits.Source{ID: n.config.ID, Restrictions: n.restrictions, Logger: n.logger}
-	n.limits.Control, _ = n.control.(limits.Control)
+	n.limits = &limits.Source{ID: n.config.ID, Control: n.control, Restrictions: n.restrictions, Logger: n.logger}
 	if n.config.savesRings() {
 		n.limits.Path = n.dir.file(limitsName)
 	}
@@ -82,36 +81,23 @@ func (n *Node) Programs() api.ProgramList { return n.restrictions.Programs() }
 
 // ReportRelease sends the control plane a sidecar's report. Errors are *api.Problem.
 func (n *Node) ReportRelease(ctx context.Context, report api.ReleaseReport) error {
-	reporter, accepts := n.control.(interface {
-		ReportRelease(context.Context, api.NodeID, api.ReleaseReport) error
-	})
-	if !accepts || n.Level() < api.ProgramsLevel {
-		return api.NewProblem(api.CodeUnsupported, "settings of keys need cluster level %d", api.ProgramsLevel).
-			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ProgramsLevel)
+	if !n.IsRegistered() {
+		return endpoint.NotRegistered()
 	}
-	err := reporter.ReportRelease(ctx, n.config.ID, report)
+	err := n.control.ReportRelease(ctx, n.config.ID, report)
 	if err != nil && api.CodeOf(err) == "" {
 		return api.NewProblem(api.CodeNoLeader, "%v", err)
 	}
 	return err
 }
 
-// suspectReporter is a ControlPlane that accepts suspects.
-type suspectReporter interface {
-	ReportSuspects(context.Context, api.NodeID, api.SuspectReport) (api.ChangeResponse, error)
-}
-
 // ReportSuspects tells the control plane which keys were in progress when the service failed. It returns when the other nodes know
 // them: call it before Leave.
 func (n *Node) ReportSuspects(ctx context.Context, report api.SuspectReport) error {
-	reporter, accepts := n.control.(suspectReporter)
-	if !accepts {
-		return errors.New("the control plane accepts no suspects")
+	if !n.IsRegistered() {
+		return endpoint.NotRegistered()
 	}
-	if n.membership.level.Load() < api.SuspectsLevel {
-		return api.NewProblem(api.CodeUnsupported, "suspending keys needs cluster level %d", api.SuspectsLevel)
-	}
-	_, err := reporter.ReportSuspects(ctx, n.config.ID, report)
+	_, err := n.control.ReportSuspects(ctx, n.config.ID, report)
 	return err
 }
 

@@ -15,23 +15,14 @@ const (
 	livesPause    = 250 * time.Millisecond
 )
 
-// livesChanger is a ControlPlane that has api.EveryLifeLevel.
-type livesChanger interface {
-	ChangeLives(ctx context.Context, id api.NodeID, changes api.LifeChanges) error
-}
-
 // ChangeLives tells the control plane which lives of keys a restore ends or begins. It returns when the proxies route by the result. It
-// is for a sidecar with a program for each key, in a cluster at api.EveryLifeLevel.
+// is for a sidecar with a program for each key.
 func (n *Node) ChangeLives(ctx context.Context, changes []api.LifeChange) error {
-	changer, can := n.control.(livesChanger)
-	if !can {
-		return nil // it lists no hosts
-	}
 	for some := range slices.Chunk(changes, api.LifeChangesMax) {
 		report := api.LifeChanges{LifeChange: some[0], More: some[1:]}
-		err := changer.ChangeLives(ctx, n.config.ID, report)
+		err := n.control.ChangeLives(ctx, n.config.ID, report)
 		for failedAt := time.Now(); err != nil && time.Since(failedAt) < livesPatience && pace.Sleep(ctx, livesPause) == nil; {
-			err = changer.ChangeLives(ctx, n.config.ID, report)
+			err = n.control.ChangeLives(ctx, n.config.ID, report)
 		}
 		if err != nil {
 			return api.NewProblem(api.CodeNoLeader, "cannot change the hosts and limits of keys: %v", err)

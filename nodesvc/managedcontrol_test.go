@@ -39,7 +39,7 @@ func newManagedControl(expect int) *managedControl {
 	if err != nil {
 		panic(err)
 	}
-	return &managedControl{view: view, expect: expect, changed: make(chan struct{}), lost: make(map[api.NodeID][]api.NodeID), level: api.AlarmsLevel}
+	return &managedControl{view: view, expect: expect, changed: make(chan struct{}), lost: make(map[api.NodeID][]api.NodeID), level: 16}
 }
 
 // change increments the index and wakes the watches. The caller must hold mu.

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc/internal/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
@@ -34,7 +35,7 @@ const (
 
 // membership keeps a node registered with the control plane: run goes through the states until the node leaves.
 type membership struct {
-	control      ControlPlane
+	control      controlclient.Plane
 	registration api.Registration // without the fields that depend on the ring
 	dir          *dataDir
 	slots        *nodeSlots
@@ -54,22 +55,21 @@ type membership struct {
 	current atomic.Pointer[api.RegisterResponse] // the last registration that was accepted; nil before the first
 	level   atomic.Int64                         // of the cluster, as far as it is known
 
-	erasures      chan struct{} // holds a token after a beat has learned of erasures
-	hasDomains    atomic.Bool   // see api.BeatResponse.Domains
-	hasKeyRecords atomic.Bool   // see allowKeyRecords
-	shortDisks    atomic.Pointer[api.ShortDisks]
-	saveWaits     atomic.Value // an api.SaveWaits
-	site          site.Site
-	moves         movesReport
-	alarms        keyalarms.Report
-	files         filesReport
-	programs      func() api.ProgramReport // may be nil
-	marks         markReport
-	store         storeReport
-	older         controlWatch
-	challenge     uint64        // of the last response to a beat; only run uses it
-	wakeUps       chan struct{} // holds a token after wake
-	leaving       chan struct{} // closed by stop
+	erasures   chan struct{} // holds a token after a beat has learned of erasures
+	hasDomains atomic.Bool   // see api.BeatResponse.Domains
+	shortDisks atomic.Pointer[api.ShortDisks]
+	saveWaits  atomic.Value // an api.SaveWaits
+	site       site.Site
+	moves      movesReport
+	alarms     keyalarms.Report
+	files      filesReport
+	programs   func() api.ProgramReport // may be nil
+	marks      markReport
+	store      storeReport
+	older      controlWatch
+	challenge  uint64        // of the last response to a beat; only run uses it
+	wakeUps    chan struct{} // holds a token after wake
+	leaving    chan struct{} // closed by stop
 	// stopping is set when the node was told to stop, and the heartbeats say so. The node may hand over slots for a while
 	// before leaving is closed.
 	stopping atomic.Bool
@@ -181,7 +181,6 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	m.takeChallenge(response.Challenge)
 	m.level.Store(int64(response.Level))
 	m.hasDomains.Store(response.Domains)
-	m.hasKeyRecords.Store(response.KeyRecords)
 	m.shortDisks.Store(response.ShortDisks)
 	m.saveWaits.Store(response.SaveWaits)
 	m.site.Learn(response)

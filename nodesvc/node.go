@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/nodesvc/internal/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/health"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
@@ -28,7 +29,7 @@ type Node struct {
 	logger       *slog.Logger
 	dir          *dataDir
 	registration api.Registration
-	control      ControlPlane
+	control      controlclient.Plane
 	closeControl func() // closes the client that Open created, if any
 
 	closeResolver func()         // stops looking up the names of other nodes
@@ -115,9 +116,9 @@ func (c Config) logger() *slog.Logger {
 }
 
 // connect creates a client of the control plane, unless the configuration has one. The function closes what it has created.
-func (c Config) connect(logger *slog.Logger) (ControlPlane, func(), error) {
+func (c Config) connect(logger *slog.Logger) (controlclient.Plane, func(), error) {
 	if c.ControlPlane != nil {
-		return c.ControlPlane, func() {}, nil
+		return controlclient.Complete(c.ControlPlane), func() {}, nil
 	}
 	control, err := client.New(client.Config{
 		Members:  c.Control,
@@ -136,10 +137,10 @@ func (c Config) connect(logger *slog.Logger) (ControlPlane, func(), error) {
 // Members returns the addresses with which another client of the node's control plane should begin. Those in Config.Control may have
 // been replaced.
 func (n *Node) Members() []string {
-	if control, isClient := n.control.(*client.Client); isClient {
-		return control.Addresses()
+	if n.config.ControlPlane != nil {
+		return n.config.Control
 	}
-	return n.config.Control
+	return n.control.Addresses()
 }
 
 // openDir opens the data directory, if it is one for this node.
@@ -257,6 +258,9 @@ func (n *Node) View() *ring.View { return n.slots.view() }
 
 // Level returns the cluster's level, as far as the node knows it. It is 0 until the node has registered.
 func (n *Node) Level() int { return int(n.membership.level.Load()) }
+
+// IsRegistered reports whether the control plane has accepted the node since it was opened.
+func (n *Node) IsRegistered() bool { return n.membership.current.Load() != nil }
 
 // Owns reports whether the node serves the slot, as far as it knows. Only Update and Read make certain.
 func (n *Node) Owns(slot api.Slot) bool { return n.slots.serves(slot) }

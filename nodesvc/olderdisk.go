@@ -84,9 +84,3 @@ func (d *dataDir) setBoot(boot uint64) error {
 	d.identity.Boot = boot
 	return d.saveIdentity()
 }
-
-// lacksMarks reports whether a control plane refused the registration only because it is too old to know marks.
-func lacksMarks(err error) bool {
-	var problem *api.Problem
-	return errors.As(err, &problem) && problem.Code == api.CodeInvalid && problem.Field == "mark"
-}

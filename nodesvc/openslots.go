@@ -87,7 +87,7 @@ func (n *Node) startChecks(ctx context.Context, checks *nodeChecks) error {
 	if err := verifyAfterDamage(ctx, n.dir, checks.engine, n.logger); err != nil {
 		return err
 	}
-	n.running.Go(func() { checks.Run(ctx, func() bool { return n.membership.current.Load() != nil }) })
+	n.running.Go(func() { checks.Run(ctx, n.IsRegistered) })
 	return nil
 }
 

@@ -41,12 +41,6 @@ func (m *membership) register(ctx context.Context) (memberState, error) {
 			m.compareZone(registered.Node.Zone)
 			m.accepted()
 			return m.beginSession(ctx, registered), nil
-		case lacksReports(err):
-			registration.Reports = false
-			continue
-		case lacksMarks(err):
-			registration.Mark = 0
-			continue
 		case m.isOlderStart(registration, err):
 			if err := m.skipStarts(&registration, err); err != nil {
 				return memberStopped, err
@@ -98,12 +92,6 @@ func (m *membership) registerOnce(ctx context.Context, registration api.Registra
 		m.limits.Replace(registered.Restrictions, m.slots.view())
 	}
 	return registered, err
-}
-
-// lacksReports reports whether a control plane refused the registration only because it is too old to know reports.
-func lacksReports(err error) bool {
-	var problem *api.Problem
-	return errors.As(err, &problem) && problem.Code == api.CodeInvalid && problem.Field == "reports"
 }
 
 // isFinal reports whether it is pointless to register again after having tried for some time. A node that replaces one

@@ -91,22 +91,3 @@ func TestNodeReportsTheRingOfItsPreviousRun(t *testing.T) {
 		t.Errorf("reported twice: %v", reports)
 	}
 }
-
-// TestNodeRegistersWithoutReports checks that the node registers with a control plane that does not know reports.
-func TestNodeRegistersWithoutReports(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		control := newFakeControl(testView(t, 7, 5, "n0"))
-		control.onRegister = func(registration api.Registration) error {
-			if registration.Reports {
-				return api.NewProblem(api.CodeInvalid, "there is no such field").InField("reports")
-			}
-			return nil
-		}
-		node := openNode(t, testConfig(control))
-		defer closeNode(t, node)
-		time.Sleep(time.Second)
-		if node.membership.current.Load() == nil || node.Err() != nil {
-			t.Errorf("not registered: %v", node.Err())
-		}
-	})
-}

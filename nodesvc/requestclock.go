@@ -62,8 +62,8 @@ func (c *requestClock) patience(request *http.Request, limit time.Duration) time
 	return limit
 }
 
-// isRepeatableWrite reports whether a request may change something, and is sent again by its proxy if it is refused. The
-// proxies of earlier versions, which do not name the node, know no deadlines and would repeat it without one.
+// isRepeatableWrite reports whether a request may change something, and is sent again by its proxy if it is refused. A request
+// that does not name the node is not from a proxy.
 func isRepeatableWrite(r *http.Request) bool {
 	return !wire.IsSafeMethod(r.Method) && r.Header.Get(api.HeaderNode) != "" && r.ContentLength >= 0 && r.ContentLength <= endpoint.ShortBodyMax
 }

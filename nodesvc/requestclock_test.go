@@ -84,5 +84,5 @@ func TestUnknownClock(t *testing.T) {
 	f("PUT", endpoint.ShortBodyMax+1, "n1", "", false)
 	f("PUT", -1, "n1", "", false)
 	f("GET", 0, "n1", "", false)
-	f("PUT", 10, "", "", false) // of an earlier version's proxy
+	f("PUT", 10, "", "", false) // not from a proxy
 }

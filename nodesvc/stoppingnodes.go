@@ -16,12 +16,6 @@ const (
 	stopProbeTimeout = time.Second
 )
 
-// nodeLister is a ControlPlane that lists all nodes.
-type nodeLister interface {
-	Nodes(context.Context) (api.NodeList, error)
-	Slots(context.Context) (api.SlotFeed, error)
-}
-
 // AwaitStoppingNodes returns when the other nodes that were told to stop have closed their ports, or after half of the time of ctx. Until
 // then, this node acknowledges their last writes. It is for services that write while they stop. Each calls it after Leave, when it has
 // nothing more to write and has closed its own port, so no two nodes wait for each other.
@@ -36,18 +30,17 @@ func (n *Node) AwaitStoppingNodes(ctx context.Context) {
 
 // stoppingNodes returns the addresses of the other nodes that stop as intended, or none if the control plane does not respond.
 func (n *Node) stoppingNodes(ctx context.Context) (addresses []string) {
-	lister, can := n.control.(nodeLister)
 	view := n.View()
-	if !can || view == nil || view.Settings.Replicas < 2 || n.life.failure.Err() != nil {
+	if view == nil || view.Settings.Replicas < 2 || n.life.failure.Err() != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stopProbeTimeout)
 	defer cancel()
-	list, _ := lister.Nodes(ctx)
+	list, _ := n.control.Nodes(ctx)
 	others := slices.DeleteFunc(list.Nodes, func(node api.Node) bool { return node.ID == n.config.ID })
 	var feed api.SlotFeed
 	if slices.ContainsFunc(others, func(node api.Node) bool { return node.Status == api.NodeDown }) {
-		feed, _ = lister.Slots(ctx) // it tells a node that has announced its end from one that hangs
+		feed, _ = n.control.Slots(ctx) // it tells a node that has announced its end from one that hangs
 	}
 	for _, node := range others {
 		hasLeft := slices.ContainsFunc(feed.Nodes, func(listed api.SlotNode) bool { return listed.ID == node.ID && listed.Left })

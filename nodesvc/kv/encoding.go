@@ -18,7 +18,7 @@ import (
 //	expiry  0x03 | number of the result u64            → time u64 | the result's key after its part; only the time, if its sharding key was deleted
 //	staged  0x04 | as entries: those of a copy that is not complete
 //
-// Entries are ordered by hash. Earlier versions cannot read what a copy or the deletion of a key leaves.
+// Entries are ordered by hash.
 const (
 	partEntries byte = 0x01
 	partResults byte = 0x02

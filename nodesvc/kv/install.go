@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
-// A key record is a part of a copy, or the deletion of a key. It needs api.KeyOperationsLevel. Numbers are big-endian.
+// A key record is a part of a copy, or the deletion of a key. Numbers are big-endian.
 //
 //	form u8 | flags u8 | hash u64 | length u16 | key | for each entry: length u16 | name | length u32 | the entry as it is stored
 const keyRecordForm byte = 0x02

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -37,17 +38,8 @@ func TestFailureOf(t *testing.T) {
 
 // suspectsControl is a control plane that accepts suspects.
 type suspectsControl struct {
-	*testControl
+	controlclient.Plane
 	reports chan api.SuspectReport
-}
-
-func (c suspectsControl) Beat(context.Context, api.NodeID, api.Beat) (api.BeatResponse, error) {
-	c.record("beat")
-	return api.BeatResponse{Level: api.SuspectsLevel}, nil
-}
-
-func (c suspectsControl) Register(context.Context, api.Registration) (api.RegisterResponse, error) {
-	return api.RegisterResponse{Session: "s1", Level: api.SuspectsLevel}, nil
 }
 
 func (c suspectsControl) ReportSuspects(_ context.Context, _ api.NodeID, report api.SuspectReport) (api.ChangeResponse, error) {
@@ -69,11 +61,12 @@ func TestEndOfServiceThatRunsAlone(t *testing.T) {
 	})
 	go func() { _ = service.Serve(listener) }()
 	defer service.Close()
-	control := suspectsControl{newTestControl(), make(chan api.SuspectReport, 1)}
+	basic := newTestControl()
+	control := suspectsControl{controlclient.Complete(basic), make(chan api.SuspectReport, 1)}
 	config := testConfig(control, listener.Addr().String())
 	config.HealthInterval = time.Minute
 	sidecar := openSidecar(t, config)
-	control.await(t, "beat")
+	basic.await(t, "beat")
 	get(t, sidecar.Addr(), "/crash")
 	select {
 	case report := <-control.reports:

@@ -39,7 +39,7 @@ func TestFailedTrialKeepsNodeOut(t *testing.T) {
 	if err := s.Err(); !errors.Is(err, ErrTrial) || !strings.HasSuffix(err.Error(), "\nunknown flag") {
 		t.Errorf("got %v", err)
 	}
-	if s.node.Ready() == nil || s.node.Level() > 0 {
+	if s.node.Ready() == nil || s.node.IsRegistered() {
 		t.Error("the node has registered")
 	}
 }

@@ -24,7 +24,7 @@ import (
 // Node is what an Agent needs of a nodesvc.Node.
 type Node interface {
 	View() *ring.View
-	Level() int
+	IsRegistered() bool
 	Owns(api.Slot) bool
 	Epoch(api.Slot) (epoch api.Epoch, serves bool)
 	Read(ctx context.Context, key []byte, read func() error) error
@@ -60,7 +60,7 @@ type Config struct {
 	Keys         *keyops.Operations
 	Restrictions *limits.Restrictions
 
-	// These reach the control plane. They are nil if the node's client cannot do that.
+	// These reach the control plane.
 	Committer Committer
 	Erasures  Erasures
 

@@ -126,9 +126,6 @@ func (r *archiverRunner) serve(ctx context.Context, first *orderedArchive) {
 }
 
 func (r *archiverRunner) runTerm(ctx context.Context, config archive.ArchiverConfig) error {
-	if r.agent.Committer == nil {
-		return errors.New("the node's client of the control plane cannot commit catalogs")
-	}
 	if r.agent.ScratchDir != "" {
 		if err := os.MkdirAll(r.agent.ScratchDir, 0o700); err != nil {
 			return err

@@ -20,9 +20,6 @@ type erasedKeys struct {
 
 // erasedIn asks the control plane. Whatever gives a key a state from an archive asks first, because former archives keep erased keys.
 func (a *Agent) erasedIn(ctx context.Context, slot api.Slot) (erasedKeys, error) {
-	if a.Erasures == nil || a.Node.Level() < api.RecoveryLevel {
-		return erasedKeys{}, nil
-	}
 	list, err := a.Erasures.ErasedKeys(ctx, &slot)
 	if err != nil {
 		return erasedKeys{}, api.NewProblem(api.CodeNoRing, "cannot ask the control plane which keys are erased: %v", err)

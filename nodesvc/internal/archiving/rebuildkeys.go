@@ -165,7 +165,7 @@ func (f *slotFill) installAlarms(ctx context.Context, key []byte, image io.Reade
 	}
 	records := alarms.Install(key, image, false)
 	if !f.at.IsZero() {
-		records = pausedAlarms(f.agent.Node.Level(), key, image)
+		records = alarms.InstallPaused(key, image) // they may have been sent since
 	}
 	for record, err := range f.whileClosed(records) {
 		if err == nil {

@@ -15,7 +15,7 @@ import (
 // one before, and begins the one of the image afterwards.
 func (f *slotFill) followLife(ctx context.Context, key []byte, at archive.Point, image *keyops.Spool, install func() error) error {
 	keys := f.agent.Keys
-	hasLives := keys.Settings != nil && f.agent.Service != nil && f.agent.Node.Level() >= api.EveryLifeLevel
+	hasLives := keys.Settings != nil && f.agent.Service != nil
 	if f.at.IsZero() || !hasLives || f.isAnnex(key) {
 		return install()
 	}

@@ -259,7 +259,7 @@ func (r *keyRestore) installAlarms(ctx context.Context, mayApply func()) error {
 	if r.scheduled == nil {
 		return nil
 	}
-	records := pausedAlarms(r.agent.Node.Level(), r.target, r.scheduled.reader())
+	records := alarms.InstallPaused(r.target, r.scheduled.reader()) // they may have been sent since
 	if r.rollback != nil {
 		records = alarms.InstallPausingPast(r.target, r.scheduled.reader(), time.Now())
 	}

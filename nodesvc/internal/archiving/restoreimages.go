@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"iter"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
@@ -31,14 +30,6 @@ func (r *restoring) checkFits(key []byte, size int64) error {
 func (r *restoring) withErasure(ctx context.Context, past keypast.Key, key []byte) (keypast.Key, error) {
 	erased, err := r.agent.erasedIn(ctx, r.agent.Node.View().Slot(key))
 	return past.WithErasure(erased.of(key)), err
-}
-
-// pausedAlarms yields the records that give a key the alarms of an earlier moment, paused: they may have been sent since.
-func pausedAlarms(level int, key []byte, image io.Reader) iter.Seq2[[]byte, error] {
-	if level < api.RecoveryLevel {
-		return alarms.Install(key, image, true)
-	}
-	return alarms.InstallPaused(key, image)
 }
 
 // noDigests is what present returns for a key that has nothing.

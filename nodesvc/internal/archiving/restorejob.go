@@ -26,8 +26,8 @@ func (a *Agent) JobRestorer() jobrunner.Restorer { return jobRestorer{newKeyRest
 
 // begin returns what the work on a slot needs. The caller releases the reading.
 func (j jobRestorer) begin(ctx context.Context, job jobcall.Job, slot api.Slot, isTooOld func(*jobReading) bool) (restoring, *jobReading, error) {
-	if j.agent.Node.Level() == 0 { // "the cluster has no archive" would pause the job
-		return restoring{}, nil, api.NewProblem(api.CodeNoRing, "the node has not registered yet")
+	if !j.agent.Node.IsRegistered() { // "the cluster has no archive" would pause the job
+		return restoring{}, nil, endpoint.NotRegistered()
 	}
 	work, err := j.newRestoring()
 	if err == nil {

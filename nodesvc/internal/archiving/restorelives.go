@@ -139,7 +139,7 @@ func (r *keyRestore) endLife(ctx context.Context) error {
 }
 
 func (r *keyRestore) changesLives() bool {
-	return r.asked.As == "" && r.rollback == nil && r.agent.Node.Level() >= api.LivesLevel
+	return r.asked.As == "" && r.rollback == nil
 }
 
 // beginLife gives the life that the key has now what the control plane remembers of it. A repetition changes nothing.

@@ -58,11 +58,8 @@ func (k *keyRestorer) newRestoring() (work restoring, err error) {
 	return work, nil
 }
 
-// restoreID returns a request id for a restore of a key. Nodes below api.RecoveryLevel know only those that the archive's key has signed.
+// restoreID returns a request id for a restore of a key.
 func (r *restoring) restoreID(key []byte, seed string) string {
-	if r.agent.Node.Level() < api.RecoveryLevel {
-		return r.ordered.key.RestoreID(key, seed)
-	}
 	return r.ordered.key.ForRestores(r.agent.Node.View().Settings).RestoreID(key, seed)
 }
 

@@ -43,7 +43,7 @@ func newRollback(work restoring, job jobcall.Job, slot api.Slot, reading *jobRea
 	for _, id := range r.program.Release(r.order.Release).Jobs {
 		all = append(all, id.RequestID())
 	}
-	if slices.Contains(all, asked.Before) { // below api.LivesLevel, only during the plan
+	if slices.Contains(all, asked.Before) {
 		r.order.Undone = all
 	}
 	return r

@@ -72,3 +72,8 @@ func UnwrapTo[T any](w http.ResponseWriter) (T, bool) {
 		w = wrapper.Unwrap()
 	}
 }
+
+// NotRegistered is the response to a request that needs a node which the control plane has accepted.
+func NotRegistered() *api.Problem {
+	return api.NewProblem(api.CodeNoRing, "the node has not registered yet")
+}

@@ -40,7 +40,7 @@ const (
 
 // Node is the part of a nodesvc.Node that a Writer needs.
 type Node interface {
-	Level() int
+	IsRegistered() bool
 	Owns(api.Slot) bool
 	WouldWriteAlone(api.Slot) bool
 	// TryDelayHandover delays the handover of a key's slot, unless the node does not serve the slot or is about to hand it over.
@@ -95,8 +95,8 @@ func NewWriter[B Buffer](config Config, newBuffer func() B) *Writer[B] {
 	return w
 }
 
-// IsOn reports whether the cluster stores annexes. Nodes of earlier versions would take them for keys.
-func (w *Writer[B]) IsOn() bool { return w.Node.Level() >= api.AnnexLevel }
+// IsOn reports whether annexes are stored. They are not until the node has registered.
+func (w *Writer[B]) IsOn() bool { return w.Node.IsRegistered() }
 
 // Open returns the entry of a key that is to be used. held keeps its slot on this node until Entry.Close.
 func (w *Writer[B]) Open(held context.Context, slot api.Slot, key []byte) *Entry[B] {

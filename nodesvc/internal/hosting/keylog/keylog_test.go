@@ -23,7 +23,7 @@ var key = []byte("acme")
 // testNode applies records to a store. With a fault, it applies them only if isApplied.
 type testNode struct {
 	store *keystate.Store
-	level int
+	isNew bool // it has not registered
 
 	mu        sync.Mutex
 	fault     error
@@ -37,10 +37,10 @@ func newNode(t *testing.T) *testNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = store.Close() })
-	return &testNode{store: store, level: api.AnnexLevel}
+	return &testNode{store: store}
 }
 
-func (n *testNode) Level() int         { return n.level }
+func (n *testNode) IsRegistered() bool { return !n.isNew }
 func (n *testNode) Owns(api.Slot) bool { return true }
 
 func (*testNode) WouldWriteAlone(api.Slot) bool               { return false }
@@ -129,14 +129,14 @@ func TestWritesWithoutClose(t *testing.T) {
 	})
 }
 
-func TestBelowLevel(t *testing.T) {
+func TestBeforeRegistration(t *testing.T) {
 	n := newNode(t)
-	n.level--
+	n.isNew = true
 	b := NewBook(n, n.store)
 	say(t, b, "a")
 	want(t, b, "a")
 	want(t, NewBook(n, n.store), "")
-	n.level++
+	n.isNew = false
 	say(t, b, "b")
 	want(t, NewBook(n, n.store), "ab")
 }

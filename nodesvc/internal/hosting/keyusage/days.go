@@ -38,7 +38,7 @@ func firstKept(now time.Time) day {
 //
 //	day, times 2; plus 1 if isFound | stored | counters
 //
-// From api.EveryLifeLevel on, each batch begins with a label, see lives.go.
+// Each batch begins with a label, except those that earlier versions have stored; see lives.go.
 type row struct {
 	day    day
 	stored int64 // bytes. The key has this size until a later row

@@ -83,7 +83,7 @@ func (r rows) at(d day) (last row) {
 
 // Recover counts the requests that only the key's floor knows of, and prepares the calls of Note.
 func (m *Meter) Recover() {
-	if m.book.node.Level() < api.AnnexLevel {
+	if !m.book.IsOn() {
 		return
 	}
 	data, err := m.book.Read(m.slot, m.key)
@@ -96,7 +96,7 @@ func (m *Meter) Recover() {
 	defer m.entry.Unlock()
 	m.days = stored.total()
 	for _, r := range lost {
-		m.turnTo(life)
+		m.entry.Buffer.turnTo(life)
 		m.entry.Buffer.add(r)
 		m.days = m.days.add(r)
 	}

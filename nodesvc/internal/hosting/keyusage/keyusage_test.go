@@ -51,7 +51,8 @@ type testNode struct {
 	records int
 }
 
-func (*testNode) Level() int                                                      { return api.AnnexLevel }
+func (*testNode) Level() int                                                      { return api.TallyLevel - 1 }
+func (*testNode) IsRegistered() bool                                              { return true }
 func (*testNode) Owns(api.Slot) bool                                              { return true }
 func (*testNode) ReadSlot(_ context.Context, _ api.Slot, read func() error) error { return read() }
 

@@ -36,7 +36,7 @@ func (r row) life() api.Life {
 	return api.NewLife(time.UnixMicro(r.used[requests]))
 }
 
-// ledger has the rows of each life of a name. Those of the empty life are from below api.EveryLifeLevel, and no label has followed them yet.
+// ledger has the rows of each life of a name. Those of the empty life are from earlier versions, and no label has followed them yet.
 type ledger map[api.Life]rows
 
 // ledgerOf adds the rows of some data up.

@@ -30,6 +30,7 @@ const (
 // Node is the part of a nodesvc.Node that a Book needs.
 type Node interface {
 	annex.Node
+	Level() int
 	ReadSlot(ctx context.Context, slot api.Slot, read func() error) error
 }
 
@@ -214,10 +215,10 @@ func (m *Meter) read(now time.Time) {
 func (m *Meter) record(next row, state nodesvc.KeyState) {
 	present := lifeOf(m.book.Store, m.slot, state)
 	if m.life == "" && present != "" {
-		m.turnTo(api.LifeUnnamed) // so that the new life gets no rows of an earlier version
+		m.entry.Buffer.turnTo(api.LifeUnnamed) // so that the new life gets no rows of an earlier version
 		m.life = present
 	}
-	m.turnTo(cmp.Or(m.life, api.LifeUnnamed))
+	m.entry.Buffer.turnTo(cmp.Or(m.life, api.LifeUnnamed))
 	t := m.entry.Buffer
 	if !m.hasRows && m.last.Bytes > 0 {
 		t.add(found(m.last))
@@ -227,14 +228,8 @@ func (m *Meter) record(next row, state nodesvc.KeyState) {
 	}
 	t.add(next)
 	if present != m.life && present != "" {
-		m.turnTo(present)
+		m.entry.Buffer.turnTo(present)
 		t.add(row{day: next.day, stored: state.Bytes})
-	}
-}
-
-func (m *Meter) turnTo(life api.Life) {
-	if m.book.node.Level() >= api.EveryLifeLevel {
-		m.entry.Buffer.turnTo(life)
 	}
 }
 

@@ -210,12 +210,3 @@ func (c *Config) slotOf(key []byte) (api.Slot, error) {
 	}
 	return view.Slot(key), nil
 }
-
-// checkLevel returns a problem if the cluster may have members or nodes that cannot read what a sandbox writes.
-func (c *Config) checkLevel() error {
-	if c.Sandbox && c.Node.Level() < api.ProgramsLevel {
-		return api.NewProblem(api.CodeUnsupported, "--sandbox needs cluster level %d", api.ProgramsLevel).
-			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ProgramsLevel)
-	}
-	return nil
-}

@@ -1,7 +1,6 @@
 package perkey
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/stead-io/stead/api"
@@ -12,7 +11,7 @@ import (
 
 // checkNew returns what an import would do to a key.
 func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error) {
-	if err := cmp.Or(k.config.recipe().CheckKey(key), k.config.checkLevel()); err != nil {
+	if err := k.config.recipe().CheckKey(key); err != nil {
 		return "", err
 	}
 	stored, err := k.confirmed(ctx, key)

@@ -16,11 +16,7 @@ import (
 // reservationAgeMax is how long a reservation is kept. The leader needs it for one write to its log.
 const reservationAgeMax = time.Minute
 
-var (
-	errNotReserved = api.NewProblem(api.CodeConflict, "the reservation of the key has ended")
-	errNoLives     = api.NewProblem(api.CodeUnsupported, "the keys of this cluster get no ids of their lives yet").
-			WithNext("all nodes must run this version, at cluster level %d", api.KeyCreationLevel)
-)
+var errNotReserved = api.NewProblem(api.CodeConflict, "the reservation of the key has ended")
 
 // Reservations creates keys in two steps, for the leader of the control plane; see keychange.Reserve. They are only in memory: a
 // reservation that is lost creates nothing, and the leader asks for another one.
@@ -79,7 +75,7 @@ func (r *Reservations) Reserve(ctx context.Context, key []byte, settings *api.Ke
 // prepare returns the reservation for a key with some settings, or why no such key can be created.
 func (r *Reservations) prepare(ctx context.Context, key []byte, change api.KeySettingsChange) (reservation, error) {
 	config := r.keeper.config
-	if err := cmp.Or(config.recipe().CheckKey(key), r.keeper.config.checkLevel()); err != nil {
+	if err := config.recipe().CheckKey(key); err != nil {
 		return reservation{}, err
 	}
 	if change.Program != nil || len(change.Env) > 0 {
@@ -92,9 +88,6 @@ func (r *Reservations) prepare(ctx context.Context, key []byte, change api.KeySe
 		return reservation{}, err
 	}
 	settings, err := keysettings.Decode(key, value)
-	if err == nil && settings.Life == "" {
-		err = errNoLives
-	}
 	return reservation{life: settings.Life, value: value}, cmp.Or(err, config.checkHasProgram(key, value))
 }
 

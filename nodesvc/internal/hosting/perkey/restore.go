@@ -56,9 +56,6 @@ func (r *Restores) AroundRestore(ctx context.Context, slot api.Slot, restore fun
 
 // BeforeRestore ends the lives that the state of a backup is about to replace.
 func (r *Restores) BeforeRestore(ctx context.Context, slot api.Slot, state io.Reader) error {
-	if r.config.Node.Level() < api.EveryLifeLevel {
-		return nil
-	}
 	present, err := keylife.InSlot(r.config.Store, slot)
 	if err != nil {
 		return err
@@ -84,9 +81,6 @@ func (r *Restores) BeforeRestore(ctx context.Context, slot api.Slot, state io.Re
 // and undoes BeforeRestore if the restore has failed. A key without an id gets nothing, because that may be another owner's.
 func (r *Restores) beginLives(ctx context.Context, slot api.Slot) error {
 	node := r.config.Node
-	if node.Level() < api.EveryLifeLevel {
-		return nil
-	}
 	var lives keylife.Lives
 	err := node.ReadSlot(ctx, slot, func() (err error) {
 		lives, err = keylife.InSlot(r.config.Store, slot)

@@ -1,7 +1,6 @@
 package perkey
 
 import (
-	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +26,6 @@ type runner struct {
 // place puts the key's directory in place. With mayCreate, it first creates a key that does not exist.
 func (n *runner) place(a *activation, mayCreate bool) error {
 	version, err := n.config.Store.DirectoryVersion(a.slot, a.key)
-	err = cmp.Or(err, n.config.checkLevel())
 	switch {
 	case err != nil:
 		return err

@@ -3,6 +3,7 @@ package releases
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
@@ -16,9 +17,6 @@ func (h *Host) Check(ctx context.Context, change api.KeySettingsChange) error {
 	}
 	if !h.IsAllowed {
 		return errNotAllowed
-	}
-	if change.Rollback != nil && h.node.Level() < api.LivesLevel {
-		return api.NewProblem(api.CodeUnsupported, "the rollback of one key needs cluster level %d", api.LivesLevel)
 	}
 	if change.Program != nil {
 		if err := new(keysettings.Settings).Apply(change, h.node.Programs(), 0); err != nil {
@@ -46,17 +44,15 @@ func (h *Host) allowSettings(ctx context.Context) error {
 func (h *Host) Initial(key []byte, change api.KeySettingsChange) ([]byte, error) {
 	list := h.node.Programs()
 	change.Program = cmp.Or(change.Program, new(list.Default()))
-	s := keysettings.Settings{Life: h.newLife()}
+	s := keysettings.Settings{Life: api.NewLife(time.Now())}
 	err := s.Apply(change, list, 0)
 	return s.Encode(key), err
 }
 
-// Default is Initial for a key that is given no settings. It is nil unless there is a default program, or the key gets an id of its life.
+// Default is Initial for a key that is given no settings.
 func (h *Host) Default(key []byte) []byte {
-	if s := (keysettings.Settings{Program: h.node.Programs().Default(), Life: h.newLife()}); s.Program != "" || s.Life != "" {
-		return s.Encode(key)
-	}
-	return nil
+	s := keysettings.Settings{Program: h.node.Programs().Default(), Life: api.NewLife(time.Now())}
+	return s.Encode(key)
 }
 
 // Set changes the settings of a key whose program does not run.

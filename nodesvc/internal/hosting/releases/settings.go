@@ -32,7 +32,7 @@ func (h Settings) Each(slot api.Slot, do func([]byte, keysettings.Settings)) err
 }
 
 // NewLife implements keyops.Settings.
-func (h Settings) NewLife() api.Life { return h.newLife() }
+func (Settings) NewLife() api.Life { return api.NewLife(time.Now()) }
 
 // ValueOfImage implements keyops.Settings.
 func (Settings) ValueOfImage(image io.Reader) ([]byte, error) { return keystate.ValueOfImage(image) }
@@ -84,16 +84,6 @@ func (h *Host) each(slot api.Slot, do func(key []byte, s keysettings.Settings)) 
 		}
 		return err
 	})
-}
-
-// newLife is empty while a node may ignore or refuse the settings that would have it.
-func (h *Host) newLife() api.Life {
-	level := h.node.Level()
-	hasReleases := h.IsAllowed && h.node.Programs().Revision > 0 && level >= api.LivesLevel
-	if level < api.EveryLifeLevel && !hasReleases {
-		return ""
-	}
-	return api.NewLife(time.Now())
 }
 
 // Wakeful returns the keys of a slot whose programs should start without requests: they are always awake, or the alarms of their upgrades

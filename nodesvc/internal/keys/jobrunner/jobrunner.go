@@ -34,8 +34,6 @@ type Config struct {
 	// does not know its keys.
 	Keys    func(api.Slot) iter.Seq2[[]byte, error]
 	FindKey func(api.Slot, []byte) error
-	// AllowMarks returns nil if all nodes can read the records of marks.
-	AllowMarks func(context.Context) error
 	// Send passes a job's request for a key to the service. It calls Begin when the service gets it.
 	Send func(ctx context.Context, job jobcall.Job, slot api.Slot, key []byte) Outcome
 	// Restorer takes the place of Send for jobs with a Restore.
@@ -123,9 +121,6 @@ func (r *Runner) lock(job jobcall.Ref, slot api.Slot) (unlock func(), err error)
 }
 
 func (r *Runner) update(ctx context.Context, slot api.Slot, record []byte) error {
-	if err := r.AllowMarks(ctx); err != nil {
-		return err
-	}
 	_, err := r.Engine.UpdateAlarms(ctx, slot, record)
 	return err
 }

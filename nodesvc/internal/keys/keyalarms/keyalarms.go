@@ -46,8 +46,6 @@ type Alarms struct {
 	Open, Usable func() (*Slots, *api.Problem)
 	// Update changes the alarms of a key by a record. The caller has checked that alarms are usable.
 	Update func(ctx context.Context, key, record []byte) (result any, err error)
-	// AllowKeyRecords returns nil if all nodes can read alarms that repeat.
-	AllowKeyRecords func(context.Context) error
 	// Redirect responds to an operator who has asked for a slot of another node.
 	Redirect func(http.ResponseWriter, *http.Request, api.Slot)
 	Limiter  *limits.Limiter
@@ -86,11 +84,6 @@ func (a *Alarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, by s
 	}
 	if problem != nil {
 		return stored, false, problem
-	}
-	if alarm.Repeats() && !isScratch {
-		if err := a.AllowKeyRecords(ctx); err != nil {
-			return stored, false, err
-		}
 	}
 	if isTaken, had, err := a.toDraft(ctx, key, alarm.Name, &alarm); isTaken || err != nil {
 		return alarm, !had, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
 const (
@@ -33,7 +34,10 @@ func (o *Operations) ReadRequest(w http.ResponseWriter, r *http.Request, request
 	if problem != nil {
 		return nil, nil, problem
 	}
-	return opened, service, o.AllowKeyRecords(r.Context())
+	if !o.Node.IsRegistered() {
+		return nil, nil, endpoint.NotRegistered()
+	}
+	return opened, service, nil
 }
 
 // CheckImage calls Config.CheckCopy, if there is one.

@@ -20,7 +20,7 @@ import (
 // Fields of a response with an image.
 const (
 	headerKeyBytes     = "Stead-Key-Bytes"    // KeyState.Bytes
-	headerFreeBytes    = "Stead-Free-Bytes"   // KeyState.FreeBytes; earlier versions do not send it
+	headerFreeBytes    = "Stead-Free-Bytes"   // KeyState.FreeBytes
 	trailerImageDigest = "Stead-Image-Digest" // SHA-256, in hex
 )
 

@@ -28,6 +28,7 @@ import (
 
 // Node is what operations need of a nodesvc.Node.
 type Node interface {
+	IsRegistered() bool
 	ID() api.NodeID
 	View() *ring.View
 	Owns(api.Slot) bool
@@ -73,8 +74,6 @@ type Config struct {
 	Open func() (*Slots, Service, *api.Problem)
 	// UpdateAlarms changes the alarms of a key by a record.
 	UpdateAlarms func(ctx context.Context, key, record []byte) (result any, err error)
-	// AllowKeyRecords returns nil if all nodes can read the records of a change.
-	AllowKeyRecords func(context.Context) error
 	// ChangeLife tells the control plane of a deletion, a creation or a restore. Of an operator's deletion, the leader knows already.
 	ChangeLife func(ctx context.Context, key []byte, ended, begun api.Life) error
 	// ChangeLives is nodesvc.Node.ChangeLives.

@@ -23,7 +23,7 @@ type Settings interface {
 	Of(slot api.Slot, key []byte) (keysettings.Settings, error)
 	// Each calls do for the keys of a slot that have settings. do must not keep the key.
 	Each(slot api.Slot, do func(key []byte, s keysettings.Settings)) error
-	// NewLife returns the id for a key that is created now. It is empty while the cluster's keys get none.
+	// NewLife returns the id for a key that is created now.
 	NewLife() api.Life
 	// AwaitRollback returns nil if the node knows of a rollback, and no further key of it can be upgraded to a release that is withdrawn.
 	AwaitRollback(context.Context, api.Rollback) error

@@ -23,8 +23,8 @@ const restrictionsTimeout = 3 * time.Second
 // which may be the one on its disk. In the other modes it serves only after its registration, whose response has them.
 type Source struct {
 	ID           api.NodeID
-	Control      Control // may be nil
-	Path         string  // of the file; "": the node never starts from its disk
+	Control      Control
+	Path         string // of the file; "": the node never starts from its disk
 	Restrictions *Restrictions
 	Logger       *slog.Logger
 }
@@ -73,15 +73,9 @@ func (s *Source) Await(ctx context.Context, view *ring.View) error {
 }
 
 func (s *Source) fetch(ctx context.Context, view *ring.View) error {
-	if s.Control == nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, restrictionsTimeout)
 	defer cancel()
 	sent, err := s.Control.NodeRestrictions(ctx, s.ID)
-	if api.CodeOf(err) == api.CodeNotFound { // the control plane is of an earlier version
-		return nil
-	}
 	if err == nil {
 		s.Replace(&sent, view)
 	}

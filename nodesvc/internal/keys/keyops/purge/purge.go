@@ -61,7 +61,7 @@ type Config struct {
 	// IsDiskFull reports whether writes wait for the space that a purge frees. No delay holds then.
 	IsDiskFull func() bool
 
-	Control Control // nil: the node erases no keys
+	Control Control
 	Self    api.Replica
 	Wanted  <-chan struct{} // has a token after a beat has learned of erasures
 	Logger  *slog.Logger
@@ -72,9 +72,7 @@ func Run(ctx context.Context, config Config) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	p := &purger{config}
-	if config.Control != nil {
-		running.Go(func() { (&eraser{purger: p}).run(ctx) })
-	}
+	running.Go(func() { (&eraser{purger: p}).run(ctx) })
 	(&deletionSweeper{purger: p}).run(ctx)
 }
 
