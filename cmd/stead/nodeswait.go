@@ -235,18 +235,9 @@ func (w *safetyWait) slotHealth(ctx context.Context, nodes []api.Node) (counts m
 		return nil, "", err
 	case cluster.Degraded != nil:
 		return cluster.Slots, cluster.Degraded.Summary, nil
-	case cluster.Slots != nil:
+	default:
 		return cluster.Slots, describeRise(cluster, nodes), nil
 	}
-	feed, err := w.Slots(ctx) // the control plane is of an earlier version, and does not count them
-	if err != nil {
-		return nil, "", err
-	}
-	counts = countSlots(feed)
-	if lacking := counts[api.SlotDegraded]; lacking > 0 {
-		degraded = fmt.Sprintf("fewer than %d copies: %s", copiesNeeded(feed), plural(lacking, "slot"))
-	}
-	return counts, degraded, nil
 }
 
 // describeRise says that the number of replicas is about to follow new nodes, or returns "". No slot counts as degraded meanwhile, but a

@@ -70,7 +70,6 @@ func (w *waiting) wait(t *testing.T, id api.NodeID, timeout time.Duration) (took
 		response(out, api.NodeList{Nodes: w.nodes(time.Since(began)), IsPartial: w.isPartial})
 	})
 	mux.HandleFunc("GET /v1/cluster", func(out http.ResponseWriter, _ *http.Request) { response(out, w.cluster(time.Since(began))) })
-	mux.HandleFunc("GET /v1/slots", func(out http.ResponseWriter, _ *http.Request) { response(out, fakeFeed(34)) })
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	made, err := client.New(client.Config{Members: []string{server.URL}, FailFast: true})
@@ -180,8 +179,6 @@ func TestWaitIsSafe(t *testing.T) {
 		nodes[0].Status = api.NodeDown
 		return nodes
 	}, cluster: settled}, "n2", 0, "")
-	f("an earlier control plane", &waiting{nodes: two(never), cluster: func(time.Duration) api.Cluster { return api.Cluster{} }}, "", 0,
-		"not served: 2 slots")
 }
 
 // TestWaitWithoutControlPlane: members may restart together with a node, but a wrong address is an error.
