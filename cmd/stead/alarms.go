@@ -30,11 +30,11 @@ The command asks all nodes. If some do not respond, it names them, and the exit 
 
 // alarmFlags are the flags of the commands about alarms.
 type alarmFlags struct {
-	*clientFlags
-	hex    bool
-	status string
-	key    string
-	limit  int
+	connection *clientFlags
+	hex        bool
+	status     string
+	key        string
+	limit      int
 }
 
 var alarmColumns = []string{"STATUS", "KEY", "NAME", "DUE", "FAILED", "NODE", "ERROR"}
@@ -52,14 +52,14 @@ func alarmsCommand() *cobra.Command {
   stead alarms --key acme`,
 		Args: cobra.NoArgs,
 	}
-	f := &alarmFlags{clientFlags: newOperator(command)}
-	f.list(command, alarmColumns, func(s *clientCommand, _ []string) error { return f.show(s) })
+	f := &alarmFlags{connection: newOperator(command)}
+	f.connection.list(command, alarmColumns, func(s *clientCommand, _ []string) error { return f.show(s) })
 	flags := command.Flags()
 	flags.StringVar(&f.status, "status", "", "list the alarms of a status: "+strings.Join(alarmStatuses, ", "))
 	flags.StringVar(&f.key, "key", "", "list all alarms of a `key`")
 	flags.IntVar(&f.limit, "limit", 100, "list at most this number of alarms")
 	command.PersistentFlags().BoolVar(&f.hex, "hex", false, "the key is in hex")
-	f.listsKeys(command)
+	f.connection.listsKeys(command)
 	completeWords(command, "status", alarmStatuses...)
 	command.AddCommand(
 		&cobra.Command{
@@ -76,18 +76,18 @@ func alarmsCommand() *cobra.Command {
 
 // runWithNodes is run, for commands that send requests to nodes.
 func (f *alarmFlags) runWithNodes(do func(*clientCommand, alarms.Client, []string) error) func(*cobra.Command, []string) error {
-	return f.run(func(s *clientCommand, args []string) error {
-		return f.withNodes(s, func(nodes alarms.Client) error { return do(s, nodes, args) })
+	return f.connection.run(func(s *clientCommand, args []string) error {
+		return withNodes(f.connection, s, func(nodes alarms.Client) error { return do(s, nodes, args) })
 	})
 }
 
-func (o *clientFlags) withNodes(s *clientCommand, do func(alarms.Client) error) error {
+func withNodes(o *clientFlags, s *clientCommand, do func(alarms.Client) error) error {
 	config, closeResolver, err := o.nodesConfig(s)
 	if err != nil {
 		return err
 	}
 	defer closeResolver()
-	view, err := s.Ring(s.command.Context())
+	view, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
@@ -122,12 +122,12 @@ func (f *alarmFlags) show(s *clientCommand) error {
 		return usage("give either --status or --key")
 	case f.limit < 1:
 		return usage("--limit is at least 1, not %d", f.limit)
-	case s.onlyKeys && hasKey:
+	case s.out.onlyKeys && hasKey:
 		return usage("give either --key or --output keys")
-	case s.onlyKeys && !flags.Changed("limit"):
+	case s.out.onlyKeys && !flags.Changed("limit"):
 		f.limit = math.MaxInt32
 	}
-	return f.withNodes(s, func(nodes alarms.Client) error {
+	return withNodes(f.connection, s, func(nodes alarms.Client) error {
 		if hasKey {
 			return f.showKey(s, nodes)
 		}
@@ -138,14 +138,14 @@ func (f *alarmFlags) show(s *clientCommand) error {
 		case "all":
 			status = ""
 		}
-		list, err := nodes.List(s.command.Context(), status, f.limit)
+		list, err := nodes.List(s.Context(), status, f.limit)
 		if err != nil {
 			return err
 		}
 		if err := f.printAlarms(s, list); err != nil {
 			return err
 		}
-		return s.explainSilent(list.Silent, "their alarms are missing here")
+		return explainSilent(s.out, list.Silent, "their alarms are missing here")
 	})
 }
 
@@ -154,35 +154,35 @@ func (f *alarmFlags) showKey(s *clientCommand, nodes alarms.Client) error {
 	if err != nil {
 		return err
 	}
-	found, err := nodes.OfKey(s.command.Context(), key)
+	found, err := nodes.OfKey(s.Context(), key)
 	if err != nil {
 		return err
 	}
-	if len(found) == 0 && !s.json {
-		s.say("the key has no alarms")
+	if len(found) == 0 && !s.out.json {
+		s.out.say("the key has no alarms")
 		return nil
 	}
-	return s.print(api.Alarms{Alarms: append([]api.Alarm{}, found...)}, alarmTable(found))
+	return s.out.print(api.Alarms{Alarms: append([]api.Alarm{}, found...)}, alarmTable(found))
 }
 
 // printAlarms prints a list, after the summary if the list is of those that need attention.
 func (f *alarmFlags) printAlarms(s *clientCommand, list alarms.List) error {
-	if s.json {
-		return writeJSON(s.stdout(), list)
+	if s.out.json {
+		return writeJSON(s.out.stdout(), list)
 	}
-	if f.status == "" && !s.onlyKeys {
-		if err := alarmSummary(list.Counts).write(s.stdout()); err != nil || len(list.Alarms) == 0 {
+	if f.status == "" && !s.out.onlyKeys {
+		if err := alarmSummary(list.Counts).write(s.out.stdout()); err != nil || len(list.Alarms) == 0 {
 			return err
 		}
-		fmt.Fprintln(s.stdout())
+		fmt.Fprintln(s.out.stdout())
 	}
 	if len(list.Alarms) == 0 {
-		s.say("there are none")
+		s.out.say("there are none")
 		return nil
 	}
-	err := s.print(list, alarmTable(list.Alarms))
+	err := s.out.print(list, alarmTable(list.Alarms))
 	if list.More {
-		s.say("there are more: add --limit")
+		s.out.say("there are more: add --limit")
 	}
 	return err
 }
@@ -242,14 +242,14 @@ func listCommand(key []byte) string {
 }
 
 // explainSilent says which nodes did not respond, and returns the exit code.
-func (s *clientCommand) explainSilent(silent alarms.Silent, result string) error {
+func explainSilent(out *printer, silent alarms.Silent, result string) error {
 	if len(silent) == 0 {
 		return nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(silent)) {
-		s.say("%s did not respond: %s", id, silent[id])
+		out.say("%s did not respond: %s", id, silent[id])
 	}
-	s.say("%s", result)
+	out.say("%s", result)
 	return resultCode(exitFailed)
 }
 
@@ -258,7 +258,7 @@ func (f *alarmFlags) showOne(s *clientCommand, nodes alarms.Client, args []strin
 	if err != nil {
 		return err
 	}
-	found, err := nodes.OfKey(s.command.Context(), key)
+	found, err := nodes.OfKey(s.Context(), key)
 	if err != nil {
 		return err
 	}
@@ -267,7 +267,7 @@ func (f *alarmFlags) showOne(s *clientCommand, nodes alarms.Client, args []strin
 		return advisedError{fmt.Errorf("the key has no alarm %q", args[1]), "list its alarms: " + listCommand(key)}
 	}
 	alarm := found[i]
-	return s.print(alarm, func(t *table) {
+	return s.out.print(alarm, func(t *table) {
 		t.add("status", alarm.Status)
 		t.add("due", formatTime(alarm.At))
 		if alarm.Repeats() {
@@ -287,7 +287,7 @@ func (f *alarmFlags) showOne(s *clientCommand, nodes alarms.Client, args []strin
 // completeAlarm returns a function that completes a key, then the name of an alarm, with those that need attention.
 func (f *alarmFlags) completeAlarm(arguments int) cobra.CompletionFunc {
 	return func(command *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
-		return f.complete(arguments, func(ctx context.Context, c *client.Client) (words []string) {
+		return f.connection.complete(arguments, func(ctx context.Context, c *client.Client) (words []string) {
 			summary, _ := c.Alarms(ctx) // without a response there are no words
 			for _, alarm := range summary.Examples {
 				key := printableKey(alarm.Key)

@@ -50,21 +50,21 @@ func (f *alarmFlags) changeCommand(do, short, long string) *cobra.Command {
 			return err
 		}
 		if len(args) == 1 {
-			found, err := nodes.OfKey(s.command.Context(), key)
+			found, err := nodes.OfKey(s.Context(), key)
 			if err != nil {
 				return err
 			}
 			dead := slices.DeleteFunc(found, func(alarm api.Alarm) bool { return alarm.Status != api.AlarmDead })
-			return s.changeAlarms(nodes, do, dead, nil)
+			return changeAlarms(s, nodes, do, dead, nil)
 		}
-		err = nodes.Do(s.command.Context(), key, do, args[1])
+		err = nodes.Do(s.Context(), key, do, args[1])
 		if api.CodeOf(err) == api.CodeNotFound {
 			return advisedError{err, "list its alarms: " + listCommand(key)}
 		}
 		if err != nil {
 			return err
 		}
-		return s.printAlarmsChanged(do, alarms.Changed{Alarms: 1})
+		return printAlarmsChanged(s, do, alarms.Changed{Alarms: 1})
 	})
 	command.Flags().BoolVar(&all, "all", false, do+" all dead alarms of the cluster")
 	if do == "delete" {
@@ -75,41 +75,41 @@ func (f *alarmFlags) changeCommand(do, short, long string) *cobra.Command {
 
 // changeDead replays or deletes all dead alarms.
 func (f *alarmFlags) changeDead(s *clientCommand, nodes alarms.Client, do string, yes bool) error {
-	dead, silent := nodes.Dead(s.command.Context())
+	dead, silent := nodes.Dead(s.Context())
 	if do == "delete" && len(dead) > 0 {
 		if err := confirm(s.command, fmt.Sprintf("Delete %s?", plural(len(dead), "dead alarm")), yes); err != nil {
 			return err
 		}
 	}
-	return s.changeAlarms(nodes, do, dead, silent)
+	return changeAlarms(s, nodes, do, dead, silent)
 }
 
 // changeAlarms changes alarms, and shows the progress.
-func (s *clientCommand) changeAlarms(nodes alarms.Client, do string, list []api.Alarm, silent alarms.Silent) error {
-	line, begun := newProgressLine(s.command.ErrOrStderr()), time.Now()
-	changed := nodes.Change(s.command.Context(), do, list, func(done int) {
-		if !s.json {
+func changeAlarms(s *clientCommand, nodes alarms.Client, do string, list []api.Alarm, silent alarms.Silent) error {
+	line, begun := s.out.progress(), time.Now()
+	changed := nodes.Change(s.Context(), do, list, func(done int) {
+		if !s.out.json {
 			text := fmt.Sprintf("%d of %s", done, plural(len(list), "alarm")) + remaining(time.Since(begun), done, len(list)-done)
 			line.draw(done, len(list), text)
 		}
 	})
 	line.end()
 	changed.Silent = silent
-	return s.printAlarmsChanged(do, changed)
+	return printAlarmsChanged(s, do, changed)
 }
 
-func (s *clientCommand) printAlarmsChanged(do string, changed alarms.Changed) error {
+func printAlarmsChanged(s *clientCommand, do string, changed alarms.Changed) error {
 	s.record.result = pastOf[do] + " " + plural(changed.Alarms, "alarm")
-	err := s.print(changed, func(t *table) { t.add(pastOf[do], plural(changed.Alarms, "alarm")) })
+	err := s.out.print(changed, func(t *table) { t.add(pastOf[do], plural(changed.Alarms, "alarm")) })
 	if err != nil {
 		return err
 	}
 	failed := 0
 	for _, reason := range slices.Sorted(maps.Keys(changed.Failed)) {
-		s.say("%s not %s: %s", plural(changed.Failed[reason], "alarm"), pastOf[do], reason)
+		s.out.say("%s not %s: %s", plural(changed.Failed[reason], "alarm"), pastOf[do], reason)
 		failed++
 	}
-	if err := s.explainSilent(changed.Silent, "their alarms were not "+pastOf[do]+": run the command again"); err != nil || failed == 0 {
+	if err := explainSilent(s.out, changed.Silent, "their alarms were not "+pastOf[do]+": run the command again"); err != nil || failed == 0 {
 		return err
 	}
 	return resultCode(exitFailed)
@@ -126,31 +126,31 @@ func (f *alarmFlags) pauseCommand(do, short, long string) *cobra.Command {
 		if all != (len(args) == 0) {
 			return usage("give either a KEY or --all")
 		}
-		ctx := s.command.Context()
+		ctx := s.Context()
 		s.record.isOptional = true
 		if all {
-			return s.pauseSlots(nodes, do)
+			return pauseSlots(s, nodes, do)
 		}
 		key, err := f.keyOf(args[0])
 		if err != nil {
 			return err
 		}
 		if err = nodes.Do(ctx, key, do, ""); err == nil && do == "resume" {
-			err = s.checkResumed(nodes, key)
+			err = checkResumed(s, nodes, key)
 		}
 		if err != nil {
 			return err
 		}
-		return s.print(map[string]string{pastOf[do]: api.EncodeKey(key)}, func(t *table) { t.add(pastOf[do], fmt.Sprintf("key %q", key)) })
+		return s.out.print(map[string]string{pastOf[do]: api.EncodeKey(key)}, func(t *table) { t.add(pastOf[do], fmt.Sprintf("key %q", key)) })
 	})
 	command.Flags().BoolVar(&all, "all", false, do+" all slots")
 	return command
 }
 
-func (s *clientCommand) pauseSlots(nodes alarms.Client, do string) error {
-	line := newProgressLine(s.command.ErrOrStderr())
-	slots, err := nodes.PauseAll(s.command.Context(), do, func(done, slots int) {
-		if !s.json {
+func pauseSlots(s *clientCommand, nodes alarms.Client, do string) error {
+	line := s.out.progress()
+	slots, err := nodes.PauseAll(s.Context(), do, func(done, slots int) {
+		if !s.out.json {
 			line.show(done, slots, " "+pastOf[do])
 		}
 	})
@@ -158,30 +158,30 @@ func (s *clientCommand) pauseSlots(nodes alarms.Client, do string) error {
 	if err != nil {
 		return advisedError{fmt.Errorf("not all slots are %s: %w", pastOf[do], err), "run the command again"}
 	}
-	err = s.print(map[string]int{pastOf[do]: slots}, func(t *table) { t.add(pastOf[do], "all "+plural(slots, "slot")) })
+	err = s.out.print(map[string]int{pastOf[do]: slots}, func(t *table) { t.add(pastOf[do], "all "+plural(slots, "slot")) })
 	if err != nil || do == "pause" {
 		return err
 	}
-	left, err := nodes.List(s.command.Context(), api.AlarmPaused, 1)
+	left, err := nodes.List(s.Context(), api.AlarmPaused, 1)
 	if err != nil {
 		return fmt.Errorf("it is not known whether keys stay paused: %w", err)
 	} else if len(left.Alarms) > 0 {
-		s.say("keys that stay paused, because they were paused on their own: %d, such as %s; to list them: stead alarms --status paused",
+		s.out.say("keys that stay paused, because they were paused on their own: %d, such as %s; to list them: stead alarms --status paused",
 			left.Counts.Paused, keyArgument(left.Alarms[0].Key))
 	}
-	return s.explainSilent(left.Silent, "it is not known whether their keys stay paused")
+	return explainSilent(s.out, left.Silent, "it is not known whether their keys stay paused")
 }
 
 // checkResumed returns an error if the alarms of a key are still paused, with their slot.
-func (s *clientCommand) checkResumed(nodes alarms.Client, key []byte) error {
-	found, err := nodes.OfKey(s.command.Context(), key)
+func checkResumed(s *clientCommand, nodes alarms.Client, key []byte) error {
+	found, err := nodes.OfKey(s.Context(), key)
 	switch {
 	case err != nil:
 		return fmt.Errorf("it is not known whether the key's alarms are sent: %w", err)
 	case slices.ContainsFunc(found, func(alarm api.Alarm) bool { return alarm.Status == api.AlarmPaused }):
 		return advisedError{errors.New("the key is resumed, but its alarms stay paused with their slot"), "stead alarms resume --all"}
 	case len(found) == 0:
-		s.say("the key has no alarms")
+		s.out.say("the key has no alarms")
 	}
 	return nil
 }

@@ -13,11 +13,11 @@ func archiveDisableCommand() *cobra.Command {
 		Example: "  stead archive disable",
 	}
 	command.RunE = newOperator(command).run(func(s *clientCommand, _ []string) error {
-		changed, err := s.DisableArchive(s.command.Context())
+		changed, err := s.Client.DisableArchive(s.Context())
 		if err != nil {
 			return err
 		}
-		return s.printChanged(changed, outcome{did: "disabled the archive"})
+		return printChanged(s, changed, outcome{did: "disabled the archive"})
 	})
 	return command
 }

@@ -24,21 +24,21 @@ code is 1 if a key differs, or if the nodes could not compare. Nodes also do thi
 		Example: "  stead archive drill\n  stead archive drill --all",
 	}
 	command.RunE = newOperator(command).run(func(s *clientCommand, _ []string) error {
-		progress, err := s.awaitDrill(api.DrillRequest{ID: random.Hex(8), All: all})
+		progress, err := awaitDrill(s, api.DrillRequest{ID: random.Hex(8), All: all})
 		if err != nil {
 			return err
 		}
-		return errors.Join(s.printDrill(progress), drillVerdict(progress, all))
+		return errors.Join(printDrill(s.out, progress), drillVerdict(progress, all))
 	})
 	command.Flags().BoolVar(&all, "all", false, "compare all keys, which reads the current state of each from the bucket")
 	return command
 }
 
-func (s *clientCommand) awaitDrill(request api.DrillRequest) (api.DrillProgress, error) {
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+func awaitDrill(s *clientCommand, request api.DrillRequest) (api.DrillProgress, error) {
+	ctx, line := s.Context(), s.out.progress()
 	defer line.end()
 	for {
-		progress, err := s.DrillArchive(ctx, request)
+		progress, err := s.Client.DrillArchive(ctx, request)
 		if err != nil || progress.Done {
 			return progress, err
 		}
@@ -64,17 +64,17 @@ func sumOfDrills(progress api.DrillProgress) (sum api.NodeDrill) {
 	return sum
 }
 
-func (s *clientCommand) printDrill(progress api.DrillProgress) error {
+func printDrill(out *printer, progress api.DrillProgress) error {
 	for _, node := range progress.Nodes {
 		for _, difference := range node.Differences {
 			what := fmt.Sprintf("slot %d", difference.Slot)
 			if difference.Key != "" {
 				what = "key " + printableKey(difference.Key)
 			}
-			s.say("%s: %s", what, strings.Map(withoutControls, difference.Reason))
+			out.say("%s: %s", what, strings.Map(withoutControls, difference.Reason))
 		}
 	}
-	return s.print(progress, func(t *table) {
+	return out.print(progress, func(t *table) {
 		t.header = []string{"NODE", "COMPARED", "DIFFERENT", "SKIPPED", "PROBLEM"}
 		for _, node := range progress.Nodes {
 			t.add(node.Node, node.Keys, node.Different, node.Skipped, node.Problem)

@@ -28,34 +28,34 @@ func archiveDropCommand() *cobra.Command {
 		if err := confirmDrop(s, asked, yes); err != nil {
 			return err
 		}
-		dropped, err := s.DropArchive(s.command.Context(), asked)
+		dropped, err := s.Client.DropArchive(s.Context(), asked)
 		if err != nil {
 			return err
 		}
 		if dropped.Foreign > 0 {
-			s.say("objects that stay, because Stead has not written them: %d", dropped.Foreign)
+			s.out.say("objects that stay, because Stead has not written them: %d", dropped.Foreign)
 		}
-		return printDropped(s, dropped, asked.Forget)
+		return printDropped(s.out, dropped, asked.Forget)
 	})
 	return command
 }
 
-func printDropped(s *clientCommand, dropped api.ArchiveDropped, isForgotten bool) error {
+func printDropped(out *printer, dropped api.ArchiveDropped, isForgotten bool) error {
 	if isForgotten {
-		s.say("Stead has neither deleted nor looked for its objects")
+		out.say("Stead has neither deleted nor looked for its objects")
 	}
-	err := s.print(dropped, func(t *table) {
+	err := out.print(dropped, func(t *table) {
 		t.add("dropped", dropped.ID, plural(dropped.Objects, "object"), formatBytes(uint64(dropped.Bytes)))
 	})
 	if err != nil || dropped.Remains == "" {
 		return err
 	}
-	s.say("but %s; when you know that they are gone: stead archive drop %s --forget", escapeControls(dropped.Remains), dropped.ID)
+	out.say("but %s; when you know that they are gone: stead archive drop %s --forget", escapeControls(dropped.Remains), dropped.ID)
 	return resultCode(exitNotEverywhere)
 }
 
 func confirmDrop(s *clientCommand, asked api.ArchiveDrop, yes bool) error {
-	status, err := s.ArchiveStatus(s.command.Context())
+	status, err := s.Client.ArchiveStatus(s.Context())
 	if err != nil {
 		return err
 	}

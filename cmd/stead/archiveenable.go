@@ -57,19 +57,19 @@ func (f *archiveEnableFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	enabled, err := s.EnableArchive(s.command.Context(), asked)
+	enabled, err := s.Client.EnableArchive(s.Context(), asked)
 	if err != nil {
 		return err
 	}
 	for _, note := range enabled.Notes {
-		s.say("%s", strings.Map(withoutControls, note))
+		s.out.say("%s", strings.Map(withoutControls, note))
 	}
 	if !f.noWait {
 		if err := awaitArchive(s, enabled.ID); err != nil {
 			return err
 		}
 	}
-	return s.print(enabled, func(t *table) {
+	return s.out.print(enabled, func(t *table) {
 		done := "changed"
 		if enabled.New {
 			done = "enabled"
@@ -88,7 +88,7 @@ func (f *archiveEnableFlags) request(s *clientCommand, url string) (asked api.Ar
 	if f.keep <= 0 || f.every <= 0 {
 		return asked, usage("--keep and --every are longer than 0")
 	}
-	status, err := s.ArchiveStatus(s.command.Context())
+	status, err := s.Client.ArchiveStatus(s.Context())
 	if err != nil {
 		return asked, err
 	}
@@ -115,13 +115,13 @@ func (f *archiveEnableFlags) request(s *clientCommand, url string) (asked api.Ar
 // awaitArchive waits until an archive has all slots.
 func awaitArchive(s *clientCommand, id string) error {
 	const goesOn = "the archive is enabled, and the nodes go on: see stead archive status"
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	ctx, line := s.Context(), s.out.progress()
 	defer line.end()
-	cluster, err := s.Cluster(ctx)
+	cluster, err := s.Client.Cluster(ctx)
 	all, best, moved := 1<<cluster.Settings.SlotBits, 0, time.Now()
 	for err == nil {
 		var status api.ArchiveStatus
-		if status, err = s.ArchiveStatus(ctx); err != nil {
+		if status, err = s.Client.ArchiveStatus(ctx); err != nil {
 			break
 		}
 		done := 0

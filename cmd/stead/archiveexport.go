@@ -71,13 +71,13 @@ func (f *archiveExportFlags) run(s *clientCommand, args []string) error {
 		return err
 	}
 	defer release()
-	line := newProgressLine(s.command.ErrOrStderr())
+	line := s.out.progress()
 	if config.ID = id; f.all {
 		config.Progress = func(p archiveexport.Progress) {
 			line.show(p.Slots, p.SlotCount, fmt.Sprintf(", %s, %s", plural(p.Keys, "key"), formatBytes(uint64(p.Bytes))))
 		}
 	}
-	result, err := archiveexport.Run(s.command.Context(), config)
+	result, err := archiveexport.Run(s.Context(), config)
 	if line.end(); errors.Is(err, archive.ErrNoCatalog) {
 		return advisedError{fmt.Errorf("cannot export from %s: %w", url, err), "give the URL of stead archive enable, with its whole path"}
 	} else if err != nil {
@@ -113,7 +113,7 @@ func (f *archiveExportFlags) config(s *clientCommand, args []string) (config arc
 
 // askCluster returns where the cluster's archive is. It sets endpoint and region, unless flags have.
 func (f *archiveExportFlags) askCluster(s *clientCommand) (url, id string, err error) {
-	status, err := s.ArchiveStatus(s.command.Context())
+	status, err := s.Client.ArchiveStatus(s.Context())
 	if err != nil {
 		return "", "", fmt.Errorf("cannot ask the cluster where its archive is (without a cluster, use --from): %w", err)
 	}
@@ -127,7 +127,7 @@ func (f *archiveExportFlags) askCluster(s *clientCommand) (url, id string, err e
 
 func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result) error {
 	say := func(format string, args ...any) {
-		s.say("%s", strings.Map(withoutControls, fmt.Sprintf(format, args...)))
+		s.out.say("%s", strings.Map(withoutControls, fmt.Sprintf(format, args...)))
 	}
 	for _, text := range result.Foreign {
 		say("ignored: %s", text)
@@ -152,7 +152,7 @@ func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result
 		say("the archive has gaps, the latest in slot %d until %s: %s; if keys are missing, add --at with an earlier time",
 			gap.Slot, gap.To.UTC().Format(time.RFC3339Nano), gap.Reason)
 	}
-	err := s.print(result, func(t *table) {
+	err := s.out.print(result, func(t *table) {
 		text := fmt.Sprintf("exported %s (%s) from archive %s to %s", plural(result.Keys, "key"), formatBytes(uint64(result.Bytes)), result.Archive, f.out)
 		if result.Equal > 0 {
 			text += fmt.Sprintf(", of which %d were there already", result.Equal)

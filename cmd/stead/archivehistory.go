@@ -57,18 +57,18 @@ func (f *archiveHistoryFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	history, err := s.ArchiveHistory(s.command.Context(), key, query)
+	history, err := s.Client.ArchiveHistory(s.Context(), key, query)
 	for err == nil && history.Next != "" && len(history.Changes) < f.limit {
 		var page api.ArchiveHistory
 		query.After, query.Limit = history.Next, min(f.limit-len(history.Changes), api.ArchiveHistoryMax)
-		page, err = s.ArchiveHistory(s.command.Context(), key, query)
+		page, err = s.Client.ArchiveHistory(s.Context(), key, query)
 		history.Changes, history.Next = append(history.Changes, page.Changes...), page.Next
 	}
 	if err != nil {
 		return err
 	}
-	defer sayHistoryLimits(s, history)
-	return s.print(history, func(t *table) {
+	defer sayHistoryLimits(s.out, history)
+	return s.out.print(history, func(t *table) {
 		t.header = []string{"CHANGE", "TIME", "KIND", "BYTES", "REQUESTS"}
 		for _, change := range history.Changes {
 			t.add(change.ID, formatMoment(change.Time), change.Kind, change.Bytes, printableRequests(change.Requests))
@@ -93,24 +93,24 @@ func (f *archiveHistoryFlags) query() (query api.ArchiveHistoryQuery, err error)
 }
 
 // sayHistoryLimits says what a history lacks. Output in JSON has all of it, but a script may not look.
-func sayHistoryLimits(s *clientCommand, history api.ArchiveHistory) {
+func sayHistoryLimits(out *printer, history api.ArchiveHistory) {
 	if history.Behind != "" {
-		s.say("warning: %s", history.Behind)
+		out.say("warning: %s", history.Behind)
 	}
-	if s.json {
+	if out.json {
 		return
 	}
 	if history.Next != "" {
-		s.say("there are older changes: add --before %s, or raise --limit", history.Next)
+		out.say("there are older changes: add --before %s, or raise --limit", history.Next)
 	}
 	for _, gap := range history.Gaps {
-		s.say("gap: no restore to a moment from %s to %s (%s)", formatMoment(gap.From), formatMoment(gap.To), cmp.Or(gap.Reason, "no reason is known"))
+		out.say("gap: no restore to a moment from %s to %s (%s)", formatMoment(gap.From), formatMoment(gap.To), cmp.Or(gap.Reason, "no reason is known"))
 	}
 	for _, note := range history.Notes {
-		s.say("%s", note)
+		out.say("%s", note)
 	}
 	if !history.Earliest.IsZero() {
-		s.say("the earliest moment that can be restored is %s", formatMoment(history.Earliest))
+		out.say("the earliest moment that can be restored is %s", formatMoment(history.Earliest))
 	}
 }
 

@@ -37,7 +37,7 @@ const (
 )
 
 type archiveRebuildFlags struct {
-	*clientFlags
+	connection              *clientFlags
 	bucket                  *bucketFlags
 	at                      *timeFlag
 	yes, partial, noArchive bool
@@ -59,8 +59,8 @@ func archiveRebuildCommand() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := command.Flags()
-	f := &archiveRebuildFlags{clientFlags: newOperator(command), bucket: addBucketFlags(flags)}
-	command.RunE = f.run(func(s *clientCommand, args []string) error { return f.rebuild(s, args[0]) })
+	f := &archiveRebuildFlags{connection: newOperator(command), bucket: addBucketFlags(flags)}
+	command.RunE = f.connection.run(func(s *clientCommand, args []string) error { return f.rebuild(s, args[0]) })
 	for _, name := range []string{"archive-key-file", "archive-credentials-file", "archive-metadata-credentials"} {
 		_ = flags.MarkHidden(name) // they are accepted, but the nodes read the archive with their own
 	}
@@ -72,12 +72,12 @@ func archiveRebuildCommand() *cobra.Command {
 }
 
 func (f *archiveRebuildFlags) rebuild(s *clientCommand, url string) error {
-	line := newProgressLine(s.command.ErrOrStderr())
+	line := s.out.progress()
 	options, err := f.options(s, url, line)
 	if err != nil {
 		return err
 	}
-	config, closeResolver, err := f.backupConfig(s, backup.ParallelDefault, line)
+	config, closeResolver, err := backupConfig(f.connection, s, backup.ParallelDefault, line)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (f *archiveRebuildFlags) rebuild(s *clientCommand, url string) error {
 		config.RecordDir = filepath.Join(cache, "stead")
 	}
 	var result archiveRebuilt
-	result.Rebuilt, err = backup.FromArchive(s.command.Context(), config, options)
+	result.Rebuilt, err = backup.FromArchive(s.Context(), config, options)
 	line.end()
 	if refusal, isRefused := errors.AsType[*backup.Refusal](err); isRefused {
 		return advisedError{err, refusal.Next}
@@ -101,12 +101,12 @@ func (f *archiveRebuildFlags) rebuild(s *clientCommand, url string) error {
 	if len(result.Losses) == 0 || f.partial {
 		err = f.serve(s, options.Location, &result)
 	}
-	return cmp.Or(printRebuilt(s, result), err, lossOf(result, options.Location.URL))
+	return cmp.Or(printRebuilt(s.out, result), err, lossOf(result, options.Location.URL))
 }
 
 func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progressLine) (options backup.ArchiveOptions, err error) {
 	options = backup.ArchiveOptions{Control: s.Client, Partial: f.partial, IsRehearsal: f.noArchive}
-	if s.named || f.checkChange != 0 {
+	if s.hasIdempotencyKey || f.connection.checkChange != 0 {
 		return options, usage("a rebuild makes several changes, and can be repeated as it is: leave out --idempotency-key and --check-change")
 	}
 	url, options.Wanted.Archive = archive.SplitURL(url)
@@ -119,19 +119,19 @@ func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progre
 	}
 	options.Wanted.AtText = strings.Join(strings.Fields(f.at.text), " ")
 	if f.bucket.secrets.KeyFile != "" {
-		s.say("this command needs no key file: the nodes read the archive with theirs")
+		s.out.say("this command needs no key file: the nodes read the archive with theirs")
 	}
 	options.Confirm = func(survey archivefill.Survey, settings api.Settings, rebuild api.ArchiveRebuild) error {
-		describeSurvey(s, survey, settings.Service, rebuild)
+		describeSurvey(s.out, survey, settings.Service, rebuild)
 		warnOfSlotCount(s, "archive", settings.SlotBits)
 		if !options.Wanted.At.IsZero() {
-			s.say(formerOwnersWarning)
+			s.out.say(formerOwnersWarning)
 		}
 		return confirm(s.command, "Rebuild it?", f.yes)
 	}
 	var drawn time.Time
 	options.Progress = func(done, total int, keys int64) {
-		if !s.json && (time.Since(drawn) >= drawInterval || done == total) {
+		if !s.out.json && (time.Since(drawn) >= drawInterval || done == total) {
 			drawn = time.Now()
 			line.show(done, total, ", "+plural(int(keys), "key"))
 		}
@@ -139,31 +139,31 @@ func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progre
 	return options, nil
 }
 
-func describeSurvey(s *clientCommand, survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) {
-	s.say("This cluster gets the settings, the history and the data of cluster %s, service %s, from archive %s.",
+func describeSurvey(out *printer, survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) {
+	out.say("This cluster gets the settings, the history and the data of cluster %s, service %s, from archive %s.",
 		survey.Cluster, service, rebuild.Archive)
-	s.say("The archive's last change is from %s. The nodes start again by themselves.", rebuildTime(survey.Changed))
-	s.say("At worst: %s.", describeWorst(survey.Until, survey.Changed))
-	s.say("Make sure that the lost cluster is off: while it is idle, the archive cannot show that.")
+	out.say("The archive's last change is from %s. The nodes start again by themselves.", rebuildTime(survey.Changed))
+	out.say("At worst: %s.", describeWorst(survey.Until, survey.Changed))
+	out.say("Make sure that the lost cluster is off: while it is idle, the archive cannot show that.")
 	if rebuild.At.IsZero() {
-		s.say("Alarms that are due are sent when the rebuild ends.")
+		out.say("Alarms that are due are sent when the rebuild ends.")
 	} else {
-		s.say("All keys return to %s, and their alarms are paused.", rebuildTime(rebuild.At))
+		out.say("All keys return to %s, and their alarms are paused.", rebuildTime(rebuild.At))
 	}
 	for _, fault := range survey.Faults {
-		s.say("warning: %s", escapeControls(fault))
+		out.say("warning: %s", escapeControls(fault))
 	}
 	for _, loss := range survey.Losses[:min(len(survey.Losses), lossesShown)] {
-		s.say("warning: %s", escapeControls(loss.Reason))
+		out.say("warning: %s", escapeControls(loss.Reason))
 	}
 	if more := len(survey.Losses) - lossesShown; more > 0 {
-		s.say("warning: %d more slots lack changes", more)
+		out.say("warning: %d more slots lack changes", more)
 	}
 }
 
 // serve begins the new archive, and only then ends the rebuild: after a failure in between, the same command continues.
 func (f *archiveRebuildFlags) serve(s *clientCommand, location api.ArchiveLocation, result *archiveRebuilt) (err error) {
-	ctx := s.command.Context()
+	ctx := s.Context()
 	if !f.noArchive {
 		if result.NewArchive, err = continueArchive(s, location, result.Archive); err != nil {
 			return advisedError{
@@ -172,19 +172,19 @@ func (f *archiveRebuildFlags) serve(s *clientCommand, location api.ArchiveLocati
 			}
 		}
 	}
-	ended, err := s.EndRebuild(ctx)
+	ended, err := s.Client.EndRebuild(ctx)
 	if err != nil {
 		return advisedError{err, "run the command again"}
 	}
 	if result.IsServed = true; ended.Note != "" {
-		s.say("%s", ended.Note)
+		s.out.say("%s", ended.Note)
 	}
 	result.ForgetProgress()
 	return nil
 }
 
-func printRebuilt(s *clientCommand, result archiveRebuilt) error {
-	err := s.print(result, func(t *table) {
+func printRebuilt(out *printer, result archiveRebuilt) error {
+	err := out.print(result, func(t *table) {
 		verb := "rebuilt"
 		if len(result.Losses) > 0 {
 			verb = "rebuilt in part"
@@ -205,7 +205,7 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 			t.add("new archive", cmp.Or(result.NewArchive, "none"))
 		}
 	})
-	if err != nil || s.json || len(result.Losses) == 0 {
+	if err != nil || out.json || len(result.Losses) == 0 {
 		return err
 	}
 	t := table{header: []string{"SLOT", "KEY", "WHAT IS LACKING"}}
@@ -216,7 +216,7 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 		}
 		t.add(slot, cmp.Or(loss.Key, "any"), loss.Reason)
 	}
-	return t.write(s.stdout())
+	return t.write(out.stdout())
 }
 
 // describeWorst says how current the least current slot of an archive is. changed is the time of the last change of any slot.
@@ -259,20 +259,20 @@ func lossOf(result archiveRebuilt, url string) error {
 // continueArchive enables an archive with the settings of its parent, and returns its ID. A repetition finds the same one. It waits for
 // nodes that are restarting, because each must try the bucket.
 func continueArchive(s *clientCommand, location api.ArchiveLocation, parent api.ArchiveSettings) (id string, err error) {
-	ctx, asked := s.command.Context(), api.ArchiveEnable{ArchiveLocation: location, Keep: parent.Keep, Every: parent.Every, Parent: parent.ID}
-	enabled, err := s.EnableArchive(ctx, asked)
+	ctx, asked := s.Context(), api.ArchiveEnable{ArchiveLocation: location, Keep: parent.Keep, Every: parent.Every, Parent: parent.ID}
+	enabled, err := s.Client.EnableArchive(ctx, asked)
 	for attempt := 1; attempt < enableAttempts && (api.CodeOf(err) == api.CodeConflict || api.CodeOf(err) == api.CodeOwnerDown); attempt++ {
 		if attempt == 1 {
-			s.say("waiting: %v", err)
+			s.out.say("waiting: %v", err)
 		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
 		}
-		enabled, err = s.EnableArchive(ctx, asked)
+		enabled, err = s.Client.EnableArchive(ctx, asked)
 	}
 	for _, note := range enabled.Notes {
-		s.say("%s", escapeControls(note))
+		s.out.say("%s", escapeControls(note))
 	}
 	return enabled.ID, err
 }

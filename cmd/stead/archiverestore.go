@@ -86,8 +86,8 @@ func (f *archiveRestoreFlags) run(s *clientCommand, args []string) error {
 	if !f.asked.At.IsZero() {
 		warnOfClocks(s)
 	}
-	if list, _ := s.Programs(s.command.Context()); list.Revision > 0 { // the plan fails too if no member responds
-		s.say("a key also gets its settings of that moment, including old passwords in its variables")
+	if list, _ := s.Client.Programs(s.Context()); list.Revision > 0 { // the plan fails too if no member responds
+		s.out.say("a key also gets its settings of that moment, including old passwords in its variables")
 	}
 	if f.all {
 		return f.restoreAll(s)
@@ -100,15 +100,15 @@ func (f *archiveRestoreFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	view := restoreView{s: s, keys: keys, moment: f.asked.RestoreMoment, isList: f.file != ""}
+	view := restoreView{out: s.out, keys: keys, moment: f.asked.RestoreMoment, isList: f.file != ""}
 	if f.file == "" && keys[0].Problem != nil {
 		return fmt.Errorf("cannot restore key %s: %w", printableKey(keys[0].Key), keys[0].Problem)
 	}
 	if f.isDryRun || view.count(isPlanned) == 0 {
-		return errors.Join(view.printPlans(s.stdout()), view.failure())
+		return errors.Join(view.printPlans(s.out.stdout()), view.failure())
 	}
-	if !s.json || !f.yes {
-		view.writePlans(s.command.ErrOrStderr())
+	if !s.out.json || !f.yes {
+		view.writePlans(s.out.stderr())
 	}
 	if err := confirm(s.command, view.question(), f.yes); err != nil {
 		return err
@@ -138,7 +138,7 @@ func (f *archiveRestoreFlags) parse(s *clientCommand, args []string) (err error)
 		return usage("--as and --change are for one key")
 	case moments != 1:
 		return usage("give exactly one of --at, --before, --change and --undo")
-	case f.file != "" && (f.as != "" || f.asked.Change != "" || s.named || flags.Changed("check-change")):
+	case f.file != "" && (f.as != "" || f.asked.Change != "" || s.hasIdempotencyKey || flags.Changed("check-change")):
 		return usage("--as, --change, --idempotency-key and --check-change are for one key")
 	case f.asked.Replace && f.as == "":
 		return usage("--replace needs --as")
@@ -158,10 +158,10 @@ func (f *archiveRestoreFlags) parse(s *clientCommand, args []string) (err error)
 
 // warnOfClocks names the nodes on which a time means another moment than the operator thinks.
 func warnOfClocks(s *clientCommand) {
-	list, _ := s.Nodes(s.command.Context()) // the plan fails too if no member responds
+	list, _ := s.Client.Nodes(s.Context()) // the plan fails too if no member responds
 	for _, node := range list.Nodes {
 		if ahead := node.ClockAhead; ahead != nil && time.Duration(*ahead).Abs() > time.Second {
-			s.say("warning: the clock of node %s differs from the leader's by %s, and the moment of its keys may be as far off", node.ID, ahead)
+			s.out.say("warning: the clock of node %s differs from the leader's by %s, and the moment of its keys may be as far off", node.ID, ahead)
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (f *archiveRestoreFlags) keys(s *clientCommand, args []string) (keyList, er
 
 // plan plans all keys. It refuses a list in which a line may have been misread, unless the archive has its key.
 func (f *archiveRestoreFlags) plan(s *clientCommand, list keyList) (keys []*keyRestore, err error) {
-	line := newProgressLine(s.command.ErrOrStderr())
+	line := s.out.progress()
 	defer line.end()
 	for len(keys) < len(list.keys) {
 		asked, size, progress := f.asked, 0, line.showKey
@@ -194,7 +194,7 @@ func (f *archiveRestoreFlags) plan(s *clientCommand, list keyList) (keys []*keyR
 			count := fmt.Sprintf("%d of %s planned", len(keys), plural(len(list.keys), "key"))
 			progress = func(api.KeyProgress) { line.draw(len(keys), len(list.keys), count) }
 		}
-		plans, err := s.PlanRestore(s.command.Context(), asked, progress)
+		plans, err := s.Client.PlanRestore(s.Context(), asked, progress)
 		if err != nil {
 			return nil, err
 		} else if len(plans) != len(asked.Keys) {
@@ -204,7 +204,7 @@ func (f *archiveRestoreFlags) plan(s *clientCommand, list keyList) (keys []*keyR
 			key := &keyRestore{Key: plan.Key, Problem: plan.Problem}
 			if plan.Problem == nil {
 				key.Plan = &plan
-			} else if err := list.checkMisread(len(keys), plan.Problem); err != nil {
+			} else if err := checkMisread(list, len(keys), plan.Problem); err != nil {
 				return nil, err
 			}
 			keys = append(keys, key)
@@ -214,7 +214,7 @@ func (f *archiveRestoreFlags) plan(s *clientCommand, list keyList) (keys []*keyR
 }
 
 // checkMisread refuses a doubtful line whose key the archive does not have.
-func (l keyList) checkMisread(i int, problem *api.Problem) error {
+func checkMisread(l keyList, i int, problem *api.Problem) error {
 	listed := l.keys[i]
 	if i == 0 && len(l.keys) > 1 && keyfile.IsHeading(listed.Key) {
 		listed.Doubt = "seems to be a heading"
@@ -228,7 +228,7 @@ func (l keyList) checkMisread(i int, problem *api.Problem) error {
 
 // applyRestores gives each planned key a result or a problem.
 func applyRestores(s *clientCommand, keys []*keyRestore) {
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	ctx, line := s.Context(), s.out.progress()
 	defer line.end()
 	var (
 		restoring errgroup.Group
@@ -262,7 +262,7 @@ func (k *keyRestore) apply(ctx context.Context, s *clientCommand, progress func(
 		k.Problem = api.NewProblem(api.CodeClientGone, "not tried: %v", context.Cause(ctx))
 		return
 	}
-	restored, err := s.RestoreKey(ctx, *k.Plan.Restore, progress)
+	restored, err := s.Client.RestoreKey(ctx, *k.Plan.Restore, progress)
 	if err == nil {
 		k.Restored = &restored
 	} else if !errors.As(err, &k.Problem) {

@@ -18,26 +18,26 @@ func (f *archiveRestoreFlags) restoreAll(s *clientCommand) error {
 	if problem := asked.Validate(); problem != nil {
 		return usageError{problem}
 	}
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	ctx, line := s.Context(), s.out.progress()
 	s.command.SetContext(client.WithIfMatch(client.WithIdempotencyKey(ctx, ""), 0)) // they are for the job's creation
-	plan, err := s.PlanRestoreJob(s.command.Context(), asked, line.showKey)
+	plan, err := s.Client.PlanRestoreJob(s.Context(), asked, line.showKey)
 	if line.end(); err != nil {
 		return err
 	}
 	if f.isDryRun || plan.Changed == 0 {
-		return errors.Join(s.print(plan, func(t *table) { drawJobPlan(t, plan) }), verdictOfPlan(plan))
+		return errors.Join(s.out.print(plan, func(t *table) { drawJobPlan(t, plan) }), verdictOfPlan(plan))
 	}
 	if err := confirmJobPlan(s, plan, f.yes); err != nil {
 		return err
 	}
 	asked.Restore = &plan.Restore
-	job, err := s.CreateJob(ctx, asked)
+	job, err := s.Client.CreateJob(ctx, asked)
 	if err != nil {
 		return err
 	}
-	s.say("job %d has started; to undo it when it has ended: stead archive restore --all --before %s", job.ID, job.ID.RequestID())
-	if err = s.awaitJob(job.ID); err == nil {
-		s.say("if the restored keys had alarms at that moment, those are paused; to send them: stead alarms resume --all")
+	s.out.say("job %d has started; to undo it when it has ended: stead archive restore --all --before %s", job.ID, job.ID.RequestID())
+	if err = awaitJob(s, job.ID); err == nil {
+		s.out.say("if the restored keys had alarms at that moment, those are paused; to send them: stead alarms resume --all")
 	}
 	return err
 }
@@ -45,7 +45,7 @@ func (f *archiveRestoreFlags) restoreAll(s *clientCommand) error {
 func confirmJobPlan(s *clientCommand, plan api.JobPlan, yes bool) error {
 	var t table
 	drawJobPlan(&t, plan)
-	_ = t.write(s.command.ErrOrStderr()) // the question would fail in the same way
+	_ = t.write(s.out.stderr()) // the question would fail in the same way
 	question := fmt.Sprintf("Restore %s? All their later changes are undone.", plural(int(plan.Changed), "key"))
 	if plan.Reused > 0 {
 		question += fmt.Sprintf(" This may give the data of a former owner to %s.", plural(int(plan.Reused), "key"))

@@ -13,7 +13,7 @@ import (
 
 // restoreView prints the plans and results of stead archive restore.
 type restoreView struct {
-	s      *clientCommand
+	out    *printer
 	keys   []*keyRestore
 	moment api.RestoreMoment
 	isList bool // the keys are from a file
@@ -30,7 +30,7 @@ func (v restoreView) count(matches func(*keyRestore) bool) (count int) {
 
 // printPlans prints the plans as the command's result.
 func (v restoreView) printPlans(to io.Writer) error {
-	if v.s.json {
+	if v.out.json {
 		return writeJSON(to, map[string]any{"keys": v.keys})
 	}
 	v.writePlans(to)
@@ -152,7 +152,7 @@ func (v restoreView) question() string {
 
 func (v restoreView) printResults() error {
 	defer v.advise()
-	return v.s.print(map[string]any{"keys": v.keys}, func(t *table) {
+	return v.out.print(map[string]any{"keys": v.keys}, func(t *table) {
 		for _, key := range v.keys {
 			switch restored := key.Restored; {
 			case restored == nil && v.isList:
@@ -176,15 +176,15 @@ func (v restoreView) advise() {
 		}
 		target := cmp.Or(restored.As, restored.Key)
 		if late := restored.Late; late != nil && late.Changes == 0 {
-			v.s.say("warning: %s was written after the plan; that was undone too", printableKey(target))
+			v.out.say("warning: %s was written after the plan; that was undone too", printableKey(target))
 		} else if late != nil {
-			v.s.say("warning: %s was written after the plan; also undone: at least %s", printableKey(target), describeChanges(*late))
+			v.out.say("warning: %s was written after the plan; also undone: at least %s", printableKey(target), describeChanges(*late))
 		}
 		if restored.Alarms > 0 {
-			v.s.say("paused: %s; to send them: stead alarms resume %s", plural(restored.Alarms, "alarm"), pastableKey(target))
+			v.out.say("paused: %s; to send them: stead alarms resume %s", plural(restored.Alarms, "alarm"), pastableKey(target))
 		}
-		if !v.isList && !v.s.json && key.Plan.Irreversible == "" {
-			v.s.say("to undo it: stead archive restore --before %s %s", restored.ID, pastableKey(target))
+		if !v.isList && !v.out.json && key.Plan.Irreversible == "" {
+			v.out.say("to undo it: stead archive restore --before %s %s", restored.ID, pastableKey(target))
 		}
 	}
 }

@@ -38,7 +38,7 @@ func archiveRotateCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		err = s.print(rotated, func(t *table) {
+		err = s.out.print(rotated, func(t *table) {
 			t.add(fmt.Sprintf("all sound objects of %s/%s have key %s", rotated.URL, rotated.ID, rotated.KeyID))
 			for _, remains := range rotated.Remains {
 				t.add("but " + remains)
@@ -54,13 +54,13 @@ func archiveRotateCommand() *cobra.Command {
 }
 
 func rotateArchive(s *clientCommand, keyID string) (rotated archiveRotated, err error) {
-	status, err := s.ArchiveStatus(s.command.Context())
+	status, err := s.Client.ArchiveStatus(s.Context())
 	if err != nil {
 		return rotated, err
 	} else if status.Settings == nil {
 		return rotated, advisedError{errors.New("the cluster has no archive"), "a new one gets the last key of the nodes' file: stead archive enable URL"}
 	}
-	enabled, err := s.EnableArchive(s.command.Context(), api.ArchiveEnable{ArchiveLocation: status.Settings.ArchiveLocation, KeyID: keyID})
+	enabled, err := s.Client.EnableArchive(s.Context(), api.ArchiveEnable{ArchiveLocation: status.Settings.ArchiveLocation, KeyID: keyID})
 	if err != nil {
 		return rotated, err
 	} else if enabled.KeyID != keyID {
@@ -83,10 +83,10 @@ func rotateArchive(s *clientCommand, keyID string) (rotated archiveRotated, err 
 
 // awaitRotation waits without a limit, and names a finding that lasts.
 func awaitRotation(s *clientCommand, wanted api.ArchiveSettings) (api.ArchiveStatus, error) {
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	ctx, line := s.Context(), s.out.progress()
 	defer line.end()
 	for began, healthy := time.Now(), time.Now(); ; {
-		status, err := persistently(ctx, s.ArchiveStatus)
+		status, err := persistently(ctx, s.Client.ArchiveStatus)
 		if len(status.Findings) == 0 {
 			healthy = time.Now()
 		}
@@ -98,7 +98,7 @@ func awaitRotation(s *clientCommand, wanted api.ArchiveSettings) (api.ArchiveSta
 		case status.Settings.OldKeyID == "":
 			return status, nil
 		case time.Since(healthy) > archiveStuck:
-			s.say("the rotation goes on, but: %s", status.Findings[0].What)
+			s.out.say("the rotation goes on, but: %s", status.Findings[0].What)
 			healthy = time.Now()
 		case status.Summary != nil && time.Since(began) > time.Second:
 			line.draw(0, 1, fmt.Sprintf("writing the objects again; the bucket has %s after %s",

@@ -26,11 +26,11 @@ func archiveStatusCommand() *cobra.Command {
 		Example: "  stead archive status\n  stead archive status --watch",
 	}
 	newOperator(command).list(command, nil, func(s *clientCommand, _ []string) error {
-		status, err := s.ArchiveStatus(s.command.Context())
+		status, err := s.Client.ArchiveStatus(s.Context())
 		if err != nil {
 			return err
 		}
-		return s.print(status, func(t *table) { drawArchive(t, status) })
+		return s.out.print(status, func(t *table) { drawArchive(t, status) })
 	})
 	return command
 }

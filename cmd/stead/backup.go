@@ -38,7 +38,7 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
 			return usage("--out is required")
 		}
 		line := newProgressLine(command.ErrOrStderr())
-		config, closeResolver, err := o.backupConfig(s, parallel, line)
+		config, closeResolver, err := backupConfig(o, s, parallel, line)
 		if err != nil {
 			return err
 		}
@@ -51,8 +51,8 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
 		if err != nil {
 			return resumeHint(command.Context(), err)
 		}
-		s.recordBackup()
-		return s.print(manifest, func(t *table) {
+		recordBackup(s)
+		return s.out.print(manifest, func(t *table) {
 			t.add("backed up", out, plural(len(manifest.Slots), "slot"), sizeOf(manifest))
 		})
 	})
@@ -62,12 +62,12 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
 }
 
 // recordBackup lets stead doctor know of a backup. Members of earlier versions or levels cannot record it.
-func (s *clientCommand) recordBackup() {
+func recordBackup(s *clientCommand) {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
 	defer cancel()
-	err := s.RecordBackup(ctx)
+	err := s.Client.RecordBackup(ctx)
 	if err != nil && api.CodeOf(err) != api.CodeUnsupported && !noroute.Is(err) {
-		s.say("stead doctor will not know of this backup: %v", err)
+		s.out.say("stead doctor will not know of this backup: %v", err)
 	}
 }
 
@@ -96,13 +96,13 @@ func sizeOf(manifest backup.Manifest) string {
 
 // backupConfig returns the configuration for copying slots, with the operator's certificate. closeResolver stops looking up
 // the names of nodes.
-func (o *clientFlags) backupConfig(s *clientCommand, parallel int, line *progressLine) (config backup.Config, closeResolver func(), err error) {
+func backupConfig(o *clientFlags, s *clientCommand, parallel int, line *progressLine) (config backup.Config, closeResolver func(), err error) {
 	if parallel < 1 {
 		return backup.Config{}, nil, usage("--parallel is at least 1, not %d", parallel)
 	}
 	nodes, closeResolver, err := o.nodesConfig(s)
 	return backup.Config{
-		Cluster: s.Client, Nodes: nodes, Say: s.say, Parallel: parallel, Now: time.Now, Progress: s.showCopied(line),
+		Cluster: s.Client, Nodes: nodes, Say: s.out.say, Parallel: parallel, Now: time.Now, Progress: showCopied(s.out, line),
 	}, closeResolver, err
 }
 
@@ -115,7 +115,7 @@ func (o *clientFlags) nodesConfig(s *clientCommand) (config slotclient.Config, c
 	}
 	security, closeResolver = security.WithResolver()
 	return slotclient.Config{
-		Cluster: s.Client, Scheme: security.Scheme(), Actor: o.actorName(), BeforeWrite: s.beginRecord, Monitor: o.silent.Monitor,
+		Cluster: s.Client, Scheme: security.Scheme(), Actor: o.actorName(), BeforeWrite: s.record.begin, Monitor: o.silent.monitor,
 		Node: func(id api.NodeID) *http.Transport {
 			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
 		},
@@ -123,8 +123,8 @@ func (o *clientFlags) nodesConfig(s *clientCommand) (config slotclient.Config, c
 }
 
 // showCopied returns a function that updates the progress, or nil with -o json.
-func (s *clientCommand) showCopied(line *progressLine) func(backup.Progress) {
-	if s.json {
+func showCopied(out *printer, line *progressLine) func(backup.Progress) {
+	if out.json {
 		return nil
 	}
 	var mu sync.Mutex

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 )
 
 // timeUnknown is shown while the pace of a change is not known.
@@ -32,8 +33,8 @@ func timeLeft(progress api.Progress, unknown string) string {
 const changesSearched = 100
 
 // runningChanges returns the changes that are moving slots, the newest first.
-func (s *clientCommand) runningChanges(ctx context.Context) ([]api.Change, error) {
-	list, err := s.RingChanges(ctx, changesSearched)
+func runningChanges(ctx context.Context, members *client.Client) ([]api.Change, error) {
+	list, err := members.RingChanges(ctx, changesSearched)
 	return slices.DeleteFunc(list.Changes, func(change api.Change) bool { return change.Status != api.ChangeRunning }), err
 }
 

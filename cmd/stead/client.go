@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"os/user"
@@ -81,17 +80,6 @@ func printableASCII(r rune) rune {
 	return r
 }
 
-// clientCommand is a running command that uses the control API.
-type clientCommand struct {
-	*client.Client
-	command  *cobra.Command
-	json     bool
-	onlyKeys bool   // see outputKeys
-	named    bool   // --idempotency-key is set, so the command may be a repetition
-	sort     string // the column by which tables are sorted; see table.sort
-	record   dataRecord
-}
-
 // run returns a RunE function that opens a client and calls do. If no member can be reached, its error says what to do.
 func (o *clientFlags) run(do func(*clientCommand, []string) error) func(*cobra.Command, []string) error {
 	return func(command *cobra.Command, args []string) error {
@@ -114,16 +102,17 @@ func (o *clientFlags) run(do func(*clientCommand, []string) error) func(*cobra.C
 		}
 		defer o.found.close()
 		o.silent = newSilentPeers(command.ErrOrStderr())
-		defer o.silent.Close()
+		defer o.silent.monitor.Close()
 		c, err := o.connect(command, o.control...)
 		if err != nil {
 			return usageError{err}
 		}
 		defer c.Close()
 		command.SetContext(o.conditions(command.Context()))
-		s := &clientCommand{Client: c, command: command, json: o.output == outputJSON, onlyKeys: o.output == outputKeys, named: o.key != ""}
+		s := newSession(command, c, o.output)
+		s.hasIdempotencyKey = o.key != ""
 		err = do(s, args)
-		s.endRecord(err)
+		s.record.end(err)
 		if errors.Is(err, client.ErrUnreachable) {
 			return o.unreachable(err)
 		}
@@ -199,26 +188,4 @@ func (o *clientFlags) unreachable(err error) error {
 		next = "run `stead setup apply`, which starts the members, or says what is wrong"
 	}
 	return advisedError{fmt.Errorf("no control plane at %s: %w", strings.Join(o.control, ", "), err), next}
-}
-
-// print prints a value as JSON, or as a table that draw fills.
-func (s *clientCommand) print(value any, draw func(*table)) error {
-	if s.json {
-		return writeJSON(s.stdout(), value)
-	}
-	var t table
-	if draw(&t); s.onlyKeys {
-		return s.printKeys(t.keys)
-	}
-	if err := t.sort(s.sort); err != nil {
-		return err
-	}
-	return t.write(s.stdout())
-}
-
-func (s *clientCommand) stdout() io.Writer { return s.command.OutOrStdout() }
-
-// say prints a message to stderr.
-func (s *clientCommand) say(format string, args ...any) {
-	fmt.Fprintf(s.command.ErrOrStderr(), format+"\n", args...)
 }

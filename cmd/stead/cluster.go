@@ -29,12 +29,12 @@ func clusterCommand() *cobra.Command {
 }
 
 func showCluster(s *clientCommand, _ []string) error {
-	cluster, err := s.Cluster(s.command.Context())
+	cluster, err := s.Client.Cluster(s.Context())
 	if err != nil {
 		return err
 	}
-	if s.json {
-		return writeJSON(s.stdout(), cluster)
+	if s.out.json {
+		return writeJSON(s.out.stdout(), cluster)
 	}
 	settings := cluster.Settings
 	var facts table
@@ -78,12 +78,12 @@ func showCluster(s *clientCommand, _ []string) error {
 	for _, warning := range cluster.Alarms {
 		facts.add("WARNING", warning)
 	}
-	if err := facts.write(s.stdout()); err != nil {
+	if err := facts.write(s.out.stdout()); err != nil {
 		return err
 	}
-	fmt.Fprintln(s.stdout())
+	fmt.Fprintln(s.out.stdout())
 	members := membersTable(cluster.Members)
-	return members.write(s.stdout())
+	return members.write(s.out.stdout())
 }
 
 func membersTable(members []api.Member) table {

@@ -67,14 +67,14 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 			return err
 		}
 		patch.Force = force
-		changed, err := s.SetCluster(s.command.Context(), patch)
+		changed, err := s.Client.SetCluster(s.Context(), patch)
 		if err != nil {
 			return err
 		}
-		if patch.Replicas != nil && !s.json && s.isUnfinished(changed.Change) {
+		if patch.Replicas != nil && !s.out.json && isUnfinished(s, changed.Change) {
 			changed.Note = strings.TrimSpace(fmt.Sprintf("%s\nto return to the earlier number: stead ring cancel %d", changed.Note, changed.Change))
 		}
-		return s.printChanged(changed, outcome{did: "set " + strings.Join(args, " "), movesSlots: patch.Replicas != nil, leftOn: theirDisks})
+		return printChanged(s, changed, outcome{did: "set " + strings.Join(args, " "), movesSlots: patch.Replicas != nil, leftOn: theirDisks})
 	})
 	try := exitDetailed(o.run(func(s *clientCommand, args []string) error { return trySettings(s, args, trial) }))
 	command.RunE = func(command *cobra.Command, args []string) error {
@@ -201,10 +201,10 @@ func slotBits(text string) (*int, error) {
 
 // isUnfinished reports whether a change could still be cancelled. The number of replicas changes at once if there are too few nodes
 // for more copies.
-func (s *clientCommand) isUnfinished(id api.ChangeID) bool {
+func isUnfinished(s *clientCommand, id api.ChangeID) bool {
 	if id == 0 {
 		return false
 	}
-	status := s.statusOf(id).Status
+	status := statusOf(s, id).Status
 	return status == api.ChangePending || status == api.ChangeRunning
 }

@@ -71,7 +71,7 @@ func trySettings(s *clientCommand, args []string, f trialFlags) error {
 			return usage("--dry-run is for keys and no-key, and for replicas alone, not for %s", name)
 		}
 	}
-	cluster, err := s.Cluster(s.command.Context())
+	cluster, err := s.Client.Cluster(s.Context())
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (t *settingsTrial) readFile(s *clientCommand, f trialFlags, next api.Settin
 		defer func() { _ = file.Close() }() // it was only read
 		input = file
 	}
-	now, err := s.Ring(s.command.Context())
+	now, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (t *settingsTrial) readFile(s *clientCommand, f trialFlags, next api.Settin
 	then.Settings = next
 	return readRequests(input, func(line requestLine) error {
 		t.add(line, routeByKey(now, line, f.cookie), routeByKey(&then, line, f.cookie))
-		return s.command.Context().Err()
+		return s.Context().Err()
 	})
 }
 
@@ -164,7 +164,7 @@ func routeByKey(view *ring.View, line requestLine, cookie string) (routed routed
 }
 
 func (t *settingsTrial) print(s *clientCommand, now api.Settings, hasFile bool) error {
-	err := s.print(t, func(out *table) {
+	err := s.out.print(t, func(out *table) {
 		if !hasFile {
 			out.header = []string{"SETTING", "NOW", "THEN"}
 			out.add("keys", strings.Join(now.Keys, ", "), strings.Join(t.Keys, ", "))
@@ -180,15 +180,15 @@ func (t *settingsTrial) print(s *clientCommand, now api.Settings, hasFile bool) 
 		return err
 	}
 	if hasFile {
-		s.say("%d of %s would have another key or none; %d that are rejected now would have one", len(t.Moved), plural(t.Requests, "request"), t.Gained)
+		s.out.say("%d of %s would have another key or none; %d that are rejected now would have one", len(t.Moved), plural(t.Requests, "request"), t.Gained)
 	}
 	switch {
 	case slices.Equal(now.Keys, t.Keys) && now.NoKey == t.NoKey:
-		s.say("the cluster has these settings already")
+		s.out.say("the cluster has these settings already")
 	case t.NeedsForce:
-		s.say("the change needs --force: requests could have another key, and not find their state")
+		s.out.say("the change needs --force: requests could have another key, and not find their state")
 	default:
-		s.say("the change needs no --force")
+		s.out.say("the change needs no --force")
 	}
 	if len(t.Moved) > 0 || !hasFile && t.NeedsForce {
 		return resultCode(exitChanges)

@@ -25,7 +25,7 @@ func newRunner(t *testing.T, line string, environment map[string]string, file st
 		t.Fatal(err)
 	}
 	write(t, path, file)
-	a := &proxyRunner{proxyFlags: f, command: command, given: readFlagValues(command.Flags())}
+	a := &proxyRunner{flags: f, command: command, given: readFlagValues(command.Flags())}
 	return a, a.open()
 }
 
@@ -140,7 +140,7 @@ func TestReloadFlags(t *testing.T) {
 	}
 	f := func(file, wantChanged, wantWaiting, want string) {
 		t.Helper()
-		write(t, a.file, file)
+		write(t, a.flags.file, file)
 		before := readFlagValues(a.command.Flags())
 		changed, waiting, err := a.reloadFlags(before)
 		if err != nil {
@@ -149,7 +149,7 @@ func TestReloadFlags(t *testing.T) {
 		if fmt.Sprint(changed) != wantChanged || fmt.Sprint(waiting) != wantWaiting {
 			t.Errorf("%q: changed %v, waiting %v; want %s, %s", file, changed, waiting, wantChanged, wantWaiting)
 		}
-		c := a.settings()
+		c := a.flags.settings()
 		if got := fmt.Sprint(c.Deadline, " ", c.StreamTimeout, " ", c.IdleTimeout, " ", c.Control, " ", c.Listen); got != want {
 			t.Errorf("%q: got %s, want %s", file, got, want)
 		}
@@ -170,7 +170,7 @@ func TestReloadFlagsRefuses(t *testing.T) {
 	}
 	f := func(file, want string) {
 		t.Helper()
-		write(t, a.file, file)
+		write(t, a.flags.file, file)
 		before := readFlagValues(a.command.Flags())
 		_, _, err := a.reloadFlags(before)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -196,7 +196,7 @@ func TestFlagValuesRestore(t *testing.T) {
 	}
 	flags := a.command.Flags()
 	before, shownBefore := readFlagValues(flags), fmt.Sprint(listFlags(flags))
-	write(t, a.file, "deadline = 5s\nbody-max = 7\nnonsense")
+	write(t, a.flags.file, "deadline = 5s\nbody-max = 7\nnonsense")
 	if _, _, err := a.reloadFlags(before); err == nil {
 		t.Fatal("it passes")
 	}
@@ -234,6 +234,6 @@ func TestLogLevelChanges(t *testing.T) {
 		}
 	}
 	f(slog.LevelInfo, false)
-	a.level.Set(slog.LevelDebug)
+	a.flags.server.level.Set(slog.LevelDebug)
 	f(slog.LevelDebug, true)
 }

@@ -31,7 +31,7 @@ Everyone who knows that address has your permissions. It is valid until the comm
 		Args: cobra.NoArgs,
 	}
 	o := newOperator(command)
-	command.RunE = o.run(func(s *clientCommand, _ []string) error { return o.serveConsole(s, listen, open) })
+	command.RunE = o.run(func(s *clientCommand, _ []string) error { return serveConsole(o, s, listen, open) })
 	command.Flags().StringVar(&listen, "listen", "127.0.0.1:0", "loopback `address` to serve the console on; port 0 selects a free one")
 	command.Flags().BoolVar(&open, "open", false, "open the console in your browser")
 	return command
@@ -43,7 +43,7 @@ type consoleAddress struct {
 }
 
 // serveConsole serves the console until the command's context ends.
-func (o *clientFlags) serveConsole(s *clientCommand, listen string, open bool) error {
+func serveConsole(o *clientFlags, s *clientCommand, listen string, open bool) error {
 	listener, err := transport.Security{}.Listen(listen)
 	if errors.Is(err, transport.ErrExposed) {
 		return usage("--listen must be a loopback address, because everyone who reaches it has your permissions; from another machine, use ssh -L")
@@ -52,40 +52,40 @@ func (o *clientFlags) serveConsole(s *clientCommand, listen string, open bool) e
 		return err
 	}
 	defer listener.Close()
-	caller, err := s.Whoami(s.command.Context())
+	caller, err := s.Client.Whoami(s.Context())
 	if noroute.Is(err) {
 		return advisedError{errors.New("the members run an earlier version, without the console"), "upgrade them"}
 	}
 	if err != nil {
 		return err
 	}
-	config, err := o.consoleConfig(s)
+	config, err := consoleConfig(o, s)
 	if err != nil {
 		return err
 	}
 	served := console.New(config)
 	defer served.Close()
 	address := consoleAddress{served.URL(listener.Addr())}
-	if err := s.print(address, func(t *table) { t.add(address.URL) }); err != nil {
+	if err := s.out.print(address, func(t *table) { t.add(address.URL) }); err != nil {
 		return err
 	}
 	may := "may change the cluster"
 	if caller.Authenticated {
 		may = fmt.Sprintf("has the permissions of %s %s", caller.Role, caller.Name)
 	}
-	s.say("open this address in your browser; everyone who knows it %s. Ctrl-C ends it", may)
+	s.out.say("open this address in your browser; everyone who knows it %s. Ctrl-C ends it", may)
 	if open {
 		remove, err := console.OpenBrowser(address.URL)
 		if err != nil {
-			s.say("%v", err)
+			s.out.say("%v", err)
 		} else {
 			defer remove()
 		}
 	}
-	return serveUntilDone(s.command.Context(), listener, served)
+	return serveUntilDone(s.Context(), listener, served)
 }
 
-func (o *clientFlags) consoleConfig(s *clientCommand) (config console.Config, err error) {
+func consoleConfig(o *clientFlags, s *clientCommand) (config console.Config, err error) {
 	logger := warningsOf(s.command)
 	config = console.Config{Actor: o.actorName()}
 	if config.Security, err = o.security(logger); err != nil {

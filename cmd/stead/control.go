@@ -16,7 +16,7 @@ import (
 )
 
 type controlFlags struct {
-	serverFlags
+	server    serverFlags
 	config    controlplane.Config
 	nodeCIDRs []string
 	state     stateFlags
@@ -61,7 +61,7 @@ The settings are for a new cluster; an existing one keeps its own. They are: --s
 			if err != nil {
 				return err
 			}
-			return serve(command, &f.serverFlags, config, controlplane.Open)
+			return serve(command, &f.server, config, controlplane.Open)
 		},
 	}
 	f.add(command)
@@ -71,7 +71,7 @@ The settings are for a new cluster; an existing one keeps its own. They are: --s
 }
 
 func (f *controlFlags) add(command *cobra.Command) {
-	f.serverFlags.add(command)
+	f.server.add(command)
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&config.Name, "name", config.Name, "name of the member")
 	flags.StringVar(&config.Listen, "listen", config.Listen, "`address` of the control API")
@@ -100,7 +100,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.StringArrayVar(&config.Webhooks, "webhook", nil, "`URL` to which changes are posted, up to 8; use the same ones on all members")
 	flags.StringVar(&f.hookKey, "webhook-key-file", "", "`file` with the key for signing webhook requests")
 	f.addMembership(command)
-	flags.StringVar(&f.tokenFile, "token-file", "", "`file` with the tokens that are accepted, one per line: ROLE NAME TOKEN")
+	flags.StringVar(&f.server.tokenFile, "token-file", "", "`file` with the tokens that are accepted, one per line: ROLE NAME TOKEN")
 	completeWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
 }
 
@@ -146,7 +146,7 @@ func raftAdvertised(config controlplane.Config) string {
 // complete returns the configuration in the flags.
 func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Config, err error) {
 	config = f.config
-	f.dataDir = config.DataDir
+	f.server.dataDir = config.DataDir
 	config.RaftAdvertise = raftAdvertised(config)
 	if err := f.state.readCache(command, &config.Settings.Keys); err != nil {
 		return config, err
@@ -155,7 +155,7 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 	config.Settings.NoKey = api.NoKey(f.noKey)
 	config.Settings.SlotBits = f.slots.bits
 	config.DNS.Mode = controlplane.DNSMode(f.dnsMode)
-	config.DNS.Security = transport.Security{Insecure: f.insecure || f.dnsOpen}
+	config.DNS.Security = transport.Security{Insecure: f.server.insecure || f.dnsOpen}
 	for _, text := range f.nodeCIDRs {
 		network, err := netip.ParsePrefix(text)
 		if err != nil {
@@ -171,14 +171,14 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 			return config, usageError{fmt.Errorf("invalid --webhook-key-file: %w", err)}
 		}
 	}
-	if config.Logger, err = f.logger(command); err != nil {
+	if config.Logger, err = f.server.logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleMember, Name: config.Name}, config.DataDir); err != nil {
+	if config.Security, err = f.server.security(config.Logger, transport.Identity{Role: transport.RoleMember, Name: config.Name}, config.DataDir); err != nil {
 		return config, err
 	}
-	if f.tokenFile != "" {
-		if config.Tokens, err = access.LoadTokens(f.tokenFile, config.Logger); err != nil {
+	if f.server.tokenFile != "" {
+		if config.Tokens, err = access.LoadTokens(f.server.tokenFile, config.Logger); err != nil {
 			return config, usageError{err}
 		}
 	}

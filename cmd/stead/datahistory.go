@@ -13,14 +13,19 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 )
 
 // recordTimeout limits a write to the history.
 const recordTimeout = 15 * time.Second
 
 // dataRecord is a command's entry in the history, if the command changes data on the nodes. A command needs no code for it: the
-// client of nodesConfig calls beginRecord before its first write, and clientFlags.run calls endRecord.
+// client of nodesConfig calls begin before its first write, and clientFlags.run calls end.
 type dataRecord struct {
+	members *client.Client
+	command *cobra.Command
+	out     *printer
+
 	once   sync.Once
 	err    error        // why the entry was not begun
 	change api.ChangeID // 0: there is no entry
@@ -30,48 +35,48 @@ type dataRecord struct {
 	isOptional bool
 }
 
-// beginRecord puts the command into the history, once. If it returns an error, the command must change nothing. A cluster that
+// begin puts the command into the history, once. If it returns an error, the command must change nothing. A cluster that
 // does not support such entries yet only causes a warning, so that commands work during an upgrade.
-func (s *clientCommand) beginRecord() error {
-	s.record.once.Do(func() {
-		begun, err := s.writeRecord(api.DataChange{Cause: historyText(cmp.Or(s.record.cause, commandWords(s.command)))})
+func (r *dataRecord) begin() error {
+	r.once.Do(func() {
+		begun, err := r.write(api.DataChange{Cause: historyText(cmp.Or(r.cause, commandWords(r.command)))})
 		switch code := api.CodeOf(err); {
 		case code == api.CodeUnsupported, code == api.CodeMethodNotAllowed:
-			s.say("the history will not show this command: finish the upgrade of the members, and raise the cluster's level")
-		case err != nil && s.record.isOptional && code != api.CodeForbidden:
-			s.say("the history will not show this command: %v", err)
+			r.out.say("the history will not show this command: finish the upgrade of the members, and raise the cluster's level")
+		case err != nil && r.isOptional && code != api.CodeForbidden:
+			r.out.say("the history will not show this command: %v", err)
 		default:
-			s.record.change, s.record.err = begun.Change, err
+			r.change, r.err = begun.Change, err
 		}
 	})
-	return s.record.err
+	return r.err
 }
 
-// endRecord adds the command's result to its entry, if it has one. err is the command's error.
-func (s *clientCommand) endRecord(err error) {
-	if s.record.change == 0 {
+// end adds the command's result to its entry, if it has one. err is the command's error.
+func (r *dataRecord) end(err error) {
+	if r.change == 0 {
 		return
 	}
-	result := cmp.Or(s.record.result, "succeeded")
+	result := cmp.Or(r.result, "succeeded")
 	if err != nil {
 		result = "failed"
 		if !errors.As(err, new(resultCode)) {
 			result += ": " + err.Error()
 		}
-		if s.record.result != "" {
-			result = s.record.result + "; " + result
+		if r.result != "" {
+			result = r.result + "; " + result
 		}
 	}
-	if _, err := s.writeRecord(api.DataChange{Change: s.record.change, Result: historyText(result)}); err != nil {
-		s.say("change %d in the history lacks the result: %v", s.record.change, err)
+	if _, err := r.write(api.DataChange{Change: r.change, Result: historyText(result)}); err != nil {
+		r.out.say("change %d in the history lacks the result: %v", r.change, err)
 	}
 }
 
-// writeRecord does not use the command's context: that has the conditions for one write, and may have ended.
-func (s *clientCommand) writeRecord(change api.DataChange) (api.ChangeResponse, error) {
+// write does not use the command's context: that has the conditions for one write, and may have ended.
+func (r *dataRecord) write(change api.DataChange) (api.ChangeResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
 	defer cancel()
-	return s.RecordDataChange(ctx, change)
+	return r.members.RecordDataChange(ctx, change)
 }
 
 // commandWords returns a command line without the flags that all commands have, and without those that do not change its effect.

@@ -67,7 +67,7 @@ func newDeployCommand(f *deployFlags) *cobra.Command {
 	omitVariables(flags)
 	groupFlags(command, flagGroup{"Usual flags", "wait canary message health env env-file unset force"}, flagGroup{"Flags for files", "dir own"},
 		flagGroup{imageFlagGroup.title, imageFlagNames + " reset"})
-	command.RunE = newOperator(command).withRollout(f.run)
+	command.RunE = withRollout(newOperator(command), f.run)
 	return command
 }
 
@@ -111,7 +111,7 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 		return fmt.Errorf("cannot deploy; no key has got the release: %w", err)
 	}
 	for _, notice := range likeDockerNotices(release, r.program.Base()) {
-		r.say("%s", notice)
+		r.session.out.say("%s", notice)
 	}
 	if err := r.apply(api.ActivateRelease, release); err != nil {
 		return err
@@ -122,10 +122,10 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 		return nil
 	}
 	if release.Number == 1 {
-		r.say("to give it to a key: stead keys create KEY --program %[1]s, or stead keys set KEY --program %[1]s", r.name)
+		r.session.out.say("to give it to a key: stead keys create KEY --program %[1]s, or stead keys set KEY --program %[1]s", r.name)
 	}
-	if status, err := r.ArchiveStatus(r.command.Context()); err == nil && status.Settings == nil {
-		r.say("warning: the cluster has no archive, so a rollback cannot bring back the data; see stead archive enable")
+	if status, err := r.session.Client.ArchiveStatus(r.session.Context()); err == nil && status.Settings == nil {
+		r.session.out.say("warning: the cluster has no archive, so a rollback cannot bring back the data; see stead archive enable")
 	}
 	if f.waits {
 		return r.try(release)
@@ -135,7 +135,7 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 
 // stage returns a new release when the nodes have its files.
 func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
-	ctx, finder := r.command.Context(), f.secretFinder(r)
+	ctx, finder := r.session.Context(), f.secretFinder(r)
 	if err = f.checkWords(finder); err != nil {
 		return release, err
 	}
@@ -157,8 +157,8 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 		}
 		defer bundle.Close()
 		f.asked.Pieces = bundle.Pieces
-		if !r.command.Flags().Changed("message") {
-			if cluster, err := r.Cluster(ctx); err == nil && cluster.Level >= api.PipelineLevel {
+		if !r.session.command.Flags().Changed("message") {
+			if cluster, err := r.session.Client.Cluster(ctx); err == nil && cluster.Level >= api.PipelineLevel {
 				f.asked.Message = deploy.LastCommit(ctx, f.dir)
 			}
 		}
@@ -170,8 +170,8 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 
 // stageWith is stage when the pieces are known. upload returns when the cluster has them.
 func (f *deployFlags) stageWith(r *rollout, upload func(api.Release) error) (release api.Release, err error) {
-	ctx := r.command.Context()
-	staged, err := r.StageRelease(ctx, f.asked)
+	ctx := r.session.Context()
+	staged, err := r.session.Client.StageRelease(ctx, f.asked)
 	if err == nil {
 		err = r.read()
 	}
@@ -190,7 +190,7 @@ func (f *deployFlags) stageWith(r *rollout, upload func(api.Release) error) (rel
 	}
 	_, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number, InnerVolumes: f.image.innerVolumes})
 	if warning.Load() != nil {
-		r.say("%s", *warning.Load())
+		r.session.out.say("%s", *warning.Load())
 	}
 	return release, err
 }

@@ -13,12 +13,12 @@ import (
 
 // packImage reads the layers that the cluster lacks, and makes the image that of the release. It first refuses what it can without them.
 func (f *deployFlags) packImage(r *rollout, finder *secrets.Finder) (*deploy.Layers, error) {
-	ctx := r.command.Context()
+	ctx := r.session.Context()
 	architecture, err := r.architecture()
 	if err != nil {
 		return nil, err
 	}
-	source, err := image.Open(ctx, image.Locate(f.image.name, f.relativeTo), architecture, r.command.InOrStdin(), func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
+	source, err := image.Open(ctx, image.Locate(f.image.name, f.relativeTo), architecture, r.session.command.InOrStdin(), func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
 	if err != nil {
 		return nil, explainImage(f.image.name, err)
 	}
@@ -50,14 +50,14 @@ func (f *deployFlags) packImage(r *rollout, finder *secrets.Finder) (*deploy.Lay
 
 // architecture returns that of the nodes, if the cluster can run images.
 func (r *rollout) architecture() (string, error) {
-	cluster, err := r.Cluster(r.command.Context())
+	cluster, err := r.session.Client.Cluster(r.session.Context())
 	if err != nil {
 		return "", err
 	} else if cluster.Level < api.ImageLevel {
 		err = fmt.Errorf("images need level %d, and the cluster is at level %d", api.ImageLevel, cluster.Level)
 		return "", advisedError{err, "upgrade all members and nodes, and raise the level; see docs/operating/upgrades.md"}
 	}
-	list, err := r.Nodes(r.command.Context())
+	list, err := r.session.Client.Nodes(r.session.Context())
 	if err != nil {
 		return "", err
 	}
@@ -99,7 +99,7 @@ func (f *deployFlags) checkImage(r *rollout, source *image.Source, finder *secre
 	}
 	all := api.ImageSettings{Volumes: source.Volumes}
 	if left := all.VolumesOutside(declared.With(overrides)); len(left) > 0 {
-		r.say("the image's volume %s is not replicated, because --volume does not name it", strings.Join(left, ", "))
+		r.session.out.say("the image's volume %s is not replicated, because --volume does not name it", strings.Join(left, ", "))
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func explainImage(name string, err error) error {
 
 // uploadLayers returns when the layers of the staged release are replicated, and says what the release has of its image.
 func (r *rollout) uploadLayers(layers *deploy.Layers, release api.Release) error {
-	sent, err := r.nodes.UploadLayers(r.command.Context(), layers)
+	sent, err := r.nodes.UploadLayers(r.session.Context(), layers)
 	r.line.end()
 	if err != nil {
 		return err
@@ -139,6 +139,6 @@ func (r *rollout) uploadLayers(layers *deploy.Layers, release api.Release) error
 	if len(settings.Volumes) > 0 {
 		kept = "replicates " + strings.Join(settings.Volumes, ", ")
 	}
-	r.say("%s: port %d; %s; sent %d of %s, %s", layers.Image.Name, settings.Port, kept, layers.New, plural(len(layers.Image.Layers), "layer"), formatBytes(uint64(sent)))
+	r.session.out.say("%s: port %d; %s; sent %d of %s, %s", layers.Image.Name, settings.Port, kept, layers.New, plural(len(layers.Image.Layers), "layer"), formatBytes(uint64(sent)))
 	return nil
 }

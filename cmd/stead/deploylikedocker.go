@@ -33,7 +33,7 @@ func (r *rollout) fitHealthCheck(image *api.Image) error {
 }
 
 func (r *rollout) knowsLikeDocker() (bool, error) {
-	cluster, err := r.Cluster(r.command.Context())
+	cluster, err := r.session.Client.Cluster(r.session.Context())
 	if err != nil {
 		return false, err
 	}

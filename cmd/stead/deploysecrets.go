@@ -33,7 +33,7 @@ func (f *deployFlags) secretFinder(r *rollout) *secrets.Finder {
 		if path.Base(name) != setup.SecretsDir {
 			return false
 		}
-		r.say("left out %q: no tenant may read it. If an earlier release has it, see docs/operating/security.md#after-a-secret-has-leaked", name)
+		r.session.out.say("left out %q: no tenant may read it. If an earlier release has it, see docs/operating/security.md#after-a-secret-has-leaked", name)
 		return true
 	}
 	return finder
@@ -75,11 +75,11 @@ func (f *deployFlags) pack(r *rollout, finder *secrets.Finder) (*deploy.Bundle, 
 		}
 		if isLeftOut && path.Base(name) == ".env" { // some programs need it
 			r.line.end()
-			r.say("left out %q; the line !.env in %s would include it", name, deploy.IgnoreName)
+			r.session.out.say("left out %q; the line !.env in %s would include it", name, deploy.IgnoreName)
 		}
 		return isLeftOut
 	}
-	bundle, err := deploy.Pack(r.command.Context(), f.dir, finder, func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
+	bundle, err := deploy.Pack(r.session.Context(), f.dir, finder, func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
 	if _, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
 		return nil, fmt.Errorf("in %s, %w", f.dir, err)
 	} else if err != nil {
@@ -87,7 +87,7 @@ func (f *deployFlags) pack(r *rollout, finder *secrets.Finder) (*deploy.Bundle, 
 	}
 	if private = slices.Compact(slices.Sorted(slices.Values(append(private, finder.OtherKeys...)))); len(private) > 0 {
 		r.line.end()
-		r.say("warning: every tenant can read %s that may be private, such as %q; to leave files out, list them in %s",
+		r.session.out.say("warning: every tenant can read %s that may be private, such as %q; to leave files out, list them in %s",
 			plural(len(private), "path"), private[:min(len(private), namedMax)], filepath.Join(f.dir, deploy.IgnoreName))
 	}
 	return bundle, nil

@@ -29,7 +29,7 @@ type triedKeys struct {
 // try starts a release for as many keys as stop its rollout if they fail, and watches their programs. A key for which no other release
 // starts either does not count, unless all are such keys.
 func (r *rollout) try(release api.Release) error {
-	census, err := r.nodes.Census(r.command.Context())
+	census, err := r.nodes.Census(r.session.Context())
 	if err != nil {
 		return fmt.Errorf("cannot try the release: %w", err)
 	}
@@ -69,7 +69,7 @@ func (r *rollout) startEnough(keys []string, release int) triedKeys {
 		r.line.end()
 		for _, one := range batch {
 			if one.err != nil {
-				r.say("cannot start %s: %v", printableKey(one.key), one.err)
+				r.session.out.say("cannot start %s: %v", printableKey(one.key), one.err)
 			}
 			tried.add(one)
 		}
@@ -80,13 +80,13 @@ func (r *rollout) startEnough(keys []string, release int) triedKeys {
 
 // start returns when a key's program has run for a while, or has failed.
 func (r *rollout) start(encoded string, release int) triedKey {
-	ctx := r.command.Context()
+	ctx := r.session.Context()
 	key, err := api.DecodeKey(encoded)
 	if err != nil {
 		return triedKey{key: encoded, err: err}
 	}
 	crash, err := r.nodes.Try(ctx, key, release)
-	detail, unknown := r.Key(ctx, key)
+	detail, unknown := r.session.Client.Key(ctx, key)
 	tried := triedKey{key: encoded, crash: crash, err: cmp.Or(err, unknown)}
 	if detail.Process != nil && detail.Process.Settings != nil {
 		tried.settings = *detail.Process.Settings
@@ -120,16 +120,16 @@ func (t *triedKeys) add(one triedKey) {
 
 // judge returns the result of the command. before has the release's keys from before they were tried.
 func (r *rollout) judge(t triedKeys, before releasecall.Count) error {
-	stderr, advice := r.command.ErrOrStderr(), "deploy a correction, or: stead programs rollback "+r.name
+	stderr, advice := r.session.out.stderr(), "deploy a correction, or: stead programs rollback "+r.name
 	switch {
 	case len(t.crashes) > 0:
 		writeFailure(stderr, r.name, "has crashed", t.crashes[0])
 		return advisedError{fmt.Errorf("release %d has crashed just after its start for %s; keys still get it", t.release, plural(len(t.crashes), "key")), advice}
 	case t.failed == 0 && t.started > 0:
-		r.say("release %d has started for %s", t.release, plural(max(t.started, before.Keys), "key"))
+		r.session.out.say("release %d has started for %s", t.release, plural(max(t.started, before.Keys), "key"))
 		return nil
 	case t.failed+before.Failed+before.Due+before.Keys == 0:
-		r.say("no key is due for release %d, so it was not tried", t.release)
+		r.session.out.say("no key is due for release %d, so it was not tried", t.release)
 		return nil
 	case t.failed == 0 && t.shown == nil:
 		return advisedError{fmt.Errorf("release %d is deployed, but no key could try it", t.release), "see: stead programs"}

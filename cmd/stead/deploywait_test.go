@@ -15,7 +15,7 @@ import (
 func TestPostponedReleaseIsNotBlamed(t *testing.T) {
 	command := new(cobra.Command)
 	command.SetErr(io.Discard)
-	r := &rollout{clientCommand: &clientCommand{command: command}, name: "notes"}
+	r := &rollout{session: newSession(command, nil, outputTable), name: "notes"}
 	f := func(failed []api.FailedStart, before releasecall.Count, wantError, wantAdvice string) {
 		t.Helper()
 		tried := triedKeys{release: 2}

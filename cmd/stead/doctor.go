@@ -33,7 +33,7 @@ Exit codes: 0 no problem, 1 warnings, 2 requests fail or nothing can change.`,
 		Args: cobra.NoArgs,
 	}
 	o := newOperator(command)
-	o.list(command, nil, func(s *clientCommand, _ []string) error { return o.gatherAndCheck(s) })
+	o.list(command, nil, func(s *clientCommand, _ []string) error { return gatherAndCheck(o, s) })
 	return command
 }
 
@@ -43,7 +43,7 @@ type doctorReport struct {
 	Findings []doctor.Finding `json:"findings"`
 }
 
-func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
+func gatherAndCheck(o *clientFlags, s *clientCommand) error {
 	security, err := o.security(warningsOf(s.command))
 	if err != nil {
 		return err
@@ -73,14 +73,14 @@ func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
 		}
 		config.Members = append(config.Members, base)
 	}
-	findings := doctor.Examine(doctor.Gather(client.WithConsistency(s.command.Context(), "stale"), config))
+	findings := doctor.Examine(doctor.Gather(client.WithConsistency(s.Context(), "stale"), config))
 	for i, finding := range findings {
 		if finding.Level > doctor.OK {
 			findings[i].Do = adviceInSetup(s.command, finding.What, finding.Do)
 		}
 	}
 	worst := doctor.Worst(findings)
-	err = s.print(doctorReport{worst, findings}, func(t *table) {
+	err = s.out.print(doctorReport{worst, findings}, func(t *table) {
 		for _, finding := range findings {
 			t.add(finding.Level, subjectOf(finding), describeFinding(finding))
 		}

@@ -26,14 +26,14 @@ func domainsCommand() *cobra.Command {
 	command := &cobra.Command{Use: "domains", Short: "List, add and remove customers' hosts, with certificates", Long: domainsLong, Args: cobra.NoArgs}
 	o := newOperator(command)
 	o.list(command, domainColumns, func(s *clientCommand, _ []string) error {
-		list, err := s.Domains(s.command.Context(), "")
+		list, err := s.Client.Domains(s.Context(), "")
 		if err != nil {
 			return err
 		}
 		if list.Account != "" {
-			s.say("account at the CA: %s", list.Account)
+			s.out.say("account at the CA: %s", list.Account)
 		}
-		return s.print(list, func(t *table) { *t = domainsTable(list.Domains...) })
+		return s.out.print(list, func(t *table) { *t = domainsTable(list.Domains...) })
 	})
 	command.AddCommand(domainsAddCommand(o), domainsRemoveCommand(o))
 	return command
@@ -60,14 +60,14 @@ func domainsRemoveCommand(o *clientFlags) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove HOST", Short: "Remove a host, with its certificate", Example: "  stead domains remove shop.acme.com", Args: cobra.ExactArgs(1),
 		RunE: o.run(func(s *clientCommand, args []string) error {
-			removed, err := s.RemoveDomain(s.command.Context(), args[0])
+			removed, err := s.Client.RemoveDomain(s.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			if removed.Note != "" {
-				s.say("%s", removed.Note)
+				s.out.say("%s", removed.Note)
 			}
-			return s.print(removed, func(t *table) { t.add("removed", removed.Host) })
+			return s.out.print(removed, func(t *table) { t.add("removed", removed.Host) })
 		}),
 	}
 }
@@ -77,11 +77,11 @@ func keyOfHost(s *clientCommand, host string) (string, error) {
 	if _, problem := domains.ParseHost(host); problem != nil {
 		return "", nil
 	}
-	list, err := s.Domains(s.command.Context(), host)
+	list, err := s.Client.Domains(s.Context(), host)
 	switch {
 	case api.CodeOf(err) == api.CodeForbidden:
-		if status, err := s.DomainStatus(s.command.Context()); err != nil || len(status.States) > 0 {
-			s.say("a listed host would decide before the rules; only operators see those")
+		if status, err := s.Client.DomainStatus(s.Context()); err != nil || len(status.States) > 0 {
+			s.out.say("a listed host would decide before the rules; only operators see those")
 		}
 		return "", nil
 	case noroute.Is(err): // the members run an earlier version
@@ -92,10 +92,10 @@ func keyOfHost(s *clientCommand, host string) (string, error) {
 	}
 	listed := list.Domains[len(list.Domains)-1] // a wildcard comes first
 	if listed.Redirect != "" {
-		s.say("proxies redirect this host to %s", listed.Redirect)
+		s.out.say("proxies redirect this host to %s", listed.Redirect)
 	}
 	if listed.API {
-		s.say("proxies lead this host to the control API")
+		s.out.say("proxies lead this host to the control API")
 	}
 	return listed.Key, nil
 }

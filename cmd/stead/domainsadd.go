@@ -54,27 +54,27 @@ func (f *domainsAddFlags) run(s *clientCommand, args []string) error {
 		return usage("--redirect needs a host; to end a redirect, add the host with its key, or remove it")
 	}
 	f.Host, f.Key = args[0], cmp.Or(keys...)
-	added, err := s.AddDomain(s.command.Context(), f.DomainAdd)
+	added, err := s.Client.AddDomain(s.Context(), f.DomainAdd)
 	if err != nil {
 		return err
 	}
-	s.tell("added host %s", added.Host)
+	s.out.tell("added host %s", added.Host)
 	if added.Note != "" {
-		s.say("%s", added.Note)
+		s.out.say("%s", added.Note)
 	}
 	if strings.Count(f.Certificate, "BEGIN CERTIFICATE") == 1 {
-		s.say("%s has no chain: only clients that trust its issuer itself accept it", f.cert)
+		s.out.say("%s has no chain: only clients that trust its issuer itself accept it", f.cert)
 	}
 	if key, err := api.DecodeKey(added.Key); added.API {
-		s.say("proxies pass requests for https://%s with a token on to the control API", added.Host)
+		s.out.say("proxies pass requests for https://%s with a token on to the control API", added.Host)
 	} else if err != nil && added.Redirect != "" {
-		s.say("%s belongs to no key: it redirects until you remove it", added.Host)
+		s.out.say("%s belongs to no key: it redirects until you remove it", added.Host)
 	} else if err != nil {
-		s.say("%s belongs to no key: the key rules decide for each request", added.Host)
-	} else if detail, err := s.Key(s.command.Context(), key); err == nil && !detail.HasState {
-		s.say("key %s has no state yet", printableKey(added.Key))
+		s.out.say("%s belongs to no key: the key rules decide for each request", added.Host)
+	} else if detail, err := s.Client.Key(s.Context(), key); err == nil && !detail.HasState {
+		s.out.say("key %s has no state yet", printableKey(added.Key))
 	}
-	return s.print(added, func(t *table) { *t = domainsTable(added.Domain) })
+	return s.out.print(added, func(t *table) { *t = domainsTable(added.Domain) })
 }
 
 func (f *domainsAddFlags) readCertificate() (err error) {

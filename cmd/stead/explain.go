@@ -53,7 +53,7 @@ func explainRequest(s *clientCommand, method, target string, f explainFlags) err
 	if err != nil {
 		return err
 	}
-	view, err := s.Ring(s.command.Context())
+	view, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func explainRequest(s *clientCommand, method, target string, f explainFlags) err
 	if err != nil {
 		return err
 	}
-	return s.print(found, func(t *table) {
+	return s.out.print(found, func(t *table) {
 		if found.Rule == "" {
 			t.add("why", found.Why)
 			return

@@ -88,8 +88,8 @@ func (k *keySelection) parse(pattern, directories string) (selection databases.S
 }
 
 // exportsDirectories reports whether the keys of the cluster are directories or databases. It refuses a cluster that has neither.
-func (s *clientCommand) exportsDirectories() (bool, error) {
-	list, err := s.Nodes(s.command.Context())
+func exportsDirectories(s *clientCommand) (bool, error) {
+	list, err := s.Client.Nodes(s.Context())
 	if err != nil {
 		return false, err
 	}

@@ -33,7 +33,7 @@ func databasesCommand(
 	command.Args = cobra.NoArgs
 	o := newOperator(command)
 	command.RunE = o.run(func(s *clientCommand, _ []string) (err error) {
-		isDirectories, err := s.parsePatterns(config, keys, text, directories)
+		isDirectories, err := parsePatterns(s, config, keys, text, directories)
 		if err != nil {
 			return err
 		}
@@ -46,21 +46,21 @@ func databasesCommand(
 			return err
 		}
 		defer closeResolver()
-		view, err := s.Ring(command.Context())
+		view, err := s.Client.Ring(command.Context())
 		if err != nil {
 			return err
 		}
 		config.Nodes = slotclient.New(nodes, view)
 		defer config.Nodes.Close()
 		line := newProgressLine(command.ErrOrStderr())
-		if !s.json {
+		if !s.out.json {
 			config.Progress = showDatabases(line, noun)
 		}
 		result, err := move(command.Context(), *config)
-		if line.end(); err == nil && s.hasFilesBesideDatabases() {
-			s.say("keys of this cluster have databases and files: --sqlite copies only the first, --directories only the second")
+		if line.end(); err == nil && hasFilesBesideDatabases(s) {
+			s.out.say("keys of this cluster have databases and files: --sqlite copies only the first, --directories only the second")
 		}
-		return s.reportDatabases(result, verb, noun, err)
+		return reportDatabases(s, result, verb, noun, err)
 	})
 	flags := command.Flags()
 	flags.StringVar(&text, "sqlite", "", patternUsage)
@@ -71,7 +71,7 @@ func databasesCommand(
 }
 
 // parsePatterns completes a configuration with the values of --sqlite and --directories, and reports whether directories are copied.
-func (s *clientCommand) parsePatterns(config *databases.Config, keys *keySelection, text, directories string) (isDirectories bool, err error) {
+func parsePatterns(s *clientCommand, config *databases.Config, keys *keySelection, text, directories string) (isDirectories bool, err error) {
 	if config.Selection, err = keys.parse(text, directories); err != nil {
 		return false, err
 	}
@@ -83,7 +83,7 @@ func (s *clientCommand) parsePatterns(config *databases.Config, keys *keySelecti
 	case config.Parallel < 1:
 		return false, usage("--parallel is at least 1, not %d", config.Parallel)
 	case config.ChoosePattern:
-		return s.exportsDirectories()
+		return exportsDirectories(s)
 	case config.Path == "":
 		if config.Pattern, err = dbpath.ParsePattern(text + directories); err != nil {
 			return false, usageError{err}
@@ -93,29 +93,29 @@ func (s *clientCommand) parsePatterns(config *databases.Config, keys *keySelecti
 }
 
 // hasFilesBesideDatabases reports whether a node is known to run with --files.
-func (s *clientCommand) hasFilesBesideDatabases() bool {
-	list, _ := s.Nodes(s.command.Context()) // it only decides about a hint
+func hasFilesBesideDatabases(s *clientCommand) bool {
+	list, _ := s.Client.Nodes(s.Context()) // it only decides about a hint
 	return slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Kind().Serves(api.KindSQLiteFiles) })
 }
 
 // reportDatabases prints the result of an import or export, and returns an error if databases are missing.
-func (s *clientCommand) reportDatabases(result databases.Result, verb, noun string, err error) error {
-	isInterrupted := s.command.Context().Err() != nil
+func reportDatabases(s *clientCommand, result databases.Result, verb, noun string, err error) error {
+	isInterrupted := s.Context().Err() != nil
 	if err != nil && !isInterrupted {
 		var skipped table
 		addSkipped(&skipped, result.Skipped)
-		return errors.Join(fmt.Errorf("nothing was %s: %w", verb, err), skipped.write(s.command.ErrOrStderr()))
+		return errors.Join(fmt.Errorf("nothing was %s: %w", verb, err), skipped.write(s.out.stderr()))
 	}
 	s.record.result = fmt.Sprintf("%s %s, replaced %d", verb, plural(result.Copied, noun), len(result.Replaced))
 	was := "was"
 	if result.DryRun {
 		was = "would be"
-		defer s.say("this was a dry run: nothing was changed")
+		defer s.out.say("this was a dry run: nothing was changed")
 	}
 	for _, d := range result.Unchecked {
-		s.say("%s", strings.Map(withoutControls, fmt.Sprintf("%s %s %s, but %s", d.Path, was, verb, d.Detail)))
+		s.out.say("%s", strings.Map(withoutControls, fmt.Sprintf("%s %s %s, but %s", d.Path, was, verb, d.Detail)))
 	}
-	if err := s.print(result, func(t *table) { drawDatabases(t, result, verb, noun) }); err != nil {
+	if err := s.out.print(result, func(t *table) { drawDatabases(t, result, verb, noun) }); err != nil {
 		return err
 	}
 	switch missing := len(result.Failed); {

@@ -46,17 +46,17 @@ func readKeyList(s *clientCommand, path string, isHex bool) (keyList, error) {
 
 // start gives a job its list and starts it. If the job does not get all of the list, start cancels it.
 func (l keyList) start(s *clientCommand, job api.Job) (api.Job, error) {
-	ctx := s.command.Context()
-	view, err := s.Ring(ctx)
+	ctx := s.Context()
+	view, err := s.Client.Ring(ctx)
 	if err == nil {
-		upload := listUpload{keyList: l, s: s, job: job.ID, view: view, line: newProgressLine(s.command.ErrOrStderr())}
+		upload := listUpload{list: l, session: s, job: job.ID, view: view, line: s.out.progress()}
 		err = upload.run()
 	}
 	if err != nil {
-		_, cancelErr := s.CancelJob(context.WithoutCancel(ctx), job.ID)
+		_, cancelErr := s.Client.CancelJob(context.WithoutCancel(ctx), job.ID)
 		return job, errors.Join(fmt.Errorf("%w; no request was sent", err), cancelErr)
 	}
-	started, err := s.ResumeJob(ctx, job.ID, api.JobOptions{})
+	started, err := s.Client.ResumeJob(ctx, job.ID, api.JobOptions{})
 	if err != nil {
 		return job, advisedError{err, fmt.Sprintf("see whether it has started: stead jobs show %d", job.ID)}
 	}
@@ -65,26 +65,26 @@ func (l keyList) start(s *clientCommand, job api.Job) (api.Job, error) {
 
 // listUpload sends a list to its job.
 type listUpload struct {
-	keyList
-	s    *clientCommand
-	job  api.JobID
-	view *ring.View
-	line *progressLine
-	sent int
+	list    keyList
+	session *clientCommand
+	job     api.JobID
+	view    *ring.View
+	line    *progressLine
+	sent    int
 }
 
 // run refuses a list in which a line may have been misread, unless its key has state: the request could create that key.
 func (u *listUpload) run() error {
 	defer u.line.end()
 	var doubtful, others []keyfile.Listed
-	for _, key := range u.keys[1:] {
+	for _, key := range u.list.keys[1:] {
 		if key.Doubt != "" {
 			doubtful = append(doubtful, key)
 		} else {
 			others = append(others, key)
 		}
 	}
-	first := u.keys[0]
+	first := u.list.keys[0]
 	isFirstNew, err := u.addAll([]keyfile.Listed{first})
 	if err == nil {
 		_, err = u.addAll(doubtful)
@@ -96,19 +96,19 @@ func (u *listUpload) run() error {
 	if err != nil {
 		return err
 	}
-	if isFirstNew > 0 && len(u.keys) > 1 && (withoutState == 0 || keyfile.IsHeading(first.Key)) {
+	if isFirstNew > 0 && len(u.list.keys) > 1 && (withoutState == 0 || keyfile.IsHeading(first.Key)) {
 		first.Doubt = "seems to be a heading (if it is a key, move it down)"
 		return u.refusal(first)
 	}
 	if u.line.end(); withoutState+isFirstNew > 0 {
-		u.s.say("%d of the %s in %s have no state that the nodes know of; they get the request too",
-			withoutState+isFirstNew, plural(len(u.keys), "key"), u.source)
+		u.session.out.say("%d of the %s in %s have no state that the nodes know of; they get the request too",
+			withoutState+isFirstNew, plural(len(u.list.keys), "key"), u.list.source)
 	}
 	return nil
 }
 
 func (u *listUpload) refusal(key keyfile.Listed) error {
-	return fmt.Errorf("cannot use %s: line %d %s, and there is no key %q", u.source, key.Line, key.Doubt, api.Truncate(string(key.Key)))
+	return fmt.Errorf("cannot use %s: line %d %s, and there is no key %q", u.list.source, key.Line, key.Doubt, api.Truncate(string(key.Key)))
 }
 
 // addAll adds keys in pages, and returns how many have no state.
@@ -124,8 +124,8 @@ func (u *listUpload) addAll(keys []keyfile.Listed) (withoutState int64, err erro
 			}
 		}
 		withoutState, u.sent = withoutState+count, u.sent+len(page)
-		if len(u.keys) > listPageKeys {
-			u.line.draw(u.sent, len(u.keys), fmt.Sprintf("%d of %s listed", u.sent, plural(len(u.keys), "key")))
+		if len(u.list.keys) > listPageKeys {
+			u.line.draw(u.sent, len(u.list.keys), fmt.Sprintf("%d of %s listed", u.sent, plural(len(u.list.keys), "key")))
 		}
 	}
 	return withoutState, nil
@@ -155,6 +155,8 @@ func (u *listUpload) add(keys []keyfile.Listed) (withoutState int64, err error) 
 	for _, key := range keys {
 		page.Keys = append(page.Keys, api.EncodeKey(key.Key))
 	}
-	added, err := persistently(u.s.command.Context(), func(ctx context.Context) (api.JobKeysAdded, error) { return u.s.AddJobKeys(ctx, u.job, page) })
+	added, err := persistently(u.session.Context(), func(ctx context.Context) (api.JobKeysAdded, error) {
+		return u.session.Client.AddJobKeys(ctx, u.job, page)
+	})
 	return added.WithoutState, err
 }

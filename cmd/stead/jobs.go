@@ -32,20 +32,20 @@ func jobsCommand() *cobra.Command {
 	}
 	o := newOperator(command)
 	o.list(command, jobColumns, listJobs)
-	show := o.jobCommand("show", "Show a job, and its failed keys with their responses", nil)
+	show := jobCommand(o, "show", "Show a job, and its failed keys with their responses", nil)
 	o.list(o.listsKeys(show), nil, withJobID(showJob))
 	command.AddCommand(show,
-		o.listsKeys(o.jobCommand("wait", "Wait until a job has ended, or has paused by itself; the exit code is that of keys each", (*clientCommand).awaitJob)),
-		o.jobCommand("pause", "Pause a job, and wait for its requests in progress", stopJob((*client.Client).PauseJob)),
-		o.jobCommand("cancel", "End a job, and wait for its requests in progress", stopJob((*client.Client).CancelJob)),
-		o.continueCommand("resume", "Continue a paused job, or change the limits of a running one", (*client.Client).ResumeJob),
-		o.continueCommand("retry", "Send the request again to the failed keys of a job; a paused one then continues", (*client.Client).RetryJob),
+		o.listsKeys(jobCommand(o, "wait", "Wait until a job has ended, or has paused by itself; the exit code is that of keys each", awaitJob)),
+		jobCommand(o, "pause", "Pause a job, and wait for its requests in progress", stopJob((*client.Client).PauseJob)),
+		jobCommand(o, "cancel", "End a job, and wait for its requests in progress", stopJob((*client.Client).CancelJob)),
+		continueCommand(o, "resume", "Continue a paused job, or change the limits of a running one", (*client.Client).ResumeJob),
+		continueCommand(o, "retry", "Send the request again to the failed keys of a job; a paused one then continues", (*client.Client).RetryJob),
 	)
 	return command
 }
 
 // jobCommand returns a command whose argument is a job.
-func (o *clientFlags) jobCommand(name, short string, run func(*clientCommand, api.JobID) error) *cobra.Command {
+func jobCommand(o *clientFlags, name, short string, run func(*clientCommand, api.JobID) error) *cobra.Command {
 	return &cobra.Command{
 		Use: name + " ID", Short: short, Example: "  stead jobs " + name + " 3", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: o.complete(1, jobWords), RunE: o.run(withJobID(run)),
@@ -71,20 +71,20 @@ func jobWords(ctx context.Context, c *client.Client) (words []string) {
 }
 
 func listJobs(s *clientCommand, _ []string) error {
-	list, err := s.Jobs(s.command.Context())
+	list, err := s.Client.Jobs(s.Context())
 	if err != nil {
 		return err
 	}
-	if len(list.Jobs) == 0 && !s.json {
-		s.say("there are no jobs; stead keys each starts one")
+	if len(list.Jobs) == 0 && !s.out.json {
+		s.out.say("there are no jobs; stead keys each starts one")
 		return nil
 	}
-	return s.printJobs(list, list.Jobs...)
+	return printJobs(s.out, list, list.Jobs...)
 }
 
 // printJobs prints a value as JSON, or jobs as a table.
-func (s *clientCommand) printJobs(value any, jobs ...api.Job) error {
-	return s.print(value, func(t *table) {
+func printJobs(out *printer, value any, jobs ...api.Job) error {
+	return out.print(value, func(t *table) {
 		t.header = jobColumns
 		for _, job := range jobs {
 			t.add(job.ID, job.Status, job.Succeeded, job.Failed, job.Remaining, formatTime(job.Created), job.Actor, jobRequestLine(job), job.Detail)
@@ -106,31 +106,31 @@ func jobRequestLine(job api.Job) string {
 
 func stopJob(stop func(*client.Client, context.Context, api.JobID) (api.Job, error)) func(*clientCommand, api.JobID) error {
 	return func(s *clientCommand, id api.JobID) error {
-		job, err := stop(s.Client, s.command.Context(), id)
+		job, err := stop(s.Client, s.Context(), id)
 		if err == nil {
-			job, err = s.followJob(id, func(job api.Job) bool { return !job.Active || job.Status == api.JobRunning }, func(api.Job) {})
+			job, err = followJob(s, id, func(job api.Job) bool { return !job.Active || job.Status == api.JobRunning }, func(api.Job) {})
 		}
 		if err != nil {
 			return err
 		}
-		s.tell("job %d is %s", id, job.Status)
-		return s.printJobs(job, job)
+		s.out.tell("job %d is %s", id, job.Status)
+		return printJobs(s.out, job, job)
 	}
 }
 
-func (o *clientFlags) continueCommand(name, short string, do func(*client.Client, context.Context, api.JobID, api.JobOptions) (api.Job, error)) *cobra.Command {
+func continueCommand(o *clientFlags, name, short string, do func(*client.Client, context.Context, api.JobID, api.JobOptions) (api.Job, error)) *cobra.Command {
 	var f jobOptionFlags
-	command := o.jobCommand(name, short, func(s *clientCommand, id api.JobID) error {
+	command := jobCommand(o, name, short, func(s *clientCommand, id api.JobID) error {
 		options, err := f.options(s.command.Flags())
 		if err != nil {
 			return err
 		}
-		job, err := do(s.Client, s.command.Context(), id, options)
+		job, err := do(s.Client, s.Context(), id, options)
 		if err != nil {
 			return err
 		}
-		s.say("job %d is %s; to wait for it: stead jobs wait %d", id, job.Status, id)
-		return s.printJobs(job, job)
+		s.out.say("job %d is %s; to wait for it: stead jobs wait %d", id, job.Status, id)
+		return printJobs(s.out, job, job)
 	})
 	f.add(command.Flags(), 0)
 	return command

@@ -30,36 +30,36 @@ type jobReport struct {
 }
 
 func showJob(s *clientCommand, id api.JobID) error {
-	job, err := s.Job(s.command.Context(), id)
+	job, err := s.Client.Job(s.Context(), id)
 	if err != nil {
 		return err
 	}
-	return s.printJob(job, math.MaxInt)
+	return printJob(s, job, math.MaxInt)
 }
 
 // printJob prints a job. Its table has at most limit failed keys.
-func (s *clientCommand) printJob(job api.Job, limit int) error {
-	if s.json || s.onlyKeys {
+func printJob(s *clientCommand, job api.Job, limit int) error {
+	if s.out.json || s.out.onlyKeys {
 		limit = math.MaxInt
 	}
-	report, listErr := s.reportOf(job, limit)
-	if api.CodeOf(listErr) == api.CodeForbidden && !s.onlyKeys {
-		s.say("only operators see the failed keys")
+	report, listErr := reportOf(s, job, limit)
+	if api.CodeOf(listErr) == api.CodeForbidden && !s.out.onlyKeys {
+		s.out.say("only operators see the failed keys")
 		listErr = nil
 	}
-	err := s.print(report, func(t *table) {
+	err := s.out.print(report, func(t *table) {
 		describeJob(t, job)
 		for _, failure := range report.Failures {
 			t.key(failure.Key)
 		}
 	})
-	if err == nil && !s.json && !s.onlyKeys && len(report.Failures) > 0 {
+	if err == nil && !s.out.json && !s.out.onlyKeys && len(report.Failures) > 0 {
 		t := table{header: []string{"FAILED KEY", "STATUS", "TIME", "RESPONSE"}}
 		for _, failure := range report.Failures[:min(limit, len(report.Failures))] {
 			t.add(keyArgument(failure.Key), strings.TrimPrefix(strconv.Itoa(failure.Status), "0"), formatTime(failure.Time), printableText(failure.Response))
 		}
-		fmt.Fprintln(s.stdout())
-		err = t.write(s.stdout())
+		fmt.Fprintln(s.out.stdout())
+		err = t.write(s.out.stdout())
 	}
 	if missing := report.Unavailable; len(missing) > 0 {
 		listErr = fmt.Errorf("the list of failed keys is incomplete: %s could not be asked, such as slot %d", plural(len(missing), "slot"), missing[0])
@@ -77,10 +77,10 @@ func printableText(text string) string {
 	}, text))
 }
 
-func (s *clientCommand) reportOf(job api.Job, limit int) (jobReport, error) {
+func reportOf(s *clientCommand, job api.Job, limit int) (jobReport, error) {
 	report := jobReport{Job: job, Failures: []api.JobFailure{}}
 	for after, hasMore := "", job.Failed > 0; hasMore && len(report.Failures) < limit; {
-		page, err := s.JobFailures(s.command.Context(), job.ID, after)
+		page, err := s.Client.JobFailures(s.Context(), job.ID, after)
 		if err != nil {
 			return report, err
 		}
@@ -120,9 +120,9 @@ func countsOf(job api.Job) string {
 }
 
 // awaitJob waits until a job has ended or has paused by itself, and prints it. It returns nil only if all keys so far have succeeded.
-func (s *clientCommand) awaitJob(id api.JobID) error {
-	line, began, doneBefore := newProgressLine(s.command.ErrOrStderr()), time.Now(), -1
-	job, err := s.followJob(id, func(job api.Job) bool {
+func awaitJob(s *clientCommand, id api.JobID) error {
+	line, began, doneBefore := s.out.progress(), time.Now(), -1
+	job, err := followJob(s, id, func(job api.Job) bool {
 		return !job.Active && (job.Status.HasEnded() || job.Status == api.JobPaused && job.PausedBy != api.JobPausedByOperator)
 	}, func(job api.Job) {
 		done, left := int(job.Succeeded+job.Failed), int(job.Remaining)
@@ -141,21 +141,21 @@ func (s *clientCommand) awaitJob(id api.JobID) error {
 	if line.end(); err != nil {
 		return err
 	}
-	return errors.Join(s.printJob(job, failuresAtEnd), s.verdictOf(job))
+	return errors.Join(printJob(s, job, failuresAtEnd), verdictOf(s.out, job))
 }
 
 // verdictOf returns the error for a job that has stopped, or says what has become of it.
-func (s *clientCommand) verdictOf(job api.Job) error {
+func verdictOf(out *printer, job api.Job) error {
 	next := fmt.Sprintf("stead jobs show %[1]d lists the failed keys; stead jobs retry %[1]d tries them again", job.ID)
 	switch {
 	case job.Status == api.JobDone && job.Succeeded == 0:
-		s.say("job %d has found no keys, or only ones that were deleted meanwhile", job.ID)
+		out.say("job %d has found no keys, or only ones that were deleted meanwhile", job.ID)
 		return nil
 	case job.Status == api.JobDone:
-		s.say("job %d has succeeded for %s in %v", job.ID, plural(int(job.Succeeded), "key"), job.Ended.Sub(job.Created).Round(time.Millisecond))
+		out.say("job %d has succeeded for %s in %v", job.ID, plural(int(job.Succeeded), "key"), job.Ended.Sub(job.Created).Round(time.Millisecond))
 		return nil
 	case job.PausedBy == api.JobPausedByFirst && job.Failed == 0:
-		s.say("job %[1]d is paused after its first keys; to run the other %[2]d: stead jobs resume %[1]d", job.ID, job.Remaining)
+		out.say("job %[1]d is paused after its first keys; to run the other %[2]d: stead jobs resume %[1]d", job.ID, job.Remaining)
 		return nil
 	case job.Status == api.JobCancelled:
 		return fmt.Errorf("job %d was cancelled: %s", job.ID, countsOf(job))
@@ -170,10 +170,10 @@ func (s *clientCommand) verdictOf(job api.Job) error {
 }
 
 // followJob looks at a job until it has reached a status.
-func (s *clientCommand) followJob(id api.JobID, hasReached func(api.Job) bool, show func(api.Job)) (api.Job, error) {
-	ctx := s.command.Context()
+func followJob(s *clientCommand, id api.JobID, hasReached func(api.Job) bool, show func(api.Job)) (api.Job, error) {
+	ctx := s.Context()
 	for {
-		job, err := persistently(ctx, func(ctx context.Context) (api.Job, error) { return s.Job(ctx, id) })
+		job, err := persistently(ctx, func(ctx context.Context) (api.Job, error) { return s.Client.Job(ctx, id) })
 		switch {
 		case err == nil && hasReached(job), api.CodeOf(err) == api.CodeJobUnknown:
 			return job, err

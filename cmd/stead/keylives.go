@@ -23,7 +23,7 @@ const formerOwnersWarning = "a name that was deleted and used again since then r
 
 // lifeOf returns the life of a key, or "" if it has no state.
 func lifeOf(s *clientCommand, key []byte) (api.Life, error) {
-	detail, err := s.Key(s.command.Context(), key)
+	detail, err := s.Client.Key(s.Context(), key)
 	switch {
 	case api.CodeOf(err) == api.CodeKeyUnknown:
 		return "", nil
@@ -40,7 +40,7 @@ func presentLife(s *clientCommand, key []byte) api.Life {
 	if key == nil {
 		return ""
 	}
-	ctx := s.command.Context()
+	ctx := s.Context()
 	defer s.command.SetContext(ctx)
 	brief, cancel := context.WithTimeout(ctx, presentLifeTimeout)
 	defer cancel()
@@ -61,7 +61,7 @@ func ofPresentLife(s *clientCommand, key []byte, kept []api.KeptFile) ([]api.Kep
 	}
 	own := slices.DeleteFunc(slices.Clone(kept), func(file api.KeptFile) bool { return !isOfLife(file, life) })
 	if others := len(kept) - len(own); others > 0 {
-		s.say("left out: %s of another key that has had this name; delete those in set-aside/ of the nodes", plural(others, "kept file"))
+		s.out.say("left out: %s of another key that has had this name; delete those in set-aside/ of the nodes", plural(others, "kept file"))
 	}
 	return own, nil
 }
@@ -76,13 +76,13 @@ func isOfLife(file api.KeptFile, life api.Life) bool {
 
 // hasProgramPerKey reports whether the nodes are sidecars with --per-key. After an error, the caller's next request fails too.
 func hasProgramPerKey(s *clientCommand) bool {
-	list, _ := s.Nodes(s.command.Context())
+	list, _ := s.Client.Nodes(s.Context())
 	return slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Kind().RunsPrograms() })
 }
 
 // followsLives reports whether the restore of a slot ends and begins the lives of its keys.
 func followsLives(s *clientCommand) bool {
-	cluster, _ := s.Cluster(s.command.Context()) // as in hasProgramPerKey
+	cluster, _ := s.Client.Cluster(s.Context()) // as in hasProgramPerKey
 	return cluster.Level >= api.EveryLifeLevel && hasProgramPerKey(s)
 }
 
@@ -92,7 +92,7 @@ func withoutLives(s *clientCommand, hosts []api.Domain) []api.Domain {
 		return hosts
 	}
 	var followed sync.Map
-	pace.ForEach(s.command.Context(), livesAtOnce, hosts, func(listed api.Domain) {
+	pace.ForEach(s.Context(), livesAtOnce, hosts, func(listed api.Domain) {
 		key, _ := api.DecodeKey(listed.Key) // a member has encoded it
 		if life, _ := lifeOf(s, key); life > api.LifeUnnamed {
 			followed.Store(listed.Host, nil)

@@ -25,7 +25,7 @@ func (o *clientFlags) atNodes(run func(*clientCommand, keyclient.Client, []strin
 			return err
 		}
 		defer closeResolver()
-		view, err := s.Ring(s.command.Context())
+		view, err := s.Client.Ring(s.Context())
 		if err != nil {
 			return err
 		}
@@ -39,14 +39,14 @@ func (o *clientFlags) atNodes(run func(*clientCommand, keyclient.Client, []strin
 }
 
 // changeKeys makes a change of each key, and prints what has become of those for which it succeeds.
-func (s *clientCommand) changeKeys(client keyclient.Client, request slotclient.Request, keys []string) error {
+func changeKeys(s *clientCommand, client keyclient.Client, request slotclient.Request, keys []string) error {
 	if err := checkKeys(keys...); err != nil {
 		return err
 	}
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	ctx, line := s.Context(), s.out.progress()
 	changes, failures := []api.KeyChange{}, []error{}
 	for i := 0; i < len(keys) && ctx.Err() == nil; i++ {
-		if len(keys) > 1 && !s.json {
+		if len(keys) > 1 && !s.out.json {
 			line.draw(i, len(keys), fmt.Sprintf("%d of %s", i, plural(len(keys), "key")))
 		}
 		if change, err := client.Change(ctx, request, []byte(keys[i])); err != nil {
@@ -57,7 +57,7 @@ func (s *clientCommand) changeKeys(client keyclient.Client, request slotclient.R
 	}
 	line.end()
 	s.record.result = fmt.Sprintf("changed %s", plural(len(changes), "key"))
-	err := s.print(map[string]any{"keys": changes}, func(t *table) {
+	err := s.out.print(map[string]any{"keys": changes}, func(t *table) {
 		for _, change := range changes {
 			t.add(change.Result, printableKey(change.Key))
 		}

@@ -31,13 +31,13 @@ func keysCopyCommand(o *clientFlags) *cobra.Command {
 		if keys[0] == keys[1] {
 			return usage("a key cannot be copied to itself")
 		}
-		line := newProgressLine(s.command.ErrOrStderr())
-		copied, err := s.CopyKey(s.command.Context(), api.KeyCopy{From: keys[0], To: keys[1], Replace: replace, Force: force}, line.showKey)
+		line := s.out.progress()
+		copied, err := s.Client.CopyKey(s.Context(), api.KeyCopy{From: keys[0], To: keys[1], Replace: replace, Force: force}, line.showKey)
 		line.end()
 		if err != nil {
 			return err
 		}
-		return s.print(copied, func(t *table) {
+		return s.out.print(copied, func(t *table) {
 			t.add(fmt.Sprintf("copied %s to %s", printableKey(copied.From), printableKey(copied.To)), formatBytes(uint64(copied.Bytes)))
 		})
 	})

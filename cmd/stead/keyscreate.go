@@ -43,7 +43,7 @@ func keysCreateCommand(o *clientFlags) *cobra.Command {
 	flags.BoolVar(&f.settings.asked.Force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
 	groupFlags(create, limitFlagGroups...)
 	create.RunE = o.run(func(s *clientCommand, args []string) error {
-		isSignUp, err := o.needsSignUp(s)
+		isSignUp, err := needsSignUp(o, s)
 		if err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func keysCreateCommand(o *clientFlags) *cobra.Command {
 }
 
 func (f *keysCreateFlags) createAtNodes(s *clientCommand, keys keyclient.Client, args []string) error {
-	s.warnOfUnreachable(keys.Nodes.View().Settings, args)
+	warnOfUnreachable(s.out, keys.Nodes.View().Settings, args)
 	request := slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}
 	switch hasSettings, err := f.settings.read(s.command); {
 	case err != nil:
@@ -66,17 +66,17 @@ func (f *keysCreateFlags) createAtNodes(s *clientCommand, keys keyclient.Client,
 	case f.settings.asked.Force:
 		request.Target += "?force=true"
 	}
-	return s.changeKeys(keys, request, args)
+	return changeKeys(s, keys, request, args)
 }
 
 // warnOfUnreachable does not refuse such keys, since a listed host can have any key.
-func (s *clientCommand) warnOfUnreachable(settings api.Settings, keys []string) {
+func warnOfUnreachable(out *printer, settings api.Settings, keys []string) {
 	for _, key := range keys {
 		if checkKeys(key) != nil {
 			continue
 		}
 		if reason := site.WhyUnreachable(settings, []byte(key)); reason != "" {
-			s.say("warning: %s, or give it a host with stead domains add", reason)
+			out.say("warning: %s, or give it a host with stead domains add", reason)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // needsSignUp reports whether only the members can create the keys. Otherwise the command asks the nodes, which take more settings and any
 // name, also in a cluster below api.KeyCreationLevel.
-func (o *clientFlags) needsSignUp(s *clientCommand) (bool, error) {
+func needsSignUp(o *clientFlags, s *clientCommand) (bool, error) {
 	isGiven := s.command.Flags().Changed
 	if isGiven("host") || slices.ContainsFunc(limitNames, isGiven) {
 		return true, nil
@@ -24,7 +24,7 @@ func (o *clientFlags) needsSignUp(s *clientCommand) (bool, error) {
 	if err != nil || token == nil || !strings.HasPrefix(token(), tokens.SecretPrefix) {
 		return false, err
 	}
-	caller, err := s.Whoami(s.command.Context()) // it may also have an operator's certificate
+	caller, err := s.Client.Whoami(s.Context()) // it may also have an operator's certificate
 	return caller.Role == string(transport.RoleTenants), err
 }
 
@@ -40,14 +40,14 @@ func (f *keysCreateFlags) signUp(s *clientCommand, keys []string) error {
 		return err
 	}
 	created, failure := signUpEach(s, asked, keys)
-	err = s.print(map[string]any{"keys": created}, func(t *table) {
+	err = s.out.print(map[string]any{"keys": created}, func(t *table) {
 		for _, key := range created {
 			t.add(key.Result, printableKey(key.Key), strings.Join(key.Hosts, " "))
 		}
 	})
 	for _, key := range created {
-		if key.Note != "" && !s.json {
-			s.say("note: %s", key.Note)
+		if key.Note != "" && !s.out.json {
+			s.out.say("note: %s", key.Note)
 		}
 	}
 	return errors.Join(failure, err)
@@ -56,7 +56,7 @@ func (f *keysCreateFlags) signUp(s *clientCommand, keys []string) error {
 // creation returns the request for each of some keys, without the key.
 func (f *keysCreateFlags) creation(s *clientCommand, keys []string) (api.KeyCreation, error) {
 	isGiven := s.command.Flags().Changed
-	isForOneKey := len(f.hosts) > 0 || s.named || isGiven("check-change")
+	isForOneKey := len(f.hosts) > 0 || s.hasIdempotencyKey || isGiven("check-change")
 	if isForOneKey && len(keys) > 1 {
 		return api.KeyCreation{}, usage("--host, --idempotency-key and --check-change are for one key; each host needs its own --host")
 	}
@@ -93,15 +93,15 @@ func (f *keysCreateFlags) notInSignUp(isGiven func(flag string) bool) string {
 
 // signUpEach returns the keys that it has created, also with an error. It goes on after a refusal, and stops after any other failure.
 func signUpEach(s *clientCommand, asked api.KeyCreation, keys []string) ([]signedUpKey, error) {
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	ctx, line := s.Context(), s.out.progress()
 	defer line.end()
 	created, failures := []signedUpKey{}, []error{}
 	for i, key := range keys {
-		if len(keys) > 1 && !s.json {
+		if len(keys) > 1 && !s.out.json {
 			line.draw(i, len(keys), fmt.Sprintf("%d of %s", i, plural(len(keys), "key")))
 		}
 		asked.Key = api.EncodeKey([]byte(key))
-		result, err := s.CreateKey(ctx, asked)
+		result, err := s.Client.CreateKey(ctx, asked)
 		if err == nil {
 			created = append(created, signedUpKey{result, "created"})
 			continue

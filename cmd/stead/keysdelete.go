@@ -51,13 +51,13 @@ func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
 	what := plural(len(keys), "key")
 	if len(keys) == 1 {
 		what = "key " + printableKey(keys[0])
-	} else if s.named || s.command.Flags().Changed("check-change") {
+	} else if s.hasIdempotencyKey || s.command.Flags().Changed("check-change") {
 		return usage("--idempotency-key and --check-change are for one key")
 	} else if f.life != nil {
 		return usage("--life is for one key")
 	}
 	if f.erase && hasProgramPerKey(s) {
-		s.say("an erasure also removes the usage of %s and of former owners, whether or not you have billed it: see stead keys usage", what)
+		s.out.say("an erasure also removes the usage of %s and of former owners, whether or not you have billed it: see stead keys usage", what)
 	}
 	if err := confirm(s.command, fmt.Sprintf("Delete the state and the alarms of %s?", what), f.yes); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
 		return eraseKeys(s, keys, f.life)
 	}
 	deleted, failure := f.deleteEach(s, keys)
-	return errors.Join(failure, s.print(map[string]any{"keys": deleted}, func(t *table) {
+	return errors.Join(failure, s.out.print(map[string]any{"keys": deleted}, func(t *table) {
 		for _, key := range deleted {
 			t.add(key.Result, printableKey(key.Key))
 		}
@@ -124,7 +124,7 @@ func checkDoubtful(s *clientCommand, line keyfile.Line) error {
 	if doubt == "" {
 		return nil
 	}
-	_, err := s.Key(s.command.Context(), line.Key)
+	_, err := s.Client.Key(s.Context(), line.Key)
 	if api.CodeOf(err) != api.CodeKeyUnknown {
 		return err
 	}
@@ -136,7 +136,7 @@ func checkDoubtful(s *clientCommand, line keyfile.Line) error {
 
 // deleteEach returns the keys that it has deleted, also with an error.
 func (f *keysDeleteFlags) deleteEach(s *clientCommand, keys []string) ([]api.KeyDeleted, error) {
-	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	ctx, line := s.Context(), s.out.progress()
 	defer line.end()
 	deleted, failures := []api.KeyDeleted{}, []error{}
 	for i, key := range keys {
@@ -146,7 +146,7 @@ func (f *keysDeleteFlags) deleteEach(s *clientCommand, keys []string) ([]api.Key
 			line.draw(i, len(keys), count)
 			progress = func(p api.KeyProgress) { line.draw(i, len(keys), count+", "+p.Step) }
 		}
-		result, err := s.DeleteKey(ctx, api.KeyDelete{Key: key, Life: f.life}, progress)
+		result, err := s.Client.DeleteKey(ctx, api.KeyDelete{Key: key, Life: f.life}, progress)
 		if err == nil {
 			deleted = append(deleted, result)
 			continue

@@ -34,8 +34,8 @@ const (
 
 // eraseKeys deletes and erases keys, and prints how far each has got, also after an error. life may be nil.
 func eraseKeys(s *clientCommand, keys []string, life *api.Life) error {
-	line := newProgressLine(s.command.ErrOrStderr())
-	run := &erasing{clientCommand: s, line: line, life: life, all: len(keys), erasures: []api.Erasure{}}
+	line := s.out.progress()
+	run := &erasing{session: s, line: line, life: life, all: len(keys), erasures: []api.Erasure{}}
 	var failure error
 	for some := range slices.Chunk(keys, erasuresAtOnce) {
 		if failure = errors.Join(run.start(some), run.await()); failure != nil {
@@ -49,7 +49,7 @@ func eraseKeys(s *clientCommand, keys []string, life *api.Life) error {
 	if len(run.erasures) == 0 {
 		return failure
 	}
-	err := s.print(map[string]any{"keys": run.erasures, "note": api.ErasureOutOfReach}, func(t *table) {
+	err := s.out.print(map[string]any{"keys": run.erasures, "note": api.ErasureOutOfReach}, func(t *table) {
 		for _, e := range run.erasures {
 			t.add(describeErasure(e, run.hasArchive))
 			for _, remains := range e.Remains {
@@ -103,7 +103,7 @@ func describeErasure(e api.Erasure, hasArchive bool) string {
 
 // erasing is a command that erases keys.
 type erasing struct {
-	*clientCommand
+	session  *clientCommand
 	line     *progressLine
 	life     *api.Life // that the only key must have
 	all      int
@@ -115,7 +115,7 @@ type erasing struct {
 
 func (r *erasing) start(keys []string) error {
 	for _, key := range keys {
-		started, err := r.EraseKey(r.command.Context(), api.KeyDelete{Key: key, Life: r.life}, func(p api.KeyProgress) { r.show(p.Step) })
+		started, err := r.session.Client.EraseKey(r.session.Context(), api.KeyDelete{Key: key, Life: r.life}, func(p api.KeyProgress) { r.show(p.Step) })
 		if err != nil {
 			return fmt.Errorf("key %s: %w", printableKey(key), err)
 		}
@@ -126,10 +126,10 @@ func (r *erasing) start(keys []string) error {
 
 // await waits for the nodes that are up.
 func (r *erasing) await() error {
-	ctx, began := r.command.Context(), time.Now()
+	ctx, began := r.session.Context(), time.Now()
 	for r.awaited < len(r.erasures) {
 		e := &r.erasures[r.awaited]
-		now, err := r.Erasure(ctx, e.ID)
+		now, err := r.session.Client.Erasure(ctx, e.ID)
 		if err != nil {
 			return err
 		}

@@ -34,7 +34,7 @@ const keysEachExample = `  stead keys each POST '/t/{key}/migrate' --first 5
 
 // eachFlags are the flags of keys each.
 type eachFlags struct {
-	jobOptionFlags
+	options            jobOptionFlags
 	headers            []string
 	data, file, prefix string
 	first              int64
@@ -62,7 +62,7 @@ func keysEachCommand(o *clientFlags) *cobra.Command {
 	flags.Int64Var(&f.first, "first", 0, "pause the job after this `number` of keys")
 	flags.BoolVar(&f.noWait, "no-wait", false, "do not wait for the job's end")
 	nameSetting(flags, "no-wait", "detach")
-	f.add(flags, api.JobMaxFailures)
+	f.options.add(flags, api.JobMaxFailures)
 	groupFlags(command, eachFlagGroups...)
 	return o.listsKeys(command)
 }
@@ -82,22 +82,22 @@ func (f *eachFlags) run(s *clientCommand, args []string) error {
 	if problem := request.Validate(); problem != nil {
 		return usageError{problem}
 	}
-	job, err := s.CreateJob(s.command.Context(), request)
+	job, err := s.Client.CreateJob(s.Context(), request)
 	if err != nil {
 		return err
 	}
-	s.command.SetContext(client.WithIfMatch(client.WithIdempotencyKey(s.command.Context(), ""), 0)) // they were for that write
+	s.command.SetContext(client.WithIfMatch(client.WithIdempotencyKey(s.Context(), ""), 0)) // they were for that write
 	if job.Status == api.JobPreparing {
 		if job, err = list.start(s, job); err != nil {
 			return err
 		}
 	}
 	if f.noWait {
-		s.say("job %d has started; to wait for it: stead jobs wait %d", job.ID, job.ID)
-		return s.printJobs(job, job)
+		s.out.say("job %d has started; to wait for it: stead jobs wait %d", job.ID, job.ID)
+		return printJobs(s.out, job, job)
 	}
-	s.say("job %d has started", job.ID)
-	return s.awaitJob(job.ID)
+	s.out.say("job %d has started", job.ID)
+	return awaitJob(s, job.ID)
 }
 
 func (f *eachFlags) newJob(s *clientCommand, method, path string) (job api.NewJob, err error) {
@@ -115,7 +115,7 @@ func (f *eachFlags) newJob(s *clientCommand, method, path string) (job api.NewJo
 		return job, err
 	}
 	job = api.NewJob{Request: api.JobRequest{Method: strings.ToUpper(method), Path: path}, Prefix: api.EncodeKey(prefix), First: f.first}
-	if job.JobOptions, err = f.options(flags); err != nil {
+	if job.JobOptions, err = f.options.options(flags); err != nil {
 		return job, err
 	}
 	body, err := f.body(s.command.InOrStdin())

@@ -30,19 +30,19 @@ func keysErasuresCommand(o *clientFlags) *cobra.Command {
 }
 
 func listErasures(s *clientCommand, _ []string) error {
-	list, err := s.Erasures(s.command.Context())
+	list, err := s.Client.Erasures(s.Context())
 	if err == nil && len(list.Erasures) == 0 && !s.command.Flags().Changed("consistency") {
 		// An empty list reads as a confirmation, and a leader that was deposed would not know of the newest erasures.
-		list, err = s.Erasures(client.WithConsistency(s.command.Context(), "linearizable"))
+		list, err = s.Client.Erasures(client.WithConsistency(s.Context(), "linearizable"))
 	}
 	if err != nil {
 		return err
 	}
-	if len(list.Erasures) == 0 && !s.json {
-		s.say("no erasure is pending")
+	if len(list.Erasures) == 0 && !s.out.json {
+		s.out.say("no erasure is pending")
 		return nil
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = erasureColumns
 		for _, e := range list.Erasures {
 			t.add(fmt.Sprintf("c%d", e.ID), t.key(e.Key), e.Status, formatTime(e.Since), describePending(e))

@@ -58,20 +58,20 @@ func (f *execFlags) run(s *clientCommand, keys keyclient.Client, args []string) 
 	}
 	if s.record.result = fmt.Sprint("exit code ", status); err != nil {
 		s.record.result += "; " + err.Error()
-		s.say("stead: %v", err)
+		s.out.say("stead: %v", err)
 	}
 	return resultCode(status)
 }
 
 func (f *execFlags) exec(s *clientCommand, keys keyclient.Client, key string, argv []string) (status int, err error) {
-	input, stdout, stderr := s.command.InOrStdin(), terminal.ForData(s.stdout()), terminal.ForData(s.command.ErrOrStderr())
+	input, stdout, stderr := s.command.InOrStdin(), terminal.ForData(s.out.stdout()), terminal.ForData(s.out.stderr())
 	shell := keyclient.Shell{Command: argv, IsLive: f.live, Stdin: input, Stdout: stdout, Stderr: stderr, Started: func() error { return nil }, Window: func() *api.WindowSize { return nil }}
 	request := api.Exec{Command: argv, Live: f.live}
 	switch {
 	case f.tty:
-		return s.runInTerminal(keys, key, shell)
+		return runInTerminal(s, keys, key, shell)
 	case f.interactive:
-		return keys.Shell(s.command.Context(), []byte(key), shell)
+		return keys.Shell(s.Context(), []byte(key), shell)
 	case !isDevice(input):
 		if request.Stdin, err = io.ReadAll(io.LimitReader(input, api.ExecStdinMax+1)); err != nil {
 			return 0, fmt.Errorf("cannot read the input: %w", err)
@@ -80,5 +80,5 @@ func (f *execFlags) exec(s *clientCommand, keys keyclient.Client, key string, ar
 			return 0, usage("the input has more than %s; give -i", formatSize(api.ExecStdinMax))
 		}
 	}
-	return keys.Exec(s.command.Context(), []byte(key), request, stdout, stderr)
+	return keys.Exec(s.Context(), []byte(key), request, stdout, stderr)
 }

@@ -19,20 +19,20 @@ import (
 const plainScreen = "\x1b7\x1b[r\x1b[?1049l\x1b[?1;1000;1002;1003;1004;1006;2004l\x1b>\x1b[?25h\x1b[m\r\n"
 
 // runInTerminal gives a command a terminal that mirrors this one. It is raw while the command runs, and shows its output unescaped.
-func (s *clientCommand) runInTerminal(keys keyclient.Client, key string, shell keyclient.Shell) (status int, err error) {
+func runInTerminal(s *clientCommand, keys keyclient.Client, key string, shell keyclient.Shell) (status int, err error) {
 	input, _ := shell.Stdin.(*os.File)
 	local := int(input.Fd()) // -1 for nil
 	before, err := term.GetState(local)
 	if err != nil {
 		return 0, usage("-t needs a terminal as its input; for a pipe or a file, give only -i")
 	}
-	ctx, stop := signal.NotifyContext(s.command.Context(), syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGPIPE)
+	ctx, stop := signal.NotifyContext(s.Context(), syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGPIPE)
 	defer stop()
 	restore := func() { _ = term.Restore(local, before) } // the terminal may be gone
 	defer restore()
 	defer context.AfterFunc(ctx, restore)() // the output may be blocked, and a second signal ends the process
 
-	shell.Term, shell.Stdout, shell.Resized = os.Getenv("TERM"), terminal.Raw(s.stdout()), make(chan os.Signal, 1)
+	shell.Term, shell.Stdout, shell.Resized = os.Getenv("TERM"), terminal.Raw(s.out.stdout()), make(chan os.Signal, 1)
 	signal.Notify(shell.Resized, syscall.SIGWINCH)
 	defer signal.Stop(shell.Resized)
 	shell.Window = func() *api.WindowSize {
@@ -45,7 +45,7 @@ func (s *clientCommand) runInTerminal(keys keyclient.Client, key string, shell k
 	}
 	hasStarted := false
 	shell.Started = func() error {
-		s.say(greeting, printableKey(api.EncodeKey([]byte(key))), api.ShellIdleMax.Minutes())
+		s.out.say(greeting, printableKey(api.EncodeKey([]byte(key))), api.ShellIdleMax.Minutes())
 		_, err := term.MakeRaw(local)
 		hasStarted = true
 		return err

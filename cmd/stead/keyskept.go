@@ -46,15 +46,15 @@ func listKept(s *clientCommand, keys keyclient.Client, key []byte, deleted delet
 	var files []api.KeptFile
 	var failures error
 	if areDeleted {
-		files, err = deleted.list(s.command.Context(), keys, key)
+		files, err = deleted.list(s.Context(), keys, key)
 	} else {
-		files, failures = databases.Kept(s.command.Context(), keys.Nodes, key)
+		files, failures = databases.Kept(s.Context(), keys.Nodes, key)
 		files, _ = ofPresentLife(s, key, files) // the copies are needed most when the key cannot be asked
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(failures, s.print(map[string]any{"files": append([]api.KeptFile{}, files...)}, func(t *table) { drawKept(t, files) }))
+	return errors.Join(failures, s.out.print(map[string]any{"files": append([]api.KeptFile{}, files...)}, func(t *table) { drawKept(t, files) }))
 }
 
 func drawKept(t *table, files []api.KeptFile) {

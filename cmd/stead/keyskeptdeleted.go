@@ -86,7 +86,7 @@ func (f *deletedFlags) listWithLater(ctx context.Context, keys keyclient.Client,
 }
 
 func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []byte, wanted []string, how putBackFlags) error {
-	deleted, later, err := f.listWithLater(s.command.Context(), keys, key)
+	deleted, later, err := f.listWithLater(s.Context(), keys, key)
 	if err != nil {
 		return err
 	}
@@ -106,9 +106,9 @@ func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []by
 	if len(free) == 0 {
 		return advisedError{errors.New("other files have these paths by now; nothing was changed"), "add --replace, which sets those aside"}
 	}
-	drawPlan(s, free)
+	drawPlan(s.out, free)
 	if len(free) < len(files) {
-		s.say("This leaves out %s that other files have by now. Add --replace to replace those.", plural(len(files)-len(free), "path"))
+		s.out.say("This leaves out %s that other files have by now. Add --replace to replace those.", plural(len(files)-len(free), "path"))
 	}
 	files = free
 	what := filesOfKey(files, key)
@@ -120,10 +120,10 @@ func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []by
 		names = append(names, file.Name)
 	}
 	request := slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyDeletedPath, Body: names}
-	if _, err := keys.Change(s.command.Context(), request, key); err != nil {
+	if _, err := keys.Change(s.Context(), request, key); err != nil {
 		return err
 	}
-	return s.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
+	return s.out.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
 }
 
 // leavesOut reports whether a chosen file would have to replace another one, and may not.

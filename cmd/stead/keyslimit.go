@@ -100,11 +100,11 @@ func (f *limitFlags) run(s *clientCommand, args []string) error {
 	}
 	if isChange {
 		change.Key, change.Default, change.Life = api.EncodeKey(key), f.isDefault, f.life
-		changed, err := s.ChangeLimits(s.command.Context(), change)
+		changed, err := s.Client.ChangeLimits(s.Context(), change)
 		if err != nil {
 			return err
 		}
-		if err := s.printChanged(changed, limitOutcome(change, changed)); err != nil || s.json {
+		if err := printChanged(s, changed, limitOutcome(change, changed)); err != nil || s.out.json {
 			return err
 		}
 	}
@@ -121,7 +121,7 @@ func limitOutcome(change api.LimitChange, changed api.ChangeResponse) outcome {
 
 // clearOthers adds the removal of the limits that a change does not set.
 func (f *limitFlags) clearOthers(s *clientCommand, key []byte, set api.LimitChange) (api.LimitChange, error) {
-	list, err := s.Limits(s.command.Context(), key)
+	list, err := s.Client.Limits(s.Context(), key)
 	own := list.Default
 	if !f.isDefault && len(list.Keys) > 0 {
 		own = list.Keys[0].Own
@@ -134,14 +134,14 @@ func (f *limitFlags) clearOthers(s *clientCommand, key []byte, set api.LimitChan
 }
 
 func (f *limitFlags) show(s *clientCommand, key []byte) error {
-	list, err := s.Limits(s.command.Context(), key)
+	list, err := s.Client.Limits(s.Context(), key)
 	if err != nil {
 		return err
 	}
 	if f.isDefault {
 		list.Keys = []api.KeyLimits{}
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = []string{"KEY", "RATE", "CONCURRENCY", "BYTES", "MEMORY", "PROCESSES"}
 		add := func(name string, limits api.KeyLimits) {
 			texts := describeLimits(limits)

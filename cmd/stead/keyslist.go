@@ -47,7 +47,7 @@ func addKeyList(command *cobra.Command, o *clientFlags) {
 		case len(query.Prefix) > api.KeyLengthMax:
 			return usage("--prefix has at most %d bytes", api.KeyLengthMax)
 		}
-		return s.listKeys(query)
+		return listKeys(s, query)
 	})
 	flags := command.Flags()
 	flags.StringVar(&prefix, "prefix", "", "list only the keys that begin with this `text`")
@@ -58,47 +58,47 @@ func addKeyList(command *cobra.Command, o *clientFlags) {
 	completeWords(command, "sort", "bytes", "requests", "written", "key", "slot")
 }
 
-func (s *clientCommand) listKeys(query client.KeyQuery) (err error) {
+func listKeys(s *clientCommand, query client.KeyQuery) (err error) {
 	var page api.KeyPage
 	if query.Limit > 0 && query.Limit <= api.KeyPageMax {
-		page, err = s.Keys(s.command.Context(), query)
+		page, err = s.Client.Keys(s.Context(), query)
 	} else {
-		page, err = s.manyKeys(query)
+		page, err = manyKeys(s, query)
 	}
 	if err != nil {
 		return err
 	}
-	if s.json || len(page.Keys) > 0 {
-		if err := s.print(page, func(t *table) { drawKeys(t, page.Keys) }); err != nil {
+	if s.out.json || len(page.Keys) > 0 {
+		if err := s.out.print(page, func(t *table) { drawKeys(t, page.Keys) }); err != nil {
 			return err
 		}
 	}
 	if len(page.Missing) > 0 {
-		return s.reportMissing(page.Missing)
+		return reportMissing(s.out, page.Missing)
 	}
 	switch {
-	case s.json:
+	case s.out.json:
 	case len(page.Keys) == 0 && len(query.Prefix) > 0:
-		s.say("no key with this prefix has state")
+		s.out.say("no key with this prefix has state")
 	case len(page.Keys) == 0:
-		s.say("no key has state")
+		s.out.say("no key has state")
 	case page.Total != nil && page.Total.Keys > int64(len(page.Keys)):
-		s.say("%d of %s, which have %s in all", len(page.Keys), plural(int(page.Total.Keys), "key"), formatBytes(uint64(page.Total.Bytes)))
+		s.out.say("%d of %s, which have %s in all", len(page.Keys), plural(int(page.Total.Keys), "key"), formatBytes(uint64(page.Total.Bytes)))
 	}
 	return nil
 }
 
 // manyKeys gets all keys in the order of their slots, and sorts them. In another order, a key that grows meanwhile could pass the cursor.
-func (s *clientCommand) manyKeys(query client.KeyQuery) (api.KeyPage, error) {
+func manyKeys(s *clientCommand, query client.KeyQuery) (api.KeyPage, error) {
 	if query.Limit == 0 {
 		query.Limit = math.MaxInt
 	}
 	first, all := keylist.NewFirst(query.Order, nil, query.Limit), api.KeyPage{Keys: []api.KeySummary{}, Total: &api.KeyTotal{}}
-	progress := s.newKeysProgress()
-	defer progress.end()
+	progress := newKeysProgress(s)
+	defer progress.line.end()
 	query.Order, query.Limit = api.KeysBySlot, api.KeyPageMax
 	for more := true; more; {
-		page, err := s.Keys(s.command.Context(), query)
+		page, err := s.Client.Keys(s.Context(), query)
 		if err != nil {
 			return all, err
 		}
@@ -129,28 +129,28 @@ func (s *clientCommand) manyKeys(query client.KeyQuery) (api.KeyPage, error) {
 
 // keysProgress shows how far a listing has come, once it has taken a second.
 type keysProgress struct {
-	*progressLine
-	command *clientCommand
+	line    *progressLine
+	session *clientCommand
 	begun   time.Time
 	slots   int // of the ring; 0: not known yet
 }
 
-func (s *clientCommand) newKeysProgress() *keysProgress {
-	return &keysProgress{progressLine: newProgressLine(s.command.ErrOrStderr()), command: s, begun: time.Now()}
+func newKeysProgress(s *clientCommand) *keysProgress {
+	return &keysProgress{line: s.out.progress(), session: s, begun: time.Now()}
 }
 
 func (p *keysProgress) update(at api.Slot, keys int64) {
-	if p.command.json || time.Since(p.begun) < time.Second {
+	if p.session.out.json || time.Since(p.begun) < time.Second {
 		return
 	}
 	if p.slots == 0 {
-		view, err := p.command.Ring(p.command.command.Context())
+		view, err := p.session.Client.Ring(p.session.Context())
 		if err != nil {
 			return // the next page fails, too
 		}
 		p.slots = view.Table.Bits.Slots()
 	}
-	p.show(int(at), p.slots, ", "+plural(int(keys), "key"))
+	p.line.show(int(at), p.slots, ", "+plural(int(keys), "key"))
 }
 
 func drawKeys(t *table, keys []api.KeySummary) {
@@ -161,14 +161,14 @@ func drawKeys(t *table, keys []api.KeySummary) {
 }
 
 // reportMissing says which slots could not be asked, and returns the exit code.
-func (s *clientCommand) reportMissing(list []api.MissingSlots) error {
+func reportMissing(out *printer, list []api.MissingSlots) error {
 	slots := make(map[api.Slot]bool)
 	for _, missing := range list {
 		for _, slot := range missing.Slots {
 			slots[slot] = true
 		}
 	}
-	s.say("stead: the list is incomplete: %s could not be asked", plural(len(slots), "slot"))
+	out.say("stead: the list is incomplete: %s could not be asked", plural(len(slots), "slot"))
 	for _, missing := range list {
 		named := strings.Trim(fmt.Sprint(missing.Slots[:min(len(missing.Slots), slotsNamedMax)]), "[]")
 		if more := len(missing.Slots) - slotsNamedMax; more > 0 {
@@ -177,8 +177,8 @@ func (s *clientCommand) reportMissing(list []api.MissingSlots) error {
 		if missing.Node != "" {
 			named += fmt.Sprintf(", on node %s", missing.Node)
 		}
-		s.say("       slots %s: %s", named, strings.Map(withoutControls, missing.Reason))
+		out.say("       slots %s: %s", named, strings.Map(withoutControls, missing.Reason))
 	}
-	s.say("next:  stead doctor")
+	out.say("next:  stead doctor")
 	return resultCode(exitFailed)
 }

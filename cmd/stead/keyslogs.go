@@ -45,13 +45,13 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 				*limit = 0
 			}
 		}
-		ctx, rounds := s.command.Context(), 1
+		ctx, rounds := s.Context(), 1
 		if *follow {
 			rounds = 0
 		}
 		var last api.KeyLog
 		return repeat(ctx, followInterval, rounds, func() error {
-			log, err := s.KeyLogSince(ctx, key, from, last.Next, *limit)
+			log, err := s.Client.KeyLogSince(ctx, key, from, last.Next, *limit)
 			switch {
 			case err != nil && *follow && ctx.Err() != nil:
 				return nil
@@ -62,27 +62,27 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 			}
 			last, *limit = log, 0
 			log.Lines = slices.DeleteFunc(log.Lines, func(line api.KeyLogLine) bool { return line.Time.Before(from) }) // of an earlier version
-			return s.printKeyLog(log, hasSince)
+			return printKeyLog(s.out, log, hasSince)
 		})
 	})
 	return command
 }
 
-func (s *clientCommand) printKeyLog(log api.KeyLog, withRelease bool) error {
-	if s.json {
-		return writeJSON(s.stdout(), log)
+func printKeyLog(out *printer, log api.KeyLog, withRelease bool) error {
+	if out.json {
+		return writeJSON(out.stdout(), log)
 	}
 	if len(log.Lines) == 0 {
-		s.say("node %s has no output of the key's program", log.Node)
+		out.say("node %s has no output of the key's program", log.Node)
 	}
 	if log.Dropped > 0 {
-		s.say("%s left out: the program writes too fast", plural(int(log.Dropped), "line"))
+		out.say("%s left out: the program writes too fast", plural(int(log.Dropped), "line"))
 	}
 	for _, line := range log.Lines {
 		if withRelease {
 			line.Text = fmt.Sprintf("r%d %s", line.Release, line.Text)
 		}
-		if _, err := fmt.Fprintln(s.stdout(), formatTime(line.Time), escapeControls(line.Text)); err != nil {
+		if _, err := fmt.Fprintln(out.stdout(), formatTime(line.Time), escapeControls(line.Text)); err != nil {
 			return err
 		}
 	}

@@ -23,16 +23,16 @@ func keysPinCommand(o *clientFlags) *cobra.Command {
 	command := &cobra.Command{
 		Use: "pin [KEY... --node ID]", Aliases: []string{"pins"}, Short: "Keep keys on a node, or list the pins", Long: keysPinLong,
 		Example: "  stead keys pin acme --node n4 --alone\n  stead keys pin acme globex initech --node n5\n  stead keys pin",
-		Args:    cobra.ArbitraryArgs, RunE: o.run(f.pin),
+		Args:    cobra.ArbitraryArgs, RunE: o.run(func(s *clientCommand, args []string) error { return pinKeys(&f, s, args) }),
 	}
 	command.Flags().BoolVar(&f.isAlone, "alone", false, "the node serves only pinned keys")
 	return o.listsKeys(f.addTo(command, true, true))
 }
 
-func (f *placingFlags) pin(s *clientCommand, args []string) error {
+func pinKeys(f *placingFlags, s *clientCommand, args []string) error {
 	if len(args) == 0 && *f == (placingFlags{isHex: f.isHex}) {
 		return listPins(s)
-	} else if s.onlyKeys {
+	} else if s.out.onlyKeys {
 		return usage("--output keys is for the list of pins")
 	}
 	if len(args) == 0 || f.node == "" {
@@ -46,25 +46,25 @@ func (f *placingFlags) pin(s *clientCommand, args []string) error {
 	for _, key := range keys {
 		request.Pin = append(request.Pin, api.Pin{Key: key, Node: api.NodeID(f.node), Alone: f.isAlone})
 	}
-	if err := f.apply(s, request); err != nil || f.isDryRun || s.json {
+	if err := f.apply(s, request); err != nil || f.isDryRun || s.out.json {
 		return err
 	}
 	for _, key := range keys {
-		s.say("key %s is pinned to %s", keyArgument(key), f.node)
+		s.out.say("key %s is pinned to %s", keyArgument(key), f.node)
 	}
 	return nil
 }
 
 func listPins(s *clientCommand) error {
-	list, err := s.Pins(s.command.Context())
+	list, err := s.Client.Pins(s.Context())
 	if err != nil {
 		return err
 	}
-	if len(list.Pins) == 0 && !s.json {
-		s.say("no key is pinned")
+	if len(list.Pins) == 0 && !s.out.json {
+		s.out.say("no key is pinned")
 		return nil
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = []string{"KEY", "SLOT", "NODE", "ALONE", "SERVED BY"}
 		for _, pin := range list.Pins {
 			t.add(t.key(pin.Key), pin.Slot, pin.Node, map[bool]string{true: "yes", false: "no"}[pin.Alone], orDash(string(pin.Primary)))

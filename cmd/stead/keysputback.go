@@ -65,7 +65,7 @@ func keysPutBackCommand(o *clientFlags) *cobra.Command {
 }
 
 func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []string, how putBackFlags) error {
-	kept, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
+	kept, failures := databases.Kept(s.Context(), keys.Nodes, key)
 	kept, err := ofPresentLife(s, key, kept)
 	if err != nil {
 		return fmt.Errorf("cannot find out whose the copies are, so nothing was put back: %w", err)
@@ -79,29 +79,29 @@ func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []s
 			return err
 		}
 	}
-	drawPlan(s, files)
+	drawPlan(s.out, files)
 	if len(names) == 0 && slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Version == api.KeptUnusable }) {
-		fmt.Fprintln(s.command.ErrOrStderr(), "Copies that are empty or partial are left out; stead keys kept lists them.")
+		fmt.Fprintln(s.out.stderr(), "Copies that are empty or partial are left out; stead keys kept lists them.")
 	}
 	what := filesOfKey(files, key)
 	if err := confirm(s.command, "Put "+what+" back? Later changes to them are undone, and kept.", how.yes); err != nil {
 		return err
 	}
-	line := newProgressLine(s.command.ErrOrStderr())
-	err = databases.PutBack(s.command.Context(), databases.Config{Nodes: keys.Nodes, Progress: func(p databases.Progress) {
+	line := s.out.progress()
+	err = databases.PutBack(s.Context(), databases.Config{Nodes: keys.Nodes, Progress: func(p databases.Progress) {
 		line.draw(p.Done, p.Total, fmt.Sprintf("%d of %s", p.Done, plural(p.Total, "file")))
 	}}, key, files)
 	if line.end(); err != nil {
 		return err
 	}
-	return s.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
+	return s.out.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
 }
 
 // drawPlan shows the files that a question is about.
-func drawPlan(s *clientCommand, files []api.KeptFile) {
+func drawPlan(out *printer, files []api.KeptFile) {
 	var plan table
 	drawKept(&plan, files)
-	_ = plan.write(s.command.ErrOrStderr()) // the question would fail in the same way
+	_ = plan.write(out.stderr()) // the question would fail in the same way
 }
 
 func filesOfKey(files []api.KeptFile, key []byte) string {

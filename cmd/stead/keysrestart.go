@@ -23,14 +23,14 @@ func keysRestartCommand(o *clientFlags) *cobra.Command {
 			return usage("give either keys or --all")
 		}
 		if all {
-			if args, err = keys.Awake(s.command.Context()); err != nil {
+			if args, err = keys.Awake(s.Context()); err != nil {
 				return err
 			}
 		}
 		if len(args) == 0 {
-			s.tell("no key is awake, so no program was restarted")
+			s.out.tell("no key is awake, so no program was restarted")
 		}
-		return s.changeKeys(keys, slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyRestartPath}, args)
+		return changeKeys(s, keys, slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyRestartPath}, args)
 	})
 	return restart
 }

@@ -35,11 +35,11 @@ func keysResumeCommand(o *clientFlags) *cobra.Command {
 			resume.Key = api.EncodeKey(key)
 			what = "key " + printableKey(resume.Key)
 		}
-		changed, err := s.ResumeKeys(s.command.Context(), resume)
+		changed, err := s.Client.ResumeKeys(s.Context(), resume)
 		if err != nil {
 			return err
 		}
-		err = s.printChanged(changed, outcome{
+		err = printChanged(s, changed, outcome{
 			did: forNodes(changed, "resumed "+what, "recorded that "+what+" may run again"), unneeded: "no key was suspended or a suspect",
 		})
 		if err == nil && changed.Note != "" { // it names nodes that have not confirmed it

@@ -39,23 +39,23 @@ func (f *keysRmFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	plan, err := s.RemoveFiles(s.command.Context(), asked, nil)
+	plan, err := s.Client.RemoveFiles(s.Context(), asked, nil)
 	if err != nil {
 		return err
 	}
 	if f.isDryRun {
-		defer s.tell("would remove %s. %s", removedFiles(plan), undoOfRemoval(plan))
-		return s.print(plan, func(t *table) { drawRemoved(t, plan) })
+		defer s.out.tell("would remove %s. %s", removedFiles(plan), undoOfRemoval(plan))
+		return s.out.print(plan, func(t *table) { drawRemoved(t, plan) })
 	}
 	var list table
 	drawRemoved(&list, plan)
-	_ = list.write(s.command.ErrOrStderr()) // the question would fail in the same way
+	_ = list.write(s.out.stderr()) // the question would fail in the same way
 	if err := confirm(s.command, fmt.Sprintf("Remove %s? %s", removedFiles(plan), undoOfRemoval(plan)), f.yes); err != nil {
 		return err
 	}
 	asked.DryRun, asked.Life, asked.AllowFinal = false, plan.Life, plan.KeptUntil.IsZero()
-	line := newProgressLine(s.command.ErrOrStderr())
-	removed, err := s.RemoveFiles(s.command.Context(), asked, line.showKey)
+	line := s.out.progress()
+	removed, err := s.Client.RemoveFiles(s.Context(), asked, line.showKey)
 	line.end()
 	if err != nil {
 		return err
@@ -64,8 +64,8 @@ func (f *keysRmFlags) run(s *clientCommand, args []string) error {
 		plan.Change = removed.Change
 		removed = plan
 	}
-	defer s.tell("%s", undoOfRemoval(removed))
-	return s.print(removed, func(t *table) { t.add("removed " + removedFiles(removed)) })
+	defer s.out.tell("%s", undoOfRemoval(removed))
+	return s.out.print(removed, func(t *table) { t.add("removed " + removedFiles(removed)) })
 }
 
 // request returns the dry run for a key and its paths.

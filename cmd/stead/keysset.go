@@ -102,7 +102,7 @@ func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method s
 	if err := f.check(s, args); err != nil {
 		return err
 	}
-	return s.changeKeys(keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
+	return changeKeys(s, keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
 }
 
 // check refuses settings that do not fit the keys, and warns of doubtful variables.

@@ -22,11 +22,11 @@ func keysSettingsCommand(o *clientFlags) *cobra.Command {
 			return err
 		}
 		var settings api.KeySettingsChange
-		ctx, request := s.command.Context(), slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeySettingsPath, []byte(args[0]))}
+		ctx, request := s.Context(), slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeySettingsPath, []byte(args[0]))}
 		if err := keys.Nodes.Retry(ctx, keys.Nodes.View().Slot([]byte(args[0])), func(node ring.Node) error { return keys.Call(ctx, node, request, &settings) }); err != nil {
 			return err
 		}
-		return writeJSON(s.stdout(), settings)
+		return writeJSON(s.out.stdout(), settings)
 	})
 	return command
 }

@@ -23,17 +23,17 @@ func keysShowCommand(o *clientFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		detail, err := s.Key(s.command.Context(), key)
+		detail, err := s.Client.Key(s.Context(), key)
 		if err != nil {
 			return err
 		}
-		if err := s.print(detail, func(t *table) { drawKey(t, detail) }); err != nil || s.json {
+		if err := s.out.print(detail, func(t *table) { drawKey(t, detail) }); err != nil || s.out.json {
 			return err
 		}
 		for _, t := range []table{domainsTable(detail.Domains...), keyFilesTable(detail), keyAlarmsTable(detail, key), keyMinutesTable(detail)} {
 			if len(t.rows) > 0 && err == nil {
-				fmt.Fprintln(s.stdout())
-				err = t.write(s.stdout())
+				fmt.Fprintln(s.out.stdout())
+				err = t.write(s.out.stdout())
 			}
 		}
 		return err

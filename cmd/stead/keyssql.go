@@ -48,15 +48,15 @@ func keysSQLCommand(o *clientFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		out := bufio.NewWriter(s.stdout())
+		out := bufio.NewWriter(s.out.stdout())
 		if f.output == outputCSV {
-			out.Reset(terminal.ForData(s.stdout()))
+			out.Reset(terminal.ForData(s.out.stdout()))
 		}
 		printer, err := newRowPrinter(f.output, s, out, f.all)
 		if err != nil {
 			return err
 		}
-		return (&sqlRun{clientCommand: s, out: out, printer: printer, line: newProgressLine(s.command.ErrOrStderr())}).run(query)
+		return (&sqlRun{session: s, out: out, printer: printer, line: s.out.progress()}).run(query)
 	})
 	flags := command.Flags()
 	flags.BoolVar(&f.all, "all", false, "query each key")
@@ -102,7 +102,7 @@ func (f sqlFlags) query(args []string) (query api.KeyQuery, err error) {
 
 // sqlRun is a query in progress.
 type sqlRun struct {
-	*clientCommand
+	session *clientCommand
 	out     *bufio.Writer
 	printer rowPrinter
 	line    *progressLine
@@ -114,8 +114,8 @@ type sqlRun struct {
 }
 
 func (r *sqlRun) run(query api.KeyQuery) error {
-	ctx := r.command.Context()
-	err := r.QueryKeys(ctx, query, r.handle)
+	ctx := r.session.Context()
+	err := r.session.Client.QueryKeys(ctx, query, r.handle)
 	if err != nil && ctx.Err() != nil { // not the fault of the members
 		err = fmt.Errorf("the query was stopped: %w", context.Cause(ctx))
 	}
@@ -158,9 +158,9 @@ func (r *sqlRun) failure(event api.QueryEvent) {
 	}
 	why := sqlvalue.Escape(event.Error.Error())
 	if r.missingSlots += len(event.Slots); event.Key != "" {
-		r.say("key %s: %s", keyValue(event.Key).Cell(), why)
+		r.session.out.say("key %s: %s", keyValue(event.Key).Cell(), why)
 	} else {
-		r.say("cannot ask %s (%s): %s", plural(len(event.Slots), "slot"), slotRanges(event.Slots), why)
+		r.session.out.say("cannot ask %s (%s): %s", plural(len(event.Slots), "slot"), slotRanges(event.Slots), why)
 	}
 }
 
@@ -168,7 +168,7 @@ func (r *sqlRun) failure(event api.QueryEvent) {
 func (r *sqlRun) verdict() error {
 	p := r.progress
 	if p.WithoutDatabase > 0 {
-		r.say("left out %s without a database", plural(p.WithoutDatabase, "key"))
+		r.session.out.say("left out %s without a database", plural(p.WithoutDatabase, "key"))
 	}
 	failed := fmt.Sprintf("the query has failed for %d of %s", p.FailedKeys, plural(p.Keys+p.FailedKeys, "key"))
 	missing := fmt.Sprintf("the keys of %s may be missing", plural(r.missingSlots, "slot"))
@@ -180,7 +180,7 @@ func (r *sqlRun) verdict() error {
 	case p.FailedKeys > 0:
 		return advisedError{errors.New(failed), r.next}
 	case p.Keys == 0:
-		r.say("found no key with a database")
+		r.session.out.say("found no key with a database")
 	}
 	return nil
 }

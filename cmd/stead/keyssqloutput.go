@@ -25,10 +25,10 @@ type rowPrinter interface {
 }
 
 func newRowPrinter(format string, s *clientCommand, out *bufio.Writer, withKey bool) (rowPrinter, error) {
-	to := rowOutput{out, withKey, newProgressLine(s.stdout()).width() > 0}
+	to := rowOutput{out, withKey, newProgressLine(s.out.stdout()).width() > 0}
 	switch format {
 	case outputKeys:
-		return &keysPrinter{print: s.printKeys}, nil
+		return &keysPrinter{print: s.out.printKeys}, nil
 	case outputTable:
 		return &tablePrinter{rowOutput: to}, nil
 	case outputCSV:

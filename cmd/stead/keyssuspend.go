@@ -26,12 +26,12 @@ func keysSuspendCommand(o *clientFlags) *cobra.Command {
 		if command.Flags().Changed("message") {
 			suspension.Message = &message
 		}
-		changed, err := s.SuspendKey(s.command.Context(), suspension)
+		changed, err := s.Client.SuspendKey(s.Context(), suspension)
 		if err != nil {
 			return err
 		}
 		what := "key " + printableKey(suspension.Key)
-		return s.printChanged(changed, outcome{
+		return printChanged(s, changed, outcome{
 			did: forNodes(changed, "suspended "+what, "recorded the suspension of "+what), unneeded: what + " was already suspended",
 		})
 	})

@@ -25,15 +25,15 @@ func keysSuspendedCommand(o *clientFlags) *cobra.Command {
 }
 
 func listSuspended(s *clientCommand, _ []string) error {
-	list, err := s.Restrictions(s.command.Context())
+	list, err := s.Client.Restrictions(s.Context())
 	if err != nil {
 		return err
 	}
-	if len(list.Keys) == 0 && !s.json {
-		s.say("no key is suspended or a suspect")
+	if len(list.Keys) == 0 && !s.out.json {
+		s.out.say("no key is suspended or a suspect")
 		return nil
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = suspendedColumns
 		for _, key := range list.Keys {
 			if key.ByOperator {

@@ -10,11 +10,11 @@ func keysUnpinCommand(o *clientFlags) *cobra.Command {
 	var f placingFlags
 	return f.addTo(&cobra.Command{
 		Use: "unpin KEY...", Short: "Let the slots of pinned keys move again", Example: "  stead keys unpin acme",
-		Args: cobra.MinimumNArgs(1), RunE: o.run(f.unpin),
+		Args: cobra.MinimumNArgs(1), RunE: o.run(func(s *clientCommand, args []string) error { return unpinKeys(&f, s, args) }),
 	}, false, true)
 }
 
-func (f *placingFlags) unpin(s *clientCommand, args []string) error {
+func unpinKeys(f *placingFlags, s *clientCommand, args []string) error {
 	keys, err := f.keys(s, args)
 	if err != nil {
 		return err
@@ -24,7 +24,7 @@ func (f *placingFlags) unpin(s *clientCommand, args []string) error {
 		return err
 	}
 	for _, key := range keys {
-		s.tell("key %s is not pinned", keyArgument(key))
+		s.out.tell("key %s is not pinned", keyArgument(key))
 	}
 	return nil
 }

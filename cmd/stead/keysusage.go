@@ -55,9 +55,9 @@ func keysUsageCommand(o *clientFlags) *cobra.Command {
 		}
 		switch *output {
 		case outputTable:
-			return s.printUsageTable(query)
+			return printUsageTable(s, query)
 		case outputCSV, outputJSON:
-			return s.streamUsage(query, *output == outputJSON)
+			return streamUsage(s, query, *output == outputJSON)
 		}
 		return usage("--output is table, json or csv, not %q", *output)
 	})
@@ -65,13 +65,13 @@ func keysUsageCommand(o *clientFlags) *cobra.Command {
 }
 
 // eachUsage calls print for each day on which a life of a key has used something, with the numbers of usageColumns.
-func (s *clientCommand) eachUsage(query client.UsageQuery, print func(key, day string, numbers [6]float64, life api.Life) error) error {
+func eachUsage(s *clientCommand, query client.UsageQuery, print func(key, day string, numbers [6]float64, life api.Life) error) error {
 	var days []string
 	for day := query.From; !day.After(query.To); day = day.AddDate(0, 0, 1) {
 		days = append(days, day.Format(time.DateOnly))
 	}
 	for {
-		page, err := s.Usage(s.command.Context(), query)
+		page, err := s.Client.Usage(s.Context(), query)
 		for _, u := range page.Keys {
 			if min(len(u.Requests), len(u.BytesIn), len(u.BytesOut), len(u.AwakeSeconds), len(u.CPUSeconds), len(u.StoredBytes)) != len(days) {
 				return fmt.Errorf("the response lacks days of the key %s", u.Key)
@@ -89,9 +89,9 @@ func (s *clientCommand) eachUsage(query client.UsageQuery, print func(key, day s
 	}
 }
 
-func (s *clientCommand) printUsageTable(query client.UsageQuery) error {
+func printUsageTable(s *clientCommand, query client.UsageQuery) error {
 	t := table{header: strings.Fields(strings.ToUpper(strings.Join(usageColumns, " ")))}
-	err := s.eachUsage(query, func(key, day string, numbers [6]float64, life api.Life) error {
+	err := eachUsage(s, query, func(key, day string, numbers [6]float64, life api.Life) error {
 		row := []any{t.key(key), day}
 		for _, number := range numbers {
 			row = append(row, strconv.FormatFloat(number, 'f', -1, 64))
@@ -105,17 +105,17 @@ func (s *clientCommand) printUsageTable(query client.UsageQuery) error {
 	if err != nil {
 		return err
 	}
-	return t.write(s.stdout())
+	return t.write(s.out.stdout())
 }
 
 // streamUsage prints each row as it comes. An encoded key needs no escapes. After an error, the JSON lacks its end.
-func (s *clientCommand) streamUsage(query client.UsageQuery, isJSON bool) error {
-	out, start, last, cell := bufio.NewWriterSize(s.stdout(), 64<<10), strings.Join(usageColumns, ",")+"\n", "", ""
+func streamUsage(s *clientCommand, query client.UsageQuery, isJSON bool) error {
+	out, start, last, cell := bufio.NewWriterSize(s.out.stdout(), 64<<10), strings.Join(usageColumns, ",")+"\n", "", ""
 	if isJSON {
 		start = `{"usage":[`
 	}
 	_, _ = out.WriteString(start) // Flush returns the error
-	err := s.eachUsage(query, func(key, day string, numbers [6]float64, life api.Life) error {
+	err := eachUsage(s, query, func(key, day string, numbers [6]float64, life api.Life) error {
 		line := out.AvailableBuffer()
 		if isJSON && last != "" {
 			line = append(line, ',')

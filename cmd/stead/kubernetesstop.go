@@ -49,8 +49,8 @@ risk, like stead nodes wait. Otherwise move all slots to other nodes, and remove
 		defer cluster.Close()
 		stop.sets = cluster
 		return o.run(func(s *clientCommand, _ []string) error {
-			stop.clientCommand = s
-			return stop.run(s.command.Context())
+			stop.session = s
+			return stop.run(s.Context())
 		})(command, args)
 	}
 	flags := command.Flags()
@@ -67,7 +67,7 @@ type statefulSets interface {
 
 // nodeStop prepares a node for the end of its pod.
 type nodeStop struct {
-	*clientCommand
+	session *clientCommand
 	sets    statefulSets
 	id      api.NodeID
 	set     string
@@ -82,10 +82,10 @@ func (n *nodeStop) run(ctx context.Context) error {
 	set, err := n.sets.StatefulSet(ctx, n.set)
 	switch {
 	case errors.Is(err, kubernetes.ErrNotFound), err == nil && (set.Metadata.DeletionTimestamp != nil || set.Spec.Replicas == 0):
-		n.say("%s: all nodes stop", n.id)
+		n.session.out.say("%s: all nodes stop", n.id)
 		return nil
 	case err != nil:
-		n.say("%s: stopping as for a restart: %v", n.id, err)
+		n.session.out.say("%s: stopping as for a restart: %v", n.id, err)
 		return n.awaitRestart(ctx)
 	case set.Spec.Replicas == 1 && number == 0: // no other node could take over, however long it waits
 		return nil
@@ -107,35 +107,35 @@ func podNumber(pod string) (int, error) {
 // awaitRestart waits until the node can stop without risk. A node that is down does not wait: others wait for it. One that is
 // suspect does: it still serves its slots, and may only have missed heartbeats while a member restarted.
 func (n *nodeStop) awaitRestart(ctx context.Context) error {
-	known, err := n.Node(ctx, n.id)
+	known, err := n.session.Client.Node(ctx, n.id)
 	if api.CodeOf(err) == api.CodeNodeUnknown || err == nil && known.Status == api.NodeDown {
 		return nil
 	}
-	return n.awaitSafe("", min(restartWaitMax, n.timeout))
+	return awaitSafe(n.session, "", min(restartWaitMax, n.timeout))
 }
 
 // leave moves all slots to other nodes, and removes the node from the cluster. The process then finishes its requests and exits.
 func (n *nodeStop) leave(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
 	defer cancel()
-	n.command.SetContext(ctx)
-	n.say("%s does not come back: moving its slots to other nodes", n.id)
-	changed, err := untilDecided(ctx, func() (api.ChangeResponse, error) { return n.Drain(ctx, n.id) })
+	n.session.command.SetContext(ctx)
+	n.session.out.say("%s does not come back: moving its slots to other nodes", n.id)
+	changed, err := untilDecided(ctx, func() (api.ChangeResponse, error) { return n.session.Client.Drain(ctx, n.id) })
 	if api.CodeOf(err) == api.CodeNodeUnknown {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("cannot drain %s: %w", n.id, err)
 	}
-	if err := n.awaitDrained(n.id, changed); err != nil {
+	if err := awaitDrained(n.session, n.id, changed); err != nil {
 		return err
 	}
 	time.Sleep(removalDelay)
-	_, err = untilDecided(ctx, func() (api.ChangeResponse, error) { return n.Remove(ctx, n.id, false) })
+	_, err = untilDecided(ctx, func() (api.ChangeResponse, error) { return n.session.Client.Remove(ctx, n.id, false) })
 	if err != nil && api.CodeOf(err) != api.CodeNodeUnknown {
 		return fmt.Errorf("cannot remove %s: %w", n.id, err)
 	}
-	n.say("removed %s from the cluster", n.id)
+	n.session.out.say("removed %s from the cluster", n.id)
 	return nil
 }
 

@@ -72,7 +72,7 @@ func TestStopNode(t *testing.T) {
 		command := &cobra.Command{}
 		command.SetContext(t.Context())
 		command.SetErr(&strings.Builder{})
-		stop := nodeStop{clientCommand: &clientCommand{Client: made, command: command}, sets: set, id: id, set: "shop-node", timeout: time.Minute}
+		stop := nodeStop{session: newSession(command, made, outputTable), sets: set, id: id, set: "shop-node", timeout: time.Minute}
 		if err := stop.run(t.Context()); err != nil {
 			t.Errorf("%s of %+v: %v", id, set, err)
 		}

@@ -24,12 +24,12 @@ func (o *clientFlags) list(command *cobra.Command, columns []string, show func(*
 		completeWords(command, "sort", strings.Fields(strings.ToLower(strings.Join(columns, " ")))...)
 	}
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
-		s.sort = sort
+		s.out.sort = sort
 		switch {
-		case sort != "" && (s.json || s.onlyKeys):
+		case sort != "" && (s.out.json || s.out.onlyKeys):
 			return usage("--sort is for tables, not for -o %s", o.output)
 		case watch:
-			return s.watch(func() error {
+			return s.out.watch(func() error {
 				if err := show(s, args); !errors.As(err, new(resultCode)) {
 					return err
 				}
@@ -43,26 +43,26 @@ func (o *clientFlags) list(command *cobra.Command, columns []string, show func(*
 
 // watch shows the output of a function again and again: in place on a terminal, otherwise one output below the other. On a
 // terminal, an error that is there from the beginning ends it, and a later one is shown above the last output.
-func (s *clientCommand) watch(show func() error) error {
-	ctx, screen := s.command.Context(), newLiveScreen(s.stdout())
+func (p *printer) watch(show func() error) error {
+	ctx, screen := p.command.Context(), newLiveScreen(p.stdout())
 	if !screen.isTerminal() {
 		first := true
 		return repeat(ctx, listInterval, 0, func() error {
-			if !first && !s.json {
-				fmt.Fprintln(s.stdout())
+			if !first && !p.json {
+				fmt.Fprintln(p.stdout())
 			}
 			first = false
 			return show()
 		})
 	}
-	latest, err := s.capture(show)
+	latest, err := p.capture(show)
 	if err != nil {
 		return err
 	}
 	screen.open()
 	defer screen.close()
 	return repeat(ctx, listInterval, 0, func() error {
-		text, err := s.capture(show)
+		text, err := p.capture(show)
 		if err == nil {
 			latest = text
 		} else {
@@ -74,15 +74,15 @@ func (s *clientCommand) watch(show func() error) error {
 }
 
 // capture returns what a function prints.
-func (s *clientCommand) capture(show func() error) (string, error) {
-	out, messages := s.stdout(), s.command.ErrOrStderr()
+func (p *printer) capture(show func() error) (string, error) {
+	out, messages := p.stdout(), p.stderr()
 	defer func() {
-		s.command.SetOut(out)
-		s.command.SetErr(messages)
+		p.command.SetOut(out)
+		p.command.SetErr(messages)
 	}()
 	var text bytes.Buffer
-	s.command.SetOut(&text)
-	s.command.SetErr(&text)
+	p.command.SetOut(&text)
+	p.command.SetErr(&text)
 	err := show()
 	return text.String(), err
 }

@@ -56,28 +56,28 @@ func transferCommand(o *clientFlags) *cobra.Command {
 
 // transferLeader names the leader only as the members do afterwards: another member than the chosen one can win the election.
 func transferLeader(s *clientCommand, args []string) error {
-	err := s.TransferLeader(s.command.Context(), strings.Join(args, ""))
-	if err != nil || s.json {
+	err := s.Client.TransferLeader(s.Context(), strings.Join(args, ""))
+	if err != nil || s.out.json {
 		return err
 	}
-	list, err := s.Members(client.WithConsistency(s.command.Context(), "default"))
+	list, err := s.Client.Members(client.WithConsistency(s.Context(), "default"))
 	leader := slices.IndexFunc(list.Members, func(member api.Member) bool { return member.Leader })
 	if err != nil || leader < 0 {
-		s.say("asked for the transfer, but the new leader is not known yet: see stead members")
+		s.out.say("asked for the transfer, but the new leader is not known yet: see stead members")
 		return nil
 	}
-	s.say("member %s is the leader", list.Members[leader].Name)
+	s.out.say("member %s is the leader", list.Members[leader].Name)
 	return nil
 }
 
 var memberColumns = []string{"NAME", "ID", "API", "VOTER", "LEADER", "ALIVE", "APPLIED", "LEVEL", "STAGE", "NOTE"}
 
 func listMembers(s *clientCommand, _ []string) error {
-	list, err := s.Members(s.command.Context())
+	list, err := s.Client.Members(s.Context())
 	if err != nil {
 		return err
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = memberColumns
 		for _, member := range list.Members {
 			t.add(member.Name, member.ID, member.API, yesNo(member.Voter), yesNo(member.Leader), yesNo(member.Alive),
@@ -104,7 +104,7 @@ func memberAddCommand(o *clientFlags, use, short string, args cobra.PositionalAr
 					return err
 				}
 			}
-			member, err := s.AddMember(s.command.Context(), name, replaces)
+			member, err := s.Client.AddMember(s.Context(), name, replaces)
 			if err != nil {
 				return err
 			}
@@ -132,9 +132,9 @@ var errStillWaiting = errors.New("the member has no vote yet")
 // wait waits until a new member has a vote, and the member that it replaces has been removed.
 func (w *memberWaitFlags) wait(o *clientFlags, s *clientCommand, member api.Member) error {
 	if w.not {
-		return s.printMember(member)
+		return printMember(s.out, member)
 	}
-	ctx, cancel := context.WithTimeout(s.command.Context(), w.limit)
+	ctx, cancel := context.WithTimeout(s.Context(), w.limit)
 	defer cancel()
 	name, replaces, said := member.Name, member.Replaces, ""
 	for {
@@ -143,9 +143,9 @@ func (w *memberWaitFlags) wait(o *clientFlags, s *clientCommand, member api.Memb
 			now, replaced := findMember(list, name, replaces)
 			member = now
 			if now.Stage == api.StageVoter && !replaced && now.Replaces == "" {
-				return s.printMember(now)
+				return printMember(s.out, now)
 			}
-			if said = s.reportMember(said, now, list.Applied); now.Name == "" {
+			if said = reportMember(s.out, said, now, list.Applied); now.Name == "" {
 				return advisedError{fmt.Errorf("member %s was removed", name), "see the members: stead members"}
 			}
 		}
@@ -169,7 +169,7 @@ func findMember(list api.MemberList, name string, replaces api.MemberID) (now ap
 }
 
 // reportMember prints the stage of a member if it differs from what was said before, and returns it.
-func (s *clientCommand) reportMember(said string, now api.Member, leader uint64) string {
+func reportMember(out *printer, said string, now api.Member, leader uint64) string {
 	line := fmt.Sprintf("%s: %s", now.Name, now.Stage)
 	switch {
 	case now.Stage == api.StageCatchingUp:
@@ -181,23 +181,23 @@ func (s *clientCommand) reportMember(said string, now api.Member, leader uint64)
 		line += ": " + now.Note
 	}
 	if line != said && now.Name != "" {
-		s.say("%s", line)
+		out.say("%s", line)
 	}
 	return line
 }
 
-func (s *clientCommand) printMember(member api.Member) error {
+func printMember(out *printer, member api.Member) error {
 	if member.Stage == api.StageVoter {
-		s.tell("member %s has a vote", member.Name)
+		out.tell("member %s has a vote", member.Name)
 	} else {
-		s.tell("requested member %s; it has no vote yet: see stead members", member.Name)
+		out.tell("requested member %s; it has no vote yet: see stead members", member.Name)
 	}
-	return s.print(member, func(t *table) { t.add(member.Name, member.ID, string(member.Stage)) })
+	return out.print(member, func(t *table) { t.add(member.Name, member.ID, string(member.Stage)) })
 }
 
 // membersOrAsk lists the members. If that fails, it asks the new member, because --control may name only the one that has left.
 func membersOrAsk(ctx context.Context, o *clientFlags, s *clientCommand, added api.Member) (api.MemberList, error) {
-	list, failure := s.Members(ctx)
+	list, failure := s.Client.Members(ctx)
 	if failure == nil || added.API == "" {
 		return list, failure
 	}

@@ -25,17 +25,17 @@ used again. This fails if the remaining members that are up would not be a major
 			if err := warnOfRemoval(s, args[0]); err != nil {
 				return err
 			}
-			if err := s.RemoveMember(s.command.Context(), args[0]); err != nil {
+			if err := s.Client.RemoveMember(s.Context(), args[0]); err != nil {
 				return err
 			}
-			return s.print(map[string]string{"removed": args[0]}, func(t *table) { t.add(args[0], "removed") })
+			return s.out.print(map[string]string{"removed": args[0]}, func(t *table) { t.add(args[0], "removed") })
 		}),
 	}
 }
 
 // warnOfRemoval names the processes that may know no other member than the one that leaves. Their beats do not say which they know.
 func warnOfRemoval(s *clientCommand, leaving string) error {
-	list, err := s.Members(s.command.Context())
+	list, err := s.Client.Members(s.Context())
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func warnOfRemoval(s *clientCommand, leaving string) error {
 	if more := len(list.NotFollowing) - shown; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	s.say("warning: these processes are of an earlier version, and know only the members in their --control: %s", names)
-	s.say("next:  if that names %s, restart them with the remaining members in --control", leaving)
+	s.out.say("warning: these processes are of an earlier version, and know only the members in their --control: %s", names)
+	s.out.say("next:  if that names %s, restart them with the remaining members in --control", leaving)
 	return nil
 }

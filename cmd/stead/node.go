@@ -15,7 +15,7 @@ import (
 
 // membershipFlags are the flags of all kinds of nodes.
 type membershipFlags struct {
-	serverFlags
+	server serverFlags
 	config nodesvc.Config
 	id     string
 	onDown string
@@ -26,8 +26,8 @@ type membershipFlags struct {
 }
 
 func (f *membershipFlags) add(command *cobra.Command, listen *string) {
-	f.serverFlags.add(command)
-	f.addTokenFlag(command)
+	f.server.add(command)
+	f.server.addTokenFlag(command)
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&f.id, "id", string(config.ID), "id of the node, which never changes")
 	flags.StringVar(listen, "listen", *listen, "`address` for requests")
@@ -52,7 +52,7 @@ func (f *membershipFlags) add(command *cobra.Command, listen *string) {
 // complete returns the configuration in the flags.
 func (f *membershipFlags) complete(command *cobra.Command) (config nodesvc.Config, err error) {
 	config = f.config
-	f.dataDir = config.DataDir
+	f.server.dataDir = config.DataDir
 	config.ID = api.NodeID(f.id)
 	if err := config.ID.Validate(); err != nil {
 		return config, usage("--id: %w", err)
@@ -61,17 +61,17 @@ func (f *membershipFlags) complete(command *cobra.Command) (config nodesvc.Confi
 	if config.Archive, err = f.archive.read(); err != nil {
 		return config, err
 	}
-	if config.Logger, err = f.logger(command); err != nil {
+	if config.Logger, err = f.server.logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleNode, Name: f.id}, config.DataDir); err != nil {
+	if config.Security, err = f.server.security(config.Logger, transport.Identity{Role: transport.RoleNode, Name: f.id}, config.DataDir); err != nil {
 		return config, err
 	}
-	f.renewal = newRenewal(config.Security, config.Control, config.DataDir)
+	f.server.renewal = newRenewal(config.Security, config.Control, config.DataDir)
 	if config.PublicCertificate, err = f.publicCertificate(config.Logger); err != nil {
 		return config, err
 	}
-	config.Token, err = readToken(f.tokenFile, config.Logger)
+	config.Token, err = readToken(f.server.tokenFile, config.Logger)
 	return config, err
 }
 
@@ -118,9 +118,9 @@ func addRecordsFlag(flags *pflag.FlagSet, config *nodesvc.Config) {
 }
 
 type nodeFlags struct {
-	membershipFlags
-	config kv.Config
-	store  string
+	membership membershipFlags
+	config     kv.Config
+	store      string
 }
 
 var nodeFlagGroups = []flagGroup{
@@ -134,7 +134,7 @@ var nodeFlagGroups = []flagGroup{
 
 func nodeCommand() *cobra.Command {
 	f := nodeFlags{config: kv.NewConfig()}
-	f.membershipFlags.config = f.config.Node
+	f.membership.config = f.config.Node
 	command := &cobra.Command{
 		Use:   "node",
 		Short: "Run a node of the key-value service",
@@ -144,12 +144,12 @@ func nodeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return afterDamage(command.Context(), config.Node, serveNode(command, &f.serverFlags, config, kv.Open))
+			return afterDamage(command.Context(), config.Node, serveNode(command, &f.membership.server, config, kv.Open))
 		},
 	}
-	f.membershipFlags.add(command, &f.config.Listen)
-	addCopyFlags(command.Flags(), &f.membershipFlags.config)
-	addRecordsFlag(command.Flags(), &f.membershipFlags.config)
+	f.membership.add(command, &f.config.Listen)
+	addCopyFlags(command.Flags(), &f.membership.config)
+	addRecordsFlag(command.Flags(), &f.membership.config)
 	command.Flags().StringVar(&f.store, "store", string(f.config.Store), "where to store values: disk (in --data-dir) or memory")
 	completeWords(command, "store", string(kv.StoreDisk), string(kv.StoreMemory))
 	groupFlags(command, nodeFlagGroups...)
@@ -160,12 +160,12 @@ func nodeCommand() *cobra.Command {
 // works for both stores.
 func (f *nodeFlags) complete(command *cobra.Command) (config kv.Config, err error) {
 	config = f.config
-	if config.Node, err = f.membershipFlags.complete(command); err != nil {
+	if config.Node, err = f.membership.complete(command); err != nil {
 		return config, err
 	}
 	config.Store, config.Logger = kv.StoreKind(f.store), config.Node.Logger
 	if config.Store == kv.StoreMemory {
-		f.dataDir = ""
+		f.membership.server.dataDir = ""
 	}
 	if config.Store == kv.StoreMemory && config.Node.DataDir != "" {
 		config.Logger.Warn("--data-dir is not used with --store=memory: the values are lost when the process ends",

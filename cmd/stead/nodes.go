@@ -39,11 +39,11 @@ var (
 )
 
 func listNodes(s *clientCommand, _ []string) error {
-	list, err := s.Nodes(s.command.Context())
+	list, err := s.Client.Nodes(s.Context())
 	if err != nil {
 		return err
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = nodeColumns
 		for _, node := range list.Nodes {
 			t.add(node.ID, node.Address, nodeStatus(node), node.Slots, node.Weight, node.Zone, node.OnDown,
@@ -134,7 +134,7 @@ func lastSeen(node api.Node) string {
 }
 
 // runForNode is like run, for commands whose first argument is a node. args are the other arguments.
-func (o *clientFlags) runForNode(do func(s *clientCommand, id api.NodeID, args []string) error) func(*cobra.Command, []string) error {
+func runForNode(o *clientFlags, do func(s *clientCommand, id api.NodeID, args []string) error) func(*cobra.Command, []string) error {
 	return o.run(func(s *clientCommand, args []string) error {
 		id := api.NodeID(args[0])
 		if err := id.Validate(); err != nil {
@@ -151,7 +151,7 @@ func nodeChange(o *clientFlags, use, short string, change func(*clientCommand, a
 		Short:             short,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: o.completeNode,
-		RunE:              o.runForNode(func(s *clientCommand, id api.NodeID, _ []string) error { return change(s, id) }),
+		RunE:              runForNode(o, func(s *clientCommand, id api.NodeID, _ []string) error { return change(s, id) }),
 	}
 }
 
@@ -159,11 +159,11 @@ func diskOf(id api.NodeID) string { return fmt.Sprintf("%s's disk", id) }
 
 func undrainCommand(o *clientFlags) *cobra.Command {
 	return nodeChange(o, "undrain ID", "Allow a drained node to hold slots again", func(s *clientCommand, id api.NodeID) error {
-		changed, err := s.Undrain(s.command.Context(), id)
+		changed, err := s.Client.Undrain(s.Context(), id)
 		if err != nil {
 			return err
 		}
-		return s.printChanged(changed, outcome{
+		return printChanged(s, changed, outcome{
 			did: fmt.Sprintf("%s may hold slots again", id), unneeded: fmt.Sprintf("%s was not draining", id), movesSlots: true, leftOn: diskOf(id),
 		})
 	})
@@ -172,11 +172,11 @@ func undrainCommand(o *clientFlags) *cobra.Command {
 func removeCommand(o *clientFlags) *cobra.Command {
 	var force bool
 	command := nodeChange(o, "remove ID", "Remove a node", func(s *clientCommand, id api.NodeID) error {
-		changed, err := s.Remove(s.command.Context(), id, force)
+		changed, err := s.Client.Remove(s.Context(), id, force)
 		if err != nil {
 			return err
 		}
-		return s.printChanged(changed, outcome{did: fmt.Sprintf("removed node %s", id), movesSlots: true, leftOn: diskOf(id)})
+		return printChanged(s, changed, outcome{did: fmt.Sprintf("removed node %s", id), movesSlots: true, leftOn: diskOf(id)})
 	})
 	command.Long = `Remove a node. If it has the only copy of some slots, drain it first, so that their state moves to other nodes.
 With --force it is removed anyway and that state is lost; the history marks the change as lossy.`
@@ -190,7 +190,7 @@ func weightCommand(o *clientFlags) *cobra.Command {
 		Short:             fmt.Sprintf("Set a node's weight, %d to %d: its share of the slots relative to other nodes", api.WeightMin, api.WeightMax),
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: o.completeNode,
-		RunE: o.runForNode(func(s *clientCommand, id api.NodeID, args []string) error {
+		RunE: runForNode(o, func(s *clientCommand, id api.NodeID, args []string) error {
 			weight, err := strconv.Atoi(args[0])
 			if err != nil {
 				return usage("weight %q is not a number", args[0])
@@ -198,11 +198,11 @@ func weightCommand(o *clientFlags) *cobra.Command {
 			if problem := api.ValidateWeight(weight); problem != nil {
 				return usageError{problem}
 			}
-			changed, err := s.PatchNode(s.command.Context(), id, api.NodePatch{Weight: &weight})
+			changed, err := s.Client.PatchNode(s.Context(), id, api.NodePatch{Weight: &weight})
 			if err != nil {
 				return err
 			}
-			return s.printChanged(changed, outcome{
+			return printChanged(s, changed, outcome{
 				did: fmt.Sprintf("set the weight of %s to %d", id, weight), unneeded: fmt.Sprintf("%s already had weight %d", id, weight),
 				movesSlots: true, leftOn: theirDisks,
 			})

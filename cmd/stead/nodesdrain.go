@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/internal/doctor"
 	"github.com/stead-io/stead/internal/noroute"
 )
@@ -30,16 +31,16 @@ command again to continue waiting.
 A node with on_down reset only lends its slots: stead nodes undrain returns them, and stead nodes remove gives them up.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: o.completeNode,
-		RunE: o.runForNode(func(s *clientCommand, id api.NodeID, _ []string) error {
-			changed, err := s.Drain(s.command.Context(), id)
+		RunE: runForNode(o, func(s *clientCommand, id api.NodeID, _ []string) error {
+			changed, err := s.Client.Drain(s.Context(), id)
 			if err != nil {
 				return err
 			}
 			words := outcome{did: fmt.Sprintf("began to drain %s", id), unneeded: fmt.Sprintf("%s was already draining", id), movesSlots: noWait, leftOn: diskOf(id)}
-			if err := s.printChanged(changed, words); err != nil || noWait {
+			if err := printChanged(s, changed, words); err != nil || noWait {
 				return err
 			}
-			return s.awaitDrained(id, changed)
+			return awaitDrained(s, id, changed)
 		}),
 	}
 	command.Flags().BoolVar(&noWait, "no-wait", false, "do not wait until the node holds no slots")
@@ -47,17 +48,17 @@ A node with on_down reset only lends its slots: stead nodes undrain returns them
 }
 
 // awaitDrained shows the progress of a drain until the node holds no slots.
-func (s *clientCommand) awaitDrained(id api.NodeID, changed api.ChangeResponse) error {
-	if _, err := s.Slot(s.command.Context(), 0); noroute.Is(err) {
-		s.say("not waiting: this control plane is an earlier version and does not report slots")
+func awaitDrained(s *clientCommand, id api.NodeID, changed api.ChangeResponse) error {
+	if _, err := s.Client.Slot(s.Context(), 0); noroute.Is(err) {
+		s.out.say("not waiting: this control plane is an earlier version and does not report slots")
 		return nil
 	}
-	ctx, stop := context.WithCancel(s.command.Context())
-	d := &drainProgress{clientCommand: s, node: id, change: changed.Change, since: changed.Version, line: newProgressLine(s.command.ErrOrStderr())}
+	ctx, stop := context.WithCancel(s.Context())
+	d := &drainProgress{members: s.Client, out: s.out, node: id, change: changed.Change, since: changed.Version, line: s.out.progress()}
 	feeds := make(chan api.SlotFeed)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		_ = s.WatchSlots(ctx, func(feed api.SlotFeed) {
+		_ = s.Client.WatchSlots(ctx, func(feed api.SlotFeed) {
 			select {
 			case feeds <- feed:
 			case <-ctx.Done():
@@ -71,36 +72,37 @@ func (s *clientCommand) awaitDrained(id api.NodeID, changed api.ChangeResponse) 
 	switch {
 	case err != nil:
 		return err
-	case s.command.Context().Err() != nil:
+	case s.Context().Err() != nil:
 		return advisedError{
 			fmt.Errorf("no longer waiting; the drain of %s continues", id),
 			fmt.Sprintf("to continue waiting: stead nodes drain %s; to end the drain: stead nodes undrain %s", id, id),
 		}
 	}
-	s.say("%s holds no slots", id)
-	s.tellFilesLeft(id)
+	s.out.say("%s holds no slots", id)
+	tellFilesLeft(s, id)
 	return nil
 }
 
 // tellFilesLeft names the files that only a drained node has, because they are not replicated.
-func (s *clientCommand) tellFilesLeft(id api.NodeID) {
-	node, err := s.Node(s.command.Context(), id)
+func tellFilesLeft(s *clientCommand, id api.NodeID) {
+	node, err := s.Client.Node(s.Context(), id)
 	if err != nil {
-		s.say("cannot find out whether files stay behind on %s: %v", id, err)
+		s.out.say("cannot find out whether files stay behind on %s: %v", id, err)
 		return
 	}
 	for _, finding := range doctor.FileFindings(node) {
-		s.say("%s", describeFinding(finding))
+		s.out.say("%s", describeFinding(finding))
 	}
 }
 
 // drainProgress follows a drain.
 type drainProgress struct {
-	*clientCommand
-	node   api.NodeID
-	change api.ChangeID
-	since  api.Version // of the ring that has the drain; a member that lags behind may know none of the node's slots
-	line   *progressLine
+	members *client.Client
+	out     *printer
+	node    api.NodeID
+	change  api.ChangeID
+	since   api.Version // of the ring that has the drain; a member that lags behind may know none of the node's slots
+	line    *progressLine
 
 	version api.Version // of the last feed
 	// held has the slots that the node still holds, or may hold. The value is true if no plan takes the slot away.
@@ -155,7 +157,7 @@ func (d *drainProgress) applyFeed(feed api.SlotFeed) {
 
 // askNode returns the node, and an error if its drain was ended. It ignores other errors, because the next request may succeed.
 func (d *drainProgress) askNode(ctx context.Context) (api.Node, error) {
-	node, err := d.Node(ctx, d.node)
+	node, err := d.members.Node(ctx, d.node)
 	switch {
 	case api.CodeOf(err) == api.CodeNodeUnknown:
 		return node, fmt.Errorf("%s was removed", d.node)
@@ -174,7 +176,7 @@ func (d *drainProgress) askRate(ctx context.Context) error {
 	if d.change == 0 {
 		d.change = d.findChange(ctx)
 	}
-	if change, err := d.Change(ctx, d.change); err == nil && d.change != 0 {
+	if change, err := d.members.Change(ctx, d.change); err == nil && d.change != 0 {
 		d.pace = change.Progress
 	}
 	if node.Moves != nil { // the node knows better: some of its slots may move for an earlier change
@@ -186,7 +188,7 @@ func (d *drainProgress) askRate(ctx context.Context) error {
 // findChange returns the running change that drains the node, if the drain was requested before this command started. It
 // returns 0 if there is none.
 func (d *drainProgress) findChange(ctx context.Context) api.ChangeID {
-	running, _ := d.runningChanges(ctx)
+	running, _ := runningChanges(ctx, d.members)
 	for _, change := range running {
 		if change.Node == d.node || change.Kind == "plan" {
 			return change.ID
@@ -225,7 +227,7 @@ func (d *drainProgress) findStandstill(ctx context.Context) []waitReason {
 	if !slices.Contains(slices.Collect(maps.Values(d.held)), true) {
 		return nil
 	}
-	list, err := d.RingChanges(ctx, changesSearched)
+	list, err := d.members.RingChanges(ctx, changesSearched)
 	mayMove := func(change api.Change) bool {
 		return change.Status == api.ChangePending || change.Status == api.ChangeRunning || change.Last.Compare(d.version) > 0
 	}
@@ -242,7 +244,7 @@ func (d *drainProgress) tellWaits(reasons []waitReason) {
 		if !slices.Contains(d.told, reason.kind) {
 			d.told = append(d.told, reason.kind)
 			d.line.end()
-			d.say("%s", reason.text)
+			d.out.say("%s", reason.text)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func TestDrainWaits(t *testing.T) {
 		command := &cobra.Command{}
 		command.SetContext(ctx)
 		command.SetErr(&stderr)
-		err = (&clientCommand{Client: made, command: command}).awaitDrained("n2", api.ChangeResponse{})
+		err = awaitDrained(newSession(command, made, outputTable), "n2", api.ChangeResponse{})
 		if err == nil || err.Error() != want || nextStep(err) != next {
 			t.Errorf("got %v (next %q), want %q", err, nextStep(err), want)
 		}

@@ -24,14 +24,14 @@ func (d *drainProgress) awaitRequests(ctx context.Context, drained api.Version) 
 			obstacles = []string{err.Error()}
 		case len(obstacles) == 0:
 			for _, proxy := range unknown {
-				d.say("proxy %s does not say whether it has requests at %s; they end within its --deadline", proxy, d.node)
+				d.out.say("proxy %s does not say whether it has requests at %s; they end within its --deadline", proxy, d.node)
 			}
 			return nil
 		}
 		if !isTold && time.Since(began) > waitQuiet {
 			isTold = true
 			d.line.end()
-			d.say("waiting for the last requests at %s: %s", d.node, strings.Join(obstacles, "; "))
+			d.out.say("waiting for the last requests at %s: %s", d.node, strings.Join(obstacles, "; "))
 		}
 		select {
 		case <-ctx.Done():
@@ -46,7 +46,7 @@ func (d *drainProgress) findRequests(ctx context.Context, drained api.Version) (
 	if _, err := d.askNode(ctx); err != nil {
 		return nil, nil, err
 	}
-	list, err := d.Proxies(ctx)
+	list, err := d.members.Proxies(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

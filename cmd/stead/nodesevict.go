@@ -21,18 +21,18 @@ slots at once, and the node is drained. It keeps slots of which no other node ha
 them.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: o.completeNode,
-		RunE: o.runForNode(func(s *clientCommand, id api.NodeID, _ []string) error {
-			evicted, err := s.EvictNode(s.command.Context(), id)
+		RunE: runForNode(o, func(s *clientCommand, id api.NodeID, _ []string) error {
+			evicted, err := s.Client.EvictNode(s.Context(), id)
 			if err != nil {
 				return err
 			}
-			if s.json {
-				return writeJSON(s.stdout(), evicted)
+			if s.out.json {
+				return writeJSON(s.out.stdout(), evicted)
 			}
 			for _, kept := range evicted.Kept {
-				s.say("%s keeps %s: %s (%s)", id, plural(len(kept.Slots), "slot"), kept.Reason, slotNumbers(kept.Slots))
+				s.out.say("%s keeps %s: %s (%s)", id, plural(len(kept.Slots), "slot"), kept.Reason, slotNumbers(kept.Slots))
 			}
-			return s.printChanged(evicted.ChangeResponse, outcome{did: fmt.Sprintf("began to evict %s", id), movesSlots: true, leftOn: diskOf(id)})
+			return printChanged(s, evicted.ChangeResponse, outcome{did: fmt.Sprintf("began to evict %s", id), movesSlots: true, leftOn: diskOf(id)})
 		}),
 	}
 }

@@ -19,7 +19,7 @@ func maintenanceCommand(o *clientFlags) *cobra.Command {
 		case lasts < 0 || lasts > api.MaintenanceMax:
 			return usage("--for %v is not between 0s and %v", lasts, api.MaintenanceMax)
 		}
-		changed, err := s.SetMaintenance(s.command.Context(), id, api.Duration(lasts))
+		changed, err := s.Client.SetMaintenance(s.Context(), id, api.Duration(lasts))
 		if err != nil {
 			return err
 		}
@@ -27,7 +27,7 @@ func maintenanceCommand(o *clientFlags) *cobra.Command {
 		if end {
 			did = fmt.Sprintf("ended the maintenance of %s", id)
 		}
-		return s.printChanged(changed, outcome{did: did, leftOn: diskOf(id)})
+		return printChanged(s, changed, outcome{did: did, leftOn: diskOf(id)})
 	})
 	command.Long = `Keep a node's slots assigned to it while it is down, even with --on-down reset. During this time, the node does not
 count towards --evict-share either. If it is still down at the end, it is treated like any other node that is down.

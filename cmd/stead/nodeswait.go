@@ -57,7 +57,7 @@ an ID, wait only for the slots.
 					return usageError{err}
 				}
 			}
-			return s.awaitSafe(id, timeout)
+			return awaitSafe(s, id, timeout)
 		})),
 	}
 	addTimeoutFlag(command.Flags(), &timeout)
@@ -85,28 +85,28 @@ func exitUnsafe(run func(*cobra.Command, []string) error) func(*cobra.Command, [
 }
 
 // awaitSafe waits until a node is up, unless id is empty, and no slot lacks a copy.
-func (s *clientCommand) awaitSafe(id api.NodeID, timeout time.Duration) error {
+func awaitSafe(s *clientCommand, id api.NodeID, timeout time.Duration) error {
 	if timeout < 0 {
 		return usage("--timeout %v is negative", timeout)
 	}
-	ctx := client.WithConsistency(s.command.Context(), "linearizable")
+	ctx := client.WithConsistency(s.Context(), "linearizable")
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	w := &safetyWait{clientCommand: s, node: id, beats: newBeatLog(time.Now()), line: newProgressLine(s.command.ErrOrStderr())}
+	w := &safetyWait{members: s.Client, node: id, beats: newBeatLog(time.Now()), line: s.out.progress()}
 	err := w.run(ctx)
 	w.line.end()
 	switch {
 	case err != nil:
 		return err
 	case ctx.Err() == nil:
-		s.say("%s", w.success())
+		s.out.say("%s", w.success())
 		return nil
 	}
 	stopped := "no longer waiting"
-	if s.command.Context().Err() == nil {
+	if s.Context().Err() == nil {
 		stopped = fmt.Sprintf("not safe after %v", timeout)
 	}
 	return unsafeError{advisedError{fmt.Errorf("%s: %s", stopped, w.latest), "stead slots lists the slots; stead doctor looks for the cause"}}
@@ -114,11 +114,11 @@ func (s *clientCommand) awaitSafe(id api.NodeID, timeout time.Duration) error {
 
 // safetyWait waits until another node can be stopped without risk.
 type safetyWait struct {
-	*clientCommand
-	node   api.NodeID // must be up; may be empty
-	beats  *beatLog
-	line   *progressLine
-	latest obstacle
+	members *client.Client
+	node    api.NodeID // must be up; may be empty
+	beats   *beatLog
+	line    *progressLine
+	latest  obstacle
 }
 
 // obstacle is why it is not safe yet.
@@ -176,7 +176,7 @@ func isTemporary(err error) bool {
 // been stopped before the slots are read.
 func (w *safetyWait) look(ctx context.Context) (found obstacle, err error) {
 	sent := time.Now()
-	list, err := w.Nodes(ctx)
+	list, err := w.members.Nodes(ctx)
 	if err != nil {
 		return found, err
 	}
@@ -221,7 +221,7 @@ func (w *safetyWait) isJoinPending(ctx context.Context, nodes []api.Node) bool {
 	if !slices.ContainsFunc(nodes, isEmpty) {
 		return false
 	}
-	list, err := w.RingChanges(ctx, changesSearched)
+	list, err := w.members.RingChanges(ctx, changesSearched)
 	return err != nil || slices.ContainsFunc(list.Changes, func(change api.Change) bool {
 		return change.Node == w.node && change.Status == api.ChangePending
 	})
@@ -229,7 +229,7 @@ func (w *safetyWait) isJoinPending(ctx context.Context, nodes []api.Node) bool {
 
 // slotHealth counts the slots by condition, and describes those that are degraded.
 func (w *safetyWait) slotHealth(ctx context.Context, nodes []api.Node) (counts map[api.SlotHealth]int, degraded string, err error) {
-	cluster, err := w.Cluster(ctx)
+	cluster, err := w.members.Cluster(ctx)
 	switch {
 	case err != nil:
 		return nil, "", err

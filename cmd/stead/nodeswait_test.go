@@ -77,16 +77,16 @@ func (w *waiting) wait(t *testing.T, id api.NodeID, timeout time.Duration) (took
 		t.Fatal(err)
 	}
 	defer made.Close()
-	err = awaitSafe(t, made, id, timeout)
+	err = awaitSafeWith(t, made, id, timeout)
 	return time.Since(began), err
 }
 
-// awaitSafe runs the command with a client.
-func awaitSafe(t *testing.T, with *client.Client, id api.NodeID, timeout time.Duration) error {
+// awaitSafeWith runs the command with a client.
+func awaitSafeWith(t *testing.T, with *client.Client, id api.NodeID, timeout time.Duration) error {
 	command := &cobra.Command{}
 	command.SetContext(t.Context())
 	command.SetErr(&strings.Builder{})
-	return (&clientCommand{Client: with, command: command}).awaitSafe(id, timeout)
+	return awaitSafe(newSession(command, with, outputTable), id, timeout)
 }
 
 // beating returns a node that sends a heartbeat every 100 ms until it is killed.
@@ -190,7 +190,7 @@ func TestWaitWithoutControlPlane(t *testing.T) {
 		}
 		defer made.Close()
 		began := time.Now()
-		err = awaitSafe(t, made, "", 0)
+		err = awaitSafeWith(t, made, "", 0)
 		if took := time.Since(began); !errors.Is(err, client.ErrUnreachable) || errors.As(err, new(unsafeError)) || took < waitUnreachableMax {
 			t.Errorf("%v after %v", err, took)
 		}

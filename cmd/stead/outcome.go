@@ -17,23 +17,16 @@ type outcome struct {
 	leftOn     string // the disks on which the state of slots is left, if they move without it
 }
 
-// tell says in words what a command has done. The words go to stderr, because scripts read stdout; -o json leaves them out.
-func (s *clientCommand) tell(format string, args ...any) {
-	if !s.json {
-		s.say(format, args...)
-	}
-}
-
 // printChanged prints the result of a write: words, and then the change with the ring's version.
-func (s *clientCommand) printChanged(changed api.ChangeResponse, words outcome) error {
-	s.tellOutcome(changed, words)
+func printChanged(s *clientCommand, changed api.ChangeResponse, words outcome) error {
+	tellOutcome(s, changed, words)
 	if changed.LeavesState > 0 {
-		s.say("%s moved; their state, if any, stays on %s", plural(changed.LeavesState, "slot"), words.leftOn)
+		s.out.say("%s moved; their state, if any, stays on %s", plural(changed.LeavesState, "slot"), words.leftOn)
 	}
 	if changed.Note != "" {
-		s.tell("%s", changed.Note)
+		s.out.tell("%s", changed.Note)
 	}
-	return s.print(changed, func(t *table) {
+	return s.out.print(changed, func(t *table) {
 		if changed.Change == 0 {
 			t.add(unchanged(changed.Note), fmt.Sprintf("ring %s", changed.Version))
 			return
@@ -42,23 +35,23 @@ func (s *clientCommand) printChanged(changed api.ChangeResponse, words outcome) 
 	})
 }
 
-func (s *clientCommand) tellOutcome(changed api.ChangeResponse, words outcome) {
+func tellOutcome(s *clientCommand, changed api.ChangeResponse, words outcome) {
 	switch {
-	case s.json:
+	case s.out.json:
 	case changed.Replayed: // later writes may have undone it
-		s.say("an earlier write with this idempotency key was already applied; this is its result")
+		s.out.say("an earlier write with this idempotency key was already applied; this is its result")
 	case changed.Change != 0 && words.movesSlots:
-		s.say("%s; %s", words.did, describeStatus(s.statusOf(changed.Change)))
+		s.out.say("%s; %s", words.did, describeStatus(statusOf(s, changed.Change)))
 	case changed.Change != 0:
-		s.say("%s", words.did)
+		s.out.say("%s", words.did)
 	case words.unneeded != "":
-		s.say("%s", words.unneeded)
+		s.out.say("%s", words.unneeded)
 	}
 }
 
 // statusOf returns a change as it is now. It has no status if the control plane cannot say: the write has succeeded all the same.
-func (s *clientCommand) statusOf(id api.ChangeID) api.Change {
-	change, err := s.Change(s.command.Context(), id)
+func statusOf(s *clientCommand, id api.ChangeID) api.Change {
+	change, err := s.Client.Change(s.Context(), id)
 	if err != nil {
 		return api.Change{}
 	}

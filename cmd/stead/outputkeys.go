@@ -34,8 +34,8 @@ func (t *table) key(encoded string) string {
 }
 
 // printKeys prints each of some encoded keys once, or nothing.
-func (s *clientCommand) printKeys(keys []string) error {
-	isHex, _ := s.command.Flags().GetBool("hex") // listsKeys has added it
+func (p *printer) printKeys(keys []string) error {
+	isHex, _ := p.command.Flags().GetBool("hex") // listsKeys has added it
 	var lines bytes.Buffer
 	seen := make(map[string]bool, len(keys))
 	for _, encoded := range keys {
@@ -58,6 +58,6 @@ func (s *clientCommand) printKeys(keys []string) error {
 		seen[encoded] = true
 		lines.Write(append(key, '\n'))
 	}
-	_, err := lines.WriteTo(s.stdout())
+	_, err := lines.WriteTo(p.stdout())
 	return err
 }

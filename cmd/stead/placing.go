@@ -47,14 +47,14 @@ func (f *placingFlags) apply(s *clientCommand, request api.PlanRequest) error {
 		return usageError{problem}
 	}
 	request.Apply = !f.isDryRun
-	plan, err := s.Plan(s.command.Context(), request)
+	plan, err := s.Client.Plan(s.Context(), request)
 	if err != nil {
 		return err
 	}
-	if !s.json {
+	if !s.out.json {
 		plan.Modulo = nil // hash mod N cannot place a slot, so there is nothing to compare
 	}
-	if err := s.printPlan(plan); err != nil || len(plan.Blocked) == 0 {
+	if err := printPlan(s, plan); err != nil || len(plan.Blocked) == 0 {
 		return err
 	}
 	return fmt.Errorf("%s of the plan cannot be done", plural(len(plan.Blocked), "part"))

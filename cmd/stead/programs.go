@@ -33,7 +33,7 @@ var programColumns = []string{"PROGRAM", "RELEASE", "STATUS", "KEYS", "PINNED", 
 func programsCommand() *cobra.Command {
 	command := &cobra.Command{Use: "programs", Short: "List releases and their keys; promote one, or roll it back", Long: programsLong, Args: cobra.NoArgs}
 	o := newOperator(command)
-	command.RunE = o.withRollout(listPrograms)
+	command.RunE = withRollout(o, listPrograms)
 	command.AddCommand(programsPromoteCommand(o), programsRollbackCommand(o), programsPruneCommand(o), programsDefaultCommand(o))
 	return command
 }
@@ -52,9 +52,9 @@ func listPrograms(r *rollout, _ []string) (incomplete error) {
 	programs, rows := r.list.Programs, []listedRelease{}
 	var census releasecall.Census
 	if len(programs) > 0 {
-		census, incomplete = r.nodes.Census(r.command.Context())
-	} else if !r.json {
-		r.say("no program is deployed; see stead deploy --help")
+		census, incomplete = r.nodes.Census(r.session.Context())
+	} else if !r.session.out.json {
+		r.session.out.say("no program is deployed; see stead deploy --help")
 		return nil
 	}
 	t := table{header: programColumns}
@@ -68,12 +68,12 @@ func listPrograms(r *rollout, _ []string) (incomplete error) {
 				percent(int(row.Errors), int(row.Requests)), formatTime(release.Created), describeCommand(release))
 		}
 	}
-	err := r.print(map[string]any{"releases": rows}, func(drawn *table) { *drawn = t })
-	for i := 0; i < len(rows) && !r.json; i++ {
-		rows[i].writeProblems(r.stdout())
+	err := r.session.out.print(map[string]any{"releases": rows}, func(drawn *table) { *drawn = t })
+	for i := 0; i < len(rows) && !r.session.out.json; i++ {
+		rows[i].writeProblems(r.session.out.stdout())
 	}
-	if name := r.list.Default(); name != "" && !r.json {
-		fmt.Fprintf(r.stdout(), "\nNew keys get %s.\n", name)
+	if name := r.list.Default(); name != "" && !r.session.out.json {
+		fmt.Fprintf(r.session.out.stdout(), "\nNew keys get %s.\n", name)
 	}
 	return errors.Join(err, incomplete)
 }
@@ -111,7 +111,7 @@ func programsPromoteCommand(o *clientFlags) *cobra.Command {
 	}
 	addCanaryFlag(command.Flags(), &share)
 	omitVariables(command.Flags())
-	command.RunE = o.withRollout(func(r *rollout, _ []string) error {
+	command.RunE = withRollout(o, func(r *rollout, _ []string) error {
 		release, err := r.release(0)
 		if release.Share = share; err != nil {
 			return err
@@ -126,7 +126,7 @@ func programsDefaultCommand(o *clientFlags) *cobra.Command {
 		Use: "default PROGRAM", Short: "Choose the program of new keys", Long: programsDefaultLong, Args: cobra.ExactArgs(1),
 		Example: "  stead programs default notes\n  stead programs default ''",
 	}
-	command.RunE = o.withRollout(func(r *rollout, _ []string) (err error) {
+	command.RunE = withRollout(o, func(r *rollout, _ []string) (err error) {
 		do := api.SetDefault
 		if r.name == "" {
 			do, r.name = api.UnsetDefault, r.list.Default()
@@ -137,7 +137,7 @@ func programsDefaultCommand(o *clientFlags) *cobra.Command {
 				return err
 			}
 		}
-		return r.print(map[string]string{"default": r.list.Default()}, func(t *table) {
+		return r.session.out.print(map[string]string{"default": r.list.Default()}, func(t *table) {
 			t.add("new keys get " + cmp.Or(r.list.Default(), "the sidecars' own command"))
 		})
 	})

@@ -19,7 +19,7 @@ func programsPruneCommand(o *clientFlags) *cobra.Command {
 	all := command.Flags().Bool("all", false, "remove the whole program, which no key may have")
 	omitVariables(command.Flags())
 	yes := command.Flags().Bool("yes", false, "do not ask for confirmation")
-	command.RunE = o.withRollout(func(r *rollout, _ []string) error { return r.prune(*all, *yes) })
+	command.RunE = withRollout(o, func(r *rollout, _ []string) error { return r.prune(*all, *yes) })
 	return command
 }
 
@@ -28,7 +28,7 @@ func (r *rollout) unneeded(all bool) (releases []api.Release, pieces []string, e
 	if r.unknown != nil {
 		return nil, nil, r.unknown
 	}
-	census, err := r.nodes.Census(r.command.Context())
+	census, err := r.nodes.Census(r.session.Context())
 	if err == nil && all && len(census.Counts[r.name]) > 0 {
 		err = fmt.Errorf("keys still have the program %s; nothing was removed", r.name)
 	}
@@ -42,7 +42,7 @@ func (r *rollout) unneeded(all bool) (releases []api.Release, pieces []string, e
 func (r *rollout) prune(all, yes bool) error {
 	releases, pieces, err := r.unneeded(all)
 	if err == nil && len(releases) > 0 && !yes {
-		if err = confirm(r.command, fmt.Sprintf("Remove %s of %s?", plural(len(releases), "release"), r.name), false); err == nil {
+		if err = confirm(r.session.command, fmt.Sprintf("Remove %s of %s?", plural(len(releases), "release"), r.name), false); err == nil {
 			releases, pieces, err = r.unneeded(all) // the operator may have taken long
 		}
 	}
@@ -51,10 +51,10 @@ func (r *rollout) prune(all, yes bool) error {
 		removed, err = append(removed, releases[i].Number), r.change(api.RemoveRelease, releases[i])
 	}
 	if err = cmp.Or(err, r.read()); err == nil {
-		err = r.nodes.Delete(r.command.Context(), slices.DeleteFunc(pieces, func(piece string) bool { return releasecall.IsNeeded(r.list, piece) }))
+		err = r.nodes.Delete(r.session.Context(), slices.DeleteFunc(pieces, func(piece string) bool { return releasecall.IsNeeded(r.list, piece) }))
 	}
 	if r.line.end(); err != nil {
 		return err
 	}
-	return r.print(map[string]any{"removed": removed}, func(t *table) { t.add("removed " + plural(len(removed), "release")) })
+	return r.session.out.print(map[string]any{"removed": removed}, func(t *table) { t.add("removed " + plural(len(removed), "release")) })
 }

@@ -35,7 +35,7 @@ func programsRollbackCommand(o *clientFlags) *cobra.Command {
 	f := &rollbackFlags{}
 	command := &cobra.Command{
 		Use: "rollback PROGRAM", Short: "Return keys to their former release, with or without their data", Long: programsRollbackLong, Args: cobra.ExactArgs(1),
-		Example: "  stead programs rollback notes --with-data\n  stead programs rollback notes --undo\n  stead programs rollback notes --key acme", RunE: o.withRollout(f.run),
+		Example: "  stead programs rollback notes --with-data\n  stead programs rollback notes --undo\n  stead programs rollback notes --key acme", RunE: withRollout(o, f.run),
 	}
 	flags := command.Flags()
 	flags.BoolVar(&f.withData, "with-data", false, "also return each key's data to just before its upgrade; needs the archive")
@@ -49,7 +49,7 @@ func programsRollbackCommand(o *clientFlags) *cobra.Command {
 }
 
 func (f *rollbackFlags) run(r *rollout, _ []string) error {
-	if r.command.Flags().Changed("key") {
+	if r.session.command.Flags().Changed("key") {
 		return f.runForKey(r)
 	}
 	release, err := r.release(f.release)
@@ -79,21 +79,21 @@ func (f *rollbackFlags) run(r *rollout, _ []string) error {
 func (f *rollbackFlags) ask(r *rollout, plan any, t table, details api.RollbackDetails, question string) (goesOn bool, err error) {
 	drawVariables(&t, details)
 	if f.isDryRun {
-		if err = r.print(plan, func(drawn *table) { *drawn = t }); err == nil && !r.json {
-			writeDecisions(r.stdout(), details, api.RollbackKeysMax)
+		if err = r.session.out.print(plan, func(drawn *table) { *drawn = t }); err == nil && !r.session.out.json {
+			writeDecisions(r.session.out.stdout(), details, api.RollbackKeysMax)
 		}
 		return false, err
 	}
-	_ = t.write(r.command.ErrOrStderr()) // the question would fail in the same way
-	writeDecisions(r.command.ErrOrStderr(), details, decisionsShown)
-	err = confirm(r.command, question, f.yes)
+	_ = t.write(r.session.out.stderr()) // the question would fail in the same way
+	writeDecisions(r.session.out.stderr(), details, decisionsShown)
+	err = confirm(r.session.command, question, f.yes)
 	return err == nil, err
 }
 
 // changeCode also works while slots cannot be counted: it may be urgent, and deletes nothing.
 func (f *rollbackFlags) changeCode(r *rollout, release api.Release) error {
 	var t table
-	census, err := r.nodes.Plan(r.command.Context(), releasecall.Plan{Program: r.name, Release: release.Number, Undo: f.undo})
+	census, err := r.nodes.Plan(r.session.Context(), releasecall.Plan{Program: r.name, Release: release.Number, Undo: f.undo})
 	count, do, question := census.Counts.Of(r.name, release.Number), api.RevertRelease, "Run older code on the data as it is now?"
 	if f.undo {
 		do, question = api.ReinstateRelease, "Undo the rollback?"
@@ -115,7 +115,7 @@ func (f *rollbackFlags) runForKey(r *rollout) error {
 	if err := checkKeys(f.key); err != nil {
 		return err
 	}
-	detail, err := r.Key(r.command.Context(), []byte(f.key))
+	detail, err := r.session.Client.Key(r.session.Context(), []byte(f.key))
 	if err != nil {
 		return err
 	} else if detail.Process == nil || detail.Process.Settings == nil || detail.Process.Settings.Program != r.name {
@@ -127,7 +127,7 @@ func (f *rollbackFlags) runForKey(r *rollout) error {
 	case f.undo && (s.Left == 0 || asked.Release != s.Left):
 		return advisedError{fmt.Errorf("release %d of %s is not the last one that was rolled back for key %q alone", asked.Release, r.name, f.key), "see: stead keys show KEY"}
 	case !f.undo && asked.Release == s.Left && (s.LeftWithData || !f.withData):
-		r.say("release %d is rolled back for the key already; name an earlier one with --release", s.Left)
+		r.session.out.say("release %d is rolled back for the key already; name an earlier one with --release", s.Left)
 		return nil
 	case f.undo && s.LeftWithData || !f.undo && f.withData:
 		return f.restore(r, asked)
@@ -137,7 +137,7 @@ func (f *rollbackFlags) runForKey(r *rollout) error {
 
 func (f *rollbackFlags) changeOwnCode(r *rollout, asked api.Rollback) error {
 	plan := func() (api.RollbackDetails, error) {
-		census, err := r.nodes.Plan(r.command.Context(), releasecall.Plan{Rollback: asked, Undo: f.undo})
+		census, err := r.nodes.Plan(r.session.Context(), releasecall.Plan{Rollback: asked, Undo: f.undo})
 		return census.Plan, cmp.Or(err, checkConcerned(asked, census.Plan))
 	}
 	details, err := plan()
@@ -153,7 +153,7 @@ func (f *rollbackFlags) changeOwnCode(r *rollout, asked api.Rollback) error {
 		return cmp.Or(err, errors.New("the key has changed since the plan; nothing was rolled back"))
 	}
 	change := api.KeySettingsChange{Rollback: &api.KeyRollback{Release: asked.Release, Undo: f.undo}}
-	return r.changeKeys(keyclient.Client{Nodes: r.nodes.Client}, slotclient.Request{Method: http.MethodPatch, Target: sidecar.KeySettingsPath, Body: change}, []string{f.key})
+	return changeKeys(r.session, keyclient.Client{Nodes: r.nodes.Client}, slotclient.Request{Method: http.MethodPatch, Target: sidecar.KeySettingsPath, Body: change}, []string{f.key})
 }
 
 // restore plans the job of a rollback with data, or the one that undoes it, asks, and waits for it.
@@ -166,7 +166,7 @@ func (f *rollbackFlags) restore(r *rollout, rollback api.Rollback) error {
 	var t table
 	drawRollbackPlan(&t, plan, f.undo, f.yes)
 	if !f.undo && r.program.Release(rollback.Release).Status.IsRolledBack() && plan.Changed+plan.Refused == 0 {
-		r.say("the release is rolled back, and no key is left to restore")
+		r.session.out.say("the release is rolled back, and no key is left to restore")
 		r.adviseKept(rollback.Release, *plan.Details)
 		f.isDryRun = true
 	}
@@ -188,7 +188,7 @@ func (f *rollbackFlags) restore(r *rollout, rollback api.Rollback) error {
 }
 
 func (r *rollout) planJob(asked api.NewJob) (api.JobPlan, error) {
-	plan, err := r.PlanRestoreJob(r.command.Context(), asked, r.line.showKey)
+	plan, err := r.session.Client.PlanRestoreJob(r.session.Context(), asked, r.line.showKey)
 	r.line.end()
 	plan.Details = cmp.Or(plan.Details, new(api.RollbackDetails)) // earlier versions send none
 	return plan, err
@@ -196,15 +196,15 @@ func (r *rollout) planJob(asked api.NewJob) (api.JobPlan, error) {
 
 func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob, planned api.RollbackDetails) error {
 	rollback := asked.Restore.Rollback
-	job, err := r.CreateJob(r.command.Context(), asked)
+	job, err := r.session.Client.CreateJob(r.session.Context(), asked)
 	if err != nil {
 		return err
 	}
-	r.say("job %d has started", job.ID)
-	if err = r.awaitJob(job.ID); err != nil && !asked.Restore.Planned.IsZero() {
-		r.say("to plan again for the keys that are left, repeat the command; for keys that are written all the time, add --yes")
+	r.session.out.say("job %d has started", job.ID)
+	if err = awaitJob(r.session, job.ID); err != nil && !asked.Restore.Planned.IsZero() {
+		r.session.out.say("to plan again for the keys that are left, repeat the command; for keys that are written all the time, add --yes")
 	}
-	r.say("restored alarms whose time has passed may have been sent, so they are paused; to send them: stead alarms resume --all")
+	r.session.out.say("restored alarms whose time has passed may have been sent, so they are paused; to send them: stead alarms resume --all")
 	if !f.undo {
 		r.adviseKept(rollback.Release, planned)
 	}
@@ -212,7 +212,7 @@ func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob, planned api.Rollb
 		return err
 	}
 	if rollback.Key != "" {
-		r.say("to undo the rollback, repeat the command with --undo")
+		r.session.out.say("to undo the rollback, repeat the command with --undo")
 		return nil
 	}
 	return r.checkRolledBack(rollback.Release)
@@ -220,7 +220,7 @@ func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob, planned api.Rollb
 
 // checkRolledBack counts the keys again: a node that took over a slot may have upgraded one before it heard of the rollback.
 func (r *rollout) checkRolledBack(release int) error {
-	census, err := r.nodes.Census(r.command.Context())
+	census, err := r.nodes.Census(r.session.Context())
 	count := census.Counts.Of(r.name, release)
 	if err == nil && count.Upgraded > 0 {
 		err = fmt.Errorf("it has missed %s", plural(count.Upgraded, "key"))
@@ -229,8 +229,8 @@ func (r *rollout) checkRolledBack(release int) error {
 		return advisedError{fmt.Errorf("the rollback may not be complete: %w", err), "run the command again"}
 	}
 	if count.Keys > 0 {
-		r.say("release %d keeps %s with a pin, or without earlier data; the same command with --dry-run names them, and says what to do", release, plural(count.Keys, "key"))
+		r.session.out.say("release %d keeps %s with a pin, or without earlier data; the same command with --dry-run names them, and says what to do", release, plural(count.Keys, "key"))
 	}
-	r.say("to undo the rollback: stead programs rollback %s --release %d --undo", r.name, release)
+	r.session.out.say("to undo the rollback: stead programs rollback %s --release %d --undo", r.name, release)
 	return nil
 }

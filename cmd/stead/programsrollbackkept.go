@@ -33,6 +33,6 @@ func (r *rollout) adviseKept(release int, details api.RollbackDetails) {
 		if len(keys) > decisionsShown || details.More > 0 {
 			names += ", …"
 		}
-		r.say("keys %s stay on release %d: %s\n  %s", group.what, release, names, group.advice)
+		r.session.out.say("keys %s stay on release %d: %s\n  %s", group.what, release, names, group.advice)
 	}
 }

@@ -128,7 +128,7 @@ func (r *rollout) nameSkipped(planned, now api.RollbackDetails) (err error) {
 	for _, d := range planned.Keys {
 		isRestored := func(later api.KeyDecision) bool { return later.Key == d.Key && later.Life == d.Life && later.To > 0 }
 		if d.To > 0 && !slices.ContainsFunc(now.Keys, isRestored) && (now.More == 0 || d.Key < now.Keys[len(now.Keys)-1].Key) {
-			r.say("skips %s: %s", printableKey(d.Key), api.StaysChanged.Text())
+			r.session.out.say("skips %s: %s", printableKey(d.Key), api.StaysChanged.Text())
 			err = errors.New("the job has skipped keys that have changed since the plan")
 		}
 	}

@@ -19,10 +19,10 @@ import (
 
 // rollout is a running command about the releases of a program.
 type rollout struct {
-	*clientCommand
-	nodes deploy.Nodes
-	line  *progressLine
-	name  string // of the program; empty: the command is about all
+	session *clientCommand
+	nodes   deploy.Nodes
+	line    *progressLine
+	name    string // of the program; empty: the command is about all
 
 	// As they were last read.
 	list    api.ProgramList
@@ -31,12 +31,12 @@ type rollout struct {
 }
 
 // withRollout returns the function of a command whose first argument, if any, is a program.
-func (o *clientFlags) withRollout(run func(r *rollout, args []string) error) func(*cobra.Command, []string) error {
+func withRollout(o *clientFlags, run func(r *rollout, args []string) error) func(*cobra.Command, []string) error {
 	return o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
-		if s.named || o.checkChange != 0 {
+		if s.hasIdempotencyKey || o.checkChange != 0 {
 			return usage("--idempotency-key and --check-change are for commands with one write")
 		}
-		r := &rollout{clientCommand: s, line: newProgressLine(s.command.ErrOrStderr())}
+		r := &rollout{session: s, line: s.out.progress()}
 		defer r.line.end()
 		if r.nodes = (deploy.Nodes{Client: keys.Nodes, Progress: r.line.draw}); len(args) > 0 {
 			r.name, args = args[0], args[1:]
@@ -49,7 +49,7 @@ func (o *clientFlags) withRollout(run func(r *rollout, args []string) error) fun
 }
 
 func (r *rollout) read() (err error) {
-	r.list, err = r.Programs(client.WithConsistency(r.command.Context(), "linearizable"))
+	r.list, err = r.session.Client.Programs(client.WithConsistency(r.session.Context(), "linearizable"))
 	r.program, r.unknown = r.list.Program(r.name)
 	r.nodes.Revision = r.list.Revision
 	return err
@@ -68,7 +68,7 @@ func (r *rollout) release(number int) (api.Release, error) {
 }
 
 func (r *rollout) change(do api.ReleaseAction, release api.Release) error {
-	_, err := r.ChangeRelease(r.command.Context(), api.ReleaseChange{Program: r.name, Release: release.Number, Change: release.Change, Do: do, Share: release.Share})
+	_, err := r.session.Client.ChangeRelease(r.session.Context(), api.ReleaseChange{Program: r.name, Release: release.Number, Change: release.Change, Do: do, Share: release.Share})
 	return err
 }
 
@@ -93,7 +93,7 @@ func (r *rollout) apply(do api.ReleaseAction, release api.Release) error {
 		return err
 	}
 	release = r.program.Release(release.Number)
-	err := r.print(release, func(t *table) {
+	err := r.session.out.print(release, func(t *table) {
 		t.add(fmt.Sprintf("release %d of %s: %s", release.Number, r.name, describeRelease(r.program, release)))
 	})
 	if release.Status == api.ReleaseStopped && do != api.ReinstateRelease {
@@ -105,15 +105,15 @@ func (r *rollout) apply(do api.ReleaseAction, release api.Release) error {
 // awaitNodes returns when the nodes that are up know the last change.
 func (r *rollout) awaitNodes() error {
 	var down []string
-	view, err := r.Ring(r.command.Context()) // a node may have joined meanwhile
+	view, err := r.session.Client.Ring(r.session.Context()) // a node may have joined meanwhile
 	if err = cmp.Or(err, r.read()); err == nil {
 		r.nodes.Client.SetView(view)
-		down, err = r.nodes.Prepare(r.command.Context(), releasecall.Prepare{})
+		down, err = r.nodes.Prepare(r.session.Context(), releasecall.Prepare{})
 	}
 	if r.line.end(); err != nil {
 		return advisedError{fmt.Errorf("the change is made, but not all nodes have confirmed it: %w", err), "see: stead programs"}
 	} else if len(down) > 0 {
-		r.say("these nodes are down, and get the change when they return: %s", strings.Join(down, ", "))
+		r.session.out.say("these nodes are down, and get the change when they return: %s", strings.Join(down, ", "))
 	}
 	return nil
 }

@@ -23,11 +23,11 @@ func proxiesCommand() *cobra.Command {
 var proxyColumns = []string{"ID", "ADDRESS", "ADMIN", "STATUS", "RING", "LAG", "HEARD", "REFUSES", "TROUBLES", "FLOATING"}
 
 func listProxies(s *clientCommand, _ []string) error {
-	list, err := s.Proxies(s.command.Context())
+	list, err := s.Client.Proxies(s.Context())
 	if err != nil {
 		return err
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = proxyColumns
 		for _, proxy := range list.Proxies {
 			version, heard := proxy.Version.String(), proxy.LastBeat.String()+" ago"

@@ -13,7 +13,7 @@ import (
 )
 
 type proxyFlags struct {
-	serverFlags
+	server          serverFlags
 	config          dataplane.Config
 	id              string
 	onMove          string
@@ -69,8 +69,8 @@ is refused.`,
 }
 
 func (f *proxyFlags) add(command *cobra.Command) {
-	f.serverFlags.add(command)
-	f.addTokenFlag(command)
+	f.server.add(command)
+	f.server.addTokenFlag(command)
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&f.file, "config", "", "`file` with settings; SIGHUP reloads it")
 	flags.StringVar(&f.id, "id", string(config.ID), "id of the proxy; by default a random one")
@@ -127,11 +127,11 @@ func (f *proxyFlags) settings() dataplane.Config {
 
 // check returns an error if flags are invalid or contradict each other.
 func (f *proxyFlags) check() error {
-	if f.config.DrainDelay >= f.stopTimeout {
-		return usage("--drain-delay %v must be shorter than --stop-timeout %v, which includes it", f.config.DrainDelay, f.stopTimeout)
+	if f.config.DrainDelay >= f.server.stopTimeout {
+		return usage("--drain-delay %v must be shorter than --stop-timeout %v, which includes it", f.config.DrainDelay, f.server.stopTimeout)
 	}
-	if err := new(slog.Level).UnmarshalText([]byte(f.logLevel)); err != nil {
-		return usage(levelUsage, f.logLevel)
+	if err := new(slog.Level).UnmarshalText([]byte(f.server.logLevel)); err != nil {
+		return usage(levelUsage, f.server.logLevel)
 	}
 	return f.clientTLS.check(f.insecureClients && f.config.HTTPSListen == "")
 }
@@ -144,13 +144,13 @@ func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, 
 	if config.FloatingAddresses, err = parseFloating(f.vips); err != nil {
 		return config, err
 	}
-	if config.Logger, err = f.logger(command); err != nil {
+	if config.Logger, err = f.server.logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleProxy, Name: f.id}, config.DataDir); err != nil {
+	if config.Security, err = f.server.security(config.Logger, transport.Identity{Role: transport.RoleProxy, Name: f.id}, config.DataDir); err != nil {
 		return config, err
 	}
-	f.renewal = newRenewal(config.Security, config.Control, config.DataDir)
+	f.server.renewal = newRenewal(config.Security, config.Control, config.DataDir)
 	if err = f.trail.complete(&config); err != nil {
 		return config, err
 	}
@@ -160,7 +160,7 @@ func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, 
 	if config.SealKey, err = f.seal.read(); err != nil {
 		return config, err
 	}
-	config.SecurityClients = transport.Security{Insecure: f.insecure || f.insecureClients, Certificate: f.clientTLS.loaded}
-	config.Token, err = readToken(f.tokenFile, config.Logger)
+	config.SecurityClients = transport.Security{Insecure: f.server.insecure || f.insecureClients, Certificate: f.clientTLS.loaded}
+	config.Token, err = readToken(f.server.tokenFile, config.Logger)
 	return config, err
 }

@@ -9,7 +9,7 @@ import (
 // reload reads the configuration file again and applies it. If that fails, nothing changes.
 func (a *proxyRunner) reload(proxy *dataplane.Proxy) {
 	logger, flags := a.config.Logger, a.command.Flags()
-	if a.file == "" {
+	if a.flags.file == "" {
 		if a.config.AccessLog.File == "" {
 			logger.Warn("SIGHUP has no effect: neither --config nor --access-log-file is set")
 		}
@@ -18,33 +18,33 @@ func (a *proxyRunner) reload(proxy *dataplane.Proxy) {
 	before := readFlagValues(flags)
 	changed, waiting, err := a.reloadFlags(before)
 	if err == nil {
-		next := a.settings()
-		next.Origin = dataplane.Origin{File: a.file, Settings: listFlags(flags), Waiting: waiting}
-		if err = a.trail.complete(&next); err == nil {
+		next := a.flags.settings()
+		next.Origin = dataplane.Origin{File: a.flags.file, Settings: listFlags(flags), Waiting: waiting}
+		if err = a.flags.trail.complete(&next); err == nil {
 			err = a.apply(proxy, next)
 		}
 	}
 	if err != nil {
 		flags.VisitAll(before.restore)
 		proxy.RecordReloadError(err)
-		logger.Error("the configuration is invalid; the previous one stays in use", "file", a.file, "error", err)
+		logger.Error("the configuration is invalid; the previous one stays in use", "file", a.flags.file, "error", err)
 		return
 	}
-	_ = a.level.UnmarshalText([]byte(a.logLevel)) // check has validated it
-	logger.Info("configuration reloaded", "file", a.file, "changed", changed)
+	_ = a.flags.server.level.UnmarshalText([]byte(a.flags.server.logLevel)) // check has validated it
+	logger.Info("configuration reloaded", "file", a.flags.file, "changed", changed)
 	if len(waiting) > 0 {
-		logger.Warn("some settings change only when the proxy is restarted", "file", a.file, "settings", waiting)
+		logger.Warn("some settings change only when the proxy is restarted", "file", a.flags.file, "settings", waiting)
 	}
 }
 
 // apply applies all settings to the proxy, or none.
 func (a *proxyRunner) apply(proxy *dataplane.Proxy, next dataplane.Config) error {
-	certificate, err := a.clientTLS.reread(a.config.Logger)
+	certificate, err := a.flags.clientTLS.reread(a.config.Logger)
 	if err == nil {
 		err = proxy.Reload(next)
 	}
 	if err == nil && certificate != nil {
-		a.clientTLS.loaded.ReplaceWith(certificate)
+		a.flags.clientTLS.loaded.ReplaceWith(certificate)
 	}
 	return err
 }
@@ -53,7 +53,7 @@ func (a *proxyRunner) apply(proxy *dataplane.Proxy, next dataplane.Config) error
 func (a *proxyRunner) reloadFlags(before flagValues) (changed, waiting []string, err error) {
 	flags := a.command.Flags()
 	flags.VisitAll(a.given.restore)
-	if err := readSettings(flags, a.file); err != nil {
+	if err := readSettings(flags, a.flags.file); err != nil {
 		return nil, nil, err
 	}
 	if err := a.validate(); err != nil {
@@ -69,22 +69,22 @@ func (a *proxyRunner) reloadFlags(before flagValues) (changed, waiting []string,
 			changed = append(changed, flag.Name)
 		}
 	})
-	return changed, waiting, a.check() // without the waiting ones, the flags may contradict each other
+	return changed, waiting, a.flags.check() // without the waiting ones, the flags may contradict each other
 }
 
 // validate returns an error if the proxy could not be started with the current flags. So errors in settings that wait for a
 // restart are found before the restart.
 func (a *proxyRunner) validate() error {
-	if err := a.check(); err != nil {
+	if err := a.flags.check(); err != nil {
 		return err
 	}
-	config := a.settings()
+	config := a.flags.settings()
 	config.Security, config.SecurityClients = a.config.Security, a.config.SecurityClients
-	if err := a.trail.complete(&config); err != nil {
+	if err := a.flags.trail.complete(&config); err != nil {
 		return err
 	}
 	var err error
-	if config.SealKey, err = a.seal.read(); err != nil {
+	if config.SealKey, err = a.flags.seal.read(); err != nil {
 		return err
 	}
 	return config.Validate()

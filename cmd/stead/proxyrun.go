@@ -18,7 +18,7 @@ import (
 // proxyRunner runs a proxy. At SIGHUP it reloads the configuration file, at SIGUSR2 it starts a new process that replaces this
 // one.
 type proxyRunner struct {
-	*proxyFlags
+	flags     *proxyFlags
 	command   *cobra.Command
 	config    dataplane.Config // with which the proxy was opened
 	given     flagValues       // the flags before the file was read
@@ -30,7 +30,7 @@ type proxyRunner struct {
 
 // run runs the proxy until it is stopped, fails, or is replaced by a new process.
 func (f *proxyFlags) run(command *cobra.Command) error {
-	a := proxyRunner{proxyFlags: f, command: command, given: readFlagValues(command.Flags()), reloads: make(chan os.Signal, 1), restarts: make(chan os.Signal, 1)}
+	a := proxyRunner{flags: f, command: command, given: readFlagValues(command.Flags()), reloads: make(chan os.Signal, 1), restarts: make(chan os.Signal, 1)}
 	signal.Notify(a.reloads, syscall.SIGHUP) // before the proxy opens: without a handler, both signals end the process
 	defer signal.Stop(a.reloads)
 	signal.Notify(a.restarts, syscall.SIGUSR2)
@@ -41,7 +41,7 @@ func (f *proxyFlags) run(command *cobra.Command) error {
 	}
 	if err = a.open(); err == nil {
 		a.config.IsBehindBalancer = os.Getenv("KUBERNETES_SERVICE_HOST") != "" // clients reach a pod through a Service
-		err = serveWhile(command, &f.serverFlags, a.config, dataplane.Open, a.handleSignals)
+		err = serveWhile(command, &f.server, a.config, dataplane.Open, a.handleSignals)
 	}
 	if err != nil && a.inherited != nil {
 		a.inherited.Failed(err)
@@ -51,26 +51,26 @@ func (f *proxyFlags) run(command *cobra.Command) error {
 
 // open reads the configuration, and takes over the id and the sockets of a process that this one replaces.
 func (a *proxyRunner) open() (err error) {
-	if a.file != "" {
-		if err := readSettings(a.command.Flags(), a.file); err != nil {
+	if a.flags.file != "" {
+		if err := readSettings(a.command.Flags(), a.flags.file); err != nil {
 			return usageError{err}
 		}
 	}
-	if a.config, err = a.complete(a.command); err != nil {
+	if a.config, err = a.flags.complete(a.command); err != nil {
 		return err
 	}
-	a.config.Origin = dataplane.Origin{File: a.file, Settings: listFlags(a.command.Flags())}
+	a.config.Origin = dataplane.Origin{File: a.flags.file, Settings: listFlags(a.command.Flags())}
 	if a.inherited == nil {
 		return nil
 	}
-	if a.id != "" && a.id != a.inherited.ID || a.config.Listen != a.inherited.Listen || a.config.AdminListen != a.inherited.AdminListen {
+	if a.flags.id != "" && a.flags.id != a.inherited.ID || a.config.Listen != a.inherited.Listen || a.config.AdminListen != a.inherited.AdminListen {
 		return fmt.Errorf("proxy %q at %s and %s cannot replace %q at %s and %s while that one runs: stop it, and start this one",
-			a.id, a.config.Listen, a.config.AdminListen, a.inherited.ID, a.inherited.Listen, a.inherited.AdminListen)
+			a.flags.id, a.config.Listen, a.config.AdminListen, a.inherited.ID, a.inherited.Listen, a.inherited.AdminListen)
 	}
 	if was := a.inherited.HTTPSListen; was != "" && was != a.config.HTTPSListen {
 		return fmt.Errorf("--https-listen must stay %s while the other proxy runs: stop it, and start this one", was)
 	}
-	a.replaces = true
+	a.flags.server.replaces = true
 	a.config.Predecessor = &dataplane.Predecessor{ID: api.ProxyID(a.inherited.ID), Clients: a.inherited.Clients, Admin: a.inherited.Admin, HTTPS: a.inherited.HTTPS}
 	return nil
 }

@@ -42,11 +42,11 @@ func TestClientTLSFlags(t *testing.T) {
 	}
 	g := func(content string, want bool) {
 		t.Helper()
-		write(t, a.file, content)
+		write(t, a.flags.file, content)
 		before := readFlagValues(a.command.Flags())
 		_, waiting, err := a.reloadFlags(before)
 		if err == nil {
-			_, err = a.clientTLS.reread(a.config.Logger)
+			_, err = a.flags.clientTLS.reread(a.config.Logger)
 		}
 		if (err == nil) != want || len(waiting) > 0 {
 			t.Errorf("%q: %v, waiting %v", content, err, waiting)

@@ -33,10 +33,10 @@ const newClusterWarning = `This cluster gets the settings, the history and the d
 service %s. Its nodes must be empty; they start again by themselves.`
 
 type restoreFlags struct {
-	*clientFlags
-	options  backup.Options
-	yes      bool
-	parallel int
+	connection *clientFlags
+	options    backup.Options
+	yes        bool
+	parallel   int
 }
 
 func restoreCommand() *cobra.Command {
@@ -47,8 +47,8 @@ func restoreCommand() *cobra.Command {
 		Example: "  stead restore /backups/monday --replace\n  stead restore /backups/monday --new-cluster",
 		Args:    cobra.ExactArgs(1),
 	}
-	f := &restoreFlags{clientFlags: newOperator(command)}
-	command.RunE = f.run(func(s *clientCommand, args []string) error { return f.restore(s, args[0]) })
+	f := &restoreFlags{connection: newOperator(command)}
+	command.RunE = f.connection.run(func(s *clientCommand, args []string) error { return f.restore(s, args[0]) })
 	flags := command.Flags()
 	flags.BoolVar(&f.options.Over, "replace", false, "replace the existing state of slots")
 	nameSetting(flags, "replace", "over")
@@ -65,8 +65,8 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 	if err := f.confirm(s, path); err != nil {
 		return err
 	}
-	line := newProgressLine(s.command.ErrOrStderr())
-	config, closeResolver, err := f.backupConfig(s, f.parallel, line)
+	line := s.out.progress()
+	config, closeResolver, err := backupConfig(f.connection, s, f.parallel, line)
 	if err != nil {
 		return err
 	}
@@ -74,17 +74,17 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 	if cache, err := os.UserCacheDir(); err == nil {
 		config.RecordDir = filepath.Join(cache, "stead")
 	}
-	progress, err := backup.Restore(s.command.Context(), config, path, f.options)
+	progress, err := backup.Restore(s.Context(), config, path, f.options)
 	line.end()
 	s.record.result = "restored " + plural(progress.Done-progress.Before, "slot")
 	if err != nil {
-		return restoreAdvice(s.command.Context(), err)
+		return restoreAdvice(s.Context(), err)
 	}
 	if progress.Before > 0 {
-		s.say("%s of these had been restored before", plural(progress.Before, "slot"))
+		s.out.say("%s of these had been restored before", plural(progress.Before, "slot"))
 	}
 	if len(progress.Kept) > 0 {
-		s.say("%s changed after that run and kept the newer state; to replace it, add --replace", plural(len(progress.Kept), "slot"))
+		s.out.say("%s changed after that run and kept the newer state; to replace it, add --replace", plural(len(progress.Kept), "slot"))
 	}
 	waits, err := f.eraseAgain(s, path, progress.Kept)
 	if err != nil {
@@ -95,8 +95,8 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 			return err
 		}
 	}
-	if err = s.print(progress, func(t *table) { t.add("restored", path, plural(progress.Done, "slot")) }); err == nil && waits {
-		s.say("some erasures wait for a node or for the archive: see stead keys erasures")
+	if err = s.out.print(progress, func(t *table) { t.add("restored", path, plural(progress.Done, "slot")) }); err == nil && waits {
+		s.out.say("some erasures wait for a node or for the archive: see stead keys erasures")
 		return resultCode(exitNotEverywhere)
 	}
 	return err
@@ -104,10 +104,10 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 
 // describeSuccessor says what a cluster from a backup lacks.
 func describeSuccessor(s *clientCommand) error {
-	s.say("the cluster does not know of erasures after the backup: repeat those")
-	status, err := s.ArchiveStatus(s.command.Context())
+	s.out.say("the cluster does not know of erasures after the backup: repeat those")
+	status, err := s.Client.ArchiveStatus(s.Context())
 	if err == nil && status.Settings == nil && len(status.Former) > 0 {
-		s.say("the archive is off; to begin a new one that continues the last: stead archive enable %s", status.Former[len(status.Former)-1].URL)
+		s.out.say("the archive is off; to begin a new one that continues the last: stead archive enable %s", status.Former[len(status.Former)-1].URL)
 	}
 	if noroute.Is(err) { // the members are of an earlier version
 		return nil
@@ -131,19 +131,19 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 	if f.options.NewCluster && !f.options.Over {
 		warning = newClusterWarning
 	}
-	s.say(warning, formatTime(manifest.Begun), manifest.Cluster, manifest.Service)
+	s.out.say(warning, formatTime(manifest.Begun), manifest.Cluster, manifest.Service)
 	if f.options.NewCluster {
 		warnOfSlotCount(s, "backup", manifest.Geometry.SlotBits)
 	}
 	if again, _ := f.erasedButExisting(s, path); len(again) > 0 { // slots that are lost have no keys to warn of
-		s.say("warning: erased after the backup, but there again: %s, such as %s. The restore erases them once more, with their new history; "+
+		s.out.say("warning: erased after the backup, but there again: %s, such as %s. The restore erases them once more, with their new history; "+
 			"later backups then cannot bring them into this cluster. Export what you need first.", plural(len(again), "key"), printableKey(again[0].Key))
 	}
 	if !f.options.NewCluster && followsLives(s) {
-		s.say("keys that were created after the backup lose their hosts and limits; deleted keys get theirs back")
+		s.out.say("keys that were created after the backup lose their hosts and limits; deleted keys get theirs back")
 	}
 	if f.options.Over || f.options.NewCluster {
-		s.say(formerOwnersWarning)
+		s.out.say(formerOwnersWarning)
 	}
 	warnOfLaterHosts(s, manifest.Begun)
 	return confirm(s.command, "Restore it?", f.yes)
@@ -151,11 +151,11 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 
 // warnOfLaterHosts is for a command that returns all keys to a moment. It leaves the hosts of keys without ids of lives as they are.
 func warnOfLaterHosts(s *clientCommand, moment time.Time) {
-	list, _ := s.Domains(s.command.Context(), "") // the command fails too if no member responds
+	list, _ := s.Client.Domains(s.Context(), "") // the command fails too if no member responds
 	later := slices.DeleteFunc(list.Domains, func(d api.Domain) bool { return d.Key == "" || !d.Added.After(moment) })
 	later = withoutLives(s, later)
 	if len(later) > 0 {
-		s.say("warning: added after that moment: %s, such as %s of key %s. If a key's name has got a new owner since, the new owner's host "+
+		s.out.say("warning: added after that moment: %s, such as %s of key %s. If a key's name has got a new owner since, the new owner's host "+
 			"leads to the former one's data. Suspend such keys; stead domains -o json says when each host was added.",
 			plural(len(later), "host"), later[0].Host, printableKey(later[0].Key))
 	}

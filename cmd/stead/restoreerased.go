@@ -18,7 +18,7 @@ import (
 // eraseAgain erases the keys that a backup has brought back, and reports whether a node or the archive has yet to confirm one. kept are the
 // slots that clients have written since an earlier run.
 func (f *restoreFlags) eraseAgain(s *clientCommand, path string, kept []api.Slot) (waits bool, err error) {
-	s.command.SetContext(client.WithIfMatch(client.WithIdempotencyKey(s.command.Context(), ""), 0))
+	s.command.SetContext(client.WithIfMatch(client.WithIdempotencyKey(s.Context(), ""), 0))
 	back, err := f.erasedButExisting(s, path)
 	if err != nil || len(back) == 0 {
 		return false, err
@@ -30,7 +30,7 @@ func (f *restoreFlags) eraseAgain(s *clientCommand, path string, kept []api.Slot
 		}
 		keys = append(keys, key.Key)
 	}
-	run := &erasing{clientCommand: s, line: newProgressLine(s.command.ErrOrStderr()), all: len(keys)}
+	run := &erasing{session: s, line: s.out.progress(), all: len(keys)}
 	defer run.line.end()
 	for some := range slices.Chunk(keys, erasuresAtOnce) {
 		if err := errors.Join(run.start(some), run.await()); err != nil {
@@ -38,7 +38,7 @@ func (f *restoreFlags) eraseAgain(s *clientCommand, path string, kept []api.Slot
 		}
 	}
 	run.line.end()
-	s.say("erased again: %s that the backup has from before an erasure, such as %s; see stead ring history", plural(len(keys), "key"), printableKey(keys[0]))
+	s.out.say("erased again: %s that the backup has from before an erasure, such as %s; see stead ring history", plural(len(keys), "key"), printableKey(keys[0]))
 	return slices.ContainsFunc(run.erasures, func(e api.Erasure) bool { return e.Status == api.ErasureWaiting }), nil
 }
 
@@ -48,7 +48,7 @@ func erasedAfter(s *clientCommand, path string) (map[string]api.ErasedKey, error
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.ErasedKeys(s.command.Context(), nil)
+	list, err := s.Client.ErasedKeys(s.Context(), nil)
 	if noroute.Is(err) { // the members are of an earlier version, and keep no records
 		return nil, nil
 	}
@@ -78,7 +78,7 @@ func (f *restoreFlags) erasedButExisting(s *clientCommand, path string) (existin
 		if err != nil || len(key) == 0 { // it has neither state nor alarms
 			continue
 		}
-		if _, err := s.Key(s.command.Context(), key); err == nil {
+		if _, err := s.Client.Key(s.Context(), key); err == nil {
 			existing = append(existing, record)
 		} else if api.CodeOf(err) != api.CodeKeyUnknown {
 			return nil, err
@@ -92,7 +92,7 @@ func (f *restoreFlags) nameKeys(s *clientCommand, erased map[string]api.ErasedKe
 	if !slices.ContainsFunc(slices.Collect(maps.Values(erased)), func(record api.ErasedKey) bool { return record.Key == "" }) {
 		return nil
 	}
-	view, err := s.Ring(s.command.Context())
+	view, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (f *restoreFlags) nameKeys(s *clientCommand, erased map[string]api.ErasedKe
 			erased[record.Hash] = record
 		}
 	}
-	page, err := s.manyKeys(client.KeyQuery{Order: api.KeysBySlot})
+	page, err := manyKeys(s, client.KeyQuery{Order: api.KeysBySlot})
 	if err != nil {
 		return err
 	} else if len(page.Missing) > 0 {
@@ -112,11 +112,11 @@ func (f *restoreFlags) nameKeys(s *clientCommand, erased map[string]api.ErasedKe
 	for _, listed := range page.Keys {
 		name(listed.Key)
 	}
-	return f.withNodes(s, func(nodes alarms.Client) error {
-		list, err := nodes.List(s.command.Context(), "", math.MaxInt32)
+	return withNodes(f.connection, s, func(nodes alarms.Client) error {
+		list, err := nodes.List(s.Context(), "", math.MaxInt32)
 		for _, alarm := range list.Alarms {
 			name(alarm.Key)
 		}
-		return cmp.Or(err, s.explainSilent(list.Silent, "their alarms are not known"))
+		return cmp.Or(err, explainSilent(s.out, list.Silent, "their alarms are not known"))
 	})
 }

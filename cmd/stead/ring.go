@@ -58,12 +58,12 @@ var ringColumns = []string{"INDEX", "ID", "ADDRESS", "STATUS", "SLOTS", "SHARE"}
 const shareWidth = 30
 
 func showRing(s *clientCommand, _ []string) error {
-	view, err := s.Ring(s.command.Context())
+	view, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
-	if s.json {
-		return writeJSON(s.stdout(), view.JSON())
+	if s.out.json {
+		return writeJSON(s.out.stdout(), view.JSON())
 	}
 	counts, unassigned := primaries(view.Table)
 	slots := view.Table.Bits.Slots()
@@ -80,7 +80,7 @@ func showRing(s *clientCommand, _ []string) error {
 			nodes.add(index, node.ID, node.Address, node.Status, counts[index], drawShare(counts[index], slots, most))
 		}
 	}
-	return writeRing(s, facts, nodes)
+	return writeRing(s.out, facts, nodes)
 }
 
 // drawShare returns a node's share of all slots, and a bar that compares it with the largest one.
@@ -88,15 +88,15 @@ func drawShare(held, slots, most int) string {
 	return strings.TrimSpace(fmt.Sprintf("%-7s %s", percent(held, slots), strings.Repeat("#", shareWidth*held/most)))
 }
 
-func writeRing(s *clientCommand, facts, nodes table) error {
-	if err := nodes.sort(s.sort); err != nil {
+func writeRing(out *printer, facts, nodes table) error {
+	if err := nodes.sort(out.sort); err != nil {
 		return err
 	}
-	if err := facts.write(s.stdout()); err != nil {
+	if err := facts.write(out.stdout()); err != nil {
 		return err
 	}
-	fmt.Fprintln(s.stdout())
-	return nodes.write(s.stdout())
+	fmt.Fprintln(out.stdout())
+	return nodes.write(out.stdout())
 }
 
 // primaries returns the number of slots of which each node is the primary, by index, and the number of slots without one.
@@ -113,9 +113,9 @@ func primaries(table *ring.Table) (counts []int, unassigned int) {
 }
 
 func rebalance(s *clientCommand, _ []string) error {
-	changed, err := s.Rebalance(s.command.Context())
+	changed, err := s.Client.Rebalance(s.Context())
 	if err != nil {
 		return err
 	}
-	return s.printChanged(changed, outcome{did: "began to rebalance the ring", movesSlots: true, leftOn: theirDisks})
+	return printChanged(s, changed, outcome{did: "began to rebalance the ring", movesSlots: true, leftOn: theirDisks})
 }

@@ -38,12 +38,12 @@ func blameCommand(o *clientFlags) *cobra.Command {
 }
 
 func blame(s *clientCommand, key []byte, before uint64, limit int) error {
-	list, err := s.KeyMoves(s.command.Context(), key, before, limit)
+	list, err := s.Client.KeyMoves(s.Context(), key, before, limit)
 	if err != nil {
 		return err
 	}
-	defer sayReach(s, list)
-	return s.print(list, func(t *table) {
+	defer sayReach(s.out, list)
+	return s.out.print(list, func(t *table) {
 		t.header = moveColumns
 		for _, move := range list.Moves {
 			t.add(formatExactTime(move.Time), move.From, move.To, changeName(move.Change), causeOfMove(move), move.Actor, move.Version)
@@ -52,11 +52,11 @@ func blame(s *clientCommand, key []byte, before uint64, limit int) error {
 }
 
 // sayReach says which moves a list lacks.
-func sayReach(s *clientCommand, list api.KeyMoveList) {
-	sayGaps(s, list.Gaps)
+func sayReach(out *printer, list api.KeyMoveList) {
+	sayGaps(out, list.Gaps)
 	if list.Next > 0 {
-		s.say("there are older moves: add --before %d", list.Next)
+		out.say("there are older moves: add --before %d", list.Next)
 		return
 	}
-	s.say("slot %d is now on %s; the history begins at %s", list.Slot, cmp.Or(list.Primary, "no node"), formatExactTime(list.Begins))
+	out.say("slot %d is now on %s; the history begins at %s", list.Slot, cmp.Or(list.Primary, "no node"), formatExactTime(list.Begins))
 }

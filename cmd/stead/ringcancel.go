@@ -21,12 +21,12 @@ func cancelCommand(o *clientFlags) *cobra.Command {
 			if err != nil || id == 0 {
 				return usage("%q is not a change such as c12", args[0])
 			}
-			changed, err := s.CancelChange(s.command.Context(), api.ChangeID(id))
+			changed, err := s.Client.CancelChange(s.Context(), api.ChangeID(id))
 			if err != nil {
 				return err
 			}
 			isReversed := changed.Change != api.ChangeID(id) // a new change returns to the earlier number of replicas
-			return s.printChanged(changed, outcome{did: fmt.Sprintf("cancelled c%d", id), movesSlots: isReversed, leftOn: theirDisks})
+			return printChanged(s, changed, outcome{did: fmt.Sprintf("cancelled c%d", id), movesSlots: isReversed, leftOn: theirDisks})
 		}),
 	}
 }

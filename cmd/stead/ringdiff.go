@@ -35,21 +35,21 @@ func diff(s *clientCommand, points []string, eachSlot bool) error {
 	if err != nil {
 		return err
 	}
-	if s.json {
-		return writeJSON(s.stdout(), diff)
+	if s.out.json {
+		return writeJSON(s.out.stdout(), diff)
 	}
-	fmt.Fprintf(s.stdout(), "%s to %s: %s moved (%.1f %%), %s differ\n", diff.From, diff.To,
+	fmt.Fprintf(s.out.stdout(), "%s to %s: %s moved (%.1f %%), %s differ\n", diff.From, diff.To,
 		plural(diff.Moved, "slot"), 100*diff.Share, plural(len(diff.Slots), "slot"))
 	if diff.PrimariesOnly {
-		s.say("the followers of that time are no longer known, so this compares only primaries")
+		s.out.say("the followers of that time are no longer known, so this compares only primaries")
 	}
 	if diff.MovedByOthers > 0 {
-		s.say("other changes moved %s meanwhile; only the table of nodes includes those", plural(diff.MovedByOthers, "slot"))
+		s.out.say("other changes moved %s meanwhile; only the table of nodes includes those", plural(diff.MovedByOthers, "slot"))
 	}
 	if len(diff.Nodes) > 0 {
 		nodes := diffNodes(diff.Nodes)
-		fmt.Fprintln(s.stdout())
-		if err := nodes.write(s.stdout()); err != nil {
+		fmt.Fprintln(s.out.stdout())
+		if err := nodes.write(s.out.stdout()); err != nil {
 			return err
 		}
 	}
@@ -60,8 +60,8 @@ func diff(s *clientCommand, points []string, eachSlot bool) error {
 	for _, slot := range diff.Slots {
 		slots.add(slot.Slot, owner(slot.Before), owner(slot.After))
 	}
-	fmt.Fprintln(s.stdout())
-	return slots.write(s.stdout())
+	fmt.Fprintln(s.out.stdout())
+	return slots.write(s.out.stdout())
 }
 
 // ringPoint matches a version (7 or 1-7) or a change (c12).
@@ -69,7 +69,7 @@ var ringPoint = regexp.MustCompile(`^(c[0-9]+|([0-9]+-)?[0-9]+)$`)
 
 // compare returns the difference between two versions, or what a change did.
 func compare(s *clientCommand, points []string) (api.RingDiff, error) {
-	ctx := s.command.Context()
+	ctx := s.Context()
 	for i, point := range points {
 		if ringPoint.MatchString(point) {
 			continue
@@ -83,15 +83,15 @@ func compare(s *clientCommand, points []string) (api.RingDiff, error) {
 	number, isChange := strings.CutPrefix(points[0], "c")
 	switch {
 	case len(points) == 2:
-		return s.Diff(ctx, points[0], points[1])
+		return s.Client.Diff(ctx, points[0], points[1])
 	case !isChange:
-		return s.Diff(ctx, points[0], "")
+		return s.Client.Diff(ctx, points[0], "")
 	}
 	id, err := strconv.ParseUint(number, 10, 53)
 	if err != nil {
 		return api.RingDiff{}, usage("%q is neither a version such as 7 or 1-7 nor a change such as c12", points[0])
 	}
-	return s.DiffChange(ctx, api.ChangeID(id))
+	return s.Client.DiffChange(ctx, api.ChangeID(id))
 }
 
 func diffNodes(nodes []api.NodeDiff) table {

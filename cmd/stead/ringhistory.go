@@ -92,12 +92,12 @@ func (f *historyFlags) filterWithTimes(command *cobra.Command) (filter api.Chang
 var changeColumns = []string{"CHANGE", "TIME", "TOOK", "CAUSE", "ACTOR", "VERSIONS", "STATUS", "MOVED", "REMARK"}
 
 func listChanges(s *clientCommand, filter api.ChangeFilter, flags historyFlags) error {
-	list, err := s.FindChanges(s.command.Context(), filter, api.ChangeID(flags.before), flags.limit)
+	list, err := s.Client.FindChanges(s.Context(), filter, api.ChangeID(flags.before), flags.limit)
 	if err != nil {
 		return err
 	}
-	defer sayOlderChanges(s, list)
-	return s.print(list, func(t *table) {
+	defer sayOlderChanges(s.out, list)
+	return s.out.print(list, func(t *table) {
 		t.header = changeColumns
 		for _, change := range list.Changes {
 			t.add(change.ID, formatTime(change.Time), changeDuration(change), change.Cause, change.Actor, versionRange(change.First, change.Last),
@@ -107,22 +107,22 @@ func listChanges(s *clientCommand, filter api.ChangeFilter, flags historyFlags) 
 }
 
 // sayOlderChanges says which changes a list lacks.
-func sayOlderChanges(s *clientCommand, list api.ChangeList) {
-	sayGaps(s, slices.DeleteFunc(list.Gaps, func(gap api.HistoryGap) bool {
+func sayOlderChanges(out *printer, list api.ChangeList) {
+	sayGaps(out, slices.DeleteFunc(list.Gaps, func(gap api.HistoryGap) bool {
 		return list.Next > 0 && !gap.To.After(list.Changes[len(list.Changes)-1].Time) // a later page has it
 	}))
 	switch {
 	case list.Next > 0 && list.Filter.IsZero():
-		s.say("older: stead ring history --before %d", list.Next)
+		out.say("older: stead ring history --before %d", list.Next)
 	case list.Next > 0:
-		s.say("there are older changes: add --before %d", list.Next)
+		out.say("there are older changes: add --before %d", list.Next)
 	case list.CompleteSince.After(list.Filter.Since):
-		s.say("changes from before %s may be missing: the history no longer has all of them", formatTime(list.CompleteSince))
+		out.say("changes from before %s may be missing: the history no longer has all of them", formatTime(list.CompleteSince))
 		if !list.Filter.NoData {
-			s.say("to ask only about the ring, add --no-data")
+			out.say("to ask only about the ring, add --no-data")
 		}
 	case list.Oldest > 1 && list.Filter.IsZero():
-		s.say("the history begins with change %d; older changes have been deleted", list.Oldest)
+		out.say("the history begins with change %d; older changes have been deleted", list.Oldest)
 	}
 }
 
@@ -171,14 +171,14 @@ func changeNotes(change api.Change) string {
 }
 
 func listVersions(s *clientCommand, flags historyFlags) error {
-	list, err := s.Versions(s.command.Context(), flags.before, flags.limit)
+	list, err := s.Client.Versions(s.Context(), flags.before, flags.limit)
 	if err != nil {
 		return err
 	}
 	if list.Next > 0 {
-		defer s.say("older: stead ring history --versions --before %d", list.Next)
+		defer s.out.say("older: stead ring history --versions --before %d", list.Next)
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = []string{"VERSION", "TIME", "CHANGE", "CAUSE", "SLOTS", "NODES"}
 		for _, version := range list.Versions {
 			change := ""

@@ -22,12 +22,12 @@ func loadCommand(o *clientFlags) *cobra.Command {
 }
 
 func showLoad(s *clientCommand, _ []string) error {
-	load, err := s.Load(s.command.Context())
+	load, err := s.Client.Load(s.Context())
 	if err != nil {
 		return err
 	}
-	if s.json {
-		return writeJSON(s.stdout(), load)
+	if s.out.json {
+		return writeJSON(s.out.stdout(), load)
 	}
 	nodes := table{header: []string{"NODE", "REQUESTS/S", "LOAD", "OF SHARE", "SIZE", "FREE DISK", "FREE MEMORY", "PLACED"}}
 	for _, node := range load.Nodes {
@@ -46,16 +46,16 @@ func showLoad(s *clientCommand, _ []string) error {
 		if len(rows.rows) == 0 {
 			continue
 		}
-		if err := rows.write(s.stdout()); err != nil {
+		if err := rows.write(s.out.stdout()); err != nil {
 			return err
 		}
-		fmt.Fprintln(s.stdout())
+		fmt.Fprintln(s.out.stdout())
 	}
 	doing := "the leader balances the load"
 	if load.Resting != "" {
 		doing = "the leader does not balance now: " + load.Resting
 	}
-	_, err = fmt.Fprintf(s.stdout(), "measured for %v; %s\n", load.Measured, doing)
+	_, err = fmt.Fprintf(s.out.stdout(), "measured for %v; %s\n", load.Measured, doing)
 	return err
 }
 

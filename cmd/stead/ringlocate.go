@@ -68,17 +68,17 @@ func locateCommand(o *clientFlags) *cobra.Command {
 func locate(s *clientCommand, key []byte, at api.RingPoint) (err error) {
 	var location api.Location
 	if at == "" {
-		location, err = s.Locate(s.command.Context(), key)
+		location, err = s.Client.Locate(s.Context(), key)
 	} else {
-		location, err = s.LocateAt(s.command.Context(), key, at)
+		location, err = s.Client.LocateAt(s.Context(), key, at)
 	}
 	if err != nil {
 		return err
 	}
 	if at != "" {
-		defer sayGaps(s, location.Past.Gaps)
+		defer sayGaps(s.out, location.Past.Gaps)
 	}
-	return s.print(location, func(t *table) {
+	return s.out.print(location, func(t *table) {
 		t.add("key", fmt.Sprintf("%q", key))
 		t.add("hex", location.KeyHex)
 		t.add("hash", location.Hash)
@@ -124,19 +124,19 @@ func locateFile(s *clientCommand, path string, isHex bool) error {
 		file, source = opened, path
 	}
 	defer file.Close()
-	view, err := s.Ring(s.command.Context())
+	view, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
-	output := bufio.NewWriter(terminal.ForData(s.stdout())) // lines repeat the keys of the file
+	output := bufio.NewWriter(terminal.ForData(s.out.stdout())) // lines repeat the keys of the file
 	write := lineLocator(view, output)
-	if s.json {
-		output.Reset(s.stdout())
+	if s.out.json {
+		output.Reset(s.out.stdout())
 		if write, err = jsonLocator(s, view, output); err != nil {
 			return err
 		}
 	}
-	keys := keyfile.NewReader(flushingReader{s.command.Context(), file, output}, isHex)
+	keys := keyfile.NewReader(flushingReader{s.Context(), file, output}, isHex)
 	areURLs := !isHex && hasURLRule(view.Settings)
 	invalid := 0
 	for {
@@ -150,7 +150,7 @@ func locateFile(s *clientCommand, path string, isHex bool) error {
 			}
 			return err
 		case errors.As(err, &lineError):
-			s.say("stead: %s: %v", source, err)
+			s.out.say("stead: %s: %v", source, err)
 			invalid++
 			continue
 		case err != nil:
@@ -167,7 +167,7 @@ func locateFile(s *clientCommand, path string, isHex bool) error {
 
 // jsonLocator returns a function that writes the location of a key as the control API returns it.
 func jsonLocator(s *clientCommand, view *ring.View, output io.Writer) (func(keyfile.Line) error, error) {
-	list, err := s.Nodes(s.command.Context())
+	list, err := s.Client.Nodes(s.Context())
 	if err != nil {
 		return nil, err
 	}

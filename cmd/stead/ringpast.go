@@ -10,9 +10,9 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-func sayGaps(s *clientCommand, gaps []api.HistoryGap) {
+func sayGaps(out *printer, gaps []api.HistoryGap) {
 	for _, gap := range gaps {
-		s.say("the history knows nothing from %s to %s, before a restore", formatTime(gap.From), formatTime(gap.To))
+		out.say("the history knows nothing from %s to %s, before a restore", formatTime(gap.From), formatTime(gap.To))
 	}
 }
 
@@ -55,12 +55,12 @@ var pastRingColumns = ringColumns[1:] // the index of a node is not kept
 
 // showPastRing is stead ring show --at.
 func showPastRing(s *clientCommand, at api.RingPoint) error {
-	then, err := s.PrimariesAt(s.command.Context(), at)
+	then, err := s.Client.PrimariesAt(s.Context(), at)
 	if err != nil {
 		return err
 	}
-	if s.json {
-		return writeJSON(s.stdout(), then)
+	if s.out.json {
+		return writeJSON(s.out.stdout(), then)
 	}
 	slots, unassigned, most := len(then.Primaries), len(then.Primaries), 1
 	for _, node := range then.Nodes {
@@ -75,7 +75,7 @@ func showPastRing(s *clientCommand, at api.RingPoint) error {
 	for _, node := range then.Nodes {
 		nodes.add(node.ID, node.Address, node.Status, node.Slots, drawShare(node.Slots, slots, most))
 	}
-	return writeRing(s, facts, nodes)
+	return writeRing(s.out, facts, nodes)
 }
 
 // addStay adds the moves before and after the point of a location.

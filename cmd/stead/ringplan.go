@@ -81,11 +81,11 @@ func planRing(s *clientCommand, flags planFlags) error {
 	if err := checkExpect(s, flags.expect); err != nil {
 		return err
 	}
-	plan, err := s.plan(request, flags.apply)
+	plan, err := requestPlan(s, request, flags.apply)
 	if err != nil {
 		return err
 	}
-	if err := s.printPlan(plan); err != nil {
+	if err := printPlan(s, plan); err != nil {
 		return err
 	}
 	switch {
@@ -106,17 +106,17 @@ func checkExpect(s *clientCommand, digest string) error {
 	return nil
 }
 
-// plan requests a plan and, with apply, applies exactly this plan if nothing of it is blocked. With an idempotency key it
+// requestPlan requests a plan and, with apply, applies exactly this plan if nothing of it is blocked. With an idempotency key it
 // applies the plan in the first request: a repetition has to send the same request.
-func (s *clientCommand) plan(request api.PlanRequest, apply bool) (api.RingPlan, error) {
-	ctx := s.command.Context()
-	request.Apply = apply && s.named
-	plan, err := s.Plan(ctx, request)
+func requestPlan(s *clientCommand, request api.PlanRequest, apply bool) (api.RingPlan, error) {
+	ctx := s.Context()
+	request.Apply = apply && s.hasIdempotencyKey
+	plan, err := s.Client.Plan(ctx, request)
 	if err != nil || request.Apply || !apply || len(plan.Blocked) > 0 || !plan.Changes {
 		return plan, err
 	}
 	request.Apply, request.Expect = true, plan.Digest
-	return s.Plan(ctx, request)
+	return s.Client.Plan(ctx, request)
 }
 
 // request returns the request that the flags describe.

@@ -10,50 +10,50 @@ import (
 )
 
 // printPlan prints what a plan would do, or has done.
-func (s *clientCommand) printPlan(plan api.RingPlan) error {
+func printPlan(s *clientCommand, plan api.RingPlan) error {
 	for _, blocked := range plan.Blocked {
 		what := fmt.Sprintf("%s %s", blocked.Field, blocked.Node)
 		if blocked.Node == "" {
 			what = "change " + blocked.Field
 		}
-		s.say("cannot %s: %s (%s)", what, blocked.Detail, blocked.Code)
+		s.out.say("cannot %s: %s (%s)", what, blocked.Detail, blocked.Code)
 		if blocked.Next != "" {
-			s.say("next:  %s", blocked.Next)
+			s.out.say("next:  %s", blocked.Next)
 		}
 	}
-	if plan.Note != "" && !s.json {
-		s.say("%s", plan.Note)
+	if plan.Note != "" && !s.out.json {
+		s.out.say("%s", plan.Note)
 	}
-	if s.json {
-		return writeJSON(s.stdout(), plan)
+	if s.out.json {
+		return writeJSON(s.out.stdout(), plan)
 	}
 	hasMoved := false
 	if plan.Applied != nil {
-		change := s.statusOf(plan.Applied.Change)
+		change := statusOf(s, plan.Applied.Change)
 		hasMoved = change.Status == api.ChangeDone
-		s.say("applied the plan; %s", describeStatus(change))
+		s.out.say("applied the plan; %s", describeStatus(change))
 	}
 	for _, rows := range []table{planTable(plan), planLoadTable(plan)} {
 		if len(rows.rows) == 0 {
 			continue
 		}
-		if err := rows.write(s.stdout()); err != nil {
+		if err := rows.write(s.out.stdout()); err != nil {
 			return err
 		}
-		fmt.Fprintln(s.stdout())
+		fmt.Fprintln(s.out.stdout())
 	}
-	fmt.Fprintln(s.stdout(), planSummary(plan, hasMoved))
+	fmt.Fprintln(s.out.stdout(), planSummary(plan, hasMoved))
 	if plan.Copied+plan.Deleted > 0 {
-		fmt.Fprintln(s.stdout(), describeCopies(plan))
-		fmt.Fprintln(s.stdout(), describeEstimate(plan.Estimate))
+		fmt.Fprintln(s.out.stdout(), describeCopies(plan))
+		fmt.Fprintln(s.out.stdout(), describeEstimate(plan.Estimate))
 	}
 	if plan.LeavesState > 0 {
-		fmt.Fprintln(s.stdout(), describeLeftState(plan))
+		fmt.Fprintln(s.out.stdout(), describeLeftState(plan))
 	}
 	for _, id := range plan.Settles {
-		fmt.Fprintf(s.stdout(), "answers change %d, which waits for a plan\n", id)
+		fmt.Fprintf(s.out.stdout(), "answers change %d, which waits for a plan\n", id)
 	}
-	fmt.Fprintln(s.stdout(), planEnd(plan))
+	fmt.Fprintln(s.out.stdout(), planEnd(plan))
 	return nil
 }
 

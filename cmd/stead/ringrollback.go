@@ -27,11 +27,11 @@ Slots of nodes that no longer exist go to other nodes. Weights, zones and settin
 			if err := checkExpect(s, request.Expect); err != nil {
 				return err
 			}
-			plan, err := s.Rollback(s.command.Context(), request)
+			plan, err := s.Client.Rollback(s.Context(), request)
 			if err != nil {
 				return err
 			}
-			return s.printPlan(plan)
+			return printPlan(s, plan)
 		}),
 	}
 	command.Flags().BoolVar(&request.DryRun, "dry-run", false, "only show what it would do")

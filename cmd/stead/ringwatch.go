@@ -33,55 +33,55 @@ others are the differences to the line before.`,
 
 // watch returns no error when it is interrupted.
 func watch(s *clientCommand, count int) error {
-	first, err := s.Ring(s.command.Context())
+	first, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(s.command.Context())
+	ctx, cancel := context.WithCancel(s.Context())
 	defer cancel()
 	var previous *ring.View
 	var failed error
 	seen := 0
 	show := func(view *ring.View) {
-		failed = s.printVersion(previous, view)
+		failed = printVersion(s, previous, view)
 		previous = view
 		if seen++; failed != nil || seen == count {
 			cancel()
 		}
 	}
 	show(first)
-	_ = s.Watch(ctx, first, show)
+	_ = s.Client.Watch(ctx, first, show)
 	return failed
 }
 
-func (s *clientCommand) printVersion(previous, view *ring.View) error {
+func printVersion(s *clientCommand, previous, view *ring.View) error {
 	switch {
-	case s.json && previous == nil:
-		return writeJSON(s.stdout(), view.JSON())
-	case s.json:
+	case s.out.json && previous == nil:
+		return writeJSON(s.out.stdout(), view.JSON())
+	case s.out.json:
 		settings := &view.Settings
 		if view.Settings.Equal(previous.Settings) {
 			settings = nil
 		}
-		return writeJSON(s.stdout(), ring.Between(previous.Table, view.Table).Message(settings))
+		return writeJSON(s.out.stdout(), ring.Between(previous.Table, view.Table).Message(settings))
 	}
 	why, moved := "now", "-"
 	if previous != nil {
-		why = s.causes(previous.Table.Version, view.Table.Version)
+		why = causesBetween(s, previous.Table.Version, view.Table.Version)
 		moved = plural(ring.Diff(previous.Table, view.Table).Moved, "slot") + " moved"
 	}
-	_, err := fmt.Fprintf(s.stdout(), "%s  ring %s  %s  %s  %s\n",
+	_, err := fmt.Fprintf(s.out.stdout(), "%s  ring %s  %s  %s  %s\n",
 		time.Now().UTC().Format("15:04:05.000"), view.Table.Version, why, moved, shares(view.Table))
 	return err
 }
 
-// causes returns what led from one version to another, and who requested it: "drain n2 by ann@desk".
-func (s *clientCommand) causes(from, to api.Version) string {
+// causesBetween returns what led from one version to another, and who requested it: "drain n2 by ann@desk".
+func causesBetween(s *clientCommand, from, to api.Version) string {
 	if from.Generation != to.Generation || to.Number <= from.Number {
 		return "restored"
 	}
 	span := int(min(to.Number-from.Number, causesMax))
-	versions, err := s.Versions(s.command.Context(), to.Number+1, span)
+	versions, err := s.Client.Versions(s.Context(), to.Number+1, span)
 	if err != nil {
 		return "-" // show the ring without its history
 	}
@@ -89,7 +89,7 @@ func (s *clientCommand) causes(from, to api.Version) string {
 	for _, version := range slices.Backward(versions.Versions) {
 		cause := version.Cause
 		if version.Change > 0 {
-			cause = s.causeBy(cause, version.Change)
+			cause = causeBy(s, cause, version.Change)
 		}
 		if !slices.Contains(causes, cause) {
 			causes = append(causes, cause)
@@ -99,8 +99,8 @@ func (s *clientCommand) causes(from, to api.Version) string {
 }
 
 // causeBy adds who requested a change, if the history still has it.
-func (s *clientCommand) causeBy(cause string, id api.ChangeID) string {
-	change, err := s.Change(s.command.Context(), id)
+func causeBy(s *clientCommand, cause string, id api.ChangeID) string {
+	change, err := s.Client.Change(s.Context(), id)
 	if err != nil {
 		return cause
 	}

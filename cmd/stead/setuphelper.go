@@ -31,7 +31,7 @@ func setupHelperCommands() []*cobra.Command {
 	snapshot.RunE = newOperator(snapshot).run(keepSnapshot)
 	recovery := &cobra.Command{Use: "recover {give-up SURVIVOR... | fill}", Hidden: true, Args: cobra.MinimumNArgs(1)}
 	o := newOperator(recovery)
-	recovery.RunE = o.run(o.recoverNodes)
+	recovery.RunE = o.run(func(s *clientCommand, args []string) error { return recoverNodes(o, s, args) })
 	describe := &cobra.Command{
 		Use: "build", Hidden: true, Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error { return writeJSON(command.OutOrStdout(), thisBuild()) },
@@ -55,8 +55,8 @@ func keepSnapshot(s *clientCommand, _ []string) error {
 	return machine.KeepSnapshot(content, facts)
 }
 
-func (o *clientFlags) recoverNodes(s *clientCommand, args []string) error {
-	config, closeResolver, err := o.backupConfig(s, backup.ParallelDefault, newProgressLine(io.Discard))
+func recoverNodes(o *clientFlags, s *clientCommand, args []string) error {
+	config, closeResolver, err := backupConfig(o, s, backup.ParallelDefault, newProgressLine(io.Discard))
 	if err != nil {
 		return err
 	}
@@ -69,9 +69,9 @@ func (o *clientFlags) recoverNodes(s *clientCommand, args []string) error {
 		for _, id := range args[1:] {
 			survivors = append(survivors, api.NodeID(id))
 		}
-		err = backup.GiveUp(s.command.Context(), config, s.Client, survivors)
+		err = backup.GiveUp(s.Context(), config, s.Client, survivors)
 	case args[0] == "fill":
-		filled, err = backup.Refill(s.command.Context(), config, backup.ArchiveOptions{Control: s.Client})
+		filled, err = backup.Refill(s.Context(), config, backup.ArchiveOptions{Control: s.Client})
 	default:
 		return usage("cannot recover by %q", args)
 	}
@@ -80,9 +80,9 @@ func (o *clientFlags) recoverNodes(s *clientCommand, args []string) error {
 	} else if err != nil || filled.Slots == 0 {
 		return err
 	}
-	s.say("filled %s with %s; at worst: %s", plural(filled.Slots, "slot"), plural(int(filled.Keys), "key"), describeWorst(filled.Until, filled.LastChange))
+	s.out.say("filled %s with %s; at worst: %s", plural(filled.Slots, "slot"), plural(int(filled.Keys), "key"), describeWorst(filled.Until, filled.LastChange))
 	for _, loss := range filled.Losses[:min(len(filled.Losses), lossesShown)] {
-		s.say("lacking: %s %s", loss.Key, escapeControls(loss.Reason))
+		s.out.say("lacking: %s %s", loss.Key, escapeControls(loss.Reason))
 	}
 	if len(filled.Losses) > 0 {
 		return fmt.Errorf("the keys are served, but archive %s lacks %s; keep it", filled.Archive.ID, plural(len(filled.Losses), "part"))

@@ -34,20 +34,20 @@ func setupProbeCommand() *cobra.Command {
 		defer cancel()
 		switch what, which := args[0], args[1]; what {
 		case "member", "proxy":
-			return o.probeReady(ctx, transport.Role(what), which)
+			return probeReady(ctx, o, transport.Role(what), which)
 		case "node":
-			return s.probeNode(ctx, api.NodeID(which))
+			return probeNode(ctx, s.Client, api.NodeID(which))
 		case "replicas":
-			return s.probeReplicas(ctx, which)
+			return probeReplicas(ctx, s, which)
 		case "bucket":
-			return location.probe(command.Context(), which, s.stdout())
+			return probeBucket(command.Context(), location, which, s.out.stdout())
 		}
 		return usage("cannot probe %q", args[0])
 	})
 	return command
 }
 
-func (o *clientFlags) probeReady(ctx context.Context, role transport.Role, address string) error {
+func probeReady(ctx context.Context, o *clientFlags, role transport.Role, address string) error {
 	loaded, err := o.tls.load(slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
@@ -76,10 +76,10 @@ func getOnce(ctx context.Context, security transport.Security, role transport.Ro
 }
 
 // probeNode waits for new beats, because a node that was just stopped may still count as up.
-func (s *clientCommand) probeNode(ctx context.Context, id api.NodeID) error {
+func probeNode(ctx context.Context, members *client.Client, id api.NodeID) error {
 	for beats := newBeatLog(time.Now()); !beats.alive[id]; time.Sleep(beatGap) {
 		sent := time.Now()
-		node, err := s.Node(ctx, id)
+		node, err := members.Node(ctx, id)
 		switch {
 		case err != nil:
 			return err
@@ -94,19 +94,19 @@ func (s *clientCommand) probeNode(ctx context.Context, id api.NodeID) error {
 }
 
 // probeReplicas is like stead nodes wait, but also waits for replicas that were just added.
-func (s *clientCommand) probeReplicas(ctx context.Context, replicas string) error {
-	cluster, err := s.Cluster(ctx)
+func probeReplicas(ctx context.Context, s *clientCommand, replicas string) error {
+	cluster, err := s.Client.Cluster(ctx)
 	if err != nil {
 		return err
 	}
 	if wanted, _ := strconv.Atoi(replicas); max(1, cluster.Copies) < wanted {
 		return fmt.Errorf("%s being copied", plural(cluster.Slots[api.SlotMoving], "slot"))
 	}
-	return s.awaitSafe("", probeTimeout)
+	return awaitSafe(s, "", probeTimeout)
 }
 
-// probe prints the ids of the archives in a bucket.
-func (f *bucketFlags) probe(ctx context.Context, url string, out io.Writer) error {
+// probeBucket prints the ids of the archives in a bucket.
+func probeBucket(ctx context.Context, f *bucketFlags, url string, out io.Writer) error {
 	b, release, err := bucket.Open(api.ArchiveLocation{URL: url, Endpoint: f.endpoint, Region: f.region}, bucketOptions(f.secrets))
 	if err != nil {
 		return err

@@ -32,10 +32,10 @@ const (
 
 // scratchKeys tries keys on a machine, as a client would see them.
 type scratchKeys struct {
-	*clientCommand
-	keys  keyclient.Client
-	node  api.NodeID
-	proxy trial.Proxy
+	session *clientCommand
+	keys    keyclient.Client
+	node    api.NodeID
+	proxy   trial.Proxy
 }
 
 // noResponse is the error of a scratch key that was created, and has not responded.
@@ -58,54 +58,54 @@ func scratchCommand(name string, run func(scratchKeys) error) *cobra.Command {
 }
 
 // tryNew shows that a new tenant works.
-func (s scratchKeys) tryNew() error {
-	response, err := s.try(slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath})
+func (k scratchKeys) tryNew() error {
+	response, err := k.try(slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath})
 	if failed, isSilent := errors.AsType[noResponse](err); isSilent {
 		for _, line := range failed.lines {
-			s.say("the program says: %s", escapeControls(line.Text))
+			k.session.out.say("the program says: %s", escapeControls(line.Text))
 		}
 	}
 	switch {
 	case releasecall.IsNoProgram(err):
-		s.say("%s: no scratch key is tried, because new keys get no program yet", s.node)
+		k.session.out.say("%s: no scratch key is tried, because new keys get no program yet", k.node)
 		return nil
 	case err == nil:
-		s.say("%s: a scratch key on node %s responds through the proxy, with %d", s.node, response.Node, response.Status)
+		k.session.out.say("%s: a scratch key on node %s responds through the proxy, with %d", k.node, response.Node, response.Status)
 	}
 	return err
 }
 
 // listWorking prints the value of --try-first: the programs that keys use, and that work for a scratch key now. A change cannot be
 // blamed for the others, which may need a tenant's data or variables.
-func (s scratchKeys) listWorking() error {
-	list, err := s.Programs(client.WithConsistency(s.command.Context(), "linearizable"))
+func (k scratchKeys) listWorking() error {
+	list, err := k.session.Client.Programs(client.WithConsistency(k.session.Context(), "linearizable"))
 	if err != nil {
 		return err
 	}
 	var working []string
-	for _, choice := range s.choices(list) {
-		response, err := s.try(creationOf(choice, list))
+	for _, choice := range k.choices(list) {
+		response, err := k.try(creationOf(choice, list))
 		switch {
 		case err == nil, releasecall.IsNoProgram(err): // a node without a command checks that no key needs one
 			working = append(working, choice.String())
 		case response.Problem != nil, api.CodeOf(err) == api.CodeStateUnusable:
-			s.say("warning: %s is not tried, because it fails for a scratch key already: %v", choice.Describe(), err)
+			k.session.out.say("warning: %s is not tried, because it fails for a scratch key already: %v", choice.Describe(), err)
 		default:
 			return err
 		}
 	}
-	_, err = fmt.Fprint(s.stdout(), strings.Join(working, ","))
+	_, err = fmt.Fprint(k.session.out.stdout(), strings.Join(working, ","))
 	return err
 }
 
 // choices returns the sidecars' command, and the releases that keys run or will get.
-func (s scratchKeys) choices(list api.ProgramList) []releasecall.Choice {
+func (k scratchKeys) choices(list api.ProgramList) []releasecall.Choice {
 	choices := []releasecall.Choice{{}}
 	if len(list.Programs) == 0 {
 		return choices
 	}
-	nodes := deploy.Nodes{Client: s.keys.Nodes, Revision: list.Revision, Progress: newProgressLine(io.Discard).draw}
-	census, incomplete := nodes.Census(s.command.Context())
+	nodes := deploy.Nodes{Client: k.keys.Nodes, Revision: list.Revision, Progress: newProgressLine(io.Discard).draw}
+	census, incomplete := nodes.Census(k.session.Context())
 	for _, program := range list.Programs {
 		for _, release := range program.Releases {
 			count := census.Counts.Of(program.Name, release.Number)
@@ -129,9 +129,9 @@ func creationOf(choice releasecall.Choice, list api.ProgramList) slotclient.Requ
 }
 
 // try sends a request for a new key, and deletes the key.
-func (s scratchKeys) try(creation slotclient.Request) (response trial.Response, err error) {
-	ctx, view := s.command.Context(), s.keys.Nodes.View()
-	cluster, err := s.Cluster(ctx)
+func (k scratchKeys) try(creation slotclient.Request) (response trial.Response, err error) {
+	ctx, view := k.session.Context(), k.keys.Nodes.View()
+	cluster, err := k.session.Client.Cluster(ctx)
 	if err != nil {
 		return response, err
 	}
@@ -139,22 +139,22 @@ func (s scratchKeys) try(creation slotclient.Request) (response trial.Response, 
 	if problem != nil {
 		return response, problem
 	}
-	key := scratchKey(view, s.node, rules[0])
+	key := scratchKey(view, k.node, rules[0])
 	hasPrograms := slices.ContainsFunc(cluster.Kinds, func(kind api.Kind) bool { return strings.HasPrefix(string(kind), "per-key") })
 	if hasPrograms {
-		if _, err := s.keys.Change(ctx, creation, []byte(key)); err != nil {
+		if _, err := k.keys.Change(ctx, creation, []byte(key)); err != nil {
 			return response, fmt.Errorf("cannot create the key %s: %w", key, err)
 		}
 	}
 	if view.Settings.State == api.StateManaged {
-		defer func() { err = errors.Join(err, deleteScratchKey(s.clientCommand, key, hasPrograms)) }()
+		defer func() { err = errors.Join(err, deleteScratchKey(k.session, key, hasPrograms)) }()
 	}
-	response, err = s.proxy.Ask(ctx, rules[0], key)
+	response, err = k.proxy.Ask(ctx, rules[0], key)
 	if err == nil && response.Problem != nil && (hasPrograms || response.Status >= http.StatusInternalServerError) {
 		err = fmt.Errorf("the proxy responds with %d: %w", response.Status, response.Problem)
 	}
 	if err != nil {
-		log, _ := s.KeyLog(ctx, []byte(key), "", scratchLogLines) // only programs have one
+		log, _ := k.session.Client.KeyLog(ctx, []byte(key), "", scratchLogLines) // only programs have one
 		return response, noResponse{err, log.Lines}
 	}
 	return response, nil
@@ -177,9 +177,9 @@ func scratchKey(view *ring.View, node api.NodeID, rule api.KeyRule) string {
 
 // deleteScratchKey accepts that a service which runs once has stored nothing, or cannot delete keys.
 func deleteScratchKey(s *clientCommand, key string, exists bool) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.command.Context()), scratchCleanup)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Context()), scratchCleanup)
 	defer cancel()
-	_, err := s.DeleteKey(ctx, api.KeyDelete{Key: api.EncodeKey([]byte(key))}, nil)
+	_, err := s.Client.DeleteKey(ctx, api.KeyDelete{Key: api.EncodeKey([]byte(key))}, nil)
 	if code := api.CodeOf(err); err == nil || !exists && (code == api.CodeKeyUnknown || code == api.CodeUnsupported) {
 		return nil
 	}

@@ -11,11 +11,11 @@ import (
 )
 
 type sidecarFlags struct {
-	membershipFlags
-	config    sidecar.Config
-	perKey    perKeyFlags
-	allowKeys bool
-	caches    bool
+	membership membershipFlags
+	config     sidecar.Config
+	perKey     perKeyFlags
+	allowKeys  bool
+	caches     bool
 }
 
 const allowKeysUsage = "let the service create, copy and delete any key, and send requests to any key, at STEAD_SIDECAR; on by default, except with --per-key"
@@ -39,7 +39,7 @@ const cachesUsage = "with --sqlite and a command, the server is restarted before
 
 func sidecarCommand() *cobra.Command {
 	f := sidecarFlags{config: sidecar.NewConfig()}
-	f.membershipFlags.config = f.config.Node
+	f.membership.config = f.config.Node
 	command := &cobra.Command{
 		Use:   "sidecar [flags] [-- COMMAND...]",
 		Short: "Make any HTTP server a node",
@@ -56,7 +56,7 @@ replicated before each response.`,
 				return usage("the command to run must follow --, not %q", args[0])
 			}
 			config := f.config
-			if config.Node, err = f.complete(command); err != nil {
+			if config.Node, err = f.membership.complete(command); err != nil {
 				return err
 			}
 			if err := f.readPerKey(command, &config); err != nil {
@@ -70,10 +70,10 @@ replicated before each response.`,
 			}
 			config.Command, config.Logger = args, config.Node.Logger
 			open := func(config sidecar.Config) (*sidecar.Sidecar, error) { return f.open(command.Context(), config) }
-			return afterDamage(command.Context(), config.Node, serveNode(command, &f.serverFlags, config, open))
+			return afterDamage(command.Context(), config.Node, serveNode(command, &f.membership.server, config, open))
 		},
 	}
-	f.membershipFlags.add(command, &f.config.Listen)
+	f.membership.add(command, &f.config.Listen)
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&config.Upstream, "upstream", config.Upstream, "`address` of the server: host:port, or unix: with the path of a socket")
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` for health and metrics; by default there is none")
@@ -125,7 +125,7 @@ func (f *sidecarFlags) readPerKey(command *cobra.Command, config *sidecar.Config
 	if !command.Flags().Changed("health") {
 		config.HealthPath = ""
 	}
-	secrets := []string{"/etc/stead", f.tokenFile, f.tls.dir, f.tls.files.Key, config.Node.Archive.KeyFile, config.Node.Archive.CredentialsFile}
+	secrets := []string{"/etc/stead", f.membership.server.tokenFile, f.membership.server.tls.dir, f.membership.server.tls.files.Key, config.Node.Archive.KeyFile, config.Node.Archive.CredentialsFile}
 	config.PerKey.Hidden = slices.DeleteFunc(secrets, func(path string) bool { return path == "" })
 	return nil
 }

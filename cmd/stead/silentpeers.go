@@ -17,14 +17,14 @@ import (
 
 // silentPeers tells the operator, once for each, of the members and nodes that do not respond to a command.
 type silentPeers struct {
-	*reach.Monitor
-	stderr io.Writer
-	told   sync.Map
+	monitor *reach.Monitor
+	stderr  io.Writer
+	told    sync.Map
 }
 
 func newSilentPeers(stderr io.Writer) *silentPeers {
 	p := &silentPeers{stderr: stderr}
-	p.Monitor = reach.NewMonitor(func(peer string, reason error) { p.tell("cannot reach "+peer, reason) })
+	p.monitor = reach.NewMonitor(func(peer string, reason error) { p.tell("cannot reach "+peer, reason) })
 	return p
 }
 
@@ -42,7 +42,7 @@ func (p *silentPeers) tell(what string, reason any) {
 func (p *silentPeers) watchMembers(config client.Config) func(http.RoundTripper, *http.Request) (*http.Response, error) {
 	return func(via http.RoundTripper, r *http.Request) (*http.Response, error) {
 		address := r.URL.Host
-		end := p.Begin("the control plane at "+address, func(ctx context.Context) error { return p.pingMember(ctx, config, address) })
+		end := p.monitor.Begin("the control plane at "+address, func(ctx context.Context) error { return p.pingMember(ctx, config, address) })
 		response, err := via.RoundTrip(r)
 		if err != nil {
 			end()

@@ -18,7 +18,7 @@ func TestSilentPeers(t *testing.T) {
 	defer member.Close()
 	said, stderr := io.Pipe()
 	peers := newSilentPeers(stderr)
-	defer peers.Close()
+	defer peers.monitor.Close()
 	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, member.URL, nil)
 	response, err := peers.watchMembers(client.Config{})(member.Client().Transport, request)
 	if err != nil {

@@ -40,7 +40,7 @@ also wait for a node that was restarted.
 	o.list(command, nil, listSlots)
 	list := command.RunE
 	waitAndList := exitUnsafe(o.run(func(s *clientCommand, args []string) error {
-		if err := s.awaitSafe("", timeout); err != nil {
+		if err := awaitSafe(s, "", timeout); err != nil {
 			return err
 		}
 		return listSlots(s, args)
@@ -67,12 +67,12 @@ also wait for a node that was restarted.
 }
 
 func listSlots(s *clientCommand, _ []string) error {
-	feed, err := s.Slots(s.command.Context())
+	feed, err := s.Client.Slots(s.Context())
 	if err != nil {
 		return err
 	}
-	if s.json {
-		return writeJSON(s.stdout(), feed)
+	if s.out.json {
+		return writeJSON(s.out.stdout(), feed)
 	}
 	up, counts := upIn(feed.Nodes), countSlots(feed)
 	unsettled := table{header: []string{"SLOT", "STATE", "EPOCH", "PRIMARY", "IN SYNC", "WANT"}}
@@ -86,20 +86,20 @@ func listSlots(s *clientCommand, _ []string) error {
 	for _, health := range api.SlotHealths {
 		summary.add(health, counts[health], percent(counts[health], len(feed.Slots)))
 	}
-	if err := summary.write(s.stdout()); err != nil || len(unsettled.rows) == 0 {
+	if err := summary.write(s.out.stdout()); err != nil || len(unsettled.rows) == 0 {
 		return err
 	}
-	s.explainStranded(feed)
+	explainStranded(s.out, feed)
 	if counts[api.SlotDegraded] > 0 {
-		s.explainDegraded()
+		explainDegraded(s)
 	}
-	s.explainChanges()
-	fmt.Fprintln(s.stdout())
-	return unsettled.write(s.stdout())
+	explainChanges(s)
+	fmt.Fprintln(s.out.stdout())
+	return unsettled.write(s.out.stdout())
 }
 
 // explainStranded prints which nodes the stranded slots wait for, and how many are lost.
-func (s *clientCommand) explainStranded(feed api.SlotFeed) {
+func explainStranded(out *printer, feed api.SlotFeed) {
 	up, stores, stranded, lost := upIn(feed.Nodes), map[api.NodeID]api.StoreID{}, api.StrandedSlots{}, 0
 	for _, node := range feed.Nodes {
 		stores[node.ID] = node.Store
@@ -115,29 +115,29 @@ func (s *clientCommand) explainStranded(feed api.SlotFeed) {
 		}
 	}
 	if len(stranded) > 0 {
-		fmt.Fprintf(s.stdout(), "\nslots that are not served: %s\n", stranded)
+		fmt.Fprintf(out.stdout(), "\nslots that are not served: %s\n", stranded)
 	}
 	if lost > 0 {
-		fmt.Fprintf(s.stdout(), "\nslots whose data directories were all replaced: %d; %s\n", lost, api.LostSlotsAdvice)
+		fmt.Fprintf(out.stdout(), "\nslots whose data directories were all replaced: %d; %s\n", lost, api.LostSlotsAdvice)
 	}
 }
 
 // explainDegraded prints how many copies the degraded slots have, and when they get new ones. Control planes of earlier
 // versions do not say so.
-func (s *clientCommand) explainDegraded() {
-	if cluster, err := s.Cluster(s.command.Context()); err == nil && cluster.Degraded != nil {
-		fmt.Fprintf(s.stdout(), "\n%s\n", cluster.Degraded.Summary)
+func explainDegraded(s *clientCommand) {
+	if cluster, err := s.Client.Cluster(s.Context()); err == nil && cluster.Degraded != nil {
+		fmt.Fprintf(s.out.stdout(), "\n%s\n", cluster.Degraded.Summary)
 	}
 }
 
 // explainChanges prints how far the running changes are, how long they will take, and what they wait for.
-func (s *clientCommand) explainChanges() {
-	running, _ := s.runningChanges(s.command.Context())
+func explainChanges(s *clientCommand) {
+	running, _ := runningChanges(s.Context(), s.Client)
 	if len(running) > 0 {
-		fmt.Fprintln(s.stdout())
+		fmt.Fprintln(s.out.stdout())
 	}
 	for _, change := range running {
-		fmt.Fprintln(s.stdout(), describeChange(change))
+		fmt.Fprintln(s.out.stdout(), describeChange(change))
 	}
 }
 
@@ -192,11 +192,11 @@ func showSlot(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	slot, err := s.Slot(s.command.Context(), number)
+	slot, err := s.Client.Slot(s.Context(), number)
 	if err != nil {
 		return err
 	}
-	return s.print(slot, func(t *table) {
+	return s.out.print(slot, func(t *table) {
 		t.add("slot", slot.Slot)
 		t.add("epoch", slot.Epoch)
 		t.add("primary", slot.Primary)

@@ -26,14 +26,14 @@ Exit code 0 means that everything was checked, and is sound or repaired. 1 means
 
 // checkFlags are the flags of stead slots check.
 type checkFlags struct {
-	*clientFlags
-	keep string
-	yes  bool
-	wait time.Duration
+	connection *clientFlags
+	keep       string
+	yes        bool
+	wait       time.Duration
 }
 
 func checkCommand(o *clientFlags) *cobra.Command {
-	f := &checkFlags{clientFlags: o}
+	f := &checkFlags{connection: o}
 	command := &cobra.Command{
 		Use:     "check [SLOT...]",
 		Short:   "Read the files of all nodes, compare the replicas of all slots, and repair what differs",
@@ -55,7 +55,7 @@ func checkCommand(o *clientFlags) *cobra.Command {
 }
 
 func (f *checkFlags) run(s *clientCommand, args []string) error {
-	view, err := s.Ring(s.command.Context())
+	view, err := s.Client.Ring(s.Context())
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (f *checkFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	nodes, closeResolver, err := f.nodesConfig(s)
+	nodes, closeResolver, err := f.connection.nodesConfig(s)
 	if err != nil {
 		return err
 	}
@@ -71,14 +71,14 @@ func (f *checkFlags) run(s *clientCommand, args []string) error {
 	if f.keep == "" {
 		nodes.BeforeWrite = nil // the operator decides nothing about data, so the history needs no entry
 	}
-	line := newProgressLine(s.command.ErrOrStderr())
-	check := slotcheck.New(slotcheck.Config{Nodes: nodes, Wait: f.wait, Progress: s.showChecked(line)}, view)
+	line := s.out.progress()
+	check := slotcheck.New(slotcheck.Config{Nodes: nodes, Wait: f.wait, Progress: showChecked(s.out, line)}, view)
 	defer check.Close()
 	err = f.check(s, check, slots, len(args) == 0)
 	if line.end(); err != nil {
 		return err
 	}
-	return s.printCheck(check.Report())
+	return printCheck(s.out, check.Report())
 }
 
 // slotsToCompare returns the slots in args, or all. It returns an error unless the flags fit them.
@@ -107,16 +107,16 @@ func (f *checkFlags) slotsToCompare(s *clientCommand, view *ring.View, args []st
 	if len(args) == 0 {
 		return nil, usage("--keep needs the numbers of the slots")
 	}
-	s.say("Replicas of %s that differ from those on node %s are replaced, and their state is lost.", plural(len(slots), "slot"), f.keep)
+	s.out.say("Replicas of %s that differ from those on node %s are replaced, and their state is lost.", plural(len(slots), "slot"), f.keep)
 	return slots, confirm(s.command, "Replace them?", f.yes)
 }
 
 func (f *checkFlags) check(s *clientCommand, check *slotcheck.Check, slots []api.Slot, withFiles bool) error {
-	ctx := s.command.Context()
+	ctx := s.Context()
 	if !withFiles {
 		return check.Replicas(ctx, slots, api.NodeID(f.keep))
 	}
-	list, err := s.Nodes(ctx)
+	list, err := s.Client.Nodes(ctx)
 	if err == nil {
 		err = check.Files(ctx, list.Nodes)
 	}
@@ -124,17 +124,17 @@ func (f *checkFlags) check(s *clientCommand, check *slotcheck.Check, slots []api
 		err = check.Replicas(ctx, slots, "")
 	}
 	if err == nil {
-		list, err = s.Nodes(ctx)
+		list, err = s.Client.Nodes(ctx)
 	}
 	check.AddDamage(list.Nodes)
 	return err
 }
 
 // showChecked returns a function that updates the progress.
-func (s *clientCommand) showChecked(line *progressLine) func(stage string, done, all int) {
+func showChecked(out *printer, line *progressLine) func(stage string, done, all int) {
 	var last time.Time
 	return func(stage string, done, all int) {
-		if now := time.Now(); !s.json && (now.Sub(last) >= drawInterval || done == all) {
+		if now := time.Now(); !out.json && (now.Sub(last) >= drawInterval || done == all) {
 			last = now
 			line.draw(done, all, fmt.Sprintf("%s: %d %%", stage, 100*done/all))
 		}
@@ -142,8 +142,8 @@ func (s *clientCommand) showChecked(line *progressLine) func(stage string, done,
 }
 
 // printCheck prints a report. The error is the exit code, unless everything is sound.
-func (s *clientCommand) printCheck(report slotcheck.Report) error {
-	err := s.print(report, func(t *table) {
+func printCheck(out *printer, report slotcheck.Report) error {
+	err := out.print(report, func(t *table) {
 		addNodeResults(t, report.Nodes)
 		t.add("same", plural(report.Same, "slot"), "all replicas have the same state")
 		addSlotResults(t, "repaired", report.Repaired)
@@ -161,10 +161,10 @@ func (s *clientCommand) printCheck(report slotcheck.Report) error {
 		return err
 	}
 	if slices.ContainsFunc(report.Nodes, func(n slotcheck.NodeResult) bool { return n.Damaged != "" }) {
-		s.say("next:  such a node starts again and repairs itself, see stead doctor; if it ends with exit code 78, %s", damagedNode)
+		out.say("next:  such a node starts again and repairs itself, see stead doctor; if it ends with exit code 78, %s", damagedNode)
 	}
 	if i := slices.IndexFunc(report.Open, func(c api.SlotCheck) bool { return c.Outcome == api.CheckDiffers }); i >= 0 {
-		s.say("next:  it is not known which replica is sound, so nothing was changed; to decide: stead slots check %d --keep NODE", report.Open[i].Slot)
+		out.say("next:  it is not known which replica is sound, so nothing was changed; to decide: stead slots check %d --keep NODE", report.Open[i].Slot)
 	}
 	return resultCode(exitFailed)
 }

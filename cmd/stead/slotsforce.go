@@ -43,11 +43,11 @@ every slot that damaged files have cost its last whole replica. The node continu
 			if diverged {
 				return forceDiverged(s, id)
 			}
-			changed, err := s.ForceSlot(s.command.Context(), slot, id)
+			changed, err := s.Client.ForceSlot(s.Context(), slot, id)
 			if err != nil {
 				return err
 			}
-			return s.printChanged(changed, outcome{did: fmt.Sprintf("made %s the only replica of slot %d", id, slot), leftOn: theirDisks})
+			return printChanged(s, changed, outcome{did: fmt.Sprintf("made %s the only replica of slot %d", id, slot), leftOn: theirDisks})
 		}),
 	}
 	command.Flags().StringVar(&node, "node", "", "`id` of the node that gets the slot")
@@ -70,7 +70,7 @@ func slotToForce(args []string, diverged bool) (api.Slot, error) {
 
 // forceDiverged forces every slot to a node in which its log has diverged from that of another node.
 func forceDiverged(s *clientCommand, id api.NodeID) error {
-	feed, err := s.Slots(s.command.Context())
+	feed, err := s.Client.Slots(s.Context())
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func forceDiverged(s *clientCommand, id api.NodeID) error {
 		if slot.PrimaryReplica().Store != api.StoreDiverged || !slot.Holds(id) {
 			continue
 		}
-		if _, err := s.ForceSlot(s.command.Context(), slot.Slot, id); err != nil {
+		if _, err := s.Client.ForceSlot(s.Context(), slot.Slot, id); err != nil {
 			return fmt.Errorf("cannot force slot %d, after %d others: %w", slot.Slot, len(forced), err)
 		}
 		forced = append(forced, slot.Slot)
@@ -87,9 +87,9 @@ func forceDiverged(s *clientCommand, id api.NodeID) error {
 	if len(forced) == 0 {
 		return fmt.Errorf("node %s has no slot whose replicas have diverged; stead doctor names the nodes that have", id)
 	}
-	if s.json {
-		return writeJSON(s.stdout(), map[string]any{"node": id, "slots": forced})
+	if s.out.json {
+		return writeJSON(s.out.stdout(), map[string]any{"node": id, "slots": forced})
 	}
-	_, err = fmt.Fprintf(s.stdout(), "%d slots continue with the writes of %s\n", len(forced), id)
+	_, err = fmt.Fprintf(s.out.stdout(), "%d slots continue with the writes of %s\n", len(forced), id)
 	return err
 }

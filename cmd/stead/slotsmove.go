@@ -17,11 +17,11 @@ func slotsMoveCommand(o *clientFlags) *cobra.Command {
 	var f placingFlags
 	return f.addTo(&cobra.Command{
 		Use: "move SLOT... --node ID", Short: "Make a node the primary of slots", Long: slotsMoveLong,
-		Example: "  stead slots move 1234 --node n3", Args: cobra.MinimumNArgs(1), RunE: o.run(f.move),
+		Example: "  stead slots move 1234 --node n3", Args: cobra.MinimumNArgs(1), RunE: o.run(func(s *clientCommand, args []string) error { return moveSlots(&f, s, args) }),
 	}, true, false)
 }
 
-func (f *placingFlags) move(s *clientCommand, args []string) error {
+func moveSlots(f *placingFlags, s *clientCommand, args []string) error {
 	if f.node == "" {
 		return usage("--node is required")
 	}

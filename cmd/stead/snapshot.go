@@ -41,8 +41,7 @@ func snapshotInspectCommand(o *clientFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s := &clientCommand{command: command, json: o.output == outputJSON}
-			return s.print(facts, func(t *table) { drawSnapshot(t, facts) })
+			return newPrinter(command, o.output).print(facts, func(t *table) { drawSnapshot(t, facts) })
 		},
 	}
 }

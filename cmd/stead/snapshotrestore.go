@@ -35,8 +35,8 @@ func restoreSnapshot(s *clientCommand, path string, force, yes bool) error {
 	if err != nil {
 		return err
 	}
-	s.say(restoreWarning, facts.Version, formatTime(facts.Time), facts.Cluster)
-	s.say(`With --per-key from level %d on, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
+	s.out.say(restoreWarning, facts.Version, formatTime(facts.Time), facts.Cluster)
+	s.out.say(`With --per-key from level %d on, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
 check those of the keys that were deleted and created again since then.`, api.EveryLifeLevel)
 	warnOfSlotCount(s, "snapshot", facts.Settings.SlotBits)
 	if err := confirm(s.command, "Restore it?", yes); err != nil {
@@ -47,9 +47,9 @@ check those of the keys that were deleted and created again since then.`, api.Ev
 		return fmt.Errorf("cannot read the snapshot: %w", err)
 	}
 	defer file.Close()
-	changed, err := s.Restore(s.command.Context(), file, facts.Bytes, force)
+	changed, err := s.Client.Restore(s.Context(), file, facts.Bytes, force)
 	if err != nil {
 		return err
 	}
-	return s.printChanged(changed, outcome{did: "replaced the control plane's state with " + path, leftOn: theirDisks})
+	return printChanged(s, changed, outcome{did: "replaced the control plane's state with " + path, leftOn: theirDisks})
 }

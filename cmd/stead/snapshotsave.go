@@ -41,19 +41,19 @@ func saveSnapshot(s *clientCommand, path string, replace bool) error {
 		return err
 	}
 	if path == "-" {
-		_, err := terminal.ForData(s.stdout()).Write(content)
+		_, err := terminal.ForData(s.out.stdout()).Write(content)
 		return err
 	}
 	if err := durable.WriteFile(path, content); err != nil {
 		return err
 	}
-	return s.print(facts, func(t *table) {
+	return s.out.print(facts, func(t *table) {
 		t.add("saved", path, fmt.Sprintf("ring %s", facts.Version), plural(int(facts.Bytes), "byte"), "sha256 "+facts.Digest)
 	})
 }
 
 func fetchSnapshot(s *clientCommand) (content []byte, facts api.SnapshotInfo, err error) {
-	body, err := s.Snapshot(s.command.Context())
+	body, err := s.Client.Snapshot(s.Context())
 	if err != nil {
 		return nil, facts, err
 	}

@@ -21,11 +21,11 @@ func tokensCommand() *cobra.Command {
 }
 
 func listTokens(s *clientCommand, _ []string) error {
-	list, err := s.Tokens(s.command.Context())
+	list, err := s.Client.Tokens(s.Context())
 	if err != nil {
 		return err
 	}
-	return s.print(list, func(t *table) {
+	return s.out.print(list, func(t *table) {
 		t.header = tokenColumns
 		for _, token := range list.Tokens {
 			expires := cmp.Or(formatTime(token.Expires), "never")
@@ -43,11 +43,11 @@ func tokensRevokeCommand(o *clientFlags) *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke a token, so that no further request passes with it", Example: "  stead tokens revoke sign-up", Args: cobra.ExactArgs(1),
 		RunE: o.run(func(s *clientCommand, args []string) error {
-			revoked, err := s.RevokeToken(s.command.Context(), args[0])
+			revoked, err := s.Client.RevokeToken(s.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return s.print(revoked, func(t *table) { t.add("revoked", args[0]) })
+			return s.out.print(revoked, func(t *table) { t.add("revoked", args[0]) })
 		}),
 	}
 }

@@ -48,7 +48,7 @@ func tokensCreateCommand(o *clientFlags) *cobra.Command {
 }
 
 func (f *tokensCreateFlags) run(s *clientCommand, args []string) error {
-	if s.named {
+	if s.hasIdempotencyKey {
 		return usage("--idempotency-key has no use here: each run makes another secret")
 	}
 	if err := f.complete(s.command, args[0]); err != nil {
@@ -59,15 +59,15 @@ func (f *tokensCreateFlags) run(s *clientCommand, args []string) error {
 	if problem := tokens.Validate(creation); problem != nil {
 		return usage("%s: %s", problem.Field, problem.Detail)
 	}
-	if _, err := s.CreateToken(s.command.Context(), creation); err != nil {
+	if _, err := s.Client.CreateToken(s.Context(), creation); err != nil {
 		return err
 	}
 	warnOfUnknownPrograms(s, f.token.Programs)
-	if s.json {
-		return writeJSON(s.stdout(), createdToken{f.token, secret})
+	if s.out.json {
+		return writeJSON(s.out.stdout(), createdToken{f.token, secret})
 	}
-	s.say("created token %s; keep it now, because it cannot be shown again", f.token.Name)
-	_, err := fmt.Fprintln(s.stdout(), secret)
+	s.out.say("created token %s; keep it now, because it cannot be shown again", f.token.Name)
+	_, err := fmt.Fprintln(s.out.stdout(), secret)
 	return err
 }
 
@@ -76,13 +76,13 @@ func warnOfUnknownPrograms(s *clientCommand, names []string) {
 	if len(names) == 0 {
 		return
 	}
-	programs, err := s.Programs(s.command.Context())
+	programs, err := s.Client.Programs(s.Context())
 	if err != nil { // the token exists, and must be printed
 		return
 	}
 	for _, name := range names {
 		if _, problem := programs.Program(name); problem != nil {
-			s.say("warning: there is no program %s yet", name)
+			s.out.say("warning: there is no program %s yet", name)
 		}
 	}
 }

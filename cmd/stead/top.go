@@ -49,16 +49,16 @@ func (f *topFlags) run(s *clientCommand) error {
 	if f.count < 0 {
 		return usage("--count must not be negative")
 	}
-	screen := newLiveScreen(s.stdout())
-	if s.json || !screen.isTerminal() {
+	screen := newLiveScreen(s.out.stdout())
+	if s.out.json || !screen.isTerminal() {
 		return f.repeat(s, max(f.count, 1), func(traffic api.Traffic, err error) error {
 			if err != nil {
 				return err
 			}
-			return s.print(traffic, func(t *table) { t.rows = topRows(&traffic, s.programRows(), unlimited) })
+			return s.out.print(traffic, func(t *table) { t.rows = topRows(&traffic, programRows(s), unlimited) })
 		})
 	}
-	if _, err := s.Traffic(s.command.Context(), f.window); err != nil { // an error that is there from the beginning ends the command
+	if _, err := s.Client.Traffic(s.Context(), f.window); err != nil { // an error that is there from the beginning ends the command
 		return err
 	}
 	screen.open()
@@ -71,7 +71,7 @@ func (f *topFlags) run(s *clientCommand) error {
 		} else {
 			failure = err.Error()
 		}
-		programs := s.programRows()
+		programs := programRows(s)
 		screen.draw(func(lines int) []string { return topLines(&latest, programs, failure, lines) })
 		return nil
 	})
@@ -79,9 +79,9 @@ func (f *topFlags) run(s *clientCommand) error {
 
 // repeat gets the traffic every topInterval, count times or, if that is 0, until it is interrupted.
 func (f *topFlags) repeat(s *clientCommand, count int, show func(api.Traffic, error) error) error {
-	ctx := s.command.Context()
+	ctx := s.Context()
 	return repeat(ctx, topInterval, count, func() error {
-		traffic, err := s.Traffic(ctx, f.window)
+		traffic, err := s.Client.Traffic(ctx, f.window)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -130,8 +130,8 @@ func topRows(traffic *api.Traffic, programs [][]string, lines int) [][]string {
 }
 
 // programRows returns a row for each node that runs a program for each key.
-func (s *clientCommand) programRows() (rows [][]string) {
-	list, _ := s.Nodes(s.command.Context()) // an error shows in the traffic, too
+func programRows(s *clientCommand) (rows [][]string) {
+	list, _ := s.Client.Nodes(s.Context()) // an error shows in the traffic, too
 	for _, node := range list.Nodes {
 		if node.Load != nil && node.Load.Programs != nil && node.Status != api.NodeDown {
 			p := node.Load.Programs

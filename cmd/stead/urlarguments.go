@@ -18,7 +18,7 @@ func (s *clientCommand) lookUpKey(text string, isHex bool) ([]byte, error) {
 	if bytes.Equal(ofURL, key) {
 		return key, nil
 	}
-	cluster, err := s.Cluster(s.command.Context())
+	cluster, err := s.Client.Cluster(s.Context())
 	switch {
 	case api.CodeOf(err) == api.CodeForbidden: // a token that is only for some keys
 		return key, nil
