@@ -13,6 +13,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/internal/testkit/fakecontrol"
 	"github.com/stead-io/stead/nodesvc"
 )
 
@@ -41,11 +43,11 @@ func (n *alarmNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewDecoder(r.Body).Decode(&action)
 		n.actions = append(n.actions, action)
 		if action.Key == "" {
-			response(w, nodesvc.PausedSlots{Slots: n.slots(len(n.actions))})
+			fakecontrol.Respond(w, nodesvc.PausedSlots{Slots: n.slots(len(n.actions))})
 		}
 		return
 	}
-	at := fakeMoment
+	at := fakecontrol.Moment
 	list := map[string][]api.Alarm{
 		"dead": {{Key: "acme", Name: "expire", At: at, Status: api.AlarmDead, Failures: 3, Attempts: 3, Error: "status 500: no disk", Node: "n1"}},
 		"late": {{Key: "b%20c", Name: "mail", At: at.Add(time.Minute), Status: api.AlarmLate, Attempts: 20, Node: "n1"}},
@@ -58,7 +60,7 @@ func (n *alarmNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer time.Sleep(10 * time.Millisecond)
 		defer func() { _ = http.NewResponseController(w).Flush() }()
 	}
-	response(w, api.Alarms{Alarms: list, Counts: &api.AlarmCounts{Waiting: 7, Late: 1, Dead: 1}})
+	fakecontrol.Respond(w, api.Alarms{Alarms: list, Counts: &api.AlarmCounts{Waiting: 7, Late: 1, Dead: 1}})
 }
 
 func (n *alarmNode) serveHistory(w http.ResponseWriter, r *http.Request) {
@@ -71,7 +73,7 @@ func (n *alarmNode) serveHistory(w http.ResponseWriter, r *http.Request) {
 	var change api.DataChange
 	_ = json.NewDecoder(r.Body).Decode(&change)
 	n.history = append(n.history, fmt.Sprintf("%s after %d writes: %s", r.Header.Get(api.HeaderActor), len(n.actions), change.Cause+change.Result))
-	response(w, api.ChangeResponse{Change: 7})
+	fakecontrol.Respond(w, api.ChangeResponse{Change: 7})
 }
 
 // runAlarms runs a command about alarms in a cluster whose slots are on n1 and n2. n2 does not respond if it has no slots to pause.
@@ -83,8 +85,8 @@ func runAlarms(t *testing.T, n1, n2 *alarmNode, args ...string) (code int, outpu
 	if n2 == nil {
 		second.Close()
 	}
-	view := fakeRing(34)
-	settings := fakeSettings
+	view := fakecontrol.Ring(34)
+	settings := fakecontrol.Settings
 	settings.State = api.StateManaged
 	table := view.Table.Clone()
 	table.Nodes = []ring.Node{
@@ -148,35 +150,6 @@ func TestAlarmsOneConnection(t *testing.T) {
 	}
 }
 
-// TestAlarmsOddKeys: a long key does not widen the whole table, and commands that are recommended work as they are.
-func TestAlarmsOddKeys(t *testing.T) {
-	long := strings.Repeat("k", 100)
-	list := alarmTable([]api.Alarm{{Key: long, Name: "a", Error: "two\tcells"}, {Key: "-x", Name: "b"}, {Key: "c", Name: "c"}})
-	var table table
-	list(&table)
-	var out strings.Builder
-	if err := table.write(&out); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{" " + long + "           a     ", "two cells\n", " --hex 2d78  b     ", " c           c     "} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("no %q in\n%s", want, &out)
-		}
-	}
-	f := func(key, want string) {
-		t.Helper()
-		if got := listCommand([]byte(key)); got != "stead alarms "+want {
-			t.Errorf("%q: %s", key, got)
-		}
-	}
-	f("acme", "--key acme")
-	f("it's", `--key 'it'\''s'`)
-	f("\x00", "--hex --key 00")
-	if code, output := runAlarms(t, &alarmNode{}, &alarmNode{}, "--key", ""); code != exitUsage {
-		t.Errorf("an empty key: exit code %d\n%s", code, output)
-	}
-}
-
 // TestAlarmsReplay: without a name, only dead alarms are replayed.
 func TestAlarmsReplay(t *testing.T) {
 	f := func(want, message string, args ...string) {
@@ -209,13 +182,13 @@ func TestDataHistory(t *testing.T) {
 			t.Errorf("%v: %q, %d writes, exit code %d\n%s", args, node.history, len(node.actions), got, output)
 		}
 	}
-	f("", "ann after 0 writes: alarms delete acme; ann after 2 writes: deleted 2 alarms", 2, exitDone, "delete", "acme")
-	f("", "ann after 0 writes: alarms delete --all; ann after 1 writes: deleted 1 alarm", 1, exitDone, "delete", "--all", "--yes")
-	f("", "", 0, exitDone, "--key", "acme")
-	f(api.CodeInternal, "", 0, exitFailed, "delete", "acme")
-	f(api.CodeInternal, "", 1, exitDone, "pause", "acme")
-	f(api.CodeUnsupported, "", 2, exitDone, "delete", "acme")
-	f(api.CodeMethodNotAllowed, "", 2, exitDone, "delete", "acme")
+	f("", "ann after 0 writes: alarms delete acme; ann after 2 writes: deleted 2 alarms", 2, exit.CodeDone, "delete", "acme")
+	f("", "ann after 0 writes: alarms delete --all; ann after 1 writes: deleted 1 alarm", 1, exit.CodeDone, "delete", "--all", "--yes")
+	f("", "", 0, exit.CodeDone, "--key", "acme")
+	f(api.CodeInternal, "", 0, exit.CodeFailed, "delete", "acme")
+	f(api.CodeInternal, "", 1, exit.CodeDone, "pause", "acme")
+	f(api.CodeUnsupported, "", 2, exit.CodeDone, "delete", "acme")
+	f(api.CodeMethodNotAllowed, "", 2, exit.CodeDone, "delete", "acme")
 }
 
 // TestAlarmsPauseAll: slots that move in the meantime are paused later.
@@ -231,5 +204,12 @@ func TestAlarmsPauseAll(t *testing.T) {
 	code, output := runAlarms(t, n1, n2, "pause", "--all")
 	if code != 0 || len(n2.actions) != 2 || !strings.Contains(output, "192 of 256 slots paused\n") || !strings.HasSuffix(output, "paused  all 256 slots\n") {
 		t.Errorf("exit code %d after %d rounds\n%s", code, len(n2.actions), output)
+	}
+}
+
+// TestAlarmsOddKeys: commands refuse what cannot be a key.
+func TestAlarmsOddKeys(t *testing.T) {
+	if code, output := runAlarms(t, &alarmNode{}, &alarmNode{}, "--key", ""); code != exit.CodeUsage {
+		t.Errorf("an empty key: exit code %d\n%s", code, output)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
 )
 
 // conditionalWrites lists the subcommands that write to the control plane, and so obey --check-change and --idempotency-key. All
@@ -29,7 +31,7 @@ func showConditions(root *cobra.Command) {
 				continue
 			}
 			own := command.PersistentFlags()
-			for name := range strings.FieldsSeq(conditionFlagGroup.names) {
+			for name := range strings.FieldsSeq(cli.ConditionFlagGroup.Names) {
 				if own.Lookup(name) == nil {
 					copied := *parent.PersistentFlags().Lookup(name) // the parent's other subcommands keep it hidden
 					own.AddFlag(&copied)

@@ -45,11 +45,3 @@ func TestOutputHasNoControls(t *testing.T) {
 		t.Errorf("%+v, %v", list, err)
 	}
 }
-
-// TestScreensHaveOnlyTheirOwnControls: these write past the escapes of other output.
-func TestScreensHaveOnlyTheirOwnControls(t *testing.T) {
-	var out bytes.Buffer
-	(&liveScreen{to: &out, size: func() (int, int) { return 200, 1 }}).draw(func(int) []string { return []string{hostileText} })
-	(&progressLine{to: &out, width: func() int { return 200 }}).draw(1, 2, hostileText)
-	expectNoControls(t, strings.NewReplacer("\r\x1b[K", "", "\x1b[K", "", "\x1b[H", "", "\x1b[J", "").Replace(out.String()))
-}

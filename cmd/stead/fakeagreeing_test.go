@@ -7,13 +7,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/testkit/fakecontrol"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // startAgreeingCluster starts one server that plays the control plane and all nodes, and returns its URL. It agrees to every write, which
 // becomes change 12 or 13. Both are still running, so no command has proof that slots have arrived.
 func startAgreeingCluster(t *testing.T) string {
-	mux, control := http.NewServeMux(), fakeControl()
+	mux, control := http.NewServeMux(), fakecontrol.Handler()
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	for _, pattern := range []string{
@@ -23,13 +24,13 @@ func startAgreeingCluster(t *testing.T) string {
 		mux.Handle(pattern, control)
 	}
 	says := func(pattern string, value any) {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { response(w, value) })
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { fakecontrol.Respond(w, value) })
 	}
-	plan := fakePlan()
-	plan.Applied = &api.ChangeResponse{Change: 13, Version: fakeVersion}
+	plan := fakecontrol.Plan()
+	plan.Applied = &api.ChangeResponse{Change: 13, Version: fakecontrol.Version}
 	says("POST /v1/ring/plan", plan)
-	says("GET /v1/ring/changes/{id}", fakeChanges().Changes[0])
-	says("POST /v1/nodes/n1/evict", api.EvictResponse{Change: 12, Version: fakeVersion})
+	says("GET /v1/ring/changes/{id}", fakecontrol.Changes().Changes[0])
+	says("POST /v1/nodes/n1/evict", api.EvictResponse{Change: 12, Version: fakecontrol.Version})
 	says("POST /v1/jobs", api.Job{ID: 3, Status: api.JobRunning})
 	says("POST /v1/jobs/3/", api.Job{ID: 3, Status: api.JobRunning})
 	says("GET /v1/jobs/3", api.Job{ID: 3, Status: api.JobPaused})
@@ -53,22 +54,22 @@ func startAgreeingCluster(t *testing.T) string {
 
 // agree responds with a change, unless the actor asks for another result. To a read, the response says that there is nothing.
 func agree(w http.ResponseWriter, r *http.Request) {
-	changed := api.ChangeResponse{Change: 12, Version: fakeVersion}
+	changed := api.ChangeResponse{Change: 12, Version: fakecontrol.Version}
 	switch r.Header.Get(api.HeaderActor) {
 	case "unconfirmed":
 		changed.Note = "recorded; these nodes learn of it with their next beat: n1"
 	case "repeating":
 		changed.Change = 0
 	}
-	response(w, changed)
+	fakecontrol.Respond(w, changed)
 }
 
 // ringAt returns a ring with state whose only node has an address.
 func ringAt(address string) *ring.View {
-	settings := fakeSettings
+	settings := fakecontrol.Settings
 	settings.State = api.StateManaged
-	table := ring.NewTable(fakeCluster, api.SlotBitsMin, 1)
-	table.Version, table.Nodes = fakeVersion, []ring.Node{{ID: "n1", Address: address, Status: ring.StatusUp}}
+	table := ring.NewTable(fakecontrol.Cluster, api.SlotBitsMin, 1)
+	table.Version, table.Nodes = fakecontrol.Version, []ring.Node{{ID: "n1", Address: address, Status: ring.StatusUp}}
 	for slot := range table.Bits.Slots() {
 		table.Epochs[slot], table.Owners[slot] = 1, 0
 	}

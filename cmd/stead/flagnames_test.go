@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/more"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
 	"github.com/stead-io/stead/dataplane"
 )
 
@@ -21,9 +24,9 @@ func flagsOf(t *testing.T, path string) *pflag.FlagSet {
 func TestVariablesOfOtherNames(t *testing.T) {
 	f := func(path, name, old, value string) {
 		t.Helper()
-		for variable, want := range map[string]bool{variableOf(old): true, variableOf(name): false} {
+		for variable, want := range map[string]bool{cli.VariableOf(old): true, cli.VariableOf(name): false} {
 			flags := flagsOf(t, path)
-			err := bindEnvironment(flags, func(asked string) string { return map[string]string{variable: value}[asked] })
+			err := cli.BindEnvironment(flags, func(asked string) string { return map[string]string{variable: value}[asked] })
 			if err != nil || flags.Changed(name) != want {
 				t.Errorf("%s: %s sets --%s: %t, %v", path, variable, name, flags.Changed(name), err)
 			}
@@ -41,7 +44,7 @@ func TestVariablesOfOtherNames(t *testing.T) {
 	if flags := flagsOf(t, "proxy"); flags.Set("key", "query:tenant") != nil || !flags.Changed("keys") {
 		t.Error("the setting key does not set --keys")
 	}
-	if listed := listFlags(flagsOf(t, "proxy")); !slices.Contains(listed, dataplane.Setting{Name: "key", Source: sourceDefault}) {
+	if listed := servers.ListFlags(flagsOf(t, "proxy")); !slices.Contains(listed, dataplane.Setting{Name: "key", Source: cli.SourceDefault}) {
 		t.Errorf("the admin port lacks the setting key: %v", listed)
 	}
 }
@@ -58,12 +61,12 @@ func TestFlagNames(t *testing.T) {
 			if name := synonyms[flag.Name] + synonyms[flag.Name+" "+value]; name != "" && !flag.Hidden {
 				t.Errorf("%s --%s: other commands call it --%s", command.CommandPath(), flag.Name, name)
 			}
-			variable := variableOf(settingName(flag))
-			if flag.Annotations[noVariableNote] != nil {
+			variable := cli.VariableOf(cli.SettingName(flag))
+			if flag.Annotations[cli.NoVariableNote] != nil {
 				variable = "none"
 			}
 			line := strings.TrimPrefix(command.CommandPath(), "stead ") + "( --[a-z-]+)* --" + flag.Name + "( --[a-z-]+)* +" + variable
-			if variable != variableOf(flag.Name) && !regexp.MustCompile("\n  "+line+"\n").MatchString(environmentLong) {
+			if variable != cli.VariableOf(flag.Name) && !regexp.MustCompile("\n  "+line+"\n").MatchString(more.EnvironmentLong) {
 				t.Errorf("stead help environment lacks the line %q", line)
 			}
 		})

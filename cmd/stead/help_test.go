@@ -9,11 +9,15 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/keys"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
 )
 
 // The help of stead sidecar has each flag once, and begins with the usual ones.
 func TestSidecarHelpHasEachFlagOnce(t *testing.T) {
-	command := sidecarCommand()
+	command := servers.SidecarCommand()
 	help := command.UsageString()
 	command.Flags().VisitAll(func(flag *pflag.Flag) {
 		if count := strings.Count(help, "\n      --"+flag.Name+" "); count != 1 && !flag.Hidden {
@@ -66,11 +70,11 @@ func TestRootHelpBeginsLikeReadme(t *testing.T) {
 
 // TestKeysHelp: each subcommand of keys is in a group, and is listed once.
 func TestKeysHelp(t *testing.T) {
-	keys := keysCommand()
+	command := keys.Command()
 	var help strings.Builder
-	keys.SetOut(&help)
-	printSubcommands(keys)
-	for _, sub := range keys.Commands() {
+	command.SetOut(&help)
+	cli.PrintSubcommands(command)
+	for _, sub := range command.Commands() {
 		listed := strings.Count(help.String(), "\n  "+sub.Name()+" ")
 		if sub.IsAvailableCommand() && (sub.GroupID == "" || listed != 1) {
 			t.Errorf("%s is in the group %q, and is listed %d times", sub.Name(), sub.GroupID, listed)

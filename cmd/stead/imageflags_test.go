@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/start"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
@@ -14,7 +16,7 @@ func TestImageFlagMistakes(t *testing.T) {
 	f := func(line, want string) {
 		t.Helper()
 		var said strings.Builder
-		if code := run(strings.Fields(line), &said, &said); code != exitUsage || !strings.Contains(said.String(), want) {
+		if code := run(strings.Fields(line), &said, &said); code != exit.CodeUsage || !strings.Contains(said.String(), want) {
 			t.Errorf("%s: exit code %d, want %q in:\n%s", line, code, want, &said)
 		}
 	}
@@ -39,7 +41,7 @@ func TestImageFlagMistakes(t *testing.T) {
 func TestSetupInitWithImage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var said strings.Builder
-	if code := run(strings.Fields("setup init --machines 127.0.0.9 --image notes.tar --port 80 --volume= -- serve --all"), &said, &said); code != exitDone {
+	if code := run(strings.Fields("setup init --machines 127.0.0.9 --image notes.tar --port 80 --volume= -- serve --all"), &said, &said); code != exit.CodeDone {
 		t.Fatal(&said)
 	}
 	written, err := os.ReadFile(spec.FileName)
@@ -47,7 +49,10 @@ func TestSetupInitWithImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = "[image]\nimage = \"notes.tar\"\nport = 80\nvolume = [\"\"]\ncommand = [\"serve\", \"--all\"]\n"
-	s, err := readSpec(string(written))
+	s, err := spec.Parse(written)
+	if err == nil {
+		err = start.CheckSpec(s)
+	}
 	if err != nil || !strings.Contains(string(written), want) || len(s.Command) > 0 || s.Kind() != "per-key+sandbox" {
 		t.Errorf("%v:\n%s", err, written)
 	}

@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/internal/testkit/fakecontrol"
 	"github.com/stead-io/stead/internal/tokens"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
@@ -30,7 +33,7 @@ func (c *creatingCluster) start(t *testing.T) string {
 	}))
 	t.Cleanup(server.Close)
 	mux.HandleFunc("/", agree)
-	mux.HandleFunc("GET /v1/whoami", func(w http.ResponseWriter, _ *http.Request) { response(w, api.Whoami{Role: c.role}) })
+	mux.HandleFunc("GET /v1/whoami", func(w http.ResponseWriter, _ *http.Request) { fakecontrol.Respond(w, api.Whoami{Role: c.role}) })
 	mux.HandleFunc("GET /v1/ring", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", api.TypeRing)
 		_, _ = w.Write(ringAt(server.Listener.Addr().String()).Encode())
@@ -38,7 +41,7 @@ func (c *creatingCluster) start(t *testing.T) string {
 	mux.HandleFunc("PUT "+sidecar.KeyPath, func(w http.ResponseWriter, r *http.Request) {
 		c.requests = append(c.requests, "node")
 		key, _ := api.LookupKey(r.URL.Query())
-		response(w, api.KeyChange{Key: api.EncodeKey(key), Result: "created"})
+		fakecontrol.Respond(w, api.KeyChange{Key: api.EncodeKey(key), Result: "created"})
 	})
 	mux.HandleFunc("POST /v1/keys/create", c.signUp)
 	return server.URL
@@ -55,7 +58,7 @@ func (c *creatingCluster) signUp(w http.ResponseWriter, r *http.Request) {
 	case "stuck":
 		api.NewProblem(api.CodeOutcomeUnknown, "the node is silent").WriteTo(w)
 	default:
-		response(w, api.KeyCreated{Key: asked.Key, Life: "1", Hosts: append([]string{asked.Key + ".example.com"}, asked.Hosts...)})
+		fakecontrol.Respond(w, api.KeyCreated{Key: asked.Key, Life: "1", Hosts: append([]string{asked.Key + ".example.com"}, asked.Hosts...)})
 	}
 }
 
@@ -77,23 +80,23 @@ func TestKeysCreate(t *testing.T) {
 	}
 	t.Setenv("STEAD_HOST", "for-another-command")
 	t.Setenv("STEAD_MEMORY", "1GiB")
-	f("ann bob --idempotency-key k --force", exitDone, "created  ann\ncreated  bob\n", "node", "node")
+	f("ann bob --idempotency-key k --force", exit.CodeDone, "created  ann\ncreated  bob\n", "node", "node")
 
-	f("acme --host a.com --host b.com --program notes --env PLAN=pro --rate 50 --bytes 1KiB --memory none --concurrency default", exitDone,
+	f("acme --host a.com --host b.com --program notes --env PLAN=pro --rate 50 --bytes 1KiB --memory none --concurrency default", exit.CodeDone,
 		"created  acme  acme.example.com a.com b.com\n",
 		`{"key":"acme","program":"notes","env":["PLAN=pro"],"limits":{"rate":"50/s","bytes":1024,"memory":-1},"hosts":["a.com","b.com"]}`)
-	f("é --processes 9 -o json", exitDone, `"result":"created"`, `{"key":"%C3%A9","limits":{"processes":9}}`)
-	f("ann bob --host a.com", exitUsage, "for one key")
-	f("ann --rate often", exitUsage, "is not a rate")
-	f("ann B=secret --env A=1 --rate 1", exitUsage, "its own --env")
+	f("é --processes 9 -o json", exit.CodeDone, `"result":"created"`, `{"key":"%C3%A9","limits":{"processes":9}}`)
+	f("ann bob --host a.com", exit.CodeUsage, "for one key")
+	f("ann --rate often", exit.CodeUsage, "is not a rate")
+	f("ann B=secret --env A=1 --rate 1", exit.CodeUsage, "its own --env")
 	for _, flag := range []string{"--always-awake", "--force", "--release=2", "--settings=file", "--program="} {
-		f("ann --rate 1 "+flag, exitUsage, "does not work together")
+		f("ann --rate 1 "+flag, exit.CodeUsage, "does not work together")
 	}
 
-	t.Setenv(tokenVariable, tokens.Secret(make([]byte, 32)))
-	f("taken ann", exitFailed, "created  ann", `{"key":"taken"}`, `{"key":"ann"}`)
-	f("stuck ann", exitFailed, "not tried: 1 key", `{"key":"stuck"}`)
-	f("ann bob --idempotency-key k", exitUsage, "for one key")
+	t.Setenv(cli.TokenVariable, tokens.Secret(make([]byte, 32)))
+	f("taken ann", exit.CodeFailed, "created  ann", `{"key":"taken"}`, `{"key":"ann"}`)
+	f("stuck ann", exit.CodeFailed, "not tried: 1 key", `{"key":"stuck"}`)
+	f("ann bob --idempotency-key k", exit.CodeUsage, "for one key")
 	role = "operator"
-	f("ann", exitDone, "created  ann\n", "node")
+	f("ann", exit.CodeDone, "created  ann\n", "node")
 }

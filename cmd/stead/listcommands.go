@@ -1,9 +1,9 @@
 package main
 
 import (
-	"strings"
-
 	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
 )
 
 // listingCommands list things if no subcommand follows. Each does the same with the subcommand list, which has the description here.
@@ -27,7 +27,7 @@ var listingCommands = map[string]string{
 func addListCommands(parent *cobra.Command) {
 	for _, command := range parent.Commands() {
 		addListCommands(command)
-		if short, lists := listingCommands[pathOf(command)]; lists {
+		if short, lists := listingCommands[cli.PathOf(command)]; lists {
 			command.AddCommand(listCommandOf(command, short))
 		}
 	}
@@ -44,9 +44,4 @@ func listCommandOf(noun *cobra.Command, short string) *cobra.Command {
 		list.GroupID = groups[0].ID
 	}
 	return list
-}
-
-// pathOf returns the words of a command after "stead".
-func pathOf(command *cobra.Command) string {
-	return strings.TrimPrefix(command.CommandPath(), "stead ")
 }

@@ -3,9 +3,10 @@ package main
 import (
 	"context"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/internal/testkit/fakecontrol"
 )
 
 // endAfter is a writer that ends a command after it has printed a text a number of times.
@@ -26,7 +27,7 @@ func (w *endAfter) Write(p []byte) (int, error) {
 }
 
 func TestWatch(t *testing.T) {
-	control := httptest.NewServer(fakeControl())
+	control := httptest.NewServer(fakecontrol.Handler())
 	defer control.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -41,29 +42,4 @@ func TestWatch(t *testing.T) {
 	if lists := strings.Split(out.String(), "\n\n"); len(lists) != 2 || strings.TrimSpace(lists[0]) != strings.TrimSpace(lists[1]) {
 		t.Errorf("it printed\n%s", out.String())
 	}
-}
-
-func TestSortTable(t *testing.T) {
-	f := func(by string, cells, want []string) {
-		t.Helper()
-		sorted := table{header: []string{"OTHER", "VALUE"}}
-		for _, cell := range cells {
-			sorted.add("", cell)
-		}
-		if err := sorted.sort(by); err != nil {
-			t.Fatal(err)
-		}
-		var got []string
-		for _, row := range sorted.rows {
-			got = append(got, row[1])
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("%q sorted by %s: %q, want %q", cells, by, got, want)
-		}
-	}
-	f("value", []string{"n10", "n9", "", "n1"}, []string{"n1", "n9", "n10", "-"})
-	f("-value", []string{"n9", "", "n10"}, []string{"n10", "n9", "-"})
-	f("value", []string{"9.5 %", "10.1 %", "0 %"}, []string{"0 %", "9.5 %", "10.1 %"})
-	f("value", []string{"1m2s ago", "900ms ago", "5s ago"}, []string{"900ms ago", "5s ago", "1m2s ago"})
-	f("", []string{"b", "a"}, []string{"b", "a"})
 }

@@ -1,5 +1,5 @@
-// Command stead runs the processes of a Stead cluster, and shows and changes a running cluster. A subcommand's file parses
-// flags and calls the package that does the work. "stead keys put-back" is in keysputback.go; without such a file, see that of the noun.
+// Command stead runs the processes of a Stead cluster, and shows and changes a running cluster. This package only wires the commands.
+// Each group of "stead help" has a package in internal/commands, and internal/cli has what all commands share.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 
 	_ "golang.org/x/crypto/x509roots/fallback" // for webhooks and traces over TLS where the system has no certificates, as in the image
 
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/internal/hugepages"
 	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/nodesvc/sidecar"
@@ -25,7 +26,7 @@ func main() {
 	}
 	runtime.UnlockOSThread()
 	code := run(os.Args[1:], os.Stdout, os.Stderr)
-	if path, err := os.Executable(); code == exitRepair && err == nil { // only a new process can open a database that has failed
+	if path, err := os.Executable(); code == exit.CodeRepair && err == nil { // only a new process can open a database that has failed
 		_ = timerslack.WithOriginal(func() error { return syscall.Exec(path, os.Args, os.Environ()) })
 	}
 	os.Exit(code)

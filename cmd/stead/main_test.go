@@ -10,6 +10,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
 	"go.uber.org/goleak"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/internal/testkit/fakecontrol"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden parts of testdata")
@@ -28,14 +31,14 @@ func (w withoutLeaks) Run() (code int) {
 	return code
 }
 
-// TestScripts runs command lines with a fake control plane (fake_test.go).
+// TestScripts runs command lines with a fake control plane.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata",
 		UpdateScripts:       *update,
 		RequireExplicitExec: true,
 		Setup: func(env *testscript.Env) error {
-			control := httptest.NewServer(fakeControl())
+			control := httptest.NewServer(fakecontrol.Handler())
 			env.Defer(control.Close)
 			env.Setenv("STEAD_CONTROL", control.URL)
 			env.Setenv("STEAD_ACTOR", "ann@desk")
@@ -66,7 +69,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	visit = func(command *cobra.Command) {
 		path := strings.Fields(command.CommandPath())[1:]
 		var out strings.Builder
-		if code := run(append(path, "--help"), &out, &out); code != exitDone || !strings.Contains(out.String(), "Usage:") {
+		if code := run(append(path, "--help"), &out, &out); code != exit.CodeDone || !strings.Contains(out.String(), "Usage:") {
 			t.Errorf("%s --help: exit code %d, printed\n%s", command.CommandPath(), code, out.String())
 		}
 		for _, child := range command.Commands() {
@@ -74,4 +77,22 @@ func TestEveryCommandHasHelp(t *testing.T) {
 		}
 	}
 	visit(root)
+}
+
+// TestServes: serves is true for servers, but not for other commands and the sidecar.
+func TestServes(t *testing.T) {
+	f := func(want bool, line string) {
+		t.Helper()
+		if got := serves(strings.Fields(line)); got != want {
+			t.Errorf("stead %s: %v", line, got)
+		}
+	}
+	f(true, "control --name c1")
+	f(true, "proxy")
+	f(true, "node --id n1 --listen 127.0.0.1:0")
+	f(true, "sidecar --id n1 -- python3 app.py")
+	f(false, "nodes drain n1")
+	f(false, "dev")
+	f(false, "nonsense")
+	f(false, "")
 }

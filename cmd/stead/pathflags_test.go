@@ -3,12 +3,14 @@ package main
 import (
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 )
 
 // TestURLsAreNoPaths gives a URL to every flag whose name or help text says that it takes a path, and to the arguments that do.
@@ -17,7 +19,7 @@ func TestURLsAreNoPaths(t *testing.T) {
 	f := func(args ...string) {
 		t.Helper()
 		var out strings.Builder
-		if code := run(args, &out, &out); code != exitUsage || !strings.Contains(out.String(), "not a URL") || strings.Contains(out.String(), "secret") {
+		if code := run(args, &out, &out); code != exit.CodeUsage || !strings.Contains(out.String(), "not a URL") || strings.Contains(out.String(), "secret") {
 			t.Errorf("%q: exit code %d\n%s", args, code, &out)
 		}
 	}
@@ -26,8 +28,8 @@ func TestURLsAreNoPaths(t *testing.T) {
 	var visit func(*cobra.Command)
 	visit = func(command *cobra.Command) {
 		command.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-			if named.MatchString(flag.Name) && refuseURLIn(flag, url) == nil {
-				t.Errorf("%s --%s takes a URL; its help text must name one of %q", command.CommandPath(), flag.Name, pathValues)
+			if named.MatchString(flag.Name) && cli.RefuseURLIn(flag, url) == nil {
+				t.Errorf("%s --%s takes a URL; its help text must name one of %q", command.CommandPath(), flag.Name, cli.PathValues)
 			}
 		})
 		for _, below := range command.Commands() {
@@ -46,14 +48,5 @@ func TestURLsAreNoPaths(t *testing.T) {
 	f("backup")
 	if left, _ := os.ReadDir("."); len(left) > 0 {
 		t.Errorf("%s was created", left[0].Name())
-	}
-}
-
-func TestRefuseURL(t *testing.T) {
-	urls := []string{"s3://b/x", "S3://b", "s3:/b/x", "s3:b", "file:///tmp/x", "file:x.db", "git+ssh://h/x", " gs://b"}
-	for _, text := range slices.Concat(urls, []string{"./s3://b", "/mnt/s3://b", "monday", "12:30/x", "backup-12:30", "-", ""}) {
-		if isRefused := refuseURL(text) != nil; isRefused != slices.Contains(urls, text) {
-			t.Errorf("%q: refused is %t", text, isRefused)
-		}
 	}
 }

@@ -11,12 +11,17 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
 )
 
 // TestCommandsAreRegular walks all commands. A new one fails here if it lists things without "list", reads a time in its own way, or
 // changes something without saying what.
 func TestCommandsAreRegular(t *testing.T) {
-	sources, err := os.OpenRoot(".")
+	sources, err := os.OpenRoot("internal/commands")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,8 +30,8 @@ func TestCommandsAreRegular(t *testing.T) {
 	t.Setenv("STEAD_CONTROL", startAgreeingCluster(t))
 	paths := map[string]bool{}
 	for _, command := range visibleCommands() {
-		paths[pathOf(command)] = true
-		t.Run(pathOf(command), func(t *testing.T) {
+		paths[cli.PathOf(command)] = true
+		t.Run(cli.PathOf(command), func(t *testing.T) {
 			checkList(t, command)
 			checkTimes(t, command)
 			checkWords(t, command, sources)
@@ -55,7 +60,7 @@ func runLine(line string) result {
 
 // checkList: a noun that lists things does the same with "list", and with the same flags.
 func checkList(t *testing.T, command *cobra.Command) {
-	path, list := pathOf(command), subcommand(command, "list")
+	path, list := cli.PathOf(command), subcommand(command, "list")
 	isPlural := strings.HasSuffix(path, "s") && !command.Parent().HasParent()
 	lists := isPlural || strings.HasPrefix(command.Short, "List")
 	if takesArguments := strings.Contains(command.Use, " "); takesArguments {
@@ -70,7 +75,7 @@ func checkList(t *testing.T, command *cobra.Command) {
 	if list == nil {
 		t.Fatal("it lists things: add it to listingCommands")
 	}
-	if !onlyReads(list) {
+	if !connection.OnlyReads(list) {
 		t.Error("list counts as a command that changes the cluster")
 	}
 	command.Flags().VisitAll(func(flag *pflag.Flag) {
@@ -80,7 +85,7 @@ func checkList(t *testing.T, command *cobra.Command) {
 	})
 	for _, flags := range []string{"", " -o json"} {
 		got, want := runLine(path+" list"+flags), runLine(path+flags)
-		if got != want || got.code != exitDone {
+		if got != want || got.code != exit.CodeDone {
 			t.Errorf("list%s: got %+v, want %+v and exit code 0", flags, got, want)
 		}
 	}
@@ -109,23 +114,23 @@ func checkTimes(t *testing.T, command *cobra.Command) {
 		if flag == nil {
 			continue
 		}
-		value, isShared := flag.Value.(*timeFlag)
+		value, isShared := flag.Value.(*cli.TimeFlag)
 		if !isShared {
-			t.Fatalf("--%s has a parser of its own: use addTimeFlag", name)
+			t.Fatalf("--%s has a parser of its own: use cli.AddTimeFlag", name)
 		}
 		for _, text := range []string{"2h", "120 minutes", "2 hours ago", "2027-01-15T10:00:00Z", "2027-01-15 11:00 Europe/Berlin"} {
 			_ = value.Set(text) // read reports mistakes
-			at, err := value.read(now)
+			at, err := value.Read(now)
 			if err != nil || !at.Equal(now.Add(-2*time.Hour)) {
 				t.Errorf("--%s %q is %v, %v", name, text, at, err)
 			}
 		}
-		arguments := timeArguments[pathOf(command)]
+		arguments := timeArguments[cli.PathOf(command)]
 		if arguments == "" && strings.Contains(command.Use, " ") {
 			arguments = "acme"
 		}
-		got := runLine(pathOf(command) + " " + arguments + " --" + name + " 2027-01-15")
-		if got.code != exitUsage || !strings.Contains(got.stderr, "--"+name+`: cannot use the time "2027-01-15": a date alone`) {
+		got := runLine(cli.PathOf(command) + " " + arguments + " --" + name + " 2027-01-15")
+		if got.code != exit.CodeUsage || !strings.Contains(got.stderr, "--"+name+`: cannot use the time "2027-01-15": a date alone`) {
 			t.Errorf("--%s with a date alone: %+v", name, got)
 		}
 	}
@@ -139,9 +144,9 @@ var claimsArrival = regexp.MustCompile(`(?m)^moved |is done|holds no slots`)
 
 // checkWords: a command that changes something says what it has done. Its words stay out of the change line's stdout, and out of JSON.
 func checkWords(t *testing.T, command *cobra.Command, sources *os.Root) {
-	path := pathOf(command)
-	isServer, isGroup := command.Annotations[forServers] != "", command.HasAvailableSubCommands()
-	if onlyReads(command) || isServer || isGroup || withoutWords[path] != "" {
+	path := cli.PathOf(command)
+	isGroup := command.HasAvailableSubCommands()
+	if connection.OnlyReads(command) || servers.IsServer(command) || isGroup || withoutWords[path] != "" {
 		return
 	}
 	if want, needsCluster := wordsInSource[path]; needsCluster {
@@ -153,13 +158,13 @@ func checkWords(t *testing.T, command *cobra.Command, sources *os.Root) {
 	}
 	cases := wordsOfCommands[path]
 	if len(cases) == 0 {
-		t.Fatal("it may change something: add what it says to wordsOfCommands, or add it to readingCommands")
+		t.Fatal("it may change something: add what it says to wordsOfCommands, or add it to connection.ReadingCommands")
 	}
 	for _, c := range cases {
 		line := path + " " + c.arguments
 		got := runLine(line)
-		hasApplied := path == "ring plan" && got.code == exitChanges
-		hasSucceeded := got.code == exitDone || hasApplied
+		hasApplied := path == "ring plan" && got.code == exit.CodeChanges
+		hasSucceeded := got.code == exit.CodeDone || hasApplied
 		if !hasSucceeded || !strings.Contains(got.stderr+got.stdout, c.words) {
 			t.Errorf("%s: got %+v, want the words %q", line, got, c.words)
 		}

@@ -63,29 +63,29 @@ var wordsOfCommands = map[string][]wordsCase{
 }
 
 // wordsInSource has the commands that need real nodes, members or machines, which tests/e2e and tests/install have. Here their words are
-// only looked up in a file.
+// only looked up in a file below internal/commands.
 var wordsInSource = map[string]struct{ file, words string }{
-	"archive rebuild":   {"archiverebuild.go", `"rebuilt"`},
-	"archive restore":   {"archiverestoreoutput.go", `"restored"`},
-	"archive rotate":    {"archiverotate.go", "have key %s"},
-	"backup":            {"backup.go", `"backed up"`},
-	"control recover":   {"controlrecover.go", "recovered cluster %s"},
-	"deploy":            {"programsrollout.go", "release %d of %s: %s"},
-	"import":            {"import.go", `"imported"`},
-	"keys put-back":     {"keysputback.go", `"put back "`},
-	"programs default":  {"programs.go", `"new keys get "`},
-	"programs promote":  {"programsrollout.go", "release %d of %s: %s"},
-	"programs prune":    {"programsprune.go", `"removed "`},
-	"programs rollback": {"programsrollout.go", `"rolled back"`},
-	"restore":           {"restore.go", `"restored"`},
+	"archive rebuild":   {"data/archive/archiverebuild.go", `"rebuilt"`},
+	"archive restore":   {"data/archive/archiverestoreoutput.go", `"restored"`},
+	"archive rotate":    {"data/archive/archiverotate.go", "have key %s"},
+	"backup":            {"data/backups/backup.go", `"backed up"`},
+	"control recover":   {"servers/controlrecover.go", "recovered cluster %s"},
+	"deploy":            {"keys/programs/programsrollout.go", "release %d of %s: %s"},
+	"import":            {"data/import.go", `"imported"`},
+	"keys put-back":     {"keys/kept/keysputback.go", `"put back "`},
+	"programs default":  {"keys/programs/programs.go", `"new keys get "`},
+	"programs promote":  {"keys/programs/programsrollout.go", "release %d of %s: %s"},
+	"programs prune":    {"keys/programs/programsprune.go", `"removed "`},
+	"programs rollback": {"keys/programs/programsrollout.go", `"rolled back"`},
+	"restore":           {"data/backups/restore.go", `"restored"`},
 	"setup apply":       {"internal/setup/steps.go", "[%d/%d] %s"},
-	"setup files":       {"setup.go", "wrote the files of %s"},
-	"setup init":        {"setupinit.go", "wrote %s and %s"},
-	"slots check":       {"slotscheck.go", "all replicas have the same state"},
-	"snapshot restore":  {"snapshotrestore.go", "replaced the control plane's state"},
+	"setup files":       {"start/setup.go", "wrote the files of %s"},
+	"setup init":        {"start/setupinit.go", "wrote %s and %s"},
+	"slots check":       {"cluster/slots/slotscheck.go", "all replicas have the same state"},
+	"snapshot restore":  {"more/snapshot/snapshotrestore.go", "replaced the control plane's state"},
 }
 
-// withoutWords says why the other commands have no words, although they are no readingCommands.
+// withoutWords says why the other commands have no words, although they are no connection.ReadingCommands.
 var withoutWords = map[string]string{
 	"archive drill":    "it compares",
 	"console":          "it serves",

@@ -9,6 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/cluster"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/data"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/keys"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/more"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/start"
 	"github.com/stead-io/stead/internal/terminal"
 )
 
@@ -31,11 +39,11 @@ type commandGroup struct {
 // commandGroups returns the commands by what people want to do. Their help must fit a screen: see TestRootHelp.
 func commandGroups() []commandGroup {
 	return []commandGroup{
-		{"Start here", []*cobra.Command{devCommand(), setupCommand(), consoleCommand(), doctorCommand(), topCommand()}},
-		{"Work with keys", []*cobra.Command{keysCommand(), deployCommand(), programsCommand(), domainsCommand()}},
-		{"Save and move data", []*cobra.Command{archiveCommand(), backupCommand(), restoreCommand(), importCommand(), exportCommand()}},
-		{"Manage the cluster", []*cobra.Command{nodesCommand(), clusterCommand(), ringCommand(), slotsCommand(), membersCommand()}},
-		{"Run on your machines", []*cobra.Command{controlCommand(), proxyCommand(), sidecarCommand(), nodeCommand()}},
+		{"Start here", start.Commands()},
+		{"Work with keys", keys.Commands()},
+		{"Save and move data", data.Commands()},
+		{"Manage the cluster", cluster.Commands()},
+		{"Run on your machines", servers.Commands()},
 	}
 }
 
@@ -55,9 +63,9 @@ func run(args []string, rawStdout, rawStderr io.Writer) int {
 	root.SetErr(stderr)
 	command, err := root.ExecuteContextC(ctx)
 	if err != nil && !*started {
-		err = usageError{err}
+		err = exit.AsUsage(err)
 	}
-	return report(stderr, command, err)
+	return exit.Report(stderr, command, err, start.AdviceInSetup)
 }
 
 // rootCommand returns the command with all subcommands. If a command fails before started is true, its command line is
@@ -71,10 +79,10 @@ func rootCommand() (root *cobra.Command, started *bool) {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(command *cobra.Command, args []string) error {
-			if err := bindEnvironment(command.Flags(), os.Getenv); err != nil {
+			if err := cli.BindEnvironment(command.Flags(), os.Getenv); err != nil {
 				return err
 			}
-			if err := refuseURLs(command, args); err != nil {
+			if err := cli.RefuseURLs(command, args); err != nil {
 				return err
 			}
 			*started = true
@@ -85,15 +93,14 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	for _, group := range groups {
 		root.AddCommand(group.commands...)
 	}
-	root.AddCommand(tokensCommand(), jobsCommand(), alarmsCommand(), proxiesCommand(), explainCommand(), pkiCommand())
-	root.AddCommand(snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
+	root.AddCommand(more.Commands()...)
 	root.SetUsageFunc(func(command *cobra.Command) error {
 		if command != root {
-			return printUsage(command)
+			return cli.PrintUsage(command)
 		}
 		root.Print("Usage: stead COMMAND [flags]\n")
 		for _, group := range groups {
-			printCommands(root, group.title, group.commands)
+			cli.PrintCommands(root, group.title, group.commands)
 		}
 		root.Print(rootHelpEnd)
 		return nil
@@ -102,4 +109,11 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	showConditions(root)
 	addSuggestions(root)
 	return root, started
+}
+
+// serves reports whether a command line runs a server.
+func serves(args []string) bool {
+	root, _ := rootCommand()
+	command, _, err := root.Find(args)
+	return err == nil && servers.IsServer(command)
 }

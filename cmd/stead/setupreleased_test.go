@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 	"github.com/stead-io/stead/internal/pki"
@@ -37,7 +38,7 @@ func TestSetupOfReleases(t *testing.T) {
 		for _, cluster := range clusters {
 			t.Run(filepath.Base(filepath.Dir(archive))+"/"+cluster.Name(), func(t *testing.T) {
 				t.Chdir(filepath.Join(dir, cluster.Name()))
-				t.Setenv(clusterVariable, "")
+				t.Setenv(connection.ClusterVariable, "")
 				synctest.Test(t, testRecordedSetup)
 			})
 		}

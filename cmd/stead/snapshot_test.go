@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 )
 
 // level1 is a snapshot of the first version.
@@ -31,15 +32,15 @@ func TestSnapshotInspect(t *testing.T) {
 			t.Errorf("code %d, want %d and %q in\n%s%s", got, code, want, &stdout, &stderr)
 		}
 	}
-	f(whole, exitDone, "OK")
-	f(whole[:len(whole)-10], exitFailed, "it is cut short after")
-	f(append(bytes.Clone(whole), "more"...), exitFailed, "and 4 more follow")
-	f(bytes.Replace(whole, []byte(`"n1"`), []byte(`"x1"`), 1), exitFailed, "they are altered")
-	f([]byte("hello"), exitFailed, "no header")
+	f(whole, exit.CodeDone, "OK")
+	f(whole[:len(whole)-10], exit.CodeFailed, "it is cut short after")
+	f(append(bytes.Clone(whole), "more"...), exit.CodeFailed, "and 4 more follow")
+	f(bytes.Replace(whole, []byte(`"n1"`), []byte(`"x1"`), 1), exit.CodeFailed, "they are altered")
+	f([]byte("hello"), exit.CodeFailed, "no header")
 
 	var stdout, stderr bytes.Buffer
 	var facts api.SnapshotInfo
-	if code := run([]string{"snapshot", "inspect", level1, "-o", "json"}, &stdout, &stderr); code != exitDone {
+	if code := run([]string{"snapshot", "inspect", level1, "-o", "json"}, &stdout, &stderr); code != exit.CodeDone {
 		t.Fatalf("code %d: %s", code, &stderr)
 	}
 	if err := json.Unmarshal(stdout.Bytes(), &facts); err != nil || facts.Nodes != 2 || facts.Slots != 256 || facts.Level != 1 || facts.Change != 4 {
@@ -59,7 +60,7 @@ func TestRecoverRefuses(t *testing.T) {
 			t.Errorf("code %d, want %d and %q in %s", got, code, want, &stderr)
 		}
 	}
-	f(exitUsage, "--name and --data-dir")
-	f(exitUsage, "--name and --data-dir", "--name", "c1")
-	f(exitFailed, "is not the data directory of a member", "--name", "c1", "--data-dir", t.TempDir(), "--yes")
+	f(exit.CodeUsage, "--name and --data-dir")
+	f(exit.CodeUsage, "--name and --data-dir", "--name", "c1")
+	f(exit.CodeFailed, "is not the data directory of a member", "--name", "c1", "--data-dir", t.TempDir(), "--yes")
 }

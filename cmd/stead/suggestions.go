@@ -8,16 +8,18 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/data/archive"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/data/backups"
 )
 
 // suggestionDistance is how many letters may differ between a word and the one that was probably meant.
 const suggestionDistance = 2
 
-// restoreKeyAdvice is for those who look for the restore of a key in other commands.
-const restoreKeyAdvice = "to return a key to an earlier moment: stead archive restore KEY --at TIME"
-
 // keysAdvice names the commands that people look for below stead keys.
-var keysAdvice = map[string]string{"restore": restoreKeyAdvice, "erase": "stead keys delete KEY --erase", "export": "stead export KEY"}
+var keysAdvice = map[string]string{"restore": backups.RestoreKeyAdvice, "erase": "stead keys delete KEY --erase", "export": "stead export KEY"}
 
 // addSuggestions makes all commands below root say which command or flag was probably meant by an unknown one.
 func addSuggestions(root *cobra.Command) {
@@ -29,11 +31,11 @@ func addSuggestions(root *cobra.Command) {
 		if args := command.Flags().Args(); len(args) > 0 && command.HasSubCommands() {
 			return subcommandOnly(command, args) // the flag may be one of the subcommand that was meant
 		}
-		if command.CommandPath() == "stead restore" && slices.Contains(strings.Fields(momentFlagGroup.names), unknown.GetSpecifiedName()) {
-			return advisedError{err, restoreKeyAdvice}
+		if command.CommandPath() == "stead restore" && slices.Contains(strings.Fields(archive.MomentFlagGroup.Names), unknown.GetSpecifiedName()) {
+			return exit.WithAdvice(err, backups.RestoreKeyAdvice)
 		}
 		if name := unknown.GetSpecifiedName(); name == "cache" || name == "caches" {
-			return advisedError{err, cacheFlagsDiffer}
+			return exit.WithAdvice(err, cli.CacheFlagsDiffer)
 		}
 		// Flags are compared in the way that cobra compares commands.
 		flags := &cobra.Command{}
@@ -62,7 +64,7 @@ func subcommandOnly(command *cobra.Command, args []string) error {
 	}
 	err := fmt.Errorf("unknown command %q for %q", args[0], command.CommandPath())
 	if advice := keysAdvice[args[0]]; command.Name() == "keys" && advice != "" {
-		return advisedError{err, advice}
+		return exit.WithAdvice(err, advice)
 	}
 	return fmt.Errorf("%w%s", err, suggestions(command, args[0]))
 }

@@ -13,6 +13,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
 )
 
 const unitDir = "../../docs/systemd"
@@ -86,7 +90,7 @@ func TestUnits(t *testing.T) {
 // checkRestarts checks that a process is restarted whatever has ended it, unless an operator must decide.
 func checkRestarts(t *testing.T, name string, of unit) {
 	t.Helper()
-	want := unit{"Restart": {"always"}, "StartLimitIntervalSec": {"0"}, "RestartPreventExitStatus": {strconv.Itoa(exitFinal)}}
+	want := unit{"Restart": {"always"}, "StartLimitIntervalSec": {"0"}, "RestartPreventExitStatus": {strconv.Itoa(exit.CodeFinal)}}
 	if name == "stead-proxy.service" {
 		delete(want, "RestartPreventExitStatus") // no cluster removes a proxy
 	}
@@ -109,8 +113,8 @@ func checkVariables(t *testing.T, command *cobra.Command, of unit) {
 		if slices.Contains(strings.Fields(of["ExecStart"][0]), "$"+name) {
 			continue
 		}
-		flag := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(name, environmentPrefix)), "_", "-")
-		if found := command.Flags().Lookup(flag); found == nil || variableOf(flag) != name {
+		flag := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(name, cli.EnvironmentPrefix)), "_", "-")
+		if found := command.Flags().Lookup(flag); found == nil || cli.VariableOf(flag) != name {
 			t.Errorf("%s: %s is no flag of stead %s", example, name, command.Name())
 		} else if err := found.Value.Set(values[0]); err != nil {
 			t.Errorf("%s: %s: %v", example, name, err)
@@ -123,14 +127,14 @@ func TestEnvironmentFiles(t *testing.T) {
 	f := func(file string, command *cobra.Command, flag, comment string) {
 		t.Helper()
 		raw, err := os.ReadFile(filepath.Join(unitDir, file))
-		if line := "\n" + comment + variableOf(flag) + "="; err != nil || !strings.Contains(string(raw), line) || command.Flag(flag) == nil {
+		if line := "\n" + comment + cli.VariableOf(flag) + "="; err != nil || !strings.Contains(string(raw), line) || command.Flag(flag) == nil {
 			t.Errorf("%s lacks %q, or the command lacks the flag: %v", file, line, err)
 		}
 	}
-	f("control.env", controlCommand(), "keys", "")
-	f("program.env", sidecarCommand(), "shared", "#")
-	f("program.env", sidecarCommand(), "allow-exec", "#")
-	got, want := settings(t, filepath.Join(unitDir, "control.env"))["STEAD_KEYS"], controlCommand().Flag("keys").DefValue
+	f("control.env", servers.ControlCommand(), "keys", "")
+	f("program.env", servers.SidecarCommand(), "shared", "#")
+	f("program.env", servers.SidecarCommand(), "allow-exec", "#")
+	got, want := settings(t, filepath.Join(unitDir, "control.env"))["STEAD_KEYS"], servers.ControlCommand().Flag("keys").DefValue
 	if fmt.Sprint(got) != want {
 		t.Errorf("control.env has the key rules %v, but the default is %s", got, want)
 	}

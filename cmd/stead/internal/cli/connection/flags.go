@@ -1,0 +1,194 @@
+package connection
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/user"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+)
+
+// defaultControl is the default address of a control plane on this machine.
+const defaultControl = "127.0.0.1:7400"
+
+// consistencies are the values of --consistency.
+var consistencies = []string{"stale", "default", "linearizable"}
+
+// Flags are the flags of all commands that use the control API.
+type Flags struct {
+	Control     []string
+	actor       string
+	consistency string
+	Output      string
+	outputFlag  *pflag.Flag
+	key         string
+	CheckChange uint64
+	TLS         cli.TLSFlags
+	tokenFile   string
+	found       foundCluster
+	Silent      *silentPeers // nil unless a command runs
+}
+
+// AddFlags adds the flags to a command and its subcommands.
+func AddFlags(command *cobra.Command) *Flags {
+	o := &Flags{}
+	flags := command.PersistentFlags()
+	AddControlFlag(flags, &o.Control)
+	flags.StringVar(&o.actor, "actor", "", "`name` under which the history shows your changes (default user@host)")
+	flags.StringVar(&o.consistency, "consistency", "default", "how fresh reads are: stale, default or linearizable")
+	flags.StringVar(&o.key, "idempotency-key", "", "`key` of this write; if you repeat it with the same key, it is applied only once")
+	flags.Uint64Var(&o.CheckChange, "check-change", 0, "write only if this `change` is still the newest one; 0: always")
+	flags.Lookup("idempotency-key").Hidden, flags.Lookup("check-change").Hidden = true, true // see showConditions
+	flags.StringVarP(&o.Output, "output", "o", output.AsTable, "table or json")
+	o.outputFlag = flags.Lookup("output")
+	o.TLS.Add(flags)
+	flags.StringVar(&o.tokenFile, "token-file", "", "`file` with your token; alternatively, set "+cli.TokenVariable+" to the token")
+	cli.CompleteWords(command, "output", output.AsTable, output.AsJSON, output.AsKeys)
+	cli.CompleteWords(command, "consistency", consistencies...)
+	return o
+}
+
+func AddControlFlag(flags *pflag.FlagSet, control *[]string) {
+	flags.StringSliceVar(control, "control", []string{defaultControl}, "`addresses` of control-plane members, separated by commas")
+}
+
+// DefaultActor returns user@host.
+func DefaultActor() string {
+	name := os.Getenv("USER")
+	if current, err := user.Current(); name == "" && err == nil {
+		name = current.Username
+	}
+	host, _ := os.Hostname()
+	return strings.Map(printableASCII, name+"@"+host)
+}
+
+func printableASCII(r rune) rune {
+	if r <= ' ' || r > '~' {
+		return '_'
+	}
+	return r
+}
+
+// Run returns a RunE function that opens a client and calls do. If no member can be reached, its error says what to do.
+func (o *Flags) Run(do func(*Session, []string) error) func(*cobra.Command, []string) error {
+	return func(command *cobra.Command, args []string) error {
+		if o.Output == output.AsKeys && command.Annotations[output.AsKeys] == "" {
+			return exit.Usage("--output keys is for commands that list keys")
+		} else if o.Output != output.AsTable && o.Output != output.AsJSON && o.Output != output.AsKeys {
+			return exit.Usage("--output is table or json, not %q", o.Output)
+		}
+		if !slices.Contains(consistencies, o.consistency) {
+			return exit.Usage("--consistency is one of %s, not %q", strings.Join(consistencies, ", "), o.consistency)
+		}
+		if command.Flags().Changed("idempotency-key") && o.key == "" {
+			return exit.Usage("--idempotency-key is empty")
+		}
+		if err := o.FindCluster(command); err != nil {
+			return err
+		}
+		if err := o.reach(command.Context(), command, false); err != nil {
+			return err
+		}
+		defer o.found.close()
+		o.Silent = newSilentPeers(command.ErrOrStderr())
+		defer o.Silent.monitor.Close()
+		c, err := o.Connect(command, o.Control...)
+		if err != nil {
+			return exit.AsUsage(err)
+		}
+		defer c.Close()
+		command.SetContext(o.conditions(command.Context()))
+		s := NewSession(command, c, o.Output)
+		s.HasIdempotencyKey = o.key != ""
+		err = do(s, args)
+		s.Record.end(err)
+		if errors.Is(err, client.ErrUnreachable) {
+			return o.unreachable(err)
+		}
+		return err
+	}
+}
+
+// conditions adds the options for reads and writes to a context.
+func (o *Flags) conditions(ctx context.Context) context.Context {
+	ctx = client.WithConsistency(ctx, o.consistency)
+	if o.key != "" {
+		ctx = client.WithIdempotencyKey(ctx, o.key)
+	}
+	if o.CheckChange != 0 {
+		ctx = client.WithIfMatch(ctx, api.ChangeID(o.CheckChange))
+	}
+	return ctx
+}
+
+// Connect returns a client of control-plane members.
+func (o *Flags) Connect(command *cobra.Command, members ...string) (*client.Client, error) {
+	warnings := WarningsOf(command)
+	security, err := o.Security(warnings)
+	if err != nil {
+		return nil, err
+	}
+	token, err := o.Token(warnings)
+	if err != nil {
+		return nil, err
+	}
+	config := client.Config{Members: members, Security: security, Token: token, Actor: o.ActorName(), FailFast: true, Logger: warnings}
+	if o.Silent != nil {
+		config.Send = o.Silent.watchMembers(config)
+	}
+	return client.New(config)
+}
+
+// Security returns how the command connects to all processes of the cluster.
+func (o *Flags) Security(logger *slog.Logger) (security transport.Security, err error) {
+	if o.found.Gateway != nil {
+		security.Dialer = o.found.Gateway
+	}
+	if security.TLS = o.found.TLS; security.TLS == nil {
+		security.TLS, err = o.TLS.Load(logger)
+	}
+	return security, err
+}
+
+func (o *Flags) ActorName() string { return cmp.Or(o.actor, DefaultActor()) }
+
+func WarningsOf(command *cobra.Command) *slog.Logger {
+	return slog.New(slog.NewTextHandler(command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// Token returns the operator's token, from a file or from the environment.
+func (o *Flags) Token(logger *slog.Logger) (func() string, error) {
+	inherited := os.Getenv(cli.TokenVariable)
+	if o.tokenFile != "" || inherited == "" {
+		return cli.ReadToken(o.tokenFile, logger)
+	}
+	if err := cli.CheckToken(inherited); err != nil {
+		return nil, fmt.Errorf("%s: %w", cli.TokenVariable, err)
+	}
+	return func() string { return inherited }, nil
+}
+
+func (o *Flags) unreachable(err error) error {
+	if errors.Is(err, client.ErrUntrusted) {
+		return exit.WithAdvice(err, "use a certificate of the cluster's CA with --tls-cert, --tls-key and --tls-ca, or a token with --tls-ca")
+	}
+	next := "start one with `stead dev`, or set its address with --control or STEAD_CONTROL"
+	if o.found.directory != nil || o.found.machine != nil {
+		next = "run `stead setup apply`, which starts the members, or says what is wrong"
+	}
+	return exit.WithAdvice(fmt.Errorf("no control plane at %s: %w", strings.Join(o.Control, ", "), err), next)
+}

@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// EnvironmentPrefix is the prefix of all variables that set flags.
+const EnvironmentPrefix = "STEAD_"
+
+// notFromEnvironment are flags that only the command line can set.
+var notFromEnvironment = map[string]bool{"help": true, "version": true}
+
+// VariableOf returns the name of a flag's variable: STEAD_FOO_BAR for --foo-bar.
+func VariableOf(flag string) string {
+	return EnvironmentPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// BindEnvironment sets flags from their variables, except those that the command line has set. Empty variables are ignored.
+func BindEnvironment(flags *pflag.FlagSet, lookup func(string) string) (err error) {
+	flags.VisitAll(func(flag *pflag.Flag) {
+		variable := VariableOf(SettingName(flag))
+		value := lookup(variable)
+		if err != nil || flag.Changed || value == "" || notFromEnvironment[flag.Name] || flag.Annotations[NoVariableNote] != nil {
+			return
+		}
+		if failed := flags.Set(flag.Name, value); failed != nil {
+			err = fmt.Errorf("cannot use %s: %w", variable, failed)
+		}
+		SetSource(flag, SourceEnvironment)
+	})
+	return err
+}

@@ -1,0 +1,61 @@
+package exit
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/noroute"
+)
+
+// advice says what to do about a problem, if the response does not.
+var advice = map[api.Code]string{
+	api.CodeNodeUnknown:    "list the nodes: stead nodes",
+	api.CodeVersionGone:    "list the available versions: stead ring history --versions",
+	api.CodeVersionUnknown: "list the versions: stead ring history --versions",
+	api.CodeChangeGone:     "list the available changes: stead ring history",
+	api.CodeChangeUnknown:  "list the changes: stead ring history",
+	api.CodeLastCopy:       "to do it anyway and lose that state, add --force",
+	api.CodeSettingGuarded: "to change it anyway, add --force",
+	api.CodeMemberUnknown:  "list the members: stead members",
+	api.CodeNoLeader:       "see which members are up: stead cluster --consistency stale",
+	api.CodePrecondition:   "see what has changed: stead ring history",
+	api.CodePlanStale:      "check the new plan, without --apply",
+	api.CodeAmbiguous:      "see whether it was applied: stead ring history",
+}
+
+// Report prints an error with its advice, and returns the exit code. adapt may reword the advice for the error's message.
+func Report(stderr io.Writer, command *cobra.Command, err error, adapt func(command *cobra.Command, message, advice string) string) int {
+	if err == nil || errors.As(err, new(Result)) {
+		return CodeOf(err)
+	}
+	fmt.Fprintf(stderr, "stead: %v\n", err)
+	if next := adapt(command, err.Error(), NextStep(err)); next != "" {
+		fmt.Fprintf(stderr, "next:  %s\n", next)
+	}
+	if errors.As(err, new(UsageError)) {
+		fmt.Fprintf(stderr, "usage: %s --help\n", command.CommandPath())
+	}
+	return CodeOf(err)
+}
+
+func NextStep(err error) string {
+	if advised, ok := errors.AsType[advisedError](err); ok {
+		return advised.next
+	}
+	var problem *api.Problem
+	if errors.As(err, &problem) && problem.Next != "" {
+		return problem.Next
+	}
+	if noroute.Is(err) {
+		return "this command needs members of a later version: finish the upgrade"
+	}
+	return advice[api.CodeOf(err)]
+}
+
+// DamagedNodeAdvice says how a node gets its state back. The damaged directory may have the only copy of some slots.
+const DamagedNodeAdvice = "keep the damaged directory, and start the node with an empty --data-dir and --replace: the other replicas send it copies; " +
+	"if slots wait for this node, first do what stead doctor says"

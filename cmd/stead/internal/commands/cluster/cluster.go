@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/cluster/members"
+)
+
+func clusterCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "cluster",
+		Short: "Show the cluster, change its settings, transfer the leadership",
+		Args:  cobra.NoArgs,
+	}
+	o := connection.AddFlags(command)
+	o.List(command, nil, showCluster)
+	show := &cobra.Command{Use: "show", Short: "Show settings, members and warnings", Args: cobra.NoArgs}
+	o.List(show, nil, showCluster)
+	command.AddCommand(
+		show,
+		clusterSetCommand(o),
+		members.TransferCommand(o),
+	)
+	return command
+}
+
+func showCluster(s *connection.Session, _ []string) error {
+	cluster, err := s.Client.Cluster(s.Context())
+	if err != nil {
+		return err
+	}
+	if s.Out.JSON {
+		return output.WriteJSON(s.Out.Stdout(), cluster)
+	}
+	settings := cluster.Settings
+	var facts output.Table
+	facts.Add("cluster", cluster.Cluster)
+	facts.Add("service", fmt.Sprintf("%s (state %s)", settings.Service, settings.State))
+	for _, kind := range cluster.Kinds {
+		facts.Add("kind", kind.Describe())
+	}
+	if settings.Cache {
+		facts.Add("cache", "on: any node can serve any key")
+	}
+	facts.Add("keys", strings.Join(settings.Keys, ", "))
+	facts.Add("no key", settings.NoKey)
+	facts.Add("ring", fmt.Sprintf("%s, %d slots, %s each, %s", cluster.Version, 1<<settings.SlotBits,
+		output.Plural(settings.Replicas, "replica"), settings.Hash))
+	if settings.State == api.StateManaged {
+		facts.Add("replicas", fmt.Sprintf("%s, of which writes need %s in sync",
+			cli.FormatAuto(settings.Replicas, settings.AutoReplicas), cli.FormatAuto(max(1, settings.MinInSync), settings.AutoMinInSync)))
+	}
+	if settings.Balance != "" {
+		facts.Add("balance", settings.Balance)
+	}
+	if settings.Direct > 0 {
+		facts.Add("direct", "bodies from "+output.Size(settings.Direct)+" on")
+	}
+	if slices.ContainsFunc(cluster.Kinds, api.Kind.RunsPrograms) {
+		facts.Add("disk margin", formatOnOff(settings.DiskMargin))
+	}
+	facts.Add("unassigned", output.Plural(cluster.Unassigned, "slot"))
+	if cluster.Recovering > 0 {
+		facts.Add("recovering", output.Plural(cluster.Recovering, "slot"))
+	}
+	if cluster.Degraded != nil {
+		facts.Add("degraded", cluster.Degraded.Summary)
+	}
+	facts.Add("nodes", fmt.Sprintf("%d up, %d suspect, %d down, %d draining",
+		cluster.Nodes.Up, cluster.Nodes.Suspect, cluster.Nodes.Down, cluster.Nodes.Draining))
+	facts.Add("newest change", cluster.Change)
+	facts.Add("term", cluster.Term)
+	facts.Add("level", cluster.Level)
+	for _, warning := range cluster.Alarms {
+		facts.Add("WARNING", warning)
+	}
+	if err := facts.Write(s.Out.Stdout()); err != nil {
+		return err
+	}
+	fmt.Fprintln(s.Out.Stdout())
+	members := membersTable(cluster.Members)
+	return members.Write(s.Out.Stdout())
+}
+
+func membersTable(members []api.Member) output.Table {
+	t := output.Table{Header: []string{"MEMBER", "API", "RAFT", "ROLE", "ALIVE", "APPLIED", "LEVEL"}}
+	for _, member := range members {
+		t.Add(member.ID, member.API, member.Raft, memberRole(member), output.YesNo(member.Alive), member.Applied, member.Level)
+	}
+	return t
+}
+
+func memberRole(member api.Member) string {
+	switch {
+	case member.Leader:
+		return "leader"
+	case member.Voter:
+		return "follower"
+	default:
+		return "non-voter"
+	}
+}

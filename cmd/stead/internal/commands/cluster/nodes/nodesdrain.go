@@ -1,0 +1,254 @@
+package nodes
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/changes"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/internal/doctor"
+	"github.com/stead-io/stead/internal/noroute"
+)
+
+// drainInterval is the time between two requests for the progress of a drain.
+const drainInterval = time.Second
+
+func drainCommand(o *connection.Flags) *cobra.Command {
+	var noWait bool
+	command := &cobra.Command{
+		Use:   "drain ID",
+		Short: "Move all slots off a node",
+		Long: `Move all slots off a node, and wait until it holds none and the proxies' requests at it have ended. Then it can be
+stopped. A stream that goes on sending keeps the command waiting. Ctrl-C ends the waiting, not the drain; run the
+command again to continue waiting.
+
+A node with on_down reset only lends its slots: stead nodes undrain returns them, and stead nodes remove gives them up.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: completeNode(o),
+		RunE: runForNode(o, func(s *connection.Session, id api.NodeID, _ []string) error {
+			changed, err := s.Client.Drain(s.Context(), id)
+			if err != nil {
+				return err
+			}
+			words := changes.Outcome{Did: fmt.Sprintf("began to drain %s", id), Unneeded: fmt.Sprintf("%s was already draining", id), MovesSlots: noWait, LeftOn: diskOf(id)}
+			if err := changes.Print(s, changed, words); err != nil || noWait {
+				return err
+			}
+			return AwaitDrained(s, id, changed)
+		}),
+	}
+	command.Flags().BoolVar(&noWait, "no-wait", false, "do not wait until the node holds no slots")
+	return command
+}
+
+// AwaitDrained shows the progress of a drain until the node holds no slots.
+func AwaitDrained(s *connection.Session, id api.NodeID, changed api.ChangeResponse) error {
+	if _, err := s.Client.Slot(s.Context(), 0); noroute.Is(err) {
+		s.Out.Say("not waiting: this control plane is an earlier version and does not report slots")
+		return nil
+	}
+	ctx, stop := context.WithCancel(s.Context())
+	d := &drainProgress{members: s.Client, out: s.Out, node: id, change: changed.Change, since: changed.Version, line: s.Out.Progress()}
+	feeds := make(chan api.SlotFeed)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		_ = s.Client.WatchSlots(ctx, func(feed api.SlotFeed) {
+			select {
+			case feeds <- feed:
+			case <-ctx.Done():
+			}
+		})
+	})
+	err := d.follow(ctx, feeds)
+	stop()
+	watching.Wait()
+	d.line.End()
+	switch {
+	case err != nil:
+		return err
+	case s.Context().Err() != nil:
+		return exit.WithAdvice(
+			fmt.Errorf("no longer waiting; the drain of %s continues", id),
+			fmt.Sprintf("to continue waiting: stead nodes drain %s; to end the drain: stead nodes undrain %s", id, id),
+		)
+	}
+	s.Out.Say("%s holds no slots", id)
+	tellFilesLeft(s, id)
+	return nil
+}
+
+// tellFilesLeft names the files that only a drained node has, because they are not replicated.
+func tellFilesLeft(s *connection.Session, id api.NodeID) {
+	node, err := s.Client.Node(s.Context(), id)
+	if err != nil {
+		s.Out.Say("cannot find out whether files stay behind on %s: %v", id, err)
+		return
+	}
+	for _, finding := range doctor.FileFindings(node) {
+		s.Out.Say("%s", output.DescribeFinding(finding))
+	}
+}
+
+// drainProgress follows a drain.
+type drainProgress struct {
+	members *client.Client
+	out     *output.Printer
+	node    api.NodeID
+	change  api.ChangeID
+	since   api.Version // of the ring that has the drain; a member that lags behind may know none of the node's slots
+	line    *output.ProgressLine
+
+	version api.Version // of the last feed
+	// held has the slots that the node still holds, or may hold. The value is true if no plan takes the slot away.
+	held  map[api.Slot]bool
+	total int // the most that it has held since the command started
+	pace  api.Progress
+	told  []string // reasons for waiting that were printed
+}
+
+// follow shows progress until the node holds no slots, the drain was ended, or the context ends.
+func (d *drainProgress) follow(ctx context.Context, feeds <-chan api.SlotFeed) error {
+	interval := time.NewTicker(drainInterval)
+	defer interval.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case feed := <-feeds:
+			d.applyFeed(feed)
+			isEmpty := len(d.held) == 0 && feed.Version.Compare(d.since) >= 0
+			if isEmpty && feed.Settings.State == api.StateNone {
+				return d.awaitRequests(ctx, feed.Version)
+			} else if isEmpty {
+				return nil
+			}
+		case <-interval.C:
+			if err := d.askRate(ctx); err != nil {
+				return err
+			}
+			d.tellWaits(append(changes.WaitReasons(d.pace), d.findStandstill(ctx)...))
+		}
+		d.line.Show(d.total-len(d.held), d.total, d.describe())
+	}
+}
+
+func (d *drainProgress) applyFeed(feed api.SlotFeed) {
+	if feed.Full {
+		d.held = make(map[api.Slot]bool)
+	}
+	handsOver := feed.Settings.State != api.StateNone
+	for _, config := range feed.Slots {
+		delete(d.held, config.Slot)
+		isWanted := handsOver && slices.Contains(config.Want, d.node) // until the drain is planned, the node may still get the slot
+		hasNoTaker := handsOver && len(config.Want) == 0
+		if config.Holds(d.node) || isWanted || config.Recovering {
+			d.held[config.Slot] = isWanted || hasNoTaker
+		}
+	}
+	d.version = feed.Version
+	d.total = max(d.total, len(d.held))
+}
+
+// askNode returns the node, and an error if its drain was ended. It ignores other errors, because the next request may succeed.
+func (d *drainProgress) askNode(ctx context.Context) (api.Node, error) {
+	node, err := d.members.Node(ctx, d.node)
+	switch {
+	case api.CodeOf(err) == api.CodeNodeUnknown:
+		return node, fmt.Errorf("%s was removed", d.node)
+	case err == nil && !node.Draining:
+		return node, fmt.Errorf("the drain of %s was ended; it still holds %s", d.node, output.Plural(len(d.held), "slot"))
+	}
+	return node, nil
+}
+
+// askRate gets the rate of the drain. Its error is that of askNode.
+func (d *drainProgress) askRate(ctx context.Context) error {
+	node, err := d.askNode(ctx)
+	if err != nil {
+		return err
+	}
+	if d.change == 0 {
+		d.change = d.findChange(ctx)
+	}
+	if change, err := d.members.Change(ctx, d.change); err == nil && d.change != 0 {
+		d.pace = change.Progress
+	}
+	if node.Moves != nil { // the node knows better: some of its slots may move for an earlier change
+		d.pace.InUse = node.Moves.InUse
+	}
+	return nil
+}
+
+// findChange returns the running change that drains the node, if the drain was requested before this command started. It
+// returns 0 if there is none.
+func (d *drainProgress) findChange(ctx context.Context) api.ChangeID {
+	running, _ := changes.Running(ctx, d.members)
+	for _, change := range running {
+		if change.Node == d.node || change.Kind == "plan" {
+			return change.ID
+		}
+	}
+	return 0
+}
+
+// describe returns the rate, the bytes left, the expected end, and for whom the drain waits, as far as known.
+func (d *drainProgress) describe() string {
+	text := ""
+	if d.pace.Rate > 0 {
+		text += fmt.Sprintf("  %s/s", output.Bytes(d.pace.Rate))
+	}
+	if d.pace.BytesLeft > 0 {
+		text += fmt.Sprintf("  %s left", output.Bytes(d.pace.BytesLeft))
+	}
+	if left := changes.TimeLeft(d.pace, changes.TimeUnknown); left != "" {
+		text += "  " + left
+	}
+	for _, wait := range d.pace.Waits {
+		text += fmt.Sprintf("  %s for %s", changes.WaitingSlots(wait.Slots), wait.Node)
+	}
+	if use := d.pace.InUse; use != nil {
+		text += fmt.Sprintf("  %d not idle yet", use.Slots)
+		if use.Oldest != nil {
+			text += ", oldest room " + changes.DescribeRoom(*use.Oldest)
+		}
+	}
+	return text
+}
+
+// findStandstill returns a reason if slots stay on the node, and no change is going to move them. That follows the removal of all other
+// nodes, or the cancellation of a later change.
+func (d *drainProgress) findStandstill(ctx context.Context) []changes.WaitReason {
+	if !slices.Contains(slices.Collect(maps.Values(d.held)), true) {
+		return nil
+	}
+	list, err := d.members.RingChanges(ctx, changes.SearchedMax)
+	mayMove := func(change api.Change) bool {
+		return change.Status == api.ChangePending || change.Status == api.ChangeRunning || change.Last.Compare(d.version) > 0
+	}
+	if err != nil || slices.ContainsFunc(list.Changes, mayMove) {
+		return nil
+	}
+	text := fmt.Sprintf("no change moves the last slots of %s: add a node if no other one can take them, or else run stead ring rebalance", d.node)
+	return []changes.WaitReason{{Kind: "standstill", Text: text}}
+}
+
+// tellWaits prints for whom the drain waits and what to do about it, once for each reason.
+func (d *drainProgress) tellWaits(reasons []changes.WaitReason) {
+	for _, reason := range reasons {
+		if !slices.Contains(d.told, reason.Kind) {
+			d.told = append(d.told, reason.Kind)
+			d.line.End()
+			d.out.Say("%s", reason.Text)
+		}
+	}
+}

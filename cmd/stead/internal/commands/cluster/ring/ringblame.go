@@ -1,0 +1,65 @@
+package ring
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+)
+
+const blameLong = `List the moves of a key, newest first: when its slot got another primary, which one, and the change that caused the
+move, with its actor. A dash stands for no node. The key need not exist: all keys of a slot move together.`
+
+var moveColumns = []string{"TIME", "FROM", "TO", "CHANGE", "CAUSE", "ACTOR", "VERSION"}
+
+func blameCommand(o *connection.Flags) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "blame KEY",
+		Short: "List the moves of a key, and who or what caused each",
+		Long:  blameLong,
+		Example: `  stead ring blame acme
+  stead ring locate acme --at 2027-01-02T15:04:05Z   # only the moves before and after that time`,
+	}
+	parse := connection.OneKeyCommand(command)
+	before := command.Flags().Uint64("before", 0, "list only moves before the version with this `number`; 0: begin with the newest")
+	limit := command.Flags().Int("limit", historyRows, "maximum number of rows")
+	o.List(command, moveColumns, func(s *connection.Session, args []string) error {
+		key, err := parse(s, args)
+		if err != nil {
+			return err
+		}
+		if *limit < 1 {
+			return exit.Usage("--limit is at least 1, not %d", *limit)
+		}
+		return blame(s, key, *before, *limit)
+	})
+	return command
+}
+
+func blame(s *connection.Session, key []byte, before uint64, limit int) error {
+	list, err := s.Client.KeyMoves(s.Context(), key, before, limit)
+	if err != nil {
+		return err
+	}
+	defer sayReach(s.Out, list)
+	return s.Out.Print(list, func(t *output.Table) {
+		t.Header = moveColumns
+		for _, move := range list.Moves {
+			t.Add(formatExactTime(move.Time), move.From, move.To, changeName(move.Change), causeOfMove(move), move.Actor, move.Version)
+		}
+	})
+}
+
+// sayReach says which moves a list lacks.
+func sayReach(out *output.Printer, list api.KeyMoveList) {
+	sayGaps(out, list.Gaps)
+	if list.Next > 0 {
+		out.Say("there are older moves: add --before %d", list.Next)
+		return
+	}
+	out.Say("slot %d is now on %s; the history begins at %s", list.Slot, cmp.Or(list.Primary, "no node"), formatExactTime(list.Begins))
+}

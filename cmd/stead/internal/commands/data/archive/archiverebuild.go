@@ -1,0 +1,283 @@
+package archive
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/backup"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/data/backups"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/archivefill"
+)
+
+const archiveRebuildLong = `Rebuild a lost cluster from its archive. Start new members, and any number of empty nodes with
+--archive-key-file and the bucket's credentials. The cluster gets the settings, the history,
+the data and the alarms of the lost one.
+
+The command only reads the archive. The cluster serves no key until all are back. If the command is interrupted, run it
+again. At the end it begins a new archive below the same URL. If the URL has several archives, add the ID of one to it.
+
+The command refuses if another cluster still writes to the archive; with --no-archive it only warns.
+
+If the archive lacks something, the command fills all that it can, lists the rest, and has exit code 1. The cluster then
+serves no key until you run it again with --partial.`
+
+const (
+	// LossesShown is how many losses the command shows before it asks for confirmation. Its result lists all.
+	LossesShown = 10
+	// enableAttempts is how often the new archive is tried, once a second.
+	enableAttempts = 60
+)
+
+type archiveRebuildFlags struct {
+	connection              *connection.Flags
+	bucket                  *cli.BucketFlags
+	at                      *cli.TimeFlag
+	yes, partial, noArchive bool
+}
+
+// archiveRebuilt is the result of stead archive rebuild.
+type archiveRebuilt struct {
+	backup.Rebuilt
+	IsServed   bool   `json:"served"`
+	NewArchive string `json:"new_archive,omitempty"` // its ID
+}
+
+func archiveRebuildCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:     "rebuild URL",
+		Short:   "Rebuild a lost cluster from its archive, on empty members and nodes",
+		Long:    archiveRebuildLong,
+		Example: "  stead archive rebuild s3://bucket/prod\n  stead archive rebuild s3://bucket/prod --at '2 hours ago' --no-archive",
+		Args:    cobra.ExactArgs(1),
+	}
+	flags := command.Flags()
+	f := &archiveRebuildFlags{connection: connection.AddFlags(command), bucket: cli.AddBucketFlags(flags)}
+	command.RunE = f.connection.Run(func(s *connection.Session, args []string) error { return f.rebuild(s, args[0]) })
+	for _, name := range []string{"archive-key-file", "archive-credentials-file", "archive-metadata-credentials"} {
+		_ = flags.MarkHidden(name) // they are accepted, but the nodes read the archive with their own
+	}
+	f.at = cli.AddTimeFlag(flags, "at", "pause the alarms of all keys, and return the keys to this `time`")
+	flags.BoolVar(&f.noArchive, "no-archive", false, "begin no new archive, as for a rehearsal")
+	flags.BoolVar(&f.partial, "partial", false, "serve the keys although the archive lacks some changes or keys")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	return command
+}
+
+func (f *archiveRebuildFlags) rebuild(s *connection.Session, url string) error {
+	line := s.Out.Progress()
+	options, err := f.options(s, url, line)
+	if err != nil {
+		return err
+	}
+	config, closeResolver, err := backups.Config(f.connection, s, backup.ParallelDefault, line)
+	if err != nil {
+		return err
+	}
+	defer closeResolver()
+	if cache, err := os.UserCacheDir(); err == nil {
+		config.RecordDir = filepath.Join(cache, "stead")
+	}
+	var result archiveRebuilt
+	result.Rebuilt, err = backup.FromArchive(s.Context(), config, options)
+	line.End()
+	if refusal, isRefused := errors.AsType[*backup.Refusal](err); isRefused {
+		return exit.WithAdvice(err, refusal.Next)
+	} else if err != nil && exit.NextStep(err) == "" && errors.Is(err, backup.ErrIncomplete) {
+		return exit.WithAdvice(err, "to continue, run the command again")
+	} else if err != nil {
+		return err
+	}
+	if !options.Wanted.At.IsZero() {
+		backups.WarnOfLaterHosts(s, options.Wanted.At)
+	}
+	if len(result.Losses) == 0 || f.partial {
+		err = f.serve(s, options.Location, &result)
+	}
+	return cmp.Or(printRebuilt(s.Out, result), err, lossOf(result, options.Location.URL))
+}
+
+func (f *archiveRebuildFlags) options(s *connection.Session, url string, line *output.ProgressLine) (options backup.ArchiveOptions, err error) {
+	options = backup.ArchiveOptions{Control: s.Client, Partial: f.partial, IsRehearsal: f.noArchive}
+	if s.HasIdempotencyKey || f.connection.CheckChange != 0 {
+		return options, exit.Usage("a rebuild makes several changes, and can be repeated as it is: leave out --idempotency-key and --check-change")
+	}
+	url, options.Wanted.Archive = archive.SplitURL(url)
+	if options.Location, err = f.bucket.Location(url); err != nil {
+		return options, err
+	}
+	options.Wanted.At, err = f.at.Read(time.Now())
+	if err != nil {
+		return options, err
+	}
+	options.Wanted.AtText = strings.Join(strings.Fields(f.at.Text), " ")
+	if f.bucket.Secrets.KeyFile != "" {
+		s.Out.Say("this command needs no key file: the nodes read the archive with theirs")
+	}
+	options.Confirm = func(survey archivefill.Survey, settings api.Settings, rebuild api.ArchiveRebuild) error {
+		describeSurvey(s.Out, survey, settings.Service, rebuild)
+		backups.WarnOfSlotCount(s, "archive", settings.SlotBits)
+		if !options.Wanted.At.IsZero() {
+			s.Out.Say(backups.FormerOwnersWarning)
+		}
+		return cli.Confirm(s.Command, "Rebuild it?", f.yes)
+	}
+	var drawn time.Time
+	options.Progress = func(done, total int, keys int64) {
+		if !s.Out.JSON && (time.Since(drawn) >= output.DrawInterval || done == total) {
+			drawn = time.Now()
+			line.Show(done, total, ", "+output.Plural(int(keys), "key"))
+		}
+	}
+	return options, nil
+}
+
+func describeSurvey(out *output.Printer, survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) {
+	out.Say("This cluster gets the settings, the history and the data of cluster %s, service %s, from archive %s.",
+		survey.Cluster, service, rebuild.Archive)
+	out.Say("The archive's last change is from %s. The nodes start again by themselves.", rebuildTime(survey.Changed))
+	out.Say("At worst: %s.", DescribeWorst(survey.Until, survey.Changed))
+	out.Say("Make sure that the lost cluster is off: while it is idle, the archive cannot show that.")
+	if rebuild.At.IsZero() {
+		out.Say("Alarms that are due are sent when the rebuild ends.")
+	} else {
+		out.Say("All keys return to %s, and their alarms are paused.", rebuildTime(rebuild.At))
+	}
+	for _, fault := range survey.Faults {
+		out.Say("warning: %s", output.EscapeControls(fault))
+	}
+	for _, loss := range survey.Losses[:min(len(survey.Losses), LossesShown)] {
+		out.Say("warning: %s", output.EscapeControls(loss.Reason))
+	}
+	if more := len(survey.Losses) - LossesShown; more > 0 {
+		out.Say("warning: %d more slots lack changes", more)
+	}
+}
+
+// serve begins the new archive, and only then ends the rebuild: after a failure in between, the same command continues.
+func (f *archiveRebuildFlags) serve(s *connection.Session, location api.ArchiveLocation, result *archiveRebuilt) (err error) {
+	ctx := s.Context()
+	if !f.noArchive {
+		if result.NewArchive, err = continueArchive(s, location, result.Archive); err != nil {
+			return exit.WithAdvice(
+				fmt.Errorf("the slots are filled, but the cluster serves no key, because its new archive cannot begin: %w", err),
+				"correct that and run the command again; to serve without an archive, add --no-archive",
+			)
+		}
+	}
+	ended, err := s.Client.EndRebuild(ctx)
+	if err != nil {
+		return exit.WithAdvice(err, "run the command again")
+	}
+	if result.IsServed = true; ended.Note != "" {
+		s.Out.Say("%s", ended.Note)
+	}
+	result.ForgetProgress()
+	return nil
+}
+
+func printRebuilt(out *output.Printer, result archiveRebuilt) error {
+	err := out.Print(result, func(t *output.Table) {
+		verb := "rebuilt"
+		if len(result.Losses) > 0 {
+			verb = "rebuilt in part"
+		} else if !result.IsServed {
+			verb = "filled"
+		}
+		what := output.Plural(result.Slots, "slot")
+		if result.Keys > 0 {
+			what += ", " + output.Plural(int(result.Keys), "key")
+		}
+		t.Add(verb, what+", from archive "+result.Archive.ID)
+		t.Add("last change", rebuildTime(result.LastChange))
+		t.Add("at worst", DescribeWorst(result.Until, result.LastChange))
+		if result.Erased > 0 {
+			t.Add("left out", output.Plural(int(result.Erased), "key")+" erased since")
+		}
+		if result.IsServed {
+			t.Add("new archive", cmp.Or(result.NewArchive, "none"))
+		}
+	})
+	if err != nil || out.JSON || len(result.Losses) == 0 {
+		return err
+	}
+	t := output.Table{Header: []string{"SLOT", "KEY", "WHAT IS LACKING"}}
+	for _, loss := range result.Losses {
+		slot := "any"
+		if loss.Slot != nil {
+			slot = fmt.Sprint(*loss.Slot)
+		}
+		t.Add(slot, cmp.Or(loss.Key, "any"), loss.Reason)
+	}
+	return t.Write(out.Stdout())
+}
+
+// DescribeWorst says how current the least current slot of an archive is. changed is the time of the last change of any slot.
+func DescribeWorst(until, changed time.Time) string {
+	if until.IsZero() {
+		return "not known; the archive cannot show how far it has each slot"
+	}
+	text := "every slot has its changes up to " + rebuildTime(until)
+	if lag := changed.Sub(until).Round(100 * time.Millisecond); lag > 0 {
+		text += fmt.Sprintf(", %s before the last change", lag)
+	}
+	return text
+}
+
+// rebuildTime returns a time in UTC, to the millisecond.
+func rebuildTime(at time.Time) string {
+	if at.IsZero() {
+		return ""
+	}
+	return at.UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// lossOf returns an error if the cluster lacks something.
+func lossOf(result archiveRebuilt, url string) error {
+	switch {
+	case len(result.Losses) == 0:
+		return nil
+	case !result.IsServed:
+		return exit.WithAdvice(
+			errors.New("the cluster lacks what is listed, and serves no key"),
+			"put missing or damaged objects back and run the command again; to serve what is there, add --partial",
+		)
+	}
+	return exit.WithAdvice(
+		errors.New("the cluster is served, but lacks what is listed"),
+		fmt.Sprintf("keep %s/%s, which has their earlier states; a new archive takes its place at the URL", url, result.Archive.ID),
+	)
+}
+
+// continueArchive enables an archive with the settings of its parent, and returns its ID. A repetition finds the same one. It waits for
+// nodes that are restarting, because each must try the bucket.
+func continueArchive(s *connection.Session, location api.ArchiveLocation, parent api.ArchiveSettings) (id string, err error) {
+	ctx, asked := s.Context(), api.ArchiveEnable{ArchiveLocation: location, Keep: parent.Keep, Every: parent.Every, Parent: parent.ID}
+	enabled, err := s.Client.EnableArchive(ctx, asked)
+	for attempt := 1; attempt < enableAttempts && (api.CodeOf(err) == api.CodeConflict || api.CodeOf(err) == api.CodeOwnerDown); attempt++ {
+		if attempt == 1 {
+			s.Out.Say("waiting: %v", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+		enabled, err = s.Client.EnableArchive(ctx, asked)
+	}
+	for _, note := range enabled.Notes {
+		s.Out.Say("%s", output.EscapeControls(note))
+	}
+	return enabled.ID, err
+}

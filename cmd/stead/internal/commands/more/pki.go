@@ -1,0 +1,49 @@
+package more
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/internal/pki"
+)
+
+func pkiCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "pki",
+		Short: "Create a CA and certificates",
+		Long: `Create a CA and certificates, if you have no other CA for this. Use the CA for one cluster only: the cluster
+trusts each certificate that it has issued. Do not copy the CA's key to other machines.`,
+		Example: `  stead pki init --dir pki
+  stead pki issue --dir pki member c1
+  stead pki issue --dir pki node n1
+  stead pki issue --dir pki operator ann --out ann`,
+		Args: cobra.NoArgs,
+		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
+	}
+	var dir string
+	command.PersistentFlags().StringVar(&dir, "dir", "pki", "`directory` of the CA")
+	command.AddCommand(pkiInitCommand(&dir), pkiIssueCommand(&dir))
+	return command
+}
+
+func pkiInitCommand(dir *string) *cobra.Command {
+	var name string
+	var days int
+	command := &cobra.Command{
+		Use:   "init",
+		Short: "Create a CA",
+		Args:  cobra.NoArgs,
+		RunE: func(command *cobra.Command, _ []string) error {
+			if err := pki.Init(*dir, name, days, time.Now()); err != nil {
+				return err
+			}
+			command.PrintErrf("created a CA in %s\n", *dir)
+			command.PrintErrf("copy %s/%s to every machine; keep %s/%s secret\n", *dir, pki.CAName, *dir, pki.CAKeyName)
+			return nil
+		},
+	}
+	command.Flags().StringVar(&name, "name", "Stead CA", "name of the CA")
+	command.Flags().IntVar(&days, "days", pki.DaysCADefault, "number of days that the CA is valid")
+	return command
+}

@@ -1,0 +1,60 @@
+package snapshot
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/changes"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/data/backups"
+)
+
+const restoreWarning = `This replaces the nodes, slots and settings of the whole cluster with those in the snapshot:
+ring %s of %s, cluster %s. A new generation begins. Slots respond with 503 until their nodes have reported
+what they hold, which takes about a second if the nodes are up. Nodes that are missing in the snapshot register again.
+Slots that have moved since the snapshot stay where they are only if their nodes report them. The history marks this
+change as lossy.`
+
+func snapshotRestoreCommand(o *connection.Flags) *cobra.Command {
+	var force, yes bool
+	command := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Replace the control plane's state with a snapshot",
+		Args:  cobra.ExactArgs(1),
+		RunE: o.Run(func(s *connection.Session, args []string) error {
+			return restoreSnapshot(s, args[0], force, yes)
+		}),
+	}
+	command.Flags().BoolVar(&force, "force", false, "restore the snapshot of another cluster; this cluster then becomes that one")
+	command.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return command
+}
+
+func restoreSnapshot(s *connection.Session, path string, force, yes bool) error {
+	facts, err := inspectSnapshot(s.Command, path)
+	if err != nil {
+		return err
+	}
+	s.Out.Say(restoreWarning, facts.Version, output.Time(facts.Time), facts.Cluster)
+	s.Out.Say(`With --per-key from level %d on, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
+check those of the keys that were deleted and created again since then.`, api.EveryLifeLevel)
+	backups.WarnOfSlotCount(s, "snapshot", facts.Settings.SlotBits)
+	if err := cli.Confirm(s.Command, "Restore it?", yes); err != nil {
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("cannot read the snapshot: %w", err)
+	}
+	defer file.Close()
+	changed, err := s.Client.Restore(s.Context(), file, facts.Bytes, force)
+	if err != nil {
+		return err
+	}
+	return changes.Print(s, changed, changes.Outcome{Did: "replaced the control plane's state with " + path, LeftOn: changes.TheirDisks})
+}
