@@ -23,7 +23,7 @@ var shortcuts = []shortcut{
 		// All that a GET does to a file waits with its time.
 		{"defers-contents", "nodesvc/internal/state/keydir/touches.go", " || v.Entry != renewed", ""},
 		// A time waits although a write has set it.
-		{"defers-for-writes", "nodesvc/internal/state/keydir/touches.go", "c.MayDeferTimes && ", "c.Program != nil && "},
+		{"defers-for-writes", "nodesvc/internal/state/keydir/touches.go", "c.how.MayDeferTimes && ", "c.how.Program != nil && "},
 	}},
 }
 

@@ -20,7 +20,7 @@ func (h *Host) Files(slot api.Slot) (files []audit.File, err error) {
 	for _, key := range keys {
 		file := audit.File{Name: keystate.Name{Slot: slot, Key: key}}
 		if d, isOpen := h.opened.Load(string(key)); isOpen {
-			file.Standing = d.(*Directory).standing()
+			file.Standing = d.(*Directory).baseline.standing()
 		} else {
 			file.Standing = filestat.ReadStamps(filepath.Join(h.Local.BaseOf(slot, key), filestat.StampsName), key, h.Local.Boot).Standing()
 		}
@@ -29,20 +29,22 @@ func (h *Host) Files(slot api.Slot) (files []audit.File, err error) {
 	return files, err
 }
 
-func (d *Directory) standing() audit.Standing {
-	if d.isUnaudited.Load() {
+func (b *baseline) standing() audit.Standing {
+	if b.isUnaudited.Load() {
 		return audit.Unaudited
 	}
 	return audit.Audited
 }
 
-func (d *Directory) auditName() keystate.Name { return keystate.Name{Slot: d.slot, Key: d.key} }
+func (t *tree) name() keystate.Name { return keystate.Name{Slot: t.slot, Key: t.key} }
+
+func (b *baseline) noteWrite() {
+	b.host.Local.Config.Audits.Written(b.tree.name(), b.standing())
+	b.isUnaudited.Store(true)
+}
 
 // NoteWrite has the directory audited.
-func (d *Directory) NoteWrite() {
-	d.host.Local.Config.Audits.Written(d.auditName(), d.standing())
-	d.isUnaudited.Store(true)
-}
+func (d *Directory) NoteWrite() { d.baseline.noteWrite() }
 
 // Audit takes a step of the directory's audit, and reports whether none is left to take now. cut replicates the directory, and isRunning
 // says that a program may write it. If the error is a *audit.Difference, the store has won: the caller closes the directory, and calls
@@ -50,10 +52,10 @@ func (d *Directory) NoteWrite() {
 func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err error) {
 	subject := diraudit.Subject{
 		Local:     d.host.Local,
-		Name:      d.auditName(),
-		Root:      d.root,
-		Index:     d.index,
-		Stamps:    d.stamps,
+		Name:      d.tree.name(),
+		Root:      d.tree.root,
+		Index:     d.baseline.index,
+		Stamps:    d.baseline.stamps,
 		Capture:   audited{d},
 		Cut:       cut,
 		IsRunning: isRunning,
@@ -64,57 +66,61 @@ func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err er
 		return isDone, err
 	})
 	if isAudited {
-		d.isUnaudited.Store(false)
+		d.baseline.isUnaudited.Store(false)
 	}
 	return isDone, err
 }
 
 // audited is a Directory as a diraudit.Capture.
-type audited struct{ *Directory }
+type audited struct{ dir *Directory }
 
-func (d audited) FileAt(name string) diraudit.Captured {
-	note := d.notes[name]
-	return diraudit.Captured{IsOpen: d.writers[name] != nil, IsAppended: note.isAppended, RestsAt: note.restsAt}
+func (a audited) Check() error { return a.dir.Check() }
+
+func (a audited) Unanswered() string { return a.dir.Unanswered() }
+
+func (a audited) FileAt(name string) diraudit.Captured {
+	note := a.dir.baseline.notes[name]
+	return diraudit.Captured{IsOpen: a.dir.baseline.writers[name] != nil, IsAppended: note.isAppended, RestsAt: note.restsAt}
 }
 
-func (d audited) Recall(name string) fs.FileInfo {
-	if d.recall == nil {
+func (a audited) Recall(name string) fs.FileInfo {
+	if a.dir.tree.recall == nil {
 		return nil
 	}
-	return d.recall(name)
+	return a.dir.tree.recall(name)
 }
 
-func (d audited) IsChanged(name string) bool { return d.isMarked(name, markChanged) }
+func (a audited) IsChanged(name string) bool { return a.dir.events.isMarked(name, markChanged) }
 
-func (d audited) IgnoreOpen(name string, file *os.File) {
-	d.forgetOpen(name)
+func (a audited) IgnoreOpen(name string, file *os.File) {
+	a.dir.events.forgetOpen(name)
 	if isOpen, _ := filestat.HasWriter(file); isOpen {
-		d.addMark(name, markOpened)
+		a.dir.events.addMark(name, markOpened)
 	}
 }
 
-func (d audited) WithDatabase(name string, info fs.FileInfo, compare func(*dbfile.File) (bool, error)) (isDone bool, err error) {
-	db := d.databaseAt(name)
+func (a audited) WithDatabase(name string, info fs.FileInfo, compare func(*dbfile.File) (bool, error)) (isDone bool, err error) {
+	db := a.dir.databases.at(name)
 	if db == nil || db.inode != filestat.StampOf(info).Inode {
 		return false, &audit.Difference{What: "it is another file than the replicas have"}
 	}
 	if db.file == nil {
-		if err := d.openDatabase(db, info); err != nil {
+		if err := a.dir.databases.open(db, info); err != nil {
 			return false, err
 		}
 	}
 	isDone, err = compare(db.file)
 	if errors.Is(err, audit.ErrLater) {
-		d.addMark(name, markPolled)
-	} else if isDone && len(d.openDatabases()) > openDatabasesMax && !db.isWriting() {
-		d.closeDatabase(db)
+		a.dir.events.addMark(name, markPolled)
+	} else if isDone && len(a.dir.databases.opened()) > openDatabasesMax && !db.isWriting() {
+		a.dir.databases.close(db)
 	}
 	return isDone, err
 }
 
-func (d audited) Reread(name string) {
-	delete(d.hashes, d.index.Entries[name].ID)
-	d.swapUnanswered(".") // no request can be told of an undo
-	d.addMark(".", markNamed)
-	d.addMark(name, markLost)
+func (a audited) Reread(name string) {
+	delete(a.dir.baseline.hashes, a.dir.baseline.index.Entries[name].ID)
+	a.dir.events.swapUnanswered(".") // no request can be told of an undo
+	a.dir.events.addMark(".", markNamed)
+	a.dir.events.addMark(name, markLost)
 }

@@ -22,7 +22,7 @@ func TestAuditHeals(t *testing.T) {
 			p.cut()
 			p.awaitAge("dir/file")
 			change(p)
-			p.takeMarks()
+			p.events.takeMarks()
 			check(t, p.audit())
 			if len(p.warnings) == 0 || p.warnings[0].Kind != api.FileHealed || !strings.HasPrefix(p.warnings[0].Path, p.at(path)) {
 				t.Fatalf("%+v", p.warnings)
@@ -54,9 +54,9 @@ func TestFileIsAuditedBeforeItGoes(t *testing.T) {
 	p.write("file", "before")
 	p.cut()
 	p.write("file", "after!")
-	p.takeMarks()
+	p.events.takeMarks()
 	info, err := os.Stat(p.at("file"))
-	p.stamps.Set("file", filestat.Stamped{Stamp: filestat.StampOf(info), Tag: p.stamps.Files["file"].Tag})
+	p.baseline.stamps.Set("file", filestat.Stamped{Stamp: filestat.StampOf(info), Tag: p.baseline.stamps.Files["file"].Tag})
 	p.Sleep()
 	check(t, err, p.here.Remove(1, key, place.Leftovers{}))
 	if len(p.warnings) != 1 || !strings.HasPrefix(p.warnings[0].Remedy, "it may have an acknowledged write") {

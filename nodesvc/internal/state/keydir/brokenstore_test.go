@@ -41,7 +41,7 @@ func TestBrokenStoreWinsNothing(t *testing.T) {
 				p.write("file", content)
 				p.awaitAge("file")
 				p.cut()
-				clear(p.hashes) // as after a wake
+				clear(p.baseline.hashes) // as after a wake
 				blobs, err := filepath.Glob(dir + "/blobs/*")
 				for _, path := range blobs {
 					check(t, err, damage(path))

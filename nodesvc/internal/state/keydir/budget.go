@@ -3,6 +3,7 @@ package keydir
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
@@ -23,23 +24,36 @@ type Growth struct {
 // weight is in bytes. Empty files take room too.
 func (g Growth) weight() int64 { return g.Bytes + g.Files*dirstore.PageSize }
 
+// budget ends a cut that takes too long, or adds too much.
+type budget struct {
+	how      *Cut
+	local    *localdirs.Set
+	tree     *tree
+	baseline *baseline
+
+	began   time.Time
+	failed  error // of Cut.Replicate, or of a check
+	allowed int64 // the weight that Cut.MayGrow has allowed
+	added   int64 // files, as the last survey has counted them
+}
+
 // checkWanted returns an error if the cut or the store has failed, or the cut is interrupted.
-func (c *cut) checkWanted() error {
-	c.failed = cmp.Or(c.failed, c.host.Local.CheckStore(), c.host.Local.CheckWanted(c.key, c.began))
-	return c.failed
+func (b *budget) checkWanted() error {
+	b.failed = cmp.Or(b.failed, b.local.CheckStore(), b.local.CheckWanted(b.tree.key, b.began))
+	return b.failed
 }
 
 // checkPath ends a survey that has found more than a directory can have. All keys share the watches of the sidecar's user.
 func (s *survey) checkPath(name string, found sighting) error {
 	switch {
-	case len(s.seen) > 2*max(dirstore.FilesMax, len(s.index.Entries)): // a renamed file is seen twice
+	case len(s.seen) > 2*max(dirstore.FilesMax, len(s.baseline.index.Entries)): // a renamed file is seen twice
 		return errTooMany()
-	case found.info != nil && found.info.IsDir() && s.watches[name] == nil && s.index.Entries[name].Kind != dirstore.KindDirectory &&
-		s.host.watchesMax > 0 && len(s.watches) >= s.host.watchesMax:
-		return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its key has %d directories, which take half of the inotify watches", len(s.watches)),
+	case found.info != nil && found.info.IsDir() && s.tree.watches[name] == nil && s.baseline.index.Entries[name].Kind != dirstore.KindDirectory &&
+		s.host.watchesMax > 0 && len(s.tree.watches) >= s.host.watchesMax:
+		return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its key has %d directories, which take half of the inotify watches", len(s.tree.watches)),
 			Remedy: "keep fewer, or raise the sysctl fs.inotify.max_user_watches"}
 	}
-	return s.checkWanted()
+	return s.budget.checkWanted()
 }
 
 func errTooMany() error {
@@ -48,18 +62,18 @@ func errTooMany() error {
 
 // growthOf returns by how many bytes the cut changes the size of the directory, if it reads what it has seen. As in the store, holes
 // count, and each name of a file does.
-func (c *cut) growthOf(seen map[string]sighting) (bytes int64) {
+func (f *findings) growthOf(seen map[string]sighting) (bytes int64) {
 	const sizeMax = 1 << 43 // so that no sum overflows
-	for name, v := range c.next {
+	for name, v := range f.next {
 		if _, isSeen := seen[name]; !isSeen {
-			bytes += v.Size - c.index.Entries[name].Size
+			bytes += v.Size - f.baseline.index.Entries[name].Size
 		}
 	}
 	for name, found := range seen {
-		stored := c.index.Entries[name]
+		stored := f.baseline.index.Entries[name]
 		base, suffix := dirstore.SplitBeside(name)
 		switch {
-		case found.info == nil, !found.info.Mode().IsRegular(), suffix != "" && c.databaseAt(base) != nil:
+		case found.info == nil, !found.info.Mode().IsRegular(), suffix != "" && f.databases.at(base) != nil:
 			bytes -= stored.Size
 		case stored.Kind != dirstore.KindDatabase || found.info.Size() > stored.Size: // otherwise the rest is in its log
 			bytes += min(found.info.Size(), sizeMax) - stored.Size
@@ -71,9 +85,9 @@ func (c *cut) growthOf(seen map[string]sighting) (bytes int64) {
 // addedFiles returns by how many files the directory has changed, as far as the survey has seen.
 func (s *survey) addedFiles() (files int64) {
 	for name, found := range s.seen {
-		_, isStored := s.index.Entries[name]
+		_, isStored := s.baseline.index.Entries[name]
 		base, suffix := dirstore.SplitBeside(name)
-		isBesideDatabase := suffix != "" && s.databaseAt(base) != nil
+		isBesideDatabase := suffix != "" && s.databases.at(base) != nil
 		switch {
 		case found.info == nil && isStored:
 			files--
@@ -85,25 +99,33 @@ func (s *survey) addedFiles() (files int64) {
 }
 
 func (s *survey) checkGrowth() error {
-	s.added = max(s.added, s.addedFiles())
-	return s.allow(s.growthOf(s.seen))
+	s.budget.added = max(s.budget.added, s.addedFiles())
+	return s.budget.allow(s.findings.growthOf(s.seen))
 }
 
 // checkSize is checkGrowth for a file that turns out to have another size than the survey has seen.
 func (s *survey) checkSize(name string, size int64) error {
-	if more := size - max(s.seen[name].info.Size(), s.index.Entries[name].Size); more > uncheckedMax {
-		return s.allow(s.growthOf(s.seen) + more)
+	if more := size - max(s.seen[name].info.Size(), s.baseline.index.Entries[name].Size); more > uncheckedMax {
+		return s.budget.allow(s.findings.growthOf(s.seen) + more)
 	}
 	return nil
 }
 
-func (c *cut) allow(bytes int64) error {
-	growth := Growth{Bytes: bytes, Files: c.added}
+func (b *budget) allow(bytes int64) error {
+	growth := Growth{Bytes: bytes, Files: b.added}
 	weight := growth.weight()
-	isWorthAsking := c.AsksAlways || c.grown+weight > uncheckedMax
-	if c.MayGrow != nil && c.failed == nil && weight > c.growth && isWorthAsking {
-		c.failed = c.MayGrow(growth)
-		c.growth = weight
+	isWorthAsking := b.how.AsksAlways || b.baseline.grown+weight > uncheckedMax
+	if b.how.MayGrow != nil && b.failed == nil && weight > b.allowed && isWorthAsking {
+		b.failed = b.how.MayGrow(growth)
+		b.allowed = weight
 	}
-	return c.failed
+	return b.failed
+}
+
+// spend adds the growth of a cut that ends to that of the earlier ones, unless this one has asked.
+func (b *budget) spend(bytes int64) {
+	b.baseline.grown += max(0, Growth{Bytes: bytes, Files: b.added}.weight())
+	if b.allowed > 0 {
+		b.baseline.grown = 0
+	}
 }

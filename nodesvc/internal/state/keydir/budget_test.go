@@ -46,7 +46,7 @@ func TestLongWorkIsInterrupted(t *testing.T) {
 	p.cut() // it is short
 	p.write("next", "text")
 	long := p.newCut(Cut{Replicate: p.replicate, Program: p.program})
-	if long.began = time.Now().Add(-time.Minute); long.capture() != localdirs.ErrInterrupted {
+	if long.budget.began = time.Now().Add(-time.Minute); long.capture() != localdirs.ErrInterrupted {
 		t.Error("the cut goes on")
 	}
 }

@@ -61,11 +61,11 @@ func TestEvictNeedsProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newSleeper(t)
 			change(p)
-			before, stamps := describe(t, p.Path()), filestat.ReadStamps(p.stamps.Path, key, p.here.Local.Boot).Files
+			before, stamps := describe(t, p.Path()), filestat.ReadStamps(p.baseline.stamps.Path, key, p.here.Local.Boot).Files
 			if err := p.evict(); err == nil || errors.Is(err, place.ErrUnaudited) != (name == "unaudited" || name == "rebooted") {
 				t.Fatalf("got %v", err)
 			}
-			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, filestat.ReadStamps(p.stamps.Path, key, p.here.Local.Boot).Files) {
+			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, filestat.ReadStamps(p.baseline.stamps.Path, key, p.here.Local.Boot).Files) {
 				t.Error("the directory has changed")
 			}
 		})

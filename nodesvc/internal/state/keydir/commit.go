@@ -5,101 +5,115 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
+// committer turns the findings of a cut into records, replicates them, and makes the findings the new baseline.
+type committer struct {
+	how       *Cut
+	local     *localdirs.Set
+	tree      *tree
+	events    *events
+	databases *databaseSet
+	baseline  *baseline
+	budget    *budget
+	findings  *findings
+	judge     *judge
+
+	staged [][]byte
+	size   int // of these
+}
+
 // stage sends records that have no effect without the last one.
-func (c *cut) stage(record []byte) error {
+func (c *committer) stage(record []byte) error {
 	c.staged = append(c.staged, record)
 	c.size += len(record)
 	if c.size < stagedMax {
-		return c.failed
+		return c.budget.failed
 	}
 	return c.sendStaged()
 }
 
-func (c *cut) sendStaged() error {
-	if len(c.staged) > 0 && c.checkWanted() == nil {
-		c.failed = c.Replicate(c.staged)
+func (c *committer) sendStaged() error {
+	if len(c.staged) > 0 && c.budget.checkWanted() == nil {
+		c.budget.failed = c.how.Replicate(c.staged)
 		c.staged = nil
 		c.size = 0
 	}
-	return c.failed
+	return c.budget.failed
 }
 
 // replicate replicates what the cut has found, if it differs from the store.
-func (c *cut) replicate() (isChanged bool, err error) {
-	growth := c.growthOf(nil)
-	if growth < 0 && c.Shrinks != nil {
-		c.Shrinks()
+func (c *committer) replicate() (isChanged bool, err error) {
+	growth := c.findings.growthOf(nil)
+	if growth < 0 && c.how.Shrinks != nil {
+		c.how.Shrinks()
 	}
-	c.grown += max(0, Growth{Bytes: growth, Files: c.added}.weight())
-	if c.growth > 0 {
-		c.grown = 0
-	}
+	c.budget.spend(growth)
 	draft, err := c.draft()
 	if err == nil {
-		err = c.keepDoubted()
+		err = c.judge.keepDoubted()
 	}
 	if err != nil {
 		return false, err
 	}
-	if removed := c.removedFiles(); len(removed) > 0 && c.Loses != nil {
-		c.Loses(removed)
+	if removed := c.judge.removedFiles(); len(removed) > 0 && c.how.Loses != nil {
+		c.how.Loses(removed)
 	}
-	isNew := c.index.Version == 0 && !c.host.Local.IsShared()
-	isChanged = !draft.IsEmpty() || isNew || c.Origin != (dirstore.Origin{}) || c.Value != nil
+	isNew := c.baseline.index.Version == 0 && !c.local.IsShared()
+	isChanged = !draft.IsEmpty() || isNew || c.how.Origin != (dirstore.Origin{}) || c.how.Value != nil
 	if isChanged {
 		if err := c.send(draft); err != nil {
 			return false, err
 		}
-		c.stamps.Set(".", filestat.Stamped{Stamp: c.stamps.Files["."].Stamp, Tag: c.index.Tag})
+		c.baseline.stamps.Set(".", filestat.Stamped{Stamp: c.baseline.stamps.Files["."].Stamp, Tag: c.baseline.index.Tag})
 	}
 	c.accept(isChanged)
 	return isChanged, nil
 }
 
 // accept notes that the store has what the cut has found, and has the directory audited if it was written.
-func (c *cut) accept(isWritten bool) {
-	for name, m := range c.taken {
+func (c *committer) accept(isWritten bool) {
+	for name, m := range c.findings.taken {
 		if name != "." && m&markChanged != 0 {
 			isWritten = true
 		}
 	}
-	c.noteJobs()
+	c.judge.noteJobs()
 	defer c.noteGrowing()
-	for name, v := range c.next {
+	for name, v := range c.findings.next {
 		if v.accept != nil {
 			v.accept()
 		}
 		if !v.Kind.HasContent() {
-			delete(c.notes, name)
+			delete(c.baseline.notes, name)
 		}
 		if v.Kind == dirstore.KindNone {
-			delete(c.stamps.Files, name)
+			delete(c.baseline.stamps.Files, name)
 		} else {
-			isRestamped := c.stamps.Set(name, filestat.Stamped{Stamp: v.stamp, Tag: v.Tag, Standing: v.standing})
+			isRestamped := c.baseline.stamps.Set(name, filestat.Stamped{Stamp: v.stamp, Tag: v.Tag, Standing: v.standing})
 			if isRestamped && v.Kind.HasContent() {
 				isWritten = true
 			}
 		}
 	}
-	c.stamps.Flush()
+	c.baseline.stamps.Flush()
 	if isWritten {
-		c.NoteWrite()
+		c.baseline.noteWrite()
 	}
 	c.closeSomeDatabases()
-	if c.Program != nil && !c.IsAwaited {
-		c.awaitJournals()
+	if c.how.Program != nil && !c.how.IsAwaited {
+		c.databases.awaitJournals()
 	}
 }
 
 // draft returns the change of the index.
-func (c *cut) draft() (*dirstore.Draft, error) {
+func (c *committer) draft() (*dirstore.Draft, error) {
 	c.noteParents()
-	change := c.index.NewDraft(c.form(), c.lastID, c.Origin)
-	change.HasAttributes = c.keepsAttributes()
-	for _, v := range c.next {
-		if c.differs(v) {
+	change := c.baseline.index.NewDraft(c.findings.form(), c.findings.lastID, c.how.Origin)
+	change.HasAttributes = c.findings.keepsAttributes()
+	for _, v := range c.findings.next {
+		if c.findings.differs(v) {
 			change.Set(v.Entry)
 		}
 	}
@@ -113,8 +127,8 @@ func (c *cut) draft() (*dirstore.Draft, error) {
 }
 
 // differs reports whether the index has something else at the path of a version.
-func (c *cut) differs(v *version) bool {
-	old, existed := c.index.Entries[v.Path]
+func (f *findings) differs(v *version) bool {
+	old, existed := f.baseline.index.Entries[v.Path]
 	if !existed {
 		return v.Kind != dirstore.KindNone
 	}
@@ -122,68 +136,68 @@ func (c *cut) differs(v *version) bool {
 }
 
 // form returns that of the index after the cut. Only an import takes a directory out of the sandbox.
-func (c *cut) form() byte {
-	if c.keepsLinksAsText() {
+func (f *findings) form() byte {
+	if f.keepsLinksAsText() {
 		return dirstore.FormImage
 	}
-	staysSandboxed := c.IsSandboxed() && c.Origin == (dirstore.Origin{})
-	if c.host.Local.Config.Alias != "" || staysSandboxed {
+	staysSandboxed := f.baseline.isSandboxed() && f.how.Origin == (dirstore.Origin{})
+	if f.local.Config.Alias != "" || staysSandboxed {
 		return dirstore.FormSandboxed
 	}
 	return dirstore.FormPlain
 }
 
 // keepsLinksAsText reports whether the index has dirstore.FormImage after the cut. Only an import ends that.
-func (c *cut) keepsLinksAsText() bool {
-	staysText := c.index.Form == dirstore.FormImage && c.Origin == (dirstore.Origin{})
-	return c.LinksAreText || staysText
+func (f *findings) keepsLinksAsText() bool {
+	staysText := f.baseline.index.Form == dirstore.FormImage && f.how.Origin == (dirstore.Origin{})
+	return f.how.LinksAreText || staysText
 }
 
-func (c *cut) send(draft *dirstore.Draft) error {
-	for _, v := range c.next {
-		if v.isOverwritten && c.Program != nil {
-			if !c.Program.WasTerminated() && c.Program.IsEnding() {
+func (c *committer) send(draft *dirstore.Draft) error {
+	for _, v := range c.findings.next {
+		if v.isOverwritten && c.how.Program != nil {
+			if !c.how.Program.WasTerminated() && c.how.Program.IsEnding() {
 				return ErrEnded
 			}
 			break
 		}
 	}
-	if c.Value != nil {
-		c.commit.SetValue(c.Value)
+	if c.how.Value != nil {
+		c.findings.commit.SetValue(c.how.Value)
 	}
-	if c.Tally != nil {
-		draft.Tally = c.Tally()
+	if c.how.Tally != nil {
+		draft.Tally = c.how.Tally()
 	}
-	record, err := draft.Finish(c.commit)
+	record, err := draft.Finish(c.findings.commit)
 	if err == nil {
-		err = c.Check()
+		err = c.baseline.check()
 	}
 	if err != nil {
 		return err
 	}
-	c.setVersion(versionPending)
-	defer func() { c.setVersion(c.index.Version) }()
-	if err := c.Replicate(append(c.staged, record)); err != nil {
+	c.baseline.version.Store(versionPending)
+	defer func() { c.baseline.version.Store(c.baseline.index.Version) }()
+	if err := c.how.Replicate(append(c.staged, record)); err != nil {
 		return err
 	}
-	version, _ := c.host.Local.Config.Store.DirectoryVersion(c.slot, c.key) // after an error, Check fails
+	version, _ := c.local.Config.Store.DirectoryVersion(c.tree.slot, c.tree.key) // after an error, Check fails
 	draft.Accept(version)
 	return nil
 }
 
 // noteParents adds the times of the directories whose entries the cut changes. These times have no events.
-func (c *cut) noteParents() {
+func (c *committer) noteParents() {
 	parents := make(map[string]bool)
-	for name, v := range c.next {
-		if v.stamp.Inode != c.stamps.Files[name].Inode || v.Kind != c.index.Entries[name].Kind {
+	for name, v := range c.findings.next {
+		if v.stamp.Inode != c.baseline.stamps.Files[name].Inode || v.Kind != c.baseline.index.Entries[name].Kind {
 			parents[path.Dir(name)] = true
 		}
 	}
 	for name := range parents {
-		if e := c.entryAt(name); e.Kind == dirstore.KindDirectory {
-			if info, err := c.root.Lstat(name); err == nil {
+		if e := c.findings.entryAt(name); e.Kind == dirstore.KindDirectory {
+			if info, err := c.tree.root.Lstat(name); err == nil {
 				e.Modified = info.ModTime().UnixNano()
-				c.next[name] = &version{Entry: e}
+				c.findings.next[name] = &version{Entry: e}
 			}
 		}
 	}

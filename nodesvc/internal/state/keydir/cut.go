@@ -3,6 +3,8 @@ package keydir
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"slices"
 	"syscall"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -97,33 +100,54 @@ type Cut struct {
 	Value []byte
 }
 
-// cut is a Cut in progress.
+// cut is a Cut in progress. It makes passes until its findings are the directory at one moment, and has them committed.
 type cut struct {
-	Cut
-	*Directory
-	commit *keystate.Commit
-	staged [][]byte
-	size   int   // of these
-	failed error // of Replicate, or of the budget
-	began  time.Time
-	growth int64 // the weight that Cut.MayGrow has allowed
-	added  int64 // files, as the last survey has counted them
+	host      *Host
+	tree      *tree
+	events    *events
+	databases *databaseSet
+	baseline  *baseline
+	outside   *outside.Files // may be nil
 
-	taken        map[string]mark     // all marks so far
-	next         map[string]*version // what the cut has found
-	claims       map[keystate.FileID]string
-	lastID       keystate.FileID
-	attempts     map[string]int  // that have failed
-	anchor       string          // the database that is to be read last, see pass
-	readLast     string          // the path that was read last, if it is a database and that has succeeded
-	inUse        map[string]bool // databases that have gone while the program had them open
-	damage       error           // the localdirs.Refusal of a file that no further pass can mend
-	stagesAtOnce bool            // see stageGrown
+	how       Cut
+	budget    budget
+	progress  progress
+	findings  findings
+	survey    survey
+	plain     plainReader
+	sqlite    databaseReader
+	judge     judge
+	committer committer
+}
+
+// progress says whether a cut needs another pass.
+type progress struct {
+	events *events
+
+	attempts map[string]int // that have failed
 
 	// Of the present pass.
 	passBegan            time.Time
 	isChanged, isWaiting bool
 	isPostponed          bool
+}
+
+// findings are what the passes of a cut have found so far, above the baseline, and the ids and pages of these files.
+type findings struct {
+	how       *Cut
+	local     *localdirs.Set
+	tree      *tree
+	events    *events
+	databases *databaseSet
+	baseline  *baseline
+	progress  *progress
+
+	taken  map[string]mark     // all marks so far
+	next   map[string]*version // what the cut has found
+	inUse  map[string]bool     // databases that have gone while the program had them open
+	commit *keystate.Commit
+	claims map[keystate.FileID]string
+	lastID keystate.FileID
 }
 
 // version is what a cut has found at a path.
@@ -151,33 +175,65 @@ type version struct {
 // Cut replicates the directory as it is at one moment after the call, and reports whether it had changed. After an error of Replicate
 // that may have had an effect, or one that wraps localdirs.ErrOutdated or a localdirs.Refusal, the caller stops the program, and places the directory again.
 // After other errors, the next cut has these changes, too.
-func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
-	c := d.newCut(how)
-	d.host.watches.Drain()
-	unanswered := d.swapUnanswered("")
-	if how.Program == nil {
-		d.addMark(".", markNamed)
+func (d *Directory) Cut(how Cut) (isChanged bool, err error) { return d.newCut(how).run() }
+
+// newCut connects the parts of a cut, which take one allocation together.
+func (d *Directory) newCut(how Cut) *cut {
+	c := &cut{host: d.host, tree: &d.tree, events: &d.events, databases: &d.databases, baseline: &d.baseline, outside: d.outside, how: how}
+	c.budget = budget{how: &c.how, local: c.host.Local, tree: c.tree, baseline: c.baseline, began: time.Now()}
+	c.progress = progress{events: c.events, attempts: make(map[string]int)}
+	c.findings = findings{
+		how: &c.how, local: c.host.Local, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline, progress: &c.progress,
+		taken: make(map[string]mark), next: make(map[string]*version), inUse: make(map[string]bool),
+		claims: make(map[keystate.FileID]string), lastID: c.baseline.index.LastID,
+	}
+	c.judge = judge{how: &c.how, host: c.host, tree: c.tree, events: c.events, baseline: c.baseline, progress: &c.progress, findings: &c.findings}
+	c.survey = survey{
+		how: &c.how, host: c.host, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
+		budget: &c.budget, progress: &c.progress, findings: &c.findings, judge: &c.judge,
+	}
+	c.plain = plainReader{
+		how: &c.how, host: c.host, tree: c.tree, events: c.events, baseline: c.baseline,
+		budget: &c.budget, progress: &c.progress, findings: &c.findings, survey: &c.survey, judge: &c.judge,
+	}
+	c.sqlite = databaseReader{
+		how: &c.how, host: c.host, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
+		budget: &c.budget, progress: &c.progress, findings: &c.findings, survey: &c.survey, judge: &c.judge,
+	}
+	c.committer = committer{
+		how: &c.how, local: c.host.Local, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
+		budget: &c.budget, findings: &c.findings, judge: &c.judge,
+	}
+	c.findings.commit = c.host.Local.Config.Store.NewCommit(c.tree.slot, c.tree.key, c.committer.stage)
+	return c
+}
+
+func (c *cut) run() (isChanged bool, err error) {
+	c.host.watches.Drain()
+	unanswered := c.events.swapUnanswered("")
+	if c.how.Program == nil {
+		c.events.addMark(".", markNamed)
 	}
 	c.markUnstoredAttributes()
 	mayDefer := c.mayDeferTouches(unanswered != "")
 	if !mayDefer {
 		c.markTouched()
 	}
-	if err = d.Check(); err == nil {
+	if err = c.baseline.check(); err == nil {
 		err = c.capture()
 	}
 	isDeferred := err == nil && mayDefer && c.deferTouches()
 	if isDeferred {
-		c.accept(false)
+		c.committer.accept(false)
 	} else if err == nil {
-		isChanged, err = c.replicate()
+		isChanged, err = c.committer.replicate()
 	}
 	if err != nil {
-		for name, m := range c.taken {
-			d.addMark(name, m)
+		for name, m := range c.findings.taken {
+			c.events.addMark(name, m)
 		}
 		if unanswered != "" {
-			d.swapUnanswered(unanswered)
+			c.events.swapUnanswered(unanswered)
 		}
 	}
 	if errors.Is(err, keystate.ErrStale) {
@@ -186,60 +242,51 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	return isChanged, err
 }
 
-func (d *Directory) newCut(how Cut) *cut {
-	c := &cut{
-		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
-		lastID: d.index.LastID, attempts: make(map[string]int), inUse: make(map[string]bool), began: time.Now(),
-	}
-	c.commit = d.host.Local.Config.Store.NewCommit(d.slot, d.key, c.stage)
-	return c
-}
-
 // capture reads what has changed, until a pass finds that nothing more has.
 func (c *cut) capture() error {
 	isFrozen := false
 	freeze := func(is bool) {
-		if is != isFrozen && c.Program != nil {
+		if is != isFrozen && c.how.Program != nil {
 			isFrozen = is
 			if is {
-				c.Program.Signal(syscall.SIGSTOP)
+				c.how.Program.Signal(syscall.SIGSTOP)
 			} else {
-				c.Program.Signal(syscall.SIGCONT)
+				c.how.Program.Signal(syscall.SIGCONT)
 			}
 		}
 	}
 	defer freeze(false)
 	restless := 0
 	for passes := 0; ; passes++ {
-		c.isChanged = false
-		c.isWaiting = false
-		c.passBegan = time.Now()
+		c.progress.isChanged = false
+		c.progress.isWaiting = false
+		c.progress.passBegan = time.Now()
 		if err := c.pass(passes == 0); err != nil {
 			return err
 		}
 		switch {
-		case c.checkWanted() != nil:
-			return c.failed
-		case !c.isChanged && !c.isWaiting && !c.catchUp() && c.stageGrown():
-			if !c.isDeleting() {
-				return cmp.Or(c.checkPlace(), c.checkLinks())
+		case c.budget.checkWanted() != nil:
+			return c.budget.failed
+		case !c.progress.isChanged && !c.progress.isWaiting && !c.plain.catchUp() && c.plain.stageGrown():
+			if !c.judge.isDeleting() {
+				return cmp.Or(c.tree.checkPlace(), c.checkLinks())
 			}
 			freeze(false)
 			time.Sleep(deletionPause)
 			restless = 0
-		case c.isPostponed:
+		case c.progress.isPostponed:
 			return ErrRewriting
-		case passes > passesMax && time.Since(c.began) > timeMax:
+		case passes > passesMax && time.Since(c.budget.began) > timeMax:
 			return ErrRestless
-		case c.isWaiting:
+		case c.progress.isWaiting:
 			freeze(false)
-			if c.Waits != nil {
-				c.Waits()
+			if c.how.Waits != nil {
+				c.how.Waits()
 			}
-			time.Sleep(min(max(waitPause, 4*(time.Since(c.passBegan)-waitPause)), waitPauseMax))
+			time.Sleep(min(max(waitPause, 4*(time.Since(c.progress.passBegan)-waitPause)), waitPauseMax))
 		default:
 			restless++
-			isSlow := restless > 1 && time.Since(c.passBegan) > slowPass
+			isSlow := restless > 1 && time.Since(c.progress.passBegan) > slowPass
 			freeze(isFrozen || restless >= freezeAfter || isSlow)
 		}
 	}
@@ -253,38 +300,55 @@ func (c *cut) pass(isFirst bool) error {
 	if err := c.copyOutside(); err != nil {
 		return err
 	}
-	marks := c.takeMarks()
+	marks := c.events.takeMarks()
 	if marks == nil {
 		marks = make(map[string]mark)
 	}
 	for name, m := range marks {
-		c.taken[name] |= m
+		c.findings.taken[name] |= m
 		marks[name] &^= markUnlinked | markUnrequested // they are about the stored file, so no pass may hand them on
-		if isFirst && c.databaseAt(name) != nil {
-			c.anchor = name
+		if isFirst && c.databases.at(name) != nil {
+			c.sqlite.anchor = name
 		}
 	}
-	for name := range c.writers {
+	for name := range c.baseline.writers {
 		marks[name] |= markPolled
 	}
-	for _, db := range c.openDatabases() {
+	for _, db := range c.databases.opened() {
 		if isFirst || db.isWriting() {
 			marks[db.name] |= markPolled
 		}
 	}
-	anchor := c.anchor
-	wasReadLast := c.anchor == c.readLast
+	anchor := c.sqlite.anchor
+	wasReadLast := c.sqlite.anchor == c.sqlite.readLast
 	postponed := mark(0)
-	if marks[anchor]&markChanged == 0 && c.databaseAt(anchor) != nil {
+	if marks[anchor]&markChanged == 0 && c.databases.at(anchor) != nil {
 		postponed = marks[anchor]
 		delete(marks, anchor)
 	}
 	if err := c.read(marks); err != nil || postponed == 0 {
 		return err
 	}
-	if wasReadLast && !c.isChanged && !c.isWaiting {
-		c.addMark(anchor, postponed)
+	if wasReadLast && !c.progress.isChanged && !c.progress.isWaiting {
+		c.events.addMark(anchor, postponed)
 		return nil
 	}
 	return c.read(map[string]mark{anchor: postponed})
+}
+
+// read reads the marked paths.
+func (c *cut) read(marks map[string]mark) error {
+	if len(marks) == 0 {
+		return nil
+	}
+	if err := c.survey.seeAll(marks); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.survey.seen)) { // and each database before its log
+		c.sqlite.readLast = ""
+		if err := c.survey.retried(name, c.survey.seen[name].mark, c.readPath(name, c.survey.seen[name])); err != nil {
+			return err
+		}
+	}
+	return nil
 }

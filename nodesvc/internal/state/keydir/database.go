@@ -25,7 +25,7 @@ type database struct {
 	known    dbfile.Mark // of the stored state, while the file is closed; zero: every page has to be compared
 
 	dir  *safedir.Dir // in which the file is opened, so that no link is followed to it
-	file *dbfile.File // nil: it is closed. It is set with the Directory's lock
+	file *dbfile.File // nil: it is closed. It is set with the lock of the events
 }
 
 // databaseVersion is what a cut has read of a database.
@@ -44,94 +44,103 @@ func (v databaseVersion) is(of *database, changes *dbfile.Changes) bool {
 
 func (db *database) isWriting() bool { return db.file.IsWriting() }
 
-// addDatabase begins to follow a database. isStored says that the store has what it holds with this stamp.
-func (d *Directory) addDatabase(name string, now filestat.Stamp, isStored bool) *database {
-	db := &database{name: name, inode: now.Inode, activity: dbfile.NewActivity(now.OfDatabase(), d.host.watches.Drain)}
-	db.activity.Alias = dbfile.Alias{Dir: d.path, Path: d.host.Local.Config.Alias}
-	db.activity.FollowsJournals = !d.host.Local.IsShared()
+// databaseSet has the databases of a directory, and opens and closes their files.
+type databaseSet struct {
+	host   *Host
+	tree   *tree
+	events *events
+
+	byName map[string]*database // the lock of the events guards it
+}
+
+// add begins to follow a database. isStored says that the store has what it holds with this stamp.
+func (s *databaseSet) add(name string, now filestat.Stamp, isStored bool) *database {
+	db := &database{name: name, inode: now.Inode, activity: dbfile.NewActivity(now.OfDatabase(), s.host.watches.Drain)}
+	db.activity.Alias = dbfile.Alias{Dir: s.tree.path, Path: s.host.Local.Config.Alias}
+	db.activity.FollowsJournals = !s.host.Local.IsShared()
 	if isStored {
 		db.known.Stamp = now.OfDatabase()
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.databases[name] = db
+	s.events.mu.Lock()
+	defer s.events.mu.Unlock()
+	s.byName[name] = db
 	return db
 }
 
-// dropDatabase ends that, if the path is one. The files beside it are plain files from then on.
-func (d *Directory) dropDatabase(name string) {
-	if db := d.databaseAt(name); db != nil {
-		d.closeDatabase(db)
-		d.mu.Lock()
-		delete(d.databases, name)
-		delete(d.unlinked, name)
-		d.mu.Unlock()
-		d.removeAwaitedJournal(db)
-		d.markBesides(name)
+// drop ends that, if the path is one. The files beside it are plain files from then on.
+func (s *databaseSet) drop(name string) {
+	if db := s.at(name); db != nil {
+		s.close(db)
+		s.events.mu.Lock()
+		delete(s.byName, name)
+		delete(s.events.unlinked, name)
+		s.events.mu.Unlock()
+		s.removeAwaitedJournal(db)
+		s.events.markBesides(name)
 	}
 }
 
 // awaitJournals prepares the databases for commits, see dbfile.File.AwaitJournal. The program can see these journals. So they come when a
 // request enters or a job is at work, and not just after a response, when the program may be cleaning up.
-func (d *Directory) awaitJournals() {
+func (s *databaseSet) awaitJournals() {
 	var files []*dbfile.File
-	d.mu.Lock()
-	for _, db := range d.databases {
+	s.events.mu.Lock()
+	for _, db := range s.byName {
 		if db.file != nil {
 			files = append(files, db.file)
 		}
 	}
-	d.mu.Unlock()
+	s.events.mu.Unlock()
 	for _, file := range files {
 		file.AwaitJournal()
 	}
 }
 
 // removeAwaitedJournal removes the empty journal of a database that has gone. It would become a file of the key.
-func (d *Directory) removeAwaitedJournal(db *database) {
+func (s *databaseSet) removeAwaitedJournal(db *database) {
 	if !db.activity.HasAwaitedJournal() {
 		return
 	}
-	_, err := d.root.Lstat(db.name)
+	_, err := s.tree.root.Lstat(db.name)
 	if errors.Is(err, fs.ErrNotExist) {
-		_ = d.root.Remove(db.name + "-journal") // it may have gone with its directory
+		_ = s.tree.root.Remove(db.name + "-journal") // it may have gone with its directory
 	}
 }
 
-// loseDatabase is dropDatabase for a path that has no database any more.
-func (c *cut) loseDatabase(name string) {
-	if db := c.databaseAt(name); db != nil && db.file != nil && db.file.IsOpenElsewhere() {
-		c.inUse[name] = true
+// lose is databaseSet.drop for a path that has no database any more.
+func (r *databaseReader) lose(name string) {
+	if db := r.databases.at(name); db != nil && db.file != nil && db.file.IsOpenElsewhere() {
+		r.findings.inUse[name] = true
 	}
-	c.dropDatabase(name)
+	r.databases.drop(name)
 }
 
-func (d *Directory) markBesides(name string) {
+func (e *events) markBesides(name string) {
 	for _, suffix := range dbpath.Suffixes {
 		if suffix != "" {
-			d.addMark(name+suffix, markPolled)
+			e.addMark(name+suffix, markPolled)
 		}
 	}
 }
 
-func (d *Directory) databaseAt(name string) *database {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.databases[name]
+func (s *databaseSet) at(name string) *database {
+	s.events.mu.Lock()
+	defer s.events.mu.Unlock()
+	return s.byName[name]
 }
 
-func (d *Directory) allDatabases() []*database {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Collect(maps.Values(d.databases))
+func (s *databaseSet) all() []*database {
+	s.events.mu.Lock()
+	defer s.events.mu.Unlock()
+	return slices.Collect(maps.Values(s.byName))
 }
 
-func (d *Directory) openDatabases() []*database {
-	return slices.DeleteFunc(d.allDatabases(), func(db *database) bool { return db.file == nil })
+func (s *databaseSet) opened() []*database {
+	return slices.DeleteFunc(s.all(), func(db *database) bool { return db.file == nil })
 }
 
-func (d *Directory) openDatabase(db *database, seen fs.FileInfo) (err error) {
-	if db.dir, err = d.root.Sub(path.Dir(db.name)); err != nil {
+func (s *databaseSet) open(db *database, seen fs.FileInfo) (err error) {
+	if db.dir, err = s.tree.root.Sub(path.Dir(db.name)); err != nil {
 		return err
 	}
 	file, err := dbfile.OpenExactly(db.pathInDir(), db.activity, db.known)
@@ -142,19 +151,19 @@ func (d *Directory) openDatabase(db *database, seen fs.FileInfo) (err error) {
 		db.dir.Close()
 		return err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	s.events.mu.Lock()
+	defer s.events.mu.Unlock()
 	db.file = file
 	return nil
 }
 
 func (db *database) pathInDir() string { return db.dir.Path(path.Base(db.name)) }
 
-func (d *Directory) closeDatabase(db *database) {
-	d.mu.Lock()
+func (s *databaseSet) close(db *database) {
+	s.events.mu.Lock()
 	file := db.file
 	db.file = nil
-	d.mu.Unlock()
+	s.events.mu.Unlock()
 	if file != nil {
 		db.known = file.Mark()
 		_ = file.Close() // nothing was written
@@ -163,14 +172,14 @@ func (d *Directory) closeDatabase(db *database) {
 }
 
 // closeSomeDatabases closes those that the cut has not changed, while too many are open.
-func (c *cut) closeSomeDatabases() {
-	open := c.openDatabases()
+func (c *committer) closeSomeDatabases() {
+	open := c.databases.opened()
 	count := len(open)
 	for _, db := range open {
-		isChanged := c.next[db.name] != nil && c.next[db.name].database.changes != nil
+		isChanged := c.findings.next[db.name] != nil && c.findings.next[db.name].database.changes != nil
 		mayClose := !isChanged || len(open) > 2*openDatabasesMax
 		if count > openDatabasesMax && mayClose && !db.isWriting() {
-			c.closeDatabase(db)
+			c.databases.close(db)
 			count--
 		}
 	}

@@ -191,19 +191,19 @@ func TestGuard(t *testing.T) {
 	for _, isAwake := range []bool{true, false} {
 		p := newSite(t)
 		want := describe(t, p.Path())
-		info, err := os.Stat(p.guard)
+		info, err := os.Stat(p.tree.guard)
 		check(t, err)
-		if info.ModTime().Year() > 1970 || p.guard > p.Path() {
-			t.Errorf("%s is from %v", p.guard, info.ModTime())
+		if info.ModTime().Year() > 1970 || p.tree.guard > p.Path() {
+			t.Errorf("%s is from %v", p.tree.guard, info.ModTime())
 		}
 		remover, err := os.OpenRoot(p.Path())
 		check(t, err)
 		if isAwake {
-			check(t, os.Remove(p.guard), remover.Remove("run"))
+			check(t, os.Remove(p.tree.guard), remover.Remove("run"))
 			p.wantStoreWins(p.tryCut())
 		} else {
 			p.sleep()
-			check(t, os.Remove(p.guard), remover.Remove("run"))
+			check(t, os.Remove(p.tree.guard), remover.Remove("run"))
 			p.wake()
 		}
 		check(t, remover.RemoveAll("uploads"), remover.Close())
@@ -217,11 +217,11 @@ func TestGuard(t *testing.T) {
 func TestDirectoryOfEarlierVersion(t *testing.T) {
 	p := newSite(t)
 	p.sleep()
-	p.stamps.Files["."] = filestat.Stamped{Tag: p.index.Tag, IsExact: true}
-	check(t, p.stamps.Save(), os.Remove(p.guard))
-	before := p.stamps.Files["run"]
+	p.baseline.stamps.Files["."] = filestat.Stamped{Tag: p.baseline.index.Tag, IsExact: true}
+	check(t, p.baseline.stamps.Save(), os.Remove(p.tree.guard))
+	before := p.baseline.stamps.Files["run"]
 	p.wake()
-	if p.guard == "" || !p.IsGuarded() || p.stamps.Files["run"] != before {
+	if p.tree.guard == "" || !p.IsGuarded() || p.baseline.stamps.Files["run"] != before {
 		t.Error("there is no guard, or the files were written again")
 	}
 	p.wantReplicated()
@@ -295,7 +295,7 @@ func TestFileIsDeletedUnderAnotherName(t *testing.T) {
 	p := newPair(t)
 	p.write("a", "first")
 	p.cut()
-	if filestat.BornAt(p.root, "a") == 0 {
+	if filestat.BornAt(p.tree.root, "a") == 0 {
 		t.Skip("the file system of temporary files has no times of creation")
 	}
 	p.awaitAge("a")

@@ -24,34 +24,12 @@ const remedyExclude = "change that, or leave it out with --exclude"
 // Directory is the directory of a key while a program may use it. Cut, Audit, Expire, Fill, MayChange, MayCommit, Recheck, Tidy and Close are
 // called one at a time; the other methods, at any time.
 type Directory struct {
-	host     *Host
-	slot     api.Slot
-	key      []byte
-	path     string
-	root     *safedir.Dir
-	rootInfo fs.FileInfo
-	guard    string // its path; empty: there is none
-	restores uint64 // of the slot, before the directory was placed
-
-	index   *dirstore.Index
-	stamps  *filestat.Stamps
-	hashes  map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
-	watches map[string]*dirwatch.Watch
-	writers map[string]*writer // of the plain files that are open for writing
-	notes   fileNotes
-	touched touches
-	outside *outside.Files // nil: no image runs, or one without volumes
-
-	hasSoughtAttributes bool // see markUnstoredAttributes
-
-	grown     int64      // bytes, see cut.allow
-	extended  []extended // see recheck.go
-	deletedAt time.Time  // when a cut has last retained files
-	// recall returns what the last listing of all files has said of one, or nil. It is nil unless that was made while no program ran.
-	recall func(name string) fs.FileInfo
-
-	isUnaudited atomic.Bool // a round has not ended
-	events
+	host      *Host
+	tree      tree
+	events    events
+	databases databaseSet
+	baseline  baseline
+	outside   *outside.Files // nil: no image runs, or one without volumes
 }
 
 // Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
@@ -76,8 +54,8 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(api.Slot, []byte) (*
 		return nil, err
 	}
 	d := h.newDirectory(slot, key, placed)
-	d.restores = restores
-	if d.root, err = safedir.Trusted.Sub(d.path); err != nil {
+	d.baseline.restores = restores
+	if d.tree.root, err = safedir.Trusted.Sub(d.tree.path); err != nil {
 		return nil, err
 	}
 	if err := d.watchAll(); err != nil {
@@ -85,58 +63,60 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(api.Slot, []byte) (*
 		return nil, err
 	}
 	if h.Local.IsShared() { // the service may have written before the watch began
-		d.addMark(".", markNamed)
+		d.events.addMark(".", markNamed)
 	}
-	if standing := d.stamps.Standing(); standing != audit.Audited {
-		h.Local.Config.Audits.Found(d.auditName(), standing)
-		d.isUnaudited.Store(true)
+	if standing := d.baseline.stamps.Standing(); standing != audit.Audited {
+		h.Local.Config.Audits.Found(d.tree.name(), standing)
+		d.baseline.isUnaudited.Store(true)
 	}
 	h.opened.Store(string(key), d)
 	return d, nil
 }
 
 func (h *Host) newDirectory(slot api.Slot, key []byte, placed *place.Placed) *Directory {
-	d := &Directory{
-		host:    h,
-		slot:    slot,
-		key:     key,
-		path:    h.Local.DataOf(slot, key),
-		guard:   placed.Guard,
-		index:   placed.Index,
-		stamps:  placed.Stamps,
-		hashes:  make(map[keystate.FileID][]uint64),
-		watches: make(map[string]*dirwatch.Watch),
-		writers: make(map[string]*writer),
-		notes:   make(fileNotes, len(placed.Unverified)),
-		events:  newEvents(placed.Index.Version),
+	d := &Directory{host: h}
+	d.tree = tree{
+		host: h, events: &d.events,
+		slot: slot, key: key, path: h.Local.DataOf(slot, key), guard: placed.Guard, watches: make(map[string]*dirwatch.Watch),
 	}
+	d.events = events{
+		host: h, databases: &d.databases, index: placed.Index,
+		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark), unlinked: make(map[string]*database),
+	}
+	d.databases = databaseSet{host: h, tree: &d.tree, events: &d.events, byName: make(map[string]*database)}
+	d.baseline = baseline{
+		host: h, tree: &d.tree,
+		index: placed.Index, stamps: placed.Stamps, hashes: make(map[keystate.FileID][]uint64), writers: make(map[string]*writer),
+		notes: make(fileNotes, len(placed.Unverified)),
+	}
+	d.baseline.version.Store(placed.Index.Version)
 	for name := range placed.Unverified {
-		d.notes[name] = fileNote{isUnverified: true}
+		d.baseline.notes[name] = fileNote{isUnverified: true}
 	}
 	if listed := placed.Listed; listed != nil {
-		d.recall = func(name string) fs.FileInfo { return listed[name] }
+		d.tree.recall = func(name string) fs.FileInfo { return listed[name] }
 	}
 	for _, name := range placed.Missed {
-		d.addMark(name, markLost)
+		d.events.addMark(name, markLost)
 	}
 	return d
 }
 
 func (d *Directory) watchAll() (err error) {
-	if d.rootInfo, err = d.root.Lstat("."); err != nil {
+	if d.tree.rootInfo, err = d.tree.root.Lstat("."); err != nil {
 		return err
 	}
-	kept, _ := d.host.marks.LoadAndDelete(string(d.key))
+	kept, _ := d.host.marks.LoadAndDelete(string(d.tree.key))
 	marks, _ := kept.(map[string]dbfile.Mark)
-	for name, placed := range d.stamps.Files {
-		switch kind := d.index.Entries[name].Kind; {
+	for name, placed := range d.baseline.stamps.Files {
+		switch kind := d.baseline.index.Entries[name].Kind; {
 		case kind == dirstore.KindDatabase:
-			isUnwritten := placed.Stamp == filestat.DatabaseStamp(d.root, name)
-			if db := d.addDatabase(name, placed.Stamp, isUnwritten && placed.IsExact); isUnwritten && marks[name].Stamp == placed.OfDatabase() {
+			isUnwritten := placed.Stamp == filestat.DatabaseStamp(d.tree.root, name)
+			if db := d.databases.add(name, placed.Stamp, isUnwritten && placed.IsExact); isUnwritten && marks[name].Stamp == placed.OfDatabase() {
 				db.known = marks[name]
 			}
 		case kind == dirstore.KindDirectory || name == ".":
-			dir, err := d.watch(name)
+			dir, err := d.tree.watch(name)
 			if err != nil && d.host.Local.IsShared() {
 				continue // the first cut finds out why
 			} else if err != nil {
@@ -149,26 +129,43 @@ func (d *Directory) watchAll() (err error) {
 }
 
 // Path returns the path of the directory.
-func (d *Directory) Path() string { return d.path }
+func (d *Directory) Path() string { return d.tree.path }
 
-// IsSandboxed reports whether the directory was written in a sandbox. No cut runs.
-func (d *Directory) IsSandboxed() bool {
-	return d.index.Form == dirstore.FormSandboxed || d.index.Form == dirstore.FormImage
+// baseline is what the last cut has left for the next one: what the store has of a directory, and what cuts have learned about its files.
+type baseline struct {
+	host *Host
+	tree *tree
+
+	index     *dirstore.Index
+	stamps    *filestat.Stamps
+	hashes    map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
+	writers   map[string]*writer           // of the plain files that are open for writing
+	notes     fileNotes
+	touched   touches
+	extended  []extended // see recheck.go
+	grown     int64      // bytes, see budget.allow
+	deletedAt time.Time  // when a cut has last retained files
+
+	hasSoughtAttributes bool // see markUnstoredAttributes
+
+	// Any goroutine reads these.
+	restores    uint64        // of the slot, before the directory was placed
+	version     atomic.Uint64 // of the index in the store
+	isUnaudited atomic.Bool   // a round has not ended
 }
 
-// Check returns localdirs.ErrOutdated unless the store has what the directory was placed with, or its last cut.
-func (d *Directory) Check() error {
-	d.mu.Lock()
-	before := d.version
-	d.mu.Unlock()
-	version, err := d.host.Local.Config.Store.DirectoryVersion(d.slot, d.key)
+func (b *baseline) isSandboxed() bool {
+	return b.index.Form == dirstore.FormSandboxed || b.index.Form == dirstore.FormImage
+}
+
+func (b *baseline) check() error {
+	before := b.version.Load()
+	version, err := b.host.Local.Config.Store.DirectoryVersion(b.tree.slot, b.tree.key)
 	if err != nil {
 		return err
 	}
-	d.mu.Lock()
-	isOwn := before == versionPending || before != d.version || before == version
-	d.mu.Unlock()
-	if !isOwn || d.host.restoresOf(d.slot) != d.restores {
+	isOwn := before == versionPending || before != b.version.Load() || before == version
+	if !isOwn || b.host.restoresOf(b.tree.slot) != b.restores {
 		return localdirs.ErrOutdated
 	}
 	return nil
@@ -176,39 +173,49 @@ func (d *Directory) Check() error {
 
 // MayChange reports whether a cut may find something although Changed has not said so.
 func (d *Directory) MayChange() bool {
-	d.mu.Lock()
-	isMarked := len(d.marks) > 0
-	d.mu.Unlock()
-	mayVanish := time.Since(d.deletedAt) < localdirs.ReturnWindow // the removal of the directory itself has no event
+	isMarked := d.events.hasMarks()
+	mayVanish := time.Since(d.baseline.deletedAt) < localdirs.ReturnWindow // the removal of the directory itself has no event
 	mayChangeOutside := d.outside != nil && d.outside.MayChange()
-	return isMarked || mayVanish || mayChangeOutside || len(d.writers) > 0 || len(d.touched.names) > 0 || d.MayCommit()
+	return isMarked || mayVanish || mayChangeOutside || len(d.baseline.writers) > 0 || len(d.baseline.touched.names) > 0 || d.MayCommit()
 }
 
 // MayCommit reports whether the last cut has found a transaction that can commit without another event.
 func (d *Directory) MayCommit() bool {
-	return slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
+	return slices.ContainsFunc(d.databases.opened(), (*database).isWriting)
 }
 
 func (d *Directory) unwatchAll() {
-	for _, watch := range d.watches {
+	for _, watch := range d.tree.watches {
 		d.host.watches.Remove(watch)
 	}
-	clear(d.watches)
-	for _, db := range d.allDatabases() {
-		d.dropDatabase(db.name)
+	clear(d.tree.watches)
+	for _, db := range d.databases.all() {
+		d.databases.drop(db.name)
 	}
 }
 
 // Close ends the watch. The caller then calls place.Placer.Clean, unless nothing has changed since the last cut.
 func (d *Directory) Close() {
-	d.host.opened.CompareAndDelete(string(d.key), d)
+	d.host.opened.CompareAndDelete(string(d.tree.key), d)
 	d.unwatchAll()
 	if d.outside != nil {
 		d.outside.Close()
 	}
-	d.stamps.Close()
-	d.root.Close()
+	d.baseline.stamps.Close()
+	d.tree.root.Close()
 }
 
 // Version returns the version of the key's index in the store, as of the last cut. It is 0 if the store has no directory.
-func (d *Directory) Version() uint64 { return d.index.Version }
+func (d *Directory) Version() uint64 { return d.baseline.index.Version }
+
+// Check returns localdirs.ErrOutdated unless the store has what the directory was placed with, or its last cut.
+func (d *Directory) Check() error { return d.baseline.check() }
+
+// IsSandboxed reports whether the directory was written in a sandbox. No cut runs.
+func (d *Directory) IsSandboxed() bool { return d.baseline.isSandboxed() }
+
+// IsInPlace reports whether the directory is still at its path.
+func (d *Directory) IsInPlace() bool { return d.tree.isInPlace() }
+
+// IsGuarded reports whether the directory still has its guard, or never had one.
+func (d *Directory) IsGuarded() bool { return d.tree.isGuarded() }

@@ -49,7 +49,7 @@ func TestBudgets(t *testing.T) {
 			verified := min(size.files, place.EagerMax/place.CostMin)
 			f("a sleep and a wake", effort{500 + 2*size.files + 3*verified + size.bytes/filestat.ReadSize, 16<<10 + 160*size.files + size.bytes}, func() {
 				_, err := p.Cut(Cut{Replicate: p.replicate})
-				for p.NoteWrite(); err == nil && p.here.Local.Config.Audits.Waits(p.auditName()); {
+				for p.NoteWrite(); err == nil && p.here.Local.Config.Audits.Waits(p.tree.name()); {
 					_, err = p.Audit(p.tryCut, false)
 				}
 				check(t, err)
@@ -121,7 +121,7 @@ func TestBudgetWhileATimeWaits(t *testing.T) {
 		check(t, err)
 		defer table.Close()
 		p.cut()
-		later := p.index.Entries["table"].ModifiedAt().Add(time.Second)
+		later := p.baseline.index.Entries["table"].ModifiedAt().Add(time.Second)
 		if p.get(func() { check(t, os.Chtimes(p.at("table"), later, later)) }) {
 			t.Fatal("a read has replicated a time")
 		}

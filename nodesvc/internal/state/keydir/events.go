@@ -40,94 +40,100 @@ const versionPending = math.MaxUint64
 
 // events are what has happened in a directory since the last cut.
 type events struct {
+	host      *Host
+	databases *databaseSet
+	index     *dirstore.Index // for isMarked, which only cuts and audits call
+
 	changed, written chan struct{}
 
 	// Events are handled with the lock of the watches, so none of their methods is called with this one, nor one of a dbfile.File
-	// that takes a lock.
+	// that takes a lock. It also guards the fields of the databases that say so.
 	mu         sync.Mutex
 	marks      map[string]mark
-	databases  map[string]*database
 	unlinked   map[string]*database // those that were deleted since the last request has left
-	version    uint64               // of the index in the store
 	requests   int                  // that wait for their responses
 	unanswered string               // the last path that has changed while there were none
 	changedAt  time.Time
 	flow       flow
 }
 
-func newEvents(version uint64) events {
-	return events{
-		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark),
-		databases: make(map[string]*database), unlinked: make(map[string]*database), version: version,
-	}
-}
-
 // Changed returns a channel that has a value after an event.
-func (d *Directory) Changed() <-chan struct{} { return d.changed }
+func (d *Directory) Changed() <-chan struct{} { return d.events.changed }
 
 // Written returns a channel that has a value after an event that is a change.
-func (d *Directory) Written() <-chan struct{} { return d.written }
+func (d *Directory) Written() <-chan struct{} { return d.events.written }
 
 // ChangedAt returns when the last change was noticed.
-func (d *Directory) ChangedAt() time.Time {
-	d.host.watches.Drain()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.changedAt
+func (d *Directory) ChangedAt() time.Time { return d.events.lastChange() }
+
+func (e *events) lastChange() time.Time {
+	e.host.watches.Drain()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.changedAt
 }
 
 // AddRequests counts requests that wait for the program's response. Changes during one of them may be its own.
-func (d *Directory) AddRequests(count int) {
-	d.host.watches.Drain()
+func (d *Directory) AddRequests(count int) { d.events.addRequests(count) }
+
+func (e *events) addRequests(count int) {
+	e.host.watches.Drain()
 	if count > 0 {
-		d.awaitJournals()
+		e.databases.awaitJournals()
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.requests += count
-	d.noteLeftOpen()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.requests += count
+	e.noteLeftOpen()
 }
 
 // noteLeftOpen marks the deleted databases that are still open. A request may fail on one and close it, before a cut has looked.
-// The Directory is locked.
-func (d *Directory) noteLeftOpen() {
-	for name, db := range d.unlinked {
+// The events are locked.
+func (e *events) noteLeftOpen() {
+	for name, db := range e.unlinked {
 		if db.file != nil && db.file.IsOpenElsewhere() {
-			d.marks[name] |= markLeftOpen
+			e.marks[name] |= markLeftOpen
 		}
 	}
-	clear(d.unlinked)
+	clear(e.unlinked)
 }
 
-func (d *Directory) hasRequests() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.requests > 0
+func (e *events) hasRequests() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.requests > 0
 }
 
 // Unanswered returns a path with a change that is not replicated, and was made while no request was waiting, so that no client can be
 // told of its loss. It is empty if there is none.
-func (d *Directory) Unanswered() string {
-	d.host.watches.Drain()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.unanswered
+func (d *Directory) Unanswered() string { return d.events.lastUnanswered() }
+
+func (e *events) lastUnanswered() string {
+	e.host.watches.Drain()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.unanswered
 }
 
 // watch begins to watch a directory, and returns it open. What is listed afterwards is complete, or has events.
-func (d *Directory) watch(name string) (*os.File, error) {
-	dir, err := d.root.OpenDir(name)
+func (t *tree) watch(name string) (*os.File, error) {
+	dir, err := t.root.OpenDir(name)
 	if err != nil {
 		return nil, err
 	}
-	watch, err := d.host.watches.Add(dir, func(entry string, op dirwatch.Op) { d.note(name, entry, op) })
+	watch, err := t.host.watches.Add(dir, func(entry string, op dirwatch.Op) { t.events.note(name, entry, op) })
 	if err != nil {
 		_ = dir.Close()
 		return nil, err
 	}
-	d.host.watches.Remove(d.watches[name])
-	d.watches[name] = watch
+	t.host.watches.Remove(t.watches[name])
+	t.watches[name] = watch
 	return dir, nil
+}
+
+func (t *tree) unwatch(name string) {
+	t.host.watches.Remove(t.watches[name])
+	delete(t.watches, name)
 }
 
 var marksOfOps = [...]mark{
@@ -137,65 +143,65 @@ var marksOfOps = [...]mark{
 }
 
 // note records an event.
-func (d *Directory) note(dir, entry string, op dirwatch.Op) {
+func (e *events) note(dir, entry string, op dirwatch.Op) {
 	name := path.Join(dir, entry)
 	m := marksOfOps[op]
 	if op == dirwatch.Overflow {
 		name = "."
 	}
 	base, suffix := dirstore.SplitBeside(name)
-	if excluded := d.host.Local.Config.Exclude; excluded.Have(name) && excluded.Have(base) { // a log has commits of its database
+	if excluded := e.host.Local.Config.Exclude; excluded.Have(name) && excluded.Have(base) { // a log has commits of its database
 		return
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	if op == dirwatch.Unlinked {
-		d.noteUnlinked(name)
+		e.noteUnlinked(name)
 		return
 	}
 	isChange := m&markChanged != 0
-	if d.databases[base] != nil {
-		m, isChange = d.noteDatabase(d.databases[base], suffix, op)
+	if e.databases.byName[base] != nil {
+		m, isChange = e.noteDatabase(e.databases.byName[base], suffix, op)
 		if m == 0 {
 			return
 		}
 		name = base
 	} else if suffix != "" && isChange {
-		d.marks[base] |= markJournaled
+		e.marks[base] |= markJournaled
 	}
-	if op == dirwatch.Written && !d.flow.isAlone() {
+	if op == dirwatch.Written && !e.flow.isAlone() {
 		m |= markShared
 	}
 	mayHaveLeft := op == dirwatch.Removed || op == dirwatch.Overflow
-	if mayHaveLeft && m&(markNamed|markLost) != 0 && d.requests == 0 && !d.host.Local.IsShared() {
+	if mayHaveLeft && m&(markNamed|markLost) != 0 && e.requests == 0 && !e.host.Local.IsShared() {
 		m |= markUnrequested
 	}
-	d.marks[name] |= m
-	notify(d.changed)
-	if isChange && !d.isCopy(name) { // a copy only follows the program's change
-		d.noteChange(name)
+	e.marks[name] |= m
+	notify(e.changed)
+	if isChange && !e.host.isCopy(name) { // a copy only follows the program's change
+		e.noteChange(name)
 	}
 }
 
-// noteChange records that the program has changed a path. The Directory is locked.
-func (d *Directory) noteChange(name string) {
-	d.changedAt = time.Now()
-	if d.requests == 0 {
-		d.unanswered = name
+// noteChange records that the program has changed a path. The events are locked.
+func (e *events) noteChange(name string) {
+	e.changedAt = time.Now()
+	if e.requests == 0 {
+		e.unanswered = name
 	}
-	notify(d.written)
+	notify(e.written)
 }
 
-// noteUnlinked records the deletion of a path, unless SQLite has only ended a log or journal. The Directory is locked.
-func (d *Directory) noteUnlinked(name string) {
+// noteUnlinked records the deletion of a path, unless SQLite has only ended a log or journal. The events are locked.
+func (e *events) noteUnlinked(name string) {
 	base, suffix := dirstore.SplitBeside(name)
-	isOfDatabase := suffix != "" && d.databases[base] != nil
-	if isOfDatabase || d.host.Local.IsShared() {
+	isOfDatabase := suffix != "" && e.databases.byName[base] != nil
+	if isOfDatabase || e.host.Local.IsShared() {
 		return
 	}
-	d.marks[name] |= markUnlinked | markNamed
-	if db := d.databases[name]; db != nil && d.requests == 0 {
-		d.unlinked[name] = db
+	e.marks[name] |= markUnlinked | markNamed
+	if db := e.databases.byName[name]; db != nil && e.requests == 0 {
+		e.unlinked[name] = db
 	}
 }
 
@@ -206,8 +212,8 @@ func notify(to chan struct{}) {
 	}
 }
 
-// noteDatabase records an event of a database's files, and returns the mark for the database. The Directory is locked.
-func (d *Directory) noteDatabase(db *database, suffix string, op dirwatch.Op) (m mark, isChange bool) {
+// noteDatabase records an event of a database's files, and returns the mark for the database. The events are locked.
+func (e *events) noteDatabase(db *database, suffix string, op dirwatch.Op) (m mark, isChange bool) {
 	if op == dirwatch.Opened {
 		return 0, false // SQLite writes with system calls
 	}
@@ -219,65 +225,72 @@ func (d *Directory) noteDatabase(db *database, suffix string, op dirwatch.Op) (m
 		m |= markPolled
 	}
 	if suffix != "" && effect != dbfile.NoEffect && db.file != nil {
-		d.host.mu.Lock()
-		d.host.logged[db.file] = true
-		d.host.mu.Unlock()
+		e.host.mu.Lock()
+		e.host.logged[db.file] = true
+		e.host.mu.Unlock()
 	}
 	return m, effect == dbfile.Write
 }
 
 // takeMarks returns the marks of everything that has happened before the call, and clears them.
-func (d *Directory) takeMarks() (marks map[string]mark) {
-	d.host.watches.Drain()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.marks) > 0 {
-		marks = d.marks
-		d.marks = make(map[string]mark)
+func (e *events) takeMarks() (marks map[string]mark) {
+	e.host.watches.Drain()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.marks) > 0 {
+		marks = e.marks
+		e.marks = make(map[string]mark)
 	}
 	return marks
 }
 
+func (e *events) hasMarks() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.marks) > 0
+}
+
+// marksAt returns the marks that a path has got since the last pass began.
+func (e *events) marksAt(name string) mark {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.marks[name]
+}
+
 // addMark has the next pass look at a path.
-func (d *Directory) addMark(name string, m mark) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.marks[name] |= m
+func (e *events) addMark(name string, m mark) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.marks[name] |= m
 }
 
 // forgetOpen clears the mark of the cut's own open of a file. The cut asks afterwards whether the file has a writer.
-func (d *Directory) forgetOpen(name string) {
-	d.host.watches.Drain()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.marks[name] &^= markOpened | markRead
-	if d.marks[name] == 0 {
-		delete(d.marks, name)
+func (e *events) forgetOpen(name string) {
+	e.host.watches.Drain()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.marks[name] &^= markOpened | markRead
+	if e.marks[name] == 0 {
+		delete(e.marks, name)
 	}
 }
 
 // swapUnanswered sets what Unanswered returns, and returns what it was.
-func (d *Directory) swapUnanswered(is string) (was string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	was = d.unanswered
-	d.unanswered = is
+func (e *events) swapUnanswered(is string) (was string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	was = e.unanswered
+	e.unanswered = is
 	return was
 }
 
-func (d *Directory) setVersion(version uint64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.version = version
-}
-
 // isMarked reports whether the next cut reads a path for one of some marks, or may.
-func (d *Directory) isMarked(name string, with mark) bool {
-	d.host.watches.Drain()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for marked, m := range d.marks {
-		isRelated := marked == name || marked == "." || strings.HasPrefix(name, marked+"/") || d.index.Entries[name].Links != 0
+func (e *events) isMarked(name string, with mark) bool {
+	e.host.watches.Drain()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for marked, m := range e.marks {
+		isRelated := marked == name || marked == "." || strings.HasPrefix(name, marked+"/") || e.index.Entries[name].Links != 0
 		if isRelated && m&with != 0 {
 			return true
 		}

@@ -12,24 +12,24 @@ import (
 // find more of them, and stage all again.
 const lateSizeMin = 256 << 10
 
-// stagePlain has the commit change the pages of a plain file, now or after the last pass.
-func (s *survey) stagePlain(changes *plainChanges, earlier *version, base dirstore.Entry) error {
+// stage has the commit change the pages of a plain file, now or after the last pass.
+func (r *plainReader) stage(changes *plainChanges, earlier *version, base dirstore.Entry) error {
 	v := changes.version
 	switch {
-	case earlier != nil && v.repeats(earlier) && (earlier.stageLate == nil || !s.stagesAtOnce):
+	case earlier != nil && v.repeats(earlier) && (earlier.stageLate == nil || !r.stagesAtOnce):
 		v.Tag = earlier.Tag
 		if earlier.stageLate == nil {
 			return nil
 		}
-	case s.stagesAtOnce || s.Program == nil || s.writers[v.Path] == nil || v.isOverwritten || v.Size-base.Size < lateSizeMin:
-		return s.setContent(v, base, changes)
+	case r.stagesAtOnce || r.how.Program == nil || r.baseline.writers[v.Path] == nil || v.isOverwritten || v.Size-base.Size < lateSizeMin:
+		return r.findings.setContent(v, base, changes)
 	default:
 		v.Tag = rand.Uint64()
 	}
 	seen, err := changes.File.Stat()
 	v.stageLate = func() (isSame bool) {
-		file, _, err := s.open(v.Path, seen)
-		s.addMark(v.Path, markOpened) // open has cleared that
+		file, _, err := r.tree.open(v.Path, seen)
+		r.events.addMark(v.Path, markOpened) // open has cleared that
 		if err != nil {
 			return false
 		}
@@ -39,7 +39,7 @@ func (s *survey) stagePlain(changes *plainChanges, earlier *version, base dirsto
 		if len(changes.Holes) > 0 {
 			filestat.StopReadahead(file)
 		}
-		if _, err := s.commit.Set(v.ID, changes); err != nil {
+		if _, err := r.findings.commit.Set(v.ID, changes); err != nil {
 			return false
 		}
 		v.stageLate = nil
@@ -50,13 +50,13 @@ func (s *survey) stagePlain(changes *plainChanges, earlier *version, base dirsto
 
 // stageGrown stages the pages that have waited for the last pass. It reports whether they are still those that the pass has seen. If not,
 // further passes stage at once, and meet the errors.
-func (c *cut) stageGrown() (isSame bool) {
+func (r *plainReader) stageGrown() (isSame bool) {
 	isSame = true
-	for name, v := range c.next {
+	for name, v := range r.findings.next {
 		if v.stageLate != nil && !v.stageLate() {
-			c.addMark(name, markPolled)
+			r.events.addMark(name, markPolled)
 			v.restsAt = filestat.Stamp{}
-			c.stagesAtOnce = true
+			r.stagesAtOnce = true
 			isSame = false
 		}
 	}

@@ -100,16 +100,16 @@ func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 
 // Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.
 func (d *Directory) Fill(from string) error {
-	d.recall = nil
+	d.tree.recall = nil
 	d.unwatchAll()
-	d.root.Close()
-	err := errors.Join(d.host.Local.Config.Trash.Discard(safedir.Trusted, d.path, d.key), safedir.Trusted.Rename(from, safedir.Trusted, d.path))
+	d.tree.root.Close()
+	err := errors.Join(d.host.Local.Config.Trash.Discard(safedir.Trusted, d.tree.path, d.tree.key), safedir.Trusted.Rename(from, safedir.Trusted, d.tree.path))
 	if err != nil {
 		return err
 	}
-	if d.root, err = safedir.Trusted.Sub(d.path); err == nil {
-		d.rootInfo, err = d.root.Lstat(".")
+	if d.tree.root, err = safedir.Trusted.Sub(d.tree.path); err == nil {
+		d.tree.rootInfo, err = d.tree.root.Lstat(".")
 	}
-	d.note(".", "", dirwatch.Overflow)
+	d.events.note(".", "", dirwatch.Overflow)
 	return err
 }

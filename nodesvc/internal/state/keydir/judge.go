@@ -17,14 +17,25 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
-// This file finds the facts about a file that a cut has read, and does what package verdict decides.
+// judge finds the facts about a file that a cut has read or missed, and does what package verdict decides.
+type judge struct {
+	how      *Cut
+	host     *Host
+	tree     *tree
+	events   *events
+	baseline *baseline
+	progress *progress
+	findings *findings
+
+	damage error // the localdirs.Refusal of a file that no further pass can mend
+}
 
 // obey returns a localdirs.Refusal if the store wins. what describes the change for the operator.
-func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
-	facts.IsShared = c.host.Local.IsShared()
+func (j *judge) obey(v *version, facts verdict.Facts, what error) error {
+	facts.IsShared = j.host.Local.IsShared()
 	switch verdict.Decide(facts) {
 	case verdict.StoreWins:
-		return c.refuseDamaged(v.Path, what)
+		return j.refuseDamaged(v.Path, what)
 	case verdict.KeepCopy:
 		v.doubt = what.Error()
 	}
@@ -32,19 +43,19 @@ func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
 }
 
 // refuseDamaged returns the localdirs.Refusal of a file with a difference that no write explains. The next placement sets the file aside.
-func (c *cut) refuseDamaged(name string, reason error) error {
-	c.stamps.Distrust(name)
-	c.swapUnanswered(name) // so that no undo discards it
-	c.damage = &localdirs.Refusal{Path: name, Reason: reason, Remedy: "check the disk and what else uses the directory; change a database only with SQLite"}
-	return c.damage
+func (j *judge) refuseDamaged(name string, reason error) error {
+	j.baseline.stamps.Distrust(name)
+	j.events.swapUnanswered(name) // so that no undo discards it
+	j.damage = &localdirs.Refusal{Path: name, Reason: reason, Remedy: "check the disk and what else uses the directory; change a database only with SQLite"}
+	return j.damage
 }
 
 // keepDoubted keeps what the replicas have of the files that the cut changes although that may be damage, and tells the operator.
-func (c *cut) keepDoubted() error {
+func (j *judge) keepDoubted() error {
 	doubts := make(map[dirstore.Entry]string)
-	for _, v := range c.next {
-		base := c.index.Entries[v.basePath].Entry
-		isKept := c.notes[base.Path].keptTag == base.Tag
+	for _, v := range j.findings.next {
+		base := j.baseline.index.Entries[v.basePath].Entry
+		isKept := j.baseline.notes[base.Path].keptTag == base.Tag
 		if v.doubt != "" && base.Kind.HasContent() && v.Tag != base.Tag && !isKept {
 			doubts[base] = v.doubt
 		}
@@ -52,30 +63,30 @@ func (c *cut) keepDoubted() error {
 	if len(doubts) == 0 {
 		return nil
 	}
-	files, err := c.host.Local.Config.Store.Directory(c.slot, c.key)
+	files, err := j.host.Local.Config.Store.Directory(j.tree.slot, j.tree.key)
 	if err != nil {
 		return err
 	}
 	defer files.Close()
-	c.host.Local.Keep(c.path, files, doubts)
+	j.host.Local.Keep(j.tree.path, files, doubts)
 	for e := range doubts {
-		c.notes.change(e.Path, func(n *fileNote) { n.keptTag = e.Tag })
+		j.baseline.notes.change(e.Path, func(n *fileNote) { n.keptTag = e.Tag })
 	}
 	return nil
 }
 
 // judgeSuspects judges a sound database that differs in pages which no log has named.
-func (s *survey) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.Changes) error {
+func (j *judge) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.Changes) error {
 	if !changes.IsSuspect() || base.Kind != dirstore.KindDatabase || base.Size == 0 {
 		return nil
 	}
-	cause := max(s.traceOf(v.Path).Write, s.traceOf(v.Path+"-wal").Write)
-	isReplaced := s.taken[v.Path]&markNamed != 0 || s.stamps.Files[v.Path].Inode != s.stampAt(v.Path).Inode
-	isCopiedOver := changes.IsForeign() && !s.host.Local.IsShared()
+	cause := max(j.how.traceOf(v.Path).Write, j.how.traceOf(v.Path+"-wal").Write)
+	isReplaced := j.findings.taken[v.Path]&markNamed != 0 || j.baseline.stamps.Files[v.Path].Inode != j.findings.stampAt(v.Path).Inode
+	isCopiedOver := changes.IsForeign() && !j.host.Local.IsShared()
 	if cause == verdict.InRequest && (isReplaced || isCopiedOver) {
 		return nil // a write explains every page
 	}
-	stored, done := s.host.Local.StoredPages(s.slot, s.key, base)
+	stored, done := j.host.Local.StoredPages(j.tree.slot, j.tree.key, base)
 	defer done()
 	if stored == nil {
 		return fmt.Errorf("cannot read the pages of %s", base.Path)
@@ -85,7 +96,7 @@ func (s *survey) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.
 	switch {
 	case errors.Is(err, dbformat.ErrDamaged):
 		facts.Write = verdict.Unwritten
-		return s.obey(v, facts, err)
+		return j.obey(v, facts, err)
 	case err != nil:
 		return err
 	case doubt == dbfile.DoubtOlder:
@@ -93,36 +104,36 @@ func (s *survey) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.
 	case doubt != "":
 		facts.Write = verdict.Missed
 	}
-	return s.obey(v, facts, errors.New(doubt))
+	return j.obey(v, facts, errors.New(doubt))
 }
 
 // judgeUnsound judges a file that cannot be read as a database. Unless the store wins, it is a plain file from now on.
-func (s *survey) judgeUnsound(db *database, found sighting, damage error) error {
-	facts := verdict.Facts{Cause: s.traceOf(db.name).Write}
-	if errors.Is(damage, dbformat.ErrDamaged) && s.index.Entries[db.name].Kind == dirstore.KindDatabase {
+func (j *judge) judgeUnsound(db *database, found sighting, damage error) error {
+	facts := verdict.Facts{Cause: j.how.traceOf(db.name).Write}
+	if errors.Is(damage, dbformat.ErrDamaged) && j.baseline.index.Entries[db.name].Kind == dirstore.KindDatabase {
 		facts.Content = verdict.Unsound
 	}
-	if s.stamps.Files[db.name].Inode != filestat.StampOf(found.info).Inode || s.isUnlinked(db.name) {
+	if j.baseline.stamps.Files[db.name].Inode != filestat.StampOf(found.info).Inode || j.findings.isUnlinked(db.name) {
 		facts.Change = verdict.Replaced
 	}
 	what := errors.New(strings.ReplaceAll(damage.Error(), db.pathInDir(), db.name))
-	if err := s.obey(&version{Path: db.name}, facts, what); err != nil {
+	if err := j.obey(&version{Path: db.name}, facts, what); err != nil {
 		return err
 	}
-	s.notes.change(db.name, func(n *fileNote) { n.isOpaque = true })
+	j.baseline.notes.change(db.name, func(n *fileNote) { n.isOpaque = true })
 	return nil
 }
 
 // judgePlain judges a file that was read as a plain one.
-func (s *survey) judgePlain(changes *plainChanges, base dirstore.Entry, m mark) error {
+func (j *judge) judgePlain(changes *plainChanges, base dirstore.Entry, m mark) error {
 	v := changes.version
 	if base.Path != v.Path || !v.isOverwritten {
 		return nil // the file has all bytes that the store has at its path, or the store has none
 	}
-	m |= s.taken[v.Path]
-	known := s.stamps.Files[v.Path]
+	m |= j.findings.taken[v.Path]
+	known := j.baseline.stamps.Files[v.Path]
 	isInPlace := known.Inode == v.stamp.Inode && m&markNamed == 0
-	facts := verdict.Facts{Cause: s.traceOf(v.Path).Write}
+	facts := verdict.Facts{Cause: j.how.traceOf(v.Path).Write}
 	if !isInPlace {
 		facts.Change = verdict.Replaced
 	} else if v.Size < base.Size {
@@ -130,25 +141,25 @@ func (s *survey) judgePlain(changes *plainChanges, base dirstore.Entry, m mark) 
 	}
 	var what string
 	switch {
-	case isInPlace && base.Kind == dirstore.KindDatabase && !s.notes[v.Path].isOpaque:
+	case isInPlace && base.Kind == dirstore.KindDatabase && !j.baseline.notes[v.Path].isOpaque:
 		what = "it is no database any more"
 		facts.Content = verdict.Emptied
 		if v.Size > 0 && v.stamp.Written == known.Written {
 			facts.Content = verdict.Unsound
 		}
-		facts.Use = useIf(s.inUse[v.Path])
-	case isInPlace && s.isUnwritten(changes, known.Stamp, m):
+		facts.Use = useIf(j.findings.inUse[v.Path])
+	case isInPlace && j.isUnwritten(changes, known.Stamp, m):
 		what = "its bytes have changed, and nothing has written it"
 		facts.Write = verdict.Unwritten
-	case isInPlace && !s.isCopy(v.Path) && s.isBrokenDatabase(changes, base):
+	case isInPlace && !j.host.isCopy(v.Path) && j.isBrokenDatabase(changes, base):
 		what = "it is a database without a journal, and no longer sound"
 		facts.Content = verdict.UnsoundPlain
 		facts.Use = useIf(m&markMapped != 0)
 	default:
-		what = s.oddityOf(changes, base, isInPlace)
+		what = j.oddityOf(changes, base, isInPlace)
 		facts.IsOdd = what != ""
 	}
-	return s.obey(v, facts, errors.New(what))
+	return j.obey(v, facts, errors.New(what))
 }
 
 func useIf(isOpen bool) verdict.Use {
@@ -159,17 +170,17 @@ func useIf(isOpen bool) verdict.Use {
 }
 
 // isUnwritten reports whether no stamp, event or descriptor explains a difference in a file.
-func (s *survey) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark) bool {
+func (j *judge) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark) bool {
 	v := changes.version
 	if v.Size != known.Size || v.stamp.Written != known.Written {
 		return false
 	}
 	isOpen, _ := filestat.HasWriter(changes.File)
 	mayLackEvents := isOpen || m&(markMapped|markLost) != 0
-	if mayLackEvents || s.notes[v.Path].isAppended || s.isMarked(v.Path, markChanged|markClosed) {
+	if mayLackEvents || j.baseline.notes[v.Path].isAppended || j.events.isMarked(v.Path, markChanged|markClosed) {
 		return false
 	}
-	trace := s.traceOf(v.Path)
+	trace := j.how.traceOf(v.Path)
 	age := time.Since(time.Unix(0, known.Changed)) // a write in the tick of the clock that the stamp has leaves it as it is
 	switch {
 	case m&markChanged != 0:
@@ -177,7 +188,7 @@ func (s *survey) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark
 	case m&markClosed != 0 && trace.Close == verdict.WhileIdle:
 		return age > restAfter
 	case m&markClosed != 0: // it may have been mapped
-		return age > patience && s.host.stampsMappings()
+		return age > patience && j.host.stampsMappings()
 	}
 	info, err := changes.File.Stat()
 	return err == nil && filestat.StampOf(info) == known
@@ -185,10 +196,10 @@ func (s *survey) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark
 
 // isBrokenDatabase reports whether a file that has shrunk, or has got a page of zeros, is a database that is not sound. SQLite writes
 // such a plain file if it is told to keep no journal.
-func (s *survey) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bool {
+func (j *judge) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bool {
 	v := changes.version
 	isZeroed := slices.ContainsFunc(changes.numbers, func(number uint32) bool {
-		return v.hashes[int(number)-1-changes.skipped] == s.host.zerosHash
+		return v.hashes[int(number)-1-changes.skipped] == j.host.zerosHash
 	})
 	if v.Size >= base.Size && !isZeroed {
 		return false
@@ -200,11 +211,11 @@ func (s *survey) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bo
 	if _, err := dbformat.PageSizeOf(header); err != nil || filestat.IsLocked(changes.File) {
 		return false
 	}
-	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return s.root.Open(v.Path + suffix) }, false)
+	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return j.tree.root.Open(v.Path + suffix) }, false)
 	if err != nil {
 		return false
 	}
 	defer database.Close()
 	isUnsound := errors.Is(dbfile.CheckStructure(database), dbformat.ErrDamaged)
-	return isUnsound && !filestat.IsLocked(changes.File) && !s.isMarked(v.Path, markChanged)
+	return isUnsound && !filestat.IsLocked(changes.File) && !j.events.isMarked(v.Path, markChanged)
 }

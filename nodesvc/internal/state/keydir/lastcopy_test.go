@@ -28,7 +28,7 @@ func TestLastCopies(t *testing.T) {
 		p.write("note", "newer")
 		p.sleep()
 		save(&current)
-		check(t, os.Mkdir(p.stamps.Path+".new", 0o700)) // no new file can be written, as on a full disk
+		check(t, os.Mkdir(p.baseline.stamps.Path+".new", 0o700)) // no new file can be written, as on a full disk
 		for _, event := range events {
 			event(p)
 		}

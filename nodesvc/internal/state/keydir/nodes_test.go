@@ -150,7 +150,7 @@ func (p *pair) wantReplicated() {
 // audit takes the steps of all rounds.
 func (p *pair) audit() (err error) {
 	wait.For(p.t, "the audit to end", func() bool {
-		for err = nil; err == nil && p.here.Local.Config.Audits.Waits(p.auditName()); {
+		for err = nil; err == nil && p.here.Local.Config.Audits.Waits(p.tree.name()); {
 			_, err = p.Audit(p.tryCut, true)
 		}
 		return !errors.Is(err, audit.ErrLater)

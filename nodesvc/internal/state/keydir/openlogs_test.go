@@ -105,7 +105,7 @@ func TestOverwritesOfOpenLogs(t *testing.T) {
 	})
 	f("second descriptor that is closed", os.O_WRONLY, func(p *pair, _ *os.File) {
 		second := p.openAgain("log", os.O_WRONLY)
-		p.forgetOpen("log")
+		p.events.forgetOpen("log")
 		p.overwrite(second)
 		check(t, second.Close())
 	})
@@ -138,7 +138,7 @@ func TestOverwritesOfOpenLogs(t *testing.T) {
 		check(t, err)
 		t.Cleanup(func() { _ = unix.Munmap(mapping) })
 		second := p.openAgain("log", os.O_WRONLY|os.O_APPEND)
-		p.forgetOpen("log")
+		p.events.forgetOpen("log")
 		check(t, unix.Dup3(int(second.Fd()), int(log.Fd()), unix.O_CLOEXEC))
 		p.program.(*logger).hasMapping = true
 		mapping[9]++
@@ -148,7 +148,7 @@ func TestOverwritesOfOpenLogs(t *testing.T) {
 		mapping, err := unix.Mmap(int(second.Fd()), 0, restSizeMin, unix.PROT_WRITE, unix.MAP_SHARED)
 		check(t, err, second.Close())
 		t.Cleanup(func() { _ = unix.Munmap(mapping) })
-		p.forgetOpen("log")
+		p.events.forgetOpen("log")
 		p.program.(*logger).hasMapping = true
 		mapping[9]++
 	})

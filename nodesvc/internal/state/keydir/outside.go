@@ -15,8 +15,8 @@ func (d *Directory) FollowOutside(files *outside.Files) error {
 		return nil
 	}
 	err := files.Follow(outside.Follower{
-		Data: d.root, Watches: d.host.watches, WatchesMax: d.host.watchesMax / outsideWatchesShare,
-		HasWriteEvents: d.host.hasOverlayEvents, StampsMappings: d.host.stampsMappings, Notice: d.noteOutside,
+		Data: d.tree.root, Watches: d.host.watches, WatchesMax: d.host.watchesMax / outsideWatchesShare,
+		HasWriteEvents: d.host.hasOverlayEvents, StampsMappings: d.host.stampsMappings, Notice: d.events.noteOutside,
 	})
 	if err == nil {
 		d.outside = files
@@ -24,12 +24,12 @@ func (d *Directory) FollowOutside(files *outside.Files) error {
 	return err
 }
 
-func (d *Directory) noteOutside(changed string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	notify(d.changed)
+func (e *events) noteOutside(changed string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	notify(e.changed)
 	if changed != "" {
-		d.noteChange(changed)
+		e.noteChange(changed)
 	}
 }
 
@@ -39,14 +39,14 @@ func (c *cut) copyOutside() error {
 		return nil
 	}
 	result, err := c.outside.Copy(outside.Pass{
-		HasEnded: c.Program == nil, MayPostpone: !c.WritingSince.IsZero() && !c.IsAwaited,
-		MayGrow: func(bytes int64) error { return c.allow(c.growthOf(nil) + bytes) }, CheckWanted: c.checkWanted,
+		HasEnded: c.how.Program == nil, MayPostpone: !c.how.WritingSince.IsZero() && !c.how.IsAwaited,
+		MayGrow: func(bytes int64) error { return c.budget.allow(c.findings.growthOf(nil) + bytes) }, CheckWanted: c.budget.checkWanted,
 	})
-	c.isChanged, c.isWaiting = result.IsChanged, result.IsWaiting
+	c.progress.isChanged, c.progress.isWaiting = result.IsChanged, result.IsWaiting
 	return err
 }
 
 // isCopy reports whether package outside writes a path. It writes a database and its log as plain files, without SQLite's rules.
-func (d *Directory) isCopy(name string) bool {
-	return !d.host.Local.IsShared() && dirstore.IsOutside(name)
+func (h *Host) isCopy(name string) bool {
+	return !h.Local.IsShared() && dirstore.IsOutside(name)
 }

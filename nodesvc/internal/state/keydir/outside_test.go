@@ -55,7 +55,7 @@ func (c *container) start(begin func()) {
 		c.write("srv/data/seed", "")
 	}
 	c.upper = filepath.Join(c.t.TempDir(), "upper")
-	copies := outside.Copies{Data: c.root, Now: time.Now(), OnDisplace: func(string) {}}
+	copies := outside.Copies{Data: c.tree.root, Now: time.Now(), OnDisplace: func(string) {}}
 	check(c.t, copies.YieldTo(c.image))
 	files, err := copies.Restore(c.t.Context(), c.image, c.upper)
 	check(c.t, err)

@@ -24,29 +24,29 @@ type plainChanges struct {
 	buffer []byte
 }
 
-// comparePlain reads a file, and sets the hashes of its version.
-func (s *survey) comparePlain(file *os.File, v *version, base dirstore.Entry, m mark) (*plainChanges, error) {
-	c := &plainChanges{File: file, version: v, seed: s.host.seed, numbers: []uint32{}}
-	isAppendOnly := s.host.Local.Config.AppendOnly.Have(v.Path) && s.continues(v, base)
+// compare reads a file, and sets the hashes of its version.
+func (r *plainReader) compare(file *os.File, v *version, base dirstore.Entry, m mark) (*plainChanges, error) {
+	c := &plainChanges{File: file, version: v, seed: r.host.seed, numbers: []uint32{}}
+	isAppendOnly := r.host.Local.Config.AppendOnly.Have(v.Path) && r.findings.continues(v, base)
 	var stored []uint64
 	var err error
-	if isAppendOnly && s.Program != nil {
+	if isAppendOnly && r.how.Program != nil {
 		c.skipped = int(base.Size / dirstore.PageSize)
-	} else if stored, err = s.hashesOf(base); err != nil {
+	} else if stored, err = r.baseline.hashesOf(base); err != nil {
 		return nil, err
-	} else if s.mayLag(file, v, base, m) {
+	} else if r.mayLag(file, v, base, m) {
 		v.lags = true
 		v.hashes = slices.Clone(stored[:base.Size/dirstore.PageSize])
 	} else {
-		s.prepareRest(file, v, m)
+		r.prepareRest(file, v, m)
 	}
 	v.isOverwritten = v.Size < base.Size || base.Kind == dirstore.KindDatabase
-	if err := s.hashPages(c, stored, base.Size); err != nil {
+	if err := r.hashPages(c, stored, base.Size); err != nil {
 		return nil, err
 	}
-	if isAppendOnly && v.isOverwritten && s.notes[v.Path].isAppended {
-		s.host.Local.Config.Warn(api.FileWarning{
-			Kind: api.FileUnwatched, Path: s.path + "/" + v.Path, Remedy: "remove it from --append-only",
+	if isAppendOnly && v.isOverwritten && r.baseline.notes[v.Path].isAppended {
+		r.host.Local.Config.Warn(api.FileWarning{
+			Kind: api.FileUnwatched, Path: r.tree.path + "/" + v.Path, Remedy: "remove it from --append-only",
 			Reason: "it is declared as append-only, and was overwritten; such writes are replicated only when its program has stopped",
 		})
 	}
@@ -54,7 +54,7 @@ func (s *survey) comparePlain(file *os.File, v *version, base dirstore.Entry, m 
 }
 
 // hashPages reads the pages that have no hashes yet, and compares them with those of a stored file.
-func (s *survey) hashPages(c *plainChanges, stored []uint64, storedSize int64) error {
+func (r *plainReader) hashPages(c *plainChanges, stored []uint64, storedSize int64) error {
 	v := c.version
 	buffer := filestat.Buffers.Get().(*[filestat.ReadSize]byte)
 	defer filestat.Buffers.Put(buffer)
@@ -62,12 +62,12 @@ func (s *survey) hashPages(c *plainChanges, stored []uint64, storedSize int64) e
 	c.SparseFile = filestat.WithoutHoles(c.File, at, v.Size, v.Size)
 	for at < v.Size {
 		chunk := buffer[:min(filestat.ReadSize, v.Size-at)]
-		if err := cmp.Or(s.checkWanted(), filestat.ReadAt(c, chunk, at)); err != nil {
+		if err := cmp.Or(r.budget.checkWanted(), filestat.ReadAt(c, chunk, at)); err != nil {
 			return err
 		}
 		isHole := len(chunk) == filestat.ReadSize && c.Holes.Cover(at, len(chunk))
 		for page := range slices.Chunk(chunk, dirstore.PageSize) {
-			hash := s.host.zerosHash
+			hash := r.host.zerosHash
 			if !isHole {
 				hash = maphash.Bytes(c.seed, page)
 			}
@@ -88,26 +88,26 @@ func (s *survey) hashPages(c *plainChanges, stored []uint64, storedSize int64) e
 
 // continues reports whether a file is the one that the store has at its path, and has not shrunk. The inode alone does not tell: a new
 // file often gets that of one that was just removed.
-func (c *cut) continues(v *version, base dirstore.Entry) bool {
-	isSameFile := base.Path == v.Path && c.stamps.Files[v.Path].Inode == v.stamp.Inode && c.taken[v.Path]&markNamed == 0
+func (f *findings) continues(v *version, base dirstore.Entry) bool {
+	isSameFile := base.Path == v.Path && f.baseline.stamps.Files[v.Path].Inode == v.stamp.Inode && f.taken[v.Path]&markNamed == 0
 	return isSameFile && base.Kind == dirstore.KindPlain && v.Size >= base.Size
 }
 
 // hashesOf returns the hashes of the pages that the store has of a plain file.
-func (d *Directory) hashesOf(stored dirstore.Entry) ([]uint64, error) {
-	if hashes, areKnown := d.hashes[stored.ID]; areKnown || stored.Kind != dirstore.KindPlain {
+func (b *baseline) hashesOf(stored dirstore.Entry) ([]uint64, error) {
+	if hashes, areKnown := b.hashes[stored.ID]; areKnown || stored.Kind != dirstore.KindPlain {
 		return hashes, nil
 	}
-	files, err := d.host.Local.Config.Store.Directory(d.slot, d.key)
+	files, err := b.host.Local.Config.Store.Directory(b.tree.slot, b.tree.key)
 	if err != nil {
 		return nil, err
 	}
 	defer files.Close()
-	pages := hasher{seed: d.host.seed}
+	pages := hasher{seed: b.host.seed}
 	if err := dirstore.WriteContent(&pages, files, stored); err != nil {
 		return nil, err
 	}
-	d.hashes[stored.ID] = pages.hashes
+	b.hashes[stored.ID] = pages.hashes
 	return pages.hashes, nil
 }
 

@@ -20,11 +20,11 @@ func (p *pair) cutAround(between func(c *cut)) {
 	c := p.newCut(Cut{Replicate: p.replicate, Program: p.program})
 	check(p.t, c.pass(true))
 	between(c)
-	for c.isChanged || c.isWaiting {
-		c.isChanged, c.isWaiting = false, false
+	for c.progress.isChanged || c.progress.isWaiting {
+		c.progress.isChanged, c.progress.isWaiting = false, false
 		check(p.t, c.pass(false))
 	}
-	_, err := c.replicate()
+	_, err := c.committer.replicate()
 	check(p.t, err)
 }
 
@@ -152,12 +152,12 @@ func TestEventsAreLost(t *testing.T) {
 	p.write("-dir/new", "text")
 	_, err := db.Exec(insertRow)
 	check(t, err, os.Chmod(p.at("-dir"), 0o700))
-	p.note(".", "", dirwatch.Overflow)
+	p.events.note(".", "", dirwatch.Overflow)
 	p.wantReplicated()
 }
 
 // unwatch has the events in a directory get lost.
-func (p *pair) unwatch(name string) { p.here.watches.Remove(p.watches[name]) }
+func (p *pair) unwatch(name string) { p.here.watches.Remove(p.tree.watches[name]) }
 
 // TestUnreadableDirectory: no node could place the key's directory again.
 func TestUnreadableDirectory(t *testing.T) {
@@ -179,8 +179,8 @@ func TestMalformedIndexIsNotSent(t *testing.T) {
 	p.cut()
 	for _, e := range []dirstore.Entry{{Path: "dir"}, {Path: "dir/", Kind: dirstore.KindDirectory}, {Path: "none/dir", Kind: dirstore.KindDirectory}} {
 		c := p.newCut(Cut{Replicate: p.replicate})
-		c.next[e.Path] = &version{Entry: e}
-		if _, err := c.replicate(); !errors.Is(err, dirstore.ErrIndex) {
+		c.findings.next[e.Path] = &version{Entry: e}
+		if _, err := c.committer.replicate(); !errors.Is(err, dirstore.ErrIndex) {
 			t.Errorf("%+v: %v", e, err)
 		}
 	}

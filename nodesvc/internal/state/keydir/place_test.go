@@ -20,7 +20,7 @@ import (
 func TestTidySavesStamps(t *testing.T) {
 	p := newPairWithLog(t)
 	p.Tidy()
-	saved := filestat.ReadStamps(p.stamps.Path, key, p.here.Local.Boot).Files["a.db"].Stamp
+	saved := filestat.ReadStamps(p.baseline.stamps.Path, key, p.here.Local.Boot).Files["a.db"].Stamp
 	if now := filestat.DatabaseStamp(safedir.Trusted, p.at("a.db")); !filestat.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 		t.Errorf("%+v is saved, and the file has %+v", saved, now)
 	}
@@ -105,7 +105,7 @@ func TestInterruptedTransactionSleeps(t *testing.T) {
 		p.write("a.db", string(file))
 		p.cut()
 		p.Sleep()
-		saved := filestat.ReadStamps(p.stamps.Path, key, p.here.Local.Boot).Files["a.db"].Stamp
+		saved := filestat.ReadStamps(p.baseline.stamps.Path, key, p.here.Local.Boot).Files["a.db"].Stamp
 		if now := filestat.DatabaseStamp(safedir.Trusted, p.at("a.db")); filestat.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 			t.Errorf("%+v is saved, and the file has %+v", saved, now)
 		}

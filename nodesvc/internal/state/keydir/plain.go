@@ -12,12 +12,12 @@ import (
 )
 
 // open opens the regular file that a pass has seen.
-func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
-	file, err := filestat.OpenUnseen(c.root, name)
+func (t *tree) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
+	file, err := filestat.OpenUnseen(t.root, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	c.forgetOpen(name)
+	t.events.forgetOpen(name)
 	info, err := file.Stat()
 	if err != nil || !safedir.SameFile(info, seen) {
 		return nil, nil, errors.Join(fs.ErrNotExist, file.Close())
@@ -25,128 +25,144 @@ func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error)
 	return file, info, nil
 }
 
-// readPlain adds a plain file to the cut, if it may have changed.
-func (s *survey) readPlain(name string, found sighting) error {
-	before := s.entryAt(name)
+// plainReader adds plain files to the findings of a cut. It decides how much of each one it reads, and when it stages the pages.
+type plainReader struct {
+	how      *Cut
+	host     *Host
+	tree     *tree
+	events   *events
+	baseline *baseline
+	budget   *budget
+	progress *progress
+	findings *findings
+	survey   *survey
+	judge    *judge
+
+	stagesAtOnce bool // see stageGrown
+}
+
+// read adds a plain file to the cut, if it may have changed.
+func (r *plainReader) read(name string, found sighting) error {
+	before := r.findings.entryAt(name)
 	m := found.mark
-	isTouched := s.isTouched(name, found)
+	isTouched := r.isTouched(name, found)
 	isUnused := !isTouched && m&markOpened == 0
-	staysOpen := s.writers[name] != nil && m&markClosed == 0
-	isResting := staysOpen && s.rests(name, filestat.StampOf(found.info), m)
+	staysOpen := r.baseline.writers[name] != nil && m&markClosed == 0
+	isResting := staysOpen && r.rests(name, filestat.StampOf(found.info), m)
 	if isUnused || isResting {
 		return nil
 	}
-	file, info, err := s.open(name, found.info)
+	file, info, err := r.tree.open(name, found.info)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if err := s.checkSize(name, info.Size()); err != nil {
+	if err := r.survey.checkSize(name, info.Size()); err != nil {
 		return err
 	}
-	if s.rests(name, filestat.StampOf(info), m) {
-		return s.followResting(name, file)
+	if r.rests(name, filestat.StampOf(info), m) {
+		return r.followResting(name, file)
 	}
-	if s.hasOnlyMoved(name, file, info) {
-		s.addMoved(name, info)
+	if r.hasOnlyMoved(name, file, info) {
+		r.addMoved(name, info)
 		return nil
 	}
 	if !isTouched {
 		isOpen, err := filestat.HasWriter(file)
-		isSame := !isOpen && s.isAsStored(file, before, m)
+		isSame := !isOpen && r.isAsStored(file, before, m)
 		if err != nil || isSame {
 			return err
 		}
 	}
-	return s.addPlain(name, file, info, m)
+	return r.add(name, file, info, m)
 }
 
 // isTouched reports whether there is more reason to read a file than that it was opened.
-func (s *survey) isTouched(name string, found sighting) bool {
-	before := s.entryAt(name)
+func (r *plainReader) isTouched(name string, found sighting) bool {
+	before := r.findings.entryAt(name)
 	now := filestat.StampOf(found.info)
 	hasEvents := found.mark&^(markOpened|markRead|markJournaled) != 0
-	isOther := before.Kind != dirstore.KindPlain || now != s.stampAt(name) || before.Links != s.links[now.Inode]
-	isDue := s.Program == nil && s.notes[name].isAppended
+	isOther := before.Kind != dirstore.KindPlain || now != r.findings.stampAt(name) || before.Links != r.survey.links[now.Inode]
+	isDue := r.how.Program == nil && r.baseline.notes[name].isAppended
 	return hasEvents || isOther || isDue
 }
 
-// addPlain reads a file, and has the commit change the pages that differ.
-func (s *survey) addPlain(name string, file *os.File, info fs.FileInfo, m mark) error {
-	before := s.entryAt(name)
-	if s.writers[name] != nil {
-		s.taken[name] |= markMapped
+// add reads a file, and has the commit change the pages that differ.
+func (r *plainReader) add(name string, file *os.File, info fs.FileInfo, m mark) error {
+	before := r.findings.entryAt(name)
+	if r.baseline.writers[name] != nil {
+		r.findings.taken[name] |= markMapped
 	}
-	attributes, err := s.attributesOf(file)
+	attributes, err := r.findings.attributesOf(file)
 	if err != nil {
 		return err
 	}
-	earlier := s.next[name]
-	v, base := s.claim(name, info)
+	earlier := r.findings.next[name]
+	v, base := r.survey.claim(name, info)
 	v.Attributes = attributes
 	v.Kind = dirstore.KindPlain
 	v.Size = info.Size()
 	v.stamp = filestat.StampOf(info)
 	v.accessed = filestat.AccessOf(info)
-	changes, err := s.comparePlain(file, v, base, m)
+	changes, err := r.compare(file, v, base, m)
 	if err != nil {
 		return err
 	}
-	if isHalf, err := s.isHalfWritten(changes, base, m); isHalf || err != nil {
+	if isHalf, err := r.isHalfWritten(changes, base, m); isHalf || err != nil {
 		return err
 	}
-	if err := s.judgePlain(changes, base, m); err != nil {
+	if err := r.judge.judgePlain(changes, base, m); err != nil {
 		return err
 	}
-	if err := s.stagePlain(changes, earlier, base); err != nil {
+	if err := r.stage(changes, earlier, base); err != nil {
 		return err
 	}
-	v.accept = func() { s.acceptPlain(v, base, changes.skipped > 0) }
-	wasChanged := s.isChanged
-	s.set(v, s.withWaitingTime(before, v), m)
-	onlyGrows := s.writers[name] != nil && !v.isOverwritten && m&markNamed == 0
-	if onlyGrows && (v.lags || s.host.Local.IsShared()) {
-		s.isChanged = wasChanged // it only grows, and its writer is not paused for that
+	v.accept = func() { r.baseline.acceptPlain(v, base, changes.skipped > 0) }
+	wasChanged := r.progress.isChanged
+	r.findings.set(v, r.withWaitingTime(before, v), m)
+	onlyGrows := r.baseline.writers[name] != nil && !v.isOverwritten && m&markNamed == 0
+	if onlyGrows && (v.lags || r.host.Local.IsShared()) {
+		r.progress.isChanged = wasChanged // it only grows, and its writer is not paused for that
 	}
 	return nil
 }
 
 // isAsStored reports whether a file that the program has only opened can go unread, or has the stored bytes. A response that has them
 // waits for this. It reads small files each time, and once those that the wake has left unverified.
-func (s *survey) isAsStored(file *os.File, stored dirstore.Entry, m mark) bool {
-	note := s.notes[stored.Path]
+func (r *plainReader) isAsStored(file *os.File, stored dirstore.Entry, m mark) bool {
+	note := r.baseline.notes[stored.Path]
 	isDue := stored.Size <= filestat.ReadSize || note.isUnverified
-	if m&markRead == 0 || !isDue || note.isAppended || s.next[stored.Path] != nil {
+	if m&markRead == 0 || !isDue || note.isAppended || r.findings.next[stored.Path] != nil {
 		return true
 	}
-	changes, err := s.comparePlain(file, &version{Entry: stored}, stored, markChanged|markClosed)
+	changes, err := r.compare(file, &version{Entry: stored}, stored, markChanged|markClosed)
 	if err != nil || len(changes.numbers) > 0 {
 		return false
 	}
-	s.notes.change(stored.Path, func(n *fileNote) { n.isUnverified = false })
+	r.baseline.notes.change(stored.Path, func(n *fileNote) { n.isUnverified = false })
 	return true
 }
 
 // acceptPlain notes that the store has a version in place of base. lacksHashes says that the version has only those of its end.
-func (d *Directory) acceptPlain(v *version, base dirstore.Entry, lacksHashes bool) {
-	d.hashes[v.ID] = v.hashes
+func (b *baseline) acceptPlain(v *version, base dirstore.Entry, lacksHashes bool) {
+	b.hashes[v.ID] = v.hashes
 	if lacksHashes {
-		delete(d.hashes, v.ID)
+		delete(b.hashes, v.ID)
 	}
-	d.noteExtended(v, base)
+	b.noteExtended(v, base)
 	isAppended := lacksHashes || v.lags
-	d.notes.change(v.Path, func(n *fileNote) {
+	b.notes.change(v.Path, func(n *fileNote) {
 		n.isAppended = isAppended
 		n.isUnverified = false
 		n.restsAt = filestat.Stamp{}
 		if !v.restsBriefly {
 			n.restsAt = v.restsAt
 		}
-		if d.host.Local.IsShared() {
+		if b.host.Local.IsShared() {
 			n.habit = max(n.habit, v.habitSince(base))
 		}
 	})
-	if w := d.writers[v.Path]; w != nil {
+	if w := b.writers[v.Path]; w != nil {
 		w.habit = max(w.habit, appends)
 		w.isShared = w.isShared && isAppended
 	}

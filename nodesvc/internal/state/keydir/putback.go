@@ -18,7 +18,7 @@ import (
 // PutBack copies the regular files of another directory into this one, which is replicated, and keeps those that they replace. The next
 // cut replicates them.
 func (d *Directory) PutBack(from string) error {
-	files, err := d.host.Local.Config.Store.Directory(d.slot, d.key)
+	files, err := d.host.Local.Config.Store.Directory(d.tree.slot, d.tree.key)
 	if err != nil {
 		return err
 	}
@@ -29,9 +29,9 @@ func (d *Directory) PutBack(from string) error {
 	}
 	defer source.Close()
 	return source.Walk(".", func(name string, found fs.FileInfo) error {
-		switch stored, isStored := d.index.Entries[name]; {
+		switch stored, isStored := d.baseline.index.Entries[name]; {
 		case found.IsDir() && (!isStored || stored.Kind == dirstore.KindDirectory):
-			return d.root.MkdirAll(name, 0o755)
+			return d.tree.root.MkdirAll(name, 0o755)
 		case !found.Mode().IsRegular(), isStored && !stored.Kind.HasContent(), d.host.Local.Config.Exclude.Have(name):
 			return api.NewProblem(api.CodeInvalid, "cannot put %q back: the key has another kind of file there, or it is excluded", name)
 		default:
@@ -43,11 +43,11 @@ func (d *Directory) PutBack(from string) error {
 func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Directory) error {
 	mode := fs.FileMode(0o644)
 	suffixes := []string{""}
-	if stored, isStored := d.index.Entries[name]; isStored {
+	if stored, isStored := d.baseline.index.Entries[name]; isStored {
 		if isEqual, err := hasContent(source, name, files, stored.Entry); isEqual || err != nil {
 			return err
 		}
-		if err := d.host.Local.KeepReplaced(d.path, files, stored.Entry); err != nil {
+		if err := d.host.Local.KeepReplaced(d.tree.path, files, stored.Entry); err != nil {
 			return err
 		}
 		mode = stored.Mode
@@ -56,15 +56,15 @@ func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Di
 		}
 	}
 	for _, suffix := range suffixes {
-		if err := filestat.IgnoreMissing(d.root.Remove(name + suffix)); err != nil {
+		if err := filestat.IgnoreMissing(d.tree.root.Remove(name + suffix)); err != nil {
 			return err
 		}
 	}
-	target, err := d.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	target, err := d.tree.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
-	_, err = d.index.Entries[name].Attributes.Put(target)
+	_, err = d.baseline.index.Entries[name].Attributes.Put(target)
 	return errors.Join(err, copyFrom(target, source, name), target.Close())
 }
 

@@ -157,7 +157,7 @@ func TestMappingEndsDuringRename(t *testing.T) {
 		p.awaitAge("m/data")
 		mapping[0] = 2
 		check(t, unix.Munmap(mapping))
-		p.takeMarks()
+		p.events.takeMarks()
 		check(t, os.Rename(p.at("m"), p.at(renamed)))
 		p.wantReplicated()
 	}

@@ -22,29 +22,29 @@ type extended struct {
 }
 
 // noteExtended is called when the store has a version in place of base. A shared service has oddities.go instead.
-func (d *Directory) noteExtended(v *version, base dirstore.Entry) {
-	d.extended = slices.DeleteFunc(d.extended, func(f extended) bool { return f.name == v.Path })
-	if v.habitSince(base) != appends || v.Size > recheckSizeMax || d.writers[v.Path] != nil || d.host.Local.IsShared() {
+func (b *baseline) noteExtended(v *version, base dirstore.Entry) {
+	b.extended = slices.DeleteFunc(b.extended, func(f extended) bool { return f.name == v.Path })
+	if v.habitSince(base) != appends || v.Size > recheckSizeMax || b.writers[v.Path] != nil || b.host.Local.IsShared() {
 		return
 	}
-	if len(d.extended) == recheckFilesMax {
-		d.extended = slices.Delete(d.extended, 0, 1)
+	if len(b.extended) == recheckFilesMax {
+		b.extended = slices.Delete(b.extended, 0, 1)
 	}
-	d.extended = append(d.extended, extended{v.Path, time.Now()})
+	b.extended = append(b.extended, extended{v.Path, time.Now()})
 }
 
 // Recheck reports whether a cut should precede a request that may write. For databases, see dbfile.File.Recheck.
 func (d *Directory) Recheck() (isDue bool) {
-	for i, f := range d.extended {
-		if time.Since(f.comparedAt) < recheckAfter || d.index.Entries[f.name].Kind != dirstore.KindPlain {
+	for i, f := range d.baseline.extended {
+		if time.Since(f.comparedAt) < recheckAfter || d.baseline.index.Entries[f.name].Kind != dirstore.KindPlain {
 			continue
 		}
-		d.extended[i].comparedAt = time.Now()
-		d.notes.change(f.name, func(n *fileNote) { n.isUnverified = true })
-		d.addMark(f.name, markOpened|markRead)
+		d.baseline.extended[i].comparedAt = time.Now()
+		d.baseline.notes.change(f.name, func(n *fileNote) { n.isUnverified = true })
+		d.events.addMark(f.name, markOpened|markRead)
 		isDue = true
 	}
-	for _, db := range d.openDatabases() {
+	for _, db := range d.databases.opened() {
 		if db.file.Recheck() {
 			isDue = true
 		}

@@ -24,27 +24,27 @@ func isFresh(stamp filestat.Stamp) bool {
 
 // postpones reports whether the cut ends because of an open file, for which it has no more patience. A file that has been quiet for that
 // long is whole if it has bytes, and the program can also read it: stores such as TinyDB keep their file open, and cut its end off.
-func (s *survey) postpones(v *version, w *writer) bool {
-	if s.OnlyWrites == nil || w.isLasting || !w.isRewriting() {
+func (r *plainReader) postpones(v *version, w *writer) bool {
+	if r.how.OnlyWrites == nil || w.isLasting || !w.isRewriting() {
 		return false
 	}
-	isWhole := v.Size > 0 && !isFresh(v.stamp) && !s.OnlyWrites(v.stamp.Inode)
+	isWhole := v.Size > 0 && !isFresh(v.stamp) && !r.how.OnlyWrites(v.stamp.Inode)
 	if isWhole {
 		return false
 	}
-	s.taken[v.Path] &^= markNamed | markClosed // otherwise the next cut takes it for a new writer
-	s.isPostponed = true
+	r.findings.taken[v.Path] &^= markNamed | markClosed // otherwise the next cut takes it for a new writer
+	r.progress.isPostponed = true
 	return true
 }
 
 // Rewrites returns the files of which the store has the version from before a rewrite, as of the last cut. goesOn says that the program
 // has just written to a file that it rewrites, also if a response has needed a part of it.
 func (d *Directory) Rewrites() (names []string, goesOn bool) {
-	for name, w := range d.writers {
+	for name, w := range d.baseline.writers {
 		if !w.isRewriting() {
 			continue
 		}
-		info, err := d.root.Lstat(name)
+		info, err := d.tree.root.Lstat(name)
 		if err != nil {
 			continue
 		}

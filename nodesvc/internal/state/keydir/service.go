@@ -29,7 +29,7 @@ func (Service) MayMap(uint64, string) bool { return true }
 func (Service) MayWriteMapped(uint64, string) bool { return true }
 
 // Touch has the next cut read a path that was written before the directory was watched.
-func (d *Directory) Touch(name string) { d.note(".", name, dirwatch.Written) }
+func (d *Directory) Touch(name string) { d.events.note(".", name, dirwatch.Written) }
 
 // Resume is Place for a directory that only the service has changed since it was last equal to the store. The next cut has these
 // changes. The error may be localdirs.ErrOutdated.

@@ -15,23 +15,23 @@ const forkWait = 250 * time.Millisecond
 // replicated the directory.
 func (d *Directory) Tidy() {
 	began := time.Now()
-	for _, db := range d.allDatabases() {
-		known := d.stamps.Files[db.name]
-		info, err := d.root.Lstat(db.name)
-		if err != nil || filestat.IsAlone(d.root, db.name) || filestat.NamesOf(info) > 1 {
+	for _, db := range d.databases.all() {
+		known := d.baseline.stamps.Files[db.name]
+		info, err := d.tree.root.Lstat(db.name)
+		if err != nil || filestat.IsAlone(d.tree.root, db.name) || filestat.NamesOf(info) > 1 {
 			continue
 		}
-		if db.file == nil && d.openDatabase(db, info) != nil {
+		if db.file == nil && d.databases.open(db, info) != nil {
 			continue
 		}
-		for db.file.Tidy() == nil && !d.host.Local.IsShared() && filestat.DatabaseStamp(d.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
+		for db.file.Tidy() == nil && !d.host.Local.IsShared() && filestat.DatabaseStamp(d.tree.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
 			time.Sleep(forkWait / 100)
 		}
-		d.closeDatabase(db)
+		d.databases.close(db)
 		if db.activity.IsUnchanged() && filestat.StampOfDatabase(db.known.Stamp) != known.Stamp {
-			d.stamps.Set(db.name, filestat.Stamped{Stamp: filestat.StampOfDatabase(db.known.Stamp), Tag: known.Tag})
-			d.stamps.Flush()
-			d.NoteWrite()
+			d.baseline.stamps.Set(db.name, filestat.Stamped{Stamp: filestat.StampOfDatabase(db.known.Stamp), Tag: known.Tag})
+			d.baseline.stamps.Flush()
+			d.baseline.noteWrite()
 		}
 	}
 }
@@ -39,28 +39,28 @@ func (d *Directory) Tidy() {
 // Sleep is Close for a directory whose program has ended, and that the last cut has replicated.
 func (d *Directory) Sleep() {
 	d.Tidy()
-	databases := d.allDatabases()
+	databases := d.databases.all()
 	marks := make(map[string]dbfile.Mark)
 	d.Close()
-	for name, known := range d.stamps.Files {
+	for name, known := range d.baseline.stamps.Files {
 		known.IsExact = !d.host.Local.IsShared() || time.Since(time.Unix(0, known.Changed)).Abs() > restAfter // a write now may leave the stamp
-		if d.host.Local.IsShared() && d.writers[name] != nil {                                                // it may be mapped
+		if d.host.Local.IsShared() && d.baseline.writers[name] != nil {                                       // it may be mapped
 			known.Size = filestat.SizeUnread
 		}
-		d.stamps.Files[name] = known
+		d.baseline.stamps.Files[name] = known
 	}
 	for _, db := range databases {
-		known := d.stamps.Files[db.name]
-		known.IsExact = filestat.IsAlone(d.root, db.name)
+		known := d.baseline.stamps.Files[db.name]
+		known.IsExact = filestat.IsAlone(d.tree.root, db.name)
 		if !db.activity.IsUnchanged() { // also if a transaction was open
 			known.Size = filestat.SizeUnread
 		} else if !known.IsExact && d.host.Local.IsShared() {
 			marks[db.name] = db.known
 		}
-		d.stamps.Files[db.name] = known
+		d.baseline.stamps.Files[db.name] = known
 	}
 	if len(marks) > 0 {
-		d.host.marks.Store(string(d.key), marks)
+		d.host.marks.Store(string(d.tree.key), marks)
 	}
-	_ = d.stamps.Save() // otherwise files are compared
+	_ = d.baseline.stamps.Save() // otherwise files are compared
 }

@@ -23,9 +23,20 @@ type sighting struct {
 	mark mark
 }
 
-// survey finds out what is at the marked paths, and below them.
+// survey finds out what is at the marked paths and below them, and which stored file each one continues. It reads no content.
 type survey struct {
-	*cut
+	how       *Cut
+	host      *Host
+	tree      *tree
+	events    *events
+	databases *databaseSet
+	baseline  *baseline
+	budget    *budget
+	progress  *progress
+	findings  *findings
+	judge     *judge
+
+	// Of the last call of seeAll.
 	seen   map[string]sighting
 	listed map[string]bool   // paths that were directories, and have been listed or are gone
 	inodes map[uint64]int    // how many of the files that were seen have each inode
@@ -33,23 +44,21 @@ type survey struct {
 	links  map[uint64]uint64 // dirstore.Entry.Links, by inode
 }
 
-// read reads the marked paths.
-func (c *cut) read(marks map[string]mark) error {
-	if len(marks) == 0 {
-		return nil
-	}
-	s := &survey{
-		cut: c, seen: make(map[string]sighting), listed: make(map[string]bool),
-		inodes: make(map[uint64]int), former: make(map[uint64]string), links: make(map[uint64]uint64),
-	}
-	if c.Program != nil {
-		c.recall = nil
+// seeAll begins afresh with the marked paths, and checks by how much the directory has grown.
+func (s *survey) seeAll(marks map[string]mark) error {
+	s.seen = make(map[string]sighting)
+	s.listed = make(map[string]bool)
+	s.inodes = make(map[uint64]int)
+	s.former = make(map[uint64]string)
+	s.links = make(map[uint64]uint64)
+	if s.how.Program != nil {
+		s.tree.recall = nil
 	}
 	if marks["."]&markNamed != 0 { // all will be listed
-		s.seen = make(map[string]sighting, len(c.index.Entries)+1)
-		s.inodes = make(map[uint64]int, len(c.index.Entries))
-		if seen := s.seen; c.Program == nil && !c.host.Local.IsShared() {
-			c.recall = func(name string) fs.FileInfo { return seen[name].info }
+		s.seen = make(map[string]sighting, len(s.baseline.index.Entries)+1)
+		s.inodes = make(map[uint64]int, len(s.baseline.index.Entries))
+		if seen := s.seen; s.how.Program == nil && !s.host.Local.IsShared() {
+			s.tree.recall = func(name string) fs.FileInfo { return seen[name].info }
 		}
 	}
 	for _, name := range parentsFirst(marks) {
@@ -61,25 +70,16 @@ func (c *cut) read(marks map[string]mark) error {
 		return err
 	}
 	for name, found := range s.seen {
-		inode := c.stamps.Files[name].Inode
+		inode := s.baseline.stamps.Files[name].Inode
 		hasLeft := found.info == nil || filestat.StampOf(found.info).Inode != inode
 		if inode != 0 && hasLeft {
 			s.former[inode] = name
 		}
-		if hasLeft && marks["."]&markLost != 0 && !c.host.Local.IsShared() && c.Program != nil { // no event tells a deletion from a rename
-			c.taken[name] |= markUnlinked
+		if hasLeft && marks["."]&markLost != 0 && !s.host.Local.IsShared() && s.how.Program != nil { // no event tells a deletion from a rename
+			s.findings.taken[name] |= markUnlinked
 		}
 	}
-	if err := s.checkGrowth(); err != nil {
-		return err
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.seen)) { // and each database before its log
-		c.readLast = ""
-		if err := s.retried(name, s.seen[name].mark, s.readPath(name, s.seen[name])); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.checkGrowth()
 }
 
 // parentsFirst returns the marked paths, each directory before what is in it.
@@ -95,40 +95,40 @@ func parentsFirst(marks map[string]mark) []string {
 func (s *survey) retried(name string, m mark, err error) error {
 	var refusal *localdirs.Refusal
 	switch {
-	case s.checkWanted() != nil || err == nil:
-		return s.failed
+	case s.budget.checkWanted() != nil || err == nil:
+		return s.budget.failed
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR): // it has gone since it was seen
-	case s.damage != nil:
-		return s.damage
-	case s.attempts[name] < attemptsMax:
-		s.attempts[name]++
+	case s.judge.damage != nil:
+		return s.judge.damage
+	case s.progress.attempts[name] < attemptsMax:
+		s.progress.attempts[name]++
 	case errors.As(err, &refusal):
 		return err
 	case errors.Is(err, syscall.EIO):
-		return s.refuseDamaged(name, err)
+		return s.judge.refuseDamaged(name, err)
 	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
 		return fmt.Errorf("%w: cannot read %s: %w", ErrRestless, name, err)
 	default:
 		return &localdirs.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
 	}
-	s.addMark(name, m|markPolled)
-	s.isChanged = true
+	s.events.addMark(name, m|markPolled)
+	s.progress.isChanged = true
 	return nil
 }
 
 // kindAt returns what the cut has at a path so far.
-func (c *cut) kindAt(name string) dirstore.Kind {
+func (f *findings) kindAt(name string) dirstore.Kind {
 	if name == "." {
 		return dirstore.KindDirectory
 	}
-	return c.entryAt(name).Kind
+	return f.entryAt(name).Kind
 }
 
-func (c *cut) entryAt(name string) dirstore.Entry {
-	if v := c.next[name]; v != nil {
+func (f *findings) entryAt(name string) dirstore.Entry {
+	if v := f.next[name]; v != nil {
 		return v.Entry
 	}
-	return c.index.Entries[name].Entry
+	return f.baseline.index.Entries[name].Entry
 }
 
 // isDirectory is false below a directory that has gone, although a symbolic link in its place may lead to the same names.
@@ -139,7 +139,7 @@ func (s *survey) isDirectory(name string) bool {
 	if name == "." {
 		return true
 	}
-	return s.kindAt(name) == dirstore.KindDirectory && s.isDirectory(path.Dir(name))
+	return s.findings.kindAt(name) == dirstore.KindDirectory && s.isDirectory(path.Dir(name))
 }
 
 func (s *survey) see(name string, m mark) error { return s.seeAs(name, m, nil) }
@@ -156,7 +156,7 @@ func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 	}
 	found.info = info
 	if info == nil && (name == "." || s.isDirectory(path.Dir(name))) {
-		info, err := s.root.Lstat(name)
+		info, err := s.tree.root.Lstat(name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			return s.retried(name, m, err)
 		}
@@ -167,8 +167,8 @@ func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 	}
 	s.seen[name] = found
 	isDirectory := s.isDirectory(name)
-	wasDirectory := s.kindAt(name) == dirstore.KindDirectory
-	if isDirectory && len(name) <= dirstore.PathMax && (m&(markNamed|markLost) != 0 || s.watches[name] == nil) {
+	wasDirectory := s.findings.kindAt(name) == dirstore.KindDirectory
+	if isDirectory && len(name) <= dirstore.PathMax && (m&(markNamed|markLost) != 0 || s.tree.watches[name] == nil) {
 		return s.list(name, m, wasDirectory)
 	}
 	if !isDirectory && wasDirectory {
@@ -182,7 +182,7 @@ func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 
 // list sees all that is in a directory.
 func (s *survey) list(name string, m mark, wasDirectory bool) error {
-	dir, err := s.watch(name)
+	dir, err := s.tree.watch(name)
 	var entries []fs.FileInfo
 	if err == nil {
 		entries, err = safedir.List(dir)
@@ -199,7 +199,7 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 		inherited := m & markLost
 		if info.IsDir() {
 			inherited |= markNamed
-		} else if s.Program != nil {
+		} else if s.how.Program != nil {
 			inherited |= markOpened
 		}
 		if err := s.seeAs(child, inherited, info); err != nil {
@@ -213,14 +213,14 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 }
 
 // eachPath yields the paths that the cut has so far, and some that it has not.
-func (c *cut) eachPath(yield func(string) bool) {
-	for name := range c.index.Entries {
+func (f *findings) eachPath(yield func(string) bool) {
+	for name := range f.baseline.index.Entries {
 		if !yield(name) {
 			return
 		}
 	}
-	for name := range c.next {
-		if _, isStored := c.index.Entries[name]; !isStored && !yield(name) {
+	for name := range f.next {
+		if _, isStored := f.baseline.index.Entries[name]; !isStored && !yield(name) {
 			return
 		}
 	}
@@ -231,10 +231,10 @@ func (s *survey) seeVanished() error {
 	if len(s.listed) == 0 {
 		return nil
 	}
-	paths := maps.Keys(s.next)
+	paths := maps.Keys(s.findings.next)
 	for dir := range s.listed {
-		if s.index.Inside[dir] > 0 {
-			paths = s.eachPath
+		if s.baseline.index.Inside[dir] > 0 {
+			paths = s.findings.eachPath
 		}
 	}
 	var missing []string
@@ -264,7 +264,7 @@ func (s *survey) seeLinks() error {
 	wanted := make(map[uint64]mark)
 	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
 	for name, found := range s.seen {
-		if inode := s.stampAt(name).Inode; s.entryAt(name).Links != 0 && (found.info == nil || filestat.StampOf(found.info).Inode != inode) {
+		if inode := s.findings.stampAt(name).Inode; s.findings.entryAt(name).Links != 0 && (found.info == nil || filestat.StampOf(found.info).Inode != inode) {
 			left[inode] |= found.mark | markPolled
 		}
 		if found.info != nil && found.info.Mode().IsRegular() && filestat.NamesOf(found.info) > 1 {
@@ -274,8 +274,8 @@ func (s *survey) seeLinks() error {
 	if len(wanted)+len(left) == 0 {
 		return nil
 	}
-	for _, name := range slices.Collect(s.eachPath) {
-		inode := s.stampAt(name).Inode
+	for _, name := range slices.Collect(s.findings.eachPath) {
+		inode := s.findings.stampAt(name).Inode
 		m, isWanted := wanted[inode]
 		if !isWanted && left[inode] == 0 {
 			continue
@@ -286,7 +286,7 @@ func (s *survey) seeLinks() error {
 		info := s.seen[name].info
 		isStillLinked := info != nil && filestat.StampOf(info).Inode == inode && filestat.NamesOf(info) > 1
 		if isWanted || isStillLinked {
-			s.links[inode] = max(s.links[inode], s.entryAt(name).Links)
+			s.links[inode] = max(s.links[inode], s.findings.entryAt(name).Links)
 		}
 	}
 	for inode := range wanted {
@@ -295,9 +295,9 @@ func (s *survey) seeLinks() error {
 	return nil
 }
 
-func (c *cut) stampAt(name string) filestat.Stamp {
-	if v := c.next[name]; v != nil {
+func (f *findings) stampAt(name string) filestat.Stamp {
+	if v := f.next[name]; v != nil {
 		return v.stamp
 	}
-	return c.stamps.Files[name].Stamp
+	return f.baseline.stamps.Files[name].Stamp
 }

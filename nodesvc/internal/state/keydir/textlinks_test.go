@@ -28,8 +28,8 @@ func TestLinksAsText(t *testing.T) {
 	}
 	dir := p.elsewhere()
 	for name, want := range links {
-		if got, _ := os.Readlink(dir + "/" + name); got != want || p.index.Entries[name].Target != want {
-			t.Errorf("%s leads to %s, and is stored as %q", name, got, p.index.Entries[name].Target)
+		if got, _ := os.Readlink(dir + "/" + name); got != want || p.baseline.index.Entries[name].Target != want {
+			t.Errorf("%s leads to %s, and is stored as %q", name, got, p.baseline.index.Entries[name].Target)
 		}
 	}
 	check(t, os.Symlink("/bin", p.at("imported")))

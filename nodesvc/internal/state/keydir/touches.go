@@ -24,23 +24,23 @@ type touches struct {
 
 // mayDeferTouches reports whether the cut may leave new times to a later one. isUnanswered says that something has changed outside of requests.
 func (c *cut) mayDeferTouches(isUnanswered bool) bool {
-	isOverdue := len(c.touched.names) > 0 && time.Since(c.touched.since) > touchDelay
-	mustReplicate := c.IsFirst || c.Value != nil || c.index.Version == 0 || c.form() != c.index.Form
-	return c.MayDeferTimes && !mustReplicate && !isUnanswered && !isOverdue
+	isOverdue := len(c.baseline.touched.names) > 0 && time.Since(c.baseline.touched.since) > touchDelay
+	mustReplicate := c.how.IsFirst || c.how.Value != nil || c.baseline.index.Version == 0 || c.findings.form() != c.baseline.index.Form
+	return c.how.MayDeferTimes && !mustReplicate && !isUnanswered && !isOverdue
 }
 
 // markTouched has the cut replicate the times that earlier ones have left.
 func (c *cut) markTouched() {
-	for name := range c.touched.names {
-		c.addMark(name, markAttributes)
+	for name := range c.baseline.touched.names {
+		c.events.addMark(name, markAttributes)
 	}
-	c.touched = touches{}
+	c.baseline.touched = touches{}
 }
 
 // withWaitingTime gives an entry the time of a version, if an earlier cut has found that time and has left it. It is then no change that
 // calls for another pass.
-func (c *cut) withWaitingTime(before dirstore.Entry, v *version) dirstore.Entry {
-	if c.touched.names[v.Path] && v.stamp == c.stamps.Files[v.Path].Stamp {
+func (r *plainReader) withWaitingTime(before dirstore.Entry, v *version) dirstore.Entry {
+	if r.baseline.touched.names[v.Path] && v.stamp == r.baseline.stamps.Files[v.Path].Stamp {
 		before.Modified = v.Modified
 	}
 	return before
@@ -49,23 +49,23 @@ func (c *cut) withWaitingTime(before dirstore.Entry, v *version) dirstore.Entry 
 // deferTouches reports whether the cut has found slightly later times of plain files, and nothing else. It then notes these files.
 func (c *cut) deferTouches() bool {
 	var names []string
-	for name, v := range c.next {
-		if !c.differs(v) {
+	for name, v := range c.findings.next {
+		if !c.findings.differs(v) {
 			continue
 		}
-		renewed := c.index.Entries[name].Entry
+		renewed := c.baseline.index.Entries[name].Entry
 		isSlightlyLater := v.Modified > renewed.Modified && mayLackTime(renewed, v.Entry)
 		renewed.Modified = v.Modified
-		if v.Kind != dirstore.KindPlain || v.Entry != renewed || !isSlightlyLater || c.taken[name]&markNamed != 0 {
+		if v.Kind != dirstore.KindPlain || v.Entry != renewed || !isSlightlyLater || c.findings.taken[name]&markNamed != 0 {
 			return false
 		}
 		names = append(names, name)
 	}
-	if len(names) > 0 && c.touched.names == nil {
-		c.touched = touches{make(map[string]bool), time.Now()}
+	if len(names) > 0 && c.baseline.touched.names == nil {
+		c.baseline.touched = touches{make(map[string]bool), time.Now()}
 	}
 	for _, name := range names {
-		c.touched.names[name] = true
+		c.baseline.touched.names[name] = true
 	}
 	return len(names) > 0
 }

@@ -24,7 +24,7 @@ func newSession(t *testing.T) (p *pair, renew func()) {
 	p = newPair(t)
 	p.write("session", "user|ann")
 	p.cut()
-	now := p.index.Entries["session"].ModifiedAt()
+	now := p.baseline.index.Entries["session"].ModifiedAt()
 	return p, func() {
 		now = now.Add(time.Second)
 		check(t, os.Chtimes(p.at("session"), now, now))
@@ -51,11 +51,11 @@ func TestRenewedTimeWaits(t *testing.T) {
 	}
 	f("write", func(p *pair, _ func()) bool { return p.cut() > 0 })
 	f("delay", func(p *pair, _ func()) bool {
-		p.touched.since = time.Now().Add(-touchDelay - time.Second)
+		p.baseline.touched.since = time.Now().Add(-touchDelay - time.Second)
 		return p.get(func() {})
 	})
 	f("much later time", func(p *pair, _ func()) bool {
-		stored := p.index.Entries["session"].ModifiedAt()
+		stored := p.baseline.index.Entries["session"].ModifiedAt()
 		return p.get(func() { check(t, os.Chtimes(p.at("session"), time.Time{}, stored.Add(touchDelay+time.Second))) })
 	})
 	f("content", func(p *pair, _ func()) bool { return p.get(func() { p.write("session", "user|bob") }) })
@@ -83,7 +83,7 @@ func TestLateCheckpointHasItsTime(t *testing.T) {
 	p.cut()
 	check(t, db.Close())
 	p.cut()
-	if stored := p.index.Entries["notes.db"].ModifiedAt(); !stored.After(then) {
+	if stored := p.baseline.index.Entries["notes.db"].ModifiedAt(); !stored.After(then) {
 		t.Errorf("the store has the time %v", stored)
 	}
 }

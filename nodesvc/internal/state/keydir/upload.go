@@ -41,26 +41,30 @@ func (f *flow) isAlone() bool {
 }
 
 // AddWrites counts the unsafe requests in the program: uploads, whose bodies the caller passes to Feed, and the others.
-func (d *Directory) AddWrites(uploads, others int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if uploads != 0 || d.flow.uploads > 0 { // otherwise no event is that of an upload, whenever it is read
-		d.mu.Unlock()
-		d.host.watches.Drain()
-		d.mu.Lock()
+func (d *Directory) AddWrites(uploads, others int) { d.events.addWrites(uploads, others) }
+
+func (e *events) addWrites(uploads, others int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if uploads != 0 || e.flow.uploads > 0 { // otherwise no event is that of an upload, whenever it is read
+		e.mu.Unlock()
+		e.host.watches.Drain()
+		e.mu.Lock()
 	}
-	d.flow.uploads += uploads
-	d.flow.writes += others
-	if d.flow.uploads == 0 {
-		d.flow.samples = nil
+	e.flow.uploads += uploads
+	e.flow.writes += others
+	if e.flow.uploads == 0 {
+		e.flow.samples = nil
 	}
 }
 
 // Feed says that the program is about to get some bytes of an upload.
-func (d *Directory) Feed(part []byte) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	f := &d.flow
+func (d *Directory) Feed(part []byte) { d.events.feed(part) }
+
+func (e *events) feed(part []byte) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	f := &e.flow
 	f.fedAt = time.Now()
 	f.unsampled += len(part)
 	if f.unsampled >= sampleStep && len(part) >= sampleSize {
@@ -70,35 +74,39 @@ func (d *Directory) Feed(part []byte) {
 }
 
 // noteGrowing notes, after a cut, which files the next one may let lag.
-func (c *cut) noteGrowing() {
+func (c *committer) noteGrowing() {
 	var growing []string
-	for name, w := range c.writers {
-		if w.habit == appends && !c.WritingSince.IsZero() && w.begunAt.After(c.WritingSince) && c.index.Entries[name].Size >= lagSizeMin {
+	for name, w := range c.baseline.writers {
+		if w.habit == appends && !c.how.WritingSince.IsZero() && w.begunAt.After(c.how.WritingSince) && c.baseline.index.Entries[name].Size >= lagSizeMin {
 			growing = append(growing, name)
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.flow.growing = growing
+	c.events.setGrowing(growing)
 }
 
 // IsGrowing reports whether the next cut may let a file lag, so that its upload need not pause for it.
-func (d *Directory) IsGrowing() bool { return len(d.growing()) > 0 }
+func (d *Directory) IsGrowing() bool { return len(d.events.growing()) > 0 }
 
-func (d *Directory) growing() []string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.flow.growing
+func (e *events) setGrowing(names []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.flow.growing = names
+}
+
+func (e *events) growing() []string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.flow.growing
 }
 
 // GrownSize returns the size that these files have now, together.
 func (d *Directory) GrownSize() (size int64) {
-	root, err := safedir.Trusted.Sub(d.path) // its own may be closed meanwhile
+	root, err := safedir.Trusted.Sub(d.tree.path) // its own may be closed meanwhile
 	if err != nil {
 		return 0
 	}
 	defer root.Close()
-	for _, name := range d.growing() {
+	for _, name := range d.events.growing() {
 		if info, err := root.Lstat(name); err == nil {
 			size += info.Size()
 		}
@@ -106,19 +114,23 @@ func (d *Directory) GrownSize() (size int64) {
 	return size
 }
 
+func (e *events) samples() [][]byte {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.flow.samples
+}
+
 // isUpload reports whether only its upload can have overwritten a file that may lag.
-func (c *cut) isUpload(file *os.File, v *version, w *writer) bool {
-	if c.Program == nil || w.isShared || v.Links != 0 || w.accessed == 0 || w.accessed != v.accessed {
+func (r *plainReader) isUpload(file *os.File, v *version, w *writer) bool {
+	if r.how.Program == nil || w.isShared || v.Links != 0 || w.accessed == 0 || w.accessed != v.accessed {
 		return false
 	}
-	c.mu.Lock()
-	samples := c.flow.samples
-	c.mu.Unlock()
+	samples := r.events.samples()
 	if !w.hasBody && len(samples) > 0 {
 		end := make([]byte, lagSizeMin)
 		isInEnd := func(sample []byte) bool { return bytes.Contains(end, sample) }
 		w.hasBody = filestat.ReadAt(file, end, v.Size-lagSizeMin) == nil && slices.ContainsFunc(samples, isInEnd) &&
-			!c.Program.MayMap(v.stamp.Inode, v.Path) // a later mapping changes its time of access
+			!r.how.Program.MayMap(v.stamp.Inode, v.Path) // a later mapping changes its time of access
 	}
 	return w.hasBody && len(samples) > 0
 }

@@ -26,16 +26,16 @@ func TestUploadBesideWrite(t *testing.T) {
 		check(t, os.Chtimes(p.at("upload"), time.Unix(1, 0), time.Time{})) // reads within one tick of the kernel's clock have the same time
 		feed := func(part []byte) {
 			p.Feed(part)
-			p.mu.Lock()
-			p.flow.fedAt = time.Now().Add(time.Hour) // however slow the test is
-			p.mu.Unlock()
+			p.events.mu.Lock()
+			p.events.flow.fedAt = time.Now().Add(time.Hour) // however slow the test is
+			p.events.mu.Unlock()
 			_, err := file.Write(part)
 			check(t, err)
 		}
 		p.AddWrites(1, 0)
 		feed(body[:lagSizeMin])
 		p.cut()
-		p.writers["upload"].isLasting = true
+		p.baseline.writers["upload"].isLasting = true
 		feed(body[lagSizeMin:])
 		around(p, func() {
 			_, err := file.WriteAt([]byte("head"), 0)
@@ -63,9 +63,9 @@ func TestUploadBesideWrite(t *testing.T) {
 		check(t, err)
 	})
 	f("while no body flows", true, func(p *pair, overwrite func()) {
-		p.mu.Lock()
-		p.flow.fedAt = time.Time{}
-		p.mu.Unlock()
+		p.events.mu.Lock()
+		p.events.flow.fedAt = time.Time{}
+		p.events.mu.Unlock()
 		overwrite()
 	})
 	f("after another open", true, func(p *pair, overwrite func()) {
@@ -74,9 +74,9 @@ func TestUploadBesideWrite(t *testing.T) {
 		t.Cleanup(func() { _ = second.Close() })
 		overwrite()
 	})
-	f("after a read", true, func(p *pair, overwrite func()) { p.writers["upload"].accessed++; overwrite() })
+	f("after a read", true, func(p *pair, overwrite func()) { p.baseline.writers["upload"].accessed++; overwrite() })
 	f("with a mapping", true, func(p *pair, overwrite func()) { p.program = Service{}; overwrite() })
-	f("of a file without bytes of the body", true, func(p *pair, overwrite func()) { p.flow.samples = [][]byte{[]byte(rand.Text())}; overwrite() })
+	f("of a file without bytes of the body", true, func(p *pair, overwrite func()) { p.events.flow.samples = [][]byte{[]byte(rand.Text())}; overwrite() })
 }
 
 // TestGrowingFileIsStagedOnce: however many passes a cut needs. If the file changes after the last one, the cut goes on.
@@ -89,15 +89,15 @@ func TestGrowingFileIsStagedOnce(t *testing.T) {
 		_, err := file.Write(content[i*lateSizeMin:][:lateSizeMin])
 		check(t, err, c.pass(i == 0))
 	}
-	if c.size > 0 {
-		t.Errorf("%d bytes are staged before the last pass", c.size)
+	if c.committer.size > 0 {
+		t.Errorf("%d bytes are staged before the last pass", c.committer.size)
 	}
 	_, err := file.WriteAt([]byte("late"), lateSizeMin)
-	if check(t, err); c.stageGrown() {
+	if check(t, err); c.plain.stageGrown() {
 		t.Error("the cut has not seen that it stages other bytes")
 	}
 	check(t, c.capture())
-	_, err = c.replicate()
+	_, err = c.committer.replicate()
 	there, readErr := os.ReadFile(p.elsewhere() + "/upload")
 	if copy(content[lateSizeMin:], "late"); !bytes.Equal(there, content) {
 		t.Error("the replicas have other bytes", err, readErr)

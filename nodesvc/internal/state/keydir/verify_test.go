@@ -49,10 +49,10 @@ func (p *pair) rot(name, text, by string) {
 	check(p.t, err, os.WriteFile(unwatched, bytes.Replace(content, []byte(text), []byte(by), 1), 0))
 	check(p.t, os.Chtimes(unwatched, before.ModTime(), before.ModTime()), os.Remove(unwatched))
 	after, err := os.Stat(p.at(name))
-	known := p.stamps.Files[name]
-	known.Stamp = filestat.StampFor(safedir.Trusted, dirstore.Entry{Path: p.at(name), Kind: p.index.Entries[name].Kind}, after)
-	p.stamps.Files[name] = known
-	check(p.t, err, p.stamps.Save())
+	known := p.baseline.stamps.Files[name]
+	known.Stamp = filestat.StampFor(safedir.Trusted, dirstore.Entry{Path: p.at(name), Kind: p.baseline.index.Entries[name].Kind}, after)
+	p.baseline.stamps.Files[name] = known
+	check(p.t, err, p.baseline.stamps.Save())
 }
 
 // wantKept wants one warning of a kind for each of some files, whose copy has a text.
@@ -164,7 +164,7 @@ func TestOldFileIsVerifiedAtItsUse(t *testing.T) {
 	p.sleep()
 	p.rot("large", "sound", "round")
 	p.wake()
-	if p.cut(); !p.notes["large"].isUnverified {
+	if p.cut(); !p.baseline.notes["large"].isUnverified {
 		t.Fatal("the wake has read the file")
 	}
 	p.read("large")
@@ -209,7 +209,7 @@ func TestUnwrittenDifferenceLoses(t *testing.T) {
 	})
 	f("the header of a database is gone", "wal.db", func(p *pair) error {
 		p.rot("wal.db", "SQLite", "round!")
-		p.addMark(".", markLost)
+		p.events.addMark(".", markLost)
 		return p.tryCut()
 	})
 }
@@ -286,7 +286,7 @@ func TestLockedDatabaseWithoutJournal(t *testing.T) {
 	for range 3 {
 		_, err := db.Exec(insertRow)
 		check(t, err)
-		if p.cut(); p.index.Entries["a.db"].Kind != dirstore.KindPlain {
+		if p.cut(); p.baseline.index.Entries["a.db"].Kind != dirstore.KindPlain {
 			t.Fatal("it counts as a database")
 		}
 	}

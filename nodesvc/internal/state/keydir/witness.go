@@ -24,27 +24,27 @@ type Trace struct {
 	IsReused              bool // a request has written it since
 }
 
-func (c *cut) traceOf(name string) Trace {
-	if c.Witness == nil {
+func (how *Cut) traceOf(name string) Trace {
+	if how.Witness == nil {
 		return Trace{}
 	}
-	return c.Witness.TraceOf(name)
+	return how.Witness.TraceOf(name)
 }
 
 // removedFiles returns the stored files that a service has removed, also if another file has the path by now. It leaves out those that
 // the service has made while it was idle, such as the locks of its jobs.
-func (c *cut) removedFiles() (removed []dirstore.Entry) {
-	if c.Witness == nil {
+func (j *judge) removedFiles() (removed []dirstore.Entry) {
+	if j.how.Witness == nil {
 		return nil
 	}
-	for name, v := range c.next {
-		old := c.index.Entries[name].Entry
-		if !old.Kind.HasContent() || c.notes[name].isOfJob {
+	for name, v := range j.findings.next {
+		old := j.baseline.index.Entries[name].Entry
+		if !old.Kind.HasContent() || j.baseline.notes[name].isOfJob {
 			continue
 		}
-		holder, isClaimed := c.claims[old.ID]
-		isRenamed := isClaimed && holder != name && !c.next[holder].isOverwritten // otherwise a new file may only have got its inode
-		isMadeAgain := v.Tag != old.Tag && c.traceOf(name).IsRemoved
+		holder, isClaimed := j.findings.claims[old.ID]
+		isRenamed := isClaimed && holder != name && !j.findings.next[holder].isOverwritten // otherwise a new file may only have got its inode
+		isMadeAgain := v.Tag != old.Tag && j.how.traceOf(name).IsRemoved
 		if !isRenamed && (isMadeAgain || !v.Kind.HasContent()) {
 			removed = append(removed, old)
 		}
@@ -53,29 +53,29 @@ func (c *cut) removedFiles() (removed []dirstore.Entry) {
 }
 
 // isDeleting asks the Witness. A file that a request has removed and made again does not count.
-func (c *cut) isDeleting() bool {
+func (j *judge) isDeleting() bool {
 	var names []string
-	for _, e := range c.removedFiles() {
-		if !c.kindAt(e.Path).HasContent() || c.traceOf(e.Path).Removal != verdict.InRequest {
+	for _, e := range j.removedFiles() {
+		if !j.findings.kindAt(e.Path).HasContent() || j.how.traceOf(e.Path).Removal != verdict.InRequest {
 			names = append(names, e.Path)
 		}
 	}
-	return len(names) > 0 && c.IsInPlace() && c.Witness.IsDeleting(names)
+	return len(names) > 0 && j.tree.isInPlace() && j.how.Witness.IsDeleting(names)
 }
 
 // noteJobs notes which files a service has made while it was idle, before the stamps are those of the cut.
-func (c *cut) noteJobs() {
-	if c.Witness == nil {
+func (j *judge) noteJobs() {
+	if j.how.Witness == nil {
 		return
 	}
-	for name := range c.next {
-		_, existed := c.stamps.Files[name]
-		trace := c.traceOf(name)
+	for name := range j.findings.next {
+		_, existed := j.baseline.stamps.Files[name]
+		trace := j.how.traceOf(name)
 		if trace.IsReused {
-			c.notes.change(name, func(n *fileNote) { n.isOfJob = false })
+			j.baseline.notes.change(name, func(n *fileNote) { n.isOfJob = false })
 		} else if !existed && trace.Write == verdict.WhileIdle {
-			c.notes.change(name, func(n *fileNote) { n.isOfJob = true })
+			j.baseline.notes.change(name, func(n *fileNote) { n.isOfJob = true })
 		}
 	}
-	c.Witness.Forget(c.passBegan)
+	j.how.Witness.Forget(j.progress.passBegan)
 }

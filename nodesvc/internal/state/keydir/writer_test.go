@@ -30,7 +30,7 @@ func (p *pair) awaitRest(name string) {
 	if !p.here.stampsMappings() {
 		p.t.Skip("the file system of temporary files does not stamp writes to mappings")
 	}
-	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.notes[name].restsAt != filestat.Stamp{} })
+	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.baseline.notes[name].restsAt != filestat.Stamp{} })
 }
 
 // TestRestingFile: an open file is not read again until it changes, also if that is by a page that was written through its mapping before.
@@ -45,11 +45,11 @@ func TestRestingFile(t *testing.T) {
 		p.awaitRest("data")
 		p.wantReplicated()
 	}
-	clear(p.hashes) // a cut that reads the file gets them again
+	clear(p.baseline.hashes) // a cut that reads the file gets them again
 	second, err := os.OpenFile(p.at("data"), os.O_RDWR, 0)
 	check(t, err, p.tryCut(), second.Close(), p.tryCut())
-	if len(p.hashes) > 0 || p.writers["data"] == nil {
-		t.Errorf("the file was read again, or counts as closed: %v", p.writers)
+	if len(p.baseline.hashes) > 0 || p.baseline.writers["data"] == nil {
+		t.Errorf("the file was read again, or counts as closed: %v", p.baseline.writers)
 	}
 }
 
@@ -61,9 +61,9 @@ func TestAuditOfRestingFile(t *testing.T) {
 	_, err := file.WriteAt([]byte("missed"), 0)
 	info, statErr := file.Stat()
 	check(t, err, statErr)
-	p.takeMarks()
-	p.notes["data"] = fileNote{restsAt: filestat.StampOf(info)}
-	p.writers["data"].isLasting = true
+	p.events.takeMarks()
+	p.baseline.notes["data"] = fileNote{restsAt: filestat.StampOf(info)}
+	p.baseline.writers["data"].isLasting = true
 	if check(t, p.audit()); len(p.warnings) != 1 || p.warnings[0].Kind != api.FileHealed {
 		t.Fatalf("%+v", p.warnings)
 	}
@@ -81,7 +81,7 @@ func TestLaggingFile(t *testing.T) {
 		}
 		file := p.keepOpen("upload", lagSizeMin)
 		p.cut()
-		p.writers["upload"].isLasting = true
+		p.baseline.writers["upload"].isLasting = true
 		_, headErr := file.WriteAt([]byte("head"), 0)
 		_, endErr := file.WriteAt([]byte("end"), lagSizeMin)
 		also(p)
@@ -94,7 +94,7 @@ func TestLaggingFile(t *testing.T) {
 	}
 	f("alone", true, false, func(*pair) {})
 	f("with stored content", true, true, func(*pair) {})
-	f("begun before the request", true, true, func(p *pair) { p.writers["upload"].begunAt = time.Now().Add(-time.Hour) })
+	f("begun before the request", true, true, func(p *pair) { p.baseline.writers["upload"].begunAt = time.Now().Add(-time.Hour) })
 	f("for a response", false, true, func(*pair) {})
 	read := func(p *pair) {
 		_, err := os.ReadFile(p.at("upload"))
@@ -102,7 +102,7 @@ func TestLaggingFile(t *testing.T) {
 	}
 	age := func(p *pair) { // reads within one tick of the kernel's clock have the same time
 		check(t, os.Chtimes(p.at("upload"), time.Unix(1, 0), time.Time{}))
-		if w := p.writers["upload"]; w.accessed != 0 {
+		if w := p.baseline.writers["upload"]; w.accessed != 0 {
 			w.accessed = int64(time.Second)
 		}
 	}
@@ -111,10 +111,10 @@ func TestLaggingFile(t *testing.T) {
 	defer probe.Close()
 	f("for a GET that has not read it", true, !filestat.StampsReads(probe), age)
 	f("for a GET that has read it", true, true, func(p *pair) { age(p); read(p) })
-	f("for a GET, on a disk with noatime", true, true, func(p *pair) { p.writers["upload"].accessed = 0 })
+	f("for a GET, on a disk with noatime", true, true, func(p *pair) { p.baseline.writers["upload"].accessed = 0 })
 	f("in the background, after a read", true, false, read)
 	f("beside another change", true, true, func(p *pair) { p.write("other", "") })
-	f("after an overwrite", true, true, func(p *pair) { p.writers["upload"].habit = overwrites })
+	f("after an overwrite", true, true, func(p *pair) { p.baseline.writers["upload"].habit = overwrites })
 }
 
 // TestSecondDescriptor: its close does not make cuts wait for that of the first one.
@@ -124,12 +124,12 @@ func TestSecondDescriptor(t *testing.T) {
 	p.isImpatient = true
 	p.cut()
 	p.isImpatient = false
-	first := p.writers["log"]
+	first := p.baseline.writers["log"]
 	second, err := os.OpenFile(p.at("log"), os.O_RDWR, 0)
 	check(t, err)
 	_, err = second.WriteString("x")
 	check(t, err, second.Close())
-	if p.wantReplicated(); p.writers["log"] != first {
+	if p.wantReplicated(); p.baseline.writers["log"] != first {
 		t.Error("the cut has waited for another writer")
 	}
 }
