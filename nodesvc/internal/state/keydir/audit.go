@@ -29,20 +29,6 @@ func (h *Host) Files(slot api.Slot) (files []audit.File, err error) {
 	return files, err
 }
 
-func (b *baseline) standing() audit.Standing {
-	if b.isUnaudited.Load() {
-		return audit.Unaudited
-	}
-	return audit.Audited
-}
-
-func (t *tree) name() keystate.Name { return keystate.Name{Slot: t.slot, Key: t.key} }
-
-func (b *baseline) noteWrite() {
-	b.host.Local.Config.Audits.Written(b.tree.name(), b.standing())
-	b.isUnaudited.Store(true)
-}
-
 // NoteWrite has the directory audited.
 func (d *Directory) NoteWrite() { d.baseline.noteWrite() }
 

@@ -126,33 +126,6 @@ func (c *committer) draft() (*dirstore.Draft, error) {
 	return change, change.Check()
 }
 
-// differs reports whether the index has something else at the path of a version.
-func (f *findings) differs(v *version) bool {
-	old, existed := f.baseline.index.Entries[v.Path]
-	if !existed {
-		return v.Kind != dirstore.KindNone
-	}
-	return v.Entry != old.Entry
-}
-
-// form returns that of the index after the cut. Only an import takes a directory out of the sandbox.
-func (f *findings) form() byte {
-	if f.keepsLinksAsText() {
-		return dirstore.FormImage
-	}
-	staysSandboxed := f.baseline.isSandboxed() && f.how.Origin == (dirstore.Origin{})
-	if f.local.Config.Alias != "" || staysSandboxed {
-		return dirstore.FormSandboxed
-	}
-	return dirstore.FormPlain
-}
-
-// keepsLinksAsText reports whether the index has dirstore.FormImage after the cut. Only an import ends that.
-func (f *findings) keepsLinksAsText() bool {
-	staysText := f.baseline.index.Form == dirstore.FormImage && f.how.Origin == (dirstore.Origin{})
-	return f.how.LinksAreText || staysText
-}
-
 func (c *committer) send(draft *dirstore.Draft) error {
 	for _, v := range c.findings.next {
 		if v.isOverwritten && c.how.Program != nil {
@@ -199,6 +172,20 @@ func (c *committer) noteParents() {
 				e.Modified = info.ModTime().UnixNano()
 				c.findings.next[name] = &version{Entry: e}
 			}
+		}
+	}
+}
+
+// closeSomeDatabases closes those that the cut has not changed, while too many are open.
+func (c *committer) closeSomeDatabases() {
+	open := c.databases.opened()
+	count := len(open)
+	for _, db := range open {
+		isChanged := c.findings.next[db.name] != nil && c.findings.next[db.name].database.changes != nil
+		mayClose := !isChanged || len(open) > 2*openDatabasesMax
+		if count > openDatabasesMax && mayClose && !db.isWriting() {
+			c.databases.close(db)
+			count--
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
@@ -107,22 +106,6 @@ func (s *databaseSet) removeAwaitedJournal(db *database) {
 	}
 }
 
-// lose is databaseSet.drop for a path that has no database any more.
-func (r *databaseReader) lose(name string) {
-	if db := r.databases.at(name); db != nil && db.file != nil && db.file.IsOpenElsewhere() {
-		r.findings.inUse[name] = true
-	}
-	r.databases.drop(name)
-}
-
-func (e *events) markBesides(name string) {
-	for _, suffix := range dbpath.Suffixes {
-		if suffix != "" {
-			e.addMark(name+suffix, markPolled)
-		}
-	}
-}
-
 func (s *databaseSet) at(name string) *database {
 	s.events.mu.Lock()
 	defer s.events.mu.Unlock()
@@ -168,19 +151,5 @@ func (s *databaseSet) close(db *database) {
 		db.known = file.Mark()
 		_ = file.Close() // nothing was written
 		db.dir.Close()
-	}
-}
-
-// closeSomeDatabases closes those that the cut has not changed, while too many are open.
-func (c *committer) closeSomeDatabases() {
-	open := c.databases.opened()
-	count := len(open)
-	for _, db := range open {
-		isChanged := c.findings.next[db.name] != nil && c.findings.next[db.name].database.changes != nil
-		mayClose := !isChanged || len(open) > 2*openDatabasesMax
-		if count > openDatabasesMax && mayClose && !db.isWriting() {
-			c.databases.close(db)
-			count--
-		}
 	}
 }

@@ -2,61 +2,13 @@ package keydir
 
 import (
 	"errors"
-	"io/fs"
 	"path"
 	"time"
 
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
-
-// tree is an open directory on the disk, with the watches of all directories in it.
-type tree struct {
-	host   *Host
-	events *events
-
-	slot     api.Slot
-	key      []byte
-	path     string
-	root     *safedir.Dir
-	rootInfo fs.FileInfo
-	guard    string // its path; empty: there is none
-	watches  map[string]*dirwatch.Watch
-	// recall returns what the last listing of all files has said of one, or nil. It is nil unless that was made while no program ran.
-	recall func(name string) fs.FileInfo
-}
-
-// checkPlace returns a localdirs.Refusal if the directory or its guard is gone. A cut calls it after its last read, so none of its deletions
-// is that of a removal which has taken the guard first.
-func (t *tree) checkPlace() error {
-	var refusal *localdirs.Refusal
-	switch {
-	case !t.isInPlace():
-		refusal = &localdirs.Refusal{Path: ".", Reason: ErrReplaced, Remedy: "change only what is in it"}
-	case !t.isGuarded():
-		refusal = &localdirs.Refusal{Path: ".", Reason: localdirs.ErrUnguarded, Remedy: "keep cleanup jobs out of the node's data directory"}
-	default:
-		return nil
-	}
-	if !t.host.Local.IsShared() {
-		t.host.Local.ReportVanished(t.path, ".", refusal.Reason.Error())
-	}
-	return refusal
-}
-
-func (t *tree) isGuarded() bool {
-	if t.guard == "" {
-		return true
-	}
-	_, err := safedir.Trusted.Lstat(t.guard)
-	return !errors.Is(err, fs.ErrNotExist)
-}
 
 // isUnlinked reports whether the file that the store has at a path was deleted, and is to be retained. No other file may get its pages
 // then, although a new one often gets its inode.
@@ -84,30 +36,6 @@ func (f *findings) hasLeftUnrequested(name string) bool {
 		marks |= f.taken[name]
 	}
 	return marks&markUnrequested != 0 && !f.how.IsFirst
-}
-
-// awaitsClose reports whether a pass has to look again at a database that has gone. A program may delete one just before it closes it.
-// But a close proves nothing once a request has entered: that may have failed on the missing file.
-func (r *databaseReader) awaitsClose(name string) bool {
-	db := r.databases.at(name)
-	if db == nil || db.file == nil || r.host.Local.IsShared() || r.survey.inodes[db.inode] > 0 { // or it was renamed
-		return false
-	}
-	if r.events.hasRequests() || time.Since(r.budget.began) > patience {
-		return false
-	}
-	r.findings.inUse[name] = db.file.IsOpenElsewhere()
-	return verdict.Decide(r.judge.deletionFacts(r.baseline.index.Entries[name].Entry, r.findings.inUse[name])) == verdict.StoreWins
-}
-
-// hasReusedInode reports whether a file was created after the last cut had seen its inode at another path. The plain file there was
-// deleted then, perhaps under a third name, for which no event names the stored path.
-func (s *survey) hasReusedInode(name, former string) bool {
-	known := s.baseline.stamps.Files[former]
-	if name == former || known.Changed == 0 || s.host.Local.IsShared() || filestat.StampOf(s.seen[name].info) == known.Stamp {
-		return false
-	}
-	return filestat.BornAt(s.tree.root, name) > known.Changed
 }
 
 // isDeleted reports whether the cut deletes a stored path. It does not if the file was renamed or overwritten.
@@ -204,9 +132,4 @@ func (d *Directory) Expire(expiry dirstore.Expiry, replicate dirstore.Replicate)
 	d.baseline.version.Store(versionPending)
 	defer func() { d.baseline.version.Store(d.baseline.index.Version) }()
 	return stored.Expire(expiry, replicate)
-}
-
-func (t *tree) isInPlace() bool {
-	now, err := safedir.Trusted.Lstat(t.path)
-	return err == nil && safedir.SameFile(now, t.rootInfo)
 }

@@ -3,7 +3,6 @@ package keydir
 import (
 	"io/fs"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -130,46 +129,6 @@ func (d *Directory) watchAll() (err error) {
 
 // Path returns the path of the directory.
 func (d *Directory) Path() string { return d.tree.path }
-
-// baseline is what the last cut has left for the next one: what the store has of a directory, and what cuts have learned about its files.
-type baseline struct {
-	host *Host
-	tree *tree
-
-	index     *dirstore.Index
-	stamps    *filestat.Stamps
-	hashes    map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
-	writers   map[string]*writer           // of the plain files that are open for writing
-	notes     fileNotes
-	touched   touches
-	extended  []extended // see recheck.go
-	grown     int64      // bytes, see budget.allow
-	deletedAt time.Time  // when a cut has last retained files
-
-	hasSoughtAttributes bool // see markUnstoredAttributes
-
-	// Any goroutine reads these.
-	restores    uint64        // of the slot, before the directory was placed
-	version     atomic.Uint64 // of the index in the store
-	isUnaudited atomic.Bool   // a round has not ended
-}
-
-func (b *baseline) isSandboxed() bool {
-	return b.index.Form == dirstore.FormSandboxed || b.index.Form == dirstore.FormImage
-}
-
-func (b *baseline) check() error {
-	before := b.version.Load()
-	version, err := b.host.Local.Config.Store.DirectoryVersion(b.tree.slot, b.tree.key)
-	if err != nil {
-		return err
-	}
-	isOwn := before == versionPending || before != b.version.Load() || before == version
-	if !isOwn || b.host.restoresOf(b.tree.slot) != b.restores {
-		return localdirs.ErrOutdated
-	}
-	return nil
-}
 
 // MayChange reports whether a cut may find something although Changed has not said so.
 func (d *Directory) MayChange() bool {

@@ -6,7 +6,7 @@
 // appends a line to the file "notes", and responds.
 //
 //  1. Linux queues an event inside the system call. The event marks the path (events.go).
-//  2. The sidecar holds the response back, and calls Directory.Cut (cut.go).
+//  2. The sidecar holds the response back, and calls Directory.Cut (cut.go, passes.go).
 //  3. A pass takes the marks, and looks at what is at their paths (survey.go, readpath.go). It compares the hashes of a plain file's pages
 //     with those of the store (plain.go, pages.go). For an SQLite database, package dbfile finds the pages (readdatabase.go).
 //  4. The pass collects the facts about the change, and verdict.Decide says what happens (judge.go, deletion.go). Here it is replicated.
@@ -29,7 +29,27 @@
 //	dirstore  is the directory in the store: its index and its deleted files
 //	filestat  has what the file system says about files
 //
-// To read less, a cut knows of files that stay open (writer.go, appends.go), uploads (upload.go, growing.go) and renamed directories
+// # Owners
+//
+// A Directory has four parts, which last while its key is awake:
+//
+//	tree            the directory on the disk, and its watches                  tree.go
+//	events          what has happened since the last cut, under one lock        events.go, marks.go
+//	databaseSet     the SQLite databases, and their open files                  database.go
+//	baseline        what the store has, and what earlier cuts have learned      baseline.go
+//
+// A cut (passes.go) has these, for one call of Directory.Cut:
+//
+//	budget          how long it may take, and how much it may add               budget.go
+//	progress        whether it needs another pass                               passes.go
+//	survey          what is at the marked paths                                 survey.go, claim.go
+//	plainReader     how much of a plain file is read, and when it is staged     plain.go
+//	databaseReader  which files are databases, and which one is read last       readdatabase.go
+//	findings        the versions that the passes have found, and their pages    findings.go
+//	judge           whether a change is damage                                  judge.go
+//	committer       the records on their way to the replicas                    commit.go
+//
+// To read less, a cut knows of files that stay open (writer.go), uploads (upload.go, growing.go) and renamed directories
 // (moved.go). To write less, it lets the times wait that reads have renewed (touches.go). Entries also have extended attributes (attributes.go).
 // With --files, one service has the directories of all keys (service.go, witness.go, oddities.go).
 //

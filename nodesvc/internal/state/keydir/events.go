@@ -1,10 +1,7 @@
 package keydir
 
 import (
-	"math"
-	"os"
 	"path"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,31 +9,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
-
-// mark says why a cut has to look at a path.
-type mark uint16
-
-const (
-	markOpened     mark = 1 << iota // it may be open for writing
-	markRead                        // an event says that it was opened
-	markMapped                      // it has been open for writing since before the cut
-	markPolled                      // it may have changed without an event, or was closed after writing
-	markClosed                      // by a writer
-	markAttributes                  // its mode or times have changed
-	markWritten
-	markNamed       // a file or directory has come to the path, or left it
-	markJournaled   // SQLite has kept a log or journal beside it
-	markShared      // it was written, and perhaps not by an upload
-	markLost        // events are missing, here and below
-	markUnlinked    // it was deleted under a key's own program
-	markUnrequested // it has left its path under a key's own program, while no request was waiting
-	markLeftOpen    // it is a database that was deleted then, and was still open when the next request entered
-
-	markChanged = markAttributes | markWritten | markNamed | markLost
-)
-
-// versionPending stands for the version of a cut that is being replicated.
-const versionPending = math.MaxUint64
 
 // events are what has happened in a directory since the last cut.
 type events struct {
@@ -113,27 +85,6 @@ func (e *events) lastUnanswered() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.unanswered
-}
-
-// watch begins to watch a directory, and returns it open. What is listed afterwards is complete, or has events.
-func (t *tree) watch(name string) (*os.File, error) {
-	dir, err := t.root.OpenDir(name)
-	if err != nil {
-		return nil, err
-	}
-	watch, err := t.host.watches.Add(dir, func(entry string, op dirwatch.Op) { t.events.note(name, entry, op) })
-	if err != nil {
-		_ = dir.Close()
-		return nil, err
-	}
-	t.host.watches.Remove(t.watches[name])
-	t.watches[name] = watch
-	return dir, nil
-}
-
-func (t *tree) unwatch(name string) {
-	t.host.watches.Remove(t.watches[name])
-	delete(t.watches, name)
 }
 
 var marksOfOps = [...]mark{
@@ -232,49 +183,6 @@ func (e *events) noteDatabase(db *database, suffix string, op dirwatch.Op) (m ma
 	return m, effect == dbfile.Write
 }
 
-// takeMarks returns the marks of everything that has happened before the call, and clears them.
-func (e *events) takeMarks() (marks map[string]mark) {
-	e.host.watches.Drain()
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if len(e.marks) > 0 {
-		marks = e.marks
-		e.marks = make(map[string]mark)
-	}
-	return marks
-}
-
-func (e *events) hasMarks() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return len(e.marks) > 0
-}
-
-// marksAt returns the marks that a path has got since the last pass began.
-func (e *events) marksAt(name string) mark {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.marks[name]
-}
-
-// addMark has the next pass look at a path.
-func (e *events) addMark(name string, m mark) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.marks[name] |= m
-}
-
-// forgetOpen clears the mark of the cut's own open of a file. The cut asks afterwards whether the file has a writer.
-func (e *events) forgetOpen(name string) {
-	e.host.watches.Drain()
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.marks[name] &^= markOpened | markRead
-	if e.marks[name] == 0 {
-		delete(e.marks, name)
-	}
-}
-
 // swapUnanswered sets what Unanswered returns, and returns what it was.
 func (e *events) swapUnanswered(is string) (was string) {
 	e.mu.Lock()
@@ -282,18 +190,4 @@ func (e *events) swapUnanswered(is string) (was string) {
 	was = e.unanswered
 	e.unanswered = is
 	return was
-}
-
-// isMarked reports whether the next cut reads a path for one of some marks, or may.
-func (e *events) isMarked(name string, with mark) bool {
-	e.host.watches.Drain()
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for marked, m := range e.marks {
-		isRelated := marked == name || marked == "." || strings.HasPrefix(name, marked+"/") || e.index.Entries[name].Links != 0
-		if isRelated && m&with != 0 {
-			return true
-		}
-	}
-	return false
 }

@@ -86,42 +86,6 @@ func (r *plainReader) hashPages(c *plainChanges, stored []uint64, storedSize int
 	return nil
 }
 
-// continues reports whether a file is the one that the store has at its path, and has not shrunk. The inode alone does not tell: a new
-// file often gets that of one that was just removed.
-func (f *findings) continues(v *version, base dirstore.Entry) bool {
-	isSameFile := base.Path == v.Path && f.baseline.stamps.Files[v.Path].Inode == v.stamp.Inode && f.taken[v.Path]&markNamed == 0
-	return isSameFile && base.Kind == dirstore.KindPlain && v.Size >= base.Size
-}
-
-// hashesOf returns the hashes of the pages that the store has of a plain file.
-func (b *baseline) hashesOf(stored dirstore.Entry) ([]uint64, error) {
-	if hashes, areKnown := b.hashes[stored.ID]; areKnown || stored.Kind != dirstore.KindPlain {
-		return hashes, nil
-	}
-	files, err := b.host.Local.Config.Store.Directory(b.tree.slot, b.tree.key)
-	if err != nil {
-		return nil, err
-	}
-	defer files.Close()
-	pages := hasher{seed: b.host.seed}
-	if err := dirstore.WriteContent(&pages, files, stored); err != nil {
-		return nil, err
-	}
-	b.hashes[stored.ID] = pages.hashes
-	return pages.hashes, nil
-}
-
-// hasher keeps the hash of each write.
-type hasher struct {
-	seed   maphash.Seed
-	hashes []uint64
-}
-
-func (h *hasher) Write(page []byte) (int, error) {
-	h.hashes = append(h.hashes, maphash.Bytes(h.seed, page))
-	return len(page), nil
-}
-
 // PageSize implements keystate.Changes.
 func (c *plainChanges) PageSize() int { return dirstore.PageSize }
 

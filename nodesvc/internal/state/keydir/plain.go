@@ -1,29 +1,13 @@
 package keydir
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"slices"
 
-	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
-
-// open opens the regular file that a pass has seen.
-func (t *tree) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
-	file, err := filestat.OpenUnseen(t.root, name)
-	if err != nil {
-		return nil, nil, err
-	}
-	t.events.forgetOpen(name)
-	info, err := file.Stat()
-	if err != nil || !safedir.SameFile(info, seen) {
-		return nil, nil, errors.Join(fs.ErrNotExist, file.Close())
-	}
-	return file, info, nil
-}
 
 // plainReader adds plain files to the findings of a cut. It decides how much of each one it reads, and when it stages the pages.
 type plainReader struct {
@@ -141,31 +125,6 @@ func (r *plainReader) isAsStored(file *os.File, stored dirstore.Entry, m mark) b
 	}
 	r.baseline.notes.change(stored.Path, func(n *fileNote) { n.isUnverified = false })
 	return true
-}
-
-// acceptPlain notes that the store has a version in place of base. lacksHashes says that the version has only those of its end.
-func (b *baseline) acceptPlain(v *version, base dirstore.Entry, lacksHashes bool) {
-	b.hashes[v.ID] = v.hashes
-	if lacksHashes {
-		delete(b.hashes, v.ID)
-	}
-	b.noteExtended(v, base)
-	isAppended := lacksHashes || v.lags
-	b.notes.change(v.Path, func(n *fileNote) {
-		n.isAppended = isAppended
-		n.isUnverified = false
-		n.restsAt = filestat.Stamp{}
-		if !v.restsBriefly {
-			n.restsAt = v.restsAt
-		}
-		if b.host.Local.IsShared() {
-			n.habit = max(n.habit, v.habitSince(base))
-		}
-	})
-	if w := b.writers[v.Path]; w != nil {
-		w.habit = max(w.habit, appends)
-		w.isShared = w.isShared && isAppended
-	}
 }
 
 func (v *version) habitSince(base dirstore.Entry) habit {

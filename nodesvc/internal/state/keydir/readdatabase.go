@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
@@ -97,17 +98,6 @@ func (r *databaseReader) isUploadedWithOthers(name string, file *os.File) bool {
 		}
 	}
 	return false
-}
-
-func (t *tree) beginsWithZero(name string) bool {
-	file, err := t.root.Open(name)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	t.events.forgetOpen(name)
-	var first [1]byte
-	return filestat.ReadAt(file, first[:], 0) == nil && first[0] == 0
 }
 
 // hasJournal reports whether a file that was written has a log or journal beside it, from before it had a header.
@@ -238,4 +228,26 @@ func (h *Host) changesWait() time.Duration {
 		return patience / 2
 	}
 	return 0
+}
+
+// awaitsClose reports whether a pass has to look again at a database that has gone. A program may delete one just before it closes it.
+// But a close proves nothing once a request has entered: that may have failed on the missing file.
+func (r *databaseReader) awaitsClose(name string) bool {
+	db := r.databases.at(name)
+	if db == nil || db.file == nil || r.host.Local.IsShared() || r.survey.inodes[db.inode] > 0 { // or it was renamed
+		return false
+	}
+	if r.events.hasRequests() || time.Since(r.budget.began) > patience {
+		return false
+	}
+	r.findings.inUse[name] = db.file.IsOpenElsewhere()
+	return verdict.Decide(r.judge.deletionFacts(r.baseline.index.Entries[name].Entry, r.findings.inUse[name])) == verdict.StoreWins
+}
+
+// lose is databaseSet.drop for a path that has no database any more.
+func (r *databaseReader) lose(name string) {
+	if db := r.databases.at(name); db != nil && db.file != nil && db.file.IsOpenElsewhere() {
+		r.findings.inUse[name] = true
+	}
+	r.databases.drop(name)
 }

@@ -1,12 +1,10 @@
 package keydir
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"math/rand/v2"
 	"path"
 	"slices"
 	"syscall"
@@ -116,21 +114,6 @@ func (s *survey) retried(name string, m mark, err error) error {
 	return nil
 }
 
-// kindAt returns what the cut has at a path so far.
-func (f *findings) kindAt(name string) dirstore.Kind {
-	if name == "." {
-		return dirstore.KindDirectory
-	}
-	return f.entryAt(name).Kind
-}
-
-func (f *findings) entryAt(name string) dirstore.Entry {
-	if v := f.next[name]; v != nil {
-		return v.Entry
-	}
-	return f.baseline.index.Entries[name].Entry
-}
-
 // isDirectory is false below a directory that has gone, although a symbolic link in its place may lead to the same names.
 func (s *survey) isDirectory(name string) bool {
 	if found, isSeen := s.seen[name]; isSeen {
@@ -212,20 +195,6 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 	return nil
 }
 
-// eachPath yields the paths that the cut has so far, and some that it has not.
-func (f *findings) eachPath(yield func(string) bool) {
-	for name := range f.baseline.index.Entries {
-		if !yield(name) {
-			return
-		}
-	}
-	for name := range f.next {
-		if _, isStored := f.baseline.index.Entries[name]; !isStored && !yield(name) {
-			return
-		}
-	}
-}
-
 // seeVanished adds the paths that have left with their directories, which have no events of their own.
 func (s *survey) seeVanished() error {
 	if len(s.listed) == 0 {
@@ -257,47 +226,4 @@ func (s *survey) seeVanished() error {
 		}
 	}
 	return nil
-}
-
-// seeLinks adds the other names of files that have hard links: an event has only the name by which a file was opened.
-func (s *survey) seeLinks() error {
-	wanted := make(map[uint64]mark)
-	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
-	for name, found := range s.seen {
-		if inode := s.findings.stampAt(name).Inode; s.findings.entryAt(name).Links != 0 && (found.info == nil || filestat.StampOf(found.info).Inode != inode) {
-			left[inode] |= found.mark | markPolled
-		}
-		if found.info != nil && found.info.Mode().IsRegular() && filestat.NamesOf(found.info) > 1 {
-			wanted[filestat.StampOf(found.info).Inode] |= found.mark
-		}
-	}
-	if len(wanted)+len(left) == 0 {
-		return nil
-	}
-	for _, name := range slices.Collect(s.findings.eachPath) {
-		inode := s.findings.stampAt(name).Inode
-		m, isWanted := wanted[inode]
-		if !isWanted && left[inode] == 0 {
-			continue
-		}
-		if err := s.see(name, (m|left[inode])&^markNamed); err != nil {
-			return err
-		}
-		info := s.seen[name].info
-		isStillLinked := info != nil && filestat.StampOf(info).Inode == inode && filestat.NamesOf(info) > 1
-		if isWanted || isStillLinked {
-			s.links[inode] = max(s.links[inode], s.findings.entryAt(name).Links)
-		}
-	}
-	for inode := range wanted {
-		s.links[inode] = cmp.Or(s.links[inode], rand.Uint64())
-	}
-	return nil
-}
-
-func (f *findings) stampAt(name string) filestat.Stamp {
-	if v := f.next[name]; v != nil {
-		return v.stamp
-	}
-	return f.baseline.stamps.Files[name].Stamp
 }

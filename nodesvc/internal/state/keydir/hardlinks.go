@@ -1,0 +1,61 @@
+package keydir
+
+import (
+	"cmp"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
+)
+
+// seeLinks adds the other names of files that have hard links: an event has only the name by which a file was opened.
+func (s *survey) seeLinks() error {
+	wanted := make(map[uint64]mark)
+	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
+	for name, found := range s.seen {
+		if inode := s.findings.stampAt(name).Inode; s.findings.entryAt(name).Links != 0 && (found.info == nil || filestat.StampOf(found.info).Inode != inode) {
+			left[inode] |= found.mark | markPolled
+		}
+		if found.info != nil && found.info.Mode().IsRegular() && filestat.NamesOf(found.info) > 1 {
+			wanted[filestat.StampOf(found.info).Inode] |= found.mark
+		}
+	}
+	if len(wanted)+len(left) == 0 {
+		return nil
+	}
+	for _, name := range slices.Collect(s.findings.eachPath) {
+		inode := s.findings.stampAt(name).Inode
+		m, isWanted := wanted[inode]
+		if !isWanted && left[inode] == 0 {
+			continue
+		}
+		if err := s.see(name, (m|left[inode])&^markNamed); err != nil {
+			return err
+		}
+		info := s.seen[name].info
+		isStillLinked := info != nil && filestat.StampOf(info).Inode == inode && filestat.NamesOf(info) > 1
+		if isWanted || isStillLinked {
+			s.links[inode] = max(s.links[inode], s.findings.entryAt(name).Links)
+		}
+	}
+	for inode := range wanted {
+		s.links[inode] = cmp.Or(s.links[inode], rand.Uint64())
+	}
+	return nil
+}
+
+// hasLinkOutside reports whether a file has a name by which writes have no events. The program gets a moment to remove that name.
+func (c *cut) hasLinkOutside(name string, found sighting) (bool, error) {
+	now := filestat.StampOf(found.info)
+	switch {
+	case c.how.Program == nil || filestat.NamesOf(found.info) <= c.survey.inodes[now.Inode]:
+		return false, nil
+	case time.Since(time.Unix(0, now.Changed)).Abs() > patience:
+		return true, &localdirs.Refusal{Path: name, Reason: errors.New("it has a hard link outside of the key's directory"), Remedy: "copy files instead of linking them"}
+	}
+	c.progress.wait(name, found.mark)
+	return true, nil
+}

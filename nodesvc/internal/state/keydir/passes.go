@@ -1,0 +1,247 @@
+package keydir
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
+)
+
+const (
+	// freezeAfter is after how many passes the program is stopped, so that a pass can find nothing new.
+	freezeAfter = 5
+	// slowPass is how long a pass, except the first, may take to find something, before the program is stopped at once.
+	slowPass = 100 * time.Millisecond
+	// waitPause is the time between two passes while a file is half written. After a long pass it is longer, up to waitPauseMax.
+	waitPause    = 500 * time.Microsecond
+	waitPauseMax = 50 * time.Millisecond
+	// deletionPause is that time while the Witness says that a deletion may be going on.
+	deletionPause = 10 * time.Millisecond
+	// A cut gives up after passesMax passes, but not before timeMax.
+	passesMax = 50
+	timeMax   = 10 * time.Second
+	// attemptsMax is how often a path is read before its error counts: the program may have replaced it meanwhile.
+	attemptsMax = 3
+	// stagedMax is how many bytes of a large cut are replicated at once.
+	stagedMax = 4 << 20
+)
+
+// cut is a Cut in progress. It makes passes until its findings are the directory at one moment, and has them committed.
+type cut struct {
+	host      *Host
+	tree      *tree
+	events    *events
+	databases *databaseSet
+	baseline  *baseline
+	outside   *outside.Files // may be nil
+
+	how       Cut
+	budget    budget
+	progress  progress
+	findings  findings
+	survey    survey
+	plain     plainReader
+	sqlite    databaseReader
+	judge     judge
+	committer committer
+}
+
+// progress says whether a cut needs another pass.
+type progress struct {
+	events *events
+
+	attempts map[string]int // that have failed
+
+	// Of the present pass.
+	passBegan            time.Time
+	isChanged, isWaiting bool
+	isPostponed          bool
+}
+
+// wait has the next pass read a path again, after a pause.
+func (p *progress) wait(name string, m mark) {
+	p.events.addMark(name, m&^markClosed|markPolled)
+	p.isWaiting = true
+}
+
+// newCut connects the parts of a cut, which take one allocation together.
+func (d *Directory) newCut(how Cut) *cut {
+	c := &cut{host: d.host, tree: &d.tree, events: &d.events, databases: &d.databases, baseline: &d.baseline, outside: d.outside, how: how}
+	c.budget = budget{how: &c.how, local: c.host.Local, tree: c.tree, baseline: c.baseline, began: time.Now()}
+	c.progress = progress{events: c.events, attempts: make(map[string]int)}
+	c.findings = findings{
+		how: &c.how, local: c.host.Local, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline, progress: &c.progress,
+		taken: make(map[string]mark), next: make(map[string]*version), inUse: make(map[string]bool),
+		claims: make(map[keystate.FileID]string), lastID: c.baseline.index.LastID,
+	}
+	c.judge = judge{how: &c.how, host: c.host, tree: c.tree, events: c.events, baseline: c.baseline, progress: &c.progress, findings: &c.findings}
+	c.survey = survey{
+		how: &c.how, host: c.host, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
+		budget: &c.budget, progress: &c.progress, findings: &c.findings, judge: &c.judge,
+	}
+	c.plain = plainReader{
+		how: &c.how, host: c.host, tree: c.tree, events: c.events, baseline: c.baseline,
+		budget: &c.budget, progress: &c.progress, findings: &c.findings, survey: &c.survey, judge: &c.judge,
+	}
+	c.sqlite = databaseReader{
+		how: &c.how, host: c.host, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
+		budget: &c.budget, progress: &c.progress, findings: &c.findings, survey: &c.survey, judge: &c.judge,
+	}
+	c.committer = committer{
+		how: &c.how, local: c.host.Local, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
+		budget: &c.budget, findings: &c.findings, judge: &c.judge,
+	}
+	c.findings.commit = c.host.Local.Config.Store.NewCommit(c.tree.slot, c.tree.key, c.committer.stage)
+	return c
+}
+
+func (c *cut) run() (isChanged bool, err error) {
+	c.host.watches.Drain()
+	unanswered := c.events.swapUnanswered("")
+	if c.how.Program == nil {
+		c.events.addMark(".", markNamed)
+	}
+	c.markUnstoredAttributes()
+	mayDefer := c.mayDeferTouches(unanswered != "")
+	if !mayDefer {
+		c.markTouched()
+	}
+	if err = c.baseline.check(); err == nil {
+		err = c.capture()
+	}
+	isDeferred := err == nil && mayDefer && c.deferTouches()
+	if isDeferred {
+		c.committer.accept(false)
+	} else if err == nil {
+		isChanged, err = c.committer.replicate()
+	}
+	if err != nil {
+		for name, m := range c.findings.taken {
+			c.events.addMark(name, m)
+		}
+		if unanswered != "" {
+			c.events.swapUnanswered(unanswered)
+		}
+	}
+	if errors.Is(err, keystate.ErrStale) {
+		err = localdirs.ErrOutdated
+	}
+	return isChanged, err
+}
+
+// capture reads what has changed, until a pass finds that nothing more has.
+func (c *cut) capture() error {
+	isFrozen := false
+	freeze := func(is bool) {
+		if is != isFrozen && c.how.Program != nil {
+			isFrozen = is
+			if is {
+				c.how.Program.Signal(syscall.SIGSTOP)
+			} else {
+				c.how.Program.Signal(syscall.SIGCONT)
+			}
+		}
+	}
+	defer freeze(false)
+	restless := 0
+	for passes := 0; ; passes++ {
+		c.progress.isChanged = false
+		c.progress.isWaiting = false
+		c.progress.passBegan = time.Now()
+		if err := c.pass(passes == 0); err != nil {
+			return err
+		}
+		switch {
+		case c.budget.checkWanted() != nil:
+			return c.budget.failed
+		case !c.progress.isChanged && !c.progress.isWaiting && !c.plain.catchUp() && c.plain.stageGrown():
+			if !c.judge.isDeleting() {
+				return cmp.Or(c.tree.checkPlace(), c.checkLinks())
+			}
+			freeze(false)
+			time.Sleep(deletionPause)
+			restless = 0
+		case c.progress.isPostponed:
+			return ErrRewriting
+		case passes > passesMax && time.Since(c.budget.began) > timeMax:
+			return ErrRestless
+		case c.progress.isWaiting:
+			freeze(false)
+			if c.how.Waits != nil {
+				c.how.Waits()
+			}
+			time.Sleep(min(max(waitPause, 4*(time.Since(c.progress.passBegan)-waitPause)), waitPauseMax))
+		default:
+			restless++
+			isSlow := restless > 1 && time.Since(c.progress.passBegan) > slowPass
+			freeze(isFrozen || restless >= freezeAfter || isSlow)
+		}
+	}
+}
+
+// pass reads the paths that may have changed. If none has, the cut is the directory as it was when the last pass ended.
+//
+// One busy database is enough to make every pass find something. So a pass reads one of them, the anchor, after all else, and the next
+// one only has to find that all else was unchanged until then.
+func (c *cut) pass(isFirst bool) error {
+	if err := c.copyOutside(); err != nil {
+		return err
+	}
+	marks := c.events.takeMarks()
+	if marks == nil {
+		marks = make(map[string]mark)
+	}
+	for name, m := range marks {
+		c.findings.taken[name] |= m
+		marks[name] &^= markUnlinked | markUnrequested // they are about the stored file, so no pass may hand them on
+		if isFirst && c.databases.at(name) != nil {
+			c.sqlite.anchor = name
+		}
+	}
+	for name := range c.baseline.writers {
+		marks[name] |= markPolled
+	}
+	for _, db := range c.databases.opened() {
+		if isFirst || db.isWriting() {
+			marks[db.name] |= markPolled
+		}
+	}
+	anchor := c.sqlite.anchor
+	wasReadLast := c.sqlite.anchor == c.sqlite.readLast
+	postponed := mark(0)
+	if marks[anchor]&markChanged == 0 && c.databases.at(anchor) != nil {
+		postponed = marks[anchor]
+		delete(marks, anchor)
+	}
+	if err := c.read(marks); err != nil || postponed == 0 {
+		return err
+	}
+	if wasReadLast && !c.progress.isChanged && !c.progress.isWaiting {
+		c.events.addMark(anchor, postponed)
+		return nil
+	}
+	return c.read(map[string]mark{anchor: postponed})
+}
+
+// read reads the marked paths.
+func (c *cut) read(marks map[string]mark) error {
+	if len(marks) == 0 {
+		return nil
+	}
+	if err := c.survey.seeAll(marks); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.survey.seen)) { // and each database before its log
+		c.sqlite.readLast = ""
+		if err := c.survey.retried(name, c.survey.seen[name].mark, c.readPath(name, c.survey.seen[name])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
