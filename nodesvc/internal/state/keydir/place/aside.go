@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
@@ -29,12 +31,24 @@ const (
 // copies are the paths to which this process has set a key's files aside.
 type copies struct{ earlier, last []string }
 
-// setAside moves a file with those beside it to where the operator finds them, and syncs them. It keeps only regular files.
-func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, loss api.FileWarning) error {
-	config := p.local.Config
+// aside sets the files of one placement aside, and limits the copies of their key.
+type aside struct {
+	local     *localdirs.Set
+	tree      *tree
+	leftovers *Leftovers
+	byKey     *sync.Map // key → *copies
+
+	count  int // of files that it has set aside
+	bytes  int64
+	copies *copies // nil: it has set nothing aside
+}
+
+// put moves a file with those beside it to where the operator finds them, and syncs them. It keeps only regular files.
+func (a *aside) put(dir *safedir.Dir, name string, suffixes []string, loss api.FileWarning) error {
+	config := a.local.Config
 	full := name
 	if dir != safedir.Trusted {
-		full = filepath.Join(p.data, name)
+		full = filepath.Join(a.tree.data, name)
 	}
 	loss.Path = full
 	loss.Time = time.Now()
@@ -42,50 +56,50 @@ func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, l
 		loss.Reason = reasonUnknown
 	}
 	asideName := filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time)
-	loss.KeptAt = filepath.Join(config.Aside, filewarnings.WithLife(asideName, p.local.LifeAt(p.base)))
+	loss.KeptAt = filepath.Join(config.Aside, filewarnings.WithLife(asideName, a.local.LifeAt(a.tree.base)))
 	err := durable.MakeDirectories(config.Aside, 0o700)
 	for i := 0; err == nil && i < len(suffixes); i++ {
 		kept := loss.KeptAt + suffixes[i]
 		if info, missing := dir.Lstat(name + suffixes[i]); missing == nil && !info.Mode().IsRegular() {
-			err = p.remove(dir, name+suffixes[i])
+			err = a.tree.remove(dir, name+suffixes[i])
 			continue
 		}
 		if err = move(dir, name+suffixes[i], kept); err == nil {
 			err = errors.Join(safedir.Trusted.Chmod(kept, 0o600), dbfile.Sync(kept))
 		}
 		if err == nil && loss.Remedy == remedyCheck {
-			p.noteCopy(kept)
+			a.noteCopy(kept)
 		}
 		err = filestat.IgnoreMissing(err)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot set %s aside: %w", full, err)
 	}
-	p.asideCount++
-	if p.asideCount == asideFilesMax && p.isWorthless(".") {
-		config.Logger.Warn("too much of a key is set aside, so its further files that were never replicated are deleted", "key", string(p.key))
+	a.count++
+	if a.count == asideFilesMax && a.isWorthless(".") {
+		config.Logger.Warn("too much of a key is set aside, so its further files that were never replicated are deleted", "key", string(a.tree.key))
 	}
 	config.Warn(loss)
 	return dbfile.Sync(config.Aside)
 }
 
-func (p *placement) noteCopy(path string) {
-	if p.copies == nil {
-		known, _ := p.placer.copies.LoadOrStore(string(p.key), new(copies))
-		p.copies = known.(*copies)
-		if p.copies.areTooMany() {
-			for _, path := range p.copies.last {
+func (a *aside) noteCopy(path string) {
+	if a.copies == nil {
+		known, _ := a.byKey.LoadOrStore(string(a.tree.key), new(copies))
+		a.copies = known.(*copies)
+		if a.copies.areTooMany() {
+			for _, path := range a.copies.last {
 				if safedir.Trusted.Remove(path) == nil {
-					p.local.Config.Logger.Warn("too much of a key is set aside, so a copy is deleted; the first ones and the newest stay",
-						"key", string(p.key), "path", path)
+					a.local.Config.Logger.Warn("too much of a key is set aside, so a copy is deleted; the first ones and the newest stay",
+						"key", string(a.tree.key), "path", path)
 				}
 			}
 		} else {
-			p.copies.earlier = append(p.copies.earlier, p.copies.last...)
+			a.copies.earlier = append(a.copies.earlier, a.copies.last...)
 		}
-		p.copies.last = nil
+		a.copies.last = nil
 	}
-	p.copies.last = append(p.copies.last, path)
+	a.copies.last = append(a.copies.last, path)
 }
 
 // areTooMany counts the earlier copies that the operator has not deleted.

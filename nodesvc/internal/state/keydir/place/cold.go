@@ -42,10 +42,10 @@ func (pl *Placer) Evict(ctx context.Context, slot api.Slot, key []byte) error {
 		return err
 	}
 	defer p.close()
-	if (&filestat.Stamps{Files: p.before}).Standing() != audit.Audited || pl.local.Config.Audits.Waits(p.name) {
+	if (&filestat.Stamps{Files: p.before}).Standing() != audit.Audited || pl.local.Config.Audits.Waits(p.tree.name) {
 		return ErrUnaudited
 	}
-	p.cancelled = ctx.Done()
+	p.verifier.cancelled = ctx.Done()
 	if err := errors.Join(p.proveAll(ctx), ctx.Err()); err != nil {
 		return err
 	}
@@ -56,12 +56,12 @@ func (pl *Placer) Evict(ctx context.Context, slot api.Slot, key []byte) error {
 
 // proveAll returns an error if the directory has anything that the store lacks, or has lost a file: the next wake or check reports that.
 func (p *placement) proveAll(ctx context.Context) error {
-	if p.root != nil {
+	if p.tree.root != nil {
 		if err := p.prove(ctx, "."); err != nil {
 			return err
 		}
-	} else if _, err := safedir.Trusted.Lstat(p.data); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("cannot open %s", p.data)
+	} else if _, err := safedir.Trusted.Lstat(p.tree.data); !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("cannot open %s", p.tree.data)
 	}
 	for name, known := range p.before {
 		if _, isProven := p.examined[name]; !isProven && known.Inode != 0 && !p.local.Config.Exclude.Have(name) {
@@ -72,7 +72,7 @@ func (p *placement) proveAll(ctx context.Context) error {
 }
 
 func (p *placement) prove(ctx context.Context, dir string) error {
-	entries, err := p.root.List(dir)
+	entries, err := p.tree.root.List(dir)
 	for i := 0; err == nil && i < len(entries); i++ {
 		name := path.Join(dir, entries[i].Name())
 		info := entries[i]
@@ -83,7 +83,7 @@ func (p *placement) prove(ctx context.Context, dir string) error {
 		case p.local.Config.Exclude.Have(name), info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
 		case info.IsDir() && wanted.Kind == dirstore.KindDirectory:
 			err = p.prove(ctx, name)
-		case p.isStored(wanted, info):
+		case p.verifier.isStored(wanted, info):
 			p.examined[name] = filestat.StampOf(info)
 		default:
 			return fmt.Errorf("%q differs from the store, or one of the two cannot be read", name)
@@ -92,10 +92,10 @@ func (p *placement) prove(ctx context.Context, dir string) error {
 	return err
 }
 
-func (p *placement) isStored(wanted dirstore.Entry, info fs.FileInfo) bool {
+func (v *verifier) isStored(wanted dirstore.Entry, info fs.FileInfo) bool {
 	if wanted.Kind == dirstore.KindLink {
-		target, err := p.root.Readlink(wanted.Path)
-		return err == nil && p.local.IsTarget(p.data, target, wanted)
+		target, err := v.tree.root.Readlink(wanted.Path)
+		return err == nil && v.local.IsTarget(v.tree.data, target, wanted)
 	}
-	return wanted.Kind.HasContent() && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && p.hasBytes(wanted)
+	return wanted.Kind.HasContent() && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && v.hasBytes(wanted)
 }

@@ -51,7 +51,7 @@ func (p *placement) reportMissing(paths []string) {
 		return isRight || !e.Kind.HasContent() || p.before[name].Tag != e.Tag || !p.before[name].IsExact || p.removed[name]
 	})
 	if len(lost) > 0 && !p.local.IsShared() {
-		p.local.ReportVanished(p.data, lost[0], fmt.Sprintf("it has vanished or is empty, as one of %d of its key", len(lost)))
+		p.local.ReportVanished(p.tree.data, lost[0], fmt.Sprintf("it has vanished or is empty, as one of %d of its key", len(lost)))
 	}
 }
 
@@ -60,15 +60,15 @@ func (p *placement) create(e dirstore.Entry) (err error) {
 	links := linksOf(e)
 	switch first, hasFirst := p.linked[links]; {
 	case e.Kind == dirstore.KindDirectory:
-		return p.root.Mkdir(e.Path, 0o700)
+		return p.tree.root.Mkdir(e.Path, 0o700)
 	case e.Kind == dirstore.KindLink:
-		return p.root.Symlink(p.targetOf(e), e.Path)
+		return p.tree.root.Symlink(p.tree.targetOf(e), e.Path)
 	case hasFirst:
-		return p.root.Link(first, e.Path)
+		return p.tree.root.Link(first, e.Path)
 	case links != 0:
 		p.linked[links] = e.Path
 	}
-	unfinished := p.unfinished()
+	unfinished := p.tree.unfinished()
 	_ = safedir.Trusted.Remove(unfinished) // a crash may have left one that cannot be written
 	file, err := safedir.Trusted.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -84,7 +84,7 @@ func (p *placement) create(e dirstore.Entry) (err error) {
 		return errors.Join(err, safedir.Trusted.Remove(unfinished))
 	}
 	p.examined[e.Path] = filestat.StampOf(info)
-	return safedir.Trusted.Rename(unfinished, p.root, e.Path)
+	return safedir.Trusted.Rename(unfinished, p.tree.root, e.Path)
 }
 
 // finish gives a path its mode and time, and notes its stamp. That is from the look that finds the file unwritten; otherwise the service
@@ -92,7 +92,7 @@ func (p *placement) create(e dirstore.Entry) (err error) {
 func (p *placement) finish(e dirstore.Entry) (err error) {
 	info := p.unchanged[e.Path]
 	if info == nil {
-		if info, err = p.root.Lstat(e.Path); err != nil {
+		if info, err = p.tree.root.Lstat(e.Path); err != nil {
 			return err
 		}
 	}
@@ -100,7 +100,7 @@ func (p *placement) finish(e dirstore.Entry) (err error) {
 		return err
 	}
 	now, isKept := p.stamps.Files[e.Path]
-	now.Stamp = filestat.StampFor(p.root, e, info)
+	now.Stamp = filestat.StampFor(p.tree.root, e, info)
 	now.Tag = e.Tag
 	now.IsExact = true
 	if !isKept {
@@ -109,11 +109,11 @@ func (p *placement) finish(e dirstore.Entry) (err error) {
 	err = p.checkUnwrittenAt(e, info)
 	hasAttributes := dirtar.KeptMode(info.Mode()) == e.Mode && info.ModTime().UnixNano() == e.Modified
 	if err == nil && e.Kind != dirstore.KindLink && !hasAttributes {
-		if err = dirtar.SetAttributes(p.root, e.Path, e.Mode, e.ModifiedAt()); err == nil {
-			info, err = p.root.Lstat(e.Path)
+		if err = dirtar.SetAttributes(p.tree.root, e.Path, e.Mode, e.ModifiedAt()); err == nil {
+			info, err = p.tree.root.Lstat(e.Path)
 		}
 		if err == nil {
-			now.Stamp = filestat.StampFor(p.root, e, info)
+			now.Stamp = filestat.StampFor(p.tree.root, e, info)
 		}
 		if p.local.IsShared() && now.Standing == audit.Audited {
 			now.Standing = audit.Earlier
@@ -133,11 +133,11 @@ func (p *placement) putExtended(e dirstore.Entry, info fs.FileInfo) (fs.FileInfo
 	if err := p.checkUnwrittenAt(e, info); err != nil {
 		return nil, err
 	}
-	isChanged, err := e.Attributes.PutAt(p.root, e.Path, e.FileMode())
+	isChanged, err := e.Attributes.PutAt(p.tree.root, e.Path, e.FileMode())
 	if err != nil || !isChanged {
 		return info, err
 	}
-	return p.root.Lstat(e.Path)
+	return p.tree.root.Lstat(e.Path)
 }
 
 // mayHaveOtherExtended is false for a plain file whose stamp shows that neither it nor the store has changed.

@@ -22,21 +22,21 @@ func linksOf(e dirstore.Entry) uint64 {
 
 // tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked. That would also change
 // what its other names have, so one with hard links stays as it is.
-func (p *placement) tidyDatabase(name string, info fs.FileInfo) bool {
-	if filestat.IsAlone(p.root, name) {
+func (t *tree) tidyDatabase(name string, info fs.FileInfo) bool {
+	if filestat.IsAlone(t.root, name) {
 		return true
 	}
-	return filestat.NamesOf(info) == 1 && p.withDatabase(name, (*dbfile.File).Tidy) == nil && filestat.IsAlone(p.root, name)
+	return filestat.NamesOf(info) == 1 && t.withDatabase(name, (*dbfile.File).Tidy) == nil && filestat.IsAlone(t.root, name)
 }
 
-func (p *placement) withDatabase(name string, use func(*dbfile.File) error) error {
-	dir, err := p.root.Sub(path.Dir(name))
+func (t *tree) withDatabase(name string, use func(*dbfile.File) error) error {
+	dir, err := t.root.Sub(path.Dir(name))
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	activity := dbfile.NewActivity(filestat.DatabaseStamp(p.root, name).OfDatabase(), func() {})
-	activity.Alias = dbfile.Alias{Dir: p.data, Path: p.local.Config.Alias}
+	activity := dbfile.NewActivity(filestat.DatabaseStamp(t.root, name).OfDatabase(), func() {})
+	activity.Alias = dbfile.Alias{Dir: t.data, Path: t.local.Config.Alias}
 	file, err := dbfile.OpenExactly(dir.Path(path.Base(name)), activity, dbfile.Mark{})
 	if err != nil {
 		return err
@@ -46,13 +46,13 @@ func (p *placement) withDatabase(name string, use func(*dbfile.File) error) erro
 
 // compareDatabase reports whether SQLite finds the content of an entry in a database that no process has open. If it does not, isWrite
 // says that the database is sound, and differs in more than one bit.
-func (p *placement) compareDatabase(wanted dirstore.Entry) (isEqual, isWrite bool) {
-	content, err := p.stored.Files.File(wanted.ID)
+func (v *verifier) compareDatabase(wanted dirstore.Entry) (isEqual, isWrite bool) {
+	content, err := v.stored.Files.File(wanted.ID)
 	if err != nil {
 		return false, false
 	}
 	defer content.Close()
-	err = p.withDatabase(wanted.Path, func(file *dbfile.File) error {
+	err = v.tree.withDatabase(wanted.Path, func(file *dbfile.File) error {
 		changes, err := file.Changes(0)
 		if err == nil && changes != nil {
 			isEqual, err = changes.AreIn(content)

@@ -20,33 +20,33 @@ import (
 )
 
 func (p *placement) removeWrong() error {
-	info, err := safedir.Trusted.Lstat(p.data)
+	info, err := safedir.Trusted.Lstat(p.tree.data)
 	switch {
 	case err != nil:
 		return filestat.IgnoreMissing(err)
-	case info.IsDir() && p.root == nil:
-		return fmt.Errorf("cannot open %s", p.data)
+	case info.IsDir() && p.tree.root == nil:
+		return fmt.Errorf("cannot open %s", p.tree.data)
 	case info.IsDir():
 		return p.examineDirectory(".", info)
 	case p.local.IsShared():
 		return &localdirs.Refusal{Path: ".", Reason: errors.New("it is no directory"), Remedy: "move it away; a key's directory cannot be a symbolic link"}
 	}
 	p.isChanged = true
-	return p.setAside(safedir.Trusted, p.data, []string{""}, api.FileWarning{Kind: api.FileSetAside, Remedy: remedyCheck})
+	return p.aside.put(safedir.Trusted, p.tree.data, []string{""}, api.FileWarning{Kind: api.FileSetAside, Remedy: remedyCheck})
 }
 
 func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
 	if info.Mode()&0o700 != 0o700 {
-		_ = p.root.Chmod(dir, info.Mode()|0o700) // otherwise the next call fails
+		_ = p.tree.root.Chmod(dir, info.Mode()|0o700) // otherwise the next call fails
 	}
-	entries, err := p.root.List(dir)
+	entries, err := p.tree.root.List(dir)
 	for i := 0; err == nil && i < len(entries); i++ {
 		name := path.Join(dir, entries[i].Name())
 		info := entries[i]
 		_, suffix := dirstore.SplitBeside(name)
 		isLinked := !info.IsDir() && filestat.NamesOf(info) > 1
 		if suffix != "" || p.local.IsShared() || isLinked {
-			info, err = p.root.Lstat(name) // it may have gone with its database, or have lost another name
+			info, err = p.tree.root.Lstat(name) // it may have gone with its database, or have lost another name
 		}
 		if p.local.Config.Exclude.Have(name) {
 			p.excluded = append(p.excluded, name)
@@ -61,9 +61,9 @@ func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
 
 // isWorthless reports whether a path that the store lacks goes without a look at it. No cut can have taken a path beyond PathMax. Only
 // an undo, which has a reason, knows that all those files are newer than the last cut.
-func (p *placement) isWorthless(name string) bool {
-	areTooMany := p.leftovers.Reason != "" && p.asideCount >= asideFilesMax
-	return !p.local.IsShared() && (p.leftovers.Discard || len(name) > dirstore.PathMax || areTooMany)
+func (a *aside) isWorthless(name string) bool {
+	areTooMany := a.leftovers.Reason != "" && a.count >= asideFilesMax
+	return !a.local.IsShared() && (a.leftovers.Discard || len(name) > dirstore.PathMax || areTooMany)
 }
 
 // examine removes a path unless it is right.
@@ -73,7 +73,7 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 	switch {
 	case info.Mode().IsRegular():
 		return p.examineFile(name, info, wanted)
-	case info.IsDir() && wanted.Kind != dirstore.KindDirectory && p.isWorthless(name):
+	case info.IsDir() && wanted.Kind != dirstore.KindDirectory && p.aside.isWorthless(name):
 	case info.IsDir():
 		outside := len(p.excluded)
 		if err := p.examineDirectory(name, info); err != nil {
@@ -84,19 +84,19 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 			p.excluded = p.excluded[:outside] // they go with it, and a link in its place would lead to other files
 		}
 	case wanted.Kind == dirstore.KindLink:
-		target, _ := p.root.Readlink(name)
-		isRight = target == p.targetOf(wanted)
+		target, _ := p.tree.root.Readlink(name)
+		isRight = target == p.tree.targetOf(wanted)
 	}
 	if isRight {
 		p.stamps.Files[name] = filestat.Stamped{IsExact: true}
 		return nil
 	}
 	p.isChanged = p.isChanged || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) == 0
-	return p.remove(p.root, name)
+	return p.tree.remove(p.tree.root, name)
 }
 
-func (p *placement) targetOf(link dirstore.Entry) string {
-	return strings.Replace(link.Target, dirstore.RootMark, cmp.Or(p.local.Config.Alias, p.data), 1)
+func (t *tree) targetOf(link dirstore.Entry) string {
+	return strings.Replace(link.Target, dirstore.RootMark, cmp.Or(t.local.Config.Alias, t.data), 1)
 }
 
 // finding is what a placement has found out about a regular file.
@@ -118,7 +118,7 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted dirstore.E
 	wasDatabase := before.Inode != 0 && before.Changed == 0 // see filestat.DatabaseStamp
 	if wanted.Kind == dirstore.KindDatabase || wasDatabase {
 		f.suffixes = dbpath.Suffixes[:]
-		f.isKnown = f.isKnown || filestat.DatabaseStamp(p.root, name) == before.Stamp
+		f.isKnown = f.isKnown || filestat.DatabaseStamp(p.tree.root, name) == before.Stamp
 	}
 	if err := p.compare(&f, wanted); err != nil {
 		return err
@@ -153,7 +153,7 @@ func (p *placement) compare(f *finding, wanted dirstore.Entry) error {
 	if !isCurrent && !mayBeEqual {
 		return nil
 	}
-	f.isRight = p.isSmallAndEqual(f.info, wanted) || p.isEqual(wanted)
+	f.isRight = p.verifier.isSmallAndEqual(f.info, wanted) || p.verifier.isEqual(wanted)
 	f.isKnown = f.isRight
 	if err := p.local.CheckStore(); err != nil {
 		return err
@@ -171,11 +171,11 @@ func (p *placement) compare(f *finding, wanted dirstore.Entry) error {
 
 // removeFile sets a file aside if a client may rely on its bytes, and otherwise deletes it.
 func (p *placement) removeFile(f finding, wanted dirstore.Entry) error {
-	if err := p.checkClosed(f.name); err != nil {
+	if err := p.tree.checkClosed(f.name); err != nil {
 		return err
 	}
 	size := f.info.Size()
-	closed, err := p.root.Lstat(f.name)
+	closed, err := p.tree.root.Lstat(f.name)
 	if err == nil && !f.isRight && filestat.StampOf(closed) != filestat.StampOf(f.info) { // the service has written it meanwhile
 		f.isKnown = false
 		size = closed.Size()
@@ -184,14 +184,14 @@ func (p *placement) removeFile(f finding, wanted dirstore.Entry) error {
 	p.removed[f.name] = size > 0 || f.isRight
 	hasBytes := size > 0 || len(f.suffixes) > 1
 	isUnreplicated := !f.isRight && !f.isKnown && hasBytes
-	isWorthless := wanted.Kind == dirstore.KindNone && p.isWorthless(f.name)
-	fits := !p.leftovers.AreTooLarge || p.asideBytes+size <= AsideBytesMax
+	isWorthless := wanted.Kind == dirstore.KindNone && p.aside.isWorthless(f.name)
+	fits := !p.leftovers.AreTooLarge || p.aside.bytes+size <= AsideBytesMax
 	if isUnreplicated && !p.leftovers.Discard && !isWorthless && fits {
-		p.asideBytes += size
-		return p.setAside(p.root, f.name, f.suffixes, f.loss)
+		p.aside.bytes += size
+		return p.aside.put(p.tree.root, f.name, f.suffixes, f.loss)
 	}
 	for _, suffix := range f.suffixes {
-		if err := p.remove(p.root, f.name+suffix); err != nil {
+		if err := p.tree.remove(p.tree.root, f.name+suffix); err != nil {
 			return err
 		}
 	}
@@ -204,10 +204,10 @@ func (p *placement) mayTrust(wanted dirstore.Entry, known filestat.Stamped) bool
 	switch {
 	case !p.isWake:
 		return isAudited || !p.isRemoval || p.leftovers.Discard
-	case p.mayDefer(wanted, known):
+	case p.verifier.mayDefer(wanted, known):
 		return true
 	default:
-		return p.isRewake && isAudited && p.passesSample(wanted)
+		return p.isRewake && isAudited && p.verifier.passesSample(wanted)
 	}
 }
 
@@ -223,13 +223,13 @@ func (p *placement) judgeDifference(wanted dirstore.Entry, standing audit.Standi
 	switch {
 	case wins:
 		p.missed = append(p.missed, wanted.Path)
-		p.local.Keep(p.data, p.stored.Files, map[dirstore.Entry]string{wanted: loss.Reason + ", and may have a write that the sidecar had missed"})
+		p.local.Keep(p.tree.data, p.stored.Files, map[dirstore.Entry]string{wanted: loss.Reason + ", and may have a write that the sidecar had missed"})
 	case standing == audit.Audited, p.isWake && wanted.Kind == dirstore.KindPlain:
 		loss.Kind = api.FileDamaged
 		loss.Reason = "its bytes have changed while its key was asleep, and its times have not"
 		loss.Remedy = "check the disk; if that is sound, " + remedyMissed
 	}
-	p.local.Config.Audits.Count(p.key, filepath.Join(p.data, wanted.Path), &audit.Difference{What: loss.Reason})
+	p.local.Config.Audits.Count(p.tree.key, filepath.Join(p.tree.data, wanted.Path), &audit.Difference{What: loss.Reason})
 	return wins
 }
 
@@ -242,7 +242,7 @@ func (p *placement) keep(info fs.FileInfo, wanted dirstore.Entry, standing audit
 	if lacksLink || hasStrayLink {
 		return false
 	}
-	if wanted.Kind == dirstore.KindDatabase && !p.tidyDatabase(wanted.Path, info) {
+	if wanted.Kind == dirstore.KindDatabase && !p.tree.tidyDatabase(wanted.Path, info) {
 		return false
 	}
 	if wanted.Kind == dirstore.KindPlain && wanted.Links == 0 && !p.local.IsShared() {

@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
@@ -24,9 +26,21 @@ const (
 	guardedSize = 1
 )
 
-// findGuard returns the path of the guard or "", and whether it is listed before the directory.
-func (p *placement) findGuard() (guard string, isFirst bool, err error) {
-	base, err := safedir.Trusted.OpenDir(p.base)
+// guard finds or makes that file, and notes in the stamps whether there is one.
+type guard struct {
+	local  *localdirs.Set
+	tree   *tree
+	stored *dirstore.Stored
+	stamps *filestat.Stamps
+	number *atomic.Uint64 // of the last guard on this node that was listed first
+
+	path   string // empty: there is none
+	isLost bool
+}
+
+// find returns the path of the guard or "", and whether it is listed before the directory.
+func (g *guard) find() (guard string, isFirst bool, err error) {
+	base, err := safedir.Trusted.OpenDir(g.tree.base)
 	if err != nil {
 		return "", false, filestat.IgnoreMissing(err)
 	}
@@ -36,80 +50,80 @@ func (p *placement) findGuard() (guard string, isFirst bool, err error) {
 	if i < 0 {
 		return "", false, filestat.IgnoreMissing(err)
 	}
-	return filepath.Join(p.base, names[i]), i < slices.Index(names, localdirs.DataName), nil
+	return filepath.Join(g.tree.base, names[i]), i < slices.Index(names, localdirs.DataName), nil
 }
 
-// readGuard notes the guard that the directory has, if any.
-func (p *placement) readGuard() {
-	guard, _, err := p.findGuard()
-	p.setGuard(guard)
-	root, hasStamps := p.before["."]
+// read notes the guard that the directory has, if any.
+func (g *guard) read(before map[string]filestat.Stamped) {
+	guard, _, err := g.find()
+	g.set(guard)
+	root, hasStamps := before["."]
 	shouldExist := root.Size == guardedSize || !hasStamps // the stamps may have gone next
-	p.hasLostGuard = err == nil && guard == "" && shouldExist && p.root != nil
+	g.isLost = err == nil && guard == "" && shouldExist && g.tree.root != nil
 }
 
-func (p *placement) setGuard(guard string) {
-	p.guard = guard
-	root := filestat.Stamped{Tag: p.stored.Index.Tag, IsExact: true}
+func (g *guard) set(guard string) {
+	g.path = guard
+	root := filestat.Stamped{Tag: g.stored.Index.Tag, IsExact: true}
 	if guard != "" {
 		root.Size = guardedSize
 	}
-	p.stamps.Files["."] = root
+	g.stamps.Files["."] = root
 }
 
 // makeDirectories makes the key's directory, the one for its stamps, and its guard.
-func (p *placement) makeDirectories() error {
-	if err := localdirs.MakeOwn(p.base); err != nil {
+func (g *guard) makeDirectories() error {
+	if err := localdirs.MakeOwn(g.tree.base); err != nil {
 		return err
 	}
-	if p.local.IsShared() {
-		return os.MkdirAll(p.data, 0o755) // a web server beside the service may have to read it
+	if g.local.IsShared() {
+		return os.MkdirAll(g.tree.data, 0o755) // a web server beside the service may have to read it
 	}
-	if p.guard != "" {
-		return localdirs.MakeOwn(p.data)
+	if g.path != "" {
+		return localdirs.MakeOwn(g.tree.data)
 	}
-	number := p.placer.guardNumber.Load()
-	p.replaceGuard(number) // before the directory, because XFS and Btrfs list in the order of creation
-	if err := localdirs.MakeOwn(p.data); err != nil {
+	number := g.number.Load()
+	g.replace(number) // before the directory, because XFS and Btrfs list in the order of creation
+	if err := localdirs.MakeOwn(g.tree.data); err != nil {
 		return err
 	}
-	for i := 0; i < guardTries && p.guard != ""; i++ {
-		if _, isFirst, _ := p.findGuard(); isFirst {
-			p.placer.guardNumber.Store(number)
+	for i := 0; i < guardTries && g.path != ""; i++ {
+		if _, isFirst, _ := g.find(); isFirst {
+			g.number.Store(number)
 			break
 		}
 		number++
-		p.replaceGuard(number)
+		g.replace(number)
 	}
 	return nil
 }
 
-// replaceGuard leaves the directory without a guard if the disk has no room for one, so that the key can still be read.
-func (p *placement) replaceGuard(number uint64) {
-	if p.guard != "" && safedir.Trusted.Remove(p.guard) != nil {
+// replace leaves the directory without a guard if the disk has no room for one, so that the key can still be read.
+func (g *guard) replace(number uint64) {
+	if g.path != "" && safedir.Trusted.Remove(g.path) != nil {
 		return
 	}
-	guard := filepath.Join(p.base, fmt.Sprint(guardPrefix, number))
+	guard := filepath.Join(g.tree.base, fmt.Sprint(guardPrefix, number))
 	file, err := safedir.Trusted.OpenFile(guard, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
-		p.setGuard("")
+		g.set("")
 		return
 	}
 	_ = file.Close()                                        // nothing was written
 	_ = safedir.Trusted.SetModified(guard, time.Unix(1, 0)) // otherwise it still guards against rm
-	p.setGuard(guard)
+	g.set(guard)
 }
 
 // newGuarded is newPlacement for a directory that is about to be used. If its guard has gone, a removal may still be at work in the tree,
 // so the tree is moved away first. So is the tree of a life that has ended.
 func (pl *Placer) newGuarded(slot api.Slot, key []byte) (*placement, error) {
 	p, err := pl.newPlacement(slot, key, Leftovers{})
-	if err != nil || !p.hasLostGuard && !p.hasEnded {
+	if err != nil || !p.guard.isLost && !p.hasEnded {
 		return p, err
 	}
 	defer p.close()
 	if p.before["."].Size == guardedSize && !p.hasEnded {
-		pl.local.ReportVanished(p.data, ".", localdirs.ErrUnguarded.Error())
+		pl.local.ReportVanished(p.tree.data, ".", localdirs.ErrUnguarded.Error())
 	}
 	if err := p.removeAll(); err != nil {
 		return nil, err

@@ -26,44 +26,34 @@ const (
 	remedyMissed = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
 )
 
-// placement makes a directory equal to the store.
+// placement makes a directory equal to the store. It examines each path, removes those that are wrong, and creates those that are missing.
 type placement struct {
-	placer       *Placer
-	local        *localdirs.Set
-	key          []byte
-	name         keystate.Name
-	base         string
-	data         string
-	root         *safedir.Dir // at data; nil: there is no directory
-	guard        string       // its path; empty: there is none
-	hasLostGuard bool
-	hasEnded     bool // the directory is that of another life than the store has
-	began        time.Time
-	stored       *dirstore.Stored
-	scan         *keystate.FileScan // of stored; nil: it was not needed yet
-	leftovers    Leftovers
+	placer    *Placer
+	local     *localdirs.Set
+	stored    *dirstore.Stored
+	leftovers Leftovers
+	began     time.Time
+
+	tree     tree
+	guard    guard
+	verifier verifier
+	aside    aside
+
+	hasEnded  bool // the directory is that of another life than the store has
+	isWake    bool // a program is about to use the files
+	isRewake  bool // and its key was compared as a whole lately
+	isRemoval bool // the files go, so no audit follows
 
 	before     map[string]filestat.Stamped
 	stamps     *filestat.Stamps          // of the files that are right
 	linked     map[uint64]string         // a file that is right, for each group of hard links
 	linkStamps map[uint64]filestat.Stamp // of files with hard links, by inode: removing one name changes the stamp of the others
 	examined   map[string]filestat.Stamp // of the files that are right and not in unchanged, when that was found
+	unchanged  map[string]fs.FileInfo    // of paths that are right, as long as nothing can have changed them
+	removed    map[string]bool           // files that had bytes
 	excluded   []string
-	asideCount int // of files that it has set aside
-	asideBytes int64
-	unchanged  map[string]fs.FileInfo // of paths that are right, as long as nothing can have changed them
-	copies     *copies                // nil: it has set nothing aside
-	removed    map[string]bool        // files that had bytes
-	isChanged  bool
-	isWake     bool            // a program is about to use the files
-	isRewake   bool            // and its key was compared as a whole lately
-	isRemoval  bool            // the files go, so no audit follows
-	cancelled  <-chan struct{} // once it is closed, no file compares as equal
-
-	verified   int64 // bytes, see mayDefer
-	sampled    int64 // bytes, see passesSample
-	unverified map[string]bool
 	missed     []string // databases that may have a write which the capture has missed
+	isChanged  bool
 }
 
 func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*placement, error) {
@@ -74,20 +64,24 @@ func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (
 	base := pl.local.BaseOf(slot, key)
 	count := len(stored.Index.Entries)
 	p := &placement{
-		placer: pl, local: pl.local, key: key, base: base, data: pl.local.DataOf(slot, key), stored: stored, leftovers: leftovers,
+		placer: pl, local: pl.local, stored: stored, leftovers: leftovers,
 		stamps: filestat.ReadStamps(filepath.Join(base, filestat.StampsName), key, pl.local.Boot),
 		linked: make(map[uint64]string), linkStamps: make(map[uint64]filestat.Stamp),
-		examined: make(map[string]filestat.Stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
-		name: keystate.Name{Slot: slot, Key: key}, began: time.Now(), unchanged: make(map[string]fs.FileInfo, count),
+		examined: make(map[string]filestat.Stamp), removed: make(map[string]bool),
+		began: time.Now(), unchanged: make(map[string]fs.FileInfo, count),
 	}
+	p.tree = tree{local: pl.local, key: key, name: keystate.Name{Slot: slot, Key: key}, base: base, data: pl.local.DataOf(slot, key)}
+	p.guard = guard{local: pl.local, tree: &p.tree, stored: stored, stamps: p.stamps, number: &pl.guardNumber}
+	p.verifier = verifier{local: pl.local, tree: &p.tree, stored: stored, unverified: make(map[string]bool)}
+	p.aside = aside{local: pl.local, tree: &p.tree, leftovers: &p.leftovers, byKey: &pl.copies}
 	p.before = p.stamps.Files
 	p.stamps.Files = make(map[string]filestat.Stamped, count+1)
 	p.stamps.Files["."] = filestat.Stamped{Tag: stored.Index.Tag, IsExact: true}
-	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
+	p.tree.root, _ = safedir.Trusted.Sub(p.tree.data) // removeWrong finds out why
 	if !pl.local.IsShared() {
-		p.readGuard()
+		p.guard.read(p.before)
 	}
-	p.hasEnded = p.root != nil && pl.local.HasEnded(slot, key)
+	p.hasEnded = p.tree.root != nil && pl.local.HasEnded(slot, key)
 	hasStamps := len(p.before) > 1 // after damage to the store it has none, and its files may be last copies
 	if p.hasEnded && hasStamps {
 		p.leftovers.Discard = true
@@ -96,11 +90,11 @@ func (pl *Placer) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (
 }
 
 func (p *placement) close() {
-	if p.scan != nil {
-		_ = p.scan.Close() // each read has returned its error
+	if p.verifier.scan != nil {
+		_ = p.verifier.scan.Close() // each read has returned its error
 	}
 	p.stored.Close()
-	p.root.Close()
+	p.tree.root.Close()
 }
 
 // checkWanted returns an error if a wake is interrupted. Other placements clean up.
@@ -108,16 +102,16 @@ func (p *placement) checkWanted() error {
 	if !p.isWake {
 		return nil
 	}
-	return p.local.CheckWanted(p.key, p.began)
+	return p.local.CheckWanted(p.tree.key, p.began)
 }
 
 func (p *placement) removeAll() (err error) {
-	p.local.Config.Audits.Forget(p.name)
+	p.local.Config.Audits.Forget(p.tree.name)
 	p.isRemoval = true
 	if p.local.IsShared() || !p.leftovers.Discard {
 		err = p.removeWrong()
 	}
-	if p.hasLostGuard {
+	if p.guard.isLost {
 		err = filestat.IgnoreMissing(err)
 	}
 	return errors.Join(err, p.removeIf(err == nil))
@@ -132,14 +126,14 @@ func (p *placement) removeIf(isSafe bool) error {
 			return err
 		}
 	}
-	p.placer.forgetComparison(p.key)
-	return p.local.Config.Trash.Discard(safedir.Trusted, p.base, p.key)
+	p.placer.forgetComparison(p.tree.key)
+	return p.local.Config.Trash.Discard(safedir.Trusted, p.tree.base, p.tree.key)
 }
 
 // wake is run for a program that is about to use the files.
 func (p *placement) wake() error {
 	p.isWake = true
-	p.isRewake = p.placer.wasComparedLately(p.key)
+	p.isRewake = p.placer.wasComparedLately(p.tree.key)
 	if err := p.run(); err != nil {
 		return err
 	}
@@ -152,15 +146,15 @@ func (p *placement) run() error {
 	if err := p.removeWrong(); err != nil {
 		return err
 	}
-	err := p.makeDirectories()
-	p.root.Close()
+	err := p.guard.makeDirectories()
+	p.tree.root.Close()
 	if err == nil {
-		p.root, err = safedir.Trusted.Sub(p.data)
+		p.tree.root, err = safedir.Trusted.Sub(p.tree.data)
 	}
 	if err != nil {
 		return err
 	}
-	p.local.NoteLife(p.name.Slot, p.key)
+	p.local.NoteLife(p.tree.name.Slot, p.tree.key)
 	paths := slices.DeleteFunc(p.stored.Index.Paths(), p.local.Config.Exclude.Have)
 	if err := p.createMissing(paths); err != nil {
 		return err
@@ -182,7 +176,7 @@ func (p *placement) run() error {
 func (p *placement) removeExcluded() {
 	if p.isChanged || p.leftovers.AreTooLarge || p.before["."].Tag != p.stored.Index.Tag {
 		for _, name := range p.excluded {
-			_ = p.local.Config.Trash.Discard(p.root, name, p.key) // the program can use what is left
+			_ = p.local.Config.Trash.Discard(p.tree.root, name, p.tree.key) // the program can use what is left
 		}
 	}
 }

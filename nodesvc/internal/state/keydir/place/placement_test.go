@@ -119,7 +119,7 @@ func must(t *testing.T, errs ...error) {
 func TestInterruptedPlacement(t *testing.T) {
 	r := newRig(t, false)
 	r.store(dirstore.KindPlain, "before")
-	must(t, r.begin().makeDirectories(), r.begin().createMissing([]string{"file"}))
+	must(t, r.begin().guard.makeDirectories(), r.begin().createMissing([]string{"file"}))
 	r.store(dirstore.KindPlain, "after!")
 	r.wake()
 	if content, _ := os.ReadFile(r.path); string(content) != "after!" || len(r.aside) > 0 {
@@ -158,9 +158,9 @@ func TestWriteDuringExamination(t *testing.T) {
 		r.wake()
 		r.store(dirstore.KindPlain, "replaced")
 		p := r.begin()
-		must(t, os.WriteFile(filepath.Join(p.data, "empty"), nil, 0o644))
-		listed, err := os.Lstat(filepath.Join(p.data, name))
-		must(t, err, os.WriteFile(filepath.Join(p.data, name), []byte("a job's"), 0o644), p.examine(name, listed))
+		must(t, os.WriteFile(filepath.Join(p.tree.data, "empty"), nil, 0o644))
+		listed, err := os.Lstat(filepath.Join(p.tree.data, name))
+		must(t, err, os.WriteFile(filepath.Join(p.tree.data, name), []byte("a job's"), 0o644), p.examine(name, listed))
 		if !slices.Equal(r.aside, []string{"a job's"}) {
 			t.Errorf("%s: %q is set aside", name, r.aside)
 		}
@@ -207,7 +207,7 @@ func TestGuardIsListedFirst(t *testing.T) {
 	r := newRig(t, false)
 	r.store(dirstore.KindPlain, "text")
 	r.wake()
-	guard, isFirst, err := r.begin().findGuard()
+	guard, isFirst, err := r.begin().guard.find()
 	if !isFirst && filepath.Base(guard) != fmt.Sprint(guardPrefix, guardTries) {
 		t.Errorf("%q is not listed first: %v", guard, err)
 	}

@@ -66,7 +66,7 @@ func (pl *Placer) prepare(slot api.Slot, key []byte, run func(*placement) error)
 	if err := run(p); err != nil {
 		return nil, err
 	}
-	placed := &Placed{Guard: p.guard, Index: p.stored.Index, Stamps: p.stamps, Unverified: p.unverified, Missed: p.missed}
+	placed := &Placed{Guard: p.guard.path, Index: p.stored.Index, Stamps: p.stamps, Unverified: p.verifier.unverified, Missed: p.missed}
 	if !p.isWake && !pl.local.IsShared() {
 		placed.Listed = p.unchanged
 	}
@@ -91,7 +91,7 @@ func (pl *Placer) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
 		return err
 	}
 	defer p.close()
-	if p.hasLostGuard || p.hasEnded {
+	if p.guard.isLost || p.hasEnded {
 		return p.removeAll()
 	}
 	if err := p.removeWrong(); err != nil || !p.stored.Exists() {

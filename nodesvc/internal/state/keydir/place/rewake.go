@@ -27,24 +27,24 @@ func (pl *Placer) forgetComparison(key []byte) { pl.compared.Delete(string(key))
 func (p *placement) noteComparison() {
 	switch {
 	case p.isRewake && p.isChanged: // what has changed one file may have changed others
-		p.placer.forgetComparison(p.key)
-	case !p.isRewake && !p.local.IsShared() && p.verified > RewakeSize:
-		p.placer.compared.Store(string(p.key), p.began)
+		p.placer.forgetComparison(p.tree.key)
+	case !p.isRewake && !p.local.IsShared() && p.verifier.verified > RewakeSize:
+		p.placer.compared.Store(string(p.tree.key), p.began)
 	}
 }
 
 // passesSample reports whether a repeated wake accepts an audited file whose stamp fits. If it reports false, all of the file is compared.
-func (p *placement) passesSample(e dirstore.Entry) bool {
-	left := RewakeSize - p.sampled
-	p.sampled += max(e.Size, CostMin)
+func (v *verifier) passesSample(e dirstore.Entry) bool {
+	left := RewakeSize - v.sampled
+	v.sampled += max(e.Size, CostMin)
 	switch {
-	case e.Kind == dirstore.KindDatabase && !filestat.IsAlone(p.root, e.Path):
+	case e.Kind == dirstore.KindDatabase && !filestat.IsAlone(v.tree.root, e.Path):
 		return false
 	case left <= 0:
 		return true
 	case e.Size <= left:
 		return false
 	default:
-		return p.hasBeginning(e, min(e.Size, max(left, filestat.ReadSize))) // a database's first page has to be whole
+		return v.hasBeginning(e, min(e.Size, max(left, filestat.ReadSize))) // a database's first page has to be whole
 	}
 }

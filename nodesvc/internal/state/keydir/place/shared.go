@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // With localdirs.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
@@ -39,7 +40,7 @@ func (p *placement) resume() error {
 		if !isStored {
 			continue
 		}
-		if p.isRotten(e.Entry, known) {
+		if p.verifier.isRotten(e.Entry, known) {
 			return localdirs.ErrOutdated
 		}
 		if !known.IsExact && e.Kind == dirstore.KindPlain {
@@ -50,32 +51,42 @@ func (p *placement) resume() error {
 	if p.stored.Exists() {
 		return nil
 	}
-	return errors.Join(localdirs.MakeOwn(p.base), p.stamps.Save())
+	return errors.Join(localdirs.MakeOwn(p.tree.base), p.stamps.Save())
+}
+
+// tree is a key's directory on the disk, while it is placed.
+type tree struct {
+	local *localdirs.Set
+	key   []byte
+	name  keystate.Name
+	base  string // has the directory, its stamps and its guard
+	data  string
+	root  *safedir.Dir // at data; nil: there is no directory
 }
 
 // unfinished returns where a file is written before it gets its name.
-func (p *placement) unfinished() string {
-	if !p.local.IsShared() {
-		return filepath.Join(p.base, "unfinished")
+func (t *tree) unfinished() string {
+	if !t.local.IsShared() {
+		return filepath.Join(t.base, "unfinished")
 	}
-	_ = localdirs.MakeOwn(p.local.Config.Scratch) // it vanishes with the root; after an error, the write fails
-	return filepath.Join(p.local.Config.Scratch, rand.Text())
+	_ = localdirs.MakeOwn(t.local.Config.Scratch) // it vanishes with the root; after an error, the write fails
+	return filepath.Join(t.local.Config.Scratch, rand.Text())
 }
 
 // remove removes a path that was examined, with what was examined in it.
-func (p *placement) remove(dir *safedir.Dir, name string) error {
-	if p.local.IsShared() {
+func (t *tree) remove(dir *safedir.Dir, name string) error {
+	if t.local.IsShared() {
 		return filestat.IgnoreMissing(dir.Remove(name))
 	}
-	return p.local.Config.Trash.Discard(dir, name, p.key)
+	return t.local.Config.Trash.Discard(dir, name, t.key)
 }
 
 // checkClosed returns a localdirs.Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
-func (p *placement) checkClosed(name string) error {
-	if !p.local.IsShared() {
+func (t *tree) checkClosed(name string) error {
+	if !t.local.IsShared() {
 		return nil
 	}
-	file, err := p.root.Open(name)
+	file, err := t.root.Open(name)
 	if err != nil {
 		return nil // what follows fails, too, or keeps the bytes
 	}
@@ -90,7 +101,7 @@ func (p *placement) checkClosed(name string) error {
 // checkUnwritten returns an error if the service has written a file since it was examined, or was found missing. The next
 // placement sets it aside.
 func (p *placement) checkUnwritten(e dirstore.Entry) error {
-	info, err := p.root.Lstat(e.Path)
+	info, err := p.tree.root.Lstat(e.Path)
 	if err != nil {
 		return filestat.IgnoreMissing(err)
 	}
@@ -106,8 +117,8 @@ func (p *placement) checkUnwrittenAt(e dirstore.Entry, info fs.FileInfo) error {
 	then := p.examined[e.Path]
 	isSame := now.Inode == then.Inode && now.Size == then.Size && now.Written == then.Written
 	if e.Kind == dirstore.KindDatabase { // the placement's own checkpoint changes the stamp, too
-		hasLog := filestat.DatabaseStamp(p.root, e.Path).LogSize > 0
-		isSame = !hasLog && now.Inode == then.Inode && (isSame || p.isEqual(e))
+		hasLog := filestat.DatabaseStamp(p.tree.root, e.Path).LogSize > 0
+		isSame = !hasLog && now.Inode == then.Inode && (isSame || p.verifier.isEqual(e))
 	}
 	if !isSame {
 		return fmt.Errorf("the service has written %s meanwhile", e.Path)
@@ -120,13 +131,13 @@ func (p *placement) removeRight() error {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.stamps.Files)), func(name string) bool { return name == "." })
 	for _, name := range slices.Backward(names) {
 		if e := p.stored.Index.Entries[name].Entry; e.Kind.HasContent() {
-			if err := cmp.Or(p.checkClosed(name), p.checkUnwritten(e)); err != nil {
+			if err := cmp.Or(p.tree.checkClosed(name), p.checkUnwritten(e)); err != nil {
 				return err
 			}
 		}
-		if err := p.remove(p.root, name); err != nil {
+		if err := p.tree.remove(p.tree.root, name); err != nil {
 			return err
 		}
 	}
-	return p.remove(safedir.Trusted, p.data)
+	return p.tree.remove(safedir.Trusted, p.tree.data)
 }

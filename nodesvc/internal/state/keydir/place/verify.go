@@ -13,6 +13,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
+	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // A wake compares each file with the store, whatever its stamp says. Only once it has read EagerMax bytes, it leaves old plain files
@@ -23,43 +25,56 @@ const (
 	OldAfter = time.Hour
 )
 
+// verifier compares the files of one placement with the store, and counts how much it has read.
+type verifier struct {
+	local  *localdirs.Set
+	tree   *tree
+	stored *dirstore.Stored
+
+	scan       *keystate.FileScan // of stored; nil: it was not needed yet
+	cancelled  <-chan struct{}    // once it is closed, no file compares as equal
+	verified   int64              // bytes, see mayDefer
+	sampled    int64              // bytes, see passesSample
+	unverified map[string]bool
+}
+
 // mayDefer reports whether a wake leaves a file unverified, and notes that.
-func (p *placement) mayDefer(e dirstore.Entry, known filestat.Stamped) bool {
-	p.verified += max(e.Size, CostMin)
+func (v *verifier) mayDefer(e dirstore.Entry, known filestat.Stamped) bool {
+	v.verified += max(e.Size, CostMin)
 	isOld := time.Since(time.Unix(0, known.Written)) > OldAfter
 	isQuiet := e.Kind == dirstore.KindPlain && known.Standing == audit.Audited && isOld
-	mayBeTable := e.Size > EagerMax && !p.local.IsShared() // a program may overwrite such a file at its start
-	if !isQuiet || p.verified <= EagerMax || mayBeTable {
+	mayBeTable := e.Size > EagerMax && !v.local.IsShared() // a program may overwrite such a file at its start
+	if !isQuiet || v.verified <= EagerMax || mayBeTable {
 		return false
 	}
-	p.unverified[e.Path] = true
+	v.unverified[e.Path] = true
 	return true
 }
 
 // isRotten reports whether a file of a service differs from the store, although the service has not written it since its audit.
-func (p *placement) isRotten(e dirstore.Entry, known filestat.Stamped) bool {
+func (v *verifier) isRotten(e dirstore.Entry, known filestat.Stamped) bool {
 	isUntouched := func() bool {
-		info, err := p.root.Lstat(e.Path)
-		return err == nil && filestat.StampFor(p.root, e, info) == known.Stamp && (e.Kind == dirstore.KindPlain || filestat.IsAlone(p.root, e.Path))
+		info, err := v.tree.root.Lstat(e.Path)
+		return err == nil && filestat.StampFor(v.tree.root, e, info) == known.Stamp && (e.Kind == dirstore.KindPlain || filestat.IsAlone(v.tree.root, e.Path))
 	}
 	mayHaveWrite := e.Kind == dirstore.KindDatabase && known.Standing != audit.Audited
 	if !e.Kind.HasContent() || !known.IsExact || known.Tag != e.Tag || mayHaveWrite {
 		return false
 	}
-	return isUntouched() && !p.mayDefer(e, known) && !p.hasBytes(e) && p.checkClosed(e.Path) == nil && isUntouched()
+	return isUntouched() && !v.mayDefer(e, known) && !v.hasBytes(e) && v.tree.checkClosed(e.Path) == nil && isUntouched()
 }
 
 // isEqual reports whether a file has the content of an entry.
-func (p *placement) isEqual(wanted dirstore.Entry) bool {
-	if wanted.Kind == dirstore.KindDatabase && !filestat.IsAlone(p.root, wanted.Path) {
-		isEqual, _ := p.compareDatabase(wanted)
+func (v *verifier) isEqual(wanted dirstore.Entry) bool {
+	if wanted.Kind == dirstore.KindDatabase && !filestat.IsAlone(v.tree.root, wanted.Path) {
+		isEqual, _ := v.compareDatabase(wanted)
 		return isEqual
 	}
-	return wanted.Kind.HasContent() && p.hasBytes(wanted)
+	return wanted.Kind.HasContent() && v.hasBytes(wanted)
 }
 
 // isSmallAndEqual is a short way to find that a small plain file is equal. If it reports false, isEqual decides.
-func (p *placement) isSmallAndEqual(info fs.FileInfo, wanted dirstore.Entry) bool {
+func (v *verifier) isSmallAndEqual(info fs.FileInfo, wanted dirstore.Entry) bool {
 	if wanted.Kind != dirstore.KindPlain || wanted.Size >= filestat.ReadSize || info.Size() != wanted.Size {
 		return false
 	}
@@ -67,13 +82,13 @@ func (p *placement) isSmallAndEqual(info fs.FileInfo, wanted dirstore.Entry) boo
 	shouldBe := filestat.Buffers.Get().(*[filestat.ReadSize]byte)
 	defer filestat.Buffers.Put(is)
 	defer filestat.Buffers.Put(shouldBe)
-	n, err := p.root.ReadStart(wanted.Path, is[:wanted.Size+1])
-	if err == nil && p.scan == nil {
-		p.scan, err = p.stored.Files.Scan()
+	n, err := v.tree.root.ReadStart(wanted.Path, is[:wanted.Size+1])
+	if err == nil && v.scan == nil {
+		v.scan, err = v.stored.Files.Scan()
 	}
 	stored := shouldBe[:0]
 	if err == nil && wanted.Size > 0 {
-		stored, err = p.scan.Read(wanted.ID, stored)
+		stored, err = v.scan.Read(wanted.ID, stored)
 	}
 	return err == nil && int64(n) == wanted.Size && bytes.HasPrefix(stored, is[:n])
 }
@@ -86,7 +101,7 @@ func (p *placement) isComparable(name string, suffixes []string) bool {
 		needed = 0o600
 	}
 	return !slices.ContainsFunc(suffixes, func(suffix string) bool {
-		info, err := p.root.Lstat(name + suffix)
+		info, err := p.tree.root.Lstat(name + suffix)
 		if err != nil {
 			return false
 		}
@@ -96,11 +111,11 @@ func (p *placement) isComparable(name string, suffixes []string) bool {
 }
 
 // hasBytes is isEqual for a file that has no log or journal beside it.
-func (p *placement) hasBytes(wanted dirstore.Entry) bool { return p.hasBeginning(wanted, wanted.Size) }
+func (v *verifier) hasBytes(wanted dirstore.Entry) bool { return v.hasBeginning(wanted, wanted.Size) }
 
 // hasBeginning reports whether such a file has the size of an entry, and so many of its first bytes.
-func (p *placement) hasBeginning(wanted dirstore.Entry, size int64) bool {
-	file, err := p.root.Open(wanted.Path)
+func (v *verifier) hasBeginning(wanted dirstore.Entry, size int64) bool {
+	file, err := v.tree.root.Open(wanted.Path)
 	if err != nil {
 		return false
 	}
@@ -109,8 +124,8 @@ func (p *placement) hasBeginning(wanted dirstore.Entry, size int64) bool {
 	buffered := bufio.NewReaderSize(content, int(min(size, filestat.ReadSize)))
 	beginning := wanted
 	beginning.Size = size
-	compared := &comparer{from: buffered, hasHeader: wanted.Kind == dirstore.KindDatabase, cancelled: p.cancelled}
-	if dirstore.WriteContent(compared, p.stored.Files, beginning) != nil {
+	compared := &comparer{from: buffered, hasHeader: wanted.Kind == dirstore.KindDatabase, cancelled: v.cancelled}
+	if dirstore.WriteContent(compared, v.stored.Files, beginning) != nil {
 		return false
 	}
 	info, err := file.Stat()
@@ -141,9 +156,9 @@ func (c *comparer) Write(data []byte) (int, error) {
 
 // mayBeMissedWrite reports whether a database that differs wins, as it would in the audit that it is waiting for.
 func (p *placement) mayBeMissedWrite(wanted dirstore.Entry, standing audit.Standing) bool {
-	if wanted.Kind != dirstore.KindDatabase || !p.isWake || !p.local.Config.Audits.MayWin(p.name, standing) {
+	if wanted.Kind != dirstore.KindDatabase || !p.isWake || !p.local.Config.Audits.MayWin(p.tree.name, standing) {
 		return false
 	}
-	_, isWrite := p.compareDatabase(wanted)
+	_, isWrite := p.verifier.compareDatabase(wanted)
 	return isWrite
 }
