@@ -61,10 +61,12 @@ func (c *container) start(begin func()) {
 	check(c.t, err)
 	begin()
 	files.Begin(c.nextTick())
-	check(c.t, c.FollowOutside(files))
+	watchesMax := c.here.watchesMax
 	if c.hasFewWatches {
-		files.WatchesMax = 1
+		c.here.watchesMax = outsideWatchesShare // which leaves one watch for the outside
 	}
+	check(c.t, c.FollowOutside(files))
+	c.here.watchesMax = watchesMax
 	_, err = c.Cut(Cut{Replicate: c.replicate, Program: c.program, IsFirst: true, LinksAreText: true})
 	check(c.t, err)
 }

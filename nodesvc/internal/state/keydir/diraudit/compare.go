@@ -23,14 +23,14 @@ func (s *step) compare(name string) (isDone bool, err error) {
 		return true, nil
 	}
 	s.left -= pathCost
-	wanted, isStored := s.Index.Entries[name]
+	wanted, isStored := s.dir.Index.Entries[name]
 	base, suffix := dirstore.SplitBeside(name)
-	isBeside := suffix != "" && s.Index.Entries[base].Kind == dirstore.KindDatabase
-	info, err := s.Root.Lstat(name)
+	isBeside := suffix != "" && s.dir.Index.Entries[base].Kind == dirstore.KindDatabase
+	info, err := s.dir.Root.Lstat(name)
 	isOmitted := err == nil && info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0
 	isMissing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || isOmitted
 	switch {
-	case s.Local.Config.Exclude.Have(name), !isStored && (isMissing || isBeside):
+	case s.dir.Local.Config.Exclude.Have(name), !isStored && (isMissing || isBeside):
 		return true, nil
 	case isMissing:
 		return false, &audit.Difference{What: "it is gone, and the replicas have it"}
@@ -41,8 +41,8 @@ func (s *step) compare(name string) (isDone bool, err error) {
 	case info.Mode().IsRegular() && wanted.Kind.HasContent():
 		return s.compareFile(wanted.Entry, info)
 	}
-	target, err := s.Root.Readlink(name)
-	if err == nil && s.Local.IsTarget(s.path, target, wanted.Entry) {
+	target, err := s.dir.Root.Readlink(name)
+	if err == nil && s.dir.Local.IsTarget(s.path, target, wanted.Entry) {
 		return true, nil
 	}
 	return false, &audit.Difference{What: "the replicas do not have it"}
@@ -50,37 +50,37 @@ func (s *step) compare(name string) (isDone bool, err error) {
 
 // listUnknown adds the paths in a directory that the index lacks.
 func (s *step) listUnknown(dir string) error {
-	file, err := s.Root.OpenDir(dir)
+	file, err := s.dir.Root.OpenDir(dir)
 	if err != nil {
 		return filestat.IgnoreMissing(err)
 	}
 	defer file.Close()
 	names, err := file.Readdirnames(0)
 	for _, name := range names {
-		if _, isStored := s.Index.Entries[path.Join(dir, name)]; !isStored {
-			s.paths = append(s.paths, path.Join(dir, name))
+		if _, isStored := s.dir.Index.Entries[path.Join(dir, name)]; !isStored {
+			s.walk.paths = append(s.walk.paths, path.Join(dir, name))
 		}
 	}
 	return filestat.IgnoreMissing(err)
 }
 
 func (s *step) compareFile(wanted dirstore.Entry, info fs.FileInfo) (isDone bool, err error) {
-	known := s.Stamps.Files[wanted.Path]
-	now := filestat.StampFor(s.Root, wanted, info)
-	captured := s.Capture.FileAt(wanted.Path)
+	known := s.dir.Stamps.Files[wanted.Path]
+	now := filestat.StampFor(s.dir.Root, wanted, info)
+	captured := s.dir.Capture.FileAt(wanted.Path)
 	switch {
-	case captured.IsAppended && s.IsRunning: // no cut has looked for overwrites yet
+	case captured.IsAppended && s.dir.IsRunning: // no cut has looked for overwrites yet
 		return true, nil
 	case info.Mode().Perm() != wanted.Mode:
 		return false, &audit.Difference{What: "its permissions differ from those of the replicas"}
-	case !s.file.isBegun && known.Standing == audit.Audited && known.Stamp == now && !s.round.IsThorough:
+	case !s.walk.file.isBegun && known.Standing == audit.Audited && known.Stamp == now && !s.round.IsThorough:
 		return true, nil
-	case !s.file.isBegun:
-		s.file.isBegun = true
-		s.file.stamp = now
+	case !s.walk.file.isBegun:
+		s.walk.file.isBegun = true
+		s.walk.file.stamp = now
 	}
 	if wanted.Kind == dirstore.KindDatabase {
-		isDone, err = s.Capture.WithDatabase(wanted.Path, info, func(db *dbfile.File) (bool, error) { return s.compareDatabase(wanted, db) })
+		isDone, err = s.dir.Capture.WithDatabase(wanted.Path, info, func(db *dbfile.File) (bool, error) { return s.compareDatabase(wanted, db) })
 	} else {
 		isDone, err = s.comparePlain(wanted, info)
 	}
@@ -88,11 +88,11 @@ func (s *step) compareFile(wanted dirstore.Entry, info fs.FileInfo) (isDone bool
 		return false, err
 	}
 	known.Standing = audit.Unaudited
-	isUnchanged := known.Stamp == s.file.stamp && known.Stamp == now
-	if isUnchanged && !s.file.hasSkipped && !captured.IsOpen {
+	isUnchanged := known.Stamp == s.walk.file.stamp && known.Stamp == now
+	if isUnchanged && !s.walk.file.hasSkipped && !captured.IsOpen {
 		known.Standing = audit.Audited
 	}
-	s.Stamps.Files[wanted.Path] = known
+	s.dir.Stamps.Files[wanted.Path] = known
 	return true, err
 }
 
@@ -103,35 +103,35 @@ func (s *step) compareDatabase(wanted dirstore.Entry, db *dbfile.File) (isDone b
 	}
 	defer content.Close()
 	s.left -= min(wanted.Size, audit.StepSize)
-	open := func(suffix string) (*os.File, error) { return s.Root.Open(wanted.Path + suffix) }
-	isDone, err = s.file.pages.Step(open, content, db)
+	open := func(suffix string) (*os.File, error) { return s.dir.Root.Open(wanted.Path + suffix) }
+	isDone, err = s.walk.file.pages.Step(open, content, db)
 	_, s.isProven = errors.AsType[*audit.Difference](err)
 	if isDone && errors.Is(db.CheckIndex(), dbformat.ErrDamaged) {
-		s.Stamps.Distrust(wanted.Path)
+		s.dir.Stamps.Distrust(wanted.Path)
 		return false, &localdirs.Refusal{Path: wanted.Path, Reason: errors.New("the index of its log hides commits"), Remedy: "check the disk and what else uses the directory"}
 	}
 	return isDone, err
 }
 
 func (s *step) comparePlain(wanted dirstore.Entry, info fs.FileInfo) (isDone bool, err error) {
-	if s.file.offset >= wanted.Size {
-		if info.Size() != wanted.Size && !s.file.hasSkipped {
+	if s.walk.file.offset >= wanted.Size {
+		if info.Size() != wanted.Size && !s.walk.file.hasSkipped {
 			return false, &audit.Difference{What: "its size differs from that of the replicas"}
 		}
 		return true, nil
 	}
-	file, err := filestat.OpenUnseen(s.Root, wanted.Path)
+	file, err := filestat.OpenUnseen(s.dir.Root, wanted.Path)
 	if err != nil {
 		return false, errors.Join(audit.ErrLater, err)
 	}
 	defer file.Close()
-	s.Capture.IgnoreOpen(wanted.Path, file)
+	s.dir.Capture.IgnoreOpen(wanted.Path, file)
 	content, err := s.files.File(wanted.ID)
 	if err != nil {
 		return false, err
 	}
 	defer content.Close()
-	sparse := filestat.WithoutHoles(file, s.file.offset, s.file.offset+audit.StepSize, wanted.Size)
+	sparse := filestat.WithoutHoles(file, s.walk.file.offset, s.walk.file.offset+audit.StepSize, wanted.Size)
 	return false, s.comparePages(sparse, content, wanted.Size)
 }
 
@@ -140,16 +140,16 @@ func (s *step) comparePages(file io.ReaderAt, stored dbformat.Content, fileSize 
 	pageSize := int64(stored.PageSize())
 	is := make([]byte, pageSize)
 	shouldBe := make([]byte, pageSize)
-	for s.file.offset < fileSize && s.left > -pathCost {
-		size := min(pageSize, fileSize-s.file.offset)
-		number := uint32(s.file.offset/pageSize) + 1
-		if err := errors.Join(filestat.ReadAt(file, is[:size], s.file.offset), stored.ReadPage(number, shouldBe)); err != nil {
+	for s.walk.file.offset < fileSize && s.left > -pathCost {
+		size := min(pageSize, fileSize-s.walk.file.offset)
+		number := uint32(s.walk.file.offset/pageSize) + 1
+		if err := errors.Join(filestat.ReadAt(file, is[:size], s.walk.file.offset), stored.ReadPage(number, shouldBe)); err != nil {
 			return err
 		}
 		if !bytes.Equal(is[:size], shouldBe[:size]) {
 			return &audit.Difference{What: "its bytes differ from those of the replicas"}
 		}
-		s.file.offset += pageSize
+		s.walk.file.offset += pageSize
 		s.left -= pageSize
 	}
 	return nil

@@ -32,16 +32,16 @@ func (g *glance) lstat(root *safedir.Dir, name string) fs.FileInfo {
 
 // isAsAudited reports whether a path is a plain file with the stamp that an audit has seen. If it reports false, compare decides.
 func (s *step) isAsAudited(name string) bool {
-	known := s.Stamps.Files[name]
-	wanted := s.Index.Entries[name]
-	if wanted.Kind != dirstore.KindPlain || known.Standing != audit.Audited || s.file.isBegun || s.round.IsThorough {
+	known := s.dir.Stamps.Files[name]
+	wanted := s.dir.Index.Entries[name]
+	if wanted.Kind != dirstore.KindPlain || known.Standing != audit.Audited || s.walk.file.isBegun || s.round.IsThorough {
 		return false
 	}
-	info := s.Capture.Recall(name)
-	if info != nil && !s.IsRunning {
+	info := s.dir.Capture.Recall(name)
+	if info != nil && !s.dir.IsRunning {
 		s.left -= recallCost
 	} else {
-		info = s.glance.lstat(s.Root, name)
+		info = s.glance.lstat(s.dir.Root, name)
 		s.left -= pathCost
 	}
 	return info != nil && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && filestat.StampOf(info) == known.Stamp

@@ -86,8 +86,8 @@ type fileProgress struct {
 
 // step is a call of Subject.Step in progress.
 type step struct {
-	Subject
-	*walk
+	dir      Subject
+	walk     *walk
 	path     string // of the directory
 	round    *audit.Round
 	files    *keystate.Directory
@@ -102,27 +102,27 @@ func (d Subject) Step(round *audit.Round) (isDone bool, err error) {
 	if round.Progress == nil {
 		round.Progress = &walk{paths: append(d.Index.PathsByDirectory(), ".")}
 	}
-	s := step{Subject: d, walk: round.Progress.(*walk), round: round, left: audit.StepSize}
+	s := step{dir: d, walk: round.Progress.(*walk), round: round, left: audit.StepSize}
 	s.path = d.Local.DataOf(d.Name.Slot, d.Name.Key)
 	err = s.run()
-	return len(s.paths) == 0, err
+	return len(s.walk.paths) == 0, err
 }
 
 func (s *step) run() (err error) {
-	if s.files, err = s.Local.Config.Store.Directory(s.Name.Slot, s.Name.Key); err != nil {
+	if s.files, err = s.dir.Local.Config.Store.Directory(s.dir.Name.Slot, s.dir.Name.Key); err != nil {
 		return err
 	}
 	defer s.files.Close()
 	defer func() { s.glance.dir.Close() }()
-	if err := s.Capture.Check(); err != nil {
-		return errors.Join(audit.ErrLater, s.Cut())
+	if err := s.dir.Capture.Check(); err != nil {
+		return errors.Join(audit.ErrLater, s.dir.Cut())
 	}
-	for s.left > 0 && len(s.paths) > 0 {
-		last := len(s.paths) - 1
-		isDone, err := s.auditPath(s.paths[last])
+	for s.left > 0 && len(s.walk.paths) > 0 {
+		last := len(s.walk.paths) - 1
+		isDone, err := s.auditPath(s.walk.paths[last])
 		if isDone {
-			s.paths = slices.Delete(s.paths, last, last+1)
-			s.file = fileProgress{}
+			s.walk.paths = slices.Delete(s.walk.paths, last, last+1)
+			s.walk.file = fileProgress{}
 		}
 		if err != nil {
 			return err
@@ -134,7 +134,7 @@ func (s *step) run() (err error) {
 // auditPath reports whether the audit goes on with the next path.
 func (s *step) auditPath(name string) (isDone bool, err error) {
 	isDone, err = s.compare(name)
-	if err := s.Local.CheckStore(); err != nil {
+	if err := s.dir.Local.CheckStore(); err != nil {
 		return false, err
 	}
 	difference, differs := errors.AsType[*audit.Difference](err)
@@ -145,7 +145,7 @@ func (s *step) auditPath(name string) (isDone bool, err error) {
 	case errors.Is(err, syscall.EIO):
 		return true, s.settle(name, verdict.Unwritten, s.count(name, &audit.Difference{What: "the disk cannot read it"}))
 	case errors.Is(err, audit.ErrLater):
-		return isDone, errors.Join(err, s.Cut())
+		return isDone, errors.Join(err, s.dir.Cut())
 	default:
 		return isDone, err
 	}

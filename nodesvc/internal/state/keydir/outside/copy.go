@@ -14,7 +14,7 @@ import (
 
 // copy brings the copy of a file or link up to date.
 func (p *pass) copy(name string, found sighting) error {
-	if p.parentOf(name) == nil { // its directory has gone since
+	if p.tree.parentOf(name) == nil { // its directory has gone since
 		return nil
 	}
 	if found.info.Mode().IsRegular() {
@@ -24,38 +24,38 @@ func (p *pass) copy(name string, found sighting) error {
 	if err != nil {
 		return err
 	}
-	differs, err := equalizeLink(p.upper, name, p.Data, copyOf(name))
+	differs, err := equalizeLink(p.files.upper, name, p.files.follower.Data, copyOf(name))
 	if err == nil {
-		p.IsChanged = p.IsChanged || differs
-		p.noteCopy(n, filestat.StampOf(found.info))
+		p.result.IsChanged = p.result.IsChanged || differs
+		p.tree.noteCopy(n, filestat.StampOf(found.info))
 		n.isSettled = true
 	}
 	return err
 }
 
 func (p *pass) copyFile(name string, m mark) error {
-	file, err := filestat.OpenUnseen(p.upper, name)
+	file, err := filestat.OpenUnseen(p.files.upper, name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	p.forgetOpen(name)
+	p.files.forgetOpen(name)
 	isOpen, err := filestat.HasWriter(file)
 	info, statErr := file.Stat()
 	if err := errors.Join(err, statErr); err != nil {
 		return err
 	}
-	n, stamp := p.nodes[name], filestat.StampOf(info)
+	n, stamp := p.tree.nodes[name], filestat.StampOf(info)
 	isWritten := n == nil || stamp != n.stamp || m&markWritten != 0
 	switch {
 	case !isWritten && n.isSettled && isOpen == n.isOpen && m&markClosed == 0:
 		return nil
-	case n == nil && isOpen && p.MayPostpone:
-		p.addMark(name, m|markNew)
+	case n == nil && isOpen && p.how.MayPostpone:
+		p.files.addMark(name, m|markNew)
 		return nil
 	case n != nil && isOpen && p.isHalfWritten(n, stamp, m):
-		p.addMark(name, m|markPolled)
-		p.IsWaiting = true
+		p.files.addMark(name, m|markPolled)
+		p.result.IsWaiting = true
 		return nil
 	}
 	if err := p.checkSize(name, stamp.Size); err != nil {
@@ -65,16 +65,16 @@ func (p *pass) copyFile(name string, m mark) error {
 		return err
 	}
 	isSettled := p.settles(file, stamp, isOpen)
-	differs, err := equalizeFile(file, info, p.Data, copyOf(name), p.CheckWanted)
+	differs, err := equalizeFile(file, info, p.files.follower.Data, copyOf(name), p.how.CheckWanted)
 	if err != nil {
 		return err
 	}
-	p.IsChanged = p.IsChanged || isWritten || differs
-	p.noteCopy(n, stamp)
+	p.result.IsChanged = p.result.IsChanged || isWritten || differs
+	p.tree.noteCopy(n, stamp)
 	n.isSettled, n.isOpen, n.awaitedSince = isSettled, isOpen, time.Time{}
-	delete(p.polled, name)
+	delete(p.files.polled, name)
 	if isOpen || filestat.NamesOf(info) > 1 { // a write to a mapping has no event, and one by another name has none for this name
-		p.polled[name] = true
+		p.files.polled[name] = true
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (p *pass) copyFile(name string, m mark) error {
 // that the program keeps open.
 func (p *pass) isHalfWritten(n *node, now filestat.Stamp, m mark) bool {
 	staysOpen := n.isOpen && m&markClosed == 0
-	if p.HasEnded || staysOpen || now.Size >= n.stamp.Size {
+	if p.how.HasEnded || staysOpen || now.Size >= n.stamp.Size {
 		return false
 	}
 	if n.awaitedSince.IsZero() {
@@ -95,7 +95,7 @@ func (p *pass) isHalfWritten(n *node, now filestat.Stamp, m mark) bool {
 // checkSize asks again for a file that has grown since the pass has seen it.
 func (p *pass) checkSize(name string, size int64) error {
 	if more := size - p.due[name].info.Size(); more > 0 {
-		return p.MayGrow(p.growth + more)
+		return p.how.MayGrow(p.growth + more)
 	}
 	return nil
 }
@@ -105,38 +105,38 @@ func (p *pass) settles(file *os.File, stamp filestat.Stamp, isOpen bool) bool {
 	if time.Since(time.Unix(0, stamp.Changed)) <= filestat.RestAfter {
 		return false
 	}
-	return !isOpen || stamp.Size >= filestat.RestSizeMin && p.StampsMappings() && filestat.SyncData(file) == nil
+	return !isOpen || stamp.Size >= filestat.RestSizeMin && p.files.follower.StampsMappings() && filestat.SyncData(file) == nil
 }
 
 // keep returns the node of a file or link that is about to be copied. A new one brings along what belongs to it.
 func (p *pass) keep(name string, kind fs.FileMode) (*node, error) {
-	if n := p.nodes[name]; n != nil {
+	if n := p.tree.nodes[name]; n != nil {
 		return n, nil
 	}
-	dir := p.parentOf(name)
+	dir := p.tree.parentOf(name)
 	if !dir.isKept {
 		if err := p.keepDirectory(dir); err != nil {
 			return nil, err
 		}
 	}
-	if err := p.Data.RemoveAll(context.Background(), copyOf(name)); err != nil { // an import may have put anything there
+	if err := p.files.follower.Data.RemoveAll(context.Background(), copyOf(name)); err != nil { // an import may have put anything there
 		return nil, err
 	}
 	base, _ := dirstore.SplitBeside(name)
 	for _, suffix := range dbpath.Suffixes { // SQLite's log is of no use without its database, which the start may have made
-		if _, err := p.upper.Lstat(base + suffix); err == nil && base+suffix != name && p.nodes[base+suffix] == nil {
+		if _, err := p.files.upper.Lstat(base + suffix); err == nil && base+suffix != name && p.tree.nodes[base+suffix] == nil {
 			p.lookAgain(base+suffix, markNew)
 		}
 	}
-	n := p.add(dir, name, kind)
-	p.noteCopy(n, filestat.Stamp{}) // so that a part of a copy goes with its file
+	n := p.tree.add(dir, name, kind)
+	p.tree.noteCopy(n, filestat.Stamp{}) // so that a part of a copy goes with its file
 	return n, nil
 }
 
 // keepDirectory gives a directory and those above it their copies.
 func (p *pass) keepDirectory(dir *node) error {
 	if dir.parent == nil {
-		if err := (Copies{Data: p.Data}).noteImage(p.image.ID); err != nil {
+		if err := (Copies{Data: p.files.follower.Data}).noteImage(p.files.image.ID); err != nil {
 			return err
 		}
 	} else if !dir.parent.isKept {
@@ -144,15 +144,15 @@ func (p *pass) keepDirectory(dir *node) error {
 			return err
 		}
 	}
-	err := equalizeDirectory(p.upper, dir.name, dir.mode, p.Data, copyOf(dir.name))
+	err := equalizeDirectory(p.files.upper, dir.name, dir.mode, p.files.follower.Data, copyOf(dir.name))
 	if errors.Is(err, fs.ErrPermission) { // the listing decides what becomes of a directory that cannot be read
 		err = nil
 	}
 	if err != nil {
 		return err
 	}
-	p.noteCopy(dir, dir.stamp)
-	if !dir.isWhole && p.isProgramsOwn(dir) {
+	p.tree.noteCopy(dir, dir.stamp)
+	if !dir.isWhole && p.files.isProgramsOwn(dir) {
 		dir.isWhole = true
 		p.lookAgain(dir.name, markBelow)
 	}

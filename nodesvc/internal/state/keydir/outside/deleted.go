@@ -22,17 +22,17 @@ const (
 
 // seeDeletion stores a marker if an entry of a directory hides the image's, and the start has not caused that.
 func (p *pass) seeDeletion(dir *node, name string, info fs.FileInfo) error {
-	if p.deleted[name] || dir.isOpaque || !p.hides(dir, name, info) {
+	if p.files.deleted[name] || dir.isOpaque || !p.hides(dir, name, info) {
 		return nil
 	}
-	if p.isListed || p.isLate(info) {
+	if p.files.isListed || p.isLate(info) {
 		if err := p.storeDeletion(dir, name); err != nil {
 			return err
 		}
-		p.marked[name] = true
+		p.files.marked[name] = true
 		p.lookAgain(name, markBelow)
 	}
-	p.deleted[name] = true
+	p.files.deleted[name] = true
 	return nil
 }
 
@@ -42,8 +42,8 @@ func (p *pass) hides(dir *node, name string, info fs.FileInfo) bool {
 	if !isWhiteout && !info.IsDir() || len(name) > dirstore.OutsidePathMax {
 		return false
 	}
-	original := p.image.At(name)
-	if original == nil || !p.image.wants(dir, name, original) {
+	original := p.files.image.At(name)
+	if original == nil || !p.files.image.wants(dir, name, original) {
 		return false
 	}
 	if inside := (&node{name: name}); original.IsDir() && (inside.isPassing() || inside.hasOnlySessions()) {
@@ -52,7 +52,7 @@ func (p *pass) hides(dir *node, name string, info fs.FileInfo) bool {
 	if isWhiteout {
 		return true
 	}
-	attributes, _ := xattr.At(p.upper, name, info.Mode()) // the listing deals with a directory that cannot be read
+	attributes, _ := xattr.At(p.files.upper, name, info.Mode()) // the listing deals with a directory that cannot be read
 	return attributes.Values()[opaqueAttribute] == "y"
 }
 
@@ -63,10 +63,10 @@ func (p *pass) storeDeletion(dir *node, name string) error {
 		}
 	}
 	marker := path.Join(dirstore.OutsideDeleted, name)
-	if err := errors.Join(p.Data.MkdirAll(path.Dir(marker), 0o755), p.Data.RemoveAll(context.Background(), marker)); err != nil {
+	if err := errors.Join(p.files.follower.Data.MkdirAll(path.Dir(marker), 0o755), p.files.follower.Data.RemoveAll(context.Background(), marker)); err != nil {
 		return err
 	}
-	file, err := p.Data.OpenFile(marker, os.O_WRONLY|os.O_CREATE, 0o644)
+	file, err := p.files.follower.Data.OpenFile(marker, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (c Copies) readDeletions(f *Files) error {
 
 // hide makes overlayfs hide a path of the image. The key's files are in the upper directory by then.
 func (r restore) hide(name string) error {
-	dir, present := r.parentOf(name), r.nodes[name]
+	dir, present := r.tree.parentOf(name), r.tree.nodes[name]
 	if dir == nil || present != nil && !present.kind.IsDir() {
 		return nil
 	}

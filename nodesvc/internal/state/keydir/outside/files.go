@@ -25,7 +25,7 @@ const (
 
 // Files are those of one start of a program. Usage may be called at any time; the other methods, one at a time.
 type Files struct {
-	tree
+	tree      tree
 	image     Image
 	upperPath string
 	since     int64 // see Begin
@@ -33,7 +33,7 @@ type Files struct {
 	deleted, marked map[string]bool
 
 	// Follow sets these.
-	Follower
+	follower Follower
 	upper    *safedir.Dir
 	polled   map[string]bool // paths that can change without an event
 	watches  int
@@ -61,7 +61,7 @@ func (f *Files) Begin(since time.Time) { f.since = since.UnixNano() }
 
 // Follow prepares the calls of Copy. After a success, the caller calls Close.
 func (f *Files) Follow(follower Follower) (err error) {
-	f.Follower = follower
+	f.follower = follower
 	f.polled = make(map[string]bool)
 	f.marks = map[string]mark{".": markBelow}
 	f.upper, err = safedir.Trusted.Sub(f.upperPath)
@@ -70,27 +70,27 @@ func (f *Files) Follow(follower Follower) (err error) {
 
 // Close ends the watch.
 func (f *Files) Close() {
-	for _, n := range f.nodes {
+	for _, n := range f.tree.nodes {
 		f.unwatch(n)
 	}
 	f.upper.Close()
 }
 
 // Usage returns how much of the upper directory has a copy in the key's.
-func (f *Files) Usage() (bytes, files int64) { return f.keptBytes.Load(), f.keptFiles.Load() }
+func (f *Files) Usage() (bytes, files int64) { return f.tree.keptBytes.Load(), f.tree.keptFiles.Load() }
 
 // MayChange reports whether Copy may find something without a further call of Notice.
 func (f *Files) MayChange() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.marks) > 0 || len(f.polled) > 0 || !f.HasWriteEvents
+	return len(f.marks) > 0 || len(f.polled) > 0 || !f.follower.HasWriteEvents
 }
 
 // watch begins to watch a directory, or has each pass list it. What is listed afterwards is complete, or has events.
 func (f *Files) watch(dir *node, file *os.File) {
 	var watch *dirwatch.Watch
-	if dir.watch != nil || f.WatchesMax == 0 || f.watches < f.WatchesMax {
-		watch, _ = f.Watches.Add(file, func(entry string, op dirwatch.Op) { f.note(dir, entry, op) }) // the machine may have no watch left
+	if dir.watch != nil || f.follower.WatchesMax == 0 || f.watches < f.follower.WatchesMax {
+		watch, _ = f.follower.Watches.Add(file, func(entry string, op dirwatch.Op) { f.note(dir, entry, op) }) // the machine may have no watch left
 	}
 	f.unwatch(dir)
 	if watch == nil {
@@ -104,7 +104,7 @@ func (f *Files) watch(dir *node, file *os.File) {
 func (f *Files) unwatch(n *node) {
 	delete(f.polled, n.name)
 	if n.watch != nil {
-		f.Watches.Remove(n.watch)
+		f.follower.Watches.Remove(n.watch)
 		n.watch = nil
 		f.watches--
 	}
@@ -119,7 +119,7 @@ var marksOfOps = [...]mark{
 func (f *Files) note(dir *node, entry string, op dirwatch.Op) {
 	if op == dirwatch.Overflow {
 		f.addMark(".", markBelow)
-		f.Notice("")
+		f.follower.Notice("")
 		return
 	}
 	name, m := path.Join(dir.name, entry), marksOfOps[op]
@@ -130,9 +130,9 @@ func (f *Files) note(dir *node, entry string, op dirwatch.Op) {
 	}
 	f.addMark(name, m)
 	if mayBeData && m&markWritten != 0 {
-		f.Notice(copyOf(name))
+		f.follower.Notice(copyOf(name))
 	} else {
-		f.Notice("")
+		f.follower.Notice("")
 	}
 }
 
@@ -144,7 +144,7 @@ func (f *Files) addMark(name string, m mark) {
 
 // takeMarks returns the marks of everything that has happened before the call, and clears them.
 func (f *Files) takeMarks() map[string]mark {
-	f.Watches.Drain()
+	f.follower.Watches.Drain()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	marks := f.marks
@@ -154,7 +154,7 @@ func (f *Files) takeMarks() map[string]mark {
 
 // forgetOpen clears the mark of a pass's own open of a file. The pass asks afterwards whether the file has a writer.
 func (f *Files) forgetOpen(name string) {
-	f.Watches.Drain()
+	f.follower.Watches.Drain()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.marks[name] &^= markOpened

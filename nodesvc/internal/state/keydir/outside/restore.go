@@ -18,15 +18,17 @@ const rootMode = 0o755
 
 // restore is a call of Copies.Restore in progress.
 type restore struct {
-	*Files
+	files    *Files
+	tree     *tree // of these
 	ctx      context.Context
 	from, to *safedir.Dir
 }
 
 // Restore makes the upper directory for a program that is about to start, with the key's files.
 func (c Copies) Restore(ctx context.Context, image Image, upper string) (*Files, error) {
-	f := &Files{nodes: make(map[string]*node), image: image, upperPath: upper, deleted: make(map[string]bool), marked: make(map[string]bool)}
-	root := f.add(nil, ".", fs.ModeDir)
+	f := &Files{image: image, upperPath: upper, deleted: make(map[string]bool), marked: make(map[string]bool)}
+	f.tree.nodes = make(map[string]*node)
+	root := f.tree.add(nil, ".", fs.ModeDir)
 	root.mode = rootMode
 	if err := safedir.Trusted.Mkdir(upper, rootMode); err != nil {
 		return nil, err
@@ -41,7 +43,7 @@ func (c Copies) Restore(ctx context.Context, image Image, upper string) (*Files,
 		return nil, err
 	}
 	defer to.Close()
-	r := restore{f, ctx, from, to}
+	r := restore{files: f, tree: &f.tree, ctx: ctx, from: from, to: to}
 	err = errors.Join(c.readDeletions(f), r.fill(root))
 	for name := range f.marked {
 		err = cmp.Or(err, r.hide(name))
@@ -51,7 +53,7 @@ func (c Copies) Restore(ctx context.Context, image Image, upper string) (*Files,
 
 // fill copies all that a directory has.
 func (r restore) fill(dir *node) error {
-	r.noteCopy(dir, filestat.Stamp{})
+	r.tree.noteCopy(dir, filestat.Stamp{})
 	if dir.isPassing() {
 		return nil
 	}
@@ -59,10 +61,10 @@ func (r restore) fill(dir *node) error {
 	if databaseMarkIn(dir.name, entries) != "" {
 		dir.isDatabase.Store(true)
 	}
-	dir.isWhole = dir.isWhole || r.isProgramsOwn(dir)
+	dir.isWhole = dir.isWhole || r.files.isProgramsOwn(dir)
 	for i := 0; err == nil && i < len(entries); i++ {
-		if name := path.Join(dir.name, entries[i].Name()); r.image.wants(dir, name, entries[i]) {
-			err = errors.Join(r.ctx.Err(), r.copy(r.add(dir, name, entries[i].Mode().Type()), entries[i]))
+		if name := path.Join(dir.name, entries[i].Name()); r.files.image.wants(dir, name, entries[i]) {
+			err = errors.Join(r.ctx.Err(), r.copy(r.tree.add(dir, name, entries[i].Mode().Type()), entries[i]))
 		}
 	}
 	return err
@@ -86,7 +88,7 @@ func (r restore) copy(n *node, info fs.FileInfo) (err error) {
 	}
 	made, err := r.to.Lstat(n.name)
 	if err == nil {
-		r.noteCopy(n, filestat.StampOf(made))
+		r.tree.noteCopy(n, filestat.StampOf(made))
 		n.isSettled = true // it has an earlier time of modification than a write would give it
 	}
 	return err

@@ -39,9 +39,10 @@ type Result struct {
 
 // pass is a Pass in progress.
 type pass struct {
-	Pass
-	Result
-	*Files
+	files  *Files
+	tree   *tree // of these
+	how    Pass
+	result Result
 	due    map[string]sighting // files and links that may differ from their copies
 	growth int64               // of the copies, in bytes, if these have the sizes that were seen
 }
@@ -57,13 +58,13 @@ func (f *Files) Copy(how Pass) (Result, error) {
 	for name := range f.polled {
 		marks[name] |= markPolled
 	}
-	if how.HasEnded || !f.HasWriteEvents {
+	if how.HasEnded || !f.follower.HasWriteEvents {
 		marks["."] |= markBelow
 	}
 	if len(marks) == 0 {
 		return Result{}, nil
 	}
-	p := &pass{Pass: how, Files: f, due: make(map[string]sighting)}
+	p := &pass{files: f, tree: &f.tree, how: how, due: make(map[string]sighting)}
 	err := p.run(marks)
 	if err != nil {
 		for name, m := range marks {
@@ -73,25 +74,25 @@ func (f *Files) Copy(how Pass) (Result, error) {
 			f.addMark(name, found.mark|markNew)
 		}
 	}
-	return p.Result, err
+	return p.result, err
 }
 
 // run finds all that is due before it copies anything, because a file of any size can appear at once.
 func (p *pass) run(marks map[string]mark) error {
-	before := p.keptBytes.Load()
+	before := p.tree.keptBytes.Load()
 	if m := marks["."]; m != 0 {
-		if err := p.list(p.nodes["."], m); err != nil {
+		if err := p.list(p.tree.nodes["."], m); err != nil {
 			return err
 		}
-		p.isListed = true
+		p.files.isListed = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(marks)) { // a directory before what is in it
 		if err := p.seeMarked(name, marks[name]); err != nil {
 			return err
 		}
 	}
-	p.growth = p.keptBytes.Load() - before + p.dueBytes()
-	if err := p.MayGrow(p.growth); err != nil {
+	p.growth = p.tree.keptBytes.Load() - before + p.dueBytes()
+	if err := p.how.MayGrow(p.growth); err != nil {
 		return err
 	}
 	for name, found := range p.due {
@@ -106,7 +107,7 @@ func (p *pass) dueBytes() (bytes int64) {
 	const sizeMax = 1 << 43 // so that no sum overflows
 	for name, found := range p.due {
 		bytes += min(found.info.Size(), sizeMax)
-		if n := p.nodes[name]; n != nil {
+		if n := p.tree.nodes[name]; n != nil {
 			bytes -= n.stamp.Size
 		}
 	}
@@ -114,11 +115,11 @@ func (p *pass) dueBytes() (bytes int64) {
 }
 
 func (p *pass) seeMarked(name string, m mark) error {
-	dir := p.parentOf(name)
+	dir := p.tree.parentOf(name)
 	if name == "." || dir == nil {
 		return nil
 	}
-	info, err := p.upper.Lstat(name)
+	info, err := p.files.upper.Lstat(name)
 	if err != nil && !hasGone(err) {
 		return p.refusal(name, err)
 	}
@@ -135,27 +136,27 @@ func (p *pass) see(dir *node, name string, info fs.FileInfo, m mark) error {
 			return err
 		}
 	}
-	if info != nil && !p.image.wants(dir, name, info) {
+	if info != nil && !p.files.image.wants(dir, name, info) {
 		info = nil
 	}
-	if n := p.nodes[name]; n != nil && (info == nil || info.Mode().Type() != n.kind) {
+	if n := p.tree.nodes[name]; n != nil && (info == nil || info.Mode().Type() != n.kind) {
 		if err := p.remove(n); err != nil {
 			return err
 		}
 	}
-	switch n := p.nodes[name]; {
+	switch n := p.tree.nodes[name]; {
 	case info == nil:
 		return nil
 	case len(name) > dirstore.OutsidePathMax:
 		return p.explain(name, sighting{info, m}, errTooLong)
-	case len(p.nodes)+len(p.due) > dirstore.FilesMax:
+	case len(p.tree.nodes)+len(p.due) > dirstore.FilesMax:
 		return p.refusal(name, errTooMany)
 	case info.IsDir():
 		return p.seeDirectory(dir, name, info, m)
 	case n == nil && p.isNewData(dir, name, info, m), n != nil && n.mayDiffer(info, m):
 		p.due[name] = sighting{info, m | p.due[name].mark}
 	}
-	return p.CheckWanted()
+	return p.how.CheckWanted()
 }
 
 // isNewData reports whether a file that has no copy gets one.
@@ -163,33 +164,33 @@ func (p *pass) isNewData(dir *node, name string, info fs.FileInfo, m mark) bool 
 	_, suffix := dirstore.SplitBeside(name)
 	isIdleJournal := suffix != "" && info.Size() == 0
 	isLate := m&markNew != 0 || p.isLate(info)
-	isImages := !dir.isOpaque && !p.marked[name] && p.image.has(name, info)
+	isImages := !dir.isOpaque && !p.files.marked[name] && p.files.image.has(name, info)
 	return (isLate || dir.isWhole) && !isIdleJournal && !isImages
 }
 
 // isLate reports whether a file has changed since the program became ready.
-func (p *pass) isLate(info fs.FileInfo) bool { return filestat.StampOf(info).Changed >= p.since }
+func (p *pass) isLate(info fs.FileInfo) bool { return filestat.StampOf(info).Changed >= p.files.since }
 
 func (n *node) mayDiffer(info fs.FileInfo, m mark) bool {
 	return m&^(markPolled|markBelow) != 0 || filestat.StampOf(info) != n.stamp || !n.isSettled
 }
 
 func (p *pass) seeDirectory(parent *node, name string, info fs.FileInfo, m mark) error {
-	dir := p.nodes[name]
+	dir := p.tree.nodes[name]
 	if dir == nil {
-		dir = p.add(parent, name, fs.ModeDir)
+		dir = p.tree.add(parent, name, fs.ModeDir)
 	}
 	isOther := dir.stamp.Inode != filestat.StampOf(info).Inode
 	if isOther {
 		m |= markBelow
 	}
-	if isOther && p.isListed { // its event may be lost
+	if isOther && p.files.isListed { // its event may be lost
 		m |= markNew
 	}
-	lacksEvents := (!p.isListed || parent.watch == nil) && p.isLate(info)
+	lacksEvents := (!p.files.isListed || parent.watch == nil) && p.isLate(info)
 	mayDiffer := dir.mode != dirtar.KeptMode(info.Mode()) || m&markWritten != 0 || lacksEvents
 	dir.stamp.Inode, dir.mode = filestat.StampOf(info).Inode, dirtar.KeptMode(info.Mode())
-	dir.isOpaque = parent.isOpaque || p.marked[name]
+	dir.isOpaque = parent.isOpaque || p.files.marked[name]
 	dir.isWhole = dir.isWhole || parent.isWhole || dir.isOpaque
 	dir.isDatabase.Store(dir.isDatabase.Load() || parent.isDatabase.Load())
 	if dir.isKept && mayDiffer || !dir.isKept && p.isNewDirectory(dir, info, m) {
@@ -208,20 +209,20 @@ func (p *pass) isNewDirectory(dir *node, info fs.FileInfo, m mark) bool {
 	if dir.isWhole {
 		return true
 	}
-	if dir.isPassing() || dir.hasOnlySessions() || p.image.leadsToCovered(dir.name) {
+	if dir.isPassing() || dir.hasOnlySessions() || p.files.image.leadsToCovered(dir.name) {
 		return false
 	}
-	isLate := m&markNew != 0 || p.isLate(info) && filestat.BornAt(p.upper, dir.name) >= p.since
-	return isLate && p.image.At(dir.name) == nil
+	isLate := m&markNew != 0 || p.isLate(info) && filestat.BornAt(p.files.upper, dir.name) >= p.files.since
+	return isLate && p.files.image.At(dir.name) == nil
 }
 
 // list sees all that a directory has, and has had.
 func (p *pass) list(dir *node, m mark) error {
-	file, err := p.upper.OpenDir(dir.name)
+	file, err := p.files.upper.OpenDir(dir.name)
 	if err != nil {
 		return err
 	}
-	p.watch(dir, file)
+	p.files.watch(dir, file)
 	entries, err := safedir.List(file)
 	if err := errors.Join(err, file.Close()); err != nil {
 		return err
@@ -248,14 +249,14 @@ func (p *pass) list(dir *node, m mark) error {
 // remove deletes the copy of a path that has gone.
 func (p *pass) remove(n *node) error {
 	if n.isKept {
-		p.IsChanged = true
-		if err := p.Data.RemoveAll(context.Background(), copyOf(n.name)); err != nil {
+		p.result.IsChanged = true
+		if err := p.files.follower.Data.RemoveAll(context.Background(), copyOf(n.name)); err != nil {
 			return err
 		}
 	}
-	p.forget(n, func(gone *node) {
-		p.unwatch(gone)
-		if !p.isListed && gone.mayBeConverted() { // into any of the files that the start has written
+	p.tree.forget(n, func(gone *node) {
+		p.files.unwatch(gone)
+		if !p.files.isListed && gone.mayBeConverted() { // into any of the files that the start has written
 			p.lookAgain(".", markBelow|markNew)
 		}
 	})
@@ -264,8 +265,8 @@ func (p *pass) remove(n *node) error {
 
 // lookAgain has the cut make another pass for a path.
 func (p *pass) lookAgain(name string, m mark) {
-	p.addMark(name, m)
-	p.IsChanged = true
+	p.files.addMark(name, m)
+	p.result.IsChanged = true
 }
 
 var (
@@ -280,7 +281,7 @@ func (p *pass) explain(name string, found sighting, err error) error {
 	switch {
 	case err == nil || isRefusal:
 		return err
-	case hasGone(err) && !p.HasEnded:
+	case hasGone(err) && !p.how.HasEnded:
 		p.lookAgain(name, found.mark|markPolled)
 		return nil
 	case isUnreadable && !p.isLate(found.info):
