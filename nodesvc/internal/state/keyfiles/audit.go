@@ -9,36 +9,39 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
-// audited is the Keeper as an audit.Keeper.
-type audited struct{ *Keeper }
+// audited is the keys as an audit.Keeper.
+type audited struct {
+	shared *shared
+	roster *roster
+}
 
 // Files implements audit.Keeper.
-func (k audited) Files(slot api.Slot) ([]audit.File, error) { return k.dirs.Files(slot) }
+func (a audited) Files(slot api.Slot) ([]audit.File, error) { return a.shared.dirs.Files(slot) }
 
 // Audit implements audit.Keeper.
-func (k audited) Audit(held context.Context, name keystate.Name) error {
-	key := k.use(string(name.Key))
+func (a audited) Audit(held context.Context, name keystate.Name) error {
+	key := a.roster.use(string(name.Key))
 	defer key.release()
 	key.turn.Lock()
 	defer key.turn.Unlock()
-	if key.dir == nil || key.dir.Check() != nil {
+	if key.dir.open == nil || key.dir.open.Check() != nil {
 		if err := key.serve(held); err != nil {
 			return err
 		}
 	}
-	dir := key.dir
+	dir := key.dir.open
 	if dir == nil {
-		k.audits.Forget(name)
+		a.shared.audits.Forget(name)
 		return nil
 	}
 	_, err := dir.Audit(func() error {
-		if err := key.serve(held); err != nil || key.dir == dir {
+		if err := key.serve(held); err != nil || key.dir.open == dir {
 			return err
 		}
 		return audit.ErrLater // the round has opened another directory
 	}, true)
 	if difference, differs := errors.AsType[*audit.Difference](err); differs {
-		return key.clean(difference.Error())
+		return key.dir.clean(difference.Error())
 	}
 	return err
 }

@@ -35,77 +35,100 @@ func (c *change) add(other change) {
 	c.isJob = c.isJob || other.isJob
 }
 
-func (k *key) pending() change {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.change
+// activity is what the service, its requests and the rounds are doing to a key. The roster's lock guards it.
+type activity struct {
+	shared  *shared
+	roster  *roster
+	name    string
+	witness *witness
+
+	users     int // calls of use without release
+	visits    map[*visit]bool
+	author    *visit // the last request for another key that must have changed the files
+	change    change
+	hasStray  bool // the change is of stray removals
+	isAwake   bool
+	isPlacing bool // events are those of the sidecar
+	isInRound bool
+	isQueued  bool   // for a round in the background
+	begun     uint64 // rounds
+	commits   uint64 // rounds that have replicated something, or may have
+	lastUsed  time.Time
+	lastWrite time.Time
+	nextRound time.Time // in the background, at the earliest
+}
+
+func (a *activity) pending() change {
+	a.roster.mu.Lock()
+	defer a.roster.mu.Unlock()
+	return a.change
 }
 
 func (k *Keeper) watch() {
-	for k.tree.Wait() {
-		k.tree.Drain()
+	for k.shared.tree.Wait() {
+		k.shared.tree.Drain()
 		time.Sleep(watchPause)
 	}
 }
 
 func (k *Keeper) skips(dir string) bool {
-	_, _, isMatch := k.config.Pattern.match(dir)
-	return !isMatch || dir == k.config.DataDir
+	_, _, isMatch := k.shared.config.Pattern.match(dir)
+	return !isMatch || dir == k.shared.config.DataDir
 }
 
 // handle handles an event below the root.
-func (k *Keeper) handle(e dirwatch.Event) {
-	name, path, isMatch := k.config.Pattern.match(e.Path)
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (r *roster) handle(e dirwatch.Event) {
+	name, path, isMatch := r.shared.config.Pattern.match(e.Path)
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	switch {
 	case e.Op == dirwatch.RootLost:
-		k.config.Logger.Error("the directory of the keys' files was removed or replaced; they are put back", "path", e.Path)
-		clear(k.placed)
-		k.rootsLost++
-		for _, key := range k.keys {
-			key.failVisits(api.NewProblem(api.CodeOutcomeUnknown, "%s was removed or replaced while the request was in the service", e.Path))
+		r.shared.config.Logger.Error("the directory of the keys' files was removed or replaced; they are put back", "path", e.Path)
+		clear(r.placed)
+		r.rootsLost++
+		for _, key := range r.keys {
+			key.activity.failVisits(api.NewProblem(api.CodeOutcomeUnknown, "%s was removed or replaced while the request was in the service", e.Path))
 		}
 	case e.Op == dirwatch.Overflow:
-		for name := range k.placed {
-			k.add(name).change.add(change{since: time.Now(), hasWrites: true})
-			k.keys[name].witness.Note(".", e.Op)
+		for name := range r.placed {
+			r.add(name).activity.change.add(change{since: time.Now(), hasWrites: true})
+			r.keys[name].witness.Note(".", e.Op)
 		}
 	case e.Op == dirwatch.Unwatched:
-		k.config.Warn(api.FileWarning{
+		r.shared.config.Warn(api.FileWarning{
 			Kind: api.FileUnwatched, Path: e.Path, Reason: "writes to it cannot be seen: " + e.Err.Error(),
 			Remedy: "remove that cause; until then, requests for its key fail",
 		})
 	case !isMatch || path == "" && e.Op != dirwatch.DirectoryMoved: // a file cannot lead to a key's directory
 	case e.Op == dirwatch.Found:
-		k.found[name] = true
+		r.found[name] = true
 	default:
-		k.add(name).note(path, e.Op)
+		r.add(name).activity.note(path, e.Op)
 	}
 }
 
-// note records an event of a path in the key's directory. The Keeper is locked.
-func (k *key) note(path string, op dirwatch.Op) {
+// note records an event of a path in the key's directory. The roster is locked.
+func (a *activity) note(path string, op dirwatch.Op) {
 	isRemoval := op == dirwatch.Removed || op == dirwatch.DirectoryMoved
-	if k.isPlacing && op != dirwatch.Closed { // a placement writes its files elsewhere, and renames them
-		k.change.add(change{since: time.Now()})
+	if a.isPlacing && op != dirwatch.Closed { // a placement writes its files elsewhere, and renames them
+		a.change.add(change{since: time.Now()})
 		return
 	}
-	k.witness.Note(cmp.Or(path, "."), op)
-	k.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(k.answering) == 0})
-	isClaimed := k.isClaimed()
+	a.witness.Note(cmp.Or(path, "."), op)
+	a.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(a.roster.answering) == 0})
+	isClaimed := a.isClaimed()
 	if !isRemoval {
-		k.hasStray = false
-	} else if !isClaimed && !k.change.hasWrites {
-		k.noteStray()
+		a.hasStray = false
+	} else if !isClaimed && !a.change.hasWrites {
+		a.noteStray()
 	}
-	if !isRemoval && !k.isAwake && len(k.change.paths) < pathsMax && path != "" && path != "." {
-		if k.change.paths == nil {
-			k.change.paths = make(map[string]bool)
+	if !isRemoval && !a.isAwake && len(a.change.paths) < pathsMax && path != "" && path != "." {
+		if a.change.paths == nil {
+			a.change.paths = make(map[string]bool)
 		}
-		k.change.paths[path] = true
+		a.change.paths[path] = true
 	}
 	if !isClaimed && op != dirwatch.Written { // the end of a write counts: a job may go on for long
-		k.noteForOthers()
+		a.noteForOthers()
 	}
 }

@@ -65,8 +65,8 @@ func (l *lastDeleted) forgetKey(key []byte) {
 }
 
 // remember is called before the replicas lose some of the key's files.
-func (k *key) remember(removed []dirstore.Entry) {
-	stored, err := k.config.Store.Directory(k.slot(), []byte(k.name))
+func (d *directory) remember(removed []dirstore.Entry) {
+	stored, err := d.shared.config.Store.Directory(d.slot(), []byte(d.name))
 	if err != nil {
 		return // the deletion fails too
 	}
@@ -76,24 +76,24 @@ func (k *key) remember(removed []dirstore.Entry) {
 		if !e.Kind.HasContent() {
 			continue
 		}
-		f := deletedFile{key: k.name, path: e.Path, size: e.Size, at: time.Now()}
+		f := deletedFile{key: d.name, path: e.Path, size: e.Size, at: time.Now()}
 		var content bytes.Buffer
 		if e.Size <= min(room, rememberedSizeMax) && dirstore.WriteContent(&content, stored, e) == nil {
 			f.content = content.Bytes()
 			room -= e.Size
 		}
-		k.lastDeleted.add(f)
+		d.shared.lastDeleted.add(f)
 	}
 }
 
 // keepLastDeleted sets the first version of each remembered file aside. An empty file stands for one that did not fit.
-func (k *Keeper) keepLastDeleted() {
+func (p *placer) keepLastDeleted() {
 	const reason = "it was deleted just before the directory of all keys vanished"
-	batch := k.audits.NewBatch()
+	batch := p.shared.audits.NewBatch()
 	defer batch.Flush()
 	isKept := make(map[string]bool)
-	for _, f := range k.lastDeleted.forget(func(deletedFile) bool { return true }) {
-		loser := k.dirs.Local.LoserAt(k.config.Pattern.path(f.key), f.path, f.size)
+	for _, f := range p.shared.lastDeleted.forget(func(deletedFile) bool { return true }) {
+		loser := p.shared.dirs.Local.LoserAt(p.shared.config.Pattern.path(f.key), f.path, f.size)
 		switch {
 		case isKept[loser.Path]:
 		case int64(len(f.content)) < f.size:
@@ -106,7 +106,7 @@ func (k *Keeper) keepLastDeleted() {
 	}
 }
 
-// onePage is a whole file as dbfile.Content.
+// onePage is a whole file as dbformat.Content.
 type onePage []byte
 
 func (p onePage) PageSize() int     { return len(p) }

@@ -35,10 +35,10 @@ const (
 
 // work runs a round for which no request holds the slot. It returns an error if writes are not replicated.
 func (k *key) work() (err error) {
-	ctx, cancel := context.WithTimeout(k.patient, holdWait)
+	ctx, cancel := context.WithTimeout(k.shared.patient, holdWait)
 	defer cancel()
 	// Not with the turn: the slot may be about to be handed over, which waits for those who have it.
-	holdErr := k.node.HoldSlot(ctx, []byte(k.name), func(held context.Context) {
+	holdErr := k.shared.node.HoldSlot(ctx, []byte(k.name), func(held context.Context) {
 		k.turn.Lock()
 		defer k.turn.Unlock()
 		err = k.serve(held)
@@ -48,7 +48,7 @@ func (k *key) work() (err error) {
 	}
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if api.CodeOf(holdErr) == api.CodeNotOwner && localdirs.HasLeft(k.node, k.slot()) {
+	if api.CodeOf(holdErr) == api.CodeNotOwner && localdirs.HasLeft(k.shared.node, k.dir.slot()) {
 		return k.round(k.divert)
 	}
 	return k.round(func(change) error { return holdErr })
@@ -57,17 +57,17 @@ func (k *key) work() (err error) {
 // serve runs a round that replicates what the service has changed. The caller has the turn, and holds the slot.
 func (k *key) serve(held context.Context) error {
 	return k.round(func(c change) (err error) {
-		before := k.placings
+		before := k.dir.placings
 		for range attemptsMax {
-			if err = k.wake(k.replicateFunc(held), false); err == nil && k.dir != nil {
+			if err = k.dir.wake(k.replicateFunc(held), false); err == nil && k.dir.open != nil {
 				err = k.cut(held, dirstore.Origin{})
 			}
 			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, localdirs.ErrOutdated) {
 				break
 			}
 		}
-		if err == nil && c.isService && k.placings != before {
-			return k.errSetAside("the directory did not have the key's latest files")
+		if err == nil && c.isService && k.dir.placings != before {
+			return k.dir.errSetAside("the directory did not have the key's latest files")
 		}
 		return err
 	})
@@ -75,48 +75,48 @@ func (k *key) serve(held context.Context) error {
 
 // round runs a round, and returns the problem for those who wait for it. Changes that have failed stay for the next one.
 func (k *key) round(run func(change) error) error {
-	k.tree.Verify()
-	k.mu.Lock()
-	c, began := k.change, time.Now()
-	k.change, k.isInRound = change{paths: c.paths}, true
-	k.begun++
-	k.mu.Unlock()
+	k.shared.tree.Verify()
+	k.roster.mu.Lock()
+	c, began := k.activity.change, time.Now()
+	k.activity.change, k.activity.isInRound = change{paths: c.paths}, true
+	k.activity.begun++
+	k.roster.mu.Unlock()
 	var err error
-	if !k.isOtherFile() {
+	if !k.dir.isOtherFile() {
 		err = run(c)
 	}
-	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](err); isRefusal && k.dir != nil {
+	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](err); isRefusal && k.dir.open != nil {
 		err = k.refuse(refusal)
 	}
 	isLost := api.CodeOf(err) == api.CodeStateUnusable // nothing is left to do
 	if err == nil || isLost {
-		k.resolve()
+		k.warning.resolve()
 	} else if c.exists() {
-		k.warnOfDelay(c, err)
+		k.warning.ofDelay(c, err)
 	}
 	k.served = k.problemOf(err)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.isInRound, k.nextRound = false, time.Now().Add(restShare*time.Since(began))
+	k.roster.mu.Lock()
+	defer k.roster.mu.Unlock()
+	k.activity.isInRound, k.activity.nextRound = false, time.Now().Add(restShare*time.Since(began))
 	if err != nil && !isLost && c.exists() {
-		k.change.add(c)
-		k.nextRound = time.Now().Add(retryPause)
+		k.activity.change.add(c)
+		k.activity.nextRound = time.Now().Add(retryPause)
 	}
-	k.hasStray = k.hasStray && k.change.exists()
+	k.activity.hasStray = k.activity.hasStray && k.activity.change.exists()
 	return k.served
 }
 
 // isOtherFile reports whether a file is at the path of a sleeping key's directory, and warns of it. It may be a temporary one.
-func (k *key) isOtherFile() bool {
-	if k.dir != nil {
+func (d *directory) isOtherFile() bool {
+	if d.open != nil {
 		return false
 	}
-	info, err := os.Lstat(k.path)
+	info, err := os.Lstat(d.path)
 	if err != nil || info.IsDir() {
 		return false
 	}
-	k.config.Warn(api.FileWarning{
-		Kind: api.FileUnmatched, Path: k.path, Reason: "it is no directory of a key, so it is not replicated, and stays behind when keys move",
+	d.shared.config.Warn(api.FileWarning{
+		Kind: api.FileUnmatched, Path: d.path, Reason: "it is no directory of a key, so it is not replicated, and stays behind when keys move",
 		Remedy: "have the service keep it in the directory of its key, which must not be a symbolic link",
 	})
 	return true
@@ -125,23 +125,23 @@ func (k *key) isOtherFile() bool {
 func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	var sender dirstore.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
-	how := keydir.Cut{Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.remember}
-	how.KeepsAttributes = k.node.Level() >= api.AttributesLevel
+	how := keydir.Cut{Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.dir.remember}
+	how.KeepsAttributes = k.shared.node.Level() >= api.AttributesLevel
 	how.Shrinks = func() { held = fulldisk.Freeing(held) }
 	how.Replicate = func(records [][]byte) error { return k.replicateBy(held, &sender)(records) }
 	began := time.Now()
-	_, err := k.dir.Cut(how)
+	_, err := k.dir.open.Cut(how)
 	if errors.Is(err, localdirs.ErrOutdated) { // the replicas have lost nothing
-		k.lastDeleted.forget(func(f deletedFile) bool { return f.key == k.name && f.at.After(began) })
+		k.shared.lastDeleted.forget(func(f deletedFile) bool { return f.key == k.name && f.at.After(began) })
 	}
 	if err != nil {
 		return err
 	}
-	mayCommit := k.dir.MayCommit()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.notePlaced(); mayCommit {
-		k.change.add(change{since: time.Now(), hasWrites: true})
+	mayCommit := k.dir.open.MayCommit()
+	k.roster.mu.Lock()
+	defer k.roster.mu.Unlock()
+	if k.dir.notePlaced(); mayCommit {
+		k.activity.change.add(change{since: time.Now(), hasWrites: true})
 	}
 	return nil
 }
@@ -154,20 +154,20 @@ func (k *key) replicateFunc(held context.Context) func([][]byte) error {
 // replicateBy is replicateFunc for any records, which may be only staged.
 func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([][]byte) error {
 	update := func(records iter.Seq2[[]byte, error]) error {
-		ctx, cancel := k.lasting(held)
+		ctx, cancel := k.shared.lasting(held)
 		defer cancel()
-		return k.node.UpdateParts(ctx, []byte(k.name), k.config.Store.Stamped(k.slot(), []byte(k.name), records))
+		return k.shared.node.UpdateParts(ctx, []byte(k.name), k.shared.config.Store.Stamped(k.dir.slot(), []byte(k.name), records))
 	}
 	return func(records [][]byte) error {
-		k.awaitQuiet(ownWaitMax)
-		k.mu.Lock()
-		if k.root != k.rootsLost {
-			k.mu.Unlock()
+		k.activity.awaitQuiet(ownWaitMax)
+		k.roster.mu.Lock()
+		if k.dir.root != k.roster.rootsLost {
+			k.roster.mu.Unlock()
 			return localdirs.ErrOutdated
 		}
-		k.commits++
-		k.lastWrite = time.Now()
-		k.mu.Unlock()
+		k.activity.commits++
+		k.activity.lastWrite = time.Now()
+		k.roster.mu.Unlock()
 		return sender.Send(records, update)
 	}
 }
@@ -175,12 +175,12 @@ func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([]
 // refuse sets aside what the replicas do not have of a directory that cannot be replicated.
 func (k *key) refuse(refusal *localdirs.Refusal) error {
 	problem := k.problemOf(refusal)
-	k.config.Logger.Warn("a file cannot be replicated, so its key's last writes to files are set aside", "key", k.name,
+	k.shared.config.Logger.Warn("a file cannot be replicated, so its key's last writes to files are set aside", "key", k.name,
 		"path", filepath.Join(k.path, refusal.Path), "reason", refusal.Reason)
-	k.mu.Lock()
-	k.failVisits(problem)
-	k.mu.Unlock()
-	if err := k.clean(problem.Error()); err != nil {
+	k.roster.mu.Lock()
+	k.activity.failVisits(problem)
+	k.roster.mu.Unlock()
+	if err := k.dir.clean(problem.Error()); err != nil {
 		return err
 	}
 	return problem
@@ -189,65 +189,74 @@ func (k *key) refuse(refusal *localdirs.Refusal) error {
 // divert is the round of a key that another node serves.
 func (k *key) divert(c change) error {
 	if c.isJob {
-		k.mu.Lock()
-		k.jobs[k.name] = time.Now()
-		k.mu.Unlock()
+		k.roster.mu.Lock()
+		k.roster.jobs[k.name] = time.Now()
+		k.roster.mu.Unlock()
 	}
-	if _, err := os.Lstat(k.path); err != nil && !k.dirs.Placer.WasPlaced(k.slot(), []byte(k.name)) {
+	if _, err := os.Lstat(k.path); err != nil && !k.shared.dirs.Placer.WasPlaced(k.dir.slot(), []byte(k.name)) {
 		return nil
 	}
-	if err := k.clean(reasonElsewhere); err != nil || !c.isService {
+	if err := k.dir.clean(reasonElsewhere); err != nil || !c.isService {
 		return err
 	}
-	return k.errSetAside("another node serves its key")
+	return k.dir.errSetAside("another node serves its key")
 }
 
-func (k *key) errSetAside(why string) error {
-	problem := api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", k.path, why)
-	return k.unfinished.Blame(k.name, problem)
+func (d *directory) errSetAside(why string) error {
+	problem := api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", d.path, why)
+	return d.shared.unfinished.Blame(d.name, problem)
 }
 
 // clean removes what differs from the store. Bytes that the replicas do not have are set aside.
-func (k *key) clean(reason string) error {
-	k.closeDirectory()
-	return k.place(func() error { return k.dirs.Placer.Clean(k.slot(), []byte(k.name), place.Leftovers{Reason: reason}) })
+func (d *directory) clean(reason string) error {
+	d.close()
+	return d.place(func() error {
+		return d.shared.dirs.Placer.Clean(d.slot(), []byte(d.name), place.Leftovers{Reason: reason})
+	})
 }
 
 // finish is the last round.
 func (k *key) finish() {
-	if k.pending().exists() && k.work() != nil && k.pending().hasWrites {
+	if k.activity.pending().exists() && k.work() != nil && k.activity.pending().hasWrites {
 		k.turn.Lock()
-		k.warn(k.path, "it has writes that were not replicated when the sidecar stopped", "they are set aside when the sidecar starts")
+		k.warning.raise(k.path, "it has writes that were not replicated when the sidecar stopped", "they are set aside when the sidecar starts")
 		k.turn.Unlock()
 	}
 	k.rest()
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	k.closeDirectory()
+	k.dir.close()
 }
 
-// warnOfDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
-func (k *key) warnOfDelay(c change, cause error) {
+// warning tells the operator of a key's writes that are not replicated, until they are. The key's turn guards it.
+type warning struct {
+	shared *shared
+	path   string // of the key's directory
+	warned string // the path of a warning that lasts
+}
+
+// ofDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
+func (w *warning) ofDelay(c change, cause error) {
 	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](cause); isRefusal {
-		k.warn(filepath.Join(k.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
+		w.raise(filepath.Join(w.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
 	} else if c.hasWrites && time.Since(c.since) > delayMax {
-		k.warn(k.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
+		w.raise(w.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
 	}
 }
 
-func (k *key) warn(path, reason, remedy string) {
-	if k.warned != path {
-		k.resolve()
+func (w *warning) raise(path, reason, remedy string) {
+	if w.warned != path {
+		w.resolve()
 	}
-	k.warned = path
-	k.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy})
+	w.warned = path
+	w.shared.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy})
 }
 
-func (k *key) resolve() {
-	if k.config.Resolve(k.path); k.warned != "" {
-		k.config.Resolve(k.warned)
+func (w *warning) resolve() {
+	if w.shared.config.Resolve(w.path); w.warned != "" {
+		w.shared.config.Resolve(w.warned)
 	}
-	k.warned = ""
+	w.warned = ""
 }
 
 // problemOf returns what a client is told of a round's error. The writes are not undone, so none says that the request had no effect.

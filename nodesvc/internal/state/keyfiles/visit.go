@@ -21,16 +21,17 @@ func (*Keeper) Options() gate.Options { return gate.Options{} }
 // Begin implements gate.Keeper.
 func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 	if r.Key != nil {
-		if err := k.config.Pattern.check(string(r.Key)); err != nil {
+		if err := k.shared.config.Pattern.check(string(r.Key)); err != nil {
 			return nil, err
 		}
 	}
-	return &visit{keeper: k, request: r, undone: make(chan struct{})}, nil
+	return &visit{shared: k.shared, roster: k.roster, request: r, undone: make(chan struct{})}, nil
 }
 
 // visit is a request, a stream or a socket that is in the service. It implements gate.Visit.
 type visit struct {
-	keeper    *Keeper
+	shared    *shared
+	roster    *roster
 	request   *gate.Request
 	key       *key // nil: the request has none, or has not entered
 	held      context.Context
@@ -39,7 +40,7 @@ type visit struct {
 	hasHead   bool // the final response has begun
 	hadOthers bool // it has waited for some
 
-	// The Keeper's lock guards these.
+	// The roster's lock guards these.
 	commits uint64 // of the key, when it entered
 	failure error
 	lost    error // says that its writes to another key were set aside
@@ -49,13 +50,12 @@ type visit struct {
 
 // Enter implements gate.Visit. The key's directory exists afterwards.
 func (v *visit) Enter(held context.Context) error {
-	k := v.keeper
-	k.tree.Verify() // earlier writes are not those of this request
+	v.shared.tree.Verify() // earlier writes are not those of this request
 	if v.held = held; v.request.Key != nil {
-		v.key = k.use(string(v.request.Key))
+		v.key = v.roster.use(string(v.request.Key))
 		v.key.turn.Lock()
 		defer v.key.turn.Unlock()
-		if dir := v.key.dir; dir != nil && !v.request.IsSafe() && (dir.Recheck() || v.key.witness.HasIdleWrite()) {
+		if dir := v.key.dir.open; dir != nil && !v.request.IsSafe() && (dir.Recheck() || v.key.witness.HasIdleWrite()) {
 			_ = v.key.serve(held) // after a refusal, the files are put back below
 		}
 		if err := v.key.admit(held); err != nil {
@@ -63,40 +63,40 @@ func (v *visit) Enter(held context.Context) error {
 		}
 		v.work = v.key.witness.Begin()
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.answering[v] = true; v.key != nil {
-		v.key.visits[v], v.commits = true, v.key.commits
+	v.roster.mu.Lock()
+	defer v.roster.mu.Unlock()
+	if v.roster.answering[v] = true; v.key != nil {
+		v.key.activity.visits[v], v.commits = true, v.key.activity.commits
 	}
 	return nil
 }
 
 // admit has the directory in place for a request. The caller has the turn.
 func (k *key) admit(held context.Context) error {
-	err := k.wake(k.replicateFunc(held), true)
+	err := k.dir.wake(k.replicateFunc(held), true)
 	if errors.Is(err, localdirs.ErrOutdated) {
-		err = k.wake(k.replicateFunc(held), true)
+		err = k.dir.wake(k.replicateFunc(held), true)
 	}
 	_, isRefusal := errors.AsType[*localdirs.Refusal](err)
 	switch {
 	case err == nil:
-		if err := k.tree.Check(k.path + "/x"); err != nil {
+		if err := k.shared.tree.Check(k.path + "/x"); err != nil {
 			return api.NewProblem(api.CodeStateUnusable, "%v", err)
 		}
 		return nil
 	case keydir.IsFull(err):
 		return keydir.ErrFull
 	case isRefusal:
-		k.warnOfDelay(change{}, err)
+		k.warning.ofDelay(change{}, err)
 		return k.problemOf(err)
 	default:
 		return api.NewProblem(api.CodeServiceUnhealthy, "cannot put the key's files in place: %v", err)
 	}
 }
 
-// isClaimed reports whether a request of the key may be changing its files. The Keeper is locked.
-func (k *key) isClaimed() bool {
-	for v := range k.visits {
+// isClaimed reports whether a request of the key may be changing its files. The roster is locked.
+func (a *activity) isClaimed() bool {
+	for v := range a.visits {
 		if v.mayWrite() {
 			return true
 		}
@@ -104,14 +104,17 @@ func (k *key) isClaimed() bool {
 	return false
 }
 
-// mayWrite reports whether the request is not safe, and its response has not begun. The Keeper is locked.
-func (v *visit) mayWrite() bool { return v.keeper.answering[v] && !v.request.IsSafe() }
+// isOf reports whether the request has entered the key with an activity.
+func (v *visit) isOf(a *activity) bool { return v.key != nil && &v.key.activity == a }
+
+// mayWrite reports whether the request is not safe, and its response has not begun. The roster is locked.
+func (v *visit) mayWrite() bool { return v.roster.answering[v] && !v.request.IsSafe() }
 
 // checkWriters returns a problem if a request in the service may have lost files, to which its rows would refer.
-func (k *key) checkWriters() error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for v := range k.visits {
+func (a *activity) checkWriters() error {
+	a.roster.mu.Lock()
+	defer a.roster.mu.Unlock()
+	for v := range a.visits {
 		switch {
 		case v.failure == nil || !v.mayWrite():
 		case api.CodeOf(v.failure) == api.CodeStateUnusable:
@@ -123,26 +126,26 @@ func (k *key) checkWriters() error {
 	return nil
 }
 
-// noteForOthers has the responses of other keys wait for the key's round. The Keeper is locked.
-func (k *key) noteForOthers() {
-	hasAuthor := len(k.answering) == 1 && time.Since(k.jobs[k.name]) > jobMemory
-	for v := range k.answering {
-		if v.key == k {
+// noteForOthers has the responses of other keys wait for the key's round. The roster is locked.
+func (a *activity) noteForOthers() {
+	hasAuthor := len(a.roster.answering) == 1 && time.Since(a.roster.jobs[a.name]) > jobMemory
+	for v := range a.roster.answering {
+		if v.isOf(a) {
 			continue
 		}
 		if v.others == nil {
 			v.others = make(map[string]bool)
 		}
 		isAuthor := hasAuthor && v.mayWrite()
-		if v.others[k.name] = v.others[k.name] || isAuthor; isAuthor {
-			k.author = v
+		if v.others[a.name] = v.others[a.name] || isAuthor; isAuthor {
+			a.author = v
 		}
 	}
 }
 
-// failVisits fails the requests that are in the service. The Keeper is locked.
-func (k *key) failVisits(problem error) {
-	for v := range k.visits {
+// failVisits fails the requests that are in the service. The roster is locked.
+func (a *activity) failVisits(problem error) {
+	for v := range a.visits {
 		if v.failure == nil {
 			v.failure = problem
 			close(v.undone)
@@ -159,17 +162,16 @@ func (v *visit) Head(status int, _ http.Header) int {
 
 // Settle implements gate.Visit. The keeper of the databases confirms that the node still serves the key.
 func (v *visit) Settle([]byte) (err error) {
-	k := v.keeper
-	k.tree.Verify()
-	k.mu.Lock()
+	v.shared.tree.Verify()
+	v.roster.mu.Lock()
 	others, begun := maps.Clone(v.others), uint64(0)
 	if v.key != nil {
-		begun = v.key.begun
+		begun = v.key.activity.begun
 	}
 	if v.hasHead { // after an interim response, the service goes on
-		delete(k.answering, v)
+		delete(v.roster.answering, v)
 	}
-	k.mu.Unlock()
+	v.roster.mu.Unlock()
 	if v.key != nil {
 		err = v.key.settle(v.held, begun)
 	}
@@ -178,8 +180,8 @@ func (v *visit) Settle([]byte) (err error) {
 			err = otherErr
 		}
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
+	v.roster.mu.Lock()
+	defer v.roster.mu.Unlock()
 	if v.hasHead && v.others != nil {
 		v.others, v.hadOthers = nil, true
 	}
@@ -190,7 +192,7 @@ func (v *visit) Settle([]byte) (err error) {
 func (k *key) settle(held context.Context, begun uint64) error {
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if k.begun > begun { // it changes only with the turn
+	if k.activity.begun > begun { // it changes only with the turn
 		return k.served
 	}
 	return k.serve(held)
@@ -199,16 +201,16 @@ func (k *key) settle(held context.Context, begun uint64) error {
 // settleOther returns when the changes of a key for which no request holds the slot are replicated or set aside. It may leave
 // stray removals to the background.
 func (v *visit) settleOther(name string) error {
-	other := v.keeper.use(name)
+	other := v.roster.use(name)
 	defer other.release()
-	other.mu.Lock()
-	hasStray := other.hasStray
-	other.mu.Unlock()
-	if hasStray && (v.request.IsSafe() || !other.awaitQuiet(otherWaitMax)) {
+	v.roster.mu.Lock()
+	hasStray := other.activity.hasStray
+	v.roster.mu.Unlock()
+	if hasStray && (v.request.IsSafe() || !other.activity.awaitQuiet(otherWaitMax)) {
 		return nil
 	}
 	other.turn.Lock()
-	isChanged, err := other.pending().exists(), other.served
+	isChanged, err := other.activity.pending().exists(), other.served
 	other.turn.Unlock()
 	if isChanged {
 		return other.work()
@@ -218,10 +220,10 @@ func (v *visit) settleOther(name string) error {
 
 // Replicated implements gate.Visit. What is written and not replicated yet counts, because it is not undone.
 func (v *visit) Replicated() bool {
-	v.keeper.tree.Drain()
-	v.keeper.mu.Lock()
-	defer v.keeper.mu.Unlock()
-	return v.key != nil && (v.key.commits != v.commits || v.key.change.exists() || v.key.isInRound) || len(v.others) > 0 || v.hadOthers
+	v.shared.tree.Drain()
+	v.roster.mu.Lock()
+	defer v.roster.mu.Unlock()
+	return v.key != nil && (v.key.activity.commits != v.commits || v.key.activity.change.exists() || v.key.activity.isInRound) || len(v.others) > 0 || v.hadOthers
 }
 
 // Undone implements gate.Visit.
@@ -232,22 +234,22 @@ func (v *visit) LastWrite() time.Time {
 	if v.key == nil {
 		return time.Time{}
 	}
-	v.keeper.mu.Lock()
-	defer v.keeper.mu.Unlock()
-	return v.key.lastWrite
+	v.roster.mu.Lock()
+	defer v.roster.mu.Unlock()
+	return v.key.activity.lastWrite
 }
 
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
 	if v.work.End(); v.key != nil && outcome != gate.NotSent && !v.hasHead {
-		v.keeper.unfinished.Add(v.key.name)
+		v.shared.unfinished.Add(v.key.name)
 	}
-	v.keeper.mu.Lock()
-	if delete(v.keeper.answering, v); v.key != nil {
-		delete(v.key.visits, v)
-		v.key.lastUsed = time.Now()
+	v.roster.mu.Lock()
+	if delete(v.roster.answering, v); v.key != nil {
+		delete(v.key.activity.visits, v)
+		v.key.activity.lastUsed = time.Now()
 	}
-	v.keeper.mu.Unlock()
+	v.roster.mu.Unlock()
 	if v.key != nil {
 		v.key.release()
 	}
