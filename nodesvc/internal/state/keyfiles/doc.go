@@ -7,6 +7,16 @@
 //	the node serves the key ──► put its directory in place, or go on from its last cut ──► replicate what has changed
 //	another node does       ──► set aside what the replicas do not have
 //
+// The owners:
+//
+//	Keeper     the goroutines in the background                                  keeper.go, upkeep.go
+//	roster     the keys in memory and the requests that wait, under one lock     roster.go, events.go
+//	activity   what is happening to one key, under that lock                     activity.go
+//	key        the turn of one key, and its rounds                               key.go, round.go
+//	directory  that key's open directory, under the turn                         directory.go
+//	visit      one request in the service                                        visit.go
+//	placer     which slots have their directories in place                       placer.go
+//
 // The invariants:
 //
 //   - A response leaves only after the files that it may depend on are replicated.

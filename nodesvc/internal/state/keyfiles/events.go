@@ -1,7 +1,6 @@
 package keyfiles
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -33,35 +32,6 @@ func (c *change) add(other change) {
 	}
 	c.isService, c.hasWrites = c.isService || other.isService, c.hasWrites || other.hasWrites
 	c.isJob = c.isJob || other.isJob
-}
-
-// activity is what the service, its requests and the rounds are doing to a key. The roster's lock guards it.
-type activity struct {
-	shared  *shared
-	roster  *roster
-	name    string
-	witness *witness
-
-	users     int // calls of use without release
-	visits    map[*visit]bool
-	author    *visit // the last request for another key that must have changed the files
-	change    change
-	hasStray  bool // the change is of stray removals
-	isAwake   bool
-	isPlacing bool // events are those of the sidecar
-	isInRound bool
-	isQueued  bool   // for a round in the background
-	begun     uint64 // rounds
-	commits   uint64 // rounds that have replicated something, or may have
-	lastUsed  time.Time
-	lastWrite time.Time
-	nextRound time.Time // in the background, at the earliest
-}
-
-func (a *activity) pending() change {
-	a.roster.mu.Lock()
-	defer a.roster.mu.Unlock()
-	return a.change
 }
 
 func (k *Keeper) watch() {
@@ -104,31 +74,5 @@ func (r *roster) handle(e dirwatch.Event) {
 		r.found[name] = true
 	default:
 		r.add(name).activity.note(path, e.Op)
-	}
-}
-
-// note records an event of a path in the key's directory. The roster is locked.
-func (a *activity) note(path string, op dirwatch.Op) {
-	isRemoval := op == dirwatch.Removed || op == dirwatch.DirectoryMoved
-	if a.isPlacing && op != dirwatch.Closed { // a placement writes its files elsewhere, and renames them
-		a.change.add(change{since: time.Now()})
-		return
-	}
-	a.witness.Note(cmp.Or(path, "."), op)
-	a.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(a.roster.answering) == 0})
-	isClaimed := a.isClaimed()
-	if !isRemoval {
-		a.hasStray = false
-	} else if !isClaimed && !a.change.hasWrites {
-		a.noteStray()
-	}
-	if !isRemoval && !a.isAwake && len(a.change.paths) < pathsMax && path != "" && path != "." {
-		if a.change.paths == nil {
-			a.change.paths = make(map[string]bool)
-		}
-		a.change.paths[path] = true
-	}
-	if !isClaimed && op != dirwatch.Written { // the end of a write counts: a job may go on for long
-		a.noteForOthers()
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"
 )
 
 const (
@@ -106,22 +105,6 @@ func (k *key) round(run func(change) error) error {
 	return k.served
 }
 
-// isOtherFile reports whether a file is at the path of a sleeping key's directory, and warns of it. It may be a temporary one.
-func (d *directory) isOtherFile() bool {
-	if d.open != nil {
-		return false
-	}
-	info, err := os.Lstat(d.path)
-	if err != nil || info.IsDir() {
-		return false
-	}
-	d.shared.config.Warn(api.FileWarning{
-		Kind: api.FileUnmatched, Path: d.path, Reason: "it is no directory of a key, so it is not replicated, and stays behind when keys move",
-		Remedy: "have the service keep it in the directory of its key, which must not be a symbolic link",
-	})
-	return true
-}
-
 func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	var sender dirstore.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
@@ -200,63 +183,6 @@ func (k *key) divert(c change) error {
 		return err
 	}
 	return k.dir.errSetAside("another node serves its key")
-}
-
-func (d *directory) errSetAside(why string) error {
-	problem := api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", d.path, why)
-	return d.shared.unfinished.Blame(d.name, problem)
-}
-
-// clean removes what differs from the store. Bytes that the replicas do not have are set aside.
-func (d *directory) clean(reason string) error {
-	d.close()
-	return d.place(func() error {
-		return d.shared.dirs.Placer.Clean(d.slot(), []byte(d.name), place.Leftovers{Reason: reason})
-	})
-}
-
-// finish is the last round.
-func (k *key) finish() {
-	if k.activity.pending().exists() && k.work() != nil && k.activity.pending().hasWrites {
-		k.turn.Lock()
-		k.warning.raise(k.path, "it has writes that were not replicated when the sidecar stopped", "they are set aside when the sidecar starts")
-		k.turn.Unlock()
-	}
-	k.rest()
-	k.turn.Lock()
-	defer k.turn.Unlock()
-	k.dir.close()
-}
-
-// warning tells the operator of a key's writes that are not replicated, until they are. The key's turn guards it.
-type warning struct {
-	shared *shared
-	path   string // of the key's directory
-	warned string // the path of a warning that lasts
-}
-
-// ofDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
-func (w *warning) ofDelay(c change, cause error) {
-	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](cause); isRefusal {
-		w.raise(filepath.Join(w.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
-	} else if c.hasWrites && time.Since(c.since) > delayMax {
-		w.raise(w.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
-	}
-}
-
-func (w *warning) raise(path, reason, remedy string) {
-	if w.warned != path {
-		w.resolve()
-	}
-	w.warned = path
-	w.shared.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy})
-}
-
-func (w *warning) resolve() {
-	if w.shared.config.Resolve(w.path); w.warned != "" {
-		w.shared.config.Resolve(w.warned)
-	}
-	w.warned = ""
 }
 
 // problemOf returns what a client is told of a round's error. The writes are not undone, so none says that the request had no effect.

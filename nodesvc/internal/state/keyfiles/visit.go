@@ -3,16 +3,12 @@ package keyfiles
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"net/http"
 	"slices"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
 // Options implements gate.Keeper.
@@ -71,87 +67,11 @@ func (v *visit) Enter(held context.Context) error {
 	return nil
 }
 
-// admit has the directory in place for a request. The caller has the turn.
-func (k *key) admit(held context.Context) error {
-	err := k.dir.wake(k.replicateFunc(held), true)
-	if errors.Is(err, localdirs.ErrOutdated) {
-		err = k.dir.wake(k.replicateFunc(held), true)
-	}
-	_, isRefusal := errors.AsType[*localdirs.Refusal](err)
-	switch {
-	case err == nil:
-		if err := k.shared.tree.Check(k.path + "/x"); err != nil {
-			return api.NewProblem(api.CodeStateUnusable, "%v", err)
-		}
-		return nil
-	case keydir.IsFull(err):
-		return keydir.ErrFull
-	case isRefusal:
-		k.warning.ofDelay(change{}, err)
-		return k.problemOf(err)
-	default:
-		return api.NewProblem(api.CodeServiceUnhealthy, "cannot put the key's files in place: %v", err)
-	}
-}
-
-// isClaimed reports whether a request of the key may be changing its files. The roster is locked.
-func (a *activity) isClaimed() bool {
-	for v := range a.visits {
-		if v.mayWrite() {
-			return true
-		}
-	}
-	return false
-}
-
 // isOf reports whether the request has entered the key with an activity.
 func (v *visit) isOf(a *activity) bool { return v.key != nil && &v.key.activity == a }
 
 // mayWrite reports whether the request is not safe, and its response has not begun. The roster is locked.
 func (v *visit) mayWrite() bool { return v.roster.answering[v] && !v.request.IsSafe() }
-
-// checkWriters returns a problem if a request in the service may have lost files, to which its rows would refer.
-func (a *activity) checkWriters() error {
-	a.roster.mu.Lock()
-	defer a.roster.mu.Unlock()
-	for v := range a.visits {
-		switch {
-		case v.failure == nil || !v.mayWrite():
-		case api.CodeOf(v.failure) == api.CodeStateUnusable:
-			return v.failure
-		default:
-			return api.NewProblem(api.CodeWriteUndone, "the key's files were put back to what all replicas have")
-		}
-	}
-	return nil
-}
-
-// noteForOthers has the responses of other keys wait for the key's round. The roster is locked.
-func (a *activity) noteForOthers() {
-	hasAuthor := len(a.roster.answering) == 1 && time.Since(a.roster.jobs[a.name]) > jobMemory
-	for v := range a.roster.answering {
-		if v.isOf(a) {
-			continue
-		}
-		if v.others == nil {
-			v.others = make(map[string]bool)
-		}
-		isAuthor := hasAuthor && v.mayWrite()
-		if v.others[a.name] = v.others[a.name] || isAuthor; isAuthor {
-			a.author = v
-		}
-	}
-}
-
-// failVisits fails the requests that are in the service. The roster is locked.
-func (a *activity) failVisits(problem error) {
-	for v := range a.visits {
-		if v.failure == nil {
-			v.failure = problem
-			close(v.undone)
-		}
-	}
-}
 
 // Head implements gate.Visit.
 func (v *visit) Head(status int, _ http.Header) int {
@@ -186,16 +106,6 @@ func (v *visit) Settle([]byte) (err error) {
 		v.others, v.hadOthers = nil, true
 	}
 	return cmp.Or(v.failure, err, v.lost)
-}
-
-// settle returns the result of a round that began after so many. Responses that wait at the same time share one.
-func (k *key) settle(held context.Context, begun uint64) error {
-	k.turn.Lock()
-	defer k.turn.Unlock()
-	if k.activity.begun > begun { // it changes only with the turn
-		return k.served
-	}
-	return k.serve(held)
 }
 
 // settleOther returns when the changes of a key for which no request holds the slot are replicated or set aside. It may leave

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
@@ -144,4 +145,11 @@ func move(dir *safedir.Dir, from, to string) error {
 		return errors.Join(err, safedir.Trusted.Remove(to))
 	}
 	return filestat.IgnoreMissing(dir.Remove(from))
+}
+
+// isWorthless reports whether a path that the store lacks goes without a look at it. No cut can have taken a path beyond PathMax. Only
+// an undo, which has a reason, knows that all those files are newer than the last cut.
+func (a *aside) isWorthless(name string) bool {
+	areTooMany := a.leftovers.Reason != "" && a.count >= asideFilesMax
+	return !a.local.IsShared() && (a.leftovers.Discard || len(name) > dirstore.PathMax || areTooMany)
 }

@@ -91,11 +91,3 @@ func (p *placement) prove(ctx context.Context, dir string) error {
 	}
 	return err
 }
-
-func (v *verifier) isStored(wanted dirstore.Entry, info fs.FileInfo) bool {
-	if wanted.Kind == dirstore.KindLink {
-		target, err := v.tree.root.Readlink(wanted.Path)
-		return err == nil && v.local.IsTarget(v.tree.data, target, wanted)
-	}
-	return wanted.Kind.HasContent() && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && v.hasBytes(wanted)
-}

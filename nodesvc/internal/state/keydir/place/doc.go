@@ -5,6 +5,8 @@
 // it compares the files with the store whatever their stamps say (verify.go, rewake.go), and makes the guard (guard.go). The directory of
 // a long sleeper goes once it is proven equal to the store (cold.go).
 //
+// A placement has four parts: the tree on the disk, its guard, the verifier that compares files, and aside, which keeps copies.
+//
 // The invariant: bytes that the replicas do not have are deleted only if the caller says that no client relies on them, or if their
 // life has ended. Otherwise they are set aside, and the operator is told (aside.go).
 package place

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
-	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
@@ -59,13 +58,6 @@ func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
 	return err
 }
 
-// isWorthless reports whether a path that the store lacks goes without a look at it. No cut can have taken a path beyond PathMax. Only
-// an undo, which has a reason, knows that all those files are newer than the last cut.
-func (a *aside) isWorthless(name string) bool {
-	areTooMany := a.leftovers.Reason != "" && a.count >= asideFilesMax
-	return !a.local.IsShared() && (a.leftovers.Discard || len(name) > dirstore.PathMax || areTooMany)
-}
-
 // examine removes a path unless it is right.
 func (p *placement) examine(name string, info fs.FileInfo) error {
 	wanted := p.stored.Index.Entries[name].Entry
@@ -93,10 +85,6 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 	}
 	p.isChanged = p.isChanged || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) == 0
 	return p.tree.remove(p.tree.root, name)
-}
-
-func (t *tree) targetOf(link dirstore.Entry) string {
-	return strings.Replace(link.Target, dirstore.RootMark, cmp.Or(t.local.Config.Alias, t.data), 1)
 }
 
 // finding is what a placement has found out about a regular file.

@@ -162,3 +162,11 @@ func (p *placement) mayBeMissedWrite(wanted dirstore.Entry, standing audit.Stand
 	_, isWrite := p.verifier.compareDatabase(wanted)
 	return isWrite
 }
+
+func (v *verifier) isStored(wanted dirstore.Entry, info fs.FileInfo) bool {
+	if wanted.Kind == dirstore.KindLink {
+		target, err := v.tree.root.Readlink(wanted.Path)
+		return err == nil && v.local.IsTarget(v.tree.data, target, wanted)
+	}
+	return wanted.Kind.HasContent() && info.Mode().IsRegular() && info.Mode().Perm() == wanted.Mode && v.hasBytes(wanted)
+}
