@@ -74,6 +74,6 @@ type Cut struct {
 }
 
 // Cut replicates the directory as it is at one moment after the call, and reports whether it had changed. After an error of Replicate
-// that may have had an effect, or one that wraps localdirs.ErrOutdated or a localdirs.Refusal, the caller stops the program, and places the directory again.
-// After other errors, the next cut has these changes, too.
+// that may have had an effect, or one that wraps localdirs.ErrOutdated or a localdirs.Refusal, the caller stops the program, and places the
+// directory again. After other errors, the next cut has these changes, too.
 func (d *Directory) Cut(how Cut) (isChanged bool, err error) { return d.newCut(how).run() }

@@ -16,7 +16,9 @@ func (s *survey) seeLinks() error {
 	wanted := make(map[uint64]mark)
 	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
 	for name, found := range s.seen {
-		if inode := s.findings.stampAt(name).Inode; s.findings.entryAt(name).Links != 0 && (found.info == nil || filestat.StampOf(found.info).Inode != inode) {
+		inode := s.findings.stampAt(name).Inode
+		hasLeft := found.info == nil || filestat.StampOf(found.info).Inode != inode
+		if hasLeft && s.findings.entryAt(name).Links != 0 {
 			left[inode] |= found.mark | markPolled
 		}
 		if found.info != nil && found.info.Mode().IsRegular() && filestat.NamesOf(found.info) > 1 {

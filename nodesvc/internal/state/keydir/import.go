@@ -103,7 +103,8 @@ func (d *Directory) Fill(from string) error {
 	d.tree.recall = nil
 	d.unwatchAll()
 	d.tree.root.Close()
-	err := errors.Join(d.host.Local.Config.Trash.Discard(safedir.Trusted, d.tree.path, d.tree.key), safedir.Trusted.Rename(from, safedir.Trusted, d.tree.path))
+	err := d.host.Local.Config.Trash.Discard(safedir.Trusted, d.tree.path, d.tree.key)
+	err = errors.Join(err, safedir.Trusted.Rename(from, safedir.Trusted, d.tree.path))
 	if err != nil {
 		return err
 	}

@@ -101,6 +101,7 @@ func (d *Directory) newCut(how Cut) *cut {
 	return c
 }
 
+// run is Directory.Cut. After an error, the next cut gets the marks that this one has taken.
 func (c *cut) run() (isChanged bool, err error) {
 	c.host.watches.Drain()
 	unanswered := c.events.swapUnanswered("")

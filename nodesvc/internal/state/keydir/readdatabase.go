@@ -102,7 +102,10 @@ func (r *databaseReader) isUploadedWithOthers(name string, file *os.File) bool {
 
 // hasJournal reports whether a file that was written has a log or journal beside it, from before it had a header.
 func (r *databaseReader) hasJournal(name string, found sighting) bool {
-	return found.mark&markWritten != 0 && (r.findings.kindAt(name+"-wal") == dirstore.KindPlain || r.findings.kindAt(name+"-journal") == dirstore.KindPlain)
+	if found.mark&markWritten == 0 {
+		return false
+	}
+	return r.findings.kindAt(name+"-wal") == dirstore.KindPlain || r.findings.kindAt(name+"-journal") == dirstore.KindPlain
 }
 
 // read adds a database to the cut. It returns false if the file has to be read as a plain one.

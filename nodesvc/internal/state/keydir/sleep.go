@@ -24,7 +24,8 @@ func (d *Directory) Tidy() {
 		if db.file == nil && d.databases.open(db, info) != nil {
 			continue
 		}
-		for db.file.Tidy() == nil && !d.host.Local.IsShared() && filestat.DatabaseStamp(d.tree.root, db.name).LogSize > 0 && time.Since(began) < forkWait {
+		hasLog := func() bool { return filestat.DatabaseStamp(d.tree.root, db.name).LogSize > 0 }
+		for db.file.Tidy() == nil && !d.host.Local.IsShared() && hasLog() && time.Since(began) < forkWait {
 			time.Sleep(forkWait / 100)
 		}
 		d.databases.close(db)

@@ -77,7 +77,8 @@ func (e *events) feed(part []byte) {
 func (c *committer) noteGrowing() {
 	var growing []string
 	for name, w := range c.baseline.writers {
-		if w.habit == appends && !c.how.WritingSince.IsZero() && w.begunAt.After(c.how.WritingSince) && c.baseline.index.Entries[name].Size >= lagSizeMin {
+		isUnconfirmed := !c.how.WritingSince.IsZero() && w.begunAt.After(c.how.WritingSince)
+		if w.habit == appends && isUnconfirmed && c.baseline.index.Entries[name].Size >= lagSizeMin {
 			growing = append(growing, name)
 		}
 	}

@@ -107,7 +107,8 @@ func (r *plainReader) mayLag(file *os.File, v *version, base dirstore.Entry, m m
 	return v.isUpload || !r.how.IsForWrite
 }
 
-// catchUp has the next pass read the files that lag as a whole, if the cut has other changes and they are no uploads. It reports whether there are such files.
+// catchUp has the next pass read the files that lag as a whole, if the cut has other changes and they are no uploads. It reports whether
+// there are such files.
 func (r *plainReader) catchUp() (isNeeded bool) {
 	hasOthers := false
 	for _, v := range r.findings.next {

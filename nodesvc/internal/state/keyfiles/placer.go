@@ -35,7 +35,8 @@ func (p *placer) run() {
 	if isLost {
 		p.keepLastDeleted()
 		clear(p.epochs)
-		p.shared.audits.ReportVanished(audit.Loser{Path: p.shared.config.Pattern.root, Name: p.shared.config.Pattern.root}, "it was removed or replaced")
+		root := p.shared.config.Pattern.root
+		p.shared.audits.ReportVanished(audit.Loser{Path: root, Name: root}, "it was removed or replaced")
 	}
 	for number := range view.Table.Bits.Slots() {
 		slot := api.Slot(number)

@@ -133,7 +133,8 @@ func (v *visit) Replicated() bool {
 	v.shared.tree.Drain()
 	v.roster.mu.Lock()
 	defer v.roster.mu.Unlock()
-	return v.key != nil && (v.key.activity.commits != v.commits || v.key.activity.change.exists() || v.key.activity.isInRound) || len(v.others) > 0 || v.hadOthers
+	hasOwn := v.key != nil && (v.key.activity.commits != v.commits || v.key.activity.change.exists() || v.key.activity.isInRound)
+	return hasOwn || len(v.others) > 0 || v.hadOthers
 }
 
 // Undone implements gate.Visit.

@@ -63,10 +63,11 @@ func (p *pass) storeDeletion(dir *node, name string) error {
 		}
 	}
 	marker := path.Join(dirstore.OutsideDeleted, name)
-	if err := errors.Join(p.files.follower.Data.MkdirAll(path.Dir(marker), 0o755), p.files.follower.Data.RemoveAll(context.Background(), marker)); err != nil {
+	data := p.files.follower.Data
+	if err := errors.Join(data.MkdirAll(path.Dir(marker), 0o755), data.RemoveAll(context.Background(), marker)); err != nil {
 		return err
 	}
-	file, err := p.files.follower.Data.OpenFile(marker, os.O_WRONLY|os.O_CREATE, 0o644)
+	file, err := data.OpenFile(marker, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}
