@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 // offerPath is where a sidecar gets the databases that the services of other nodes have created for its keys, see sqlite.Offer. The
@@ -144,7 +144,7 @@ func (s *Sidecar) receiveOffer(r *http.Request) error {
 		return err
 	}
 	defer file.Close()
-	if sum, err := dbfile.SumOf(content); err != nil || sum != offer.Sum {
+	if sum, err := pagehash.Sum(content); err != nil || sum != offer.Sum {
 		return errors.Join(err, api.NewProblem(api.CodeInvalid, "the database has changed on its way"))
 	}
 	offer.Content = content

@@ -123,3 +123,6 @@ func SetLogMode(page []byte, log bool) {
 		SetFormat(page, FormatJournal)
 	}
 }
+
+// LockPage returns the page that has the bytes of the locks. SQLite never uses it.
+func LockPage(pageSize int) uint32 { return uint32(0x40000000/pageSize) + 1 }

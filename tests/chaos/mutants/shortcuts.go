@@ -13,11 +13,11 @@ var shortcuts = []shortcut{
 		// A journal counts as complete although the events show further writes.
 		{"trusts-any-events", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", "max(events.journals.gap, events.foreign,", "max(events.foreign,"},
 		// A journal counts as complete although its transaction has begun at another change counter.
-		{"trusts-any-counter", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", " || written.counter != f.journals.counter", ""},
+		{"trusts-any-counter", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", " || written.Counter != f.journals.counter", ""},
 		// An open transaction counts as the one that was open at the last look, although that one has committed.
 		{"trusts-any-snapshot", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", "dbformat.CounterAt:]) == f.journals.counter", "dbformat.CounterAt:]) >= f.journals.counter"},
 		// The free pages that a transaction has filled are not read.
-		{"forgets-free-pages", "nodesvc/internal/state/sqlite/dbfile/written.go", "w.addFree(page, j.pageCount)", "w.addFree(page, 0)"},
+		{"forgets-free-pages", "nodesvc/internal/state/sqlite/dbfile/journal/written.go", "w.addFree(page, j.PageCount)", "w.addFree(page, 0)"},
 	}},
 	{"^(steady|log)-", []mutant{
 		// All that a GET does to a file waits with its time.

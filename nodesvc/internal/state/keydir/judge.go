@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 )
 
 // judge finds the facts about a file that a cut has read or missed, and does what package verdict decides.
@@ -216,6 +217,6 @@ func (j *judge) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) boo
 		return false
 	}
 	defer database.Close()
-	isUnsound := errors.Is(dbfile.CheckStructure(database), dbformat.ErrDamaged)
+	isUnsound := errors.Is(btree.Check(database), dbformat.ErrDamaged)
 	return isUnsound && !filestat.IsLocked(changes.File) && !j.events.isMarked(v.Path, markChanged)
 }

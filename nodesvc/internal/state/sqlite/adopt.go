@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 const (
@@ -37,7 +38,7 @@ type Offer struct {
 	Key     []byte
 	File    string           // what stands for the * in the pattern
 	Content dbformat.Content // nil: the service has deleted it again
-	Sum     uint64           // of Content, see dbfile.SumOf
+	Sum     uint64           // of Content, see pagehash.Sum
 	Mode    fs.FileMode
 	// The key's node takes the offer only if it has what the service has gone on from. Base is the sum of that, or 0 if there was no such
 	// database. Unconfirmed are the sums of the offers since then whose outcome is not known.
@@ -51,7 +52,7 @@ func (r *Replicator) Adopt(ctx context.Context, offer Offer) error {
 	with.before = func(stored *keystate.Database) (isNeeded bool, err error) {
 		sum := uint64(0)
 		if stored != nil {
-			sum, err = dbfile.SumOf(stored)
+			sum, err = pagehash.Sum(stored)
 		}
 		if err == nil && sum != offer.Sum && sum != offer.Base && !slices.Contains(offer.Unconfirmed, sum) {
 			err = api.NewProblem(api.CodePrecondition, "the key's database has changed, or was deleted")
@@ -109,7 +110,7 @@ func (d *database) offerOnce() error {
 		return err
 	default:
 		offer.Content, offer.Mode = changes, d.file.Info().Mode
-		if offer.Sum, err = dbfile.SumOf(changes); err == nil {
+		if offer.Sum, err = pagehash.Sum(changes); err == nil {
 			err = changes.Check() // the node that gets the pages checks the sum
 		}
 		if err != nil {

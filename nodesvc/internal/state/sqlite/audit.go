@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 // audited is the Replicator as an audit.Keeper.
@@ -279,7 +280,7 @@ func (d *database) compareSum(captured uint64) error {
 		return err
 	}
 	defer file.Close()
-	if sum, err := dbfile.SumOf(file); err != nil || sum == captured {
+	if sum, err := pagehash.Sum(file); err != nil || sum == captured {
 		return err
 	}
 	return &audit.Difference{What: "it differs from what this node has replicated"}

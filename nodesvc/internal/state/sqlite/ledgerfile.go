@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // The file of a ledger is ledgerMagic, the kernel's boot id, and then records; a later one replaces an earlier one. Numbers are big-endian.
@@ -137,7 +138,7 @@ type ledgerNumbers struct {
 
 // ledgerAudit follows them.
 type ledgerAudit struct {
-	Position dbfile.Position
+	Position wal.Position
 	Standing audit.Standing
 }
 

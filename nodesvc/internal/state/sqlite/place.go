@@ -15,6 +15,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 // wake makes the files ready for requests: it puts them in place, and checks small ones for damage. If the key is not awake
@@ -200,7 +202,7 @@ func (d *database) isCurrent(content *keystate.Database, isOutdated bool) (bool,
 	case e.mark.Sum == 0 || dbformat.SizeOf(content) > dbfile.SmallMax && d.activity.IsUnchanged():
 		return false, nil
 	default:
-		if sum, err := dbfile.SumOf(content); err != nil || sum != e.mark.Sum {
+		if sum, err := pagehash.Sum(content); err != nil || sum != e.mark.Sum {
 			return false, err
 		}
 		version = content.Version()
@@ -279,7 +281,7 @@ func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown 
 // put makes the locked file equal to content, or empties it.
 func (d *database) put(content *keystate.Database, wrong pageSet) error {
 	if content == nil {
-		if err := d.file.Put(dbfile.Empty(d.file.PageSize()), nil); err != nil {
+		if err := d.file.Put(btree.Empty(d.file.PageSize()), nil); err != nil {
 			return err
 		}
 		d.record(0)

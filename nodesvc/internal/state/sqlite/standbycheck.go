@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 // applyWait is how long the store may have a record before it says so.
@@ -98,7 +99,7 @@ func (d *database) compareStandby(content dbformat.Content, done, last uint32, c
 		if err := errors.Join(file.ReadPage(number, is), content.ReadPage(number, shouldBe)); err != nil {
 			return err
 		}
-		if _, isChanged := slices.BinarySearch(changed, number); !isChanged && !dbfile.AreEqual(number, is, shouldBe) {
+		if _, isChanged := slices.BinarySearch(changed, number); !isChanged && !pagehash.AreEqual(number, is, shouldBe) {
 			return fmt.Errorf("its page %d differs from that of the replicas", number)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 // progressInterval is the time between two messages about work that takes long.
@@ -90,7 +91,7 @@ func (r *Replicator) enterUnseen(name keystate.Name) error {
 		return err
 	}
 	defer content.Close()
-	sum, err := dbfile.SumOf(content)
+	sum, err := pagehash.Sum(content)
 	if err == nil {
 		r.ledger.put(name, entry{mark: dbfile.Mark{Sum: sum}, version: content.Version(), state: r.state, isUnseen: true})
 	}

@@ -10,6 +10,9 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // patience is for how long others may change the database while it is read. Then they have to wait, which fails a connection without a busy
@@ -17,6 +20,16 @@ import (
 const patience = 250 * time.Millisecond
 
 var errOwnTime = fmt.Errorf("%w: its bytes have changed, and its time has not", dbformat.ErrDamaged)
+
+// errChecksumVFS: a File changes headers and copies pages from the log, and that VFS would take both for damage.
+var errChecksumVFS = fmt.Errorf("%w: its pages end in checksums; open it without the checksum VFS (cksumvfs)", dbformat.ErrUnsupported)
+
+// hasChecksum reports whether SQLite's checksum VFS has written a first page.
+func hasChecksum(page []byte) bool {
+	end := len(page) - 8
+	return page[dbformat.ReservedAt] == 8 &&
+		wal.Checksum(false, [2]uint32{}, page[:end]) == [2]uint32{binary.LittleEndian.Uint32(page[end:]), binary.LittleEndian.Uint32(page[end+4:])}
+}
 
 // Changes are the pages that may differ from the state that was accepted last, as they were after the newest commit. It is a Content
 // of which only these pages can be read, until the next call of a method of the File.
@@ -75,7 +88,7 @@ func (f *File) readChanges() (*Changes, error) {
 	if err := f.follow(); err != nil || f.pending.isEmpty() {
 		return nil, err
 	}
-	if err := cmp.Or(f.pending.damage, f.wal.checkIndex(blockOf(f.wal.header.frames()))); err != nil {
+	if err := cmp.Or(f.pending.damage, f.logs.checkIndex(wal.BlockOf(f.logs.header.Frames()))); err != nil {
 		return nil, err
 	}
 	s, err := f.snapshot()
@@ -87,7 +100,7 @@ func (f *File) readChanges() (*Changes, error) {
 		c, err = f.compare(s)
 	}
 	if checkErr := s.check(); checkErr != nil { // what looks like damage may be a write in progress
-		err, f.shapes = checkErr, shapes{} // a page may have been read again after it was hashed
+		err, f.shapes = checkErr, btree.Shapes{} // a page may have been read again after it was hashed
 	}
 	if err != nil || c.snapshot == nil {
 		s.close()
@@ -96,9 +109,9 @@ func (f *File) readChanges() (*Changes, error) {
 		return nil, err
 	}
 	c.covered, f.pending = f.pending, pending{isOwed: f.pending.isOwed}
-	if s.journal != nil && (!f.journals.isFollowing || s.journal.super != "") { // the transaction may have written all its pages by now
+	if s.journal != nil && (!f.journals.isFollowing || s.journal.Super != "") { // the transaction may have written all its pages by now
 		f.stopJournals()
-		f.pending = pending{extent: extentAny, isBlind: true, isAttached: s.journal.super != ""}
+		f.pending = pending{extent: extentAny, isBlind: true, isAttached: s.journal.Super != ""}
 	}
 	if len(c.numbers) == 0 && s.pageCount == f.accepted.pageCount && s.pageCount > 0 {
 		f.accept(c)
@@ -111,10 +124,10 @@ func (f *File) readChanges() (*Changes, error) {
 func (f *File) compare(s *snapshot) (*Changes, error) {
 	old := &f.accepted
 	if old.pageSize != s.pageSize && old.pageSize != 0 {
-		old.hashes = hashes{}
+		old.hashes = pagehash.Table{}
 		f.pending.widen(extentAny)
 	}
-	isKnown := old.hashes.sum() != 0
+	isKnown := old.hashes.Sum() != 0
 	if !isKnown && dbformat.SizeOf(s) <= SmallMax {
 		f.pending.suspect(extentAny)
 	}
@@ -146,9 +159,9 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	default:
 		now := c.hashesAfter()
 		c.signs = f.signsOf(s, h, sum)
-		if err = f.shapes.check(s, &old.hashes, &now); errors.Is(err, dbformat.ErrDamaged) { // only the pages themselves prove that
-			f.shapes = shapes{}
-			err = f.shapes.check(s, &old.hashes, &now)
+		if err = f.shapes.Check(s, &old.hashes, &now); errors.Is(err, dbformat.ErrDamaged) { // only the pages themselves prove that
+			f.shapes = btree.Shapes{}
+			err = f.shapes.Check(s, &old.hashes, &now)
 		}
 	}
 	return c, err
@@ -173,14 +186,14 @@ func (c *Changes) read(s *snapshot, numbers []uint32) (sum uint64, isNamed bool,
 		if err := s.ReadPage(number, page); err != nil {
 			return 0, false, err
 		}
-		hash := hashPage(number, page)
+		hash := pagehash.Of(number, page)
 		if sum += hash; number == 1 {
-			if c.next.head = head(page); hasChecksum(page) {
+			if c.next.head = pagehash.Header(page); hasChecksum(page) {
 				return 0, false, errChecksumVFS
 			}
 			c.next.counter = binary.BigEndian.Uint32(page[dbformat.CounterAt:])
 		}
-		if hash == f.accepted.hashes.of(number) && (number > 1 || c.next.head == f.accepted.head) {
+		if hash == f.accepted.hashes.Of(number) && (number > 1 || c.next.head == f.accepted.head) {
 			continue
 		}
 		c.numbers, c.hashes, isNamed = append(c.numbers, number), append(c.hashes, hash), isNamed && f.pending.has(number)
@@ -198,7 +211,7 @@ func (f *File) Forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	f.accepted.hashes = hashes{}
+	f.accepted.hashes = pagehash.Table{}
 	f.pending.widen(extentAny)
 }
 
@@ -207,9 +220,9 @@ func (f *File) Distrust() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	f.accepted, f.wal.header, f.wal.isCurrent = accepted{counter: f.accepted.counter, isDistrusted: true}, indexHeader{}, false
+	f.accepted, f.logs.header, f.logs.isCurrent = accepted{counter: f.accepted.counter, isDistrusted: true}, wal.IndexHeader{}, false
 	f.pending.suspect(extentAny)
-	f.wal.frames = frames{}
+	f.logs.frames = wal.Cursor{}
 }
 
 // Learn keeps the hash of a page of the accepted state, so that a comparison of all pages need not return it.
@@ -218,12 +231,12 @@ func (f *File) Learn(content dbformat.Content, number uint32, page []byte) {
 	defer f.mu.Unlock()
 	a := &f.accepted
 	a.pageSize, a.pageCount = content.PageSize(), content.PageCount()
-	a.hashes.resize(a.pageCount)
-	if a.hashes.set(number, hashPage(number, page)); a.hashes.sum() != 0 {
-		a.Sum = a.hashes.sum()
+	a.hashes.Resize(a.pageCount)
+	if a.hashes.Set(number, pagehash.Of(number, page)); a.hashes.Sum() != 0 {
+		a.Sum = a.hashes.Sum()
 	}
-	if number == 1 && a.head == (head{}) {
-		a.head = head(page)
+	if number == 1 && a.head == (pagehash.Header{}) {
+		a.head = pagehash.Header(page)
 	}
 }
 
@@ -281,26 +294,25 @@ func (c *Changes) IsSame() bool { return c.isSame }
 // a checkpoint.
 func (c *Changes) MayBeOld() bool { return c.mayBeOld }
 
-// Sum returns what SumOf would return for the database after the changes, or 0 if not all pages were ever read.
+// Sum returns what pagehash.Sum would return for the database after the changes, or 0 if not all pages were ever read.
 func (c *Changes) Sum() uint64 {
 	known := c.hashesAfter()
-	return known.sum()
+	return known.Sum()
 }
 
-func (c *Changes) hashesAfter() hashes {
-	known := c.file.accepted.hashes
-	known.list = slices.Clone(known.list)
+func (c *Changes) hashesAfter() pagehash.Table {
+	known := c.file.accepted.hashes.Clone()
 	c.applyTo(&known)
 	return known
 }
 
 // applyTo changes the hashes of the accepted state, and returns their sum.
-func (c *Changes) applyTo(known *hashes) uint64 {
-	known.resize(c.next.pageCount)
+func (c *Changes) applyTo(known *pagehash.Table) uint64 {
+	known.Resize(c.next.pageCount)
 	for i, number := range c.numbers {
-		known.set(number, c.hashes[i])
+		known.Set(number, c.hashes[i])
 	}
-	return known.sum()
+	return known.Sum()
 }
 
 // AreIn reports whether a database has all of these pages already, and no others.
@@ -310,7 +322,7 @@ func (c *Changes) AreIn(content dbformat.Content) (bool, error) {
 	}
 	page := make([]byte, content.PageSize())
 	for i, number := range c.numbers {
-		if err := content.ReadPage(number, page); err != nil || hashPage(number, page) != c.hashes[i] {
+		if err := content.ReadPage(number, page); err != nil || pagehash.Of(number, page) != c.hashes[i] {
 			return false, err
 		}
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -328,9 +330,9 @@ func TestOpenTransactionWithoutJournal(t *testing.T) {
 // TestChecksumVFS is refused before a change of the header makes the database unreadable.
 func TestChecksumVFS(t *testing.T) {
 	page, path := make([]byte, 4096), filepath.Join(t.TempDir(), "x.db")
-	err := Empty(len(page)).ReadPage(1, page)
+	err := btree.Empty(len(page)).ReadPage(1, page)
 	page[dbformat.ReservedAt] = 8
-	sum := checksum(false, [2]uint32{}, page[:len(page)-8])
+	sum := wal.Checksum(false, [2]uint32{}, page[:len(page)-8])
 	page = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(page[:len(page)-8], sum[0]), sum[1])
 	if err = errors.Join(err, os.WriteFile(path, page, 0o600)); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
 )
@@ -55,7 +56,7 @@ func TestConcurrentWriters(t *testing.T) {
 				}
 				replica.follow(t, f)
 				f.AwaitJournal()
-				if err := CheckStructure(replica); err != nil {
+				if err := btree.Check(replica); err != nil {
 					t.Fatalf("what was read is of no single commit: %v", err)
 				}
 				if calls%20 == 0 {

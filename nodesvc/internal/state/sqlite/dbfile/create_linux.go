@@ -12,6 +12,8 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pageio"
 )
 
 // Create writes a new database, with the owner of its directory. If mode is 0, it gets the directory's, too. If path exists, the error
@@ -35,7 +37,7 @@ func create(path string, mode fs.FileMode, content dbformat.Content) (Mark, erro
 	summed := summing{Content: content}
 	var stat unix.Stat_t
 	unfinished, err := writeTemporary(path, func(file *os.File) error {
-		if err := errors.Join(SetOwner(file, dir, mode), writePages(file, &summed, allPages(content))); err != nil {
+		if err := errors.Join(SetOwner(file, dir, mode), pageio.Write(file, &summed, pageio.All(content))); err != nil {
 			return err
 		}
 		return unix.Fstat(int(file.Fd()), &stat)
@@ -71,7 +73,7 @@ type summing struct {
 // ReadPage implements Content.
 func (s *summing) ReadPage(number uint32, dst []byte) error {
 	err := s.Content.ReadPage(number, dst)
-	s.sum += hashPage(number, dst)
+	s.sum += pagehash.Of(number, dst)
 	return err
 }
 

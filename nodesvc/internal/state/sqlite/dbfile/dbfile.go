@@ -12,7 +12,7 @@
 // that SQLite has deleted can name the pages too (journals_linux.go). In every other case, all pages are compared. File.follow is that rule.
 //
 // A page that a log has named is a write. Others that differ are suspects. They count only if they fit into the database's structure
-// (structure.go), and Changes.Judge says whether a write explains them.
+// (package btree), and Changes.Judge says whether a write explains them.
 //
 // It works on Linux, where locks can belong to an open file instead of a process. SQLite's own locks vanish when any
 // descriptor of the file is closed in the process.
@@ -25,6 +25,7 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 var (
@@ -50,19 +51,11 @@ type Stamp struct {
 // withoutLog returns the stamp of the database's own file.
 func (s Stamp) withoutLog() Stamp { return Stamp{Inode: s.Inode, Size: s.Size, Written: s.Written} }
 
-// Position is the last commit that was read in a log. It is zero if the log had none.
-type Position struct {
-	Salt     [8]byte
-	Frames   uint32
-	Last     [frameHeaderSize]byte // the header of the last frame, with the checksum of all
-	LastPage uint64                // the hash of its page
-}
-
 // Mark identifies a state of a database's files, so that a later File knows whether they have changed.
 type Mark struct {
 	Stamp
-	Position Position
-	Sum      uint64 // see SumOf; 0: not all pages were read
+	Position wal.Position
+	Sum      uint64 // see pagehash.Sum; 0: not all pages were read
 }
 
 // Info describes a database's file.

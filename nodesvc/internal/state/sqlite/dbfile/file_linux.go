@@ -13,6 +13,9 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // File is a database that other processes have open. Follow and AwaitJournal may be called at any time; the other methods, one
@@ -25,7 +28,7 @@ type File struct {
 	mu          sync.Mutex
 	db          *os.File
 	stat        unix.Stat_t // when Replaced was last called
-	wal         wal
+	logs        logs
 	journals    journals
 	hold        hold
 	readerIndex *os.File // has a lock of holdReader
@@ -33,7 +36,7 @@ type File struct {
 
 	looked   look // when the files were last followed
 	accepted accepted
-	shapes   shapes
+	shapes   btree.Shapes
 	pending  pending  // what lies between the two
 	current  *Changes // that were returned, and are not accepted yet
 
@@ -47,9 +50,9 @@ type accepted struct {
 	moment    uint64 // at which the mark was taken
 	pageSize  int
 	pageCount uint32 // 0: not known
-	head      head
+	head      pagehash.Header
 	counter   uint32 // at most the file's change counter. That in head may be the store's
-	hashes    hashes
+	hashes    pagehash.Table
 
 	isDistrusted bool // see Distrust
 }
@@ -75,7 +78,7 @@ func openAt(path, real string, activity *Activity, known Mark) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db}, comparedAt: time.Now()}
+	f := &File{name: path, path: real, activity: activity, db: db, logs: logs{path: real, db: db}, comparedAt: time.Now()}
 	if err := f.open(known); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot open %s: %w", path, err), f.Close())
 	}
@@ -93,11 +96,11 @@ func (f *File) open(known Mark) error {
 	f.activity.update(func() { f.accepted.moment = f.activity.marked })
 	if f.looked = (look{f.accepted.moment, known.withoutLog()}); known.Inode != f.stat.Ino {
 		f.pending.widen(extentForeign)
-		known.Position = Position{}
+		known.Position = wal.Position{}
 	} else if h, err := dbformat.ReadHeader(f.db); err == nil && stampOf(&f.stat) == known.withoutLog() {
 		f.accepted.counter = h.Counter
 	}
-	return f.wal.open(known.Position)
+	return f.logs.open(known.Position)
 }
 
 // Follow reads which pages a log or journal names, before it restarts or is deleted. It saves Changes the comparison of all pages. It does
@@ -127,7 +130,7 @@ func (f *File) isBusy() bool {
 
 // awaitLog creates the next log of a large database, as SQLite would. So the File has it open, however briefly it exists.
 func (f *File) awaitLog() {
-	if f.stat.Size < largeMin || f.wal.log.File != nil {
+	if f.stat.Size < largeMin || f.logs.log.File != nil {
 		return
 	}
 	if h, err := dbformat.ReadHeader(f.db); err == nil && h.WAL && !f.replaced() && createBeside(f.path+dbpath.LogSuffix, f.db) == nil {
@@ -176,21 +179,21 @@ func (f *File) IsOpenElsewhere() bool {
 func (f *File) IsIndexUsed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.wal.openIndex() == nil && dbdisk.IsIndexUsed(f.wal.index.File)
+	return f.logs.openIndex() == nil && dbdisk.IsIndexUsed(f.logs.index.File)
 }
 
 // CheckIndex returns ErrDamaged if the index of the log hides commits from connections. Changes checks only its last part.
 func (f *File) CheckIndex() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.wal.checkIndex(0)
+	return f.logs.checkIndex(0)
 }
 
 // IsWriting reports whether a transaction was open at the last call of Changes that can commit without another event.
 func (f *File) IsWriting() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.wal.isWriting || f.pending.isAttached
+	return f.logs.isWriting || f.pending.isAttached
 }
 
 // Mark returns the mark of the state that was accepted or put last.
@@ -208,10 +211,10 @@ func (f *File) Close() error {
 		return fs.ErrClosed
 	}
 	f.endReading()
-	if !f.pending.isEmpty() || f.wal.isWriting { // neither need have an event
+	if !f.pending.isEmpty() || f.logs.isWriting { // neither need have an event
 		f.activity.Lose()
 	}
-	f.wal.close()
+	f.logs.close()
 	f.journals.next.close()
 	f.activity.update(func() { f.activity.isMuted, f.activity.isOpen = false, false })
 	db := f.db

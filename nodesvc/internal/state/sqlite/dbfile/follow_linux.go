@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // eventWait is how long a write of a checkpoint may take. Linux sets the file's time before the write, and sends the event after it.
@@ -35,23 +37,23 @@ func (f *File) follow() error {
 // followOnce takes one look. With mayRepeat, it may take that back, and return errLocked.
 func (f *File) followOnce(mayRepeat bool) error {
 	before, now := f.looked, f.lookNow()
-	if now == before && f.wal.isCurrent && !f.wal.isWriting {
+	if now == before && f.logs.isCurrent && !f.logs.isWriting {
 		return nil
 	}
 	if f.followJournals() {
 		f.markIfAccepted()
 		return nil
 	}
-	isSameLog := f.wal.isSame()
+	isSameLog := f.logs.isSame()
 	if !isSameLog { // the checkpoint that has removed a log belongs to the look that reads its rest
 		now = f.lookNow()
 	}
-	file, events, earlier := now.file, f.activity.soFar(), f.wal.progress
-	found, err := f.wal.read(&f.pending, isSameLog)
+	file, events, earlier := now.file, f.activity.soFar(), f.logs.progress
+	found, err := f.logs.read(&f.pending, isSameLog)
 	if err != nil {
 		return err
 	}
-	if f.wal.isWriting {
+	if f.logs.isWriting {
 		f.openUntil = now.moment + 1
 	}
 	if !found.continues { // a log shows its restart before the event does, but after the events of the checkpoint
@@ -60,7 +62,7 @@ func (f *File) followOnce(mayRepeat bool) error {
 	isWritten := file != before.file || events.write > before.moment
 	isCounted := found.isCounted && events.index <= before.moment
 	wasRead := found.hadCommits || found.hasCommits && events.logRemoval <= before.moment // the log that a checkpoint has copied
-	mayRepeat = mayRepeat && isSameLog && f.wal.log.File != nil && !found.hasLost && events.gap <= before.moment
+	mayRepeat = mayRepeat && isSameLog && f.logs.log.File != nil && !found.hasLost && events.gap <= before.moment
 	if isCopied := f.isLogCopied(before, events, found); isCopied || events.foreign > before.moment {
 		f.pending.suspect(extentForeign)
 		f.pending.hasCopiedLog = f.pending.hasCopiedLog || isCopied
@@ -73,7 +75,7 @@ func (f *File) followOnce(mayRepeat bool) error {
 	case !isWritten, found.continues, isCounted:
 	case wasRead && events.write > before.moment && events.gap <= before.moment:
 	case mayRepeat && f.pending.extent == extentNamed && f.overlapsCheckpoint(now, found.hasCommits && events.write <= before.moment):
-		f.wal.progress = earlier
+		f.logs.progress = earlier
 		return dbdisk.ErrLocked
 	default:
 		f.pending.widen(extentAny)
@@ -118,14 +120,14 @@ func (f *File) overlapsCheckpoint(l look, lacksEvent bool) bool {
 
 // lacks reports whether the commit at a position that the log no longer has was not copied to the file either, which is as it was at a
 // look.
-func (f *File) lacks(position Position, before look) bool {
-	number := (*frameHeader)(&position.Last).page()
-	if position.Frames == 0 || f.wal.newest[number] != 0 {
+func (f *File) lacks(position wal.Position, before look) bool {
+	number := (*wal.FrameHeader)(&position.Last).Page()
+	if position.Frames == 0 || f.logs.newest[number] != 0 {
 		return false
 	}
 	page := make([]byte, f.PageSize())
 	_, err := f.db.ReadAt(page, int64(number-1)*int64(len(page)))
-	return (err != nil || hashPage(number, page) != position.LastPage) && f.stampNow() == before.file && f.activity.read().write <= before.moment
+	return (err != nil || pagehash.Of(number, page) != position.LastPage) && f.stampNow() == before.file && f.activity.read().write <= before.moment
 }
 
 // stampNow returns the stamp of the database's own file.
@@ -137,8 +139,8 @@ func (f *File) stampNow() Stamp {
 
 // markNow returns the mark of the last look, without a sum, and its moment.
 func (f *File) markNow() (Mark, uint64) {
-	mark := Mark{Stamp: f.looked.file, Position: f.wal.frames.Position}
-	if log := f.wal.log.stamp; log.Size > 0 {
+	mark := Mark{Stamp: f.looked.file, Position: f.logs.frames.Position}
+	if log := f.logs.log.stamp; log.Size > 0 {
 		mark.LogSize, mark.LogWritten = log.Size, log.Written
 	}
 	return mark, f.looked.moment
@@ -154,12 +156,12 @@ func (f *File) setMark(mark Mark, moment uint64) {
 func (f *File) resume() error {
 	f.stopJournals()
 	f.journals.next.close()
-	f.wal.progress, f.looked = progress{}, f.lookNow()
+	f.logs.progress, f.looked = progress{}, f.lookNow()
 	f.replaced() // for Info
-	if _, err := f.wal.read(&pending{}, f.wal.isSame()); err != nil {
+	if _, err := f.logs.read(&pending{}, f.logs.isSame()); err != nil {
 		return err
 	}
-	f.activity.update(func() { f.activity.hasFrames, f.activity.isOpen = f.wal.frames.Frames > 0, false })
+	f.activity.update(func() { f.activity.hasFrames, f.activity.isOpen = f.logs.frames.Frames > 0, false })
 	if f.pending.isEmpty() {
 		f.setMark(f.markNow())
 	}

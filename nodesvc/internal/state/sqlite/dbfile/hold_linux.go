@@ -89,7 +89,7 @@ func (f *File) lockAlone() (err error) {
 	if err := dbdisk.LockDatabase(f.db); err != nil {
 		return err
 	}
-	w := &f.wal
+	w := &f.logs
 	if err = w.index.open(f.path + dbpath.IndexSuffix); err == nil && dbdisk.IsIndexUsed(w.index.File) {
 		err = dbdisk.ErrLocked
 	}
@@ -109,7 +109,7 @@ func (f *File) lockLog() (err error) {
 			f.release(false)
 		}
 	}()
-	w := &f.wal
+	w := &f.logs
 	if err = w.index.open(f.path + dbpath.IndexSuffix); err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (f *File) lockLog() (err error) {
 	if err := dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockWriters); err != nil {
 		return err
 	}
-	if header, err := w.liveHeader(); err != nil || !header.isValid() {
+	if header, err := w.liveHeader(); err != nil || !header.IsValid() {
 		return errors.Join(dbdisk.ErrLocked, err)
 	}
 	return nil
@@ -157,17 +157,17 @@ func (f *File) Unlock() {
 
 func (f *File) unlock() {
 	f.activity.mute(false)
-	f.release(f.wal.isJoined)
+	f.release(f.logs.isJoined)
 }
 
 // release gives back all locks. If they were those of a connection in WAL mode, they may have kept the service's last connection from
 // completing the database. Then release does that.
 func (f *File) release(wasConnection bool) {
-	if f.wal.isJoined {
-		dbdisk.UnlockAll(f.wal.index.File)
+	if f.logs.isJoined {
+		dbdisk.UnlockAll(f.logs.index.File)
 	}
 	dbdisk.UnlockAll(f.db)
-	if f.hold, f.wal.isJoined = holdNone, false; wasConnection {
+	if f.hold, f.logs.isJoined = holdNone, false; wasConnection {
 		_ = f.tidy() // the next connection does it
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/journal"
 )
 
 // journalsMin is the size of a database from which its journals are followed, in bytes. Smaller ones are compared as quickly.
@@ -34,7 +35,7 @@ type journals struct {
 
 // beginJournals begins to follow the journals, if the database deletes them and no transaction has begun to write it.
 func (f *File) beginJournals() {
-	mayPay := f.activity.FollowsJournals && f.looked.file.Size >= journalsMin && f.wal.log.File == nil && f.stat.Nlink == 1
+	mayPay := f.activity.FollowsJournals && f.looked.file.Size >= journalsMin && f.logs.log.File == nil && f.stat.Nlink == 1
 	if !mayPay || f.journals.isFollowing || !f.activity.soFar().journals.areDeleted() {
 		return
 	}
@@ -97,7 +98,7 @@ func (f *File) followJournals() (areNamed bool) {
 	events := f.activity.read()
 	now := look{events.now, f.stampNow()}
 	areNamed = j.isFollowing && f.addCommit(events)
-	if j.after != events.journals.removal || f.wal.log.File != nil {
+	if j.after != events.journals.removal || f.logs.log.File != nil {
 		j.next.close()
 	}
 	if areNamed {
@@ -150,41 +151,41 @@ func (f *File) addJournal() bool {
 	if err != nil || info.Size() > size/2 { // comparing all costs no more
 		return false
 	}
-	written, err := readWritten(file, size)
-	if err != nil || written == nil || written.counter != f.journals.counter {
+	written, err := journal.ReadWritten(file, size)
+	if err != nil || written == nil || written.Counter != f.journals.counter {
 		return false
 	}
 	h, err := dbformat.ReadHeader(f.db)
-	if err != nil || h.WAL || h.Counter == written.counter {
+	if err != nil || h.WAL || h.Counter == written.Counter {
 		return false
 	}
 	f.checkFormer(file, written)
-	for number := range written.journaled {
+	for number := range written.Journaled {
 		f.pending.add(number)
 	}
-	for number := range written.unused {
+	for number := range written.Unused {
 		f.pending.add(number)
 	}
 	return true
 }
 
 // checkFormer has the changes judged if a transaction has found another page than the replicas have. Its commit would hide that.
-func (f *File) checkFormer(file *os.File, written *writtenPages) {
+func (f *File) checkFormer(file *os.File, written *journal.Written) {
 	changed := []*pending{&f.pending}
 	if f.current != nil {
 		changed = append(changed, &f.current.covered)
 	}
-	for number, former := range written.journaled {
-		accepted := f.accepted.hashes.of(number)
-		isExpected := accepted == 0 || accepted == former.hash || written.unused[number]
+	for number, former := range written.Journaled {
+		accepted := f.accepted.hashes.Of(number)
+		isExpected := accepted == 0 || accepted == former.Hash || written.Unused[number]
 		for _, p := range changed {
 			isExpected = isExpected || p.extent != extentNamed || p.has(number)
 		}
 		if isExpected {
 			continue
 		}
-		page := make([]byte, written.pageSize)
-		if _, err := file.ReadAt(page, former.at); err == nil {
+		page := make([]byte, written.PageSize)
+		if _, err := file.ReadAt(page, former.At); err == nil {
 			f.pending.former = &formerPage{number, page}
 		}
 		f.pending.suspect(extentAny)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -55,7 +56,7 @@ func (s *subject) checkPages() {
 		s.Fatalf("the file has %d bytes, and the replicas have %d", len(content), dbformat.SizeOf(s.replica))
 	}
 	for i, page := range s.replica.pages {
-		if !AreEqual(uint32(i+1), page, content[i*len(page):][:len(page)]) {
+		if !pagehash.AreEqual(uint32(i+1), page, content[i*len(page):][:len(page)]) {
 			s.Fatalf("the replicas have another page %d", i+1)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 const (
@@ -73,7 +74,7 @@ func (a *Activity) remember(sum uint64) {
 func (f *File) Recheck() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	willBeNamed := f.wal.log.File != nil || f.journals.hasNamed
+	willBeNamed := f.logs.log.File != nil || f.journals.hasNamed
 	if willBeNamed || time.Since(f.comparedAt) < restMin+restPerSmall*time.Duration(f.stat.Size/SmallMax) {
 		return false
 	}
@@ -159,7 +160,7 @@ func (p *formerPage) judge(stored dbformat.Content) (doubt string, err error) {
 // flippedBits returns in how many bits two versions of a page differ. It clears what is incidental in both.
 func flippedBits(number uint32, is, was []byte) (flipped int) {
 	if number == 1 {
-		*(*head)(is), *(*head)(was) = head(is).essence(), head(was).essence()
+		*(*pagehash.Header)(is), *(*pagehash.Header)(was) = pagehash.Header(is).Essence(), pagehash.Header(was).Essence()
 	}
 	for i := range is {
 		flipped += bits.OnesCount8(is[i] ^ was[i])

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -252,7 +253,7 @@ func TestDamagedIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := s.c.do("SELECT a FROM t")
-	clear(mapFile(t, s.path+dbpath.IndexSuffix, indexBlockSize)[4*blockFrames:])
+	clear(mapFile(t, s.path+dbpath.IndexSuffix, wal.IndexBlockSize)[4*wal.BlockFrames:])
 	if err := s.file.CheckIndex(); !errors.Is(err, dbformat.ErrDamaged) {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // TestRemovalShowsBeforeItsEvent: a log that the File has never opened is gone, and Linux has not reported that yet.
@@ -117,7 +118,7 @@ func TestCommitOfOldFrames(t *testing.T) {
 	path, c := newLogged(t)
 	c.enlarge()
 	c.do("PRAGMA user_version=7")
-	headers := mapFile(t, path+dbpath.IndexSuffix, 2*indexHeaderSize)
+	headers := mapFile(t, path+dbpath.IndexSuffix, 2*wal.IndexHeaderSize)
 	old := bytes.Clone(headers)
 	c.do("INSERT INTO t VALUES (2)")
 	committed := bytes.Clone(headers)

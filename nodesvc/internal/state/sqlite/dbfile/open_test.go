@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 func TestChangesNameTheCause(t *testing.T) {
@@ -43,8 +45,9 @@ func TestChangesNameTheCause(t *testing.T) {
 	path, c := newLogged(t)
 	c.do("PRAGMA journal_mode=WAL")
 	c.close()
-	log := logOf(512, false, []uint32{2})
-	if err := os.WriteFile(path+"-wal", log, 0o600); err != nil {
+	log, err := os.Create(path + "-wal")
+	var frames wal.Cursor
+	if err := errors.Join(err, frames.Restart(log, 512), frames.Write(log, btree.Empty(512), []uint32{2}), log.Close()); err != nil {
 		t.Fatal(err)
 	}
 	f(path, dbformat.ErrDamaged, "pages of the log have 512 bytes")

@@ -10,6 +10,9 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pageio"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // Put makes the database equal to content, in place: open connections, caches and mmaps follow as if another connection had committed,
@@ -36,7 +39,7 @@ func (f *File) put(content dbformat.Content, differing []uint32) error {
 	}
 	if differing == nil || dbformat.SizeOf(content) <= SmallMax || f.pending.damage != nil || s.pageSize != f.accepted.pageSize && f.accepted.pageSize != 0 {
 		f.pending.widen(extentAny)
-		f.accepted.hashes = hashes{}
+		f.accepted.hashes = pagehash.Table{}
 	}
 	p := placement{Content: content}
 	if err := p.compare(s, f.pending.numbers(s.pageCount, content.PageCount(), append(slices.Clip(differing), 1)), &f.accepted.hashes); err != nil {
@@ -49,13 +52,13 @@ func (f *File) put(content dbformat.Content, differing []uint32) error {
 	case f.hold != holdWriters:
 		err = f.overwrite(s, &p)
 	case len(p.numbers) > 0:
-		err = f.wal.append(&p, p.numbers)
+		err = f.logs.append(&p, p.numbers)
 	}
 	if err != nil {
 		return err
 	}
 	a := &f.accepted
-	a.Sum, a.pageSize, a.pageCount, a.head, f.pending = a.hashes.sum(), content.PageSize(), content.PageCount(), p.head, pending{}
+	a.Sum, a.pageSize, a.pageCount, a.head, f.pending = a.hashes.Sum(), content.PageSize(), content.PageCount(), p.head, pending{}
 	a.counter = binary.BigEndian.Uint32(p.head[dbformat.CounterAt:])
 	return f.resume()
 }
@@ -74,7 +77,7 @@ func (f *File) snapshotToReplace(content dbformat.Content) (*snapshot, error) {
 	}
 	s.close()
 	f.pending.widen(extentForeign)
-	f.accepted.hashes = hashes{}
+	f.accepted.hashes = pagehash.Table{}
 	info, err := f.db.Stat()
 	if err != nil {
 		return s, err
@@ -87,27 +90,27 @@ func (f *File) snapshotToReplace(content dbformat.Content) (*snapshot, error) {
 // the one that another transaction has made since.
 type placement struct {
 	dbformat.Content
-	head    head
+	head    pagehash.Header
 	numbers []uint32 // of the pages to write, in ascending order
 }
 
 // compare finds out which of some pages differ. The first page is one of them. It sets their hashes.
-func (p *placement) compare(s *snapshot, numbers []uint32, known *hashes) error {
-	known.resize(p.PageCount())
-	var old head
+func (p *placement) compare(s *snapshot, numbers []uint32, known *pagehash.Table) error {
+	known.Resize(p.PageCount())
+	var old pagehash.Header
 	is, shouldBe := make([]byte, p.PageSize()), make([]byte, p.PageSize())
 	for _, number := range numbers {
 		if err := p.Content.ReadPage(number, shouldBe); err != nil {
 			return err
 		}
-		known.set(number, hashPage(number, shouldBe))
+		known.Set(number, pagehash.Of(number, shouldBe))
 		if number <= s.pageCount {
 			if err := s.ReadPage(number, is); err != nil {
 				return err
 			}
 		}
 		if number == 1 {
-			if old, p.head = head(is), head(shouldBe); old.essence() == p.head.essence() {
+			if old, p.head = pagehash.Header(is), pagehash.Header(shouldBe); old.Essence() == p.head.Essence() {
 				copy(is, p.head[:])
 			}
 		}
@@ -125,7 +128,7 @@ func (p *placement) compare(s *snapshot, numbers []uint32, known *hashes) error 
 	return p.raiseCounters(old)
 }
 
-func (p *placement) raiseCounters(old head) error {
+func (p *placement) raiseCounters(old pagehash.Header) error {
 	shouldBe, err := dbformat.ParseHeader(p.head[:])
 	is, _ := dbformat.ParseHeader(old[:]) // zero if it is damaged
 	dbformat.SetSchema(p.head[:], max(is.Schema, shouldBe.Schema)+1)
@@ -149,7 +152,7 @@ func (f *File) overwrite(s *snapshot, p *placement) error {
 		return err
 	}
 	added, _ := slices.BinarySearch(p.numbers, max(s.pageCount, 1)+1)
-	if err := writePages(f.db, p, slices.Values(slices.Concat(p.numbers[added:], p.numbers[:added]))); err != nil {
+	if err := pageio.Write(f.db, p, slices.Values(slices.Concat(p.numbers[added:], p.numbers[:added]))); err != nil {
 		return err
 	}
 	if err := truncate(f.db, dbformat.SizeOf(p)); err != nil {
@@ -166,9 +169,9 @@ func (f *File) endLog() error {
 	// The index goes first: if the process ends after it, no connection reads the old log.
 	var random [12]byte
 	rand.Read(random[:])
-	info := emptyIndex([8]byte(random[:]), binary.NativeEndian.Uint32(random[8:]))
-	if _, err := f.wal.index.WriteAt(info[:], 0); err != nil || f.wal.log.File == nil {
+	info := wal.EmptyIndex([8]byte(random[:]), binary.NativeEndian.Uint32(random[8:]))
+	if _, err := f.logs.index.WriteAt(info[:], 0); err != nil || f.logs.log.File == nil {
 		return err
 	}
-	return f.wal.log.Truncate(0)
+	return f.logs.log.Truncate(0)
 }

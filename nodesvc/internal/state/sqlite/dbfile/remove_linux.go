@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pageio"
 )
 
 // Remove deletes the database and the files beside it. Of a symbolic link it deletes only the link. The caller has called Lock. The
@@ -91,7 +92,7 @@ func (f *File) copy(to string) error {
 	s, err := f.newest()
 	defer s.close()
 	if err == nil && (s.log != nil || s.journal != nil) {
-		return replaceSynced(to, func(file *os.File) error { return writePages(file, s, allPages(s)) })
+		return replaceSynced(to, func(file *os.File) error { return pageio.Write(file, s, pageio.All(s)) })
 	}
 	if err := copyBytes(f.db, to); err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 func TestCreateAndRemove(t *testing.T) {
@@ -36,7 +38,7 @@ func TestCreateAndRemove(t *testing.T) {
 		t.Fatal(err)
 	}
 	mark, err := Create(path, 0o640, replica)
-	if sum, _ := SumOf(replica); err != nil || mark.Sum != sum || sum != f.Mark().Sum {
+	if sum, _ := pagehash.Sum(replica); err != nil || mark.Sum != sum || sum != f.Mark().Sum {
 		t.Fatal(mark, err)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode() != 0o640 {
@@ -71,7 +73,7 @@ func TestCopy(t *testing.T) {
 	if err := f.Move(copied + "-moved"); !errors.Is(err, ErrOpen) {
 		t.Fatal(err)
 	}
-	if err := f.Put(Empty(f.PageSize()), nil); err != nil {
+	if err := f.Put(btree.Empty(f.PageSize()), nil); err != nil {
 		t.Fatal(err)
 	}
 	f.Unlock()

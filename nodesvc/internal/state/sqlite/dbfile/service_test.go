@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -217,7 +218,7 @@ func (c *copyOf) follow(t testing.TB, f *File) (hasChanged bool) {
 func (c *copyOf) check(t testing.TB, live connection) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "copy.db")
-	if err := CheckStructure(c); err != nil {
+	if err := btree.Check(c); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Create(path, 0, c); err != nil {

@@ -12,6 +12,9 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/journal"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pageio"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // errWriting is the ErrChanged of a database that a connection may be writing just now. Pausing that connection does not help.
@@ -27,9 +30,9 @@ type snapshot struct {
 	pageCount uint32 // 0: the file is empty
 
 	log         *os.File // nil: it has no frames
-	frames      frames
+	frames      wal.Cursor
 	newest      map[uint32]uint32
-	journal     *journal // nil: no transaction is in one
+	journal     *journal.Journal // nil: no transaction is in one
 	journalFile *os.File
 
 	readsFile bool // a page was read from the database itself
@@ -52,8 +55,8 @@ func (f *File) snapshot() (*snapshot, error) {
 	if err := unix.Fstat(int(f.db.Fd()), &s.stat); err != nil || s.stat.Size == 0 {
 		return s, err
 	}
-	if w := &f.wal; w.frames.Frames > 0 {
-		s.log, s.frames, s.newest, s.pageSize, s.pageCount = w.log.File, w.frames, w.newest, w.frames.pageSize, w.frames.pageCount
+	if w := &f.logs; w.frames.Frames > 0 {
+		s.log, s.frames, s.newest, s.pageSize, s.pageCount = w.log.File, w.frames, w.newest, w.frames.PageSize, w.frames.PageCount
 		if h, err := dbformat.ReadHeader(f.db); err == nil && h.PageSize != s.pageSize {
 			return s, fmt.Errorf("%w: pages of the log have %d bytes, those of the database %d", dbformat.ErrDamaged, s.pageSize, h.PageSize)
 		}
@@ -63,8 +66,8 @@ func (f *File) snapshot() (*snapshot, error) {
 		return s, err
 	}
 	if s.readsFile = true; s.journal != nil {
-		s.pageSize, s.pageCount = s.journal.pageSize, s.journal.pageCount
-		return s, s.checkSize(len(s.journal.pages))
+		s.pageSize, s.pageCount = s.journal.PageSize, s.journal.PageCount
+		return s, s.checkSize(len(s.journal.Pages))
 	}
 	h, err := dbformat.ReadHeader(f.db)
 	if err == nil {
@@ -90,10 +93,11 @@ func (s *snapshot) openJournal() (err error) {
 	} else if err != nil {
 		return err
 	}
-	if s.journal, err = readJournal(s.journalFile); s.journal == nil {
+	if s.journal, err = journal.Read(s.journalFile); s.journal == nil {
 		return err
 	}
-	if s.journal.super = readSuper(s.journalFile); s.journal.isCommitted(filepath.Dir(s.file.path), s.file.activity.Alias) {
+	s.journal.Super = journal.ReadSuper(s.journalFile)
+	if s.file.activity.Alias.isCommitted(s.journal.Super, filepath.Dir(s.file.path)) {
 		s.journal = nil
 	}
 	return err
@@ -112,12 +116,12 @@ func (s *snapshot) ReadPage(number uint32, dst []byte) error {
 	}
 	if from, at := s.placeOf(number); from != nil {
 		if n, err := from.ReadAt(dst, at); n < len(dst) {
-			return errors.Join(dbformat.ErrChanged, ignoreEOF(err))
+			return errors.Join(dbformat.ErrChanged, pageio.IgnoreEOF(err))
 		}
 		if from == s.journalFile { // the next transaction may have rewritten it, which only shows in the page's number
 			var before [4]byte
 			if _, err := from.ReadAt(before[:], at-4); err != nil || binary.BigEndian.Uint32(before[:]) != number {
-				return errors.Join(dbformat.ErrChanged, ignoreEOF(err))
+				return errors.Join(dbformat.ErrChanged, pageio.IgnoreEOF(err))
 			}
 		}
 		return nil
@@ -127,7 +131,7 @@ func (s *snapshot) ReadPage(number uint32, dst []byte) error {
 	if number < s.aheadFrom || number >= next {
 		pages := uint32(1)
 		if number == next { // the caller reads them in their order
-			pages = min(uint32(min(8*len(s.ahead), pageBufferSize)/s.pageSize), s.pageCount-number+1)
+			pages = min(uint32(min(8*len(s.ahead), pageio.BufferSize)/s.pageSize), s.pageCount-number+1)
 		}
 		if err := s.readAhead(number, int(pages)); err != nil {
 			return err
@@ -140,10 +144,10 @@ func (s *snapshot) ReadPage(number uint32, dst []byte) error {
 // placeOf returns where a page is, if that is not the database itself.
 func (s *snapshot) placeOf(number uint32) (from *os.File, at int64) {
 	if frame, found := s.newest[number]; found {
-		return s.log, s.frames.offset(frame) + frameHeaderSize
+		return s.log, s.frames.Offset(frame) + wal.FrameHeaderSize
 	}
 	if s.journal != nil {
-		if at, found := s.journal.pages[number]; found {
+		if at, found := s.journal.Pages[number]; found {
 			return s.journalFile, at
 		}
 	}
@@ -152,12 +156,12 @@ func (s *snapshot) placeOf(number uint32) (from *os.File, at int64) {
 
 func (s *snapshot) readAhead(from uint32, pages int) error {
 	if s.ahead == nil {
-		s.ahead = buffers.Get().(*[pageBufferSize]byte)[:0]
+		s.ahead = pageio.Buffers.Get().(*[pageio.BufferSize]byte)[:0]
 	}
 	s.ahead, s.aheadFrom = s.ahead[:pages*s.pageSize], from
 	n, err := s.file.db.ReadAt(s.ahead, int64(from-1)*int64(s.pageSize))
 	clear(s.ahead[n:])
-	if err = ignoreEOF(err); err != nil {
+	if err = pageio.IgnoreEOF(err); err != nil {
 		s.ahead = s.ahead[:0]
 	}
 	return err
@@ -166,7 +170,7 @@ func (s *snapshot) readAhead(from uint32, pages int) error {
 // check returns ErrChanged if something that was read may have been overwritten before.
 func (s *snapshot) check() error {
 	if s.log != nil {
-		if err := s.frames.checkSalt(s.log); err != nil {
+		if err := s.frames.CheckSalt(s.log); err != nil {
 			return err
 		}
 	}
@@ -177,7 +181,7 @@ func (s *snapshot) check() error {
 	f, isCopying, err := s.file, s.file.isCopying(), s.checkWriters()
 	if events := f.activity.read(); events.write > s.began.moment || f.stampNow() != s.began.file {
 		return dbformat.ErrChanged
-	} else if isCopying && (f.wal.isWriting || events.logWrite > s.began.moment) { // it may have commits that the snapshot lacks
+	} else if isCopying && (f.logs.isWriting || events.logWrite > s.began.moment) { // it may have commits that the snapshot lacks
 		return errWriting
 	}
 	return err
@@ -192,7 +196,7 @@ func (s *snapshot) checkWriters() error {
 	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive
 	again := snapshot{file: f}
 	defer again.close()
-	if err := again.openJournal(); err != nil || !again.journal.equals(s.journal) {
+	if err := again.openJournal(); err != nil || !again.journal.Equals(s.journal) {
 		return errors.Join(dbformat.ErrChanged, err)
 	}
 	if h, _ := dbformat.ReadHeader(f.db); !isLocked || s.journal != nil || h.WAL {
@@ -207,14 +211,14 @@ func (s *snapshot) checkWriters() error {
 
 // isCopying reports whether a connection has the locks with which it may copy a log to the database.
 func (f *File) isCopying() bool {
-	index := f.wal.index.File
+	index := f.logs.index.File
 	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive || index == nil || dbdisk.LockedBy(index, dbdisk.Shared, dbdisk.LockDatabaseReader) == dbdisk.Exclusive
 }
 
 func (s *snapshot) close() {
 	closeFile(&s.journalFile)
 	if s.ahead != nil {
-		buffers.Put((*[pageBufferSize]byte)(s.ahead[:pageBufferSize]))
+		pageio.Buffers.Put((*[pageio.BufferSize]byte)(s.ahead[:pageio.BufferSize]))
 		s.ahead = nil
 	}
 }

@@ -6,9 +6,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -37,9 +39,23 @@ func TestCheckStructure(t *testing.T) {
 			if len(damaged.pages) == len(replica.pages) {
 				damaged.pages[root-1] = make([]byte, replica.pageSize)
 			}
-			if err := CheckStructure(damaged); !errors.Is(err, dbformat.ErrDamaged) {
+			if err := btree.Check(damaged); !errors.Is(err, dbformat.ErrDamaged) {
 				t.Errorf("%s: %v", pragma, err)
 			}
 		}
 	}
+}
+
+func FuzzStructure(f *testing.F) {
+	page := make([]byte, 512)
+	if err := btree.Empty(512).ReadPage(1, page); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(page)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		content := &copyOf{pageSize: 512, pages: slices.Collect(slices.Chunk(append(data, 0), 512))}
+		if err := btree.Check(content); err != nil && !errors.Is(err, dbformat.ErrDamaged) {
+			t.Fatal(err)
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 // A database keeps its kind of journal, unless a rollback journal costs too much: then the File does what PRAGMA journal_mode=WAL does.
@@ -55,7 +56,7 @@ func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	h := &f.habits
-	if h.hadLog = h.hadLog || f.wal.frames.Frames > 0; h.hadLog || f.hold != holdNone {
+	if h.hadLog = h.hadLog || f.logs.frames.Frames > 0; h.hadLog || f.hold != holdNone {
 		return false
 	}
 	pays := h.isBusy(f.activity.soFar().close) || f.stat.Size > SmallMax
@@ -83,7 +84,7 @@ func (f *File) UsesLocks() bool {
 }
 
 func (f *File) switchToLog() error {
-	var page head
+	var page pagehash.Header
 	if _, err := f.db.ReadAt(page[:], 0); err != nil {
 		return err
 	}
@@ -107,7 +108,7 @@ func (f *File) switchToLog() error {
 func (f *File) IsCompared() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.stat.Size < largeMin || f.wal.log.File != nil {
+	if f.stat.Size < largeMin || f.logs.log.File != nil {
 		return false
 	}
 	h, err := dbformat.ReadHeader(f.db)

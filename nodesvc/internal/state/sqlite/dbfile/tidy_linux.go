@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pageio"
 )
 
 // Tidy leaves the database as one file, as SQLite's last connection does, unless a connection has it open. Nothing is lost by it. If
@@ -38,7 +39,7 @@ func (f *File) tidy() error {
 	}
 	if s.journal != nil { // SQLite will roll it back: without a connection, the transaction cannot commit any more
 		events := f.activity.read()
-		if s.journal.super == "" && f.looked.file == f.accepted.Stamp && max(events.write, events.journal, events.foreign) <= f.accepted.moment {
+		if s.journal.Super == "" && f.looked.file == f.accepted.Stamp && max(events.write, events.journal, events.foreign) <= f.accepted.moment {
 			f.pending = pending{}
 		}
 		return nil
@@ -104,11 +105,11 @@ func (s *snapshot) flatten() error {
 	}
 	numbers := slices.Collect(maps.Keys(s.newest))
 	if s.journal != nil {
-		numbers = slices.Collect(maps.Keys(s.journal.pages))
+		numbers = slices.Collect(maps.Keys(s.journal.Pages))
 	}
 	numbers = slices.DeleteFunc(numbers, func(number uint32) bool { return number > s.pageCount })
 	slices.Sort(numbers)
-	if err := writePages(s.file.db, s, slices.Values(numbers)); err != nil {
+	if err := pageio.Write(s.file.db, s, slices.Values(numbers)); err != nil {
 		return err
 	}
 	return truncate(s.file.db, dbformat.SizeOf(s))

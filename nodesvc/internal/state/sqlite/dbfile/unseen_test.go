@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // mapFile maps the beginning of a file. Writes to the result cause no events.
@@ -38,7 +39,7 @@ func TestCommitWithoutWritersLock(t *testing.T) {
 		c.do(before)
 		f, replica := open(t, path), &copyOf{}
 		replica.follow(t, f)
-		headers := mapFile(t, path+dbpath.IndexSuffix, 2*indexHeaderSize)
+		headers := mapFile(t, path+dbpath.IndexSuffix, 2*wal.IndexHeaderSize)
 		old := bytes.Clone(headers)
 		c.do("INSERT INTO t VALUES (3)")
 		committed := bytes.Clone(headers)
@@ -99,7 +100,7 @@ func TestPaddingIsNoCommit(t *testing.T) {
 	for value := range 3 {
 		c.do("UPDATE t SET a = ?", value+10)
 	}
-	if err := f.follow(); err != nil || f.wal.frames.commits != 3 || f.wal.frames.Frames <= 3 {
-		t.Errorf("%d commits in %d frames: %v", f.wal.frames.commits, f.wal.frames.Frames, err)
+	if err := f.follow(); err != nil || f.logs.frames.Commits != 3 || f.logs.frames.Frames <= 3 {
+		t.Errorf("%d commits in %d frames: %v", f.logs.frames.Commits, f.logs.frames.Frames, err)
 	}
 }

@@ -1,4 +1,5 @@
-package dbfile
+// Package pageio writes pages into the file of a SQLite database, and has the buffers with which such files are read and written.
+package pageio
 
 import (
 	"io"
@@ -8,10 +9,11 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
-// pageBufferSize is how many bytes of pages are read or written at once. It is a multiple of every page size.
-const pageBufferSize = 256 << 10
+// BufferSize is how many bytes of pages are read or written at once. It is a multiple of every page size.
+const BufferSize = 256 << 10
 
-var buffers = sync.Pool{New: func() any { return new([pageBufferSize]byte) }}
+// Buffers has values of type *[BufferSize]byte.
+var Buffers = sync.Pool{New: func() any { return new([BufferSize]byte) }}
 
 // pageWriter writes pages. Those that follow each other are written together.
 type pageWriter struct {
@@ -20,10 +22,10 @@ type pageWriter struct {
 	end    int64 // where the next page goes that is written together with those in the buffer
 }
 
-// writePages writes some pages of content, in that order.
-func writePages(db io.WriterAt, content dbformat.Content, numbers iter.Seq[uint32]) error {
-	buffer := buffers.Get().(*[pageBufferSize]byte)
-	defer buffers.Put(buffer)
+// Write writes some pages of content, in that order.
+func Write(db io.WriterAt, content dbformat.Content, numbers iter.Seq[uint32]) error {
+	buffer := Buffers.Get().(*[BufferSize]byte)
+	defer Buffers.Put(buffer)
 	w, page := pageWriter{db: db, buffer: buffer[:0]}, make([]byte, content.PageSize())
 	for number := range numbers {
 		if err := content.ReadPage(number, page); err != nil {
@@ -36,8 +38,8 @@ func writePages(db io.WriterAt, content dbformat.Content, numbers iter.Seq[uint3
 	return w.flush()
 }
 
-// allPages yields the numbers of all pages.
-func allPages(content dbformat.Content) iter.Seq[uint32] {
+// All yields the numbers of all pages.
+func All(content dbformat.Content) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		for number := uint32(1); number <= content.PageCount() && yield(number); {
 			number++
@@ -59,5 +61,13 @@ func (w *pageWriter) write(number uint32, page []byte) error {
 func (w *pageWriter) flush() error {
 	_, err := w.db.WriteAt(w.buffer, w.end-int64(len(w.buffer)))
 	w.buffer = w.buffer[:0]
+	return err
+}
+
+// IgnoreEOF returns err, unless that is the end of a file.
+func IgnoreEOF(err error) error {
+	if err == io.EOF {
+		return nil
+	}
 	return err
 }

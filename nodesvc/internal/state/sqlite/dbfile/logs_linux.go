@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pageio"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 var (
@@ -26,10 +27,8 @@ const (
 	checksumWait = time.Second
 )
 
-var indexBlocks = sync.Pool{New: func() any { return new(indexBlock) }}
-
-// wal follows the logs of a database: one after another, because the last connection deletes each.
-type wal struct {
+// logs follows the logs of a database: one after another, because the last connection deletes each.
+type logs struct {
 	path string // of the database
 	db   *os.File
 
@@ -42,8 +41,8 @@ type wal struct {
 
 // progress is how far the open log was read.
 type progress struct {
-	header indexHeader // at the last read, if connections were using the index
-	frames frames
+	header wal.IndexHeader // at the last read, if connections were using the index
+	frames wal.Cursor
 	newest map[uint32]uint32 // page → its newest frame
 }
 
@@ -57,14 +56,14 @@ type reading struct {
 }
 
 // open goes to a position that an earlier File has read. Its frames count as committed, also if they have no checksums.
-func (w *wal) open(position Position) error {
+func (w *logs) open(position wal.Position) error {
 	err := w.log.open(w.path + dbpath.LogSuffix)
 	if w.frames.Position = position; err != nil || w.log.File == nil || position.Frames == 0 {
 		return err
 	}
-	begun, err := beginFrames(w.log)
+	begun, err := wal.Begin(w.log)
 	newest := map[uint32]uint32{}
-	if begun.Salt == position.Salt && begun.readCommitted(w.log, position.Frames, func(page uint32) { newest[page] = begun.Frames }) == nil &&
+	if begun.Salt == position.Salt && begun.ReadCommitted(w.log, position.Frames, func(page uint32) { newest[page] = begun.Frames }) == nil &&
 		begun.Position == position {
 		w.frames, w.newest = begun, newest
 	}
@@ -72,11 +71,11 @@ func (w *wal) open(position Position) error {
 }
 
 // isSame reports whether the open log is still the database's, or there still is none.
-func (w *wal) isSame() bool { return w.log.isAt(w.path + dbpath.LogSuffix) }
+func (w *logs) isSame() bool { return w.log.isAt(w.path + dbpath.LogSuffix) }
 
 // read reads what was committed since the last call, and adds its pages to p. After an error, the next call reads them again.
 // isSame is what that method has just returned.
-func (w *wal) read(p *pending, isSame bool) (found reading, err error) {
+func (w *logs) read(p *pending, isSame bool) (found reading, err error) {
 	w.isCurrent = false
 	hadLog := w.log.File != nil
 	if !isSame {
@@ -87,7 +86,7 @@ func (w *wal) read(p *pending, isSame bool) (found reading, err error) {
 		err = errors.Join(err, w.log.open(w.path+dbpath.LogSuffix))
 	}
 	if w.log.File == nil {
-		if w.frames, w.isWriting = (frames{}), false; !w.isJoined {
+		if w.frames, w.isWriting = (wal.Cursor{}), false; !w.isJoined {
 			w.index.close()
 		}
 	} else if err == nil {
@@ -102,41 +101,41 @@ func (w *wal) read(p *pending, isSame bool) (found reading, err error) {
 }
 
 // readRemoved reads the rest of a log that was deleted. Its pages are in the database by now, so it does not matter which were committed.
-func (w *wal) readRemoved(p *pending) (found reading, err error) {
-	begun, err := beginFrames(w.log)
-	continues, hasLost, continuesErr := w.continues(begun, indexHeader{})
+func (w *logs) readRemoved(p *pending) (found reading, err error) {
+	begun, err := wal.Begin(w.log)
+	continues, hasLost, continuesErr := w.continues(begun, wal.IndexHeader{})
 	if continues {
 		begun = w.frames
 	}
 	found = reading{hadCommits: continues, hasLost: hasLost}
-	err = errors.Join(err, continuesErr, begun.readRest(w.log, func(h *frameHeader) {
-		p.add(h.page())
-		found.hadCommits = found.hadCommits || h.pageCount() > 0
+	err = errors.Join(err, continuesErr, begun.ReadRest(w.log, func(h *wal.FrameHeader) {
+		p.add(h.Page())
+		found.hadCommits = found.hadCommits || h.PageCount() > 0
 	}))
 	return found, err
 }
 
 // continues reports whether the log with these headers still has the frames that were read, of which there are some. If not, hasLost says
 // that it has not restarted either.
-func (w *wal) continues(begun frames, header indexHeader) (continues, hasLost bool, err error) {
+func (w *logs) continues(begun wal.Cursor, header wal.IndexHeader) (continues, hasLost bool, err error) {
 	if w.frames.Frames == 0 || begun.Salt != w.frames.Salt {
 		return false, false, nil
 	}
-	isIntact, err := w.frames.isIntact(w.log)
-	if isIntact && (!header.isValid() || header.frames() >= w.frames.Frames) {
+	isIntact, err := w.frames.IsIntact(w.log)
+	if isIntact && (!header.IsValid() || header.Frames() >= w.frames.Frames) {
 		return true, false, nil
 	}
-	return false, true, errors.Join(err, begun.checkSalt(w.log))
+	return false, true, errors.Join(err, begun.CheckSalt(w.log))
 }
 
 // readLog reads the open log as far as it is committed.
-func (w *wal) readLog(p *pending) (found reading, err error) {
+func (w *logs) readLog(p *pending) (found reading, err error) {
 	header, err := w.readIndex()
 	if err != nil {
 		return found, err
 	}
 	next, newest, commits := w.frames, w.newest, uint32(0)
-	if found.continues = header.isValid() && header == w.header && next.Frames > 0; !found.continues {
+	if found.continues = header.IsValid() && header == w.header && next.Frames > 0; !found.continues {
 		begun, err := w.begin(header)
 		if err == nil {
 			found.continues, found.hasLost, err = w.continues(begun, header)
@@ -157,38 +156,38 @@ func (w *wal) readLog(p *pending) (found reading, err error) {
 		p.add(page)
 	}
 	found.hasCommits = next.Frames > 0
-	found.isCounted = !found.continues && header.isValid() && w.header.isValid() && header.commits()-w.header.commits() == commits+next.commits
+	found.isCounted = !found.continues && header.IsValid() && w.header.IsValid() && header.Commits()-w.header.Commits() == commits+next.Commits
 	w.frames, w.newest, w.header = next, newest, header
 	return found, nil
 }
 
 // readOverwritten reads the commits from before a restart that were not read yet. They are usually still there, after the new frames.
-func (w *wal) readOverwritten(begun frames, p *pending) (commits uint32) {
+func (w *logs) readOverwritten(begun wal.Cursor, p *pending) (commits uint32) {
 	old := w.frames
-	if isIntact, _ := old.isIntact(w.log); isIntact && old.Salt != begun.Salt {
-		_ = old.readValid(w.log, p.add) // after an error the commits do not add up
+	if isIntact, _ := old.IsIntact(w.log); isIntact && old.Salt != begun.Salt {
+		_ = old.ReadValid(w.log, p.add) // after an error the commits do not add up
 	}
-	return old.commits - w.frames.commits
+	return old.Commits - w.frames.Commits
 }
 
 // readIndex returns the header of the index if connections use it, and finds out whether one of them is writing.
-func (w *wal) readIndex() (header indexHeader, err error) {
+func (w *logs) readIndex() (header wal.IndexHeader, err error) {
 	if err := w.openIndex(); err != nil {
 		return header, err
 	}
 	w.isWriting = w.index.File != nil && dbdisk.LockedBy(w.index.File, dbdisk.Shared, dbdisk.LockWriter) == dbdisk.Exclusive // first: a commit ends before the lock does
-	if header, err = w.liveHeader(); err != nil || !header.isValid() || w.isWriting || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.LockShared) != dbdisk.Exclusive {
+	if header, err = w.liveHeader(); err != nil || !header.IsValid() || w.isWriting || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.LockShared) != dbdisk.Exclusive {
 		return header, err
 	}
 	// A connection that has turned to locking_mode=EXCLUSIVE keeps the index, but does not take the writer's lock.
-	rest, err := beginFrames(w.log)
-	if rest.Frames = header.frames(); err == nil {
-		err = rest.readRest(w.log, func(h *frameHeader) { w.isWriting = w.isWriting || h.pageCount() > 0 })
+	rest, err := wal.Begin(w.log)
+	if rest.Frames = header.Frames(); err == nil {
+		err = rest.ReadRest(w.log, func(h *wal.FrameHeader) { w.isWriting = w.isWriting || h.PageCount() > 0 })
 	}
 	return header, err
 }
 
-func (w *wal) openIndex() error {
+func (w *logs) openIndex() error {
 	if w.isJoined || w.index.isAt(w.path+dbpath.IndexSuffix) {
 		return nil
 	}
@@ -196,7 +195,7 @@ func (w *wal) openIndex() error {
 }
 
 // liveHeader returns the header of the index if connections use it. Otherwise it may be from before a crash, and the result is zero.
-func (w *wal) liveHeader() (header indexHeader, err error) {
+func (w *logs) liveHeader() (header wal.IndexHeader, err error) {
 	if w.index.File == nil {
 		return header, nil
 	}
@@ -204,11 +203,11 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 		if !w.isJoined && !dbdisk.IsIndexUsed(w.index.File) {
 			return nil
 		}
-		var info [2 * indexHeaderSize]byte
-		if _, err := w.index.ReadAt(info[:], 0); ignoreEOF(err) != nil {
+		var info [2 * wal.IndexHeaderSize]byte
+		if _, err := w.index.ReadAt(info[:], 0); pageio.IgnoreEOF(err) != nil {
 			return err
 		}
-		h, ok := parseIndex(info[:])
+		h, ok := wal.ParseIndex(info[:])
 		if ok {
 			header = h
 		} else if info != [len(info)]byte{} { // zeros: the first connection is about to read the log by its checksums
@@ -218,48 +217,43 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 	})
 	// A connection has the old index open for a moment before it locks and empties it. An index gets its log's salt only with
 	// the first commit, so it lacks that if its writer was killed just before.
-	isOfLog := header.salt() == w.frames.Salt || header.frames() == 0 && !w.header.isValid()
-	isOld := isOfLog && header.frames() < w.frames.Frames && !w.isJoined && dbdisk.LockedBy(w.index.File, dbdisk.Exclusive, dbdisk.LockInUse) != dbdisk.Shared
+	isOfLog := header.Salt() == w.frames.Salt || header.Frames() == 0 && !w.header.IsValid()
+	isOld := isOfLog && header.Frames() < w.frames.Frames && !w.isJoined && dbdisk.LockedBy(w.index.File, dbdisk.Exclusive, dbdisk.LockInUse) != dbdisk.Shared
 	if err == dbdisk.ErrBusy || isOld {
-		return indexHeader{}, nil
+		return wal.IndexHeader{}, nil
 	}
 	return header, err
 }
 
 // checkIndex returns an error if connections cannot find the frames that were read, from a block of the index on. They would read earlier
 // versions of these pages, and commit on top of them.
-func (w *wal) checkIndex(from int) error {
-	last, block := w.header.frames(), indexBlocks.Get().(*indexBlock)
-	defer indexBlocks.Put(block)
-	for number := from; w.header.isValid() && w.index.File != nil && last > 0 && number <= blockOf(last); number++ {
-		block.number = number
-		if n, err := w.index.ReadAt(block.data[:], int64(number)*indexBlockSize); n < indexBlockSize {
-			return ignoreEOF(err) // a connection has emptied it
-		}
-		if !block.has(last) {
-			if again, err := w.liveHeader(); err != nil || again != w.header { // the log may have restarted
-				return err
-			}
-			return errLogHeader
-		}
+func (w *logs) checkIndex(from int) error {
+	if !w.header.IsValid() || w.index.File == nil {
+		return nil
 	}
-	return nil
+	if lacks, err := wal.LacksFrames(w.index.File, from, w.header.Frames()); !lacks {
+		return err
+	}
+	if again, err := w.liveHeader(); err != nil || again != w.header { // the log may have restarted
+		return err
+	}
+	return errLogHeader
 }
 
 // begin returns the beginning of the log that a header of the index is about.
-func (w *wal) begin(header indexHeader) (frames, error) {
-	if header.isValid() && header.frames() == 0 {
-		return frames{}, nil
+func (w *logs) begin(header wal.IndexHeader) (wal.Cursor, error) {
+	if header.IsValid() && header.Frames() == 0 {
+		return wal.Cursor{}, nil
 	}
-	begun, err := beginFrames(w.log)
-	if err == nil && header.isValid() && (begun.pageSize == 0 || begun.Salt != header.salt()) {
+	begun, err := wal.Begin(w.log)
+	if err == nil && header.IsValid() && (begun.PageSize == 0 || begun.Salt != header.Salt()) {
 		err = w.mismatch(header)
 	}
 	return begun, err
 }
 
 // mismatch returns the error for a log that does not have what a header of the index says.
-func (w *wal) mismatch(header indexHeader) error {
+func (w *logs) mismatch(header wal.IndexHeader) error {
 	if again, err := w.liveHeader(); err != nil || again != header || !w.isSame() {
 		return errors.Join(dbformat.ErrChanged, err)
 	}
@@ -267,27 +261,27 @@ func (w *wal) mismatch(header indexHeader) error {
 }
 
 // readFrames reads on to the last commit: by the index, or without one by the checksums.
-func (w *wal) readFrames(l *frames, header indexHeader, each func(page uint32)) error {
-	if header.isValid() {
-		err := l.readCommitted(w.log, header.frames(), each)
+func (w *logs) readFrames(l *wal.Cursor, header wal.IndexHeader, each func(page uint32)) error {
+	if header.IsValid() {
+		err := l.ReadCommitted(w.log, header.Frames(), each)
 		if err == dbformat.ErrChanged {
 			err = w.mismatch(header)
 		}
 		return err
 	}
-	err := errors.Join(l.readValid(w.log, each), l.checkSalt(w.log), w.checkRest(l)) // a restart looks like the log's end
+	err := errors.Join(l.ReadValid(w.log, each), l.CheckSalt(w.log), w.checkRest(l)) // a restart looks like the log's end
 	// A connection that has come meanwhile may have a commit with checksums that is not in its index yet.
-	if again, _ := w.readIndex(); again.isValid() {
+	if again, _ := w.readIndex(); again.IsValid() {
 		return dbformat.ErrChanged
 	}
 	return err
 }
 
 // checkRest returns an error if a connection that needs no index has a commit after the last one with checksums.
-func (w *wal) checkRest(l *frames) error {
+func (w *logs) checkRest(l *wal.Cursor) error {
 	isCommitted := false
-	err := l.readRest(w.log, func(h *frameHeader) {
-		isCommitted = isCommitted || h.salt() == [8]byte{} && h.pageCount() > 0
+	err := l.ReadRest(w.log, func(h *wal.FrameHeader) {
+		isCommitted = isCommitted || h.Salt() == [8]byte{} && h.PageCount() > 0
 	})
 	if !isCommitted || w.index.File != nil || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.LockShared) != dbdisk.Exclusive {
 		return err
@@ -298,7 +292,7 @@ func (w *wal) checkRest(l *frames) error {
 	return errNoChecksums
 }
 
-func (w *wal) close() {
+func (w *logs) close() {
 	w.log.close()
 	w.index.close()
 }

@@ -1,4 +1,4 @@
-package dbfile
+package btree
 
 import (
 	"encoding/binary"

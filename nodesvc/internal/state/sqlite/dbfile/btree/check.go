@@ -1,4 +1,6 @@
-package dbfile
+// Package btree checks that the pages of a SQLite database fit together as b-trees, overflow chains and a free list:
+// https://sqlite.org/fileformat2.html#b_tree_pages. It reads no rows except those of the schema.
+package btree
 
 import (
 	"encoding/binary"
@@ -6,28 +8,29 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
 // depthMax is how deep SQLite lets a b-tree become.
 const depthMax = 20
 
-// CheckStructure returns ErrDamaged unless the pages of a database fit together: its size is that of its header, the b-trees of all
+// Check returns ErrDamaged unless the pages of a database fit together: its size is that of its header, the b-trees of all
 // tables and indexes can be walked, and no page is used twice. Like PRAGMA quick_check, it does not compare indexes with tables. Unlike
 // it, it needs none of the service's extensions.
-func CheckStructure(content dbformat.Content) error {
-	return new(shapes).check(content, &hashes{}, &hashes{})
+func Check(content dbformat.Content) error {
+	return new(Shapes).Check(content, &pagehash.Table{}, &pagehash.Table{})
 }
 
-// shapes are what earlier checks have read of the pages, so that the next one reads only those that have changed.
-type shapes struct {
-	hashes hashes // of the pages as they were read; inverted for overflow pages
+// Shapes are what earlier checks have read of the pages, so that the next one reads only those that have changed.
+type Shapes struct {
+	hashes pagehash.Table // of the pages as they were read; inverted for overflow pages
 	links  map[uint32][]links
 }
 
-// check is CheckStructure for a database whose pages had some hashes before, and have others now. A fault counts only if one of the pages
+// Check is the function Check for a database whose pages had some hashes before, and have others now. A fault counts only if one of the pages
 // that it concerns may have changed. So a database that was damaged when it came into the cluster can still be written.
-func (s *shapes) check(content dbformat.Content, before, now *hashes) error {
-	if s.hashes.resize(content.PageCount()); s.links == nil {
+func (s *Shapes) Check(content dbformat.Content, before, now *pagehash.Table) error {
+	if s.hashes.Resize(content.PageCount()); s.links == nil {
 		s.links = map[uint32][]links{}
 	}
 	first := make([]byte, content.PageSize())
@@ -40,11 +43,11 @@ func (s *shapes) check(content dbformat.Content, before, now *hashes) error {
 	if first[dbformat.FormatAt+1] > dbformat.FormatWAL || [3]byte(first[dbformat.FractionsAt:]) != dbformat.Fractions {
 		return fmt.Errorf("%w: page 1 has a header that SQLite does not accept", dbformat.ErrDamaged)
 	}
-	w := walker{shapes: s, content: content, before: before, now: now, usable: len(first) - int(first[dbformat.ReservedAt])}
+	w := walker{Shapes: s, content: content, before: before, now: now, usable: len(first) - int(first[dbformat.ReservedAt])}
 	if count := dbformat.DeclaredPages(first); count > content.PageCount() || w.usable < 480 {
 		return fmt.Errorf("%w: it has %d pages of %d", dbformat.ErrDamaged, content.PageCount(), count)
 	}
-	h := head(first)
+	h := pagehash.Header(first)
 	w.parents, w.page, w.inPage = make([]uint32, content.PageCount()+1), first, 1
 	w.tree(1, 1, 0, true)
 	for _, root := range w.roots {
@@ -59,9 +62,9 @@ func (s *shapes) check(content dbformat.Content, before, now *hashes) error {
 
 // walker visits each page that is in use.
 type walker struct {
-	*shapes
+	*Shapes
 	content     dbformat.Content
-	before, now *hashes
+	before, now *pagehash.Table
 	usable      int         // bytes of a page, without those that an extension has reserved
 	parents     []uint32    // by page: the one that leads to it; 0: none so far
 	roots       [][2]uint32 // pages of the schema, and the first pages of the tables and indexes that they name
@@ -71,7 +74,7 @@ type walker struct {
 }
 
 func (w *walker) mayHaveChanged(number uint32) bool {
-	return w.now.of(number) != w.before.of(number) || w.before.known == 0
+	return w.now.Of(number) != w.before.Of(number) || w.before.IsEmpty()
 }
 
 // fail records a fault of a page, unless all pages that it concerns are as they were.
@@ -105,10 +108,10 @@ func (w *walker) read(number uint32) []byte {
 
 // remember keeps the links of a page for as long as it has a hash.
 func (w *walker) remember(number uint32, hash uint64, found []links) {
-	if w.err != nil || w.now.of(number) == 0 {
+	if w.err != nil || w.now.Of(number) == 0 {
 		hash = 0
 	}
-	if w.hashes.set(number, hash); found == nil {
+	if w.hashes.Set(number, hash); found == nil {
 		delete(w.links, number)
 	} else {
 		w.links[number] = found
@@ -123,7 +126,7 @@ func (w *walker) tree(parent, number uint32, depth int, isSchema bool) {
 		return
 	}
 	var rows [][]byte // of the schema, one for each of the links
-	if hash := w.now.of(number); isSchema || hash == 0 || hash != w.hashes.of(number) {
+	if hash := w.now.Of(number); isSchema || hash == 0 || hash != w.hashes.Of(number) {
 		var found []links
 		start := 0
 		if number == 1 {
@@ -157,7 +160,7 @@ func (w *walker) tree(parent, number uint32, depth int, isSchema bool) {
 // chain walks the overflow pages of a cell. It appends their bytes to payload, unless that is nil.
 func (w *walker) chain(parent uint32, l links, payload []byte) []byte {
 	for rest, number := int(l.rest), l.overflow; rest > 0 && w.use(parent, number); rest -= w.usable - 4 {
-		if hash := ^w.now.of(number); payload != nil || hash != w.hashes.of(number) {
+		if hash := ^w.now.Of(number); payload != nil || hash != w.hashes.Of(number) {
 			page := w.read(number)
 			if w.remember(number, hash, []links{{overflow: binary.BigEndian.Uint32(page)}}); payload != nil {
 				payload = append(payload, page[4:]...)
@@ -215,7 +218,7 @@ func (w *walker) pointerMaps() {
 	const entrySize, kindFree, kindMax = 5, 2, 5 // the kinds up to kindFree have no parents
 	for first, step := uint32(2), uint32(w.usable/entrySize+1); first < w.content.PageCount(); first += step {
 		number := first
-		if number == lockPage(len(w.page)) {
+		if number == dbformat.LockPage(len(w.page)) {
 			number++
 		}
 		for of := number + 1; of < first+step && of <= w.content.PageCount() && w.mayHaveChanged(number); of++ {
