@@ -18,7 +18,7 @@ var damageMutants = []damageMutant{
 	{mutant{"trusts-standbys", "nodesvc/internal/state/sqlite/standbycheck.go", "if changed.all {", "if true || changed.all {"},
 		"failed", "sqlite/idle/standby/older"},
 	// Every page that differs counts as a write, also if no log has named it.
-	{mutant{"skips-structure", "nodesvc/internal/state/sqlite/dbfile/changes_linux.go", "case c.isSame || s.pageCount == 0 ||", "case true || c.isSame || s.pageCount == 0 ||"},
+	{mutant{"skips-structure", "nodesvc/internal/state/sqlite/dbfile/compare_linux.go", "case c.isSame || s.pageCount == 0 ||", "case true || c.isSame || s.pageCount == 0 ||"},
 		"failed", "(per-key|sqlite)/busy/db-(delete|memory)/zero"},
 	// A member starts with an older copy of its log.
 	{mutant{"trusts-older-raft-logs", "controlplane/internal/consensus/receipt.go", "	if raw == nil {", "	if true || raw == nil {"},

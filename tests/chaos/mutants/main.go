@@ -81,9 +81,9 @@ var auditMutants = []mutant{
 	// The pages of every fifth commit are not read.
 	{"drops-commits", "nodesvc/internal/state/sqlite/dbfile/logs_linux.go", "uint32(len(pages)-1-i)\n\t\tp.add(page)", "uint32(len(pages)-1-i)\n\t\tif next.Commits%5 != 0 {\n\t\t\tp.add(page)\n\t\t}"},
 	// Every third page that a log has named is read, and not sent.
-	{"drops-pages", "nodesvc/internal/state/sqlite/dbfile/changes_linux.go", "if hash == f.accepted.hashes.Of(number) &&", "if f.pending.extent == extentNamed && number%3 == 0 && number <= f.accepted.pageCount || hash == f.accepted.hashes.Of(number) &&"},
+	{"drops-pages", "nodesvc/internal/state/sqlite/dbfile/compare_linux.go", "if hash == f.accepted.hashes.Of(number) &&", "if f.pending.extent == extentNamed && number%3 == 0 && number <= f.accepted.pageCount || hash == f.accepted.hashes.Of(number) &&"},
 	// A database never becomes shorter.
-	{"drops-truncations", "nodesvc/internal/state/sqlite/dbfile/changes_linux.go", "accepted{pageSize: s.pageSize, pageCount: s.pageCount,", "accepted{pageSize: s.pageSize, pageCount: max(s.pageCount, old.pageCount),"},
+	{"drops-truncations", "nodesvc/internal/state/sqlite/dbfile/compare_linux.go", "accepted{pageSize: s.pageSize, pageCount: s.pageCount,", "accepted{pageSize: s.pageSize, pageCount: max(s.pageCount, old.pageCount),"},
 }
 
 // chaosVariables returns the settings of a chaos run with the mutant's binary.

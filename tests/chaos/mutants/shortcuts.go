@@ -13,9 +13,9 @@ var shortcuts = []shortcut{
 		// A journal counts as complete although the events show further writes.
 		{"trusts-any-events", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", "max(events.journals.gap, events.foreign,", "max(events.foreign,"},
 		// A journal counts as complete although its transaction has begun at another change counter.
-		{"trusts-any-counter", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", " || written.Counter != f.journals.counter", ""},
+		{"trusts-any-counter", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", " || written.Counter != j.counter", ""},
 		// An open transaction counts as the one that was open at the last look, although that one has committed.
-		{"trusts-any-snapshot", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", "dbformat.CounterAt:]) == f.journals.counter", "dbformat.CounterAt:]) >= f.journals.counter"},
+		{"trusts-any-snapshot", "nodesvc/internal/state/sqlite/dbfile/journals_linux.go", "dbformat.CounterAt:]) == j.counter", "dbformat.CounterAt:]) >= j.counter"},
 		// The free pages that a transaction has filled are not read.
 		{"forgets-free-pages", "nodesvc/internal/state/sqlite/dbfile/journal/written.go", "w.addFree(page, j.PageCount)", "w.addFree(page, 0)"},
 	}},

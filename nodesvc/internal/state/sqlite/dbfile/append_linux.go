@@ -1,6 +1,9 @@
 package dbfile
 
 import (
+	"crypto/rand"
+	"encoding/binary"
+
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
@@ -31,4 +34,19 @@ func (w *logs) append(content dbformat.Content, numbers []uint32) error {
 	}
 	_, err := w.index.WriteAt(header[:], 0)
 	return err
+}
+
+// discard ends the log or journal. The caller has locked everyone out.
+func (w *logs) discard(held hold) error {
+	if held == holdAlone {
+		return dbdisk.RemoveBesides(w.path)
+	}
+	// The index goes first: if the process ends after it, no connection reads the old log.
+	var random [12]byte
+	rand.Read(random[:])
+	info := wal.EmptyIndex([8]byte(random[:]), binary.NativeEndian.Uint32(random[8:]))
+	if _, err := w.index.WriteAt(info[:], 0); err != nil || w.log.File == nil {
+		return err
+	}
+	return w.log.Truncate(0)
 }

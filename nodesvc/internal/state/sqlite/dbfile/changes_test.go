@@ -87,7 +87,7 @@ func TestOnlyNamedPagesAreRead(t *testing.T) {
 	f = reopen(t, f)
 	expect := func(what string) {
 		t.Helper()
-		if err := f.follow(); err != nil || f.pending.extent != extentNamed {
+		if err := f.follower.follow(); err != nil || f.pending.extent != extentNamed {
 			t.Fatalf("%s: all pages would be read (%v)", what, err)
 		}
 		replica.follow(t, f)

@@ -9,10 +9,19 @@
 // In WAL mode SQLite changes a database only by appending commits, and drops them from the log only after it has written them to the
 // file. So the log names every changed page if the file is unwritten, if the log continues the position, if the same live index counts
 // exactly the commits that were found, or if the events show that only the logs that were read can have been copied. A rollback journal
-// that SQLite has deleted can name the pages too (journals_linux.go). In every other case, all pages are compared. File.follow is that rule.
+// that SQLite has deleted can name the pages too (journals_linux.go). In every other case, all pages are compared. follower.follow is that rule.
 //
 // A page that a log has named is a write. Others that differ are suspects. They count only if they fit into the database's structure
 // (package btree), and Changes.Judge says whether a write explains them.
+//
+// A File has the accepted state and the pending pages. Its parts work on them, under its lock:
+//
+//	locks      which of SQLite's locks it has                         locks_linux.go
+//	follower   how far it has looked at the files                     follow_linux.go
+//	logs       the open log and its index, and how far they are read  logs_linux.go, package wal
+//	journals   the rollback journal that it keeps open                journals_linux.go, package journal
+//	comparer   the Changes that are being read                        compare_linux.go, package pagehash
+//	habits     whether a switch to WAL mode pays                      switch_linux.go
 //
 // It works on Linux, where locks can belong to an open file instead of a process. SQLite's own locks vanish when any
 // descriptor of the file is closed in the process.

@@ -12,9 +12,6 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
-	"github.com/stead-io/stead/internal/sqlite/dbpath"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
@@ -25,36 +22,18 @@ type File struct {
 	path     string // without a symbolic link as its last element: the log is beside this one
 	activity *Activity
 
-	mu          sync.Mutex
-	db          *os.File
-	stat        unix.Stat_t // when Replaced was last called
-	logs        logs
-	journals    journals
-	hold        hold
-	readerIndex *os.File // has a lock of holdReader
-	habits      habits
-
-	looked   look // when the files were last followed
+	mu       sync.Mutex // also guards all parts
+	db       *os.File
+	stat     unix.Stat_t // when Replaced was last called
 	accepted accepted
-	shapes   btree.Shapes
-	pending  pending  // what lies between the two
-	current  *Changes // that were returned, and are not accepted yet
+	pending  pending // what lies between that and the follower's last look
 
-	comparedAt time.Time // when all pages were last compared, or the File was opened
-	openUntil  uint64    // just after the last look that has found a transaction open, which commits without another event
-}
-
-// accepted is what is known of the state that was accepted or put last.
-type accepted struct {
-	Mark
-	moment    uint64 // at which the mark was taken
-	pageSize  int
-	pageCount uint32 // 0: not known
-	head      pagehash.Header
-	counter   uint32 // at most the file's change counter. That in head may be the store's
-	hashes    pagehash.Table
-
-	isDistrusted bool // see Distrust
+	locks    locks
+	follower follower
+	logs     logs
+	journals journals
+	comparer comparer
+	habits   habits
 }
 
 // Open opens the database at path to follow what others commit. It changes nothing. known is what the files were like when the
@@ -78,7 +57,9 @@ func openAt(path, real string, activity *Activity, known Mark) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{name: path, path: real, activity: activity, db: db, logs: logs{path: real, db: db}, comparedAt: time.Now()}
+	f := &File{name: path, path: real, activity: activity, db: db, logs: logs{path: real, db: db}}
+	f.locks.file, f.follower.file, f.journals.file = f, f, f
+	f.comparer = comparer{file: f, comparedAt: time.Now()}
 	if err := f.open(known); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot open %s: %w", path, err), f.Close())
 	}
@@ -94,7 +75,7 @@ func (f *File) open(known Mark) error {
 	}
 	f.accepted.Mark = known
 	f.activity.update(func() { f.accepted.moment = f.activity.marked })
-	if f.looked = (look{f.accepted.moment, known.withoutLog()}); known.Inode != f.stat.Ino {
+	if f.follower.looked = (look{f.accepted.moment, known.withoutLog()}); known.Inode != f.stat.Ino {
 		f.pending.widen(extentForeign)
 		known.Position = wal.Position{}
 	} else if h, err := dbformat.ReadHeader(f.db); err == nil && stampOf(&f.stat) == known.withoutLog() {
@@ -114,28 +95,18 @@ func (f *File) Follow() (isUrgent bool) {
 		return false
 	}
 	f.habits.observe(f.db)
-	if max(f.stat.Size, f.looked.file.Size) <= SmallMax && !f.journals.isFollowing {
+	if max(f.stat.Size, f.follower.looked.file.Size) <= SmallMax && !f.journals.isFollowing {
 		return false
 	}
-	_ = f.follow() // the next call of Changes returns the error
-	f.beginJournals()
-	f.awaitLog()
+	_ = f.follower.follow() // the next call of Changes returns the error
+	f.journals.begin()
+	f.follower.awaitLog()
 	return true
 }
 
 // isBusy reports whether the File cannot take a look now: it is closed, has locks, or its changes are still being read.
 func (f *File) isBusy() bool {
-	return f.db == nil || f.hold != holdNone || f.current != nil && f.current.snapshot != nil
-}
-
-// awaitLog creates the next log of a large database, as SQLite would. So the File has it open, however briefly it exists.
-func (f *File) awaitLog() {
-	if f.stat.Size < largeMin || f.logs.log.File != nil {
-		return
-	}
-	if h, err := dbformat.ReadHeader(f.db); err == nil && h.WAL && !f.replaced() && createBeside(f.path+dbpath.LogSuffix, f.db) == nil {
-		_ = f.follow() // without the log, all pages are compared
-	}
+	return f.db == nil || f.locks.hold != holdNone || f.comparer.current != nil && f.comparer.current.snapshot != nil
 }
 
 // Replaced reports whether the path leads to another file now, or to none.
@@ -196,13 +167,6 @@ func (f *File) IsWriting() bool {
 	return f.logs.isWriting || f.pending.isAttached
 }
 
-// Mark returns the mark of the state that was accepted or put last.
-func (f *File) Mark() Mark {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.accepted.Mark
-}
-
 // Close closes the files. The service's connections stay open.
 func (f *File) Close() error {
 	f.mu.Lock()
@@ -210,7 +174,7 @@ func (f *File) Close() error {
 	if f.db == nil {
 		return fs.ErrClosed
 	}
-	f.endReading()
+	f.comparer.endReading()
 	if !f.pending.isEmpty() || f.logs.isWriting { // neither need have an event
 		f.activity.Lose()
 	}

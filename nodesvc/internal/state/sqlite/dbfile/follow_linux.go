@@ -7,12 +7,21 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // eventWait is how long a write of a checkpoint may take. Linux sets the file's time before the write, and sends the event after it.
 const eventWait = time.Second
+
+// follower looks at the files, and adds to the File's pending pages what may have changed since its last look. It compares no pages.
+type follower struct {
+	file      *File
+	looked    look   // when the files were last followed
+	openUntil uint64 // just after the last look that has found a transaction open, which commits without another event
+}
 
 // look says how far the files were followed. Both parts are from before the log was read.
 type look struct {
@@ -21,32 +30,33 @@ type look struct {
 }
 
 // lookNow reads the stamp last, so that a write which changes it later also has a later event.
-func (f *File) lookNow() look { return look{f.activity.read().now, f.stampNow()} }
+func (fo *follower) lookNow() look { return look{fo.file.activity.read().now, fo.stampNow()} }
 
 // follow adds to the pending pages what may have changed since the last look. The package's comment says why that is all.
 //
 // A look that overlaps a checkpoint may see writes without the commits or events that explain them. It is repeated, because a comparison
 // of all pages takes long, and takes a flipped bit for a write.
-func (f *File) follow() error {
-	if err := dbdisk.Retry(eventWait, func() error { return f.followOnce(true) }); err != dbdisk.ErrBusy {
+func (fo *follower) follow() error {
+	if err := dbdisk.Retry(eventWait, func() error { return fo.followOnce(true) }); err != dbdisk.ErrBusy {
 		return err
 	}
-	return f.followOnce(false)
+	return fo.followOnce(false)
 }
 
 // followOnce takes one look. With mayRepeat, it may take that back, and return errLocked.
-func (f *File) followOnce(mayRepeat bool) error {
-	before, now := f.looked, f.lookNow()
+func (fo *follower) followOnce(mayRepeat bool) error {
+	f := fo.file
+	before, now := fo.looked, fo.lookNow()
 	if now == before && f.logs.isCurrent && !f.logs.isWriting {
 		return nil
 	}
-	if f.followJournals() {
-		f.markIfAccepted()
+	if f.journals.follow() {
+		fo.markIfAccepted()
 		return nil
 	}
 	isSameLog := f.logs.isSame()
 	if !isSameLog { // the checkpoint that has removed a log belongs to the look that reads its rest
-		now = f.lookNow()
+		now = fo.lookNow()
 	}
 	file, events, earlier := now.file, f.activity.soFar(), f.logs.progress
 	found, err := f.logs.read(&f.pending, isSameLog)
@@ -54,16 +64,16 @@ func (f *File) followOnce(mayRepeat bool) error {
 		return err
 	}
 	if f.logs.isWriting {
-		f.openUntil = now.moment + 1
+		fo.openUntil = now.moment + 1
 	}
 	if !found.continues { // a log shows its restart before the event does, but after the events of the checkpoint
-		file, events = f.stampNow(), f.activity.read()
+		file, events = fo.stampNow(), f.activity.read()
 	}
 	isWritten := file != before.file || events.write > before.moment
 	isCounted := found.isCounted && events.index <= before.moment
 	wasRead := found.hadCommits || found.hasCommits && events.logRemoval <= before.moment // the log that a checkpoint has copied
 	mayRepeat = mayRepeat && isSameLog && f.logs.log.File != nil && !found.hasLost && events.gap <= before.moment
-	if isCopied := f.isLogCopied(before, events, found); isCopied || events.foreign > before.moment {
+	if isCopied := fo.isLogCopied(before, events, found); isCopied || events.foreign > before.moment {
 		f.pending.suspect(extentForeign)
 		f.pending.hasCopiedLog = f.pending.hasCopiedLog || isCopied
 	} else if isWritten && file.Size <= SmallMax {
@@ -74,30 +84,32 @@ func (f *File) followOnce(mayRepeat bool) error {
 		f.pending.widen(extentForeign)
 	case !isWritten, found.continues, isCounted:
 	case wasRead && events.write > before.moment && events.gap <= before.moment:
-	case mayRepeat && f.pending.extent == extentNamed && f.overlapsCheckpoint(now, found.hasCommits && events.write <= before.moment):
+	case mayRepeat && f.pending.extent == extentNamed && fo.overlapsCheckpoint(now, found.hasCommits && events.write <= before.moment):
 		f.logs.progress = earlier
 		return dbdisk.ErrLocked
 	default:
 		f.pending.widen(extentAny)
 	}
-	if found.hasLost || !found.continues && !isCounted && !isWritten && f.lacks(earlier.frames.Position, before) {
+	if found.hasLost || !found.continues && !isCounted && !isWritten && fo.lacks(earlier.frames.Position, before) {
 		f.pending.damage = errLostCommits
 	}
-	f.looked = now
-	f.markIfAccepted()
+	fo.looked = now
+	fo.markIfAccepted()
 	return nil
 }
 
 // markIfAccepted takes the mark of the last look, unless that has found changes.
-func (f *File) markIfAccepted() {
-	if f.pending.isEmpty() && f.current == nil {
-		f.setMark(f.markNow())
+func (fo *follower) markIfAccepted() {
+	f := fo.file
+	if f.pending.isEmpty() && f.comparer.current == nil {
+		fo.setMark(fo.markNow())
 	}
 }
 
 // isLogCopied reports whether a log has come since a look that no connection has written, such as one from a backup. SQLite would take its
 // frames for commits. A connection makes an index before it writes a log, or else keeps the database locked until it has copied the log back.
-func (f *File) isLogCopied(before look, events moments, found reading) bool {
+func (fo *follower) isLogCopied(before look, events moments, found reading) bool {
+	f := fo.file
 	isUnindexed := events.unindexed > before.moment
 	isMovedIn := found.hasCommits && events.logArrival > max(before.moment, events.logWrite, events.index) && events.loss <= before.moment
 	switch {
@@ -113,57 +125,61 @@ func (f *File) isLogCopied(before look, events moments, found reading) bool {
 }
 
 // overlapsCheckpoint reports whether a checkpoint may have gone on since a look, or may still send the event that the look lacks.
-func (f *File) overlapsCheckpoint(l look, lacksEvent bool) bool {
-	isCopying, events := f.isCopying(), f.activity.read() // in this order: a checkpoint keeps its locks until its events are sent
-	return isCopying && lacksEvent || max(events.write, events.logRemoval) > l.moment || f.stampNow() != l.file
+func (fo *follower) overlapsCheckpoint(l look, lacksEvent bool) bool {
+	isCopying, events := fo.isCopying(), fo.file.activity.read() // in this order: a checkpoint keeps its locks until its events are sent
+	return isCopying && lacksEvent || max(events.write, events.logRemoval) > l.moment || fo.stampNow() != l.file
 }
 
 // lacks reports whether the commit at a position that the log no longer has was not copied to the file either, which is as it was at a
 // look.
-func (f *File) lacks(position wal.Position, before look) bool {
+func (fo *follower) lacks(position wal.Position, before look) bool {
+	f := fo.file
 	number := (*wal.FrameHeader)(&position.Last).Page()
 	if position.Frames == 0 || f.logs.newest[number] != 0 {
 		return false
 	}
 	page := make([]byte, f.PageSize())
 	_, err := f.db.ReadAt(page, int64(number-1)*int64(len(page)))
-	return (err != nil || pagehash.Of(number, page) != position.LastPage) && f.stampNow() == before.file && f.activity.read().write <= before.moment
+	return (err != nil || pagehash.Of(number, page) != position.LastPage) && fo.stampNow() == before.file && f.activity.read().write <= before.moment
 }
 
 // stampNow returns the stamp of the database's own file.
-func (f *File) stampNow() Stamp {
+func (fo *follower) stampNow() Stamp {
 	var s unix.Stat_t
-	_ = unix.Fstat(int(f.db.Fd()), &s) // the descriptor is valid
+	_ = unix.Fstat(int(fo.file.db.Fd()), &s) // the descriptor is valid
 	return stampOf(&s)
 }
 
 // markNow returns the mark of the last look, without a sum, and its moment.
-func (f *File) markNow() (Mark, uint64) {
-	mark := Mark{Stamp: f.looked.file, Position: f.logs.frames.Position}
+func (fo *follower) markNow() (Mark, uint64) {
+	f := fo.file
+	mark := Mark{Stamp: fo.looked.file, Position: f.logs.frames.Position}
 	if log := f.logs.log.stamp; log.Size > 0 {
 		mark.LogSize, mark.LogWritten = log.Size, log.Written
 	}
-	return mark, f.looked.moment
+	return mark, fo.looked.moment
 }
 
 // setMark says that the accepted state is that of a look.
-func (f *File) setMark(mark Mark, moment uint64) {
+func (fo *follower) setMark(mark Mark, moment uint64) {
+	f := fo.file
 	f.accepted.Stamp, f.accepted.Position, f.accepted.moment = mark.Stamp, mark.Position, moment
 	f.activity.update(func() { f.activity.marked = moment })
 }
 
 // resume follows the files from their present state on, which is the File's own work. It has others locked out.
-func (f *File) resume() error {
-	f.stopJournals()
+func (fo *follower) resume() error {
+	f := fo.file
+	f.journals.stop()
 	f.journals.next.close()
-	f.logs.progress, f.looked = progress{}, f.lookNow()
+	f.logs.progress, fo.looked = progress{}, fo.lookNow()
 	f.replaced() // for Info
 	if _, err := f.logs.read(&pending{}, f.logs.isSame()); err != nil {
 		return err
 	}
 	f.activity.update(func() { f.activity.hasFrames, f.activity.isOpen = f.logs.frames.Frames > 0, false })
 	if f.pending.isEmpty() {
-		f.setMark(f.markNow())
+		fo.setMark(fo.markNow())
 	}
 	return nil
 }
@@ -173,8 +189,19 @@ func (f *File) resume() error {
 func (f *File) Pending() (isNamed func(page uint32) bool, isAll, isAny bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endReading()
-	isAll = f.follow() != nil || f.pending.extent != extentNamed || f.pending.damage != nil || f.pending.isOwed
+	f.comparer.endReading()
+	isAll = f.follower.follow() != nil || f.pending.extent != extentNamed || f.pending.damage != nil || f.pending.isOwed
 	named := pending{pages: maps.Clone(f.pending.pages)}
 	return named.has, isAll, isAll || len(named.pages) > 0
+}
+
+// awaitLog creates the next log of a large database, as SQLite would. So the File has it open, however briefly it exists.
+func (fo *follower) awaitLog() {
+	f := fo.file
+	if f.stat.Size < largeMin || f.logs.log.File != nil {
+		return
+	}
+	if h, err := dbformat.ReadHeader(f.db); err == nil && h.WAL && !f.replaced() && createBeside(f.path+dbpath.LogSuffix, f.db) == nil {
+		_ = fo.follow() // without the log, all pages are compared
+	}
 }

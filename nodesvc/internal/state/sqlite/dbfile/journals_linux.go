@@ -25,6 +25,8 @@ const journalsMin = 256 << 10
 //
 // While a transaction is open, Changes returns the state before it, if that has the same counter.
 type journals struct {
+	file *File
+
 	next  beside
 	after uint64 // the removal that has preceded it
 
@@ -33,17 +35,18 @@ type journals struct {
 	hasNamed    bool   // they have named a commit since then
 }
 
-// beginJournals begins to follow the journals, if the database deletes them and no transaction has begun to write it.
-func (f *File) beginJournals() {
-	mayPay := f.activity.FollowsJournals && f.looked.file.Size >= journalsMin && f.logs.log.File == nil && f.stat.Nlink == 1
-	if !mayPay || f.journals.isFollowing || !f.activity.soFar().journals.areDeleted() {
+// begin begins to follow the journals, if the database deletes them and no transaction has begun to write it.
+func (j *journals) begin() {
+	f := j.file
+	mayPay := f.activity.FollowsJournals && f.follower.looked.file.Size >= journalsMin && f.logs.log.File == nil && f.stat.Nlink == 1
+	if !mayPay || j.isFollowing || !f.activity.soFar().journals.areDeleted() {
 		return
 	}
 	h, err := dbformat.ReadHeader(f.db)
 	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive // a write shows before its event does
 	if err == nil && !h.WAL && !isLocked && f.activity.read().journals.phase < journalInUse {
-		f.journals.isFollowing = true
-		f.journals.counter = h.Counter
+		j.isFollowing = true
+		j.counter = h.Counter
 	}
 }
 
@@ -59,26 +62,26 @@ func (f *File) AwaitJournal() {
 	if f.isBusy() {
 		return
 	}
-	f.beginJournals()
+	f.journals.begin()
 	if !f.journals.isFollowing {
 		return
 	}
-	_ = f.follow() // the next call of Changes returns the error
-	f.beginJournals()
-	f.openJournal()
+	_ = f.follower.follow() // the next call of Changes returns the error
+	f.journals.begin()
+	f.journals.openNext()
 	isMissing := f.journals.isFollowing && f.journals.next.File == nil && f.activity.soFar().journals.areDeleted()
 	if !isMissing || f.replaced() || f.stat.Mode&0o200 == 0 { // the journal gets that mode, and would keep it
 		return
 	}
 	f.activity.update(func() { f.activity.expectsJournal = true })
 	_ = createBeside(f.path+dbpath.JournalSuffix, f.db) // without a journal, all pages are compared
-	f.openJournal()
+	f.journals.openNext()
 	f.activity.update(func() { f.activity.expectsJournal = false })
 }
 
-// openJournal opens the journal that is there, unless one is open. Linux has the event of a removal before it lets the next file come.
-func (f *File) openJournal() {
-	j := &f.journals
+// openNext opens the journal that is there, unless one is open. Linux has the event of a removal before it lets the next file come.
+func (j *journals) openNext() {
+	f := j.file
 	if j.next.File != nil {
 		return
 	}
@@ -89,41 +92,41 @@ func (f *File) openJournal() {
 	}
 }
 
-// followJournals takes a look, if journals name all writes since the last one.
-func (f *File) followJournals() (areNamed bool) {
-	j := &f.journals
+// follow takes a look, if journals name all writes since the last one.
+func (j *journals) follow() (areNamed bool) {
+	f := j.file
 	if !j.isFollowing && j.next.File == nil {
 		return false
 	}
 	events := f.activity.read()
-	now := look{events.now, f.stampNow()}
-	areNamed = j.isFollowing && f.addCommit(events)
+	now := look{events.now, f.follower.stampNow()}
+	areNamed = j.isFollowing && j.addCommit(events)
 	if j.after != events.journals.removal || f.logs.log.File != nil {
 		j.next.close()
 	}
 	if areNamed {
-		f.openJournal()
-		areNamed = f.noteOpenTransaction(now, events)
+		j.openNext()
+		areNamed = j.noteOpenTransaction(now, events)
 	}
 	if areNamed {
-		f.looked = now
+		f.follower.looked = now
 		return true
 	}
-	f.stopJournals()
+	j.stop()
 	return false
 }
 
 // addCommit adds the pages of the transaction that has committed since the last look, if there is one. It reports whether the events
 // show no other writes, except those of a transaction that is open.
-func (f *File) addCommit(events moments) bool {
-	j := &f.journals
-	if max(events.journals.gap, events.foreign, events.loss, events.logArrival, events.logWrite) > f.looked.moment {
+func (j *journals) addCommit(events moments) bool {
+	f := j.file
+	if max(events.journals.gap, events.foreign, events.loss, events.logArrival, events.logWrite) > f.follower.looked.moment {
 		return false
 	}
-	if events.journals.commit <= f.looked.moment {
+	if events.journals.commit <= f.follower.looked.moment {
 		return true
 	}
-	if j.next.File == nil || j.after != events.journals.commitAfter || !f.addJournal() {
+	if j.next.File == nil || j.after != events.journals.commitAfter || !j.addJournal() {
 		return false
 	}
 	j.counter++
@@ -133,9 +136,9 @@ func (f *File) addCommit(events moments) bool {
 }
 
 // noteOpenTransaction notes whether a transaction has written pages that its journal will name. It returns false if none explains a write.
-func (f *File) noteOpenTransaction(now look, events moments) bool {
-	j := &f.journals
-	lacksEvent := now.file != f.looked.file && events.write <= f.looked.moment
+func (j *journals) noteOpenTransaction(now look, events moments) bool {
+	f := j.file
+	lacksEvent := now.file != f.follower.looked.file && events.write <= f.follower.looked.moment
 	if events.journals.phase < journalInUse && !lacksEvent && !f.pending.isOwed {
 		return true
 	}
@@ -144,22 +147,23 @@ func (f *File) noteOpenTransaction(now look, events moments) bool {
 }
 
 // addJournal adds the pages that the transaction of a deleted journal may have written, and reports whether these are all.
-func (f *File) addJournal() bool {
-	file := f.journals.next.File
-	size := f.stampNow().Size
+func (j *journals) addJournal() bool {
+	f := j.file
+	file := j.next.File
+	size := f.follower.stampNow().Size
 	info, err := file.Stat()
 	if err != nil || info.Size() > size/2 { // comparing all costs no more
 		return false
 	}
 	written, err := journal.ReadWritten(file, size)
-	if err != nil || written == nil || written.Counter != f.journals.counter {
+	if err != nil || written == nil || written.Counter != j.counter {
 		return false
 	}
 	h, err := dbformat.ReadHeader(f.db)
 	if err != nil || h.WAL || h.Counter == written.Counter {
 		return false
 	}
-	f.checkFormer(file, written)
+	j.checkFormer(file, written)
 	for number := range written.Journaled {
 		f.pending.add(number)
 	}
@@ -170,10 +174,11 @@ func (f *File) addJournal() bool {
 }
 
 // checkFormer has the changes judged if a transaction has found another page than the replicas have. Its commit would hide that.
-func (f *File) checkFormer(file *os.File, written *journal.Written) {
+func (j *journals) checkFormer(file *os.File, written *journal.Written) {
+	f := j.file
 	changed := []*pending{&f.pending}
-	if f.current != nil {
-		changed = append(changed, &f.current.covered)
+	if f.comparer.current != nil {
+		changed = append(changed, &f.comparer.current.covered)
 	}
 	for number, former := range written.Journaled {
 		accepted := f.accepted.hashes.Of(number)
@@ -194,30 +199,32 @@ func (f *File) checkFormer(file *os.File, written *journal.Written) {
 
 // checkOwed is called with a snapshot. If a transaction was open at the last look, the snapshot has to leave that one out. It does not if
 // the transaction has committed, although the next one may have a journal by now.
-func (f *File) checkOwed(s *snapshot) error {
+func (j *journals) checkOwed(s *snapshot) error {
+	f := j.file
 	if !f.pending.isOwed {
 		return nil
 	}
 	if s.journal != nil && s.pageCount > 0 {
 		first := make([]byte, s.pageSize)
 		err := s.ReadPage(1, first)
-		if err != nil || binary.BigEndian.Uint32(first[dbformat.CounterAt:]) == f.journals.counter {
+		if err != nil || binary.BigEndian.Uint32(first[dbformat.CounterAt:]) == j.counter {
 			return err
 		}
 	}
-	if !f.journals.next.isAt(f.path + dbpath.JournalSuffix) {
+	if !j.next.isAt(f.path + dbpath.JournalSuffix) {
 		return dbformat.ErrChanged // the next look reads its journal
 	}
-	f.stopJournals()
+	j.stop()
 	return nil
 }
 
-// stopJournals stops to follow the journals, and has all pages compared if a transaction is open.
-func (f *File) stopJournals() {
+// stop stops to follow the journals, and has all pages compared if a transaction is open.
+func (j *journals) stop() {
+	f := j.file
 	if f.pending.isOwed {
 		f.pending.widen(extentAny)
 		f.pending.isOwed = false
 	}
-	f.journals.isFollowing = false
-	f.journals.hasNamed = false
+	j.isFollowing = false
+	j.hasNamed = false
 }

@@ -160,7 +160,7 @@ func TestJournalShowsDamage(t *testing.T) {
 	for verdict, row := range map[string]string{"damage": "row 20=9000", "doubt": "row 20=2345"} {
 		s := newJournaled(t)
 		s.rot(replace("row 20=1000", row))
-		s.file.comparedAt = time.Now().Add(-time.Hour)
+		s.file.comparer.comparedAt = time.Now().Add(-time.Hour)
 		if s.file.Recheck() {
 			t.Error("all pages are compared before a commit")
 		}

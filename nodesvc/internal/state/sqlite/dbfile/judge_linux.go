@@ -34,7 +34,8 @@ type signs struct {
 }
 
 // signsOf collects what the files and the events say about a snapshot with a header and a sum.
-func (f *File) signsOf(s *snapshot, h dbformat.Header, sum uint64) signs {
+func (cp *comparer) signsOf(s *snapshot, h dbformat.Header, sum uint64) signs {
+	f := cp.file
 	old, isForeign := &f.accepted, f.pending.extent == extentForeign
 	if f.pending.hasCopiedLog {
 		return signs{isSuspect: true, isCopy: true, isOlder: true}
@@ -47,7 +48,7 @@ func (f *File) signsOf(s *snapshot, h dbformat.Header, sum uint64) signs {
 		return signs{}
 	}
 	events := f.activity.soFar()
-	mayHaveCommits := max(events.commit, f.openUntil) > old.moment || s.journal != nil // no journal has the free pages that its writer fills
+	mayHaveCommits := max(events.commit, f.follower.openUntil) > old.moment || s.journal != nil // no journal has the free pages that its writer fills
 	isBlind := f.pending.isBlind && (isOther || mayHaveCommits) || s.stat.Nlink > 1
 	isKnown := (!isBlind || isOther) && !mayHaveCommits && slices.Contains(f.activity.sums, sum) // SQLite can build the same file twice
 	isOlder := isKnown || s.stat.Mtim.Nano() < old.Written
@@ -75,7 +76,7 @@ func (f *File) Recheck() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	willBeNamed := f.logs.log.File != nil || f.journals.hasNamed
-	if willBeNamed || time.Since(f.comparedAt) < restMin+restPerSmall*time.Duration(f.stat.Size/SmallMax) {
+	if willBeNamed || time.Since(f.comparer.comparedAt) < restMin+restPerSmall*time.Duration(f.stat.Size/SmallMax) {
 		return false
 	}
 	f.pending.suspect(extentAny)

@@ -233,10 +233,10 @@ func TestRecheck(t *testing.T) {
 	for _, journal := range journalModes {
 		s := newSubject(t, journal, false)
 		s.rot(replace("row 20=1000", "row 20=9000"))
-		if s.file.comparedAt = time.Now().Add(time.Hour); s.file.Recheck() {
+		if s.file.comparer.comparedAt = time.Now().Add(time.Hour); s.file.Recheck() {
 			t.Error(journal, "is compared although it has not rested")
 		}
-		if s.file.comparedAt = time.Now().Add(-50 * time.Millisecond); s.file.Recheck() != (journal != "wal") {
+		if s.file.comparer.comparedAt = time.Now().Add(-50 * time.Millisecond); s.file.Recheck() != (journal != "wal") {
 			t.Error(journal, "is compared, or is not")
 		} else if journal != "wal" {
 			s.want("damage", false)

@@ -2,7 +2,6 @@ package dbfile
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pageio"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
 // Put makes the database equal to content, in place: open connections, caches and mmaps follow as if another connection had committed,
@@ -22,7 +20,7 @@ import (
 func (f *File) Put(content dbformat.Content, differing []uint32) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endReading()
+	f.comparer.endReading()
 	if err := f.put(content, differing); err != nil {
 		f.pending.widen(extentForeign)
 		f.accepted = accepted{}
@@ -45,12 +43,12 @@ func (f *File) put(content dbformat.Content, differing []uint32) error {
 	if err := p.compare(s, f.pending.numbers(s.pageCount, content.PageCount(), append(slices.Clip(differing), 1)), &f.accepted.hashes); err != nil {
 		return err
 	}
-	if f.hold != holdAlone {
+	if f.locks.hold != holdAlone {
 		dbformat.SetFormat(p.head[:], dbformat.FormatWAL) // open connections rely on it
 	}
 	switch {
-	case f.hold != holdWriters:
-		err = f.overwrite(s, &p)
+	case f.locks.hold != holdWriters:
+		err = p.overwrite(s)
 	case len(p.numbers) > 0:
 		err = f.logs.append(&p, p.numbers)
 	}
@@ -60,19 +58,19 @@ func (f *File) put(content dbformat.Content, differing []uint32) error {
 	a := &f.accepted
 	a.Sum, a.pageSize, a.pageCount, a.head, f.pending = a.hashes.Sum(), content.PageSize(), content.PageCount(), p.head, pending{}
 	a.counter = binary.BigEndian.Uint32(p.head[dbformat.CounterAt:])
-	return f.resume()
+	return f.follower.resume()
 }
 
 // snapshotToReplace returns the newest state. If it is damaged or has pages of another size, that is the file as it is, in pages of
 // content's size.
 func (f *File) snapshotToReplace(content dbformat.Content) (*snapshot, error) {
-	s, err := f.newest()
+	s, err := f.follower.newest()
 	switch {
 	case err == nil && s.pageSize == content.PageSize():
 		return s, nil
 	case err != nil && !errors.Is(err, dbformat.ErrDamaged):
 		return s, err
-	case f.hold == holdWriters:
+	case f.locks.hold == holdWriters:
 		return s, dbdisk.ErrBusy // the log cannot repair that, so the readers have to end
 	}
 	s.close()
@@ -147,7 +145,8 @@ func (p *placement) ReadPage(number uint32, dst []byte) error {
 
 // overwrite writes pages into the database itself, and ends its log or journal. It begins with new pages: if the disk is full, nothing
 // has changed yet that a connection reads.
-func (f *File) overwrite(s *snapshot, p *placement) error {
+func (p *placement) overwrite(s *snapshot) error {
+	f := s.file
 	if err := s.flatten(); err != nil {
 		return err
 	}
@@ -158,20 +157,5 @@ func (f *File) overwrite(s *snapshot, p *placement) error {
 	if err := truncate(f.db, dbformat.SizeOf(p)); err != nil {
 		return err
 	}
-	return f.endLog()
-}
-
-// endLog discards the log or journal. The caller has locked everyone out.
-func (f *File) endLog() error {
-	if f.hold == holdAlone {
-		return dbdisk.RemoveBesides(f.path)
-	}
-	// The index goes first: if the process ends after it, no connection reads the old log.
-	var random [12]byte
-	rand.Read(random[:])
-	info := wal.EmptyIndex([8]byte(random[:]), binary.NativeEndian.Uint32(random[8:]))
-	if _, err := f.logs.index.WriteAt(info[:], 0); err != nil || f.logs.log.File == nil {
-		return err
-	}
-	return f.logs.log.Truncate(0)
+	return f.logs.discard(f.locks.hold)
 }

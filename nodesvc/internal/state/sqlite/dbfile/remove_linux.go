@@ -70,7 +70,7 @@ func (f *File) whileUnused(do func() error) error {
 	switch {
 	case f.replaced():
 		return dbformat.ErrChanged
-	case f.hold != holdAlone || dbdisk.MayBeOpen(f.db):
+	case f.locks.hold != holdAlone || dbdisk.MayBeOpen(f.db):
 		return ErrOpen
 	}
 	return do()
@@ -81,7 +81,7 @@ func (f *File) whileUnused(do func() error) error {
 func (f *File) Copy(to string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endReading()
+	f.comparer.endReading()
 	if err := f.copy(to); err != nil {
 		return fmt.Errorf("cannot copy %s to %s: %w", f.name, to, err)
 	}
@@ -89,7 +89,7 @@ func (f *File) Copy(to string) error {
 }
 
 func (f *File) copy(to string) error {
-	s, err := f.newest()
+	s, err := f.follower.newest()
 	defer s.close()
 	if err == nil && (s.log != nil || s.journal != nil) {
 		return replaceSynced(to, func(file *os.File) error { return pageio.Write(file, s, pageio.All(s)) })

@@ -41,17 +41,19 @@ type snapshot struct {
 }
 
 // newest follows the files, and returns their newest state to a caller that will write them. The caller closes it, also after an error.
-func (f *File) newest() (*snapshot, error) {
-	if err := f.follow(); err != nil {
+func (fo *follower) newest() (*snapshot, error) {
+	f := fo.file
+	if err := fo.follow(); err != nil {
 		return &snapshot{file: f}, err
 	}
-	f.stopJournals()
-	return f.snapshot()
+	f.journals.stop()
+	return fo.snapshot()
 }
 
 // snapshot returns the newest state. The caller has followed the files, and closes the snapshot.
-func (f *File) snapshot() (*snapshot, error) {
-	s := &snapshot{file: f, began: f.looked}
+func (fo *follower) snapshot() (*snapshot, error) {
+	f := fo.file
+	s := &snapshot{file: f, began: fo.looked}
 	if err := unix.Fstat(int(f.db.Fd()), &s.stat); err != nil || s.stat.Size == 0 {
 		return s, err
 	}
@@ -178,8 +180,8 @@ func (s *snapshot) check() error {
 		return nil
 	}
 	// A write shows before its event does, so the writers come first.
-	f, isCopying, err := s.file, s.file.isCopying(), s.checkWriters()
-	if events := f.activity.read(); events.write > s.began.moment || f.stampNow() != s.began.file {
+	f, isCopying, err := s.file, s.file.follower.isCopying(), s.checkWriters()
+	if events := f.activity.read(); events.write > s.began.moment || f.follower.stampNow() != s.began.file {
 		return dbformat.ErrChanged
 	} else if isCopying && (f.logs.isWriting || events.logWrite > s.began.moment) { // it may have commits that the snapshot lacks
 		return errWriting
@@ -210,7 +212,8 @@ func (s *snapshot) checkWriters() error {
 }
 
 // isCopying reports whether a connection has the locks with which it may copy a log to the database.
-func (f *File) isCopying() bool {
+func (fo *follower) isCopying() bool {
+	f := fo.file
 	index := f.logs.index.File
 	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive || index == nil || dbdisk.LockedBy(index, dbdisk.Shared, dbdisk.LockDatabaseReader) == dbdisk.Exclusive
 }

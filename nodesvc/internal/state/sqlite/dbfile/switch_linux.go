@@ -56,7 +56,7 @@ func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	h := &f.habits
-	if h.hadLog = h.hadLog || f.logs.frames.Frames > 0; h.hadLog || f.hold != holdNone {
+	if h.hadLog = h.hadLog || f.logs.frames.Frames > 0; h.hadLog || f.locks.hold != holdNone {
 		return false
 	}
 	pays := h.isBusy(f.activity.soFar().close) || f.stat.Size > SmallMax
@@ -67,12 +67,12 @@ func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 		h.hadLog = header.WAL
 		return false
 	}
-	if hasBesides(f.path) || f.tryLock() != nil {
+	if hasBesides(f.path) || f.locks.try() != nil {
 		return false
 	}
-	h.hadLog = f.hold == holdAlone && !hasBesides(f.path) && f.follow() == nil && f.switchToLog() == nil
-	f.unlock()
-	f.awaitLog()
+	h.hadLog = f.locks.hold == holdAlone && !hasBesides(f.path) && f.follower.follow() == nil && f.switchToLog() == nil
+	f.locks.unlock()
+	f.follower.awaitLog()
 	return h.hadLog
 }
 
@@ -101,7 +101,7 @@ func (f *File) switchToLog() error {
 	if isAccepted {
 		f.accepted.head = page
 	}
-	return f.resume()
+	return f.follower.resume()
 }
 
 // IsCompared reports whether a large database is read as a whole after each commit, because the service wants a rollback journal.

@@ -18,28 +18,28 @@ import (
 func (f *File) Tidy() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endReading()
-	if err := errors.Join(f.tidy(), f.follow()); err != nil && !errors.Is(err, dbformat.ErrChanged) { // a connection is at work
+	f.comparer.endReading()
+	if err := errors.Join(f.tidy(), f.follower.follow()); err != nil && !errors.Is(err, dbformat.ErrChanged) { // a connection is at work
 		return fmt.Errorf("cannot copy the log of %s back: %w", f.name, err)
 	}
 	return nil
 }
 
 func (f *File) tidy() error {
-	if !hasBesides(f.path) || f.IsOpenElsewhere() || f.replaced() || f.lockAlone() != nil {
+	if !hasBesides(f.path) || f.IsOpenElsewhere() || f.replaced() || f.locks.lockAlone() != nil {
 		return nil
 	}
-	f.hold = holdAlone
+	f.locks.hold = holdAlone
 	f.activity.mute(true)
-	defer f.unlock()
-	s, err := f.newest()
+	defer f.locks.unlock()
+	s, err := f.follower.newest()
 	defer s.close()
 	if err != nil || f.pending.damage != nil || s.pageCount == 0 {
 		return err
 	}
 	if s.journal != nil { // SQLite will roll it back: without a connection, the transaction cannot commit any more
 		events := f.activity.read()
-		if s.journal.Super == "" && f.looked.file == f.accepted.Stamp && max(events.write, events.journal, events.foreign) <= f.accepted.moment {
+		if s.journal.Super == "" && f.follower.looked.file == f.accepted.Stamp && max(events.write, events.journal, events.foreign) <= f.accepted.moment {
 			f.pending = pending{}
 		}
 		return nil
@@ -52,7 +52,7 @@ func (f *File) tidy() error {
 			return err
 		}
 	}
-	return errors.Join(dbdisk.RemoveBesides(f.path), f.resume())
+	return errors.Join(dbdisk.RemoveBesides(f.path), f.follower.resume())
 }
 
 // EmptyLog copies the log into the database and cuts it to 0 bytes, also while connections are open. Then neither has an earlier version
@@ -60,7 +60,7 @@ func (f *File) tidy() error {
 func (f *File) EmptyLog() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endReading()
+	f.comparer.endReading()
 	if err := f.emptyLog(); err != nil {
 		return fmt.Errorf("cannot copy the log of %s back: %w", f.name, err)
 	}
@@ -68,10 +68,10 @@ func (f *File) EmptyLog() error {
 }
 
 func (f *File) emptyLog() error {
-	if f.hold == holdWriters {
+	if f.locks.hold == holdWriters {
 		return dbdisk.ErrBusy
 	}
-	s, err := f.newest()
+	s, err := f.follower.newest()
 	defer s.close()
 	if err != nil || f.pending.damage != nil {
 		return errors.Join(err, f.pending.damage)
@@ -85,7 +85,7 @@ func (f *File) emptyLog() error {
 	if err := f.db.Sync(); err != nil {
 		return err
 	}
-	return errors.Join(f.endLog(), f.resume())
+	return errors.Join(f.logs.discard(f.locks.hold), f.follower.resume())
 }
 
 func hasBesides(path string) bool {

@@ -100,7 +100,7 @@ func TestPaddingIsNoCommit(t *testing.T) {
 	for value := range 3 {
 		c.do("UPDATE t SET a = ?", value+10)
 	}
-	if err := f.follow(); err != nil || f.logs.frames.Commits != 3 || f.logs.frames.Frames <= 3 {
+	if err := f.follower.follow(); err != nil || f.logs.frames.Commits != 3 || f.logs.frames.Frames <= 3 {
 		t.Errorf("%d commits in %d frames: %v", f.logs.frames.Commits, f.logs.frames.Frames, err)
 	}
 }

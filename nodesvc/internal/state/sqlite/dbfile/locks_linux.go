@@ -3,6 +3,7 @@ package dbfile
 import (
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
@@ -21,35 +22,43 @@ const (
 	holdAlone        // no connection can use the database, and none has it open in WAL mode
 )
 
+// locks are those that a File has of SQLite's. It has none between calls, except after Lock, and while large changes are being read.
+type locks struct {
+	file        *File
+	hold        hold
+	readerIndex *os.File // has a lock of holdReader
+}
+
 // errExclusive says that a connection keeps the database for itself.
 var errExclusive = fmt.Errorf("%w: a connection keeps it locked; remove PRAGMA locking_mode=EXCLUSIVE from the service", dbformat.ErrUnsupported)
 
 // holdReader takes the locks of a reader, if that is possible at once.
-func (f *File) holdReader() {
-	if f.hold != holdNone {
+func (l *locks) holdReader() {
+	f := l.file
+	if l.hold != holdNone {
 		return
 	}
 	if dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockPending) == dbdisk.Exclusive || dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.LockShared) != nil {
 		return
 	}
-	f.hold = holdReader
+	l.hold = holdReader
 	if h, err := dbformat.ReadHeader(f.db); err != nil || !h.WAL {
 		return
 	}
 	// The lock is on a descriptor of its own, because the index may be opened again meanwhile.
 	if createBeside(f.path+dbpath.IndexSuffix, f.db) == nil {
-		f.readerIndex, _ = dbdisk.OpenWritable(f.path + dbpath.IndexSuffix)
+		l.readerIndex, _ = dbdisk.OpenWritable(f.path + dbpath.IndexSuffix)
 	}
-	if f.readerIndex == nil || dbdisk.Retry(patience, func() error { return dbdisk.Lock(f.readerIndex, dbdisk.Shared, dbdisk.LockDatabaseReader) }) != nil {
-		f.releaseReader()
+	if l.readerIndex == nil || dbdisk.Retry(patience, func() error { return dbdisk.Lock(l.readerIndex, dbdisk.Shared, dbdisk.LockDatabaseReader) }) != nil {
+		l.releaseReader()
 	}
 }
 
-func (f *File) releaseReader() {
-	if f.hold == holdReader {
-		hadLog := f.readerIndex != nil
-		closeFile(&f.readerIndex)
-		f.release(hadLog)
+func (l *locks) releaseReader() {
+	if l.hold == holdReader {
+		hadLog := l.readerIndex != nil
+		closeFile(&l.readerIndex)
+		l.release(hadLog)
 	}
 }
 
@@ -58,9 +67,9 @@ func (f *File) releaseReader() {
 func (f *File) Lock(wait time.Duration) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endReading()
-	err := dbdisk.Retry(wait, f.tryLock)
-	if err == dbdisk.ErrBusy && wait > 0 && f.isKeptLocked() {
+	f.comparer.endReading()
+	err := dbdisk.Retry(wait, f.locks.try)
+	if err == dbdisk.ErrBusy && wait > 0 && f.locks.isKeptLocked() {
 		err = errExclusive
 	}
 	if err != nil {
@@ -69,23 +78,24 @@ func (f *File) Lock(wait time.Duration) error {
 	return nil
 }
 
-func (f *File) tryLock() error {
-	err := f.lockAlone()
+func (l *locks) try() error {
+	err := l.lockAlone()
 	if err == nil {
-		f.hold = holdAlone
+		l.hold = holdAlone
 	} else if errors.Is(err, dbdisk.ErrLocked) {
-		err = f.lockLog()
+		err = l.lockLog()
 	}
 	if err != nil {
 		return err
 	}
-	f.activity.mute(true)
+	l.file.activity.mute(true)
 	return nil
 }
 
 // lockAlone locks the database if no connection has it open in WAL mode. Its lock does not prove that: a process loses its locks on a file
 // when it closes any descriptor of it, for example after it has read the file for a download.
-func (f *File) lockAlone() (err error) {
+func (l *locks) lockAlone() (err error) {
+	f := l.file
 	if err := dbdisk.LockDatabase(f.db); err != nil {
 		return err
 	}
@@ -100,13 +110,14 @@ func (f *File) lockAlone() (err error) {
 }
 
 // lockLog joins the connections that use the log, and keeps them from writing. If none reads, it keeps them from that too.
-func (f *File) lockLog() (err error) {
+func (l *locks) lockLog() (err error) {
+	f := l.file
 	if err := dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.LockShared); err != nil {
 		return err
 	}
 	defer func() {
 		if err != nil {
-			f.release(false)
+			l.release(false)
 		}
 	}()
 	w := &f.logs
@@ -119,10 +130,10 @@ func (f *File) lockLog() (err error) {
 	if err := dbdisk.Lock(w.index.File, dbdisk.Shared, dbdisk.LockInUse); err != nil {
 		return err
 	}
-	if w.isJoined, f.hold = true, holdIdle; dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockAll) == nil {
+	if w.isJoined, l.hold = true, holdIdle; dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockAll) == nil {
 		return nil
 	}
-	f.hold = holdWriters
+	l.hold = holdWriters
 	if err := dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockWriters); err != nil {
 		return err
 	}
@@ -134,14 +145,15 @@ func (f *File) lockLog() (err error) {
 
 // KeptLocked returns an error with the remedy if a connection has the database to itself, and is in no transaction with a journal.
 func (f *File) KeptLocked() error {
-	if f.isKeptLocked() {
+	if f.locks.isKeptLocked() {
 		return fmt.Errorf("%s: %w", f.name, errExclusive)
 	}
 	return nil
 }
 
 // isKeptLocked reports whether a connection has the database to itself without being in a transaction.
-func (f *File) isKeptLocked() bool {
+func (l *locks) isKeptLocked() bool {
+	f := l.file
 	s := snapshot{file: f}
 	defer s.close()
 	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive && s.openJournal() == nil && s.journal == nil
@@ -151,23 +163,25 @@ func (f *File) isKeptLocked() bool {
 func (f *File) Unlock() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endReading()
-	f.unlock()
+	f.comparer.endReading()
+	f.locks.unlock()
 }
 
-func (f *File) unlock() {
+func (l *locks) unlock() {
+	f := l.file
 	f.activity.mute(false)
-	f.release(f.logs.isJoined)
+	l.release(f.logs.isJoined)
 }
 
 // release gives back all locks. If they were those of a connection in WAL mode, they may have kept the service's last connection from
 // completing the database. Then release does that.
-func (f *File) release(wasConnection bool) {
+func (l *locks) release(wasConnection bool) {
+	f := l.file
 	if f.logs.isJoined {
 		dbdisk.UnlockAll(f.logs.index.File)
 	}
 	dbdisk.UnlockAll(f.db)
-	if f.hold, f.logs.isJoined = holdNone, false; wasConnection {
+	if l.hold, f.logs.isJoined = holdNone, false; wasConnection {
 		_ = f.tidy() // the next connection does it
 	}
 }
