@@ -18,18 +18,18 @@ type Span struct{ start, length int64 }
 
 // Locks of the database.
 var (
-	LockPending  = Span{0x40000000, 1}
-	LockReserved = Span{0x40000001, 1}
-	LockShared   = Span{0x40000002, 510}
+	PendingLock  = Span{0x40000000, 1}
+	ReservedLock = Span{0x40000001, 1}
+	SharedLock   = Span{0x40000002, 510}
 )
 
 // Locks of the log, on bytes of its index.
 var (
-	LockWriter         = Span{120, 1}
-	LockWriters        = Span{120, 2} // the writer's and the checkpoint's
-	LockDatabaseReader = Span{123, 1} // of readers that need nothing from the log: no checkpoint writes to the database
-	LockAll            = Span{120, 8}
-	LockInUse          = Span{128, 1} // without it the index is rebuilt
+	WriterLock         = Span{120, 1}
+	WriterLocks        = Span{120, 2} // the writer's and the checkpoint's
+	DatabaseReaderLock = Span{123, 1} // of readers that need nothing from the log: no checkpoint writes to the database
+	LogLocks           = Span{120, 8}
+	InUseLock          = Span{128, 1} // without it the index is rebuilt
 )
 
 // The kinds of locks.
@@ -74,7 +74,7 @@ func LockedBy(file *os.File, kind int16, s Span) int16 {
 // LockDatabase keeps out everyone who reads or writes the database itself, at once or not at all. It fails while a connection has the
 // database open in WAL mode.
 func LockDatabase(db *os.File) error {
-	return Lock(db, Exclusive, Span{LockPending.start, LockPending.length + LockReserved.length + LockShared.length})
+	return Lock(db, Exclusive, Span{PendingLock.start, PendingLock.length + ReservedLock.length + SharedLock.length})
 }
 
 // IsOpenElsewhere reports whether the file is open besides this descriptor: only then does the kernel refuse a write lease. Locks do not
@@ -89,7 +89,7 @@ func IsIndexUsed(index *os.File) bool {
 	if index == nil {
 		return false
 	}
-	if kind := LockedBy(index, Exclusive, LockInUse); kind != unix.F_UNLCK {
+	if kind := LockedBy(index, Exclusive, InUseLock); kind != unix.F_UNLCK {
 		return kind == Shared // otherwise the first connection is about to rebuild it
 	}
 	isOpen, _ := IsOpenElsewhere(index)

@@ -38,7 +38,7 @@ func (l *locks) holdReader() {
 	if l.hold != holdNone {
 		return
 	}
-	if dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockPending) == dbdisk.Exclusive || dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.LockShared) != nil {
+	if dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.PendingLock) == dbdisk.Exclusive || dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.SharedLock) != nil {
 		return
 	}
 	l.hold = holdReader
@@ -49,7 +49,7 @@ func (l *locks) holdReader() {
 	if createBeside(f.path+dbpath.IndexSuffix, f.db) == nil {
 		l.readerIndex, _ = dbdisk.OpenWritable(f.path + dbpath.IndexSuffix)
 	}
-	if l.readerIndex == nil || dbdisk.Retry(patience, func() error { return dbdisk.Lock(l.readerIndex, dbdisk.Shared, dbdisk.LockDatabaseReader) }) != nil {
+	if l.readerIndex == nil || dbdisk.Retry(patience, func() error { return dbdisk.Lock(l.readerIndex, dbdisk.Shared, dbdisk.DatabaseReaderLock) }) != nil {
 		l.releaseReader()
 	}
 }
@@ -112,7 +112,7 @@ func (l *locks) lockAlone() (err error) {
 // lockLog joins the connections that use the log, and keeps them from writing. If none reads, it keeps them from that too.
 func (l *locks) lockLog() (err error) {
 	f := l.file
-	if err := dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.LockShared); err != nil {
+	if err := dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.SharedLock); err != nil {
 		return err
 	}
 	defer func() {
@@ -127,14 +127,14 @@ func (l *locks) lockLog() (err error) {
 	if !dbdisk.IsIndexUsed(w.index.File) {
 		return dbdisk.ErrLocked
 	}
-	if err := dbdisk.Lock(w.index.File, dbdisk.Shared, dbdisk.LockInUse); err != nil {
+	if err := dbdisk.Lock(w.index.File, dbdisk.Shared, dbdisk.InUseLock); err != nil {
 		return err
 	}
-	if w.isJoined, l.hold = true, holdIdle; dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockAll) == nil {
+	if w.isJoined, l.hold = true, holdIdle; dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LogLocks) == nil {
 		return nil
 	}
 	l.hold = holdWriters
-	if err := dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.LockWriters); err != nil {
+	if err := dbdisk.Lock(w.index.File, dbdisk.Exclusive, dbdisk.WriterLocks); err != nil {
 		return err
 	}
 	if header, err := w.liveHeader(); err != nil || !header.IsValid() {
@@ -156,7 +156,7 @@ func (l *locks) isKeptLocked() bool {
 	f := l.file
 	s := snapshot{file: f}
 	defer s.close()
-	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive && s.openJournal() == nil && s.journal == nil
+	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive && s.openJournal() == nil && s.journal == nil
 }
 
 // Unlock lets others write again.

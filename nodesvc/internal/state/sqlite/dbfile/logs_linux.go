@@ -175,8 +175,8 @@ func (w *logs) readIndex() (header wal.IndexHeader, err error) {
 	if err := w.openIndex(); err != nil {
 		return header, err
 	}
-	w.isWriting = w.index.File != nil && dbdisk.LockedBy(w.index.File, dbdisk.Shared, dbdisk.LockWriter) == dbdisk.Exclusive // first: a commit ends before the lock does
-	if header, err = w.liveHeader(); err != nil || !header.IsValid() || w.isWriting || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.LockShared) != dbdisk.Exclusive {
+	w.isWriting = w.index.File != nil && dbdisk.LockedBy(w.index.File, dbdisk.Shared, dbdisk.WriterLock) == dbdisk.Exclusive // first: a commit ends before the lock does
+	if header, err = w.liveHeader(); err != nil || !header.IsValid() || w.isWriting || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.SharedLock) != dbdisk.Exclusive {
 		return header, err
 	}
 	// A connection that has turned to locking_mode=EXCLUSIVE keeps the index, but does not take the writer's lock.
@@ -218,7 +218,7 @@ func (w *logs) liveHeader() (header wal.IndexHeader, err error) {
 	// A connection has the old index open for a moment before it locks and empties it. An index gets its log's salt only with
 	// the first commit, so it lacks that if its writer was killed just before.
 	isOfLog := header.Salt() == w.frames.Salt || header.Frames() == 0 && !w.header.IsValid()
-	isOld := isOfLog && header.Frames() < w.frames.Frames && !w.isJoined && dbdisk.LockedBy(w.index.File, dbdisk.Exclusive, dbdisk.LockInUse) != dbdisk.Shared
+	isOld := isOfLog && header.Frames() < w.frames.Frames && !w.isJoined && dbdisk.LockedBy(w.index.File, dbdisk.Exclusive, dbdisk.InUseLock) != dbdisk.Shared
 	if err == dbdisk.ErrBusy || isOld {
 		return wal.IndexHeader{}, nil
 	}
@@ -283,7 +283,7 @@ func (w *logs) checkRest(l *wal.Cursor) error {
 	err := l.ReadRest(w.log, func(h *wal.FrameHeader) {
 		isCommitted = isCommitted || h.Salt() == [8]byte{} && h.PageCount() > 0
 	})
-	if !isCommitted || w.index.File != nil || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.LockShared) != dbdisk.Exclusive {
+	if !isCommitted || w.index.File != nil || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.SharedLock) != dbdisk.Exclusive {
 		return err
 	}
 	if info, err := w.log.Stat(); err != nil || time.Since(info.ModTime()).Abs() < checksumWait {

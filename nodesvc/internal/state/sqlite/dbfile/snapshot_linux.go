@@ -195,7 +195,7 @@ func (s *snapshot) checkWriters() error {
 		return nil
 	}
 	f := s.file
-	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive
+	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive
 	again := snapshot{file: f}
 	defer again.close()
 	if err := again.openJournal(); err != nil || !again.journal.Equals(s.journal) {
@@ -215,7 +215,7 @@ func (s *snapshot) checkWriters() error {
 func (fo *follower) isCopying() bool {
 	f := fo.file
 	index := f.logs.index.File
-	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.LockShared) == dbdisk.Exclusive || index == nil || dbdisk.LockedBy(index, dbdisk.Shared, dbdisk.LockDatabaseReader) == dbdisk.Exclusive
+	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive || index == nil || dbdisk.LockedBy(index, dbdisk.Shared, dbdisk.DatabaseReaderLock) == dbdisk.Exclusive
 }
 
 func (s *snapshot) close() {

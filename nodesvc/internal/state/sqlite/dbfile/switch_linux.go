@@ -32,7 +32,7 @@ type habits struct {
 
 // observe looks for the locks of a transaction.
 func (h *habits) observe(db *os.File) {
-	h.usesLocks = h.usesLocks || dbdisk.LockedBy(db, dbdisk.Exclusive, dbdisk.LockReserved) != unix.F_UNLCK
+	h.usesLocks = h.usesLocks || dbdisk.LockedBy(db, dbdisk.Exclusive, dbdisk.ReservedLock) != unix.F_UNLCK
 }
 
 // isBusy counts a commit, and reports whether connections that stay open have made many. A pool closes one now and then.
