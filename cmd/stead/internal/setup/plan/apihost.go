@@ -11,20 +11,20 @@ import (
 const APIHostSetting = "api-host"
 
 // setAPIHost makes the host of the file the only one that leads to the control API. It follows the update of the proxies, which must confirm it.
-func (p *planner) setAPIHost() {
-	proxy := p.Sections[spec.Proxy]
+func (c *clusterSettings) setAPIHost() {
+	proxy := c.in.Sections[spec.Proxy]
 	wanted, _ := domains.ParseHost(proxy.Get(APIHostSetting)) // Check has refused an invalid one, unless it is empty
-	if wanted != "" && !slices.Contains(p.Cluster.APIHosts, wanted) {
-		p.order("lead "+wanted+" to the control API", p.ask("stead", "domains", "add", wanted, "--api"))
+	if wanted != "" && !slices.Contains(c.in.Cluster.APIHosts, wanted) {
+		c.quorum.order("lead "+wanted+" to the control API", c.quorum.ask("stead", "domains", "add", wanted, "--api"))
 	}
-	for _, host := range p.Cluster.APIHosts {
+	for _, host := range c.in.Cluster.APIHosts {
 		switch {
 		case host == wanted:
 		case proxy.Has(APIHostSetting):
-			p.Removes = true
-			p.order("remove the host "+host, p.ask("stead", "domains", "remove", host))
+			c.plan.Removes = true
+			c.quorum.order("remove the host "+host, c.quorum.ask("stead", "domains", "remove", host))
 		default:
-			p.note(`%s still leads to the control API: to end that, write %s = "" below [proxy]`, host, APIHostSetting)
+			c.plan.note(`%s still leads to the control API: to end that, write %s = "" below [proxy]`, host, APIHostSetting)
 		}
 	}
 }

@@ -53,20 +53,20 @@ func (b Build) String() string {
 
 // checkBuilds finds machines that would lose their build for one that is not newer. People may continue or take back their own apply
 // that has failed.
-func (p *planner) checkBuilds() {
-	for _, m := range p.Machines {
-		f, wanted := p.Facts[m.Name], p.Packages[m.Name]
+func (h *history) checkBuilds() {
+	for _, m := range h.in.Machines {
+		f, wanted := h.in.Facts[m.Name], h.in.Packages[m.Name]
 		running := f.build()
 		if !f.RunsOtherThan(wanted) || wanted.Build.Digest == running.Digest || wanted.Build.isNewerThan(running) {
 			continue
 		}
-		was, digest := p.Applied[packageFor(f)], p.digest(wanted.Digest)
-		isKnown := was.Value == digest || slices.Contains(was.Former, p.digest(digest))
-		if was.Trying && was.By == p.Person && isKnown {
+		was, digest := h.in.Applied[packageFor(f)], shortDigest(wanted.Digest)
+		isKnown := was.Value == digest || slices.Contains(was.Former, shortDigest(digest))
+		if was.Trying && was.By == h.in.Person && isKnown {
 			continue
 		}
-		p.Downgrades = true
-		p.note("%s would replace the running build (%v), and is NOT NEWER as far as their versions and commits show; "+
+		h.plan.Downgrades = true
+		h.plan.note("%s would replace the running build (%v), and is NOT NEWER as far as their versions and commits show; "+
 			"to keep that build, name its file as package in stead.toml", wanted.Name, running)
 	}
 }

@@ -33,38 +33,38 @@ func firstCertificate(text string) *x509.Certificate {
 }
 
 // updateCA gives all machines a root that permits intermediates before any gets one, because each must accept what that signs.
-func (p *planner) updateCA() {
-	for _, m := range p.all() {
-		if f := p.Facts[m.Name]; f != nil && f.digests[CAPath] != "" {
-			if files := f.write([]File{{Path: CAPath, Content: p.CA}}); len(files) > 0 {
-				p.add(m, "write the CA's certificate, which now permits intermediates", Put(files))
-				p.note("give the new stead-secrets/ca.pem to all who have a copy, such as Prometheus: the old one refuses renewed certificates")
+func (i *installer) updateCA() {
+	for _, m := range i.in.all() {
+		if f := i.in.Facts[m.Name]; f != nil && f.digests[CAPath] != "" {
+			if files := f.write([]File{{Path: CAPath, Content: i.in.CA}}); len(files) > 0 {
+				i.plan.add(m, "write the CA's certificate, which now permits intermediates", Put(files))
+				i.plan.note("give the new stead-secrets/ca.pem to all who have a copy, such as Prometheus: the old one refuses renewed certificates")
 			}
 		}
 	}
 }
 
 // renewCertificates renews those of machines that are set up. Processes read them again by themselves.
-func (p *planner) renewCertificates() {
-	for _, m := range p.all() {
-		if f := p.Facts[m.Name]; f != nil && f.get("identity") != "" {
-			p.certify(m)
+func (i *installer) renewCertificates() {
+	for _, m := range i.in.all() {
+		if f := i.in.Facts[m.Name]; f != nil && f.get("identity") != "" {
+			i.certify(m)
 		}
 	}
 }
 
 // certify replaces all of a machine's certificates if those of its processes need it. Otherwise it adds the others where they are missing.
-func (p *planner) certify(m spec.Machine) {
-	f, fresh := p.Facts[m.Name], p.Certificates[m.Name]
-	if !spec.Includes(p.Members, m.Name) && !f.HasMember() {
+func (i *installer) certify(m spec.Machine) {
+	f, fresh := i.in.Facts[m.Name], i.in.Certificates[m.Name]
+	if !spec.Includes(i.plan.Members, m.Name) && !f.HasMember() {
 		fresh = withoutMember(fresh)
-	} else if AllowsIntermediates(p.CA) && !f.CanIssue(m) && !slices.ContainsFunc(fresh, isIntermediate) {
-		p.note("the member of %s renews no certificates until someone with stead-secrets applies", m.Name)
+	} else if AllowsIntermediates(i.in.CA) && !f.CanIssue(m) && !slices.ContainsFunc(fresh, isIntermediate) {
+		i.plan.note("the member of %s renews no certificates until someone with stead-secrets applies", m.Name)
 	}
 	ends := func(file File) bool {
-		return path.Dir(file.Path) == TLSDir && !isIntermediate(file) && !f.isValidAt(file, p.Now.Add(RenewBefore))
+		return path.Dir(file.Path) == TLSDir && !isIntermediate(file) && !f.isValidAt(file, i.in.Now.Add(RenewBefore))
 	}
-	if !p.Renews && !f.has("pending", "certificates") && !f.hasMoved(m) && !slices.ContainsFunc(fresh, ends) {
+	if !i.in.Renews && !f.has("pending", "certificates") && !f.hasMoved(m) && !slices.ContainsFunc(fresh, ends) {
 		fresh = slices.DeleteFunc(slices.Clone(fresh), func(file File) bool {
 			name := strings.TrimSuffix(strings.TrimSuffix(file.Path, ".pem"), "-key")
 			return f.digests[name+".pem"] != "" && f.digests[name+"-key.pem"] != ""
@@ -75,8 +75,8 @@ func (p *planner) certify(m spec.Machine) {
 		marks = append(marks, mark(controlUnit, restart))
 		f.lines["pending"] = append(f.lines["pending"], marks[2])
 	}
-	if files := f.write(slices.Concat(p.identityFiles(m), fresh)); len(files) > 0 {
-		p.add(m, "write new certificates", Call(marks...)+Put(files)+Call("unmark", "certificates"))
+	if files := f.write(slices.Concat(i.in.identityFiles(m), fresh)); len(files) > 0 {
+		i.plan.add(m, "write new certificates", Call(marks...)+Put(files)+Call("unmark", "certificates"))
 	}
 }
 

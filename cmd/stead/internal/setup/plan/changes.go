@@ -50,33 +50,33 @@ type wish struct {
 	file  string // beside stead.toml, that has the value; empty: none
 }
 
-func (p *planner) wishes() map[string]wish {
+func (in *Input) wishes() map[string]wish {
 	wishes := map[string]wish{}
-	if len(p.Command) > 0 {
-		wishes["[node] command"] = wish{fmt.Sprintf("%q", p.Command), spec.FileName}
+	if len(in.Command) > 0 {
+		wishes["[node] command"] = wish{fmt.Sprintf("%q", in.Command), spec.FileName}
 	}
-	for name, section := range p.Sections {
+	for name, section := range in.Sections {
 		for _, s := range section {
 			w := wish{cmp.Or(s.Get(), `""`), spec.FileName}
 			if s.IsCopied {
-				w = wish{p.digest(p.Copies[s.Get()]), s.Get()}
+				w = wish{shortDigest(in.Copies[s.Get()]), s.Get()}
 			}
 			wishes["["+name+"] "+s.Name] = w
 		}
 	}
-	for _, m := range p.Machines {
+	for _, m := range in.Machines {
 		wishes["machine "+m.Name] = wish{strings.TrimSpace(m.Address + " " + m.Zone), spec.FileName}
-		wishes[packageFor(p.Facts[m.Name])] = wish{value: p.digest(p.Packages[m.Name].Digest)}
-		if p.Sections[spec.Node].IsOn("per-key") {
-			resolved := p.resolve(m)
+		wishes[packageFor(in.Facts[m.Name])] = wish{value: shortDigest(in.Packages[m.Name].Digest)}
+		if in.Sections[spec.Node].IsOn("per-key") {
+			resolved := in.resolve(m)
 			wishes[confineOn(m.Name)] = wish{value: strconv.FormatBool(resolved.confines)}
 			wishes["shared on "+m.Name] = wish{value: strings.Join(resolved.shared, ",")}
 		}
 	}
-	if p.ArchiveKey != "" {
-		wishes["archive.key"] = wish{p.digest(p.ArchiveKey), "stead-secrets/archive.key"}
+	if in.ArchiveKey != "" {
+		wishes["archive.key"] = wish{shortDigest(in.ArchiveKey), "stead-secrets/archive.key"}
 	}
-	maps.Copy(wishes, p.variableWishes(p.Variables))
+	maps.Copy(wishes, variableWishes(in.Variables))
 	return wishes
 }
 
@@ -84,41 +84,48 @@ func confineOn(machine string) string { return "confine on " + machine }
 
 func packageFor(f *Facts) string { return "package for " + f.Architecture() }
 
-func (p *planner) variableWishes(text string) map[string]wish {
+func variableWishes(text string) map[string]wish {
 	wishes := map[string]wish{}
 	variables, _ := ParseVariables(text)
 	for name, value := range variables {
-		wishes["variable "+name] = wish{p.digest(value), VariablesFile}
+		wishes["variable "+name] = wish{shortDigest(value), VariablesFile}
 	}
 	return wishes
 }
 
-func (p *planner) digest(text string) string {
+func shortDigest(text string) string {
 	return digestMark + Digest([]byte(text))[:digestLength]
+}
+
+// history compares the settings that the directory wishes with those that were applied, and gives a plan the differences.
+type history struct {
+	in     *Input
+	plan   *Plan
+	wishes map[string]wish
 }
 
 // baseline stands for the record of a cluster that has none: a new one, or one of an earlier release. Of that, the machines have only the
 // package and the variables.
-func (p *planner) baseline(wishes map[string]wish) Settings {
+func (h *history) baseline() Settings {
 	settings := Settings{}
-	for name, w := range wishes {
-		settings[name] = Applied{Value: w.value, By: p.Person, Time: p.Now, Trying: true}
+	for name, w := range h.wishes {
+		settings[name] = Applied{Value: w.value, By: h.in.Person, Time: h.in.Now, Trying: true}
 	}
-	for _, m := range p.Machines {
-		if f := p.Facts[m.Name]; f.get("installed") != "" {
-			settings[packageFor(f)] = Applied{Value: p.digest(f.get("installed")), Time: p.Now}
+	for _, m := range h.in.Machines {
+		if f := h.in.Facts[m.Name]; f.get("installed") != "" {
+			settings[packageFor(f)] = Applied{Value: shortDigest(f.get("installed")), Time: h.in.Now}
 		}
 	}
-	for _, m := range p.Machines {
-		if text, isKept := p.Facts[m.Name].Kept(VariablesPath); isKept {
-			maps.DeleteFunc(settings, func(name string, _ Applied) bool { return wishes[name].file == VariablesFile })
-			written, _ := strconv.ParseInt(p.Facts[m.Name].get("variables-written"), 10, 64)
-			for name, w := range p.variableWishes(text) {
+	for _, m := range h.in.Machines {
+		if text, isKept := h.in.Facts[m.Name].Kept(VariablesPath); isKept {
+			maps.DeleteFunc(settings, func(name string, _ Applied) bool { return h.wishes[name].file == VariablesFile })
+			written, _ := strconv.ParseInt(h.in.Facts[m.Name].get("variables-written"), 10, 64)
+			for name, w := range variableWishes(text) {
 				settings[name] = Applied{Value: w.value, Time: time.Unix(written, 0)}
 			}
-			if passed, _ := p.UnlistedVariables(); len(passed) > 0 {
-				p.Exposes = true
-				p.note("from now on, every tenant's program gets these variables, unless you delete them: %s", strings.Join(passed, ", "))
+			if passed, _ := h.in.UnlistedVariables(); len(passed) > 0 {
+				h.plan.Exposes = true
+				h.plan.note("from now on, every tenant's program gets these variables, unless you delete them: %s", strings.Join(passed, ", "))
 			}
 			break
 		}
@@ -127,68 +134,68 @@ func (p *planner) baseline(wishes map[string]wish) Settings {
 }
 
 // listChanges names each setting that differs from the last apply's, and finds those with which an outdated file would undo something.
-func (p *planner) listChanges() {
-	wishes := p.wishes()
-	if p.Settings = maps.Clone(p.Applied); len(p.Settings) == 0 {
-		p.Settings = p.baseline(wishes)
+func (h *history) listChanges() {
+	h.plan.Settings = maps.Clone(h.in.Applied)
+	if len(h.plan.Settings) == 0 {
+		h.plan.Settings = h.baseline()
 	}
-	names := slices.Concat(slices.Collect(maps.Keys(wishes)), slices.Collect(maps.Keys(p.Settings)))
+	names := slices.Concat(slices.Collect(maps.Keys(h.wishes)), slices.Collect(maps.Keys(h.plan.Settings)))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		was, w := p.Settings[name], wishes[name]
+		was, w := h.plan.Settings[name], h.wishes[name]
 		if was.Value == w.value {
 			continue
 		}
 		text := name + ": " + describeChange(was.Value, w.value)
-		if p.undoes(name, was, w) {
-			p.Undoes = true
+		if h.undoes(name, was, w) {
+			h.plan.Undoes = true
 			text += fmt.Sprintf("; UNDOES what %s applied at %s", cmp.Or(was.By, "someone"), was.Time.UTC().Format(time.RFC3339))
 		}
 		former := slices.Clone(was.Former)
 		if !was.Trying {
-			former = slices.DeleteFunc(former, func(digest string) bool { return digest == p.digest(was.Value) })
-			former = append(former[max(0, len(former)-formerMax+1):], p.digest(was.Value))
+			former = slices.DeleteFunc(former, func(digest string) bool { return digest == shortDigest(was.Value) })
+			former = append(former[max(0, len(former)-formerMax+1):], shortDigest(was.Value))
 		}
-		p.Changes, p.Settings[name] = append(p.Changes, text), Applied{w.value, p.Person, p.Now, true, former}
+		h.plan.Changes, h.plan.Settings[name] = append(h.plan.Changes, text), Applied{w.value, h.in.Person, h.in.Now, true, former}
 	}
 }
 
 // listUntried names the settings that differ from the last apply that has ended well, with their lines.
-func (p *planner) listUntried() {
-	lines := map[string]int{"[node] command": p.CommandLine}
-	for name, section := range p.Sections {
+func (h *history) listUntried() {
+	lines := map[string]int{"[node] command": h.in.CommandLine}
+	for name, section := range h.in.Sections {
 		for _, s := range section {
 			lines["["+name+"] "+s.Name] = s.Line
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.Settings)) {
-		s := p.Settings[name]
-		if !s.Trying || len(s.Former) == 0 || s.Former[len(s.Former)-1] == p.digest(s.Value) {
+	for _, name := range slices.Sorted(maps.Keys(h.plan.Settings)) {
+		s := h.plan.Settings[name]
+		if !s.Trying || len(s.Former) == 0 || s.Former[len(s.Former)-1] == shortDigest(s.Value) {
 			continue
 		}
 		if lines[name] > 0 {
 			name = fmt.Sprintf("%s (%s:%d)", name, spec.FileName, lines[name])
 		}
-		p.Untried = append(p.Untried, name)
+		h.plan.Untried = append(h.plan.Untried, name)
 	}
 }
 
 // undoes reports whether a setting returns to an earlier value, or comes from a file that was written before its present value was applied.
 // People may take back their own change that has failed. A default follows other settings, and a machine's removal is confirmed anyway.
-func (p *planner) undoes(name string, was Applied, w wish) bool {
+func (h *history) undoes(name string, was Applied, w wish) bool {
 	switch kind, _, _ := strings.Cut(name, " "); {
-	case was.Time.IsZero() || was.Trying && was.By == p.Person || kind == "confine" || kind == "shared":
+	case was.Time.IsZero() || was.Trying && was.By == h.in.Person || kind == "confine" || kind == "shared":
 		return false
 	case w.value == "" && (kind == "machine" || kind == "package"):
 		return false
 	case w.value == "" && kind == "variable":
-		if was.By != p.Person || p.IsClone { // git does not pass that file on, so a new one may lack what others have set
+		if was.By != h.in.Person || h.in.IsClone { // git does not pass that file on, so a new one may lack what others have set
 			return true
 		}
 		w.file = VariablesFile
 	case w.value == "":
 		w.file = spec.FileName
 	}
-	return slices.Contains(was.Former, p.digest(w.value)) || w.file != "" && p.Modified(w.file).Before(was.Time)
+	return slices.Contains(was.Former, shortDigest(w.value)) || w.file != "" && h.in.Modified(w.file).Before(was.Time)
 }
 
 func describeChange(from, to string) string {

@@ -71,7 +71,7 @@ func TestConfinementDoesNotFollowTheKernel(t *testing.T) {
 		in.add(2)
 		in.Facts["m2"] = perKey("").Facts["m1"]
 		change(in)
-		if p := (&planner{Input: *in}); p.resolve(machine(1)).confines != want[0] || p.resolve(machine(2)).confines != want[1] {
+		if in.resolve(machine(1)).confines != want[0] || in.resolve(machine(2)).confines != want[1] {
 			t.Errorf("%s: want %v", facts, want)
 		}
 	}
@@ -92,7 +92,7 @@ func TestProgramsGetTheirFilesAndVariables(t *testing.T) {
 	if got := NamedPaths(in.Spec); !slices.Equal(got, []string{"/srv/app/main.py", "/srv/site.yml", "/api"}) {
 		t.Errorf("the command names %q", got)
 	}
-	files := fmt.Sprint(in.nodeFiles(machine(1), in.Machines, (&planner{Input: *in}).resolve(machine(1))))
+	files := fmt.Sprint(in.nodeFiles(machine(1), in.Machines, in.resolve(machine(1))))
 	if want := `"--shared=/srv/shared/" "--shared=/srv/app/main.py" "--shared=/srv/site.yml" "--env=A" "--env=B=1" "--env=C" -- `; !strings.Contains(files, want) {
 		t.Errorf("the unit lacks %s:\n%s", want, files)
 	}

@@ -43,15 +43,15 @@ func NamedPaths(s *spec.Spec) (paths []string) {
 
 // resolve confines programs where the kernel can, but keeps what a machine has: programs that are confined lose their outgoing connections.
 // So a new machine does not confine them either if another does not.
-func (p *planner) resolve(m spec.Machine) resolved {
-	f, node := p.Facts[m.Name], p.Sections[spec.Node]
+func (in *Input) resolve(m spec.Machine) resolved {
+	f, node := in.Facts[m.Name], in.Sections[spec.Node]
 	had := func(m spec.Machine) string {
-		if f := p.Facts[m.Name]; f != nil && f.get("confine") != "" {
+		if f := in.Facts[m.Name]; f != nil && f.get("confine") != "" {
 			return f.get("confine")
 		}
-		return p.Applied[confineOn(m.Name)].Value
+		return in.Applied[confineOn(m.Name)].Value
 	}
-	r := resolved{shared: slices.DeleteFunc(NamedPaths(p.Spec), func(named string) bool { return !f.has("named", named) })}
+	r := resolved{shared: slices.DeleteFunc(NamedPaths(in.Spec), func(named string) bool { return !f.has("named", named) })}
 	needsLandlock := node.Has("allow-port") && !node.IsOn("own-network")
 	switch choice := cmp.Or(node.Get("confine"), had(m)); {
 	case !node.Has("confine") && (needsLandlock || node.IsOn("more-ports")):
@@ -59,7 +59,7 @@ func (p *planner) resolve(m spec.Machine) resolved {
 	case choice != "":
 		r.confines = choice == "true"
 	default:
-		r.confines = f.canConfine() && !slices.ContainsFunc(p.all(), func(other spec.Machine) bool { return had(other) == "false" })
+		r.confines = f.canConfine() && !slices.ContainsFunc(in.all(), func(other spec.Machine) bool { return had(other) == "false" })
 	}
 	return r
 }

@@ -9,19 +9,19 @@ import (
 // deployImage deploys the file's image if no apply with these settings of it has ended well. It leaves the image out if only other
 // settings have changed, because stead deploy may have brought a later one. A rebuilt cluster gets its releases from the lost one.
 func (p *planner) deployImage() {
-	section := p.Sections[spec.Image]
-	if len(section) == 0 || p.Rebuilds {
+	section := p.in.Sections[spec.Image]
+	if len(section) == 0 || p.in.Rebuilds {
 		return
 	}
-	hasChanged := p.Settings["["+spec.Node+"] health"].Trying
-	for name, setting := range p.Settings {
+	hasChanged := p.plan.Settings["["+spec.Node+"] health"].Trying
+	for name, setting := range p.plan.Settings {
 		hasChanged = hasChanged || setting.Trying && strings.HasPrefix(name, "["+spec.Image+"] ")
 	}
 	if !hasChanged {
 		return
 	}
-	isNewImage := p.Settings["["+spec.Image+"] image"].Trying
-	title, flags := "deploy the current image with its new settings", []string{"--reset", "--health=" + p.Sections[spec.Node].Get("health")}
+	isNewImage := p.plan.Settings["["+spec.Image+"] image"].Trying
+	title, flags := "deploy the current image with its new settings", []string{"--reset", "--health=" + p.in.Sections[spec.Node].Get("health")}
 	if isNewImage {
 		title = "deploy " + section.Get("image") + ", and try it on each machine"
 	}
@@ -37,5 +37,5 @@ func (p *planner) deployImage() {
 		}
 	}
 	flags = append(append(flags, "--"), section.Find("command").Values...)
-	p.Steps = append(p.Steps, Step{Title: title, Deploy: flags})
+	p.plan.Steps = append(p.plan.Steps, Step{Title: title, Deploy: flags})
 }

@@ -10,15 +10,24 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
+// installer adds the steps that give a machine its binary, its certificates and the files of its processes. It changes the machine's Facts
+// to what they are after these steps.
+type installer struct {
+	in              *Input
+	plan            *Plan
+	prepared        map[string]bool // by machine
+	hasSpareReplica func() bool     // after the steps so far
+}
+
 // prepare gives a machine the binary and its certificates, once. It starts nothing.
-func (p *planner) prepare(m spec.Machine) {
-	if p.prepared[m.Name] {
+func (i *installer) prepare(m spec.Machine) {
+	if i.prepared[m.Name] {
 		return
 	}
-	p.prepared[m.Name] = true
-	f, wanted := p.Facts[m.Name], p.Packages[m.Name]
-	if p.Sections[spec.Node].IsOn("sandbox") && !f.has("has", "bwrap") {
-		p.add(m, "install bubblewrap", Call("apt_install", "bubblewrap"))
+	i.prepared[m.Name] = true
+	f, wanted := i.in.Facts[m.Name], i.in.Packages[m.Name]
+	if i.in.Sections[spec.Node].IsOn("sandbox") && !f.has("has", "bwrap") {
+		i.plan.add(m, "install bubblewrap", Call("apt_install", "bubblewrap"))
 	}
 	if f.get("installed") != wanted.Digest {
 		title, script := "install "+wanted.Name, Call("install_deb")
@@ -28,12 +37,12 @@ func (p *planner) prepare(m spec.Machine) {
 		if version := f.get("version"); version != "" {
 			title += " in place of " + version
 		}
-		marks := []string{mark(controlUnit, restart), mark(proxyUnit, replace), mark(p.nodeUnit(m), restart)}
+		marks := []string{mark(controlUnit, restart), mark(proxyUnit, replace), mark(i.in.nodeUnit(m), restart)}
 		f.lines["pending"] = append(f.lines["pending"], marks...)
 		script = Call("check_input", wanted.Digest) + Call(append([]string{"mark"}, marks...)...) + Call("keep_helper") + script + Call("installed", wanted.Digest)
-		p.add(m, title, script).Input = wanted.Content
+		i.plan.add(m, title, script).Input = wanted.Content
 	}
-	p.certify(m)
+	i.certify(m)
 }
 
 // write returns the files that the machine lacks, and counts them as written.
@@ -67,9 +76,9 @@ type process struct {
 }
 
 // update writes the files of a process that differ, and starts, restarts or replaces it if it needs that. It reports whether it does.
-func (p *planner) update(m spec.Machine, wanted process) bool {
-	p.prepare(m)
-	f, unit := p.Facts[m.Name], wanted.unit
+func (i *installer) update(m spec.Machine, wanted process) bool {
+	i.prepare(m)
+	f, unit := i.in.Facts[m.Name], wanted.unit
 	files := f.write(wanted.files)
 	var names []string
 	for _, file := range files {
@@ -85,17 +94,17 @@ func (p *planner) update(m spec.Machine, wanted process) bool {
 		title, wanted.before = "start the "+wanted.role, nil
 	case needs(restart):
 		if title = "restart the " + wanted.role + " for " + reason; unit == proxyUnit {
-			p.note("a proxy refuses connections for about a second while it restarts")
+			i.plan.note("a proxy refuses connections for about a second while it restarts")
 		}
 	case needs(replace):
 		title, effect = "replace the "+wanted.role+" without a pause for "+reason, replace
 	case len(files) > 0:
-		p.add(m, "write "+reason, Put(files))
+		i.plan.add(m, "write "+reason, Put(files))
 		return false
 	default:
 		return false
 	}
-	p.addChange(m, title, wanted, files, effect)
+	i.addChange(m, title, wanted, files, effect)
 	marks := marksOf(unit)
 	f.lines["active"] = append(f.lines["active"], unit)
 	f.lines["pending"] = slices.DeleteFunc(f.lines["pending"], func(name string) bool { return slices.Contains(marks, name) })
@@ -105,9 +114,9 @@ func (p *planner) update(m spec.Machine, wanted process) bool {
 func marksOf(unit string) []string { return []string{mark(unit, restart), mark(unit, replace)} }
 
 // addChange adds the step that gives a process some files. A process that runs gets its former ones back if that fails.
-func (p *planner) addChange(m spec.Machine, title string, wanted process, files []File, effect Effect) {
-	f, unit := p.Facts[m.Name], wanted.unit
-	isRepair := p.Stage != StageLast || p.Recovers || f.hasMoved(m) // the former files cannot work
+func (i *installer) addChange(m spec.Machine, title string, wanted process, files []File, effect Effect) {
+	f, unit := i.in.Facts[m.Name], wanted.unit
+	isRepair := i.plan.Stage != StageLast || i.in.Recovers || f.hasMoved(m) // the former files cannot work
 	isResumed := f.has("former", unit) && !isRepair
 	isRunning := f.has("active", unit) && !isRepair
 	keepsFormer := isResumed || isRunning
@@ -124,7 +133,7 @@ func (p *planner) addChange(m spec.Machine, title string, wanted process, files 
 		change += Call("end_trial", unit) // of an apply that has failed
 	}
 	start := Call(string(effect), unit)
-	step := p.add(m, title, slices.Concat([]string{change + Put(files) + start}, wanted.ready)...)
+	step := i.plan.add(m, title, slices.Concat([]string{change + Put(files) + start}, wanted.ready)...)
 	step.Before = wanted.before
 	step.NeedsSurvey = wanted.isTried
 	step.After = []string{Call("end_trial", unit) + Call("forget_former", unit) + Call(append([]string{"unmark"}, marksOf(unit)...)...)}
@@ -135,22 +144,10 @@ func (p *planner) addChange(m spec.Machine, title string, wanted process, files 
 		undo = Call("put_back", unit)
 	}
 	mayFailTrial := wanted.isTried || isResumed
-	if keepsFormer && mayFailTrial && !p.hasSpareReplica() { // one program that keeps failing must not stop the others
+	if keepsFormer && mayFailTrial && !i.hasSpareReplica() { // one program that keeps failing must not stop the others
 		undo += Call("end_trial", unit)
 	}
 	if undo != "" {
 		step.Undo = slices.Concat([]string{undo + start}, wanted.ready)
 	}
-}
-
-// updateProxies begins with the proxies that do not run: if a setting has stopped one, it must not stop another.
-func (p *planner) updateProxies() {
-	for _, m := range failedFirst(p.Machines, func(name string) bool { return p.Facts[name].has("active", proxyUnit) }) {
-		ready := Call("runs", proxyUnit) + p.ask("probe", "proxy", m.At(p.adminPort(spec.Proxy)))
-		p.update(m, process{role: "proxy", unit: proxyUnit, files: p.proxyFiles(m, p.Members), ready: []string{ready}})
-	}
-}
-
-func failedFirst(machines []spec.Machine, works func(name string) bool) []spec.Machine {
-	return append(filter(machines, func(name string) bool { return !works(name) }), filter(machines, works)...)
 }

@@ -32,10 +32,10 @@ var snapshotFiles = []File{
 	{Path: snapshotUnits + ".timer", Content: notice + "[Timer]\nOnActiveSec=5min\nOnUnitActiveSec=5min\nAccuracySec=10s\n\n[Install]\nWantedBy=timers.target\n"},
 }
 
-func (p *planner) keepSnapshots() {
-	for _, m := range p.Machines {
-		if files := p.Facts[m.Name].write(snapshotFiles); len(files) > 0 || !p.Facts[m.Name].has("has", "timer") {
-			p.add(m, "save a snapshot of the control plane every five minutes", Put(files)+Call("restart", "stead-snapshot.timer"))
+func (i *installer) keepSnapshots() {
+	for _, m := range i.in.Machines {
+		if files := i.in.Facts[m.Name].write(snapshotFiles); len(files) > 0 || !i.in.Facts[m.Name].has("has", "timer") {
+			i.plan.add(m, "save a snapshot of the control plane every five minutes", Put(files)+Call("restart", "stead-snapshot.timer"))
 		}
 	}
 }
@@ -43,45 +43,36 @@ func (p *planner) keepSnapshots() {
 // noteFailures says what the loss of a machine costs, if that is more than a failover.
 func (p *planner) noteFailures() {
 	loss := "its keys lose what the archive lacks"
-	if p.Archive.URL == "" {
+	if p.in.Archive.URL == "" {
 		loss = "its keys are lost too, unless you have a backup"
 	}
 	switch {
-	case p.State() == api.StateManaged && p.replicasWanted() == 1:
-		p.note("each key is on one machine: if that is lost, %s", loss)
-	case len(p.Machines) == 2 && len(p.Members) == 1:
-		p.note("failover needs three machines: while %s is down, no write succeeds; if it is lost, stead setup apply --recover continues with the other", p.Members[0].Name)
+	case p.in.State() == api.StateManaged && p.settings.replicasWanted() == 1:
+		p.plan.note("each key is on one machine: if that is lost, %s", loss)
+	case len(p.in.Machines) == 2 && len(p.plan.Members) == 1:
+		p.plan.note("failover needs three machines: while %s is down, no write succeeds; if it is lost, stead setup apply --recover continues with the other", p.plan.Members[0].Name)
 	}
-}
-
-func (p *planner) survivors() []spec.Machine {
-	return filter(p.all(), func(name string) bool { return p.Facts[name].hasNode(name) })
-}
-
-// lacksMajority reports whether too few machines have a member to elect a leader.
-func (p *planner) lacksMajority(started []spec.Machine) bool {
-	return 2*len(started) <= len(p.FormerMembers)
 }
 
 // recoverMembers makes a control plane that responds: of the member that is left, or else a new one, which giveUp fills.
 func (p *planner) recoverMembers(started []spec.Machine) error {
-	p.Stage, p.Removes = StageMembers, true
-	p.note("further plans follow: they give up the lost nodes, and fill the slots that only those had from the archive, if there is one")
+	p.plan.Stage, p.plan.Removes = StageMembers, true
+	p.plan.note("further plans follow: they give up the lost nodes, and fill the slots that only those had from the archive, if there is one")
 	p.checkAbsent()
 	switch len(started) {
 	case 0:
-		if _, _, err := p.newestSnapshot(); err != nil {
+		if _, _, err := p.in.newestSnapshot(); err != nil {
 			return err
 		}
-		p.note("the cluster gets the number of slots in its snapshot; %s cannot change that", spec.FileName)
+		p.plan.note("the cluster gets the number of slots in its snapshot; %s cannot change that", spec.FileName)
 		p.stopNodes()
 		p.found()
 	case 1:
 		m := started[0]
-		p.voters = started
-		p.add(m, "continue with this member alone", Call("recover_member", m.Name))
-		p.Facts[m.Name].stop(controlUnit)
-		p.updateMember(m, started)
+		p.quorum.voters = started
+		p.plan.add(m, "continue with this member alone", Call("recover_member", m.Name))
+		p.in.Facts[m.Name].stop(controlUnit)
+		p.quorum.updateMember(m, started)
 	default:
 		return errors.New("several members are left, but no majority: see docs/operating/backup.md")
 	}
@@ -90,28 +81,28 @@ func (p *planner) recoverMembers(started []spec.Machine) error {
 
 // checkAbsent stops the plan if a machine that counts as lost still runs: there would be two clusters.
 func (p *planner) checkAbsent() {
-	for _, lost := range filter(p.Leaving, func(name string) bool { return p.Facts[name] == nil }) {
-		if !slices.ContainsFunc(p.Machines, func(m spec.Machine) bool { return m.Address == lost.Address }) {
-			p.add(p.Machines[0], "check that "+lost.Name+" is off", Call("absent", lost.Address, strconv.Itoa(PortControl), strconv.Itoa(PortNode)))
-			p.note("%s must never run again with its disk", lost.Name)
+	for _, lost := range filter(p.in.Leaving, func(name string) bool { return p.in.Facts[name] == nil }) {
+		if !slices.ContainsFunc(p.in.Machines, func(m spec.Machine) bool { return m.Address == lost.Address }) {
+			p.plan.add(p.in.Machines[0], "check that "+lost.Name+" is off", Call("absent", lost.Address, strconv.Itoa(PortControl), strconv.Itoa(PortNode)))
+			p.plan.note("%s must never run again with its disk", lost.Name)
 		}
 	}
 }
 
 // stopNodes keeps the surviving nodes from a member that does not know them yet.
 func (p *planner) stopNodes() {
-	for _, m := range p.survivors() {
-		if f := p.Facts[m.Name]; f.has("active", p.nodeUnit(m)) {
-			p.add(m, "stop the node", Call("mark", mark(proxyUnit, restart))+Call("stop", p.nodeUnit(m)))
-			f.stop(p.nodeUnit(m))
+	for _, m := range p.in.survivors() {
+		if f := p.in.Facts[m.Name]; f.has("active", p.in.nodeUnit(m)) {
+			p.plan.add(m, "stop the node", Call("mark", mark(proxyUnit, restart))+Call("stop", p.in.nodeUnit(m)))
+			f.stop(p.in.nodeUnit(m))
 		}
 	}
 }
 
-func (p *planner) newestSnapshot() (holder spec.Machine, file string, err error) {
-	for _, m := range p.survivors() {
-		for _, name := range p.Facts[m.Name].lines["snapshot"] {
-			if strings.HasPrefix(name, string(p.ClusterID)+"-") && name > file {
+func (in *Input) newestSnapshot() (holder spec.Machine, file string, err error) {
+	for _, m := range in.survivors() {
+		for _, name := range in.Facts[m.Name].lines["snapshot"] {
+			if strings.HasPrefix(name, string(in.ClusterID)+"-") && name > file {
 				holder, file = m, name
 			}
 		}
@@ -123,61 +114,61 @@ func (p *planner) newestSnapshot() (holder spec.Machine, file string, err error)
 }
 
 // needsGivingUp reports whether the cluster waits for lost nodes, or is the empty one of recoverMembers.
-func (p *planner) needsGivingUp() bool {
-	return p.checkIdentity() != nil || p.Cluster.Slots[api.SlotRecovering] > 0 ||
-		len(filter(p.all(), p.hasLostNode)) > 0 && (p.Cluster.Slots[api.SlotStranded] > 0 || len(p.recoveryKeepers()) > 0)
+func (in *Input) needsGivingUp() bool {
+	return in.checkIdentity() != nil || in.Cluster.Slots[api.SlotRecovering] > 0 ||
+		len(filter(in.all(), in.hasLostNode)) > 0 && (in.Cluster.Slots[api.SlotStranded] > 0 || len(in.recoveryKeepers()) > 0)
 }
 
 // recoveryKeepers returns the machine that has the list of slots to fill, if a recovery has begun.
-func (p *planner) recoveryKeepers() []spec.Machine {
-	return filter(p.all(), func(name string) bool { return p.Facts[name] != nil && p.Facts[name].has("has", "recovery") })
+func (in *Input) recoveryKeepers() []spec.Machine {
+	return filter(in.all(), func(name string) bool { return in.Facts[name] != nil && in.Facts[name].has("has", "recovery") })
 }
 
 // giveUp removes the lost nodes within a new generation, in which the survivors say what they have, and the archive no longer changes.
 func (p *planner) giveUp() error {
-	p.Stage, p.Removes = StageNodes, true
-	survivors := p.survivors()
+	p.plan.Stage, p.plan.Removes = StageNodes, true
+	survivors := p.in.survivors()
 	if len(survivors) == 0 {
 		return errors.New("no machine has a node's data: see docs/operating/archive/rebuild.md")
 	}
 	p.checkAbsent()
-	keeper := append(p.recoveryKeepers(), survivors...)[0]
-	p.prepare(keeper)
-	p.add(keeper, "check that this release can recover", Call("needs_helper"))
-	if p.checkIdentity() != nil {
-		holder, file, err := p.newestSnapshot()
+	keeper := append(p.in.recoveryKeepers(), survivors...)[0]
+	p.installer.prepare(keeper)
+	p.plan.add(keeper, "check that this release can recover", Call("needs_helper"))
+	if p.in.checkIdentity() != nil {
+		holder, file, err := p.in.newestSnapshot()
 		if err != nil {
 			return err
 		}
 		p.stopNodes()
-		taken, _ := time.Parse(SnapshotSuffix, strings.TrimPrefix(path.Base(file), string(p.ClusterID)))
-		p.add(holder, "restore the snapshot of "+taken.Format(time.RFC3339), p.ask("stead", "snapshot", "restore", file, "--force", "--yes")).Warns = true
-		p.note("changes of hosts, limits, releases and settings after that snapshot are lost; the keys' data is as the nodes have it")
-	} else if p.Cluster.Slots[api.SlotRecovering] == 0 && len(p.recoveryKeepers()) == 0 {
-		p.order("have the nodes report their slots", p.ask("new_generation"))
+		taken, _ := time.Parse(SnapshotSuffix, strings.TrimPrefix(path.Base(file), string(p.in.ClusterID)))
+		p.plan.add(holder, "restore the snapshot of "+taken.Format(time.RFC3339), p.quorum.ask("stead", "snapshot", "restore", file, "--force", "--yes")).Warns = true
+		p.plan.note("changes of hosts, limits, releases and settings after that snapshot are lost; the keys' data is as the nodes have it")
+	} else if p.in.Cluster.Slots[api.SlotRecovering] == 0 && len(p.in.recoveryKeepers()) == 0 {
+		p.quorum.order("have the nodes report their slots", p.quorum.ask("new_generation"))
 	}
 	words := []string{"helper", "setup", "recover", "give-up"}
 	for _, m := range survivors {
 		words = append(words, m.Name)
 		node := p.node(m)
 		node.files = slices.DeleteFunc(node.files, func(file File) bool { return file.Path == ArchiveKeyPath }) // ours is not checked yet
-		p.update(m, node)
+		p.installer.update(m, node)
 	}
-	p.add(keeper, fmt.Sprintf("give up all nodes except %s", strings.Join(words[4:], ", ")), p.ask(words...)).Warns = true
-	if p.Archive.URL == "" {
-		p.note("slots of which no survivor has anything begin empty")
+	p.plan.add(keeper, fmt.Sprintf("give up all nodes except %s", strings.Join(words[4:], ", ")), p.quorum.ask(words...)).Warns = true
+	if p.in.Archive.URL == "" {
+		p.plan.note("slots of which no survivor has anything begin empty")
 	} else {
-		p.note("slots that only lost nodes had are filled from the archive; no key is served until then")
+		p.plan.note("slots that only lost nodes had are filled from the archive; no key is served until then")
 	}
 	return nil
 }
 
 // refill ends a recovery.
 func (p *planner) refill() {
-	for _, m := range filter(p.Machines, func(name string) bool { return p.Facts[name].has("pending", recoveredMark) }) {
-		p.add(m, "end the member's recovery", Call("unmark", recoveredMark))
+	for _, m := range filter(p.in.Machines, func(name string) bool { return p.in.Facts[name].has("pending", recoveredMark) }) {
+		p.plan.add(m, "end the member's recovery", Call("unmark", recoveredMark))
 	}
-	for _, m := range p.recoveryKeepers() {
-		p.add(m, "fill the lost slots from the archive", p.ask("helper", "setup", "recover", "fill")).Warns = true
+	for _, m := range p.in.recoveryKeepers() {
+		p.plan.add(m, "fill the lost slots from the archive", p.quorum.ask("helper", "setup", "recover", "fill")).Warns = true
 	}
 }

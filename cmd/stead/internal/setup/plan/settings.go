@@ -10,6 +10,15 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
+// clusterSettings adds the steps that change the settings which the members keep, and follows the number of replicas.
+type clusterSettings struct {
+	in       *Input
+	plan     *Plan
+	quorum   *quorum
+	replicas int  // after the steps so far
+	isAuto   bool // the same: the number of replicas follows the nodes
+}
+
 // settingsOf returns a cluster's settings as flags have them.
 func settingsOf(c *Cluster) map[string]string {
 	s := c.Settings
@@ -26,116 +35,75 @@ func settingsOf(c *Cluster) map[string]string {
 }
 
 // storedKeys returns the key rules that the cluster has once it has taken those of the file.
-func (p *planner) storedKeys() []string {
-	control, current := p.Sections[spec.Control], p.Cluster.Settings.Keys
+func (in *Input) storedKeys() []string {
+	control, current := in.Sections[spec.Control], in.Cluster.Settings.Keys
 	if !control.Has("keys") {
 		return current
 	}
-	return api.StoredKeyRulesAt(p.Cluster.Cluster.Level, control.Find("keys").Values, current)
+	return api.StoredKeyRulesAt(in.Cluster.Cluster.Level, control.Find("keys").Values, current)
 }
 
 var usualSettings = map[string]string{"no-key": string(api.NoKeyReject), "on-last-copy": string(api.OnLastCopyWait), "cache": "false"}
 
 // changeSettings changes the cluster's settings that the file names. It follows a rise of the replicas and ends with a fall, as
 // min-in-sync requires.
-func (p *planner) changeSettings() {
-	control, is := p.Sections[spec.Control], settingsOf(p.Cluster)
-	if control.Has("keys") && slices.Equal(p.storedKeys(), p.Cluster.Settings.Keys) {
+func (c *clusterSettings) changeSettings() {
+	control, is := c.in.Sections[spec.Control], settingsOf(c.in.Cluster)
+	if control.Has("keys") && slices.Equal(c.in.storedKeys(), c.in.Cluster.Settings.Keys) {
 		is["keys"] = control.Get("keys") // the file may spell the same rules in another way
 	}
 	if minimum := is["min-in-sync"]; !control.Has("min-in-sync") && minimum != "1" && minimum != spec.Auto {
-		p.note("min-in-sync stays %s, which is not the default: %s does not name it", minimum, spec.FileName)
+		c.plan.note("min-in-sync stays %s, which is not the default: %s does not name it", minimum, spec.FileName)
 	}
 	for _, name := range changingSettings {
-		isNew := p.Cluster.Settings.State == "" // and so founded with these settings
+		isNew := c.in.Cluster.Settings.State == "" // and so founded with these settings
 		if !isNew && name != "replicas" && control.Get(name) != "" && control.Get(name) != is[name] {
-			p.set(name + "=" + control.Get(name))
+			c.set(name + "=" + control.Get(name))
 		} else if !isNew && !control.Has(name) && cmp.Or(usualSettings[name], is[name]) != is[name] {
-			p.note("%s stays %s, which is not the default: %s does not name it", name, is[name], spec.FileName)
+			c.plan.note("%s stays %s, which is not the default: %s does not name it", name, is[name], spec.FileName)
 		}
 	}
-	p.setReplicas(p.replicasWanted())
+	c.setReplicas(c.replicasWanted())
 }
 
-func (p *planner) replicasWanted() int {
-	replicas, isAuto := p.Replicas(p.settingsSoFar())
-	if !isAuto || p.Cluster == nil {
+func (c *clusterSettings) replicasWanted() int {
+	replicas, isAuto := c.in.Replicas(c.settingsSoFar())
+	if !isAuto || c.in.Cluster == nil {
 		return replicas
 	}
-	kept := filter(p.Machines, func(name string) bool { return p.Cluster.node(name) == nil || !p.Cluster.node(name).Draining })
+	kept := filter(c.in.Machines, func(name string) bool { return c.in.Cluster.node(name) == nil || !c.in.Cluster.node(name).Draining })
 	return max(1, min(replicas, len(kept)))
 }
 
 // settingsSoFar returns the settings of replicas after the steps so far.
-func (p *planner) settingsSoFar() api.Settings {
-	return api.Settings{State: p.State(), Replicas: p.replicas, AutoReplicas: p.isAuto}
+func (c *clusterSettings) settingsSoFar() api.Settings {
+	return api.Settings{State: c.in.State(), Replicas: c.replicas, AutoReplicas: c.isAuto}
 }
 
 // setReplicas sets the number for which the following steps wait. One that follows the nodes needs no command.
-func (p *planner) setReplicas(replicas int) {
-	_, isAuto := p.Replicas(p.settingsSoFar())
-	was, wasAuto := p.replicas, p.isAuto
-	p.Removes = p.Removes || replicas < was
-	p.replicas, p.isAuto = replicas, isAuto
+func (c *clusterSettings) setReplicas(replicas int) {
+	_, isAuto := c.in.Replicas(c.settingsSoFar())
+	was, wasAuto := c.replicas, c.isAuto
+	c.plan.Removes = c.plan.Removes || replicas < was
+	c.replicas, c.isAuto = replicas, isAuto
 	switch {
 	case isAuto && !wasAuto:
-		p.set("replicas="+spec.Auto, p.awaitReplicas())
+		c.set("replicas="+spec.Auto, c.awaitReplicas())
 	case isAuto && replicas > was:
-		p.order("wait until the new nodes have their replicas", p.awaitReplicas())
+		c.quorum.order("wait until the new nodes have their replicas", c.awaitReplicas())
 	case !isAuto && (replicas != was || wasAuto):
-		p.set("replicas="+strconv.Itoa(replicas), p.awaitReplicas())
+		c.set("replicas="+strconv.Itoa(replicas), c.awaitReplicas())
 	}
 }
 
-func (p *planner) set(setting string, then ...string) {
-	p.order("set "+setting, append([]string{p.ask("stead", "cluster", "set", setting)}, then...)...)
+func (c *clusterSettings) set(setting string, then ...string) {
+	c.quorum.order("set "+setting, append([]string{c.quorum.ask("stead", "cluster", "set", setting)}, then...)...)
 }
 
-// archiveDiffers reports whether the file asks for an archive, or for settings of it, that the cluster lacks.
-func (p *planner) archiveDiffers() bool {
-	if p.Cluster == nil || p.Cluster.Archive.Settings == nil {
-		return p.Archive.URL != ""
-	}
-	is, wanted := p.Cluster.Archive.Settings, p.Archive
-	return cmp.Or(wanted.Endpoint, is.Endpoint) != is.Endpoint || cmp.Or(wanted.Region, is.Region) != is.Region ||
-		cmp.Or(wanted.Keep, is.Keep) != is.Keep || cmp.Or(wanted.Every, is.Every) != is.Every
+func (c *clusterSettings) hasSpareReplica() bool {
+	return c.replicas > max(1, c.in.Cluster.Settings.WithoutNodes().MinInSync, c.in.Sections[spec.Control].Number("min-in-sync"))
 }
 
-// checkBucket tries a new bucket or new credentials from a machine, before any process gets them. It also keeps an empty cluster from taking
-// the place of a lost one unnoticed.
-func (p *planner) checkBucket() {
-	m, node := p.Members[0], p.Sections[spec.Node]
-	_, copies := p.section(spec.Node, atOnce)
-	areNew := slices.ContainsFunc(copies, func(file File) bool { return !p.Facts[m.Name].hasFile(file) })
-	function := "try_bucket"
-	if p.Cluster == nil && !p.Rebuilds && p.Archive.URL != "" {
-		function = "try_empty_bucket"
-	} else if !strings.HasPrefix(p.Archive.URL, "s3:") || !p.archiveDiffers() && !areNew {
-		return
-	}
-	p.prepare(m)
-	file, content := node.Get("archive-credentials-file"), ""
-	if node.Find("archive-credentials-file").IsCopied {
-		file, content = "input", p.Copies[file]
-	}
-	p.add(m, "try the bucket", Call(function, p.Archive.URL, "--endpoint="+p.Archive.Endpoint, "--region="+p.Archive.Region,
-		"--archive-credentials-file="+file, "--archive-metadata-credentials="+strconv.FormatBool(node.IsOn("archive-metadata-credentials")),
-	)).Input = []byte(content)
-}
-
-func (p *planner) enableArchive() {
-	if !p.archiveDiffers() && (p.Archive.URL == "" || p.Cluster.Archive.IsComplete()) { // the command waits until it is
-		return
-	}
-	p.order("archive to "+p.Archive.URL, p.awaitReplicas(), p.ask(append([]string{"stead", "archive", "enable"}, p.ArchiveArguments()...)...))
-}
-
-// ArchiveArguments returns the arguments of stead archive enable.
-func (l *Layout) ArchiveArguments() []string {
-	url, flags := split(l.Sections[spec.Archive], "url")
-	words := []string{url.Get("url")}
-	for _, flag := range flags {
-		words = append(words, "--"+flag.Name+"="+flag.Values[0])
-	}
-	return words
+func (c *clusterSettings) awaitReplicas() string {
+	return c.quorum.ask("probe", "replicas", strconv.Itoa(c.replicas))
 }

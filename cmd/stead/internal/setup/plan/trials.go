@@ -10,29 +10,29 @@ import (
 
 // listTrials has each machine try a key on its own node through its own proxy, and save a snapshot.
 func (p *planner) listTrials() {
-	for _, m := range p.Machines {
-		words := p.scratchWords("try", m)
-		p.Trials = append(p.Trials,
-			Step{Title: m.Name + ": save a snapshot", Machine: m.Name, Scripts: []string{Ask(p.Members, "if_supported", "snapshot")}},
-			Step{Title: m.Name + ": try a scratch key", Machine: m.Name, Scripts: []string{Ask(p.Members, words...)}, Warns: true})
+	for _, m := range p.in.Machines {
+		words := p.in.scratchWords("try", m)
+		p.plan.Trials = append(p.plan.Trials,
+			Step{Title: m.Name + ": save a snapshot", Machine: m.Name, Scripts: []string{Ask(p.plan.Members, "if_supported", "snapshot")}},
+			Step{Title: m.Name + ": try a scratch key", Machine: m.Name, Scripts: []string{Ask(p.plan.Members, words...)}, Warns: true})
 	}
 }
 
 // planSurvey has a machine that serves find the programs that work. Each node that starts must then pass a trial of these.
 func (p *planner) planSurvey(serving []spec.Machine) {
-	serving = filter(serving, func(name string) bool { return p.Facts[name].has("active", proxyUnit) })
-	if !p.Sections[spec.Node].IsOn("per-key") || len(serving) == 0 || p.Rebuilds || p.Recovers {
+	serving = filter(serving, func(name string) bool { return p.in.Facts[name].has("active", proxyUnit) })
+	if !p.in.Sections[spec.Node].IsOn("per-key") || len(serving) == 0 || p.in.Rebuilds || p.in.Recovers {
 		return
 	}
 	m := serving[0]
-	script := p.ask(p.scratchWords("working", m)...)
-	p.Survey = Step{Title: m.Name + ": see which programs work", Machine: m.Name, Scripts: []string{script}, Warns: true}
+	script := p.quorum.ask(p.in.scratchWords("working", m)...)
+	p.plan.Survey = Step{Title: m.Name + ": see which programs work", Machine: m.Name, Scripts: []string{script}, Warns: true}
 }
 
 // scratchWords returns a command that sends requests to a machine's own proxy.
-func (p *planner) scratchWords(command string, m spec.Machine) []string {
+func (l *Layout) scratchWords(command string, m spec.Machine) []string {
 	words := []string{"if_supported", command, m.Name}
-	for _, listener := range p.listeners() {
+	for _, listener := range l.listeners() {
 		host, port, err := net.SplitHostPort(listener.Get())
 		if host == "" || net.ParseIP(host).IsUnspecified() {
 			host = "127.0.0.1"
@@ -40,7 +40,7 @@ func (p *planner) scratchWords(command string, m spec.Machine) []string {
 		if err == nil {
 			words = append(words, net.JoinHostPort(host, port))
 		}
-		if p.needsProxyHeader(host) {
+		if l.needsProxyHeader(host) {
 			words = append(words, "--proxy-protocol")
 		}
 	}
@@ -48,8 +48,8 @@ func (p *planner) scratchWords(command string, m spec.Machine) []string {
 }
 
 // needsProxyHeader reports whether the proxy takes a connection from its own address for a balancer's.
-func (p *planner) needsProxyHeader(host string) bool {
-	proxy := p.Sections[spec.Proxy]
+func (l *Layout) needsProxyHeader(host string) bool {
+	proxy := l.Sections[spec.Proxy]
 	own, _ := netip.ParseAddr(host)
 	return proxy.IsOn("proxy-protocol") && slices.ContainsFunc(proxy.Find("trusted-proxies").Values, func(text string) bool {
 		trusted, err := netip.ParsePrefix(text)
