@@ -37,16 +37,18 @@ type Options struct {
 	Stdout, Stderr    io.Writer                   // for the plan and the doctor's report; for progress
 }
 
+func (o *Options) say(format string, args ...any) { fmt.Fprintf(o.Stderr, format+"\n", args...) }
+
+// applier follows plans, and keeps the record of what it has applied.
 type applier struct {
-	*Directory
-	Options
-	input    plan.Input
-	sessions map[string]*session // by machine
+	dir      *Directory
+	options  *Options
+	fleet    *fleet
+	surveyor *surveyor
 }
 
 // Apply makes the machines equal to the file, whose settings must have been checked. It can be repeated after any failure.
 func (d *Directory) Apply(ctx context.Context, options Options) error {
-	a := &applier{Directory: d, Options: options, sessions: map[string]*session{}}
 	if d.hasSecrets() { // the machines have locks too
 		lock, err := durable.LockDir(d.secret(""))
 		if errors.Is(err, durable.ErrLocked) {
@@ -56,47 +58,39 @@ func (d *Directory) Apply(ctx context.Context, options Options) error {
 		}
 		defer func() { _ = lock.Unlock() }() // it ends with the process, too
 	}
-	defer func() {
-		for _, s := range a.sessions {
-			s.close()
-		}
-	}()
-	a.say("checking the machines")
-	if err := a.survey(ctx); err != nil {
+	s := newSurveyor(d, &options)
+	defer s.fleet.close()
+	a := &applier{dir: d, options: &options, fleet: s.fleet, surveyor: s}
+	options.say("checking the machines")
+	if err := s.survey(ctx); err != nil {
 		return err
 	}
 	for stage := plan.Stage(0); ; {
 		done, err := a.converge(ctx, stage)
 		switch {
-		case err != nil || a.DryRun:
+		case err != nil || options.DryRun:
 			return err
 		case done.Stage == plan.StageLast:
 			return a.finish(ctx, done)
 		}
-		if stage, err = done.Stage, a.askMachines(ctx); err != nil {
+		if stage, err = done.Stage, s.askMachines(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-func (a *applier) all() []spec.Machine { return slices.Concat(a.Machines, a.input.Leaving) }
-
 // converge makes the plan that follows a stage, shows it, and follows it.
 func (a *applier) converge(ctx context.Context, after plan.Stage) (p plan.Plan, err error) {
-	if a.input.Cluster, err = a.askCluster(ctx); err != nil {
-		return p, err
-	}
-	a.input.Applied, a.input.FormerMembers = a.record.Settings, a.record.Members
-	if p, err = plan.Make(a.input); err != nil {
+	if p, err = a.surveyor.makePlan(ctx); err != nil {
 		return p, err
 	} else if p.Stage <= after {
 		return p, errors.New("the members do not keep responding: see journalctl -u stead-control on their machines")
 	}
-	if _, err := io.WriteString(a.Stdout, p.String()); err != nil || a.DryRun {
+	if _, err := io.WriteString(a.options.Stdout, p.String()); err != nil || a.options.DryRun {
 		return p, err
 	}
 	if question := p.Question(); question != "" {
-		if err := a.Confirm(question); err != nil {
+		if err := a.options.Confirm(question); err != nil {
 			return p, err
 		}
 	}
@@ -108,44 +102,23 @@ func (a *applier) converge(ctx context.Context, after plan.Stage) (p plan.Plan, 
 
 // begin records what a plan is about to do.
 func (a *applier) begin(ctx context.Context, p plan.Plan) error {
-	r := &a.record
-	r.Machines, r.Founded, r.Rebuilds, r.Settings = a.all(), r.Founded || a.input.Cluster != nil, a.input.Rebuilds, p.Settings
+	r, in := &a.dir.record, &a.surveyor.input
+	r.Machines, r.Founded, r.Rebuilds, r.Settings = a.surveyor.all(), r.Founded || in.Cluster != nil, in.Rebuilds, p.Settings
 	for _, m := range p.Members { // until the end, commands try both the old and the new members
 		if p.Stage == plan.StageLast && !slices.ContainsFunc(r.Members, func(old spec.Machine) bool { return old.Address == m.Address }) {
 			r.Members = append(r.Members, m)
 		}
 	}
-	if err := a.saveRecord(ctx); err != nil || !a.hasRootKey() {
+	if err := a.saveRecord(ctx); err != nil || !a.dir.hasRootKey() {
 		return err
 	}
-	return a.renewOperator(a.RenewCertificates)
-}
-
-// run runs a script on a machine until it no longer asks to be repeated.
-func (a *applier) run(ctx context.Context, machine, script string, input []byte) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, a.Timeout, fmt.Errorf("not done within --timeout %v", a.Timeout))
-	defer cancel()
-	reason, reported := "", time.Now()
-	for {
-		output, err := a.sessions[machine].run(ctx, script, input)
-		if err != nil && ctx.Err() != nil && reason != "" {
-			return output, fmt.Errorf("%w: %s", err, reason)
-		}
-		if exitCode(err) != plan.ExitAgain {
-			return output, err
-		}
-		if reason = gist(err); time.Since(reported) > reportInterval {
-			a.say("  waiting: %s", reason)
-			reported = time.Now()
-		}
-		time.Sleep(retryInterval)
-	}
+	return a.dir.renewOperator(a.options.RenewCertificates)
 }
 
 // finish forgets the machines that have left, tries a tenant, and runs the doctor. Settings count as applied only if the tenant responds,
 // so taking back one that has failed needs no confirmation.
 func (a *applier) finish(ctx context.Context, done plan.Plan) error {
-	a.record.Machines, a.record.Members, a.record.Rebuilds = a.Machines, done.Members, false
+	a.dir.record.Machines, a.dir.record.Members, a.dir.record.Rebuilds = a.dir.Machines, done.Members, false
 	if err := a.recordCluster(ctx, done.Members); err != nil {
 		return err
 	}
@@ -153,11 +126,11 @@ func (a *applier) finish(ctx context.Context, done plan.Plan) error {
 		return err
 	}
 	for _, trial := range done.Trials {
-		if _, err := a.runAll(ctx, trial, trial.Scripts); err != nil {
+		if _, err := a.fleet.runAll(ctx, trial, trial.Scripts); err != nil {
 			return fmt.Errorf("all steps are done, but this has failed: %s: %w", trial.Title, err)
 		}
 	}
-	a.record.Settings = a.record.Settings.Completed()
+	a.dir.record.Settings = a.dir.record.Settings.Completed()
 	if err := a.saveRecord(ctx); err != nil {
 		return err
 	}
@@ -167,15 +140,15 @@ func (a *applier) finish(ctx context.Context, done plan.Plan) error {
 // runDoctor takes warnings for no failure: one machine always has some.
 func (a *applier) runDoctor(ctx context.Context, done plan.Plan) error {
 	for begun := time.Now(); ; time.Sleep(retryInterval) {
-		report, err := a.run(ctx, done.Members[0].Name, plan.Ask(done.Members, "stead", "doctor"), nil)
+		report, err := a.fleet.run(ctx, done.Members[0].Name, plan.Ask(done.Members, "stead", "doctor"), nil)
 		switch {
 		case report == "" && err != nil:
 			return fmt.Errorf("cannot run the doctor: %w", err)
 		case exitCode(err) <= 1:
-			_, err = fmt.Fprintf(a.Stdout, "\n%s", report)
+			_, err = fmt.Fprintf(a.options.Stdout, "\n%s", report)
 			return err
 		case time.Since(begun) > doctorPatience:
-			fmt.Fprintf(a.Stdout, "\n%s", report)
+			fmt.Fprintf(a.options.Stdout, "\n%s", report)
 			return errors.New("all steps are done, but the doctor finds a failure")
 		}
 	}
@@ -183,14 +156,13 @@ func (a *applier) runDoctor(ctx context.Context, done plan.Plan) error {
 
 // recordCluster remembers the cluster's id, unless a restore is yet to change it.
 func (a *applier) recordCluster(ctx context.Context, members []spec.Machine) error {
-	if a.record.Cluster = ""; a.input.Rebuilds {
+	a.dir.record.Cluster = ""
+	if a.surveyor.input.Rebuilds {
 		return nil
 	}
 	var cluster api.Cluster
-	output, err := a.run(ctx, members[0].Name, plan.Ask(members, "retry", "stead", "cluster", "show", "--output=json"), nil)
+	output, err := a.fleet.run(ctx, members[0].Name, plan.Ask(members, "retry", "stead", "cluster", "show", "--output=json"), nil)
 	err = cmp.Or(err, json.Unmarshal([]byte(output), &cluster))
-	a.record.Cluster = cluster.Cluster
+	a.dir.record.Cluster = cluster.Cluster
 	return err
 }
-
-func (a *applier) say(format string, args ...any) { fmt.Fprintf(a.Stderr, format+"\n", args...) }

@@ -71,22 +71,22 @@ func filesOf(directory string, request pki.Request, certificate, key string) []p
 }
 
 // chooseIssuer returns the root if its key is here, and otherwise the intermediate of a member, whose key stays on its machine.
-func (a *applier) chooseIssuer(ctx context.Context) (issuer, error) {
-	if a.hasRootKey() {
-		return a.issue, nil
+func (s *surveyor) chooseIssuer(ctx context.Context) (issuer, error) {
+	if s.dir.hasRootKey() {
+		return s.dir.issue, nil
 	}
-	i := slices.IndexFunc(a.all(), func(m spec.Machine) bool { return a.input.Facts[m.Name].CanIssue(m) })
+	i := slices.IndexFunc(s.all(), func(m spec.Machine) bool { return s.input.Facts[m.Name].CanIssue(m) })
 	if i < 0 {
-		return nil, fmt.Errorf("no machine can issue certificates, so this needs %s: restore it from your copy, or ask who has it", a.secret(pki.CAKeyName))
+		return nil, fmt.Errorf("no machine can issue certificates, so this needs %s: restore it from your copy, or ask who has it", s.dir.secret(pki.CAKeyName))
 	}
 	return func(directory string, request pki.Request) ([]plan.File, error) {
 		words := []string{"issue", string(request.Role), request.Name, "--days=" + strconv.Itoa(request.Days)}
 		for _, host := range request.Hosts {
 			words = append(words, "--host="+host)
 		}
-		output, err := a.run(ctx, a.all()[i].Name, plan.Call(words...), nil)
+		output, err := s.fleet.run(ctx, s.all()[i].Name, plan.Call(words...), nil)
 		if err != nil {
-			return nil, fmt.Errorf("%s cannot issue a certificate, so this needs %s: %s", a.all()[i].Name, SecretsDir, gist(err))
+			return nil, fmt.Errorf("%s cannot issue a certificate, so this needs %s: %s", s.all()[i].Name, SecretsDir, gist(err))
 		}
 		issued, name := plan.ParseContents(output), "issued/"+request.FileName()
 		return filesOf(directory, request, issued[name+".pem"], issued[name+pki.KeySuffix]), nil
@@ -117,10 +117,10 @@ func (d *Directory) certify(l *plan.Layout, machines []spec.Machine, issue issue
 }
 
 // handOutCertificates issues those of the machines and their roots, and gives each session the visitor's.
-func (a *applier) handOutCertificates(ctx context.Context) error {
-	issue, err := a.chooseIssuer(ctx)
+func (s *surveyor) handOutCertificates(ctx context.Context) error {
+	issue, err := s.chooseIssuer(ctx)
 	if err == nil {
-		err = a.certify(a.input.Layout, a.all(), issue)
+		err = s.dir.certify(s.input.Layout, s.all(), issue)
 	}
 	if err != nil {
 		return err
@@ -129,37 +129,37 @@ func (a *applier) handOutCertificates(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	script := plan.Put(append(visiting, plan.File{Path: "./" + pki.CAName, Content: a.input.CA})) + "chmod 600 ./*.pem\n"
-	for name := range a.sessions {
+	script := plan.Put(append(visiting, plan.File{Path: "./" + pki.CAName, Content: s.input.CA})) + "chmod 600 ./*.pem\n"
+	for name := range s.fleet.sessions {
 		files, err := issue(plan.RootDir, rootOf(name))
 		if err == nil {
-			_, err = a.run(ctx, name, script, nil)
+			_, err = s.fleet.run(ctx, name, script, nil)
 		}
 		if err != nil {
 			return err
 		}
-		a.input.Certificates[name] = append(a.input.Certificates[name], files...)
+		s.input.Certificates[name] = append(s.input.Certificates[name], files...)
 	}
 	return nil
 }
 
 // updateCA makes the root permit intermediates, which those of earlier releases do not. If a colleague has done that, it takes that version.
-func (a *applier) updateCA() error {
-	path := a.secret(pki.CAName)
-	for _, m := range a.Machines {
-		kept, _ := a.input.Facts[m.Name].Kept(plan.CAPath)
-		if kept != a.input.CA && plan.AllowsIntermediates(kept) && plan.IsSameCA(kept, a.input.CA) {
-			if a.input.CA = kept; !a.hasRootKey() {
+func (s *surveyor) updateCA() error {
+	path := s.dir.secret(pki.CAName)
+	for _, m := range s.dir.Machines {
+		kept, _ := s.input.Facts[m.Name].Kept(plan.CAPath)
+		if kept != s.input.CA && plan.AllowsIntermediates(kept) && plan.IsSameCA(kept, s.input.CA) {
+			if s.input.CA = kept; !s.dir.hasRootKey() {
 				return nil
 			}
 			return durable.WriteFile(path, []byte(kept))
 		}
 	}
-	if a.DryRun || !a.hasRootKey() {
+	if s.options.DryRun || !s.dir.hasRootKey() {
 		return nil
 	}
-	if replaced, err := pki.AllowIntermediates(a.secret("")); err != nil || !replaced {
+	if replaced, err := pki.AllowIntermediates(s.dir.secret("")); err != nil || !replaced {
 		return err
 	}
-	return a.readSecret(pki.CAName, &a.input.CA)
+	return s.dir.readSecret(pki.CAName, &s.input.CA)
 }

@@ -84,8 +84,8 @@ func (c computer) gateway() *Gateway {
 	return g
 }
 
-func (c computer) applier() *applier {
-	return &applier{Directory: c.Directory, Timeout: time.Minute, Stderr: io.Discard, sessions: map[string]*session{}}
+func (c computer) surveyor() *surveyor {
+	return newSurveyor(c.Directory, &Options{Timeout: time.Minute, Stderr: io.Discard})
 }
 
 func TestUsersSSHSettingsWin(t *testing.T) {
@@ -96,7 +96,7 @@ func TestUsersSSHSettingsWin(t *testing.T) {
 		c.write("config", "connecttimeout none\nserveraliveinterval 0\ncontrolpersist no\n"+config)
 		_, _ = newGateway(c.Directory, Caller{Say: func(string, ...any) {}}).open(t.Context(), false)
 		ofCommand := c.logins()
-		_ = c.applier().connectAll(t.Context())
+		_ = c.surveyor().connectAll(t.Context())
 		for _, got := range []string{ofCommand, c.logins()} {
 			if !strings.Contains(got, want) || strings.Contains(got, unwanted) {
 				t.Errorf("%s: got %s", config, got)
@@ -197,16 +197,16 @@ func TestRefusedLoginIsNoLostMachine(t *testing.T) {
 		t.Helper()
 		c.write("failure", said+"\r\n")
 		mayBeLost := advice == ""
-		a := c.applier()
+		a := c.surveyor()
 		if got := fmt.Sprint(a.connectAll(t.Context())); !strings.Contains(got, said+"\n"+advice) || strings.Contains(got, "is lost") != mayBeLost {
 			t.Errorf("apply says: %s", got)
 		}
 		a.input.Leaving = []spec.Machine{{Name: "m4", SSH: "m4"}}
-		a.Confirm = errors.New
+		a.options.Confirm = errors.New
 		if err := a.connectLeaving(t.Context()); (err == nil) != mayBeLost {
 			t.Errorf("%s: the question about a leaving machine is %v", said, err)
 		}
-		a.Confirm = func(string) error { return nil }
+		a.options.Confirm = func(string) error { return nil }
 		if err := a.connectLeaving(t.Context()); err != nil {
 			t.Errorf("%s: with --yes: %v", said, err)
 		}
@@ -231,7 +231,7 @@ func TestOwnLogin(t *testing.T) {
 	}
 	c.gateway()
 	c.write("failure", "")
-	_ = c.applier().connectAll(t.Context())
+	_ = c.surveyor().connectAll(t.Context())
 	if got := c.logins(); strings.Count(got, "-p 2222 -- bob@m1 ") != 2 || c.Machines[0].SSH != "ssh://root@m1:2222" {
 		t.Errorf("the machine is %v after %s", c.Machines[0], got)
 	}

@@ -52,28 +52,28 @@ func fits(p plan.Package, architecture string) bool {
 }
 
 // describePackages finds the build of each package that would replace another one. A machine runs a package that is not this binary.
-func (a *applier) describePackages(ctx context.Context) error {
+func (s *surveyor) describePackages(ctx context.Context) error {
 	builds := map[string]plan.Build{} // by the digests of their packages
-	for _, m := range a.Machines {
-		p := a.input.Packages[m.Name]
+	for _, m := range s.dir.Machines {
+		p := s.input.Packages[m.Name]
 		switch {
-		case !a.input.Facts[m.Name].RunsOtherThan(p):
+		case !s.input.Facts[m.Name].RunsOtherThan(p):
 			continue
-		case a.Package == "":
-			p.Build = a.Build
+		case s.dir.Package == "":
+			p.Build = s.options.Build
 			p.Build.Digest = p.Digest
 		case builds[p.Digest] != plan.Build{}:
 			p.Build = builds[p.Digest]
 		default:
-			a.say("sending %s to %s, to read its version", p.Name, m.Name)
-			output, err := a.run(ctx, m.Name, p.DescribeScript(), p.Content)
+			s.options.say("sending %s to %s, to read its version", p.Name, m.Name)
+			output, err := s.fleet.run(ctx, m.Name, p.DescribeScript(), p.Content)
 			if err != nil {
 				return fmt.Errorf("cannot use the package %s on %s: %w", p.Name, m.Name, err)
 			}
 			p.Build = plan.ParseBuild(output)
 			builds[p.Digest] = p.Build
 		}
-		a.input.Packages[m.Name] = p
+		s.input.Packages[m.Name] = p
 	}
 	return nil
 }

@@ -34,31 +34,31 @@ func parseRecord(content []byte) (r record, err error) {
 }
 
 // adoptRecord takes the newest record of the cluster's machines, unless the directory has a later one.
-func (a *applier) adoptRecord() {
-	for _, m := range a.Machines {
-		content, isKept := a.input.Facts[m.Name].Kept(plan.RecordPath)
+func (s *surveyor) adoptRecord() {
+	for _, m := range s.dir.Machines {
+		content, isKept := s.input.Facts[m.Name].Kept(plan.RecordPath)
 		switch kept, err := parseRecord([]byte(content)); {
 		case !isKept:
 		case err != nil:
-			a.say("%s: %s is damaged, and will be replaced: %v", m.Name, plan.RecordPath, err)
-		case kept.Revision > a.record.Revision:
-			a.record = kept
+			s.options.say("%s: %s is damaged, and will be replaced: %v", m.Name, plan.RecordPath, err)
+		case kept.Revision > s.dir.record.Revision:
+			s.dir.record = kept
 		}
 	}
 }
 
 // saveRecord writes the next revision.
 func (a *applier) saveRecord(ctx context.Context) error {
-	a.record.Revision++
-	content, err := json.MarshalIndent(a.record, "", "  ")
+	a.dir.record.Revision++
+	content, err := json.MarshalIndent(a.dir.record, "", "  ")
 	if err != nil {
 		return err
 	}
-	if content = append(content, '\n'); a.hasSecrets() {
-		err = durable.WriteFile(a.secret(recordName), content)
+	if content = append(content, '\n'); a.dir.hasSecrets() {
+		err = durable.WriteFile(a.dir.secret(recordName), content)
 	}
-	for _, m := range a.Machines {
-		if _, failure := a.run(ctx, m.Name, plan.Put([]plan.File{{Path: plan.RecordPath, Content: string(content)}}), nil); failure != nil {
+	for _, m := range a.dir.Machines {
+		if _, failure := a.fleet.run(ctx, m.Name, plan.Put([]plan.File{{Path: plan.RecordPath, Content: string(content)}}), nil); failure != nil {
 			err = errors.Join(err, fmt.Errorf("cannot write %s on %s: %w", plan.RecordPath, m.Name, failure))
 		}
 	}

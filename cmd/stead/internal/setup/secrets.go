@@ -79,33 +79,33 @@ func SecretFiles(path string) (files []string) {
 }
 
 // borrow takes the secrets that this directory lacks from a machine of the cluster, which has all except the root's key.
-func (a *applier) borrow(ctx context.Context) error {
+func (s *surveyor) borrow(ctx context.Context) error {
 	there := map[string]string{
-		a.secret(pki.CAName): plan.CAPath, a.secret(sealKeyName): plan.SealKeyPath,
-		a.secret(archiveKeyName): plan.ArchiveKeyPath, a.secret(VariablesName): plan.VariablesPath,
+		s.dir.secret(pki.CAName): plan.CAPath, s.dir.secret(sealKeyName): plan.SealKeyPath,
+		s.dir.secret(archiveKeyName): plan.ArchiveKeyPath, s.dir.secret(VariablesName): plan.VariablesPath,
 	}
-	for name, section := range a.Sections {
+	for name, section := range s.dir.Sections {
 		for _, setting := range section {
-			if path := a.Path(setting.Get()); setting.IsCopied && filepath.Dir(path) == a.secret("") {
+			if path := s.dir.Path(setting.Get()); setting.IsCopied && filepath.Dir(path) == s.dir.secret("") {
 				there[path] = plan.CopyPath(name, setting.Name)
 			}
 		}
 	}
-	a.borrowed = map[string]string{}
-	for _, m := range a.Machines {
-		maps.DeleteFunc(there, func(here, _ string) bool { _, err := a.read(here); return !errors.Is(err, fs.ErrNotExist) })
-		ca, _ := a.read(a.secret(pki.CAName))
-		if kept, isKept := a.input.Facts[m.Name].Kept(plan.CAPath); len(there) == 0 || !isKept || ca != nil && !plan.IsSameCA(string(ca), kept) {
+	s.dir.borrowed = map[string]string{}
+	for _, m := range s.dir.Machines {
+		maps.DeleteFunc(there, func(here, _ string) bool { _, err := s.dir.read(here); return !errors.Is(err, fs.ErrNotExist) })
+		ca, _ := s.dir.read(s.dir.secret(pki.CAName))
+		if kept, isKept := s.input.Facts[m.Name].Kept(plan.CAPath); len(there) == 0 || !isKept || ca != nil && !plan.IsSameCA(string(ca), kept) {
 			continue
 		}
-		output, err := a.run(ctx, m.Name, plan.Call(append([]string{"contents"}, slices.Collect(maps.Values(there))...)...), nil)
+		output, err := s.fleet.run(ctx, m.Name, plan.Call(append([]string{"contents"}, slices.Collect(maps.Values(there))...)...), nil)
 		if err != nil {
 			return fmt.Errorf("cannot read the secrets on %s: %w", m.Name, err)
 		}
 		contents := plan.ParseContents(output)
 		for here, path := range there {
 			if content, has := contents[path]; has {
-				a.borrowed[here] = content
+				s.dir.borrowed[here] = content
 			}
 		}
 	}

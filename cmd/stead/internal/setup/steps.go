@@ -19,7 +19,7 @@ func (a *applier) followPlan(ctx context.Context, p plan.Plan) error {
 		advice = "new since the last apply that ended well: " + strings.Join(p.Untried, ", ") + "\n" + advice
 	}
 	for i, step := range p.Steps {
-		a.say("[%d/%d] %s", i+1, len(p.Steps), step.Title)
+		a.options.say("[%d/%d] %s", i+1, len(p.Steps), step.Title)
 		if err := a.follow(ctx, step, survey); err != nil {
 			return fmt.Errorf("stopped at step %d (%s): %w\n%s", i+1, step.Title, err, advice)
 		}
@@ -29,20 +29,20 @@ func (a *applier) followPlan(ctx context.Context, p plan.Plan) error {
 
 // listWorking returns the programs that nodes must try. A cluster that cannot tell may need this very apply.
 func (a *applier) listWorking(ctx context.Context, survey plan.Step) (string, error) {
-	a.say("  %s", survey.Title)
-	working, err := a.runAll(ctx, survey, survey.Scripts)
+	a.options.say("  %s", survey.Title)
+	working, err := a.fleet.runAll(ctx, survey, survey.Scripts)
 	if exitCode(err) == 0 {
 		return working, err
 	}
-	a.say("warning: the nodes cannot try their programs first, because the cluster serves no scratch key: %v", err)
-	return "", a.Confirm("Go on without a trial?")
+	a.options.say("warning: the nodes cannot try their programs first, because the cluster serves no scratch key: %v", err)
+	return "", a.options.Confirm("Go on without a trial?")
 }
 
 func (a *applier) follow(ctx context.Context, step plan.Step, survey func() (string, error)) error {
 	if step.Deploy != nil {
-		return a.Deploy(step.Deploy)
+		return a.options.Deploy(step.Deploy)
 	}
-	if _, err := a.runAll(ctx, step, step.Before); err != nil {
+	if _, err := a.fleet.runAll(ctx, step, step.Before); err != nil {
 		return err
 	}
 	if step.NeedsSurvey {
@@ -52,13 +52,13 @@ func (a *applier) follow(ctx context.Context, step plan.Step, survey func() (str
 		}
 		step.Input = []byte(working)
 	}
-	if _, err := a.runAll(ctx, step, step.Scripts); err != nil {
+	if _, err := a.fleet.runAll(ctx, step, step.Scripts); err != nil {
 		return a.undo(ctx, step, err)
 	}
-	if _, err := a.runAll(ctx, step, step.After); err != nil || !step.Founds {
+	if _, err := a.fleet.runAll(ctx, step, step.After); err != nil || !step.Founds {
 		return err
 	}
-	a.record.Founded = true
+	a.dir.record.Founded = true
 	return a.saveRecord(ctx)
 }
 
@@ -67,33 +67,19 @@ func (a *applier) undo(ctx context.Context, step plan.Step, failure error) error
 	if len(step.Undo) == 0 || ctx.Err() != nil {
 		return failure
 	}
-	a.say("  that has failed; putting the former settings back")
+	a.options.say("  that has failed; putting the former settings back")
 	var err error
 	if exitCode(failure) == 0 { // no script has failed: a timeout or the network has ended the session
-		a.sessions[step.Machine].close()
-		machines := a.all()
+		a.fleet.sessions[step.Machine].close()
+		machines := a.surveyor.all()
 		i := slices.IndexFunc(machines, func(m spec.Machine) bool { return m.Name == step.Machine })
-		err = a.connect(ctx, a.withOwnLogin(machines[i]))
+		err = a.surveyor.connect(ctx, a.dir.withOwnLogin(machines[i]))
 	}
 	if err == nil {
-		_, err = a.runAll(ctx, step, slices.Concat(step.Undo, step.After))
+		_, err = a.fleet.runAll(ctx, step, slices.Concat(step.Undo, step.After))
 	}
 	if err != nil {
 		return fmt.Errorf("%w\nputting the former settings back has failed too: %w", failure, err)
 	}
 	return fmt.Errorf("%w\nthat process runs with its former settings again", failure)
-}
-
-// runAll runs some scripts of a step, and returns the output of the last.
-func (a *applier) runAll(ctx context.Context, step plan.Step, scripts []string) (output string, err error) {
-	for _, script := range scripts {
-		output, err = a.run(ctx, step.Machine, script, step.Input)
-		if err != nil {
-			return "", err
-		}
-		if said := a.sessions[step.Machine].said; step.Warns && said != "" {
-			a.say("%s", said)
-		}
-	}
-	return output, nil
 }

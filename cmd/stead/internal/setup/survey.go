@@ -15,50 +15,65 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 )
 
+// surveyor gathers the input of plans from the directory, the machines and the cluster.
+type surveyor struct {
+	dir     *Directory
+	options *Options
+	fleet   *fleet
+	input   plan.Input
+}
+
+func newSurveyor(dir *Directory, options *Options) *surveyor {
+	return &surveyor{dir: dir, options: options, fleet: &fleet{options: options, sessions: map[string]*session{}}}
+}
+
+func (s *surveyor) all() []spec.Machine { return slices.Concat(s.dir.Machines, s.input.Leaving) }
+
 // survey learns all that a plan follows from, except what the cluster says. The machines know more than the directory: which others
 // have left the file, what was applied last, and the secrets that a clone lacks.
-func (a *applier) survey(ctx context.Context) (err error) {
-	a.input = plan.Input{
-		Layout: &plan.Layout{Spec: a.Spec}, Archive: a.Archive, Renews: a.RenewCertificates, Recovers: a.Recover,
-		Person: a.Person, Now: time.Now(), Modified: a.modified, Facts: map[string]*plan.Facts{}, Packages: map[string]plan.Package{},
+func (s *surveyor) survey(ctx context.Context) (err error) {
+	s.input = plan.Input{
+		Layout: &plan.Layout{Spec: s.dir.Spec}, Archive: s.options.Archive, Renews: s.options.RenewCertificates, Recovers: s.options.Recover,
+		Person: s.options.Person, Now: time.Now(), Modified: s.dir.modified, Facts: map[string]*plan.Facts{}, Packages: map[string]plan.Package{},
 	}
-	if err := a.connectAll(ctx); err != nil {
+	if err := s.connectAll(ctx); err != nil {
 		return err
 	}
-	if err := a.borrow(ctx); err != nil {
+	if err := s.borrow(ctx); err != nil {
 		return err
 	}
-	if a.input.Layout, err = a.layout(); err != nil {
+	if s.input.Layout, err = s.dir.layout(); err != nil {
 		return err
 	}
-	for _, m := range a.Machines {
-		if err := a.input.CheckOwner(m, a.input.Facts[m.Name]); err != nil {
+	for _, m := range s.dir.Machines {
+		if err := s.input.CheckOwner(m, s.input.Facts[m.Name]); err != nil {
 			return fmt.Errorf("cannot use %s: %w", m.SSH, err)
 		}
 	}
-	a.adoptRecord()
-	a.input.WasFounded, a.input.ClusterID, a.input.Rebuilds = a.record.Founded, a.record.Cluster, a.NewCluster || a.record.Rebuilds
-	a.input.Leaving = slices.DeleteFunc(slices.Clone(a.record.Machines), func(m spec.Machine) bool { return spec.Includes(a.Machines, m.Name) })
-	if err := a.connectLeaving(ctx); err != nil {
+	s.adoptRecord()
+	r := s.dir.record
+	s.input.WasFounded, s.input.ClusterID, s.input.Rebuilds = r.Founded, r.Cluster, s.options.NewCluster || r.Rebuilds
+	s.input.Leaving = slices.DeleteFunc(slices.Clone(r.Machines), func(m spec.Machine) bool { return spec.Includes(s.dir.Machines, m.Name) })
+	if err := s.connectLeaving(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(a.readArchiveKey(), a.readPackages(), a.updateCA()); err != nil {
+	if err := cmp.Or(s.readArchiveKey(), s.readPackages(), s.updateCA()); err != nil {
 		return err
 	}
-	if err := a.describePackages(ctx); err != nil {
+	if err := s.describePackages(ctx); err != nil {
 		return err
 	}
-	a.input.IsClone = !a.hasRootKey()
-	warnOfVariables(a.Stderr, a.input.Layout)
-	return a.handOutCertificates(ctx)
+	s.input.IsClone = !s.dir.hasRootKey()
+	warnOfVariables(s.options.Stderr, s.input.Layout)
+	return s.handOutCertificates(ctx)
 }
 
 // connectAll opens the sessions one after another, because ssh may ask questions. The order is that of the names, so that two applies
 // cannot wait for each other's locks.
-func (a *applier) connectAll(ctx context.Context) error {
-	for _, m := range slices.SortedFunc(slices.Values(a.Machines), func(a, b spec.Machine) int { return cmp.Compare(a.Name, b.Name) }) {
-		m = a.withOwnLogin(m)
-		if err := a.connect(ctx, m); errors.Is(err, errUnreachable) {
+func (s *surveyor) connectAll(ctx context.Context) error {
+	for _, m := range slices.SortedFunc(slices.Values(s.dir.Machines), func(a, b spec.Machine) int { return cmp.Compare(a.Name, b.Name) }) {
+		m = s.dir.withOwnLogin(m)
+		if err := s.connect(ctx, m); errors.Is(err, errUnreachable) {
 			return fmt.Errorf("cannot reach %s at %s: %w\nif the machine is lost, take it out of %s", m.Name, m.SSH, err, spec.FileName)
 		} else if isRefused(err) {
 			return fmt.Errorf("cannot log in to %s at %s: %w\n%s", m.Name, m.SSH, err, Advice(err))
@@ -70,105 +85,109 @@ func (a *applier) connectAll(ctx context.Context) error {
 }
 
 // connectLeaving leaves out machines that are gone, and logins that lead to a machine of someone else by now.
-func (a *applier) connectLeaving(ctx context.Context) error {
-	for _, m := range a.input.Leaving {
-		if slices.ContainsFunc(a.Machines, func(next spec.Machine) bool { return next.Address == m.Address || next.SSH == m.SSH }) {
+func (s *surveyor) connectLeaving(ctx context.Context) error {
+	for _, m := range s.input.Leaving {
+		if slices.ContainsFunc(s.dir.Machines, func(next spec.Machine) bool { return next.Address == m.Address || next.SSH == m.SSH }) {
 			continue // another machine has taken its place
 		}
-		m = a.withOwnLogin(m)
-		err := a.connect(ctx, m)
+		m = s.dir.withOwnLogin(m)
+		err := s.connect(ctx, m)
 		switch {
 		case err == nil:
-			err = a.input.CheckOwner(m, a.input.Facts[m.Name])
+			err = s.input.CheckOwner(m, s.input.Facts[m.Name])
 		case isRefused(err):
-			if err := a.confirmGone(m, err); err != nil {
+			if err := s.confirmGone(m, err); err != nil {
 				return err
 			}
 		case !errors.Is(err, errUnreachable):
 			return fmt.Errorf("cannot use %s: %w", m.SSH, err)
 		}
 		if err != nil {
-			a.say("%s is left as it is: %v", m.Name, err)
-			a.sessions[m.Name].close()
-			delete(a.sessions, m.Name)
-			delete(a.input.Facts, m.Name)
+			s.options.say("%s is left as it is: %v", m.Name, err)
+			s.fleet.drop(m.Name)
+			delete(s.input.Facts, m.Name)
 		}
 	}
 	return nil
 }
 
 // confirmGone asks about a leaving machine that refuses the login. Only the user knows whether its address has a new owner.
-func (a *applier) confirmGone(m spec.Machine, refused error) error {
-	a.say("cannot log in to %s at %s: %s\nif the machine is still yours, %s", m.Name, m.SSH, gist(refused), Advice(refused))
-	if a.DryRun {
+func (s *surveyor) confirmGone(m spec.Machine, refused error) error {
+	s.options.say("cannot log in to %s at %s: %s\nif the machine is still yours, %s", m.Name, m.SSH, gist(refused), Advice(refused))
+	if s.options.DryRun {
 		return nil
 	}
-	return a.Confirm(fmt.Sprintf("Go on without stopping Stead on %s?", m.Name))
+	return s.options.Confirm(fmt.Sprintf("Go on without stopping Stead on %s?", m.Name))
 }
 
-func (a *applier) connect(ctx context.Context, m spec.Machine) error {
-	defer time.AfterFunc(noticeAfter, func() { a.say("waiting for %s at %s", m.Name, m.SSH) }).Stop()
-	s, err := openSession(ctx, m, a.Person, min(lockWaitMax, a.Timeout/2))
-	if err != nil {
-		return err
-	}
-	a.sessions[m.Name] = s
-	if _, err = a.run(ctx, m.Name, "", nil); err == nil { // the login must not count when clocks are compared
-		a.input.Facts[m.Name], err = a.askMachine(ctx, m)
+func (s *surveyor) connect(ctx context.Context, m spec.Machine) error {
+	defer time.AfterFunc(noticeAfter, func() { s.options.say("waiting for %s at %s", m.Name, m.SSH) }).Stop()
+	err := s.fleet.open(ctx, m) // the login must not count when clocks are compared
+	if err == nil {
+		s.input.Facts[m.Name], err = s.askMachine(ctx, m)
 	}
 	return err
 }
 
-func (a *applier) readArchiveKey() error {
-	if a.Archive.URL == "" {
+func (s *surveyor) readArchiveKey() error {
+	if s.options.Archive.URL == "" {
 		return nil
 	}
-	key, err := archive.ParseKey(a.input.ArchiveKey)
+	key, err := archive.ParseKey(s.input.ArchiveKey)
 	if err != nil {
-		return fmt.Errorf("cannot read %s: %w", a.secret(archiveKeyName), err)
+		return fmt.Errorf("cannot read %s: %w", s.dir.secret(archiveKeyName), err)
 	}
-	a.input.ArchiveKeyIDs = key.IDs()
+	s.input.ArchiveKeyIDs = key.IDs()
 	return nil
 }
 
-func (a *applier) askMachine(ctx context.Context, m spec.Machine) (*plan.Facts, error) {
+func (s *surveyor) askMachine(ctx context.Context, m spec.Machine) (*plan.Facts, error) {
 	sent := time.Now()
-	output, err := a.run(ctx, m.Name, a.input.FactsScript(), nil)
+	output, err := s.fleet.run(ctx, m.Name, s.input.FactsScript(), nil)
 	return plan.ParseFacts(output, sent, time.Now()), err
 }
 
 // askMachines renews the facts after a partial plan.
-func (a *applier) askMachines(ctx context.Context) (err error) {
-	for _, m := range a.all() {
-		if a.sessions[m.Name] != nil && err == nil {
-			a.input.Facts[m.Name], err = a.askMachine(ctx, m)
+func (s *surveyor) askMachines(ctx context.Context) (err error) {
+	for _, m := range s.all() {
+		if s.fleet.sessions[m.Name] != nil && err == nil {
+			s.input.Facts[m.Name], err = s.askMachine(ctx, m)
 		}
 	}
 	return err
 }
 
 // readPackages reads one package for each architecture.
-func (a *applier) readPackages() (err error) {
+func (s *surveyor) readPackages() (err error) {
 	read := map[string]plan.Package{}
-	for name, facts := range a.input.Facts {
+	for name, facts := range s.input.Facts {
 		architecture := facts.Architecture()
 		if read[architecture].Content == nil {
-			if read[architecture], err = a.readPackage(architecture); err != nil {
+			if read[architecture], err = s.dir.readPackage(architecture); err != nil {
 				return err
 			}
 		}
-		a.input.Packages[name] = read[architecture]
+		s.input.Packages[name] = read[architecture]
 	}
 	return nil
 }
 
+// makePlan asks the cluster, and makes a plan from all that is known then.
+func (s *surveyor) makePlan(ctx context.Context) (_ plan.Plan, err error) {
+	if s.input.Cluster, err = s.askCluster(ctx); err != nil {
+		return plan.Plan{}, err
+	}
+	s.input.Applied, s.input.FormerMembers = s.dir.record.Settings, s.dir.record.Members
+	return plan.Make(s.input)
+}
+
 // askCluster returns nil if no member responds.
-func (a *applier) askCluster(ctx context.Context) (*plan.Cluster, error) {
-	members := slices.DeleteFunc(a.all(), func(m spec.Machine) bool { return !a.input.Facts[m.Name].HasMember() })
+func (s *surveyor) askCluster(ctx context.Context) (*plan.Cluster, error) {
+	members := slices.DeleteFunc(s.all(), func(m spec.Machine) bool { return !s.input.Facts[m.Name].HasMember() })
 	for _, m := range members {
-		output, err := a.run(ctx, m.Name, plan.Ask(members, "cluster"), nil)
+		output, err := s.fleet.run(ctx, m.Name, plan.Ask(members, "cluster"), nil)
 		if exitCode(err) != 0 {
-			a.say("%s: %s", m.Name, gist(err))
+			s.options.say("%s: %s", m.Name, gist(err))
 			continue
 		}
 		c, parts := &plan.Cluster{}, json.NewDecoder(strings.NewReader(output))
