@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -27,28 +28,38 @@ const fillRoundsMax = 4
 // errUnconfirmed says that a node has worked on its slots. They count once a later round finds all of them filled.
 var errUnconfirmed = errors.New("the slots are not confirmed yet")
 
-// archiveFill has the nodes fill their slots, in rounds. The copier's mutex guards its fields.
+// archiveFill has the nodes fill their slots, in rounds, and remembers which are filled.
 type archiveFill struct {
-	*archiveRun
-	name    string // of the file in Config.RecordDir. It is optional: without it, all slots are filled again
-	total   int
+	target       *target
+	source       archivefill.Request
+	sourceDigest string
+	slots        []api.Slot
+	report       func(done, total int, keys int64) // may be nil
+	recordDir    string
+	name         string // of the file in recordDir. It is optional: without it, all slots are filled again
+
+	mu      sync.Mutex
 	filled  map[api.Slot]archivefill.Filled
 	keys    int64
 	failure error // the last one of this round
 	final   error // one that another round would not mend
+	saves   saveTimer
 }
 
 func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
-	if err := r.awaitSlots(ctx); err != nil {
+	if err := r.target.awaitSlots(ctx); err != nil {
 		return Rebuilt{}, err
 	}
-	r.expected = nil
-	table := r.nodes.View().Table
+	r.target.expected = nil
+	table := r.target.nodes.View().Table
 	name := fmt.Sprintf("rebuild-%s-%d.json", table.Cluster, table.Version.Generation)
 	if r.only == nil {
-		r.only = r.nodes.AllSlots()
+		r.only = r.target.nodes.AllSlots()
 	}
-	f := &archiveFill{archiveRun: r, name: name, total: len(r.only)}
+	f := &archiveFill{
+		target: r.target, source: r.source, sourceDigest: r.sourceDigest(), slots: r.only,
+		report: r.options.Progress, recordDir: r.config.RecordDir, name: name,
+	}
 	f.readProgress()
 	before := len(f.filled)
 	for idle, advanced := 0, time.Now(); ; {
@@ -59,7 +70,7 @@ func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
 		}
 		switch idle++; {
 		case isComplete:
-			return f.result(before), nil
+			return f.result(r.survey, before), nil
 		case ctx.Err() != nil:
 			return Rebuilt{}, context.Cause(ctx)
 		case f.final != nil:
@@ -67,7 +78,7 @@ func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
 		case idle > fillRoundsMax && time.Since(advanced) > nodesWait:
 			return Rebuilt{}, cmp.Or(err, errors.New("the nodes fill no more slots"))
 		case idle == fillRoundsMax && err != nil:
-			r.say("trying again: %v", err)
+			r.config.say("trying again: %v", err)
 		}
 		if err != nil {
 			_ = pace.Sleep(ctx, 2*lookInterval) // the next round notices the end of ctx
@@ -77,15 +88,15 @@ func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
 
 // round asks each node for its slots that are not filled. It reports whether there are none.
 func (f *archiveFill) round(ctx context.Context) (isComplete bool, err error) {
-	if err := f.awaitSlots(ctx); err != nil {
+	if err := f.target.awaitSlots(ctx); err != nil {
 		return false, err
 	}
-	if err := f.recreateLost(ctx); err != nil {
+	if err := f.target.recreateLost(ctx); err != nil {
 		return false, err
 	}
 	f.failure = nil
-	rounds := slotclient.Rounds{Slots: slices.Clone(f.only), AllAtOnce: true, EvenIfDown: true}
-	missing := f.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
+	rounds := slotclient.Rounds{Slots: slices.Clone(f.slots), AllAtOnce: true, EvenIfDown: true}
+	missing := f.target.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
 		left, err := f.unfilled(ctx, b.Node, b.Slots)
 		switch {
 		case err != nil:
@@ -106,7 +117,7 @@ func (f *archiveFill) round(ctx context.Context) (isComplete bool, err error) {
 
 // unfilled returns those of a node's slots that were not filled, or have lost records since.
 func (f *archiveFill) unfilled(ctx context.Context, node ring.Node, slots []api.Slot) (left []api.Slot, err error) {
-	holdings, err := f.holdings(ctx, node)
+	holdings, err := f.target.holdings(ctx, node)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +150,7 @@ func (f *archiveFill) askFill(ctx context.Context, node ring.Node, slots []api.S
 	asked := f.source
 	asked.Slots = slots
 	request := slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + archivefill.FillName, Body: asked}
-	response, err := f.nodes.Open(ctx, node, request)
+	response, err := f.target.nodes.Open(ctx, node, request)
 	if err != nil {
 		return err
 	}
@@ -159,16 +170,16 @@ func (f *archiveFill) take(node api.NodeID, event archivefill.Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.keys += event.Keys; event.Filled != nil {
-		event.Filled.Source = f.sourceDigest()
+		event.Filled.Source = f.sourceDigest
 		f.filled[event.Filled.Slot] = *event.Filled
 	}
 	if event.Failed != nil {
 		f.noteFailure(fmt.Errorf("node %s: %w", node, event.Failed))
 	}
-	if f.options.Progress != nil {
-		f.options.Progress(len(f.filled), f.total, f.keys)
+	if f.report != nil {
+		f.report(len(f.filled), len(f.slots), f.keys)
 	}
-	if event.Filled != nil && f.isSaveDue() {
+	if event.Filled != nil && f.saves.isDue() {
 		f.saveProgress()
 	}
 }
@@ -186,28 +197,27 @@ func (f *archiveFill) noteFailure(err error) {
 
 // readProgress takes the slots that an earlier run has filled from the same uploads, without a loss. The others may be readable by now.
 func (f *archiveFill) readProgress() {
-	if f.RecordDir != "" {
-		if ok, _ := directory(f.RecordDir).read(f.name, &f.filled); !ok {
+	if f.recordDir != "" {
+		if ok, _ := directory(f.recordDir).read(f.name, &f.filled); !ok {
 			f.filled = nil
 		}
 	}
 	if f.filled == nil {
 		f.filled = make(map[api.Slot]archivefill.Filled)
 	}
-	source := f.sourceDigest()
 	maps.DeleteFunc(f.filled, func(_ api.Slot, filled archivefill.Filled) bool {
-		return len(filled.Losses) > 0 || filled.Source != source
+		return len(filled.Losses) > 0 || filled.Source != f.sourceDigest
 	})
 }
 
 func (f *archiveFill) saveProgress() {
-	if f.RecordDir != "" && durable.MakeDirectories(f.RecordDir, 0o700) == nil {
-		_ = directory(f.RecordDir).write(f.name, f.filled)
+	if f.recordDir != "" && durable.MakeDirectories(f.recordDir, 0o700) == nil {
+		_ = directory(f.recordDir).write(f.name, f.filled)
 	}
 }
 
-func (f *archiveFill) result(before int) Rebuilt {
-	rebuilt := Rebuilt{Archive: f.survey.Settings, At: f.source.At, Until: f.survey.Until, Slots: f.total, Before: before, Losses: []archivefill.Loss{}}
+func (f *archiveFill) result(survey archivefill.Survey, before int) Rebuilt {
+	rebuilt := Rebuilt{Archive: survey.Settings, At: f.source.At, Until: survey.Until, Slots: len(f.slots), Before: before, Losses: []archivefill.Loss{}}
 	for _, slot := range slices.Sorted(maps.Keys(f.filled)) {
 		filled := f.filled[slot]
 		rebuilt.Erased += filled.Erased
@@ -220,8 +230,8 @@ func (f *archiveFill) result(before int) Rebuilt {
 			}
 		}
 	}
-	if f.RecordDir != "" {
-		rebuilt.progressFile = directory(f.RecordDir).file(f.name)
+	if f.recordDir != "" {
+		rebuilt.progressFile = directory(f.recordDir).file(f.name)
 	}
 	return rebuilt
 }

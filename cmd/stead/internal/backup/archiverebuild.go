@@ -70,7 +70,8 @@ var ErrIncomplete = errors.New("the rebuild is not complete, and the cluster ser
 
 // archiveRun is a running rebuild from an archive.
 type archiveRun struct {
-	*restoreRun
+	config   Config
+	target   *target
 	options  ArchiveOptions
 	source   archivefill.Request
 	survey   archivefill.Survey
@@ -86,7 +87,7 @@ func FromArchive(ctx context.Context, config Config, options ArchiveOptions) (Re
 		return Rebuilt{}, err
 	}
 	r := newArchiveRun(config, view, options)
-	defer r.close()
+	defer r.target.nodes.Close()
 	var rebuilt Rebuilt
 	if err = r.begin(ctx); err == nil {
 		rebuilt, err = r.fill(ctx)
@@ -97,14 +98,14 @@ func FromArchive(ctx context.Context, config Config, options ArchiveOptions) (Re
 	switch {
 	case err == nil:
 		return rebuilt, nil
-	case r.isChanged:
+	case r.target.isChanged:
 		return rebuilt, fmt.Errorf("%w: %w", ErrIncomplete, err)
 	}
 	return rebuilt, fmt.Errorf("cannot rebuild; nothing was changed: %w", err)
 }
 
 func newArchiveRun(config Config, view *ring.View, options ArchiveOptions) *archiveRun {
-	return &archiveRun{restoreRun: &restoreRun{copier: newCopier(config, "", view), lost: make(map[api.Slot]bool)}, options: options}
+	return &archiveRun{config: config, target: newTarget(config, view), options: options}
 }
 
 // begin closes the cluster and gives it the lost one's settings, unless an earlier run has.
@@ -127,13 +128,13 @@ func (r *archiveRun) begin(ctx context.Context) error {
 		return err
 	}
 	wanted.Archive = r.source.ID
-	fits := geometryOf(saved.settings) == geometryOf(r.nodes.View().Settings)
+	fits := geometryOf(saved.settings) == geometryOf(r.target.nodes.View().Settings)
 	switch {
 	case fits && begun == nil:
 		return &Refusal{"the cluster is not empty: it has written this archive, or has been rebuilt from it already", emptyCluster}
 	case fits:
-		r.say("continuing the rebuild from archive %s", wanted.Archive)
-		r.isChanged = true
+		r.config.say("continuing the rebuild from archive %s", wanted.Archive)
+		r.target.isChanged = true
 		return r.watch(ctx)
 	}
 	return r.succeed(ctx, saved, wanted)
@@ -176,15 +177,15 @@ func (r *archiveRun) surveyArchive(ctx context.Context) (saved snapshot, err err
 // askAnyNode waits for a node that is up, and asks it about the archive.
 func (r *archiveRun) askAnyNode(ctx context.Context, asked archivefill.Request, survey *archivefill.Survey) error {
 	var first ring.Node
-	err := r.await(ctx, func(ctx context.Context) (*obstacle, error) {
-		feed, err := r.Cluster.Slots(ctx)
+	err := r.target.await(ctx, func(ctx context.Context) (*obstacle, error) {
+		feed, err := r.config.Cluster.Slots(ctx)
 		for _, node := range feed.Nodes {
 			if node.Status == api.NodeUp {
 				first = ring.Node{ID: node.ID, Address: node.Address}
 				return nil, nil
 			}
 		}
-		return r.missingNodes(nil, feed.Settings), err
+		return r.target.missingNodes(nil, feed.Settings), err
 	})
 	if err != nil {
 		return err
@@ -195,7 +196,7 @@ func (r *archiveRun) askAnyNode(ctx context.Context, asked archivefill.Request, 
 func (r *archiveRun) askSurvey(ctx context.Context, node ring.Node, asked archivefill.Request, survey *archivefill.Survey) error {
 	request := slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + archivefill.SurveyName, Body: asked}
 	for attempt := 1; ; attempt++ {
-		err := r.nodes.Call(ctx, node, request, survey)
+		err := r.target.nodes.Call(ctx, node, request, survey)
 		if !errors.Is(err, slotclient.ErrAgain) || attempt == surveyAttempts {
 			return err
 		}
@@ -226,9 +227,9 @@ func (r *archiveRun) succeed(ctx context.Context, saved snapshot, wanted api.Arc
 	if _, err := r.options.Control.BeginRebuild(ctx, wanted); err != nil {
 		return err
 	}
-	if err = r.takeSettings(ctx, feed, saved, "the lost one"); err != nil && !r.isChanged {
+	if err = r.target.takeSettings(ctx, feed, saved, "the lost one"); err != nil && !r.target.isChanged {
 		_, endErr := r.options.Control.EndRebuild(ctx)
-		r.isChanged = endErr != nil
+		r.target.isChanged = endErr != nil
 	}
 	return err
 }
@@ -252,16 +253,19 @@ func (r *archiveRun) checkMoment(slots int) error {
 
 // checkNodes waits for enough nodes, and returns an error unless all are empty, can read the archive, and run its service.
 func (r *archiveRun) checkNodes(ctx context.Context, next api.Settings) (feed api.SlotFeed, err error) {
-	err = r.await(ctx, func(ctx context.Context) (found *obstacle, err error) {
-		feed, err = r.Cluster.Slots(ctx)
+	err = r.target.await(ctx, func(ctx context.Context) (found *obstacle, err error) {
+		feed, err = r.config.Cluster.Slots(ctx)
 		nodes := make(map[api.NodeID]api.SlotNode)
 		for _, node := range feed.Nodes {
 			nodes[node.ID] = node
 		}
-		return r.missingNodes(nodes, next), err
+		return r.target.missingNodes(nodes, next), err
 	})
 	if err == nil {
-		err = r.checkNewCluster(ctx, feed, next)
+		err = r.target.checkNewCluster(ctx, feed, next, nil)
+	}
+	if err == nil { // the archive's size is not known, so this finds only disks that are full
+		err = r.target.checkRoom(ctx, 0, 1)
 	}
 	if refusal, isRefused := errors.AsType[*Refusal](err); isRefused && refusal.Next == startAgain {
 		refusal.Next = emptyCluster

@@ -20,7 +20,7 @@ const (
 // watch gives a cluster that is not lost the time to write to its archive, and then calls checkQuiet.
 func (r *archiveRun) watch(ctx context.Context) error {
 	wait := max(watchedIntervals*time.Duration(r.survey.Settings.Every), watchMin)
-	r.say("watching the archive for %s", wait)
+	r.config.say("watching the archive for %s", wait)
 	if err := pace.Sleep(ctx, wait); err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (r *archiveRun) checkQuiet(ctx context.Context) error {
 	}
 	reason := fmt.Sprintf("another cluster still writes to the archive: %s has just arrived", now.Uploads[i])
 	if r.isWarned = r.options.IsRehearsal; r.isWarned {
-		r.say("warning: %s; this cluster gets none of its later changes", reason)
+		r.config.say("warning: %s; this cluster gets none of its later changes", reason)
 		return nil
 	}
 	return &Refusal{reason, "stop the nodes of that cluster, and run the command again; for a rehearsal, add --no-archive"}

@@ -7,10 +7,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -61,22 +61,25 @@ type Progress struct {
 	Kept []api.Slot `json:"kept,omitempty"`
 }
 
-// copier has the state of a run.
-type copier struct {
-	Config
-	dir   directory
-	nodes *slotclient.Client
-
-	mu       sync.Mutex
-	progress Progress
-	saved    time.Time // when progress was last written to disk
+// advance counts a completed slot. It calls report, unless that is nil.
+func (p *Progress) advance(bytes int64, report func(Progress)) {
+	p.Done++
+	p.Bytes += bytes
+	if report != nil {
+		report(*p)
+	}
 }
 
-func newCopier(config Config, path string, view *ring.View) *copier {
-	if config.Parallel == 0 {
-		config.Parallel = ParallelDefault
+// saveTimer says when a run writes its progress to disk.
+type saveTimer struct{ last time.Time }
+
+// isDue is true once per saveInterval.
+func (s *saveTimer) isDue() bool {
+	if time.Since(s.last) < saveInterval {
+		return false
 	}
-	return &copier{Config: config, dir: directory(path), nodes: slotclient.New(config.Nodes, view)}
+	s.last = time.Now()
+	return true
 }
 
 func (c Config) say(format string, args ...any) {
@@ -85,13 +88,11 @@ func (c Config) say(format string, args ...any) {
 	}
 }
 
-func (c *copier) close() { c.nodes.Close() }
-
 // forEachSlot calls do for each slot, Parallel at a time, until one fails.
-func (c *copier) forEachSlot(ctx context.Context, slots []api.Slot, do func(context.Context, api.Slot) error) error {
+func (c Config) forEachSlot(ctx context.Context, slots []api.Slot, do func(context.Context, api.Slot) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	pace.ForEach(ctx, c.Parallel, slots, func(slot api.Slot) {
+	pace.ForEach(ctx, cmp.Or(c.Parallel, ParallelDefault), slots, func(slot api.Slot) {
 		if err := do(ctx, slot); err != nil {
 			cancel(fmt.Errorf("slot %d: %w", slot, err))
 		}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -24,6 +25,18 @@ var (
 	ErrForeign  = errors.New("the directory is neither empty nor an interrupted backup")
 )
 
+// backupRun is a running backup.
+type backupRun struct {
+	config Config
+	dir    directory
+	nodes  *slotclient.Client
+
+	mu       sync.Mutex
+	manifest Manifest
+	progress Progress
+	saves    saveTimer
+}
+
 // Create copies the control plane's state and that of all slots into a directory, which it creates if necessary. If the directory has an interrupted
 // backup, it copies only the missing slots.
 func Create(ctx context.Context, config Config, path string) (Manifest, error) {
@@ -31,47 +44,46 @@ func Create(ctx context.Context, config Config, path string) (Manifest, error) {
 	if err != nil {
 		return Manifest{}, err
 	}
-	c := newCopier(config, path, view)
-	defer c.close()
-	manifest, err := c.openManifest(view)
+	t := &backupRun{config: config, dir: directory(path), nodes: slotclient.New(config.Nodes, view)}
+	defer t.nodes.Close()
+	t.manifest, err = t.openManifest(view)
 	if err != nil {
 		return Manifest{}, fmt.Errorf("cannot back up to %s: %w", path, err)
 	}
-	t := &backupRun{copier: c, manifest: manifest}
 	if err = t.saveSnapshot(ctx); err == nil {
-		err = c.forEachSlot(ctx, t.remaining(view.Table.Bits), t.copySlot)
+		err = t.config.forEachSlot(ctx, t.remaining(view.Table.Bits), t.copySlot)
 	}
 	slices.SortFunc(t.manifest.Slots, func(a, b Slot) int { return cmp.Compare(a.Slot, b.Slot) })
 	if err == nil {
-		t.manifest.Finished = c.Now().UTC()
+		t.manifest.Finished = t.config.Now().UTC()
 	}
-	if err = errors.Join(err, c.dir.write(manifestName, t.manifest)); err != nil {
+	if err = errors.Join(err, t.dir.write(manifestName, t.manifest)); err != nil {
 		return t.manifest, fmt.Errorf("cannot back up: %w", err)
 	}
 	return t.manifest, nil
 }
 
 // openManifest creates the directory, or reads the manifest of an interrupted backup.
-func (c *copier) openManifest(view *ring.View) (Manifest, error) {
-	if err := durable.MakeDirectories(string(c.dir), 0o700); err != nil {
+func (t *backupRun) openManifest(view *ring.View) (Manifest, error) {
+	if err := durable.MakeDirectories(string(t.dir), 0o700); err != nil {
 		return Manifest{}, err
 	}
-	manifest, begun, err := c.dir.manifest()
+	manifest, begun, err := t.dir.manifest()
 	geometry := geometryOf(view.Settings)
 	switch {
 	case err != nil:
 		return Manifest{}, err
 	case !begun:
-		return c.newManifest(view, geometry)
+		return t.newManifest(view, geometry)
 	case !manifest.Finished.IsZero():
 		return Manifest{}, ErrComplete
 	case manifest.Cluster != view.Table.Cluster || manifest.Geometry != geometry:
 		return Manifest{}, fmt.Errorf("it has an interrupted backup of cluster %s, and this is cluster %s", manifest.Cluster, view.Table.Cluster)
 	}
 	// A file that was lost or has changed since the interruption is copied again.
-	manifest.Slots = slices.DeleteFunc(manifest.Slots, func(slot Slot) bool { return c.dir.verify(slot) != nil })
+	manifest.Slots = slices.DeleteFunc(manifest.Slots, func(slot Slot) bool { return t.dir.verify(slot) != nil })
 	if kept := len(manifest.Slots); kept > 0 {
-		c.say("continuing the backup that began at %s: %d slots stay as they were then. For the current state, use a new directory",
+		t.config.say("continuing the backup that began at %s: %d slots stay as they were then. For the current state, use a new directory",
 			manifest.Begun.Format(time.RFC3339), kept)
 	}
 	return manifest, nil
@@ -79,8 +91,8 @@ func (c *copier) openManifest(view *ring.View) (Manifest, error) {
 
 // newManifest begins a backup in an empty directory. It writes the manifest first, so that even the directory of a backup that is
 // interrupted early can be recognized.
-func (c *copier) newManifest(view *ring.View, geometry Geometry) (Manifest, error) {
-	held, err := os.ReadDir(string(c.dir))
+func (t *backupRun) newManifest(view *ring.View, geometry Geometry) (Manifest, error) {
+	held, err := os.ReadDir(string(t.dir))
 	if err != nil {
 		return Manifest{}, err
 	}
@@ -89,15 +101,9 @@ func (c *copier) newManifest(view *ring.View, geometry Geometry) (Manifest, erro
 	}
 	manifest := Manifest{
 		Layout: layout, Cluster: view.Table.Cluster, Service: view.Settings.Service, Geometry: geometry,
-		Begun: c.Now().UTC(), Slots: []Slot{},
+		Begun: t.config.Now().UTC(), Slots: []Slot{},
 	}
-	return manifest, c.dir.write(manifestName, manifest)
-}
-
-// backupRun is a running backup. The copier's mutex guards manifest.
-type backupRun struct {
-	*copier
-	manifest Manifest
+	return manifest, t.dir.write(manifestName, manifest)
 }
 
 // remaining returns the slots that are not copied yet.
@@ -130,7 +136,7 @@ func (t *backupRun) copySlot(ctx context.Context, slot api.Slot) error {
 
 // download copies one slot's state from a node.
 func (t *backupRun) download(ctx context.Context, node ring.Node, slot api.Slot) (Slot, error) {
-	copied, state, err := t.openState(ctx, node, slot)
+	copied, state, err := openState(ctx, t.nodes, node, slot)
 	if err != nil {
 		return Slot{}, err
 	}
@@ -140,8 +146,8 @@ func (t *backupRun) download(ctx context.Context, node ring.Node, slot api.Slot)
 }
 
 // openState asks a node for a slot's current state. The result has the epoch and the last record.
-func (c *copier) openState(ctx context.Context, node ring.Node, slot api.Slot) (Slot, io.ReadCloser, error) {
-	response, err := c.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: statePath(slot), Unsupported: unsupported})
+func openState(ctx context.Context, nodes *slotclient.Client, node ring.Node, slot api.Slot) (Slot, io.ReadCloser, error) {
+	response, err := nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: statePath(slot), Unsupported: unsupported})
 	if err != nil {
 		return Slot{}, nil, err
 	}
@@ -159,29 +165,11 @@ func (t *backupRun) recordSlot(slot Slot) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.manifest.Slots = append(t.manifest.Slots, slot)
-	t.advance(slot.Bytes)
-	if !t.isSaveDue() {
+	t.progress.advance(slot.Bytes, t.config.Progress)
+	if !t.saves.isDue() {
 		return nil
 	}
 	return t.dir.write(manifestName, t.manifest)
-}
-
-// advance counts and reports a completed slot. The caller must hold mu.
-func (c *copier) advance(bytes int64) {
-	c.progress.Done++
-	c.progress.Bytes += bytes
-	if c.Progress != nil {
-		c.Progress(c.progress)
-	}
-}
-
-// isSaveDue reports, once per saveInterval, that the progress is to be saved. The caller must hold mu.
-func (c *copier) isSaveDue() bool {
-	if time.Since(c.saved) < saveInterval {
-		return false
-	}
-	c.saved = time.Now()
-	return true
 }
 
 // unsupported is why a node may refuse the requests of a backup.

@@ -23,40 +23,43 @@ const startAgain = "check --control; if this is the right cluster, stop it, star
 
 // rebuild makes the cluster the successor of the backup's, if all of its nodes are empty.
 func (r *restoreRun) rebuild(ctx context.Context) error {
-	saved, err := r.dir.snapshot(r.manifest, r.Options.Snapshot)
+	saved, err := r.dir.snapshot(r.manifest, r.options.Snapshot)
 	if err != nil {
 		return err
 	}
-	feed, err := r.Cluster.Slots(ctx)
+	feed, err := r.config.Cluster.Slots(ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.checkNewCluster(ctx, feed, saved.settings); err != nil {
+	if err := r.target.checkNewCluster(ctx, feed, saved.settings, r.checkSample); err != nil {
 		return err
 	}
-	return r.takeSettings(ctx, feed, saved, "the backup")
+	if err := r.checkSpace(ctx, saved.settings.WithoutNodes().ReplicasFor(len(feed.Nodes))); err != nil {
+		return err
+	}
+	return r.target.takeSettings(ctx, feed, saved, "the backup")
 }
 
 // takeSettings gives the cluster the settings and the history in a snapshot. Its nodes start again.
-func (r *restoreRun) takeSettings(ctx context.Context, feed api.SlotFeed, saved snapshot, origin string) error {
-	r.isChanged = true
-	changed, err := r.Cluster.Rebuild(ctx, bytes.NewReader(saved.content), int64(len(saved.content)))
+func (t *target) takeSettings(ctx context.Context, feed api.SlotFeed, saved snapshot, origin string) error {
+	t.isChanged = true
+	changed, err := t.config.Cluster.Rebuild(ctx, bytes.NewReader(saved.content), int64(len(saved.content)))
 	if status := slotclient.StatusOf(err); status >= 400 && status < 500 {
-		r.isChanged = false
+		t.isChanged = false
 	}
 	if err != nil {
 		return err
 	}
-	r.say("the cluster has the settings and the history of %s (change %d)", origin, changed.Change)
+	t.config.say("the cluster has the settings and the history of %s (change %d)", origin, changed.Change)
 	if was, is := feed.Settings.SlotBits, saved.settings.SlotBits; was != is {
-		r.say("it now has %d slots instead of %d", 1<<is, 1<<was)
+		t.config.say("it now has %d slots instead of %d", 1<<is, 1<<was)
 	}
-	r.expected, r.generation = feed.Nodes, changed.Version.Generation
+	t.expected, t.generation = feed.Nodes, changed.Version.Generation
 	return nil
 }
 
-// checkNewCluster returns an error unless all nodes are empty, and can take the backup.
-func (r *restoreRun) checkNewCluster(ctx context.Context, feed api.SlotFeed, next api.Settings) error {
+// checkNewCluster returns an error unless all nodes are empty. It also calls checkNode for each, unless that is nil.
+func (t *target) checkNewCluster(ctx context.Context, feed api.SlotFeed, next api.Settings, checkNode func(context.Context, ring.Node) error) error {
 	next = next.WithoutNodes()
 	if count := len(feed.Nodes); count > 0 && count < next.MinInSync {
 		return &Refusal{fmt.Sprintf("writes need %d nodes (min-in-sync), and the cluster has %d", next.MinInSync, count), "start more nodes"}
@@ -69,24 +72,23 @@ func (r *restoreRun) checkNewCluster(ctx context.Context, feed api.SlotFeed, nex
 			}
 		}
 		node := ring.Node{ID: listed.ID, Address: listed.Address}
-		if err := r.checkUnwritten(ctx, node); err != nil {
-			return err
+		err := t.checkUnwritten(ctx, node)
+		if err == nil && checkNode != nil {
+			err = checkNode(ctx, node)
 		}
-		if err := r.checkSample(ctx, node); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	if feed.Settings.State == api.StateHooks {
-		if err := r.checkExports(ctx, feed); err != nil {
-			return err
-		}
+		return t.checkExports(ctx, feed)
 	}
-	return r.checkSpace(ctx, next.ReplicasFor(len(feed.Nodes)))
+	return nil
 }
 
 // holdings returns the slots that a node holds.
-func (r *restoreRun) holdings(ctx context.Context, node ring.Node) (slots []ownership.Holding, err error) {
-	response, err := r.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: "/.stead/slots", Unsupported: unsupported})
+func (t *target) holdings(ctx context.Context, node ring.Node) (slots []ownership.Holding, err error) {
+	response, err := t.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: "/.stead/slots", Unsupported: unsupported})
 	if err != nil {
 		return nil, err
 	}
@@ -98,8 +100,8 @@ func (r *restoreRun) holdings(ctx context.Context, node ring.Node) (slots []owne
 }
 
 // checkUnwritten returns an error if a slot on a node has had a write.
-func (r *restoreRun) checkUnwritten(ctx context.Context, node ring.Node) error {
-	slots, err := r.holdings(ctx, node)
+func (t *target) checkUnwritten(ctx context.Context, node ring.Node) error {
+	slots, err := t.holdings(ctx, node)
 	if err != nil {
 		return err
 	}
@@ -122,16 +124,16 @@ func (r *restoreRun) checkSample(ctx context.Context, node ring.Node) error {
 }
 
 // checkExports returns an error if a service with hooks has data. Such a service writes without records.
-func (r *restoreRun) checkExports(ctx context.Context, feed api.SlotFeed) error {
+func (t *target) checkExports(ctx context.Context, feed api.SlotFeed) error {
 	var held []api.Slot
 	for _, config := range feed.Slots {
 		if config.Primary != "" {
 			held = append(held, config.Slot)
 		}
 	}
-	return r.forEachSlot(ctx, held, func(ctx context.Context, slot api.Slot) error {
-		return r.nodes.Retry(ctx, slot, func(node ring.Node) error {
-			_, state, err := r.openState(ctx, node, slot)
+	return t.config.forEachSlot(ctx, held, func(ctx context.Context, slot api.Slot) error {
+		return t.nodes.Retry(ctx, slot, func(node ring.Node) error {
+			_, state, err := openState(ctx, t.nodes, node, slot)
 			if err != nil {
 				return err
 			}

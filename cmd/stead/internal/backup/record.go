@@ -22,11 +22,11 @@ type restoreRecord struct {
 // readRecord reads the record of an interrupted restore of this backup into this cluster, or else begins one. That of another
 // generation is invalid: its nodes may have lost the state.
 func (r *restoreRun) readRecord() {
-	table := r.nodes.View().Table
+	table := r.target.nodes.View().Table
 	name := fmt.Sprintf("restore-%d-%s-%d.json", r.manifest.Begun.UnixNano(), table.Cluster, table.Version.Generation)
 	r.record = restoreRecord{name: name, isResumed: true}
-	if r.RecordDir != "" {
-		if ok, _ := directory(r.RecordDir).read(name, &r.record); ok && r.record.Empty != nil && r.record.Restored != nil {
+	if r.config.RecordDir != "" {
+		if ok, _ := directory(r.config.RecordDir).read(name, &r.record); ok && r.record.Empty != nil && r.record.Restored != nil {
 			return
 		}
 	}
@@ -34,13 +34,13 @@ func (r *restoreRun) readRecord() {
 }
 
 func (r *restoreRun) saveRecord() {
-	if r.RecordDir != "" && durable.MakeDirectories(r.RecordDir, 0o700) == nil {
-		_ = directory(r.RecordDir).write(r.record.name, r.record)
+	if r.config.RecordDir != "" && durable.MakeDirectories(r.config.RecordDir, 0o700) == nil {
+		_ = directory(r.config.RecordDir).write(r.record.name, r.record)
 	}
 }
 
 func (r *restoreRun) deleteRecord() {
-	if r.RecordDir != "" {
-		_ = os.Remove(directory(r.RecordDir).file(r.record.name))
+	if r.config.RecordDir != "" {
+		_ = os.Remove(directory(r.config.RecordDir).file(r.record.name))
 	}
 }

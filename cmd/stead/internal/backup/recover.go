@@ -33,7 +33,7 @@ func GiveUp(ctx context.Context, config Config, control Recoverer, survivors []a
 		return err
 	}
 	r := newArchiveRun(config, view, ArchiveOptions{Control: control})
-	defer r.close()
+	defer r.target.nodes.Close()
 	state, err := r.awaitReports(ctx, survivors)
 	if err != nil {
 		return err
@@ -70,15 +70,15 @@ func GiveUp(ctx context.Context, config Config, control Recoverer, survivors []a
 			return err
 		}
 	}
-	r.say("%d slots come from the archive, %d continue with an outdated replica, and %d are empty; the survivors had the others in sync when they last ran",
+	r.config.say("%d slots come from the archive, %d continue with an outdated replica, and %d are empty; the survivors had the others in sync when they last ran",
 		len(r.only), outdated, empty)
 	return nil
 }
 
 // awaitReports returns the control plane's state when it has all that the survivors know.
 func (r *archiveRun) awaitReports(ctx context.Context, survivors []api.NodeID) (state *fsm.State, err error) {
-	err = r.await(ctx, func(ctx context.Context) (*obstacle, error) {
-		body, err := r.Cluster.Snapshot(ctx)
+	err = r.target.await(ctx, func(ctx context.Context) (*obstacle, error) {
+		body, err := r.config.Cluster.Snapshot(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -111,7 +111,7 @@ func (r *archiveRun) bestReplicas(ctx context.Context, state *fsm.State, survivo
 		return best, nil
 	}
 	for _, id := range survivors {
-		holdings, err := r.holdings(ctx, ring.Node{ID: id, Address: state.Node(id).Registration.Address})
+		holdings, err := r.target.holdings(ctx, ring.Node{ID: id, Address: state.Node(id).Registration.Address})
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +136,7 @@ func (r *archiveRun) closeForArchive(ctx context.Context, control Recoverer, sta
 	case err != nil:
 		return err
 	case !isClosed && !state.InRecovery():
-		return &Refusal{"the cluster has not begun a new generation", "delete " + directory(r.RecordDir).file(recoveryName) + ", and run the command again"}
+		return &Refusal{"the cluster has not begun a new generation", "delete " + directory(r.config.RecordDir).file(recoveryName) + ", and run the command again"}
 	case !isClosed && (status.Settings == nil || status.Settings.Parent == ""):
 		return nil
 	case !isClosed:
@@ -161,10 +161,10 @@ func (r *archiveRun) closeForArchive(ctx context.Context, control Recoverer, sta
 	}
 	asked := r.source
 	asked.Slots = r.only
-	if err := durable.MakeDirectories(r.RecordDir, 0o700); err != nil {
+	if err := durable.MakeDirectories(r.config.RecordDir, 0o700); err != nil {
 		return err
 	}
-	if err := directory(r.RecordDir).write(recoveryName, asked); err != nil {
+	if err := directory(r.config.RecordDir).write(recoveryName, asked); err != nil {
 		return err
 	}
 	_, err = control.BeginRebuild(ctx, api.ArchiveRebuild{Archive: asked.ID})
@@ -174,7 +174,7 @@ func (r *archiveRun) closeForArchive(ctx context.Context, control Recoverer, sta
 // readRecovery takes the archive and the slots of an earlier run, and reports whether the cluster is still closed for them.
 func (r *archiveRun) readRecovery(ctx context.Context) (isClosed bool, err error) {
 	var asked archivefill.Request
-	if found, err := directory(r.RecordDir).read(recoveryName, &asked); err != nil || !found {
+	if found, err := directory(r.config.RecordDir).read(recoveryName, &asked); err != nil || !found {
 		return false, err
 	}
 	restrictions, err := r.options.Control.Restrictions(ctx)
@@ -193,7 +193,7 @@ func Refill(ctx context.Context, config Config, options ArchiveOptions) (filled 
 		return filled, err
 	}
 	r := newArchiveRun(config, view, options)
-	defer r.close()
+	defer r.target.nodes.Close()
 	if isClosed, err := r.readRecovery(ctx); err != nil {
 		return filled, err
 	} else if isClosed { // otherwise an earlier run has ended, and clients may have written

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"sync"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -29,17 +30,18 @@ type Refusal struct{ Reason, Next string }
 
 func (r *Refusal) Error() string { return r.Reason }
 
-// restoreRun is a running restore. The copier's mutex guards record.
+// restoreRun is a running restore of a backup.
 type restoreRun struct {
-	*copier
-	Options
+	config   Config
+	options  Options
+	dir      directory
 	manifest Manifest
-	record   restoreRecord
+	target   *target
 
-	expected   []api.SlotNode    // the nodes that a rebuilt cluster had
-	generation uint64            // of the rebuilt cluster, or 0
-	lost       map[api.Slot]bool // slots whose stores have all been replaced
-	isChanged  bool              // the run may have changed the cluster
+	mu       sync.Mutex
+	record   restoreRecord
+	progress Progress
+	saves    saveTimer
 }
 
 // Restore replaces the state of the cluster's slots with that of a backup, slot by slot, on all replicas. It only reads the
@@ -53,8 +55,8 @@ func Restore(ctx context.Context, config Config, path string, options Options) (
 	if err != nil {
 		return Progress{}, err
 	}
-	r := &restoreRun{copier: newCopier(config, path, view), Options: options, manifest: manifest, lost: make(map[api.Slot]bool)}
-	defer r.close()
+	r := &restoreRun{config: config, options: options, dir: directory(path), manifest: manifest, target: newTarget(config, view)}
+	defer r.target.nodes.Close()
 	left, err := r.prepare(ctx)
 	if err == nil {
 		err = r.restoreAll(ctx, left)
@@ -62,7 +64,7 @@ func Restore(ctx context.Context, config Config, path string, options Options) (
 	switch {
 	case err == nil:
 		return r.progress, nil
-	case r.isChanged:
+	case r.target.isChanged:
 		return r.progress, fmt.Errorf("the restore is not complete: %w", err)
 	}
 	return r.progress, fmt.Errorf("cannot restore; nothing was changed: %w", err)
@@ -70,14 +72,14 @@ func Restore(ctx context.Context, config Config, path string, options Options) (
 
 // prepare checks the backup and the cluster, and returns the slots to restore.
 func (r *restoreRun) prepare(ctx context.Context) (left []api.Slot, err error) {
-	fits := r.manifest.fits(r.nodes.View().Settings)
-	if !fits && !r.NewCluster {
-		return nil, misfit(r.manifest, r.nodes.View())
+	fits := r.manifest.fits(r.target.nodes.View().Settings)
+	if !fits && !r.options.NewCluster {
+		return nil, misfit(r.manifest, r.target.nodes.View())
 	}
 	if err := r.manifest.checkSlots(); err != nil {
 		return nil, err
 	}
-	if err := r.forEachSlot(ctx, r.manifest.numbers(), r.verify); err != nil {
+	if err := r.config.forEachSlot(ctx, r.manifest.numbers(), r.verify); err != nil {
 		return nil, err
 	}
 	if !fits {
@@ -85,21 +87,21 @@ func (r *restoreRun) prepare(ctx context.Context) (left []api.Slot, err error) {
 			return nil, err
 		}
 	}
-	if err := r.awaitSlots(ctx); err != nil {
+	if err := r.target.awaitSlots(ctx); err != nil {
 		return nil, err
 	}
-	if len(r.lost) > 0 && !r.Over && !r.NewCluster {
-		reason := fmt.Sprintf("%d slots had their state only in data directories that were replaced", len(r.lost))
+	if len(r.target.lost) > 0 && !r.options.Over && !r.options.NewCluster {
+		reason := fmt.Sprintf("%d slots had their state only in data directories that were replaced", len(r.target.lost))
 		return nil, &Refusal{reason, "to force them to their new stores, and replace all state, add --replace"}
 	}
-	if err := r.checkSpace(ctx, r.nodes.View().Settings.Replicas); err != nil {
+	if err := r.checkSpace(ctx, r.target.nodes.View().Settings.Replicas); err != nil {
 		return nil, err
 	}
 	r.readRecord()
 	if left, err = r.plan(ctx); err != nil {
 		return nil, err
 	}
-	return left, r.forEachSlot(ctx, left, r.check)
+	return left, r.config.forEachSlot(ctx, left, r.check)
 }
 
 // misfit says why keys have other slots in the cluster than in the backup.
@@ -119,7 +121,7 @@ func (r *restoreRun) verify(_ context.Context, slot api.Slot) error {
 
 // check asks a slot's primary whether it would accept the state now.
 func (r *restoreRun) check(ctx context.Context, slot api.Slot) error {
-	return r.nodes.Retry(ctx, slot, func(node ring.Node) error { return r.checkAt(ctx, node, r.manifest.Slots[slot], slot) })
+	return r.target.nodes.Retry(ctx, slot, func(node ring.Node) error { return r.checkAt(ctx, node, r.manifest.Slots[slot], slot) })
 }
 
 // checkAt asks a node whether it would accept a state for a slot. Nodes of earlier versions cannot say.
@@ -135,17 +137,17 @@ func (r *restoreRun) checkAt(ctx context.Context, node ring.Node, state Slot, sl
 }
 
 func (r *restoreRun) restoreAll(ctx context.Context, slots []api.Slot) error {
-	if err := r.recreateLost(ctx); err != nil {
+	if err := r.target.recreateLost(ctx); err != nil {
 		return err
 	}
 	if len(slots) > 0 {
-		if err := r.nodes.BeginWrites(); err != nil {
+		if err := r.target.nodes.BeginWrites(); err != nil {
 			return err
 		}
 	}
-	r.isChanged = true
+	r.target.isChanged = true
 	r.saveRecord()
-	if err := r.whileDisksHaveRoom(ctx, func(ctx context.Context) error { return r.forEachSlot(ctx, slots, r.restore) }); err != nil {
+	if err := r.whileDisksHaveRoom(ctx, func(ctx context.Context) error { return r.config.forEachSlot(ctx, slots, r.restore) }); err != nil {
 		r.saveRecord()
 		return err
 	}
@@ -155,8 +157,8 @@ func (r *restoreRun) restoreAll(ctx context.Context, slots []api.Slot) error {
 
 func (r *restoreRun) restore(ctx context.Context, slot api.Slot) error {
 	state := r.manifest.Slots[slot]
-	err := r.nodes.Retry(ctx, slot, func(node ring.Node) error {
-		if r.Over {
+	err := r.target.nodes.Retry(ctx, slot, func(node ring.Node) error {
+		if r.options.Over {
 			return r.upload(ctx, node, state, true)
 		}
 		found, err := r.inspect(ctx, node, state) // an earlier attempt or a client may have changed the slot
@@ -174,8 +176,8 @@ func (r *restoreRun) restore(ctx context.Context, slot api.Slot) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.record.Restored[slot] = true
-	r.advance(state.Bytes)
-	if r.isSaveDue() {
+	r.progress.advance(state.Bytes, r.config.Progress)
+	if r.saves.isDue() {
 		r.saveRecord()
 	}
 	return nil
@@ -194,5 +196,5 @@ func (r *restoreRun) sendState(ctx context.Context, node ring.Node, state Slot, 
 	}
 	defer file.Close()
 	request.Content, request.Size, request.Status, request.Unsupported = file, state.Bytes, http.StatusNoContent, unsupported
-	return r.nodes.Call(ctx, node, request, nil)
+	return r.target.nodes.Call(ctx, node, request, nil)
 }

@@ -32,11 +32,11 @@ func errHasState() error { return api.NewProblem(api.CodeConflict, "the cluster 
 func (r *restoreRun) plan(ctx context.Context) (left []api.Slot, err error) {
 	var slots []api.Slot
 	for _, state := range r.manifest.Slots {
-		if r.Over || !r.isUnwritten(state) {
+		if r.options.Over || !r.isUnwritten(state) {
 			slots = append(slots, state.Slot)
 		}
 	}
-	err = r.forEachSlot(ctx, slots, func(ctx context.Context, slot api.Slot) error {
+	err = r.config.forEachSlot(ctx, slots, func(ctx context.Context, slot api.Slot) error {
 		isLeft, err := r.planSlot(ctx, r.manifest.Slots[slot])
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -49,7 +49,7 @@ func (r *restoreRun) plan(ctx context.Context) (left []api.Slot, err error) {
 		return nil, err
 	}
 	wasInterruptedAtEnd := r.record.isResumed && len(r.progress.Kept) == 0
-	if !r.Over && len(slots) > 0 && len(left) == 0 && !wasInterruptedAtEnd {
+	if !r.options.Over && len(slots) > 0 && len(left) == 0 && !wasInterruptedAtEnd {
 		return nil, errHasState()
 	}
 	slices.Sort(left)
@@ -63,11 +63,11 @@ func (r *restoreRun) planSlot(ctx context.Context, state Slot) (isLeft bool, err
 	r.mu.Lock()
 	wasRestored := r.record.Restored[state.Slot]
 	r.mu.Unlock()
-	if r.Over && !wasRestored || r.lost[state.Slot] {
+	if r.options.Over && !wasRestored || r.target.lost[state.Slot] {
 		return true, nil
 	}
 	var found slotStatus
-	err = r.nodes.Retry(ctx, state.Slot, func(node ring.Node) (err error) {
+	err = r.target.nodes.Retry(ctx, state.Slot, func(node ring.Node) (err error) {
 		found, err = r.inspect(ctx, node, state)
 		return err
 	})
@@ -79,7 +79,7 @@ func (r *restoreRun) planSlot(ctx context.Context, state Slot) (isLeft bool, err
 	case found == slotEqual:
 		r.record.Restored[state.Slot] = true
 		return false, nil
-	case r.Over, found == slotUnwritten, found == slotStillEmpty && !wasRestored:
+	case r.options.Over, found == slotUnwritten, found == slotStillEmpty && !wasRestored:
 		delete(r.record.Restored, state.Slot)
 		return true, nil
 	case wasRestored:
@@ -91,12 +91,12 @@ func (r *restoreRun) planSlot(ctx context.Context, state Slot) (isLeft bool, err
 
 // isUnwritten reports whether a slot has never had a write. A service with hooks writes without records.
 func (r *restoreRun) isUnwritten(state Slot) bool {
-	return state.Seq == 0 && (state.Bytes == 0 || r.nodes.View().Settings.State != api.StateHooks)
+	return state.Seq == 0 && (state.Bytes == 0 || r.target.nodes.View().Settings.State != api.StateHooks)
 }
 
 // inspect reads a slot's current state, and compares it with that of the backup.
 func (r *restoreRun) inspect(ctx context.Context, node ring.Node, state Slot) (slotStatus, error) {
-	current, body, err := r.openState(ctx, node, state.Slot)
+	current, body, err := openState(ctx, r.target.nodes, node, state.Slot)
 	if err != nil {
 		return slotDiffers, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 const (
@@ -23,6 +24,21 @@ const (
 	// namedMax is how many nodes a message names.
 	namedMax = 5
 )
+
+// target is the cluster that gets a backup or an archive. It knows what the run waits for there, and whether the run has changed it.
+type target struct {
+	config Config
+	nodes  *slotclient.Client
+
+	expected   []api.SlotNode    // the nodes that a rebuilt cluster had
+	generation uint64            // of the rebuilt cluster, or 0
+	lost       map[api.Slot]bool // slots whose stores have all been replaced
+	isChanged  bool              // the run may have changed the cluster
+}
+
+func newTarget(config Config, view *ring.View) *target {
+	return &target{config: config, nodes: slotclient.New(config.Nodes, view), lost: make(map[api.Slot]bool)}
+}
 
 // obstacle is why a restore cannot begin yet.
 type obstacle struct {
@@ -48,10 +64,10 @@ func awaitRing(ctx context.Context, config Config, options Options) (*ring.View,
 }
 
 // awaitSlots waits until every slot is served or lost, and then takes the current ring. It says what it waits for.
-func (r *restoreRun) awaitSlots(ctx context.Context) error { return r.await(ctx, r.look) }
+func (t *target) awaitSlots(ctx context.Context) error { return t.await(ctx, t.look) }
 
 // await waits until look finds no obstacle, or one has lasted too long.
-func (r *restoreRun) await(ctx context.Context, look func(context.Context) (*obstacle, error)) error {
+func (t *target) await(ctx context.Context, look func(context.Context) (*obstacle, error)) error {
 	said := ""
 	for begun := time.Now(); ; {
 		found, err := look(ctx)
@@ -62,7 +78,7 @@ func (r *restoreRun) await(ctx context.Context, look func(context.Context) (*obs
 			return &found.Refusal
 		case found.Reason != said && time.Since(begun) > time.Second:
 			said = found.Reason
-			r.say("waiting: %s", said)
+			t.config.say("waiting: %s", said)
 		}
 		if err := pace.Sleep(ctx, lookInterval); err != nil {
 			return err
@@ -71,33 +87,33 @@ func (r *restoreRun) await(ctx context.Context, look func(context.Context) (*obs
 }
 
 // look returns what is in the way now, or nil.
-func (r *restoreRun) look(ctx context.Context) (*obstacle, error) {
-	feed, err := r.Cluster.Slots(ctx)
+func (t *target) look(ctx context.Context) (*obstacle, error) {
+	feed, err := t.config.Cluster.Slots(ctx)
 	if err != nil {
 		return nil, err
 	}
-	view, err := r.Cluster.Ring(ctx)
+	view, err := t.config.Cluster.Ring(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if min(feed.Version.Generation, view.Table.Version.Generation) < r.generation {
+	if min(feed.Version.Generation, view.Table.Version.Generation) < t.generation {
 		return &obstacle{Refusal{"a member lags behind", "run the command again"}, nodesWait}, nil
 	}
-	r.nodes.SetView(view)
+	t.nodes.SetView(view)
 	nodes := make(map[api.NodeID]api.SlotNode)
 	for _, node := range feed.Nodes {
 		nodes[node.ID] = node
 	}
-	if found := r.missingNodes(nodes, feed.Settings); found != nil {
+	if found := t.missingNodes(nodes, feed.Settings); found != nil {
 		return found, nil
 	}
-	return r.unservedSlots(feed, nodes), nil
+	return t.unservedSlots(feed, nodes), nil
 }
 
 // missingNodes returns an obstacle if there are too few nodes, or if those of a rebuilt cluster are not back yet.
-func (r *restoreRun) missingNodes(nodes map[api.NodeID]api.SlotNode, settings api.Settings) *obstacle {
+func (t *target) missingNodes(nodes map[api.NodeID]api.SlotNode, settings api.Settings) *obstacle {
 	var missing []api.NodeID
-	for _, node := range r.expected {
+	for _, node := range t.expected {
 		if nodes[node.ID].Status != api.NodeUp {
 			missing = append(missing, node.ID)
 		}
@@ -115,15 +131,15 @@ func (r *restoreRun) missingNodes(nodes map[api.NodeID]api.SlotNode, settings ap
 }
 
 // unservedSlots finds the lost slots, and returns an obstacle if others are not served.
-func (r *restoreRun) unservedSlots(feed api.SlotFeed, nodes map[api.NodeID]api.SlotNode) *obstacle {
+func (t *target) unservedSlots(feed api.SlotFeed, nodes map[api.NodeID]api.SlotNode) *obstacle {
 	counts, down := make(map[api.SlotHealth]int), []api.NodeID{}
-	clear(r.lost)
+	clear(t.lost)
 	for _, slot := range feed.Slots {
 		health := slot.Health(func(r api.Replica) bool { return nodes[r.Node].IsUp(r) })
 		if health == api.SlotStranded {
 			awaited := slot.WithoutReplaced(func(id api.NodeID) api.StoreID { return nodes[id].Store }).ISR
 			if len(awaited) == 0 && nodes[slot.Primary].Status != api.NodeDown {
-				r.lost[slot.Slot] = true
+				t.lost[slot.Slot] = true
 				continue
 			}
 			if len(awaited) == 0 {
@@ -181,18 +197,18 @@ func names(ids []api.NodeID) string {
 }
 
 // recreateLost makes the lost slots begin empty, so that they can be restored.
-func (r *restoreRun) recreateLost(ctx context.Context) error {
-	if len(r.lost) == 0 {
+func (t *target) recreateLost(ctx context.Context) error {
+	if len(t.lost) == 0 {
 		return nil
 	}
-	r.say("%d slots have lost all copies; they are forced to their new stores", len(r.lost))
-	_, err := r.Cluster.RecreateSlots(ctx)
+	t.config.say("%d slots have lost all copies; they are forced to their new stores", len(t.lost))
+	_, err := t.config.Cluster.RecreateSlots(ctx)
 	if code := api.CodeOf(err); code == api.CodeUnsupported || code == api.CodeMethodNotAllowed {
 		return &Refusal{
-			fmt.Sprintf("%d slots have lost all copies, and the cluster's level is too low to force them at once", len(r.lost)),
+			fmt.Sprintf("%d slots have lost all copies, and the cluster's level is too low to force them at once", len(t.lost)),
 			"finish the upgrade and raise the level, or run for each slot: stead slots force SLOT --node ID --yes",
 		}
 	}
-	r.isChanged = true
+	t.isChanged = true
 	return err
 }

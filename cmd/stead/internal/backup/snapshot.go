@@ -49,9 +49,9 @@ func readSnapshot(source io.ReadCloser, manifest Manifest) (snapshot, error) {
 // saveSnapshot adds the control plane's state to the backup. Without a leader it takes that of any member, because a backup is
 // needed most when members are lost.
 func (t *backupRun) saveSnapshot(ctx context.Context) error {
-	source, err := t.Cluster.Snapshot(ctx)
+	source, err := t.config.Cluster.Snapshot(ctx)
 	if api.CodeOf(err) == api.CodeNoLeader {
-		source, err = t.Cluster.Snapshot(client.WithConsistency(ctx, "stale"))
+		source, err = t.config.Cluster.Snapshot(client.WithConsistency(ctx, "stale"))
 	}
 	if err != nil {
 		return err

@@ -29,18 +29,22 @@ func (m Manifest) bytes() (sum float64) {
 }
 
 // takers returns the nodes that get slots.
-func (r *restoreRun) takers(ctx context.Context) ([]api.Node, error) {
-	list, err := r.Cluster.Nodes(ctx)
+func (t *target) takers(ctx context.Context) ([]api.Node, error) {
+	list, err := t.config.Cluster.Nodes(ctx)
 	return slices.DeleteFunc(list.Nodes, func(n api.Node) bool { return n.Status == api.NodeDown || n.Draining }), err
 }
 
-// checkSpace returns an error if a node has no room for its share of the backup, in a cluster with so many replicas. The share is an
-// estimate: slots differ in size, and stores compress them.
 func (r *restoreRun) checkSpace(ctx context.Context, replicas int) error {
-	if r.IgnoreSpace {
+	if r.options.IgnoreSpace {
 		return nil
 	}
-	nodes, err := r.takers(ctx)
+	return r.target.checkRoom(ctx, r.manifest.bytes(), replicas)
+}
+
+// checkRoom returns an error if a node has no room for its share of some bytes, in a cluster with so many replicas. The share is an
+// estimate: slots differ in size, and stores compress them.
+func (t *target) checkRoom(ctx context.Context, bytes float64, replicas int) error {
+	nodes, err := t.takers(ctx)
 	if err != nil {
 		return err
 	}
@@ -60,7 +64,7 @@ func (r *restoreRun) checkSpace(ctx context.Context, replicas int) error {
 		if node.Kind().Serves(api.KindSQLite) {
 			copies += served
 		}
-		if needed := copies*r.manifest.bytes() - float64(node.Store.Used); needed > float64(node.Store.Room) {
+		if needed := copies*bytes - float64(node.Store.Used); needed > float64(node.Store.Room) {
 			return &Refusal{
 				fmt.Sprintf("node %s needs about %.0f MB for its share of the backup, and has room for %d MB", node.ID, needed/1e6, node.Store.Room/1e6),
 				"free disk space there, or add nodes, and run the command again; to try it anyway, add --ignore-space",
@@ -80,7 +84,7 @@ func fullDisk(node api.Node) error {
 // whileDisksHaveRoom calls write, and cancels it if a disk becomes nearly full. A node that continued would fill its disk completely.
 // Sidecars write the service's files later, so the disks are also watched for a moment after write, unless they have ample room.
 func (r *restoreRun) whileDisksHaveRoom(ctx context.Context, write func(context.Context) error) error {
-	nodes, err := r.takers(ctx)
+	nodes, err := r.target.takers(ctx)
 	if err != nil {
 		return err
 	}
@@ -97,7 +101,7 @@ func (r *restoreRun) whileDisksHaveRoom(ctx context.Context, write func(context.
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)
-	watcher.Go(func() { cancel(r.awaitFullDisk(ctx, tight)) })
+	watcher.Go(func() { cancel(r.target.awaitFullDisk(ctx, tight)) })
 	if err := write(ctx); err != nil {
 		return err
 	}
@@ -105,9 +109,9 @@ func (r *restoreRun) whileDisksHaveRoom(ctx context.Context, write func(context.
 }
 
 // awaitFullDisk returns an error when one of the nodes reports a full disk, or ctx ends.
-func (r *restoreRun) awaitFullDisk(ctx context.Context, watched map[api.NodeID]bool) error {
+func (t *target) awaitFullDisk(ctx context.Context, watched map[api.NodeID]bool) error {
 	for {
-		list, _ := r.Cluster.Nodes(ctx) // the restore itself needs no control plane
+		list, _ := t.config.Cluster.Nodes(ctx) // the restore itself needs no control plane
 		for _, node := range list.Nodes {
 			if watched[node.ID] && node.Store != nil && node.Store.Full != "" {
 				return fullDisk(node)
