@@ -11,6 +11,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/stead-io/stead/internal/assignments"
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/textfile"
 )
@@ -101,21 +102,19 @@ func (f credentialsFile) read() (string, error) {
 
 // parseCredentials reads lines NAME=VALUE as in a shell, or the sections of Amazon's shared credentials file, which has the same names in
 // lower case. Of these it takes the profile's. Errors quote nothing of the text.
+//
+// The reader of minio is not used: it runs the program that credential_process names, and reads neither UTF-16 nor the lines of a shell.
 func parseCredentials(text, profile string) (credentials.Value, error) {
-	sections, section := make(map[string]map[string]string), ""
-	for line := range strings.Lines(text) {
-		line = strings.TrimPrefix(strings.TrimSpace(line), "export ")
-		name, value, isSetting := strings.Cut(line, "=")
-		switch {
-		case strings.HasPrefix(line, "["):
-			section, _, _ = strings.Cut(line[1:], "]")
-			section = strings.TrimPrefix(strings.TrimSpace(section), "profile ")
-		case isSetting && line[0] != '#' && line[0] != ';':
-			if sections[section] == nil {
-				sections[section] = make(map[string]string)
-			}
-			sections[section][strings.ToUpper(strings.TrimSpace(name))] = bareValue(value)
+	sections := make(map[string]map[string]string)
+	for a, err := range assignments.Credentials.Parse(text) {
+		if err != nil {
+			continue
 		}
+		section := strings.TrimPrefix(a.Section, "profile ")
+		if sections[section] == nil {
+			sections[section] = make(map[string]string)
+		}
+		sections[section][strings.ToUpper(a.Name)] = a.Value
 	}
 	settings := sections[profile]
 	if settings == nil {
@@ -125,16 +124,4 @@ func parseCredentials(text, profile string) (credentials.Value, error) {
 		return credentials.Value{}, fmt.Errorf("it has no section [%s]; AWS_PROFILE selects another", profile)
 	}
 	return credentialsIn(func(name string) string { return settings[name] })
-}
-
-// bareValue removes the quotes around a value, and a comment after it.
-func bareValue(text string) string {
-	text = strings.TrimSpace(text)
-	if text != "" && (text[0] == '"' || text[0] == '\'') {
-		if value, _, isClosed := strings.Cut(text[1:], text[:1]); isClosed {
-			return value
-		}
-	}
-	text, _, _ = strings.Cut(strings.ReplaceAll(text, "\t", " "), " #")
-	return text
 }

@@ -4,12 +4,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
-	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/stead-io/stead/internal/textfile"
 )
 
 // textMax is how many bytes a file of patterns or variables can have.
@@ -22,11 +19,16 @@ func readText(path string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	raw, err := io.ReadAll(transform.NewReader(io.LimitReader(file, textMax+1), unicode.BOMOverride(transform.Nop)))
-	if size, _ := file.Seek(0, io.SeekCurrent); err == nil && max(int(size), len(raw)) > textMax {
-		err = fmt.Errorf("%s has more than 1 MiB", path)
-	} else if err == nil && (!utf8.Valid(raw) || slices.Contains(raw, 0)) {
-		err = fmt.Errorf("%s is not text in UTF-8", path)
+	raw, err := io.ReadAll(io.LimitReader(file, textMax+1))
+	if err != nil {
+		return "", err
 	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(raw)), err
+	text, err := textfile.Decode(raw)
+	switch {
+	case max(len(raw), len(text)) > textMax:
+		return "", fmt.Errorf("%s has more than 1 MiB", path)
+	case err != nil || !utf8.Valid(text):
+		return "", fmt.Errorf("%s is not text in UTF-8", path)
+	}
+	return string(text), nil
 }
