@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/stead-io/stead/internal/pathpattern"
 )
 
 // Root returns the directory in which the paths of all keys are. The sidecar watches all that is below it.
@@ -12,7 +15,7 @@ func (p Pattern) Root() string {
 	return filepath.Dir(p.text[:strings.IndexAny(p.text, "{*")] + "x")
 }
 
-// Matcher finds out whose database a path is.
+// Matcher finds out whose database a path is. It uses regular expressions, because a matcher of globs cannot return the key.
 type Matcher struct {
 	root     string           // with a slash at its end
 	elements []*regexp.Regexp // of the pattern below the root
@@ -70,13 +73,8 @@ const LocalMax = 100
 
 // Local are the files that need not be replicated. They stay behind when keys move.
 type Local struct {
-	patterns []localPattern
-}
-
-type localPattern struct {
-	text   string
-	isName bool // it has no slash, and is compared with each element of a path
-	root   string
+	root     string // with a slash at its end
+	patterns []pathpattern.Pattern
 }
 
 // ParseLocal returns the files that patterns describe, as filepath.Match reads them; {key} and {slot} stand for *. A pattern without a
@@ -87,19 +85,22 @@ func ParseLocal(databases Pattern, patterns []string) (local Local, err error) {
 		return Local{}, fmt.Errorf("there are %d patterns of local files, and there can be %d", len(patterns), LocalMax)
 	}
 	root := databases.Root()
+	local.root = strings.TrimSuffix(root, "/") + "/"
 	for _, text := range patterns {
 		clean := filepath.Clean(strings.NewReplacer(keyPart, "*", slotPart, "*").Replace(text))
 		if _, err := filepath.Match(clean, ""); err != nil || text == "" {
 			return Local{}, fmt.Errorf("%q is no pattern of local files, such as 'cache/' or '*.log'", text)
 		}
-		p := localPattern{text: clean, isName: !strings.Contains(strings.TrimSuffix(text, "/"), "/"), root: root}
 		if filepath.IsAbs(clean) {
-			p.text, _ = filepath.Rel(root, clean) // cannot fail: both are absolute
+			clean, _ = filepath.Rel(root, clean) // cannot fail: both are absolute
 		}
-		if p.text == "." || p.text == ".." || strings.HasPrefix(p.text, "../") {
+		if clean == "." || clean == ".." || strings.HasPrefix(clean, "../") {
 			return Local{}, fmt.Errorf("the pattern of local files %q is not below %s, where the databases are", text, root)
 		}
-		local.patterns = append(local.patterns, p)
+		if strings.Contains(strings.TrimSuffix(text, "/"), "/") { // it begins at the root, even if only one element is left
+			clean = "./" + clean
+		}
+		local.patterns = append(local.patterns, pathpattern.Pattern(clean))
 	}
 	if example := databases.PathOf(1, []byte("\x01"), "\x01"); local.Has(example) {
 		return Local{}, fmt.Errorf("the patterns of local files cover all of %s, so no database would be replicated", databases)
@@ -109,17 +110,6 @@ func ParseLocal(databases Pattern, patterns []string) (local Local, err error) {
 
 // Has reports whether a file or directory is local.
 func (l Local) Has(path string) bool {
-	for _, p := range l.patterns {
-		relative, isBelow := strings.CutPrefix(path, strings.TrimSuffix(p.root, "/")+"/")
-		for ; isBelow && relative != "."; relative = filepath.Dir(relative) {
-			part := relative
-			if p.isName {
-				part = filepath.Base(relative)
-			}
-			if isMatch, _ := filepath.Match(p.text, part); isMatch {
-				return true
-			}
-		}
-	}
-	return false
+	relative, isBelow := strings.CutPrefix(path, l.root)
+	return isBelow && slices.ContainsFunc(l.patterns, func(p pathpattern.Pattern) bool { return p.Covers(relative) })
 }

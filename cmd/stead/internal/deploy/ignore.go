@@ -9,20 +9,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bmatcuk/doublestar/v4"
+	"github.com/stead-io/stead/internal/pathpattern"
 )
 
 // IgnoreName is the file at the top of a release's directory that lists what is left out.
 const IgnoreName = ".steadignore"
 
 // usualRules precede those of the file, which can undo them with "!". Every tenant can read a release.
-var usualRules = []rule{{pattern: IgnoreName}, {pattern: "**/.git"}, {pattern: "**/.env"}}
-
-// rule is a line of that file.
-type rule struct {
-	pattern                  string
-	isException, isDirectory bool
-}
+var usualRules = []string{"/" + IgnoreName, ".git", ".env"}
 
 // ReadIgnored returns a function that reports whether a path of a directory is left out, by the rules of .gitignore. The caller leaves out
 // all that is below such a path.
@@ -31,33 +25,15 @@ func ReadIgnored(dir string) (isIgnored func(path string) bool, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	rules := slices.Clone(usualRules)
-	for i, line := range strings.Split(text, "\n") {
-		var r rule
-		r.pattern, r.isException = strings.CutPrefix(strings.TrimSpace(line), "!")
-		if r.pattern, r.isDirectory = strings.CutSuffix(r.pattern, "/"); r.pattern == "" || r.pattern[0] == '#' {
-			continue
-		} else if !strings.Contains(r.pattern, "/") {
-			r.pattern = "**/" + r.pattern
-		} else if strings.HasSuffix(r.pattern, "/**") { // not the directory itself
-			r.pattern += "/*"
+	var ignored pathpattern.Ignored
+	for i, line := range slices.Concat(usualRules, strings.Split(text, "\n")) {
+		if !ignored.Add(line) {
+			return nil, fmt.Errorf("line %d of %s is no pattern", i+1-len(usualRules), filepath.Join(dir, IgnoreName))
 		}
-		if r.pattern = strings.TrimPrefix(r.pattern, "/"); !doublestar.ValidatePattern(r.pattern) {
-			return nil, fmt.Errorf("line %d of %s is no pattern", i+1, filepath.Join(dir, IgnoreName))
-		}
-		rules = append(rules, r)
 	}
-	return func(path string) bool {
-		for _, r := range slices.Backward(rules) {
-			if doublestar.MatchUnvalidated(r.pattern, path) && (!r.isDirectory || isDirectory(filepath.Join(dir, path))) {
-				return !r.isException
-			}
-		}
-		return false
-	}, nil
-}
-
-func isDirectory(path string) bool {
-	info, err := os.Lstat(path)
-	return err == nil && info.IsDir()
+	isDirectory := func(path string) bool {
+		info, err := os.Lstat(filepath.Join(dir, path))
+		return err == nil && info.IsDir()
+	}
+	return func(path string) bool { return ignored.Has(path, isDirectory) }, nil
 }

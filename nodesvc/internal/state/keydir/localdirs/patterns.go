@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"strings"
+	"slices"
+
+	"github.com/stead-io/stead/internal/pathpattern"
 )
 
 // PatternsMax is how many patterns there may be of each kind.
@@ -29,18 +31,5 @@ func (p Patterns) Validate() error {
 
 // Have reports whether a pattern describes a path.
 func (p Patterns) Have(name string) bool {
-	for _, pattern := range p {
-		isName := !strings.Contains(strings.TrimSuffix(pattern, "/"), "/")
-		pattern := path.Clean(pattern)
-		for name := name; name != "."; name = path.Dir(name) {
-			part := name
-			if isName {
-				part = path.Base(name)
-			}
-			if isMatch, _ := path.Match(pattern, part); isMatch {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(p, func(pattern string) bool { return pathpattern.Pattern(pattern).Covers(name) })
 }
