@@ -2,6 +2,7 @@ package keyfile
 
 import (
 	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -50,16 +51,17 @@ func ReadList(file io.Reader, isHex bool, limit int) ([]Listed, error) {
 	}
 }
 
-// readCell replaces the line in Key by its cell.
+// readCell replaces the line in Key by its cell. Only a line in quotes goes to encoding/csv: a key without them may contain a comma or a
+// quote, at which that package would cut or refuse it.
 func (l *Listed) readCell() error {
 	cell := bytes.TrimRight(l.Key, separators+" ") // empty cells may follow
 	switch {
 	case len(cell) > 0 && cell[0] == '"':
-		inner, isClosed := bytes.CutSuffix(cell[1:], []byte{'"'})
-		if !isClosed || bytes.ContainsRune(bytes.ReplaceAll(inner, []byte(`""`), nil), '"') {
+		row, err := csv.NewReader(bytes.NewReader(cell)).Read()
+		if err != nil || len(row) != 1 {
 			return &LineError{l.Line, "is not one cell in quotes; keep only the column with the keys: " + strconv.Quote(api.Truncate(string(l.Key)))}
 		}
-		cell = bytes.ReplaceAll(inner, []byte(`""`), []byte(`"`))
+		cell = []byte(row[0])
 		if len(bytes.TrimSpace(cell)) < len(cell) {
 			l.Doubt = "has spaces around it"
 		}

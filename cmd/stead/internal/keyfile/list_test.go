@@ -28,6 +28,8 @@ func TestReadList(t *testing.T) {
 	f("a,\nb;c\n# d", "a?|b;c?|# d?")
 	f("m\xfcller\na\u00a0\n'b'", "m\xfcller?|a\u00a0?|'b'?")
 	f("a\n"+`"b","c"`, "line 2 is not one cell")
+	f(`a"b`+"\n"+`c,"d"`, `a"b?|c,"d"?`) // encoding/csv would refuse the one line, and cut the other
+	f(`"a";"b"`, "line 1 is not one cell")
 	f(`"a`, "line 1 is not one cell")
 	f("a\nb\nc\nd", "it has more than 3 keys")
 }
