@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -92,15 +93,17 @@ func duePieces(merged map[int64]bool) (pieces []int64) {
 		return nil
 	}
 	defer pagemap.Close()
-	mappings, _ := os.ReadFile("/proc/self/maps")
+	self, err := procfs.Self()
+	if err != nil {
+		return nil
+	}
+	mappings, _ := self.ProcMaps() // without them, nothing is merged
 	entries := make([]byte, hugeSize/pageSize*entrySize)
-	for line := range strings.Lines(string(mappings)) {
-		var from, to int64
-		fields := strings.Fields(line) // addresses, permissions, offset, device, inode
-		if len(fields) < 5 || fields[1] != "rw-p" || fields[4] != "0" {
+	for _, mapping := range mappings {
+		if *mapping.Perms != (procfs.ProcMapPermissions{Read: true, Write: true, Private: true}) || mapping.Inode != 0 {
 			continue
 		}
-		_, _ = fmt.Sscanf(fields[0], "%x-%x", &from, &to)
+		from, to := int64(mapping.StartAddr), int64(mapping.EndAddr)
 		for at := (from + hugeSize - 1) / hugeSize * hugeSize; at+hugeSize <= to; at += hugeSize {
 			if bytes := resident(pagemap, at, entries); bytes == hugeSize || bytes >= hugeSize*3/4 && !merged[at] {
 				pieces = append(pieces, at)

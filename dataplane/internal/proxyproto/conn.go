@@ -4,6 +4,9 @@
 // It owns the header, from the first byte of a connection to where TLS or HTTP begins, and the client address in it. It
 // does not decide which peers may send one. Its invariant: no byte is returned before a complete, well-formed header, and a
 // connection without one is closed.
+//
+// It does not use pires/go-proxyproto, which accepts a wrong checksum and a TLV that is cut off, and refuses a header of version 1 that
+// arrives in pieces.
 package proxyproto
 
 import (

@@ -12,6 +12,8 @@ var system = os.DirFS("/")
 
 // Memory returns how many bytes the process can have, and how many of them are available: of the machine, or of the cgroup (version 2)
 // with the least room. Both are 0 if that is not known, as on other systems than Linux.
+//
+// It does not use prometheus/procfs, which reads no limits of cgroups, and which a service on the SDK must not get.
 func Memory() (total, free uint64) { return memory(system) }
 
 func memory(root fs.FS) (total, free uint64) {

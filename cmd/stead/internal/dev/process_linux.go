@@ -1,12 +1,9 @@
 package dev
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/prometheus/procfs"
 )
 
 // sysProcAttr puts a process into its own process group, so that Ctrl-C reaches only this process, which then stops the others in
@@ -17,15 +14,10 @@ func sysProcAttr() *syscall.SysProcAttr {
 
 // childOf returns the id of a process that another one has started, or 0.
 func childOf(parent int) int {
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
-	for _, file := range files {
-		text, _ := os.ReadFile(file)                     // fails if the process has ended
-		name := strings.LastIndexByte(string(text), ')') // the end of the program's name, which may contain anything
-		var state string
-		var id int
-		if _, err := fmt.Sscan(string(text[name+1:]), &state, &id); err == nil && id == parent {
-			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-			return pid
+	processes, _ := procfs.AllProcs() // without /proc, no process is known
+	for _, process := range processes {
+		if stat, err := process.Stat(); err == nil && stat.PPID == parent { // it fails if the process has ended
+			return process.PID
 		}
 	}
 	return 0

@@ -57,7 +57,8 @@ func openZstandard(r io.Reader) (io.ReadCloser, error) {
 	return decoder.IOReadCloser(), nil
 }
 
-// xzOutput is that of the program xz, which Docker runs too.
+// xzOutput is that of the program xz, which Docker runs too. The library ulikunitz/xz takes twice as long, and cannot read files with a
+// filter for machine code, such as those of xz --x86.
 type xzOutput struct {
 	*io.PipeReader
 	ended chan struct{}

@@ -116,6 +116,10 @@ func TestUser(t *testing.T) {
 	f("4294967296", false, `the image has no "4294967296" in /etc/passwd; name another one with --user`)
 	f("app:wheel", false, `the image has no "wheel" in /etc/group; name another one with --user USER:GROUP`)
 
+	image = Layers{layers.Of(t, "etc/passwd=#old:x:7:0::/old:\r\n+::::::\r\n app:x:7:0::/app\r\n", "etc/group="+groups)}
+	f("007", false, "7:0 /app")
+	image = Layers{layers.Of(t, "etc/passwd="+strings.Repeat("a", tableMax))}
+	f("", false, "cannot read the image's users: unable to find user 0: bufio.Scanner: token too long")
 	image = Layers{layers.Of(t, "etc/passwd->/etc/shadow")} // the machine has that file, and the image does not
 	f("root", true, "0:0 / root:x:0:0::/:/bin/sh root:x:0:")
 	image = Layers{layers.Of(t, "etc/group="+strings.Repeat("\n", tableMax+1))}

@@ -1,13 +1,15 @@
 package imagefs
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"strconv"
 	"strings"
+
+	"github.com/moby/sys/user"
 )
 
 const (
@@ -20,14 +22,6 @@ const (
 	rootSubstitute = 1000
 	// addedName is that of a user or group which the image does not know.
 	addedName = "stead"
-)
-
-// Columns of the tables of users and groups.
-const (
-	nameColumn  = 0
-	idColumn    = 2
-	groupColumn = 3
-	homeColumn  = 5
 )
 
 // User is as whom the program of an image runs.
@@ -57,34 +51,31 @@ func (l Layers) User(text string, mayBeRoot bool) (User, error) {
 		u.GID = cmp.Or(u.GID, rootSubstitute)
 	}
 	u.Files = make(map[string]string)
-	if users.row(idColumn, strconv.Itoa(u.UID)) == nil {
+	if !users.hasUser(u.UID) {
 		u.Files[usersPath] = users.with(fmt.Sprintf("%s:x:%d:%d::%s:/bin/sh", nameOf(u.UID), u.UID, u.GID, u.Home))
 	}
-	if groups.row(idColumn, strconv.Itoa(u.GID)) == nil {
+	if !groups.hasGroup(u.GID) {
 		u.Files[groupsPath] = groups.with(fmt.Sprintf("%s:x:%d:", nameOf(u.GID), u.GID))
 	}
 	return u, nil
 }
 
-// lookUp follows Docker: a number need not be in a table, and its group is then 0.
-func lookUp(text string, users, groups table) (u User, err error) {
-	user, group, _ := strings.Cut(text, ":")
-	var row []string
-	if u.UID, row, err = users.resolve(cmp.Or(user, "0")); err != nil {
-		return User{}, fmt.Errorf("%w in %s; name another one with --user", err, usersPath)
+// lookUp follows Docker: a number need not be in a table, and its group is then 0. The name root need not be there either.
+func lookUp(text string, users, groups table) (User, error) {
+	find := func(text string) (*user.ExecUser, error) {
+		return user.GetExecUser(text, nil, strings.NewReader(users.with("root:x:0:0")), strings.NewReader(groups.with("root:x:0")))
 	}
-	u.Home = "/"
-	if len(row) > homeColumn {
-		u.GID, _ = parseID(row[groupColumn])
-		u.Home = cmp.Or(row[homeColumn], u.Home)
+	name, group, _ := strings.Cut(text, ":")
+	if _, err := find(name); errors.Is(err, bufio.ErrTooLong) {
+		return User{}, fmt.Errorf("cannot read the image's users: %w", err)
+	} else if err != nil {
+		return User{}, fmt.Errorf("the image has no %q in %s; name another one with --user", name, usersPath)
 	}
-	if group == "" {
-		return u, nil
+	found, err := find(text)
+	if err != nil {
+		return User{}, fmt.Errorf("the image has no %q in %s; name another one with --user USER:GROUP", group, groupsPath)
 	}
-	if u.GID, _, err = groups.resolve(group); err != nil {
-		return User{}, fmt.Errorf("%w in %s; name another one with --user USER:GROUP", err, groupsPath)
-	}
-	return u, nil
+	return User{UID: found.Uid, GID: found.Gid, Home: cmp.Or(found.Home, "/")}, nil
 }
 
 func nameOf(id int) string {
@@ -92,14 +83,6 @@ func nameOf(id int) string {
 		return "root"
 	}
 	return addedName
-}
-
-func parseID(text string) (id int, isValid bool) {
-	number, err := strconv.ParseUint(text, 10, 31)
-	if err != nil {
-		return 0, false
-	}
-	return int(number), true
 }
 
 // table is the text of a file with users or groups.
@@ -120,30 +103,14 @@ func (l Layers) readTable(name string) (table, error) {
 	return table(text), err
 }
 
-// resolve returns the id for a name or a number, and its row if it has one.
-func (t table) resolve(text string) (id int, row []string, err error) {
-	if id, isNumber := parseID(text); isNumber {
-		return id, t.row(idColumn, strconv.Itoa(id)), nil
-	}
-	if row = t.row(nameColumn, text); row != nil {
-		if id, isNumber := parseID(row[idColumn]); isNumber {
-			return id, row, nil
-		}
-	}
-	if text == nameOf(0) {
-		return 0, nil, nil
-	}
-	return 0, nil, fmt.Errorf("the image has no %q", text)
+func (t table) hasUser(id int) bool {
+	found, _ := user.ParsePasswdFilter(strings.NewReader(string(t)), func(u user.User) bool { return u.Uid == id }) // lookUp has read it
+	return len(found) > 0
 }
 
-// row returns the first one with a value in a column, or nil. It has at least the column of the id.
-func (t table) row(column int, value string) []string {
-	for line := range strings.Lines(string(t)) {
-		if row := strings.Split(strings.TrimSpace(line), ":"); len(row) > idColumn && row[column] == value {
-			return row
-		}
-	}
-	return nil
+func (t table) hasGroup(id int) bool {
+	found, _ := user.ParseGroupFilter(strings.NewReader(string(t)), func(g user.Group) bool { return g.Gid == id }) // lookUp has read it
+	return len(found) > 0
 }
 
 // with returns the text with a further line.

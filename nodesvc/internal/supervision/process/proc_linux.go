@@ -36,6 +36,8 @@ type status struct {
 	threads  int
 }
 
+// readProc returns a file of a process. This package does not use prometheus/procfs, which knows neither the sets of signals nor Pss_Anon,
+// and reads all of /proc/net/tcp. For stat and status, which are read for every program, it allocates 3 and 8 times as often.
 func readProc(pid int, name string) []byte {
 	text, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/" + name) // fails if the process has ended
 	return text
