@@ -57,10 +57,16 @@ func (s *surveyor) survey(ctx context.Context) (err error) {
 	if err := s.connectLeaving(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.readArchiveKey(), s.readPackages(), s.updateCA()); err != nil {
+	if err := cmp.Or(s.readArchiveKey(), s.readPackages()); err != nil {
 		return err
 	}
 	if err := s.describePackages(ctx); err != nil {
+		return err
+	}
+	if err := s.input.CheckReleases(); err != nil {
+		return err
+	}
+	if err := s.updateCA(); err != nil {
 		return err
 	}
 	s.input.IsClone = !s.dir.hasRootKey()

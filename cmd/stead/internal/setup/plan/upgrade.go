@@ -1,0 +1,63 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// The oldest release whose processes can run beside those of this one.
+const (
+	oldestRelease = "f6cd4ee1"
+	oldestLevel   = 16                     // the highest that it supports
+	oldestTime    = "2027-01-05T13:57:49Z" // of its commit
+)
+
+// isBeforeOldest reports whether the level or the time of the commit shows that a build is older than oldestRelease.
+func (b Build) isBeforeOldest() bool {
+	hasEarlierCommit := b.Level == oldestLevel && b.Time != "" && b.Time < oldestTime
+	return b.Version != "" && (b.Level < oldestLevel || hasEarlierCommit)
+}
+
+// CheckReleases refuses a package that is older than oldestRelease. It also refuses to replace such processes one at a time by those of a
+// higher level. It needs only the facts and the packages, so it can precede every change.
+func (in *Input) CheckReleases() error {
+	isPastOldest := false
+	for _, m := range in.Machines {
+		wanted := in.wantedBuild(m.Name)
+		if wanted.isBeforeOldest() {
+			return fmt.Errorf("%s is older than the release %s: name a later package, or apply with that package's own stead",
+				in.Packages[m.Name].Name, oldestRelease)
+		}
+		isPastOldest = isPastOldest || wanted.Level > oldestLevel
+	}
+	var old []string
+	for _, m := range in.all() {
+		if f := in.Facts[m.Name]; f != nil && f.build().isBeforeOldest() && f.runsProcesses() {
+			old = append(old, m.Name)
+		}
+	}
+	if !isPastOldest || len(old) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the processes on %s are older than the release %s, so this build cannot replace them one at a time; nothing was changed\n"+
+		"go by way of %[2]s: apply with that release as the package, and then with this one\n"+
+		"or stop all processes first, and apply again; on every machine, run: systemctl stop 'stead-*.service'",
+		strings.Join(old, ", "), oldestRelease)
+}
+
+// wantedBuild returns the build of a machine's package. It is zero for a new machine.
+func (in *Input) wantedBuild(name string) Build {
+	f, wanted := in.Facts[name], in.Packages[name]
+	if f.get("installed") == wanted.Digest {
+		return f.build()
+	}
+	return wanted.Build
+}
+
+// runsProcesses reports whether a member, a node or a proxy runs on the machine.
+func (f *Facts) runsProcesses() bool {
+	return slices.ContainsFunc(f.lines["active"], func(unit string) bool {
+		return unit == controlUnit || unit == proxyUnit || strings.Contains(unit, "@")
+	})
+}
