@@ -12,7 +12,7 @@ import (
 // Copy asks the node of the target for a copy.
 type Copy struct {
 	api.KeyCopy
-	// Life is the one of the source for which the copy is meant, as in package lifecheck. Earlier nodes ignore it.
+	// Life is the one of the source for which the copy is meant, as in package lifecheck.
 	Life api.Life `json:"life,omitempty"`
 	// Earlier is nil unless an earlier attempt may have made the copy.
 	Earlier *Earlier `json:"earlier,omitempty"`

@@ -16,9 +16,8 @@ type Delete struct {
 	IsByAlarm bool `json:"by_alarm,omitempty"`
 	// IsErasure says that the key's usage goes too.
 	IsErasure bool `json:"erasure,omitempty"`
-	// Life is the one for which the deletion is meant, as in package lifecheck. Earlier nodes ignore it, unless IsNamed has them refuse.
-	Life    api.Life `json:"life,omitempty"`
-	IsNamed bool     `json:"-"`
+	// Life is the one for which the deletion is meant, as in package lifecheck.
+	Life api.Life `json:"life,omitempty"`
 }
 
 // Deleted is the result of a deletion. A key that has nothing is deleted like any other.
@@ -40,12 +39,8 @@ func DeleteKey(ctx context.Context, nodes *slotclient.Client, asked Delete, prog
 	if problem != nil {
 		return deleted, problem
 	}
-	name := DeleteName
-	if asked.IsNamed {
-		name = DeleteLifeName
-	}
 	a := &attempts{nodes: nodes, progress: progress}
-	err := a.run(ctx, key, name, func() any { return asked }, &deleted)
+	err := a.run(ctx, key, DeleteName, func() any { return asked }, &deleted)
 	deleted.Found, deleted.Life = deleted.Found || a.isUnsure, cmp.Or(deleted.Life, api.LifeUnknown)
 	return deleted, err
 }

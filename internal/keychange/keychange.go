@@ -23,7 +23,7 @@ const (
 	ImageName  = "image"  // GET the image of a key; its digest is a trailer
 	DigestName = "digest" // GET the Digest of a key's image
 	LifeName   = "life"   // GET the Life of a key
-	// DeleteLifeName is DeleteName for nodes that obey Delete.Life. Earlier ones do not know the path, and so delete nothing.
+	// DeleteLifeName is the same as DeleteName. Members of f6cd4ee1 use it if the client has named a life.
 	DeleteLifeName = "delete-life"
 )
 

@@ -16,7 +16,7 @@ const (
 	VariablesName = "variables" // POST an api.KeyVariables
 )
 
-// LifeParameter has the life for which such a change is meant, as in package lifecheck. Earlier nodes ignore it.
+// LifeParameter has the life for which such a change is meant, as in package lifecheck.
 const LifeParameter = "life"
 
 // ChangeProgram posts a body to such a path of the key's node. Each of these changes can be made twice. An error is an *api.Problem.

@@ -154,7 +154,7 @@ func ofNode(id api.NodeID, err error) *api.Problem {
 	case !isProblem:
 		return api.NewProblem(api.CodeOwnerDown, "node %s: %v", id, err)
 	case problem.Code == api.CodeUnsupported:
-		return api.NewProblem(api.CodeUnsupported, "node %s runs no queries: only a sidecar of this version with --sqlite or --per-key does", id)
+		return api.NewProblem(api.CodeUnsupported, "node %s runs no queries: only a sidecar with --sqlite or --per-key does", id)
 	case problem.Retryable() && problem.Code != api.CodeOverloaded: // without the detail, which names the slot
 		return api.NewProblem(api.CodeSlotMoving, "node %s does not serve the slot now: %s", id, problem.Code)
 	default:

@@ -1,6 +1,6 @@
 // Package noroute tells a route that a member's version lacks from a thing that the cluster lacks, such as a token. Both have the code
 // not_found, and released members differ only in the detail. So the details are part of the protocol: this package makes and
-// recognizes them, and they must not change.
+// recognizes them, and they must not change. Members of f6cd4ee1 lack the routes of level 17, so a rolling upgrade needs it.
 package noroute
 
 import (
@@ -11,11 +11,11 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// details match what all releases say of a route that they, or their leader, lack. No version has a path that ends with a slash: that
+// details match what members since f6cd4ee1 say of a route that they, or their leader, lack. No version has a path that ends with a slash: that
 // is a request with an empty name.
 var details = map[api.Code]*regexp.Regexp{
 	api.CodeNotFound:         regexp.MustCompile(`^(/.*[^/] is not a path of the control API|member \S+ leads, and its version has no /.* yet)$`),
-	api.CodeMethodNotAllowed: regexp.MustCompile(`^(/.* (allows|takes) [A-Z, ]+|member \S+ leads, and its version has no [A-Z]+ /.* yet)$`),
+	api.CodeMethodNotAllowed: regexp.MustCompile(`^(/.* allows [A-Z, ]+|member \S+ leads, and its version has no [A-Z]+ /.* yet)$`),
 }
 
 // Path is a member's response to a path that it does not have.

@@ -24,7 +24,6 @@ func TestIs(t *testing.T) {
 	f(api.NewProblem(api.CodeNotFound, "/v1/traffic is not a path of the control API"), true)
 	f(api.NewProblem(api.CodeNotFound, "member c1 leads, and its version has no /v1/traffic yet"), true)
 	f(api.NewProblem(api.CodeMethodNotAllowed, "/v1/ring/changes allows GET"), true)
-	f(api.NewProblem(api.CodeMethodNotAllowed, "/v1/ring/changes takes GET, PUT"), true)
 
 	f(Path("/v1/members/"), false)
 	f(api.NewProblem(api.CodeNotFound, "there is no token biling"), false)

@@ -12,7 +12,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -85,42 +84,6 @@ func TestConsoleOfPartialHistory(t *testing.T) {
 	h.Await("Only primaries are compared", "Other changes moved 7 slots meanwhile.")
 	h.picture("change-partial")
 	checkFaults(t, h.Page)
-}
-
-// TestConsoleOfOlderLeader: a leader that ignores a question answers another one, which no page may show. A proxy takes the questions away.
-func TestConsoleOfOlderLeader(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 1, Nodes: 2})
-	proxy := proxyToMember(c)
-	h := openHistory(t, c, serveToBrowser(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if slices.Contains([]string{"/v1/ring/primaries", "/v1/ring/moves", "/v1/ring/timeline"}, r.URL.Path) {
-			r.URL.Path = "/v1/ring/unknown"
-		}
-		query := r.URL.Query()
-		for _, name := range []string{"kind", "node", "actor", "since", "until", "no_data", "people", "at"} {
-			query.Del(name)
-		}
-		r.URL.RawQuery = query.Encode()
-		proxy.ServeHTTP(w, r)
-	})))
-	h.Await("The leader runs an older release, which cannot filter changes.")
-	h.lacks("register n2")
-	h.Click("Show all changes without a filter")
-	h.Await("register n2", "cannot draw a timeline")
-
-	f := func(address, shown, hidden string) {
-		t.Helper()
-		h.Go(h.root + address)
-		h.Await(shown)
-		h.lacks(hidden)
-	}
-	f("ring?at=2", "cannot show an earlier ring", "slots")
-	f("key?key=acme&at=2", "cannot say where a key was", "was on")
-	f("key?key=acme", "acme is on ", "has not moved")
-	h.Await("cannot list the moves of a key")
-	f("nodes/n1", "cannot filter changes", "register n2")
-	f("moves", "No change is moving slots.", "older release")
 }
 
 func proxyToMember(c *cluster.Cluster) *httputil.ReverseProxy {

@@ -137,6 +137,6 @@ func (a *keyAim) deleteKey(ctx context.Context, nodes *slotclient.Client, asked 
 	if err != nil {
 		return keychange.Deleted{}, err
 	}
-	asked.Life, asked.IsNamed = life, a.named != ""
+	asked.Life = life
 	return keychange.DeleteKey(ctx, nodes, asked, progress)
 }

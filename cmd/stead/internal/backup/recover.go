@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 
@@ -144,7 +145,7 @@ func (r *archiveRun) closeForArchive(ctx context.Context, control Recoverer, sta
 	}
 	slots := 1 << state.Settings.SlotBits
 	if err = r.askAnyNode(ctx, r.source, &r.survey); err == nil && len(r.survey.Last) != slots {
-		err = errors.New("the nodes run an earlier version")
+		err = fmt.Errorf("it has %d slots, not %d", len(r.survey.Last), slots)
 	}
 	if err != nil {
 		return &Refusal{"cannot compare with the archive: " + err.Error(), "repair that; or, to go on without the archive, run stead archive disable"}

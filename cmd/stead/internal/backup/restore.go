@@ -124,13 +124,10 @@ func (r *restoreRun) check(ctx context.Context, slot api.Slot) error {
 	return r.target.nodes.Retry(ctx, slot, func(node ring.Node) error { return r.checkAt(ctx, node, r.manifest.Slots[slot], slot) })
 }
 
-// checkAt asks a node whether it would accept a state for a slot. Nodes of earlier versions cannot say.
+// checkAt asks a node whether it would accept a state for a slot.
 func (r *restoreRun) checkAt(ctx context.Context, node ring.Node, state Slot, slot api.Slot) error {
 	err := r.sendState(ctx, node, state, slotclient.Request{Method: http.MethodPost, Target: fmt.Sprintf("/.stead/slots/%d/check", slot)})
-	switch api.CodeOf(err) {
-	case api.CodeNotFound:
-		return nil
-	case api.CodeInvalid:
+	if api.CodeOf(err) == api.CodeInvalid {
 		return &Refusal{err.Error(), "run the same service on the nodes as the backup's cluster did"}
 	}
 	return err

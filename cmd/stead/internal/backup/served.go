@@ -203,12 +203,6 @@ func (t *target) recreateLost(ctx context.Context) error {
 	}
 	t.config.say("%d slots have lost all copies; they are forced to their new stores", len(t.lost))
 	_, err := t.config.Cluster.RecreateSlots(ctx)
-	if code := api.CodeOf(err); code == api.CodeUnsupported || code == api.CodeMethodNotAllowed {
-		return &Refusal{
-			fmt.Sprintf("%d slots have lost all copies, and the cluster's level is too low to force them at once", len(t.lost)),
-			"finish the upgrade and raise the level, or run for each slot: stead slots force SLOT --node ID --yes",
-		}
-	}
 	t.isChanged = true
 	return err
 }

@@ -54,7 +54,7 @@ func (t *target) checkRoom(ctx context.Context, bytes float64, replicas int) err
 	}
 	for _, node := range nodes {
 		if node.Store == nil {
-			continue // it has not reported yet, or is of an earlier version
+			continue // it has not reported yet
 		}
 		if node.Store.Full != "" {
 			return fullDisk(node)

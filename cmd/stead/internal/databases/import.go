@@ -11,7 +11,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/integrity"
-	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
@@ -103,14 +102,11 @@ func (r *run) send(ctx context.Context, i item, local *localCopy) error {
 	return r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.upload(ctx, node, i, local) })
 }
 
-// checkName asks a node whether a key can have a database. Nodes of earlier versions cannot say.
+// checkName asks a node whether a key can have a database.
 func (r *run) checkName(ctx context.Context, node ring.Node, i item) error {
 	request := i.request(http.MethodGet, sidecar.DatabaseCheckPath)
 	request.Status = http.StatusNoContent
-	if err := r.Nodes.Call(ctx, node, request, nil); slotclient.StatusOf(err) != http.StatusNotFound {
-		return err
-	}
-	return nil
+	return r.Nodes.Call(ctx, node, request, nil)
 }
 
 // warn records what could not be checked of an imported database, unless detail is empty.
@@ -133,7 +129,7 @@ func (r *run) upload(ctx context.Context, node ring.Node, i item, local *localCo
 	request := i.request(http.MethodPut, sidecar.DatabasePath)
 	request.Content, request.Size, request.IsWrite = body, local.Size(), true
 	request.Header = http.Header{sidecar.HeaderDigest: {local.digest.String()}}
-	if r.isPutBack { // an earlier version of the node obeys If-None-Match instead
+	if r.isPutBack {
 		request.Target += "&put_back=true"
 	}
 	if !r.Replace {

@@ -22,7 +22,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
-const keepsNothing = "it keeps no files of keys, or is of an earlier version"
+const keepsNothing = "it keeps no files of keys"
 
 // Kept returns the files that the nodes have set aside from a key, the oldest first. The error names the nodes that have not responded.
 func Kept(ctx context.Context, nodes *slotclient.Client, key []byte) (all []api.KeptFile, failures error) {

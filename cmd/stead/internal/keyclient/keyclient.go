@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
-const unsupported = "it does not run a program for each key, or is of an earlier version; start the nodes with stead sidecar --per-key, or with --files for import and export"
+const unsupported = "it does not run a program for each key; start the nodes with stead sidecar --per-key, or with --files for import and export"
 
 // Client sends these requests.
 type Client struct{ Nodes *slotclient.Client }

@@ -56,7 +56,7 @@ func (c Client) attach(ctx context.Context, node ring.Node, key []byte, shell Sh
 	})
 	switch {
 	case slotclient.LacksPath(err):
-		return 0, fmt.Errorf("node %s does not know -i and -t: it is of an earlier release, or has no --per-key; upgrade it, or leave them out", node.ID)
+		return 0, fmt.Errorf("node %s has no --per-key, which -i and -t need", node.ID)
 	case errors.Is(err, slotclient.ErrAgain) && api.CodeOf(err) == "" && !slotclient.IsUnsent(err):
 		return 0, fmt.Errorf("%w: %v", errUnknown, err)
 	case err != nil:

@@ -120,7 +120,7 @@ func (l login) to(ctx context.Context, m spec.Machine) (*link, error) {
 // start runs the other end of the tunnel. A kept connection that is silent may be dead or only stalled. So it gets no further commands,
 // but those that use it go on.
 func (l login) start(ctx context.Context, m spec.Machine) (*shell, error) {
-	script := "PATH=" + plan.HelperPath + "\nexec " + plan.Call("stead", "setup", "tunnel", l.caller.Name)
+	script := "PATH=" + plan.BinaryPath + "\nexec " + plan.Call("stead", "setup", "tunnel", l.caller.Name)
 	config := readSSHConfig(ctx, m)
 	options := config.defaults()
 	if l.caller.IsQuiet {

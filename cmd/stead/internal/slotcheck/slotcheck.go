@@ -95,7 +95,7 @@ func (c *Check) Report() Report {
 func (c *Check) post(ctx context.Context, node ring.Node, path string, result any) error {
 	response, err := c.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodPost, Target: path, IsWrite: true, Unsupported: "it cannot be checked"})
 	if slotclient.LacksPath(err) {
-		return fmt.Errorf("node %s runs a version that cannot be checked", node.ID)
+		return fmt.Errorf("node %s cannot be checked", node.ID)
 	} else if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func TestReplicas(t *testing.T) {
 	f(time.Hour, `false 0 same 0 repaired ["keep=n1"] differs`, is(api.CheckDiffers))
 	f(time.Hour, `true 0 same 1 repaired ["keep=n1" "" ""] `, is(api.CheckRepairing), api.NewProblem(api.CodeNotOwner, ""), is(api.CheckSame))
 	f(0, `false 0 same 0 repaired ["keep=n1"] repairing`, is(api.CheckRepairing))
-	f(time.Hour, `false 0 same 0 repaired ["keep=n1"] incomplete`, api.NewProblem(api.CodeNotFound, "an earlier version"))
+	f(time.Hour, `false 0 same 0 repaired ["keep=n1"] incomplete`, api.NewProblem(api.CodeNotFound, "no such path"))
 	f(time.Hour, `false 0 same 0 repaired ["keep=n1"] invalidincomplete`, api.NewProblem(api.CodeInvalid, ""))
 }
 

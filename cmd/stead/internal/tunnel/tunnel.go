@@ -2,8 +2,7 @@
 // ports, which sshd may forbid. It neither encrypts nor authenticates: the connections in it have their own TLS.
 //
 // A connection begins with a line that has its address. The other end responds with a line that is empty, or says why it has failed.
-// A connection with an empty address is a mark, which only asks for a response: see pacer. Serve sends marks after it has got one, because
-// clients of earlier versions do not respond to them.
+// A connection with an empty address is a mark, which only asks for a response: see pacer. Serve sends marks after it has got one.
 package tunnel
 
 import (

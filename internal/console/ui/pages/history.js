@@ -36,7 +36,6 @@ export function history(app, name, query) {
     view: () => [
       h('h1', { tabindex: -1 }, 'History'),
       filterForm(app, question),
-      app.problem?.code === 'older_leader' && h('p', null, h('a', { href: '#/history?data=true' }, 'Show all changes without a filter')),
       chart.view(),
       changes.newest && h('section', { key: 'changes' }, h('h2', null, 'Changes'), list(), missing(changes.newest)),
     ],

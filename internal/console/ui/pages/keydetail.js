@@ -111,7 +111,7 @@ export function keyDetail(app, _, query) {
   function buttons(found) {
     const button = (/** @type {string} */ text, /** @type {() => import('../parts/dialog.js').Proposal} */ proposal) =>
       h('button', { key: text, onclick: () => propose(app, proposal()) }, text)
-    const life = detail.problem ? undefined : lifeOf(app, found) // only the key's node can confirm a life
+    const life = detail.problem ? undefined : lifeOf(found) // only the key's node can confirm a life
     return h('p', { class: 'buttons' },
       found?.has_state && found.process && [button('Restart …', () => restart(key)), button('Set a variable …', () => setVariable(key))],
       found?.has_state && hasSites(app.live) && button('Add a host …', () => addHost(key)),

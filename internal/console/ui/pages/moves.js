@@ -50,7 +50,6 @@ export function moves(app) {
     ],
   }
 
-  /** An older leader ignores the filter. It then lists all changes that it has, and so the unfinished ones too. */
   function recentChanges() {
     const time = app.live.overview?.time
     return get('ring/changes', { no_data: 'true', since: time && new Date(Date.parse(time) - recently).toISOString(), limit: changesRead })

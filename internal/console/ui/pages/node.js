@@ -24,7 +24,7 @@ export function node(app, id) {
   let found = null
   /** @type {import('../lib/types.js').TrafficOf | undefined} */
   let traffic
-  /** @type {import('../lib/types.js').Change[] | null} */
+  /** @type {import('../lib/types.js').Change[]} */
   let changes = []
   return {
     title: `Node ${id}`,
@@ -37,7 +37,7 @@ export function node(app, id) {
     },
     view() {
       const heading = h('h1', { tabindex: -1 }, `Node ${id}`)
-      if (!found) return [heading, app.problem && changes?.length && history()]
+      if (!found) return [heading, app.problem && changes.length && history()]
       const course = app.live.traffic.flatMap(at => byID(at.nodes).get(id) ?? [])
       const state = nodeState(found, traffic)
       const findings = findingsAbout(app.live.overview, 'node', id)
@@ -59,7 +59,7 @@ export function node(app, id) {
 
   function history() {
     return h('section', null, h('h2', null, 'Last changes'),
-      changes?.length === 0 ? h('p', null, 'The history has no change of this node.') : changeList(changes, app.live.now()),
+      changes.length === 0 ? h('p', null, 'The history has no change of this node.') : changeList(changes, app.live.now()),
       h('p', null, h('a', { href: `#/history?node=${encodeURIComponent(id)}` }, 'All changes of this node')))
   }
 

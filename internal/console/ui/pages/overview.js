@@ -22,7 +22,7 @@ const id = (/** @type {{ id: string }} */ process) => process.id
 
 /** @type {import('../app.js').Open} */
 export function overview(app) {
-  /** @type {import('../lib/types.js').Change[] | null} */
+  /** @type {import('../lib/types.js').Change[]} */
   let changes = []
   /** @type {string[]} some that are up */
   let nodes = []

@@ -56,7 +56,7 @@ export function traffic(app) {
       { name: 'State', by: row => severity[state(row)[0]], cell: row => mark(...state(row)) },
       ...trafficColumns((/** @type {TrafficOf} */ row) => row),
     ]
-    const rows = orders[path].sort(list.toSorted((a, b) => b.rate - a.rate), columns).slice(0, rowsShown) // leaders of earlier versions send all
+    const rows = orders[path].sort(list.toSorted((a, b) => b.rate - a.rate), columns).slice(0, rowsShown)
     const total = app.live.overview?.[path].total ?? 0
     return h('section', null, h('h2', null, title), list.length
       ? [table({ label: title, columns, rows, key: ({ id }) => id, order: orders[path], ordered: () => app.update() }),

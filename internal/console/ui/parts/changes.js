@@ -1,7 +1,7 @@
 // Changes as a list: what, who, when, and what it moved.
 
 import { clock, count, counted, day, duration, isoDate, readable, timeOfDay } from '../lib/format.js'
-import { isOlderLeader, readChanges } from '../lib/past.js'
+import { readChanges } from '../lib/past.js'
 import { h } from '../lib/view.js'
 import { changeLink } from './links.js'
 import { changeState } from './state.js'
@@ -38,19 +38,15 @@ export const gapNotes = (gaps, now) => gaps?.map(({ from, to }) => h('p', { clas
  * Reads the newest changes of the ring, for changeList.
  * @param {number} limit
  * @param {string} [node]
- * @returns {Promise<Change[] | null>} null if the leader cannot select them
+ * @returns {Promise<Change[]>}
  */
-export const lastChanges = (limit, node) => readChanges({ node, no_data: true }, limit).then(({ changes }) => changes, error => {
-  if (isOlderLeader(error)) return null
-  throw error
-})
+export const lastChanges = (limit, node) => readChanges({ node, no_data: true }, limit).then(({ changes }) => changes)
 
 /**
- * @param {Change[] | null} changes
+ * @param {Change[]} changes
  * @param {Date} now
  */
 export function changeList(changes, now) {
-  if (!changes) return h('p', { class: 'quiet' }, 'The leader runs an older release, which cannot filter changes.')
   const days = Map.groupBy(changes, ({ time }) => day(new Date(time), now))
   return [...days].map(([name, ofDay]) => h('section', { key: name, class: 'day' }, h('h3', null, name),
     h('ol', { class: 'changes' }, ofDay.map(change => h('li', { key: change.id },

@@ -25,15 +25,11 @@ export const detailOf = (key, signal) => ask('keys/show', Object.fromEntries(key
   return null
 })
 
-/** The level from which on requests can name a life. */
-const namedLivesLevel = 16
-
 /**
  * The life that a change names, so that it cannot reach a later owner of the name.
- * @param {App} app
  * @param {KeyDetail | null | undefined} detail  what the operator sees
  */
-export const lifeOf = (app, detail) => (app.live.overview?.cluster.level ?? 0) >= namedLivesLevel ? detail?.process?.settings?.life : undefined
+export const lifeOf = detail => detail?.process?.settings?.life
 
 /**
  * @param {App} app
@@ -73,7 +69,7 @@ export function deletion(app, key) {
       return { possible: Boolean(lost), view: () => lost ? [lost, later] : h('p', null, 'The key has neither state nor alarms.') }
     },
     async apply(progressed) {
-      await sendLong('keys/delete', { key, life: lifeOf(app, shown) }, inWords(progressed))
+      await sendLong('keys/delete', { key, life: lifeOf(shown) }, inWords(progressed))
       return 'The key is deleted.'
     },
   }
@@ -100,7 +96,7 @@ export function erasure(app, key) {
       }
     },
     async apply(progressed) {
-      const begun = await sendLong('keys/erase', { key, life: lifeOf(app, shown) }, inWords(progressed))
+      const begun = await sendLong('keys/erase', { key, life: lifeOf(shown) }, inWords(progressed))
       progressed('The key is deleted. The nodes erase its bytes')
       return [erasureState(await ended(begun)), ' This is ', changeLink(begun.id), '. ', begun.note]
     },

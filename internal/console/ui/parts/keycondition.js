@@ -20,17 +20,14 @@ const states = {
 }
 
 /**
- * Reads the conditions of up to 100 keys. Members of earlier versions know none.
+ * Reads the conditions of up to 100 keys.
  * @param {string[]} keys
  * @param {AbortSignal} [signal]
  * @returns {Promise<Map<string, KeyCondition>>}
  */
 export async function conditionsOf(keys, signal) {
   /** @type {{ keys: KeyCondition[] }} */
-  const found = await inquire('keys/conditions', { keys }, signal).catch(error => {
-    if (error.code !== 'not_found') throw error
-    return { keys: [] }
-  })
+  const found = await inquire('keys/conditions', { keys }, signal)
   return new Map(found.keys.map(condition => [condition.key, condition]))
 }
 

@@ -13,8 +13,6 @@ import { figure } from './traffic.js'
 
 /** Nodes keep usage for this many months before the present one. */
 const monthsKept = 13
-/** What members respond without --per-key or below level 13, and those of earlier versions. */
-const notCounted = ['unsupported', 'not_found']
 /** Nodes store usage this often, in ms. */
 const usageInterval = 30_000
 
@@ -40,7 +38,7 @@ export function keyUsage(app, key) {
   const usage = new Reading(() => app.update())
   let monthsAgo = 0
   let asked = { at: 0, state: '' }
-  const isCounted = () => Boolean(usage.value ?? (usage.problem && !notCounted.includes(usage.problem.code)))
+  const isCounted = () => Boolean(usage.value ?? (usage.problem && usage.problem.code !== 'unsupported')) // as members say without --per-key
   return {
     isCounted,
     /** @param {string} state  differs after a change that may have removed the usage */

@@ -15,7 +15,7 @@ import { keyName, userText } from './usertext.js'
 const rowsMax = 20
 
 /**
- * Reads the suspended keys and suspects. Members of earlier versions have none, and only operators see the keys.
+ * Reads the suspended keys and suspects. Only operators see the keys.
  * @returns {Promise<Restriction[]>}
  */
 export const restrictions = () => get('keys/suspended').then(({ keys }) => keys.filter((/** @type {Restriction} */ { key }) => key), () => [])

@@ -37,9 +37,8 @@ const (
 	proxyConfPath  = "/etc/stead/proxy.conf"
 )
 
-// HelperPath is the PATH in which stead has the hidden commands of stead setup, even after a return to a release without them. machine.sh
-// has the same first directory.
-const HelperPath = "/usr/local/lib/stead:/usr/local/bin:/usr/bin"
+// BinaryPath is the PATH in which a machine has stead.
+const BinaryPath = "/usr/local/bin:/usr/bin"
 
 const (
 	controlUnit = "stead-control"

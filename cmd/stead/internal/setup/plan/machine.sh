@@ -4,7 +4,6 @@ set -eu
 state=/etc/stead/setup
 former=/etc/stead/root/former
 again=75
-helper=/usr/local/lib/stead/stead
 
 fail() { printf '%s\n' "$*" >&2 && exit 1; }
 has() { command -v "$1" >/dev/null; }
@@ -12,11 +11,9 @@ units() { systemctl list-units --plain --no-legend "$@" 'stead-*.service' | sed 
 data() { ls /var/lib/stead | grep -xE 'control|proxy|(node|program|service|sidecar)-.*'; }
 binary() { stat --format '%n %s %Y' "$(command -v stead)"; }
 
-# supports STEAD COMMAND succeeds if that binary has such a command below setup.
-supports() { "$1" setup "$2" --help 2>&1 | grep -q "setup $2"; }
-
+# Builds below level 14 have no setup build. stead setup must recognize them, because it upgrades them only while they are stopped.
 describe_build() {
-	if supports "$1" build; then echo "build $("$1" setup build)"; else echo "build $("$1" version --output json)"; fi
+	if "$1" setup build --help 2>&1 | grep -q 'setup build'; then echo "build $("$1" setup build)"; else echo "build $("$1" version --output json)"; fi
 }
 
 digest_build() { echo "build-digest $(sha256sum <"$1" | cut -c 1-64)"; }
@@ -153,7 +150,7 @@ put_back() { find "$former/$1" -type f ! -name '*.new' | while read -r kept; do 
 forget_former() { rm -rf "${former:?}/$1"; }
 copy() { cp -p "$1" "$2.new" && sync "$2.new" && mv "$2.new" "$2"; }
 
-# From begin_trial to end_trial, a node registers only after the programs of the input have started. Earlier releases ignore the variable.
+# From begin_trial to end_trial, a node registers only after the programs of the input have started.
 begin_trial() { put "/etc/systemd/system/$1.service.d/30-trial.conf" "$(printf '[Service]\nEnvironment=STEAD_TRY_FIRST=%s\n' "$(cat input)" | base64 -w0)"; }
 
 end_trial() {
@@ -167,18 +164,6 @@ issue() {
 	rm -rf issued
 	stead pki issue --dir /etc/stead/tls --out issued "$@" >/dev/null
 	contents issued/*
-}
-
-# A machine that returns to a release without the commands that setup runs on it keeps the later binary for these.
-is_helper() { supports "$1" tunnel; }
-keep_helper() { if is_helper stead; then mkdir -p ${helper%/*} && { ln -f "$(command -v stead)" $helper || cp "$(command -v stead)" $helper; }; fi; }
-helper() { PATH=${helper%/*}:$PATH stead "$@"; }
-
-has_helper() { [ -e $helper ] || is_helper stead; }
-needs_helper() { has_helper || fail "this release of Stead cannot: name a later one as the package, or see docs/operating/backup.md"; }
-
-if_supported() {
-	if supports helper "$1"; then helper setup "$@"; else echo "this release of Stead has no setup $1: that is left out" >&2; fi
 }
 
 check_input() { [ "$(sha256sum <input)" = "$1  -" ] || fail 'the package was damaged on its way'; }
@@ -214,7 +199,6 @@ install_binary() {
 installed() {
 	echo "$1" >$state/package
 	binary >$state/binary
-	if is_helper stead; then rm -f $helper; fi
 }
 
 restart() {

@@ -39,7 +39,7 @@ func (i *installer) prepare(m spec.Machine) {
 		}
 		marks := []string{mark(controlUnit, restart), mark(proxyUnit, replace), mark(i.in.nodeUnit(m), restart)}
 		f.lines["pending"] = append(f.lines["pending"], marks...)
-		script = Call("check_input", wanted.Digest) + Call(append([]string{"mark"}, marks...)...) + Call("keep_helper") + script + Call("installed", wanted.Digest)
+		script = Call("check_input", wanted.Digest) + Call(append([]string{"mark"}, marks...)...) + script + Call("installed", wanted.Digest)
 		i.plan.add(m, title, script).Input = wanted.Content
 	}
 	i.certify(m)

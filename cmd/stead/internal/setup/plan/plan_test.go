@@ -135,7 +135,7 @@ func TestRecovery(t *testing.T) {
 	f(3, 2, func(in *Input) { in.Cluster = nil }, "m1 is off", "m2 is off", "m3: continue with this member alone", "m3: start the member")
 	f(3, 2, func(in *Input) { in.Cluster, in.Recovers = nil, false }, "run stead setup apply --recover")
 	f(3, 2, slots(api.SlotRecovering), "m3: restart the node", "m3: give up all nodes except m3")
-	f(3, 1, slots(api.SlotStranded), "3  have the nodes report", "give up all nodes except m2, m3")
+	f(3, 1, slots(api.SlotStranded), "2  have the nodes report", "give up all nodes except m2, m3")
 	f(2, 1, func(in *Input) { withoutMember(in); in.Cluster = nil }, "m2: stop the node", "m2: found the cluster")
 	f(3, 1, func(in *Input) { withoutMember(in); in.ClusterID, in.Cluster.Cluster.Cluster = "c", "empty" },
 		"m2: stop the node", "m3: stop the node", "m2: restore the snapshot of 2027-01-02", "m2: start the node", "give up")

@@ -28,7 +28,7 @@ const snapshotUnits = "/etc/systemd/system/stead-snapshot"
 
 var snapshotFiles = []File{
 	{Path: snapshotUnits + ".service", Content: notice + "[Unit]\nDescription=Save a snapshot of Stead's control plane\n\n" +
-		"[Service]\nType=oneshot\nExecStart=env PATH=" + HelperPath + " stead setup snapshot\nTimeoutStartSec=120\n"},
+		"[Service]\nType=oneshot\nExecStart=env PATH=" + BinaryPath + " stead setup snapshot\nTimeoutStartSec=120\n"},
 	{Path: snapshotUnits + ".timer", Content: notice + "[Timer]\nOnActiveSec=5min\nOnUnitActiveSec=5min\nAccuracySec=10s\n\n[Install]\nWantedBy=timers.target\n"},
 }
 
@@ -134,7 +134,6 @@ func (p *planner) giveUp() error {
 	p.checkAbsent()
 	keeper := append(p.in.recoveryKeepers(), survivors...)[0]
 	p.installer.prepare(keeper)
-	p.plan.add(keeper, "check that this release can recover", Call("needs_helper"))
 	if p.in.checkIdentity() != nil {
 		holder, file, err := p.in.newestSnapshot()
 		if err != nil {
@@ -147,7 +146,7 @@ func (p *planner) giveUp() error {
 	} else if p.in.Cluster.Slots[api.SlotRecovering] == 0 && len(p.in.recoveryKeepers()) == 0 {
 		p.quorum.order("have the nodes report their slots", p.quorum.ask("new_generation"))
 	}
-	words := []string{"helper", "setup", "recover", "give-up"}
+	words := []string{"stead", "setup", "recover", "give-up"}
 	for _, m := range survivors {
 		words = append(words, m.Name)
 		node := p.node(m)
@@ -169,6 +168,6 @@ func (p *planner) refill() {
 		p.plan.add(m, "end the member's recovery", Call("unmark", recoveredMark))
 	}
 	for _, m := range p.in.recoveryKeepers() {
-		p.plan.add(m, "fill the lost slots from the archive", p.quorum.ask("helper", "setup", "recover", "fill")).Warns = true
+		p.plan.add(m, "fill the lost slots from the archive", p.quorum.ask("stead", "setup", "recover", "fill")).Warns = true
 	}
 }

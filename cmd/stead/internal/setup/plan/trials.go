@@ -13,7 +13,7 @@ func (p *planner) listTrials() {
 	for _, m := range p.in.Machines {
 		words := p.in.scratchWords("try", m)
 		p.plan.Trials = append(p.plan.Trials,
-			Step{Title: m.Name + ": save a snapshot", Machine: m.Name, Scripts: []string{Ask(p.plan.Members, "if_supported", "snapshot")}},
+			Step{Title: m.Name + ": save a snapshot", Machine: m.Name, Scripts: []string{Ask(p.plan.Members, "stead", "setup", "snapshot")}},
 			Step{Title: m.Name + ": try a scratch key", Machine: m.Name, Scripts: []string{Ask(p.plan.Members, words...)}, Warns: true})
 	}
 }
@@ -31,7 +31,7 @@ func (p *planner) planSurvey(serving []spec.Machine) {
 
 // scratchWords returns a command that sends requests to a machine's own proxy.
 func (l *Layout) scratchWords(command string, m spec.Machine) []string {
-	words := []string{"if_supported", command, m.Name}
+	words := []string{"stead", "setup", command, m.Name}
 	for _, listener := range l.listeners() {
 		host, port, err := net.SplitHostPort(listener.Get())
 		if host == "" || net.ParseIP(host).IsUnspecified() {
