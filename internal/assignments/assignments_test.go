@@ -44,6 +44,23 @@ func TestDialects(t *testing.T) {
 	f("[ p ] # c\nA=1", "!1|A=1", "!1|A=1", "!1|A=1", "p/A=1")
 }
 
+func TestParseValue(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		if got, err := Unquote(text); err != nil || got != want {
+			t.Errorf("%q: got %q, %v, want %q", text, got, err, want)
+		}
+	}
+	f("", "")
+	f(" # none", "")
+	f(" a#b ", "a#b")
+	f("#a", "#a")
+	f(" a b # c # d", "a b")
+	f(` "a # b" # c`, "a # b")
+	f(` '"a"'`, `"a"`)
+	f(`it's`, "it's")
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add("[a]\nexport A='1\n2' # c\nB=\"\\\"\"\\\n\\")
 	f.Fuzz(func(t *testing.T, text string) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/internal/assignments"
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/textfile"
 )
@@ -33,7 +34,7 @@ func ReadToken(path string, logger *slog.Logger) (func() string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the token in %s: %w", path, err)
 		}
-		token := strings.TrimSpace(cutComment(strings.TrimSpace(string(text))))
+		token := strings.TrimSpace(assignments.CutComment(strings.TrimSpace(string(text))))
 		if err := CheckToken(token); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}

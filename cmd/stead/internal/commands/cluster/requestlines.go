@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/internal/assignments"
 	"github.com/stead-io/stead/internal/explain"
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/shardkey"
@@ -61,7 +61,7 @@ func readRequests(file io.Reader, visit func(requestLine) error) error {
 // parse parses the text: [METHOD] TARGET as in access logs, also with the version of HTTP after it. If it begins with an
 // option of `stead explain`, a shell's quotes are removed first. A comment can follow.
 func (l *requestLine) parse() error {
-	text, err := cli.ParseValue(l.text)
+	text, err := assignments.Unquote(l.text)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/dataplane"
+	"github.com/stead-io/stead/internal/assignments"
 	"github.com/stead-io/stead/internal/textfile"
 )
 
@@ -40,41 +42,33 @@ func readSettings(flags *pflag.FlagSet, path string) error {
 	if content, err = textfile.Decode(content); err != nil {
 		return fmt.Errorf("cannot read the configuration %s: %w", path, err)
 	}
-	seen, number := make(map[string]int), 0
-	for line := range strings.Lines(string(content)) {
-		number++
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		name, value, _ := strings.Cut(line, "=")
-		name = string(flags.GetNormalizeFunc()(flags, strings.TrimSpace(name))) // a flag may have two names
-		if before := seen[name]; before > 0 {
-			err = fmt.Errorf("%s is already set in line %d", name, before)
+	seen := make(map[string]int)
+	for a, invalid := range assignments.Settings.Parse(string(content)) {
+		a.Name = string(flags.GetNormalizeFunc()(flags, a.Name)) // a flag may have two names
+		if before := seen[a.Name]; before > 0 {
+			err = fmt.Errorf("%s is already set in line %d", a.Name, before)
 		} else {
-			err = readSetting(flags, line, name, value)
+			err = readSetting(flags, a.Name, a.Value, invalid)
 		}
 		if err != nil {
-			return fmt.Errorf("%s:%d: %w", path, number, err)
+			return fmt.Errorf("%s:%d: %w", path, a.Line, err)
 		}
-		seen[name] = number
+		seen[a.Name] = a.Line
 	}
 	return nil
 }
 
-func readSetting(flags *pflag.FlagSet, line, name, text string) error {
-	if !strings.Contains(line, "=") {
-		return fmt.Errorf("%q is not NAME = VALUE", line)
-	}
+// readSetting sets one flag. invalid is the parser's error for its line.
+func readSetting(flags *pflag.FlagSet, name, value string, invalid error) error {
 	flag := flags.Lookup(name)
-	if flag == nil || notInFile[name] {
+	switch {
+	case errors.Is(invalid, assignments.ErrNoAssignment):
+		return fmt.Errorf("%q is not NAME = VALUE", name)
+	case flag == nil || notInFile[name]:
 		return fmt.Errorf("there is no setting %q", name)
-	}
-	value, err := cli.ParseValue(text)
-	if err != nil {
-		return fmt.Errorf("the value of %s is invalid: %w", name, err)
-	}
-	if flag.Changed {
+	case invalid != nil:
+		return fmt.Errorf("the value of %s is invalid: %w", name, invalid)
+	case flag.Changed:
 		return nil
 	}
 	if err := cli.RefuseURLIn(flag, value); err != nil {
