@@ -127,20 +127,17 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 	}
 	config.Log, config.Reserve = opened.log, reserve(o.config.DiskReserve, opened.log)
 	if service, ok := o.config.Service.(blobWriter); ok {
-		service.WriteBlobs(o.mayWriteBlobs, func(slot api.Slot, seq ownership.Seq) (string, int) { return slotlog.BlobOf(opened.log, slot, seq) })
+		service.WriteBlobs(func(slot api.Slot, seq ownership.Seq) (string, int) { return slotlog.BlobOf(opened.log, slot, seq) })
 	}
 	handler := &peerHandler{membership: o.membership}
 	if opened.state != api.StateNone {
 		if opened.alarms, err = o.openAlarms(layout); err != nil {
 			return err
 		}
-		opened.peers = o.openPeers(layout, opened.state, handler, opened.alarms.Store)
+		opened.peers = o.openPeers(layout, opened.state, handler)
 		config.Network, config.Control = opened.peers, o.membership
 		config.Alarms = opened.alarms.Store
-		config.ComparesLogs = func() bool {
-			return opened.state == api.StateManaged && o.membership.level.Load() >= api.OlderDisksLevel
-		}
-		config.KnowsDamage = func() bool { return o.membership.level.Load() >= api.DiskFaultsLevel }
+		config.ComparesLogs = true
 	}
 	if _, repairs := o.config.Service.(repairer); !repairs {
 		config.ReadsStates = o.dir.isSuspect()
@@ -180,17 +177,13 @@ func (o slotsOpener) openLog(layout storeLayout) (slotlog.Store, error) {
 	if o.dir.path == "" {
 		return slotlog.NewMemory(), nil
 	}
-	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{
-		Logger: o.logger, Slots: 1 << layout.SlotBits, MustExist: o.dir.hadLog, MayWriteBlobs: o.mayWriteBlobs,
-	})
+	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{Logger: o.logger, Slots: 1 << layout.SlotBits, MustExist: o.dir.hadLog})
 }
 
 // blobWriter is a service that can keep large contents in files, as a slotstore.Store does.
 type blobWriter interface {
-	WriteBlobs(isAllowed func() bool, ofRecord func(api.Slot, ownership.Seq) (path string, size int))
+	WriteBlobs(ofRecord func(api.Slot, ownership.Seq) (path string, size int))
 }
-
-func (o slotsOpener) mayWriteBlobs() bool { return o.membership.level.Load() >= api.BlobsLevel }
 
 // reserve returns how many bytes of the log's disk must stay free. For a log in memory that is 0.
 func reserve(configured uint64, log slotlog.Store) uint64 {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 )
 
@@ -35,15 +34,15 @@ func (h *peerHandler) Disconnected(from peer.Hello) {
 }
 
 // openPeers opens the manager of the connections with other nodes.
-func (o slotsOpener) openPeers(layout storeLayout, state api.State, handler *peerHandler, store *alarms.Store) *peer.Manager {
+func (o slotsOpener) openPeers(layout storeLayout, state api.State, handler *peerHandler) *peer.Manager {
 	return peer.Open(peer.Config{
 		Self: peer.Hello{
 			Cluster: layout.Cluster, Node: o.config.ID, Store: o.registration.StoreID, Nonce: o.registration.Nonce,
-			SlotBits: layout.SlotBits, State: state, Alarms: true, Compares: true,
+			SlotBits: layout.SlotBits, State: state,
 		},
-		Handler: handler, HasAlarms: store.InUse,
-		Dial:   peer.DialHTTP(o.dialPeer),
-		Logger: o.logger,
+		Handler: handler,
+		Dial:    peer.DialHTTP(o.dialPeer),
+		Logger:  o.logger,
 	})
 }
 

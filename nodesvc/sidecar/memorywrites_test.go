@@ -20,7 +20,6 @@ func TestMemoryStateHasStamp(t *testing.T) {
 			_, _ = w.Write(state)
 		}
 	})
-	sidecar.state.StampWhen(func() bool { return true })
 	key, stamp := []byte("acme"), []byte("\x00mode\x00\x00acme")
 	slot, begun := sidecar.node.View().Slot(key), time.Now().Truncate(time.Millisecond)
 	f := func(key []byte, state string, wantStatus int, wantStamp bool) {

@@ -71,7 +71,6 @@ func TestDeletedFilesExpire(t *testing.T) {
 		keepForAnHour(c)
 		c.PerKey.Exclude = []string{"cache"}
 	}, "acme", "bob")
-	p.sidecar.state.StampWhen(func() bool { return true })
 	keys := []string{"acme", "bob"}
 	for _, key := range keys {
 		p.succeed(key, "/write/cache", "warm")

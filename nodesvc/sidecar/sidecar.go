@@ -173,9 +173,6 @@ func (s *Sidecar) open() error {
 		return errors.Join(err, s.closeState())
 	}
 	s.node, s.checker.complete = node, node.CompleteRequest
-	if s.state != nil {
-		s.state.StampWhen(func() bool { return node.Level() >= api.KeyOperationsLevel })
-	}
 	if s.auditor != nil {
 		s.auditor.Start(node)
 	}

@@ -18,7 +18,7 @@ type commitSaver struct {
 }
 
 func newCommitSaver(config Config) commitSaver {
-	if config.Volatile || config.ComparesLogs == nil {
+	if config.Volatile || !config.ComparesLogs {
 		return commitSaver{}
 	}
 	return commitSaver{due: make(chan *slot, 1<<config.Bits)}

@@ -96,12 +96,9 @@ func (s *slot) checkComparable(keep api.NodeID) error {
 		return api.NewProblem(api.CodeInvalid, "node %s has no replica in sync of slot %d", keep, s.number).InField("keep")
 	}
 	for _, replica := range s.config.Others() {
-		hello, connected := s.engine.peer(replica.Node)
+		_, connected := s.engine.peer(replica.Node)
 		if !connected || !s.primary.replicas.follows(replica) {
 			return fmt.Errorf("node %s is not connected", replica.Node)
-		}
-		if !hello.Compares {
-			return fmt.Errorf("node %s runs a version that cannot compare replicas", replica.Node)
 		}
 	}
 	return nil

@@ -20,9 +20,9 @@ type Config struct {
 	Network peer.Network // nil: there are no other replicas
 	Control Control      // nil: slots change by ApplyConfigs alone, and nothing is proposed (state none)
 	Logger  *slog.Logger // nil: nothing is logged
-	// ComparesLogs reports whether the control plane decides between logs that differ in committed records. If it does not, or
-	// ComparesLogs is nil, the primary's log counts.
-	ComparesLogs func() bool
+	// ComparesLogs says that the control plane decides between logs that differ in committed records, and takes reports of damage.
+	// Otherwise, and with WithoutLog, the primary's log counts.
+	ComparesLogs bool
 	// Volatile says that log and state are in memory and lost with the process.
 	Volatile bool
 	// WithoutLog says that updates are not in the log (state hooks): requests of a slot wait while it is copied.
@@ -49,8 +49,6 @@ type Config struct {
 	// Archive is nil if the cluster never has an archive. Otherwise the engine keeps its records until Archiving.Enable says.
 	Archive *ArchiveConfig
 
-	// KnowsDamage reports whether the control plane accepts api.LogEnd.Damaged; nil: it does not.
-	KnowsDamage func() bool
 	// ReadsStates has Open read the service's state of each slot, to find those that are damaged.
 	ReadsStates bool
 }

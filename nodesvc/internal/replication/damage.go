@@ -64,7 +64,7 @@ func (e *Engine) load() error {
 
 // getsSlotsBack reports whether there is a way for a damaged slot to become whole.
 func (e *Engine) getsSlotsBack() bool {
-	return e.options.ComparesLogs != nil && !e.options.WithoutLog && !e.options.Volatile
+	return e.options.ComparesLogs && !e.options.WithoutLog && !e.options.Volatile
 }
 
 func (e *Engine) hasStateWithoutLog(number api.Slot) bool {
@@ -208,37 +208,26 @@ func (e *Engine) DamagedSlots() (slots []api.Slot) {
 }
 
 // ignoresDamaged reports whether a damaged slot must not answer Start. A replica in sync gets no copy. And the store may have forgotten
-// the epochs that it has adopted, and be joining by records that it has lost: so it waits for an epoch that began after its report. If the
-// control plane accepts no report, its newest configuration has to do.
+// the epochs that it has adopted, and be joining by records that it has lost: so it waits for an epoch that began after its report.
 func (f *follower) ignoresDamaged(next slotConfig) bool {
-	c, isNew := &f.engine.cluster, f.damageKnownFrom > 0 && next.Epoch >= f.damageKnownFrom
-	if !f.engine.mayReportDamage() {
-		isNew = c.learnedUpTo.Load() >= c.registeredAt.Load()
-	}
+	isNew := f.damageKnownFrom > 0 && next.Epoch >= f.damageKnownFrom
 	return f.log.meta.IsDamaged && (!isNew || next.Epoch < f.slot.config.Epoch || next.InSync(f.engine.options.Self))
 }
 
 // owesDamage reports whether the control plane has to learn that the slot is damaged.
 func (f *follower) owesDamage() bool {
-	return f.log.meta.IsDamaged && (f.slot.config.InSync(f.engine.options.Self) || f.damageKnownFrom == 0 && f.engine.mayReportDamage())
+	return f.log.meta.IsDamaged && (f.slot.config.InSync(f.engine.options.Self) || f.damageKnownFrom == 0)
 }
 
 func (f *follower) reportDamage() (again bool) {
-	if f.engine.cluster.registeredAt.Load() != unregistered && f.engine.mayReportDamage() {
+	if f.engine.cluster.registeredAt.Load() != unregistered {
 		f.proposeLog(ownership.Dispute)
 	}
 	return true
 }
 
-func (e *Engine) mayReportDamage() bool {
-	return e.options.KnowsDamage != nil && e.options.KnowsDamage()
-}
-
-// damagedEnd returns what the log of a damaged slot is known to have had. For a control plane that does not know damage it is empty.
+// damagedEnd returns what the log of a damaged slot is known to have had.
 func (f *follower) damagedEnd() api.LogEnd {
-	if !f.engine.mayReportDamage() {
-		return api.LogEnd{}
-	}
 	end := ownership.EndOf(f.log.meta.History, f.log.meta.Had)
 	end.Damaged = true
 	return end

@@ -79,7 +79,7 @@ func damagedAtStart(t *testing.T, dir string, config Config) (slots []api.Slot, 
 
 func expectDamaged(t *testing.T, dir string, config Config, want ...api.Slot) {
 	t.Helper()
-	config.ComparesLogs = func() bool { return true }
+	config.ComparesLogs = true
 	for _, isFirst := range []bool{true, false} {
 		if got, isNews, err := damagedAtStart(t, dir, config); err != nil || !slices.Equal(got, want) || isNews != isFirst {
 			t.Errorf("slots %v are damaged, want %v; news: %t, first start: %t, %v", got, want, isNews, isFirst, err)
@@ -106,7 +106,7 @@ func TestDamagedSavedState(t *testing.T) {
 func TestStateThatIsNotMounted(t *testing.T) {
 	dir := t.TempDir()
 	writeLogs(t, dir, false)
-	config := Config{Service: unreadable{newMapService(), nil, 0}, ComparesLogs: func() bool { return true }}
+	config := Config{Service: unreadable{newMapService(), nil, 0}, ComparesLogs: true}
 	if _, _, err := damagedAtStart(t, dir, config); !errors.Is(err, scrub.ErrBeyondRepair) {
 		t.Errorf("without the state: %v", err)
 	}
@@ -161,7 +161,7 @@ func (a positionedAlarms) Advance(_ api.Slot, at AlarmsPosition) error {
 func TestDamageWhileSlotIsMarked(t *testing.T) {
 	dir := t.TempDir()
 	writeLogs(t, dir, false)
-	config := Config{Bits: testBits, Service: unreadable{newMapService(), map[api.Slot]seq{1: 3}, 0}, ComparesLogs: func() bool { return true }}
+	config := Config{Bits: testBits, Service: unreadable{newMapService(), map[api.Slot]seq{1: 3}, 0}, ComparesLogs: true}
 	config.Alarms = positionedAlarms{at: &AlarmsPosition{Applied: 3, Service: 2, Trimmed: 2, TrimmedService: 2}}
 	log, err := slotlog.OpenDisk(dir, slotlog.DiskOptions{})
 	if err != nil {

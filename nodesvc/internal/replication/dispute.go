@@ -52,7 +52,7 @@ func (f *follower) proposeDispute() (again bool) {
 	e := f.engine
 	switch {
 	case e.cluster.registeredAt.Load() == unregistered:
-	case e.options.ComparesLogs == nil || !e.options.ComparesLogs():
+	case !e.options.ComparesLogs || e.options.WithoutLog:
 		f.dispute.givenUp = true // such a control plane does not know whether an operator has forced the slot
 		return false
 	default:

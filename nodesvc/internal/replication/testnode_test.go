@@ -127,7 +127,7 @@ func (in *inbox) close() {
 }
 
 func (n *testNode) hello() peer.Hello {
-	return peer.Hello{Node: n.self.Node, Store: n.self.Store, Nonce: fmt.Sprintf("%p", n), Compares: true}
+	return peer.Hello{Node: n.self.Node, Store: n.self.Store, Nonce: fmt.Sprintf("%p", n)}
 }
 
 // peerNode returns another node, or nil if it does not run or the connection to it is cut.

@@ -15,8 +15,8 @@ const RecordSizeMax = 16<<20 + 64<<10
 const (
 	recordService uint8 = 0 // the service's
 	recordRestore uint8 = 1 // a piece of a state to be restored, see restore.go
-	recordAlarms  uint8 = 2 // of Alarms. Versions without alarms take it for the service's
-	// recordEnveloped wraps one of the others, see envelope.go. Versions without an archive take it for the service's.
+	recordAlarms  uint8 = 2 // of Alarms
+	// recordEnveloped wraps one of the others, see envelope.go.
 	recordEnveloped uint8 = 3
 )
 

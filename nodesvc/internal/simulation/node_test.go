@@ -145,7 +145,7 @@ func (p *process) open() error {
 	p.log = newLogObserver(store, p.self, p.checker, p.last)
 	handler := &lateHandler{}
 	p.links = peer.Open(peer.Config{
-		Self: peer.Hello{Cluster: clusterID, Node: p.id, Store: p.store, Nonce: p.nonce, SlotBits: slotBits, State: api.StateManaged, Alarms: true}, Handler: handler,
+		Self: peer.Hello{Cluster: clusterID, Node: p.id, Store: p.store, Nonce: p.nonce, SlotBits: slotBits, State: api.StateManaged}, Handler: handler,
 		Dial: func(ctx context.Context, to api.NodeID, _ string) (net.Conn, error) {
 			return p.network.dial(ctx, host(p.id), host(to))
 		},
@@ -158,8 +158,8 @@ func (p *process) open() error {
 		p.engine, err = replication.Open(replication.Config{
 			Self: p.self, Bits: slotBits, Service: p.entries, Alarms: p.keptAlarms(), Log: p.log, Network: p.links, Control: p, Volatile: p.memory,
 			AckTimeout: p.byClock(ackTimeout), DrainTimeout: p.byClock(replication.DrainTimeoutDefault), LogBytes: logBytes, Reserve: reserve,
-			ComparesLogs: func() bool { return true }, KnowsDamage: func() bool { return true },
-			Archive: p.archiveConfig(), Logger: p.checker.transcript.logger(p.id),
+			ComparesLogs: true,
+			Archive:      p.archiveConfig(), Logger: p.checker.transcript.logger(p.id),
 		})
 	}
 	if err != nil {

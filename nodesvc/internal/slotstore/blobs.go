@@ -78,7 +78,7 @@ type blobs struct {
 	*blob.Dir
 	owner       func(key []byte) []byte
 	sizeMin     int
-	node        atomic.Pointer[blobNode] // nil: no new files are written
+	ofRecord    atomic.Pointer[func(api.Slot, ownership.Seq) (path string, size int)] // see WriteBlobs; nil: no new files are written
 	writeLayout func() error
 
 	// See blobmend.go.
@@ -91,17 +91,11 @@ type blobs struct {
 	bySlot map[api.Slot]map[string][]*blobFile // and by owner
 }
 
-// blobNode has the arguments of WriteBlobs.
-type blobNode struct {
-	isAllowed func() bool
-	ofRecord  func(api.Slot, ownership.Seq) (path string, size int)
-}
-
-// WriteBlobs lets the store keep large contents in files while isAllowed returns true. Earlier versions cannot open it afterwards. ofRecord
-// returns the log's file that ends with a record, or "". The node calls WriteBlobs.
-func (s *Store) WriteBlobs(isAllowed func() bool, ofRecord func(api.Slot, ownership.Seq) (path string, size int)) {
+// WriteBlobs lets the store keep large contents in files. ofRecord returns the log's file that ends with a record, or "". The node calls
+// WriteBlobs once it has opened the log.
+func (s *Store) WriteBlobs(ofRecord func(api.Slot, ownership.Seq) (path string, size int)) {
 	if s.blobs != nil {
-		s.blobs.node.Store(&blobNode{isAllowed, ofRecord})
+		s.blobs.ofRecord.Store(&ofRecord)
 	}
 }
 

@@ -27,7 +27,7 @@ const (
 )
 
 // openWithBlobs opens a store in which the first letter of a name is its owner.
-func openWithBlobs(t *testing.T, fs vfs.FS, isAllowed bool) *Store {
+func openWithBlobs(t *testing.T, fs vfs.FS, writesBlobs bool) *Store {
 	t.Helper()
 	config := testConfig(fs)
 	config.Format.Owner = func(key []byte) []byte { return key[:min(2, len(key))] }
@@ -35,7 +35,9 @@ func openWithBlobs(t *testing.T, fs vfs.FS, isAllowed bool) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.WriteBlobs(func() bool { return isAllowed }, func(api.Slot, ownership.Seq) (string, int) { return "", 0 })
+	if writesBlobs {
+		s.WriteBlobs(func(api.Slot, ownership.Seq) (string, int) { return "", 0 })
+	}
 	return s
 }
 

@@ -43,11 +43,7 @@ func (s *Store) commitSlot(b *Batch, options *pebble.WriteOptions) (err error) {
 
 // mayWrite reports whether so many bytes go into a file.
 func (b *blobs) mayWrite(size int) bool {
-	if b == nil || size < b.sizeMin {
-		return false
-	}
-	node := b.node.Load()
-	return node != nil && node.isAllowed()
+	return b != nil && size >= b.sizeMin && b.ofRecord.Load() != nil
 }
 
 // touchedBy returns the files that may lose pointers by a batch.
@@ -171,7 +167,7 @@ func (w *blobWriter) point(name blob.Name, run []Entry, pointers []blob.Pointer)
 func (b *blobs) share(to *Batch) error {
 	name, run, start, isLinked := blob.NewName([]byte(blobMark)), to.slices, 0, false
 	if to.batch.Empty() && len(run) > 0 && b.mayWrite(len(to.record)) && b.isRun(run) {
-		if path, size := b.node.Load().ofRecord(to.slot, to.seq); size >= len(to.record) {
+		if path, size := (*b.ofRecord.Load())(to.slot, to.seq); size >= len(to.record) {
 			var err error
 			if isLinked, err = b.Link(name, path); err != nil {
 				return err

@@ -33,7 +33,7 @@ func deletionKey(slot api.Slot) []byte {
 	return binary.BigEndian.AppendUint16(append([]byte{storeRecords}, deletionName...), uint16(slot))
 }
 
-// encode negates the time of a deletion that may wait. Earlier releases take that for long ago, and purge the slot at once.
+// encode negates the time of a deletion that may wait.
 func (d Deletion) encode() []byte {
 	millis := d.Since.UnixMilli()
 	if d.MayWait {

@@ -38,7 +38,6 @@ type peerConn struct {
 	queue    *queue
 	counters *counters
 	since    time.Time
-	pieces   bool          // the node understands pieces of frames
 	ended    chan struct{} // closed after the handler's last call
 
 	once  sync.Once
@@ -60,11 +59,9 @@ func (c *counters) lastReceivedAt() time.Time {
 	return time.Time{}
 }
 
-func newPeerConn(conn net.Conn, in *deadlineReader, reader *bufio.Reader, peer greeting) *peerConn {
+func newPeerConn(conn net.Conn, in *deadlineReader, reader *bufio.Reader, peer Hello) *peerConn {
 	in.conn = socket.Quiet(conn)
-	return &peerConn{
-		peer: peer.Hello, pieces: peer.Pieces, conn: conn, in: in, reader: reader, queue: newQueue(), ended: make(chan struct{}),
-	}
+	return &peerConn{peer: peer, conn: conn, in: in, reader: reader, queue: newQueue(), ended: make(chan struct{})}
 }
 
 // countIn counts the connection, and from now on what it transfers.
@@ -163,14 +160,10 @@ func (c *peerConn) writeLoop(config Config) error {
 
 // room returns how many bytes of a bulk frame may be written now. If there are none, it returns how long to wait.
 func (c *peerConn) room() (size int, pause time.Duration) {
-	size = BulkMax
 	if l, known := linkOf(c.conn); known {
-		size, pause = l.room()
+		return l.room()
 	}
-	if size > 0 && !c.pieces {
-		size = unlimited
-	}
-	return size, pause
+	return BulkMax, 0
 }
 
 // lastFrame is what follows the urgent frames: a bulk frame, a piece of one, a heartbeat or nothing.

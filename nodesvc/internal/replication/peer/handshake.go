@@ -21,16 +21,23 @@ type greeting struct {
 	Hello
 	// To is the node that the dialling one wants to reach: another node may have its address by now.
 	To api.NodeID `json:"to,omitempty"`
-	// Pieces says that the node understands frames of lanePiece. Earlier versions do not.
-	Pieces bool `json:"pieces,omitempty"`
+	abilities
 }
+
+// abilities say what a node understands. Nodes of f6cd4ee1 and later have all of them, and those of f6cd4ee1 look for them.
+type abilities struct {
+	Alarms   bool `json:"alarms,omitempty"`   // records of alarms
+	Compares bool `json:"compares,omitempty"` // requests to compare replicas
+	Pieces   bool `json:"pieces,omitempty"`   // frames of lanePiece
+}
+
+var allAbilities = abilities{Alarms: true, Compares: true, Pieces: true}
 
 // handshaker exchanges greetings on new connections.
 type handshaker struct {
 	self        Hello
 	timeout     time.Duration // for the exchange
 	readTimeout time.Duration // afterwards
-	hasAlarms   func() bool   // see Config.HasAlarms
 }
 
 // dialled exchanges greetings with the node that this one has dialled.
@@ -39,17 +46,17 @@ func (h handshaker) dialled(conn net.Conn, node api.NodeID) (*peerConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := sendGreeting(conn, greeting{Hello: h.self, To: node, Pieces: true}); err != nil {
+	if err := sendGreeting(conn, greeting{Hello: h.self, To: node, abilities: allAbilities}); err != nil {
 		return nil, err
 	}
 	reply, err := readGreeting(reader)
 	if err != nil {
 		return nil, err
 	}
-	if err := h.check(reply.Hello, node); err != nil {
+	if err := h.check(reply, node); err != nil {
 		return nil, err
 	}
-	return newPeerConn(conn, in, reader, reply), h.end(conn)
+	return newPeerConn(conn, in, reader, reply.Hello), h.end(conn)
 }
 
 // accepted exchanges greetings with a node that has dialled this one. caller is the node of its certificate, empty without
@@ -70,10 +77,10 @@ func (h handshaker) accepted(conn net.Conn, caller api.NodeID, isAllowed func(He
 	if err != nil {
 		return nil, errors.Join(err, send(conn, kindRefusal, []byte(err.Error())))
 	}
-	if err := sendGreeting(conn, greeting{Hello: h.self, Pieces: true}); err != nil {
+	if err := sendGreeting(conn, greeting{Hello: h.self, abilities: allAbilities}); err != nil {
 		return nil, err
 	}
-	return newPeerConn(conn, in, reader, received), h.end(conn)
+	return newPeerConn(conn, in, reader, received.Hello), h.end(conn)
 }
 
 // begin sets the deadline of the exchange, end removes it.
@@ -94,11 +101,11 @@ func (h handshaker) checkCaller(received greeting, caller api.NodeID) error {
 	case received.Node > h.self.Node:
 		return fmt.Errorf("%w: the node with the lower id dials", errRefused)
 	}
-	return h.check(received.Hello, received.Node)
+	return h.check(received, received.Node)
 }
 
-// check checks that the other node is the expected one, and of the same cluster.
-func (h handshaker) check(other Hello, expected api.NodeID) error {
+// check checks that the other node is the expected one, of the same cluster, and not too old.
+func (h handshaker) check(other greeting, expected api.NodeID) error {
 	differs := func(what string, theirs, ours any) error {
 		return fmt.Errorf("%w: its %s is %v, ours %v", errRefused, what, theirs, ours)
 	}
@@ -115,8 +122,8 @@ func (h handshaker) check(other Hello, expected api.NodeID) error {
 		return differs("slot_bits", other.SlotBits, h.self.SlotBits)
 	case other.State != h.self.State:
 		return differs("state", api.Truncate(string(other.State)), h.self.State)
-	case !other.Alarms && h.hasAlarms != nil && h.hasAlarms():
-		return fmt.Errorf("%w: its version cannot read the alarms that the cluster has; replace it by a newer one", errRefused)
+	case other.abilities != allAbilities:
+		return fmt.Errorf("%w: node %q is older than f6cd4ee1, and must be upgraded", errRefused, other.Node)
 	}
 	return nil
 }

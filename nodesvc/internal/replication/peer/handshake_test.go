@@ -19,7 +19,7 @@ func TestHandshake(t *testing.T) {
 		here, there := net.Pipe()
 		accepted := make(chan error, 1)
 		go func() {
-			h := handshaker{self: accepting, timeout: time.Second, readTimeout: time.Second, hasAlarms: func() bool { return accepting.Alarms }}
+			h := handshaker{self: accepting, timeout: time.Second, readTimeout: time.Second}
 			_, err := h.accepted(there, caller, func(Hello) error { return nil })
 			accepted <- err
 			if err != nil {
@@ -52,8 +52,6 @@ func TestHandshake(t *testing.T) {
 	f("lower id dials", "", func(d, _ *Hello) { d.Node = "x" })
 	f("this node itself", "", func(d, _ *Hello) { d.Node = "b" })
 	f("is not 1 to 64", "", func(d, _ *Hello) { d.Node = "" })
-	f("cannot read the alarms", "", func(_, a *Hello) { a.Alarms = true })
-	f("", "", func(d, a *Hello) { d.Alarms, a.Alarms = true, true })
 	f("EOF", "", func(d, _ *Hello) { d.Nonce = strings.Repeat("x", ownMax) })
 }
 
@@ -76,8 +74,35 @@ func TestDialledNodeIsChecked(t *testing.T) {
 	own := func(kind uint8, body string) frame { return frame{kind: kind, lane: laneOwn, body: []byte(body)} }
 	f(`not "b"`, own(kindGreeting, `{"node": "c"}`))
 	f("cluster", own(kindGreeting, `{"node": "b"}`))
+	f(`node "b" is older than f6cd4ee1`, own(kindGreeting, `{"node": "b", "cluster": "00112233445566778899aabbccddeeff", "slot_bits": 8, "state": "managed"}`))
 	f("cannot decode the greeting", own(kindGreeting, `{`))
 	f("instead of a greeting", own(kindHeartbeat, ""))
 	f(`"no\n"`, own(kindRefusal, "no\n"))
 	f("malformed frame", frame{kind: 1, lane: laneUrgent})
+}
+
+// A node accepts the greeting of f6cd4ee1, and replies with what that version looks for. It tells an older node why it refuses it.
+func TestGreetingsOfOtherVersions(t *testing.T) {
+	f := func(abilities, want string) {
+		t.Helper()
+		here, there := net.Pipe()
+		defer here.Close()
+		go func() {
+			defer there.Close()
+			_, _ = handshaker{self: testHello("b"), timeout: time.Minute}.accepted(there, "", func(Hello) error { return nil })
+		}()
+		const hello = `"cluster":"00112233445566778899aabbccddeeff","node":"a","slot_bits":8,"state":"managed","to":"b"`
+		if err := send(here, kindGreeting, []byte("{"+hello+","+abilities+"}")); err != nil {
+			t.Fatal(err)
+		}
+		reply, err := readFrame(bufio.NewReader(here), greetingLimit)
+		if err != nil || !strings.Contains(string(reply.body), want) {
+			t.Errorf("the reply to %s is %s, without %s: %v", abilities, reply.body, want, err)
+		}
+	}
+	const all, refusal = `"alarms":true,"compares":true,"pieces":true`, `node "a" is older than f6cd4ee1, and must be upgraded`
+	f(all, all)
+	f(`"alarms":true,"pieces":true`, refusal)
+	f(`"compares":true,"pieces":true`, refusal)
+	f(`"alarms":true,"compares":true`, refusal)
 }

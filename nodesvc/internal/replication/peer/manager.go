@@ -33,8 +33,6 @@ type Config struct {
 	Handler Handler
 	Dial    Dial
 	Logger  *slog.Logger // nil: nothing is logged
-	// HasAlarms reports whether the node has ever had alarms. Then it connects with no node that cannot read them. Nil: it has not.
-	HasAlarms func() bool
 
 	DialTimeout  time.Duration // for connecting, and again for the exchange of greetings
 	Heartbeat    time.Duration // a heartbeat is sent after at most this time without another frame
@@ -247,18 +245,6 @@ func (m *Manager) HeardLately(now time.Time) (count int) {
 
 // heardWithin is the number of heartbeats of which one must have arrived. They take less time than a follower has to acknowledge a record.
 const heardWithin = 3
-
-// LacksAlarms returns a connected node that cannot read records of alarms; found is false if there is none.
-func (m *Manager) LacksAlarms() (id api.NodeID, found bool) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	for id, node := range m.nodes {
-		if conn := node.current.Load(); conn != nil && !conn.peer.Alarms {
-			return id, true
-		}
-	}
-	return "", false
-}
 
 // LastReceived implements Network.
 func (m *Manager) LastReceived(id api.NodeID) time.Time {

@@ -40,10 +40,6 @@ type Hello struct {
 	Nonce    string        `json:"nonce"` // identifies the process
 	SlotBits int           `json:"slot_bits"`
 	State    api.State     `json:"state"`
-	// Alarms says that the node can read records of alarms. Earlier versions cannot, and take them for the service's.
-	Alarms bool `json:"alarms,omitempty"`
-	// Compares says that the node answers requests to compare replicas. Earlier versions ignore them.
-	Compares bool `json:"compares,omitempty"`
 }
 
 // Handler handles the events of all connections. Calls for one connection do not overlap, those for several connections do.

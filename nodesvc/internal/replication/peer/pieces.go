@@ -3,16 +3,12 @@ package peer
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 )
 
 // A bulk frame is sent in pieces if it is large, so that urgent frames need not wait for all of it. A piece is a frame of
 // lanePiece and of the same kind. Its body begins with the number of bytes (u32) that follow in later pieces. There are no other
 // bulk frames between the pieces of one.
 const pieceHead = 4 // bytes
-
-// unlimited is the size of a piece for nodes that know no pieces.
-const unlimited = math.MaxInt
 
 // nextPiece removes a piece of size bytes from the frame.
 func (b *bulkFrame) nextPiece(size int) frame {

@@ -1,9 +1,7 @@
 package peer
 
 import (
-	"bufio"
 	"bytes"
-	"net"
 	"testing"
 	"testing/synctest"
 )
@@ -26,31 +24,5 @@ func TestUrgentFrameOvertakesLargeOne(t *testing.T) {
 		}
 		synctest.Wait()
 		p.handlerB.expect(t, "a 1 block", "a 3 urgent", "a 2 "+string(large))
-	})
-}
-
-// A node of an earlier version does not say that it knows pieces. It gets large frames whole, in the urgent lane.
-func TestNoPiecesForEarlierVersions(t *testing.T) {
-	withPair(t, nil, func(t *testing.T, p *pair) {
-		p.closeA(t)
-		conn, there := net.Pipe()
-		p.b.Accept(there, "")
-		if err := sendGreeting(conn, greeting{Hello: testHello("a"), To: "b"}); err != nil {
-			t.Fatal(err)
-		}
-		reader := bufio.NewReader(conn)
-		if _, err := readGreeting(reader); err != nil {
-			t.Fatal(err)
-		}
-		synctest.Wait()
-		body, sent := bytes.Repeat([]byte("x"), BulkMax+1), make(chan error, 1)
-		go func() { sent <- p.b.SendBulk(t.Context(), "a", 2, body) }()
-		got, err := readFrame(reader, bodyLimit)
-		if err != nil || got.kind != 2 || got.lane != laneUrgent || !bytes.Equal(got.body, body) {
-			t.Errorf("%d bytes of kind %d arrived in lane %d: %v", len(got.body), got.kind, got.lane, err)
-		}
-		if err := <-sent; err != nil {
-			t.Error(err)
-		}
 	})
 }

@@ -28,13 +28,9 @@ type bulkFrame struct {
 	done    chan error // holds one
 }
 
-// newBulkFrame returns a frame for the bulk lane. A node that knows no pieces accepts large frames only in the urgent one.
+// newBulkFrame returns a frame for the bulk lane.
 func newBulkFrame(kind uint8, body []byte) *bulkFrame {
-	lane := laneBulk
-	if len(body) > BulkMax {
-		lane = laneUrgent
-	}
-	return &bulkFrame{kind: kind, lane: lane, body: body, done: make(chan error, 1)}
+	return &bulkFrame{kind: kind, lane: laneBulk, body: body, done: make(chan error, 1)}
 }
 
 func newQueue() *queue { return &queue{wake: make(chan struct{}, 1)} }

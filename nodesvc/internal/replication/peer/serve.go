@@ -14,9 +14,7 @@ import (
 )
 
 func (m *Manager) handshaker() handshaker {
-	return handshaker{
-		self: m.config.Self, timeout: m.config.DialTimeout, readTimeout: m.config.SilenceMax, hasAlarms: m.config.HasAlarms,
-	}
+	return handshaker{self: m.config.Self, timeout: m.config.DialTimeout, readTimeout: m.config.SilenceMax}
 }
 
 // serveAccepted serves a connection that another node has opened, from the exchange of greetings to its end.

@@ -17,18 +17,15 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/blob"
 )
 
+// turnSize is how many bytes a file may have that is written beside others.
+const turnSize = 1 << 20
+
 // recordBlobs keeps each large record in a file of package blob. A name begins with the slot and the number of its record.
 type recordBlobs struct {
 	*blob.Dir
-	isAllowed func() bool   // nil: no new files are written
-	turn      chan struct{} // see writeInTurn
-	exist     atomic.Bool   // there may be files
-	pending   sync.Map      // has the names to which the database does not point yet
-}
-
-// wants reports whether a record of the write belongs into a file.
-func (b *recordBlobs) wants(w *write) bool {
-	return slices.ContainsFunc(w.entries, isBlob) && b.isAllowed != nil && b.isAllowed()
+	turn    chan struct{} // see writeInTurn
+	exist   atomic.Bool   // there may be files
+	pending sync.Map      // has the names to which the database does not point yet
 }
 
 func isBlob(entry Entry) bool { return len(entry.Record) >= blob.SizeMin }
@@ -51,9 +48,9 @@ func (b *recordBlobs) write(w *write) ([]blob.Pointer, error) {
 	return pointers, b.Sync()
 }
 
-// writeInTurn writes a file. Those of more than a piece take turns, so that small records have few bytes to wait for.
+// writeInTurn writes a file. Those of more than turnSize take turns, so that small records have few bytes to wait for.
 func (b *recordBlobs) writeInTurn(name blob.Name, record []byte) error {
-	if len(record) > pieceSize {
+	if len(record) > turnSize {
 		b.turn <- struct{}{}
 		defer func() { <-b.turn }()
 	}

@@ -20,12 +20,12 @@ import (
 
 const blobsDir = testDir + "/log/blobs/"
 
-func openWithBlobs(t *testing.T, fs vfs.FS, isAllowed func() bool) (Store, LoadedSlot) {
+func openWithBlobs(t *testing.T, fs vfs.FS) (Store, LoadedSlot) {
 	t.Helper()
 	if err := errors.Join(fs.MkdirAll("/node", 0o700), (&stateDir{fs: fs}).sync("/")); err != nil {
 		t.Fatal(err)
 	}
-	store, err := OpenDisk(testDir, DiskOptions{FS: fs, Slots: 4, MayWriteBlobs: isAllowed})
+	store, err := OpenDisk(testDir, DiskOptions{FS: fs, Slots: 4})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,8 +35,6 @@ func openWithBlobs(t *testing.T, fs vfs.FS, isAllowed func() bool) (Store, Loade
 	}
 	return store, found[1]
 }
-
-func always() bool { return true }
 
 // mixedEntries returns records of which the even ones are large.
 func mixedEntries(count int) []Entry {
@@ -52,11 +50,10 @@ func blobsOn(fs vfs.FS) []string {
 	return names
 }
 
-// Large records get files only while that is allowed, and these go with their records.
+// Large records get files, and these go with their records.
 func TestBlobs(t *testing.T) {
 	fs, entries := vfs.NewMem(), mixedEntries(8)
-	var isAllowed atomic.Bool
-	store, _ := openWithBlobs(t, fs, isAllowed.Load)
+	store, _ := openWithBlobs(t, fs)
 	defer mustClose(t, store)
 	f := func(files int, layout string) {
 		t.Helper()
@@ -66,11 +63,10 @@ func TestBlobs(t *testing.T) {
 		}
 		_ = closer.Close()
 	}
-	mustAppend(t, store, 1, nil, entries[:2]...)
+	mustAppend(t, store, 1, nil, entries[:1]...)
 	f(0, storeLayout)
-	isAllowed.Store(true)
-	mustAppend(t, store, 1, nil, entries[2:]...)
-	f(3, blobsLayout)
+	mustAppend(t, store, 1, nil, entries[1:]...)
+	f(4, blobsLayout)
 	expectLog(t, store, 1, 1, entries)
 	if path, size := BlobOf(store, 1, 4); !strings.HasPrefix(path, blobsDir) || size != len(entries[3].Record) {
 		t.Errorf("record 4 is in %q, with %d bytes", path, size)
@@ -91,7 +87,7 @@ func TestSlowBlob(t *testing.T) {
 			return <-outcome
 		}
 		return nil
-	})), always)
+	})))
 	entries, done := mixedEntries(3), make(chan error, 2)
 	store.Append(1, entries[:2], nil, func(err error) { done <- err })
 	store.Append(1, entries[2:], nil, func(err error) { done <- err })
@@ -122,7 +118,7 @@ func TestPowerCutDuringBlobs(t *testing.T) {
 			moments = append(moments, moment{disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50 * (len(moments) % 3), RNG: random}), had})
 		}
 		return nil
-	})), always)
+	})))
 	for _, entry := range entries {
 		mustAppend(t, store, 1, &Meta{HasState: true}, entry)
 		acknowledged.Add(1)
@@ -133,7 +129,7 @@ func TestPowerCutDuringBlobs(t *testing.T) {
 	}
 	mustClose(t, store)
 	for i, m := range moments {
-		store, found := openWithBlobs(t, m, nil)
+		store, found := openWithBlobs(t, m)
 		if found.IsDamaged || found.Last < ownership.Seq(m.acknowledged) || len(blobsOn(m)) != int(found.Last/2-(found.First-1)/2) {
 			t.Errorf("step %d, after %d records: %+v, with the files %v", i, m.acknowledged, found, blobsOn(m))
 		}
@@ -155,7 +151,7 @@ func TestDamagedBlob(t *testing.T) {
 			},
 		} {
 			fs, entries := vfs.NewMem(), mixedEntries(2)
-			store, _ := openWithBlobs(t, fs, always)
+			store, _ := openWithBlobs(t, fs)
 			mustAppend(t, store, 1, &Meta{HasState: true}, entries...)
 			mustAppend(t, store, 2, &Meta{HasState: true}, entries...)
 			path, _ := BlobOf(store, 1, 2)
@@ -164,7 +160,7 @@ func TestDamagedBlob(t *testing.T) {
 				t.Errorf("%v; the store has %v", err, store.Err())
 			}
 			_, _ = store.Close(), CloseFailed(store)
-			store, found := openWithBlobs(t, fs, always)
+			store, found := openWithBlobs(t, fs)
 			if expectLog(t, store, 2, 1, entries); !found.IsDamaged || len(blobsOn(fs)) != 1 {
 				t.Errorf("%+v, with the files %v", found, blobsOn(fs))
 			}

@@ -37,9 +37,6 @@ const (
 // garbageShare: the database is compacted if half of it is trimmed records.
 const garbageShare = 2
 
-// pieceSize is how many bytes of a large record are written with one sync. Each sync of small records may wait for as many.
-const pieceSize = 1 << 20
-
 // largeRecords makes Pebble keep large records in separate files, so that compactions do not copy them each time.
 var largeRecords = pebble.ValueSeparationPolicy{
 	Enabled:               true,
@@ -60,8 +57,6 @@ type DiskOptions struct {
 	// tell which slots have lost records, it marks so many as damaged.
 	Slots     int
 	MustExist bool
-	// MayWriteBlobs reports whether large records may go into files of their own. Earlier versions cannot open the log afterwards. Nil: never.
-	MayWriteBlobs func() bool
 }
 
 // disk is a backend that uses Pebble.
@@ -119,7 +114,7 @@ func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, er
 	}
 	opening := pebbleOptions(options, failed)
 	purger := scrub.NewPurger(opening, largeRecords)
-	blobs, schema := &recordBlobs{Dir: blob.Beside(options.FS, path), isAllowed: options.MayWriteBlobs, turn: make(chan struct{}, 1)}, schemaOf(options)
+	blobs, schema := &recordBlobs{Dir: blob.Beside(options.FS, path), turn: make(chan struct{}, 1)}, schemaOf(options)
 	schema.Check = blobs.check
 	db, files, err := scrub.Open(path, opening, schema, failed)
 	if err != nil {
@@ -230,11 +225,8 @@ func batchSize(writes []*write) int {
 }
 
 func (d *disk) put(batch *pebble.Batch, w *write) error {
-	if w.piece != nil || w.from < w.to || len(w.entries) > 0 {
+	if w.from < w.to || len(w.entries) > 0 {
 		d.changes(w.slot)
-	}
-	if w.piece != nil {
-		return batch.Set(pieceKey(w.slot, w.from, w.piece.number), w.piece.data, nil)
 	}
 	if w.from < w.to {
 		if err := batch.DeleteRange(recordKey(w.slot, w.from), recordKey(w.slot, w.to), nil); err != nil {
@@ -251,7 +243,7 @@ func (d *disk) put(batch *pebble.Batch, w *write) error {
 				return err
 			}
 		}
-		if err := putEntry(batch, w.slot, entry, total, w.inPieces); err != nil {
+		if err := putEntry(batch, w.slot, entry, total); err != nil {
 			return err
 		}
 	}
@@ -277,11 +269,10 @@ func (d *disk) changes(slot api.Slot) {
 	}
 }
 
-// putEntry puts a record, of which the first bytes may already be there in pieces.
-func putEntry(batch *pebble.Batch, slot api.Slot, entry *Entry, total uint64, inPieces int) error {
-	deferred := batch.SetDeferred(recordKeySize, recordSize(entry, inPieces))
+func putEntry(batch *pebble.Batch, slot api.Slot, entry *Entry, total uint64) error {
+	deferred := batch.SetDeferred(recordKeySize, recordHeadSize+len(entry.Record))
 	copy(deferred.Key, recordKey(slot, entry.Seq))
-	putRecord(deferred.Value, entry, total, inPieces)
+	putRecord(deferred.Value, entry, total)
 	return deferred.Finish()
 }
 
@@ -295,8 +286,6 @@ func (d *disk) recoverPanic(err *error) {
 		*err = fmt.Errorf("cannot use log: %v", cause)
 	}
 }
-
-func (d *disk) pieceSize() int { return pieceSize }
 
 func (d *disk) close() error {
 	d.reclaimer.Close()

@@ -55,7 +55,7 @@ const (
 
 // Flags in the kind of a record.
 const (
-	flagPieces = 0x80 // a part of it is in pieces
+	flagPieces = 0x80 // a part of it is in pieces; only earlier versions wrote those
 	flagBlob   = 0x40 // it is in a file
 )
 
@@ -103,28 +103,13 @@ func pieceKey(slot api.Slot, seq ownership.Seq, number int) []byte {
 
 func isPieceKey(key []byte) bool { return len(key) == pieceKeySize && key[0] == recordKeys }
 
-// recordSize is the size of a record's value, of which inPieces bytes are in pieces.
-func recordSize(entry *Entry, inPieces int) int {
-	size := recordHeadSize + len(entry.Record) - inPieces
-	if inPieces > 0 {
-		size += piecesSize
-	}
-	return size
-}
-
-// putRecord encodes an entry into dst, which has recordSize bytes.
-func putRecord(dst []byte, entry *Entry, total uint64, inPieces int) {
+// putRecord encodes an entry into dst, which has recordHeadSize bytes more than its record.
+func putRecord(dst []byte, entry *Entry, total uint64) {
 	binary.BigEndian.PutUint64(dst, uint64(entry.Epoch))
 	dst[8] = entry.Kind
 	binary.BigEndian.PutUint64(dst[9:], entry.Digest)
 	binary.BigEndian.PutUint64(dst[17:], total)
-	rest := dst[recordHeadSize:]
-	if inPieces > 0 {
-		dst[8] |= flagPieces
-		binary.BigEndian.PutUint32(rest, uint32(inPieces))
-		rest = rest[piecesSize:]
-	}
-	copy(rest, entry.Record[inPieces:])
+	copy(dst[recordHeadSize:], entry.Record)
 }
 
 // storedRecord is a record as it is stored.

@@ -1,9 +1,12 @@
 package slotlog
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -11,97 +14,76 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/sticky"
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 )
-
-// piecesBackend is a backend in memory that has large records written in pieces. It blocks until start is closed.
-type piecesBackend struct {
-	*memory
-	start  chan struct{}
-	pieces atomic.Int64
-}
-
-func (b *piecesBackend) pieceSize() int { return 1000 }
-
-func (b *piecesBackend) commit(writes []*write) error {
-	<-b.start
-	return b.memory.commit(slices.DeleteFunc(slices.Clone(writes), func(w *write) bool {
-		if w.piece != nil {
-			b.pieces.Add(1)
-		}
-		return w.piece != nil
-	}))
-}
 
 // Writes of other slots overtake a large record, those of its own slot wait for it.
 func TestSmallWritesOvertakeLargeRecord(t *testing.T) {
-	backend := &piecesBackend{memory: &memory{slots: map[api.Slot]*memoryLog{}}, start: make(chan struct{})}
-	store := newWriteQueue(backend, nil, 0, sticky.New())
-	done := make(chan string, 10)
-	add := func(slot api.Slot, seq ownership.Seq, size int) {
-		store.Append(slot, []Entry{{Seq: seq, Record: make([]byte, size)}}, nil, func(error) { done <- fmt.Sprint(slot, "/", seq) })
-	}
-	add(9, 1, 1) // is being written while the others are queued
-	add(1, 1, 10_500)
-	add(1, 2, 1)
-	add(1, 3, 5000)
-	add(1, 4, 1)
-	add(2, 1, 1)
-	add(3, 1, 5000)
-	close(backend.start)
-	for _, want := range []string{"9/1", "2/1", "1/1", "1/2", "3/1", "1/3", "1/4"} {
-		if got := <-done; got != want {
-			t.Errorf("%s is done, want %s", got, want)
-		}
-	}
-	if pieces := backend.pieces.Load(); pieces != 10+4+4 {
-		t.Errorf("%d pieces were written", pieces)
-	}
-	if err := store.Close(); err != nil {
-		t.Error(err)
-	}
-}
-
-// Small writes that waited while a piece was written are not written with the next one.
-func TestSmallWritesWaitForOnePiece(t *testing.T) {
-	large := largeWrites{pieceSize: 1000, bySlot: map[api.Slot]*largeWrite{}}
-	f := func(smallWrites, wantPieces int, queued ...*write) {
+	large := largeWrites{bySlot: map[api.Slot]*largeWrite{}}
+	f := func(want string, queued ...*write) {
 		t.Helper()
-		for range smallWrites {
-			queued = append(queued, &write{slot: 2, entries: []Entry{{Seq: 1}}})
+		var got []string
+		for _, w := range large.next(queued) {
+			got = append(got, fmt.Sprint(w.slot, "/", w.entries[0].Seq))
 		}
-		batch := large.next(queued)
-		if pieces := len(batch) - smallWrites; pieces != wantPieces {
-			t.Errorf("a batch with %d small writes has %d pieces, want %d", smallWrites, pieces, wantPieces)
+		if strings.Join(got, " ") != want {
+			t.Errorf("the batch has %v, want %s", got, want)
 		}
 	}
-	f(3, 1, &write{slot: 1, entries: []Entry{{Seq: 1, Record: make([]byte, 10_000)}}})
-	f(3, 0)
-	f(3, 1)
-	f(3, 0)
-	f(0, 1)
-	f(0, 1)
-	f(3, 0)
+	appending := func(slot api.Slot, seq ownership.Seq, hasBlobs bool) *write {
+		return &write{slot: slot, entries: []Entry{{Seq: seq}}, hasBlobs: hasBlobs}
+	}
+	first, second, other := appending(1, 1, true), appending(1, 3, true), appending(3, 1, true)
+	f("2/1", first, appending(1, 2, false), second, appending(1, 4, false), appending(2, 1, false), other)
+	for _, w := range []*write{first, second, other} {
+		w.pointers = []blob.Pointer{} // its files are written
+	}
+	f("2/2 1/1 1/2", appending(2, 2, false))
+	f("2/3", appending(2, 3, false)) // it has waited for one large write already
+	f("3/1")
+	f("1/3 1/4")
 }
 
-const testPieceSize = 32 << 10
+// Earlier versions wrote large records in pieces. The log reads them, and ignores the pieces of a record that was not completed.
+func TestRecordsInPieces(t *testing.T) {
+	fs, entries := vfs.NewMem(), entriesFrom(1, 4, 1)
+	entries[1].Record = []byte("first second rest")
+	store, _ := openAndLoad(t, fs)
+	mustAppend(t, store, 1, nil, entries[:3]...)
+	db := store.(*diskStore).disk.db
+	whole, closer, err := db.Get(recordKey(1, 2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	value := append(binary.BigEndian.AppendUint32(slices.Clone(whole[:recordHeadSize]), uint32(len("first second "))), "rest"...)
+	value[8] |= flagPieces
+	err = errors.Join(closer.Close(), db.Set(recordKey(1, 2), value, nil), db.Set(pieceKey(1, 2, 0), []byte("first "), nil),
+		db.Set(pieceKey(1, 2, 1), []byte("second "), nil), db.Set(pieceKey(1, 4, 0), []byte("left by a crash"), nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustClose(t, store)
 
-// setPieceSize makes a store on disk write pieces of testPieceSize, so that tests need no large records.
-func setPieceSize(store Store) {
-	onDisk := store.(*diskStore)
-	onDisk.mu.Lock()
-	defer onDisk.mu.Unlock()
-	onDisk.large.pieceSize = testPieceSize
+	store, found := openAndLoad(t, fs)
+	defer mustClose(t, store)
+	if found[1].Last != 3 {
+		t.Errorf("the log ends at record %d", found[1].Last)
+	}
+	mustAppend(t, store, 1, nil, entries[3])
+	expectLog(t, store, 1, 1, entries)
+	if err := written(func(done func(error)) { store.Truncate(1, 2, Meta{}, done) }); err != nil {
+		t.Fatal(err)
+	}
+	expectLog(t, store, 1, 1, entries[:2])
 }
 
 // After a crash each slot has its acknowledged records, and of the later ones those up to some point, whether they are small or
-// were written in pieces.
+// have files.
 func TestCrashDuringLargeRecords(t *testing.T) {
 	for seed := range uint64(8) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		fs := vfs.NewCrashableMem()
 		store, _ := openAndLoad(t, fs)
-		setPieceSize(store)
 		logs := map[api.Slot][]Entry{}
 		var acknowledged [3]atomic.Uint64
 		for range 40 {
@@ -130,13 +112,12 @@ func TestCrashDuringLargeRecords(t *testing.T) {
 		mustClose(t, store)
 
 		store, found := openAndLoad(t, after)
-		setPieceSize(store)
 		for slot, log := range logs {
 			last := found[slot].Last
 			if last < ownership.Seq(least[slot]) {
 				t.Errorf("seed %d: slot %d ends at record %d, but %d was acknowledged", seed, slot, last, least[slot])
 			}
-			log = append(log[:last:last], randomEntry(random, last+1)) // where pieces may be left
+			log = append(log[:last:last], randomEntry(random, last+1)) // where a file may be left
 			mustAppend(t, store, slot, nil, log[last])
 			flush(t, store)
 			expectLog(t, store, slot, 1, log)
@@ -149,12 +130,12 @@ func TestCrashDuringLargeRecords(t *testing.T) {
 	}
 }
 
-// randomEntry returns a record that is written in pieces, or a small one.
+// randomEntry returns a record that may be large enough for a file, or a small one.
 func randomEntry(random *rand.Rand, seq ownership.Seq) Entry {
 	entry := entriesFrom(seq, 1, 1)[0]
 	size := random.IntN(100)
 	if random.IntN(2) == 0 {
-		size = random.IntN(6 * testPieceSize)
+		size = random.IntN(2 * blob.SizeMin)
 	}
 	entry.Record = make([]byte, size)
 	for i := range entry.Record {

@@ -90,8 +90,6 @@ func (m *memory) read(slot api.Slot, from, last ownership.Seq, sizeMax int) ([]E
 	return slices.Clone(entries), nil
 }
 
-func (m *memory) pieceSize() int { return 0 }
-
 func (m *memory) close() error { return nil }
 
 func (memoryStore) SaveState(api.Slot, ownership.Seq, uint64, func(io.Writer) error) error {

@@ -29,8 +29,6 @@ type backend interface {
 	commit([]*write) error
 	// read returns entries from from to last: at least one if there is any, and at most about sizeMax bytes.
 	read(slot api.Slot, from, last ownership.Seq, sizeMax int) ([]Entry, error)
-	// pieceSize is how many bytes of a large record are written at once; 0: all.
-	pieceSize() int
 	close() error
 }
 
@@ -38,7 +36,7 @@ type backend interface {
 type counts struct{ before, total uint64 }
 
 // write is the change that one call makes. It removes the records from from up to, not including, to. Then it appends entries,
-// then it sets meta. The write of a piece does nothing else.
+// then it sets meta.
 type write struct {
 	slot     api.Slot
 	from, to ownership.Seq
@@ -50,19 +48,13 @@ type write struct {
 	restores bool // the store has got a copy of the slot's state
 	done     func(error)
 
-	piece    *piece // of record from
-	inPieces int    // bytes of the only entry's record that were written as pieces
-
 	hasBlobs bool           // its large records go into files
 	pointers []blob.Pointer // to these, by entry; nil: they are not written yet. The queue's lock guards it until then
 }
 
-// size is how many bytes the write has, without those that were written as pieces or files.
+// size is how many bytes the write has, without those that were written as files.
 func (w *write) size() int {
-	size := writeSize - w.inPieces
-	if w.piece != nil {
-		size += len(w.piece.data)
-	}
+	size := writeSize
 	for i := range w.entries {
 		if size += writeSize; !w.hasBlobs || !isBlob(w.entries[i]) {
 			size += len(w.entries[i].Record)
@@ -95,7 +87,7 @@ type writeQueue struct {
 func newWriteQueue(backend backend, blobs *recordBlobs, trimSize uint64, failed *sticky.Error) *writeQueue {
 	q := &writeQueue{
 		Error: failed, backend: backend, blobs: blobs, trimSize: trimSize, ended: make(chan struct{}), slots: map[api.Slot]*logIndex{},
-		large: largeWrites{pieceSize: backend.pieceSize(), bySlot: map[api.Slot]*largeWrite{}},
+		large: largeWrites{bySlot: map[api.Slot]*largeWrite{}},
 	}
 	q.space.L, q.filled.L, q.advanced.L = &q.mu, &q.mu, &q.mu
 	go q.writeLoop()

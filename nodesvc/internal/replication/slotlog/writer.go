@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/blob"
@@ -15,11 +16,8 @@ const closeTimeout = 5 * time.Second
 // enqueue queues a write, once there is space. change updates the slot's index, and completes the write from it. If change fails,
 // the store fails. The write is queued anyway, so that its done function is called in order.
 func (q *writeQueue) enqueue(w *write, change func(*logIndex, *write) error) {
-	w.hasBlobs = q.blobs != nil && q.blobs.wants(w)
+	w.hasBlobs = q.blobs != nil && slices.ContainsFunc(w.entries, isBlob)
 	size := w.size()
-	if q.large.isLarge(w) && !w.hasBlobs {
-		size = writeSize // no other write waits for its record
-	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for q.size > 0 && q.size+size > queueSizeMax && !q.closed {
@@ -75,9 +73,7 @@ func (q *writeQueue) writeLoop() {
 		err := q.commit(writes)
 		q.mu.Lock()
 		for _, w := range writes {
-			if w.piece == nil {
-				q.slots[w.slot].written++
-			}
+			q.slots[w.slot].written++
 		}
 		q.advanced.Broadcast()
 		q.mu.Unlock()

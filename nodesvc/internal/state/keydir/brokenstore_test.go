@@ -37,7 +37,7 @@ func TestBrokenStoreWinsNothing(t *testing.T) {
 			t.Run(name+"/"+how, func(t *testing.T) {
 				dir, content := t.TempDir(), noise(1<<20)
 				p := newPairOn(t, dir)
-				p.store.WriteBlobs(func() bool { return true }, func(api.Slot, ownership.Seq) (string, int) { return "", 0 })
+				p.store.WriteBlobs(func(api.Slot, ownership.Seq) (string, int) { return "", 0 })
 				p.write("file", content)
 				p.awaitAge("file")
 				p.cut()

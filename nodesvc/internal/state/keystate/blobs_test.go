@@ -76,7 +76,7 @@ func TestPowerCutDuringBlobs(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer mustClose(t, s)
-		s.WriteBlobs(func() bool { return true }, func(_ api.Slot, seq ownership.Seq) (string, int) {
+		s.WriteBlobs(func(_ api.Slot, seq ownership.Seq) (string, int) {
 			return fmt.Sprint("record", seq), len(envelope) + len(records[seq-1])
 		})
 		applied, err := s.Applied(testSlot)

@@ -59,7 +59,7 @@ func (c *Commit) Unset(id FileID) {
 	delete(c.lasts, id)
 }
 
-// SetValue has the commit also set the key's value. Nodes below api.ProgramsLevel stop at such a record.
+// SetValue has the commit also set the key's value.
 func (c *Commit) SetValue(value []byte) { c.value = appendPart(nil, value) }
 
 // Finish returns the record of the commit. The index must change, and must have had the given version; otherwise the error is ErrStale.

@@ -60,7 +60,7 @@ func TestPagesOfBlobsAreReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer mustClose(t, s)
-	s.WriteBlobs(func() bool { return true }, func(api.Slot, ownership.Seq) (string, int) { return "", 0 })
+	s.WriteBlobs(func(api.Slot, ownership.Seq) (string, int) { return "", 0 })
 	f := &file{pageSize: 4096}
 	f.grow(rand.NewChaCha8([32]byte{}), pages)
 	for record, err := range s.Records(testName, f) {

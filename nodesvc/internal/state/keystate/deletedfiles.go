@@ -8,7 +8,7 @@ import (
 )
 
 // DeletedList is the file that lists the deleted files of a directory whose pages the store still has. It exists only while there are
-// some. Its first 8 bytes are the sum of their Directory.Bytes, which count as free. To earlier versions, it is a file like any other.
+// some. Its first 8 bytes are the sum of their Directory.Bytes, which count as free.
 const DeletedList FileID = math.MaxUint64
 
 var deletedListName = fileName(0, nil, DeletedList).File

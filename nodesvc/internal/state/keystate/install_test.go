@@ -166,6 +166,7 @@ func TestACopyThatIsBrokenOffLeavesNothing(t *testing.T) {
 	}
 
 	records, _ := installRecords(s, "to", bytes.NewReader(image))
+	records = slices.Delete(records, len(records)-2, len(records)-1) // the stamp, which is never stale
 	deletion, _ := installRecords(s, "to", nil)
 	for _, ending := range [][]byte{DiscardRecord([]byte("to")), deletion[0]} {
 		applyRecords(t, s, records[0], records[1], records[0]) // the node was killed twice

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 )
 
-// The mode of a database's file is a value, so that every version of a node can replicate it:
+// The mode of a database's file is a value:
 //
 //	modePrefix | key | 0x00 | file → permission bits u16
 //

@@ -150,7 +150,6 @@ func TestImageAndRecordsOfOneKeyGiveItsLiveImage(t *testing.T) {
 	for seed := range uint64(tier.Size(1, 4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h := &history{T: t, random: rand.New(rand.NewPCG(seed, 36)), live: openTest(t), images: map[string][]byte{}, records: map[string][][]byte{}}
-			h.live.StampWhen(func() bool { return true })
 			for step := range 200 {
 				key := fmt.Sprint("k", h.random.IntN(6))
 				if h.step(key, fmt.Sprint("k", h.random.IntN(8))); step%10 == 9 {

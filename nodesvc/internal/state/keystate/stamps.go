@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/slotstore"
@@ -18,8 +17,6 @@ type laterWrite struct{ stamp, at int64 }
 
 // stamps has the writes that this node has made after the stamps of their keys.
 type stamps struct {
-	isOn atomic.Pointer[func() bool] // see StampWhen
-
 	mu           sync.RWMutex
 	newer, older map[string]laterWrite // by key
 }

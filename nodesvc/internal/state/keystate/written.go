@@ -14,12 +14,12 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
-// The time of a key's last write is a value, its stamp, so that every version of a node can replicate it:
+// The time of a key's last write is a value, its stamp:
 //
 //	stampPrefix | key → milliseconds since 1970 u64
 //
-// Earlier versions take it for the mode of no database, and ignore it. A write renews the stamp only if it is older than stampInterval.
-// So the last write is never more than that after the stamp; the primary has the exact time in memory.
+// A write renews the stamp only if it is older than stampInterval. So the last write is never more than that after the stamp; the primary
+// has the exact time in memory. A key that an earlier version has written may have no stamp.
 const (
 	stampPrefix   = modePrefix + "\x00"
 	stampInterval = time.Minute
@@ -37,10 +37,6 @@ func stampKey(key []byte) []byte {
 
 // IsStampKey reports whether the value of a key is the time of another key's last write.
 func IsStampKey(key []byte) bool { return bytes.HasPrefix(key, []byte(stampPrefix)) }
-
-// StampWhen sets the function that says whether keys get stamps. Without it they get none. A node of an earlier version does not renew
-// them, so they should begin only when no such node is left.
-func (s *Store) StampWhen(isOn func() bool) { s.stamps.isOn.Store(&isOn) }
 
 // Stamped yields the records of a change of a key, and with them the one that renews or deletes its stamp, if that is due. The key is
 // locked. The stamp comes just before the record that takes effect: it costs no round trip, and no write is applied without it.
@@ -103,7 +99,7 @@ func TakesEffect(raw []byte) bool {
 // stampFor returns the times of a key after a record, and the record for its stamp, or nil if that stays.
 func (s *Store) stampFor(slot api.Slot, key, raw []byte) (write laterWrite, record []byte, err error) {
 	stamp, err := stampIn(s.Slot(slot), key)
-	if isOn := s.stamps.isOn.Load(); err != nil || stamp == 0 && (isOn == nil || !(*isOn)()) {
+	if err != nil {
 		return write, nil, err
 	}
 	now := time.Now().UnixMilli()

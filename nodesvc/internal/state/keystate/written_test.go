@@ -44,10 +44,10 @@ func writtenOf(t *testing.T, s *Store, key []byte) time.Time {
 func TestStampIsRenewedOnceAMinute(t *testing.T) {
 	for _, key := range [][]byte{[]byte("acme"), bytes.Repeat([]byte("k"), 1024)} {
 		s, other, write := openTest(t), openTest(t), oneRecord(ValueRecord(key, []byte("v")))
-		if count := applyStamped(t, s, key, write); count != 1 || !writtenOf(t, s, key).IsZero() {
-			t.Fatalf("without stamps there are %d records, and the time %v", count, writtenOf(t, s, key))
+		applyRecords(t, s, ValueRecord(key, []byte("v")))
+		if written := writtenOf(t, s, key); !written.IsZero() {
+			t.Fatalf("without a stamp the time is %v", written)
 		}
-		s.StampWhen(func() bool { return true })
 		f := func(age time.Duration, isRenewed bool) {
 			t.Helper()
 			begun := time.Now().Truncate(time.Millisecond)
@@ -70,7 +70,6 @@ func TestStampIsRenewedOnceAMinute(t *testing.T) {
 
 func TestStampEndsWithItsKey(t *testing.T) {
 	s, key, random := openTest(t), []byte("acme"), rand.New(rand.NewPCG(1, 2))
-	s.StampWhen(func() bool { return true })
 	f := func(records iter.Seq2[[]byte, error], hasStamp bool) {
 		t.Helper()
 		applyStamped(t, s, key, records)

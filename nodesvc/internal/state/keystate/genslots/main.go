@@ -49,7 +49,6 @@ func run(in io.Reader, out io.Writer) error {
 		return err
 	}
 	defer store.Close()
-	store.StampWhen(func() bool { return true })
 	states := json.NewEncoder(out)
 	for slot := range asked.Slots {
 		state, err := asked.generate(store, api.Slot(slot))
