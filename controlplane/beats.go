@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/traffic"
+	"github.com/stead-io/stead/controlplane/internal/upgrade"
 	"github.com/stead-io/stead/internal/control/cuts"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/liveness"
@@ -44,6 +45,11 @@ func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
 	}
 	if beat.Session != "" && beat.Session != node.Session {
 		return api.NewProblem(api.CodeUnknownSession, "node %s has registered again since this session began", id).InField("session").WithNext("register again: POST /v1/nodes")
+	}
+	if leader := b.local.leading.Load(); leader != nil {
+		if problem := leader.builds.recordNode(node, beat); problem != nil {
+			return problem
+		}
 	}
 	lost := b.findLost(beat.Links)
 	var late time.Duration
@@ -196,6 +202,9 @@ func (b *beats) TimeLeft(id api.ChangeID, slots int, now time.Time) (estimate ti
 
 // ProxyBeat records a proxy's beat.
 func (b *beats) ProxyBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *api.Problem {
+	if upgrade.IsOldProxy(beat) {
+		return api.TooOld("proxy " + string(id))
+	}
 	var problem *api.Problem
 	var late time.Duration
 	var isBelieved bool
@@ -218,6 +227,9 @@ func (b *beats) ProxyBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *ap
 	}
 	if isBelieved {
 		b.useCuts(func(watch *cuts.Watch) { watch.RecordProxy(id, beat, now) })
+	}
+	if leader := b.local.leading.Load(); leader != nil && isBelieved {
+		leader.builds.recordProxy(id, beat)
 	}
 	if late > 0 || beat.Traffic != nil {
 		b.useTraffic(func(windows *traffic.Windows) {

@@ -106,6 +106,9 @@ type Config struct {
 	// MemberDeadAfter is how long another member must be silent before the leader removes it automatically, if enough
 	// others remain; 0: never. A removed member does not come back automatically.
 	MemberDeadAfter time.Duration
+	// LevelDelay is how long all processes must have run a build with a higher level before the leader raises the cluster to it. Until
+	// then, an operator can go back to the earlier release.
+	LevelDelay time.Duration
 	// SnapshotInterval, SnapshotThreshold (entries) and TrailingLogs (entries) say how often the Raft log is truncated.
 	// Smaller: less disk space and faster starts, but a member that was away gets the whole state sooner.
 	SnapshotInterval  time.Duration
@@ -117,8 +120,9 @@ type Config struct {
 // NewConfig returns a Config with every default. DataDir is still to be set.
 func NewConfig() Config {
 	return Config{
-		Name:   "c1",
-		Listen: ListenDefault, RaftListen: RaftListenDefault,
+		LevelDelay: 24 * time.Hour,
+		Name:       "c1",
+		Listen:     ListenDefault, RaftListen: RaftListenDefault,
 		Settings: api.Settings{
 			Service: ServiceDefault, State: api.StateNone, Keys: KeysDefault, NoKey: api.NoKeyReject,
 			SlotBits: api.SlotBitsDefault, Replicas: 1, Hash: api.HashSipHash24,

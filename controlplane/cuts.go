@@ -30,7 +30,7 @@ func (l *leader) markCutOff(ctx context.Context) {
 	nodes := watchedNodes(state)
 	var due cuts.Due[api.NodeID]
 	l.cuts.use(func(watch *cuts.Watch) { due = watch.Update(nodes, time.Now()) })
-	if state.Level < api.CutsLevel || len(due.CutOff)+len(due.Reconnected) == 0 {
+	if len(due.CutOff)+len(due.Reconnected) == 0 {
 		return
 	}
 	isCommitted := l.proposer.proposeTask(ctx, fsm.MarkCutOff{CutOff: due.CutOff, Reconnected: due.Reconnected})
@@ -59,9 +59,7 @@ func (l *leader) markProxiesCutOff(ctx context.Context) {
 		}
 	})
 	logCuts(l.logger, "proxy", due)
-	if l.local.State().Level >= api.CutsLevel {
-		l.proposer.proposeTask(ctx, fsm.RecordProxyCuts{CutOff: due.CutOff, Reconnected: due.Reconnected}) // the marks do not depend on it
-	}
+	l.proposer.proposeTask(ctx, fsm.RecordProxyCuts{CutOff: due.CutOff, Reconnected: due.Reconnected}) // the marks do not depend on it
 }
 
 // watchedNodes describes the registered nodes for the watch.

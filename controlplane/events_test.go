@@ -16,7 +16,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -224,19 +223,4 @@ func TestStoppingMemberEndsStreams(t *testing.T) {
 	if err != nil || !strings.Contains(string(rest), "\n: this member is stopping\n") {
 		t.Errorf("the stream ended with %q, %v", rest, err)
 	}
-}
-
-// TestRefusalNamesTheHeaderThatNeedsAHigherLevel: the client can then repeat the request without that header.
-func TestRefusalNamesTheHeaderThatNeedsAHigherLevel(t *testing.T) {
-	f := func(origin fsm.Origin, command fsm.Command, field string) {
-		t.Helper()
-		problem := unsupportedLevel(1, origin, command)
-		if problem.Code != api.CodeUnsupported || problem.Field != field || !strings.Contains(problem.Next, "stead cluster set level=2") {
-			t.Errorf("%+v %T: %v, field %q, next %q", origin, command, problem, problem.Field, problem.Next)
-		}
-	}
-	f(fsm.Origin{Key: "k"}, fsm.Rebalance{}, api.HeaderIdempotencyKey)
-	f(fsm.Origin{BaseChange: 3}, fsm.Rebalance{}, "If-Match")
-	f(fsm.Origin{Key: "k", BaseChange: 3}, fsm.Rebalance{}, api.HeaderIdempotencyKey)
-	f(fsm.Origin{Key: "k"}, fsm.WebhookProgress{}, "")
 }

@@ -31,7 +31,7 @@ type recordedKey struct {
 // It adds one in a round at most, so that tenants cannot keep the leader from its other tasks.
 func (l *leader) recordLargeKeys(ctx context.Context, now time.Time) {
 	history, state := &l.largeKeys, l.local.State()
-	if now.Sub(history.looked) < largeKeysInterval || state.Level < api.MarginLevel {
+	if now.Sub(history.looked) < largeKeysInterval {
 		return
 	}
 	history.looked = now

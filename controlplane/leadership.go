@@ -60,7 +60,7 @@ func (s *leadership) monitorLeadership(ctx context.Context, replica *consensus.R
 
 // leaderLoop leads for one term, which ends with ctx:
 //
-//  1. It applies everything that earlier leaders committed, and founds the cluster if there is none.
+//  1. It applies everything that earlier leaders committed, and founds the cluster, or raises an old one to api.LevelOldest.
 //  2. It starts what runs beside it: changes of membership, jobs, creations and owners of keys, certificates, and webhooks.
 //  3. From then on this member accepts beats and writes as the leader (IsLeader).
 //  4. It repeats runLeaderTasks: mark nodes up or down, and plan where slots go.
@@ -74,8 +74,9 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 		}
 	}
 	s.local.identified.Store(true)
-	l := &leader{config: s.config, local: s.local, proposer: s.proposer, roster: s.roster, logger: s.logger, term: replica.Term()}
+	l := &leader{config: s.config, local: s.local, proposer: s.proposer, roster: s.roster, members: s.members, logger: s.logger, term: replica.Term()}
 	l.wake = make(chan struct{}, 1)
+	l.watchBuilds()
 	l.cuts.watch = cuts.NewWatch(s.config.planPolicy().SteadyAfter())
 	s.logger.Info("leading", "term", l.term, "version", s.local.State().Version().String())
 
@@ -105,21 +106,30 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 	s.logger.Info("no longer leading", "term", l.term)
 }
 
-// establishLeadership waits until every entry of earlier terms is applied. The first leader then founds the cluster.
+// establishLeadership waits until every entry of earlier terms is applied. The first leader then founds the cluster. A cluster
+// that an old release has stored gets the level that all code outside of the state machine takes for granted.
 func (s *leadership) establishLeadership(ctx context.Context, replica *consensus.Replica) error {
 	if err := replica.Barrier(); err != nil {
 		return err
 	}
-	if s.local.State().Cluster != "" {
+	switch state := s.local.State(); {
+	case state.Cluster == "":
+		return s.found(ctx)
+	case state.Level < api.LevelOldest:
+		s.logger.Info("raising the level of a cluster from an earlier release", "from", state.Level, "to", api.LevelOldest)
+		_, err := s.proposer.Propose(ctx, bySystem, fsm.Level{Level: api.LevelOldest})
+		return err
+	default:
 		return nil
 	}
+}
+
+func (s *leadership) found(ctx context.Context) error {
 	settings := s.config.Settings
 	settings.HashKey = random.Hex(16)
 	level := commonLevel(s.members.Members())
-	if level >= fsm.AddKeysLevel { // members of earlier versions store key rules as they are
-		settings.Keys = api.StoredKeyRulesAt(level, settings.Keys, nil)
-	}
-	settings.DiskMargin = settings.State == api.StateManaged && level >= api.MarginLevel
+	settings.Keys = api.StoredKeyRulesAt(level, settings.Keys, nil)
+	settings.DiskMargin = settings.State == api.StateManaged
 	founding := fsm.Bootstrap{Cluster: api.ClusterID(random.Hex(16)), Settings: settings.WithoutNodes(), Level: level}
 	if _, err := s.proposer.Propose(ctx, bySystem, founding); err != nil {
 		return err
@@ -130,9 +140,9 @@ func (s *leadership) establishLeadership(ctx context.Context, replica *consensus
 
 // commonLevel is the highest level that every member supports.
 func commonLevel(members []api.Member) int {
-	level := fsm.LevelSupported
+	level := api.LevelSupported
 	for _, member := range members {
 		level = min(level, member.Level)
 	}
-	return level
+	return max(level, api.LevelOldest) // older members take no part
 }

@@ -50,6 +50,7 @@ type leaderState struct {
 	loads      loadWindow
 	marks      newMarks
 	shortDisks shortDisks
+	builds     buildWatch
 	wake       chan struct{} // capacity 1: the next round starts now
 }
 
@@ -60,6 +61,7 @@ type leader struct {
 	local    *localReplica
 	proposer *proposer
 	roster   *rosterHolder
+	members  *memberSet
 	logger   *slog.Logger
 
 	term     uint64
@@ -108,6 +110,7 @@ func (l *leader) repeatTasks(ctx context.Context) {
 			lastRecord = now
 		}
 		l.checkSlow(now)
+		l.raiseLevel(ctx, now)
 		nodes := l.local.State().Nodes()
 		l.probes.sync(ctx, nodes)
 		if now.Sub(lastForget) > forgetInterval {

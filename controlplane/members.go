@@ -89,6 +89,8 @@ func (s *memberSet) MergePeers(message api.Peers, now time.Time) (api.Peers, err
 	switch {
 	case errors.Is(err, peers.ErrElsewhere), errors.Is(err, peers.ErrRecovered):
 		return api.Peers{}, api.NewProblem(api.CodeConflict, "%v", err)
+	case api.CodeOf(err) == api.CodeUnsupported:
+		return api.Peers{}, err
 	case errors.Is(err, peers.ErrOtherCluster):
 		return api.Peers{}, api.NewProblem(api.CodeWrongCluster, "%v", err)
 	}

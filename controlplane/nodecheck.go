@@ -12,14 +12,19 @@ import (
 // storeSilenceMin is how long a node must have been silent before its store may be registered at another address.
 const storeSilenceMin = time.Second
 
-// CheckNode refuses a registration whose address is outside the allow-list, whose kind is not the cluster's, or whose store is a copy
-// of a running node's.
+// CheckNode refuses a registration whose address is outside the allow-list, whose kind is not the cluster's, whose build is too old,
+// or whose store is a copy of a running node's.
 func (b *beats) CheckNode(registration api.Registration) *api.Problem {
 	if problem := checkAddress(registration, b.nodeCIDRs); problem != nil {
 		return problem
 	}
 	if problem := b.local.State().CheckKind(registration); problem != nil {
 		return problem
+	}
+	if leader := b.local.leading.Load(); leader != nil {
+		if problem := leader.builds.checkNode(registration); problem != nil {
+			return problem
+		}
 	}
 	return b.checkCopy(registration, time.Now())
 }

@@ -40,7 +40,7 @@ func (l *leader) relieveStores(ctx context.Context, now time.Time) {
 			switch store := nodes.StoreOf(node.Registration.ID, node.Session); {
 			case store == nil:
 			case store.Damaged != "":
-				if out, isDue := markDamaged(state, node, store.Damaged); isDue {
+				if out, isDue := markDamaged(node, store.Damaged); isDue {
 					damaged = append(damaged, out)
 				}
 			case store.IsFresh(now):
@@ -59,11 +59,7 @@ func (l *leader) relieveStores(ctx context.Context, now time.Time) {
 }
 
 // markDamaged returns the command for a node that has reported a damaged file. Such a node will not return with its state.
-func markDamaged(state *fsm.State, node *fsm.Node, file string) (out fsm.MarkOut, isDue bool) {
-	out = fsm.MarkOut{Node: node.Registration.ID, Session: node.Session}
-	if state.Level < fsm.DamageLevel {
-		return out, node.Status == api.NodeDown && !node.Out && !node.Draining
-	}
-	out.Damaged = file
+func markDamaged(node *fsm.Node, file string) (out fsm.MarkOut, isDue bool) {
+	out = fsm.MarkOut{Node: node.Registration.ID, Session: node.Session, Damaged: file}
 	return out, node.Status == api.NodeDown && node.Damaged == ""
 }

@@ -68,8 +68,9 @@ func (p *proposer) replicate(origin fsm.Origin, command fsm.Command) (fsm.Result
 	if founding, ok := command.(fsm.Bootstrap); ok {
 		level = max(level, founding.Level) // the command itself sets this level
 	}
-	if fsm.LevelOf(origin, command) > level {
-		return fsm.Result{}, unsupportedLevel(level, origin, command)
+	if needed := fsm.LevelOf(origin, command); needed > level {
+		return fsm.Result{}, api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, this needs level %d", level, needed).
+			WithNext("stead doctor says when the level rises; once all processes run this version: stead cluster set level=%d", needed)
 	}
 	entry, err := fsm.Encode(fsm.At(time.Now(), origin), command)
 	if err != nil {
@@ -87,22 +88,6 @@ func (p *proposer) replicate(origin fsm.Origin, command fsm.Command) (fsm.Result
 		return fsm.Result{}, result.Problem
 	}
 	return result, nil
-}
-
-// unsupportedLevel refuses a command that some members may not know yet. If only a header of the request needs the
-// higher level, the problem names that header: the client can repeat the request without it.
-func unsupportedLevel(level int, origin fsm.Origin, command fsm.Command) *api.Problem {
-	needed := fsm.LevelOf(origin, command)
-	problem := api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, this needs level %d", level, needed).
-		WithNext("once every member runs this version: stead cluster set level=%d", needed)
-	switch {
-	case fsm.LevelOf(fsm.Origin{}, command) > level:
-		return problem
-	case origin.Key != "":
-		return problem.InField(api.HeaderIdempotencyKey)
-	default:
-		return problem.InField("If-Match")
-	}
 }
 
 func noLeader() *api.Problem {

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ type rosterHolder struct {
 
 	mu      sync.Mutex
 	changed chan struct{}
+	learned time.Time // when the roster got its Upgrade.FitSince
 }
 
 func newRosterHolder() *rosterHolder { return &rosterHolder{changed: make(chan struct{})} }
@@ -34,11 +36,26 @@ func (h *rosterHolder) RosterChanged() <-chan struct{} {
 func (h *rosterHolder) UpdateRoster(roster api.Roster) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if known := h.current.Load(); known != nil && !known.Mark.Before(roster.Mark) {
+	known := h.current.Load()
+	if known != nil && !known.Mark.Before(roster.Mark) {
 		return
+	}
+	if known == nil || !known.Upgrade.FitSince.Equal(roster.Upgrade.FitSince) {
+		h.learned = time.Now()
 	}
 	h.current.Store(&roster)
 	h.wakeLocked()
+}
+
+// upgrade returns what the last leader knew of an upgrade, and since when this member knows its FitSince. Clocks differ between members,
+// so only the second time counts.
+func (h *rosterHolder) upgrade() (known api.RosterUpgrade, learned time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if roster := h.current.Load(); roster != nil {
+		known = roster.Upgrade
+	}
+	return known, h.learned
 }
 
 // wake makes goroutines that wait for a change check again: this member may no longer be the leader.
@@ -61,15 +78,16 @@ func (l *leader) knownProxies() []api.RosterEntry {
 	return nil
 }
 
-// publishRoster updates the roster if proxies came, went or moved. A leader that has never received one first waits until
-// every proxy has had time to send a beat, so that no member drops a proxy that is alive.
+// publishRoster updates the roster if proxies came, went or moved, or an upgrade went on. A leader that has never received one
+// first waits until every proxy has had time to send a beat, so that no member drops a proxy that is alive.
 func (l *leader) publishRoster(now time.Time) {
 	known := l.roster.Roster()
 	if known == nil && l.trackers.leadingFor(now) < liveness.RosterRipeAfter {
 		return
 	}
-	next := api.Roster{Mark: api.RosterVersion{Term: l.term, Number: 1}}
-	changed := known == nil || known.Mark.Term != l.term
+	next := api.Roster{Mark: api.RosterVersion{Term: l.term, Number: 1}, Upgrade: l.builds.forSuccessor()}
+	changed := known == nil || known.Mark.Term != l.term ||
+		!known.Upgrade.FitSince.Equal(next.Upgrade.FitSince) || !slices.Equal(known.Upgrade.Awaited, next.Upgrade.Awaited)
 	l.trackers.use(func(_ *liveness.Tracker, proxies *liveness.Fleet) {
 		if changed = proxies.RosterChanged(now) || changed; changed {
 			next.Proxies = proxies.Roster(now)

@@ -109,8 +109,7 @@ func (t *trackers) findTransitions(state *fsm.State, links *cutWatch, now time.T
 		}
 		transitions = append(transitions, fsm.Transition{
 			Node: found.ID, Session: found.Session, Status: found.Status, Left: found.Left, Reason: found.Reason,
-			Ended:  found.Ended && state.Level >= fsm.StopsLevel,
-			Silent: found.Silent && state.Level >= fsm.SteadyLevel,
+			Ended: found.Ended, Silent: found.Silent,
 		})
 	}
 	return transitions

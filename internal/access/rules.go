@@ -76,10 +76,9 @@ var Exceptions = map[string]Rule{
 	"POST /v1/nodes/{id}/archive/commit":  {Roles: operators, Self: transport.RoleNode},
 	"GET /v1/nodes/{id}/archive/snapshot": {Roles: operators, Self: transport.RoleNode}, // see fsm.State.ForArchive
 
-	"GET /v1/domains":                    {Roles: operators},
-	"GET /v1/proxies/{id}/domains":       {Roles: operators, Self: transport.RoleProxy}, // a proxy may have an operator's token
-	"POST /v1/nodes/{id}/domains/remove": {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/nodes/{id}/lives":          {Roles: operators, Self: transport.RoleNode},
+	"GET /v1/domains":              {Roles: operators},
+	"GET /v1/proxies/{id}/domains": {Roles: operators, Self: transport.RoleProxy}, // a proxy may have an operator's token
+	"POST /v1/nodes/{id}/lives":    {Roles: operators, Self: transport.RoleNode},
 
 	"GET /v1/jobs/{id}/failures": {Roles: operators}, // it has keys and responses
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 // backupAge is how old the last backup of a cluster without an archive may be.
@@ -22,7 +21,7 @@ type archiveAsker interface {
 
 func askArchive(ctx context.Context, asker Asker, facts *Facts) {
 	asked, knows := asker.(archiveAsker)
-	if !knows || facts.Archive != nil || facts.Cluster.Settings.State != api.StateManaged || facts.Cluster.Level < api.ArchiveLevel {
+	if !knows || facts.Archive != nil || facts.Cluster.Settings.State != api.StateManaged {
 		return
 	}
 	var status api.ArchiveStatus
@@ -50,8 +49,6 @@ func (g *gatherer) askBucket(ctx context.Context, facts *Facts) {
 			checked, err := asked.CheckArchive(ctx)
 			if err == nil {
 				facts.Bucket = &checked
-			} else if noroute.Is(err) { // the leader runs an earlier version
-				return nil
 			}
 			return err
 		})
@@ -70,7 +67,7 @@ func checkArchive(f *Facts, r *report) {
 	case status == nil && f.ArchiveErr != nil:
 		r.warn("stead archive status", "it is not known whether changes are archived: %v", f.ArchiveErr)
 	case status == nil:
-		r.ok("none: an archive needs cluster level %d", api.ArchiveLevel)
+		r.ok("not known: there is no leader")
 	case status.Settings == nil && f.Cluster.Time.Sub(status.Backup) > backupAge:
 		r.add(OK, "stead archive enable URL, or stead backup",
 			"no archive, and no backup in the last 7 days: replicas do not undo a wrong write")

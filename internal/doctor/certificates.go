@@ -19,7 +19,7 @@ type Certificate struct {
 	address string // at which the owner shows it
 }
 
-// askCertificates finds out how long the certificates last. Members and proxies report it, unless they are of an earlier version.
+// askCertificates finds out how long the certificates last. Members and proxies report it.
 // The others show their certificates in a handshake.
 func (g *gatherer) askCertificates(ctx context.Context, facts *Facts) {
 	var all []Certificate

@@ -173,25 +173,6 @@ func checkLog(f *Facts, r *report) {
 	r.ok("applied up to entry %d%s", last, proof)
 }
 
-// checkLevels: the cluster uses the highest level that all members support.
-func checkLevels(f *Facts, r *report) {
-	common := 0
-	for _, member := range f.Members {
-		if member.Level > 0 && (common == 0 || member.Level < common) {
-			common = member.Level
-		}
-	}
-	for _, member := range f.Members {
-		if member.Level > common {
-			r.warn("finish the upgrade", "%s supports level %d, others only %d", member.Label(), member.Level, common)
-		}
-	}
-	if common > f.Cluster.Level {
-		r.warn(fmt.Sprintf("when all proxies and nodes are upgraded, too: stead cluster set level=%d", common), "the cluster has level %d, but all members support %d", f.Cluster.Level, common)
-	}
-	r.ok("level %d, the highest that all members support", f.Cluster.Level)
-}
-
 // checkBuilds: members and proxies run the same build.
 func checkBuilds(f *Facts, r *report) {
 	running := map[string][]string{}

@@ -17,7 +17,7 @@ const (
 func checkKeyAlarms(f *Facts, r *report) {
 	alarms := f.KeyAlarms
 	if alarms == nil {
-		r.ok("not known: there is no leader, or it is of an earlier version")
+		r.ok("not known: there is no leader")
 		return
 	}
 	if alarms.Dead > 0 {

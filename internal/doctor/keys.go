@@ -17,7 +17,7 @@ func checkKeys(f *Facts, r *report) {
 	checkUnresponsive(f, r)
 	checkLargeKeys(f, r)
 	if f.Restrictions == nil {
-		r.ok("not known: the members are of an earlier version")
+		r.ok("not known: no member has listed them")
 		return
 	}
 	checkErasures(f, r)
@@ -41,10 +41,6 @@ func checkKeys(f *Facts, r *report) {
 	if suspects := f.Restrictions.Of(api.KeySuspect); len(suspects) > 0 {
 		r.warn("nothing: they run one at a time for a short while; to list them: stead keys suspended",
 			"the service on node %s has failed, with %s%s", suspects[0].Node, counted(int64(len(suspects)), "suspect"), namesOf(suspects))
-	}
-	if f.Cluster.Level < api.SuspectsLevel {
-		r.ok("none can be suspended below cluster level %d", api.SuspectsLevel)
-		return
 	}
 	if chosen := len(f.Restrictions.Of(api.KeySuspended)) - len(suspended); chosen > 0 {
 		r.ok("operators have suspended %s", counted(int64(chosen), "key"))

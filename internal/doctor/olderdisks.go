@@ -17,8 +17,6 @@ func checkOlderDisks(f *Facts, r *report) {
 	switch {
 	case f.Cluster.Settings.State != api.StateManaged:
 		r.ok("not known: this needs state managed")
-	case f.Cluster.Level < api.OlderDisksLevel:
-		r.ok("not known: this needs level %d", api.OlderDisksLevel)
 	default:
 		r.ok("no node has returned with an older disk %s", describeSpan(f))
 	}

@@ -122,10 +122,6 @@ func checkCopies(f *Facts, r *report) {
 		}
 		r.warn(do, "%s", degraded.Summary)
 	}
-	if f.Cluster.Slots == nil {
-		r.ok("not known: the control plane is of an earlier version")
-		return
-	}
 	r.ok("each slot that is served has all copies in sync: %d", cmp.Or(f.Cluster.Copies, f.Cluster.Settings.Replicas))
 }
 

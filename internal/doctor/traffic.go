@@ -16,7 +16,7 @@ const timeoutsToFail = 3
 func checkTraffic(f *Facts, r *report) {
 	traffic := f.Traffic
 	if traffic == nil {
-		r.ok("not known: there is no leader, or it is of an earlier version")
+		r.ok("not known: there is no leader")
 		return
 	}
 	for _, node := range traffic.Nodes {

@@ -36,12 +36,6 @@ var domainOperations = []operation{
 		requests: []apiRequest{{body: `{"host":"shop.acme.com"}`, status: 200}, {body: `{"host":"shop.acme.com"}`, status: 404}},
 	},
 	{
-		endpoint: "POST /v1/nodes/{id}/domains/remove", id: "removeDomainsOfKey", tag: nodesTag, write: true, proxy: true,
-		summary: "Remove the hosts, limits and pin of a key that a node has deleted, below level 13.",
-		body:    api.LifeChange{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
-		requests: []apiRequest{{path: "/v1/nodes/n1/domains/remove", body: `{"key":"acme"}`, status: 200}},
-	},
-	{
 		endpoint: "POST /v1/nodes/{id}/lives", id: "changeLife", tag: nodesTag, write: true, proxy: true,
 		summary: "End the hosts, limits and pin of a key that a node has deleted, or bring back those of one that it has restored.",
 		body:    api.LifeChanges{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},

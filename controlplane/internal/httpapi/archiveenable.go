@@ -257,7 +257,7 @@ func (g *archiveSettingRoutes) drop(w http.ResponseWriter, r *http.Request) erro
 				return nil, err
 			}
 			if command.Result = fmt.Sprintf("deleted %d objects with %d bytes", dropped.Objects, dropped.Bytes); dropped.Remains != "" {
-				command.Result, command.Stays = command.Result+"; "+dropped.Remains, state.Level >= api.RecoveryLevel
+				command.Result, command.Stays = command.Result+"; "+dropped.Remains, true
 			}
 		}
 		origin := originOf(r)

@@ -17,6 +17,7 @@ type clusterRoutes struct {
 	replica  Replica
 	members  Membership
 	health   Health
+	beats    Beats
 	commands *commandWriter
 	plans    *planRoutes
 	links    Links
@@ -42,6 +43,7 @@ func (g *clusterRoutes) cluster() api.Cluster {
 		Change: state.NewestChange(), Level: state.Level, Kinds: state.Kinds(),
 		Leader: g.replica.Leader(), Term: g.replica.Term(), Members: g.members.Members(),
 		Time: time.Now().UTC(), APIHosts: fsm.DomainsOf(state).APIHosts(),
+		LevelHeld: fsm.IsLevelHeld(state), NextLevel: g.beats.NextLevel(),
 	}
 	for _, node := range state.Nodes() {
 		switch node.Status {
@@ -117,43 +119,41 @@ func (g *clusterRoutes) setCluster(w http.ResponseWriter, r *http.Request) error
 	}
 	changes := patch.Keys != nil || patch.NoKey != nil || patch.MinInSync != nil || patch.OnLastCopy != nil || patch.Direct != nil ||
 		patch.Balance != nil || patch.DiskMargin != nil || patch.Cache != nil || patch.AutoReplicas || patch.AutoMinInSync
-	alone := !changes && patch.Level == nil
+	alone := !changes && patch.Level == nil && patch.HoldLevel == nil
 	if patch.Replicas != nil && (alone || *patch.Replicas != settings.Replicas || settings.AutoReplicas) {
 		if !alone {
 			return api.NewProblem(api.CodeInvalid, "change the number of replicas on its own, without other settings").InField("replicas")
 		}
 		return g.plans.setReplicas(w, r, *patch.Replicas)
 	}
-	if patch.Level != nil && changes {
+	switch {
+	case patch.Level != nil && (changes || patch.HoldLevel != nil), patch.HoldLevel != nil && changes:
 		return api.NewProblem(api.CodeInvalid, "change the level on its own, without other settings").InField("level")
+	case patch.Level != nil:
+		return g.setLevel(w, r, *patch.Level)
+	case patch.HoldLevel != nil:
+		return g.holdLevel(w, r, *patch.HoldLevel)
+	case changes:
+		return g.changeSettings(w, r, patch)
+	default:
+		return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: g.replica.State().Version(), Note: "nothing to change"})
 	}
-	response := api.ChangeResponse{Version: g.replica.State().Version(), Note: "nothing to change"}
-	if patch.Level != nil {
-		if problem := g.checkLevel(*patch.Level); problem != nil {
-			return problem
-		}
-		result, err := g.commands.propose(w, r, fsm.Level{Level: *patch.Level})
-		if err != nil {
-			return err
-		}
-		response = api.ChangeResponse{Version: result.Version, Note: result.Note}
+}
+
+func (g *clusterRoutes) changeSettings(w http.ResponseWriter, r *http.Request, patch api.SettingsPatch) error {
+	command := fsm.Settings{
+		Keys: patch.Keys, Force: patch.Force, MinInSync: patch.MinInSync, OnLastCopy: patch.OnLastCopy, Direct: patch.Direct,
+		Balance: patch.Balance, DiskMargin: patch.DiskMargin, Cache: patch.Cache, AutoReplicas: patch.AutoReplicas, AutoMinInSync: patch.AutoMinInSync,
 	}
-	if changes {
-		command := fsm.Settings{
-			Keys: patch.Keys, Force: patch.Force, MinInSync: patch.MinInSync, OnLastCopy: patch.OnLastCopy, Direct: patch.Direct,
-			Balance: patch.Balance, DiskMargin: patch.DiskMargin, Cache: patch.Cache, AutoReplicas: patch.AutoReplicas, AutoMinInSync: patch.AutoMinInSync,
-		}
-		if patch.NoKey != nil {
-			command.NoKey = *patch.NoKey
-		}
-		result, err := g.commands.propose(w, r, command)
-		if err != nil {
-			return err
-		}
-		note := withLiteralPlus(withExactSlash(result.Note, patch.Keys), patch.Keys)
-		response = api.ChangeResponse{Change: result.Change, Version: result.Version, Note: g.withDirect(note, patch.Direct)}
+	if patch.NoKey != nil {
+		command.NoKey = *patch.NoKey
 	}
-	return writeJSON(w, http.StatusOK, response)
+	result, err := g.commands.propose(w, r, command)
+	if err != nil {
+		return err
+	}
+	note := withLiteralPlus(withExactSlash(result.Note, patch.Keys), patch.Keys)
+	return writeJSON(w, http.StatusOK, api.ChangeResponse{Change: result.Change, Version: result.Version, Note: g.withDirect(note, patch.Direct)})
 }
 
 // withDirect adds to a note that direct has no effect, because clients can reach no node.
@@ -209,17 +209,6 @@ func checkFixed(patch api.SettingsPatch, current api.Settings) *api.Problem {
 		return api.NewProblem(api.CodeInvalid, "a setting is either a number or automatic")
 	case patch.NoKey != nil:
 		return patch.NoKey.Validate()
-	}
-	return nil
-}
-
-// checkLevel refuses a level that some member does not support.
-func (g *clusterRoutes) checkLevel(level int) *api.Problem {
-	for _, member := range g.members.Members() {
-		if member.Level < level {
-			return api.NewProblem(api.CodeUnsupported, "member %s supports levels up to %d", member.Name, member.Level).InField("level").
-				WithNext("upgrade that member first")
-		}
 	}
 	return nil
 }

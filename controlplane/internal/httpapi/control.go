@@ -74,7 +74,7 @@ type Beats interface {
 	ExpectsProxies(now time.Time) bool
 	// ExpectsReports reports whether nodes and proxies may know of faults that this member does not.
 	ExpectsReports(now time.Time) bool
-	// CheckNode refuses registrations with an address outside the allow-list, or with a copy of a running node's store.
+	// CheckNode refuses registrations with an address outside the allow-list, of a build that is too old, or with a copy of a running node's store.
 	CheckNode(registration api.Registration) *api.Problem
 	// Unhealthy is why a node cannot serve, as its recent beats say; "" if they don't.
 	Unhealthy(node *fsm.Node, now time.Time) string
@@ -97,6 +97,8 @@ type Beats interface {
 	StoreOf(node *fsm.Node) *api.StoreReport
 	// Loads sums up what the nodes report about their slots. The result must not be changed.
 	Loads(now time.Time) (*balance.Loads, *api.Problem)
+	// NextLevel says when the cluster gets a higher level, or is nil.
+	NextLevel() *api.NextLevel
 	// KeyAlarms sums up what the nodes report about the alarms of their keys.
 	KeyAlarms(now time.Time) (api.AlarmSummary, *api.Problem)
 }

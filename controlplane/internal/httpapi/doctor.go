@@ -223,13 +223,8 @@ func (m remoteMember) Node(context.Context, api.NodeID) (api.Node, error) {
 	return api.Node{}, errNotAsked
 }
 
-// Proxies asks the member: a leader of an earlier version leaves the examination to others.
-func (m remoteMember) Proxies(ctx context.Context) (proxies api.ProxyList, err error) {
-	text, err := m.get(ctx, "/v1/proxies")
-	if err == nil {
-		err = json.Unmarshal(text, &proxies)
-	}
-	return proxies, err
+func (m remoteMember) Proxies(context.Context) (api.ProxyList, error) {
+	return api.ProxyList{}, errNotAsked
 }
 
 func (m remoteMember) Traffic(context.Context, time.Duration) (api.Traffic, error) {

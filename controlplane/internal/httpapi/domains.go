@@ -90,12 +90,9 @@ func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
 	}
 	command := fsm.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck, Renew: asked.Renew}
 	command.API, command.ByToken = asked.API, scopeOf(r) != nil
-	if problem := g.survey().CheckAPIHosts(); asked.API && problem != nil {
-		return problem
-	}
 	if asked.Redirect != "" {
 		command.Redirect, problem = domains.ParseTarget(asked.Redirect)
-		if problem = cmp.Or(problem, g.survey().CheckRedirects()); problem != nil {
+		if problem != nil {
 			return problem
 		}
 	}

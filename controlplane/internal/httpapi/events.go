@@ -53,10 +53,6 @@ func (l streamLimit) begin(w http.ResponseWriter) (end func(), problem *api.Prob
 // with the leader.
 func (g *feedRoutes) streamEvents(w http.ResponseWriter, r *http.Request) error {
 	state := g.replica.State()
-	if state.Level < fsm.EventsLevel {
-		return api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, events need level %d", state.Level, fsm.EventsLevel).
-			WithNext("once every member runs this version: stead cluster set level=%d", fsm.EventsLevel)
-	}
 	if r.URL.Query().Get("consistency") == "linearizable" {
 		return api.NewProblem(api.CodeInvalid, "every member sends events from its own state").InField("consistency")
 	}

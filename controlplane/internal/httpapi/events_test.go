@@ -51,6 +51,8 @@ func (p *fakeControl) Loads(time.Time) (*balance.Loads, *api.Problem) {
 	return nil, api.NewProblem(api.CodeUnsupported, "no node reports its load")
 }
 
+func (*fakeControl) NextLevel() *api.NextLevel { return nil }
+
 func newFakeControl(t *testing.T, level int) *fakeControl {
 	founding := fakelog.Founding()
 	founding.Level = level
@@ -217,7 +219,6 @@ func TestEventStreamRefuses(t *testing.T) {
 			}
 		})
 	}
-	f(1, "/v1/events", "A: b", http.StatusNotImplemented)
 	f(2, "/v1/events?after=x", "A: b", http.StatusBadRequest)
 	f(2, "/v1/events", "Last-Event-ID: 1-", http.StatusBadRequest)
 	f(2, "/v1/events?consistency=linearizable", "A: b", http.StatusBadRequest)

@@ -48,12 +48,6 @@ func TestLeaderOfEarlierVersion(t *testing.T) {
 	if response, body := ask("/v1/traffic"); response.Code != http.StatusNotFound || !strings.Contains(body, "member c2 leads") || !strings.Contains(body, `"next":"upgrade c2"`) {
 		t.Errorf("traffic: %d %s", response.Code, body)
 	}
-	if response, body := ask("/v1/overview"); response.Code != http.StatusOK || !strings.Contains(body, `"findings"`) {
-		t.Errorf("overview: %d %s", response.Code, body)
-	}
-	if !s.overviews.servesOverview() {
-		t.Error("streams of overviews end at once")
-	}
 }
 
 // TestLeaderLacksThingOrRoute: only a leader that lacks the route is to be upgraded. Its other responses reach the client unchanged.

@@ -27,26 +27,19 @@ func (g *jobRoutes) planRestore(w http.ResponseWriter, r *http.Request) error {
 		return api.NewProblem(api.CodeInvalid, "only a job that restores has a plan").InField("restore")
 	} else if problem := checkPast(command.Restore.At); problem != nil {
 		return problem
-	} else if state.Level < api.RecoveryLevel {
-		return api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, a restore of all keys needs level %d", state.Level, api.RecoveryLevel).
-			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.RecoveryLevel)
 	}
 	next, result := state.Preview(command)
 	if result.Problem != nil {
 		return result.Problem
 	}
 	job := next.Jobs()[len(next.Jobs())-1]
-	if rollback := job.Restore.Rollback; rollback != nil && state.Level >= api.LivesLevel {
+	if rollback := job.Restore.Rollback; rollback != nil {
 		rollback.Revision = fsm.ProgramsOf(state).Revision // nodes will not get that of a preview
-	} else if rollback != nil {
-		rollback.Revision = 0 // earlier nodes know a plan by that
 	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
 		began := time.Now().UTC()
 		plan, err := g.countRestores(r, job, state.SlotCount(), progress)
-		if state.Level >= api.LivesLevel {
-			plan.Restore.Planned = cmp.Or(cmp.Or(plan.Details, new(api.RollbackDetails)).Read, began)
-		}
+		plan.Restore.Planned = cmp.Or(cmp.Or(plan.Details, new(api.RollbackDetails)).Read, began)
 		return plan, err
 	})
 }

@@ -77,7 +77,7 @@ func (g *jobRoutes) check(r *http.Request, job api.NewJob) *api.Problem {
 		}
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)
-	if err != nil || !state.HandsOver() || state.Level < api.KeyOperationsLevel {
+	if err != nil || !state.HandsOver() {
 		return nil // the command says what is missing
 	}
 	ctx, cancel := context.WithTimeout(ctx, jobCheckTimeout)

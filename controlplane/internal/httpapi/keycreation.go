@@ -84,10 +84,6 @@ func parseCreation(asked api.KeyCreation) (keycreator.Request, *api.Problem) {
 // check refuses a key that this cluster cannot create, or that its clients could not reach.
 func (g *keyCreationRoutes) check(request keycreator.Request) *api.Problem {
 	state := g.replica.State()
-	if state.Level < api.KeyCreationLevel {
-		return api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, this needs level %d", state.Level, api.KeyCreationLevel).
-			WithNext("once every member runs this version: stead cluster set level=%d", api.KeyCreationLevel)
-	}
 	if kinds := state.Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
 		return api.NewProblem(api.CodeUnsupported, "only a cluster whose nodes run stead sidecar --per-key creates keys")
 	}

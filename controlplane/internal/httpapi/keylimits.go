@@ -118,7 +118,7 @@ func (g *limitRoutes) propose(w http.ResponseWriter, r *http.Request, key string
 		notes = append(notes, "these nodes learn of it with their next beat: "+nameNodes(late))
 	}
 	if old := g.informed.enforcing(g.replica.State(), ""); len(old) > 0 {
-		notes = append(notes, "these nodes do not enforce it, because they run an earlier version or send no beats: "+nameNodes(old))
+		notes = append(notes, "these nodes do not enforce it, because they are no nodes of Stead or send no beats: "+nameNodes(old))
 	}
 	response := api.ChangeResponse{Change: result.Change, Version: result.Version}
 	if len(notes) > 0 {

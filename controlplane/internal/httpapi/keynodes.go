@@ -65,7 +65,7 @@ func checkNodesKnowKeys(state *fsm.State) *api.Problem {
 		WithNext(insteadOfKeys)
 }
 
-// keyRecordRoutes let nodes write the records that need api.KeyOperationsLevel.
+// keyRecordRoutes serve nodes of f6cd4ee1, which ask before they first copy or delete a key.
 type keyRecordRoutes struct{ commands *commandWriter }
 
 func (g *keyRecordRoutes) routes() []route {

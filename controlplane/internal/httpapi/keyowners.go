@@ -65,7 +65,7 @@ func (a *keyAim) recall(r *http.Request) (last api.ChangeID) {
 // origin returns that of the request, with what its repetitions need to know.
 func (a *keyAim) origin(r *http.Request) fsm.Origin {
 	origin := originOf(r)
-	if origin.Key != "" && a.state().Level >= fsm.AttemptsLevel {
+	if origin.Key != "" {
 		origin.Life = cmp.Or(a.found, lifecheck.Unasked)
 	}
 	return origin

@@ -75,9 +75,6 @@ func (g *keyListRoutes) parseUsage(r *http.Request) (query keylist.UsageQuery, f
 		problem = api.NewProblem(api.CodeInvalid, "it is not the field next of a page").InField("after")
 	case len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms):
 		problem = api.NewProblem(api.CodeUnsupported, "the nodes are of the kind %s; only sidecars with --per-key count usage", kinds[0].Describe())
-	case state.Level < api.AnnexLevel:
-		problem = api.NewProblem(api.CodeUnsupported, "nodes count usage from cluster level %d on", api.AnnexLevel).
-			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.AnnexLevel)
 	}
 	return query, first, problem
 }

@@ -16,13 +16,10 @@ type lifeRoutes struct {
 }
 
 func (g *lifeRoutes) routes() []route {
-	return []route{
-		{"POST", "/v1/nodes/{id}/lives", onLeader, g.changeForNode},
-		{"POST", "/v1/nodes/{id}/domains/remove", onLeader, g.changeForNode},
-	}
+	return []route{{"POST", "/v1/nodes/{id}/lives", onLeader, g.changeForNode}}
 }
 
-// changeForNode answers both routes. Nodes below api.LivesLevel use the second one, and send only the key that they have deleted.
+// changeForNode answers POST /v1/nodes/{id}/lives.
 func (g *lifeRoutes) changeForNode(w http.ResponseWriter, r *http.Request) error {
 	var asked api.LifeChanges
 	if problem := decodeLenient(r, &asked); problem != nil {
@@ -89,22 +86,11 @@ func (g *lifeRoutes) changeAll(r *http.Request, commands []fsm.ChangeLife) (err 
 	return nil
 }
 
-// commit changes the hosts, limits and pin of a key. Below api.LivesLevel, the cluster remembers nothing of a life.
+// commit changes the hosts, limits and pin of a key.
 func (g *lifeRoutes) commit(r *http.Request, command fsm.ChangeLife) (err error) {
 	key, _ := api.DecodeKey(command.Key) // the caller has encoded it
 	before := g.commands.replica.State()
-	propose := func(command fsm.Command) error {
-		_, err := g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), command)
-		return err
-	}
-	if before.Level >= api.LivesLevel {
-		err = propose(command)
-	} else if limits := before.LimitsOf(key).Own; command.Ended != "" && limits != (api.Limits{}) {
-		err = propose(fsm.ChangeLimits{LimitChange: limits.Clear(key)})
-	}
-	if err == nil && command.Ended != "" && before.Level < api.LivesLevel && len(g.hosts.table().HostsOf(command.Key)) > 0 {
-		err = propose(fsm.RemoveDomains{Key: command.Key})
-	}
+	_, err = g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), command)
 	if err == nil && command.Ended != "" && before.IsPinned(key) {
 		err = changePins(r, g.commands, api.PlanRequest{Unpin: []string{command.Key}})
 	}

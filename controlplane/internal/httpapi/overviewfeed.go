@@ -31,8 +31,6 @@ type overviewFeed struct {
 	builder     *overviewBuilder
 	subscribers streamLimit
 	logger      *slog.Logger
-	// outdatedTerm is a term whose leader is of a version without overviews.
-	outdatedTerm atomic.Uint64
 
 	publishing sync.Mutex // held while replacing current
 	current    atomic.Pointer[overviewEvent]
@@ -170,10 +168,10 @@ func (f *overviewFeed) showOverview(w http.ResponseWriter, r *http.Request) erro
 	return writeJSON(w, http.StatusOK, f.builder.overview(time.Now()))
 }
 
-// servesOverview reports whether this member leads, or no member does, or the leader has no overview. Otherwise the leader knows more.
+// servesOverview reports whether this member leads, or no member does. Otherwise the leader knows more.
 func (f *overviewFeed) servesOverview() bool {
 	_, elsewhere := f.replica.LeaderURL()
-	return f.replica.IsLeader() || !elsewhere || f.replica.Term() == f.outdatedTerm.Load()
+	return f.replica.IsLeader() || !elsewhere
 }
 
 // streamOverview sends an event when the overview has changed, until the client disconnects or another member should send them.

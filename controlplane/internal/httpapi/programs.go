@@ -66,11 +66,9 @@ func (g *programRoutes) stage(w http.ResponseWriter, r *http.Request) error {
 	if problem := decodeStrict(r, &command.NewRelease); problem != nil {
 		return problem
 	}
-	if g.replica.State().Level >= api.PipelineLevel { // earlier nodes do not know doubled braces
-		command.Command = releasecall.KeepShellVariables(command.Command)
-		command.Env = releasecall.KeepShellVariables(command.Env)
-		command.Overrides.Entrypoint = releasecall.KeepShellVariables(command.Overrides.Entrypoint)
-	}
+	command.Command = releasecall.KeepShellVariables(command.Command)
+	command.Env = releasecall.KeepShellVariables(command.Env)
+	command.Overrides.Entrypoint = releasecall.KeepShellVariables(command.Overrides.Entrypoint)
 	if problem := command.Validate(); problem != nil {
 		return problem
 	}

@@ -49,7 +49,7 @@ func (s *Server) attachGroups(config Config) {
 	history := &historyRoutes{replica: control, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
 	proxies := &proxyRoutes{replica: control, beats: control, links: control, addresses: control, scheme: scheme, members: s.members}
-	cluster := &clusterRoutes{replica: control, links: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
+	cluster := &clusterRoutes{replica: control, links: control, members: control, health: control, beats: control, commands: commands, plans: plans, replace: config.Replace}
 	owners := keyOwners{commands: commands, nodes: s.keyNodes}
 	hosts := &domainRoutes{replica: control, beats: control, roster: control, owners: owners, issuer: config.Issuer}
 	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}

@@ -263,11 +263,7 @@ func (s *Server) response(route route, w http.ResponseWriter, r *http.Request) e
 	case route.at == anyMember && consistency != "linearizable" || leaderless && consistency == "stale":
 		return s.perform(route, consistency, w, r)
 	case route.at == onLeaderOrAlone && consistency != "linearizable":
-		switch err := s.lead(route, consistency, w, r); {
-		case noroute.Is(err):
-			s.overviews.outdatedTerm.Store(s.replica.Term())
-		case api.CodeOf(err) == api.CodeNoLeader:
-		default:
+		if err := s.lead(route, consistency, w, r); api.CodeOf(err) != api.CodeNoLeader {
 			return err
 		}
 		return s.perform(route, "stale", w, r)

@@ -71,9 +71,8 @@ func (i *issuer) lookUpAccount(ctx context.Context, s *Survey) {
 // replaceAccount moves the cluster to its next account, once for each request of an operator: a CAA record or a raised limit may name the
 // old one, and the CA may have had a reason. Otherwise it says how to ask for that.
 func (v *visit) replaceAccount(ctx context.Context, failed *failure) bool {
-	if failed.text += "; to open a new account, "; v.cluster.State().Level < api.OrdersLevel {
-		failed.text += "raise the cluster's level, and "
-	} else if v.host.Order.Asked && v.host.Order.Attempts == 0 {
+	failed.text += "; to open a new account, "
+	if v.host.Order.Asked && v.host.Order.Attempts == 0 {
 		v.order = fsm.DomainOrder{Asked: true, Attempts: 1, Placed: fsm.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account + 1}}
 		v.pause(awayPause) // for the proxies to learn of it
 		v.logger.Warn("the CA has deactivated the account; the cluster opens a new one")

@@ -84,10 +84,7 @@ type issuer struct {
 // rest is a time without visits to a host. It ends early if an operator adds the host again.
 type rest struct {
 	added, until time.Time
-	// Below api.OrdersLevel, only placed has the order to resume. It holds while the host has the revision.
-	placed  fsm.PlacedOrder
-	revised uint64
-	turn    turn
+	turn         turn
 }
 
 // Run orders and renews certificates until the context ends.
@@ -149,9 +146,6 @@ func (i *issuer) startVisits(ctx context.Context) (waiting int) {
 			continue
 		}
 		v := &visit{issuer: i, host: host, order: host.Order}
-		if last := i.rests[host.Host]; host.Order.Placed.CA == "" && last.revised == host.Revised {
-			v.order.Placed = last.placed
-		}
 		v.order.Placed.CA, v.order.Placed.Account = i.URL, i.account
 		i.beginTurn(survey, v)
 		i.visiting[host.Host] = registeredDomain(host.Host)
@@ -186,7 +180,7 @@ func (i *issuer) endVisit(v *visit, next time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	delete(i.visiting, v.host.Host)
-	i.rests[v.host.Host] = rest{v.host.Added, next, v.order.Placed, v.host.Revised, v.turn}
+	i.rests[v.host.Host] = rest{v.host.Added, next, v.turn}
 	select {
 	case i.ended <- struct{}{}:
 	default:

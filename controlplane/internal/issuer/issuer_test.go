@@ -183,25 +183,22 @@ func TestLeaderEndsDuringARenewal(t *testing.T) {
 	}
 }
 
-// TestAFailedStepIsRepeated: below api.OrdersLevel, the leader remembers the order.
 func TestAFailedStepIsRepeated(t *testing.T) {
 	s := issued(t)
-	for _, s.state.Level = range []int{api.DomainsLevel, api.OrdersLevel} {
-		for _, status := range []int{http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusNotFound} {
-			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-				if strings.HasPrefix(r.URL.Path, acme.CertificatePath) {
-					w.WriteHeader(status)
-				}
-				return strings.HasPrefix(r.URL.Path, acme.CertificatePath)
-			})
-			orders := s.Orders.Load()
-			s.pass(1, 62*day)
-			s.expect(shop, api.DomainExpiring, "", orders+1)
-			s.Intercept(nil)
-			s.add(shop, "127.0.0.1")
-			s.pass(1, time.Minute)
-			s.expect(shop, api.DomainValid, "", orders+1)
-		}
+	for _, status := range []int{http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusNotFound} {
+		s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			if strings.HasPrefix(r.URL.Path, acme.CertificatePath) {
+				w.WriteHeader(status)
+			}
+			return strings.HasPrefix(r.URL.Path, acme.CertificatePath)
+		})
+		orders := s.Orders.Load()
+		s.pass(1, 62*day)
+		s.expect(shop, api.DomainExpiring, "", orders+1)
+		s.Intercept(nil)
+		s.add(shop, "127.0.0.1")
+		s.pass(1, time.Minute)
+		s.expect(shop, api.DomainValid, "", orders+1)
 	}
 }
 
@@ -276,15 +273,5 @@ func TestOneProxyWithoutTheSealKey(t *testing.T) {
 	got := s.config.Survey(s.State(), proxies, s.Now()).Describe(fsm.DomainsOf(s.State()).Hosts...)[0]
 	if got.State != api.DomainFailed || !strings.Contains(got.Problem, "proxy p2") {
 		t.Errorf("got %+v", got)
-	}
-}
-
-func TestAProxyThatIgnoresRedirects(t *testing.T) {
-	s := issued(t)
-	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Redirect: "acme.test", Force: true})
-	survey := s.config.Survey(s.State(), []api.Proxy{{ID: "p2", Status: api.ProxyUp, Domains: &api.ProxyDomains{}}}, s.Now())
-	status, _ := survey.Status()
-	if survey.CheckRedirects() == nil || !strings.Contains(fmt.Sprint(status.Findings), "proxy p2 runs a version that ignores redirects") {
-		t.Errorf("got %+v", status)
 	}
 }

@@ -16,7 +16,7 @@ func ProxiesLacking(revision api.Version, roster *api.Roster, proxies []api.Prox
 	for _, proxy := range proxies {
 		heard[proxy.ID] = true
 		switch has := proxy.Domains; {
-		case has == nil && proxy.Status != api.ProxyDown: // an earlier version, which routes no host
+		case has == nil && proxy.Status != api.ProxyDown: // no proxy of Stead, so it routes no host
 		case has != nil && has.Revision.Generation == revision.Generation && has.Revision.Number >= revision.Number:
 		case time.Duration(proxy.LastBeat) > ProxySilenceMax:
 			down = append(down, string(proxy.ID))

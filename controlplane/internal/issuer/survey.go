@@ -79,25 +79,6 @@ func (s *Survey) CheckProxies() *api.Problem {
 	if len(s.proxies) == 0 {
 		return api.NewProblem(api.CodeProxiesBehind, "no proxy is up").WithNext("stead proxies")
 	}
-	if n := slices.IndexFunc(s.proxies, func(p api.Proxy) bool { return p.Domains == nil }); n >= 0 {
-		return api.NewProblem(api.CodeUnsupported, "proxy %s runs a version that ignores listed hosts", s.proxies[n].ID).WithNext("upgrade all proxies")
-	}
-	return nil
-}
-
-// CheckRedirects returns a problem if a proxy would serve a host that redirects.
-func (s *Survey) CheckRedirects() *api.Problem {
-	if n := slices.IndexFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && !p.Domains.Redirects }); n >= 0 {
-		return api.NewProblem(api.CodeUnsupported, "proxy %s runs a version that ignores redirects", s.proxies[n].ID).WithNext("upgrade all proxies")
-	}
-	return nil
-}
-
-// CheckAPIHosts returns a problem if a proxy would send the requests for a host of the control API, with their tokens, to a node.
-func (s *Survey) CheckAPIHosts() *api.Problem {
-	if n := slices.IndexFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && !p.Domains.API }); n >= 0 {
-		return api.NewProblem(api.CodeUnsupported, "proxy %s runs a version that knows no hosts of the control API", s.proxies[n].ID).WithNext("upgrade all proxies")
-	}
 	return nil
 }
 
@@ -286,17 +267,8 @@ func (s *Survey) Status() (status api.DomainStatus, unrenewed []api.Domain) {
 	if failed := status.States[api.DomainFailed]; failed > 0 {
 		warn("see: stead domains", "hosts that have failed: %d", failed)
 	}
-	if problem := s.CheckRedirects(); problem != nil && slices.ContainsFunc(s.table.Hosts, func(host *fsm.Domain) bool { return host.Redirect != "" }) {
-		warn(problem.Next, "%s", problem.Detail)
-	}
-	if problem := s.CheckAPIHosts(); problem != nil && len(s.table.APIHosts()) > 0 {
-		warn(problem.Next, "%s", problem.Detail)
-	}
 	for _, proxy := range s.proxies {
-		switch has := proxy.Domains; {
-		case has == nil && len(s.table.Hosts) > 0:
-			warn("upgrade it", "proxy %s runs a version that ignores the listed hosts", proxy.ID)
-		case has != nil && has.Seal != "" && has.Seal != s.config.Seal.ID():
+		if has := proxy.Domains; has != nil && has.Seal != "" && has.Seal != s.config.Seal.ID() {
 			warn("give all members and proxies the same --seal-key", "proxy %s has another seal key than the leader", proxy.ID)
 		}
 	}

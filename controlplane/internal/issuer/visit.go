@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/pace"
@@ -108,8 +107,8 @@ func (v *visit) record(ctx context.Context, certificate *domains.Certificate) er
 		return ctx.Err()
 	}
 	command := fsm.RecordOrder{Host: v.host.Host, Revised: v.host.Revised, Order: v.order, Certificate: certificate}
-	if v.cluster.State().Level < api.OrdersLevel || v.order == (fsm.DomainOrder{Placed: fsm.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account}}) {
-		command.Order.Placed = fsm.PlacedOrder{} // only this leader resumes the order, or there is none
+	if v.order == (fsm.DomainOrder{Placed: fsm.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account}}) {
+		command.Order.Placed = fsm.PlacedOrder{} // there is no order
 	}
 	_, err := v.cluster.Propose(ctx, fsm.By("system"), command)
 	return err

@@ -59,9 +59,6 @@ type View struct {
 	DeadAfter time.Duration
 }
 
-// levelNeeded is the FSM level from which members can be added and removed.
-const levelNeeded = 2
-
 // Step is one thing to do. Exactly one field is set.
 type Step struct {
 	Add       *Candidate   // add it as a nonvoter
@@ -82,9 +79,6 @@ func Next(view View) (Step, bool) {
 	}
 	if step, due := view.nextReachableLeader(); due {
 		return step, true
-	}
-	if view.Level < levelNeeded {
-		return Step{}, false
 	}
 	for _, request := range view.Requests {
 		if step, due := view.nextForRequest(request); due {
@@ -109,7 +103,7 @@ func (v View) nextNameFix() (Step, bool) {
 	taken := make(map[string]bool)
 	recorded := make(map[api.MemberID]bool)
 	for _, record := range v.Records {
-		if _, listed := v.member(record.ID); !listed && v.Level >= levelNeeded {
+		if _, listed := v.member(record.ID); !listed {
 			return Step{Forget: record.ID}, true
 		}
 		taken[record.Name], recorded[record.ID] = true, true

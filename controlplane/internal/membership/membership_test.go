@@ -91,14 +91,12 @@ func TestNext(t *testing.T) {
 	f("c1* c2 c3", none, "nothing")
 	f("c1* c2 c3", func(v *View) { v.Records = v.Records[:2] }, "record c3")
 	f("c1* c2", func(v *View) { v.Records = append(v.Records, Record{"c3", "c3"}) }, "forget c3")
-	f("c1* c2", func(v *View) { v.Records, v.Level = append(v.Records, Record{"c3", "c3"}), 1 }, "nothing")
 	f("c1* c2 c3", add, "nothing")
 	f("c1* c2 c3", withCandidates(none, 2), "nothing") // not requested
 	f("c1* c2 c3", withCandidates(add, 2), "add c4-0")
 	f("c1* c2 c3", withCandidates(add, 2, 2), "nothing") // ambiguous
 	f("c1* c2 c3", withCandidates(add, 1), "nothing")    // does not support the level
-	f("c1* c2 c3", func(v *View) { withCandidates(add, 2)(v); v.Level = 1 }, "nothing")
-	f("c1* c2 c3 c4?", none, "nothing") // the request was withdrawn
+	f("c1* c2 c3 c4?", none, "nothing")                  // the request was withdrawn
 	f("c1* c2 c3 c4?", add, "promote c4")
 	f("c1* c2 c3 c4?~", add, "nothing")
 	f("c1* c2 c3 c4?!", add, "nothing")

@@ -187,6 +187,9 @@ func (d *Directory) merge(message api.Peers, now time.Time) (changed bool, err e
 			known.appliedBefore = known.info.Applied
 		}
 		changed = d.update(message.Self, true, now) || changed
+		if isTooOld(message.Self) { // it is listed with its level, and never alive
+			return changed, api.TooOld("member " + message.Self.Name)
+		}
 		if known := d.known[message.Self.ID]; known != nil {
 			known.heard = now
 			known.sees = known.sees[:0]
@@ -277,7 +280,7 @@ func (d *Directory) update(info api.PeerInfo, direct bool, now time.Time) bool {
 	}
 	moved := known.info.API != info.API || known.info.Raft != info.Raft || known.info.Boot != info.Boot
 	if !direct {
-		known.info.API, known.info.Raft, known.info.Boot = info.API, info.Raft, info.Boot
+		known.info.API, known.info.Raft, known.info.Boot, known.info.Level = info.API, info.Raft, info.Boot, info.Level
 		return moved
 	}
 	known.info = info
@@ -329,8 +332,14 @@ func (d *Directory) RaftAddress(id api.MemberID) (string, error) {
 	if !known {
 		return "", fmt.Errorf("the address of member %s is not known yet", id)
 	}
+	if isTooOld(info) {
+		return "", api.TooOld("member " + info.Name)
+	}
 	return info.Raft, nil
 }
+
+// isTooOld reports whether a member would stop at the first entry of this one's log. It gets none, and so it gives no vote either.
+func isTooOld(info api.PeerInfo) bool { return info.Level > 0 && info.Level < api.LevelOldest }
 
 // Info returns the latest information about a member. This member is included.
 func (d *Directory) Info(id api.MemberID) (api.PeerInfo, bool) {

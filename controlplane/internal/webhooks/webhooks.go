@@ -91,7 +91,7 @@ func (w *Webhooks) Resume() {
 
 // Run sends events until ctx ends, which must be when this member no longer leads. No request is in progress when it returns.
 func (w *Webhooks) Run(ctx context.Context) {
-	if len(w.deliveries) == 0 || !w.awaitLevel(ctx) {
+	if len(w.deliveries) == 0 {
 		return
 	}
 	var running sync.WaitGroup
@@ -104,26 +104,6 @@ func (w *Webhooks) Run(ctx context.Context) {
 		delivery.resetWaiting()
 	}
 	w.http.CloseIdleConnections()
-}
-
-// awaitLevel waits until the cluster's level supports events. It returns false if ctx ended first.
-func (w *Webhooks) awaitLevel(ctx context.Context) bool {
-	logged := false
-	for {
-		changed := w.log.Changed()
-		if w.log.State().Level >= fsm.EventsLevel {
-			return true
-		}
-		if !logged {
-			w.logger.Warn("webhooks wait until the cluster's level is raised", "needed", fsm.EventsLevel)
-			logged = true
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return false
-		}
-	}
 }
 
 // record records in the log how far each webhook has got: at once for a new webhook, so that the next leader knows where it started,

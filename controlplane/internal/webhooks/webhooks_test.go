@@ -282,21 +282,6 @@ func TestEventsMissingInTheHistoryAreSkipped(t *testing.T) {
 	})
 }
 
-func TestWebhooksWaitForTheLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d := newLeadership(t, newFakeLog(t, 1), "http://a.example/")
-		d.lead()
-		synctest.Wait()
-		d.log.addChanges(2)
-		d.log.Apply(fsm.Level{Level: 2})
-		synctest.Wait()
-		d.log.addChanges(1)
-		synctest.Wait()
-		d.want("a.example", 5, 5)
-		d.stop()
-	})
-}
-
 func TestTargets(t *testing.T) {
 	f := func(ok bool, urls ...string) {
 		t.Helper()
