@@ -38,13 +38,13 @@ type Member struct {
 	logger   *slog.Logger
 	identity *peers.Identity
 	lock     *durable.Lock
-	control  *control
-	raft     *raftRunner
-	server   *httpapi.Server
-	dns      *dns.Server // nil if this member does not answer DNS queries
-	http     *http.Client
-	issuer   issuer.Config
-	monitor  *reach.Monitor // of the nodes that requests about keys and jobs wait for
+	parts
+	raft    *raftRunner
+	server  *httpapi.Server
+	dns     *dns.Server // nil if this member does not answer DNS queries
+	http    *http.Client
+	issuer  issuer.Config
+	monitor *reach.Monitor // of the nodes that requests about keys and jobs wait for
 
 	nameserver string // see Config.nameserverHost
 
@@ -82,7 +82,7 @@ func Open(config Config) (*Member, error) {
 		_ = lock.Unlock()
 		return nil, fmt.Errorf("cannot open the control plane: %w", err)
 	}
-	m.logger.Info("control member is serving", "id", m.control.ID(), "api", m.APIAddr(), "raft", m.RaftAddr())
+	m.logger.Info("control member is serving", "id", m.local.ID(), "api", m.APIAddr(), "raft", m.RaftAddr())
 	return m, nil
 }
 
@@ -109,7 +109,6 @@ func (m *Member) open() error {
 		return err
 	}
 	m.http = &http.Client{Timeout: memberTimeout, Transport: memberTransport(m.config.Security), CheckRedirect: transport.NoRedirect}
-	m.control = new(control) // the DNS server needs it, and its parts need that server's address
 	if err := m.openDNS(); err != nil {
 		return err
 	}
@@ -138,20 +137,21 @@ func (m *Member) connectParts(hasState bool) error {
 		return err
 	}
 	roster := newRosterHolder()
-	*m.control = control{
-		localReplica: local, proposer: proposer, memberSet: members, rosterHolder: roster,
-		beats:           &beats{local: local, nodeCIDRs: config.NodeCIDRs},
-		addressPromises: newAddressPromises(local.id, members.Members, time.Now()),
-		snapshotSaver:   newSnapshotSaver(config, local.State, logger),
-		name:            config.Name, webhooks: hooks,
+	m.parts = parts{
+		local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks,
+		beats:     &beats{local: local, nodeCIDRs: config.NodeCIDRs},
+		addresses: newAddressPromises(local.id, members.Members, time.Now()),
+		snapshots: newSnapshotSaver(config, local.State, logger),
 	}
 	m.monitor = reach.NewMonitor(func(string, error) {})
 	m.raft = &raftRunner{
 		config: config, identity: m.identity, local: local, listener: m.raftListener, fail: m.fail, failToApply: m.failToApply, logger: logger,
 		leadership: &leadership{
 			config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, monitor: m.monitor, logger: logger,
-			issue:       func(ctx context.Context) { issuer.Run(ctx, m.issuer, m.control, logger) },
-			checkOwners: func(ctx context.Context, nodes *nodeclient.Client) { ownercheck.Run(ctx, m.control, nodes, logger) },
+			issue: func(ctx context.Context) { issuer.Run(ctx, m.issuer, leaderView{&m.parts}, logger) },
+			checkOwners: func(ctx context.Context, nodes *nodeclient.Client) {
+				ownercheck.Run(ctx, leaderView{&m.parts}, nodes, logger)
+			},
 		},
 	}
 	return nil
@@ -202,12 +202,12 @@ func (m *Member) run(hasState bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.stop = cancel
 	gossip := &peers.Gossip{
-		Directory: m.control.directory, Join: m.config.Join, Scheme: m.config.Security.Scheme(), HTTP: m.http, Logger: m.logger,
-		Settled: func() bool { return m.control.State().Cluster != "" },
+		Directory: m.local.directory, Join: m.config.Join, Scheme: m.config.Security.Scheme(), HTTP: m.http, Logger: m.logger,
+		Settled: func() bool { return m.local.State().Cluster != "" },
 		Fatal:   m.fail,
 	}
 	if own := m.config.Security.TLS; own != nil {
-		renewals := &renewer{config: m.config, control: m.control, http: m.http, started: time.Now(), lastRan: own.Validity().Begins}
+		renewals := &renewer{config: m.config, local: m.local, members: m.members, http: m.http, started: time.Now(), lastRan: own.Validity().Begins}
 		renewals.serve(ctx, m.server.HTTP())
 		m.goroutines.Go(func() { own.KeepRenewed(ctx, renewals.renewOwn) })
 	}
@@ -224,15 +224,15 @@ func (m *Member) run(hasState bool) {
 	})
 	m.goroutines.Go(func() { m.raft.run(ctx, hasState) })
 	if m.config.SnapshotDir != "" {
-		m.goroutines.Go(func() { m.control.snapshotSaver.run(ctx) })
+		m.goroutines.Go(func() { m.snapshots.run(ctx) })
 	}
 }
 
 // Ready returns why clients should use other members than this one now, or nil. The path /readyz responds with the same.
-func (m *Member) Ready() *api.Problem { return httpapi.Ready(m.control) }
+func (m *Member) Ready() *api.Problem { return httpapi.Ready(m.local) }
 
 // IsLeader reports whether this member is the leader, and ready to act as one.
-func (m *Member) IsLeader() bool { return m.control.IsLeader() }
+func (m *Member) IsLeader() bool { return m.local.IsLeader() }
 
 // APIAddr and RaftAddr are the host:port that this member listens on.
 func (m *Member) APIAddr() string  { return m.apiListener.Addr().String() }

@@ -3,8 +3,16 @@ package controlplane
 import (
 	"net"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/dns"
 )
+
+// dnsSource implements dns.Source. The parts are made after the DNS server, because they need its address.
+type dnsSource struct{ parts *parts }
+
+func (s dnsSource) Roster() *api.Roster            { return s.parts.roster.Roster() }
+func (s dnsSource) RosterChanged() <-chan struct{} { return s.parts.roster.RosterChanged() }
+func (s dnsSource) Nameservers() []dns.Nameserver  { return s.parts.members.Nameservers() }
 
 // openDNS opens the DNS sockets if an address is configured.
 func (m *Member) openDNS() (err error) {
@@ -12,8 +20,8 @@ func (m *Member) openDNS() (err error) {
 		return nil
 	}
 	m.dns, err = dns.Listen(dns.Config{
-		Settings: m.config.DNS, Source: m.control, Logger: m.logger,
-		Challenges: func() []string { return m.issuer.Challenges(m.control.State()) },
+		Settings: m.config.DNS, Source: dnsSource{&m.parts}, Logger: m.logger,
+		Challenges: func() []string { return m.issuer.Challenges(m.local.State()) },
 	})
 	if err != nil {
 		return err

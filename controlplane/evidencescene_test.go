@@ -39,7 +39,7 @@ func newScene(t *testing.T) *scene {
 	t.Cleanup(s.stop)
 	lone{t, s.member}.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
 	s.run(conditionTime)
-	if held := s.member.control.State().SlotsHeld(); len(held) != 3 {
+	if held := s.member.local.State().SlotsHeld(); len(held) != 3 {
 		t.Fatalf("the nodes have the slots %v", held)
 	}
 	return s
@@ -49,7 +49,7 @@ func newScene(t *testing.T) *scene {
 func (s *scene) elect() {
 	m := &Member{
 		config: s.config, logger: s.config.Logger, done: make(chan struct{}), http: new(http.Client), closeResolver: func() {},
-		control: new(control), apiListener: newIdleListener(), raftListener: newIdleListener(),
+		apiListener: newIdleListener(), raftListener: newIdleListener(),
 	}
 	var err error
 	m.lock, err = durable.LockDir(s.config.DataDir)
@@ -60,7 +60,7 @@ func (s *scene) elect() {
 	m.server = httpapi.New(m.apiConfig())
 	m.run(hasState)
 	s.member = m
-	wait.For(s.t, "the member to lead", m.control.IsLeader)
+	wait.For(s.t, "the member to lead", m.local.IsLeader)
 }
 
 func (s *scene) stop() { s.must(s.member.Close(context.Background())) }
@@ -108,7 +108,7 @@ func (s *scene) send(method, path string, body any) *httptest.ResponseRecorder {
 
 func (s *scene) propose(command fsm.Command) fsm.Result {
 	s.t.Helper()
-	result, err := s.member.control.Propose(s.t.Context(), fsm.By("test"), command)
+	result, err := s.member.proposer.Propose(s.t.Context(), fsm.By("test"), command)
 	s.must(err)
 	return result
 }

@@ -33,7 +33,7 @@ func dialQuietly(security transport.Security) transport.Security {
 type keptTokens struct{ member *Member }
 
 // AcceptsTokens is called only once the member serves.
-func (k keptTokens) AcceptsTokens() bool { return fsm.TokensOf(k.member.control.State()).IsUsed }
+func (k keptTokens) AcceptsTokens() bool { return fsm.TokensOf(k.member.local.State()).IsUsed }
 
 // memberTransport connects to the API of other members. It accepts any member's certificate, because the names behind the
 // addresses in Join are not known yet.
@@ -45,9 +45,9 @@ func memberTransport(security transport.Security) *http.Transport {
 
 func (m *Member) apiConfig() httpapi.Config {
 	config := httpapi.Config{
-		Control: m.control, HTTP: m.http, Collectors: []prometheus.Collector{m.control.webhooks}, Logger: m.logger, Tokens: m.config.Tokens,
+		Control: m.apiControl(), HTTP: m.http, Collectors: []prometheus.Collector{m.webhooks}, Logger: m.logger, Tokens: m.config.Tokens,
 		Replace: m.config.replaceTimes(), Security: m.config.Security, Monitor: m.monitor, Issuer: m.issuer,
-		CheckCommit: m.control.checkCommit,
+		CheckCommit: m.local.checkCommit,
 	}
 	if m.dns != nil {
 		config.Zone = m.config.DNS.Zone

@@ -24,7 +24,7 @@ func newPlanned(t *testing.T, onDown api.OnDown) lone {
 	n1, n2 := registration("n1", 1), registration("n2", 2)
 	n1.OnDown, n2.OnDown = onDown, onDown
 	l.registerTogether(n1, n2)
-	wait.For(t, "slots on all nodes", func() bool { return len(l.control.State().SlotsHeld()) == 2 })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().SlotsHeld()) == 2 })
 	return l
 }
 
@@ -54,7 +54,7 @@ func (l lone) diff(from, to any) api.RingDiff {
 func TestBadPlansChangeNothing(t *testing.T) {
 	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
-	before := l.control.State()
+	before := l.local.State()
 	f := func(path, body string, status int, code api.Code, field string, headers ...string) {
 		t.Helper()
 		problem, _ := post[api.Problem](l, status, path, body, headers...)
@@ -97,7 +97,7 @@ func TestBadPlansChangeNothing(t *testing.T) {
 	f(maintain, `{"for":"25h"}`, 400, api.CodeInvalid, "for")
 	f(maintain, `{"from":"1h"}`, 400, api.CodeInvalid, "from")
 	f("/v1/nodes/n9/maintenance", `{"for":"1m"}`, 404, api.CodeNodeUnknown, "")
-	if after := l.control.State(); after.Version() != before.Version() || after.NewestChange() != before.NewestChange() {
+	if after := l.local.State(); after.Version() != before.Version() || after.NewestChange() != before.NewestChange() {
 		t.Errorf("bad input changed the ring from %s to %s", before.Version(), after.Version())
 	}
 }
@@ -106,10 +106,10 @@ func TestBadPlansChangeNothing(t *testing.T) {
 func TestPlanApplyRollback(t *testing.T) {
 	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
-	first := l.control.State()
+	first := l.local.State()
 	body := `{"add":[{"id":"n9","address":"127.0.0.1:9","weight":2}],"drain":["n2"]%s}`
 	plan, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", fmt.Sprintf(body, ""))
-	if plan.Applied != nil || !plan.Changes || l.control.State().NewestChange() != first.NewestChange() {
+	if plan.Applied != nil || !plan.Changes || l.local.State().NewestChange() != first.NewestChange() {
 		t.Fatalf("a plan was applied: %+v", plan.Applied)
 	}
 	if plan.Moved != plan.Minimum || plan.Change != first.NewestChange() || plan.Modulo == nil {
@@ -142,9 +142,9 @@ func TestRepeatedPlanIsAppliedOnce(t *testing.T) {
 	l := newPlanned(t, api.OnDownWait)
 	body, key := `{"weights":{"n1":3},"apply":true}`, "Idempotency-Key: k1"
 	once, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", body, key)
-	newest := l.control.State().NewestChange()
+	newest := l.local.State().NewestChange()
 	again, response := post[api.RingPlan](l, 200, "/v1/ring/plan", body, key)
-	if response.Header.Get(api.HeaderReplayed) != "true" || l.control.State().NewestChange() != newest {
+	if response.Header.Get(api.HeaderReplayed) != "true" || l.local.State().NewestChange() != newest {
 		t.Errorf("it was not replayed: %v", response.Header)
 	}
 	if !reflect.DeepEqual(again.Applied, once.Applied) || !reflect.DeepEqual(again.Diff, once.Diff) || again.Cause != once.Cause || again.Change != once.Change {
@@ -159,14 +159,14 @@ func TestRepeatedPlanIsAppliedOnce(t *testing.T) {
 func TestPlanWithoutEffectIsNotApplied(t *testing.T) {
 	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
-	before := l.control.State()
+	before := l.local.State()
 	for _, body := range []string{`{"apply":true}`, `{"apply":true,"weights":{"n1":1}}`, `{"rebalance":true,"apply":true}`} {
 		plan, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", body)
 		if plan.Changes || plan.Applied != nil || plan.Moved != 0 || plan.Note != "nothing to change" {
 			t.Errorf("%s: got %+v", body, plan)
 		}
 	}
-	if l.control.State().NewestChange() != before.NewestChange() {
+	if l.local.State().NewestChange() != before.NewestChange() {
 		t.Error("a plan without effect made a change")
 	}
 }
@@ -177,10 +177,10 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	l := newPlanned(t, api.OnDownReset)
 	l.send("POST", "/v1/nodes", `{"id":"n3","address":"127.0.0.1:3","on_down":"reset","ttl":"500ms"}`)
 	wait.For(t, "slots on all nodes", func() bool {
-		_ = l.control.Beat("n3", api.Beat{}, time.Now().Add(time.Hour)) // n3 must not be down before its maintenance begins
-		return len(l.control.State().SlotsHeld()) == 3
+		_ = l.beats.Beat("n3", api.Beat{}, time.Now().Add(time.Hour)) // n3 must not be down before its maintenance begins
+		return len(l.local.State().SlotsHeld()) == 3
 	})
-	held := func() int { return l.control.State().SlotsHeld()[l.control.State().Node("n3").Index] }
+	held := func() int { return l.local.State().SlotsHeld()[l.local.State().Node("n3").Index] }
 	before := held()
 	changed, _ := post[api.ChangeResponse](l, 200, "/v1/nodes/n3/maintenance", `{"for":"1h"}`)
 	if changed.Change == 0 {
@@ -191,16 +191,16 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	if err := json.Unmarshal(content, &shown); err != nil || shown.Maintenance == nil || time.Until(*shown.Maintenance) < 50*time.Minute {
 		t.Fatalf("got %s", content)
 	}
-	if problem := l.control.Beat("n3", api.Beat{}, time.Now()); problem != nil {
+	if problem := l.beats.Beat("n3", api.Beat{}, time.Now()); problem != nil {
 		t.Fatal(problem)
 	}
-	wait.For(t, "the node to be down", func() bool { return l.control.State().Node("n3").Status == api.NodeDown })
+	wait.For(t, "the node to be down", func() bool { return l.local.State().Node("n3").Status == api.NodeDown })
 	wait.For(t, "the leader to plan for nodes that are down", func() bool {
-		leader := l.control.leading.Load()
+		leader := l.local.leading.Load()
 		return leader != nil && leader.trackers.leadingFor(time.Now()) > replanAfterElection
 	})
 	post[api.ChangeResponse](l, 200, "/v1/ring/rebalance", `{}`)
-	if held() != before || len(l.control.State().Pending()) == 0 {
+	if held() != before || len(l.local.State().Pending()) == 0 {
 		t.Fatalf("it has %d slots during its maintenance, and had %d before", held(), before)
 	}
 	post[api.ChangeResponse](l, 200, "/v1/nodes/n3/maintenance", `{"for":"0s"}`)

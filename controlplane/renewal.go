@@ -25,7 +25,8 @@ var errBehind = errors.New("this member does not know yet who is in the cluster"
 // certificates cannot elect one. See docs/internals/decisions/0051-renewal.md.
 type renewer struct {
 	config  Config
-	control *control
+	local   *localReplica
+	members *memberSet
 	http    *http.Client
 	started time.Time
 	lastRan time.Time // when the certificate with which this member started was issued; the cluster was running then
@@ -43,13 +44,13 @@ func (r *renewer) serve(ctx context.Context, server *http.Server) {
 // renewOwn asks the others first, because this member may have been removed while it was off.
 func (r *renewer) renewOwn(ctx context.Context) error {
 	others := slices.Clone(r.config.Join)
-	for _, member := range r.control.Members() {
+	for _, member := range r.members.Members() {
 		others = append(others, strings.TrimPrefix(member.API, "https://"))
 	}
-	self, _ := r.control.directory.Info(r.control.ID())
+	self, _ := r.local.directory.Info(r.local.ID())
 	slices.Sort(others)
 	others = slices.DeleteFunc(slices.Compact(others), func(address string) bool { return address == "" || "https://"+address == self.API })
-	ready := len(r.control.Members()) > 0 // before the others are asked: without Raft's configuration, some are missing
+	ready := len(r.members.Members()) > 0 // before the others are asked: without Raft's configuration, some are missing
 	err := r.config.Security.Renew(ctx, others)
 	if err == nil || !ready || errors.Is(err, transport.ErrNotRenewable) {
 		return err
@@ -63,7 +64,7 @@ func (r *renewer) admit(ctx context.Context) transport.Admit {
 		if !r.catchUp(ctx) {
 			return errBehind
 		}
-		known := r.control.KnowsCluster() // after a start, only Raft's configuration is known before there is a leader
+		known := r.local.KnowsCluster() // after a start, only Raft's configuration is known before there is a leader
 		if owner.Role != transport.RoleMember && !known {
 			return errBehind
 		}
@@ -72,7 +73,7 @@ func (r *renewer) admit(ctx context.Context) transport.Admit {
 			since = r.lastRan // the whole cluster may have been off
 		}
 		switch {
-		case isRenewable(owner, expires.After(since), r.control.State(), r.control.Members()):
+		case isRenewable(owner, expires.After(since), r.local.State(), r.members.Members()):
 			return nil
 		case !known:
 			return errBehind
@@ -103,7 +104,7 @@ func isRenewable(owner transport.Identity, recent bool, state *fsm.State, member
 
 // catchUp reports whether this member has applied all entries that the members which respond have applied.
 func (r *renewer) catchUp(ctx context.Context) bool {
-	members, newest := r.control.Members(), uint64(0)
+	members, newest := r.members.Members(), uint64(0)
 	indexes := make(chan uint64)
 	for _, member := range members {
 		go func() { indexes <- r.indexOf(ctx, member) }()
@@ -113,7 +114,7 @@ func (r *renewer) catchUp(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	for changed := r.control.Changed(); r.control.State().Index < newest; changed = r.control.Changed() {
+	for changed := r.local.Changed(); r.local.State().Index < newest; changed = r.local.Changed() {
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -128,7 +129,7 @@ func (r *renewer) indexOf(ctx context.Context, member api.Member) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodHead, member.API+"/livez", nil)
-	if err != nil || member.ID == r.control.ID() {
+	if err != nil || member.ID == r.local.ID() {
 		return 0
 	}
 	response, err := r.http.Do(request)

@@ -13,7 +13,7 @@ import (
 )
 
 // alarmControl is a leader that knows of one dead alarm.
-type alarmControl struct{ Control }
+type alarmControl struct{ allParts }
 
 func (alarmControl) KeyAlarms(time.Time) (api.AlarmSummary, *api.Problem) {
 	return api.AlarmSummary{

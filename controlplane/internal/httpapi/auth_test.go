@@ -158,7 +158,7 @@ func TestOnlyMembersForward(t *testing.T) {
 
 // TestEveryRouteMethodAndRole: whatever the method, a handler runs only for the roles of its route.
 func TestEveryRouteMethodAndRole(t *testing.T) {
-	s := New(Config{Control: newFakeControl(t, 1), Identified: true, Logger: slog.New(slog.DiscardHandler)})
+	s := New(Config{Control: controlOf(newFakeControl(t, 1)), Identified: true, Logger: slog.New(slog.DiscardHandler)})
 	var ran Endpoint
 	known := make(map[Endpoint]bool)
 	for i, route := range s.routes {

@@ -10,16 +10,16 @@ import (
 	"github.com/stead-io/stead/internal/control/liveness"
 )
 
-// Control is what the API needs from a member. Each group of routes gets only the parts that it uses.
-type Control interface {
-	Replica
-	Proposer
-	Beats
-	Links
-	RosterHolder
-	Membership
-	AddressVoter
-	Health
+// Control has the parts of the member that the API serves.
+type Control struct {
+	Replica   Replica
+	Proposer  Proposer
+	Beats     Beats
+	Links     Links
+	Roster    RosterHolder
+	Members   Membership
+	Addresses AddressVoter
+	Health    Health
 }
 
 // Replica is a member's replicated state, and what the member knows about who leads.

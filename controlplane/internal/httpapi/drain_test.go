@@ -28,7 +28,7 @@ func (p planningControl) Propose(ctx context.Context, origin fsm.Origin, command
 // TestDrainWarnsOfFewerCopies: with three nodes and two replicas per slot, one node can be drained without a warning, a second not.
 func TestDrainWarnsOfFewerCopies(t *testing.T) {
 	s := newSlotServer(t)
-	s.server = New(Config{Control: planningControl{s.fakeControl}, Logger: slog.New(slog.DiscardHandler)})
+	s.server = New(Config{Control: controlOf(planningControl{s.fakeControl}), Logger: slog.New(slog.DiscardHandler)})
 	f := func(path, want string) {
 		t.Helper()
 		var changed api.ChangeResponse

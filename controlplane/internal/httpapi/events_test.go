@@ -21,14 +21,28 @@ import (
 	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
+// allParts is a fake that stands for every part of a Control.
+type allParts interface {
+	Replica
+	Proposer
+	Beats
+	Links
+	RosterHolder
+	Membership
+	AddressVoter
+	Health
+}
+
+func controlOf(fake allParts) Control { return Control{fake, fake, fake, fake, fake, fake, fake, fake} }
+
 // fakeControl is a Control whose state a test changes, without Raft.
 type fakeControl struct {
-	Control // nil: the tests do not call the other methods
-	log     *fakelog.Log
-	cutOff  atomic.Bool
-	follows atomic.Bool // another member is the leader
-	lags    atomic.Bool // the member has not caught up
-	replays atomic.Bool // the member does not know its cluster yet
+	allParts // nil: the tests do not call the other methods
+	log      *fakelog.Log
+	cutOff   atomic.Bool
+	follows  atomic.Bool // another member is the leader
+	lags     atomic.Bool // the member has not caught up
+	replays  atomic.Bool // the member does not know its cluster yet
 }
 
 func (p *fakeControl) Stopping(api.NodeID) bool { return false }
@@ -109,7 +123,7 @@ func (p *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 func testStreams(t *testing.T, level int, test func(t *testing.T, p *fakeControl, s *Server, ask func(path string, headers ...string) (*http.Response, net.Conn))) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newFakeControl(t, level)
-		s := New(Config{Control: p, Logger: slog.New(slog.DiscardHandler)})
+		s := New(Config{Control: controlOf(p), Logger: slog.New(slog.DiscardHandler)})
 		listener := newPipeListener()
 		defer func() { _ = s.HTTP().Close() }()
 		go func() { _ = s.HTTP().Serve(listener) }()

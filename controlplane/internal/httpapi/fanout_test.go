@@ -29,7 +29,7 @@ func TestSmallBodiesAreNotCompressed(t *testing.T) {
 }
 
 // foundedControl is a member of a cluster that has just been founded.
-type foundedControl struct{ Control }
+type foundedControl struct{ allParts }
 
 func (foundedControl) State() *fsm.State      { return &fsm.State{Cluster: "0a"} }
 func (foundedControl) HasLeaderContact() bool { return true }

@@ -17,7 +17,7 @@ func (floatingCollector) Describe(out chan<- *prometheus.Desc) { out <- floating
 
 // Collect implements prometheus.Collector.
 func (c floatingCollector) Collect(out chan<- prometheus.Metric) {
-	for _, proxy := range c.control.Proxies(time.Now()) {
+	for _, proxy := range c.control.Beats.Proxies(time.Now()) {
 		for _, address := range proxy.FloatingAddresses {
 			out <- prometheus.MustNewConstMetric(floatingHeld, prometheus.GaugeValue, 1, address, string(proxy.ID))
 		}

@@ -39,7 +39,7 @@ func TestLeaderOfEarlierVersion(t *testing.T) {
 	defer leader.Close()
 	follower := &followingControl{&countingControl{fakeControl: newFakeControl(t, fsm.EventsLevel)}, leader.URL}
 	follower.follows.Store(true)
-	s := New(Config{Control: follower, HTTP: leader.Client(), Logger: slog.New(slog.DiscardHandler)})
+	s := New(Config{Control: controlOf(follower), HTTP: leader.Client(), Logger: slog.New(slog.DiscardHandler)})
 	ask := func(path string) (*httptest.ResponseRecorder, string) {
 		recorder := httptest.NewRecorder()
 		s.http.Handler.ServeHTTP(recorder, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
@@ -61,7 +61,7 @@ func TestLeaderLacksThingOrRoute(t *testing.T) {
 		defer leader.Close()
 		follower := &followingControl{&countingControl{fakeControl: newFakeControl(t, fsm.EventsLevel)}, leader.URL}
 		follower.follows.Store(true)
-		s := New(Config{Control: follower, HTTP: leader.Client(), Logger: slog.New(slog.DiscardHandler)})
+		s := New(Config{Control: controlOf(follower), HTTP: leader.Client(), Logger: slog.New(slog.DiscardHandler)})
 		got, wanted := httptest.NewRecorder(), httptest.NewRecorder()
 		s.http.Handler.ServeHTTP(got, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/keys/resume", strings.NewReader("{}")))
 		want.WriteTo(wanted)

@@ -73,7 +73,7 @@ func TestRequestsWaitForALeader(t *testing.T) {
 				p.register("n1", 7001)
 				p.cutOff.Store(c.cutOff)
 				began := time.Now()
-				s := New(Config{Control: &unstableLeader{fakeControl: p, leads: began.Add(c.leads), refuses: c.refuses}, Logger: slog.New(slog.DiscardHandler)})
+				s := New(Config{Control: controlOf(&unstableLeader{fakeControl: p, leads: began.Add(c.leads), refuses: c.refuses}), Logger: slog.New(slog.DiscardHandler)})
 				method, path, _ := strings.Cut(c.ask, " ")
 				request := httptest.NewRequest(method, path, strings.NewReader(bodies[path]))
 				for i := 0; i < len(c.headers); i += 2 {

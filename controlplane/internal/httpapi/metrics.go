@@ -53,14 +53,14 @@ func (m *metrics) registerSnapshots(control Control) {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "stead_snapshot_saved_timestamp_seconds", Help: "When this member last saved a scheduled snapshot of the control plane; 0: not yet.",
 		}, func() float64 {
-			if saved := control.Snapshots().Saved; !saved.IsZero() {
+			if saved := control.Health.Snapshots().Saved; !saved.IsZero() {
 				return float64(saved.Unix())
 			}
 			return 0
 		}),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "stead_snapshot_failures_total", Help: "Scheduled snapshots of the control plane that this member could not save.",
-		}, func() float64 { return float64(control.Snapshots().Failures) }),
+		}, func() float64 { return float64(control.Health.Snapshots().Failures) }),
 	)
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // filesControl is a leader whose nodes have one file that is not replicated.
-type filesControl struct{ Control }
+type filesControl struct{ allParts }
 
 func (filesControl) FilesOf(api.NodeID) *api.FileReport {
 	return &api.FileReport{

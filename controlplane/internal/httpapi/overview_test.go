@@ -46,7 +46,7 @@ func (c *countingControl) MovesOf(api.NodeID, time.Time) *api.Moves { return nil
 func TestOverviewIsComputedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		control := &countingControl{fakeControl: newFakeControl(t, fsm.EventsLevel)}
-		s := New(Config{Control: control, Logger: slog.New(slog.DiscardHandler)})
+		s := New(Config{Control: controlOf(control), Logger: slog.New(slog.DiscardHandler)})
 		ctx, stop := context.WithCancel(t.Context())
 		running := make(chan struct{})
 		go func() { defer close(running); s.overviews.run(ctx) }()
@@ -92,7 +92,7 @@ func TestOverviewIsComputedOnce(t *testing.T) {
 }
 
 // busyControl has more nodes and proxies with requests than the overview shows.
-type busyControl struct{ Control }
+type busyControl struct{ allParts }
 
 func (busyControl) Traffic(time.Duration, time.Time) (*api.Traffic, *api.Problem) {
 	traffic := &api.Traffic{Keys: []api.KeyTraffic{{Key: "acme"}}}

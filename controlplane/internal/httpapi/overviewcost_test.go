@@ -30,7 +30,7 @@ func BenchmarkOverview(b *testing.B) {
 		rows[i] = ring.NodeIndex((i/2 + i%2) % nodes)
 	}
 	control.log.Apply(fsm.Want{PlanBase: control.State().PlanBase(), Want: fsm.PackWant(rows)})
-	s := New(Config{Control: control, Logger: slog.New(slog.DiscardHandler)})
+	s := New(Config{Control: controlOf(control), Logger: slog.New(slog.DiscardHandler)})
 	b.Run("event", func(b *testing.B) {
 		for b.Loop() {
 			s.overviews.encode(s.overviews.builder.overview(time.Now()))

@@ -55,7 +55,7 @@ func (problemCollector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 	c.collectMembers(out)
-	if !c.control.IsLeader() && !(c.control.HasLeaderContact() && c.control.CaughtUp()) {
+	if !c.control.Replica.IsLeader() && !(c.control.Replica.HasLeaderContact() && c.control.Replica.CaughtUp()) {
 		return // what this member knows may be old
 	}
 	now, counts := time.Now(), make(map[[2]string]int)
@@ -65,7 +65,7 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(problemSeries, prometheus.GaugeValue, 1, string(role), id, kind)
 		}
 	}
-	state, anyDown := c.control.State(), false
+	state, anyDown := c.control.Replica.State(), false
 	for _, node := range state.Nodes() {
 		anyDown = anyDown || node.Status == api.NodeDown
 		hasLeftRing := node.Left && node.Away && state.CanLend(node)
@@ -79,7 +79,7 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 			continue
 		}
 		export(transport.RoleNode, string(node.Registration.ID), string(node.Status))
-		if c.control.Unhealthy(node, now) != "" {
+		if c.control.Beats.Unhealthy(node, now) != "" {
 			export(transport.RoleNode, string(node.Registration.ID), problemUnhealthy)
 		}
 	}
@@ -94,8 +94,8 @@ func (c problemCollector) linkProblem(node *fsm.Node) string {
 	if node.CutOff != "" {
 		return problemCutOff
 	}
-	brokenFrom, _ := c.control.LinksTo(node)
-	if brokenFrom.IsZero() && c.control.FlappingFrom(node).IsZero() {
+	brokenFrom, _ := c.control.Links.LinksTo(node)
+	if brokenFrom.IsZero() && c.control.Links.FlappingFrom(node).IsZero() {
 		return ""
 	}
 	return problemBrokenLink
@@ -104,8 +104,8 @@ func (c problemCollector) linkProblem(node *fsm.Node) string {
 // collectMembers exports which other members this one has contact with. While a member is replaced, two have the same name.
 func (c problemCollector) collectMembers(out chan<- prometheus.Metric) {
 	alive := make(map[string]bool)
-	for _, member := range c.control.Members() {
-		if member.ID != c.control.ID() {
+	for _, member := range c.control.Members.Members() {
+		if member.ID != c.control.Replica.ID() {
 			alive[member.Name] = alive[member.Name] || member.Alive
 		}
 	}
@@ -116,8 +116,8 @@ func (c problemCollector) collectMembers(out chan<- prometheus.Metric) {
 
 // collectProxies exports the problems of proxies. Other members than the leader only have the roster.
 func (c problemCollector) collectProxies(now time.Time, export func(api.ProxyID, string)) {
-	if !c.control.IsLeader() {
-		if roster := c.control.Roster(); roster != nil {
+	if !c.control.Replica.IsLeader() {
+		if roster := c.control.Roster.Roster(); roster != nil {
 			for _, proxy := range roster.Proxies {
 				switch {
 				case proxy.Status == api.ProxyDown:
@@ -129,7 +129,7 @@ func (c problemCollector) collectProxies(now time.Time, export func(api.ProxyID,
 		}
 		return
 	}
-	for _, proxy := range c.control.Proxies(now) {
+	for _, proxy := range c.control.Beats.Proxies(now) {
 		switch {
 		case proxy.Status == api.ProxyDown:
 			export(proxy.ID, problemDown)

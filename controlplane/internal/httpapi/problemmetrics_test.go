@@ -68,7 +68,7 @@ func TestProblemsAreNamed(t *testing.T) {
 	control := &troubledControl{fakeControl: s.fakeControl}
 	f := func(want ...string) {
 		t.Helper()
-		if got := exported(t, problemCollector{control}); !slices.Equal(got, want) {
+		if got := exported(t, problemCollector{controlOf(control)}); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -98,7 +98,7 @@ func TestNodesInMaintenanceAreNoProblem(t *testing.T) {
 	s := newSlotServer(t)
 	f := func(want ...string) {
 		t.Helper()
-		if got := exported(t, problemCollector{&troubledControl{fakeControl: s.fakeControl}}); !slices.Equal(got, want) {
+		if got := exported(t, problemCollector{controlOf(&troubledControl{fakeControl: s.fakeControl})}); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -119,7 +119,7 @@ func TestFewProblemsAreNamed(t *testing.T) {
 	for i := range 10 * problemsMax {
 		control.proxies = append(control.proxies, api.Proxy{ID: api.ProxyID(fmt.Sprint("p", i)), Status: api.ProxyDown})
 	}
-	if got := exported(t, problemCollector{control}); len(got) != problemsMax {
+	if got := exported(t, problemCollector{controlOf(control)}); len(got) != problemsMax {
 		t.Errorf("%d series", len(got))
 	}
 }

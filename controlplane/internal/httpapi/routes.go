@@ -38,28 +38,28 @@ type routeGroup interface {
 // send the group's requests: by default, operators may write, and all roles but clients may read.
 func (s *Server) attachGroups(config Config) {
 	control, logger := config.Control, config.Logger
-	commands := &commandWriter{replica: control, proposer: control, replace: config.Replace}
-	progress := &progressReporter{replica: control, beats: control, links: control, replace: config.Replace}
+	commands := &commandWriter{replica: control.Replica, proposer: control.Proposer, replace: config.Replace}
+	progress := &progressReporter{replica: control.Replica, beats: control.Beats, links: control.Links, replace: config.Replace}
 	informed, scheme := &informedNodes{}, &site.Scheme{}
 
 	nodes := &nodeRoutes{
-		replica: control, beats: control, links: control, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme,
-		members: s.members, registrar: newRegistrar(control, control),
+		replica: control.Replica, beats: control.Beats, links: control.Links, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme,
+		members: s.members, registrar: newRegistrar(control.Replica, control.Proposer),
 	}
-	history := &historyRoutes{replica: control, commands: commands, progress: progress}
-	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
-	proxies := &proxyRoutes{replica: control, beats: control, links: control, addresses: control, scheme: scheme, members: s.members}
-	cluster := &clusterRoutes{replica: control, links: control, members: control, health: control, beats: control, commands: commands, plans: plans, replace: config.Replace}
+	history := &historyRoutes{replica: control.Replica, commands: commands, progress: progress}
+	plans := &planRoutes{replica: control.Replica, proposer: control.Proposer, beats: control.Beats, commands: commands}
+	proxies := &proxyRoutes{replica: control.Replica, beats: control.Beats, links: control.Links, addresses: control.Addresses, scheme: scheme, members: s.members}
+	cluster := &clusterRoutes{replica: control.Replica, links: control.Links, members: control.Members, health: control.Health, beats: control.Beats, commands: commands, plans: plans, replace: config.Replace}
 	owners := keyOwners{commands: commands, nodes: s.keyNodes}
-	hosts := &domainRoutes{replica: control, beats: control, roster: control, owners: owners, issuer: config.Issuer}
+	hosts := &domainRoutes{replica: control.Replica, beats: control.Beats, roster: control.Roster, owners: owners, issuer: config.Issuer}
 	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}
-	s.metrics.registry.MustRegister(domainCollector{hosts}, stoppedRollouts(control))
-	s.overviews = newOverviewFeed(control, &overviewBuilder{
-		replica: control, beats: control, roster: control, members: control, progress: progress, cluster: cluster.cluster,
+	s.metrics.registry.MustRegister(domainCollector{hosts}, stoppedRollouts(control.Replica))
+	s.overviews = newOverviewFeed(control.Replica, &overviewBuilder{
+		replica: control.Replica, beats: control.Beats, roster: control.Roster, members: control.Members, progress: progress, cluster: cluster.cluster,
 		examination: &examination{
-			members: control,
+			members: control.Members,
 			local: localMember{
-				replica: control, beats: control, auth: s.auth, registry: s.metrics.registry,
+				replica: control.Replica, beats: control.Beats, auth: s.auth, registry: s.metrics.registry,
 				cluster: cluster.cluster, nodes: nodes.nodes, proxies: proxies.proxies, changes: history.changes, archive: s.archive.status, hosts: hosts,
 			},
 			remote: remoteMember{http: config.HTTP, auth: s.auth, cluster: cluster.cluster},
@@ -68,32 +68,32 @@ func (s *Server) attachGroups(config Config) {
 
 	for _, group := range []routeGroup{
 		nodes, history, plans, proxies, hosts, lives, cluster, s.overviews, s.auth,
-		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
-		&locateRoutes{replica: control}, &pastRoutes{replica: control},
-		&slotRoutes{replica: control, links: control, commands: commands, metrics: s.metrics},
-		&restrictionRoutes{replica: control, commands: commands, informed: informed, owners: owners, logger: logger},
-		&limitRoutes{replica: control, owners: owners, informed: informed},
-		&rebuildRoutes{limitRoutes{replica: control, owners: owners, informed: informed}},
+		&feedRoutes{replica: control.Replica, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
+		&locateRoutes{replica: control.Replica}, &pastRoutes{replica: control.Replica},
+		&slotRoutes{replica: control.Replica, links: control.Links, commands: commands, metrics: s.metrics},
+		&restrictionRoutes{replica: control.Replica, commands: commands, informed: informed, owners: owners, logger: logger},
+		&limitRoutes{replica: control.Replica, owners: owners, informed: informed},
+		&rebuildRoutes{limitRoutes{replica: control.Replica, owners: owners, informed: informed}},
 		&keyRecordRoutes{commands: commands},
-		&programRoutes{replica: control, commands: commands},
-		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
-		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
-		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive, lives: lives, owners: owners},
-		s.archive, &archiveSettingRoutes{replica: control, commands: commands, nodes: s.keyNodes},
+		&programRoutes{replica: control.Replica, commands: commands},
+		&jobRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes},
+		&keyQueryRoutes{replica: control.Replica, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
+		&erasureRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes, archive: s.archive, lives: lives, owners: owners},
+		s.archive, &archiveSettingRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes},
 		&drillRoutes{nodes: s.keyNodes},
-		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
+		&keyListRoutes{replica: control.Replica, nodes: s.keyNodes, hosts: hosts},
 		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, owners: owners, history: keyHistory{commands: commands, logger: logger}},
-		&keyCreationRoutes{replica: control, nodes: s.keyNodes, hosts: hosts, creator: keycreator.New(control, control)},
-		&keyConditionRoutes{replica: control, beats: control, hosts: hosts, nodes: s.keyNodes},
-		&keyProgramRoutes{replica: control, nodes: s.keyNodes, owners: owners, history: keyHistory{commands: commands, logger: logger}},
-		&restoreRoutes{replica: control, nodes: s.keyNodes, owners: owners, history: keyHistory{commands: commands, logger: logger}},
-		&tokenRoutes{replica: control, commands: commands},
-		&alarmRoutes{beats: control},
-		&loadRoutes{replica: control, beats: control},
-		&rosterRoutes{replica: control, roster: control},
+		&keyCreationRoutes{replica: control.Replica, nodes: s.keyNodes, hosts: hosts, creator: keycreator.New(control.Replica, control.Proposer)},
+		&keyConditionRoutes{replica: control.Replica, beats: control.Beats, hosts: hosts, nodes: s.keyNodes},
+		&keyProgramRoutes{replica: control.Replica, nodes: s.keyNodes, owners: owners, history: keyHistory{commands: commands, logger: logger}},
+		&restoreRoutes{replica: control.Replica, nodes: s.keyNodes, owners: owners, history: keyHistory{commands: commands, logger: logger}},
+		&tokenRoutes{replica: control.Replica, commands: commands},
+		&alarmRoutes{beats: control.Beats},
+		&loadRoutes{replica: control.Replica, beats: control.Beats},
+		&rosterRoutes{replica: control.Replica, roster: control.Roster},
 		&commitCheckRoutes{commit: config.CheckCommit},
-		&memberRoutes{members: control, feed: s.members},
-		&snapshotRoutes{replica: control, proposer: control, commands: commands, decoders: make(chan struct{}, decodersMax)},
+		&memberRoutes{members: control.Members, feed: s.members},
+		&snapshotRoutes{replica: control.Replica, proposer: control.Proposer, commands: commands, decoders: make(chan struct{}, decodersMax)},
 	} {
 		s.routes = append(s.routes, group.routes()...)
 	}

@@ -88,19 +88,19 @@ type Server struct {
 func New(config Config) *Server {
 	control := config.Control
 	s := &Server{
-		replica: control,
+		replica: control.Replica,
 		zone:    strings.ToLower(strings.TrimSuffix(config.Zone, ".")),
 		auth:    &authenticator{identified: config.Identified, tokens: config.Tokens},
-		forward: &forwarder{replica: control, members: control, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
-		ring:    newFanout(control, ringFeed),
-		slots:   newFanout(control, slotFeed),
-		members: newMemberFeed(control, control),
+		forward: &forwarder{replica: control.Replica, members: control.Members, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
+		ring:    newFanout(control.Replica, ringFeed),
+		slots:   newFanout(control.Replica, slotFeed),
+		members: newMemberFeed(control.Replica, control.Members),
 		logger:  config.Logger,
 	}
-	s.roster = &rosterFollower{replica: control, members: control, roster: control, forward: s.forward, logger: config.Logger}
-	s.keyNodes = newKeyNodes(control, config.Security, config.Monitor)
-	s.archive = &archiveRoutes{replica: control, proposer: control, logger: config.Logger, drilled: make(chan struct{}, 1)}
-	s.pages = pageGuard{auth: s.auth, members: control}
+	s.roster = &rosterFollower{replica: control.Replica, members: control.Members, roster: control.Roster, forward: s.forward, logger: config.Logger}
+	s.keyNodes = newKeyNodes(control.Replica, config.Security, config.Monitor)
+	s.archive = &archiveRoutes{replica: control.Replica, proposer: control.Proposer, logger: config.Logger, drilled: make(chan struct{}, 1)}
+	s.pages = pageGuard{auth: s.auth, members: control.Members}
 	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
 	s.metrics.registry.MustRegister(config.Collectors...)
 	s.metrics.registry.MustRegister(archiveCollector{s.archive})

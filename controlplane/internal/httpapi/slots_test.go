@@ -47,7 +47,7 @@ func newSlotServer(t *testing.T) slotServer {
 		rows[i] = ring.NodeIndex((i/2 + i%2) % 3)
 	}
 	p.log.Apply(fsm.Want{PlanBase: p.State().PlanBase(), Want: fsm.PackWant(rows)})
-	return slotServer{t, p, New(Config{Control: p, Logger: slog.New(slog.DiscardHandler)})}
+	return slotServer{t, p, New(Config{Control: controlOf(p), Logger: slog.New(slog.DiscardHandler)})}
 }
 
 func storeOf(id string) api.StoreID { return api.StoreID(strings.Repeat("0"+id[1:], 16)) }
@@ -251,7 +251,7 @@ func (p overtakenControl) Propose(ctx context.Context, origin fsm.Origin, comman
 // updates in between, and a slot could stay where it is no longer wanted.
 func TestProposalCursor(t *testing.T) {
 	s := newSlotServer(t)
-	s.server = New(Config{Control: overtakenControl{s.fakeControl}, Logger: slog.New(slog.DiscardHandler)})
+	s.server = New(Config{Control: controlOf(overtakenControl{s.fakeControl}), Logger: slog.New(slog.DiscardHandler)})
 	before := s.State().Index
 	var results api.ProposalResults
 	s.ask("POST", "/v1/slots/cas", s.proposal(nil), &results)
@@ -385,7 +385,7 @@ func TestProgressOfAChange(t *testing.T) {
 // TestChangeSaysWhatItWaitsFor: n1 is down and n3 drains, so no node but n2 could hold the slots.
 func TestChangeSaysWhatItWaitsFor(t *testing.T) {
 	s := newSlotServer(t)
-	s.server = New(Config{Control: planningControl{s.fakeControl}, Logger: slog.New(slog.DiscardHandler)})
+	s.server = New(Config{Control: controlOf(planningControl{s.fakeControl}), Logger: slog.New(slog.DiscardHandler)})
 	s.status("n1", api.NodeDown)
 	var changed api.ChangeResponse
 	s.ask("POST", "/v1/nodes/n3/drain", "", &changed)

@@ -50,13 +50,13 @@ type stateSample struct {
 
 func (c stateCollector) read(now time.Time) stateSample {
 	r := stateSample{
-		MemberStats: c.control.Stats(now), control: c.control, state: c.control.State(),
-		nodes: map[api.NodeStatus]int{}, proxies: c.control.Proxies(now), watchers: c.fanout.waiting.Load(), followers: c.slots.waiting.Load(),
-		leads: c.control.IsLeader(), inTouch: c.control.HasLeaderContact(), following: c.control.CaughtUp(),
+		MemberStats: c.control.Health.Stats(now), control: c.control, state: c.control.Replica.State(),
+		nodes: map[api.NodeStatus]int{}, proxies: c.control.Beats.Proxies(now), watchers: c.fanout.waiting.Load(), followers: c.slots.waiting.Load(),
+		leads: c.control.Replica.IsLeader(), inTouch: c.control.Replica.HasLeaderContact(), following: c.control.Replica.CaughtUp(),
 	}
 	r.size, r.slots, r.standings = r.state.Size(), r.state.SlotsHeld(), countSlotStates(r.state)
 	r.degraded = countDegraded(r.state)
-	for _, member := range c.control.Members() {
+	for _, member := range c.control.Members.Members() {
 		if member.Voter {
 			r.voters++
 			r.alive += int(asNumber(member.Alive))
@@ -167,7 +167,7 @@ var gauges = []gauge{
 	single("stead_control_in_touch", "1 while this member has contact with a leader.", func(r stateSample) float64 { return asNumber(r.inTouch) }),
 	single("stead_control_following", "1 while this member keeps up with the leader's log.", func(r stateSample) float64 { return asNumber(r.following) }),
 	single("stead_control_last_contact_seconds", "Time since this member's last contact with a leader; 0 on the leader.", func(r stateSample) float64 { return r.SinceContact.Seconds() }),
-	single("stead_control_term", "Raft term.", func(r stateSample) uint64 { return r.control.Term() }),
+	single("stead_control_term", "Raft term.", func(r stateSample) uint64 { return r.control.Replica.Term() }),
 	single("stead_control_applied_index", "Index of the last log entry that this member has applied.", func(r stateSample) uint64 { return r.state.Index }),
 	single("stead_control_commit_index", "Index of the last log entry that this member knows to be committed.", func(r stateSample) uint64 { return r.CommitIndex }),
 	single("stead_control_last_index", "Index of the last entry in this member's log.", func(r stateSample) uint64 { return r.LastIndex }),

@@ -19,7 +19,7 @@ func (trafficCollector) Describe(out chan<- *prometheus.Desc) { out <- trafficSl
 
 // Collect implements prometheus.Collector.
 func (c trafficCollector) Collect(out chan<- prometheus.Metric) {
-	traffic, problem := c.control.Traffic(time.Minute, time.Now())
+	traffic, problem := c.control.Beats.Traffic(time.Minute, time.Now())
 	if problem != nil {
 		return
 	}
