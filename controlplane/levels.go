@@ -107,7 +107,7 @@ func (l *leader) raiseLevel(ctx context.Context, now time.Time) {
 		return fsm.Level{Level: api.LevelSupported}, nil
 	})
 	if err == nil && result.Index > 0 {
-		l.logger.Info("level raised", "level", api.LevelSupported)
+		l.logger.Info("level raised", "to", api.LevelSupported)
 	}
 }
 

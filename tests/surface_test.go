@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -88,9 +89,15 @@ var (
 	snippetLiberty = regexp.MustCompile(`(?m)^(#.*|.*(declared and not used.*|imported and not used|missing function body|func \S+ must have a body))\n`)
 )
 
-// TestManualCompilesElsewhere builds the manual's Go snippets and the examples as parts of another module.
+// TestManualCompilesElsewhere builds the manual's Go snippets and the examples as parts of another module, and runs the examples' tests.
+// It does so with today's manual, and with that of the last release.
 func TestManualCompilesElsewhere(t *testing.T) {
 	tier.Long(t)
+	t.Run("today", func(t *testing.T) { compileElsewhere(t, "..") })
+	t.Run("f6cd4ee", func(t *testing.T) { compileElsewhere(t, cluster.SourceOf(t, "f6cd4ee", "docs", "examples")) })
+}
+
+func compileElsewhere(t *testing.T, source string) {
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
@@ -108,11 +115,11 @@ func TestManualCompilesElsewhere(t *testing.T) {
 	goLine := regexp.MustCompile(`(?m)^go .*\n`).FindString(read(t, "../go.mod"))
 	write("go.mod", "module example.com/shop\n"+goLine)
 	write("go.work", fmt.Sprintf("%suse .\nuse %q\n", goLine, root))
-	for _, file := range slices.Concat(find(t, "../examples/counter", ".go"), find(t, "../examples/sqlite", ".go")) {
-		write(strings.TrimPrefix(file, "../"), read(t, file))
+	for _, file := range slices.Concat(find(t, source+"/examples/counter", ".go"), find(t, source+"/examples/sqlite", ".go")) {
+		write(strings.TrimPrefix(file, source), read(t, file))
 	}
 	count := 0
-	for _, page := range find(t, "../docs", ".md") {
+	for _, page := range find(t, source+"/docs", ".md") {
 		for i, match := range goSnippet.FindAllStringSubmatch(read(t, page), -1) {
 			write(fmt.Sprintf("snippets/%s-%d/snippet.go", filepath.Base(page), i), programOf(match[1]))
 			count++
@@ -124,7 +131,7 @@ func TestManualCompilesElsewhere(t *testing.T) {
 		output, _ := command.CombinedOutput()
 		return string(output)
 	}
-	if output := run("vet", "./examples/..."); output != "" {
+	if output := run("test", "./examples/..."); strings.Count("\n"+output, "\nok ") != 2 {
 		t.Error(output)
 	}
 	if output := snippetLiberty.ReplaceAllString(run("build", "-gcflags=-e", "./snippets/..."), ""); output != "" || count == 0 {

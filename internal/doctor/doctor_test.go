@@ -18,7 +18,7 @@ func healthy() *Facts {
 	f := &Facts{
 		Here: "this machine",
 		Cluster: &api.Cluster{
-			Cluster: "0a", Settings: api.Settings{SlotBits: 8}, Version: version, Level: 2, Leader: "c1-1",
+			Cluster: "0a", Settings: api.Settings{SlotBits: 8}, Version: version, Level: api.LevelOldest, Leader: "c1-1",
 			Nodes: api.NodeCount{Up: 2}, Time: noon,
 		},
 		Nodes:   &api.NodeList{Version: version},
@@ -29,7 +29,7 @@ func healthy() *Facts {
 	for i := range 3 {
 		own := *f.Cluster
 		f.Members = append(f.Members, Member{
-			ID: api.MemberID(fmt.Sprintf("c%d-1", i+1)), Name: fmt.Sprintf("c%d", i+1), Voter: true, Level: 2, Raft: fmt.Sprintf("c%d:2", i+1),
+			ID: api.MemberID(fmt.Sprintf("c%d-1", i+1)), Name: fmt.Sprintf("c%d", i+1), Voter: true, Level: api.LevelOldest, Raft: fmt.Sprintf("c%d:2", i+1),
 			Own: &own, Ahead: time.Duration(i) * 100 * time.Millisecond,
 			Series: Series{
 				"stead_control_applied_index": 5000, "stead_control_following": 1,
@@ -120,9 +120,12 @@ func TestExamine(t *testing.T) {
 	f(func(f *Facts) { f.Members[1].Ahead, f.Members[1].Unsure = 2*time.Second, 1500*time.Millisecond })
 	f(func(f *Facts) { f.Members[1].Series["stead_control_applied_index"] = 3000 }, "warn log: c2 has not applied the last 2000 log entries")
 	f(func(f *Facts) { f.Members[1].Series["stead_control_following"] = 0 }, "warn log: c2 does not receive the log")
-	f(func(f *Facts) { f.Members[1].Level = 1; f.Cluster.Level = 1 },
-		"warn levels: c1 supports level 2, others only 1", "warn levels: c3")
-	f(func(f *Facts) { f.Cluster.Level = 1 }, "warn levels: the cluster has level 1, but all members support 2")
+	f(func(f *Facts) { f.Members[1].Level = 15 }, "fail levels: member c2 is older than the release f6cd4ee1")
+	f(func(f *Facts) { f.Cluster.NextLevel = &api.NextLevel{Level: 17, Due: noon} })
+	awaited := &api.NextLevel{Level: 17, Awaited: []api.AwaitedProcess{{Role: "proxy", Name: "p1"}, {Role: "node", Name: "n2", Silent: true}}}
+	f(func(f *Facts) { f.Cluster.NextLevel = awaited },
+		"warn levels: level 17 waits for a newer build of proxy p1", "warn levels: level 17 waits until the leader hears from node n2")
+	f(func(f *Facts) { f.Cluster.NextLevel, f.Cluster.LevelHeld = awaited, true })
 	f(func(f *Facts) { f.Builds[0].Build = "v1.2.4" }, "warn builds: 2 different builds are running; v1.2.3 abc: member c1, member c2, member c3; v1.2.4: proxy p1")
 	f(func(f *Facts) { f.Members[1].Series["stead_control_disk_free_bytes"] = 5 << 30 }, "warn disks: the disk of c2 is nearly full: 5.0 % free")
 	f(func(f *Facts) { f.Members[1].Series["stead_control_disk_free_bytes"] = 1 << 30 }, "fail disks: the disk of c2 is full: 1.0 % free, 1024 MiB")

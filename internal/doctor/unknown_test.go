@@ -13,7 +13,7 @@ func TestMissingFactsAreNotOK(t *testing.T) {
 		t.Helper()
 		for _, isEdited := range []bool{false, true} {
 			facts := healthy()
-			facts.Cluster.Slots, facts.Cluster.Level = map[api.SlotHealth]int{api.SlotSettled: 256}, api.OlderDisksLevel
+			facts.Cluster.Slots = map[api.SlotHealth]int{api.SlotSettled: 256}
 			if isEdited {
 				edit(facts)
 			}

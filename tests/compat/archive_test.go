@@ -25,9 +25,6 @@ func testArchive(t *testing.T, name string) {
 	s := unpackSidecars(t, name)
 	s.startAll()
 	s.want.Alarms = nil // restores pause them
-	if get(t, s.control.address, "/v1/cluster")["level"].(float64) < 12 {
-		s.stead("cluster", "set", "level=12")
-	}
 	recorded, moment := maps.Clone(s.want.Lines), time.Now().Format(time.RFC3339Nano)
 	restores := func(when string, args ...string) {
 		t.Helper()

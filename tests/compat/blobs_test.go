@@ -2,14 +2,12 @@ package compat
 
 import (
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -44,13 +42,6 @@ func blobDirs(dir, nodes string) []string {
 	return append(ofStores, ofLogs...)
 }
 
-func checkNoBlobs(t *testing.T, dir string) {
-	t.Helper()
-	if found := blobDirs(dir, "*"); len(found) > 0 {
-		t.Errorf("below level %d, nodes have made %q", api.BlobsLevel, found)
-	}
-}
-
 // checkRecordedBlobs checks that a release has left blobs beside each of some databases.
 func checkRecordedBlobs(t *testing.T, dir string, databases ...string) {
 	t.Helper()
@@ -62,11 +53,9 @@ func checkRecordedBlobs(t *testing.T, dir string, databases ...string) {
 	}
 }
 
-// raiseLevel allows blobs, and writes until each node has learned that: its log and its store have some. The replicas must agree then.
-func raiseLevel(t *testing.T, control, dir string, nodes []*cluster.Process, writeLarge func()) {
+// awaitBlobs writes until the log and the store of each node have blobs. The replicas must agree then.
+func awaitBlobs(t *testing.T, control, dir string, nodes []*cluster.Process, writeLarge func()) {
 	t.Helper()
-	checkNoBlobs(t, dir)
-	stead(t, "cluster", "set", fmt.Sprint("level=", api.BlobsLevel), "--control", control)
 	wait.For(t, "blobs in the log and the store of each node", func() bool {
 		writeLarge()
 		return !slices.ContainsFunc(nodes, func(node *cluster.Process) bool { return len(blobDirs(dir, node.Name)) < 2 })

@@ -1,9 +1,11 @@
 package compat
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -17,19 +19,19 @@ const (
 	lastRelease    = level16Release
 )
 
-// recentReleases must read all that today's binary writes, until the cluster's level is raised above that of their recorded files.
+// recentReleases have recorded an archive.
 var recentReleases = []string{level11Release, level12Release, level13Release, level15Release, level16Release}
 
-// shortReleases are the only ones that get all tests under -short. The binaries of the others are not built then.
+// shortReleases are the only ones that get all tests under -short.
 var shortReleases = []string{lastRelease}
 
 // releasesFrom returns a recent release and all later ones.
 func releasesFrom(first string) []string { return recentReleases[slices.Index(recentReleases, first):] }
 
-// goBack has a release take over. Its replicas must agree with each other and with the archive. goBack returns its binary.
-func goBack(t *testing.T, release string, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) string {
+// goBack has the last release take over. Its replicas must agree with each other and with the archive. goBack returns its binary.
+func goBack(t *testing.T, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) string {
 	t.Helper()
-	released := cluster.BinaryOf(t, release)
+	released := cluster.BinaryOf(t, lastRelease)
 	switchTo(t, released, end, control, proxy, nodes)
 	run(t, released, "slots", "check", "--control", control.address)
 	run(t, released, "archive", "drill", "--all", "--control", control.address)
@@ -69,4 +71,12 @@ func awaitReplicas(t *testing.T, control string) {
 		}
 		return len(slots) > 0
 	})
+}
+
+// raiseLevel checks that the leader has raised the recorded cluster to the oldest level by itself, and gives it the newest one.
+func raiseLevel(t *testing.T, control string) {
+	t.Helper()
+	same(t, "the level after the upgrade", float64(api.LevelOldest), get(t, control, "/v1/cluster")["level"])
+	stead(t, "cluster", "set", fmt.Sprint("level=", api.LevelSupported), "--control", control)
+	same(t, "the newest level", float64(api.LevelSupported), get(t, control, "/v1/cluster")["level"])
 }

@@ -43,7 +43,8 @@ type sidecarsSeen struct {
 	Noise string // SHA-256 of the lines of the key "noise", whose blob the logs and stores share; empty if there is no such key
 }
 
-// TestSidecars starts today's sidecars on the directories that those of each release left, and then a recent release again.
+// TestSidecars starts today's sidecars on the directories that those of each release left, and gives each cluster the newest level. The
+// last release first takes over again.
 func TestSidecars(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/sidecars/*.json")
 	if err != nil || len(files) == 0 {
@@ -55,18 +56,22 @@ func TestSidecars(t *testing.T) {
 			t.Parallel()
 			s := unpackSidecars(t, name)
 			s.testStart()
-			if testing.Short() && s.release != lastRelease {
-				return
+			if !testing.Short() || s.release == lastRelease {
+				s.testUse()
 			}
-			s.testUse()
-			if slices.Contains(recentReleases, s.release) {
+			if s.release == lastRelease {
 				s.testGoingBack()
+				switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
 			}
+			raiseLevel(t, s.control.address)
+			s.addLines("at the newest level")
+			s.compare("at the newest level")
+			s.checkNothingAside()
 		})
 	}
 }
 
-// TestLargeFiles adds large rows and files to a key of each release without blobs, before and after the level is raised.
+// TestLargeFiles adds large rows and files to a key of each release without blobs.
 func TestLargeFiles(t *testing.T) {
 	t.Parallel()
 	for release, kind := range map[string]string{"67d8b19": "sqlite", level11Release: "files", level12Release: "per-key"} {
@@ -74,36 +79,29 @@ func TestLargeFiles(t *testing.T) {
 			t.Parallel()
 			s := unpackSidecars(t, "testdata/"+release+"/sidecars/"+kind+"-stopped")
 			s.startAll()
-			s.addLarge()
-			checkNoBlobs(t, s.dir)
-			if release == level12Release && !testing.Short() {
-				goBack(t, release, (*cluster.Process).Stop, s.control, s.proxy, s.running)
-				s.compare("after going back")
-				switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
-			}
-			raiseLevel(t, s.control.address, s.dir, s.running, s.addLarge)
+			awaitBlobs(t, s.control.address, s.dir, s.running, s.addLarge)
 			s.compare("with blobs")
 			s.checkNothingAside()
 		})
 	}
 }
 
-// TestBlobsGoBack has each release with blobs read those that today's binary writes.
+// TestBlobsGoBack has the last release read the blobs that today's binary writes.
 func TestBlobsGoBack(t *testing.T) {
 	t.Parallel()
-	forReleases(t, tier.Size(shortReleases, releasesFrom(level13Release)), "per-key-stopped", func(t *testing.T, s *sidecars) {
+	forReleases(t, []string{lastRelease}, "per-key-stopped", func(t *testing.T, s *sidecars) {
 		s.startAll()
 		s.addLarge()
-		goBack(t, s.release, (*cluster.Process).Stop, s.control, s.proxy, s.running)
+		goBack(t, (*cluster.Process).Stop, s.control, s.proxy, s.running)
 		s.compare("after going back")
 		s.checkNothingAside()
 	})
 }
 
-// TestDeletedFilesGoBack: a release serves a key with a guard and a list of deleted files. That of level 13 knows neither.
+// TestDeletedFilesGoBack: the last release serves a key with a guard and a list of deleted files.
 func TestDeletedFilesGoBack(t *testing.T) {
 	t.Parallel()
-	forReleases(t, tier.Size(shortReleases, releasesFrom(level13Release)), "per-key-stopped", func(t *testing.T, s *sidecars) {
+	forReleases(t, []string{lastRelease}, "per-key-stopped", func(t *testing.T, s *sidecars) {
 		s.startAll()
 		s.addLines("today")
 		guards, _ := filepath.Glob(s.dir + "/s?/keys/*/closed-1/a-guard.*") // the pattern is valid
@@ -123,7 +121,7 @@ func TestDeletedFilesGoBack(t *testing.T) {
 			t.Fatalf("the deleted file is not listed:\n%s", listed)
 		}
 
-		goBack(t, s.release, (*cluster.Process).Stop, s.control, s.proxy, s.running)
+		goBack(t, (*cluster.Process).Stop, s.control, s.proxy, s.running)
 		s.addLines("by the release")
 		s.compare("after going back")
 		switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
@@ -242,7 +240,7 @@ func (s *sidecars) testGoingBack() {
 	s.addLines("after the backup")
 
 	end := map[string]func(*cluster.Process){"stopped": (*cluster.Process).Stop, "killed": (*cluster.Process).Kill}[s.want.End]
-	released := goBack(s.t, s.release, end, s.control, s.proxy, s.running)
+	released := goBack(s.t, end, s.control, s.proxy, s.running)
 	s.compare("after going back")
 	s.compareKept("after going back")
 	limits, _ := get(s.t, s.control.address, "/v1/keys/limits")["keys"].([]any)
@@ -258,7 +256,7 @@ func (s *sidecars) testGoingBack() {
 		return // a backup does not depend on that
 	}
 
-	run(s.t, released, "restore", backup, "--over", "--yes", "--control", s.control.address)
+	run(s.t, released, "restore", backup, "--replace", "--yes", "--control", s.control.address)
 	for key, lines := range s.want.Lines {
 		s.want.Lines[key] = strings.TrimSuffix(lines, "after the backup\n")
 	}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -63,8 +62,7 @@ func (s *staticCluster) testMember() {
 	same(s.t, "cluster", s.want.Cluster, get(s.t, s.control, "/v1/cluster"), "members", "term", "time")
 	s.compareAll("after the start")
 
-	stead(s.t, "cluster", "set", fmt.Sprint("level=", fsm.LevelSupported), "--control", s.control)
-	same(s.t, "level", float64(fsm.LevelSupported), get(s.t, s.control, "/v1/cluster")["level"])
+	raiseLevel(s.t, s.control)
 	s.compareAll("at today's level")
 
 	member.Stop()

@@ -15,9 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -43,8 +41,7 @@ type expected struct {
 	Entries  []entry
 	Keyed    []keyedWrite
 
-	release  string
-	goesBack bool // the release takes over at the end
+	release string
 }
 
 // entry is what the key-value store has at a path.
@@ -81,7 +78,6 @@ func TestStoredFiles(t *testing.T) {
 	for _, file := range releases {
 		release := filepath.Dir(file)
 		want := expected{release: filepath.Base(release)}
-		want.goesBack = slices.Contains(tier.Size(shortReleases, recentReleases), want.release)
 		readJSON(t, file, &want)
 		for i, e := range want.Entries {
 			want.Entries[i].Value = bytes.Repeat(e.Value, max(1, e.Repeats))
@@ -111,7 +107,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 	member := startControl(t, filepath.Join(dir, "c1"), append(webhook, frequentSnapshots...)...)
 	control := member.address
 	now := get(t, control, "/v1/cluster")
-	same(t, "cluster", want.Cluster, now, "members", "nodes", "term", "time")
+	same(t, "cluster", want.Cluster, now, "level", "members", "nodes", "term", "time")
 	same(t, "member", want.Cluster["members"].([]any)[0], now["members"].([]any)[0], "api", "raft", "applied", "level")
 	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "clock_ahead", "last_beat", "load", "moves", "status", "store")
 	same(t, "slots", want.Slots, get(t, control, "/v1/slots")["slots"])
@@ -154,17 +150,18 @@ func testCluster(t *testing.T, dir string, want expected) {
 
 	want.Entries = append(want.Entries, putLarge(t, proxy.address, "/kv/large"))
 	if !want.hasBlobs() {
-		checkNoBlobs(t, dir)
+		awaitBlobs(t, control, dir, nodes, func() { want.Entries[len(want.Entries)-1] = putLarge(t, proxy.address, "/kv/large") })
 	}
-	if slices.Contains(recentReleases, want.release) {
-		want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
-		want.Keyed = writeAfresh(t, proxy.address, want.Keyed, want.Entries[:10])
-		if want.goesBack {
-			goBack(t, want.release, (*cluster.Process).Stop, member, proxy, nodes)
-		}
-	} else {
-		raiseLevel(t, control, dir, nodes, func() { want.Entries[len(want.Entries)-1] = putLarge(t, proxy.address, "/kv/large") })
+	sameEntries(t, proxy.address, want)
+	want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
+	want.Keyed = writeAfresh(t, proxy.address, want.Keyed, want.Entries[:10])
+	if want.release == lastRelease {
+		goBack(t, (*cluster.Process).Stop, member, proxy, nodes)
+		sameEntries(t, proxy.address, want)
+		switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, member, proxy, nodes)
 	}
+	raiseLevel(t, control)
+	want.Entries = append(want.Entries, putLarge(t, proxy.address, "/kv/newest"))
 	sameEntries(t, proxy.address, want)
 }
 
@@ -202,7 +199,10 @@ func restoreIntoNewCluster(t *testing.T, dir string, want expected) {
 	sameEntries(t, startProxy(t, t.TempDir(), control).address, want)
 }
 
-func (e expected) hasBlobs() bool { return e.Cluster["level"].(float64) >= api.BlobsLevel }
+func (e expected) hasBlobs() bool {
+	const blobsLevel = 13
+	return e.Cluster["level"].(float64) >= blobsLevel
+}
 
 // missedEvents are the ids of the events that the webhook had not taken yet, oldest first.
 func (e expected) missedEvents() (ids []string) {

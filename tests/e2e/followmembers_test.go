@@ -3,14 +3,11 @@
 package e2e
 
 import (
-	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/internal/conformance"
@@ -75,37 +72,6 @@ func TestAllMembersReplaced(t *testing.T) {
 		awaitDown(c, "n1")
 		pause(time.Second)
 	})
-}
-
-// TestReplacedMemberNamesOlderProcesses: a node and a proxy of a release that does not follow the members lose the only member that
-// they know. The command names them, and the doctor's advice brings the node back.
-func TestReplacedMemberNamesOlderProcesses(t *testing.T) {
-	t.Parallel()
-	released := cluster.BinaryOf(t, level13Release)
-	c := cluster.Start(t, cluster.Options{Members: 1, Nodes: 1, Proxies: 1, State: api.StateManaged, Binary: released,
-		ControlArgs: []string{"--slots", "256"}, NodeArgs: []string{"--ttl", "2s"}})
-	c.Members[0].Stop()
-	c.Members[0].Upgrade(cluster.Binary(t))
-	c.Members[0].Start()
-	c.Await("beats of both", func(ctx context.Context) bool {
-		list, err := c.Client.Members(ctx)
-		return err == nil && len(list.NotFollowing) == 2
-	})
-	if said := replaceOldestMember(t, c, "c2"); !strings.Contains(said, "--control: node n1, proxy p1") {
-		t.Errorf("the command said:\n%s", said)
-	}
-	awaitDown(c, "n1")
-	report := fmt.Sprint(diagnose(t, c).Findings)
-	if strings.Contains(report, "--force") || !strings.Contains(report, "restart it with --control "+c.APIs[0]) {
-		t.Errorf("the doctor said: %s", report)
-	}
-	for _, process := range slices.Concat(c.Nodes, c.Proxies) {
-		args := process.Args()
-		args[slices.Index(args, "--control")+1] = c.APIs[0]
-		process.Kill()
-		process.Start(args...)
-	}
-	c.Settle()
 }
 
 // TestRenewalFollowsTheMembers: a new member renews the certificate of a proxy that runs, and the expired one of a node that starts.

@@ -83,12 +83,9 @@ func TestOtherKeyRulesRefuseToStart(t *testing.T) {
 	}
 }
 
-// TestPathsBelowAKey: everything below a key goes to its slot. A proxy of the previous release would read the rule in
-// another way, so it stops.
+// TestPathsBelowAKey: everything below a key goes to its slot.
 func TestPathsBelowAKey(t *testing.T) {
-	tier.Long(t)
 	t.Parallel()
-	old := previousBinary(t)
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, ControlArgs: []string{"--keys", "path:/tenants/{key}/"}})
 	for _, key := range []string{"acme", "zoo"} {
 		located, err := c.Client.Locate(t.Context(), []byte(key))
@@ -101,11 +98,6 @@ func TestPathsBelowAKey(t *testing.T) {
 				t.Errorf("%s%s: slot %q, want %d: %d %s", key, below, slot, located.Slot, got.status, got.body)
 			}
 		}
-	}
-	args := append(c.ProxyArgs(0), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", t.TempDir())
-	proxy := cluster.Run(t, "old", old, args...)
-	if code := proxy.Ended(); code != 1 || !strings.Contains(proxy.Output(), "{rest...}") {
-		t.Errorf("the old proxy ended with %d: %s", code, proxy.Output())
 	}
 }
 

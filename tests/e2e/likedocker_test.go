@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -165,19 +164,8 @@ func TestUpgradeLeavesImagesAsTheyAre(t *testing.T) {
 	c.put("ann/data/note")
 	c.run("deploy newer --image " + image)
 	c.run("keys create eve --program newer")
-	c.refuses("deploy files --like-docker", "needs level 16")
 
-	upgradeEach(t, c.Cluster, c.Members, c.APIs)
-	c.run(fmt.Sprint("cluster set level=", api.LikeDockerLevel))
-	c.refuses("deploy files --like-docker", "node n1 is too old")
-	c.sidecars[0].StopOrKill()
-	c.sidecars[0].Upgrade(cluster.Binary(t))
-	c.sidecars[0].Start()
-	wait.For(t, "the upgraded node", func() bool {
-		list, err := c.Client.Nodes(t.Context())
-		return err == nil && list.Nodes[0].Meta[api.MetaLikeDocker] != ""
-	})
-	c.Settle()
+	upgradeAll(t, c.Cluster, c.sidecars)
 	c.wantLikeDocker("ann", 1, false)
 	c.wantPage("ann/data/note", "written")
 	c.wantLikeDocker("eve", 1, false)

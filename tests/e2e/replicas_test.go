@@ -31,11 +31,11 @@ func TestReplicasChange(t *testing.T) {
 	load.end(t)
 }
 
-// TestReplicasChangeWithEarlierProcesses does the same while half of the nodes and proxies are of an earlier version.
+// TestReplicasChangeWithEarlierProcesses does the same while half of the nodes and proxies are of the last release.
 func TestReplicasChangeWithEarlierProcesses(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	earlier := cluster.BinaryOf(t, fixedReplicas)
+	earlier := cluster.BinaryOf(t, lastRelease)
 	c := startManaged(t, 2, 4, 256)
 	for i, process := range []*cluster.Process{c.Proxies[0], c.Nodes[0], c.Nodes[1]} {
 		process.Stop()

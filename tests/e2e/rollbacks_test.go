@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -180,8 +179,8 @@ func TestAlarmsOfUpgrades(t *testing.T) {
 	want("due paused, of2 waiting")
 }
 
-// TestUpgradeWithReleases: a cluster of level 12 has a canary, a pin and a finished rollback. It is upgraded while clients write, and
-// the rollback is undone afterwards.
+// TestUpgradeWithReleases: a cluster of level 12 has a canary, a pin and a finished rollback. It is stopped and upgraded while clients
+// write, and the rollback is undone afterwards.
 func TestUpgradeWithReleases(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -215,18 +214,8 @@ func TestUpgradeWithReleases(t *testing.T) {
 	w.awaitAllOn(1)
 	old("deploy notes --canary 50%")
 
-	for _, process := range slices.Concat(c.Members, c.sidecars) {
-		process.StopOrKill()
-		process.Upgrade(cluster.Binary(t))
-		process.Start()
-		c.Await("the cluster", func(ctx context.Context) bool { _, err := c.Client.Programs(latest(ctx)); return err == nil })
-		c.Settle()
-	}
+	upgradeAll(t, c.Cluster, c.sidecars)
 	c.run("programs rollback shop --undo --dry-run", "1 key to just before", "it is pinned", "created again")
-	wait.For(t, "the level", func() bool {
-		_, err := steadTry(t, c.Cluster, "cluster", "set", fmt.Sprint("level=", api.LivesLevel))
-		return err == nil
-	})
 	c.run("programs rollback shop --undo --yes")
 	c.run("programs promote notes")
 	w.awaitAllOn(2)

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,7 +16,7 @@ import (
 	"github.com/stead-io/stead/tests/tier"
 )
 
-// TestUpgradeKeepsTheHistory: under load, a cluster of level 15 is upgraded. It keeps its history. The command of that release still
+// TestUpgradeKeepsTheHistory: a cluster of level 15 is stopped and upgraded. It keeps its history. The command of that release still
 // pages through all changes, and its conditions still pass after moves that had no change before.
 func TestUpgradeKeepsTheHistory(t *testing.T) {
 	tier.Long(t)
@@ -40,15 +39,10 @@ func TestUpgradeKeepsTheHistory(t *testing.T) {
 	weight := steadCode[api.ChangeResponse](t, c, 0, "nodes", "weight", "n1", "2", "--actor", "ann").Change
 	c.Settle()
 	diff := earlier("ring", "diff", fmt.Sprint("c", weight))
-	steadPrints(t, c, false, "runs a version without filters", "ring", "history", "--by", "ann")
-	steadPrints(t, c, false, "runs a version without questions about the past", "ring", "locate", "acme", "--at", "c2")
-	steadPrints(t, c, false, "upgrade", "ring", "blame", "acme")
 
-	upgradeEach(t, c, c.Members, c.APIs)
-	blamed := blameAll(t, c) // questions need no level
-	upgradeEach(t, c, c.Nodes, c.NodeAddrs)
-	upgradeEach(t, c, c.Proxies, c.AdminAddrs)
-	stead(t, c, "cluster", "set", fmt.Sprint("level=", api.HistoryLevel))
+	upgradeAll(t, c, c.Nodes)
+	blamed := blameAll(t, c)
+	stead(t, c, "cluster", "set", fmt.Sprint("level=", api.LevelSupported))
 	if upgraded := blameAll(t, c); !isSuffixOfEach(blamed, upgraded) {
 		t.Errorf("the upgraded cluster has the moves\n%v\nand not\n%v", upgraded, blamed)
 	}
@@ -88,20 +82,6 @@ func TestUpgradeKeepsTheHistory(t *testing.T) {
 	c.Settle()
 	if back, err := c.Client.Diff(t.Context(), fmt.Sprint("c", weight), ""); err != nil || back.Moved != 0 {
 		t.Errorf("after a rollback to the old change, %d slots are elsewhere: %v", back.Moved, err)
-	}
-}
-
-// upgradeEach restarts processes with today's binary, one after another.
-func upgradeEach(t *testing.T, c *cluster.Cluster, processes []*cluster.Process, addresses []string) {
-	for i, process := range processes {
-		process.StopOrKill()
-		process.Upgrade(cluster.Binary(t))
-		process.Start()
-		c.Await(process.Name+" to be ready", func(ctx context.Context) bool {
-			got, err := try(ctx, "GET", "http://"+addresses[i]+"/readyz", nil)
-			return err == nil && got.status == 200
-		})
-		c.Settle()
 	}
 }
 

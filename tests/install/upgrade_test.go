@@ -17,10 +17,10 @@ import (
 	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
-// earlierPackage is built from the first release whose files are promised to remain usable.
+// earlierPackage is built from the last release.
 const (
 	earlierPackage = "stead_0.0.9-1_amd64.deb"
-	earlierCommit  = "b3fa09f"
+	earlierCommit  = "f6cd4ee"
 )
 
 // TestUpgrade follows docs/operating/upgrades.md from an earlier package to today's, on three machines under load: no request fails.
@@ -29,11 +29,6 @@ func TestUpgrade(t *testing.T) {
 	if !hosts.Isolated() {
 		packages := t.TempDir()
 		units := filepath.Join(cluster.SourceOf(t, earlierCommit, "docs/systemd"), "docs/systemd")
-		for _, name := range []string{"stead-control.service", "stead-node@.service", "stead-proxy.service"} {
-			unit := filepath.Join(units, name)
-			writeFile(t, unit, strings.ReplaceAll(readFile(t, unit), "/usr/local/bin/", "/usr/bin/"))
-		}
-		writeFile(t, filepath.Join(units, "archive.conf"), "") // today's recipe packs it
 		pack(t, cluster.BinaryOf(t, earlierCommit), units, "0.0.9", filepath.Join(packages, earlierPackage))
 		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.1", filepath.Join(packages, upgradePackage))
 		t.Setenv(packagesVariable, packages)

@@ -209,3 +209,19 @@ func TestOversizedInformationIsDropped(t *testing.T) {
 	f("many members", func(info *api.PeerInfo) { info.Members = make([]api.MemberID, listMax+1) })
 	f("many names", func(info *api.PeerInfo) { info.Awaits = make([]string, listMax+1) })
 }
+
+func TestOldMemberGetsNoLog(t *testing.T) {
+	d := OpenDirectory(t.TempDir(), peer("c1", "a"), func(*api.PeerInfo) {})
+	f := func(boot uint64, level int, isRefused bool) {
+		t.Helper()
+		other := peer("c2", "b")
+		other.Boot, other.Level = boot, level
+		err := d.Merge(api.Peers{Self: other}, now)
+		_, errAddress := d.RaftAddress(other.ID)
+		if (err != nil) != isRefused || (errAddress != nil) != isRefused || d.Alive(other.ID, now) == isRefused {
+			t.Errorf("level %d: %v, %v", level, err, errAddress)
+		}
+	}
+	f(1, api.LevelOldest-1, true)
+	f(2, api.LevelOldest, false)
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -78,7 +79,7 @@ func showCluster(s *connection.Session, _ []string) error {
 		cluster.Nodes.Up, cluster.Nodes.Suspect, cluster.Nodes.Down, cluster.Nodes.Draining))
 	facts.Add("newest change", cluster.Change)
 	facts.Add("term", cluster.Term)
-	facts.Add("level", cluster.Level)
+	facts.Add("level", describeLevel(cluster))
 	for _, warning := range cluster.Alarms {
 		facts.Add("WARNING", warning)
 	}
@@ -88,6 +89,19 @@ func showCluster(s *connection.Session, _ []string) error {
 	fmt.Fprintln(s.Out.Stdout())
 	members := membersTable(cluster.Members)
 	return members.Write(s.Out.Stdout())
+}
+
+func describeLevel(cluster api.Cluster) string {
+	switch next := cluster.NextLevel; {
+	case cluster.LevelHeld:
+		return fmt.Sprintf("%d, held", cluster.Level)
+	case next == nil:
+		return fmt.Sprint(cluster.Level)
+	case next.Due.IsZero():
+		return fmt.Sprintf("%d; stead doctor names the processes that level %d waits for", cluster.Level, next.Level)
+	default:
+		return fmt.Sprintf("%d; it rises to %d at %s", cluster.Level, next.Level, next.Due.Format(time.RFC3339))
+	}
 }
 
 func membersTable(members []api.Member) output.Table {

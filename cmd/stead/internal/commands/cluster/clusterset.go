@@ -36,7 +36,8 @@ func clusterSetCommand(o *connection.Flags) *cobra.Command {
   cache=on|off                  whether any node can serve any key, in mode none; not the sidecar's --caches
   kind=KIND                     kind of service that new nodes must have: kv, sqlite, memory, sqlite+memory, sqlite+files,
                                 sqlite+files+memory, per-key, hooks, plain, go
-  level=N                       cluster level, after an upgrade of all processes
+  level=N, hold or auto         the level rises by itself a day after an upgrade of all processes. N raises it at once; hold keeps it,
+                                so that you can go back to the earlier release, until you set auto
 
 service, state and slots are fixed when the cluster is founded. While nodes hold slots, a change of keys, or of no-key
 from sticky to another value, needs --force: requests would no longer find their state. To add rules after the others
@@ -155,7 +156,11 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 	case "kind":
 		patch.Kind = (*api.Kind)(&value)
 	case "level":
-		patch.Level, err = number(name, value)
+		if value == "hold" || value == "auto" {
+			patch.HoldLevel = new(value == "hold")
+		} else if patch.Level, err = number(name, value); err != nil {
+			return exit.Usage("level is a number, hold or auto, not %q", value)
+		}
 	default:
 		return exit.Usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, cache, kind, level", name)
 	}
