@@ -85,5 +85,5 @@ func TestFiles(t *testing.T) {
 	}
 	f(NodeResult{Node: "n1"}, fileParts, api.FilesCheck{})
 	f(NodeResult{Node: "n1", Damaged: "7.sst"}, 2, api.FilesCheck{}, api.FilesCheck{Damaged: "7.sst"})
-	f(NodeResult{Node: "n1", Incomplete: "node n1 runs a version that cannot be checked"}, 1, api.NewProblem(api.CodeNotFound, ""))
+	f(NodeResult{Node: "n1", Incomplete: "node n1 cannot be checked"}, 1, api.NewProblem(api.CodeNotFound, ""))
 }
