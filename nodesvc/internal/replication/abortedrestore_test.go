@@ -92,8 +92,8 @@ func TestRestartAfterAbortedRestore(t *testing.T) {
 	if err := engine.Restore(t.Context(), 7, broken, true); err == nil {
 		t.Fatal("an incomplete state was restored")
 	}
-	wait.For(t, "the pieces to be discarded", func() bool { return engine.slot(7).applier.covered() >= 4 })
-	if err := engine.trimmer.trim([]*slot{engine.slot(7)}); err != nil {
+	wait.For(t, "the pieces to be discarded", func() bool { return engine.slots.get(7).applier.covered() >= 4 })
+	if err := engine.trimmer.trim([]*slot{engine.slots.get(7)}); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(engine.Close(), log.Close()); err != nil {
@@ -117,7 +117,7 @@ func TestKilledWhileRestoring(t *testing.T) {
 	for range 5 {
 		put(t, engine, "a="+strings.Repeat("x", 20<<10))
 	}
-	if err := engine.trimmer.trim([]*slot{engine.slot(7)}); err != nil {
+	if err := engine.trimmer.trim([]*slot{engine.slots.get(7)}); err != nil {
 		t.Fatal(err)
 	}
 	service.killed = true
@@ -196,7 +196,7 @@ func TestStateAheadOfLog(t *testing.T) {
 			engine, log := openDurable(t, t.TempDir(), newDurableService())
 			put(t, engine, "a=1")
 			put(t, engine, "a=2")
-			s := engine.slot(7)
+			s := engine.slots.get(7)
 			s.applier.mu.Lock()
 			s.mu.Lock()
 			s.applier.applied, *ahead(s.applier) = 1, 2

@@ -33,41 +33,16 @@ func (l *slotLock) lockToRead() { l.mutex.Lock() }
 // Unlock ends Lock or lockToRead.
 func (l *slotLock) Unlock() { l.mutex.Unlock() }
 
-// readActiveSlots calls f with every active slot while that is locked. f must not change the slot.
-func (e *Engine) readActiveSlots(f func(*slot)) {
-	e.forActiveSlots(func(s *slot) {
-		s.mu.lockToRead()
-		defer s.mu.Unlock()
-		f(s)
-	})
-}
-
-func (e *Engine) forActiveSlots(f func(*slot)) {
-	e.active.each(func(number api.Slot) { f(e.slot(number)) })
-}
-
-// activateAll makes all slots active, because something outside of them has changed what they need.
-func (e *Engine) activateAll() { e.lockEachSlot(func(*slot) {}) }
-
-// activatePreparing makes the resting followers active whose service has begun to prepare. A service does not announce that.
-func (e *Engine) activatePreparing() {
-	e.following.each(func(number api.Slot) {
-		if e.isPreparing(number) {
-			e.active.add(number)
-		}
-	})
-}
-
 // restIfSettled lets a locked slot rest, unless a job of each second needs it.
 func (s *slot) restIfSettled() {
-	s.engine.following.remove(s.number)
+	s.engine.slots.following.remove(s.number)
 	if s.needsVisits() {
 		return
 	}
 	s.mu.isResting = true
-	s.engine.active.remove(s.number)
+	s.engine.slots.active.remove(s.number)
 	if s.follower.answered && s.follower.logsAgree {
-		s.engine.following.add(s.number)
+		s.engine.slots.following.add(s.number)
 	}
 }
 

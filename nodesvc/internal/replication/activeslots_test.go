@@ -79,7 +79,7 @@ func TestRestingFollowerReportsWithinASecond(t *testing.T) {
 			for _, want := range []bool{false, true} {
 				setReady(follower, want)
 				time.Sleep(maintenanceInterval)
-				s := primary.slot(7)
+				s := primary.slots.get(7)
 				s.mu.Lock()
 				got := s.primary.replicas.isReady(follower.self)
 				s.mu.Unlock()
@@ -97,7 +97,7 @@ func TestRestingFollowerReportsWithinASecond(t *testing.T) {
 
 func TestFullVisitFindsAForgottenSlot(t *testing.T) {
 	withRestingSlots(t, func(t *testing.T, primary, _ *testNode) {
-		s := primary.slot(8)
+		s := primary.slots.get(8)
 		s.mu.lockToRead()
 		s.check.differs = true
 		s.mu.Unlock()

@@ -27,7 +27,7 @@ type alarmHolds struct {
 
 // HoldForAlarm is Hold for an alarm that is sent. It does not wait: it returns false at once unless MaySendAlarms is true.
 func (e *Engine) HoldForAlarm(ctx context.Context, number api.Slot, during func(context.Context)) bool {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.mu.Lock()
 	if !s.maySendAlarms() {
 		s.mu.Unlock()
@@ -53,7 +53,7 @@ func (p *primary) endAlarm(began time.Time) {
 
 // MaySendAlarms reports whether this store serves a slot, is not about to hand it over, and could record the outcome of an alarm.
 func (e *Engine) MaySendAlarms(number api.Slot) bool {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.maySendAlarms()

@@ -50,7 +50,7 @@ func TestAlarmsAreNotAwaitedWithoutEnd(t *testing.T) {
 		n1.put(t, 7, "a", "1")
 		f := func(leaving bool, want time.Duration) {
 			t.Helper()
-			s := n1.slot(7)
+			s := n1.slots.get(7)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			n1.leaving.Store(leaving)
@@ -78,7 +78,7 @@ func TestStoppedAlarmsComeFirst(t *testing.T) {
 		n1, n2 := nodes[0], nodes[1].self
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", "1")
-		s, limiter := n1.slot(7), n1.limits.handovers
+		s, limiter := n1.slots.get(7), n1.limits.handovers
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		p, now := s.primary, time.Now().Add(time.Hour) // so that nothing ends while the test runs
@@ -101,7 +101,7 @@ func TestStoppedAlarmsComeFirst(t *testing.T) {
 		limiter.taken, limiter.reservedUntil = 0, now
 		limiter.mu.Unlock()
 
-		other := n1.slot(8)
+		other := n1.slots.get(8)
 		other.mu.Lock()
 		if limiter.acquire(other) != nil {
 			t.Error("another slot has got the place")

@@ -77,7 +77,7 @@ const alarmsAdvanceMin = 1024
 // Errors are those of Update.
 func (e *Engine) UpdateAlarms(ctx context.Context, number api.Slot, record []byte) (any, error) {
 	defer e.countLatency(time.Now())
-	op, err := e.slot(number).beginOp(ctx)
+	op, err := e.slots.get(number).beginOp(ctx)
 	if err != nil {
 		return nil, err
 	}

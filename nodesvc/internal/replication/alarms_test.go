@@ -140,7 +140,7 @@ func TestKilledDuringCopy(t *testing.T) {
 		engine, log := openOn(t, m)
 		copied := combinedBytes(t, "copied ", "copied ")
 		m.killAt(int(seed % 8))
-		err := engine.slot(7).applier.replace(20, 1, []ownership.EpochStart{{Epoch: 1, Start: 1}}, func() (io.ReadCloser, error) {
+		err := engine.slots.get(7).applier.replace(20, 1, []ownership.EpochStart{{Epoch: 1, Start: 1}}, func() (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(copied)), nil
 		})
 		if err != nil && !errors.Is(err, errKilled) {
@@ -150,7 +150,7 @@ func TestKilledDuringCopy(t *testing.T) {
 		_, _ = engine.Close(), log.Close()
 		m.start(onDisk(m), 0)
 		engine, log = openOn(t, m)
-		got := fmt.Sprintf("%s%s%d", m.now(&m.service).records, m.now(&m.alarms).records, engine.slot(7).applier.applied)
+		got := fmt.Sprintf("%s%s%d", m.now(&m.service).records, m.now(&m.alarms).records, engine.slots.get(7).applier.applied)
 		outcomes[got]++
 		if err := errors.Join(engine.Close(), log.Close()); err != nil {
 			t.Fatal(err)

@@ -100,7 +100,7 @@ func openCrashing(t *testing.T, m *machine, service Service, killIn int, name st
 		case <-ctx.Done():
 		}
 	}()
-	return &crashingNode{t: t, on: m, engine: engine, log: log, slot: engine.slot(7), ctx: ctx, cancel: cancel, steps: name + ":"}
+	return &crashingNode{t: t, on: m, engine: engine, log: log, slot: engine.slots.get(7), ctx: ctx, cancel: cancel, steps: name + ":"}
 }
 
 // close kills the process if it still runs.

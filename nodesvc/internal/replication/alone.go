@@ -10,7 +10,7 @@ import (
 // WouldWriteAlone reports whether this store is the primary of a slot that should have other replicas, and its next record would be the
 // first that none of them gets. Until that record, another replica can take the slot back if this store turns out to be damaged.
 func (e *Engine) WouldWriteAlone(number api.Slot) bool {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.primary

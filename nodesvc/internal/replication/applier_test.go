@@ -38,7 +38,7 @@ func TestCommittedRecordIsAppliedOnceDurable(t *testing.T) {
 	defer engine.Close()
 	primary := api.Replica{Node: "n1", Store: storeID("n1")}
 	at := SlotEpoch{Slot: 7, Epoch: 3}
-	s := engine.slot(7)
+	s := engine.slots.get(7)
 	receive(engine, primary, Start{SlotEpoch: at, Primary: primary, ISR: []api.Replica{primary}, History: []ownership.EpochStart{{Epoch: 3, Start: 1}}})
 	entry := slotlog.Entry{Seq: 1, Epoch: 3, Record: []byte("a=1")}
 	entry.Digest = chainDigest(0, entry)
@@ -59,7 +59,7 @@ func TestCommittedRecordIsAppliedOnceDurable(t *testing.T) {
 
 // isBeingProcessed reports whether a worker processes the slot or is about to.
 func (s *slot) isBeingProcessed() bool {
-	return s.engine.work.has(s) || s.engine.stateChanges.has(s)
+	return s.engine.workers.work.has(s) || s.engine.workers.stateChanges.has(s)
 }
 
 func (q *workQueue) has(s *slot) bool {
@@ -73,7 +73,7 @@ func TestApplierTakesOnlyDurableRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tc := newTestCluster(t, 1)
 		defer tc.stopAll()
-		s := startNodes(tc, 1)[0].slot(7)
+		s := startNodes(tc, 1)[0].slots.get(7)
 		s.mu.Lock()
 		s.log.tail = []slotlog.Entry{{Seq: 1}, {Seq: 2}, {Seq: 3}}
 		s.log.last, s.log.commit, s.log.durable = 3, 3, 2

@@ -60,7 +60,7 @@ func (s *slot) holdChanged() {
 		s.engine.trimmer.add(s)
 	}
 	if s.log.last > 0 && s.primary == nil {
-		s.engine.scheduleReconcile(s)
+		s.engine.reconciles.add(s)
 	}
 }
 
@@ -73,7 +73,7 @@ func (s *slot) isTrimHeld() bool {
 
 // Holds reports whether CutLogs would wait for the archive at a position.
 func (a *Archiving) Holds(number api.Slot, at api.LogPosition) bool {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.isCutHeld(seq(at.Seq))
@@ -166,7 +166,7 @@ func (a *Archiving) IsDiskNearlyFull() bool {
 func (a *Archiving) heldLogs(withStates bool) (logs []heldLog, total int64) {
 	store := a.engine.options.Log
 	sizer, isExact := store.(interface{ SizeAfter(api.Slot, seq) int64 })
-	a.engine.readActiveSlots(func(s *slot) {
+	a.engine.slots.readActive(func(s *slot) {
 		if !s.isHeld() {
 			return
 		}

@@ -54,7 +54,7 @@ func sizeOf(entries []slotlog.Entry) (size int64) {
 
 // Records returns committed records that follow a position: at least one if there is any, and at most about sizeMax bytes.
 func (a *Archiving) Records(number api.Slot, after record.Position, sizeMax int) ([]record.Record, error) {
-	s, from := a.engine.slot(number), seq(after.Seq)+1
+	s, from := a.engine.slots.get(number), seq(after.Seq)+1
 	s.mu.Lock()
 	entries, upTo, truncations := s.takeFresh(), s.uploadLimit(), s.log.mark.truncationCount()
 	s.mu.Unlock()
@@ -107,7 +107,7 @@ func archivedForm(entry slotlog.Entry) (record.Record, error) {
 
 // Base returns the position after which the log begins since the last copy or cut. It may have been trimmed since.
 func (a *Archiving) Base(number api.Slot) record.Position {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return record.Position{Epoch: epochAt(s.log.meta.History, s.log.meta.Base), Seq: uint64(s.log.meta.Base), Digest: s.log.meta.Digest}
@@ -115,7 +115,7 @@ func (a *Archiving) Base(number api.Slot) record.Position {
 
 // Applied returns the position of the last record that is applied.
 func (a *Archiving) Applied(number api.Slot) record.Position {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	s.applier.mu.Lock()
 	defer s.applier.mu.Unlock()
 	s.mu.Lock()
@@ -137,7 +137,7 @@ type Moment struct {
 
 // Pause calls read while no record of a slot is applied. Its own errors are *api.Problem.
 func (a *Archiving) Pause(number api.Slot, read func() error) (Moment, error) {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	var locked []string
 	moment, err := s.betweenRecords(func() error {
 		locked = s.keys.Locked()
@@ -149,7 +149,7 @@ func (a *Archiving) Pause(number api.Slot, read func() error) (Moment, error) {
 
 // Confirm returns nil if this store still serves a slot in an epoch, so that no other store has changed the slot before the call.
 func (a *Archiving) Confirm(ctx context.Context, number api.Slot, epoch api.Epoch) error {
-	op, err := a.engine.slot(number).beginOp(ctx)
+	op, err := a.engine.slots.get(number).beginOp(ctx)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (a *Archiving) Confirm(ctx context.Context, number api.Slot, epoch api.Epoc
 
 // PauseKey is Pause, but also waits until no update of a key is in progress.
 func (a *Archiving) PauseKey(ctx context.Context, number api.Slot, key []byte, read func() error) (Moment, error) {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	unlock, err := s.keys.Lock(ctx, string(key))
 	if err != nil {
 		return Moment{}, api.NewProblem(api.CodeSlotMoving, "another request of the key has not ended")

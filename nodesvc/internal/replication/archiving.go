@@ -82,7 +82,7 @@ func (a *Archiving) Enable(isOn bool) {
 	switch {
 	case before == mode:
 	case isOn:
-		a.engine.activateAll() // their records are held now
+		a.engine.slots.activateAll() // their records are held now
 	default:
 		a.Forget()
 	}
@@ -90,7 +90,7 @@ func (a *Archiving) Enable(isOn bool) {
 
 // Forget forgets what the archive has, because there is another one or none.
 func (a *Archiving) Forget() {
-	a.engine.lockEachSlot(func(s *slot) {
+	a.engine.slots.lockEach(func(s *slot) {
 		s.takeFresh()
 		s.archive = slotArchive{changed: s.archive.changed}
 		s.holdChanged()
@@ -99,7 +99,7 @@ func (a *Archiving) Forget() {
 
 // SetArchived says that a committed catalog needs no record of an epoch before this one, and none of this one up to end.
 func (a *Archiving) SetArchived(number api.Slot, epoch api.Epoch, end ownership.Seq) {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.archive.epoch != epoch || s.archive.end != end {
@@ -110,7 +110,7 @@ func (a *Archiving) SetArchived(number api.Slot, epoch api.Epoch, end ownership.
 
 // SetUploaded says that the bucket has the records of this store up to one. They are the first for which the hold gives way.
 func (a *Archiving) SetUploaded(number api.Slot, upTo ownership.Seq) {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.archive.uploaded = upTo
@@ -124,7 +124,7 @@ func (a *Archiving) Changes(yield func(api.Slot, time.Time) bool) {
 	a.mu.Unlock()
 	isWanted := true
 	for _, number := range changed {
-		s := a.engine.slot(number)
+		s := a.engine.slots.get(number)
 		s.mu.Lock()
 		since := s.archive.changed
 		s.archive.changed = time.Time{}
@@ -161,7 +161,7 @@ type LogStatus struct {
 
 // Status describes the log of a slot.
 func (a *Archiving) Status(number api.Slot) LogStatus {
-	s := a.engine.slot(number)
+	s := a.engine.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status := LogStatus{

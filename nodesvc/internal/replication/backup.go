@@ -14,7 +14,7 @@ import (
 // Backup writes the slot's state as it was at some moment during the call. It calls begin first, with the epoch and the last
 // record that the state includes, and writes to what that returns.
 func (e *Engine) Backup(ctx context.Context, number api.Slot, begin func(api.Epoch, ownership.Seq) (io.Writer, error)) error {
-	op, err := e.slot(number).beginOp(ctx)
+	op, err := e.slots.get(number).beginOp(ctx)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (o *slotOp) view(ctx context.Context) (View, api.Epoch, seq, error) {
 // Digest returns a hash of the slot's state, and the last record that the state includes. Replicas with the same state
 // return the same.
 func (e *Engine) Digest(number api.Slot) (at ownership.Seq, digest [32]byte, err error) {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.applier.mu.Lock()
 	defer s.applier.mu.Unlock()
 	hash := sha256.New()

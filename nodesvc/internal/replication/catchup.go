@@ -19,7 +19,7 @@ func (managedMover) catchUp(p *primary, replica api.Replica, now time.Time) {
 	case r.state == stateCopy && r.copy == nil:
 		p.startCopy(r)
 	case r.state == stateReplicate:
-		p.engine.scheduleWork(p.slot)
+		p.engine.workers.add(p.slot)
 	}
 }
 
@@ -35,7 +35,7 @@ type bulkRecords struct {
 // and sent.
 func (s *slot) sendInBulk(ctx context.Context, r *progress, required bool) (sent sentRecords) {
 	e := s.engine
-	defer e.scheduleWork(s) // there may be more to send
+	defer e.workers.add(s) // there may be more to send
 	next, ok := s.nextInBulk(r)
 	if !ok {
 		return sent
@@ -69,7 +69,7 @@ func (s *slot) sendInBulk(ctx context.Context, r *progress, required bool) (sent
 	r.sentUpTo(next.Entries[len(next.Entries)-1].Seq)
 	r.live = r.live || p.log.last-r.sent <= joinLagMax
 	e.commits.add(s) // the replica may have been told of a commit before it had the record
-	e.scheduleReconcile(s)
+	e.reconciles.add(s)
 	return sentRecords{bulkTask: bulkTask{s, r}, last: r.sent, size: len(body)}
 }
 
@@ -112,6 +112,6 @@ func (s *slot) needsCopy(r *progress, next bulkRecords) {
 	if s.isCurrent(r, next) {
 		r.state = stateCopy
 		s.primary.resetAcked(r)
-		s.engine.scheduleReconcile(s)
+		s.engine.reconciles.add(s)
 	}
 }

@@ -75,7 +75,7 @@ type changeLimiter struct {
 func newChangeLimiter(engine *Engine, pace *changePace) *changeLimiter {
 	return &changeLimiter{
 		engine: engine, pace: pace, waiting: make(map[*slot]bool), weight: 1,
-		max: changesMax, leavingMax: max(leavingChangesMin, len(engine.slots)/leavingChangesShare),
+		max: changesMax, leavingMax: max(leavingChangesMin, engine.slots.count()/leavingChangesShare),
 	}
 }
 
@@ -153,7 +153,7 @@ func (l *changeLimiter) wakeSome() {
 	l.wake(time.Now())
 }
 
-// wake queues as many of the slots that wait as there are places for reconcileLoop. l.mu is held.
+// wake queues as many of the slots that wait as there are places, to be reconciled. l.mu is held.
 func (l *changeLimiter) wake(now time.Time) {
 	free := l.free(now)
 	for s := range l.waiting {
@@ -162,7 +162,7 @@ func (l *changeLimiter) wake(now time.Time) {
 		}
 		free--
 		delete(l.waiting, s)
-		l.engine.scheduleReconcile(s)
+		l.engine.reconciles.add(s)
 	}
 }
 

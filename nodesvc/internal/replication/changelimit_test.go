@@ -154,7 +154,7 @@ func slotWithoutPlaces(t *testing.T, replicas int) *slot {
 		limiter.mu.Unlock()
 		limiter.acquire(&slot{})
 	}
-	return n1.slot(7)
+	return n1.slots.get(7)
 }
 
 // proposesAtOnce has the primary carry out a step, and reports whether it made its proposal without waiting for a place.

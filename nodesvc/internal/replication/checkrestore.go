@@ -12,7 +12,7 @@ func (e *Engine) CheckRestore(number api.Slot, state io.Reader) error {
 	if err := e.states.checkState(number, state); err != nil {
 		return api.NewProblem(api.CodeInvalid, "%v", err)
 	}
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.status().State != Serving {

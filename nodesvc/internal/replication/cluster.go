@@ -110,17 +110,17 @@ func (e *Engine) ApplyConfigs(feed api.SlotFeed) {
 		e.options.Network.Follow(feed.Nodes)
 	}
 	for _, next := range feed.Slots {
-		if int(next.Slot) < len(e.slots) {
-			e.slot(next.Slot).applyConfig(next, position)
+		if int(next.Slot) < e.slots.count() {
+			e.slots.get(next.Slot).applyConfig(next, position)
 		}
 	}
 	c.nodesAhead.Store(false)
 	if !c.configured.Swap(true) {
-		e.lockEachSlot((*slot).notifyStatus)
+		e.slots.lockEach((*slot).notifyStatus)
 	}
 	registered, before := c.registeredAt.Load(), c.learnedUpTo.Swap(position)
 	if !sameNodes || before < registered && position >= registered {
-		e.forEachSlot(e.scheduleReconcile) // configurations that were not sent again are now known to be current
+		e.slots.each(e.reconciles.add) // configurations that were not sent again are now known to be current
 	}
 }
 
@@ -130,10 +130,10 @@ func (e *Engine) ApplyConfigs(feed api.SlotFeed) {
 func (e *Engine) Registered(cursor api.SlotCursor) {
 	c := &e.cluster
 	if c.registeredAt.CompareAndSwap(unregistered, positionOf(cursor)) {
-		e.lockEachSlot((*slot).reapplyConfig) // those that registering has made may have arrived before
+		e.slots.lockEach((*slot).reapplyConfig) // those that registering has made may have arrived before
 	}
 	if c.sessionGeneration.Swap(cursor.Generation) < cursor.Generation {
-		e.forEachSlot(e.scheduleReconcile) // state that was kept because it was not reported may be deleted now
+		e.slots.each(e.reconciles.add) // state that was kept because it was not reported may be deleted now
 	}
 }
 
@@ -145,7 +145,7 @@ func (e *Engine) EndGeneration(generation uint64) (adopted []api.SlotConfig) {
 	for old := e.cluster.floor.Load(); uint64(floor) > old && !e.cluster.floor.CompareAndSwap(old, uint64(floor)); {
 		old = e.cluster.floor.Load()
 	}
-	e.lockEachSlot(func(s *slot) {
+	e.slots.lockEach(func(s *slot) {
 		s.endGeneration(floor)
 		if last := s.log.meta.Config; last.Epoch <= floor && len(last.ISR) > 0 {
 			adopted = append(adopted, api.SlotConfig{Slot: s.number, Epoch: last.Epoch, Primary: last.Primary.Node, ISR: last.ISR})

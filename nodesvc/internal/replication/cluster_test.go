@@ -17,7 +17,7 @@ func TestConfigArrivesBeforeRegistration(t *testing.T) {
 		n1.Engine.cluster.registeredAt.Store(unregistered)
 		config := api.SlotConfig{Slot: 9, Epoch: 3, Primary: "n1", ISR: []api.Replica{n1.self}, Want: []api.NodeID{"n1"}}
 		cursor := api.SlotCursor{Generation: 1, Index: 900}
-		n1.slot(9).applyConfig(config, positionOf(cursor))
+		n1.slots.get(9).applyConfig(config, positionOf(cursor))
 		if n1.SlotStatus(9).State == Serving {
 			t.Fatal("it serves the slot before it is registered")
 		}

@@ -16,19 +16,19 @@ type commitNotifier struct {
 }
 
 func newCommitNotifier(engine *Engine) *commitNotifier {
-	return &commitNotifier{engine: engine, slots: newSlotSet(len(engine.slots))}
+	return &commitNotifier{engine: engine, slots: newSlotSet(engine.slots.count())}
 }
 
 func (c *commitNotifier) add(s *slot) {
 	c.slots.add(s.number)
-	c.engine.notifySoon()
+	c.engine.notifier.soon()
 }
 
 // send sends each replica one message.
 func (c *commitNotifier) send() {
 	messages := make(map[api.Replica]*Commits)
 	c.slots.take(func(number api.Slot) {
-		s := c.engine.slot(number)
+		s := c.engine.slots.get(number)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.primary != nil {
@@ -36,7 +36,7 @@ func (c *commitNotifier) send() {
 		}
 	})
 	for replica, message := range messages {
-		c.engine.send(replica.Node, *message)
+		c.engine.peers.send(replica.Node, *message)
 	}
 }
 
@@ -50,5 +50,17 @@ func (p *primary) collectCommits(messages map[api.Replica]*Commits) {
 			messages[replica] = &Commits{}
 		}
 		messages[replica].Slots = append(messages[replica].Slots, Commit{SlotEpoch: p.slotEpoch(), Seq: p.log.commit})
+	}
+}
+
+// onCommits handles the message of another node.
+func (c *commitNotifier) onCommits(from api.Replica, m Commits) {
+	for _, commit := range m.Slots {
+		if int(commit.Slot) < c.engine.slots.count() {
+			s := c.engine.slots.get(commit.Slot)
+			s.mu.Lock()
+			s.follower.onCommit(from, commit)
+			s.mu.Unlock()
+		}
 	}
 }

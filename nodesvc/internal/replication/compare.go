@@ -41,8 +41,8 @@ type comparison struct {
 // replaced. If keep names a node, the replica of that node is the sound one. Its errors are *api.Problem; not_owner says that this store
 // is not the primary.
 func (e *Engine) Compare(ctx context.Context, number api.Slot, keep api.NodeID, pace Pace) (result api.SlotCheck, err error) {
-	err = e.whileOpen(ctx, func(ctx context.Context) error {
-		c, err := e.slot(number).beginComparison(keep, pace)
+	err = e.copies.whileOpen(ctx, func(ctx context.Context) error {
+		c, err := e.slots.get(number).beginComparison(keep, pace)
 		if err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (s *slot) beginComparison(keep api.NodeID, pace Pace) (*comparison, error) 
 	}
 	s.check.running = c
 	for _, replica := range c.followers {
-		s.engine.send(replica.Node, c.request)
+		s.engine.peers.send(replica.Node, c.request)
 	}
 	return c, nil
 }
@@ -96,7 +96,7 @@ func (s *slot) checkComparable(keep api.NodeID) error {
 		return api.NewProblem(api.CodeInvalid, "node %s has no replica in sync of slot %d", keep, s.number).InField("keep")
 	}
 	for _, replica := range s.config.Others() {
-		_, connected := s.engine.peer(replica.Node)
+		_, connected := s.engine.peers.hello(replica.Node)
 		if !connected || !s.primary.replicas.follows(replica) {
 			return fmt.Errorf("node %s is not connected", replica.Node)
 		}

@@ -122,7 +122,7 @@ func TestOperatorDecides(t *testing.T) {
 func TestUnsoundPrimaryGivesNoCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, nodes := startReplicas(t, 1)
-		s := nodes[0].slot(7)
+		s := nodes[0].slots.get(7)
 		s.mu.Lock()
 		s.accept(unsound)
 		s.mu.Unlock()
@@ -172,7 +172,7 @@ func TestFullServiceYields(t *testing.T) {
 		n2.awaitServing(t, 7)
 		n2.put(t, 7, "a", "2")
 		n1.awaitValue(t, 7, "a", "2")
-		s := n2.slot(7)
+		s := n2.slots.get(7)
 		s.waitFor(t, "the primary to know why", func() bool { return s.primary.replicas.lacksRoom(n1.self) })
 		if moves := n2.Moves(); len(moves.Blocked) != 1 || moves.Blocked[0].Reason != diskNearlyFull {
 			t.Errorf("moves: %+v", moves)

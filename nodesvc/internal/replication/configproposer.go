@@ -152,5 +152,5 @@ func (s *slot) proposalDone() {
 		s.releaseChange()
 		s.releaseChange = nil
 	}
-	s.engine.scheduleReconcile(s)
+	s.engine.reconciles.add(s)
 }

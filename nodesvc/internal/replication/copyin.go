@@ -71,20 +71,20 @@ func (f *follower) onChunk(from api.Replica, m Chunk) {
 	e, in := f.engine, f.incoming
 	ack := ChunkAck{Slot: m.Slot, Copy: m.Copy} // as it is, it asks the sender to offer the copy again
 	if in == nil || in.from != from || in.offer.Copy != m.Copy || f.work == workReplacing {
-		e.send(from.Node, ack)
+		e.peers.send(from.Node, ack)
 		return
 	}
 	in.lastSeen = time.Now()
 	have, advanced, err := in.state.Receive(m.Frame)
 	switch {
 	case errors.Is(err, transfer.ErrOutOfStep) || errors.Is(err, transfer.ErrDamaged):
-		e.send(from.Node, ack)
+		e.peers.send(from.Node, ack)
 		return
 	case err != nil:
 		e.logger.Warn("cannot store a copy", "slot", m.Slot, "error", err)
 		f.dropIncoming()
 		ack.Refusal = "it cannot store the state: " + err.Error()
-		e.send(from.Node, ack)
+		e.peers.send(from.Node, ack)
 		return
 	}
 	e.count.bytesIn.Add(uint64(len(m.Frame)))
@@ -128,8 +128,8 @@ func (f *follower) replaceState(in *incomingCopy) {
 	} else {
 		e.count.copiesIn.Add(1)
 	}
-	e.send(in.from.Node, ack)
-	e.scheduleReconcile(s) // the slot may no longer be wanted here
+	e.peers.send(in.from.Node, ack)
+	e.reconciles.add(s) // the slot may no longer be wanted here
 }
 
 var errInSync = errors.New("the replica is in sync and keeps its state")

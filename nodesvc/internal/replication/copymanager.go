@@ -138,3 +138,15 @@ func (c *copyManager) close() {
 	c.mu.Unlock()
 	c.running.Wait()
 }
+
+// whileOpen calls f with a context that also ends at close, which waits for f.
+func (c *copyManager) whileOpen(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+	done := make(chan error, 1)
+	if !c.start(func() { done <- f(ctx) }) {
+		return errClosing
+	}
+	return <-done
+}

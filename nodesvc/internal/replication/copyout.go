@@ -73,7 +73,7 @@ func (s *slot) copyFinished(out *outgoingCopy, err error) {
 		r.block(err.Error(), time.Now())
 		p.engine.mover.copyFailed(p, r, time.Now())
 	}
-	s.engine.scheduleReconcile(s)
+	s.engine.reconciles.add(s)
 }
 
 // run makes the copy, over as many connections as it takes.
@@ -186,7 +186,7 @@ func (out *outgoingCopy) send() error {
 	}
 	discard(out.replies)
 	discard(out.restored)
-	if !e.send(out.to.Node, offer) {
+	if !e.peers.send(out.to.Node, offer) {
 		return errNoReply
 	}
 	reply, err := receiveWithin(out.ctx, out.replies, offerTimeout)

@@ -19,7 +19,7 @@ var (
 
 // Applied returns how far this store has applied the log of a slot. A record that is being applied counts.
 func (e *Engine) Applied(number api.Slot) api.LogPosition {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.applier.mu.Lock()
 	defer s.applier.mu.Unlock()
 	return api.LogPosition{Seq: uint64(s.applier.applied)}
@@ -34,7 +34,7 @@ func (e *Engine) CutLogs(positions map[api.Slot]api.LogPosition) map[api.Slot]er
 	failures := make(map[api.Slot]error)
 	var ready, unsaved []*slot
 	for number, at := range positions {
-		s := e.slot(number)
+		s := e.slots.get(number)
 		s.mu.Lock()
 		hasRecords, err := s.checkCut(at)
 		s.mu.Unlock()

@@ -1,15 +1,10 @@
 package replication
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"io"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 )
 
@@ -34,172 +29,12 @@ type partialService interface {
 // damageAccepter is a service that has to know before a damaged slot continues. The slot is locked during the call.
 type damageAccepter interface{ AcceptDamage(api.Slot) }
 
-// load creates the slots of which the store has anything, and finds out which of their records the service's state includes.
-func (e *Engine) load() error {
-	found, err := e.options.Log.Load()
-	if err != nil {
-		return err
-	}
-	for number := range found {
-		if int(number) >= len(e.slots) {
-			return fmt.Errorf("the log has slot %d, the ring has %d slots", number, len(e.slots))
-		}
-	}
-	for i := range e.slots {
-		number := api.Slot(i)
-		loaded, isInLog := found[number]
-		if !isInLog && !e.hasStateWithoutLog(number) {
-			continue
-		}
-		loaded.IsDamaged = loaded.IsDamaged || !isInLog
-		s, err := e.loadSlot(number, loaded)
-		if err != nil {
-			return fmt.Errorf("cannot load slot %d: %w", number, err)
-		}
-		e.slots[number].Store(s)
-		e.trimmer.add(s)
-	}
-	return nil
-}
-
-// getsSlotsBack reports whether there is a way for a damaged slot to become whole.
-func (e *Engine) getsSlotsBack() bool {
-	return e.options.ComparesLogs && !e.options.WithoutLog && !e.options.Volatile
-}
-
-func (e *Engine) hasStateWithoutLog(number api.Slot) bool {
-	durable, isDurable := e.options.Service.(Durable)
-	if !isDurable || !e.getsSlotsBack() {
-		return false
-	}
-	applied, err := durable.Applied(number)
-	return err == nil && applied > 0
-}
-
-// lacksAllState reports whether a service on disk has nothing. Its state may only be in another place, and a slot that counts as damaged
-// gives up the records that belong to it.
-func (e *Engine) lacksAllState() bool {
-	durable, isDurable := e.options.Service.(Durable)
-	for number := 0; isDurable && number < len(e.slots); number++ {
-		if applied, err := durable.Applied(api.Slot(number)); applied > 0 || err != nil {
-			return false
-		}
-	}
-	return isDurable
-}
-
-func (e *Engine) loadSlot(number api.Slot, found slotlog.LoadedSlot) (*slot, error) {
-	s, err := e.loadWhole(number, found)
-	if err == nil || errors.Is(err, ErrBroken) {
-		return s, err
-	}
-	if damage := slotlog.SetStateAside(e.options.Log, number); damage != nil {
-		e.damage, err = cmp.Or(e.damage, damage), damage
-		if _, isDurable := e.options.Service.(Durable); !isDurable {
-			s, err = e.loadWhole(number, found) // the log may still have all records
-		}
-	}
-	switch {
-	case !slotlog.IsDamaged(err):
-		return s, err
-	case !e.getsSlotsBack():
-		return nil, fmt.Errorf("%w; %w", err, scrub.ErrBeyondRepair)
-	case !found.IsDamaged && len(found.Config.ISR) == 1 && e.lacksAllState():
-		return nil, fmt.Errorf("%w; %w: the service has no state at all, and no other replica is in sync. Is its disk mounted?", err, scrub.ErrBeyondRepair)
-	case !found.IsDamaged || found.First == 0: // otherwise an earlier process or the log's repair has found it
-		e.damage = cmp.Or(e.damage, fmt.Errorf("slot %d: %w", number, err))
-	}
-	return e.loadDamaged(number, found)
-}
-
-func (e *Engine) loadWhole(number api.Slot, found slotlog.LoadedSlot) (*slot, error) {
-	if found.IsDamaged {
-		return nil, errNoLog
-	}
-	if err := e.checkPartial(number, found); err != nil {
-		return nil, err
-	}
-	s := newSlot(e, number, found)
-	err := s.applier.load(found)
-	if err == nil && found.HasState && e.options.ReadsStates {
-		err = e.options.Service.Snapshot(number, io.Discard)
-	}
-	return s, err
-}
-
-// checkPartial returns an error if the service has only a part of a slot. If the log still has all records, they are applied again instead.
-func (e *Engine) checkPartial(number api.Slot, found slotlog.LoadedSlot) error {
-	service, mayBePartial := e.options.Service.(partialService)
-	if !mayBePartial || !found.HasState {
-		return nil
-	}
-	isPartial, err := service.IsPartial(number)
-	switch {
-	case err != nil || !isPartial:
-		return err
-	case found.Base == 0 && found.First == 1:
-		return e.options.Service.Drop(number)
-	}
-	return cmp.Or(e.applyAcknowledged(number, found), errPartial)
-}
-
-// applyAcknowledged applies the records that a slot's state lacks, before the damaged slot gives up its log.
-func (e *Engine) applyAcknowledged(number api.Slot, found slotlog.LoadedSlot) error {
-	s := newSlot(e, number, found)
-	if err := s.applier.load(found); err != nil {
-		return err
-	}
-	last := min(found.Commit, found.Last)
-	if len(found.Config.ISR) == 1 && found.Config.InSync(e.options.Self) { // all of its records are committed
-		last = found.Last
-	}
-	for a := s.applier; a.applied < last; a.applied++ {
-		entries, err := e.options.Log.Read(number, a.applied+1, 1)
-		if err != nil || len(entries) == 0 {
-			return err
-		}
-		if _, err := a.applyOne(entries[0]); errors.Is(err, ErrBroken) { // other errors are the record's result
-			return err
-		}
-	}
-	return nil
-}
-
-// loadDamaged durably marks a slot as damaged, and lets its log begin after what is left of its state.
-func (e *Engine) loadDamaged(number api.Slot, found slotlog.LoadedSlot) (*slot, error) {
-	service, restoring, err := e.states.load(number)
-	if errors.Is(err, ErrBroken) || err != nil && !slotlog.IsDamaged(err) {
-		return nil, err
-	}
-	alarms, alarmsLost := e.states.alarms.Position(number)
-	at, meta := max(service, alarms.Applied), found.Meta
-	meta.Had = max(meta.Had, meta.Commit, meta.Base, at)
-	meta.IsDamaged, meta.HasState, meta.Base, meta.Digest, meta.Commit = true, true, at, 0, at
-	written := make(chan error, 1)
-	e.options.Log.Reset(number, meta, func(err error) { written <- err })
-	if err = <-written; err == nil && alarmsLost != nil {
-		err = e.states.alarms.Drop(number)
-	}
-	if err == nil && restoring > 0 {
-		err = e.options.Log.DropState(number)
-	}
-	if partial, ok := e.options.Service.(partialService); ok && err == nil {
-		err = partial.NoteDamage(number)
-	}
-	if err != nil { // without the mark in the log, the next position of the alarms would say that the service lacks no record
-		return nil, err
-	}
-	s := newSlot(e, number, slotlog.LoadedSlot{Meta: meta, First: at + 1, Last: at})
-	s.applier.applied, s.applier.alarms, s.log.commit = at, AlarmsPosition{Service: service}, at
-	return s, s.applier.advanceAlarms()
-}
-
 // Damage returns the first damage that Open has found in a slot, or nil. The engine keeps no files.
 func (e *Engine) Damage() (kept string, cause error) { return "", e.damage }
 
 // DamagedSlots returns the slots that this store does not have whole, in ascending order.
 func (e *Engine) DamagedSlots() (slots []api.Slot) {
-	e.lockEachSlot(func(s *slot) {
+	e.slots.lockEach(func(s *slot) {
 		if s.log.meta.IsDamaged {
 			slots = append(slots, s.number)
 		}

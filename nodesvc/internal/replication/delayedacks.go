@@ -25,13 +25,13 @@ type delayedAck struct {
 // add sends an acknowledgement after a delay.
 func (d *delayedAcks) add(delay time.Duration, to api.NodeID, ack ChunkAck) {
 	if delay <= 0 {
-		d.engine.send(to, ack)
+		d.engine.peers.send(to, ack)
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.acks = append(d.acks, delayedAck{time.Now().Add(delay), to, ack})
-	d.engine.notifySoon()
+	d.engine.notifier.soon()
 }
 
 // send sends those that are due.
@@ -39,10 +39,10 @@ func (d *delayedAcks) send(now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for len(d.acks) > 0 && !d.acks[0].due.After(now) {
-		d.engine.send(d.acks[0].to, d.acks[0].ChunkAck)
+		d.engine.peers.send(d.acks[0].to, d.acks[0].ChunkAck)
 		d.acks = d.acks[1:]
 	}
 	if len(d.acks) > 0 {
-		d.engine.notifySoon()
+		d.engine.notifier.soon()
 	}
 }

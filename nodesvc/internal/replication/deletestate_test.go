@@ -31,10 +31,10 @@ func TestStateIsKeptUntilReported(t *testing.T) {
 			})
 		}
 		sendConfig(5)
-		s := n1.slot(7)
+		s := n1.slots.get(7)
 		n1.receive(n2.self, Start{SlotEpoch: SlotEpoch{7, epoch}, Primary: n2.self, ISR: []api.Replica{n2.self}, History: []ownership.EpochStart{{Epoch: epoch, Start: 1}}})
 		for range 5 {
-			n1.scheduleReconcile(s)
+			n1.reconciles.add(s)
 			s.reconcile(time.Now())
 		}
 		if got := n1.service.get(7, "a"); got != "1" || n1.SlotStatus(7).State == Serving {

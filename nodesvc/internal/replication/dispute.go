@@ -31,7 +31,7 @@ func (f *follower) objectsTo(m Start, shared seq) bool {
 			"slot", s.number, "primary", m.Primary.Node, "committed", commit, "shared", shared)
 	}
 	f.dispute = dispute{kind: kind, epoch: m.Epoch}
-	f.engine.scheduleReconcile(s)
+	f.engine.reconciles.add(s)
 	return true
 }
 

@@ -19,7 +19,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,49 +28,37 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 )
 
-// Workers that may change the service's states at a time, at least, and the others. They may wait for the disk.
-const (
-	stateWorkersMin = 8
-	otherWorkers    = 4
-)
-
 // Engine keeps the slots of one store. Its methods are safe for concurrent use.
 type Engine struct {
-	options   Config
-	logger    *slog.Logger
-	states    *serviceStates
-	mover     mover
-	cluster   cluster
-	disk      diskSpace
-	leaving   atomic.Bool               // HandOverAll was called
-	delaysEnd atomic.Pointer[time.Time] // from then on, handovers wait for no HandoverDelay; nil: there is no such time
+	options    Config
+	logger     *slog.Logger
+	states     *serviceStates
+	mover      mover
+	cluster    cluster
+	disk       diskSpace
+	leaving    atomic.Bool // HandOverAll was called
+	delayLimit delayLimit
 
-	creating  sync.Mutex // held while a slot is created
-	slots     []atomic.Pointer[slot]
-	active    slotSet // see slotLock
-	following slotSet // the slots that have begun to rest as followers; see activatePreparing
-
-	work         *workQueue // slots whose log or replicas have advanced
-	stateChanges *workQueue // slots with records to apply, or with a state to delete
-	reconciles   *reconcileQueue
-	proposer     *configProposer
-	limits       changeLimits
-	confirms     *readConfirmer
-	stopping     *stoppingPeers
-	acked        *ackTimes
-	suspensions  suspensions
-	commits      *commitNotifier
-	notices      chan struct{} // holds one if notifyLoop has something to send
-	commitSaver  commitSaver
-	trimmer      *logTrimmer
-	archiving    *Archiving
-	copies       *copyManager
-	bulk         *bulkSender
-	paces        checkPaces
-	sizes        slotSizes
-	count        counters
-	latencies    latencies
-	damage       error // see Damage
+	slots       slotTable
+	peers       peers
+	workers     workers
+	reconciles  *reconcileQueue
+	proposer    *configProposer
+	limits      changeLimits
+	confirms    *readConfirmer
+	stopping    *stoppingPeers
+	commits     *commitNotifier
+	notifier    notifier
+	commitSaver commitSaver
+	trimmer     *logTrimmer
+	archiving   *Archiving
+	copies      *copyManager
+	bulk        *bulkSender
+	paces       checkPaces
+	sizes       slotSizes
+	count       counters
+	latencies   latencies
+	damage      error // see Damage
 
 	handoverTime movingAverage // for how long a slot was not served
 
@@ -87,15 +74,15 @@ type Engine struct {
 func Open(config Config) (*Engine, error) {
 	config = withDefaults(config)
 	e := &Engine{
-		options: config, logger: config.Logger, slots: make([]atomic.Pointer[slot], 1<<config.Bits),
+		options: config, logger: config.Logger,
 		states: &serviceStates{service: config.Service, alarms: config.Alarms, log: config.Log, volatile: config.Volatile, sizes: make([]atomic.Int64, 1<<config.Bits)},
 		mover:  managedMover{}, disk: diskSpace{log: config.Log, reserve: config.Reserve, isServiceFull: config.IsServiceFull},
-		work: newWorkQueue(1<<config.Bits, 0), stateChanges: newWorkQueue(1<<config.Bits, max(stateWorkersMin, 2*runtime.GOMAXPROCS(0))),
-		reconciles: newReconcileQueue(), stopping: newStoppingPeers(), acked: newAckTimes(),
-		active: newSlotSet(1 << config.Bits), following: newSlotSet(1 << config.Bits),
-		notices: make(chan struct{}, 1),
-		closing: make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config), paces: newCheckPaces(),
+		peers:   peers{network: config.Network, ackTimeout: config.AckTimeout, acked: newAckTimes()},
+		workers: newWorkers(1 << config.Bits), reconciles: newReconcileQueue(), stopping: newStoppingPeers(),
+		notifier: notifier{due: make(chan struct{}, 1)},
+		closing:  make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config), paces: newCheckPaces(),
 	}
+	e.slots = newSlotTable(1<<config.Bits, func(number api.Slot) *slot { return newSlot(e, number, slotlog.LoadedSlot{}) })
 	if config.WithoutLog {
 		e.mover = hooksMover{}
 	}
@@ -114,15 +101,32 @@ func Open(config Config) (*Engine, error) {
 	return e, nil
 }
 
+// load adds the slots of which the store has anything.
+func (e *Engine) load() error {
+	l := loader{options: e.options, states: e.states}
+	l.newSlot = func(number api.Slot, found slotlog.LoadedSlot) *slot { return newSlot(e, number, found) }
+	err := l.load(func(s *slot) {
+		e.slots.add(s)
+		e.trimmer.add(s)
+	})
+	e.damage = l.damage
+	return err
+}
+
 // start starts the engine's goroutines, which Close stops.
 func (e *Engine) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	e.stop = stop
-	for range e.stateChanges.busyMax + otherWorkers {
-		e.running.Go(e.workerLoop)
+	for range e.workers.count() {
+		e.running.Go(e.workers.run)
 	}
-	e.running.Go(func() { e.reconcileLoop(ctx) })
-	e.running.Go(func() { e.notifyLoop(ctx) })
+	e.running.Go(func() { e.reconciles.run(ctx, e.limits.wake) })
+	e.running.Go(func() {
+		e.notifier.run(ctx, func() {
+			e.commits.send()
+			e.copies.delayed.send(time.Now())
+		})
+	})
 	e.running.Go(func() { e.pulseLoop(ctx) })
 	e.running.Go(func() { e.maintenanceLoop(ctx) })
 	e.running.Go(func() { e.watchLog(ctx) })
@@ -134,71 +138,12 @@ func (e *Engine) start() {
 	}
 }
 
-// notifyLoop sends how far slots are committed, and the acknowledgements that are due: every commitInterval, while there are any.
-func (e *Engine) notifyLoop(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-e.notices:
-		}
-		time.Sleep(commitInterval)
-		e.commits.send()
-		e.copies.delayed.send(time.Now())
-	}
-}
-
-// notifySoon has notifyLoop do another round.
-func (e *Engine) notifySoon() { trySend(e.notices, struct{}{}) }
-
 func (e *Engine) watchLog(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-e.options.Log.Failed():
 		e.fail(fmt.Errorf("the log failed: %w", e.options.Log.Err()))
 	}
-}
-
-// slot returns a slot, which it creates if need be.
-func (e *Engine) slot(number api.Slot) *slot {
-	if s := e.slots[number].Load(); s != nil {
-		return s
-	}
-	e.creating.Lock()
-	defer e.creating.Unlock()
-	if s := e.slots[number].Load(); s != nil {
-		return s
-	}
-	s := newSlot(e, number, slotlog.LoadedSlot{})
-	e.slots[number].Store(s)
-	return s
-}
-
-// forEachSlot calls f with every slot that exists.
-func (e *Engine) forEachSlot(f func(*slot)) {
-	for i := range e.slots {
-		if s := e.slots[i].Load(); s != nil {
-			f(s)
-		}
-	}
-}
-
-// lockEachSlot calls f with every slot that exists while that is locked.
-func (e *Engine) lockEachSlot(f func(*slot)) {
-	e.forEachSlot(func(s *slot) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		f(s)
-	})
-}
-
-// readEachSlot is lockEachSlot for an f that changes nothing.
-func (e *Engine) readEachSlot(f func(*slot)) {
-	e.forEachSlot(func(s *slot) {
-		s.mu.lockToRead()
-		defer s.mu.Unlock()
-		f(s)
-	})
 }
 
 // fail records that the engine has failed. It does not recover: the node must stop.
@@ -221,9 +166,8 @@ func (e *Engine) Close() error {
 		e.stop()
 		e.proposer.close()
 		e.copies.close()
-		e.forEachSlot((*slot).close)
-		e.work.close()
-		e.stateChanges.close()
+		e.slots.each((*slot).close)
+		e.workers.close()
 		e.running.Wait()
 	})
 	return e.Err()

@@ -50,7 +50,7 @@ func (f *follower) isOutdated(epoch api.Epoch) bool {
 // sendStale rejects a message of an epoch that has passed.
 func (f *follower) sendStale(to api.Replica) {
 	f.engine.count.epochsRefused.Add(1)
-	f.engine.send(to.Node, Stale{f.slotEpoch()})
+	f.engine.peers.send(to.Node, Stale{f.slotEpoch()})
 }
 
 func (f *follower) slotEpoch() SlotEpoch {
@@ -92,7 +92,7 @@ func (f *follower) onStart(from api.Replica, m Start) {
 		f.log.followEpoch(next, m.History, shared)
 		f.log.learnCommit(m.Commit)
 	}
-	f.engine.scheduleWork(s)
+	f.engine.workers.add(s)
 }
 
 // onAppend appends the records that follow this store's last one, and learns how far the primary has committed.
@@ -133,13 +133,13 @@ func (f *follower) sendAcks() {
 	if !f.answered && f.log.meta.AckedEpoch == f.log.meta.AdoptedEpoch {
 		f.answered, f.ackedSeq, f.ackedFull = true, f.log.durable, false
 		f.reportPreparing() // first: the answer may get this store the slot
-		f.engine.send(f.following.Node, Started{
+		f.engine.peers.send(f.following.Node, Started{
 			SlotEpoch: f.slotEpoch(), Last: f.log.durable, Need: !f.logsAgree, Digest: f.durableDigest(),
 		})
 	}
 	if full := f.engine.disk.isFull(); f.logsAgree && f.answered && (f.log.durable > f.ackedSeq || full != f.ackedFull) {
 		f.ackedSeq, f.ackedFull = f.log.durable, full
-		f.engine.send(f.following.Node, Ack{SlotEpoch: f.slotEpoch(), Seq: f.log.durable, Digest: f.durableDigest(), Full: full})
+		f.engine.peers.send(f.following.Node, Ack{SlotEpoch: f.slotEpoch(), Seq: f.log.durable, Digest: f.durableDigest(), Full: full})
 	}
 }
 

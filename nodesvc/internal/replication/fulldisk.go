@@ -25,6 +25,9 @@ type diskSpace struct {
 // isFull reports whether writes are refused, as of the last update.
 func (d *diskSpace) isFull() bool { return d.full.Load() }
 
+// hasNoRoom reports whether a disk of the node or of its service is nearly full.
+func (d *diskSpace) hasNoRoom() bool { return d.isFull() || d.serviceFull.Load() }
+
 // update checks the disks. It reports whether one has become full, or has room again.
 func (d *diskSpace) update() (changed bool) {
 	full, serviceFull := !d.fits(0), d.isServiceFull != nil && d.isServiceFull()
@@ -48,13 +51,13 @@ func (d *diskSpace) hasFree(bytes uint64) bool {
 
 // HasFullDisk reports whether this store is the primary of a slot, and refuses its ordinary writes for lack of space.
 func (e *Engine) HasFullDisk(number api.Slot) bool {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.primary != nil && s.primary.hasFullDisk()
 }
 
-func (p *primary) hasFullDisk() bool { return p.engine.hasNoRoom() || p.isAnyFull() }
+func (p *primary) hasFullDisk() bool { return p.engine.disk.hasNoRoom() || p.isAnyFull() }
 
 // borrowShare: all primaries together borrow at most a quarter of a follower's reserve, because they do not know how much it has left.
 const borrowShare = 4

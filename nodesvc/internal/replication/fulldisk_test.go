@@ -20,9 +20,9 @@ func TestWritesResumeWhenReplicaHasSpaceAgain(t *testing.T) {
 		n1, n2 := nodes[0], nodes[1]
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", "1")
-		s := n1.slot(7)
+		s := n1.slots.get(7)
 		n2.disk.full.Store(true) // maintenance will find that it is not
-		n2.scheduleWork(n2.slot(7))
+		n2.workers.add(n2.slots.get(7))
 		s.waitFor(t, "the primary to learn that the disk is full", func() bool { return s.primary.isAnyFull() })
 		s.waitFor(t, "the primary to learn that the disk has space", func() bool { return !s.primary.isAnyFull() })
 		n1.put(t, 7, "a", "2")
@@ -72,7 +72,7 @@ func TestFullDiskOfNodeThatIsDown(t *testing.T) {
 			if isDownFirst {
 				tc.markDown(n2)
 			}
-			s := n1.slot(7)
+			s := n1.slots.get(7)
 			s.mu.Lock()
 			ack := Ack{SlotEpoch: s.primary.slotEpoch(), Seq: s.log.last, Digest: s.log.tip, Full: true}
 			s.mu.Unlock()
@@ -97,7 +97,7 @@ func TestFullDiskFollowsOnlyInSync(t *testing.T) {
 		n1, n2 := nodes[0], nodes[1]
 		tc.want(7, "n1")
 		n1.put(t, 7, "a", "1")
-		s := n2.slot(7)
+		s := n2.slots.get(7)
 		f := func(name string, epoch api.Epoch, want bool, isr ...api.Replica) {
 			t.Helper()
 			n2.disk.full.Store(true) // maintenance will find that it is not
@@ -121,7 +121,7 @@ func TestFullDiskBlocksReplicaThatCatchesUp(t *testing.T) {
 		n1 := startNodes(tc, 1)[0]
 		tc.want(7, "n1")
 		n1.put(t, 7, "a", "1")
-		s, to := n1.slot(7), api.Replica{Node: "n9", Store: storeID("n9")}
+		s, to := n1.slots.get(7), api.Replica{Node: "n9", Store: storeID("n9")}
 		s.mu.Lock()
 		s.primary.replicas.get(to)
 		tip, epoch := s.log.tip, s.primary.epoch
@@ -145,7 +145,7 @@ func TestFullDiskBlocksReplicaThatCatchesUp(t *testing.T) {
 func TestBorrowingHasLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, nodes := startReplicas(t, 2)
-		n1, s := nodes[0], nodes[0].slot(7)
+		n1, s := nodes[0], nodes[0].slots.get(7)
 		time.Sleep(2 * maintenanceInterval)
 		synctest.Wait() // maintenance would find that the disk is not full
 		s.mu.Lock()
@@ -178,7 +178,7 @@ func TestSlotsBorrowTogether(t *testing.T) {
 		n1.disk.reserve = 200 * borrowShare
 		f := func(number api.Slot, size int64, want bool) {
 			t.Helper()
-			s := n1.slot(number)
+			s := n1.slots.get(number)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if got := s.borrow(size); got != want {

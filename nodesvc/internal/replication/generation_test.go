@@ -57,7 +57,7 @@ func TestEndGeneration(t *testing.T) {
 			t.Error("it reads in the former generation")
 		}
 		n2.EndGeneration(2)
-		if n2.slot(7).isAtEpoch(last.Epoch) {
+		if n2.slots.get(7).isAtEpoch(last.Epoch) {
 			t.Error("a replica confirms an epoch of the former generation")
 		}
 		for _, n := range []*testNode{n2, n3} {

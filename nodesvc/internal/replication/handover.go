@@ -63,7 +63,7 @@ func (p *primary) startHandover(to api.Replica, now time.Time) {
 	}
 	p.handover = &handover{to: to, forced: s.retry.failures >= forceAfterFailures, began: now, release: release}
 	s.notifyStatus()
-	p.engine.scheduleReconcile(s)
+	p.engine.reconciles.add(s)
 }
 
 // endHandover ends the handover. If this store is still primary, it serves requests again.
@@ -94,7 +94,7 @@ func (p *primary) advanceHandover(now time.Time) {
 	isReady := (p.opsInProgress == 0 || h.forced) && p.replicas.follows(h.to)
 	if isReady && ownership.MaySeal(s.config, h.to, p.pending, p.log.last, p.log.commit, p.replicas.acked) {
 		h.state, h.sealedAt = handoverSealed, now
-		p.engine.send(h.to.Node, Seal{SlotEpoch: p.slotEpoch(), Last: p.log.last, Leaving: p.engine.leaving.Load()})
+		p.engine.peers.send(h.to.Node, Seal{SlotEpoch: p.slotEpoch(), Last: p.log.last, Leaving: p.engine.leaving.Load()})
 		return
 	}
 	if now.Sub(h.began) < p.engine.options.DrainTimeout || h.state == handoverCopied && !p.replicaStatus(h.to, now).Silent {

@@ -19,7 +19,7 @@ func TestHandoverWaitsForStart(t *testing.T) {
 		n1, n2 := nodes[0], nodes[1].self
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", "1")
-		s := n1.slot(7)
+		s := n1.slots.get(7)
 		handsOver := func(started bool) bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -50,7 +50,7 @@ func TestStoppingNodeWaitsForStart(t *testing.T) {
 		n1, n2 := nodes[0], nodes[1].self
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", "1")
-		s := n1.slot(7)
+		s := n1.slots.get(7)
 		s.mu.Lock()
 		s.primary.replicas.get(n2).started = false
 		_, found := s.primary.pickSuccessor()
@@ -123,7 +123,7 @@ func TestIdleHold(t *testing.T) {
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", "1")
 		err := n1.HoldIdle(t.Context(), 7, func(held context.Context) {
-			s := n1.slot(7)
+			s := n1.slots.get(7)
 			s.mu.Lock()
 			if s.primary.isInUse() || !s.isQuiet(time.Now().Add(time.Hour), 0) {
 				t.Error("the slot counts as in use")

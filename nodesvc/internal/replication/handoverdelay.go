@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -28,7 +29,7 @@ type handoverDelays struct {
 
 // DelayHandover waits until this store serves a slot and is not about to hand it over, and begins a delay.
 func (e *Engine) DelayHandover(ctx context.Context, number api.Slot) (*HandoverDelay, error) {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	for {
 		s.mu.Lock()
 		status := s.status()
@@ -99,7 +100,7 @@ func (p *primary) awaitsDelays(now time.Time) bool {
 	if d.count > 0 || now.Before(d.nearUntil) {
 		d.nearUntil = now.Add(alarmsStopTime)
 	}
-	if last := p.engine.delaysEnd.Load(); last != nil && now.After(*last) {
+	if p.engine.delayLimit.hasPassed(now) {
 		return false
 	}
 	return d.count > 0 && now.Sub(d.noticedAt) < HandoverDelayMax
@@ -112,10 +113,20 @@ func (d *handoverDelays) stayNear(h *handover, now time.Time) {
 	}
 }
 
-// limitDelays leaves a third of the time of a node that stops to the handovers themselves.
-func (e *Engine) limitDelays(ctx context.Context) {
+// delayLimit is the time from which the handovers of a node that stops wait for no HandoverDelay.
+type delayLimit struct {
+	end atomic.Pointer[time.Time] // nil: there is no such time
+}
+
+func (l *delayLimit) hasPassed(now time.Time) bool {
+	last := l.end.Load()
+	return last != nil && now.After(*last)
+}
+
+// set leaves a third of the time of a node that stops to the handovers themselves.
+func (l *delayLimit) set(ctx context.Context) {
 	if deadline, bounded := ctx.Deadline(); bounded {
 		last := deadline.Add(-time.Until(deadline) / 3)
-		e.delaysEnd.Store(&last)
+		l.end.Store(&last)
 	}
 }

@@ -92,7 +92,7 @@ func TestDelaysAreNotAwaitedWithoutEnd(t *testing.T) {
 		if stopWithin > 0 {
 			ctx, cancel := context.WithDeadline(t.Context(), begun.Add(stopWithin))
 			defer cancel()
-			p.engine.limitDelays(ctx)
+			p.engine.delayLimit.set(ctx)
 		}
 		p.beginDelay()
 		if !p.awaitsDelays(begun) || !p.awaitsDelays(begun.Add(want-time.Second)) || p.awaitsDelays(begun.Add(want+10*time.Second)) {

@@ -63,7 +63,7 @@ func (s *slot) dryRunDone(to api.Replica, err error) {
 	} else {
 		r.block(err.Error(), now)
 	}
-	s.engine.scheduleReconcile(s)
+	s.engine.reconciles.add(s)
 }
 
 // advance copies the slot once no operation is in progress, and adds the other store to the in-sync set. From then on the

@@ -156,7 +156,7 @@ func TestAbortAfterCopyWaitsForNewEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tc, n1, _ := newHooksCluster(t)
 		defer tc.stopAll()
-		s, to := n1.slot(7), api.Replica{Node: "n9", Store: storeID("n9")}
+		s, to := n1.slots.get(7), api.Replica{Node: "n9", Store: storeID("n9")}
 		s.mu.Lock()
 		epoch := s.primary.epoch
 		s.primary.handover = &handover{to: to, release: n1.limits.handovers.acquire(s), state: handoverCopied}

@@ -91,7 +91,7 @@ func (t *logTrimmer) due(now time.Time) (active, quiet []*slot) {
 
 // largerThan returns the slots whose logs are larger than their share of a number of bytes.
 func (t *logTrimmer) largerThan(slots []*slot, bytes uint64) (large []*slot) {
-	share := int64(bytes / uint64(len(t.engine.slots)))
+	share := int64(bytes / uint64(t.engine.slots.count()))
 	for _, s := range slots {
 		if t.engine.options.Log.Size(s.number) > share {
 			large = append(large, s)

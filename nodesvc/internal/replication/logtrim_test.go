@@ -34,7 +34,7 @@ func TestQuietLogIsTrimmed(t *testing.T) {
 		f := func(after time.Duration, trimmed bool) {
 			t.Helper()
 			// An update returns before the worker that has applied it tells the trimmer.
-			wait.For(t, "the workers", func() bool { return !n1.slot(7).isBeingProcessed() })
+			wait.For(t, "the workers", func() bool { return !n1.slots.get(7).isBeingProcessed() })
 			if err := n1.trimmer.run(time.Now().Add(after)); err != nil {
 				t.Fatal(err)
 			}

@@ -31,7 +31,7 @@ func (e *Engine) pulseLoop(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		e.suspensions.running(time.Now()) // the time of the tick is from before a suspension
+		e.peers.suspensions.running(time.Now()) // the time of the tick is from before a suspension
 		if pulses%int(paceInterval/pulseInterval) == 0 {
 			e.limits.pace.adjust()
 		}
@@ -55,19 +55,19 @@ func (e *Engine) maintenanceLoop(ctx context.Context) {
 			}
 			if e.disk.update() {
 				// Reports it to the primaries: while they refuse writes they receive no other acknowledgement.
-				e.forEachSlot(e.scheduleWork)
-				e.forEachSlot(e.scheduleReconcile)
-				e.activateAll()
+				e.slots.each(e.workers.add)
+				e.slots.each(e.reconciles.add)
+				e.slots.activateAll()
 			}
 			p99 := e.latencies.p99()
 			e.copies.sendRate.AdjustRate(p99, e.copies.sent.Swap(false))
 			e.limits.pace.learn(p99)
 			e.reconcileStopped()
-			e.activatePreparing()
+			e.slots.activatePreparing(e.states.isPreparing)
 			if ticks%ticksPerFullVisit == 0 {
-				e.activateAll()
+				e.slots.activateAll()
 			}
-			e.forActiveSlots(func(s *slot) { s.maintain(now) })
+			e.slots.eachActive(func(s *slot) { s.maintain(now) })
 		}
 	}
 }
@@ -78,7 +78,7 @@ func (s *slot) maintain(now time.Time) {
 	defer s.mu.Unlock()
 	s.repay()
 	if s.isUnfinished() {
-		s.engine.scheduleReconcile(s)
+		s.engine.reconciles.add(s)
 	}
 	s.follower.expireIncoming(now)
 	if s.follower.answered {

@@ -41,8 +41,8 @@ func (managedMover) join(p *primary, replica api.Replica, now time.Time) {
 	if r := p.replicas.get(replica); r.acked < p.log.last {
 		r.owesSince = now
 	}
-	p.engine.scheduleWork(p.slot)
-	p.engine.scheduleReconcile(p.slot)
+	p.engine.workers.add(p.slot)
+	p.engine.reconciles.add(p.slot)
 }
 
 // advanceOpening takes replicas that do not answer out of the in-sync set: the slot opens once all others have

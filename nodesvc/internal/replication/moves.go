@@ -38,7 +38,7 @@ func (e *Engine) Moves() api.Moves {
 	moves := api.Moves{BytesDone: e.count.bytesOut.Load() + e.count.caughtUp.Load()}
 	now := time.Now()
 	var copies []copyLeft
-	e.readActiveSlots(func(s *slot) {
+	e.slots.readActive(func(s *slot) {
 		if left := s.addMoves(&moves, now); left.replicas > 0 {
 			copies = append(copies, left)
 		}

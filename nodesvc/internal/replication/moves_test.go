@@ -54,7 +54,7 @@ func TestMovesOfManySlots(t *testing.T) {
 			tc.want(number, "n1")
 			n1.put(t, number, "a", strings.Repeat("x", 1000))
 			for range 4 { // as if there were more slots than sizesMax
-				copies = append(copies, copyLeft{slot: n1.slot(number), replicas: 1})
+				copies = append(copies, copyLeft{slot: n1.slots.get(number), replicas: 1})
 			}
 		}
 		var sizes slotSizes
@@ -73,7 +73,7 @@ func TestSizeOfTrimmedSlot(t *testing.T) {
 		n1 := startNodes(tc, 2)[0]
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", strings.Repeat("x", 10_000))
-		s := n1.slot(7)
+		s := n1.slots.get(7)
 		if _, err := s.applier.save(); err != nil {
 			t.Fatal(err)
 		}

@@ -9,8 +9,8 @@ import "github.com/stead-io/stead/api"
 const stillPreparing = "its service is preparing for the slot"
 
 // isPreparing reports whether the service still needs time before it can serve a slot.
-func (e *Engine) isPreparing(number api.Slot) bool {
-	preparer, ok := e.options.Service.(Preparer)
+func (s *serviceStates) isPreparing(number api.Slot) bool {
+	preparer, ok := s.service.(Preparer)
 	return ok && !preparer.IsPrepared(number)
 }
 
@@ -20,9 +20,9 @@ func (f *follower) reportPreparing() {
 		return
 	}
 	f.reportRoom()
-	if now := f.engine.isPreparing(f.slot.number) || f.noRoom; now != f.preparing {
+	if now := f.engine.states.isPreparing(f.slot.number) || f.noRoom; now != f.preparing {
 		f.preparing = now
-		f.engine.send(f.following.Node, Preparing{SlotEpoch: f.slotEpoch(), Preparing: now})
+		f.engine.peers.send(f.following.Node, Preparing{SlotEpoch: f.slotEpoch(), Preparing: now})
 	}
 }
 
@@ -30,7 +30,7 @@ func (f *follower) reportPreparing() {
 func (p *primary) onPreparing(from api.Replica, m Preparing) {
 	if r := p.replicas[from]; r != nil {
 		r.preparing = m.Preparing
-		p.engine.scheduleReconcile(p.slot)
+		p.engine.reconciles.add(p.slot)
 	}
 }
 

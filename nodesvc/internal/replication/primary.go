@@ -155,9 +155,9 @@ func (p *primary) openSlot() {
 	s := p.slot
 	p.open = true
 	s.notifyStatus()
-	p.engine.scheduleReconcile(s)
+	p.engine.reconciles.add(s)
 	if seal := s.follower.seal; seal != nil {
-		p.engine.send(seal.from, Opened{SlotEpoch: p.slotEpoch(), ISR: s.config.ISR})
+		p.engine.peers.send(seal.from, Opened{SlotEpoch: p.slotEpoch(), ISR: s.config.ISR})
 		s.follower.seal = nil
 	}
 	p.abortPartialRestore()

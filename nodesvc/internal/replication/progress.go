@@ -168,20 +168,20 @@ func (p *primary) onStarted(from api.Replica, m Started) {
 		r.owesSince = time.Time{}
 	}
 	p.resetAcked(r)
-	p.engine.scheduleWork(p.slot)
-	p.engine.scheduleReconcile(p.slot)
+	p.engine.workers.add(p.slot)
+	p.engine.reconciles.add(p.slot)
 }
 
 // onAck handles a replica's report of how far its disk has the log.
 func (p *primary) onAck(from api.Replica, m Ack) {
 	if r := p.replicas[from]; r != nil {
 		p.recordAck(r, m.Seq, m.Digest, m.Full)
-		p.engine.acked.add(from.Node, time.Now())
+		p.engine.peers.acked.add(from.Node, time.Now())
 		p.engine.bulk.onAck(from.Node)
 		p.slot.advance()
 		p.slot.scheduleApply()
 		if !p.slot.config.InSync(from) || m.Full {
-			p.engine.scheduleReconcile(p.slot) // it may be able to join now, or have to leave
+			p.engine.reconciles.add(p.slot) // it may be able to join now, or have to leave
 		}
 	}
 }
@@ -217,7 +217,7 @@ func (p *primary) resetAcked(r *progress) {
 // replicaStatus is how a replica looks now, for ownership.Next.
 func (p *primary) replicaStatus(replica api.Replica, now time.Time) ownership.ReplicaStatus {
 	e := p.engine
-	hello, connected := e.peer(replica.Node)
+	hello, connected := e.peers.hello(replica.Node)
 	is := ownership.ReplicaStatus{
 		Up:      p.slot.isSelf(replica) || connected && hello.Store == replica.Store && e.cluster.isUp(replica),
 		Leaving: connected && e.stopping.contains(replica.Node, hello.Nonce),
@@ -233,7 +233,7 @@ func (p *primary) replicaStatus(replica api.Replica, now time.Time) ownership.Re
 	is.Silent = r.hasLost || r.state == stateCopy && p.slot.config.InSync(replica) ||
 		r.full && e.cluster.hasFailed(replica.Node) || // it still responds, but no write succeeds while it is in sync
 		!connected && (e.cluster.hasFailed(replica.Node) || p.goesOnWithout(r)) ||
-		p.isSilent(r, now) || e.isSilent(replica.Node, e.confirms.oldestPending(replica.Node), now)
+		p.isSilent(r, now) || e.peers.isSilent(replica.Node, e.confirms.oldestPending(replica.Node), now)
 	return is
 }
 

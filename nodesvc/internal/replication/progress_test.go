@@ -17,7 +17,7 @@ func TestReplicaDoesNotJoinDuringItsCopy(t *testing.T) {
 		n1 := startNodes(tc, 1)[0]
 		tc.want(7, "n1")
 		n1.put(t, 7, "a", "1")
-		s, to := n1.slot(7), api.Replica{Node: "n9", Store: storeID("n9")}
+		s, to := n1.slots.get(7), api.Replica{Node: "n9", Store: storeID("n9")}
 		s.mu.Lock()
 		r := s.primary.replicas.get(to)
 		r.copy = &outgoingCopy{to: to, cancel: func() {}}

@@ -21,7 +21,7 @@ const (
 // it is, confirmed in the same way; other errors are *api.Problem.
 func (e *Engine) Read(ctx context.Context, number api.Slot, read func() error, local bool) error {
 	defer e.countLatency(time.Now())
-	op, err := e.slot(number).beginOp(ctx)
+	op, err := e.slots.get(number).beginOp(ctx)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (e *Engine) HoldIdle(ctx context.Context, number api.Slot, during func(cont
 
 // BeginHold is Hold as a value: it returns the context of the hold, and a function that ends it.
 func (e *Engine) BeginHold(ctx context.Context, number api.Slot) (held context.Context, end func(), err error) {
-	op, err := e.slot(number).beginOp(ctx)
+	op, err := e.slots.get(number).beginOp(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -82,7 +82,7 @@ func (e *Engine) BeginHold(ctx context.Context, number api.Slot) (held context.C
 }
 
 func (e *Engine) hold(ctx context.Context, number api.Slot, during func(context.Context), idle bool) error {
-	op, err := e.slot(number).beginOp(ctx)
+	op, err := e.slots.get(number).beginOp(ctx)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (o *slotOp) awaitConfirmed(ctx context.Context, round *confirmRound, outcom
 			case <-s.engine.closing:
 				return api.NewProblem(api.CodeDraining, "the node is leaving")
 			case <-time.After(confirmDelay):
-				s.engine.scheduleReconcile(s)
+				s.engine.reconciles.add(s)
 			}
 		}
 		round = o.askReplicas()

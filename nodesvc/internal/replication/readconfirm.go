@@ -89,7 +89,7 @@ func newReadConfirmer(engine *Engine) *readConfirmer {
 
 // ask asks a replica whether it still is in an epoch of a slot.
 func (c *readConfirmer) ask(replica api.Replica, slot SlotEpoch) confirmation {
-	if hello, connected := c.engine.peer(replica.Node); !connected || hello.Store != replica.Store {
+	if hello, connected := c.engine.peers.hello(replica.Node); !connected || hello.Store != replica.Store {
 		return confirmation{replica: replica}
 	}
 	c.mu.Lock()
@@ -129,7 +129,7 @@ func (c *readConfirmer) sendNext(to api.NodeID, p *peerRequests) {
 	c.lastID++
 	p.inFlight[c.lastID] = batch
 	batch.sentAt = time.Now()
-	if !c.engine.send(to, Confirm{ID: c.lastID, Slots: batch.slots}) {
+	if !c.engine.peers.send(to, Confirm{ID: c.lastID, Slots: batch.slots}) {
 		delete(p.inFlight, c.lastID)
 		batch.fail()
 	}
@@ -187,15 +187,15 @@ func (c *readConfirmer) oldestPending(node api.NodeID) (sentAt time.Time) {
 }
 
 // onConfirm answers whether this store still is in the epochs that a primary asks about.
-func (e *Engine) onConfirm(from api.NodeID, m Confirm) {
+func (c *readConfirmer) onConfirm(from api.NodeID, m Confirm) {
 	var refused []uint16
 	for i, asked := range m.Slots {
-		if !e.slot(asked.Slot).isAtEpoch(asked.Epoch) {
+		if !c.engine.slots.get(asked.Slot).isAtEpoch(asked.Epoch) {
 			refused = append(refused, uint16(i))
 		}
 	}
-	e.count.epochsRefused.Add(uint64(len(refused)))
-	e.send(from, Confirmed{ID: m.ID, Refused: refused})
+	c.engine.count.epochsRefused.Add(uint64(len(refused)))
+	c.engine.peers.send(from, Confirmed{ID: m.ID, Refused: refused})
 }
 
 func (s *slot) isAtEpoch(epoch api.Epoch) bool {

@@ -5,25 +5,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 )
 
-// smallMessageSize is how many bytes an Ack needs, and the head of an Append.
-const smallMessageSize = 64
-
-// peer returns what a node said of itself on the present connection; connected is false if there is none.
-func (e *Engine) peer(node api.NodeID) (hello peer.Hello, connected bool) {
-	if e.options.Network == nil {
-		return peer.Hello{}, false
-	}
-	return e.options.Network.Peer(node)
-}
-
-// send queues a message for a node, and returns false if the node is not connected. It never blocks.
-func (e *Engine) send(to api.NodeID, m message) bool {
-	if e.options.Network == nil {
-		return false
-	}
-	return e.options.Network.Send(to, m.kind(), m.append(make([]byte, 0, smallMessageSize))) == nil
-}
-
 func replicaOf(hello peer.Hello) api.Replica {
 	return api.Replica{Node: hello.Node, Store: hello.Store}
 }
@@ -31,11 +12,11 @@ func replicaOf(hello peer.Hello) api.Replica {
 // Connected is called when a node has connected. With Disconnected and Receive it implements peer.Handler.
 func (e *Engine) Connected(from peer.Hello) {
 	replica := replicaOf(from)
-	e.lockEachSlot(func(s *slot) {
+	e.slots.lockEach(func(s *slot) {
 		if s.primary != nil {
 			s.primary.peerConnected(replica)
 			if s.isWanted(replica.Node) {
-				e.scheduleReconcile(s)
+				e.reconciles.add(s)
 			}
 		}
 	})
@@ -46,7 +27,7 @@ func (e *Engine) Disconnected(from peer.Hello) {
 	replica := replicaOf(from)
 	e.confirms.failPeer(from.Node)
 	e.copies.failPeer(from.Node)
-	e.lockEachSlot(func(s *slot) {
+	e.slots.lockEach(func(s *slot) {
 		if s.primary != nil {
 			s.primary.peerDisconnected(replica)
 		}
@@ -74,7 +55,7 @@ func (e *Engine) handle(from api.Replica, kind uint8, body []byte) error {
 	case kindStale:
 		return handleSlotMessage(e, body, func(s *slot, _ Stale) {
 			e.count.epochsRefused.Add(1)
-			e.scheduleReconcile(s) // the control plane will say which epoch is higher
+			e.reconciles.add(s) // the control plane will say which epoch is higher
 		})
 	case kindSeal:
 		return handleSlotMessage(e, body, func(s *slot, m Seal) { s.follower.onSeal(from, m) })
@@ -83,15 +64,15 @@ func (e *Engine) handle(from api.Replica, kind uint8, body []byte) error {
 	case kindPreparing:
 		return handleReply(e, body, func(p *primary, m Preparing) { p.onPreparing(from, m) })
 	case kindCommits:
-		return handleMessage(body, func(m Commits) { e.onCommits(from, m) })
+		return handleMessage(body, func(m Commits) { e.commits.onCommits(from, m) })
 	case kindConfirm:
-		return handleMessage(body, func(m Confirm) { e.onConfirm(from.Node, m) })
+		return handleMessage(body, func(m Confirm) { e.confirms.onConfirm(from.Node, m) })
 	case kindConfirmed:
 		return handleMessage(body, func(m Confirmed) { e.confirms.onConfirmed(from.Node, m) })
 	case kindOffer:
 		return handleSlotMessage(e, body, func(s *slot, m Offer) {
 			have, refusal := s.follower.onOffer(from, m)
-			e.send(from.Node, OfferReply{Slot: m.Slot, Copy: m.Copy, Cursor: have.Cursor, Whole: have.Done, Refusal: refusal})
+			e.peers.send(from.Node, OfferReply{Slot: m.Slot, Copy: m.Copy, Cursor: have.Cursor, Whole: have.Done, Refusal: refusal})
 		})
 	case kindOfferReply:
 		return handleMessage(body, func(m OfferReply) {
@@ -105,17 +86,6 @@ func (e *Engine) handle(from api.Replica, kind uint8, body []byte) error {
 		})
 	default:
 		return e.handleCheck(from, kind, body)
-	}
-}
-
-func (e *Engine) onCommits(from api.Replica, m Commits) {
-	for _, commit := range m.Slots {
-		if int(commit.Slot) < len(e.slots) {
-			s := e.slot(commit.Slot)
-			s.mu.Lock()
-			s.follower.onCommit(from, commit)
-			s.mu.Unlock()
-		}
 	}
 }
 
@@ -135,10 +105,10 @@ func handleSlotMessage[M slotMessage, P interface {
 		return err
 	}
 	number := m.about().Slot
-	if int(number) >= len(e.slots) {
+	if int(number) >= e.slots.count() {
 		return errMalformed
 	}
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(s, m)

@@ -52,12 +52,9 @@ func (q *reconcileQueue) drain(tick bool) map[*slot]bool {
 	return due
 }
 
-// scheduleReconcile queues a slot for reconcileLoop.
-func (e *Engine) scheduleReconcile(s *slot) { e.reconciles.add(s) }
-
-// reconcileLoop brings slots to the nodes where they are wanted, one step at a time, until the engine closes. It ticks only while slots
+// run brings slots to the nodes where they are wanted, one step at a time, until the engine closes. It ticks only while slots
 // change.
-func (e *Engine) reconcileLoop(ctx context.Context) {
+func (q *reconcileQueue) run(ctx context.Context, onTick func()) {
 	var tick <-chan time.Time
 	for {
 		ticked := false
@@ -66,13 +63,13 @@ func (e *Engine) reconcileLoop(ctx context.Context) {
 			return
 		case <-tick:
 			ticked, tick = true, nil
-			e.limits.wake()
-		case <-e.reconciles.wake:
+			onTick()
+		case <-q.wake:
 		}
-		now, due := time.Now(), e.reconciles.drain(ticked)
+		now, due := time.Now(), q.drain(ticked)
 		for s := range due {
 			if s.reconcile(now) {
-				e.reconciles.addLater(s)
+				q.addLater(s)
 			}
 		}
 		if tick == nil && len(due) > 0 {

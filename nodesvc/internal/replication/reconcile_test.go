@@ -29,7 +29,7 @@ func TestSlowFollowerReturns(t *testing.T) {
 
 		resumeFirst := delayConfirmation()
 		defer resumeFirst()
-		n1.scheduleReconcile(n1.slot(7)) // as after any news about a node
+		n1.reconciles.add(n1.slots.get(7)) // as after any news about a node
 		tc.await(7, "the follower to be dropped", func(c api.SlotConfig) bool { return len(c.ISR) == 1 })
 		synctest.Wait() // the primary has sent Start
 		resumeSecond := delayConfirmation()

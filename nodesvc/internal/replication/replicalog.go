@@ -34,7 +34,7 @@ type replicaLog struct {
 func newReplicaLog(s *slot, found slotlog.LoadedSlot) *replicaLog {
 	l := &replicaLog{
 		store: s.engine.options.Log, number: s.number,
-		notify: func() { s.engine.scheduleWork(s) }, fail: s.engine.fail,
+		notify: func() { s.engine.workers.add(s) }, fail: s.engine.fail,
 		meta: found.Meta, last: found.Last, tip: found.Tip, durable: found.Last, durableEpoch: found.AdoptedEpoch,
 		mark: durableMark{seq: found.Last, epoch: found.AdoptedEpoch},
 	}

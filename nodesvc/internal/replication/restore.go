@@ -139,7 +139,7 @@ func (e *Engine) Restore(ctx context.Context, number api.Slot, state io.Reader, 
 // RestoreAfter is Restore that calls prepare, unless that is nil, when the state is checked and nothing is changed yet. prepare gets the
 // service's part of the state, and its error ends the restore.
 func (e *Engine) RestoreAfter(ctx context.Context, number api.Slot, state io.Reader, overwrite bool, prepare func(service io.Reader) error) error {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	op, err := s.beginOp(ctx)
 	if err != nil {
 		return err

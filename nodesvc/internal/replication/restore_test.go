@@ -28,7 +28,7 @@ func TestFailedRestoreIsDiscarded(t *testing.T) {
 		}
 		n1.get(t, 7, "a", "1")
 		for _, n := range nodes {
-			a := n.slot(7).applier
+			a := n.slots.get(7).applier
 			wait.For(t, string(n.self.Node)+" to discard the pieces", func() bool {
 				a.mu.Lock()
 				defer a.mu.Unlock()

@@ -54,7 +54,7 @@ func (s *slot) becomePrimary(next slotConfig) {
 		s.primary.sendStart(r)
 	}
 	s.notifyStatus()
-	s.engine.scheduleWork(s)
+	s.engine.workers.add(s)
 }
 
 // becomePrimaryIfDue makes the store primary if that had to wait until the slot's state was replaced or deleted.
@@ -62,7 +62,7 @@ func (s *slot) becomePrimaryIfDue() {
 	isReady := s.follower.work == workNone && s.engine.Err() == nil
 	if isReady && s.primary == nil && s.isAssignedPrimary() && !s.engine.cluster.isFormerEpoch(s.config.Epoch) {
 		s.becomePrimary(s.config)
-		s.engine.scheduleReconcile(s)
+		s.engine.reconciles.add(s)
 	}
 }
 
@@ -98,7 +98,7 @@ func (s *slot) stepDown() {
 	s.primary.close()
 	s.primary = nil
 	s.notifyStatus()
-	s.engine.scheduleWork(s)
+	s.engine.workers.add(s)
 }
 
 // endGeneration stops serving the slot until a configuration of a new generation arrives. Its epoch is above floor.
@@ -120,7 +120,7 @@ func (s *slot) applyConfig(next api.SlotConfig, position uint64) {
 	}
 	s.want, s.configPosition, s.recovering = next.Want, position, next.Recovering
 	s.setConfig(slotConfig{Epoch: next.Epoch, Primary: next.PrimaryReplica(), ISR: next.ISR})
-	s.engine.scheduleReconcile(s)
+	s.engine.reconciles.add(s)
 }
 
 // reapplyConfig acts on the slot's configuration again, after the registration of this process: only now may it be primary.

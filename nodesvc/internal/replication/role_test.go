@@ -48,10 +48,10 @@ func checkPrimaryAfterDrop(t *testing.T, tc *testCluster, n *testNode, drop bloc
 	select {
 	case <-drop.began:
 	case <-time.After(wait.Limit):
-		t.Fatalf("Drop is not called: %s", n.slot(7).dump())
+		t.Fatalf("Drop is not called: %s", n.slots.get(7).dump())
 	}
 	tc.force(7, n.self)
-	s := n.slot(7)
+	s := n.slots.get(7)
 	s.waitFor(t, "the new configuration", func() bool { return s.config.Primary == n.self })
 	s.mu.Lock()
 	isPrimary := s.primary != nil
@@ -105,7 +105,7 @@ func TestBecomingPrimaryCancelsScheduledDeletion(t *testing.T) {
 	n1 := startNodes(tc, 1)[0]
 	tc.want(7, "n1")
 	n1.put(t, 7, "a", "1")
-	s := n1.slot(7)
+	s := n1.slots.get(7)
 	s.applier.mu.Lock() // the deletion waits for this lock
 	tc.force(7, api.Replica{Node: "n2", Store: storeID("n2")})
 	s.waitFor(t, "the deletion to be scheduled", func() bool { return s.follower.work == workDeleting })

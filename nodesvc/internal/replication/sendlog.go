@@ -18,12 +18,12 @@ const (
 func (p *primary) sendStart(r *progress) {
 	r.disconnected()
 	r.sent, r.startSentAt = 0, time.Now()
-	hello, connected := p.engine.peer(r.replica.Node)
+	hello, connected := p.engine.peers.hello(r.replica.Node)
 	if !connected || hello.Store != r.replica.Store {
 		return
 	}
 	config := p.slot.config
-	p.engine.send(r.replica.Node, Start{
+	p.engine.peers.send(r.replica.Node, Start{
 		SlotEpoch: p.slotEpoch(), Primary: config.Primary, ISR: config.ISR,
 		History: p.log.meta.History, Last: p.log.last, Commit: p.log.commit,
 	})
@@ -46,7 +46,7 @@ func (p *primary) peerDisconnected(replica api.Replica) {
 	if r.owesSince.IsZero() && slices.Contains(p.mustAcknowledge(), replica) {
 		r.owesSince = time.Now()
 	}
-	p.engine.scheduleReconcile(p.slot)
+	p.engine.reconciles.add(p.slot)
 }
 
 // sendRecords sends the replicas the records that they lack: at once, or by the bulkSender if they may wait.
@@ -96,7 +96,7 @@ func fitting(entries []slotlog.Entry, sizeMax int) []slotlog.Entry {
 
 // sendUrgent sends a replica records that follow what was sent before.
 func (p *primary) sendUrgent(r *progress, entries []slotlog.Entry) {
-	if !p.engine.send(r.replica.Node, Append{SlotEpoch: p.slotEpoch(), Commit: p.log.commit, Entries: entries}) {
+	if !p.engine.peers.send(r.replica.Node, Append{SlotEpoch: p.slotEpoch(), Commit: p.log.commit, Entries: entries}) {
 		r.disconnected() // Start is sent once there is a connection again
 		return
 	}

@@ -41,14 +41,14 @@ func (a *ackTimes) of(node api.NodeID) time.Time {
 // isSilent reports whether a node has owed this store an answer since a time for too long. That depends on the node's last
 // signs of life, because its disk may be slow. It does not count the time before this process was suspended last: what the node
 // has sent since then may not be read yet.
-func (e *Engine) isSilent(node api.NodeID, since, now time.Time) bool {
-	timeout := e.options.AckTimeout
-	if since.IsZero() || e.options.Network == nil || !isOverdue(later(since, e.suspensions.lastEnd(now)), now, timeout) {
+func (p *peers) isSilent(node api.NodeID, since, now time.Time) bool {
+	timeout := p.ackTimeout
+	if since.IsZero() || p.network == nil || !isOverdue(later(since, p.suspensions.lastEnd(now)), now, timeout) {
 		return false
 	}
-	acked := later(since, e.acked.of(node))
+	acked := later(since, p.acked.of(node))
 	return isOverdue(since, now, busyFactor*timeout) || isOverdue(acked, now, hungFactor*timeout) ||
-		isOverdue(acked, now, timeout) && now.Sub(e.options.Network.LastReceived(node)) > timeout
+		isOverdue(acked, now, timeout) && now.Sub(p.network.LastReceived(node)) > timeout
 }
 
 func later(a, b time.Time) time.Time {
@@ -68,5 +68,5 @@ func (p *primary) isSilent(r *progress, now time.Time) bool {
 		return false
 	}
 	writing := time.Duration(p.log.bytesAfter(r.acked)) * time.Second / diskRateMin
-	return p.engine.isSilent(r.replica.Node, since.Add(writing), now)
+	return p.engine.peers.isSilent(r.replica.Node, since.Add(writing), now)
 }

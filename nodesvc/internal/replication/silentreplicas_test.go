@@ -17,7 +17,7 @@ func TestLateAcknowledgements(t *testing.T) {
 		n1, n2 := nodes[0], nodes[1].self
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", "1")
-		s, timeout := n1.slot(7), n1.options.AckTimeout
+		s, timeout := n1.slots.get(7), n1.options.AckTimeout
 		n1.stop() // the test says when the process was suspended
 		resumed := time.Unix(0, 0)
 		f := func(owesFor, lastAck, lastReceived time.Duration, record int, silent bool) {
@@ -28,10 +28,10 @@ func TestLateAcknowledgements(t *testing.T) {
 			defer func(before progress) { *r, s.log.tail = before, tail }(*r)
 			entry := s.log.newEntry(1, recordService, []byte(strings.Repeat("x", record)))
 			s.log.tail, r.owesSince = append(tail[:len(tail):len(tail)], entry), now.Add(-owesFor)
-			n1.acked.add(n2.Node, now.Add(-lastAck))
+			n1.peers.acked.add(n2.Node, now.Add(-lastAck))
 			n1.received.Store(now.Add(-lastReceived).UnixNano())
-			n1.suspensions.lastRun.Store(now.UnixNano())
-			n1.suspensions.end.Store(resumed.UnixNano())
+			n1.peers.suspensions.lastRun.Store(now.UnixNano())
+			n1.peers.suspensions.end.Store(resumed.UnixNano())
 			if got := s.primary.replicaStatus(n2, now).Silent; got != silent {
 				t.Errorf("late by %v, other records acknowledged %v ago, received %v ago, %d bytes: silent %v", owesFor, lastAck, lastReceived, record, got)
 			}

@@ -53,8 +53,8 @@ type slot struct {
 
 func newSlot(engine *Engine, number api.Slot, found slotlog.LoadedSlot) *slot {
 	s := &slot{engine: engine, number: number, statusChanged: make(chan struct{})}
-	s.mu.active, s.mu.number = engine.active, number
-	engine.active.add(number)
+	s.mu.active, s.mu.number = engine.slots.active, number
+	engine.slots.active.add(number)
 	s.log, s.applier = newReplicaLog(s, found), &applier{slot: s}
 	s.follower = &follower{slot: s, engine: engine, log: s.log}
 	return s
@@ -91,7 +91,7 @@ func (s *slot) mayApply() bool { return s.applier.applied < s.log.applyLimit() }
 // scheduleApply wakes a worker if there are such records. The slot is locked.
 func (s *slot) scheduleApply() {
 	if s.mayApply() {
-		s.engine.scheduleWork(s)
+		s.engine.workers.add(s)
 	}
 }
 

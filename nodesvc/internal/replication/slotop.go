@@ -30,7 +30,7 @@ func Join(ctx context.Context) context.Context { return context.WithValue(ctx, j
 // Holds reports whether ctx is one that Engine.Hold has passed on for the slot, and the hold has not ended.
 func (e *Engine) Holds(ctx context.Context, number api.Slot) bool {
 	held := holdOf(ctx)
-	if held == nil || held.slot != e.slot(number) {
+	if held == nil || held.slot != e.slots.get(number) {
 		return false
 	}
 	held.slot.mu.Lock()
@@ -41,7 +41,7 @@ func (e *Engine) Holds(ctx context.Context, number api.Slot) bool {
 // IsHoldLost reports whether ctx belongs to a hold of the slot during which another store has become primary. The holder does not know what
 // that store has done, so it can neither read nor write any more, even if the slot has returned.
 func (e *Engine) IsHoldLost(ctx context.Context, number api.Slot) bool {
-	s, held := e.slot(number), holdOf(ctx)
+	s, held := e.slots.get(number), holdOf(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.isLost(held)
@@ -132,6 +132,6 @@ func (o *slotOp) end() {
 		o.primary.lastOpEnded = time.Now()
 	}
 	if o.primary.opsInProgress == 0 && o.primary.handover != nil {
-		o.slot.engine.scheduleReconcile(o.slot)
+		o.slot.engine.reconciles.add(o.slot)
 	}
 }

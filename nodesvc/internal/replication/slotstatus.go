@@ -23,7 +23,7 @@ type SlotStatus struct {
 
 // SlotStatus returns the present status of a slot.
 func (e *Engine) SlotStatus(number api.Slot) SlotStatus {
-	s := e.slot(number)
+	s := e.slots.get(number)
 	s.mu.lockToRead()
 	defer s.mu.Unlock()
 	return s.status()

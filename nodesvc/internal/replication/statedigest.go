@@ -96,7 +96,7 @@ func (f *follower) onCompare(from api.Replica, m Compare) {
 	answer := Compared{SlotEpoch: m.SlotEpoch, ID: m.ID, Witness: s.isWitness()}
 	if !f.isFollowing(from, m.Epoch) || f.work != workNone {
 		answer.Refusal = "it does not follow the primary now"
-		e.send(from.Node, answer)
+		e.peers.send(from.Node, answer)
 		return
 	}
 	if s.check.cancelAnswer != nil {
@@ -111,6 +111,6 @@ func (f *follower) onCompare(from api.Replica, m Compare) {
 		if answer.Digest, err = s.digestOf(ctx, c, m.Pace); err != nil {
 			answer.Refusal = err.Error()
 		}
-		e.send(from.Node, answer)
+		e.peers.send(from.Node, answer)
 	})
 }

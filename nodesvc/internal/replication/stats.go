@@ -60,12 +60,12 @@ func (e *Engine) Stats() Stats {
 		Updates: c.updates.Load(), Reads: c.reads.Load(), Unknown: c.unknown.Load(), EpochsRefused: c.epochsRefused.Load(),
 		BytesOut: c.bytesOut.Load(), BytesIn: c.bytesIn.Load(), CopiesOut: c.copiesOut.Load(), CopiesIn: c.copiesIn.Load(),
 		HandOvers: c.handOvers.Load(), HandOversBacked: c.backedOff.Load(), Proposals: c.proposals.Load(), Refused: c.refused.Load(),
-		Parked: c.parked.Load(), FreezeSum: time.Duration(c.freezeSum.Load()), DiskFull: e.hasNoRoom(),
+		Parked: c.parked.Load(), FreezeSum: time.Duration(c.freezeSum.Load()), DiskFull: e.disk.hasNoRoom(),
 	}
 	for i := range c.freezes {
 		stats.Freezes[i] = c.freezes[i].Load()
 	}
-	e.readEachSlot(func(s *slot) { s.addStats(&stats) })
+	e.slots.readEach(func(s *slot) { s.addStats(&stats) })
 	return stats
 }
 
@@ -89,7 +89,7 @@ func (s *slot) addStats(stats *Stats) {
 // Slots lists the slots in which this store has a role, or of which it has state.
 func (e *Engine) Slots() []ownership.Holding {
 	held := []ownership.Holding{}
-	e.forEachSlot(func(s *slot) {
+	e.slots.each(func(s *slot) {
 		if holding, ok := s.holding(); ok {
 			holding.LogBytes = e.options.Log.Size(s.number)
 			held = append(held, holding)

@@ -12,13 +12,13 @@ import (
 // HandOverAll hands over every slot that another replica in sync can take, before the node stops. It returns when no such slot is
 // left, or ctx ends.
 func (e *Engine) HandOverAll(ctx context.Context) error {
-	e.limitDelays(ctx)
+	e.delayLimit.set(ctx)
 	e.leaving.Store(true)
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	for {
 		left := 0
-		e.forEachSlot(func(s *slot) {
+		e.slots.each(func(s *slot) {
 			if s.canHandOver() {
 				left++
 			}
@@ -47,7 +47,7 @@ func (s *slot) canHandOver() bool {
 	if !found && s.primary.handover == nil && !s.primary.expectsSuccessor(time.Now()) {
 		return false
 	}
-	s.engine.scheduleReconcile(s)
+	s.engine.reconciles.add(s)
 	return true
 }
 
@@ -92,9 +92,9 @@ func (e *Engine) reconcileStopped() {
 	if !e.cluster.anyLeft() {
 		return
 	}
-	e.lockEachSlot(func(s *slot) {
+	e.slots.lockEach(func(s *slot) {
 		if s.primary != nil && slices.ContainsFunc(s.config.ISR, func(r api.Replica) bool { return e.cluster.hasLeft(r.Node) }) {
-			e.scheduleReconcile(s)
+			e.reconciles.add(s)
 		}
 	})
 }

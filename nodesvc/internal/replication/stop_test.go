@@ -19,7 +19,7 @@ func TestHandOverAllWhileReplicaJoins(t *testing.T) {
 		tc.want(7, "n1", "n2")
 		n1.put(t, 7, "a", "1")
 		tc.await(7, "both replicas to be in sync", func(c api.SlotConfig) bool { return len(c.ISR) == 2 })
-		s := n1.slot(7)
+		s := n1.slots.get(7)
 		s.mu.Lock()
 		s.primary.pending = append(s.primary.pending, api.Replica{Node: "n3", Store: storeID("n3")})
 		s.mu.Unlock()
@@ -163,7 +163,7 @@ func TestInSyncSetsStayIfAllNodesStop(t *testing.T) {
 		tc.await(7, "both replicas to be in sync", func(c api.SlotConfig) bool { return len(c.ISR) == 2 })
 		nodes[0].leaving.Store(true)
 		tc.stopAsIntended(nodes[1])
-		nodes[0].slot(7).reconcile(time.Now())
+		nodes[0].slots.get(7).reconcile(time.Now())
 		if isr := tc.isr(7); len(isr) != 2 {
 			t.Errorf("the in-sync set is %v", isr)
 		}

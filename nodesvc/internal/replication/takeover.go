@@ -16,7 +16,7 @@ type receivedSeal struct {
 
 // onSeal handles the primary's seal: this store is to take over the slot.
 func (f *follower) onSeal(from api.Replica, m Seal) {
-	if hello, connected := f.engine.peer(from.Node); connected && m.Leaving {
+	if hello, connected := f.engine.peers.hello(from.Node); connected && m.Leaving {
 		f.engine.stopping.add(from.Node, hello.Nonce)
 	}
 	switch {
@@ -24,7 +24,7 @@ func (f *follower) onSeal(from api.Replica, m Seal) {
 		f.sendStale(from)
 	case m.Epoch == f.log.meta.AdoptedEpoch && f.following == from:
 		f.seal = &receivedSeal{from: from.Node, epoch: m.Epoch, last: m.Last}
-		f.engine.scheduleReconcile(f.slot)
+		f.engine.reconciles.add(f.slot)
 	}
 }
 
@@ -42,7 +42,7 @@ func (f *follower) reconcile() (again bool) {
 		return f.takeOver()
 	case f.mayDeleteState():
 		f.work = workDeleting
-		f.engine.scheduleWork(f.slot)
+		f.engine.workers.add(f.slot)
 	}
 	return false
 }
@@ -87,5 +87,5 @@ func (f *follower) onOpened(from api.Replica, m Opened) {
 	}
 	s.configPosition = 0
 	s.setConfig(slotConfig{Epoch: m.Epoch, Primary: from, ISR: m.ISR})
-	f.engine.scheduleReconcile(s)
+	f.engine.reconciles.add(s)
 }

@@ -270,7 +270,7 @@ func (tc *testCluster) dump() string {
 		}
 		fmt.Fprintf(&text, "%+v\n", c)
 		for id, n := range tc.running {
-			fmt.Fprintf(&text, "  %s: %s\n", id, n.slot(slot).dump())
+			fmt.Fprintf(&text, "  %s: %s\n", id, n.slots.get(slot).dump())
 		}
 	}
 	return text.String()

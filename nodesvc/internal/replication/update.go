@@ -51,7 +51,7 @@ func (u *pendingUpdate) resolve(result any, err error) {
 // outcome is known, even if ctx ends before.
 func (e *Engine) Update(ctx context.Context, number api.Slot, key []byte, makeRecord func() ([]byte, error)) (any, error) {
 	defer e.countLatency(time.Now())
-	s := e.slot(number)
+	s := e.slots.get(number)
 	unlock, err := s.keys.Lock(ctx, string(key))
 	if err != nil {
 		return nil, api.NewProblem(api.CodeSlotMoving, "another request of the key has not ended")
@@ -118,7 +118,7 @@ func (o *slotOp) append(ctx context.Context, c change, free func()) (*pendingUpd
 	p.appendRecord(kind, record)
 	for _, r := range p.replicas {
 		if !r.started && p.engine.cluster.hasLeft(r.replica.Node) {
-			p.engine.scheduleReconcile(o.slot) // the slot goes on without it
+			p.engine.reconciles.add(o.slot) // the slot goes on without it
 		}
 	}
 	return update, nil

@@ -25,7 +25,7 @@ func TestPanicInMakeRecordUnlocksKey(t *testing.T) {
 			_, _ = n1.Update(context.Background(), 7, []byte("a"), func() ([]byte, error) { panic("at the service") })
 		}()
 		n1.put(t, 7, "a", "2")
-		s := n1.slot(7)
+		s := n1.slots.get(7)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.primary.opsInProgress != 0 {

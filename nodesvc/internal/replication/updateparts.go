@@ -19,7 +19,7 @@ const partsInFlight = 8
 // last one. Errors are those of Update, of records, and of Service.Apply.
 func (e *Engine) UpdateParts(ctx context.Context, number api.Slot, key []byte, records iter.Seq2[[]byte, error]) error {
 	defer e.countLatency(time.Now())
-	s := e.slot(number)
+	s := e.slots.get(number)
 	unlock, err := s.keys.Lock(ctx, string(key))
 	if err != nil {
 		return api.NewProblem(api.CodeSlotMoving, "another request of the key has not ended")

@@ -95,7 +95,7 @@ func (p *primary) announce(replica api.Replica, is standing) {
 		p.slot.accept(is)
 		return
 	}
-	p.engine.send(replica.Node, Verdict{SlotEpoch: p.slotEpoch(), Standing: is})
+	p.engine.peers.send(replica.Node, Verdict{SlotEpoch: p.slotEpoch(), Standing: is})
 	if is == unsound {
 		p.sendStart(p.replicas.get(replica))
 	}
@@ -107,7 +107,7 @@ func (s *slot) accept(is standing) {
 	if is == agreed {
 		s.check.agreedBase = s.log.meta.Base
 	}
-	s.engine.scheduleReconcile(s)
+	s.engine.reconciles.add(s)
 }
 
 // stateReplaced forgets what is known about a state that was deleted, or replaced by a copy.
@@ -123,7 +123,7 @@ type Findings struct {
 
 // Differing returns the slots of this store whose replicas differed when they were last compared, in ascending order.
 func (e *Engine) Differing() (slots []api.Slot) {
-	e.readActiveSlots(func(s *slot) {
+	e.slots.readActive(func(s *slot) {
 		if s.check.differs && (s.log.meta.HasState || s.isWanted(e.options.Self.Node)) {
 			slots = append(slots, s.number)
 		}
@@ -134,7 +134,7 @@ func (e *Engine) Differing() (slots []api.Slot) {
 // Findings returns what comparisons have shown about the slots that this store holds.
 func (e *Engine) Findings() (found Findings) {
 	found = Findings{Differing: e.Differing(), Agreed: make(map[api.Slot]ownership.Seq)}
-	e.readEachSlot(func(s *slot) {
+	e.slots.readEach(func(s *slot) {
 		if s.check.agreedBase > 0 {
 			found.Agreed[s.number] = s.check.agreedBase
 		}
@@ -144,7 +144,7 @@ func (e *Engine) Findings() (found Findings) {
 
 // Remember restores the findings of an earlier process.
 func (e *Engine) Remember(found Findings) {
-	e.lockEachSlot(func(s *slot) {
+	e.slots.lockEach(func(s *slot) {
 		_, s.check.differs = slices.BinarySearch(found.Differing, s.number)
 		s.check.agreedBase = found.Agreed[s.number]
 	})

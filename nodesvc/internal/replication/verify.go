@@ -44,7 +44,7 @@ func (e *Engine) VerifyFiles(ctx context.Context, part, parts int, pace Pace) er
 	if e.disk.isFull() {
 		return errors.New(diskNearlyFull) // a database also writes when it verifies, and would wait for space
 	}
-	return e.whileOpen(ctx, func(ctx context.Context) (err error) {
+	return e.copies.whileOpen(ctx, func(ctx context.Context) (err error) {
 		stores := []any{e.options.Service, e.options.Alarms, e.options.Log}
 		if _, repairs := e.options.Service.(interface{ Damage() (string, error) }); !repairs && len(e.DamagedSlots()) > 0 {
 			stores = stores[1:] // the service keeps its damaged files until these slots are replaced
@@ -64,16 +64,4 @@ func (e *Engine) failIfDamaged(err error) error {
 		e.fail(err)
 	}
 	return err
-}
-
-// whileOpen calls f with a context that also ends at Close, which waits for f.
-func (e *Engine) whileOpen(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(e.copies.ctx, cancel)()
-	done := make(chan error, 1)
-	if !e.copies.start(func() { done <- f(ctx) }) {
-		return errClosing
-	}
-	return <-done
 }

@@ -100,21 +100,3 @@ func (q *workQueue) close() {
 	q.closed = true
 	q.filled.Broadcast()
 }
-
-// scheduleWork queues a slot for the workers.
-func (e *Engine) scheduleWork(s *slot) { e.work.add(s) }
-
-// workerLoop processes slots. Not all workers change states at a time: the service may wait for a slow disk, and other nodes for
-// acknowledgements.
-func (e *Engine) workerLoop() {
-	for s := e.work.get(); s != nil; s = e.work.get() {
-		if s.process() {
-			e.stateChanges.add(s)
-		}
-		e.work.done(s)
-		for s := e.stateChanges.tryGet(); s != nil; s = e.stateChanges.tryGet() {
-			s.changeState()
-			e.stateChanges.done(s)
-		}
-	}
-}

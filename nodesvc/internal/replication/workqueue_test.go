@@ -16,7 +16,7 @@ func TestAcknowledgementsDoNotWaitForTheService(t *testing.T) {
 		hang := make(chan struct{})
 		defer close(hang)
 		nodes[1].service.onApply = func(api.Slot) { <-hang }
-		slots := nodes[1].stateChanges.busyMax + otherWorkers + 2
+		slots := nodes[1].workers.stateChanges.busyMax + otherWorkers + 2
 		for slot := range slots {
 			tc.want(api.Slot(slot), "n1", "n2")
 		}

@@ -12,9 +12,6 @@ import (
 
 var errUnsound = errors.New("the primary's state differs from that of the sound replicas")
 
-// hasNoRoom reports whether a disk of the node or of its service is nearly full.
-func (e *Engine) hasNoRoom() bool { return e.disk.isFull() || e.disk.serviceFull.Load() }
-
 // yieldTo returns the replica that is to serve the slot instead of this store. found is false if there is none, or no reason.
 func (p *primary) yieldTo() (successor api.Replica, found bool) {
 	isUnsound := p.slot.check.isUnsound
@@ -28,9 +25,9 @@ func (p *primary) yieldTo() (successor api.Replica, found bool) {
 
 // reportRoom tells the primary if it has changed whether this store has room.
 func (f *follower) reportRoom() {
-	if now := f.engine.hasNoRoom() && !f.engine.options.WithoutLog; now != f.noRoom {
+	if now := f.engine.disk.hasNoRoom() && !f.engine.options.WithoutLog; now != f.noRoom {
 		f.noRoom = now
-		f.engine.send(f.following.Node, NoRoom{SlotEpoch: f.slotEpoch(), Full: now})
+		f.engine.peers.send(f.following.Node, NoRoom{SlotEpoch: f.slotEpoch(), Full: now})
 	}
 }
 
@@ -38,7 +35,7 @@ func (f *follower) reportRoom() {
 func (p *primary) onNoRoom(from api.Replica, m NoRoom) {
 	if r := p.replicas[from]; r != nil {
 		r.noRoom = m.Full
-		p.engine.scheduleReconcile(p.slot)
+		p.engine.reconciles.add(p.slot)
 	}
 }
 
@@ -49,7 +46,7 @@ func (rs replicas) lacksRoom(replica api.Replica) bool {
 
 // Sizes returns, by slot, about how many bytes other nodes would have to store of this store's slots. It ends with the last one.
 func (e *Engine) Sizes() (bytes []uint64) {
-	e.forEachSlot(func(s *slot) {
+	e.slots.each(func(s *slot) {
 		if _, holds := s.holding(); holds {
 			bytes = append(bytes, make([]uint64, max(0, int(s.number)+1-len(bytes)))...)
 			bytes[s.number] = s.size()
