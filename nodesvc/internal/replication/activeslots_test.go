@@ -34,7 +34,7 @@ func (n *testNode) wantActive(t *testing.T, want ...api.Slot) {
 	t.Helper()
 	synctest.Wait()
 	var got []api.Slot
-	n.active.each(func(number api.Slot) { got = append(got, number) })
+	n.slots.active.each(func(number api.Slot) { got = append(got, number) })
 	if !slices.Equal(got, want) {
 		t.Errorf("%s has the active slots %v, want %v", n.self.Node, got, want)
 	}

@@ -38,15 +38,16 @@ func (e *Engine) HoldForAlarm(ctx context.Context, number api.Slot, during func(
 	op.primary.alarms.began = append(op.primary.alarms.began, began)
 	s.mu.Unlock()
 	defer op.end()
-	defer op.primary.endAlarm(began)
+	defer op.endAlarm(began)
 	during(context.WithValue(ctx, heldKey{}, op))
 	return true
 }
 
 // endAlarm forgets an alarm that has ended. The slot must not be locked.
-func (p *primary) endAlarm(began time.Time) {
-	p.slot.mu.Lock()
-	defer p.slot.mu.Unlock()
+func (o *slotOp) endAlarm(began time.Time) {
+	p := o.primary
+	o.slot.mu.Lock()
+	defer o.slot.mu.Unlock()
 	i := slices.Index(p.alarms.began, began)
 	p.alarms.began = slices.Delete(p.alarms.began, i, i+1)
 }

@@ -108,7 +108,7 @@ func (a *applier) applyNext() error {
 		a.tip = entry.Digest
 		a.finish(entry.Seq, result, err)
 	}
-	a.slot.keepFresh(entries)
+	a.slot.archive.keepFresh(entries)
 	if a.applied-a.stored < alarmsAdvanceMin {
 		return nil
 	}
@@ -284,8 +284,7 @@ func (a *applier) reset(hasState bool, at seq, digest uint64, history []ownershi
 	a.applied, a.ahead, a.alarmsAhead, a.tip = at, 0, 0, digest // in one step with the log
 	a.alarms, a.stored = AlarmsPosition{Service: at}, at
 	s.check.stateReplaced()
-	s.takeFresh()
-	s.archive = slotArchive{epoch: s.archive.epoch, end: s.archive.end, changed: s.archive.changed}
+	s.archive.forgetLog()
 	s.log.reset(hasState, at, digest, history, func(err error) { done <- err })
 	s.mu.Unlock()
 	if err := <-done; err != nil {

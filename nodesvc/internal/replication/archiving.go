@@ -45,8 +45,10 @@ type Archiving struct {
 	changed []api.Slot
 }
 
-// slotArchive is what a slot knows of the archive. The slot's lock guards it.
+// slotArchive keeps the records of one slot until the archive has them. The slot's lock guards it.
 type slotArchive struct {
+	slot *slot
+
 	// The archive needs no record of an epoch before epoch, and none of that epoch up to end.
 	epoch api.Epoch
 	end   seq
@@ -90,11 +92,21 @@ func (a *Archiving) Enable(isOn bool) {
 
 // Forget forgets what the archive has, because there is another one or none.
 func (a *Archiving) Forget() {
-	a.engine.slots.lockEach(func(s *slot) {
-		s.takeFresh()
-		s.archive = slotArchive{changed: s.archive.changed}
-		s.holdChanged()
-	})
+	a.engine.slots.lockEach(func(s *slot) { s.archive.forget() })
+}
+
+// forget forgets all but the slot's place in Archiving.changed.
+func (a *slotArchive) forget() {
+	a.forgetLog()
+	a.epoch, a.end = 0, 0
+	a.holdChanged()
+}
+
+// forgetLog forgets what is known about this store's log, but not what the archive has.
+func (a *slotArchive) forgetLog() {
+	a.takeFresh()
+	a.uploaded, a.released, a.trimmed = 0, 0, 0
+	a.copyRefused = time.Time{}
 }
 
 // SetArchived says that a committed catalog needs no record of an epoch before this one, and none of this one up to end.
@@ -104,7 +116,7 @@ func (a *Archiving) SetArchived(number api.Slot, epoch api.Epoch, end ownership.
 	defer s.mu.Unlock()
 	if s.archive.epoch != epoch || s.archive.end != end {
 		s.archive.epoch, s.archive.end = epoch, end
-		s.holdChanged()
+		s.archive.holdChanged()
 	}
 }
 
@@ -168,7 +180,7 @@ func (a *Archiving) Status(number api.Slot) LogStatus {
 		IsPrimary: s.primary != nil, Epoch: s.settledEpoch(), IsLeaving: s.isSpare() || !s.archive.copyRefused.IsZero(),
 		Committed: s.uploadLimit(), Last: s.log.last, history: s.log.meta.History,
 	}
-	status.Archived = min(s.archivedUpTo(), status.Committed)
+	status.Archived = min(s.archive.archivedUpTo(), status.Committed)
 	return status
 }
 

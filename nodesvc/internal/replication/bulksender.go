@@ -80,7 +80,7 @@ func (b *bulkSender) run(node api.NodeID, q *bulkQueue) {
 		if !required {
 			window.await(b.engine.copies.ctx, q.acked)
 		}
-		if sent := task.slot.sendInBulk(b.engine.copies.ctx, task.replica, required); !required {
+		if sent := task.send(b.engine.copies.ctx, required); !required {
 			window.add(sent)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 // catchUp brings a replica up to date: with records if the log reaches back far enough, otherwise with a copy.
 func (managedMover) catchUp(p *primary, replica api.Replica, now time.Time) {
-	if !p.beginJoin() {
+	if !p.join.take(p.slot) {
 		return
 	}
 	r := p.replicas.get(replica)
@@ -31,12 +31,13 @@ type bulkRecords struct {
 	startedAt time.Time // when the replica was sent the Start that it has answered
 }
 
-// sendInBulk sends a replica the next records that it lacks, as many as fit a message. The slot is not locked while they are read
+// send sends the replica the next records that it lacks, as many as fit a message. The slot is not locked while they are read
 // and sent.
-func (s *slot) sendInBulk(ctx context.Context, r *progress, required bool) (sent sentRecords) {
+func (t bulkTask) send(ctx context.Context, required bool) (sent sentRecords) {
+	s, r := t.slot, t.replica
 	e := s.engine
 	defer e.workers.add(s) // there may be more to send
-	next, ok := s.nextInBulk(r)
+	next, ok := t.next()
 	if !ok {
 		return sent
 	}
@@ -58,7 +59,7 @@ func (s *slot) sendInBulk(ctx context.Context, r *progress, required bool) (sent
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.inBulk = false
-	if !s.isCurrent(r, next) {
+	if !t.isCurrent(next) {
 		return sent
 	}
 	if err != nil {
@@ -70,18 +71,19 @@ func (s *slot) sendInBulk(ctx context.Context, r *progress, required bool) (sent
 	r.live = r.live || p.log.last-r.sent <= joinLagMax
 	e.commits.add(s) // the replica may have been told of a commit before it had the record
 	e.reconciles.add(s)
-	return sentRecords{bulkTask: bulkTask{s, r}, last: r.sent, size: len(body)}
+	return sentRecords{bulkTask: t, last: r.sent, size: len(body)}
 }
 
-// isCurrent reports whether a replica still waits for these records.
-func (s *slot) isCurrent(r *progress, next bulkRecords) bool {
-	p := s.primary
+// isCurrent reports whether the replica still waits for these records.
+func (t bulkTask) isCurrent(next bulkRecords) bool {
+	p, r := t.slot.primary, t.replica
 	return p != nil && p == next.primary && p.epoch == next.Epoch && p.replicas[r.replica] == r &&
 		r.state == stateReplicate && r.sent+1 == next.from && r.startSentAt.Equal(next.startedAt)
 }
 
-// nextInBulk returns the next records that a replica lacks, from memory or from disk. ok is false if there are none.
-func (s *slot) nextInBulk(r *progress) (next bulkRecords, ok bool) {
+// next returns the next records that the replica lacks, from memory or from disk. ok is false if there are none.
+func (t bulkTask) next() (next bulkRecords, ok bool) {
+	s, r := t.slot, t.replica
 	s.mu.Lock()
 	p := s.primary
 	if p == nil || p.replicas[r.replica] != r || r.state != stateReplicate || r.sent >= p.log.last {
@@ -96,7 +98,7 @@ func (s *slot) nextInBulk(r *progress) (next bulkRecords, ok bool) {
 		var err error
 		entries, err = s.log.store.Read(s.number, next.from, bulkPayloadMax)
 		if err != nil || len(entries) == 0 {
-			s.needsCopy(r, next)
+			t.needsCopy(next)
 			return next, false
 		}
 	}
@@ -104,12 +106,13 @@ func (s *slot) nextInBulk(r *progress) (next bulkRecords, ok bool) {
 	return next, true
 }
 
-// needsCopy gives up sending a replica records: the log no longer reaches back that far.
-func (s *slot) needsCopy(r *progress, next bulkRecords) {
+// needsCopy gives up sending the replica records: the log no longer reaches back that far.
+func (t bulkTask) needsCopy(next bulkRecords) {
+	s, r := t.slot, t.replica
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.inBulk = false
-	if s.isCurrent(r, next) {
+	if t.isCurrent(next) {
 		r.state = stateCopy
 		s.primary.resetAcked(r)
 		s.engine.reconciles.add(s)

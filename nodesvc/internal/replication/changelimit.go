@@ -181,3 +181,28 @@ func (l *changeLimiter) wakeLater(now time.Time) {
 		l.wakeLater(now)
 	})
 }
+
+// joinPlace is the place in changeLimits of a replica that a primary adds. The slot's lock guards it.
+type joinPlace struct {
+	release func() // nil: the slot has no place
+}
+
+// take takes a place for a replica that is to be added. It reports whether the slot has one.
+func (j *joinPlace) take(s *slot) bool {
+	if j.release == nil {
+		limiter := s.engine.limits.joins
+		if s.isUnderReplicated() {
+			limiter = s.engine.limits.repairs // does not wait for slots that only move
+		}
+		j.release = limiter.acquire(s)
+	}
+	return j.release != nil
+}
+
+// giveBack gives back the place, if there is one.
+func (j *joinPlace) giveBack() {
+	if j.release != nil {
+		j.release()
+		j.release = nil
+	}
+}

@@ -42,7 +42,7 @@ type comparison struct {
 // is not the primary.
 func (e *Engine) Compare(ctx context.Context, number api.Slot, keep api.NodeID, pace Pace) (result api.SlotCheck, err error) {
 	err = e.copies.whileOpen(ctx, func(ctx context.Context) error {
-		c, err := e.slots.get(number).beginComparison(keep, pace)
+		c, err := e.slots.get(number).check.beginComparison(keep, pace)
 		if err != nil {
 			return err
 		}
@@ -62,19 +62,20 @@ func (e *Engine) Compare(ctx context.Context, number api.Slot, keep api.NodeID, 
 	return result, nil
 }
 
-func (s *slot) beginComparison(keep api.NodeID, pace Pace) (*comparison, error) {
+func (k *slotCheck) beginComparison(keep api.NodeID, pace Pace) (*comparison, error) {
+	s := k.slot
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.checkComparable(keep); err != nil {
+	if err := k.checkComparable(keep); err != nil {
 		return nil, err
 	}
 	p := s.primary
 	c := &comparison{
 		primary: p, request: Compare{SlotEpoch: p.slotEpoch(), ID: rand.Uint64(), Seq: s.log.last, Pace: pace},
-		own: s.requestCapture(s.log.last), followers: s.config.Others(),
+		own: k.requestCapture(s.log.last), followers: s.config.Others(),
 		answers: make(map[api.Replica]Compared), answered: make(chan struct{}, 1),
 	}
-	s.check.running = c
+	k.running = c
 	for _, replica := range c.followers {
 		s.engine.peers.send(replica.Node, c.request)
 	}
@@ -82,7 +83,8 @@ func (s *slot) beginComparison(keep api.NodeID, pace Pace) (*comparison, error) 
 }
 
 // checkComparable returns why the replicas cannot be compared now, or nil.
-func (s *slot) checkComparable(keep api.NodeID) error {
+func (k *slotCheck) checkComparable(keep api.NodeID) error {
+	s := k.slot
 	switch {
 	case s.engine.options.WithoutLog:
 		return api.NewProblem(api.CodeUnsupported, "with state hooks, a slot has no replicas to compare")
@@ -90,7 +92,7 @@ func (s *slot) checkComparable(keep api.NodeID) error {
 		return s.notOwner()
 	case s.primary.state() != primaryServing:
 		return errors.New("the slot is changing hands")
-	case s.check.running != nil:
+	case k.running != nil:
 		return errComparing
 	case keep != "" && !slices.ContainsFunc(s.config.ISR, func(r api.Replica) bool { return r.Node == keep }):
 		return api.NewProblem(api.CodeInvalid, "node %s has no replica in sync of slot %d", keep, s.number).InField("keep")
@@ -112,8 +114,8 @@ func (c *comparison) end() {
 }
 
 // onCompared handles a follower's digest.
-func (p *primary) onCompared(from api.Replica, m Compared) {
-	if c := p.slot.check.running; c != nil && c.request.ID == m.ID && slices.Contains(c.followers, from) {
+func (k *slotCheck) onCompared(from api.Replica, m Compared) {
+	if c := k.running; c != nil && c.request.ID == m.ID && slices.Contains(c.followers, from) {
 		c.answers[from] = m
 		trySend(c.answered, struct{}{})
 	}
@@ -122,12 +124,12 @@ func (p *primary) onCompared(from api.Replica, m Compared) {
 // collect returns when there is a digest of each replica.
 func (c *comparison) collect(ctx context.Context) error {
 	s, began := c.primary.slot, time.Now()
-	digest, err := s.digestOf(ctx, c.own, c.request.Pace)
+	digest, err := s.check.digestOf(ctx, c.own, c.request.Pace)
 	if err != nil {
 		return fmt.Errorf("node %s: %v", s.engine.options.Self.Node, err)
 	}
 	s.mu.Lock()
-	c.answers[s.engine.options.Self] = Compared{Digest: digest, Witness: s.isWitness()}
+	c.answers[s.engine.options.Self] = Compared{Digest: digest, Witness: s.check.isWitness()}
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout+answerFactor*time.Since(began))
 	defer cancel()
@@ -177,7 +179,7 @@ func (c *comparison) conclude(keep api.NodeID) (api.SlotCheck, error) {
 	result, standings := judge(c.answers, keep, p.engine.cluster.replicaCount())
 	result.Slot, result.Seq = s.number, uint64(c.request.Seq)
 	for replica, is := range standings {
-		p.announce(replica, is)
+		c.announce(replica, is)
 	}
 	return result, nil
 }

@@ -124,7 +124,7 @@ func TestUnsoundPrimaryGivesNoCopy(t *testing.T) {
 		_, nodes := startReplicas(t, 1)
 		s := nodes[0].slots.get(7)
 		s.mu.Lock()
-		s.accept(unsound)
+		s.check.accept(unsound)
 		s.mu.Unlock()
 		if err := (&outgoingCopy{slot: s}).captureState(); err != errUnsound {
 			t.Errorf("got %v", err)
@@ -179,7 +179,7 @@ func TestFullServiceYields(t *testing.T) {
 		}
 
 		n2.serviceFull.Store(true)
-		wait.For(t, "n2 to notice", n2.hasNoRoom)
+		wait.For(t, "n2 to notice", n2.disk.hasNoRoom)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if _, err := n2.Update(ctx, 7, []byte("a"), func() ([]byte, error) { return []byte("a=3"), nil }); api.CodeOf(err) != api.CodeStorageFull {

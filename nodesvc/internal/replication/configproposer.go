@@ -111,7 +111,7 @@ func (p *configProposer) send(ctx context.Context, batch []proposal) {
 		case <-time.After(proposalRetryDelay):
 		}
 		for _, one := range batch {
-			one.slot.proposalDone()
+			one.slot.proposals.done()
 		}
 		return
 	}
@@ -122,35 +122,44 @@ func (p *configProposer) send(ctx context.Context, batch []proposal) {
 			p.engine.logger.Debug("proposal refused", "slot", one.Slot, "kind", one.Kind, "refusal", verdict.Refusal)
 		}
 		if one.Log != nil {
-			one.slot.logDecided(one.SlotProposal, ownership.Refusal(verdict.Refusal))
+			one.slot.follower.logDecided(one.SlotProposal, ownership.Refusal(verdict.Refusal))
 		}
-		one.slot.proposalDone()
+		one.slot.proposals.done()
 		one.slot.applyConfig(verdict.Config, positionOf(verdicts.Cursor))
 	}
 }
 
-// proposeConfig proposes the slot's next configuration, unless a proposal is in flight. It is urgent if requests or a node that
+// slotProposals lets a slot have one proposal in flight at a time. The slot's lock guards it.
+type slotProposals struct {
+	slot       *slot
+	isInFlight bool
+	release    func() // gives back the proposal's place in a changeLimiter; nil: it took none
+}
+
+// propose proposes the slot's next configuration, unless a proposal is in flight. It is urgent if requests or a node that
 // stops may wait for it.
-func (s *slot) proposeConfig(kind ownership.ProposalKind, primary api.Replica, isr []api.Replica, silent bool) {
-	if s.proposing || s.engine.options.Control == nil {
+func (p *slotProposals) propose(kind ownership.ProposalKind, primary api.Replica, isr []api.Replica, silent bool) {
+	s := p.slot
+	if p.isInFlight || s.engine.options.Control == nil {
 		return
 	}
 	isHandingOver := s.primary != nil && s.primary.handover != nil
 	mayWait := (kind == ownership.Expand || kind == ownership.Shrink && !silent) && !isHandingOver && !s.engine.leaving.Load()
-	s.proposing = true
+	p.isInFlight = true
 	s.engine.proposer.add(s, api.SlotProposal{
 		Slot: s.number, Base: s.config.Epoch, Kind: kind.String(), Primary: primary.Node, ISR: isr, Silent: silent,
 	}, !mayWait)
 }
 
-// proposalDone is called when the control plane has decided on a proposal, or did not answer in time.
-func (s *slot) proposalDone() {
+// done is called when the control plane has decided on a proposal, or did not answer in time.
+func (p *slotProposals) done() {
+	s := p.slot
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.proposing = false
-	if s.releaseChange != nil {
-		s.releaseChange()
-		s.releaseChange = nil
+	p.isInFlight = false
+	if p.release != nil {
+		p.release()
+		p.release = nil
 	}
 	s.engine.reconciles.add(s)
 }

@@ -51,8 +51,9 @@ type outgoingCopy struct {
 // startCopy gives a replica a copy of the slot's state.
 func (p *primary) startCopy(r *progress) { r.copy = p.engine.copies.startCopy(p.slot, r.replica) }
 
-// copyFinished records the outcome of a copy.
-func (s *slot) copyFinished(out *outgoingCopy, err error) {
+// report records the outcome of a copy.
+func (out *outgoingCopy) report(err error) {
+	s := out.slot
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.primary
@@ -86,7 +87,7 @@ func (out *outgoingCopy) run() error {
 	if err := out.captureState(); err != nil {
 		return err
 	}
-	if err := out.slot.saveCommitForCopy(); err != nil {
+	if err := out.slot.archive.saveCommitForCopy(); err != nil {
 		return err
 	}
 	for range copyAttemptsMax {
@@ -119,7 +120,7 @@ func (out *outgoingCopy) finish(err error) {
 	} else if out.ctx.Err() == nil {
 		e.logger.Info("cannot copy a slot", "slot", out.slot.number, "to", out.to.Node, "error", err)
 	}
-	out.slot.copyFinished(out, err)
+	out.report(err)
 }
 
 // captureState takes the slot's state as it is now. The records after it stay in the log until the copy has ended.

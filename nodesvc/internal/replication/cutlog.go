@@ -36,7 +36,7 @@ func (e *Engine) CutLogs(positions map[api.Slot]api.LogPosition) map[api.Slot]er
 	for number, at := range positions {
 		s := e.slots.get(number)
 		s.mu.Lock()
-		hasRecords, err := s.checkCut(at)
+		hasRecords, err := logCut{s, at}.check()
 		s.mu.Unlock()
 		if err != nil {
 			failures[number] = err
@@ -53,7 +53,7 @@ func (e *Engine) CutLogs(positions map[api.Slot]api.LogPosition) map[api.Slot]er
 		written[s.number] = make(chan error, 1)
 		if err != nil {
 			written[s.number] <- err
-		} else if refusal := s.cut(positions[s.number], saved[s], written[s.number]); refusal != nil {
+		} else if refusal := (logCut{s, positions[s.number]}).queue(saved[s], written[s.number]); refusal != nil {
 			written[s.number] <- refusal
 		}
 	}
@@ -65,8 +65,15 @@ func (e *Engine) CutLogs(positions map[api.Slot]api.LogPosition) map[api.Slot]er
 	return failures
 }
 
-// checkCut returns why the log cannot be cut now. hasRecords says that it may have records up to the position. The slot is locked.
-func (s *slot) checkCut(at api.LogPosition) (hasRecords bool, err error) {
+// logCut removes the records of a slot up to a position.
+type logCut struct {
+	slot *slot
+	at   api.LogPosition
+}
+
+// check returns why the log cannot be cut now. hasRecords says that it may have records up to the position. The slot is locked.
+func (c logCut) check() (hasRecords bool, err error) {
+	s, at := c.slot, c.at
 	f, history, last := s.follower, s.log.meta.History, seq(at.Seq)
 	if f.work != workNone {
 		return false, errCutBehind
@@ -89,7 +96,7 @@ func (s *slot) checkCut(at api.LogPosition) (hasRecords bool, err error) {
 	if s.primary != nil && s.primary.isSendingBefore(last) {
 		return false, errCutNeeded
 	}
-	if s.isCutHeld(last) {
+	if s.archive.isCutHeld(last) {
 		return false, errCutHeld
 	}
 	return s.log.meta.Base < last, nil
@@ -107,13 +114,14 @@ func (p *primary) isSendingBefore(last seq) bool {
 	return false
 }
 
-// cut queues the write that cuts the log, unless it returns an error. done gets the outcome of that write.
-func (s *slot) cut(at api.LogPosition, saved savedState, done chan<- error) error {
+// queue queues the write that cuts the log, unless it returns an error. done gets the outcome of that write.
+func (c logCut) queue(saved savedState, done chan<- error) error {
+	s := c.slot
 	log, isPurger := s.log.store.(slotlog.Purger)
 	if !isPurger {
 		return errors.ErrUnsupported
 	}
-	last := seq(at.Seq)
+	last := seq(c.at.Seq)
 	var entries []slotlog.Entry
 	if saved.upTo >= last && last > 0 {
 		var err error
@@ -123,7 +131,7 @@ func (s *slot) cut(at api.LogPosition, saved savedState, done chan<- error) erro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	hasRecords, err := s.checkCut(at)
+	hasRecords, err := c.check()
 	switch {
 	case err != nil:
 		return err
@@ -134,7 +142,7 @@ func (s *slot) cut(at api.LogPosition, saved savedState, done chan<- error) erro
 	}
 	var meta *slotlog.Meta
 	if hasRecords && len(entries) > 0 { // otherwise a trim has gone further
-		if s.isWitness() {
+		if s.check.isWitness() {
 			s.check.agreedBase = last
 		}
 		s.log.meta.Base, s.log.meta.Digest = last, entries[0].Digest
@@ -143,7 +151,7 @@ func (s *slot) cut(at api.LogPosition, saved savedState, done chan<- error) erro
 	if stale := slices.IndexFunc(s.log.tail, func(e slotlog.Entry) bool { return e.Seq == last }); stale >= 0 {
 		s.log.tail = slices.Clone(s.log.tail[stale+1:])
 	}
-	s.takeFresh()
+	s.archive.takeFresh()
 	log.Cut(s.number, meta, func(err error) { done <- err })
 	return nil
 }

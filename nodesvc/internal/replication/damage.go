@@ -70,7 +70,8 @@ func (f *follower) damagedEnd() api.LogEnd {
 
 // acceptDamage continues with what is left of a slot that was forced to this store. The state counts as written in that epoch, because
 // no other log is known to lead to it.
-func (s *slot) acceptDamage() {
+func (f *follower) acceptDamage() {
+	s := f.slot
 	s.engine.logger.Warn("a damaged slot continues with what is left of it", "slot", s.number, "has", s.log.last, "had", s.log.meta.Had)
 	if service, ok := s.engine.options.Service.(damageAccepter); ok {
 		service.AcceptDamage(s.number)

@@ -79,8 +79,8 @@ func (f *follower) reportLog() (again bool) {
 // proposeLog sends a proposal with the end of this store's log, unless one is in flight.
 func (f *follower) proposeLog(kind ownership.ProposalKind) {
 	s, self, end := f.slot, f.engine.options.Self, f.logEnd()
-	if !s.proposing {
-		s.proposing = true
+	if !s.proposals.isInFlight {
+		s.proposals.isInFlight = true
 		f.engine.proposer.add(s, api.SlotProposal{
 			Slot: s.number, Base: s.config.Epoch, Kind: kind.String(), Primary: self.Node, ISR: []api.Replica{self}, Log: &end,
 		}, false)
@@ -88,15 +88,16 @@ func (f *follower) proposeLog(kind ownership.ProposalKind) {
 }
 
 // logDecided acts on the control plane's verdict about a proposal of proposeLog.
-func (s *slot) logDecided(asked api.SlotProposal, refusal ownership.Refusal) {
+func (f *follower) logDecided(asked api.SlotProposal, refusal ownership.Refusal) {
+	s := f.slot
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if refusal == ownership.Accepted && asked.Log.Damaged {
-		s.follower.damageKnownFrom = asked.Base + 1
+		f.damageKnownFrom = asked.Base + 1
 	}
-	switch f := s.follower; {
+	switch {
 	case refusal == ownership.GivenUp && asked.Log.Damaged && f.log.meta.IsDamaged && s.config.Epoch == asked.Base:
-		s.acceptDamage()
+		f.acceptDamage()
 	case refusal == ownership.GivenUp && f.dispute.epoch == asked.Base:
 		f.dispute.givenUp = true // the primary sends Start again
 	case refusal == ownership.Accepted && asked.Kind == ownership.Compare.String():

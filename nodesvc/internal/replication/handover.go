@@ -51,7 +51,7 @@ func (r *handoverRetry) backOff(now time.Time) {
 // startHandover makes new requests wait. The slot is handed to the other store once the operations in progress have ended.
 func (p *primary) startHandover(to api.Replica, now time.Time) {
 	s := p.slot
-	if p.awaitsAlarms(now) || p.awaitsDelays(now) || now.Before(s.retry.at) {
+	if p.awaitsAlarms(now) || p.delays.areAwaited(now, &p.engine.delayLimit) || now.Before(s.retry.at) {
 		return
 	}
 	release := p.engine.limits.handovers.acquire(s)
@@ -87,7 +87,7 @@ func (p *primary) advanceHandover(now time.Time) {
 	s, h := p.slot, p.handover
 	if h.state == handoverSealed {
 		if now.Sub(h.sealedAt) > sealTimeout {
-			s.proposeConfig(ownership.Abort, s.config.Primary, s.config.ISR, false)
+			s.proposals.propose(ownership.Abort, s.config.Primary, s.config.ISR, false)
 		}
 		return
 	}

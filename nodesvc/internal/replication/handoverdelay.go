@@ -42,7 +42,7 @@ func (e *Engine) DelayHandover(ctx context.Context, number api.Slot) (*HandoverD
 			near := time.Until(s.primary.delays.nearUntil)
 			if near <= 0 {
 				defer s.mu.Unlock()
-				return s.primary.beginDelay(), nil
+				return &HandoverDelay{primary: s.primary, notice: s.primary.delays.begin()}, nil
 			}
 			later = time.After(near)
 		}
@@ -58,13 +58,12 @@ func (e *Engine) DelayHandover(ctx context.Context, number api.Slot) (*HandoverD
 	}
 }
 
-func (p *primary) beginDelay() *HandoverDelay {
-	d := &p.delays
+func (d *handoverDelays) begin() (notice <-chan struct{}) {
 	if d.notice == nil {
 		d.notice = make(chan struct{})
 	}
 	d.count++
-	return &HandoverDelay{primary: p, notice: d.notice}
+	return d.notice
 }
 
 // Notice returns a channel that is closed when a handover waits for the delay. It stays open if the slot is lost without a handover.
@@ -90,9 +89,8 @@ func (d *HandoverDelay) End() {
 	}
 }
 
-// awaitsDelays gives notice of a handover, and reports whether it must wait for delays.
-func (p *primary) awaitsDelays(now time.Time) bool {
-	d := &p.delays
+// areAwaited gives notice of a handover, and reports whether it must wait for delays.
+func (d *handoverDelays) areAwaited(now time.Time, limit *delayLimit) bool {
 	if d.notice != nil && d.count > 0 {
 		close(d.notice)
 		d.notice, d.noticedAt = nil, now
@@ -100,7 +98,7 @@ func (p *primary) awaitsDelays(now time.Time) bool {
 	if d.count > 0 || now.Before(d.nearUntil) {
 		d.nearUntil = now.Add(alarmsStopTime)
 	}
-	if p.engine.delayLimit.hasPassed(now) {
+	if limit.hasPassed(now) {
 		return false
 	}
 	return d.count > 0 && now.Sub(d.noticedAt) < HandoverDelayMax

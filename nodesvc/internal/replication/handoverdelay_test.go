@@ -94,8 +94,9 @@ func TestDelaysAreNotAwaitedWithoutEnd(t *testing.T) {
 			defer cancel()
 			p.engine.delayLimit.set(ctx)
 		}
-		p.beginDelay()
-		if !p.awaitsDelays(begun) || !p.awaitsDelays(begun.Add(want-time.Second)) || p.awaitsDelays(begun.Add(want+10*time.Second)) {
+		p.delays.begin()
+		awaits := func(now time.Time) bool { return p.delays.areAwaited(now, &p.engine.delayLimit) }
+		if !awaits(begun) || !awaits(begun.Add(want-time.Second)) || awaits(begun.Add(want+10*time.Second)) {
 			t.Errorf("with %v to stop, the handover does not wait for %v", stopWithin, want)
 		}
 	}

@@ -16,31 +16,36 @@ type IdleMover interface {
 	InUse(slot api.Slot, waited time.Duration) (use api.SlotsInUse, stays bool)
 }
 
-// awaitsIdle reports whether the slot's move must wait because the slot is in use. Such a slot takes no place among those that change,
+// idleMove is a primary's wait until the slot of an IdleMover is idle. The slot's lock guards it.
+type idleMove struct {
+	wantedAwaySince time.Time // when the slot was first to be handed over; zero: it is where it is wanted
+}
+
+// mustWait reports whether the slot's move must wait because the slot is in use. Such a slot takes no place among those that change,
 // and does not count as failed. It may wait for hours, so only maintenanceLoop has it reconciled again.
-func (p *primary) awaitsIdle(now time.Time) bool {
-	if p.wantedAwaySince.IsZero() {
-		p.wantedAwaySince = now
+func (m *idleMove) mustWait(s *slot, now time.Time) bool {
+	if m.wantedAwaySince.IsZero() {
+		m.wantedAwaySince = now
 	}
-	_, p.slot.staysInUse = p.use(now)
-	return p.slot.staysInUse
+	_, s.staysInUse = m.use(s, now)
+	return s.staysInUse
 }
 
 // use asks the service about a slot that is wanted elsewhere.
-func (p *primary) use(now time.Time) (use api.SlotsInUse, stays bool) {
-	service, ok := p.engine.options.Service.(IdleMover)
+func (m *idleMove) use(s *slot, now time.Time) (use api.SlotsInUse, stays bool) {
+	service, ok := s.engine.options.Service.(IdleMover)
 	if !ok {
 		return use, false
 	}
-	return service.InUse(p.slot.number, now.Sub(p.wantedAwaySince))
+	return service.InUse(s.number, now.Sub(m.wantedAwaySince))
 }
 
 // addUse counts the slot if its move waits because it is in use.
-func (p *primary) addUse(moves *api.Moves, now time.Time) {
-	if !p.slot.staysInUse {
+func (m *idleMove) addUse(s *slot, moves *api.Moves, now time.Time) {
+	if !s.staysInUse {
 		return
 	}
-	use, stays := p.use(now)
+	use, stays := m.use(s, now)
 	if !stays {
 		return
 	}

@@ -62,7 +62,8 @@ func (t *logTrimmer) run(now time.Time) error {
 			}
 		}
 	}
-	if large = slices.DeleteFunc(large, (*slot).isTrimHeld); len(large) == 0 {
+	large = slices.DeleteFunc(large, func(s *slot) bool { return s.archive.isTrimHeld() })
+	if len(large) == 0 {
 		return nil
 	}
 	return t.trim(large)
@@ -182,7 +183,7 @@ func (s *slot) trimLog(saved seq, truncations int) {
 		}
 		saved = limit
 	}
-	saved = min(saved, s.holdLimit())
+	saved = min(saved, s.archive.holdLimit())
 	if saved > s.log.meta.Base && s.follower.work != workDeleting && s.log.mark.truncationCount() == truncations {
 		s.log.store.Trim(s.number, saved)
 		s.archive.trimmed = saved

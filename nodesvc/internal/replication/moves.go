@@ -112,7 +112,7 @@ func (s *slot) addMoves(moves *api.Moves, now time.Time) (left copyLeft) {
 		moves.Running++
 	} else {
 		moves.Waiting++
-		p.addUse(moves, now)
+		p.idle.addUse(s, moves, now)
 	}
 	return left
 }

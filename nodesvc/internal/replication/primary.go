@@ -42,9 +42,8 @@ type primary struct {
 	delays        handoverDelays   // what must end before a handover begins
 	waiting       []*pendingUpdate // updates whose record is in the log and not applied, in order
 	handover      *handover        // nil: none is in progress
-	releaseJoin   func()           // gives back the place in changeLimits of a replica that is being added; nil: none is
-
-	wantedAwaySince time.Time // when the slot was first to be handed over, see awaitsIdle; zero: it is where it is wanted
+	join          joinPlace
+	idle          idleMove
 }
 
 // beginEpoch starts the next epoch of this store as primary. Copies in progress continue, and so does a handover if the
@@ -56,7 +55,7 @@ func (p *primary) beginEpoch(next slotConfig) {
 	if p.handover != nil && !p.engine.mover.continues(p.handover, next) {
 		p.endHandover()
 	}
-	p.endJoin()
+	p.join.giveBack()
 	p.hasTooFew = p.hasTooFew && len(next.ISR) < p.engine.cluster.minInSync()
 	p.epoch, p.start, p.pending, p.abortedRestore = next.Epoch, p.log.last, nil, 0
 	p.replicas = make(replicas)
@@ -69,26 +68,6 @@ func (p *primary) beginEpoch(next slotConfig) {
 	}
 }
 
-// beginJoin takes a place for a replica that is to be added. It reports whether the slot has one.
-func (p *primary) beginJoin() bool {
-	if p.releaseJoin == nil {
-		limiter := p.engine.limits.joins
-		if p.slot.isUnderReplicated() {
-			limiter = p.engine.limits.repairs // does not wait for slots that only move
-		}
-		p.releaseJoin = limiter.acquire(p.slot)
-	}
-	return p.releaseJoin != nil
-}
-
-// endJoin gives back the place of beginJoin, if there is one.
-func (p *primary) endJoin() {
-	if p.releaseJoin != nil {
-		p.releaseJoin()
-		p.releaseJoin = nil
-	}
-}
-
 // close ends what the store did as primary. Updates whose records are not applied have an unknown outcome.
 func (p *primary) close() {
 	if h := p.handover; h != nil && h.state == handoverSealed { // the successor has taken over
@@ -98,7 +77,7 @@ func (p *primary) close() {
 		p.engine.handoverTime.add(took)
 	}
 	p.endHandover()
-	p.endJoin()
+	p.join.giveBack()
 	for _, r := range p.replicas {
 		r.cancelCopy()
 	}

@@ -38,17 +38,16 @@ type slot struct {
 	follower *follower
 	borrowed int64 // bytes of the reserve, since the disks last had room; see admit
 
-	check   slotCheck
-	archive slotArchive
+	check     slotCheck
+	archive   slotArchive
+	proposals slotProposals
 
-	proposing     bool   // a proposal is in flight
-	releaseChange func() // gives back the proposal's place in a changeLimiter; nil: it took none
-	awaitsPlace   bool   // the last step had no place in a changeLimiter, which reconciles the slot again
-	staysInUse    bool   // the last step waited for the slot to be idle; see isUnfinished
-	retry         handoverRetry
-	savesCommit   bool             // the commitSaver has it in its queue
-	restoring     bool             // a call of Restore is in progress
-	abandoned     []*pendingUpdate // updates whose outcome is unknown, for a worker to resolve
+	awaitsPlace bool // the last step had no place in a changeLimiter, which reconciles the slot again
+	staysInUse  bool // the last step waited for the slot to be idle; see isUnfinished
+	retry       handoverRetry
+	savesCommit bool             // the commitSaver has it in its queue
+	restoring   bool             // a call of Restore is in progress
+	abandoned   []*pendingUpdate // updates whose outcome is unknown, for a worker to resolve
 }
 
 func newSlot(engine *Engine, number api.Slot, found slotlog.LoadedSlot) *slot {
@@ -57,6 +56,7 @@ func newSlot(engine *Engine, number api.Slot, found slotlog.LoadedSlot) *slot {
 	engine.slots.active.add(number)
 	s.log, s.applier = newReplicaLog(s, found), &applier{slot: s}
 	s.follower = &follower{slot: s, engine: engine, log: s.log}
+	s.check.slot, s.archive.slot, s.proposals.slot = s, s, s
 	return s
 }
 

@@ -71,9 +71,9 @@ var twinMutants = []mutant{
 // simMutants break the hold of the archive. TestArchive of the simulation must fail with each.
 var simMutants = []mutant{
 	// Replicas trim records that the archive lacks.
-	{"trims-unarchived", "nodesvc/internal/replication/logtrim.go", "saved = min(saved, s.holdLimit())", "saved = min(saved, s.log.last)"},
+	{"trims-unarchived", "nodesvc/internal/replication/logtrim.go", "saved = min(saved, s.archive.holdLimit())", "saved = min(saved, s.log.last)"},
 	// A node deletes a slot that has moved, with records that its successor and the archive lack.
-	{"deletes-unarchived", "nodesvc/internal/replication/deletestate.go", "!s.isHeld() &&", ""},
+	{"deletes-unarchived", "nodesvc/internal/replication/deletestate.go", "!s.archive.isHeld() &&", ""},
 }
 
 // auditMutants break the capture of SQLite's writes. TestAuditHeals of tests/e2e must find what each has dropped, and no row may be lost.
