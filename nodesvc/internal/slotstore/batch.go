@@ -105,7 +105,7 @@ const deletionsMax = 64
 func (b *Batch) deleteAll() error { return b.deleteRange(slotRange(b.slot)) }
 
 func (b *Batch) deleteRange(from, to []byte) error {
-	keys, err := b.store.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
+	keys, err := b.store.db.pebble.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"log/slog"
+	"sync"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/blob"
@@ -21,6 +23,15 @@ type Mender interface {
 // NewMender returns the Mender for a slot with damaged values. A read of one of these fails the store.
 type NewMender func(store *Store, slot api.Slot, damaged [][]byte) (Mender, error)
 
+// repairs mends the damaged files of package blob, and knows which values that has cost.
+type repairs struct {
+	store     *Store
+	newMender NewMender // nil: the store has no such files, or a damaged one costs its slot
+	logger    *slog.Logger
+	areMended bool
+	losses    sync.Map // api.Slot → loss
+}
+
 // damagedBlob has the values of one file that cannot be read.
 type damagedBlob struct {
 	file     *blobFile
@@ -31,59 +42,59 @@ type damagedBlob struct {
 // MendFiles reads all files of package blob, and mends those that are damaged, unless Open has done so. A slot that loses values by that
 // is partial. The node calls it after damage anywhere, before it opens the log, which may share these files.
 func (s *Store) MendFiles() (err error) {
-	if s.blobs == nil || s.blobs.newMender == nil || s.blobs.areMended {
+	if s.repairs.newMender == nil || s.repairs.areMended {
 		return nil
 	}
-	defer s.recoverPanic(&err)
-	return s.blobs.Sweep(context.Background(), func(context.Context) error { return s.mendBlobs() })
+	defer s.db.recoverPanic(&err)
+	return s.blobs.Sweep(context.Background(), func(context.Context) error { return s.repairs.mendAll() })
 }
 
-func (s *Store) mendBlobs() error {
+func (r *repairs) mendAll() error {
 	bySlot := make(map[api.Slot][]*blobFile)
-	for _, f := range s.blobs.where(func(*blobFile) bool { return true }) {
+	for _, f := range r.store.blobs.where(func(*blobFile) bool { return true }) {
 		bySlot[f.slot()] = append(bySlot[f.slot()], f)
 	}
 	for slot, files := range bySlot {
-		if err := s.mendSlot(slot, files); err != nil {
+		if err := r.mendSlot(slot, files); err != nil {
 			return err
 		}
 	}
-	s.blobs.areMended = true
+	r.areMended = true
 	return nil
 }
 
-func (s *Store) mendSlot(slot api.Slot, files []*blobFile) error {
-	damaged, keys, err := s.findDamaged(files)
+func (r *repairs) mendSlot(slot api.Slot, files []*blobFile) error {
+	damaged, keys, err := r.store.blobs.findDamaged(files)
 	if err != nil || len(damaged) == 0 {
 		return err
 	}
-	mender, err := s.blobs.newMender(s, slot, keys)
+	mender, err := r.newMender(r.store, slot, keys)
 	if err != nil {
 		return err
 	}
 	var written []*blobFile
 	for _, d := range damaged {
 		recall := func(i int) []byte { return mender.Recall(d.keys[i], int(d.pointers[i].Size)) }
-		if err := s.blobs.Mend(d.pointers, recall); err != nil {
-			s.blobs.logger.Warn("cannot write a damaged file again", "path", s.blobs.Path(d.file.name), "error", err)
+		if err := r.store.blobs.Mend(d.pointers, recall); err != nil {
+			r.logger.Warn("cannot write a damaged file again", "path", r.store.blobs.Path(d.file.name), "error", err)
 		}
 		written = append(written, d.file)
 	}
-	damaged, lost, err := s.findDamaged(written)
+	damaged, lost, err := r.store.blobs.findDamaged(written)
 	if err != nil {
 		return err
 	}
-	s.blobs.logger.Warn("the store has mended what it can of damaged files", "slot", slot, "mended_values", len(keys)-len(lost), "lost_values", len(lost))
+	r.logger.Warn("the store has mended what it can of damaged files", "slot", slot, "mended_values", len(keys)-len(lost), "lost_values", len(lost))
 	if len(lost) == 0 {
 		return nil
 	}
-	return s.blank(slot, damaged, loss{lost, mender})
+	return r.blank(slot, damaged, loss{lost, mender})
 }
 
 // findDamaged returns the files with values that cannot be read, and the keys of all these values.
-func (s *Store) findDamaged(files []*blobFile) (damaged []damagedBlob, keys [][]byte, err error) {
+func (b *blobs) findDamaged(files []*blobFile) (damaged []damagedBlob, keys [][]byte, err error) {
 	for _, f := range files {
-		d, err := s.examine(f)
+		d, err := b.examine(f)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -95,18 +106,18 @@ func (s *Store) findDamaged(files []*blobFile) (damaged []damagedBlob, keys [][]
 	return damaged, keys, nil
 }
 
-func (s *Store) examine(f *blobFile) (damagedBlob, error) {
+func (b *blobs) examine(f *blobFile) (damagedBlob, error) {
 	all, found := damagedBlob{}, damagedBlob{file: f}
-	err := s.eachPointerTo(f, func(key []byte, p blob.Pointer) { all.add(bytes.Clone(key[slotPrefixSize:]), p) })
+	err := b.eachPointerTo(f, func(key []byte, p blob.Pointer) { all.add(bytes.Clone(key[slotPrefixSize:]), p) })
 	if err != nil {
 		return found, err
 	}
 	unpaced := func(int) error { return nil }
-	if err := s.blobs.Verify(all.pointers, unpaced); !errors.Is(err, sticky.ErrDamaged) {
+	if err := b.Verify(all.pointers, unpaced); !errors.Is(err, sticky.ErrDamaged) {
 		return found, err
 	}
 	for i, p := range all.pointers {
-		switch err := s.blobs.Verify([]blob.Pointer{p}, unpaced); {
+		switch err := b.Verify([]blob.Pointer{p}, unpaced); {
 		case errors.Is(err, sticky.ErrDamaged):
 			found.add(all.keys[i], p)
 		case err != nil:

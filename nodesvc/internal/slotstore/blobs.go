@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -76,15 +75,11 @@ func readBlobEntry(key, entry []byte) (*blobFile, error) {
 // blobs knows the files of a store. A store that can have none has nil.
 type blobs struct {
 	*blob.Dir
+	db          *database
 	owner       func(key []byte) []byte
 	sizeMin     int
 	ofRecord    atomic.Pointer[func(api.Slot, ownership.Seq) (path string, size int)] // see WriteBlobs; nil: no new files are written
 	writeLayout func() error
-
-	// See blobmend.go.
-	newMender NewMender // may be nil
-	logger    *slog.Logger
-	areMended bool
 
 	mu     sync.RWMutex
 	byName map[blob.Name]*blobFile
@@ -178,9 +173,8 @@ func (b *blobs) sizeOf(slot api.Slot) (size uint64) {
 }
 
 // checker returns the scrub.Schema.Check with which a repair finds the slots whose files are damaged. A slot's entries precede its values.
-// With a Mender, the files are read after the repair instead.
 func (b *blobs) checker(format Format) func(key, value []byte) error {
-	if b == nil || b.newMender != nil {
+	if b == nil {
 		return nil
 	}
 	found, buffer := newBlobs(b.Dir, format), []byte(nil)
@@ -204,13 +198,13 @@ func (s *Store) loadBlobs() error {
 		return nil
 	}
 	b.writeLayout = sync.OnceValue(func() error {
-		return s.write(s.durably, func(batch *pebble.Batch) error { return batch.Set(layoutKey, []byte(s.format.Layout+blobsLayout), nil) })
+		return s.db.write(s.db.durably, func(batch *pebble.Batch) error { return batch.Set(layoutKey, []byte(s.format.Layout+blobsLayout), nil) })
 	})
-	if err := s.readBlobEntries(); err != nil {
+	if err := b.readEntries(); err != nil {
 		return err
 	}
-	if _, damage := s.files.Damage(); damage != nil && b.newMender != nil {
-		if err := s.mendBlobs(); err != nil {
+	if _, damage := s.files.Damage(); damage != nil && s.repairs.newMender != nil {
+		if err := s.repairs.mendAll(); err != nil {
 			return err
 		}
 	}
@@ -226,22 +220,22 @@ func (s *Store) loadBlobs() error {
 		if present[name] {
 			continue
 		}
-		if pointers, _, err := s.pointersTo(f); err != nil || pointers != nil { // otherwise the sweep removes its entry
-			return s.failRead(cmp.Or(err, scrub.Classify(b.Path(name), fs.ErrNotExist)))
+		if pointers, _, err := b.pointersTo(f); err != nil || pointers != nil { // otherwise the sweep removes its entry
+			return s.db.failRead(cmp.Or(err, scrub.Classify(b.Path(name), fs.ErrNotExist)))
 		}
 	}
 	if err := b.Tidy(s.files, slices.DeleteFunc(names, func(name blob.Name) bool { return b.byName[name] != nil })); err != nil {
 		return fmt.Errorf("cannot remove unused files: %w", err)
 	}
-	if b.Start(s.Error, s.sweepTouched); len(b.byName) == 0 {
+	if b.Start(s.Error, b.sweepTouched); len(b.byName) == 0 {
 		return nil
 	}
 	b.Schedule()
 	return b.writeLayout() // a repair may have lost it
 }
 
-func (s *Store) readBlobEntries() error {
-	entries, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{slotRecords}, UpperBound: []byte{slotRecords + 1}})
+func (b *blobs) readEntries() error {
+	entries, err := b.db.pebble.NewIter(&pebble.IterOptions{LowerBound: []byte{slotRecords}, UpperBound: []byte{slotRecords + 1}})
 	if err != nil {
 		return err
 	}
@@ -250,7 +244,7 @@ func (s *Store) readBlobEntries() error {
 		case isBlobEntry(key):
 			var f *blobFile
 			if f, err = readBlobEntry(key, entries.Value()); err == nil {
-				s.blobs.add(f)
+				b.add(f)
 			}
 			more = entries.Next()
 		case len(key) <= slotPrefixSize || key[slotPrefixSize] == partHeader:
@@ -260,7 +254,7 @@ func (s *Store) readBlobEntries() error {
 		}
 	}
 	if err = errors.Join(err, entries.Error(), entries.Close()); err != nil {
-		return s.failRead(err)
+		return b.db.failRead(err)
 	}
 	return nil
 }

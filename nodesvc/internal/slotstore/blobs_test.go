@@ -113,7 +113,7 @@ func TestBlobsAreInvisible(t *testing.T) {
 	if value, err := s.Slot(7).Get(cached); len(value) != pageSize {
 		t.Errorf("in place of a value that was cached: %x, %v", value, err)
 	}
-	stored, closer, err := s.db.Get(keyOf(7, key))
+	stored, closer, err := s.db.pebble.Get(keyOf(7, key))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func TestUnusedBlob(t *testing.T) {
 	path := blobWith(fs, putRun(t, 7, "a", s)[0])
 	putRun(t, 7, "ab", s)
 	putRun(t, 7, "ac", s)
-	batch := s.db.NewBatch()
+	batch := s.db.pebble.NewBatch()
 	_, _ = batch.Set(keyOf(7, keyNamed("a001")), nil, nil), batch.Delete(keyOf(7, keyNamed("ac001")), nil)
 	if touched := s.blobs.touchedBy(7, batch); len(touched) != 2 || batch.Close() != nil {
 		t.Errorf("%d files are touched", len(touched))

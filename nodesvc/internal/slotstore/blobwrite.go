@@ -23,18 +23,18 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 // commitSlot is commit for the batch of a slot.
 func (s *Store) commitSlot(b *Batch, options *pebble.WriteOptions) (err error) {
 	if s.blobs == nil {
-		return s.commit(b.batch, options, nil)
+		return s.db.commit(b.batch, options, nil)
 	}
 	w := blobWriter{blobs: s.blobs, to: b.batch, made: b.linked}
 	touched := s.blobs.touchedBy(b.slot, b.batch)
 	if b.linked == nil && s.blobs.mayWrite(b.batch.Len()) {
-		w.to = s.db.NewBatch()
+		w.to = s.db.pebble.NewBatch()
 		err = cmp.Or(w.separate(b.batch), b.batch.Close())
 	}
 	if len(w.made) > 0 && err == nil {
 		err = cmp.Or(s.blobs.Sync(), s.blobs.writeLayout())
 	}
-	if err := s.commit(w.to, options, err); err != nil {
+	if err := s.db.commit(w.to, options, err); err != nil {
 		return err
 	}
 	s.blobs.touch(append(touched, w.made...)) // a later change of the batch may have replaced values of the new ones
@@ -98,9 +98,9 @@ func (b *blobs) touch(files []*blobFile) {
 
 // blobWriter copies a batch, with pointers in place of its large runs.
 type blobWriter struct {
-	*blobs
-	to   *pebble.Batch
-	made []*blobFile
+	blobs *blobs
+	to    *pebble.Batch
+	made  []*blobFile
 
 	run  []Entry // values of one owner, in the order of their keys
 	size int     // of these
@@ -112,8 +112,8 @@ func (w *blobWriter) separate(from *pebble.Batch) (err error) {
 		if !ok {
 			return cmp.Or(readErr, w.endRun())
 		}
-		isOwned := kind == pebble.InternalKeyKindSet && w.ownerOf(key) != nil
-		if !isOwned || len(w.run) > 0 && !w.follows(key, w.run[len(w.run)-1].Key) {
+		isOwned := kind == pebble.InternalKeyKindSet && w.blobs.ownerOf(key) != nil
+		if !isOwned || len(w.run) > 0 && !w.blobs.follows(key, w.run[len(w.run)-1].Key) {
 			if err := w.endRun(); err != nil {
 				return err
 			}
@@ -137,7 +137,7 @@ func (w *blobWriter) separate(from *pebble.Batch) (err error) {
 // endRun adds the run to the copy.
 func (w *blobWriter) endRun() (err error) {
 	run, size := w.run, w.size
-	if w.run, w.size = w.run[:0], 0; size < w.sizeMin {
+	if w.run, w.size = w.run[:0], 0; size < w.blobs.sizeMin {
 		for _, e := range run {
 			err = cmp.Or(err, w.to.Set(e.Key, e.Value, nil))
 		}
@@ -159,7 +159,7 @@ func (w *blobWriter) point(name blob.Name, run []Entry, pointers []blob.Pointer)
 		f.size, err = f.size+int(p.Length), cmp.Or(err, w.to.Set(run[i].Key, p.Append(raw[:0]), nil))
 	}
 	f.used, w.made = f.size, append(w.made, f)
-	w.add(f)
+	w.blobs.add(f)
 	return cmp.Or(err, w.to.Set(f.entryKey(), f.entry(f.size), nil))
 }
 
@@ -232,5 +232,5 @@ func (w *blobWriter) pack(name blob.Name, run []Entry) ([]blob.Pointer, error) {
 		pointers[i] = blob.PointTo(name, at, content[at:], len(e.Value))
 	}
 	*buffer = content
-	return pointers, w.Write(name, content)
+	return pointers, w.blobs.Write(name, content)
 }

@@ -64,7 +64,7 @@ func TestCacheAgreesWithDatabase(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		view := s.db.NewSnapshot()
+		view := s.db.pebble.NewSnapshot()
 		for number := range keys {
 			got, gotErr := s.Slot(slot).Get(key(number))
 			want, wantErr := Reader{store: s, slot: slot, from: view}.Get(key(number))
@@ -139,7 +139,7 @@ func TestValueAddedTwice(t *testing.T) {
 		t.Fatal(err)
 	}
 	stored := keyOf(slot, key)
-	shard := s.cache.shardOf(stored)
+	shard := s.db.cache.shardOf(stored)
 	_, since, _ := shard.get(stored)
 	shard.add(stored, []byte("old"), since)
 	shard.size = generationSize // other keys were read

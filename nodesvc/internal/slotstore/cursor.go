@@ -18,7 +18,7 @@ type Cursor struct {
 
 // Cursor returns a Cursor for the keys from from up to, not including, to. It stands at no value.
 func (r Reader) Cursor(from, to []byte) (_ *Cursor, err error) {
-	defer r.store.recoverPanic(&err)
+	defer r.store.db.recoverPanic(&err)
 	if err := r.store.Err(); err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (r Reader) Cursor(from, to []byte) (_ *Cursor, err error) {
 	entries, err := r.from.NewIter(&pebble.IterOptions{LowerBound: keyOf(r.slot, from), UpperBound: keyOf(r.slot, to)})
 	if err != nil {
 		reading.End()
-		return nil, r.store.failRead(err)
+		return nil, r.store.db.failRead(err)
 	}
 	return &Cursor{reader: r, entries: entries, reading: reading}, nil
 }
@@ -48,13 +48,13 @@ func (c *Cursor) Next() error { return c.move(c.entries.Next) }
 func (c *Cursor) Previous() error { return c.move(c.entries.Prev) }
 
 func (c *Cursor) move(step func() bool) (err error) {
-	defer c.reader.store.recoverPanic(&err)
+	defer c.reader.store.db.recoverPanic(&err)
 	if err := c.reader.store.Err(); err != nil {
 		return err
 	}
 	if !step() {
 		if err := c.entries.Error(); err != nil {
-			return c.reader.store.failRead(err)
+			return c.reader.store.db.failRead(err)
 		}
 	}
 	return nil
@@ -62,7 +62,7 @@ func (c *Cursor) move(step func() bool) (err error) {
 
 // Entry returns the value at which the cursor stands; ok is false if there is none. It is valid until the cursor moves.
 func (c *Cursor) Entry() (e Entry, ok bool, err error) {
-	defer c.reader.store.recoverPanic(&err)
+	defer c.reader.store.db.recoverPanic(&err)
 	if !c.entries.Valid() {
 		return Entry{}, false, nil
 	}

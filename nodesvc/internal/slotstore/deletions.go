@@ -25,6 +25,8 @@ type Deletion struct {
 
 // deletions are the slots that wait for a purge. Each has an entry in the store, so that a restart does not forget it.
 type deletions struct {
+	db *database
+
 	mu    sync.Mutex
 	slots map[api.Slot]Deletion
 }
@@ -47,38 +49,38 @@ func decodeDeletion(slot api.Slot, value []byte) Deletion {
 	return Deletion{Slot: slot, Since: time.UnixMilli(max(millis, -millis)), MayWait: millis < 0}
 }
 
-func (s *Store) loadDeletions() error {
-	s.deletions.slots = make(map[api.Slot]Deletion)
+func (l *deletions) load() error {
+	l.slots = make(map[api.Slot]Deletion)
 	first := deletionKey(0)
-	entries, err := s.db.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: append(deletionKey(1<<16-1), 0)})
+	entries, err := l.db.pebble.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: append(deletionKey(1<<16-1), 0)})
 	if err != nil {
 		return err
 	}
 	for ok := entries.First(); ok; ok = entries.Next() {
 		if key, value := entries.Key(), entries.Value(); len(key) == len(first) && len(value) == 8 {
 			slot := api.Slot(binary.BigEndian.Uint16(key[len(key)-2:]))
-			s.deletions.slots[slot] = decodeDeletion(slot, value)
+			l.slots[slot] = decodeDeletion(slot, value)
 		}
 	}
 	return errors.Join(entries.Error(), entries.Close())
 }
 
-// deleting calls write, which deletes values of a slot. The slot is noted before, so that a crash cannot leave the deletion without the
+// around calls write, which deletes values of a slot. The slot is noted before, so that a crash cannot leave the deletion without the
 // note, and after, so that a purge in between does not count.
-func (s *Store) deleting(slot api.Slot, mayWait bool, write func() error) error {
-	if err := s.noteDeletion(slot, mayWait); err != nil {
+func (l *deletions) around(slot api.Slot, mayWait bool, write func() error) error {
+	if err := l.note(slot, mayWait); err != nil {
 		return err
 	}
 	if err := write(); err != nil {
 		return err
 	}
-	return s.noteDeletion(slot, mayWait)
+	return l.note(slot, mayWait)
 }
 
-func (s *Store) noteDeletion(slot api.Slot, mayWait bool) error {
-	s.deletions.mu.Lock()
-	defer s.deletions.mu.Unlock()
-	d, isNoted := s.deletions.slots[slot]
+func (l *deletions) note(slot api.Slot, mayWait bool) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d, isNoted := l.slots[slot]
 	d.count++
 	if !mayWait {
 		d.urgent++
@@ -89,26 +91,28 @@ func (s *Store) noteDeletion(slot api.Slot, mayWait bool) error {
 	case d.MayWait && !mayWait:
 		d.MayWait = false
 	default: // the stored entry is still right
-		s.deletions.slots[slot] = d
+		l.slots[slot] = d
 		return nil
 	}
-	return s.storeDeletion(d)
+	return l.store(d)
 }
 
-// storeDeletion needs the lock.
-func (s *Store) storeDeletion(d Deletion) error {
-	s.deletions.slots[d.Slot] = d
-	return s.write(pebble.NoSync, func(batch *pebble.Batch) error {
+// store needs the lock.
+func (l *deletions) store(d Deletion) error {
+	l.slots[d.Slot] = d
+	return l.db.write(pebble.NoSync, func(batch *pebble.Batch) error {
 		return batch.Set(deletionKey(d.Slot), d.encode(), nil)
 	})
 }
 
 // Deletions returns the slots of which values were deleted, in any order. The node purges them after some time, and then calls Purged.
-func (s *Store) Deletions() []Deletion {
-	s.deletions.mu.Lock()
-	defer s.deletions.mu.Unlock()
-	all, now := make([]Deletion, 0, len(s.deletions.slots)), time.Now()
-	for _, d := range s.deletions.slots {
+func (s *Store) Deletions() []Deletion { return s.deletions.list() }
+
+func (l *deletions) list() []Deletion {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all, now := make([]Deletion, 0, len(l.slots)), time.Now()
+	for _, d := range l.slots {
 		d.asked = now
 		all = append(all, d)
 	}
@@ -116,15 +120,17 @@ func (s *Store) Deletions() []Deletion {
 }
 
 // Purged says that a slot was purged after Deletions returned it. If more was deleted meanwhile, the slot stays in the list.
-func (s *Store) Purged(purged Deletion) (err error) {
-	defer s.recoverPanic(&err)
-	s.deletions.mu.Lock()
-	defer s.deletions.mu.Unlock()
-	if now, isNoted := s.deletions.slots[purged.Slot]; isNoted && now.count != purged.count {
+func (s *Store) Purged(purged Deletion) error { return s.deletions.purged(purged) }
+
+func (l *deletions) purged(purged Deletion) (err error) {
+	defer l.db.recoverPanic(&err)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now, isNoted := l.slots[purged.Slot]; isNoted && now.count != purged.count {
 		now.Since = purged.asked
 		now.MayWait = now.urgent == purged.urgent
-		return s.storeDeletion(now)
+		return l.store(now)
 	}
-	delete(s.deletions.slots, purged.Slot)
-	return s.write(pebble.NoSync, func(batch *pebble.Batch) error { return batch.Delete(deletionKey(purged.Slot), nil) })
+	delete(l.slots, purged.Slot)
+	return l.db.write(pebble.NoSync, func(batch *pebble.Batch) error { return batch.Delete(deletionKey(purged.Slot), nil) })
 }

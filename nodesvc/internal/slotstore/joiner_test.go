@@ -70,11 +70,11 @@ func TestAppendedValuesOnDisk(t *testing.T) {
 		want[name] = append(want[name], part...)
 		switch random.IntN(300) {
 		case 0:
-			if err := s.db.Flush(); err != nil {
+			if err := s.db.pebble.Flush(); err != nil {
 				t.Fatal(err)
 			}
 		case 1:
-			if err := s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
+			if err := s.db.pebble.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
 				t.Fatal(err)
 			}
 		case 2:

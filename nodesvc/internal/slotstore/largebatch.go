@@ -36,22 +36,22 @@ const tableCategory vfs.DiskWriteCategory = "stead-kv-table"
 
 // commitLarge writes a large batch to a table, which then becomes part of the store. All writes to a Pebble database wait while a
 // large batch is written to its log and synced. They need not wait for the table. The batch is durable when commitLarge returns.
-func (s *Store) commitLarge(batch *pebble.Batch) error {
+func (d *database) commitLarge(batch *pebble.Batch) error {
 	changes, err := changesOf(batch)
 	if errors.Is(err, errNoTable) {
-		return batch.Commit(s.durably)
+		return batch.Commit(d.durably)
 	}
 	if err != nil {
 		return err
 	}
-	path, err := s.tables.write(changes)
+	path, err := d.tables.write(changes)
 	if err != nil {
 		return err
 	}
-	if err := s.Sync(); err != nil { // earlier changes must not be lost if this one is not
+	if err := d.sync(); err != nil { // earlier changes must not be lost if this one is not
 		return err
 	}
-	return s.db.Ingest(context.Background(), []string{path})
+	return d.pebble.Ingest(context.Background(), []string{path})
 }
 
 // change sets or deletes a key.

@@ -110,7 +110,7 @@ func (s *Store) storedHeader(slot api.Slot) (h slotHeader, found bool, err error
 		return h, false, err
 	}
 	if h, err = s.format.readHeader(raw); err != nil {
-		return h, false, s.failRead(err)
+		return h, false, s.db.failRead(err)
 	}
 	return h, true, nil
 }
@@ -123,14 +123,14 @@ type Header struct {
 
 // Header returns the header of a slot; found is false if the slot is empty.
 func (s *Store) Header(slot api.Slot) (header Header, found bool, err error) {
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	h, found, err := s.storedHeader(slot)
 	return Header{h.applied, h.local, h.user}, found, err
 }
 
 // Headers returns the headers of all slots that are not empty.
 func (s *Store) Headers() (headers map[api.Slot]Header, err error) {
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	headers = make(map[api.Slot]Header)
 	err = s.eachHeader(func(slot api.Slot, h slotHeader) {
 		headers[slot] = Header{h.applied, bytes.Clone(h.local), bytes.Clone(h.user)}

@@ -12,18 +12,18 @@ type loss struct {
 }
 
 // blank makes a slot partial.
-func (s *Store) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
-	h, err := s.header(slot)
+func (r *repairs) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
+	h, err := r.store.header(slot)
 	if err != nil {
 		return err
 	}
 	if h.restoring {
-		return s.Drop(slot)
+		return r.store.Drop(slot)
 	}
 	h.restoring = true
-	s.losses.Store(slot, lost)
+	r.losses.Store(slot, lost)
 	for _, d := range damaged {
-		err := s.writeSlot(slot, s.durably, func(b *Batch) error {
+		err := r.store.writeSlot(slot, r.store.db.durably, func(b *Batch) error {
 			for i, key := range d.keys {
 				b.Set(key, make([]byte, d.pointers[i].Size))
 			}
@@ -38,10 +38,10 @@ func (s *Store) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
 
 // IsPartial reports whether damage has cost a slot some values. The slot must not be served before NoteDamage, Drop or RestoreAt.
 func (s *Store) IsPartial(slot api.Slot) (isPartial bool, err error) {
-	if _, hasLoss := s.losses.Load(slot); !hasLoss {
+	if _, hasLoss := s.repairs.losses.Load(slot); !hasLoss {
 		return false, nil
 	}
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	h, err := s.header(slot)
 	return h.restoring, err
 }
@@ -51,15 +51,15 @@ func (s *Store) NoteDamage(slot api.Slot) (err error) {
 	if isPartial, err := s.IsPartial(slot); !isPartial {
 		return err
 	}
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	h, err := s.header(slot)
 	if err != nil {
 		return err
 	}
 	h.restoring = false
-	stored, _ := s.losses.LoadAndDelete(slot)
+	stored, _ := s.repairs.losses.LoadAndDelete(slot)
 	lost := stored.(loss)
-	return s.writeSlot(slot, s.durably, func(b *Batch) error {
+	return s.writeSlot(slot, s.db.durably, func(b *Batch) error {
 		for _, key := range lost.keys {
 			b.Delete(key)
 		}

@@ -84,26 +84,30 @@ func openOnDisk(config Config) (*Store, error) {
 		return nil, fmt.Errorf("cannot open store %s: %w: %w", dir, durable.ErrLocked, err)
 	}
 	s := newStore(config)
-	s.lock, s.durably = lock, pebble.Sync
+	s.db.lock, s.db.durably = lock, pebble.Sync
 	if s.format.Owner != nil {
 		s.blobs = newBlobs(blob.Beside(fs, dir), s.format)
-		s.blobs.newMender, s.blobs.logger = config.NewMender, logger
+		s.blobs.db = &s.db
+		s.repairs.newMender, s.repairs.logger = config.NewMender, logger
 	}
 	options := s.options(fs, logger)
 	options.Lock = lock
 	if err := s.open(dir, options); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	s.tables.fs, s.tables.path, s.tables.sizeMin = fs, dir, cmp.Or(config.TableSize, tableSizeDefault)
-	s.tables.options = sstable.WriterOptions{TableFormat: s.db.TableFormat(), FilterPolicy: bloom.FilterPolicy(bloomBits)}
+	s.db.tables.fs, s.db.tables.path, s.db.tables.sizeMin = fs, dir, cmp.Or(config.TableSize, tableSizeDefault)
+	s.db.tables.options = sstable.WriterOptions{TableFormat: s.db.pebble.TableFormat(), FilterPolicy: bloom.FilterPolicy(bloomBits)}
 	return s, nil
 }
 
 func newStore(config Config) *Store {
-	return &Store{
-		Error: sticky.New(), format: config.Format, durably: pebble.NoSync, isScratch: config.Scratch,
-		restoreBatch: cmp.Or(config.RestoreBatch, restoreBatchDefault), cache: new(valueCache),
+	failure := sticky.New()
+	s := &Store{
+		Error: failure, format: config.Format, isScratch: config.Scratch, restoreBatch: cmp.Or(config.RestoreBatch, restoreBatchDefault),
+		db: database{failure: failure, durably: pebble.NoSync, cache: new(valueCache)},
 	}
+	s.deletions.db, s.repairs.store = &s.db, s
+	return s
 }
 
 func openMemory(config Config) (*Store, error) {
@@ -117,24 +121,26 @@ func openMemory(config Config) (*Store, error) {
 }
 
 func (s *Store) open(path string, options *pebble.Options) (err error) {
-	if s.lock == nil { // nothing outlives the process
-		s.db, err = scrub.OpenPebble(path, options)
+	if s.db.lock == nil { // nothing outlives the process
+		s.db.pebble, err = scrub.OpenPebble(path, options)
 	} else {
 		schema := scrub.Schema{SlotPrefixes: []byte{slotRecords}, Slots: 1 << 16, LayoutKey: layoutKey, Layout: []byte(s.format.Layout)}
-		schema.Check = s.blobs.checker(s.format)
-		s.db, s.files, err = scrub.Open(path, options, schema, s.Error)
+		if s.repairs.newMender == nil { // with a Mender, the files are read after the repair instead
+			schema.Check = s.blobs.checker(s.format)
+		}
+		s.db.pebble, s.files, err = scrub.Open(path, options, schema, s.Error)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot open store %s: %w", path, err)
 	}
-	db := s.db
+	db := s.db.pebble
 	s.reclaimer = reclaim.New(reclaim.Config{
 		Sync: s.Sync, Flush: db.AsyncFlush, Usage: func() reclaim.Usage { return usageOf(db) },
 		Compact: func(ctx context.Context) error { return db.Compact(ctx, []byte{0}, []byte{0xff}, false) },
 		Failure: s.Error, Name: "the store", GarbageShare: garbageShare, RewriteAge: largeValues.RewriteMinimumAge,
 	})
 	if err = s.checkLayout(); err == nil {
-		err = errors.Join(s.loadDeletions(), s.loadBlobs(), s.dropUnfinished())
+		err = errors.Join(s.deletions.load(), s.loadBlobs(), s.dropUnfinished())
 	}
 	if err != nil {
 		s.stopWork()
@@ -165,7 +171,7 @@ func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 		Logger:                      sticky.PebbleLogger{Logger: logger, Failure: s.Error, Database: "the store"},
 		EventListener:               scrub.Listener(s.Error, "store"),
 	}
-	s.stalls.follow(options.EventListener)
+	s.db.stalls.follow(options.EventListener)
 	if s.format.Owner != nil {
 		options.L0CompactionThreshold = filesMergeThreshold
 		options.L0StopWritesThreshold = filesStopThreshold
@@ -179,7 +185,7 @@ func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 
 // checkLayout writes the layout to a new store, and refuses a store of another layout.
 func (s *Store) checkLayout() error {
-	found, closer, err := s.db.Get(layoutKey)
+	found, closer, err := s.db.pebble.Get(layoutKey)
 	if err == nil {
 		defer closer.Close()
 		if string(found) == s.format.Layout || s.blobs != nil && string(found) == s.format.Layout+blobsLayout {
@@ -193,18 +199,18 @@ func (s *Store) checkLayout() error {
 	if !errors.Is(err, pebble.ErrNotFound) {
 		return err
 	}
-	empty, err := s.isEmpty()
+	empty, err := s.db.isEmpty()
 	if err != nil {
 		return err
 	}
 	if !empty {
 		return fmt.Errorf("%w: it has no version", ErrLayout)
 	}
-	return s.db.Set(layoutKey, []byte(s.format.Layout), s.durably)
+	return s.db.pebble.Set(layoutKey, []byte(s.format.Layout), s.db.durably)
 }
 
-func (s *Store) isEmpty() (bool, error) {
-	records, err := s.db.NewIter(nil)
+func (d *database) isEmpty() (bool, error) {
+	records, err := d.pebble.NewIter(nil)
 	if err != nil {
 		return false, err
 	}
@@ -216,7 +222,7 @@ func (s *Store) isEmpty() (bool, error) {
 func (s *Store) dropUnfinished() error {
 	var unfinished []api.Slot
 	err := s.eachHeader(func(slot api.Slot, h slotHeader) {
-		if _, isPartial := s.losses.Load(slot); h.restoring && !isPartial {
+		if _, isPartial := s.repairs.losses.Load(slot); h.restoring && !isPartial {
 			unfinished = append(unfinished, slot)
 		}
 	})
@@ -228,7 +234,7 @@ func (s *Store) dropUnfinished() error {
 
 // eachHeader calls each with the header of every slot that has records.
 func (s *Store) eachHeader(each func(api.Slot, slotHeader)) error {
-	records, err := s.db.NewIter(nil)
+	records, err := s.db.pebble.NewIter(nil)
 	if err != nil {
 		return err
 	}

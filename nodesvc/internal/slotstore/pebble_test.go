@@ -32,7 +32,7 @@ func TestLargeValuesInSeparateFiles(t *testing.T) {
 	mustClose(t, store)
 	store = mustOpen(t, fs)
 	defer mustClose(t, store)
-	if blobs := store.db.Metrics().BlobFiles; blobs.LiveCount != 1 || blobs.ValueSize < valueSizeMax {
+	if blobs := store.db.pebble.Metrics().BlobFiles; blobs.LiveCount != 1 || blobs.ValueSize < valueSizeMax {
 		t.Errorf("%d files of large values, %d bytes", blobs.LiveCount, blobs.ValueSize)
 	}
 	if got, err := store.Slot(7).Get(keyNamed("50")); err != nil || len(got) != valueSizeMax {
@@ -49,7 +49,7 @@ func TestUnknownLayout(t *testing.T) {
 		if _, err := Open(testConfig(fs)); !errors.Is(err, durable.ErrLocked) {
 			t.Errorf("a store in use: %v", err)
 		}
-		if err := change(s.db); err != nil {
+		if err := change(s.db.pebble); err != nil {
 			t.Fatal(err)
 		}
 		mustClose(t, s)

@@ -61,37 +61,39 @@ func (p *probes) count() (isDue bool) {
 }
 
 // Probe makes a small durable write, and returns its error.
-func (s *Store) Probe(context.Context) (err error) {
-	defer s.recoverPanic(&err)
-	if err := s.checkUnbroken(); err != nil {
+func (s *Store) Probe(context.Context) error { return s.db.probe() }
+
+func (d *database) probe() (err error) {
+	defer d.recoverPanic(&err)
+	if err := d.checkUnbroken(); err != nil {
 		return err
 	}
-	if err := s.db.Set(probeKey, nil, s.durably); err != nil {
-		return s.Fail("write", err)
+	if err := d.pebble.Set(probeKey, nil, d.durably); err != nil {
+		return d.fail("write", err)
 	}
-	return s.checkUnbroken()
+	return d.checkUnbroken()
 }
 
 // ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has few other writes,
 // most calls write nothing, and only report whether the store has failed.
 // A store whose writes wait for its own merges passes as long as those go on.
-func (s *Store) ProbeSparingly(ctx context.Context) error {
-	probe := s.probes.running.Load()
-	if probe == nil && s.probes.count() {
-		probe = s.startProbe(ctx)
+func (s *Store) ProbeSparingly(context.Context) error {
+	probe := s.db.probes.running.Load()
+	if probe == nil && s.db.probes.count() {
+		probe = s.db.startProbe()
 	}
-	if probe != nil && s.awaitUnlessBusy(probe.done) {
+	if probe != nil && s.db.awaitUnlessBusy(probe.done) {
 		return probe.err
 	}
-	return s.checkUnbroken()
+	return s.db.checkUnbroken()
 }
 
-func (s *Store) startProbe(ctx context.Context) *runningProbe {
+func (d *database) startProbe() *runningProbe {
 	probe := &runningProbe{done: make(chan struct{})}
-	s.probes.running.Store(probe)
+	d.probes.running.Store(probe)
 	go func() { // Close waits for it
-		probe.err = s.Probe(ctx)
-		s.probes.running.CompareAndSwap(probe, nil)
+		probe.err = d.probe()
+		d.probes.running.CompareAndSwap(probe, nil)
 		close(probe.done)
 	}()
 	return probe

@@ -17,11 +17,11 @@ func TestBudgetOfProbes(t *testing.T) {
 		t.Helper()
 		writes := 0
 		for range calls {
-			before := s.db.Metrics().WAL.BytesIn
+			before := s.db.pebble.Metrics().WAL.BytesIn
 			if err := s.ProbeSparingly(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if s.db.Metrics().WAL.BytesIn != before {
+			if s.db.pebble.Metrics().WAL.BytesIn != before {
 				writes++
 			}
 		}

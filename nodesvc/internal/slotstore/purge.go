@@ -16,9 +16,9 @@ func (s *Store) Purge(ctx context.Context, slot api.Slot) (err error) {
 	if s.files == nil {
 		return s.Err()
 	}
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	span := scrub.Span{Before: keyOf(slot, nil), After: keyOf(slot, []byte{partEnd})}
-	if err = s.purgeBlobs(ctx, slot); err == nil { // first, because their entries have keys
+	if err = s.blobs.purge(ctx, slot); err == nil { // first, because their entries have keys
 		err = s.purger.Purge(ctx, s.files, span)
 	}
 	if err != nil {

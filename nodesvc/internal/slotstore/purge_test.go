@@ -54,8 +54,8 @@ func mustDelete(t *testing.T, s *Store, slot api.Slot, name string) {
 
 // Wherever Pebble has put a value, it is in no file after its deletion and a purge. The other values stay.
 func TestPurge(t *testing.T) {
-	flush := func(s *Store) error { return s.db.Flush() }
-	compact := func(s *Store) error { return s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false) }
+	flush := func(s *Store) error { return s.db.pebble.Flush() }
+	compact := func(s *Store) error { return s.db.pebble.Compact(t.Context(), []byte{0}, []byte{0xff}, false) }
 	deletion := func(s *Store) error { mustDelete(t, s, 7, "secret"); return nil }
 	f := func(name string, size int, steps ...func(*Store) error) {
 		t.Helper()
@@ -92,7 +92,7 @@ func TestPurge(t *testing.T) {
 	f("in the last level", 100, compact, deletion)
 	f("overwritten", 100, compact, func(s *Store) error { return put(s, 7, "secret", nil) })
 	f("in the last level with its deletion", 100, func(s *Store) error {
-		defer s.db.NewSnapshot().Close()
+		defer s.db.pebble.NewSnapshot().Close()
 		return errors.Join(deletion(s), compact(s))
 	})
 	f("in a file of large values", 20<<10, compact, deletion)
@@ -110,7 +110,7 @@ func TestPurgeWaitsForReaders(t *testing.T) {
 		defer mustClose(t, s)
 		value, marker := secret(100)
 		mustPut(t, s, 7, "secret", value)
-		err := s.db.Flush()
+		err := s.db.pebble.Flush()
 		reader, openErr := open(s)
 		if err != nil || openErr != nil {
 			t.Fatal(err, openErr)
@@ -138,7 +138,7 @@ func TestPurgeWhileWriting(t *testing.T) {
 	for slot := range api.Slot(8) {
 		value, marker := secret(100 << (slot * 4 / 3))
 		mustPut(t, s, slot, "secret", value)
-		if err := s.db.Flush(); err != nil {
+		if err := s.db.pebble.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		mustDelete(t, s, slot, "secret")

@@ -18,18 +18,21 @@ type Reader struct {
 }
 
 // Slot returns a Reader of a slot as it is at each call.
-func (s *Store) Slot(slot api.Slot) Reader { return Reader{store: s, slot: slot, from: s.db} }
+func (s *Store) Slot(slot api.Slot) Reader { return Reader{store: s, slot: slot, from: s.db.pebble} }
+
+// Fail is Store.Fail, for a user that cannot decode what it has read.
+func (r Reader) Fail(doing string, err error) error { return r.store.Fail(doing, err) }
 
 // Read calls use with a value, which is valid until use returns, and must not be changed. If there is none, it returns ErrAbsent.
 func (r Reader) Read(key []byte, use func(value []byte) error) (err error) {
-	defer r.store.recoverPanic(&err)
+	defer r.store.db.recoverPanic(&err)
 	if err := r.store.Err(); err != nil {
 		return err
 	}
-	if key = keyOf(r.slot, key); r.from != r.store.db {
+	if key = keyOf(r.slot, key); r.from != r.store.db.pebble {
 		return r.readStored(key, use)
 	}
-	shard := r.store.cache.shardOf(key)
+	shard := r.store.db.cache.shardOf(key)
 	value, since, isCached := shard.get(key)
 	if isCached {
 		return use(value)
@@ -48,16 +51,16 @@ func (r Reader) readStored(key []byte, use func(value []byte) error) error {
 		return ErrAbsent
 	}
 	if err != nil {
-		return r.store.failRead(err)
+		return r.store.db.failRead(err)
 	}
 	if source, ok := closer.(*pebble.Iterator); ok && source.Error() != nil { // Get returns no error if it cannot read a large value
-		return r.store.failRead(closer.Close())
+		return r.store.db.failRead(closer.Close())
 	}
 	if _, isPointer := r.store.blobs.pointerIn(key, found); isPointer {
 		buffer := buffers.Get().(*[]byte)
 		defer buffers.Put(buffer)
 		if found, err = r.store.blobs.resolve(key, found, buffer); err != nil {
-			return r.store.failRead(errors.Join(err, closer.Close()))
+			return r.store.db.failRead(errors.Join(err, closer.Close()))
 		}
 	}
 	return errors.Join(use(found), closer.Close())
@@ -96,11 +99,11 @@ func (r Reader) scan(from, to []byte, each func(Entry) bool) (err error) {
 	defer r.store.blobs.beginReading().End()
 	entries, err := r.from.NewIter(&pebble.IterOptions{LowerBound: keyOf(r.slot, from), UpperBound: keyOf(r.slot, to)})
 	if err != nil {
-		return r.store.failRead(err)
+		return r.store.db.failRead(err)
 	}
 	defer func() {
 		if closeErr := errors.Join(entries.Error(), entries.Close()); closeErr != nil {
-			err = r.store.failRead(closeErr)
+			err = r.store.db.failRead(closeErr)
 		}
 	}()
 	var buffer []byte
@@ -119,7 +122,7 @@ func (s *Store) entryAt(entries *pebble.Iterator, buffer *[]byte) (Entry, error)
 		value, err = s.blobs.resolve(entries.Key(), value, buffer)
 	}
 	if err != nil {
-		return Entry{}, s.failRead(err)
+		return Entry{}, s.db.failRead(err)
 	}
 	return Entry{Key: entries.Key()[slotPrefixSize:], Value: value}, nil
 }

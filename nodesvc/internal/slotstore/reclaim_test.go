@@ -25,10 +25,10 @@ func TestDeletedValuesFreeDisk(t *testing.T) {
 			mustPut(t, store, 7, fmt.Sprint(i), value)
 		}
 		used := func() uint64 { // without Pebble's log, whose files it uses again
-			metrics := store.db.Metrics()
+			metrics := store.db.pebble.Metrics()
 			return metrics.DiskSpaceUsage() - metrics.WAL.PhysicalSize - metrics.WAL.ObsoletePhysicalSize
 		}
-		if err := store.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil || used() < total {
+		if err := store.db.pebble.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil || used() < total {
 			t.Fatalf("the values take %d bytes, %v", used(), err)
 		}
 		for i := range total / valueSize {
@@ -42,7 +42,7 @@ func TestDeletedValuesFreeDisk(t *testing.T) {
 			store.Reclaim()
 		}
 		if !wait.Within(wait.Limit, func() bool { return used() <= total/4 }) {
-			t.Errorf("values of %d bytes: %d of %d bytes are still in use\n%s", valueSize, used(), total, store.db.Metrics())
+			t.Errorf("values of %d bytes: %d of %d bytes are still in use\n%s", valueSize, used(), total, store.db.pebble.Metrics())
 		}
 	}
 	f(1 << 20)

@@ -25,7 +25,7 @@ func (s *Store) Restore(slot api.Slot, r io.Reader) error { return s.RestoreAt(s
 
 // RestoreAt implements nodesvc.Durable. If it fails, or the process crashes before it returns, the slot is empty.
 func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) (err error) {
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	err = s.writeSlot(slot, pebble.NoSync, func(b *Batch) error {
 		restoring := s.format.emptyHeader()
 		restoring.restoring = true
@@ -39,7 +39,7 @@ func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) (err er
 		return errors.Join(fmt.Errorf("cannot restore slot %d: %w", slot, err), s.Drop(slot))
 	}
 	h.applied = seq
-	return s.write(s.durably, func(batch *pebble.Batch) error { return batch.Set(headerKey(slot), h.append(nil), nil) })
+	return s.db.write(s.db.durably, func(batch *pebble.Batch) error { return batch.Set(headerKey(slot), h.append(nil), nil) })
 }
 
 // Check implements nodesvc.Checker.
@@ -77,7 +77,7 @@ func (s *Store) importState(slot api.Slot, in *bufio.Reader) (slotHeader, error)
 	if err != nil {
 		return slotHeader{}, err
 	}
-	batch := s.db.NewBatch()
+	batch := s.db.pebble.NewBatch()
 	for {
 		key, value, err := records.next()
 		if err != nil {
@@ -87,14 +87,14 @@ func (s *Store) importState(slot api.Slot, in *bufio.Reader) (slotHeader, error)
 			return h, s.commitSlot(&Batch{slot: slot, batch: batch}, pebble.NoSync)
 		}
 		if err := batch.Set(keyOf(slot, key), value, nil); err != nil {
-			return slotHeader{}, s.commit(batch, pebble.NoSync, err)
+			return slotHeader{}, s.db.commit(batch, pebble.NoSync, err)
 		} else if batch.Len() < s.restoreBatch {
 			continue
 		}
 		if err := s.commitSlot(&Batch{slot: slot, batch: batch}, pebble.NoSync); err != nil {
 			return slotHeader{}, err
 		}
-		batch = s.db.NewBatch()
+		batch = s.db.pebble.NewBatch()
 	}
 }
 

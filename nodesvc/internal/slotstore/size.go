@@ -18,10 +18,10 @@ func (s *Store) Size(slot api.Slot) uint64 {
 	if s.Err() != nil {
 		return 0
 	}
-	size, all, err := s.sizeOfFirst(slot)
+	size, all, err := s.db.sizeOfFirst(slot)
 	if err == nil && !all {
 		var inFiles uint64
-		inFiles, err = s.db.EstimateDiskUsage(slotRange(slot))
+		inFiles, err = s.db.pebble.EstimateDiskUsage(slotRange(slot))
 		size = max(size, inFiles)
 	}
 	if err != nil {
@@ -31,9 +31,9 @@ func (s *Store) Size(slot api.Slot) uint64 {
 }
 
 // sizeOfFirst returns the size of a slot's first entries; all reports whether there are no more.
-func (s *Store) sizeOfFirst(slot api.Slot) (size uint64, all bool, err error) {
+func (d *database) sizeOfFirst(slot api.Slot) (size uint64, all bool, err error) {
 	from, to := slotRange(slot)
-	entries, err := s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to, UseL6Filters: true})
+	entries, err := d.pebble.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to, UseL6Filters: true})
 	if err != nil {
 		return 0, false, err
 	}

@@ -20,7 +20,7 @@ func storeOfSlots(t testing.TB, slots, count, size int) *Store {
 			mustPut(t, s, api.Slot(slot), fmt.Sprint("name", i), value)
 		}
 	}
-	if err := s.db.Flush(); err != nil {
+	if err := s.db.pebble.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -62,20 +62,20 @@ func TestEmptySlotsReadNoLargeValue(t *testing.T) {
 	defer mustClose(t, s)
 	mustPut(t, s, 0, "small", nil)
 	mustPut(t, s, 50, "large", make([]byte, largeValues.MinimumSize)) // then a compaction leaves values where they are
-	if err := s.db.Flush(); err != nil {
+	if err := s.db.pebble.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	mustPut(t, s, 50, "large", make([]byte, valueSizeMax))
-	if err := s.db.Compact(t.Context(), []byte{0}, []byte{255}, false); err != nil {
+	if err := s.db.pebble.Compact(t.Context(), []byte{0}, []byte{255}, false); err != nil {
 		t.Fatal(err)
 	}
-	before := s.db.Metrics().BlockCache.Misses
+	before := s.db.pebble.Metrics().BlockCache.Misses
 	for slot := range api.Slot(50) {
 		if size := s.Size(slot); (size > 0) != (slot == 0) {
 			t.Errorf("slot %d has %d bytes", slot, size)
 		}
 	}
-	if read := s.db.Metrics().BlockCache.Misses - before; read > 10 {
+	if read := s.db.pebble.Metrics().BlockCache.Misses - before; read > 10 {
 		t.Errorf("%d blocks were read for one slot and 49 empty ones", read)
 	}
 }

@@ -40,12 +40,12 @@ func (s *Store) View(slot api.Slot) (replication.View, error) {
 
 // OpenView returns the state of a slot as it is now, with a Reader.
 func (s *Store) OpenView(slot api.Slot) (_ *View, err error) {
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	if err := s.Err(); err != nil {
 		return nil, err
 	}
 	reading := s.blobs.beginReading()
-	state := s.db.NewSnapshot()
+	state := s.db.pebble.NewSnapshot()
 	return &View{store: s, slot: slot, from: state, state: state, reading: reading}, nil
 }
 
@@ -68,17 +68,17 @@ func (v *View) Close() error {
 
 // WriteTo writes the state. Further calls write the same bytes.
 func (v *View) WriteTo(w io.Writer) (written int64, err error) {
-	defer v.store.recoverPanic(&err)
+	defer v.store.db.recoverPanic(&err)
 	from, to := slotRange(v.slot)
 	records, err := v.state.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
-		return 0, v.store.failRead(err)
+		return 0, v.store.db.failRead(err)
 	}
 	counter := &countingWriter{w: w}
 	out := bufio.NewWriterSize(counter, 64<<10)
 	err = v.write(out, records)
 	if readErr := errors.Join(records.Error(), records.Close()); readErr != nil {
-		return counter.size, v.store.failRead(readErr)
+		return counter.size, v.store.db.failRead(readErr)
 	}
 	if err == nil {
 		err = out.Flush()
@@ -92,7 +92,7 @@ func (v *View) write(out *bufio.Writer, records *pebble.Iterator) error {
 	if more && bytes.Equal(records.Key(), headerKey(v.slot)) {
 		h, err := v.store.format.readHeader(records.Value())
 		if err != nil {
-			return v.store.failRead(err)
+			return v.store.db.failRead(err)
 		}
 		header = bytes.Clone(h.user)
 		more = records.Next()
@@ -117,7 +117,7 @@ func (v *View) write(out *bufio.Writer, records *pebble.Iterator) error {
 		count++
 	}
 	if err := records.Error(); err != nil { // without its end, no reader accepts the snapshot
-		return v.store.failRead(err)
+		return v.store.db.failRead(err)
 	}
 	_, err := out.Write(binary.BigEndian.AppendUint64([]byte{0, 0, 0, 0}, count))
 	return err

@@ -24,13 +24,13 @@ func (s *stalls) follow(listener *pebble.EventListener) {
 // mergeWork changes whenever a flush or a merge has written something.
 type mergeWork struct{ flushes, merges, bytes int64 }
 
-func (s *Store) mergeWork() mergeWork {
-	metrics := s.db.Metrics()
+func (d *database) mergeWork() mergeWork {
+	metrics := d.pebble.Metrics()
 	return mergeWork{metrics.Flush.Count, metrics.Compact.Count, metrics.Compact.InProgressBytes}
 }
 
 // awaitUnlessBusy waits until done is closed, and returns true. It returns false earlier if writes wait for merges that go on.
-func (s *Store) awaitUnlessBusy(done <-chan struct{}) (isDone bool) {
+func (d *database) awaitUnlessBusy(done <-chan struct{}) (isDone bool) {
 	ticker := time.NewTicker(stallCheckInterval)
 	defer ticker.Stop()
 	var before *mergeWork
@@ -40,11 +40,11 @@ func (s *Store) awaitUnlessBusy(done <-chan struct{}) (isDone bool) {
 			return true
 		case <-ticker.C:
 		}
-		if !s.stalls.isOn.Load() {
+		if !d.stalls.isOn.Load() {
 			before = nil
 			continue
 		}
-		work := s.mergeWork()
+		work := d.mergeWork()
 		if before != nil && work != *before {
 			return false
 		}

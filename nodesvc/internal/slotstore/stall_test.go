@@ -48,16 +48,16 @@ func stall(t *testing.T, s *Store, writing *sync.WaitGroup) {
 			for range 250 {
 				page := make([]byte, 4000)
 				_, _ = noise.Read(page) // never fails
-				if err := s.db.Set(append([]byte{slotRecords}, page[:16]...), page, nil); err != nil {
+				if err := s.db.pebble.Set(append([]byte{slotRecords}, page[:16]...), page, nil); err != nil {
 					t.Error(err)
 				}
 			}
-			if err := s.db.Flush(); err != nil {
+			if err := s.db.pebble.Flush(); err != nil {
 				t.Error(err)
 			}
 		}
 	})
-	for !s.stalls.isOn.Load() {
+	for !s.db.stalls.isOn.Load() {
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -79,7 +79,7 @@ func TestProbeDuringAStall(t *testing.T) {
 	for isProbed := false; !isProbed; {
 		select {
 		case err := <-probed:
-			if err != nil || !s.stalls.isOn.Load() {
+			if err != nil || !s.db.stalls.isOn.Load() {
 				t.Errorf("the merges go on, and the probe has waited for their end, or: %v", err)
 			}
 			isProbed = true

@@ -12,9 +12,7 @@ package slotstore
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
-	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -22,7 +20,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/internal/reclaim"
-	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 )
@@ -72,29 +69,23 @@ type Format struct {
 // Store keeps the state of slots. Its methods can be called from several goroutines, but only one at a time may change a slot.
 type Store struct {
 	*sticky.Error
-	format  Format
-	db      *pebble.DB
-	lock    *pebble.Lock         // of the directory; nil: the store is in memory
-	files   *scrub.Database      // nil: the store is in memory
-	durably *pebble.WriteOptions // for writes that must survive a crash
+	format Format
+	db     database
+	files  *scrub.Database // nil: the store is in memory
 
-	cache        *valueCache
 	blobs        *blobs // may be nil
-	tables       tableWriter
-	restoreBatch int // bytes
+	restoreBatch int    // bytes
 	reclaimer    *reclaim.Reclaimer
 	purger       *scrub.Purger
 	deletions    deletions
-	probes       probes
-	stalls       stalls
 	isScratch    bool
-	losses       sync.Map // api.Slot → loss
+	repairs      repairs
 }
 
 // Update stores what record seq changes in a slot, together with seq. It is not synced. If change returns an error, the store fails:
 // the state would differ from that of other replicas.
 func (s *Store) Update(slot api.Slot, seq ownership.Seq, change func(*Batch) error) (err error) {
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	return s.writeSlot(slot, pebble.NoSync, func(b *Batch) error {
 		b.seq = seq
 		h, err := s.header(slot)
@@ -112,118 +103,47 @@ func (s *Store) Update(slot api.Slot, seq ownership.Seq, change func(*Batch) err
 
 // Applied implements nodesvc.Durable.
 func (s *Store) Applied(slot api.Slot) (seq ownership.Seq, err error) {
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	h, err := s.header(slot)
 	return h.applied, err
 }
 
 // Drop implements nodesvc.Service. The deletion is durable when it returns.
 func (s *Store) Drop(slot api.Slot) (err error) {
-	defer s.recoverPanic(&err)
+	defer s.db.recoverPanic(&err)
 	defer s.reclaimer.Deleted()
-	return s.writeSlot(slot, s.durably, (*Batch).deleteAll)
+	return s.writeSlot(slot, s.db.durably, (*Batch).deleteAll)
 }
 
 // Reclaim has the disk space of what was deleted freed within some time. Drop and RestoreAt call it themselves.
 func (s *Store) Reclaim() { s.reclaimer.Deleted() }
 
-// Sync implements nodesvc.Durable. Pebble writes its log in order, so syncing one more record makes all earlier ones durable.
-func (s *Store) Sync() (err error) {
-	defer s.recoverPanic(&err)
-	if err := s.Err(); err != nil || !s.durably.Sync {
-		return err // not by Pebble: after a failure its calls may block
-	}
-	if err := s.db.LogData(nil, pebble.Sync); err != nil {
-		return s.Fail("sync", err)
-	}
-	return s.Err()
-}
+// Sync implements nodesvc.Durable.
+func (s *Store) Sync() error { return s.db.sync() }
 
-// write commits the batch that fill fills.
-func (s *Store) write(options *pebble.WriteOptions, fill func(*pebble.Batch) error) error {
-	if err := s.checkUnbroken(); err != nil {
-		return err
-	}
-	batch := s.db.NewBatch()
-	err := fill(batch)
-	if err == nil && batch.Empty() {
-		return batch.Close()
-	}
-	return s.commit(batch, options, err)
-}
-
-// writeSlot is write for a batch that may delete values of a slot.
+// writeSlot is database.write for a batch that may delete values of a slot.
 func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func(*Batch) error) error {
-	if err := s.checkUnbroken(); err != nil {
+	if err := s.db.checkUnbroken(); err != nil {
 		return err
 	}
-	b := &Batch{store: s, slot: slot, batch: s.db.NewBatch()}
+	b := &Batch{store: s, slot: slot, batch: s.db.pebble.NewBatch()}
 	err := fill(b)
 	err = errors.Join(err, b.err)
 	switch {
 	case err != nil:
-		return s.commit(b.batch, options, err)
+		return s.db.commit(b.batch, options, err)
 	case b.batch.Empty():
 		return b.batch.Close()
 	case b.deletes:
-		return s.deleting(slot, b.mayPurgeLater, func() error { return s.commitSlot(b, options) })
+		return s.deletions.around(slot, b.mayPurgeLater, func() error { return s.commitSlot(b, options) })
 	default:
 		return s.commitSlot(b, options)
 	}
 }
 
-// commit writes a batch, unless filling it has failed with err, and closes it. Pebble only logs some failures, see
-// sticky.PebbleLogger, so commit checks for one before it reports success.
-func (s *Store) commit(batch *pebble.Batch, options *pebble.WriteOptions, err error) error {
-	s.probes.noteWrite() // so that a probe hangs if this write does
-	defer s.probes.noteWrite()
-	if err == nil {
-		err = s.cache.commit(batch, func() error {
-			if s.tables.sizeMin > 0 && batch.Len() >= s.tables.sizeMin {
-				return s.commitLarge(batch)
-			}
-			return batch.Commit(options)
-		})
-	}
-	err = errors.Join(err, batch.Close())
-	if err != nil {
-		return s.Fail("write", err)
-	}
-	return s.checkUnbroken()
-}
-
-// checkUnbroken returns the store's failure as the error of a write, also if a check or a compaction has found it. Any other error would
-// count as the result of the record, which the other replicas have applied.
-func (s *Store) checkUnbroken() error {
-	if err := s.Err(); err != nil {
-		return s.Fail("write", err)
-	}
-	return nil
-}
-
 // Fail fails the store because its user cannot do something, such as decode a value. It returns an error that wraps
 // replication.ErrBroken.
-func (s *Store) Fail(doing string, err error) error {
-	if !errors.Is(err, replication.ErrBroken) {
-		err = fmt.Errorf("cannot %s: %w: %w", doing, err, replication.ErrBroken)
-	}
-	if first := s.Err(); errors.Is(first, sticky.ErrDamaged) && !errors.Is(err, sticky.ErrDamaged) {
-		err = fmt.Errorf("%w: %w", err, first) // Pebble has reported the cause
-	}
-	s.Set(err)
-	return err
-}
-
-// failRead fails the store because it cannot read, which may be due to damage.
-func (s *Store) failRead(err error) error { return s.Fail("read", scrub.ReadError(err)) }
-
-// recoverPanic fails the store after a panic. Pebble reports some failed writes by a panic, which http.Server would recover from and
-// continue to serve.
-func (s *Store) recoverPanic(err *error) {
-	if cause := recover(); cause != nil {
-		*err = s.Fail("use store", fmt.Errorf("%v", cause))
-	}
-}
+func (s *Store) Fail(doing string, err error) error { return s.db.fail(doing, err) }
 
 // Close closes the store. It does nothing if the store has failed: the next process that opens it recovers all durable writes.
 func (s *Store) Close() error {
@@ -231,10 +151,10 @@ func (s *Store) Close() error {
 	if s.Err() != nil && !s.isScratch { // the process continues without a scratch store
 		return nil
 	}
-	if probe := s.probes.running.Load(); probe != nil {
+	if probe := s.db.probes.running.Load(); probe != nil {
 		<-probe.done
 	}
-	return s.close()
+	return s.db.close()
 }
 
 // stopWork ends what the store does in the background.
@@ -251,16 +171,5 @@ func (s *Store) CloseFailed() error {
 	if s.Err() == nil {
 		return nil
 	}
-	return s.close()
-}
-
-func (s *Store) close() error {
-	err := sticky.ClosePebble(s.db)
-	if s.lock != nil {
-		err = errors.Join(err, s.lock.Close())
-	}
-	if err != nil {
-		return fmt.Errorf("cannot close store: %w", err)
-	}
-	return nil
+	return s.db.close()
 }

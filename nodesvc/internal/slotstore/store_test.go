@@ -132,7 +132,7 @@ func TestLargeChange(t *testing.T) {
 		}
 	}
 	change(false)
-	if tables := s.tables.count.Load(); tables != 1 {
+	if tables := s.db.tables.count.Load(); tables != 1 {
 		t.Errorf("%d tables", tables)
 	}
 	change(true)

@@ -7,8 +7,8 @@ func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(byte
 	if s.files == nil {
 		return nil
 	}
-	defer s.recoverPanic(&err)
-	if err := s.verifyBlobs(part, parts, pace); err != nil {
+	defer s.db.recoverPanic(&err)
+	if err := s.blobs.verifyPart(part, parts, pace); err != nil {
 		return err
 	}
 	return s.files.Verify(ctx, part, parts, pace)

@@ -217,7 +217,7 @@ func TestReadFindsDamage(t *testing.T) {
 	}
 	for cause, want := range map[error]bool{syscall.EIO: true, syscall.EMFILE: false} {
 		s, _ := openFilled(t)
-		if err := s.failRead(cause); errors.Is(err, sticky.ErrDamaged) != want {
+		if err := s.db.failRead(cause); errors.Is(err, sticky.ErrDamaged) != want {
 			t.Errorf("%v: got %v", cause, err)
 		}
 	}
