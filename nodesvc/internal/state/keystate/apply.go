@@ -17,29 +17,30 @@ const (
 
 // applier applies a record about a database.
 type applier struct {
-	store  *Store
-	name   Name
-	seq    ownership.Seq
-	record record
+	machine *machine
+	store   *slotstore.Store
+	name    Name
+	seq     ownership.Seq
+	record  record
 
 	hasChanged bool // the database
 	numbers    []uint32
 }
 
-func (s *Store) newApplier(slot api.Slot, seq ownership.Seq, r record) applier {
-	return applier{store: s, name: Name{Slot: slot, Key: r.key, File: string(r.file)}, seq: seq, record: r}
+func (m *machine) newApplier(slot api.Slot, seq ownership.Seq, r record) applier {
+	return applier{machine: m, store: m.store, name: Name{Slot: slot, Key: r.key, File: string(r.file)}, seq: seq, record: r}
 }
 
 func (a *applier) apply() error {
-	d, err := a.store.database(a.store.Slot(a.name.Slot), a.name)
+	d, err := readDescription(a.store.Slot(a.name.Slot), a.name)
 	if err != nil {
 		return err
 	}
 	r := a.record
 	if d.isStale(r) {
-		return a.store.skip(a.name.Slot, a.seq)
+		return a.machine.skip(a.name.Slot, a.seq)
 	}
-	defer a.store.totals.note(a.name)
+	defer a.machine.totals.note(a.name)
 	a.hasChanged = r.kind != changePart
 	switch r.kind {
 	case databaseChanged:

@@ -27,7 +27,7 @@ func (s *Store) Records(name Name, changes Changes) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		w := recordWriter{store: s.Slot(name.Slot), changes: changes, yield: yield}
 		w.record = record{key: name.Key, file: []byte(name.File)}
-		if err := w.write(s, name); err != nil && !errors.Is(err, errStopped) {
+		if err := w.write(name); err != nil && !errors.Is(err, errStopped) {
 			yield(nil, fmt.Errorf("cannot record changes of a database: %w", err))
 		}
 	}
@@ -52,12 +52,12 @@ type recordWriter struct {
 	buffers *scratch
 }
 
-func (w *recordWriter) write(s *Store, name Name) error {
+func (w *recordWriter) write(name Name) error {
 	if len(name.Key) == 0 || len(name.Key) > api.KeyLengthMax || len(name.File) > FileLengthMax {
 		return fmt.Errorf("the key has %d bytes, and the file's name %d: they can have at most %d and %d",
 			len(name.Key), len(name.File), api.KeyLengthMax, FileLengthMax)
 	}
-	d, err := s.database(w.store, name)
+	d, err := readDescription(w.store, name)
 	if err != nil {
 		return err
 	}

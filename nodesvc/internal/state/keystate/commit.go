@@ -2,8 +2,10 @@ package keystate
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
@@ -47,7 +49,7 @@ func (c *Commit) Set(id FileID, changes Changes) (differs bool, err error) {
 		}
 		return stageErr == nil
 	}
-	if err = w.write(c.store, name); stageErr != nil {
+	if err = w.write(name); stageErr != nil {
 		err = stageErr
 	}
 	return c.lasts[id] != nil, err
@@ -82,28 +84,28 @@ func (c *Commit) Finish(version uint64) ([]byte, error) {
 
 // applyCommit applies the last records of some files. The slot stays at the record before until the index, which comes last, has
 // changed. After a crash in between, the commit is applied again, and leaves out the files that have their change.
-func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, commit record) error {
-	defer s.lockCommits(slot)()
-	defer s.lockCommitsOf(commit.key)()
-	before, err := s.Applied(slot)
+func (m *machine) applyCommit(slot api.Slot, seq ownership.Seq, commit record) error {
+	defer m.commits.lockSlot(slot)()
+	defer m.commits.lockKey(commit.key)()
+	before, err := m.store.Applied(slot)
 	if err != nil {
 		return err
 	}
 	var due []applier
 	for i, r := range commit.files {
-		a := s.newApplier(slot, before, r)
-		d, err := s.database(s.Slot(slot), a.name)
+		a := m.newApplier(slot, before, r)
+		d, err := readDescription(m.store.Slot(slot), a.name)
 		switch {
 		case err != nil:
 			return err
 		case !d.isStale(r):
 			due = append(due, a)
 		case r.base == d.version || i == len(commit.files)-1:
-			return s.skip(slot, seq)
+			return m.skip(slot, seq)
 		}
 	}
 	if commit.value != nil {
-		if err := s.applyValue(slot, before, record{kind: valueSet, key: commit.key, value: commit.value}); err != nil {
+		if err := m.applyValue(slot, before, record{kind: valueSet, key: commit.key, value: commit.value}); err != nil {
 			return err
 		}
 	}
@@ -114,4 +116,24 @@ func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, commit record) err
 		}
 	}
 	return nil
+}
+
+// commitLocks keep readers from seeing a part of a commit.
+type commitLocks struct {
+	// slots keep a Directory from being opened while a commit is applied. Slots share them.
+	slots [64]sync.Mutex
+	// keys do so for the size of one key, which should not wait for the commits of others. Keys share them.
+	keys [1024]sync.Mutex
+}
+
+func (l *commitLocks) lockSlot(slot api.Slot) (unlock func()) {
+	mu := &l.slots[int(slot)%len(l.slots)]
+	mu.Lock()
+	return mu.Unlock
+}
+
+func (l *commitLocks) lockKey(key []byte) (unlock func()) {
+	mu := &l.keys[crc32.ChecksumIEEE(key)%uint32(len(l.keys))]
+	mu.Lock()
+	return mu.Unlock
 }

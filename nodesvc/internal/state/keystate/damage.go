@@ -10,7 +10,7 @@ func (s *Store) NoteDamage(slot api.Slot) error {
 	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
 	s.damaged.Store(slot, nil)
-	s.tell(&s.damageObservers, slot)
+	s.hooks.tell(&s.hooks.damageObservers, slot)
 	return s.Store.NoteDamage(slot)
 }
 
@@ -22,30 +22,17 @@ func (s *Store) IsDamaged(slot api.Slot) bool {
 
 // AcceptDamage says that a damaged slot continues with what is left of it. The node calls it.
 func (s *Store) AcceptDamage(slot api.Slot) {
-	s.tell(&s.acceptObservers, slot)
+	s.hooks.tell(&s.hooks.acceptObservers, slot)
 	s.damaged.Delete(slot)
 }
 
 // OnDamage adds a function that is called for each damaged slot while the node opens. It must not read the store, or call the node.
-func (s *Store) OnDamage(damaged func(api.Slot)) { s.observe(&s.damageObservers, damaged) }
+func (s *Store) OnDamage(damaged func(api.Slot)) { s.hooks.observe(&s.hooks.damageObservers, damaged) }
 
 // OnAccept adds a function that AcceptDamage calls before the slot is served. It may read the store, and must not call the node.
-func (s *Store) OnAccept(accepted func(api.Slot)) { s.observe(&s.acceptObservers, accepted) }
+func (s *Store) OnAccept(accepted func(api.Slot)) {
+	s.hooks.observe(&s.hooks.acceptObservers, accepted)
+}
 
 // OnRestore adds such a function for a slot that a copy or a backup has replaced.
-func (s *Store) OnRestore(restored func(api.Slot)) { s.observe(&s.copyObservers, restored) }
-
-func (s *Store) observe(observers *[]func(api.Slot), added func(api.Slot)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	*observers = append(*observers, added)
-}
-
-func (s *Store) tell(observers *[]func(api.Slot), slot api.Slot) {
-	s.mu.RLock()
-	all := *observers
-	s.mu.RUnlock()
-	for _, observer := range all {
-		observer(slot)
-	}
-}
+func (s *Store) OnRestore(restored func(api.Slot)) { s.hooks.observe(&s.hooks.copyObservers, restored) }

@@ -14,8 +14,8 @@ import (
 
 var errPage = errors.New("a stored page does not have the size that its database says")
 
-// database returns what is stored about a database, zero if there is nothing.
-func (s *Store) database(slot slotstore.Reader, name Name) (d database, err error) {
+// readDescription returns what is stored about a database, zero if there is nothing.
+func readDescription(slot slotstore.Reader, name Name) (d database, err error) {
 	err = slot.Read(databaseKey(name), func(value []byte) (err error) {
 		d, err = readDatabase(value)
 		return err
@@ -24,7 +24,7 @@ func (s *Store) database(slot slotstore.Reader, name Name) (d database, err erro
 	case errors.Is(err, slotstore.ErrAbsent):
 		return database{}, nil
 	case err != nil:
-		return database{}, s.Fail("read database", err)
+		return database{}, slot.Fail("read database", err)
 	default:
 		return d, nil
 	}
@@ -92,7 +92,7 @@ func (d database) info(name Name) Info {
 
 // Info describes a database without reading its pages.
 func (s *Store) Info(name Name) (Info, error) {
-	d, err := s.database(s.Slot(name.Slot), name)
+	d, err := readDescription(s.Slot(name.Slot), name)
 	return d.info(name), err
 }
 
@@ -114,7 +114,7 @@ func (s *Store) names(slot api.Slot, prefix []byte) iter.Seq2[Name, error] {
 func (s *Store) infos(slot api.Slot, prefix []byte) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
 		for from := prefix; from != nil; {
-			names, next, err := s.someNames(slot, from, after(prefix))
+			names, next, err := someNames(s.Slot(slot), slot, from, after(prefix))
 			for _, name := range names {
 				if !yield(name, nil) {
 					return
@@ -131,8 +131,8 @@ func (s *Store) infos(slot api.Slot, prefix []byte) iter.Seq2[Info, error] {
 
 // someNames returns the databases with keys from from up to, not including, to. If there are more than namesMax, next is the key at
 // which to continue.
-func (s *Store) someNames(slot api.Slot, from, to []byte) (names []Info, next []byte, err error) {
-	for entry, err := range s.Slot(slot).Range(from, to) {
+func someNames(stored slotstore.Reader, slot api.Slot, from, to []byte) (names []Info, next []byte, err error) {
+	for entry, err := range stored.Range(from, to) {
 		if err != nil {
 			return nil, nil, err
 		}
@@ -141,7 +141,7 @@ func (s *Store) someNames(slot api.Slot, from, to []byte) (names []Info, next []
 		}
 		d, err := readDatabase(entry.Value)
 		if err != nil {
-			return nil, nil, s.Fail("read database", err)
+			return nil, nil, stored.Fail("read database", err)
 		}
 		if name, _ := readDatabaseKey(bytes.Clone(entry.Key)); d.version > 0 && !isFileName(name.File) {
 			name.Slot = slot
@@ -175,7 +175,7 @@ func (s *Store) Database(name Name) (*Database, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := s.databaseIn(view, name)
+	d, err := databaseIn(view, name)
 	if err != nil {
 		return nil, errors.Join(err, view.Close())
 	}
@@ -183,8 +183,8 @@ func (s *Store) Database(name Name) (*Database, error) {
 	return d, nil
 }
 
-func (s *Store) databaseIn(view *slotstore.View, name Name) (*Database, error) {
-	d, err := s.database(view.Reader, name)
+func databaseIn(view *slotstore.View, name Name) (*Database, error) {
+	d, err := readDescription(view.Reader, name)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"strings"
 
 	"github.com/stead-io/stead/api"
@@ -56,37 +55,24 @@ func (s *Store) DirectoryKeys(slot api.Slot) (keys [][]byte, err error) {
 
 // Directory is the files of a key at one moment. Later records do not change it.
 type Directory struct {
-	store *Store
-	slot  api.Slot
-	key   []byte
-	view  *slotstore.View
+	slot api.Slot
+	key  []byte
+	view *slotstore.View
 }
 
 // Directory returns the files of a key as they are now. The caller closes it.
 func (s *Store) Directory(slot api.Slot, key []byte) (*Directory, error) {
-	defer s.lockCommits(slot)()
+	defer s.commits.lockSlot(slot)()
 	view, err := s.OpenView(slot)
 	if err != nil {
 		return nil, err
 	}
-	return &Directory{store: s, slot: slot, key: key, view: view}, nil
-}
-
-func (s *Store) lockCommits(slot api.Slot) (unlock func()) {
-	mu := &s.committing[int(slot)%len(s.committing)]
-	mu.Lock()
-	return mu.Unlock
-}
-
-func (s *Store) lockCommitsOf(key []byte) (unlock func()) {
-	mu := &s.committingKeys[crc32.ChecksumIEEE(key)%uint32(len(s.committingKeys))]
-	mu.Lock()
-	return mu.Unlock
+	return &Directory{slot: slot, key: key, view: view}, nil
 }
 
 // File returns the pages of a file, or fs.ErrNotExist. The caller closes them before the Directory.
 func (d *Directory) File(id FileID) (*Database, error) {
-	return d.store.databaseIn(d.view, fileName(d.slot, d.key, id))
+	return databaseIn(d.view, fileName(d.slot, d.key, id))
 }
 
 // IDs returns all files that have pages, also those of commits that were not completed.

@@ -93,24 +93,23 @@ func readManifest(in *decoder) (m manifest, ok bool) {
 
 // keyView is the state of a key at one moment.
 type keyView struct {
-	store *Store
-	view  *slotstore.View
-	key   []byte
+	view *slotstore.View
+	key  []byte
 	manifest
 }
 
 // WritesPausedBy sets the function with which ViewKey waits for a moment between two requests of a key.
 func (s *Store) WritesPausedBy(pause func(slot api.Slot, key []byte) (resume func())) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.pauseWrites = pause
+	s.hooks.mu.Lock()
+	defer s.hooks.mu.Unlock()
+	s.hooks.pauseWrites = pause
 }
 
 // ViewKey implements nodesvc.Keyed.
 func (s *Store) ViewKey(slot api.Slot, key []byte) (nodesvc.View, error) {
-	s.mu.RLock()
-	pause := s.pauseWrites
-	s.mu.RUnlock()
+	s.hooks.mu.RLock()
+	pause := s.hooks.pauseWrites
+	s.hooks.mu.RUnlock()
 	return s.viewKey(slot, key, pause)
 }
 
@@ -133,7 +132,7 @@ func (s *Store) viewKey(slot api.Slot, key []byte, pause func(api.Slot, []byte) 
 	if err != nil {
 		return nil, err
 	}
-	v := &keyView{store: s, view: view, key: bytes.Clone(key)}
+	v := &keyView{view: view, key: bytes.Clone(key)}
 	if err = errors.Join(v.readFiles(), v.readValue()); err == nil && len(v.files) == 0 && v.value == nil {
 		err = fs.ErrNotExist
 	}
@@ -148,7 +147,7 @@ func (s *Store) viewBetweenWrites(slot api.Slot, key []byte, pause func(api.Slot
 	if pause != nil {
 		defer pause(slot, key)()
 	}
-	defer s.lockCommits(slot)()
+	defer s.commits.lockSlot(slot)()
 	return s.OpenView(slot)
 }
 
@@ -216,7 +215,7 @@ func (v *keyView) WriteTo(w io.Writer) (int64, error) {
 }
 
 func (v *keyView) writePages(out *imageWriter, index int) error {
-	file, err := v.store.databaseIn(v.view, Name{Key: v.key, File: v.files[index].name})
+	file, err := databaseIn(v.view, Name{Key: v.key, File: v.files[index].name})
 	if err != nil {
 		return err
 	}

@@ -16,9 +16,9 @@ var errImage = errors.New("the image of the key is damaged, or one of another ve
 
 // NamesCheckedBy sets the function with which Install checks that a key can have a database.
 func (s *Store) NamesCheckedBy(check func(Name) error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.checkName = check
+	s.hooks.mu.Lock()
+	defer s.hooks.mu.Unlock()
+	s.hooks.checkName = check
 }
 
 // Install implements nodesvc.Keyed. It checks each record before it yields it, since a malformed one would stop all replicas. If the
@@ -109,9 +109,9 @@ func ValueOfImage(image io.Reader) ([]byte, error) {
 }
 
 func (i *installer) checkNames() error {
-	i.store.mu.RLock()
-	check := i.store.checkName
-	i.store.mu.RUnlock()
+	i.store.hooks.mu.RLock()
+	check := i.store.hooks.checkName
+	i.store.hooks.mu.RUnlock()
 	for _, file := range i.files {
 		name := Name{Slot: i.slot, Key: i.key, File: file.name}
 		if file.mode != 0 && len(modeKey(name)) > api.KeyLengthMax {

@@ -32,7 +32,7 @@ func reservedPrefix(key []byte) string {
 // pages of SQLite and the deleted files that the store still has are its free bytes.
 func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 	return func(yield func(nodesvc.KeyState, error) bool) {
-		err := s.withKeyScan(slot, s.lockCommits(slot), func(scan *keyScan) error {
+		err := s.withKeyScan(slot, s.commits.lockSlot(slot), func(scan *keyScan) error {
 			stamps, err := newStampScan(scan.view.Reader)
 			if err != nil {
 				return err
@@ -56,12 +56,12 @@ func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err erro
 	if kept != nil {
 		defer func() { s.totals.unlock(slot, key, kept, err != nil) }()
 	}
-	unlock := s.lockCommitsOf(key)
+	unlock := s.commits.lockKey(key)
 	changed := s.totals.takeNotes(kept)
 	err = s.withKeyScan(slot, unlock, func(scan *keyScan) (err error) {
 		pages, files := usage{}, 0
 		if kept != nil && s.totals.has(slot, key, kept) {
-			err = kept.update(s, scan, key, changed)
+			err = kept.update(scan, key, changed)
 			pages = kept.sum
 		} else if pages, err = scan.pageBytes(key, func([]byte, usage) { files++ }); files >= totalFilesMin {
 			s.totals.begin(slot, key)

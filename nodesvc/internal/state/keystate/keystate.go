@@ -14,11 +14,9 @@ package keystate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
@@ -40,30 +38,13 @@ type Name struct {
 type Store struct {
 	*slotstore.Store
 
-	// committing keeps a Directory from being opened while a commit is applied. Slots share them.
-	committing [64]sync.Mutex
-	// committingKeys does so for the size of one key, which should not wait for the commits of others. Keys share them.
-	committingKeys [1024]sync.Mutex
-	stamps         stamps
-	free           freeCounts
-	totals         totals
-	isScratch      bool // see OpenScratch
-
-	unreclaimed atomic.Int64 // deleted bytes, see isReclaimDue
-	damaged     sync.Map     // has the slots for which IsDamaged is true
-
-	mu              sync.RWMutex
-	observers       []func(name Name, numbers []uint32)    // see OnApply
-	valueObservers  []func(ValueChange)                    // see OnValue
-	deleteObservers []func(api.Slot, []byte)               // see OnDelete
-	damageObservers []func(api.Slot)                       // see OnDamage
-	acceptObservers []func(api.Slot)                       // see OnAccept
-	copyObservers   []func(api.Slot)                       // see OnRestore
-	isPrepared      func(api.Slot) bool                    // see PreparedBy; nil: all slots are
-	checkName       func(Name) error                       // see NamesCheckedBy; nil: any name will do
-	pauseWrites     func(api.Slot, []byte) (resume func()) // see WritesPausedBy; may be nil
-
-	verify func(context.Context, int, int, func(int) error) error // see VerifiedWith; may be nil
+	machine machine
+	commits commitLocks
+	hooks   hooks
+	stamps  stamps
+	free    freeCounts
+	totals  totals
+	damaged sync.Map // has the slots for which IsDamaged is true
 }
 
 // Open opens the store in a directory, and creates it if need be. With an empty dir the store is in memory.
@@ -83,37 +64,43 @@ func open(config slotstore.Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{Store: store}, nil
+	return newStore(store), nil
+}
+
+func newStore(store *slotstore.Store) *Store {
+	s := &Store{Store: store}
+	s.machine = machine{store: store, commits: &s.commits, hooks: &s.hooks, totals: &s.totals}
+	return s
 }
 
 // OnApply adds a function that is called after a database has changed by a record. numbers are the pages that may have changed; nil:
 // any. After RestoreAt and Drop it is called with the slot and no key: everything in the slot may have changed. The slot's next record
 // waits until it returns. It may read the store.
 func (s *Store) OnApply(changed func(name Name, numbers []uint32)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.observers = append(s.observers, changed)
+	s.hooks.mu.Lock()
+	defer s.hooks.mu.Unlock()
+	s.hooks.observers = append(s.hooks.observers, changed)
 }
 
 // PreparedBy sets the function that IsPrepared calls. Without it, all slots are prepared.
 func (s *Store) PreparedBy(isPrepared func(api.Slot) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.isPrepared = isPrepared
+	s.hooks.mu.Lock()
+	defer s.hooks.mu.Unlock()
+	s.hooks.isPrepared = isPrepared
 }
 
 // VerifiedWith sets a function that VerifyFiles also calls, for files that are made from the store.
 func (s *Store) VerifiedWith(verify func(ctx context.Context, part, parts int, pace func(bytes int) error) error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.verify = verify
+	s.hooks.mu.Lock()
+	defer s.hooks.mu.Unlock()
+	s.hooks.verify = verify
 }
 
 // VerifyFiles implements nodesvc.Verifier.
 func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(bytes int) error) error {
-	s.mu.RLock()
-	verify := s.verify
-	s.mu.RUnlock()
+	s.hooks.mu.RLock()
+	verify := s.hooks.verify
+	s.hooks.mu.RUnlock()
 	if err := s.Store.VerifyFiles(ctx, part, parts, pace); err != nil || verify == nil {
 		return err
 	}
@@ -122,18 +109,10 @@ func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(byte
 
 // IsPrepared implements nodesvc.Preparer.
 func (s *Store) IsPrepared(slot api.Slot) bool {
-	s.mu.RLock()
-	isPrepared := s.isPrepared
-	s.mu.RUnlock()
+	s.hooks.mu.RLock()
+	isPrepared := s.hooks.isPrepared
+	s.hooks.mu.RUnlock()
 	return isPrepared == nil || isPrepared(slot)
-}
-
-func (s *Store) changed(name Name, numbers []uint32) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for _, observe := range s.observers {
-		observe(name, numbers)
-	}
 }
 
 // Apply implements nodesvc.Service.
@@ -147,33 +126,7 @@ func (s *Store) Apply(slot api.Slot, record []byte) (any, error) {
 
 // ApplyAt implements nodesvc.Durable. The result is always nil, and the error may be ErrStale.
 func (s *Store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, error) {
-	r, err := readRecord(raw)
-	if err != nil {
-		return nil, s.Fail(fmt.Sprintf("apply record %d of slot %d", seq, slot), err)
-	}
-	if s.isScratch {
-		if err := s.rebase(slot, &r); err != nil {
-			return nil, err
-		}
-	}
-	switch r.kind {
-	case valueSet, valueAppended, valueDeleted:
-		return nil, s.applyValue(slot, seq, r)
-	case filesCommitted:
-		return nil, s.noteDeletion(slot, r, s.applyCommit(slot, seq, r))
-	case imageStaged:
-		return nil, s.applyStaged(slot, seq, r)
-	case keyReplaced:
-		return nil, s.noteDeletion(slot, r, s.applyReplacement(slot, seq, r))
-	}
-	a := s.newApplier(slot, seq, r)
-	if err := a.apply(); err != nil {
-		return nil, err
-	}
-	if a.hasChanged {
-		s.changed(a.name, a.numbers)
-	}
-	return nil, nil
+	return nil, s.machine.apply(slot, seq, raw)
 }
 
 // Restore implements nodesvc.Service.
@@ -181,20 +134,20 @@ func (s *Store) Restore(slot api.Slot, r io.Reader) error { return s.RestoreAt(s
 
 // RestoreAt implements nodesvc.Durable.
 func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
-	defer s.changed(Name{Slot: slot}, nil)
+	defer s.hooks.changed(Name{Slot: slot}, nil)
 	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
 	if err := s.Store.RestoreAt(slot, seq, r); err != nil {
 		return err
 	}
-	s.tell(&s.copyObservers, slot)
+	s.hooks.tell(&s.hooks.copyObservers, slot)
 	s.damaged.Delete(slot)
 	return nil
 }
 
 // Drop implements nodesvc.Service.
 func (s *Store) Drop(slot api.Slot) error {
-	defer s.changed(Name{Slot: slot}, nil)
+	defer s.hooks.changed(Name{Slot: slot}, nil)
 	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
 	s.damaged.Delete(slot)

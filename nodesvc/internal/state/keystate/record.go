@@ -55,7 +55,7 @@ const (
 	databaseDeleted recordKind = 6
 	valueAppended   recordKind = 7
 	filesCommitted  recordKind = 8
-	imageStaged     recordKind = 9 // this one and the next need api.KeyOperationsLevel
+	imageStaged     recordKind = 9
 	keyReplaced     recordKind = 10
 )
 

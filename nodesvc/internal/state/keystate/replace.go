@@ -70,19 +70,19 @@ func eachPage(block []byte, do func(index, number uint32, page []byte) error) er
 }
 
 // applyStaged applies a record of kind imageStaged. Its page count is the number of files.
-func (s *Store) applyStaged(slot api.Slot, seq ownership.Seq, r record) error {
+func (m *machine) applyStaged(slot api.Slot, seq ownership.Seq, r record) error {
 	name := Name{Slot: slot, Key: r.key, File: stagedName}
-	d, err := s.database(s.Slot(slot), name)
+	d, err := readDescription(m.store.Slot(slot), name)
 	if err != nil {
 		return err
 	}
 	if r.part > 0 && (r.part != d.staged.parts || r.pageCount != d.staged.pageCount) {
-		return s.skip(slot, seq)
+		return m.skip(slot, seq)
 	}
 	if r.part == 0 && d.staged.parts > 0 {
-		defer s.Reclaim()
+		defer m.store.Reclaim()
 	}
-	return s.Update(slot, seq, func(batch *slotstore.Batch) error {
+	return m.store.Update(slot, seq, func(batch *slotstore.Batch) error {
 		if r.part == 0 {
 			if deleteImage(batch, d); r.pageCount == 0 {
 				batch.Delete(databaseKey(name))
@@ -116,33 +116,25 @@ func deleteImage(batch *slotstore.Batch, d database) {
 	}
 }
 
-// skip counts a stale record as applied.
-func (s *Store) skip(slot api.Slot, seq ownership.Seq) error {
-	if s.isScratch {
-		return s.Fail("replay a record", errUnfit)
-	}
-	return errors.Join(ErrStale, s.Update(slot, seq, func(*slotstore.Batch) error { return nil }))
-}
-
 // applyReplacement applies a record of kind keyReplaced.
-func (s *Store) applyReplacement(slot api.Slot, seq ownership.Seq, r record) error {
-	image, err := s.database(s.Slot(slot), Name{Key: r.key, File: stagedName})
+func (m *machine) applyReplacement(slot api.Slot, seq ownership.Seq, r record) error {
+	image, err := readDescription(m.store.Slot(slot), Name{Key: r.key, File: stagedName})
 	if err != nil {
 		return err
 	}
 	files := r.manifest.files
 	if len(files) > 0 && (r.part != image.staged.parts || len(files) != int(image.staged.pageCount)) {
-		return s.skip(slot, seq)
+		return m.skip(slot, seq)
 	}
-	_, err = s.Value(slot, r.key)
+	_, err = valueIn(m.store.Slot(slot), r.key)
 	hadValue := !errors.Is(err, fs.ErrNotExist)
 	changed, hadFiles := make(map[string]bool), false
-	replaced := s.totals.replacing(slot, r.key)
-	err = s.Update(slot, seq, func(batch *slotstore.Batch) error {
+	replaced := m.totals.replacing(slot, r.key)
+	err = m.store.Update(slot, seq, func(batch *slotstore.Batch) error {
 		if len(files) == 0 {
 			deleteImage(batch, image)
 		}
-		if err := deleteKey(batch, s.Slot(slot), r.key, changed); err != nil {
+		if err := deleteKey(batch, m.store.Slot(slot), r.key, changed); err != nil {
 			return err
 		}
 		hadFiles = len(changed) > 0
@@ -153,15 +145,15 @@ func (s *Store) applyReplacement(slot api.Slot, seq ownership.Seq, r record) err
 		return err
 	}
 	if hadValue || hadFiles || len(files) == 0 {
-		s.Reclaim()
+		m.store.Reclaim()
 	}
 	for file := range changed {
 		if name := (Name{Slot: slot, Key: r.key, File: file}); !name.IsInDirectory() {
-			s.changed(name, nil)
+			m.hooks.changed(name, nil)
 		}
 	}
 	if hadValue || r.manifest.value != nil {
-		s.valueChanged(ValueChange{Slot: slot, Key: r.key, part: r.manifest.value})
+		m.hooks.valueChanged(ValueChange{Slot: slot, Key: r.key, part: r.manifest.value})
 	}
 	return nil
 }

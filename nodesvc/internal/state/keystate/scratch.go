@@ -31,27 +31,27 @@ func (s *Store) OpenScratch(dir string) (nodesvc.Scratch, error) {
 func OpenScratch(dir string) (*Store, error) {
 	s, err := open(slotstore.Config{Dir: dir, Memory: dir == "", Scratch: true, Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
-		s.isScratch = true
+		s.machine.isScratch = true
 	}
 	return s, err
 }
 
 // rebase gives a record the versions of this store.
-func (s *Store) rebase(slot api.Slot, r *record) error {
+func (m *machine) rebase(slot api.Slot, r *record) error {
 	for i := range r.files {
-		if err := s.rebase(slot, &r.files[i]); err != nil {
+		if err := m.rebase(slot, &r.files[i]); err != nil {
 			return err
 		}
 	}
 	if !r.kind.hasBase() {
 		return nil
 	}
-	d, err := s.database(s.Slot(slot), Name{Key: r.key, File: string(r.file)})
+	d, err := readDescription(m.store.Slot(slot), Name{Key: r.key, File: string(r.file)})
 	if err != nil {
 		return err
 	}
 	if (r.base == 0) != (d.version == 0) {
-		return s.Fail("replay a record", errUnfit)
+		return m.store.Fail("replay a record", errUnfit)
 	}
 	r.base = d.version
 	return nil
@@ -64,8 +64,7 @@ func (k recordKind) hasBase() bool {
 
 // staleCheck finds the records of one update that would be stale, before they are appended. Their key is locked.
 type staleCheck struct {
-	store  *Store
-	slot   api.Slot
+	stored slotstore.Reader
 	staged map[string]database // by file: as it will be after the parts that were checked, which may not be applied yet
 }
 
@@ -91,7 +90,7 @@ func (c *staleCheck) check(raw []byte) error {
 func (c *staleCheck) checkFile(r record) (err error) {
 	d, isStaged := c.staged[string(r.file)]
 	if !isStaged {
-		if d, err = c.store.database(c.store.Slot(c.slot), Name{Key: r.key, File: string(r.file)}); err != nil {
+		if d, err = readDescription(c.stored, Name{Key: r.key, File: string(r.file)}); err != nil {
 			return err
 		}
 		d.staged = staged{} // an image of the key lacks the parts of earlier updates, so no record may continue them

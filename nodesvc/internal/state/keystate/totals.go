@@ -157,14 +157,14 @@ func (t *totals) remove(slot api.Slot, key string) {
 }
 
 // update brings a total up to the view of a scan.
-func (t *total) update(s *Store, scan *keyScan, key []byte, changed map[string]bool) (err error) {
+func (t *total) update(scan *keyScan, key []byte, changed map[string]bool) (err error) {
 	if t.files == nil {
 		t.files = make(map[string]usage)
 		t.sum, err = scan.pageBytes(key, func(file []byte, u usage) { t.files[string(file)] = u })
 		return err
 	}
 	for file := range changed {
-		d, err := s.database(scan.view.Reader, Name{Key: key, File: file})
+		d, err := readDescription(scan.view.Reader, Name{Key: key, File: file})
 		if err != nil {
 			return err
 		}

@@ -209,32 +209,24 @@ func (c ValueChange) Data() ([]byte, error) {
 // OnValue adds a function that is called after a record has changed a value. The slot's next record waits until it returns, so it can
 // read the value as this record has left it. After RestoreAt and Drop only the functions of OnApply are called.
 func (s *Store) OnValue(changed func(ValueChange)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.valueObservers = append(s.valueObservers, changed)
+	s.hooks.mu.Lock()
+	defer s.hooks.mu.Unlock()
+	s.hooks.valueObservers = append(s.hooks.valueObservers, changed)
 }
 
-func (s *Store) applyValue(slot api.Slot, seq ownership.Seq, r record) error {
-	if err := s.updateValue(slot, seq, r); err != nil {
+func (m *machine) applyValue(slot api.Slot, seq ownership.Seq, r record) error {
+	if err := m.updateValue(slot, seq, r); err != nil {
 		return err
 	}
-	s.valueChanged(ValueChange{slot, r.key, r.kind == valueAppended, r.value})
+	m.hooks.valueChanged(ValueChange{slot, r.key, r.kind == valueAppended, r.value})
 	return nil
 }
 
-func (s *Store) valueChanged(change ValueChange) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for _, observe := range s.valueObservers {
-		observe(change)
-	}
-}
-
-func (s *Store) updateValue(slot api.Slot, seq ownership.Seq, r record) error {
+func (m *machine) updateValue(slot api.Slot, seq ownership.Seq, r record) error {
 	if r.kind == valueDeleted {
-		defer s.Reclaim()
+		defer m.store.Reclaim()
 	}
-	return s.Update(slot, seq, func(batch *slotstore.Batch) error {
+	return m.store.Update(slot, seq, func(batch *slotstore.Batch) error {
 		switch r.kind {
 		case valueDeleted:
 			batch.Delete(valueKey(r.key))

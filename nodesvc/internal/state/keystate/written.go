@@ -44,7 +44,7 @@ func IsStampKey(key []byte) bool { return bytes.HasPrefix(key, []byte(stampPrefi
 // In place of a record that would be stale it yields ErrStale, so that no log has such a record: see OpenScratch.
 func (s *Store) Stamped(slot api.Slot, key []byte, records iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		isStamped, stale := false, staleCheck{store: s, slot: slot}
+		isStamped, stale := false, staleCheck{stored: s.Slot(slot)}
 		for raw, err := range records {
 			if err == nil {
 				err = stale.check(raw)
@@ -56,7 +56,7 @@ func (s *Store) Stamped(slot api.Slot, key []byte, records iter.Seq2[[]byte, err
 				continue
 			}
 			isStamped = true
-			write, record, err := s.stampFor(slot, key, raw)
+			write, record, err := stampFor(s.Slot(slot), key, raw)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -72,7 +72,7 @@ func (s *Store) Stamped(slot api.Slot, key []byte, records iter.Seq2[[]byte, err
 // Unstamped is Stamped for records that are no write of their key, so that the time of its last write stays.
 func (s *Store) Unstamped(slot api.Slot, records iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		stale := staleCheck{store: s, slot: slot}
+		stale := staleCheck{stored: s.Slot(slot)}
 		for raw, err := range records {
 			if err == nil {
 				err = stale.check(raw)
@@ -97,13 +97,13 @@ func TakesEffect(raw []byte) bool {
 }
 
 // stampFor returns the times of a key after a record, and the record for its stamp, or nil if that stays.
-func (s *Store) stampFor(slot api.Slot, key, raw []byte) (write laterWrite, record []byte, err error) {
-	stamp, err := stampIn(s.Slot(slot), key)
+func stampFor(slot slotstore.Reader, key, raw []byte) (write laterWrite, record []byte, err error) {
+	stamp, err := stampIn(slot, key)
 	if err != nil {
 		return write, nil, err
 	}
 	now := time.Now().UnixMilli()
-	switch isGone, err := s.leavesNothing(slot, raw); {
+	switch isGone, err := leavesNothing(slot, raw); {
 	case err != nil, isGone && stamp == 0:
 		return write, nil, err
 	case isGone:
@@ -116,7 +116,7 @@ func (s *Store) stampFor(slot api.Slot, key, raw []byte) (write laterWrite, reco
 }
 
 // leavesNothing reports whether a record deletes the last state of its key.
-func (s *Store) leavesNothing(slot api.Slot, raw []byte) (bool, error) {
+func leavesNothing(slot slotstore.Reader, raw []byte) (bool, error) {
 	if kind := recordKind(raw[1]); kind != valueDeleted && kind != databaseDeleted && kind != filesCommitted && kind != keyReplaced {
 		return false, nil
 	}
@@ -127,11 +127,11 @@ func (s *Store) leavesNothing(slot api.Slot, raw []byte) (bool, error) {
 	if r.kind == filesCommitted && !r.deletesDirectory() {
 		return false, nil
 	}
-	if _, err := s.Value(slot, r.key); r.kind != valueDeleted && !errors.Is(err, fs.ErrNotExist) {
+	if _, err := valueIn(slot, r.key); r.kind != valueDeleted && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
 	isLeft := false
-	err = eachDatabase(s.Slot(slot), r.key, func(name Name, d database) error {
+	err = eachDatabase(slot, r.key, func(name Name, d database) error {
 		goes := r.kind == databaseDeleted && name.File == string(r.file) || r.kind == filesCommitted && name.IsInDirectory()
 		isLeft = isLeft || d.version > 0 && !goes
 		return nil
