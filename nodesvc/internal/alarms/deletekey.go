@@ -2,8 +2,7 @@ package alarms
 
 import "encoding/json"
 
-// DeleteKey returns the record that deletes all that the store has of a key. Its result is how many alarms that were, an int. Nodes
-// below api.KeyOperationsLevel misread it.
+// DeleteKey returns the record that deletes all that the store has of a key. Its result is how many alarms that were, an int.
 func DeleteKey(key []byte) []byte { return record{Do: opDeleteKey, Key: key}.encode() }
 
 // deleteKey deletes all alarms of the key, its pause, and the marks of jobs.

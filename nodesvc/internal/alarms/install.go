@@ -16,7 +16,7 @@ const installBatch = 256 << 10
 // schedules and failures, and the marks of jobs stay. The key is paused if it was in the image, or if paused is set and it gets an alarm.
 //
 // The first record deletes the old alarms. Only a large image needs more: if they are not all applied, the key lacks some alarms until
-// Install is repeated. Nodes below api.ArchiveLevel misread the records.
+// Install is repeated.
 func Install(key []byte, image io.Reader, paused bool) iter.Seq2[[]byte, error] {
 	return InstallEdited(key, image, paused, nil)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
 // place is where a list of alarms continues: at a database key of a slot.
@@ -49,11 +50,11 @@ func (s *Store) List(status api.AlarmStatus, from string, limit int, now time.Ti
 		return nil, "", problem
 	}
 	found = []api.Alarm{}
-	for slot := int(at.slot); slot < len(s.known); slot++ {
+	for slot := int(at.slot); slot < s.config.Slots; slot++ {
 		if slot > int(at.slot) {
 			at = place{slot: api.Slot(slot)}
 		}
-		totals := s.info(at.slot).totals
+		totals := s.known.info(at.slot).totals
 		if !totals.has(status) || !serves(at.slot) {
 			continue
 		}
@@ -118,7 +119,7 @@ func (s *Store) listed(slot api.Slot, status api.AlarmStatus, at, value []byte, 
 		}
 	case keyPart:
 		if key, _, err = cutKey(at[1:]); err == nil {
-			alarm, err = s.firstPaused(slot, key, value)
+			alarm, err = firstPaused(s.slots.Load().Slot(slot), key, value, s.IsSlotPaused(slot))
 		}
 	case firstPart:
 		key = at[9:]
@@ -138,20 +139,20 @@ func (s *Store) listed(slot api.Slot, status api.AlarmStatus, at, value []byte, 
 }
 
 // firstPaused returns the first paused alarm of a key, or else ErrAbsent. If the key has none, the alarm has no name.
-func (s *Store) firstPaused(slot api.Slot, key, rawInfo []byte) (api.Alarm, error) {
+func firstPaused(slot slotstore.Reader, key, rawInfo []byte, isSlotPaused bool) (api.Alarm, error) {
 	info, err := readKeyInfo(rawInfo)
 	if err != nil {
 		return api.Alarm{}, err
 	}
-	if restored, err := pausedOf(s.slots.Load().Slot(slot), key); err != nil {
+	if restored, err := pausedOf(slot, key); err != nil {
 		return api.Alarm{}, err
 	} else if len(restored) > 0 {
 		return restored[0].shown(true, time.Time{}), nil
 	}
-	if !info.paused && (!s.IsSlotPaused(slot) || info.waiting == 0) {
+	if !info.paused && (!isSlotPaused || info.waiting == 0) {
 		return api.Alarm{}, ErrAbsent
 	}
-	e, _, err := firstOf(s.slots.Load().Slot(slot), key, 0)
+	e, _, err := firstOf(slot, key, 0)
 	e.Status = api.AlarmPaused
 	return WithoutHidden(e.Alarm), err
 }

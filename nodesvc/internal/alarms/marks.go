@@ -36,7 +36,7 @@ const (
 	MarkFailed MarkStatus = 3
 )
 
-// Mark is what a job has done with a key. Nodes below api.KeyOperationsLevel misread the records of marks.
+// Mark is what a job has done with a key.
 type Mark struct {
 	Status MarkStatus `json:"is,omitempty"`
 	Pass   uint32     `json:"pass,omitempty"`  // of the job, when the mark was written
@@ -154,7 +154,7 @@ func (c *change) has(key []byte) bool {
 
 // Marks yields a job's marks in a slot, in the order of their keys: those that follow a key, or all if it is nil.
 func (s *Store) Marks(slot api.Slot, job Job, afterKey []byte) iter.Seq2[KeyMark, error] {
-	if !s.info(slot).totals.hasMarks {
+	if !s.known.info(slot).totals.hasMarks {
 		return func(func(KeyMark, error) bool) {}
 	}
 	return marksOf(s.slots.Load().Slot(slot), job, afterKey)
@@ -176,7 +176,7 @@ func marksOf(slot slotstore.Reader, job Job, afterKey []byte) iter.Seq2[KeyMark,
 
 // HasMark reports whether a job has a mark for a key.
 func (s *Store) HasMark(slot api.Slot, job Job, key []byte) (bool, error) {
-	if !s.info(slot).totals.hasMarks {
+	if !s.known.info(slot).totals.hasMarks {
 		return false, nil
 	}
 	c := change{stored: s.slots.Load().Slot(slot)}
@@ -195,7 +195,7 @@ func (s *Store) MarkOf(slot api.Slot, job Job, key []byte) (mark Mark, err error
 
 // Jobs returns the jobs that have marks in a slot.
 func (s *Store) Jobs(slot api.Slot) ([]Job, error) {
-	if !s.info(slot).totals.hasMarks {
+	if !s.known.info(slot).totals.hasMarks {
 		return nil, nil
 	}
 	return jobsOf(s.slots.Load().Slot(slot))

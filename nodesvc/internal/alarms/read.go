@@ -89,7 +89,7 @@ func (s *Store) BytesOf(slot api.Slot, key []byte, enough int64) (size int64, er
 }
 
 // IsSlotPaused reports whether an operator has paused all alarms of the slot.
-func (s *Store) IsSlotPaused(slot api.Slot) bool { return s.info(slot).totals.paused }
+func (s *Store) IsSlotPaused(slot api.Slot) bool { return s.known.info(slot).totals.paused }
 
 // isPaused reports whether an operator has paused the key, or the slot.
 func (s *Store) isPaused(slot api.Slot, key []byte) (bool, error) {
@@ -112,7 +112,7 @@ func readInfo(from slotstore.Reader, key []byte) (keyInfo, error) {
 // the next alarm of another key is due; 0: never.
 func (s *Store) due(slot api.Slot, now moment, each func(key []byte, at moment) bool) (next moment, err error) {
 	slots := s.slots.Load()
-	info := s.info(slot)
+	info := s.known.info(slot)
 	if slots == nil || info.totals.paused || info.first == "" {
 		return 0, nil
 	}
@@ -135,7 +135,7 @@ func (s *Store) due(slot api.Slot, now moment, each func(key []byte, at moment) 
 func (s *Store) first(slot api.Slot, key []byte, now moment) (e entry, found bool, err error) {
 	reader := s.slots.Load().Slot(slot)
 	info, err := readInfo(reader, key)
-	if err != nil || info.first == 0 || info.first > now || s.info(slot).totals.paused {
+	if err != nil || info.first == 0 || info.first > now || s.known.info(slot).totals.paused {
 		return e, false, err
 	}
 	e, found, err = firstOf(reader, key, info.first)
@@ -158,7 +158,7 @@ func firstOf(slot slotstore.Reader, key []byte, at moment) (e entry, found bool,
 
 // counts returns the numbers of alarms of a slot by status. Keys with late alarms are counted up to limit.
 func (s *Store) counts(slot api.Slot, now time.Time, limit int64) (counts api.AlarmCounts, err error) {
-	info := s.info(slot)
+	info := s.known.info(slot)
 	counts.Waiting, counts.Failing, counts.Dead = int64(info.totals.waiting), int64(info.totals.failing), int64(info.totals.dead)
 	counts.Paused = int64(info.totals.pausedKeys)
 	if info.totals.paused {

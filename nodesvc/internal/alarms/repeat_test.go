@@ -226,7 +226,7 @@ func TestDeleteKey(t *testing.T) {
 	if count, err := l.apply(DeleteKey(key)); count != 3 || err != nil {
 		t.Fatalf("deleted %v alarms: %v", count, err)
 	}
-	if got := store.info(1).totals; got != (totals{waiting: 1}) {
+	if got := store.known.info(1).totals; got != (totals{waiting: 1}) {
 		t.Errorf("the slot has %+v", got)
 	}
 	_, _ = l.apply(Delete([]byte("ab"), "stays"))

@@ -118,8 +118,8 @@ func TestInstall(t *testing.T) {
 	if install(image, true); len(l.sendOrder("copy", start)) > 0 {
 		t.Error("a paused alarm was sent")
 	}
-	if install(nil, true); l.image("copy") != nil || l.to.info(1).totals != (totals{waiting: 12}) {
-		t.Errorf("left: %s, %+v", l.image("copy"), l.to.info(1).totals)
+	if install(nil, true); l.image("copy") != nil || l.to.known.info(1).totals != (totals{waiting: 12}) {
+		t.Errorf("left: %s, %+v", l.image("copy"), l.to.known.info(1).totals)
 	}
 	var err error
 	for _, err = range Install([]byte("copy"), bytes.NewReader(image[:bytes.LastIndex(image, []byte("\n{"))]), false) {

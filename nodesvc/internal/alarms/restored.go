@@ -10,8 +10,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
-// InstallPaused is Install, but pauses each alarm of the image by itself, so that the key's later alarms are sent. Nodes below
-// api.RecoveryLevel would send them all.
+// InstallPaused is Install, but pauses each alarm of the image by itself, so that the key's later alarms are sent.
 func InstallPaused(key []byte, image io.Reader) iter.Seq2[[]byte, error] {
 	return install(key, image, false, func(e *entry) error {
 		e.IsPaused = e.Status != api.AlarmDead
@@ -34,7 +33,7 @@ func InstallPausingPast(key []byte, image io.Reader, now time.Time) iter.Seq2[[]
 // ResumeRestored yields a record for each key of a slot with alarms that InstallPaused has paused. It resumes these alarms.
 func (s *Store) ResumeRestored(slot api.Slot) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		if s.info(slot).totals.pausedKeys == 0 {
+		if s.known.info(slot).totals.pausedKeys == 0 {
 			return
 		}
 		for key, err := range s.KeysOf(slot) {

@@ -100,7 +100,7 @@ func NewRunner(config RunnerConfig) *Runner {
 		stopping: make(chan struct{}), cancelled: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	wake := r.look
-	config.Store.wake.Store(&wake)
+	config.Store.known.wake.Store(&wake)
 	return r
 }
 
@@ -144,7 +144,7 @@ func (r *Runner) Run(ctx context.Context) {
 	defer close(r.stopped)
 	var running sync.WaitGroup
 	defer running.Wait()
-	for slot := range r.config.Store.known {
+	for slot := range r.config.Store.config.Slots {
 		r.config.Store.ServingChanged(api.Slot(slot))
 	}
 	timer := time.NewTimer(idleWait)

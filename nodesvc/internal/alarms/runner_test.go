@@ -229,7 +229,7 @@ func TestRunnerNextOfSameName(t *testing.T) {
 			r.schedule(1, "a", alarmAt("tick", time.Now()))
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			if left := r.engine.store.info(1).totals; fmt.Sprint(got) != want || left != (totals{}) {
+			if left := r.engine.store.known.info(1).totals; fmt.Sprint(got) != want || left != (totals{}) {
 				t.Errorf("sent %v, want %s; left are %+v", got, want, left)
 			}
 		})

@@ -54,8 +54,8 @@ func (r *Runner) Stats(serves func(api.Slot) bool) Stats {
 		s.Lateness[i] = r.stats.lateness[i].Load()
 	}
 	now := r.config.Now()
-	for slot := range r.config.Store.known {
-		if r.config.Store.info(api.Slot(slot)).totals == (totals{}) || !serves(api.Slot(slot)) {
+	for slot := range r.config.Store.config.Slots {
+		if r.config.Store.known.info(api.Slot(slot)).totals == (totals{}) || !serves(api.Slot(slot)) {
 			continue
 		}
 		counts, err := r.config.Store.counts(api.Slot(slot), now, lateMax-s.Late)

@@ -29,33 +29,16 @@ type StoreConfig struct {
 type Store struct {
 	config StoreConfig
 	used   usedSlots
-	wake   atomic.Pointer[func(api.Slot, moment)] // called when a slot may have to be looked at, at a time; nil: never
+	known  knownSlots
 
 	opening sync.Mutex
 	slots   atomic.Pointer[slotstore.Store] // nil: no slot has ever had an alarm
-
-	mu    sync.RWMutex
-	known []slotInfo // by slot
-}
-
-// slotInfo is what a Store knows of a slot without reading.
-type slotInfo struct {
-	position replication.AlarmsPosition // zero: there has been no record of alarms
-	totals   totals
-	first    string // the first database key of firstPart; empty: there is none
-}
-
-// next returns when an alarm is due next; 0: never.
-func (i slotInfo) next() moment {
-	if i.first == "" {
-		return 0
-	}
-	return readMoment([]byte(i.first[1:]))
 }
 
 // Open opens the alarms in the directory, if there are any.
 func Open(config StoreConfig) (*Store, error) {
-	s := &Store{config: config, used: newUsedSlots(config), known: make([]slotInfo, config.Slots)}
+	used := newUsedSlots(config)
+	s := &Store{config: config, used: used, known: knownSlots{used: used, infos: make([]slotInfo, config.Slots)}}
 	if config.Memory || !exists(config.Config) {
 		return s, nil
 	}
@@ -92,8 +75,8 @@ func (s *Store) open() (*slotstore.Store, error) {
 	}
 	headers, err := slots.Headers()
 	for slot, header := range headers {
-		if int(slot) < len(s.known) {
-			err = errors.Join(err, s.learnAll(slots, slot, header))
+		if int(slot) < s.config.Slots {
+			err = errors.Join(err, s.known.learnAll(slots, slot, header))
 		}
 	}
 	if err != nil {
@@ -104,52 +87,12 @@ func (s *Store) open() (*slotstore.Store, error) {
 	return slots, nil
 }
 
-// learnAll finds out when the next alarm of a slot is due, and updates what is known of the slot.
-func (s *Store) learnAll(slots *slotstore.Store, slot api.Slot, header slotstore.Header) error {
-	first, err := firstFrom(slots.Slot(slot), []byte{firstPart})
-	if err == nil {
-		s.learn(slot, header, first)
-	}
-	return err
-}
-
-// firstFrom returns the first database key of firstPart that is not before from; empty: there is none. The database has to go past all
-// that was deleted after from.
-func firstFrom(slot slotstore.Reader, from []byte) (first string, err error) {
-	for found, err := range slot.Range(from, []byte{firstPart + 1}) {
-		return string(found.Key), err
-	}
-	return "", nil
-}
-
-// learn updates what is known of a slot.
-func (s *Store) learn(slot api.Slot, header slotstore.Header, first string) {
-	info := slotInfo{position: readPosition(header), totals: readTotals(header.User), first: first}
-	s.mu.Lock()
-	isSame := s.known[slot].next() == info.next() && s.known[slot].totals.paused == info.totals.paused
-	isFirst := s.known[slot].position == replication.AlarmsPosition{}
-	s.known[slot] = info
-	s.mu.Unlock()
-	if isFirst {
-		s.used.add(slot)
-	}
-	if !isSame {
-		s.ServingChanged(slot)
-	}
-}
-
-func (s *Store) info(slot api.Slot) slotInfo {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.known[slot]
-}
-
 // InUse reports whether any slot has ever had an alarm here.
 func (s *Store) InUse() bool { return s.slots.Load() != nil }
 
 // Position implements replication.Alarms.
 func (s *Store) Position(slot api.Slot) (replication.AlarmsPosition, error) {
-	if position := s.info(slot).position; position != (replication.AlarmsPosition{}) {
+	if position := s.known.info(slot).position; position != (replication.AlarmsPosition{}) {
 		return position, nil
 	}
 	return replication.AlarmsPosition{}, s.used.checkUnused(slot)
@@ -183,7 +126,7 @@ func (s *Store) Apply(slot api.Slot, at replication.AlarmsPosition, raw []byte) 
 func (s *Store) update(
 	slots *slotstore.Store, slot api.Slot, at replication.AlarmsPosition, c *change, apply func(*slotstore.Batch) error,
 ) error {
-	before := s.info(slot)
+	before := s.known.info(slot)
 	var header slotstore.Header
 	err := slots.Update(slot, at.Applied, func(batch *slotstore.Batch) error {
 		putPosition(batch.Local, at)
@@ -204,11 +147,11 @@ func (s *Store) update(
 		first, err = firstFrom(c.stored, []byte(first))
 	}
 	if err == nil {
-		if s.learn(slot, header, first); before.position == (replication.AlarmsPosition{}) {
+		if s.known.learn(slot, header, first); before.position == (replication.AlarmsPosition{}) {
 			s.used.sync()
 		}
 		if c.info.first != c.wasKey.first { // the slot's next time stays the same while another key has earlier alarms
-			s.wakeAt(slot, c.info.first)
+			s.known.wakeAt(slot, c.info.first)
 		}
 	}
 	return err
@@ -216,7 +159,7 @@ func (s *Store) update(
 
 // Advance implements replication.Alarms.
 func (s *Store) Advance(slot api.Slot, at replication.AlarmsPosition) error {
-	if before := s.info(slot).position; before == (replication.AlarmsPosition{}) || before == at {
+	if before := s.known.info(slot).position; before == (replication.AlarmsPosition{}) || before == at {
 		return nil
 	}
 	return s.update(s.slots.Load(), slot, at, &change{}, func(*slotstore.Batch) error { return nil })
@@ -225,7 +168,7 @@ func (s *Store) Advance(slot api.Slot, at replication.AlarmsPosition) error {
 // View implements replication.Alarms. A slot whose alarms are all gone is like one that never had any, so that replicas have the same
 // state.
 func (s *Store) View(slot api.Slot) (replication.View, error) {
-	if s.info(slot).totals == (totals{}) {
+	if s.known.info(slot).totals == (totals{}) {
 		return nil, nil
 	}
 	return s.slots.Load().View(slot)
@@ -243,29 +186,23 @@ func (s *Store) Restore(slot api.Slot, at ownership.Seq, r io.Reader) error {
 		return errors.Join(err, headerErr)
 	}
 	if !found {
-		s.forget(slot)
+		s.known.forget(slot)
 		return err
 	}
 	s.used.add(slot)
 	s.used.sync()
-	return errors.Join(err, s.learnAll(slots, slot, header))
-}
-
-func (s *Store) forget(slot api.Slot) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.known[slot] = slotInfo{}
+	return errors.Join(err, s.known.learnAll(slots, slot, header))
 }
 
 // Drop implements replication.Alarms.
 func (s *Store) Drop(slot api.Slot) error {
-	if err := s.used.remove(slot); err != nil || s.info(slot).position == (replication.AlarmsPosition{}) {
+	if err := s.used.remove(slot); err != nil || s.known.info(slot).position == (replication.AlarmsPosition{}) {
 		return err
 	}
 	if err := s.slots.Load().Drop(slot); err != nil {
 		return err
 	}
-	s.forget(slot)
+	s.known.forget(slot)
 	return nil
 }
 
@@ -291,7 +228,7 @@ func (s *Store) PausedState(r io.Reader) (begin []byte, err error) {
 
 // Size implements replication.Alarms.
 func (s *Store) Size(slot api.Slot) uint64 {
-	if s.info(slot).totals == (totals{}) {
+	if s.known.info(slot).totals == (totals{}) {
 		return 0
 	}
 	return s.slots.Load().Size(slot)
@@ -306,14 +243,7 @@ func (s *Store) Sync() error {
 }
 
 // ServingChanged implements replication.Alarms.
-func (s *Store) ServingChanged(slot api.Slot) { s.wakeAt(slot, s.info(slot).next()) }
-
-// wakeAt has the runner look at a slot at a time, unless that is 0 or the slot is paused.
-func (s *Store) wakeAt(slot api.Slot, at moment) {
-	if wake := s.wake.Load(); wake != nil && at != 0 && !s.info(slot).totals.paused {
-		(*wake)(slot, at)
-	}
-}
+func (s *Store) ServingChanged(slot api.Slot) { s.known.wakeForNext(slot) }
 
 // Close closes the database.
 func (s *Store) Close() error {

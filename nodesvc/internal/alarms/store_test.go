@@ -100,13 +100,13 @@ func TestOrder(t *testing.T) {
 	if got := l.sendOrder("k", start); !slices.Equal(got, []string{"b", "a", "early"}) {
 		t.Errorf("the order is %v", got)
 	}
-	if next := s.info(3).next(); next != momentOf(start.Add(time.Minute)) {
+	if next := s.known.info(3).next(); next != momentOf(start.Add(time.Minute)) {
 		t.Errorf("the next time is %v", next.time())
 	}
 	if got := l.sendOrder("k", start.Add(time.Hour)); !slices.Equal(got, []string{"late"}) {
 		t.Errorf("the rest is %v", got)
 	}
-	if info := s.info(3); info.first != "" || info.totals != (totals{}) {
+	if info := s.known.info(3); info.first != "" || info.totals != (totals{}) {
 		t.Errorf("the slot is not empty: %+v", info)
 	}
 }
@@ -193,8 +193,8 @@ func TestFailures(t *testing.T) {
 		_, _ = l.apply(record{Do: opFailed, Key: key, Name: "x", Order: e.Order, At: start.Add(time.Minute), Error: "status 500"}.encode())
 	}
 	alarm, err := s.Get(0, key, "x", start)
-	if err != nil || alarm.Status != api.AlarmDead || alarm.Error != "status 500" || s.info(0).totals != (totals{dead: 1}) {
-		t.Errorf("after three attempts: %+v %v %+v", alarm, err, s.info(0))
+	if err != nil || alarm.Status != api.AlarmDead || alarm.Error != "status 500" || s.known.info(0).totals != (totals{dead: 1}) {
+		t.Errorf("after three attempts: %+v %v %+v", alarm, err, s.known.info(0))
 	}
 	if _, err := l.apply(Replay(key, "x", start)); err != nil {
 		t.Fatal(err)
@@ -213,7 +213,7 @@ func TestPause(t *testing.T) {
 	l, key := &log{t: t, to: s}, []byte("k")
 	_, _ = l.apply(Pause(key, true))
 	_, _ = l.apply(put(key, alarmAt("x", start)))
-	if next := s.info(0).next(); next != 0 {
+	if next := s.known.info(0).next(); next != 0 {
 		t.Errorf("the paused key has its next alarm at %v", next.time())
 	}
 	_, _ = l.apply(Pause(nil, true))
@@ -295,11 +295,11 @@ func TestReplicas(t *testing.T) {
 			t.Fatalf("step %d: %v %v, %v %v", step, gotOne, errOne, gotTwo, errTwo)
 		}
 		if step%500 == 250 {
-			before := first.info(5)
+			before := first.known.info(5)
 			closeTest(t, first)
 			first = openTest(t, filepath.Join(dir, "a"))
-			if one.to = first; first.info(5) != before {
-				t.Fatalf("reopened: %+v, not %+v", first.info(5), before)
+			if one.to = first; first.known.info(5) != before {
+				t.Fatalf("reopened: %+v, not %+v", first.known.info(5), before)
 			}
 		}
 		if step%500 == 499 {
@@ -326,8 +326,8 @@ func TestReplicas(t *testing.T) {
 			_, _ = one.apply(Delete([]byte(key), alarm.Name))
 		}
 	}
-	if view, err := first.View(5); view != nil || err != nil || first.info(5).totals != (totals{}) {
-		t.Errorf("something is left: %+v %v", first.info(5), err)
+	if view, err := first.View(5); view != nil || err != nil || first.known.info(5).totals != (totals{}) {
+		t.Errorf("something is left: %+v %v", first.known.info(5), err)
 	}
 }
 
@@ -347,8 +347,8 @@ func TestPausedState(t *testing.T) {
 		if from != nil {
 			state = io.MultiReader(state, from)
 		}
-		if err := s.Restore(5, l.position(), state); err != nil || s.info(5).totals != want {
-			t.Errorf("%+v %v, not %+v", s.info(5).totals, err, want)
+		if err := s.Restore(5, l.position(), state); err != nil || s.known.info(5).totals != want {
+			t.Errorf("%+v %v, not %+v", s.known.info(5).totals, err, want)
 		}
 	}
 }
