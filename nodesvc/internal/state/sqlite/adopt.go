@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 const (
@@ -65,8 +66,8 @@ func (r *Replicator) Adopt(ctx context.Context, offer Offer) error {
 // mayBeOffered reports whether the service has created the file, and no other node's service has had it for long.
 func (d *database) mayBeOffered() bool {
 	e, isKnown := d.entry()
-	isYoung := time.Since(time.Unix(0, e.createdAt)) < youthMax && e.mark.Sum != 0
-	return d.refusal == nil && (!isKnown || e.isOffered || isYoung)
+	isYoung := time.Since(time.Unix(0, e.CreatedAt)) < youthMax && e.Mark.Sum != 0
+	return d.refusal == nil && (!isKnown || e.IsOffered || isYoung)
 }
 
 // offer sends a file that the service has created to the node that serves its key. If that node refuses it, it is set aside.
@@ -98,7 +99,7 @@ func (d *database) offer(ctx context.Context, c *change) error {
 func (d *database) offerOnce() error {
 	r := d.replicator
 	e, _ := d.entry()
-	offer := Offer{Key: d.name.Key, File: d.name.File, Base: e.mark.Sum, Unconfirmed: d.offered}
+	offer := Offer{Key: d.name.Key, File: d.name.File, Base: e.Mark.Sum, Unconfirmed: d.offered}
 	changes, err := d.changes(backgroundWait, true)
 	isMissing := errors.Is(err, fs.ErrNotExist)
 	switch {
@@ -117,7 +118,7 @@ func (d *database) offerOnce() error {
 			return err
 		}
 	}
-	if offer.Content != nil || e.mark.Sum != 0 || len(d.offered) > 0 {
+	if offer.Content != nil || e.Mark.Sum != 0 || len(d.offered) > 0 {
 		if err := r.sendOffer(offer); err != nil {
 			if !slices.Contains(d.offered, offer.Sum) && len(d.offered) < unconfirmedMax {
 				d.offered = append(d.offered, offer.Sum)
@@ -129,11 +130,11 @@ func (d *database) offerOnce() error {
 		d.forget()
 		return nil
 	}
-	if e.mark.Sum == 0 && offer.Content != nil {
+	if e.Mark.Sum == 0 && offer.Content != nil {
 		r.logger.Info("the service has created a database for a key of another node, which has taken it", "path", d.path)
 	}
 	d.file.Accept(changes)
-	r.ledger.put(d.name, entry{mark: d.file.Mark(), version: versionUnknown, usedAt: time.Now().UnixNano(), standing: audit.Audited, isOffered: true})
+	r.ledger.Put(d.name, ledger.Entry{Mark: d.file.Mark(), Version: ledger.VersionUnknown, UsedAt: time.Now().UnixNano(), Standing: audit.Audited, IsOffered: true})
 	return nil
 }
 

@@ -2,19 +2,14 @@ package sqlite
 
 import (
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
-	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // Why the writes in a file are not replicated.
@@ -59,7 +54,7 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 		return nil, nil
 	}
 	e, isKnown := d.entry()
-	if e.version == versionLost {
+	if e.Version == ledger.VersionLost {
 		d.file.Forget()
 	}
 	_, isAll, _ := d.file.Pending()
@@ -68,13 +63,13 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 	switch {
 	case hasDiffered && errors.Is(d.refusal, dbformat.ErrDamaged):
 		return d.loss(api.FileDamaged, difference.Error()+", and the sidecar has seen no write there", "check the disk; if that is sound, "+remedyMissed), nil
-	case errors.Is(d.refusal, dbfile.ErrOverwritten) && !e.standing.MayRot():
+	case errors.Is(d.refusal, dbfile.ErrOverwritten) && !e.Standing.MayRot():
 		return d.loss(api.FileSetAside, reasonOverwritten, remedyMissed), nil
 	case errors.Is(d.refusal, dbformat.ErrDamaged):
 		return d.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
 	case errors.Is(err, dbformat.ErrDamaged) || errors.Is(err, dbformat.ErrUnsupported):
 		return d.loss(api.FileDamaged, err.Error(), remedyDamage), nil
-	case e.version == versionLost:
+	case e.Version == ledger.VersionLost:
 		return d.lossOfLastCopy(content, changes)
 	case hasDiffered:
 		return d.loss(api.FileSetAside, d.refusal.Error(), remedyMissed), nil
@@ -92,7 +87,7 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 		}
 	}
 	// Without a note of what a file had, an earlier state of the database looks the same as one with writes that the replicas lack.
-	isLeftOver := d.isForeign() && content != nil || d.refusal == errUnseen && e.mark.Inode == 0
+	isLeftOver := d.isForeign() && content != nil || d.refusal == errUnseen && e.Mark.Inode == 0
 	switch {
 	case isLeftOver && d.eventsSoFar().writes == 0:
 		return d.loss(api.FileSetAside, reasonLeftOver, remedyOlder), nil
@@ -106,8 +101,8 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 		return nil, nil
 	case d.refusal == errUnseen:
 		return d.loss(api.FileSetAside, errUnseen.Error(), remedyUnseen), nil
-	case d.hasOnlyFailedWrites() && (isKnown && !e.isOffered || isDiskFull(d.refusal)):
-		if changes.MayBeOld() && e.standing != audit.Audited {
+	case d.hasOnlyFailedWrites() && (isKnown && !e.IsOffered || isDiskFull(d.refusal)):
+		if changes.MayBeOld() && e.Standing != audit.Audited {
 			return d.loss(api.FileSetAside, reasonUnnamed, remedyMissed), nil
 		}
 		return nil, nil
@@ -137,9 +132,9 @@ func (d *database) hasOnlyFailedWrites() bool {
 
 // wasInterrupted reports whether a large file was last written when the former process ended. To keep a copy after each crash could
 // fill the disk.
-func (d *database) wasInterrupted(e entry) bool {
+func (d *database) wasInterrupted(e ledger.Entry) bool {
 	stamp, err := dbfile.StampOf(d.path)
-	return err == nil && stamp.Size >= standbySizeMin && stamp.Inode == e.mark.Inode && max(stamp.Written, stamp.LogWritten) < e.usedAt+int64(crashTime)
+	return err == nil && stamp.Size >= standbySizeMin && stamp.Inode == e.Mark.Inode && max(stamp.Written, stamp.LogWritten) < e.UsedAt+int64(crashTime)
 }
 
 // setAside keeps all rows of the locked file, on the disk, and tells the operator and the requests that have written it. If mayMove is
@@ -150,19 +145,10 @@ func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, e
 	if events := d.eventsSoFar(); events.writes+events.renames > 0 {
 		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
 	}
-	if err := durable.MakeDirectories(r.config.Aside, 0o700); err != nil {
-		return false, fmt.Errorf("cannot set %s aside: %w", d.path, err)
-	}
-	if loss.KeptAt = d.kept.path; loss.KeptAt == "" {
-		loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.Root()), loss.Time))
-		if isMoved = mayMove && d.file.Move(loss.KeptAt) == nil; isMoved {
-			err = errors.Join(dbfile.Sync(loss.KeptAt), dbfile.Sync(r.config.Aside), os.Chmod(loss.KeptAt, 0o600))
-		}
-	}
-	if !isMoved {
-		if err = d.file.Copy(loss.KeptAt); err != nil {
-			return false, err
-		}
+	loss.KeptAt = d.kept.path
+	isMoved, err = r.aside.Keep(d.file, &loss, mayMove)
+	if err != nil && !isMoved {
+		return false, err
 	}
 	d.kept = keptCopy{loss.KeptAt, time.Now()}
 	r.config.Warn(loss)

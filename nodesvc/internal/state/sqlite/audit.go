@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // audited is the Replicator as an audit.Keeper.
@@ -24,9 +25,9 @@ type audited struct{ *Replicator }
 
 // Files implements audit.Keeper.
 func (r audited) Files(slot api.Slot) (files []audit.File, _ error) {
-	for _, key := range r.ledger.keys(slot) {
-		for _, e := range r.ledger.ofKey(slot, []byte(key)) {
-			files = append(files, audit.File{Name: keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, Standing: e.standing})
+	for _, key := range r.ledger.Keys(slot) {
+		for _, e := range r.ledger.OfKey(slot, []byte(key)) {
+			files = append(files, audit.File{Name: keystate.Name{Slot: slot, Key: []byte(key), File: e.File}, Standing: e.Standing})
 		}
 	}
 	return files, nil
@@ -77,7 +78,7 @@ func (d *database) audit(held context.Context) (isDone bool, err error) {
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			round.Progress = nil
 			return false, d.heal(held, round, difference)
-		} else if isUnreadable(err, d.path) || errors.Is(err, dbformat.ErrDamaged) {
+		} else if dbdisk.IsUnreadable(err, d.path) || errors.Is(err, dbformat.ErrDamaged) {
 			round.Progress = nil
 			return false, d.refuse(held, err)
 		}
@@ -103,7 +104,7 @@ func (d *database) compare(pages *audit.Pages) (isDone bool, err error) {
 		err = d.open()
 	}
 	switch {
-	case errors.Is(err, fs.ErrNotExist) || d.refusal != nil || d.key.currentPhase() == keyUnplaced || content != nil && content.Version() != e.version:
+	case errors.Is(err, fs.ErrNotExist) || d.refusal != nil || d.key.currentPhase() == keyUnplaced || content != nil && content.Version() != e.Version:
 		return false, audit.ErrLater // a round comes first
 	case err != nil:
 		return false, err
@@ -136,8 +137,8 @@ func (d *database) openForAudit(suffix string) (*os.File, error) {
 func (d *database) heal(held context.Context, round *audit.Round, difference *audit.Difference) error {
 	r := d.replicator
 	e, _ := d.entry()
-	if !round.FileWins(d.path, e.standing, difference) {
-		if (e.standing.MayRot() || difference.IsOneBit) && !difference.IsInLog {
+	if !round.FileWins(d.path, e.Standing, difference) {
+		if (e.Standing.MayRot() || difference.IsOneBit) && !difference.IsInLog {
 			return d.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbformat.ErrDamaged, difference))
 		}
 		return d.refuse(held, difference)
@@ -198,7 +199,7 @@ func (d *database) noteWrites(hadWrites bool) {
 	}
 	if e, isKnown := d.entry(); isKnown {
 		d.noted = stamp
-		if d.replicator.audits.Written(d.name, e.standing); e.standing == audit.Audited {
+		if d.replicator.audits.Written(d.name, e.Standing); e.Standing == audit.Audited {
 			d.setStanding(audit.Unaudited)
 		}
 	}
@@ -208,11 +209,11 @@ func (d *database) noteWrites(hadWrites bool) {
 func (d *database) notePut(isWhole bool) {
 	r := d.replicator
 	e, _ := d.entry()
-	switch d.noted = e.mark.Stamp; {
+	switch d.noted = e.Mark.Stamp; {
 	case isWhole:
 		r.audits.Forget(d.name)
 		d.setStanding(audit.Audited)
-	case e.standing != audit.Audited:
+	case e.Standing != audit.Audited:
 		if d.setStanding(audit.Unaudited); d.key.slot.isServed() {
 			r.audits.Doubt(d.name)
 		}
@@ -225,7 +226,7 @@ func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.C
 	r := d.replicator
 	e, isKnown := d.entry()
 	isSmall := d.file.Info().Size <= dbfile.SmallMax
-	if !isKnown || e.standing == audit.Audited && d.file.Mark().Stamp == d.noted && (changes == nil || isSmall) {
+	if !isKnown || e.Standing == audit.Audited && d.file.Mark().Stamp == d.noted && (changes == nil || isSmall) {
 		return nil
 	}
 	if d.setStanding(audit.Unaudited); !isSmall && !isAll && content != nil && d.key.slot.isServed() {
@@ -234,7 +235,7 @@ func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.C
 	defer r.audits.Charge(time.Now())
 	var err error
 	switch {
-	case content != nil && content.Version() == e.version:
+	case content != nil && content.Version() == e.Version:
 		for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
 			isDone, err = pages.Step(d.openForAudit, content, lockedCapture{d.file, changes})
 		}
@@ -288,9 +289,9 @@ func (d *database) compareSum(captured uint64) error {
 
 func (d *database) standing() audit.Standing {
 	e, _ := d.entry()
-	return e.standing
+	return e.Standing
 }
 
 func (d *database) setStanding(standing audit.Standing) {
-	d.replicator.ledger.update(d.name, func(e *entry) { e.standing = standing })
+	d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.Standing = standing })
 }

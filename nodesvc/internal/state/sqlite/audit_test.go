@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -29,7 +30,7 @@ func (n *testNode) miss(write func()) {
 	check(n.t, err)
 	d.file.Accept(changes)
 	e, _ := d.entry()
-	d.record(e.version)
+	d.record(e.Version)
 	d.noteWrites(true)
 	d.cover(d.eventsSoFar())
 }
@@ -182,7 +183,7 @@ func TestEarlierStampCountsAsWritten(t *testing.T) {
 	c.here.miss(c.here.adding("ann.db"))
 	c.here.auditor.Close()
 	c.here.restAll()
-	c.here.ledger.update(keystate.Name{Slot: c.view.Slot([]byte("ann")), Key: []byte("ann")}, func(e *entry) { e.standing = audit.Earlier })
+	c.here.ledger.Update(keystate.Name{Slot: c.view.Slot([]byte("ann")), Key: []byte("ann")}, func(e *ledger.Entry) { e.Standing = audit.Earlier })
 	c.here.Replicator.Close()
 	c.here.start()
 	c.here.wantKept(api.FileHealed, "ann.db", 1)

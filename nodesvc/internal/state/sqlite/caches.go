@@ -1,47 +1,22 @@
 package sqlite
 
 import (
-	"hash/maphash"
-	"slices"
+	"context"
+	"errors"
+
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/cachedkeys"
 )
 
-// cachedMax is how many keys are remembered for a process. Beyond that, it may have any key in memory.
-const cachedMax = 1 << 20
-
-// caches says of which keys the service's process may have rows in memory, and whether those are outdated. The Replicator's lock guards
-// it.
-type caches struct {
-	seed   maphash.Seed
-	keys   map[uint64]cached // by the hash of the key; nil: no process is followed
-	hasAll bool              // the other keys count as cacheCurrent
-
-	hasOutdated bool
-	dueKeys     uint64 // see DueKeys
-	isFenced    bool   // see Fence
-}
-
-// cached is what a process may have of a key.
-type cached struct {
-	phase cachePhase
-	sum   uint64 // in cacheAway, of the databases that it has left; 0: not known
-}
-
-type cachePhase uint8
-
-const (
-	cacheNone     cachePhase = iota // the process has had no request for the key, and has not written to it
-	cacheCurrent                    // nothing else has changed the databases since
-	cacheAway                       // another node serves the key
-	cacheOutdated                   // the sidecar has changed the databases
-	cacheDue                        // and the key is counted in DueKeys
-)
+// errFenced is why the writes of a process with an outdated cache are set aside.
+var errFenced = errors.New("the key has changed since the service last used it, so the service may have saved an outdated copy from its memory")
 
 // FollowProcess is called before a process of the service starts. With readsAll, the process may have any database in memory. Otherwise it
 // has only those of the keys for which it gets a request, or to which it writes.
 func (r *Replicator) FollowProcess(readsAll bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.caches = caches{seed: maphash.MakeSeed(), keys: make(map[uint64]cached), hasAll: readsAll}
+	r.caches = cachedkeys.New(readsAll)
 }
 
 // IsOutdated reports whether a request may meet rows in the process's memory that the key's databases no longer have. That is certain
@@ -49,115 +24,77 @@ func (r *Replicator) FollowProcess(readsAll bool) {
 func (r *Replicator) IsOutdated(key []byte) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.caches.hasOutdated {
+	if !r.caches.HasOutdated() {
 		return false
 	}
-	return key == nil || r.crossesKeys || r.caches.of(key).phase >= cacheOutdated
+	return key == nil || r.crossesKeys || r.caches.IsOutdated(key)
 }
 
 // DueKeys returns how many outdated keys a job of the process may write to: those that have databases here, or that it has written to.
 func (r *Replicator) DueKeys() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.caches.dueKeys
+	return r.caches.DueKeys()
 }
 
-func (c *caches) of(key []byte) cached {
-	if c.keys == nil {
-		return cached{}
-	}
-	found := c.keys[maphash.Bytes(c.seed, key)]
-	if found.phase == cacheNone && c.hasAll {
-		found.phase = cacheCurrent
-	}
-	return found
+// Fence has the writes of the followed process set aside and undone, not replicated, if their key is outdated. It lasts until the next
+// call of FollowProcess.
+func (r *Replicator) Fence() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.caches.Fence()
 }
 
-func (c *caches) set(key []byte, to cached) {
-	c.keys[maphash.Bytes(c.seed, key)] = to
-	c.hasOutdated = c.hasOutdated || to.phase >= cacheOutdated
-}
-
-// used says that the process gets a request for a key, or has written to it.
-func (c *caches) used(key []byte) {
-	if c.keys != nil && key != nil && c.of(key).phase == cacheNone {
-		c.set(key, cached{phase: cacheCurrent})
-		c.hasAll = len(c.keys) >= cachedMax
-	}
-}
-
-// replaced says that the sidecar has changed one of a key's databases.
-func (c *caches) replaced(key []byte) {
-	if c.of(key).phase == cacheCurrent {
-		c.set(key, cached{phase: cacheOutdated})
-	}
-}
-
-// placed says that a key's databases are in place. A key that returns as it has left outdates nothing.
-func (c *caches) placed(key []byte, entries []entry) {
-	if was := c.of(key); was.phase == cacheAway {
-		now := cached{phase: cacheOutdated}
-		if was.sum != 0 && was.sum == c.sumOf(entries) {
-			now.phase = cacheCurrent
+// Flush returns when every write so far has had a round, and the files of fenced keys are put back, or when ctx ends.
+func (r *Replicator) Flush(ctx context.Context) error {
+	r.tree.Drain()
+	for rounds := r.startRounds(false); len(rounds) > 0; rounds = r.startRounds(true) {
+		for _, done := range rounds {
+			select {
+			case <-done:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
 		}
-		c.set(key, now)
+		_ = pace.Sleep(r.ctx, handoverPause) // a round that fails at once must not be repeated at once
 	}
-	if hasStored(entries) {
-		c.makeDue(key)
-	}
+	return nil
 }
 
-// makeDue counts a key in DueKeys, if it is outdated.
-func (c *caches) makeDue(key []byte) {
-	if c.of(key).phase == cacheOutdated {
-		c.set(key, cached{phase: cacheDue})
-		c.dueKeys++
-	}
-}
-
-// sumOf returns a hash of the names and contents of some databases, or 0 if one is not known.
-func (c *caches) sumOf(entries []entry) (sum uint64) {
-	type content struct {
-		file string
-		sum  uint64
-	}
-	for _, e := range entries {
-		if e.mark.Sum == 0 {
-			return 0
+// startRounds has the changed keys worked on, and returns the channels that say when that is done.
+func (r *Replicator) startRounds(onlyFenced bool) (rounds []chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for k := range r.changed {
+		if onlyFenced && !r.caches.IsFenced(k.key) {
+			continue
 		}
-		sum += maphash.Comparable(c.seed, content{e.file, e.mark.Sum})
+		if k.running != nil {
+			rounds = append(rounds, k.running.done)
+		}
+		if k.change != nil {
+			rounds = append(rounds, k.change.done)
+			k.start()
+		}
 	}
-	return sum
+	return rounds
 }
 
-// noteAway remembers what the process has left of a key that another node serves, before the files go. If they have writes that the
-// replicas lack, no state that returns is the process's.
+// noteAway remembers what the process has left of a key that another node serves, before the files go.
 func (k *keyFiles) noteAway(hasWrites bool) {
 	r := k.replicator
-	entries := r.ledger.ofKey(k.slot.number, k.key)
+	entries := r.ledger.OfKey(k.slot.number, k.key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch phase := r.caches.of(k.key).phase; {
-	case hasWrites && (phase == cacheCurrent || phase == cacheAway):
-		r.caches.set(k.key, cached{phase: cacheAway})
-	case phase == cacheCurrent:
-		r.caches.set(k.key, cached{phase: cacheAway, sum: r.caches.sumOf(entries)})
-	}
+	r.caches.Left(k.key, entries, hasWrites)
 }
 
-// forgetIfNew is called before a sign-up, an import or a copy replaces the key's databases. If it has none yet, an earlier request has
-// only found that the name is free, which is no reason for a restart.
+// forgetIfNew is called before a sign-up, an import or a copy replaces the key's databases. If it has none yet, an earlier request is no
+// reason for a restart.
 func (k *keyFiles) forgetIfNew() {
 	r := k.replicator
-	entries := r.ledger.ofKey(k.slot.number, k.key)
+	entries := r.ledger.OfKey(k.slot.number, k.key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !hasStored(entries) && r.caches.of(k.key).phase == cacheCurrent {
-		delete(r.caches.keys, maphash.Bytes(r.caches.seed, k.key))
-	}
-}
-
-// hasStored reports whether one of a key's files has a database of the store.
-func hasStored(entries []entry) bool {
-	return slices.ContainsFunc(entries, func(e entry) bool { return e.version != 0 })
+	r.caches.ForgetIfNew(k.key, entries)
 }

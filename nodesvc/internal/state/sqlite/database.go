@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // database is one of a key's databases, whether it exists or not.
@@ -72,15 +73,15 @@ func newDatabase(k *keyFiles, file string) *database {
 	}
 	d.isLocal = r.config.Local.Has(d.path)
 	e, _ := d.entry()
-	d.activity, d.noted = dbfile.NewActivity(e.mark.Stamp, r.tree.Drain), e.mark.Stamp
-	if e.isUnseen {
+	d.activity, d.noted = dbfile.NewActivity(e.Mark.Stamp, r.tree.Drain), e.Mark.Stamp
+	if e.IsUnseen {
 		d.refusal = errUnseen
 		d.activity.Lose()
 	}
 	return d
 }
 
-func (d *database) entry() (entry, bool) { return d.replicator.ledger.get(d.name) }
+func (d *database) entry() (ledger.Entry, bool) { return d.replicator.ledger.Get(d.name) }
 
 // applied records that a record has changed the database. The Replicator is locked.
 func (d *database) applied(numbers []uint32, isLarge bool) {
@@ -112,7 +113,7 @@ func (d *database) isUntouched() bool {
 		return errors.Is(err, fs.ErrNotExist) && !isLink(d.path)
 	}
 	events := d.eventsSoFar()
-	return err == nil && stamp == e.mark.Stamp && events.removals == d.covered.removals && (events.renames == d.covered.renames || !isLink(d.path))
+	return err == nil && stamp == e.Mark.Stamp && events.removals == d.covered.removals && (events.renames == d.covered.renames || !isLink(d.path))
 }
 
 // open opens the file that is at the path now.
@@ -128,9 +129,9 @@ func (d *database) open() error {
 	}
 	e, isKnown := d.entry()
 	if d.renamesAtOpen = events.renames; events.removals != d.covered.removals {
-		e.mark.Inode = 0 // a new file may have the inode of the deleted one, and the same file may have been written by another name
+		e.Mark.Inode = 0 // a new file may have the inode of the deleted one, and the same file may have been written by another name
 	}
-	file, err := dbfile.Open(d.path, d.activity, e.mark)
+	file, err := dbfile.Open(d.path, d.activity, e.Mark)
 	if err != nil {
 		if isKnown && errors.Is(err, fs.ErrNotExist) {
 			r.tree.DrainRemoval(d.path) // the caller asks whether the service has deleted it
@@ -166,13 +167,13 @@ func (d *database) record(version uint64) {
 	r := d.replicator
 	e, isKnown := d.entry()
 	if !isKnown {
-		e.standing = audit.Audited // no write is from before
+		e.Standing = audit.Audited // no write is from before
 	}
 	r.mu.Lock()
-	state := max(e.state, d.key.state)
+	state := max(e.State, d.key.state)
 	r.mu.Unlock()
-	r.ledger.put(d.name, entry{
-		mark: d.file.Mark(), version: version, usedAt: time.Now().UnixNano(), standing: e.standing, state: state, createdAt: e.createdAt,
+	r.ledger.Put(d.name, ledger.Entry{
+		Mark: d.file.Mark(), Version: version, UsedAt: time.Now().UnixNano(), Standing: e.Standing, State: state, CreatedAt: e.CreatedAt,
 	})
 	d.refusal = nil
 	d.resolve()
@@ -181,7 +182,7 @@ func (d *database) record(version uint64) {
 // forget says that there is no file.
 func (d *database) forget() {
 	d.close()
-	d.replicator.ledger.remove(d.name)
+	d.replicator.ledger.Remove(d.name)
 	d.replicator.forgetForeign(d.name)
 	d.replicator.audits.Forget(d.name)
 	d.refusal, d.kept, d.offered = nil, keptCopy{}, nil

@@ -15,6 +15,8 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/orphan"
 )
 
 // A deletion may be the beginning of rm -r of the whole directory, which must not reach the replicas. So it waits for those that follow it.
@@ -137,7 +139,7 @@ func (k *keyFiles) awaitWaveIfLast(held context.Context) error {
 	w := r.wave
 	hasStrays := w.isOpen() && !w.strayedAt.IsZero()
 	r.mu.Unlock()
-	if !hasStrays || len(r.ledger.ofKey(k.slot.number, k.key)) == 0 || r.hasSurvivor(w, k.key) {
+	if !hasStrays || len(r.ledger.OfKey(k.slot.number, k.key)) == 0 || r.hasSurvivor(w, k.key) {
 		return nil
 	}
 	_, err := r.awaitEnd(held, func() *wave { return w })
@@ -150,9 +152,9 @@ func (k *keyFiles) awaitWaveIfLast(held context.Context) error {
 // hasSurvivor reports whether the node serves a database that the store has, and that a wave has not deleted.
 // The databases of exceptKey, which may be nil, do not count.
 func (r *Replicator) hasSurvivor(w *wave, exceptKey []byte) bool {
-	for name, e := range r.ledger.all() {
+	for name, e := range r.ledger.All() {
 		_, isServed := r.node.Epoch(name.Slot)
-		if !isServed || e.version == 0 || bytes.Equal(name.Key, exceptKey) {
+		if !isServed || e.Version == 0 || bytes.Equal(name.Key, exceptKey) {
 			continue
 		}
 		r.mu.Lock()
@@ -194,9 +196,9 @@ func (d *database) judgeDeletion() error {
 // check looks at the directory after a wave with strays. If every database is gone and a request has made one again, that has kept rm
 // from removing the directory: all are put back.
 func (r *Replicator) check(w *wave) {
-	orphans := r.findOrphans(func(yield func(keystate.Name, entry) bool) {
+	orphans := orphan.Find(r.config.Pattern, r.matcher, func(yield func(keystate.Name, ledger.Entry) bool) {
 		for _, deleted := range w.deleted {
-			if e, isKnown := r.ledger.get(deleted.name); isKnown && !yield(deleted.name, e) {
+			if e, isKnown := r.ledger.Get(deleted.name); isKnown && !yield(deleted.name, e) {
 				return
 			}
 		}
@@ -229,4 +231,17 @@ func (d *database) replicateDeletion(ctx context.Context) (replicated bool, err 
 		dbfile.RemoveEmptyLog(d.path)
 	}
 	return replicated, err
+}
+
+// checkOrphans returns a problem if the service may write to a file of the key that is no longer the key's.
+func (k *keyFiles) checkOrphans() error {
+	r := k.replicator
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.orphans = slices.DeleteFunc(r.orphans, func(o orphan.Database) bool { return o.Key == string(k.key) && !o.IsOpen() })
+	if i := slices.IndexFunc(r.orphans, func(o orphan.Database) bool { return o.Key == string(k.key) }); i >= 0 {
+		return api.NewProblem(api.CodeStateUnusable, "%s has vanished, and is still open as %s; restart the service",
+			r.orphans[i].Path, r.orphans[i].Descriptor)
+	}
+	return nil
 }

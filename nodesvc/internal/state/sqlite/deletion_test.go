@@ -15,6 +15,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/orphan"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -196,7 +198,7 @@ func TestInodeIsUsedAgain(t *testing.T) {
 	c.here.succeed("a", c.here.adding("a/data.db"))
 	check(t, os.Link(c.here.path("a/data.db"), c.here.path("b/data.db")))
 	holdOpen(t, c.here.path("b/data.db"))
-	if orphans := c.here.findOrphans(c.here.ledger.all()); len(orphans) > 0 {
+	if orphans := orphan.Find(c.here.config.Pattern, c.here.matcher, c.here.ledger.All()); len(orphans) > 0 {
 		t.Errorf("%+v", orphans)
 	}
 }
@@ -205,7 +207,7 @@ func TestInodeIsUsedAgain(t *testing.T) {
 func TestInodeIsUsedElsewhere(t *testing.T) {
 	c, keys := newTenants(t, 1)
 	name := keystate.Name{Slot: c.view.Slot([]byte(keys[0])), Key: []byte(keys[0])}
-	e, _ := c.here.ledger.get(name)
+	e, _ := c.here.ledger.Get(name)
 	path := c.here.path(keys[0] + ".db")
 	if dbfile.BornAt(path) == 0 {
 		t.Skip("the file system does not say when a file was created")
@@ -215,13 +217,13 @@ func TestInodeIsUsedElsewhere(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), keys[0]+".db")
 	wait.For(t, "the next tick of the file system's clock", func() bool {
 		check(t, os.RemoveAll(backup), os.WriteFile(backup, nil, 0o600))
-		return dbfile.BornAt(backup) > e.notedAt
+		return dbfile.BornAt(backup) > e.NotedAt
 	})
 
 	for path, want := range map[string]int{moved: 1, backup: 0} {
 		holdOpen(t, path)
-		e.mark.Inode = dbfile.InodeOf(path) // a test cannot choose the inode of a new file
-		orphans := c.here.findOrphans(func(yield func(keystate.Name, entry) bool) { yield(name, e) })
+		e.Mark.Inode = dbfile.InodeOf(path) // a test cannot choose the inode of a new file
+		orphans := orphan.Find(c.here.config.Pattern, c.here.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(name, e) })
 		if len(orphans) != want {
 			t.Errorf("%s: %+v", path, orphans)
 		}
@@ -232,11 +234,11 @@ func TestInodeIsUsedElsewhere(t *testing.T) {
 func TestOrphanAfterClockWentBack(t *testing.T) {
 	c, keys := newTenants(t, 1)
 	name := keystate.Name{Slot: c.view.Slot([]byte(keys[0])), Key: []byte(keys[0])}
-	e, _ := c.here.ledger.get(name)
-	e.notedAt -= int64(time.Hour)
+	e, _ := c.here.ledger.Get(name)
+	e.NotedAt -= int64(time.Hour)
 	holdOpen(t, c.here.path(keys[0]+".db"))
 	c.here.removeAll(keys)
-	if orphans := c.here.findOrphans(func(yield func(keystate.Name, entry) bool) { yield(name, e) }); len(orphans) != 1 {
+	if orphans := orphan.Find(c.here.config.Pattern, c.here.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(name, e) }); len(orphans) != 1 {
 		t.Errorf("%+v", orphans)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // copyInterval is the time between two copies of a file that the service goes on writing while another node serves its key.
@@ -184,20 +185,20 @@ func (d *database) keepStale(content *keystate.Database) error {
 		return err
 	}
 	e, isKnown := d.entry()
-	if e.version == versionLost { // it is set aside now, or equal to the store
-		e.version = versionUnknown
-		d.replicator.ledger.put(d.name, e)
+	if e.Version == ledger.VersionLost { // it is set aside now, or equal to the store
+		e.Version = ledger.VersionUnknown
+		d.replicator.ledger.Put(d.name, e)
 	}
 	if changes != nil {
 		if !changes.IsSame() || !isKnown {
-			e.version = versionUnknown
+			e.Version = ledger.VersionUnknown
 			d.setWrong()
 		}
 		d.file.Accept(changes)
 	}
-	if changes != nil || d.refusal != nil || e.isOffered {
-		d.record(e.version)
-		d.replicator.ledger.update(d.name, func(e *entry) { e.createdAt = 0 }) // it is not offered again
+	if changes != nil || d.refusal != nil || e.IsOffered {
+		d.record(e.Version)
+		d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.CreatedAt = 0 }) // it is not offered again
 	}
 	return nil
 }

@@ -249,7 +249,7 @@ func (k *keyFiles) removeLeftovers(name keystate.Name, isServed bool) error {
 	r.mu.Unlock()
 	e, isKnown := d.entry()
 	_, err := os.Lstat(d.path)
-	if errors.Is(err, fs.ErrNotExist) || isKnown && !e.isOffered && (e.version != 0 && !isServed || d.isEmptied()) {
+	if errors.Is(err, fs.ErrNotExist) || isKnown && !e.IsOffered && (e.Version != 0 && !isServed || d.isEmptied()) {
 		return errors.Join(d.erase(isServed), d.removeStandby())
 	}
 	return d.removeStandby()

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/orphan"
 )
 
 const (
@@ -31,7 +32,7 @@ type directory struct {
 	unmatched map[string]bool     // paths that were written, and are not reported yet
 	logged    map[*database]bool  // whose logs or journals were written, and are not followed yet
 	stock     []dbpath.Found      // the databases that were there at the start; nil afterwards
-	orphans   []orphan            // see findOrphans
+	orphans   []orphan.Database   // that processes still have open
 	wave      *wave               // the last one
 }
 
@@ -107,7 +108,7 @@ func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool)
 	if !isDatabase || name.Key == nil || op == dirwatch.Closed { // it matters only after a write, which has brought the key into memory
 		return isDatabase
 	}
-	e, isKnown := r.ledger.get(name)
+	e, isKnown := r.ledger.Get(name)
 	_, isServed := r.node.Epoch(name.Slot)
 	if isDeletion {
 		r.forgetForeign(name)
@@ -119,7 +120,7 @@ func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool)
 	}
 	d = r.slot(name.Slot).key(name.Key).add(name.File)
 	if isDeletion && (isServed || d.key.slot.tenure.phase >= phaseArrived) { // also during a handover
-		if d.events.deletions++; e.version != 0 && !d.activity.IsOwn() {
+		if d.events.deletions++; e.Version != 0 && !d.activity.IsOwn() {
 			d.noteDeletion()
 		} else {
 			d.wave = nil
@@ -173,7 +174,7 @@ func (d *database) note(suffix string, op dirwatch.Op) {
 	}
 	// Other events may be those of the sidecar, which creates and removes files without requests.
 	if op == dirwatch.Written && effect == dbfile.Write {
-		d.replicator.caches.used(k.key)
+		d.replicator.caches.Used(k.key)
 		if len(d.replicator.visited) == 0 && k.slot.tenure.phase < phaseArrived {
 			k.lastJob = time.Now()
 		}
@@ -238,9 +239,9 @@ func (r *Replicator) overflowed() {
 	r.mu.Unlock()
 	r.logger.Info("the service has written faster than its writes could be noted; all of its files are looked at")
 	recent := time.Now().Add(-stampStep).UnixNano()
-	for name, e := range r.ledger.all() {
+	for name, e := range r.ledger.All() {
 		path := r.config.Pattern.PathOf(name.Slot, name.Key, name.File)
-		if stamp, err := dbfile.StampOf(path); err != nil || stamp != e.mark.Stamp || max(stamp.Written, stamp.LogWritten) > recent {
+		if stamp, err := dbfile.StampOf(path); err != nil || stamp != e.Mark.Stamp || max(stamp.Written, stamp.LogWritten) > recent {
 			paths = append(paths, path)
 		}
 	}
@@ -265,7 +266,7 @@ func (r *Replicator) directoryMoved(dir string) {
 		add(path)
 	}
 	r.mu.Unlock()
-	for name := range r.ledger.all() {
+	for name := range r.ledger.All() {
 		add(r.config.Pattern.PathOf(name.Slot, name.Key, name.File))
 	}
 	for path := range moved {
@@ -278,9 +279,9 @@ func (r *Replicator) rootLost() {
 	r.logger.Error("the directory of the databases was removed or replaced; they are put back. Restart the service if it keeps connections open",
 		"path", r.config.Pattern.Root())
 	r.warnLost(r.config.Pattern.Root(), "the directory of the databases has vanished, and they are put back")
-	orphans := r.findOrphans(r.ledger.all())
-	for name := range r.ledger.all() {
-		r.ledger.remove(name)
+	orphans := orphan.Find(r.config.Pattern, r.matcher, r.ledger.All())
+	for name := range r.ledger.All() {
+		r.ledger.Remove(name)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

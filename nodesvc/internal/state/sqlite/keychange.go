@@ -70,7 +70,7 @@ func (r *Replicator) CheckKey(slot api.Slot, key []byte) error {
 // isEmptied reports whether the store has no such database, and its file was emptied instead of removed because the service had it open.
 func (d *database) isEmptied() bool {
 	e, isKnown := d.entry()
-	return isKnown && e.version == 0 && e.mark.Sum != 0 && !e.isOffered
+	return isKnown && e.Version == 0 && e.Mark.Sum != 0 && !e.IsOffered
 }
 
 // removeEmptied removes the emptied files that the service has closed by now. Some services create their tables only with the file. The

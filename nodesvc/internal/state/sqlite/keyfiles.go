@@ -125,8 +125,8 @@ func (k *keyFiles) find() error {
 			return err
 		}
 		files = stored
-		for _, e := range r.ledger.ofKey(k.slot.number, k.key) {
-			files = append(files, e.file)
+		for _, e := range r.ledger.OfKey(k.slot.number, k.key) {
+			files = append(files, e.File)
 		}
 	}
 	r.mu.Lock()

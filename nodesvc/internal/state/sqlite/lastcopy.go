@@ -8,27 +8,13 @@ import (
 
 // After damage to the store, the service's file may be the last copy of a database.
 const (
-	// versionLost is the version of such a file. If it differs from the store, it is set aside before it is overwritten or removed.
-	versionLost = versionUnknown - 1
-
 	reasonLost = "it may have writes that the store has lost by damage"
 	remedyLost = "if the key lacks writes, stead keys put-back KEY NAME brings it back; then delete the copy"
 )
 
-// markLastCopies durably marks the files of a damaged slot. Versions cannot tell which are outdated: the slot may continue with an older state.
+// markLastCopies marks the files of a damaged slot.
 func (r *Replicator) markLastCopies(slot api.Slot) {
-	keys := r.ledger.keys(slot)
-	if len(keys) == 0 {
-		return
-	}
-	for _, key := range keys {
-		for _, e := range r.ledger.ofKey(slot, []byte(key)) {
-			if e.version != 0 {
-				r.ledger.update(keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, func(e *entry) { e.version = versionLost })
-			}
-		}
-	}
-	if err := r.ledger.sync(); err != nil {
+	if err := r.ledger.MarkLost(slot); err != nil {
 		r.logger.Error("cannot note that the databases of a damaged slot may be last copies", "slot", slot, "error", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // TestLastCopy: a large database of a damaged slot is set aside only if it differs from the slot's copy, also after a boot.
@@ -36,7 +37,7 @@ func TestLastCopy(t *testing.T) {
 		path := filepath.Join(n.dir, ledgerName)
 		raw, err := os.ReadFile(path)
 		check(t, err)
-		raw[len(ledgerMagic)+2]++ // the id of the boot
+		raw[len(ledger.Magic)+2]++ // the id of the boot
 		check(t, n.store.Drop(slot), n.store.RestoreAt(slot, 100, &state), os.WriteFile(path, raw, 0o600))
 		n.start()
 		n.wantRows("ann", 1)

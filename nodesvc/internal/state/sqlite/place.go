@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // wake makes the files ready for requests: it puts them in place, and checks small ones for damage. If the key is not awake
@@ -57,12 +59,12 @@ func (k *keyFiles) wake(held context.Context) error {
 }
 
 func (d *database) wake(held context.Context) error {
-	if e, isKnown := d.entry(); !isKnown || e.version == 0 || d.key.currentPhase() != keyPlaced {
+	if e, isKnown := d.entry(); !isKnown || e.Version == 0 || d.key.currentPhase() != keyPlaced {
 		return nil
 	}
 	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
 		return nil // the next round finds out why
-	} else if isUnreadable(err, d.path) {
+	} else if dbdisk.IsUnreadable(err, d.path) {
 		return d.refuse(held, err)
 	} else if err != nil {
 		return err
@@ -94,7 +96,7 @@ func (k *keyFiles) place(wait time.Duration) error {
 			if changed {
 				hasChanged = true
 				r.mu.Lock()
-				r.caches.replaced(k.key)
+				r.caches.Replaced(k.key)
 				r.mu.Unlock()
 			}
 			return err
@@ -120,16 +122,16 @@ func (k *keyFiles) place(wait time.Duration) error {
 // placed ends a placing, and gives the key its state. unplacings is the key's count from when the placing began.
 func (k *keyFiles) placed(unplacings uint64, hasChanged bool) {
 	r := k.replicator
-	entries := r.ledger.ofKey(k.slot.number, k.key)
+	entries := r.ledger.OfKey(k.slot.number, k.key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if k.unplacings == unplacings {
 		k.phase = keyPlaced
 	}
-	r.caches.placed(k.key, entries)
+	r.caches.Placed(k.key, entries)
 	state := uint64(0)
 	for _, e := range entries {
-		state = max(state, e.state)
+		state = max(state, e.State)
 	}
 	if hasChanged && k.slot.state <= max(state, k.state) {
 		k.slot.isOutdated = true
@@ -139,7 +141,7 @@ func (k *keyFiles) placed(unplacings uint64, hasChanged bool) {
 	}
 	k.state = state
 	for _, e := range entries {
-		r.ledger.update(keystate.Name{Slot: k.slot.number, Key: k.key, File: e.file}, func(e *entry) { e.state = state })
+		r.ledger.Update(keystate.Name{Slot: k.slot.number, Key: k.key, File: e.File}, func(e *ledger.Entry) { e.State = state })
 	}
 }
 
@@ -154,7 +156,7 @@ func (d *database) place(content *keystate.Database, wrong pageSet, isOutdated b
 		return false, d.placeMode()
 	}
 	for range attemptsMax {
-		if err = d.restore(content, wrong, wait); isUnreadable(err, d.path) {
+		if err = d.restore(content, wrong, wait); dbdisk.IsUnreadable(err, d.path) {
 			err = d.replaceUnreadable(content, err)
 		}
 		if !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbformat.ErrChanged) {
@@ -194,26 +196,26 @@ func (d *database) isCurrent(content *keystate.Database, isOutdated bool) (bool,
 	}
 	version := uint64(0)
 	switch {
-	case content == nil && (e.version == 0 || e.isOffered && e.mark.Sum == 0):
+	case content == nil && (e.Version == 0 || e.IsOffered && e.Mark.Sum == 0):
 	case content == nil:
 		return false, nil
-	case e.version == content.Version() && !isOutdated:
+	case e.Version == content.Version() && !isOutdated:
 		return true, nil
-	case e.mark.Sum == 0 || dbformat.SizeOf(content) > dbfile.SmallMax && d.activity.IsUnchanged():
+	case e.Mark.Sum == 0 || dbformat.SizeOf(content) > dbfile.SmallMax && d.activity.IsUnchanged():
 		return false, nil
 	default:
-		if sum, err := pagehash.Sum(content); err != nil || sum != e.mark.Sum {
+		if sum, err := pagehash.Sum(content); err != nil || sum != e.Mark.Sum {
 			return false, err
 		}
 		version = content.Version()
 	}
-	d.replicator.ledger.update(d.name, func(e *entry) { e.version, e.isOffered = version, false })
+	d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.Version, e.IsOffered = version, false })
 	return true, nil
 }
 
 // restore makes the file equal to content, or removes it if that is nil. What the replicas lack is set aside before.
 func (d *database) restore(content *keystate.Database, wrong pageSet, wait time.Duration) error {
-	if isUnreadable(d.refusal, d.path) { // the pages that would be read below may be others
+	if dbdisk.IsUnreadable(d.refusal, d.path) { // the pages that would be read below may be others
 		return d.refusal
 	}
 	_, isKnown := d.entry()
@@ -328,7 +330,7 @@ func (d *database) create(content *keystate.Database, wrong pageSet) error {
 		mark, err = dbfile.Create(d.path, mode, content)
 	}
 	if err == nil {
-		r.ledger.put(d.name, entry{mark: mark, version: content.Version(), standing: audit.Audited})
+		r.ledger.Put(d.name, ledger.Entry{Mark: mark, Version: content.Version(), Standing: audit.Audited})
 		d.noted = mark.Stamp
 	}
 	return err

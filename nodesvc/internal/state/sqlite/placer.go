@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 const (
@@ -170,15 +171,15 @@ func (s *slotFiles) outdatedKeys() (outdated []string, example []byte, err error
 		if err != nil {
 			return nil, nil, err
 		}
-		if e, isKnown := r.ledger.get(info.Name); isKnown && e.version == info.Version && !e.isUnseen {
+		if e, isKnown := r.ledger.Get(info.Name); isKnown && e.Version == info.Version && !e.IsUnseen {
 			current[string(info.Key)]++
 		} else {
 			outdated = append(outdated, string(info.Key))
 		}
 		example = info.Key
 	}
-	for _, key := range r.ledger.keys(s.number) {
-		if len(r.ledger.ofKey(s.number, []byte(key))) != current[key] {
+	for _, key := range r.ledger.Keys(s.number) {
+		if len(r.ledger.OfKey(s.number, []byte(key))) != current[key] {
 			outdated = append(outdated, key)
 		}
 	}
@@ -217,7 +218,7 @@ func (s *slotFiles) remove() {
 	s.tenure.phase = phaseAbsent
 	keys := slices.Collect(maps.Keys(s.keys))
 	r.mu.Unlock()
-	keys = append(keys, r.ledger.keys(s.number)...)
+	keys = append(keys, r.ledger.Keys(s.number)...)
 	slices.Sort(keys)
 	isDone := true
 	for _, key := range slices.Compact(keys) {
@@ -246,13 +247,13 @@ func (k *keyFiles) remove() (isDone bool) {
 	if r.config.Store.IsDamaged(k.slot.number) { // see lastcopy.go
 		return false
 	}
-	entries := r.ledger.ofKey(k.slot.number, k.key)
+	entries := r.ledger.OfKey(k.slot.number, k.key)
 	r.tree.Drain()
 	r.mu.Lock()
 	for _, e := range entries {
-		k.add(e.file)
+		k.add(e.File)
 	}
-	isUsed := k.change != nil || slices.ContainsFunc(entries, func(e entry) bool { return e.isOffered }) && time.Since(k.lastUsed) < removeDelay
+	isUsed := k.change != nil || slices.ContainsFunc(entries, func(e ledger.Entry) bool { return e.IsOffered }) && time.Since(k.lastUsed) < removeDelay
 	if !isUsed && k.phase != keyUnplaced {
 		k.invalidate(errUndone())
 	}
@@ -262,7 +263,7 @@ func (k *keyFiles) remove() (isDone bool) {
 	}
 	isDone = true
 	for _, d := range k.list() {
-		if _, isKnown := r.ledger.get(d.name); isKnown {
+		if _, isKnown := r.ledger.Get(d.name); isKnown {
 			isDone = d.dismiss(dismissal{reason: reasonElsewhere, removes: true}) == nil && isDone
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 const (
@@ -48,7 +49,7 @@ func (d *database) replicate(ctx context.Context, c *change, wait time.Duration)
 
 func (d *database) replicateOnce(ctx context.Context, c *change, events eventCounts, wait time.Duration) (replicated bool, err error) {
 	e, isKnown := d.entry()
-	isStored := isKnown && e.version != 0
+	isStored := isKnown && e.Version != 0
 	deletions := d.eventsSoFar().deletions
 	if isStored && deletions != d.covered.deletions {
 		if err := d.judgeDeletion(); err != nil {
@@ -69,9 +70,9 @@ func (d *database) replicateOnce(ctx context.Context, c *change, events eventCou
 		d.record(0)
 		return false, nil
 	case !isMissing && (changes == nil || changes.PageCount() > 0):
-		replicated, err = d.replicateChanges(ctx, changes, e.version, events.all != d.covered.all)
+		replicated, err = d.replicateChanges(ctx, changes, e.Version, events.all != d.covered.all)
 		if replicated && !isStored && c.isUnclaimed {
-			d.replicator.ledger.update(d.name, func(e *entry) { e.createdAt = time.Now().UnixNano() })
+			d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.CreatedAt = time.Now().UnixNano() })
 		}
 		return replicated, err
 	case !isStored:
@@ -99,7 +100,7 @@ func (d *database) changes(wait time.Duration, whole bool) (*dbfile.Changes, err
 			continue
 		}
 		e, _ := d.entry()
-		isEmptied := changes != nil && changes.PageCount() == 0 && e.mark.Size > 0 && d.eventsSoFar().deletions == d.covered.deletions
+		isEmptied := changes != nil && changes.PageCount() == 0 && e.Mark.Size > 0 && d.eventsSoFar().deletions == d.covered.deletions
 		if !isEmptied && !errors.Is(err, dbformat.ErrDamaged) {
 			return changes, err
 		}
@@ -179,7 +180,7 @@ func (d *database) forgetEmpty(isMissing bool) {
 	if changes, err := d.file.Changes(0); err == nil && changes != nil && changes.PageCount() == 0 {
 		d.file.Accept(changes)
 		d.record(0)
-		d.replicator.ledger.update(d.name, func(e *entry) { e.isOffered = true }) // it may be written after the key has moved
+		d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.IsOffered = true }) // it may be written after the key has moved
 	}
 }
 

@@ -19,6 +19,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/aside"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/cachedkeys"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // ledgerName is the file of the ledger in the sidecar's data directory. The service may have its own directory there, by any usual name.
@@ -78,7 +81,8 @@ type Replicator struct {
 	stats   counters
 	matcher dbpath.Matcher
 	tree    *dirwatch.Tree
-	ledger  *ledger
+	ledger  *ledger.Ledger
+	aside   aside.Directory
 	audits  *audit.Queue
 	started time.Time
 
@@ -107,7 +111,7 @@ type Replicator struct {
 	refused  map[string]refusal   // by key
 	state    uint64               // the highest so far, see Visit.State
 	isClosed bool
-	caches   caches
+	caches   cachedkeys.Keys
 	changes
 	directory
 }
@@ -124,14 +128,15 @@ func New(config Config) (_ *Replicator, err error) {
 		slots: make(map[api.Slot]*slotFiles), paths: make(map[string]*database), refused: make(map[string]refusal),
 		changes: newChanges(), directory: newDirectory(),
 	}
+	r.aside = aside.Directory{Path: config.Aside, Root: r.matcher.Root()}
 	r.audits = config.Auditor.For(audited{r})
 	r.state = uint64(r.started.UnixMicro()) // higher than any of an earlier process
-	if r.ledger, err = openLedger(filepath.Join(config.DataDir, ledgerName)); err != nil {
+	if r.ledger, err = ledger.Open(filepath.Join(config.DataDir, ledgerName)); err != nil {
 		return nil, fmt.Errorf("cannot read which databases the service's directory has: %w", err)
 	}
 	r.tree, err = dirwatch.New(dirwatch.Config{Root: config.Pattern.Root(), Handle: r.handle, Skips: r.skips, Follows: r.matcher.LeadsToDatabases})
 	if err != nil {
-		r.ledger.close()
+		r.ledger.Close()
 		return nil, err
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
@@ -191,7 +196,7 @@ func (r *Replicator) Close() {
 	}
 	r.Abandon()
 	_ = r.tree.Close() // nothing is lost by an error
-	r.ledger.close()
+	r.ledger.Close()
 }
 
 // Lasting returns a context with the values of ctx that only Abandon ends. It is for what is replicated after ctx has ended: what the
@@ -226,7 +231,7 @@ func (r *Replicator) applied(name keystate.Name, numbers []uint32) {
 		return
 	}
 	if name.Key == nil {
-		r.ledger.forgetVersions(name.Slot)
+		r.ledger.ForgetVersions(name.Slot)
 	}
 	isLarge, isLargeChange := r.weigh(name, numbers)
 	r.mu.Lock()

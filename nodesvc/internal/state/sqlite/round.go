@@ -215,7 +215,7 @@ func (k *keyFiles) undo(d *database, problem *api.Problem) {
 	if problem.Code == api.CodeOutcomeUnknown {
 		k.commits++
 	}
-	if problem.Code == api.CodeStateUnusable && e.version == 0 && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbformat.ErrEncrypted) {
+	if problem.Code == api.CodeStateUnusable && e.Version == 0 && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbformat.ErrEncrypted) {
 		_, isRepeated := r.refused[string(k.key)]
 		r.refused[string(k.key)] = refusal{problem, isRepeated, time.Now().Add(refusalTime)}
 	}

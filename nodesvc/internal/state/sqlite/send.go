@@ -23,8 +23,8 @@ func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fi
 		return 0, false, err
 	}
 	r.mu.Lock()
-	if d.key.isFenced() {
-		r.caches.makeDue(d.name.Key)
+	if r.caches.IsFenced(d.name.Key) {
+		r.caches.MakeDue(d.name.Key)
 		r.mu.Unlock()
 		return 0, false, errFenced
 	}

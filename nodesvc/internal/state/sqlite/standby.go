@@ -155,7 +155,7 @@ func (d *database) updateStandby(content *keystate.Database, wrong pageSet, isOu
 		return d.removeStandby()
 	}
 	if e, isKnown := d.entry(); isKnown { // the file is still in its place
-		if e.isOffered {
+		if e.IsOffered {
 			d.setWrong()
 			return nil
 		}
@@ -193,7 +193,7 @@ func (d *database) removeStandby() error {
 func (d *database) writeStandby(content dbformat.Content, wrong pageSet, then func(*dbfile.File) error) (err error) {
 	path := d.standbyPath()
 	defer func() {
-		if d.standbyStamp, _ = dbfile.StampOf(path); isUnreadable(err, path) {
+		if d.standbyStamp, _ = dbfile.StampOf(path); dbdisk.IsUnreadable(err, path) {
 			d.discardStandby(err)
 			err = errors.Join(err, fs.ErrNotExist)
 		}

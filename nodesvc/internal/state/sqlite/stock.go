@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 // progressInterval is the time between two messages about work that takes long.
@@ -27,20 +28,20 @@ func (r *Replicator) takeStock() error {
 		unknown[found.Path] = found
 	}
 	r.stock = nil
-	for name, e := range r.ledger.all() {
+	for name, e := range r.ledger.All() {
 		path := r.config.Pattern.PathOf(name.Slot, name.Key, name.File)
 		_, wasFound := unknown[path]
 		stamp, err := dbfile.StampOf(path)
 		if !wasFound || errors.Is(err, fs.ErrNotExist) {
-			r.ledger.remove(name)
+			r.ledger.Remove(name)
 			continue
 		}
 		delete(unknown, path)
 		if err := r.watchLink(path); err != nil {
 			r.warnUnwatched(path, err)
 		}
-		e.state, e.isUnseen = r.state, e.usedAt != 0 || stamp != e.mark.Stamp
-		r.ledger.put(name, e)
+		e.State, e.IsUnseen = r.state, e.UsedAt != 0 || stamp != e.Mark.Stamp
+		r.ledger.Put(name, e)
 	}
 	if err := r.recognize(unknown); err != nil {
 		return fmt.Errorf("cannot compare the service's directory with the replicated state: %w", err)
@@ -93,7 +94,7 @@ func (r *Replicator) enterUnseen(name keystate.Name) error {
 	defer content.Close()
 	sum, err := pagehash.Sum(content)
 	if err == nil {
-		r.ledger.put(name, entry{mark: dbfile.Mark{Sum: sum}, version: content.Version(), state: r.state, isUnseen: true})
+		r.ledger.Put(name, ledger.Entry{Mark: dbfile.Mark{Sum: sum}, Version: content.Version(), State: r.state, IsUnseen: true})
 	}
 	return err
 }
@@ -121,7 +122,7 @@ func (r *Replicator) found(file string) {
 
 func (r *Replicator) foundDatabase(found dbpath.Found) {
 	if r.node != nil && r.node.View() != nil {
-		if _, isKnown := r.ledger.get(keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}); isKnown {
+		if _, isKnown := r.ledger.Get(keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}); isKnown {
 			return
 		}
 	}

@@ -82,7 +82,7 @@ func TestFilesWithoutLedger(t *testing.T) {
 			if hasLedger {
 				c.here.adding("ann.db")()
 			} else {
-				check(t, os.Remove(c.here.ledger.saved.path))
+				check(t, os.Remove(filepath.Join(c.here.dir, ledgerName)))
 			}
 			c.move("ann", true)
 			c.there.succeed("ann", func() { c.there.adding("ann.db")(); c.there.adding("ann.db")() })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
 const (
@@ -147,6 +148,6 @@ func (d *database) rest() {
 	d.close()
 	r.tree.Drain()
 	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp == mark.Stamp && d.refusal == nil && d.activity.IsUnchanged() {
-		r.ledger.update(d.name, func(e *entry) { e.mark, e.usedAt = mark, 0 })
+		r.ledger.Update(d.name, func(e *ledger.Entry) { e.Mark, e.UsedAt = mark, 0 })
 	}
 }

@@ -115,7 +115,7 @@ func (k *keyFiles) admit() *Visit {
 		k.visits = make(map[*Visit]struct{})
 	}
 	k.visits[v], r.visited[k] = struct{}{}, struct{}{}
-	r.caches.used(k.key)
+	r.caches.Used(k.key)
 	k.lastEntered = time.Now()
 	k.answering++
 	k.changing++

@@ -1,4 +1,4 @@
-package sqlite
+package ledger
 
 import (
 	"os"
@@ -11,21 +11,21 @@ import (
 
 // TestLedgerIsSaved: entries are there after a crash, except one that was written in part. The file does not grow without end.
 func TestLedgerIsSaved(t *testing.T) {
-	path := filepath.Join(t.TempDir(), ledgerName)
-	l, err := openLedger(path)
+	path := filepath.Join(t.TempDir(), "ledger")
+	l, err := Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.close()
+	defer l.Close()
 	name := func(key string) keystate.Name { return keystate.Name{Slot: 7, Key: []byte(key), File: "main"} }
-	want := entry{file: "main", mark: dbfile.Mark{Stamp: dbfile.Stamp{Inode: 1, Size: 2, Written: 3, LogSize: 4, LogWritten: 5}, Sum: 6}, usedAt: 8}
-	for want.version = 1; want.version < 3*outdatedMax; want.version++ {
-		l.put(name("ann"), want)
+	want := Entry{File: "main", Mark: dbfile.Mark{Stamp: dbfile.Stamp{Inode: 1, Size: 2, Written: 3, LogSize: 4, LogWritten: 5}, Sum: 6}, UsedAt: 8}
+	for want.Version = 1; want.Version < 3*outdatedMax; want.Version++ {
+		l.Put(name("ann"), want)
 	}
-	l.put(name("ann"), want)
-	l.put(name("bob"), want)
-	l.remove(name("bob"))
-	l.put(name("eve"), want)
+	l.Put(name("ann"), want)
+	l.Put(name("bob"), want)
+	l.Remove(name("bob"))
+	l.Put(name("eve"), want)
 	raw, err := os.ReadFile(path)
 	if err != nil || len(raw) > 200*outdatedMax {
 		t.Fatal(len(raw), err)
@@ -33,21 +33,21 @@ func TestLedgerIsSaved(t *testing.T) {
 	if err := os.WriteFile(path+"-copy", raw[:len(raw)-1], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	read, err := openLedger(path + "-copy")
+	read, err := Open(path + "-copy")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer read.close()
-	if got, _ := read.get(name("ann")); got != want || read.count != 1 {
+	defer read.Close()
+	if got, _ := read.Get(name("ann")); got != want || read.count != 1 {
 		t.Errorf("%d entries, %+v", read.count, got)
 	}
 }
 
 func FuzzLedgerRecord(f *testing.F) {
-	f.Add(appendLedgerRecord(nil, keystate.Name{Key: []byte("ann")}, &entry{version: 1}))
-	f.Add(appendLedgerRecord(nil, keystate.Name{Key: []byte("ann"), File: "main"}, nil))
+	f.Add(appendRecord(nil, keystate.Name{Key: []byte("ann")}, &Entry{Version: 1}))
+	f.Add(appendRecord(nil, keystate.Name{Key: []byte("ann"), File: "main"}, nil))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if _, _, rest, ok := readLedgerRecord(raw); ok && len(rest) >= len(raw) {
+		if _, _, rest, ok := readRecord(raw); ok && len(rest) >= len(raw) {
 			t.Fatal("a record has no bytes")
 		}
 	})

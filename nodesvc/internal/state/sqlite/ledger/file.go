@@ -1,4 +1,4 @@
-package sqlite
+package ledger
 
 import (
 	"bytes"
@@ -10,27 +10,28 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
-// The file of a ledger is ledgerMagic, the kernel's boot id, and then records; a later one replaces an earlier one. Numbers are big-endian.
+// The file of a ledger is Magic, the kernel's boot id, and then records; a later one replaces an earlier one. Numbers are big-endian.
 //
-//	length u16 | slot u32 | length u16 | key | length u16 | file | unless the entry was removed: ledgerNumbers, ledgerAudit | CRC-32
+//	length u16 | slot u32 | length u16 | key | length u16 | file | unless the entry was removed: savedNumbers, savedAudit | CRC-32
 //
-// Versions without audits write no ledgerAudit, and skip it.
+// Versions without audits write no savedAudit, and skip it.
 //
 // It is synced only after damage, and the databases never. So after a boot, which may follow a loss of power, it vouches for no content.
 const (
-	ledgerMagic = "stead-databases\x01"
+	Magic = "stead-databases\x01"
 	// outdatedMax is how many more records than entries the file may have besides as many again, before it is written afresh.
 	outdatedMax = 10000
 )
 
-// ledgerFile is where a ledger is saved.
-type ledgerFile struct {
+// savedFile is where a ledger is saved.
+type savedFile struct {
 	path    string
 	boot    []byte
 	file    *os.File // nil: a write has failed, and the file is written afresh later
@@ -38,18 +39,18 @@ type ledgerFile struct {
 	buffer  []byte
 }
 
-// openLedger reads a ledger, up to the first record that is incomplete.
-func openLedger(path string) (*ledger, error) {
-	l := &ledger{slots: make(map[api.Slot]map[string][]entry), saved: ledgerFile{path: path}}
+// Open reads a ledger, up to the first record that is incomplete.
+func Open(path string) (*Ledger, error) {
+	l := &Ledger{slots: make(map[api.Slot]map[string][]Entry), saved: savedFile{path: path}}
 	l.saved.boot, _ = os.ReadFile("/proc/sys/kernel/random/boot_id") // if there is none, no boot is noticed
 	raw, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !isUnreadable(err, path) { // without entries, the files are compared
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !dbdisk.IsUnreadable(err, path) { // without entries, the files are compared
 		return nil, err
 	}
-	raw, isLedger := bytes.CutPrefix(raw, []byte(ledgerMagic))
+	raw, isLedger := bytes.CutPrefix(raw, []byte(Magic))
 	boot, raw, _ := cutField(raw)
 	for isLedger {
-		name, e, rest, ok := readLedgerRecord(raw)
+		name, e, rest, ok := readRecord(raw)
 		if !ok {
 			break
 		}
@@ -57,10 +58,10 @@ func openLedger(path string) (*ledger, error) {
 			l.unset(name)
 			continue
 		}
-		if !bytes.Equal(boot, l.saved.boot) && e.mark.Size > dbfile.SmallMax { // smaller ones are compared whenever they are opened
-			e.mark.Sum = 0
-			if e.version != versionLost {
-				e.version = versionUnknown
+		if !bytes.Equal(boot, l.saved.boot) && e.Mark.Size > dbfile.SmallMax { // smaller ones are compared whenever they are opened
+			e.Mark.Sum = 0
+			if e.Version != VersionLost {
+				e.Version = VersionUnknown
 			}
 		}
 		l.set(name, *e)
@@ -70,12 +71,12 @@ func openLedger(path string) (*ledger, error) {
 }
 
 // save appends a record; e is nil if the entry was removed. The ledger is locked.
-func (l *ledger) save(name keystate.Name, e *entry) {
+func (l *Ledger) save(name keystate.Name, e *Entry) {
 	s := &l.saved
 	if s.records++; s.records > 2*l.count+outdatedMax {
 		l.rewrite()
 	} else if s.file != nil {
-		s.buffer = appendLedgerRecord(s.buffer[:0], name, e)
+		s.buffer = appendRecord(s.buffer[:0], name, e)
 		if _, err := s.file.Write(s.buffer); err != nil {
 			s.close()
 		}
@@ -83,14 +84,14 @@ func (l *ledger) save(name keystate.Name, e *entry) {
 }
 
 // rewrite replaces the file by one with only the present entries. If the disk is full, the outdated file stays.
-func (l *ledger) rewrite() {
+func (l *Ledger) rewrite() {
 	s := &l.saved
 	s.close()
-	raw := append(binary.BigEndian.AppendUint16([]byte(ledgerMagic), uint16(len(s.boot))), s.boot...)
+	raw := append(binary.BigEndian.AppendUint16([]byte(Magic), uint16(len(s.boot))), s.boot...)
 	for slot, keys := range l.slots {
 		for key, entries := range keys {
 			for i := range entries {
-				raw = appendLedgerRecord(raw, keystate.Name{Slot: slot, Key: []byte(key), File: entries[i].file}, &entries[i])
+				raw = appendRecord(raw, keystate.Name{Slot: slot, Key: []byte(key), File: entries[i].File}, &entries[i])
 			}
 		}
 	}
@@ -103,7 +104,7 @@ func (l *ledger) rewrite() {
 }
 
 // sync makes the entries durable. If they could not be written, it empties the outdated file, so that the next start compares the databases.
-func (l *ledger) sync() (err error) {
+func (l *Ledger) sync() (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	path := l.saved.path
@@ -113,15 +114,15 @@ func (l *ledger) sync() (err error) {
 	return errors.Join(err, dbfile.Sync(path), dbfile.Sync(filepath.Dir(path)))
 }
 
-func (s *ledgerFile) close() {
+func (s *savedFile) close() {
 	if s.file != nil {
 		_ = s.file.Close()
 		s.file = nil
 	}
 }
 
-// close saves what is not saved yet.
-func (l *ledger) close() {
+// Close saves what is not saved yet.
+func (l *Ledger) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.saved.file == nil {
@@ -130,33 +131,33 @@ func (l *ledger) close() {
 	l.saved.close()
 }
 
-// ledgerNumbers are the saved numbers of an entry.
-type ledgerNumbers struct {
+// savedNumbers are the saved numbers of an entry.
+type savedNumbers struct {
 	Inode, Sum, Version                        uint64
 	Size, Written, LogSize, LogWritten, UsedAt int64
 }
 
-// ledgerAudit follows them.
-type ledgerAudit struct {
+// savedAudit follows them.
+type savedAudit struct {
 	Position wal.Position
 	Standing audit.Standing
 }
 
-func appendLedgerRecord(dst []byte, name keystate.Name, e *entry) []byte {
+func appendRecord(dst []byte, name keystate.Name, e *Entry) []byte {
 	order, start := binary.BigEndian, len(dst)
 	dst = order.AppendUint32(append(dst, 0, 0), uint32(name.Slot))
 	dst = append(order.AppendUint16(dst, uint16(len(name.Key))), name.Key...)
 	dst = append(order.AppendUint16(dst, uint16(len(name.File))), name.File...)
 	if e != nil {
-		m := e.mark
-		dst, _ = binary.Append(dst, order, ledgerNumbers{m.Inode, m.Sum, e.version, m.Size, m.Written, m.LogSize, m.LogWritten, e.usedAt})
-		dst, _ = binary.Append(dst, order, ledgerAudit{m.Position, e.standing})
+		m := e.Mark
+		dst, _ = binary.Append(dst, order, savedNumbers{m.Inode, m.Sum, e.Version, m.Size, m.Written, m.LogSize, m.LogWritten, e.UsedAt})
+		dst, _ = binary.Append(dst, order, savedAudit{m.Position, e.Standing})
 	}
 	order.PutUint16(dst[start:], uint16(len(dst)-start-2))
 	return order.AppendUint32(dst, crc32.ChecksumIEEE(dst[start:]))
 }
 
-func readLedgerRecord(raw []byte) (name keystate.Name, e *entry, rest []byte, ok bool) {
+func readRecord(raw []byte) (name keystate.Name, e *Entry, rest []byte, ok bool) {
 	record, rest, ok := cutField(raw)
 	if !ok || len(record) < 4 || len(rest) < 4 || binary.BigEndian.Uint32(rest) != crc32.ChecksumIEEE(raw[:2+len(record)]) {
 		return name, nil, nil, false
@@ -167,14 +168,14 @@ func readLedgerRecord(raw []byte) (name keystate.Name, e *entry, rest []byte, ok
 	if len(numbers) == 0 {
 		return name, nil, rest[4:], hasKey && hasFile
 	}
-	var n ledgerNumbers
+	var n savedNumbers
 	size, err := binary.Decode(numbers, binary.BigEndian, &n)
-	more := ledgerAudit{Standing: audit.Earlier}
+	more := savedAudit{Standing: audit.Earlier}
 	if err == nil && size < len(numbers) {
 		_, err = binary.Decode(numbers[size:], binary.BigEndian, &more)
 	}
-	e = &entry{file: name.File, mark: dbfile.Mark{Position: more.Position}, version: n.Version, usedAt: n.UsedAt, standing: more.Standing}
-	e.mark.Inode, e.mark.Size, e.mark.Written, e.mark.LogSize, e.mark.LogWritten, e.mark.Sum = n.Inode, n.Size, n.Written, n.LogSize, n.LogWritten, n.Sum
+	e = &Entry{File: name.File, Mark: dbfile.Mark{Position: more.Position}, Version: n.Version, UsedAt: n.UsedAt, Standing: more.Standing}
+	e.Mark.Inode, e.Mark.Size, e.Mark.Written, e.Mark.LogSize, e.Mark.LogWritten, e.Mark.Sum = n.Inode, n.Size, n.Written, n.LogSize, n.LogWritten, n.Sum
 	return name, e, rest[4:], err == nil
 }
 
