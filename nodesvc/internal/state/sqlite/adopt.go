@@ -63,47 +63,54 @@ func (r *Replicator) Adopt(ctx context.Context, offer Offer) error {
 	return r.replace(ctx, with)
 }
 
+// offers sends a database that the service has created here to the node that serves its key. It needs the key's turn.
+type offers struct {
+	db          *database
+	unconfirmed []uint64 // the sums of what was sent to that node, which may have taken it
+}
+
 // mayBeOffered reports whether the service has created the file, and no other node's service has had it for long.
-func (d *database) mayBeOffered() bool {
+func (o *offers) mayBeOffered() bool {
+	d := o.db
 	e, isKnown := d.entry()
 	isYoung := time.Since(time.Unix(0, e.CreatedAt)) < youthMax && e.Mark.Sum != 0
 	return d.refusal == nil && (!isKnown || e.IsOffered || isYoung)
 }
 
 // offer sends a file that the service has created to the node that serves its key. If that node refuses it, it is set aside.
-func (d *database) offer(ctx context.Context, c *change) error {
-	r := d.replicator
+func (o *offers) offer(ctx context.Context, c *change) error {
+	d, r := o.db, o.db.replicator
 	for {
-		events := d.eventsSoFar()
-		err := d.offerOnce()
+		events := d.events.soFar()
+		err := o.offerOnce()
 		var problem *api.Problem
 		mayPass := errors.Is(err, dbformat.ErrChanged) || errors.As(err, &problem) && (problem.Retryable() || problem.Code == api.CodeOutcomeUnknown)
 		switch {
 		case err == nil:
-			d.cover(events)
+			d.events.cover(events)
 			return nil
 		case errors.Is(err, dbdisk.ErrBusy):
-			d.key.delayed(c, err)
+			d.key.rounds.delayed(c, err)
 			return err
 		case d.key.slot.isServed():
 			return errArrived
 		case !mayPass:
-			return d.dismissOffered(err)
+			return o.dismissOffered(err)
 		case ctx.Err() != nil || pace.Sleep(r.ctx, offerPause) != nil:
-			d.key.delayed(c, err)
+			d.key.rounds.delayed(c, err)
 			return err
 		}
 	}
 }
 
-func (d *database) offerOnce() error {
-	r := d.replicator
+func (o *offers) offerOnce() error {
+	d, r := o.db, o.db.replicator
 	e, _ := d.entry()
-	offer := Offer{Key: d.name.Key, File: d.name.File, Base: e.Mark.Sum, Unconfirmed: d.offered}
+	offer := Offer{Key: d.name.Key, File: d.name.File, Base: e.Mark.Sum, Unconfirmed: o.unconfirmed}
 	changes, err := d.changes(backgroundWait, true)
 	isMissing := errors.Is(err, fs.ErrNotExist)
 	switch {
-	case isMissing && d.eventsSoFar().removals == d.covered.removals:
+	case isMissing && d.events.soFar().removals == d.events.covered.removals:
 		d.forget()
 		return nil
 	case isMissing || changes != nil && changes.PageCount() == 0:
@@ -118,15 +125,15 @@ func (d *database) offerOnce() error {
 			return err
 		}
 	}
-	if offer.Content != nil || e.Mark.Sum != 0 || len(d.offered) > 0 {
+	if offer.Content != nil || e.Mark.Sum != 0 || len(o.unconfirmed) > 0 {
 		if err := r.sendOffer(offer); err != nil {
-			if !slices.Contains(d.offered, offer.Sum) && len(d.offered) < unconfirmedMax {
-				d.offered = append(d.offered, offer.Sum)
+			if !slices.Contains(o.unconfirmed, offer.Sum) && len(o.unconfirmed) < unconfirmedMax {
+				o.unconfirmed = append(o.unconfirmed, offer.Sum)
 			}
 			return errors.Join(err, checkOf(changes))
 		}
 	}
-	if d.offered = nil; isMissing {
+	if o.unconfirmed = nil; isMissing {
 		d.forget()
 		return nil
 	}
@@ -134,7 +141,9 @@ func (d *database) offerOnce() error {
 		r.logger.Info("the service has created a database for a key of another node, which has taken it", "path", d.path)
 	}
 	d.file.Accept(changes)
-	r.ledger.Put(d.name, ledger.Entry{Mark: d.file.Mark(), Version: ledger.VersionUnknown, UsedAt: time.Now().UnixNano(), Standing: audit.Audited, IsOffered: true})
+	r.ledger.Put(d.name, ledger.Entry{
+		Mark: d.file.Mark(), Version: ledger.VersionUnknown, UsedAt: time.Now().UnixNano(), Standing: audit.Audited, IsOffered: true,
+	})
 	return nil
 }
 
@@ -156,10 +165,10 @@ func checkOf(changes *dbfile.Changes) error {
 }
 
 // dismissOffered sets a file aside that its key's node has refused.
-func (d *database) dismissOffered(cause error) error {
+func (o *offers) dismissOffered(cause error) error {
 	reason := reasonElsewhere + " and has other content for it"
 	if api.CodeOf(cause) != api.CodePrecondition {
 		reason = reasonElsewhere + " and has not taken it: " + cause.Error()
 	}
-	return d.dismiss(dismissal{reason: reason})
+	return o.db.dismiss(dismissal{reason: reason})
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
@@ -20,83 +19,41 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
-// audited is the Replicator as an audit.Keeper.
-type audited struct{ *Replicator }
-
-// Files implements audit.Keeper.
-func (r audited) Files(slot api.Slot) (files []audit.File, _ error) {
-	for _, key := range r.ledger.Keys(slot) {
-		for _, e := range r.ledger.OfKey(slot, []byte(key)) {
-			files = append(files, audit.File{Name: keystate.Name{Slot: slot, Key: []byte(key), File: e.File}, Standing: e.Standing})
-		}
-	}
-	return files, nil
-}
-
-// Audit implements audit.Keeper. The files of a key that is not in use are closed afterwards.
-func (r audited) Audit(held context.Context, name keystate.Name) error {
-	k := r.use(name.Slot, name.Key)
-	defer k.release()
-	k.takeTurn()
-	defer k.endTurn()
-	if k.currentPhase() == keyUnplaced {
-		if _, err := k.serve(r.Lasting(held), backgroundWait); err != nil {
-			return err
-		}
-	}
-	r.mu.Lock()
-	d := k.add(name.File)
-	r.mu.Unlock()
-	if _, isKnown := d.entry(); !isKnown || d.isLocal {
-		r.audits.Forget(name)
-		return nil
-	}
-	isDone, err := d.audit(held)
-	r.mu.Lock()
-	isRoundDue := k.change != nil
-	r.mu.Unlock()
-	if errors.Is(err, audit.ErrLater) && !isRoundDue { // as after a write without an event
-		_, _ = k.serve(r.Lasting(held), 0) // it tells those whom an error concerns
-	} else if isDone && k.currentPhase() == keyPlaced {
-		k.rest()
-	}
-	return err
-}
-
 // audit takes a step, and reports whether it was the last one of its round. The caller has the turn, and holds the slot.
-func (d *database) audit(held context.Context) (isDone bool, err error) {
-	r := d.replicator
+func (vf *verifier) audit(held context.Context) (isDone bool, err error) {
+	d, r := vf.db, vf.db.replicator
 	isAudited, err := r.audits.Step(d.name, func(round *audit.Round) (bool, error) {
-		if d.currentVerification() == verificationDue { // earlier steps were taken before the file has rested
+		if vf.currentVerification() == verificationDue { // earlier steps were taken before the file has rested
 			round.Progress = nil
-			d.setVerification(verificationBegun)
+			vf.setVerification(verificationBegun)
 		}
 		if round.Progress == nil {
 			round.Progress = new(audit.Pages)
 		}
-		isDone, err = d.compare(round.Progress.(*audit.Pages))
+		isDone, err = vf.compare(round.Progress.(*audit.Pages))
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			round.Progress = nil
-			return false, d.heal(held, round, difference)
+			return false, vf.heal(held, round, difference)
 		} else if dbdisk.IsUnreadable(err, d.path) || errors.Is(err, dbformat.ErrDamaged) {
 			round.Progress = nil
-			return false, d.refuse(held, err)
+			return false, vf.refuse(held, err)
 		}
 		return isDone, err
 	})
 	if isDone {
-		d.setVerification(verificationDone)
+		vf.setVerification(verificationDone)
 	}
 	if isAudited {
-		d.setStanding(audit.Audited)
+		vf.setStanding(audit.Audited)
 	} else if isDone {
-		d.setStanding(audit.Unaudited)
+		vf.setStanding(audit.Unaudited)
 	}
 	return isDone, err
 }
 
 // compare compares the next pages with the store.
-func (d *database) compare(pages *audit.Pages) (isDone bool, err error) {
+func (vf *verifier) compare(pages *audit.Pages) (isDone bool, err error) {
+	d := vf.db
 	e, _ := d.entry()
 	content, done, err := d.stored()
 	defer done()
@@ -109,12 +66,12 @@ func (d *database) compare(pages *audit.Pages) (isDone bool, err error) {
 	case err != nil:
 		return false, err
 	case content != nil:
-		if isDone, err = pages.Step(d.openForAudit, content, d.file); isDone {
+		if isDone, err = pages.Step(vf.openForAudit, content, d.file); isDone {
 			err = d.file.CheckIndex()
 		}
 		return isDone && err == nil, err
 	}
-	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
+	file, err := audit.OpenDatabase(vf.openForAudit, d.file.IsIndexUsed())
 	if err != nil {
 		return false, err
 	}
@@ -125,8 +82,8 @@ func (d *database) compare(pages *audit.Pages) (isDone bool, err error) {
 	return true, nil
 }
 
-func (d *database) openForAudit(suffix string) (*os.File, error) {
-	path, err := dbdisk.Target(d.path)
+func (vf *verifier) openForAudit(suffix string) (*os.File, error) {
+	path, err := dbdisk.Target(vf.db.path)
 	if err != nil {
 		return nil, err
 	}
@@ -134,14 +91,14 @@ func (d *database) openForAudit(suffix string) (*os.File, error) {
 }
 
 // heal ends a difference. If the file wins, a new dbfile.File compares all of it with the store, and refuses it unless it is sound.
-func (d *database) heal(held context.Context, round *audit.Round, difference *audit.Difference) error {
-	r := d.replicator
+func (vf *verifier) heal(held context.Context, round *audit.Round, difference *audit.Difference) error {
+	d, r := vf.db, vf.db.replicator
 	e, _ := d.entry()
 	if !round.FileWins(d.path, e.Standing, difference) {
 		if (e.Standing.MayRot() || difference.IsOneBit) && !difference.IsInLog {
-			return d.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbformat.ErrDamaged, difference))
+			return vf.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbformat.ErrDamaged, difference))
 		}
-		return d.refuse(held, difference)
+		return vf.refuse(held, difference)
 	}
 	before, done, err := d.stored()
 	defer done()
@@ -150,11 +107,11 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 	}
 	d.file.Distrust()
 	r.mu.Lock()
-	d.events.unanswered++ // as for a job, no request can be told of an undo: the write waits for the replicas, or is set aside
-	d.events.unvisited++
+	d.events.seen.unanswered++ // as for a job, no request can be told of an undo: the write waits for the replicas, or is set aside
+	d.events.seen.unvisited++
 	r.mu.Unlock()
-	if _, err = d.key.serve(r.Lasting(held), busyWait); d.refusal != nil {
-		_, err = d.key.serve(r.Lasting(held), backgroundWait) // it sets the file aside
+	if _, err = d.key.rounds.serve(r.Lasting(held), busyWait); d.refusal != nil {
+		_, err = d.key.rounds.serve(r.Lasting(held), backgroundWait) // it sets the file aside
 		return err
 	} else if err != nil && d.file != nil {
 		if _, unread := d.file.Changes(0); errors.Is(unread, dbformat.ErrDamaged) {
@@ -177,44 +134,45 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 }
 
 // refuse sets the file aside, and puts the replicated state back.
-func (d *database) refuse(held context.Context, refusal error) error {
-	r := d.replicator
+func (vf *verifier) refuse(held context.Context, refusal error) error {
+	d, r := vf.db, vf.db.replicator
 	d.refusal = refusal
-	d.setWrong()
+	d.placement.setWrong()
 	r.mu.Lock()
 	d.key.invalidate(errUndone())
 	r.mu.Unlock()
-	_, err := d.key.serve(r.Lasting(held), backgroundWait)
+	_, err := d.key.rounds.serve(r.Lasting(held), backgroundWait)
 	return err
 }
 
 // noteWrites has the open file audited, if there were writes or its stamp says so. The node serves the key.
-func (d *database) noteWrites(hadWrites bool) {
+func (vf *verifier) noteWrites(hadWrites bool) {
+	d := vf.db
 	if d.file == nil {
 		return
 	}
 	stamp := d.file.Mark().Stamp
-	if !hadWrites && stamp == d.noted {
+	if !hadWrites && stamp == vf.noted {
 		return
 	}
 	if e, isKnown := d.entry(); isKnown {
-		d.noted = stamp
+		vf.noted = stamp
 		if d.replicator.audits.Written(d.name, e.Standing); e.Standing == audit.Audited {
-			d.setStanding(audit.Unaudited)
+			vf.setStanding(audit.Unaudited)
 		}
 	}
 }
 
 // notePut says that the sidecar has written the open file. isWhole says that it has compared all pages.
-func (d *database) notePut(isWhole bool) {
-	r := d.replicator
+func (vf *verifier) notePut(isWhole bool) {
+	d, r := vf.db, vf.db.replicator
 	e, _ := d.entry()
-	switch d.noted = e.Mark.Stamp; {
+	switch vf.noted = e.Mark.Stamp; {
 	case isWhole:
 		r.audits.Forget(d.name)
-		d.setStanding(audit.Audited)
+		vf.setStanding(audit.Audited)
 	case e.Standing != audit.Audited:
-		if d.setStanding(audit.Unaudited); d.key.slot.isServed() {
+		if vf.setStanding(audit.Unaudited); d.key.slot.isServed() {
 			r.audits.Doubt(d.name)
 		}
 	}
@@ -222,14 +180,14 @@ func (d *database) notePut(isWhole bool) {
 
 // auditBeforeLoss audits a locked file that is about to be removed or overwritten, unless that was done. Of a large one that requests wait
 // for it leaves that to a later round, unless all its pages are compared in any case. changes are those that the capture knows of.
-func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes, isAll bool) *audit.Difference {
-	r := d.replicator
+func (vf *verifier) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes, isAll bool) *audit.Difference {
+	d, r := vf.db, vf.db.replicator
 	e, isKnown := d.entry()
 	isSmall := d.file.Info().Size <= dbfile.SmallMax
-	if !isKnown || e.Standing == audit.Audited && d.file.Mark().Stamp == d.noted && (changes == nil || isSmall) {
+	if !isKnown || e.Standing == audit.Audited && d.file.Mark().Stamp == vf.noted && (changes == nil || isSmall) {
 		return nil
 	}
-	if d.setStanding(audit.Unaudited); !isSmall && !isAll && content != nil && d.key.slot.isServed() {
+	if vf.setStanding(audit.Unaudited); !isSmall && !isAll && content != nil && d.key.slot.isServed() {
 		return nil
 	}
 	defer r.audits.Charge(time.Now())
@@ -237,19 +195,19 @@ func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.C
 	switch {
 	case content != nil && content.Version() == e.Version:
 		for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
-			isDone, err = pages.Step(d.openForAudit, content, lockedCapture{d.file, changes})
+			isDone, err = pages.Step(vf.openForAudit, content, lockedCapture{d.file, changes})
 		}
 	case changes == nil: // the store has gone on since, so the file is compared with the sum of what was captured
-		err = d.compareSum(d.file.Mark().Sum)
+		err = vf.compareSum(d.file.Mark().Sum)
 	default:
-		err = d.compareSum(changes.Sum())
+		err = vf.compareSum(changes.Sum())
 	}
 	difference, differs := errors.AsType[*audit.Difference](err)
 	if differs {
 		r.audits.Count(d.name.Key, d.path, difference)
 	} else if err == nil {
-		d.noted = d.file.Mark().Stamp
-		d.setStanding(audit.Audited)
+		vf.noted = d.file.Mark().Stamp
+		vf.setStanding(audit.Audited)
 		r.audits.Forget(d.name)
 	}
 	return difference
@@ -272,11 +230,11 @@ func (c lockedCapture) Pending() (isNamed func(uint32) bool, isAll, isAny bool) 
 	}, false, c.changes != nil
 }
 
-func (d *database) compareSum(captured uint64) error {
+func (vf *verifier) compareSum(captured uint64) error {
 	if captured == 0 {
 		return errors.New("not all of its pages were ever read")
 	}
-	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
+	file, err := audit.OpenDatabase(vf.openForAudit, vf.db.file.IsIndexUsed())
 	if err != nil {
 		return err
 	}
@@ -287,11 +245,12 @@ func (d *database) compareSum(captured uint64) error {
 	return &audit.Difference{What: "it differs from what this node has replicated"}
 }
 
-func (d *database) standing() audit.Standing {
-	e, _ := d.entry()
+func (vf *verifier) standing() audit.Standing {
+	e, _ := vf.db.entry()
 	return e.Standing
 }
 
-func (d *database) setStanding(standing audit.Standing) {
+func (vf *verifier) setStanding(standing audit.Standing) {
+	d := vf.db
 	d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.Standing = standing })
 }

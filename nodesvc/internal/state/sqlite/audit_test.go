@@ -19,10 +19,10 @@ import (
 // miss has the capture of ann.db read what write does, and send none of it.
 func (n *testNode) miss(write func()) {
 	n.t.Helper()
-	k := n.use(n.view.Slot([]byte("ann")), []byte("ann"))
+	k := n.roster.use(n.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
-	k.takeTurn()
-	defer k.endTurn()
+	k.turn.take()
+	defer k.turn.end()
 	d := k.list()[0]
 	check(n.t, d.open())
 	write()
@@ -31,8 +31,8 @@ func (n *testNode) miss(write func()) {
 	d.file.Accept(changes)
 	e, _ := d.entry()
 	d.record(e.Version)
-	d.noteWrites(true)
-	d.cover(d.eventsSoFar())
+	d.verifier.noteWrites(true)
+	d.events.cover(d.events.soFar())
 }
 
 // checkAll is stead slots check for the slot of ann.
@@ -147,7 +147,7 @@ func TestFileIsAuditedBeforeItGoes(t *testing.T) {
 	c.here.miss(c.here.adding("ann.db"))
 	c.wantReplicated("ann", 1)
 	wait.For(t, "the file to go", func() bool {
-		k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+		k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
 		defer k.release()
 		k.ifFree(func() { k.remove() })
 		_, err := os.Stat(c.here.path("ann.db"))
@@ -194,8 +194,8 @@ func TestEarlierStampCountsAsWritten(t *testing.T) {
 func TestFileIsAuditedBeforeItIsOverwritten(t *testing.T) {
 	c := newAnn(t, 5)
 	c.here.miss(c.here.adding("ann.db"))
-	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
-	k.list()[0].setWrong()
+	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k.list()[0].placement.setWrong()
 	c.here.Replicator.mu.Lock()
 	k.invalidate(errUndone())
 	c.here.Replicator.mu.Unlock()
@@ -219,15 +219,15 @@ func TestMissedWriteIsNoFailedOne(t *testing.T) {
 			_, err := file.WriteAt([]byte("balance=2000"), int64(bytes.Index(content, []byte("balance=1000"))))
 			check(t, err)
 		})
-		k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+		k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
 		visit := c.here.enter("ann")
-		k.takeTurn()
+		k.turn.take()
 		c.move("ann", true)
 		if check(t, file.Close()); hasFailedWrite {
 			execute(t, db, "PRAGMA user_version=2")
 		}
 		c.here.tree.Drain()
-		k.endTurn()
+		k.turn.end()
 		c.here.wantKept(api.FileSetAside, "ann.db", 0)
 		visit.Leave()
 		k.release()

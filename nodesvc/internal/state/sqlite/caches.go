@@ -27,7 +27,7 @@ func (r *Replicator) IsOutdated(key []byte) bool {
 	if !r.caches.HasOutdated() {
 		return false
 	}
-	return key == nil || r.crossesKeys || r.caches.IsOutdated(key)
+	return key == nil || r.backlog.crossesKeys || r.caches.IsOutdated(key)
 }
 
 // DueKeys returns how many outdated keys a job of the process may write to: those that have databases here, or that it has written to.
@@ -48,7 +48,7 @@ func (r *Replicator) Fence() {
 // Flush returns when every write so far has had a round, and the files of fenced keys are put back, or when ctx ends.
 func (r *Replicator) Flush(ctx context.Context) error {
 	r.tree.Drain()
-	for rounds := r.startRounds(false); len(rounds) > 0; rounds = r.startRounds(true) {
+	for rounds := r.backlog.startRounds(false); len(rounds) > 0; rounds = r.backlog.startRounds(true) {
 		for _, done := range rounds {
 			select {
 			case <-done:
@@ -59,25 +59,6 @@ func (r *Replicator) Flush(ctx context.Context) error {
 		_ = pace.Sleep(r.ctx, handoverPause) // a round that fails at once must not be repeated at once
 	}
 	return nil
-}
-
-// startRounds has the changed keys worked on, and returns the channels that say when that is done.
-func (r *Replicator) startRounds(onlyFenced bool) (rounds []chan struct{}) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for k := range r.changed {
-		if onlyFenced && !r.caches.IsFenced(k.key) {
-			continue
-		}
-		if k.running != nil {
-			rounds = append(rounds, k.running.done)
-		}
-		if k.change != nil {
-			rounds = append(rounds, k.change.done)
-			k.start()
-		}
-	}
-	return rounds
 }
 
 // noteAway remembers what the process has left of a key that another node serves, before the files go.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
 const (
@@ -20,19 +19,15 @@ const (
 	roundsMax = 32
 )
 
-// changes are the keys whose files have had events, and the requests that may have caused them. The Replicator's lock guards them.
-type changes struct {
-	clock      uint64 // counts events
-	changed    map[*keyFiles]struct{}
-	visited    map[*keyFiles]struct{}
-	keyless    *keyFiles
-	unfinished *gate.Unfinished
-	// crossesKeys says that the service has written to a key without a request for it, while there were requests for others.
-	crossesKeys bool
-}
-
-func newChanges() changes {
-	return changes{changed: make(map[*keyFiles]struct{}), visited: make(map[*keyFiles]struct{}), unfinished: new(gate.Unfinished)}
+// rounds works on the changes of one key, a round at a time, and tells the requests whose writes are not replicated. The Replicator's
+// lock guards the fields.
+type rounds struct {
+	key       *keyFiles
+	next      *round    // of the responses that wait for the next replication; nil: none does
+	change    *change   // that no round has taken yet
+	running   *change   // that a round works on
+	isStarted bool      // a round is about to run in the background
+	lastJob   time.Time // a write without any request in the service
 }
 
 // change stands for the events of a key's files since its last round.
@@ -56,33 +51,34 @@ type change struct {
 }
 
 // changed records an event. The Replicator is locked.
-func (k *keyFiles) changed(isWrite bool) {
-	r := k.replicator
-	r.clock++
-	c := change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0, isAwaited: k.changing == 0}
+func (rs *rounds) changed(isWrite bool) {
+	k, r := rs.key, rs.key.replicator
+	r.backlog.clock++
+	c := change{last: r.backlog.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0, isAwaited: k.changing == 0}
 	if isWrite {
-		c.lastWrite = r.clock
-		c.hadVisits, c.isAnonymous = len(r.visited) > 0, len(r.visited) != 1
+		c.lastWrite = r.backlog.clock
+		c.hadVisits, c.isAnonymous = len(r.backlog.visited) > 0, len(r.backlog.visited) != 1
 		c.isCrossing = c.hadVisits && len(k.visits) == 0
 	}
-	if isWrite && !c.isAnonymous && !k.isWrittenByJob() {
-		c.authors = slices.Collect(maps.Keys(r.visited))
+	if isWrite && !c.isAnonymous && !rs.isWrittenByJob() {
+		c.authors = slices.Collect(maps.Keys(r.backlog.visited))
 	}
-	k.queue(&c)
+	rs.queue(&c)
 }
 
 // isWrittenByJob reports whether something keeps writing to a key that another node serves, also without any request in the service.
 // The requests that happen to be there at its next write are not its authors. The Replicator is locked.
-func (k *keyFiles) isWrittenByJob() bool {
-	return k.slot.tenure.phase < phaseArrived && time.Since(k.lastJob) < jobMemory
+func (rs *rounds) isWrittenByJob() bool {
+	return rs.key.slot.tenure.phase < phaseArrived && time.Since(rs.lastJob) < jobMemory
 }
 
 // queue adds a change to those that the next round works on. The Replicator is locked.
-func (k *keyFiles) queue(more *change) {
-	c := k.change
+func (rs *rounds) queue(more *change) {
+	k := rs.key
+	c := rs.change
 	if c == nil {
 		c = &change{began: time.Now(), done: make(chan struct{})}
-		k.change, k.replicator.changed[k] = c, struct{}{}
+		rs.change, k.replicator.backlog.changed[k] = c, struct{}{}
 	}
 	c.last, c.lastWrite, c.wasTried = max(c.last, more.last), max(c.lastWrite, more.lastWrite), false
 	c.hasWrites, c.isUnclaimed, c.hadVisits = c.hasWrites || more.hasWrites, c.isUnclaimed || more.isUnclaimed, c.hadVisits || more.hadVisits
@@ -95,68 +91,70 @@ func (k *keyFiles) queue(more *change) {
 }
 
 // takeChange begins a round. The caller has the turn, and calls endChange.
-func (k *keyFiles) takeChange() *change {
-	r := k.replicator
+func (rs *rounds) takeChange() *change {
+	r := rs.key.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if k.running, k.change = k.change, nil; k.running == nil {
-		k.running = &change{began: time.Now(), done: make(chan struct{})}
+	if rs.running, rs.change = rs.change, nil; rs.running == nil {
+		rs.running = &change{began: time.Now(), done: make(chan struct{})}
 	}
-	return k.running
+	return rs.running
 }
 
 // endChange ends a round. If again is set, another one follows.
-func (k *keyFiles) endChange(again bool) {
-	r := k.replicator
+func (rs *rounds) endChange(again bool) {
+	k, r := rs.key, rs.key.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := k.running
-	if k.running = nil; again {
-		isAlone := k.change == nil
-		k.queue(c)
-		k.change.wasTried, k.change.began = isAlone, c.began
-	} else if k.change == nil {
-		delete(r.changed, k)
+	c := rs.running
+	if rs.running = nil; again {
+		isAlone := rs.change == nil
+		rs.queue(c)
+		rs.change.wasTried, rs.change.began = isAlone, c.began
+	} else if rs.change == nil {
+		delete(r.backlog.changed, k)
 	}
 	for _, done := range append(c.also, c.done) {
 		close(done)
 	}
 	if c.late != nil && again {
-		k.change.also = append(k.change.also, c.late)
-		k.start()
+		rs.change.also = append(rs.change.also, c.late)
+		rs.start()
 	} else if c.late != nil {
 		close(c.late)
 	}
 }
 
 // returnChange ends a round that has done nothing. Those who wait for it wait for the next one.
-func (k *keyFiles) returnChange() {
+func (rs *rounds) returnChange() {
+	k := rs.key
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
-	c := k.running
-	k.running = nil
-	k.queue(c)
-	k.change.also = append(append(k.change.also, c.also...), c.done)
+	c := rs.running
+	rs.running = nil
+	rs.queue(c)
+	rs.change.also = append(append(rs.change.also, c.also...), c.done)
 	if c.late != nil {
-		k.change.also = append(k.change.also, c.late)
+		rs.change.also = append(rs.change.also, c.late)
 	}
 }
 
 // lastEvent returns the clock of the key's last event, during a round. A round reads the files as they are, so it also meets the writes
 // that came after its beginning. The Replicator is locked.
-func (k *keyFiles) lastEvent() uint64 {
-	if k.change == nil {
-		return k.running.last
+func (rs *rounds) lastEvent() uint64 {
+	if rs.change == nil {
+		return rs.running.last
 	}
-	return max(k.running.last, k.change.last)
+	return max(rs.running.last, rs.change.last)
 }
 
 // blame fails the requests that must have made the key's last writes, if they are all for one key.
-func (k *keyFiles) blame(problem *api.Problem) {
+func (rs *rounds) blame(problem *api.Problem) {
+	k := rs.key
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
-	problem = k.replicator.unfinished.Blame(string(k.key), problem)
-	for _, c := range []*change{k.running, k.change} {
+	problem = k.replicator.backlog.unfinished.Blame(string(k.key), problem)
+	for _, c := range []*change{rs.running, rs.change} {
 		for i := 0; c != nil && i < len(c.authors); i++ {
 			for v := range c.authors[i].visits {
 				if v.entered < c.last {
@@ -167,39 +165,24 @@ func (k *keyFiles) blame(problem *api.Problem) {
 	}
 }
 
-// changeLoop has the changes worked on that no response waits for.
-func (r *Replicator) changeLoop() {
-	r.every(changeInterval, func() {
-		r.noteEarly()
-		r.reportUnmatched()
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		for k := range r.changed {
-			if c := k.change; c != nil && (k.answering == 0 || time.Since(c.began) > answerWait) {
-				k.start()
-			}
-		}
-	})
-}
-
 // start has a round run in the background. The Replicator is locked.
-func (k *keyFiles) start() {
-	r := k.replicator
-	if k.isStarted || r.isClosed {
+func (rs *rounds) start() {
+	k, r := rs.key, rs.key.replicator
+	if rs.isStarted || r.isClosed {
 		return
 	}
-	k.isStarted = true
+	rs.isStarted = true
 	k.users++
 	r.running.Go(func() {
-		r.rounds <- struct{}{}
-		defer func() { <-r.rounds }()
+		r.backlog.running <- struct{}{}
+		defer func() { <-r.backlog.running }()
 		defer k.release()
 		r.mu.Lock()
-		k.isStarted = false
-		isNeeded := k.change != nil && !r.isClosed
+		rs.isStarted = false
+		isNeeded := rs.change != nil && !r.isClosed
 		r.mu.Unlock()
 		if isNeeded {
-			k.work(r.ctx)
+			rs.work(r.ctx)
 		}
 	})
 }

@@ -2,23 +2,49 @@
 // service, delays each response until what the service has committed is on all replicas in sync (output commit: Nightingale et al.,
 // Rethink the Sync, OSDI 2006).
 //
-// The package owns the service's directory. Package dirwatch reports every write to it (events.go). An event marks a key as changed
+// The package owns the service's directory. Package dirwatch reports every write to it (watcher.go). An event marks a key as changed
 // (change.go), and a round then works on the key's files (round.go), at once if a response waits, otherwise within a second:
 //
-//	the node serves the key ──► place: make the files equal to the store, unless they only have new commits (place.go)
+//	the node serves the key ──► place: make the files equal to the store, unless they only have new commits (placement.go)
 //	                        ──► replicate these commits (replicate.go)
 //	another node does       ──► offer a new database to that node (adopt.go), or set the file aside (dismiss.go)
 //
 // The store wins, unless a write explains the difference: a file that no program had open is compared with it first (verify.go,
 // standbycheck.go), and a deletion waits for those that follow it (deletion.go).
 //
-// The service may keep rows in memory. The package follows which of them it has outdated (caches.go), and can refuse their writes
-// (fence.go).
+// The service may keep rows in memory. The package follows which of them it has outdated, and can refuse their writes
+// (caches.go).
 //
 // Afterwards an audit reads each written file again, and heals what these rounds have missed (audit.go).
 //
-// Only keys in use are in memory. Of the others, a ledger says which version each file has (ledger.go). Package dbfile reads and writes a
-// file while the service has it open. Package keystate stores the pages on every replica. The invariants:
+// Only keys in use are in memory. Of the others, package ledger says which version each file has. Package dbfile reads and writes a
+// file while the service has it open. Package keystate stores the pages on every replica.
+//
+// # Owners
+//
+// The Replicator has the one lock that all parts share. A key's turn lets one goroutine at a time work on the key's files.
+//
+//	Replicator
+//	  roster      the slots, keys and databases in memory                 roster.go
+//	  watcher     the events of the directory                             watcher.go
+//	  backlog     the keys with events, and who waits for them            backlog.go
+//	  placer      which slots have their files here                       placer.go
+//	  stock       the files from before this process                      stock.go
+//	  deletions   the last wave, and deleted files that are still open    deletion.go, package orphan
+//	  openFiles   how many databases are open, and which closes next      openfiles.go
+//	  unmatched   written files that are no databases                     unmatched.go
+//	keyFiles      one key: its phase, turn and visits                     keyfiles.go
+//	  rounds      its changes, and the round that works on them           change.go, round.go
+//	database      one database: its open file                             database.go
+//	  tally       its events, and which of them are dealt with            tally.go
+//	  sender      the records that are on their way to the store          replicate.go, send.go
+//	  placement   the pages in which the file may differ from the store   placement.go
+//	  verifier    whether the file was compared with the store            verify.go, audit.go
+//	  standby     the file that a replica keeps of a large database       standby.go
+//	  asideCopy   the copy of bytes that the replicas lack                aside.go, package aside
+//	  offers      what was sent to the node that serves the key           adopt.go
+//
+// # Invariants
 //
 //   - A response leaves only after everything that it may depend on is replicated.
 //   - A request finds its key's databases equal to the replicated state, except for commits of the service that are being replicated.

@@ -29,14 +29,15 @@ func (r *Replicator) Erase(ctx context.Context, slot api.Slot, key []byte) error
 		}
 		var failure error
 		for _, d := range k.list() {
-			d.setStandbyWrong(isServed)
-			failure = errors.Join(failure, d.erase(isServed), d.removeStandby())
+			d.standby.setWrong(isServed)
+			failure = errors.Join(failure, d.erase(isServed), d.standby.remove())
 			if isServed && failure == nil {
 				failure = d.emptyLog()
 			}
 		}
 		standbys := filepath.Join(filepath.Dir(r.config.Pattern.PathOf(slot, key, "x")), dbpath.StandbyDir)
-		return errors.Join(failure, r.removeTemporary(standbys), r.removeTemporary(r.config.Aside), syncIfThere(standbys), syncIfThere(filepath.Dir(standbys)))
+		return errors.Join(failure, r.stock.removeTemporary(standbys), r.stock.removeTemporary(r.config.Aside),
+			syncIfThere(standbys), syncIfThere(filepath.Dir(standbys)))
 	})
 }
 
@@ -57,16 +58,16 @@ func (r *Replicator) withTurn(ctx context.Context, slot api.Slot, key []byte, do
 	if r.config.Pattern.Check(slot, key, "x") != nil {
 		return nil // the key can have no databases
 	}
-	k := r.use(slot, key)
+	k := r.roster.use(slot, key)
 	defer k.release()
 	run := func(held context.Context) {
-		if !k.awaitTurn(ctx) {
+		if !k.turn.await(ctx) {
 			err = errKeyInUse
 			return
 		}
-		defer k.endTurn()
+		defer k.turn.end()
 		if r.tree.Drain(); held != nil {
-			_, err = k.serve(r.Lasting(held), backgroundWait)
+			_, err = k.rounds.serve(r.Lasting(held), backgroundWait)
 		} else if k.slot.isServed() {
 			err = errArrived
 		}
@@ -107,12 +108,13 @@ func (k *keyFiles) findAll() error {
 	return nil
 }
 
-// setStandbyWrong has a standby written again, if the key has a large database by now.
-func (d *database) setStandbyWrong(isServed bool) {
+// setWrong has a standby written again, if the key has a large database by now.
+func (sb *standby) setWrong(isServed bool) {
+	d := sb.db
 	if isServed {
 		return
 	}
-	d.setWrong()
+	d.placement.setWrong()
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
 	d.key.slot.preparation.isBehind = true
@@ -127,7 +129,7 @@ func (d *database) erase(isServed bool) error {
 	r, k := d.replicator, d.key
 	r.tree.Drain()
 	r.mu.Lock()
-	isUsed := len(k.visits) > 0 || k.change != nil
+	isUsed := len(k.visits) > 0 || k.rounds.change != nil
 	if !isUsed {
 		k.invalidate(errUndone()) // requests wait for the turn
 	}
@@ -136,8 +138,8 @@ func (d *database) erase(isServed bool) error {
 		return errKeyInUse
 	}
 	defer k.rest()
-	defer d.setWrong()
-	if err := d.restore(nil, pageSet{all: true}, backgroundWait); err != nil {
+	defer d.placement.setWrong()
+	if err := d.placement.restore(nil, pageSet{all: true}, backgroundWait); err != nil {
 		return fmt.Errorf("cannot erase %s: %w", d.path, err)
 	}
 	if _, err = os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
@@ -184,23 +186,6 @@ func (d *database) isBlank() bool {
 		return err == nil || errors.Is(err, fs.ErrNotExist)
 	}
 	return d.isEmptied() && d.open() == nil && info.Size() <= int64(d.file.PageSize())
-}
-
-// removeTemporary removes the files that an earlier process was writing when it ended.
-func (r *Replicator) removeTemporary(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for _, entry := range entries {
-		if !dbpath.IsTemporary(entry.Name()) {
-			continue
-		}
-		if path := filepath.Join(dir, entry.Name()); !r.isNew(path) {
-			err = errors.Join(err, os.RemoveAll(path))
-		}
-	}
-	return err
 }
 
 func syncIfThere(dir string) error {
@@ -250,7 +235,7 @@ func (k *keyFiles) removeLeftovers(name keystate.Name, isServed bool) error {
 	e, isKnown := d.entry()
 	_, err := os.Lstat(d.path)
 	if errors.Is(err, fs.ErrNotExist) || isKnown && !e.IsOffered && (e.Version != 0 && !isServed || d.isEmptied()) {
-		return errors.Join(d.erase(isServed), d.removeStandby())
+		return errors.Join(d.erase(isServed), d.standby.remove())
 	}
-	return d.removeStandby()
+	return d.standby.remove()
 }

@@ -18,7 +18,9 @@ import (
 // was writing is undone. The service finds the database in its place afterwards. file is what stands for the * in the pattern, and
 // digest is that of content. If the key has another database there already, it is kept and the error is api.CodePrecondition, unless
 // replace is set. Import returns the digest of what the replicas have.
-func (r *Replicator) Import(ctx context.Context, key []byte, file string, content dbformat.Content, digest dbformat.Digest, replace bool) (dbformat.Digest, error) {
+func (r *Replicator) Import(
+	ctx context.Context, key []byte, file string, content dbformat.Content, digest dbformat.Digest, replace bool,
+) (dbformat.Digest, error) {
 	return r.importWith(ctx, keystate.Name{Key: key, File: file}, content, digest, func(*keystate.Database) error {
 		if !replace {
 			return api.NewProblem(api.CodePrecondition, "the key has a database with other content")
@@ -27,8 +29,19 @@ func (r *Replicator) Import(ctx context.Context, key []byte, file string, conten
 	})
 }
 
+// CheckImport returns the error with which Import would refuse a key or a file's name.
+func (r *Replicator) CheckImport(key []byte, file string) error {
+	view := r.node.View()
+	if view == nil {
+		return api.NewProblem(api.CodeNoRing, "")
+	}
+	return r.checkName(keystate.Name{Slot: view.Slot(key), Key: key, File: file})
+}
+
 // PutBack is Import for a database that was set aside. It keeps the one that it replaces.
-func (r *Replicator) PutBack(ctx context.Context, key []byte, file string, content dbformat.Content, digest dbformat.Digest) (dbformat.Digest, error) {
+func (r *Replicator) PutBack(
+	ctx context.Context, key []byte, file string, content dbformat.Content, digest dbformat.Digest,
+) (dbformat.Digest, error) {
 	return r.importWith(ctx, keystate.Name{Key: key, File: file}, content, digest, func(stored *keystate.Database) error {
 		path := r.config.Pattern.PathOf(r.node.View().Slot(key), key, file)
 		return r.audits.KeepReplaced(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.Root()), Size: dbformat.SizeOf(stored), Before: stored})
@@ -106,11 +119,11 @@ func (r *Replicator) replace(ctx context.Context, with replacement) (err error) 
 	if err := r.checkName(with.name); err != nil {
 		return err
 	}
-	k := r.use(with.name.Slot, with.name.Key)
+	k := r.roster.use(with.name.Slot, with.name.Key)
 	defer k.release()
 	holdErr := r.node.HoldSlot(ctx, k.key, func(held context.Context) {
-		if err = errImportMoving(); k.awaitTurn(held) {
-			defer k.endTurn()
+		if err = errImportMoving(); k.turn.await(held) {
+			defer k.turn.end()
 			err = k.replace(held, with)
 		}
 	})
@@ -121,10 +134,10 @@ func (k *keyFiles) replace(ctx context.Context, with replacement) error {
 	r := k.replicator
 	r.tree.Drain()
 	r.mu.Lock()
-	d, mayHaveWrites := k.add(with.name.File), k.change != nil || k.phase != keyUnplaced
+	d, mayHaveWrites := k.add(with.name.File), k.rounds.change != nil || k.phase != keyUnplaced
 	r.mu.Unlock()
 	if mayHaveWrites { // the replicas may lack what the service has just written
-		if _, err := k.serve(r.Lasting(ctx), busyWait); err != nil {
+		if _, err := k.rounds.serve(r.Lasting(ctx), busyWait); err != nil {
 			return err
 		}
 	}
@@ -141,7 +154,7 @@ func (k *keyFiles) replace(ctx context.Context, with replacement) error {
 		return err
 	}
 	r.mu.Lock()
-	delete(r.refused, string(k.key))
+	delete(r.roster.refused, string(k.key))
 	k.slot.watchHandover(k.key)
 	r.mu.Unlock()
 	if k.place(busyWait) == nil { // it logs errors, and the next request tries again

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"container/list"
-	"context"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -24,9 +23,9 @@ const (
 type keyFiles struct {
 	replicator *Replicator
 	slot       *slotFiles
-	key        []byte        // nil: it stands for the requests without a key
-	turn       chan struct{} // holds one while the files are being worked on
-	hasEmptied atomic.Bool   // see removeEmptied
+	key        []byte // nil: it stands for the requests without a key
+	turn       turn
+	hasEmptied atomic.Bool // see removeEmptied
 
 	// The Replicator's lock guards these.
 	databases   []*database // in the order of their names
@@ -39,47 +38,17 @@ type keyFiles struct {
 	changing    int       // those of them that are not safe
 	commits     uint64    // how often something was replicated, or may have been
 	lastEntered time.Time // by a request
-	lastJob     time.Time // a write without any request in the service
 	lastWrite   time.Time
 	lastUsed    time.Time
 	inRecent    *list.Element // nil: it has no open files
-
-	next      *round  // of the responses that wait for the next replication; nil: none does
-	change    *change // that no round has taken yet
-	running   *change // that a round works on
-	isStarted bool    // a round is about to run in the background
+	rounds      rounds
 }
 
 func newKeyFiles(s *slotFiles, key []byte) *keyFiles {
-	return &keyFiles{replicator: s.replicator, slot: s, key: key, turn: make(chan struct{}, 1)}
+	k := &keyFiles{replicator: s.replicator, slot: s, key: key, turn: make(turn, 1)}
+	k.rounds.key = k
+	return k
 }
-
-func (k *keyFiles) takeTurn() { k.turn <- struct{}{} }
-
-// awaitTurn takes the turn, unless ctx ends first.
-func (k *keyFiles) awaitTurn(ctx context.Context) bool {
-	if k.tryTurn() { // to wait for a hold's context costs a goroutine
-		return true
-	}
-	select {
-	case k.turn <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// tryTurn takes the turn if it is free.
-func (k *keyFiles) tryTurn() bool {
-	select {
-	case k.turn <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
-func (k *keyFiles) endTurn() { <-k.turn }
 
 // release ends a use of the key.
 func (k *keyFiles) release() {
@@ -88,17 +57,17 @@ func (k *keyFiles) release() {
 	k.users--
 	k.forgetIfIdle()
 	r.mu.Unlock()
-	r.closeSome()
+	r.openFiles.closeSome()
 }
 
 // forgetIfIdle frees the memory of a key of which the ledger knows everything. The Replicator is locked.
 func (k *keyFiles) forgetIfIdle() {
-	isNeeded := func(d *database) bool { return d.isLarge || d.isUnsettled || d.kept.path != "" } // without users, none has the turn
-	if k.key == nil || k.users > 0 || k.change != nil || k.inRecent != nil || slices.ContainsFunc(k.databases, isNeeded) {
+	isNeeded := func(d *database) bool { return d.standby.isLarge || d.isUnsettled || d.aside.kept.path != "" } // without users, none has the turn
+	if k.key == nil || k.users > 0 || k.rounds.change != nil || k.inRecent != nil || slices.ContainsFunc(k.databases, isNeeded) {
 		return
 	}
 	for _, d := range k.databases {
-		delete(k.replicator.paths, d.path)
+		delete(k.replicator.roster.paths, d.path)
 	}
 	if delete(k.slot.keys, string(k.key)); len(k.slot.keys) == 0 {
 		k.slot.keys = nil // a map keeps its memory when it is emptied
@@ -110,7 +79,7 @@ func (k *keyFiles) add(file string) *database {
 	i, found := slices.BinarySearchFunc(k.databases, file, func(d *database, file string) int { return strings.Compare(d.name.File, file) })
 	if !found {
 		k.databases = slices.Insert(slices.Clone(k.databases), i, newDatabase(k, file)) // list has returned the former slice
-		k.replicator.paths[k.databases[i].path] = k.databases[i]
+		k.replicator.roster.paths[k.databases[i].path] = k.databases[i]
 	}
 	return k.databases[i]
 }
@@ -131,7 +100,7 @@ func (k *keyFiles) find() error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, file := range append(files, r.foreign[string(k.key)]...) {
+	for _, file := range append(files, r.stock.foreign[string(k.key)]...) {
 		k.add(file)
 	}
 	return nil

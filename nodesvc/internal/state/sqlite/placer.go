@@ -51,14 +51,15 @@ func (t *tenure) hasFiles() {
 // So the service can go through the directory, and the first request after a move rarely waits.
 type placer struct {
 	replicator *Replicator
-	began      time.Time // when the node first knew the ring
+	now        chan chan struct{} // see AwaitPlaced
+	began      time.Time          // when the node first knew the ring
 }
 
 // AwaitPlaced returns when the files of all slots that the node serves are in place, or ctx has ended.
 func (r *Replicator) AwaitPlaced(ctx context.Context) error {
 	done := make(chan struct{})
 	select {
-	case r.placeNow <- done:
+	case r.placer.now <- done:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -78,7 +79,7 @@ func (p *placer) run() {
 		select {
 		case <-r.ctx.Done():
 			return
-		case done := <-r.placeNow:
+		case done := <-r.placer.now:
 			p.compare()
 			close(done)
 		case <-tick.C:
@@ -94,7 +95,7 @@ func (p *placer) compare() {
 	if view == nil {
 		return
 	}
-	if r.noteEarly(); p.began.IsZero() {
+	if r.watcher.noteEarly(); p.began.IsZero() {
 		p.began = time.Now()
 	}
 	served := make([]bool, view.Table.Bits.Slots())
@@ -104,7 +105,7 @@ func (p *placer) compare() {
 	var arrived, left []*slotFiles
 	r.mu.Lock()
 	for number, isServed := range served {
-		s := r.slot(api.Slot(number))
+		s := r.roster.slot(api.Slot(number))
 		if p.advance(s, isServed); s.tenure.phase == phaseArrived {
 			arrived = append(arrived, s)
 		} else if s.tenure.phase == phaseLeft && time.Now().After(s.tenure.removeAt) {
@@ -193,15 +194,15 @@ func (s *slotFiles) placeKey(key []byte) error {
 	if r.config.Pattern.Check(s.number, key, "x") != nil || r.ctx.Err() != nil {
 		return r.ctx.Err() // requests for such a key are refused
 	}
-	k := r.use(s.number, key)
+	k := r.roster.use(s.number, key)
 	defer k.release()
 	return r.node.HoldSlot(r.ctx, key, func(held context.Context) {
-		k.takeTurn()
-		defer k.endTurn()
+		k.turn.take()
+		defer k.turn.end()
 		if k.currentPhase() != keyUnplaced {
 			return
 		}
-		if _, err := k.serve(r.Lasting(held), backgroundWait); err == nil && k.currentPhase() == keyPlaced {
+		if _, err := k.rounds.serve(r.Lasting(held), backgroundWait); err == nil && k.currentPhase() == keyPlaced {
 			k.rest()
 		}
 	})
@@ -225,7 +226,7 @@ func (s *slotFiles) remove() {
 		if r.ctx.Err() != nil {
 			return
 		}
-		k := r.use(s.number, []byte(key))
+		k := r.roster.use(s.number, []byte(key))
 		wasFree := k.ifFree(func() { isDone = k.remove() && isDone })
 		isDone = isDone && wasFree
 		k.release()
@@ -253,7 +254,7 @@ func (k *keyFiles) remove() (isDone bool) {
 	for _, e := range entries {
 		k.add(e.File)
 	}
-	isUsed := k.change != nil || slices.ContainsFunc(entries, func(e ledger.Entry) bool { return e.IsOffered }) && time.Since(k.lastUsed) < removeDelay
+	isUsed := k.rounds.change != nil || slices.ContainsFunc(entries, func(e ledger.Entry) bool { return e.IsOffered }) && time.Since(k.lastUsed) < removeDelay
 	if !isUsed && k.phase != keyUnplaced {
 		k.invalidate(errUndone())
 	}

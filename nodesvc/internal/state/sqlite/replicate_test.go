@@ -60,10 +60,10 @@ func TestRemovalBeforeItsEvent(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	c.here.tree.Stop() // only responses and upkeep read events
 	c.here.succeed("ann", c.here.adding("ann.db"))
-	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	check(t, os.Remove(c.here.path("ann.db")))
-	k.work(t.Context())
+	k.rounds.work(t.Context())
 	c.wantReplicated("ann", 0)
 }
 
@@ -151,21 +151,21 @@ func TestEarlierWriteDelaysNoOtherKey(t *testing.T) {
 func TestResponseJoinsRound(t *testing.T) {
 	c := newAnn(t, 0)
 	r := c.here.Replicator
-	k := r.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := r.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
-	k.takeTurn()
+	k.turn.take()
 	r.mu.Lock()
-	k.changed(true)
+	k.rounds.changed(true)
 	r.mu.Unlock()
-	k.takeChange()
+	k.rounds.takeChange()
 	r.mu.Lock()
-	awaited := r.changesSince(0, nil)
+	awaited := r.backlog.changesSince(0, nil)
 	r.mu.Unlock()
-	k.endChange(true)
+	k.rounds.endChange(true)
 	if len(awaited) == 0 || chans.IsClosed(awaited[0]) {
 		t.Error("the response leaves before the next round")
 	}
-	k.endTurn()
+	k.turn.end()
 	for _, done := range awaited {
 		<-done
 	}
@@ -253,11 +253,11 @@ func (lateFiles) Precede(context.Context, []byte) error {
 func TestRowsWaitForFiles(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	c.here.succeed("ann", c.here.adding("ann.db"))
-	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	setFiles := func(files Files) {
-		k.takeTurn()
-		defer k.endTurn()
+		k.turn.take()
+		defer k.turn.end()
 		c.here.config.Files = files
 	}
 	setFiles(lateFiles{})
@@ -272,10 +272,10 @@ func TestRowsWaitForFiles(t *testing.T) {
 
 // betweenRounds makes several changes to a key's files one.
 func (n *testNode) betweenRounds(key string, change func()) {
-	k := n.use(n.view.Slot([]byte(key)), []byte(key))
+	k := n.roster.use(n.view.Slot([]byte(key)), []byte(key))
 	defer k.release()
-	k.takeTurn()
-	defer k.endTurn()
+	k.turn.take()
+	defer k.turn.end()
 	change()
 }
 
@@ -340,7 +340,7 @@ func TestDamageDuringRound(t *testing.T) {
 	c := newCluster(t, "{key}/*.db")
 	c.here.succeed("ann", c.here.adding("ann/a.db"))
 	c.here.succeed("ann", c.here.adding("ann/b.db"))
-	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 
 	c.applied.Lock()
@@ -348,7 +348,7 @@ func TestDamageDuringRound(t *testing.T) {
 	wait.For(t, "the round of the job's write", func() bool {
 		c.here.Replicator.mu.Lock()
 		defer c.here.Replicator.mu.Unlock()
-		return k.databases[0].isSending
+		return k.databases[0].sender.isSending
 	})
 	visit := c.here.enter("ann")
 	defer visit.Leave()
@@ -456,7 +456,7 @@ func TestOwnRemovalIsNoJob(t *testing.T) {
 	for range 3 { // more rows than the request adds: the key's node would accept a file that equals its own
 		c.there.succeed("ann", c.there.adding("ann.db"))
 	}
-	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	check(t, os.WriteFile(c.here.path("ann.db"), nil, 0o600), os.Remove(c.here.path("ann.db")))
 	if err := c.here.request("bob", func() { c.here.adding("ann.db")(); c.here.adding("ann.db")() }); api.CodeOf(err) != api.CodeStateUnusable {
@@ -471,11 +471,11 @@ func TestRestAfterWriteWithoutEvent(t *testing.T) {
 		addRow(t, c.here.path("ann.db"))
 		check(t, os.Link(c.here.path("ann.db"), other), os.Chtimes(other, time.Time{}, time.Now().Add(-time.Minute)))
 	})
-	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
-	k.takeTurn()
+	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k.turn.take()
 	addRow(t, other)
 	k.rest()
-	k.endTurn()
+	k.turn.end()
 	k.release()
 	c.here.wantRows("ann", 2)
 	c.wantReplicated("ann", 2)
@@ -504,19 +504,19 @@ func TestJobAfterUndo(t *testing.T) {
 	c.here.succeed("ann", c.here.adding("ann/b.db"))
 	visit := c.here.enter("ann")
 	addRow(t, c.here.path("ann/a.db"))
-	visit.files.takeTurn() // so that nothing is put back before the job has written
+	visit.files.turn.take() // so that nothing is put back before the job has written
 	c.refuses.Store(api.NewProblem(api.CodeStateUnusable, "no"))
 	c.here.tree.Drain()
 	c.here.Replicator.mu.Lock()
 	visit.endAnswering()
 	c.here.Replicator.mu.Unlock()
-	if _, err := visit.files.serve(c.here.Lasting(t.Context()), busyWait); err == nil {
+	if _, err := visit.files.rounds.serve(c.here.Lasting(t.Context()), busyWait); err == nil {
 		t.Error("the write was not refused")
 	}
 	c.refuses.Store(nil)
 	visit.Leave()
 	addRow(t, c.here.path("ann/b.db"))
-	visit.files.endTurn()
+	visit.files.turn.end()
 	c.here.succeed("ann", func() {})
 	c.move("ann", true)
 	c.there.succeed("ann", func() {

@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"container/list"
 	"context"
 	"fmt"
 	"iter"
@@ -73,26 +72,20 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Replicator replicates the databases of a service.
+// Replicator replicates the databases of a service. It connects the parts that the package's comment lists.
 type Replicator struct {
 	config  Config
 	node    Node
 	logger  *slog.Logger
+	warner  warner
 	stats   counters
 	matcher dbpath.Matcher
 	tree    *dirwatch.Tree
 	ledger  *ledger.Ledger
 	aside   aside.Directory
 	audits  *audit.Queue
-	started time.Time
-
-	reporting sync.Mutex // taken before mu; a response waits for a report of unmatched files that is in progress
 
 	usesLocks, hasSwitched atomic.Bool // see preferLog
-	openFiles              atomic.Int64
-	openMax                int64
-	rounds                 chan struct{}      // has one for each round that runs in the background
-	placeNow               chan chan struct{} // see AwaitPlaced
 
 	ctx     context.Context // ends with Close
 	stop    context.CancelFunc
@@ -102,18 +95,20 @@ type Replicator struct {
 	Abandon context.CancelFunc
 	running sync.WaitGroup
 
-	// mu also guards the fields of slots, keys, databases, changes and visits that say so. Events are handled with the tree's lock, so
-	// no method of the tree or of a file is called with this one.
+	// mu also guards the fields of all parts that say so. Events are handled with the tree's lock, so no method of the tree or of a file
+	// is called with this one.
 	mu       sync.Mutex
-	slots    map[api.Slot]*slotFiles
-	paths    map[string]*database // of the keys in memory
-	recent   list.List            // of the keys that have open files, the one that was used longest ago first
-	refused  map[string]refusal   // by key
-	state    uint64               // the highest so far, see Visit.State
 	isClosed bool
 	caches   cachedkeys.Keys
-	changes
-	directory
+
+	roster    roster
+	backlog   backlog
+	watcher   watcher
+	stock     stock
+	unmatched unmatched
+	deletions deletions
+	openFiles openFiles
+	placer    placer
 }
 
 // New returns a Replicator that learns what changes in the store and in the service's directory. The node is opened after that, and then
@@ -122,34 +117,38 @@ func New(config Config) (_ *Replicator, err error) {
 	if config.Files == nil {
 		config.Files = noFiles{}
 	}
-	r := &Replicator{
-		config: config, logger: config.Logger, matcher: dbpath.NewMatcher(config.Pattern), started: time.Now(),
-		openMax: openMax(), rounds: make(chan struct{}, roundsMax), placeNow: make(chan chan struct{}),
-		slots: make(map[api.Slot]*slotFiles), paths: make(map[string]*database), refused: make(map[string]refusal),
-		changes: newChanges(), directory: newDirectory(),
-	}
+	r := &Replicator{config: config, logger: config.Logger, warner: config.Warn, matcher: dbpath.NewMatcher(config.Pattern)}
+	started := time.Now()
+	r.roster, r.backlog = newRoster(r, started), newBacklog(r)
+	r.watcher = watcher{replicator: r, early: make(map[string]bool), logged: make(map[*database]bool)}
+	r.stock = stock{replicator: r, started: started, foreign: make(map[string][]string)}
+	r.unmatched = unmatched{replicator: r, files: make(map[string]bool)}
+	r.deletions = deletions{replicator: r}
+	r.openFiles = openFiles{replicator: r, max: openMax()}
+	r.placer = placer{replicator: r, now: make(chan chan struct{})}
 	r.aside = aside.Directory{Path: config.Aside, Root: r.matcher.Root()}
 	r.audits = config.Auditor.For(audited{r})
-	r.state = uint64(r.started.UnixMicro()) // higher than any of an earlier process
 	if r.ledger, err = ledger.Open(filepath.Join(config.DataDir, ledgerName)); err != nil {
 		return nil, fmt.Errorf("cannot read which databases the service's directory has: %w", err)
 	}
-	r.tree, err = dirwatch.New(dirwatch.Config{Root: config.Pattern.Root(), Handle: r.handle, Skips: r.skips, Follows: r.matcher.LeadsToDatabases})
+	r.tree, err = dirwatch.New(dirwatch.Config{
+		Root: config.Pattern.Root(), Handle: r.watcher.handle, Skips: r.watcher.skips, Follows: r.matcher.LeadsToDatabases,
+	})
 	if err != nil {
 		r.ledger.Close()
 		return nil, err
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.waiting, r.Abandon = context.WithCancel(context.Background())
-	if err := r.takeStock(); err != nil {
+	if err := r.stock.take(); err != nil {
 		r.Close()
 		return nil, err
 	}
-	config.Store.OnApply(r.applied)
+	config.Store.OnApply(r.roster.applied)
 	config.Store.OnDamage(r.markLastCopies)
-	config.Store.OnMode(r.modeApplied)
-	config.Store.PreparedBy(r.isPrepared)
-	config.Store.VerifiedWith(r.verifyStandbys)
+	config.Store.OnMode(r.roster.modeApplied)
+	config.Store.PreparedBy(r.roster.isPrepared)
+	config.Store.VerifiedWith(r.roster.verifyStandbys)
 	config.Store.NamesCheckedBy(r.checkName)
 	return r, nil
 }
@@ -157,11 +156,11 @@ func New(config Config) (_ *Replicator, err error) {
 // Start begins to work in the background. The service gets no requests before it.
 func (r *Replicator) Start(node Node) {
 	r.node = node
-	r.running.Go(r.watchLoop)
-	r.running.Go(r.changeLoop)
-	r.running.Go(func() { r.every(upkeepInterval, r.upkeep) })
-	r.running.Go(func() { r.every(placeInterval, r.standBy) })
-	r.running.Go((&placer{replicator: r}).run)
+	r.running.Go(r.watcher.run)
+	r.running.Go(r.backlog.run)
+	r.running.Go(func() { r.every(upkeepInterval, r.openFiles.upkeep) })
+	r.running.Go(func() { r.every(placeInterval, r.roster.standBy) })
+	r.running.Go(r.placer.run)
 }
 
 // every calls do at intervals, until Close.
@@ -212,45 +211,3 @@ type lastingContext struct {
 
 // Value implements context.Context.
 func (l lastingContext) Value(key any) any { return l.values.Value(key) }
-
-// modeApplied has a key placed again when a mode has arrived that was not read from its file.
-func (r *Replicator) modeApplied(name keystate.Name) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s := r.slot(name.Slot)
-	if k := s.keys[string(name.Key)]; k == nil {
-		s.isOutdated = true
-	} else if !k.add(name.File).isSending {
-		k.invalidate(errUndone())
-	}
-}
-
-// applied is called after a record has changed a database of this node, see keystate.Store.OnApply.
-func (r *Replicator) applied(name keystate.Name, numbers []uint32) {
-	if name.IsInDirectory() {
-		return
-	}
-	if name.Key == nil {
-		r.ledger.ForgetVersions(name.Slot)
-	}
-	isLarge, isLargeChange := r.weigh(name, numbers)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s := r.slot(name.Slot)
-	if isLargeChange {
-		s.preparation.changes++
-	}
-	if name.Key == nil {
-		s.replaced()
-		return
-	}
-	k := s.keys[string(name.Key)]
-	if k == nil && isLarge {
-		k = s.key(name.Key)
-	}
-	if k == nil {
-		s.isOutdated = true
-		return
-	}
-	k.add(name.File).applied(numbers, isLarge)
-}

@@ -23,73 +23,103 @@ const (
 	delayMax = 15 * time.Second
 )
 
+// round is a replication for which responses wait.
+type round struct {
+	done       chan struct{} // closed when the others are set
+	replicated bool          // so the replicas have confirmed that the node serves the key
+	err        error
+}
+
+// await returns the error of a round. The first response that gets the turn runs it for all.
+func (rs *rounds) await(ctx context.Context, own *round) error {
+	k := rs.key
+	select {
+	case <-own.done:
+		return own.err
+	case k.turn <- struct{}{}:
+	}
+	defer k.turn.end()
+	select {
+	case <-own.done: // by another request, before this one got the turn
+		return own.err
+	default:
+	}
+	r := k.replicator
+	r.mu.Lock()
+	rs.next = nil
+	r.mu.Unlock()
+	defer close(own.done)
+	own.replicated, own.err = rs.serve(ctx, busyWait)
+	return own.err
+}
+
 // work runs a round for which no request holds the slot.
-func (k *keyFiles) work(ctx context.Context) {
+func (rs *rounds) work(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, holdWait)
 	defer cancel()
-	for k.tryWork(ctx) {
+	for rs.tryWork(ctx) {
 	}
 }
 
 // tryWork is work. It returns true if the slot has arrived meanwhile, so that it has to be called again.
-func (k *keyFiles) tryWork(ctx context.Context) (hasArrived bool) {
-	r := k.replicator
+func (rs *rounds) tryWork(ctx context.Context) (hasArrived bool) {
+	k, r := rs.key, rs.key.replicator
 	// Not with the turn: the slot may be about to be handed over, which waits for those who have it.
 	err := r.node.HoldSlot(ctx, k.key, func(held context.Context) {
-		k.takeTurn()
-		defer k.endTurn()
-		_, _ = k.serve(r.Lasting(held), backgroundWait) // it tells those whom an error concerns
+		k.turn.take()
+		defer k.turn.end()
+		_, _ = rs.serve(r.Lasting(held), backgroundWait) // it tells those whom an error concerns
 	})
 	if err == nil {
 		return false
 	}
-	k.takeTurn()
-	defer k.endTurn()
-	c := k.takeChange()
+	k.turn.take()
+	defer k.turn.end()
+	c := rs.takeChange()
 	again := true
 	if api.CodeOf(err) == api.CodeNotOwner {
-		if again, hasArrived = k.divert(ctx, c); hasArrived && ctx.Err() == nil {
-			k.returnChange()
+		if again, hasArrived = rs.divert(ctx, c); hasArrived && ctx.Err() == nil {
+			rs.returnChange()
 			return true
 		}
 	}
 	if hasArrived || api.CodeOf(err) != api.CodeNotOwner {
-		k.delayed(c, err)
+		rs.delayed(c, err)
 	}
-	k.endChange(again)
+	rs.endChange(again)
 	return false
 }
 
 // serve runs a round for a key whose slot is held: it replicates what the service has committed, and reports whether there was
 // anything. The caller has the turn.
-func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bool, err error) {
-	r := k.replicator
-	c, again := k.takeChange(), false
-	defer func() { k.endChange(again) }()
+func (rs *rounds) serve(ctx context.Context, wait time.Duration) (replicated bool, err error) {
+	k, r := rs.key, rs.key.replicator
+	c, again := rs.takeChange(), false
+	defer func() { rs.endChange(again) }()
 	if err := k.checkWatched(); err != nil {
 		return false, err
 	}
 	if k.currentPhase() == keyUnplaced {
-		if isLeftAlone, err := k.leavesAlone(c); isLeftAlone || err != nil {
+		if isLeftAlone, err := rs.leavesAlone(c); isLeftAlone || err != nil {
 			return false, err
 		}
 		if err := k.place(wait); err != nil {
 			again = true
-			k.delayed(c, err)
+			rs.delayed(c, err)
 			return false, err
 		}
 	}
 	for _, d := range k.list() {
-		changed, err := d.replicate(ctx, c, wait)
+		changed, err := d.sender.replicate(ctx, c, wait)
 		if changed {
 			replicated = true
-			k.committed(c)
+			rs.committed(c)
 		}
 		if err != nil {
 			again = true
-			return replicated, k.failed(d, c, err)
+			return replicated, rs.failed(d, c, err)
 		}
-		if again = again || d.file != nil && d.file.IsWriting(); r.openFiles.Load() > 2*r.openMax {
+		if again = again || d.file != nil && d.file.IsWriting(); r.openFiles.areFarTooMany() {
 			d.rest() // the key has very many databases
 		}
 	}
@@ -99,31 +129,25 @@ func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bo
 	return replicated, nil
 }
 
-// checkWatched returns a problem if writes to the key's databases would have no events.
-func (k *keyFiles) checkWatched() error {
-	r := k.replicator
-	if err := r.tree.Check(r.config.Pattern.PathOf(k.slot.number, k.key, "x")); err != nil {
-		return api.NewProblem(api.CodeStateUnusable, "%v", err)
-	}
-	return nil
-}
-
 // delayed tells of writes that are left to a later round: the requests that must have made them, and otherwise the operator. A file that
 // is still being written, or a job that no response may depend on, gets some time.
-func (k *keyFiles) delayed(c *change, cause error) {
+func (rs *rounds) delayed(c *change, cause error) {
+	k := rs.key
 	if !c.hasWrites {
 		return
 	}
 	isBusy := errors.Is(cause, dbdisk.ErrBusy)
 	if !isBusy || errors.Is(cause, errDeleting) {
-		k.blame(k.errPending(cause))
+		rs.blame(k.errPending(cause))
 	}
 	if isUrgent := !isBusy && c.hadVisits && c.isAnonymous; !c.isAwaited || !isUrgent && time.Since(c.began) < delayMax {
 		return
 	}
 	for _, d := range k.list() {
-		if events := d.eventsSoFar(); (events.unanswered != d.covered.unanswered || events.doubtful != d.covered.doubtful) && d.isFirst(warnedOfDelay) {
-			k.replicator.warnInPlace(d.path, "it has writes that are not replicated yet: "+cause.Error(),
+		events, covered := d.events.soFar(), d.events.covered
+		hasUnclaimed := events.unanswered != covered.unanswered || events.doubtful != covered.doubtful
+		if hasUnclaimed && d.warned.isFirst(warnedOfDelay) {
+			k.replicator.warner.inPlace(d.path, "it has writes that are not replicated yet: "+cause.Error(),
 				"the sidecar tries again; keep this node running until this warning has ended")
 		}
 	}
@@ -131,10 +155,10 @@ func (k *keyFiles) delayed(c *change, cause error) {
 
 // leavesAlone reports whether all that the key has are files from before the start, which no request has asked for. They stay as they
 // are, for stead import.
-func (k *keyFiles) leavesAlone(c *change) (bool, error) {
-	r := k.replicator
+func (rs *rounds) leavesAlone(c *change) (bool, error) {
+	k, r := rs.key, rs.key.replicator
 	r.mu.Lock()
-	mayStay := len(r.foreign[string(k.key)]) > 0 && len(k.visits) == 0
+	mayStay := len(r.stock.foreign[string(k.key)]) > 0 && len(k.visits) == 0
 	r.mu.Unlock()
 	if !mayStay {
 		return false, nil
@@ -149,26 +173,26 @@ func (k *keyFiles) leavesAlone(c *change) (bool, error) {
 	return true, nil
 }
 
-func (k *keyFiles) committed(c *change) {
-	r := k.replicator
+func (rs *rounds) committed(c *change) {
+	k, r := rs.key, rs.key.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k.commits++
 	k.lastWrite = time.Now()
-	r.crossesKeys = r.crossesKeys || c.isCrossing
+	r.backlog.crossesKeys = r.backlog.crossesKeys || c.isCrossing
 }
 
 // failed decides what becomes of changes that were not replicated, and returns the error for the requests that wait for them. Usually
 // they are undone. Those of a job, which could not be told, wait for the replicas instead, and so does a transaction that is still open.
-func (k *keyFiles) failed(d *database, c *change, err error) error {
-	r := k.replicator
+func (rs *rounds) failed(d *database, c *change, err error) error {
+	k, r := rs.key, rs.key.replicator
 	var problem *api.Problem
 	mayPass := errors.As(err, &problem) && problem.Retryable() && problem.Code != api.CodeWriteUndone && k.slot.isServed()
 	if errors.Is(err, dbdisk.ErrBusy) || mayPass && slices.ContainsFunc(k.list(), (*database).hasWritesOfJob) {
 		if errors.Is(err, dbdisk.ErrBusy) && d.file != nil && d.activity.Quiet() > busyWait {
 			err = cmp.Or(d.file.KeptLocked(), err)
 		}
-		k.delayed(c, err)
+		rs.delayed(c, err)
 		return k.errPending(err)
 	}
 	r.stats.undone.Add(1)
@@ -187,28 +211,17 @@ func (k *keyFiles) failed(d *database, c *change, err error) error {
 			other.refusal = errUndone()
 		}
 	}
-	k.undo(d, problem)
+	rs.undo(d, problem)
 	return errUndone()
 }
 
-// mayHaveWrites reports whether the file may differ from what was replicated.
-func (d *database) mayHaveWrites() bool {
-	if d.isUntouched() {
-		return false
-	} else if d.open() != nil {
-		return true
-	}
-	changes, err := d.file.Changes(0)
-	return err != nil || changes != nil || d.file.IsWriting() || d.eventsSoFar().all != d.covered.all
-}
-
 // undo fails the requests that may have written to the key, and has its files put back.
-func (k *keyFiles) undo(d *database, problem *api.Problem) {
-	r := k.replicator
+func (rs *rounds) undo(d *database, problem *api.Problem) {
+	k, r := rs.key, rs.key.replicator
 	e, _ := d.entry()
 	r.mu.Lock()
 	for v := range k.visits {
-		if v.entered < k.lastEvent() || problem.Code != api.CodeStateUnusable { // the others have found damage, not caused it
+		if v.entered < rs.lastEvent() || problem.Code != api.CodeStateUnusable { // the others have found damage, not caused it
 			v.fail(problem)
 		}
 	}
@@ -216,33 +229,33 @@ func (k *keyFiles) undo(d *database, problem *api.Problem) {
 		k.commits++
 	}
 	if problem.Code == api.CodeStateUnusable && e.Version == 0 && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbformat.ErrEncrypted) {
-		_, isRepeated := r.refused[string(k.key)]
-		r.refused[string(k.key)] = refusal{problem, isRepeated, time.Now().Add(refusalTime)}
+		_, isRepeated := r.roster.refused[string(k.key)]
+		r.roster.refused[string(k.key)] = refusal{problem, isRepeated, time.Now().Add(refusalTime)}
 	}
 	k.invalidate(errUndone())
 	r.mu.Unlock()
 	if problem.Retryable() { // what the request has written to its own key is not undone
 		problem = api.NewProblem(api.CodeOutcomeUnknown, "what was written to %s could not be replicated: %s", d.path, problem.Detail)
 	}
-	k.blame(problem)
+	rs.blame(problem)
 }
 
 // finishKeys runs the last round of every key, and closes the files. Writes that remain are set aside.
 func (r *Replicator) finishKeys() {
 	r.tree.Drain()
-	r.noteEarly()
-	r.reportUnmatched()
+	r.watcher.noteEarly()
+	r.unmatched.report()
 	ctx, cancel := context.WithTimeout(r.waiting, holdWait)
 	defer cancel()
-	for _, k := range r.keysInMemory() {
+	for _, k := range r.roster.keysInMemory() {
 		r.mu.Lock()
 		k.users++
-		isChanged := k.change != nil
+		isChanged := k.rounds.change != nil
 		r.mu.Unlock()
 		if isChanged {
-			k.work(ctx)
+			k.rounds.work(ctx)
 		}
-		k.takeTurn()
+		k.turn.take()
 		for _, d := range k.list() {
 			if d.rest(); !d.isUntouched() && !d.isForeign() {
 				_ = d.dismiss(dismissal{reason: reasonStopped, isLast: true}) // it logs errors, and the next process finds the file changed
@@ -250,9 +263,9 @@ func (r *Replicator) finishKeys() {
 			d.rest()
 			d.close()
 		}
-		k.endTurn()
+		k.turn.end()
 	}
-	for path := range r.early {
-		r.warnInPlace(path, "it was written, and the sidecar stopped before it knew the cluster", remedyImport)
+	for path := range r.watcher.early {
+		r.warner.inPlace(path, "it was written, and the sidecar stopped before it knew the cluster", remedyImport)
 	}
 }

@@ -15,8 +15,8 @@ import (
 )
 
 // send replicates pages, which may be nil, and the mode of the file. With mode 0 it deletes the database. It returns the new version.
-func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
-	r := d.replicator
+func (sn *sender) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
+	d, r := sn.db, sn.db.replicator
 	if err := r.config.Files.Precede(ctx, d.name.Key); api.CodeOf(err) == api.CodeOutcomeUnknown {
 		return 0, false, lateError{err}
 	} else if err != nil {
@@ -28,33 +28,34 @@ func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fi
 		r.mu.Unlock()
 		return 0, false, errFenced
 	}
-	d.isSending = true
-	applies, isOutdated := d.applies, d.isOutdated
+	sn.isSending = true
+	applies, isOutdated := sn.applies, d.placement.isOutdated
 	r.mu.Unlock()
-	ctx = d.withReserve(ctx, changes, mode)
+	ctx = sn.withReserve(ctx, changes, mode)
 	hasPages := false
 	if err = errUndone(); !isOutdated {
-		err = r.node.UpdateParts(ctx, d.name.Key, r.config.Store.Stamped(d.name.Slot, d.name.Key, r.counted(d.records(changes, mode, &hasPages), &sent)))
+		err = r.node.UpdateParts(ctx, d.name.Key, r.config.Store.Stamped(d.name.Slot, d.name.Key, r.stats.counted(sn.records(changes, mode, &hasPages), &sent)))
 	}
 	info, infoErr := r.config.Store.Info(d.name)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	d.isSending = false
+	sn.isSending = false
 	if err == nil && hasPages {
 		applies++
 	}
-	if err = errors.Join(err, infoErr); d.applies != applies { // the store has a change that is not known to be this one
-		d.isOutdated = true
+	if err = errors.Join(err, infoErr); sn.applies != applies { // the store has a change that is not known to be this one
+		d.placement.isOutdated = true
 		return 0, false, errors.Join(ignoreChanged(err), errUndone())
 	}
 	if err == nil {
-		d.wrong, d.mode = pageSet{}, mode
+		d.placement.wrong, sn.mode = pageSet{}, mode
 	}
 	return info.Version, sent && err == nil, err
 }
 
 // withReserve lets a change go on while a disk is nearly full, if it deletes or shrinks the database. VACUUM needs room for its pages first.
-func (d *database) withReserve(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) context.Context {
+func (sn *sender) withReserve(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) context.Context {
+	d := sn.db
 	if mode == 0 {
 		return fulldisk.Freeing(ctx)
 	}
@@ -79,7 +80,8 @@ func ignoreChanged(err error) error {
 }
 
 // records yields the records of a change. hasPages is set if some of them are about the database itself.
-func (d *database) records(changes *dbfile.Changes, mode fs.FileMode, hasPages *bool) iter.Seq2[[]byte, error] {
+func (sn *sender) records(changes *dbfile.Changes, mode fs.FileMode, hasPages *bool) iter.Seq2[[]byte, error] {
+	d := sn.db
 	return func(yield func([]byte, error) bool) {
 		if changes != nil || mode == 0 {
 			for record, err := range d.replicator.config.Store.Records(d.name, orNil(changes)) {
@@ -97,7 +99,7 @@ func (d *database) records(changes *dbfile.Changes, mode fs.FileMode, hasPages *
 				return
 			}
 		}
-		if mode != d.mode || mode == 0 && *hasPages {
+		if mode != sn.mode || mode == 0 && *hasPages {
 			yield(keystate.ModeRecord(d.name, mode), nil)
 		}
 	}
@@ -111,18 +113,15 @@ func orNil(changes *dbfile.Changes) keystate.Changes {
 	return changes
 }
 
-// counted counts the records that are replicated, and sets sent if there are any.
-func (r *Replicator) counted(records iter.Seq2[[]byte, error], sent *bool) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		for record, err := range records {
-			if err == nil {
-				*sent = true
-				r.stats.records.Add(1)
-				r.stats.bytes.Add(uint64(len(record)))
-			}
-			if !yield(record, err) {
-				return
-			}
-		}
+// replicateDeletion deletes the database on all replicas, unless it has vanished with its directory.
+func (sn *sender) replicateDeletion(ctx context.Context) (replicated bool, err error) {
+	d := sn.db
+	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp.Size > 0 {
+		return false, dbformat.ErrChanged // another file has taken its place
 	}
+	if _, replicated, err = sn.send(ctx, nil, 0); err == nil {
+		d.forget()
+		dbfile.RemoveEmptyLog(d.path)
+	}
+	return replicated, err
 }

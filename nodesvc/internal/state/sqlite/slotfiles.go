@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -32,16 +31,6 @@ type slotFiles struct {
 	preparation preparation
 }
 
-// slot returns a slot, which it adds if need be. The Replicator is locked.
-func (r *Replicator) slot(number api.Slot) *slotFiles {
-	s := r.slots[number]
-	if s == nil {
-		s = &slotFiles{replicator: r, number: number, isOutdated: true}
-		r.slots[number] = s
-	}
-	return s
-}
-
 // key returns a key, which it adds if need be. The Replicator is locked.
 func (s *slotFiles) key(key []byte) *keyFiles {
 	k := s.keys[string(key)]
@@ -55,31 +44,12 @@ func (s *slotFiles) key(key []byte) *keyFiles {
 	return k
 }
 
-// use returns a key, which stays in memory until its method release is called.
-func (r *Replicator) use(slot api.Slot, key []byte) *keyFiles {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.slot(slot).key(key)
-	k.users++
-	return k
-}
-
-// keysInMemory returns the keys of all slots that are in memory now.
-func (r *Replicator) keysInMemory() (keys []*keyFiles) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, s := range r.slots {
-		keys = slices.AppendSeq(keys, maps.Values(s.keys))
-	}
-	return keys
-}
-
 // currentState returns the state for a key whose files the sidecar has just changed. The keys of a slot that has arrived share one, so
 // that a service has to drop its caches only once. The Replicator is locked.
 func (s *slotFiles) currentState() uint64 {
 	if s.isOutdated {
-		s.replicator.state++
-		s.state, s.isOutdated = s.replicator.state, false
+		s.replicator.roster.state++
+		s.state, s.isOutdated = s.replicator.roster.state, false
 	}
 	return s.state
 }
@@ -92,7 +62,7 @@ func (s *slotFiles) replaced() {
 	}
 	for _, k := range s.keys {
 		for _, d := range k.databases {
-			d.wrong, d.isOutdated = pageSet{all: true}, true
+			d.placement.wrong, d.placement.isOutdated = pageSet{all: true}, true
 		}
 		k.invalidate(errUndone())
 	}
@@ -128,16 +98,16 @@ func (s *slotFiles) replicateLast(ctx context.Context) {
 	r.mu.Lock()
 	var changed []*keyFiles
 	for _, k := range s.keys {
-		if k.change != nil || k.running != nil {
+		if k.rounds.change != nil || k.rounds.running != nil {
 			k.users++
 			changed = append(changed, k)
 		}
 	}
 	r.mu.Unlock()
 	for _, k := range changed {
-		k.takeTurn()
-		_, _ = k.serve(ctx, backgroundWait) // it tells those whom an error concerns
-		k.endTurn()
+		k.turn.take()
+		_, _ = k.rounds.serve(ctx, backgroundWait) // it tells those whom an error concerns
+		k.turn.end()
 		k.release()
 	}
 	r.config.Files.Flush(ctx, s.number)

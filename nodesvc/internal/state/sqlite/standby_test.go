@@ -54,10 +54,10 @@ func TestStandbyIsNotComparedAtTakeover(t *testing.T) {
 		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
 	})
 	wait.For(t, "the second node to be prepared", func() bool { return c.there.store.IsPrepared(slot) })
-	k := c.there.use(slot, []byte("acme"))
+	k := c.there.roster.use(slot, []byte("acme"))
 	defer k.release()
-	k.takeTurn()
-	defer k.endTurn()
+	k.turn.take()
+	defer k.turn.end()
 	check(t, k.place(busyWait))
 	d := k.list()[0]
 	check(t, d.open())
@@ -75,8 +75,8 @@ func TestWriteWhileFileBecomesStandby(t *testing.T) {
 		defer db.Close()
 		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
 	})
-	k := c.here.use(c.view.Slot([]byte("acme")), []byte("acme"))
-	k.takeTurn()
+	k := c.here.roster.use(c.view.Slot([]byte("acme")), []byte("acme"))
+	k.turn.take()
 	d := k.list()[0]
 	content, done, err := d.stored()
 	check(t, err, d.open(), d.file.Lock(busyWait))
@@ -86,7 +86,7 @@ func TestWriteWhileFileBecomesStandby(t *testing.T) {
 	done()
 	d.file.Unlock()
 	d.forget()
-	k.endTurn()
+	k.turn.end()
 	k.release()
 	if err != nil || !isGone {
 		t.Fatal(isGone, err)
@@ -104,7 +104,7 @@ func TestModeChangesElsewhere(t *testing.T) {
 	check(t, open.Ping())
 	c.move("acme", true)
 	c.there.succeed("acme", func() { check(t, os.Chmod(c.there.path("acme.db"), 0o604)) })
-	k := c.here.use(c.view.Slot([]byte("acme")), []byte("acme"))
+	k := c.here.roster.use(c.view.Slot([]byte("acme")), []byte("acme"))
 	if k.currentPhase() != keyUnplaced {
 		t.Error("the key counts as placed")
 	}

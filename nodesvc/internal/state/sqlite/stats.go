@@ -1,6 +1,9 @@
 package sqlite
 
-import "sync/atomic"
+import (
+	"iter"
+	"sync/atomic"
+)
 
 // counters count what a Replicator has done.
 type counters struct {
@@ -20,6 +23,22 @@ type Stats struct {
 func (r *Replicator) Stats() Stats {
 	return Stats{
 		Records: r.stats.records.Load(), Bytes: r.stats.bytes.Load(), Undone: r.stats.undone.Load(), Placed: r.stats.placed.Load(),
-		Open: uint64(r.openFiles.Load()),
+		Open: uint64(r.openFiles.count.Load()),
+	}
+}
+
+// counted counts the records that are replicated, and sets sent if there are any.
+func (c *counters) counted(records iter.Seq2[[]byte, error], sent *bool) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for record, err := range records {
+			if err == nil {
+				*sent = true
+				c.records.Add(1)
+				c.bytes.Add(uint64(len(record)))
+			}
+			if !yield(record, err) {
+				return
+			}
+		}
 	}
 }

@@ -19,15 +19,24 @@ import (
 // progressInterval is the time between two messages about work that takes long.
 const progressInterval = 10 * time.Second
 
-// takeStock compares the service's directory with the ledger, when the process starts. It opens no database.
-func (r *Replicator) takeStock() error {
-	r.stock = []dbpath.Found{}
+// stock knows the files that were in the service's directory before this process, and those that appear there without an event.
+type stock struct {
+	replicator *Replicator
+	started    time.Time
+	listed     []dbpath.Found      // the databases that were there at the start; nil afterwards
+	foreign    map[string][]string // by key: files that are not in the ledger, and were there before this process. It needs the Replicator's lock
+}
+
+// take compares the service's directory with the ledger, when the process starts. It opens no database.
+func (st *stock) take() error {
+	r := st.replicator
+	st.listed = []dbpath.Found{}
 	r.tree.Drain()
-	unknown := make(map[string]dbpath.Found, len(r.stock))
-	for _, found := range r.stock {
+	unknown := make(map[string]dbpath.Found, len(st.listed))
+	for _, found := range st.listed {
 		unknown[found.Path] = found
 	}
-	r.stock = nil
+	st.listed = nil
 	for name, e := range r.ledger.All() {
 		path := r.config.Pattern.PathOf(name.Slot, name.Key, name.File)
 		_, wasFound := unknown[path]
@@ -37,17 +46,17 @@ func (r *Replicator) takeStock() error {
 			continue
 		}
 		delete(unknown, path)
-		if err := r.watchLink(path); err != nil {
-			r.warnUnwatched(path, err)
+		if err := r.watcher.watchLink(path); err != nil {
+			r.warner.unwatched(path, err)
 		}
-		e.State, e.IsUnseen = r.state, e.UsedAt != 0 || stamp != e.Mark.Stamp
+		e.State, e.IsUnseen = r.roster.state, e.UsedAt != 0 || stamp != e.Mark.Stamp
 		r.ledger.Put(name, e)
 	}
-	if err := r.recognize(unknown); err != nil {
+	if err := st.recognize(unknown); err != nil {
 		return fmt.Errorf("cannot compare the service's directory with the replicated state: %w", err)
 	}
 	for _, found := range unknown {
-		r.foreign[string(found.Key)] = append(r.foreign[string(found.Key)], found.File)
+		st.foreign[string(found.Key)] = append(st.foreign[string(found.Key)], found.File)
 	}
 	if len(unknown) > 0 {
 		r.logger.Warn("the service's directory has databases that this node has no replica of; each is set aside when its key is used here. "+
@@ -58,7 +67,8 @@ func (r *Replicator) takeStock() error {
 
 // recognize enters those of the unknown files into the ledger that the store has a database for. A version without a ledger has left
 // them. The sum of the stored database shows later whether the file had anything else, even if other nodes have changed it by then.
-func (r *Replicator) recognize(unknown map[string]dbpath.Found) error {
+func (st *stock) recognize(unknown map[string]dbpath.Found) error {
+	r := st.replicator
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -72,7 +82,7 @@ func (r *Replicator) recognize(unknown map[string]dbpath.Found) error {
 			path := r.config.Pattern.PathOf(slot, name.Key, name.File)
 			if _, isUnknown := unknown[path]; err == nil && isUnknown {
 				delete(unknown, path)
-				err = r.enterUnseen(name)
+				err = st.enterUnseen(name)
 			}
 			if err != nil {
 				return err
@@ -86,7 +96,8 @@ func (r *Replicator) recognize(unknown map[string]dbpath.Found) error {
 	return nil
 }
 
-func (r *Replicator) enterUnseen(name keystate.Name) error {
+func (st *stock) enterUnseen(name keystate.Name) error {
+	r := st.replicator
 	content, err := r.config.Store.Database(name)
 	if err != nil {
 		return err
@@ -94,69 +105,89 @@ func (r *Replicator) enterUnseen(name keystate.Name) error {
 	defer content.Close()
 	sum, err := pagehash.Sum(content)
 	if err == nil {
-		r.ledger.Put(name, ledger.Entry{Mark: dbfile.Mark{Sum: sum}, Version: content.Version(), State: r.state, IsUnseen: true})
+		r.ledger.Put(name, ledger.Entry{Mark: dbfile.Mark{Sum: sum}, Version: content.Version(), State: r.roster.state, IsUnseen: true})
 	}
 	return err
 }
 
 // found handles a file that has no event, because it was there when the watch began: at the start, in a directory that has taken the
 // place of the former one, or after events were lost.
-func (r *Replicator) found(file string) {
+func (st *stock) found(file string) {
+	r := st.replicator
 	path, suffix := dbpath.Split(file)
 	found, isDatabase := r.matcher.Database(path)
 	isDatabase = isDatabase && !dbpath.IsReserved(filepath.Base(path)) && !r.config.Local.Has(path)
 	switch {
-	case r.stock != nil && dbpath.IsTemporary(filepath.Base(file)):
+	case st.listed != nil && dbpath.IsTemporary(filepath.Base(file)):
 		_ = os.Remove(file) // a crash has left it
 	case !isDatabase:
-		if r.matcher.IsOfKey(file) || r.stock == nil && r.isNew(file) {
-			r.noteUnmatched(file)
+		if r.matcher.IsOfKey(file) || st.listed == nil && st.isNew(file) {
+			r.unmatched.note(file)
 		}
 	case suffix != "":
-	case r.stock != nil:
-		r.stock = append(r.stock, found)
+	case st.listed != nil:
+		st.listed = append(st.listed, found)
 	default:
-		r.foundDatabase(found)
+		st.foundDatabase(found)
 	}
 }
 
-func (r *Replicator) foundDatabase(found dbpath.Found) {
+func (st *stock) foundDatabase(found dbpath.Found) {
+	r := st.replicator
 	if r.node != nil && r.node.View() != nil {
 		if _, isKnown := r.ledger.Get(keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}); isKnown {
 			return
 		}
 	}
-	if r.isNew(found.Path) {
-		r.noteUnknown(found.Path)
+	if st.isNew(found.Path) {
+		r.watcher.noteUnknown(found.Path)
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if files := r.foreign[string(found.Key)]; !slices.Contains(files, found.File) {
-		r.foreign[string(found.Key)] = append(files, found.File)
+	if files := st.foreign[string(found.Key)]; !slices.Contains(files, found.File) {
+		st.foreign[string(found.Key)] = append(files, found.File)
 	}
 }
 
 // isNew reports whether a file was created, renamed or written since this process has started.
-func (r *Replicator) isNew(path string) bool {
+func (st *stock) isNew(path string) bool {
 	changed, err := dbfile.ChangedAt(path)
-	return err == nil && changed.After(r.started.Add(-watchPause))
+	return err == nil && changed.After(st.started.Add(-watchPause))
 }
 
 // isForeign reports whether the file was there before this process, and is not in the ledger.
 func (d *database) isForeign() bool {
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
-	return slices.Contains(d.replicator.foreign[string(d.name.Key)], d.name.File)
+	return slices.Contains(d.replicator.stock.foreign[string(d.name.Key)], d.name.File)
 }
 
-func (r *Replicator) forgetForeign(name keystate.Name) {
+func (st *stock) forgetForeign(name keystate.Name) {
+	r := st.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if files, found := r.foreign[string(name.Key)]; found {
+	if files, found := st.foreign[string(name.Key)]; found {
 		files = slices.DeleteFunc(slices.Clone(files), func(file string) bool { return file == name.File })
-		if r.foreign[string(name.Key)] = files; len(files) == 0 {
-			delete(r.foreign, string(name.Key))
+		if st.foreign[string(name.Key)] = files; len(files) == 0 {
+			delete(st.foreign, string(name.Key))
 		}
 	}
+}
+
+// removeTemporary removes the files that an earlier process was writing when it ended.
+func (st *stock) removeTemporary(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, entry := range entries {
+		if !dbpath.IsTemporary(entry.Name()) {
+			continue
+		}
+		if path := filepath.Join(dir, entry.Name()); !st.isNew(path) {
+			err = errors.Join(err, os.RemoveAll(path))
+		}
+	}
+	return err
 }

@@ -23,30 +23,40 @@ const (
 	verificationDone
 )
 
+// verifier finds the differences between a database's file and the store that no commit explains: after a rest, in suspect changes, and
+// by audits (audit.go).
+type verifier struct {
+	db           *database
+	noted        dbfile.Stamp // of the file, when its writes were last noted for the audit. It needs the key's turn
+	keptVersion  uint64       // see keepStored. It needs the key's turn
+	verification verification // it needs the Replicator's lock
+}
+
 // verifyAfterRest checks that the disk has not changed the open file. If that is small, it does so before the service reads it.
-func (d *database) verifyAfterRest(held context.Context) {
+func (vf *verifier) verifyAfterRest(held context.Context) {
+	d := vf.db
 	r, isSmall := d.replicator, d.file.Info().Size <= dbfile.SmallMax
-	if isSmall && d.compareAll() == nil { // without the cost of a round
+	if isSmall && vf.compareAll() == nil { // without the cost of a round
 		r.audits.Forget(d.name)
-		d.setStanding(audit.Audited)
-		d.setVerification(verificationDone)
+		vf.setStanding(audit.Audited)
+		vf.setVerification(verificationDone)
 		return
 	}
-	if d.standing() == audit.Audited {
-		d.setStanding(audit.Rested)
+	if vf.standing() == audit.Audited {
+		vf.setStanding(audit.Rested)
 	}
-	if d.currentVerification() != verificationDone || !d.file.IsOpenElsewhere() {
-		d.setVerification(verificationDue)
+	if vf.currentVerification() != verificationDone || !d.file.IsOpenElsewhere() {
+		vf.setVerification(verificationDue)
 	}
-	r.audits.Found(d.name, d.standing())
+	r.audits.Found(d.name, vf.standing())
 	for isDone, err := !isSmall, error(nil); !isDone && err == nil && r.audits.Waits(d.name); {
-		isDone, err = d.audit(held)
+		isDone, err = vf.audit(held)
 	}
 }
 
-func (d *database) compareAll() (err error) {
+func (vf *verifier) compareAll() (err error) {
 	for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
-		isDone, err = d.compare(pages)
+		isDone, err = vf.compare(pages)
 	}
 	return err
 }
@@ -66,14 +76,14 @@ func (k *keyFiles) awaitVerified(held context.Context) error {
 			return api.NewProblem(api.CodeSlotMoving, "the key's databases are being compared with the replicated state")
 		}
 		d := databases[i]
-		r.audits.Found(d.name, d.standing())
+		r.audits.Found(d.name, d.verifier.standing())
 		switch err := (audited{r}).Audit(held, d.name); {
 		case err == nil:
 			advanced = time.Now()
 		case !errors.Is(err, audit.ErrLater):
 			return placeProblem(err)
 		case time.Since(advanced) > backgroundWait:
-			d.setVerification(verificationDone)
+			d.verifier.setVerification(verificationDone)
 		default:
 			time.Sleep(watchPause)
 		}
@@ -86,50 +96,53 @@ func (k *keyFiles) recheck(held context.Context) {
 	r.mu.Lock()
 	isIdle := k.phase == keyAwake && k.changing == 0
 	r.mu.Unlock()
-	if !isIdle || !k.tryTurn() {
+	if !isIdle || !k.turn.try() {
 		return
 	}
-	defer k.endTurn()
+	defer k.turn.end()
 	isDue := false
 	for _, d := range k.list() {
 		isDue = d.file != nil && d.file.Recheck() || isDue
 	}
 	if isDue {
-		_, _ = k.serve(r.Lasting(held), 0) // it tells those whom an error concerns
+		_, _ = k.rounds.serve(r.Lasting(held), 0) // it tells those whom an error concerns
 	}
 }
 
 // isUnverified needs the Replicator's lock.
 func (d *database) isUnverified() bool {
-	return d.verification == verificationDue || d.verification == verificationBegun
+	return d.verifier.verification == verificationDue || d.verifier.verification == verificationBegun
 }
 
-func (d *database) currentVerification() verification {
+func (vf *verifier) currentVerification() verification {
+	d := vf.db
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
-	return d.verification
+	return vf.verification
 }
 
-func (d *database) setVerification(v verification) {
+func (vf *verifier) setVerification(v verification) {
+	d := vf.db
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
-	d.verification = v
+	vf.verification = v
 }
 
 // judge returns an error if no write explains some changes. If one may, it keeps what the replicas have.
-func (d *database) judge(changes *dbfile.Changes) error {
+func (vf *verifier) judge(changes *dbfile.Changes) error {
+	d := vf.db
 	if !changes.IsSuspect() {
 		return nil
 	}
-	events := d.eventsSoFar()
-	isRequested := events.unsafe != d.covered.unsafe
-	wasDeleted := events.deletions != d.covered.deletions
-	isRenamed := events.renames != d.covered.renames && changes.IsOtherFile() // no disk does that, so it is a write
+	events := d.events.soFar()
+	isRequested := events.unsafe != d.events.covered.unsafe
+	wasDeleted := events.deletions != d.events.covered.deletions
+	isRenamed := events.renames != d.events.covered.renames && changes.IsOtherFile() // no disk does that, so it is a write
 	switch {
 	case isRequested && wasDeleted: // the request has begun another database
 		return nil
 	case isRenamed && changes.IsCopy() && !isRequested: // a job restores a backup, or an operator has done so by mistake
-		return d.keepStored(changes, dbfile.DoubtOlder)
+		return vf.keepStored(changes, dbfile.DoubtOlder)
 	case isRenamed:
 		return nil
 	}
@@ -142,20 +155,21 @@ func (d *database) judge(changes *dbfile.Changes) error {
 	if doubt == "" || wasDeleted { // what the replicas have is a database that the service has deleted
 		return err
 	}
-	return d.keepStored(changes, doubt)
+	return vf.keepStored(changes, doubt)
 }
 
 // keepStored keeps what the replicas have, once for each version, before they take changes that may be damage.
-func (d *database) keepStored(changes *dbfile.Changes, reason string) error {
+func (vf *verifier) keepStored(changes *dbfile.Changes, reason string) error {
+	d := vf.db
 	content, done, err := d.stored()
 	defer done()
-	if content == nil || content.Version() == d.keptVersion {
+	if content == nil || content.Version() == vf.keptVersion {
 		return err
 	}
 	r := d.replicator
 	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.Root()), Size: dbformat.SizeOf(content), Before: content}
 	loser.After = overlay{changes, content}
-	d.keptVersion = content.Version()
+	vf.keptVersion = content.Version()
 	r.audits.Keep(loser, reason+"; the replicas of key "+api.Truncate(string(d.name.Key))+" take that change", "find out what has done that")
 	return nil
 }

@@ -40,11 +40,11 @@ func (r *Replicator) EnterToRead(ctx context.Context, slot api.Slot, key []byte)
 
 func (r *Replicator) enter(ctx context.Context, slot api.Slot, key []byte, mayWrite bool) (*Visit, error) {
 	r.tree.Verify() // earlier writes are not those of this request
-	r.noteEarly()
+	r.watcher.noteEarly()
 	if key == nil {
 		return r.enterWithoutKey(), nil
 	}
-	k := r.use(slot, key)
+	k := r.roster.use(slot, key)
 	v, err := k.enter(ctx, mayWrite)
 	if err != nil {
 		k.release()
@@ -55,17 +55,17 @@ func (r *Replicator) enter(ctx context.Context, slot api.Slot, key []byte, mayWr
 func (r *Replicator) enterWithoutKey() *Visit {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.keyless == nil {
-		r.keyless = newKeyFiles(&slotFiles{replicator: r}, nil)
+	if r.roster.keyless == nil {
+		r.roster.keyless = newKeyFiles(&slotFiles{replicator: r}, nil)
 	}
-	r.keyless.users++
-	return r.keyless.admit()
+	r.roster.keyless.users++
+	return r.roster.keyless.admit()
 }
 
 func (k *keyFiles) enter(ctx context.Context, mayWrite bool) (*Visit, error) {
-	if k.hasEmptied.Load() && k.awaitTurn(ctx) {
+	if k.hasEmptied.Load() && k.turn.await(ctx) {
 		k.removeEmptied()
-		k.endTurn()
+		k.turn.end()
 	}
 	if mayWrite {
 		if err := k.awaitWaveIfLast(ctx); err != nil {
@@ -77,11 +77,11 @@ func (k *keyFiles) enter(ctx context.Context, mayWrite bool) (*Visit, error) {
 		if v, err := k.tryEnter(mayWrite); v != nil || err != nil {
 			return v, err
 		}
-		if !k.awaitTurn(ctx) {
+		if !k.turn.await(ctx) {
 			return nil, api.NewProblem(api.CodeSlotMoving, "the key's databases are being put in place")
 		}
 		err := k.wake(ctx)
-		if k.endTurn(); err == nil && mayWrite {
+		if k.turn.end(); err == nil && mayWrite {
 			err = k.awaitVerified(ctx)
 		}
 		if err != nil {
@@ -96,7 +96,7 @@ func (k *keyFiles) tryEnter(mayWrite bool) (*Visit, error) {
 	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if refusal := r.refused[string(k.key)]; refusal.isRepeated {
+	if refusal := r.roster.refused[string(k.key)]; refusal.isRepeated {
 		return nil, refusal.problem
 	}
 	if k.phase != keyAwake || mayWrite && slices.ContainsFunc(k.databases, (*database).isUnverified) {
@@ -109,12 +109,15 @@ func (k *keyFiles) tryEnter(mayWrite bool) (*Visit, error) {
 // admit adds a visit. The Replicator is locked.
 func (k *keyFiles) admit() *Visit {
 	r := k.replicator
-	v := &Visit{files: k, state: k.state, commits: k.commits, entered: r.clock, settled: r.clock, undone: make(chan struct{}), isAnswering: true}
+	v := &Visit{
+		files: k, state: k.state, commits: k.commits, entered: r.backlog.clock, settled: r.backlog.clock,
+		undone: make(chan struct{}), isAnswering: true,
+	}
 	v.foundEmptied = k.hasEmptied.Load()
 	if k.visits == nil {
 		k.visits = make(map[*Visit]struct{})
 	}
-	k.visits[v], r.visited[k] = struct{}{}, struct{}{}
+	k.visits[v], r.backlog.visited[k] = struct{}{}, struct{}{}
 	r.caches.Used(k.key)
 	k.lastEntered = time.Now()
 	k.answering++
@@ -135,13 +138,6 @@ func (v *Visit) MarkSafe() {
 // ConfirmBy has the first call of Settle use what Hold.BeginRead has returned for this request.
 func (v *Visit) ConfirmBy(confirm func(context.Context) error) { v.confirm = confirm }
 
-// round is a replication for which responses wait.
-type round struct {
-	done       chan struct{} // closed when the others are set
-	replicated bool          // so the replicas have confirmed that the node serves the key
-	err        error
-}
-
 // Settle returns once everything is replicated that the request may have written or read. After an error its response must not be
 // sent. ctx belongs to the hold of the request, and does not end with the request.
 func (v *Visit) Settle(ctx context.Context) (err error) {
@@ -149,23 +145,23 @@ func (v *Visit) Settle(ctx context.Context) (err error) {
 	r.tree.Verify()
 	r.mu.Lock()
 	v.endAnswering()
-	others := r.changesSince(v.settled, k)
-	v.settled = r.clock
-	if k.next == nil && k.key != nil {
-		k.next = &round{done: make(chan struct{})}
+	others := r.backlog.changesSince(v.settled, k)
+	v.settled = r.backlog.clock
+	if k.rounds.next == nil && k.key != nil {
+		k.rounds.next = &round{done: make(chan struct{})}
 	}
-	own := k.next
+	own := k.rounds.next
 	r.mu.Unlock()
 	if own != nil {
 		confirm := v.confirm
 		v.confirm = nil
-		if err = k.await(ctx, own); err == nil && !own.replicated && confirm != nil {
+		if err = k.rounds.await(ctx, own); err == nil && !own.replicated && confirm != nil {
 			err = confirm(ctx)
 		} else if err == nil && !own.replicated {
 			err = r.node.Read(ctx, k.key, func() error { return nil })
 		}
 	}
-	r.reportUnmatched()
+	r.unmatched.report()
 	for _, done := range others {
 		select {
 		case <-done:
@@ -179,28 +175,6 @@ func (v *Visit) Settle(ctx context.Context) (err error) {
 		return v.failure
 	}
 	return err
-}
-
-// await returns the error of a round. The first response that gets the turn runs it for all.
-func (k *keyFiles) await(ctx context.Context, own *round) error {
-	select {
-	case <-own.done:
-		return own.err
-	case k.turn <- struct{}{}:
-	}
-	defer k.endTurn()
-	select {
-	case <-own.done: // by another request, before this one got the turn
-		return own.err
-	default:
-	}
-	r := k.replicator
-	r.mu.Lock()
-	k.next = nil
-	r.mu.Unlock()
-	defer close(own.done)
-	own.replicated, own.err = k.serve(ctx, busyWait)
-	return own.err
 }
 
 // endAnswering says that the service has begun to respond. The Replicator is locked.
@@ -232,7 +206,7 @@ func (v *Visit) undo() {
 }
 
 // MarkUnfinished says that the request ends although the service has not responded. Call it before Leave.
-func (v *Visit) MarkUnfinished() { v.files.replicator.unfinished.Add(string(v.files.key)) }
+func (v *Visit) MarkUnfinished() { v.files.replicator.backlog.unfinished.Add(string(v.files.key)) }
 
 // Leave says that the service has responded.
 func (v *Visit) Leave() {
@@ -240,7 +214,7 @@ func (v *Visit) Leave() {
 	r.mu.Lock()
 	v.endAnswering()
 	if delete(k.visits, v); len(k.visits) == 0 {
-		delete(r.visited, k)
+		delete(r.backlog.visited, k)
 	}
 	if k.inRecent != nil {
 		k.touch()

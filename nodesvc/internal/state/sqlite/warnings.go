@@ -1,19 +1,12 @@
 package sqlite
 
 import (
-	"maps"
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 )
-
-// unmatchedMax is how many files that match no pattern wait to be reported. Waiting leaves out those that vanish at once.
-const unmatchedMax = 10000
 
 // These are in database.warned for as long as a warning lasts.
 const (
@@ -21,92 +14,53 @@ const (
 	warnedOfLock  = "lock"  // a connection keeps the file from being put in place
 )
 
-// superJournal is the end of a file that SQLite keeps while it commits to several databases.
-var superJournal = regexp.MustCompile(`-mj[0-9A-F]{6}9[0-9A-F]{2}$`)
+// warner is Config.Warn, with the warnings about files that stay where they are.
+type warner func(api.FileWarning)
 
-// noteUnmatched records that the service has written a file that is no database of a key.
-func (r *Replicator) noteUnmatched(file string) {
-	path, _ := dbpath.Split(file)
-	if dbpath.IsReserved(filepath.Base(file)) || filepath.Dir(file) == r.config.DataDir || r.config.Local.Has(path) || r.config.Local.Has(file) {
-		return
-	}
-	r.mu.Lock()
-	r.unmatched[file] = true
-	isFull := len(r.unmatched) >= unmatchedMax
-	r.mu.Unlock()
-	if isFull {
-		r.reportUnmatched()
-	}
+// inPlace tells of a database with writes that are not replicated, and that stays where it is.
+func (warn warner) inPlace(path, reason, remedy string) {
+	warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy, Time: time.Now()})
 }
 
-// reportUnmatched tells the operator of the files that were noted and still exist.
-func (r *Replicator) reportUnmatched() {
-	r.reporting.Lock()
-	defer r.reporting.Unlock()
-	r.mu.Lock()
-	if len(r.unmatched) == 0 {
-		r.mu.Unlock()
-		return
-	}
-	files := slices.Sorted(maps.Keys(r.unmatched))
-	clear(r.unmatched)
-	r.mu.Unlock()
-	for _, file := range files {
-		if database, _ := dbpath.Split(file); isFile(database) {
-			file = database
-		} else if !isFile(file) || superJournal.MatchString(file) {
-			continue
-		}
-		r.config.Warn(api.FileWarning{
-			Kind: api.FileUnmatched, Path: file, Time: time.Now(),
-			Reason: "it is no database of a key (" + r.config.Pattern.String() + "), so it is not replicated, and stays behind when keys move",
-			Remedy: "keep its content in the key's database, in a directory of --files, or in storage that all nodes share; if it may be lost, declare it with --local",
-		})
-	}
-}
-
-// isFile reports whether there is something at a path that has content: no directory, socket or pipe.
-func isFile(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular()
-}
-
-// warnInPlace tells of a database with writes that are not replicated, and that stays where it is.
-func (r *Replicator) warnInPlace(path, reason, remedy string) {
-	r.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy, Time: time.Now()})
-}
-
-// resolve ends what warnInPlace has said about the database, also in an earlier process.
+// resolve ends what warner.inPlace has said about the database, also in an earlier process.
 func (d *database) resolve() {
 	delete(d.warned, warnedOfDelay)
 	delete(d.warned, warnedOfLock)
 	d.replicator.config.Resolve(d.path)
 }
 
-func (r *Replicator) warnUnwatched(path string, err error) {
-	r.config.Warn(api.FileWarning{
+func (warn warner) unwatched(path string, err error) {
+	warn(api.FileWarning{
 		Kind: api.FileUnwatched, Path: path, Reason: "writes to it cannot be seen: " + err.Error(), Time: time.Now(),
 		Remedy: "remove that cause, or declare it with --local; until then, requests for keys with databases in it fail",
 	})
 }
 
-func (r *Replicator) warnNames(path string) {
-	r.config.Warn(api.FileWarning{
+func (warn warner) hardLink(path string) {
+	warn(api.FileWarning{
 		Kind: api.FileUnwatched, Path: path, Time: time.Now(),
 		Reason: "it has a hard link: writes by that name are seen only with the next request for its key, and the next node has no such link",
 		Remedy: "copy databases instead of linking them",
 	})
 }
 
+// warned has what was said about a database, by reason.
+type warned map[string]bool
+
 // isFirst reports whether this is the first time that something is said about the database since its key is in memory.
-func (d *database) isFirst(reason string) bool {
+func (w *warned) isFirst(reason string) bool {
 	const reasonsMax = 16
-	if d.warned[reason] || len(d.warned) >= reasonsMax {
+	if (*w)[reason] || len(*w) >= reasonsMax {
 		return false
 	}
-	if d.warned == nil {
-		d.warned = make(map[string]bool)
+	if *w == nil {
+		*w = make(warned)
 	}
-	d.warned[reason] = true
+	(*w)[reason] = true
 	return true
+}
+
+// warnLost tells the operator of damage that has left nothing to keep.
+func (r *Replicator) warnLost(path, reason string) {
+	r.audits.ReportVanished(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.Root())}, reason)
 }

@@ -1,8 +1,10 @@
 package sqlite
 
 import (
+	"container/list"
 	"errors"
 	"maps"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -21,6 +23,17 @@ const (
 	descriptorShare = 10
 )
 
+// openFiles closes the databases that are idle, and those that were used longest ago while too many are open.
+type openFiles struct {
+	replicator *Replicator
+	count      atomic.Int64
+	max        int64
+	recent     list.List // of the keys that have open files, the one that was used longest ago first. It needs the Replicator's lock
+}
+
+// areFarTooMany reports whether a key with very many databases has to close each one after its use.
+func (o *openFiles) areFarTooMany() bool { return o.count.Load() > 2*o.max }
+
 // openMax returns how many databases may stay open.
 func openMax() int64 {
 	var limit syscall.Rlimit
@@ -32,7 +45,7 @@ func openMax() int64 {
 
 // touch says that a key with open files is in use. The Replicator is locked.
 func (k *keyFiles) touch() {
-	recent := &k.replicator.recent
+	recent := &k.replicator.openFiles.recent
 	if k.lastUsed = time.Now(); k.inRecent == nil {
 		k.inRecent = recent.PushBack(k)
 	} else {
@@ -41,12 +54,13 @@ func (k *keyFiles) touch() {
 }
 
 // upkeep closes idle files.
-func (r *Replicator) upkeep() {
+func (o *openFiles) upkeep() {
+	r := o.replicator
 	r.tree.Verify()
 	r.mu.Lock()
-	maps.DeleteFunc(r.refused, func(_ string, refusal refusal) bool { return time.Now().After(refusal.until) })
+	maps.DeleteFunc(r.roster.refused, func(_ string, refusal refusal) bool { return time.Now().After(refusal.until) })
 	var idle []*keyFiles
-	for e := r.recent.Front(); e != nil; e = e.Next() {
+	for e := o.recent.Front(); e != nil; e = e.Next() {
 		if k := e.Value.(*keyFiles); len(k.visits) == 0 && time.Since(k.lastUsed) > idleMax {
 			idle = append(idle, k)
 		}
@@ -58,15 +72,16 @@ func (r *Replicator) upkeep() {
 }
 
 // closeSome closes the files that were used longest ago, while too many are open.
-func (r *Replicator) closeSome() {
+func (o *openFiles) closeSome() {
+	r := o.replicator
 	for range roundsMax {
-		if r.openFiles.Load() <= r.openMax {
+		if o.count.Load() <= o.max {
 			return
 		}
 		r.mu.Lock()
-		oldest := r.recent.Front()
+		oldest := o.recent.Front()
 		if oldest != nil {
-			r.recent.MoveToBack(oldest) // if it is busy, the next one is tried
+			o.recent.MoveToBack(oldest) // if it is busy, the next one is tried
 		}
 		r.mu.Unlock()
 		if oldest != nil {
@@ -80,14 +95,14 @@ func (r *Replicator) closeSome() {
 func (k *keyFiles) ifFree(do func()) (wasFree bool) {
 	r := k.replicator
 	r.mu.Lock()
-	if k.slot.keys[string(k.key)] != k || !k.tryTurn() {
+	if k.slot.keys[string(k.key)] != k || !k.turn.try() {
 		r.mu.Unlock()
 		return false
 	}
 	k.users++
 	r.mu.Unlock()
 	do()
-	k.endTurn()
+	k.turn.end()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k.users--
@@ -102,12 +117,12 @@ func (k *keyFiles) rest() {
 		d.rest()
 	}
 	r.tree.Drain()
-	k.takeChange()
+	k.rounds.takeChange()
 	for _, d := range k.list() {
-		events := d.eventsSoFar()
-		if events.attributes == d.covered.attributes && d.isUntouched() {
-			d.covered = events
-		} else if events.all != d.covered.all || !d.isForeign() {
+		events := d.events.soFar()
+		if events.attributes == d.events.covered.attributes && d.isUntouched() {
+			d.events.covered = events
+		} else if events.all != d.events.covered.all || !d.isForeign() {
 			isSettled = isSettled && d.isWaiting()
 		}
 	}
@@ -117,9 +132,9 @@ func (k *keyFiles) rest() {
 	}
 	r.mu.Unlock()
 	if isSettled {
-		k.endChange(false)
+		k.rounds.endChange(false)
 	} else {
-		k.returnChange()
+		k.rounds.returnChange()
 	}
 }
 
@@ -142,8 +157,8 @@ func (d *database) rest() {
 		}
 	}
 	mark := d.file.Mark()
-	if isKnown && d.refusal == nil && mark.Stamp != d.noted && d.key.slot.isServed() { // such as by that checkpoint
-		d.noteWrites(true)
+	if isKnown && d.refusal == nil && mark.Stamp != d.verifier.noted && d.key.slot.isServed() { // such as by that checkpoint
+		d.verifier.noteWrites(true)
 	}
 	d.close()
 	r.tree.Drain()
