@@ -71,6 +71,9 @@ func LockedBy(file *os.File, kind int16, s Span) int16 {
 	return l.Type
 }
 
+// IsExclusive reports whether another process has a lock for itself.
+func IsExclusive(file *os.File, s Span) bool { return LockedBy(file, Shared, s) == Exclusive }
+
 // LockDatabase keeps out everyone who reads or writes the database itself, at once or not at all. It fails while a connection has the
 // database open in WAL mode.
 func LockDatabase(db *os.File) error {

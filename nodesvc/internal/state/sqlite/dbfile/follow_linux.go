@@ -117,7 +117,7 @@ func (fo *follower) isLogCopied(before look, events moments, found reading) bool
 		return false
 	case isUnindexed && events.index > events.unindexed:
 		return true
-	case dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive || f.IsOpenElsewhere():
+	case dbdisk.IsExclusive(f.db, dbdisk.SharedLock) || f.IsOpenElsewhere():
 		return false
 	}
 	now := f.activity.read() // a process that has ended meanwhile has closed the database

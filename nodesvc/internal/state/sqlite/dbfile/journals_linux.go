@@ -43,7 +43,7 @@ func (j *journals) begin() {
 		return
 	}
 	h, err := dbformat.ReadHeader(f.db)
-	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive // a write shows before its event does
+	isLocked := dbdisk.IsExclusive(f.db, dbdisk.SharedLock) // a write shows before its event does
 	if err == nil && !h.WAL && !isLocked && f.activity.read().journals.phase < journalInUse {
 		j.isFollowing = true
 		j.counter = h.Counter

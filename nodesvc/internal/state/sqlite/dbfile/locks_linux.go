@@ -38,7 +38,7 @@ func (l *locks) holdReader() {
 	if l.hold != holdNone {
 		return
 	}
-	if dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.PendingLock) == dbdisk.Exclusive || dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.SharedLock) != nil {
+	if dbdisk.IsExclusive(f.db, dbdisk.PendingLock) || dbdisk.Lock(f.db, dbdisk.Shared, dbdisk.SharedLock) != nil {
 		return
 	}
 	l.hold = holdReader
@@ -156,7 +156,7 @@ func (l *locks) isKeptLocked() bool {
 	f := l.file
 	s := snapshot{file: f}
 	defer s.close()
-	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive && s.openJournal() == nil && s.journal == nil
+	return dbdisk.IsExclusive(f.db, dbdisk.SharedLock) && s.openJournal() == nil && s.journal == nil
 }
 
 // Unlock lets others write again.

@@ -175,8 +175,8 @@ func (w *logs) readIndex() (header wal.IndexHeader, err error) {
 	if err := w.openIndex(); err != nil {
 		return header, err
 	}
-	w.isWriting = w.index.File != nil && dbdisk.LockedBy(w.index.File, dbdisk.Shared, dbdisk.WriterLock) == dbdisk.Exclusive // first: a commit ends before the lock does
-	if header, err = w.liveHeader(); err != nil || !header.IsValid() || w.isWriting || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.SharedLock) != dbdisk.Exclusive {
+	w.isWriting = w.index.File != nil && dbdisk.IsExclusive(w.index.File, dbdisk.WriterLock) // first: a commit ends before the lock does
+	if header, err = w.liveHeader(); err != nil || !header.IsValid() || w.isWriting || !dbdisk.IsExclusive(w.db, dbdisk.SharedLock) {
 		return header, err
 	}
 	// A connection that has turned to locking_mode=EXCLUSIVE keeps the index, but does not take the writer's lock.
@@ -283,7 +283,7 @@ func (w *logs) checkRest(l *wal.Cursor) error {
 	err := l.ReadRest(w.log, func(h *wal.FrameHeader) {
 		isCommitted = isCommitted || h.Salt() == [8]byte{} && h.PageCount() > 0
 	})
-	if !isCommitted || w.index.File != nil || dbdisk.LockedBy(w.db, dbdisk.Shared, dbdisk.SharedLock) != dbdisk.Exclusive {
+	if !isCommitted || w.index.File != nil || !dbdisk.IsExclusive(w.db, dbdisk.SharedLock) {
 		return err
 	}
 	if info, err := w.log.Stat(); err != nil || time.Since(info.ModTime()).Abs() < checksumWait {

@@ -195,7 +195,7 @@ func (s *snapshot) checkWriters() error {
 		return nil
 	}
 	f := s.file
-	isLocked := dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive
+	isLocked := dbdisk.IsExclusive(f.db, dbdisk.SharedLock)
 	again := snapshot{file: f}
 	defer again.close()
 	if err := again.openJournal(); err != nil || !again.journal.Equals(s.journal) {
@@ -215,7 +215,7 @@ func (s *snapshot) checkWriters() error {
 func (fo *follower) isCopying() bool {
 	f := fo.file
 	index := f.logs.index.File
-	return dbdisk.LockedBy(f.db, dbdisk.Shared, dbdisk.SharedLock) == dbdisk.Exclusive || index == nil || dbdisk.LockedBy(index, dbdisk.Shared, dbdisk.DatabaseReaderLock) == dbdisk.Exclusive
+	return dbdisk.IsExclusive(f.db, dbdisk.SharedLock) || index == nil || dbdisk.IsExclusive(index, dbdisk.DatabaseReaderLock)
 }
 
 func (s *snapshot) close() {
