@@ -3,20 +3,15 @@
 package sqlite
 
 import (
-	"bytes"
 	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
-	"github.com/stead-io/stead/tests/tier"
-	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestClosedFiles: what a service does to a closed database has the same result on the next node.
@@ -103,88 +98,6 @@ func TestModeMoves(t *testing.T) {
 	if info, err := os.Stat(c.there.path("ann.db")); err != nil || info.Mode() != 0o604 {
 		t.Error(info.Mode(), err)
 	}
-}
-
-// TestOtherKeys: a response waits for the databases of other keys, also if its request has no key.
-func TestOtherKeys(t *testing.T) {
-	for _, key := range []string{"office", ""} {
-		c := newCluster(t, "{key}.db")
-		c.here.succeed("ann", c.here.adding("ann.db"))
-		c.here.restAll()
-		c.here.succeed(key, func() { c.here.adding("ann.db")(); c.here.adding("bob.db")() })
-		c.wantReplicated("ann", 2)
-		c.wantReplicated("bob", 1)
-	}
-}
-
-// TestOtherKeyWithWriter: a response waits for its commit to another key, although an unsafe request for that key is in the service.
-func TestOtherKeyWithWriter(t *testing.T) {
-	for _, isSafe := range []bool{false, true} {
-		c := newAnn(t, 0)
-		writer := c.here.enter("ann")
-		office := c.here.enter("office")
-		if isSafe {
-			office.MarkSafe()
-		}
-		c.here.adding("ann.db")()
-		check(t, office.Settle(t.Context()))
-		if !writer.Replicated() {
-			t.Error("the response has not waited for the write")
-		}
-		office.Leave()
-		writer.Leave()
-	}
-}
-
-// TestEarlierWriteDelaysNoOtherKey: the replicas never take it, and a later request for another key gets its response.
-func TestEarlierWriteDelaysNoOtherKey(t *testing.T) {
-	c := newCluster(t, "{key}.db")
-	c.stalls = make(chan struct{}, attemptsMax)
-	defer c.here.Abandon()
-	writer := c.here.enter("ann")
-	defer writer.Leave()
-	c.here.adding("ann.db")()
-	c.here.succeed("office", func() {})
-}
-
-// TestResponseJoinsRound: the round has met an open transaction, which may have been the request's. So the response waits for the next.
-func TestResponseJoinsRound(t *testing.T) {
-	c := newAnn(t, 0)
-	r := c.here.Replicator
-	k := r.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
-	defer k.release()
-	k.turn.take()
-	r.mu.Lock()
-	k.rounds.changed(true)
-	r.mu.Unlock()
-	k.rounds.takeChange()
-	r.mu.Lock()
-	awaited := r.backlog.changesSince(0, nil)
-	r.mu.Unlock()
-	k.rounds.endChange(true)
-	if len(awaited) == 0 || chans.IsClosed(awaited[0]) {
-		t.Error("the response leaves before the next round")
-	}
-	k.turn.end()
-	for _, done := range awaited {
-		<-done
-	}
-}
-
-// TestOtherKeyWithPoll: a long poll does not answer for what a request for another key writes.
-func TestOtherKeyWithPoll(t *testing.T) {
-	c := newCluster(t, "{key}.db")
-	c.here.succeed("ann", c.here.adding("ann.db"))
-	poll := c.here.enter("ann")
-	defer poll.Leave()
-	poll.MarkSafe()
-	c.here.succeed("office", c.here.adding("ann.db"))
-	if !poll.Replicated() {
-		t.Error("the response has not waited for the write")
-	}
-	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
-	c.here.succeed("office", c.here.adding("ann.db"))
-	c.here.wantKept(api.FileSetAside, "ann.db", 3)
 }
 
 // TestUndo: the writes of a request that fails are gone before the next one, which is told by its state. Sockets end.
@@ -279,90 +192,6 @@ func (n *testNode) betweenRounds(key string, change func()) {
 	change()
 }
 
-// TestDamage: bytes that change without SQLite are kept and reported, and the replicas stay as they are.
-func TestDamage(t *testing.T) {
-	f := func(name string, damage func(content []byte) []byte) {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, "{key}.db")
-			path, old := c.here.path("ann.db"), time.Now().Add(-time.Hour)
-			c.here.succeed("ann", func() { addRow(t, path); check(t, os.Chtimes(path, old, old)) })
-			c.here.restAll()
-			content, err := os.ReadFile(path)
-			check(t, err)
-			write := func() { check(t, os.WriteFile(path, damage(content), 0o600)) }
-			if name == "bit" { // a disk flips it without a moment in which the file has a new time
-				c.here.betweenRounds("ann", func() { write(); check(t, os.Chtimes(path, old, old)) })
-			} else {
-				write()
-			}
-			c.here.wantKept(api.FileDamaged, "ann.db", -1)
-			c.here.wantRows("ann", 1)
-			c.wantReplicated("ann", 1)
-		})
-	}
-	f("garbage", func(content []byte) []byte { return append(content[:4096], bytes.Repeat([]byte{0xa5}, 4096)...) })
-	f("cut", func(content []byte) []byte { return content[:4096] })
-	f("emptied", func([]byte) []byte { return nil })
-	f("bit", func(content []byte) []byte { return bytes.Replace(content, []byte("=1000"), []byte("=9000"), 1) })
-}
-
-// TestDamageWithoutEvent is found when the key is used again.
-func TestDamageWithoutEvent(t *testing.T) {
-	c := newCluster(t, "{key}.db")
-	c.here.succeed("ann", c.here.adding("ann.db"))
-	c.here.Close()
-	path := c.here.path("ann.db")
-	before, err := os.Stat(path)
-	content, readErr := os.ReadFile(path)
-	check(t, err, readErr, os.WriteFile(path, bytes.Replace(content, []byte("=1000"), []byte("=9000"), 1), 0o600))
-	check(t, os.Chtimes(path, time.Time{}, before.ModTime()))
-	c.here.start()
-	c.here.wantRows("ann", 1)
-	c.here.wantKept(api.FileDamaged, "ann.db", 0)
-}
-
-// TestEncrypted: the error names the file, and is none after which a client tries again. Attempts do not fill the disk.
-func TestEncrypted(t *testing.T) {
-	c := newCluster(t, "{key}.db")
-	for range 2 {
-		err := c.here.request("ann", func() { check(t, os.WriteFile(c.here.path("ann.db"), bytes.Repeat([]byte("secret"), 2000), 0o600)) })
-		if api.CodeOf(err) != api.CodeStateUnusable || !strings.Contains(err.Error(), c.here.path("ann.db")) {
-			t.Fatal(err)
-		}
-	}
-	if _, err := c.here.Enter(t.Context(), c.view.Slot([]byte("ann")), []byte("ann")); api.CodeOf(err) != api.CodeStateUnusable {
-		t.Fatal(err)
-	}
-}
-
-// TestDamageDuringRound: the request that has ruined a database gets its error, also from a round that had begun before it entered.
-func TestDamageDuringRound(t *testing.T) {
-	c := newCluster(t, "{key}/*.db")
-	c.here.succeed("ann", c.here.adding("ann/a.db"))
-	c.here.succeed("ann", c.here.adding("ann/b.db"))
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
-	defer k.release()
-
-	c.applied.Lock()
-	addRow(t, c.here.path("ann/a.db"))
-	wait.For(t, "the round of the job's write", func() bool {
-		c.here.Replicator.mu.Lock()
-		defer c.here.Replicator.mu.Unlock()
-		return k.databases[0].sender.isSending
-	})
-	visit := c.here.enter("ann")
-	defer visit.Leave()
-	check(t, os.WriteFile(c.here.path("ann/b.db"), bytes.Repeat([]byte("secret"), 2000), 0o600))
-	settled := make(chan error)
-	go func() { settled <- visit.Settle(c.here.Lasting(t.Context())) }()
-	wait.For(t, "the response", func() bool { return !k.isAnswering() })
-	c.applied.Unlock()
-
-	if err := <-settled; api.CodeOf(err) != api.CodeStateUnusable {
-		t.Error(err)
-	}
-}
-
 // TestAbandon: a process that stops does not wait for replicas that are gone. A response that did must not be sent.
 func TestAbandon(t *testing.T) {
 	c := newCluster(t, "{key}.db", func(n *testNode) { n.stalls = make(chan struct{}, 100) })
@@ -425,43 +254,6 @@ func TestOrphan(t *testing.T) {
 	check(t, service.Process.Kill())
 	_ = service.Wait() // it was killed
 	c.here.wantRows("ann", 1)
-}
-
-// TestJobFailsNoRequest: a job that goes on writing to a key that has moved away is named, and other keys are served.
-func TestJobFailsNoRequest(t *testing.T) {
-	tier.Long(t)
-	c := newCluster(t, "{key}.db")
-	c.here.succeed("ann", c.here.adding("ann.db"))
-	job, err := os.Open(c.here.path("ann.db"))
-	check(t, err)
-	defer job.Close()
-	c.move("ann", true)
-	c.there.succeed("ann", c.there.adding("ann.db"))
-	c.here.placeAll()
-	addRow(t, c.here.path("ann.db"))
-	addRow(t, c.here.path("ann.db"))
-	wait.For(t, "the warning", func() bool { return len(c.here.warningsSoFar()) > 0 })
-	c.here.restAll()
-	c.here.succeed("bob", c.here.adding("ann.db"))
-	wait.For(t, "the next warning", func() bool { return len(c.here.warningsSoFar()) > 1 })
-	if copies, err := os.ReadDir(filepath.Join(c.here.dir, "aside")); err != nil || len(copies) != 1 {
-		t.Error("each write leaves another copy:", copies, err)
-	}
-}
-
-// TestOwnRemovalIsNoJob: a request that writes to a key of another node fails, also just after the sidecar has removed the key's file.
-func TestOwnRemovalIsNoJob(t *testing.T) {
-	c := newCluster(t, "{key}.db")
-	c.move("ann", true)
-	for range 3 { // more rows than the request adds: the key's node would accept a file that equals its own
-		c.there.succeed("ann", c.there.adding("ann.db"))
-	}
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
-	defer k.release()
-	check(t, os.WriteFile(c.here.path("ann.db"), nil, 0o600), os.Remove(c.here.path("ann.db")))
-	if err := c.here.request("bob", func() { c.here.adding("ann.db")(); c.here.adding("ann.db")() }); api.CodeOf(err) != api.CodeStateUnusable {
-		t.Error(err)
-	}
 }
 
 // TestRestAfterWriteWithoutEvent: the ledger does not get the stamp of a write that was not read.

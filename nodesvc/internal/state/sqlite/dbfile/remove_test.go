@@ -100,3 +100,18 @@ func TestTidy(t *testing.T) {
 	c.want("SELECT a FROM t", "[[1]]")
 	replica.check(t, c)
 }
+
+// TestRemoveWithLog: a database stays while a connection has its log open, and goes with the files that a crash has left.
+func TestRemoveWithLog(t *testing.T) {
+	path, c := newLogged(t)
+	if err := dbdisk.Remove(path, 0); !errors.Is(err, dbdisk.ErrBusy) {
+		t.Fatal(err)
+	}
+	c.want("SELECT a FROM t", "[[1]]")
+	if err := errors.Join(c.service.kill(), dbdisk.Remove(path, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if all, _ := os.ReadDir(filepath.Dir(path)); len(all) != 0 {
+		t.Fatalf("%v are there", all)
+	}
+}

@@ -1,0 +1,133 @@
+//go:build linux
+
+package sqlite
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/tests/tier"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+// TestOtherKeys: a response waits for the databases of other keys, also if its request has no key.
+func TestOtherKeys(t *testing.T) {
+	for _, key := range []string{"office", ""} {
+		c := newCluster(t, "{key}.db")
+		c.here.succeed("ann", c.here.adding("ann.db"))
+		c.here.restAll()
+		c.here.succeed(key, func() { c.here.adding("ann.db")(); c.here.adding("bob.db")() })
+		c.wantReplicated("ann", 2)
+		c.wantReplicated("bob", 1)
+	}
+}
+
+// TestOtherKeyWithWriter: a response waits for its commit to another key, although an unsafe request for that key is in the service.
+func TestOtherKeyWithWriter(t *testing.T) {
+	for _, isSafe := range []bool{false, true} {
+		c := newAnn(t, 0)
+		writer := c.here.enter("ann")
+		office := c.here.enter("office")
+		if isSafe {
+			office.MarkSafe()
+		}
+		c.here.adding("ann.db")()
+		check(t, office.Settle(t.Context()))
+		if !writer.Replicated() {
+			t.Error("the response has not waited for the write")
+		}
+		office.Leave()
+		writer.Leave()
+	}
+}
+
+// TestEarlierWriteDelaysNoOtherKey: the replicas never take it, and a later request for another key gets its response.
+func TestEarlierWriteDelaysNoOtherKey(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.stalls = make(chan struct{}, attemptsMax)
+	defer c.here.Abandon()
+	writer := c.here.enter("ann")
+	defer writer.Leave()
+	c.here.adding("ann.db")()
+	c.here.succeed("office", func() {})
+}
+
+// TestResponseJoinsRound: the round has met an open transaction, which may have been the request's. So the response waits for the next.
+func TestResponseJoinsRound(t *testing.T) {
+	c := newAnn(t, 0)
+	r := c.here.Replicator
+	k := r.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	defer k.release()
+	k.turn.take()
+	r.mu.Lock()
+	k.rounds.changed(true)
+	r.mu.Unlock()
+	k.rounds.takeChange()
+	r.mu.Lock()
+	awaited := r.backlog.changesSince(0, nil)
+	r.mu.Unlock()
+	k.rounds.endChange(true)
+	if len(awaited) == 0 || chans.IsClosed(awaited[0]) {
+		t.Error("the response leaves before the next round")
+	}
+	k.turn.end()
+	for _, done := range awaited {
+		<-done
+	}
+}
+
+// TestOtherKeyWithPoll: a long poll does not answer for what a request for another key writes.
+func TestOtherKeyWithPoll(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	poll := c.here.enter("ann")
+	defer poll.Leave()
+	poll.MarkSafe()
+	c.here.succeed("office", c.here.adding("ann.db"))
+	if !poll.Replicated() {
+		t.Error("the response has not waited for the write")
+	}
+	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
+	c.here.succeed("office", c.here.adding("ann.db"))
+	c.here.wantKept(api.FileSetAside, "ann.db", 3)
+}
+
+// TestJobFailsNoRequest: a job that goes on writing to a key that has moved away is named, and other keys are served.
+func TestJobFailsNoRequest(t *testing.T) {
+	tier.Long(t)
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	job, err := os.Open(c.here.path("ann.db"))
+	check(t, err)
+	defer job.Close()
+	c.move("ann", true)
+	c.there.succeed("ann", c.there.adding("ann.db"))
+	c.here.placeAll()
+	addRow(t, c.here.path("ann.db"))
+	addRow(t, c.here.path("ann.db"))
+	wait.For(t, "the warning", func() bool { return len(c.here.warningsSoFar()) > 0 })
+	c.here.restAll()
+	c.here.succeed("bob", c.here.adding("ann.db"))
+	wait.For(t, "the next warning", func() bool { return len(c.here.warningsSoFar()) > 1 })
+	if copies, err := os.ReadDir(filepath.Join(c.here.dir, "aside")); err != nil || len(copies) != 1 {
+		t.Error("each write leaves another copy:", copies, err)
+	}
+}
+
+// TestOwnRemovalIsNoJob: a request that writes to a key of another node fails, also just after the sidecar has removed the key's file.
+func TestOwnRemovalIsNoJob(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.move("ann", true)
+	for range 3 { // more rows than the request adds: the key's node would accept a file that equals its own
+		c.there.succeed("ann", c.there.adding("ann.db"))
+	}
+	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	defer k.release()
+	check(t, os.WriteFile(c.here.path("ann.db"), nil, 0o600), os.Remove(c.here.path("ann.db")))
+	if err := c.here.request("bob", func() { c.here.adding("ann.db")(); c.here.adding("ann.db")() }); api.CodeOf(err) != api.CodeStateUnusable {
+		t.Error(err)
+	}
+}
