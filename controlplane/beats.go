@@ -8,7 +8,7 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/traffic"
 	"github.com/stead-io/stead/controlplane/internal/upgrade"
 	"github.com/stead-io/stead/internal/control/cuts"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 )
 
@@ -39,7 +39,7 @@ func (b *beats) wakeLeader() {
 
 // Beat records a node's beat.
 func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
-	node := b.local.State().Node(id)
+	node := b.local.State().Nodes.Get(id)
 	if node == nil {
 		return api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", api.Truncate(string(id))).WithNext("register it: POST /v1/nodes")
 	}
@@ -111,7 +111,7 @@ func (b *beats) findLost(links *api.Links) (lost []api.NodeID) {
 	}
 	state := b.local.State()
 	for _, id := range links.Lost {
-		node := state.Node(id)
+		node := state.Nodes.Get(id)
 		if node != nil && node.Status != api.NodeDown && !node.Static() && state.Settings.State == api.StateManaged {
 			lost = append(lost, id)
 		}
@@ -138,7 +138,7 @@ func (b *beats) LastHeard(id api.NodeID, now time.Time) (ago time.Duration, load
 }
 
 // Unhealthy is why a node cannot serve, as its recent beats say; "" if they don't. Only the leader knows.
-func (b *beats) Unhealthy(node *fsm.Node, now time.Time) (reason string) {
+func (b *beats) Unhealthy(node *ringstate.Node, now time.Time) (reason string) {
 	b.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
 		reason = nodes.Unhealthy(node.Registration.ID, time.Duration(node.Registration.TTL), now)
 	})
@@ -146,7 +146,7 @@ func (b *beats) Unhealthy(node *fsm.Node, now time.Time) (reason string) {
 }
 
 // FailedCheck is how a static node's last health check has failed; "" if it has not. Only the leader knows.
-func (b *beats) FailedCheck(node *fsm.Node) (failure string) {
+func (b *beats) FailedCheck(node *ringstate.Node) (failure string) {
 	b.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
 		last, _ := nodes.LastProbe(node.Registration.ID, node.Session)
 		failure = last.Failure
@@ -252,8 +252,8 @@ func (b *beats) ProxyBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *ap
 func (b *beats) findRefusing(troubles []api.NodeErrors) (refusing []api.NodeID) {
 	state := b.local.State()
 	for _, trouble := range troubles {
-		node := state.Node(trouble.Node)
-		if trouble.Refused && node != nil && node.Status != api.NodeDown && state.CanLend(node) {
+		node := state.Nodes.Get(trouble.Node)
+		if trouble.Refused && node != nil && node.Status != api.NodeDown && state.Ring().CanLend(node) {
 			refusing = append(refusing, trouble.Node)
 		}
 	}

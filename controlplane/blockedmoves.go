@@ -7,6 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -52,11 +54,13 @@ func (d *detours) passOver(id api.NodeID) {
 
 // notePlan notes the nodes that are down during the plan of a drain: they get none of the drained node's places.
 func (d *detours) notePlan(state *fsm.State, changes []api.ChangeID) {
-	isDrain := func(change *fsm.Change) bool { return change.Kind == "drain" && slices.Contains(changes, change.ID) }
-	if !state.HandsOver() || !slices.ContainsFunc(state.Pending(), isDrain) {
+	isDrain := func(change *history.Change) bool {
+		return change.Kind == "drain" && slices.Contains(changes, change.ID)
+	}
+	if !state.HandsOver() || !slices.ContainsFunc(state.History().Pending(), isDrain) {
 		return
 	}
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if node.Status == api.NodeDown {
 			d.passOver(node.Registration.ID)
 		}
@@ -67,7 +71,7 @@ func (d *detours) notePlan(state *fsm.State, changes []api.ChangeID) {
 func (l *leader) giveBack(ctx context.Context, now time.Time) {
 	state, back := l.local.State(), false
 	for id := range l.detours.around {
-		node := state.Node(id)
+		node := state.Nodes.Get(id)
 		switch {
 		case node == nil || node.Out || node.Draining:
 			delete(l.detours.around, id)
@@ -77,6 +81,6 @@ func (l *leader) giveBack(ctx context.Context, now time.Time) {
 		}
 	}
 	if back {
-		l.proposer.proposeTask(ctx, fsm.Rebalance{})
+		l.proposer.proposeTask(ctx, ringstate.Rebalance{})
 	}
 }

@@ -233,7 +233,7 @@ func TestClusterContinuesWithoutItsLeader(t *testing.T) {
 	}
 	wait.For(t, "slots on all nodes", func() bool {
 		leader := c.leader()
-		return leader != nil && len(leader.local.State().SlotsHeld()) == 3
+		return leader != nil && len(leader.local.State().Slots.Held()) == 3
 	})
 	before := c.leading().local.State()
 	for i, member := range c.members {
@@ -254,7 +254,7 @@ func TestRestartAtOtherAddresses(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.send("POST", "/v1/nodes", registration("n1", 1), nil)
-	wait.For(t, "slots", func() bool { l := c.leader(); return l != nil && len(l.local.State().SlotsHeld()) == 1 })
+	wait.For(t, "slots", func() bool { l := c.leader(); return l != nil && len(l.local.State().Slots.Held()) == 1 })
 	before := c.leading().local.State()
 	for i := range c.members {
 		c.stop(i)
@@ -264,7 +264,7 @@ func TestRestartAtOtherAddresses(t *testing.T) {
 	}
 	wait.For(t, "a leader on new ports", func() bool { return c.leader() != nil })
 	after := c.leading().local.State()
-	if after.Cluster != before.Cluster || after.Version() != before.Version() || after.NewestChange() != before.NewestChange() {
+	if after.Cluster != before.Cluster || after.Version() != before.Version() || after.History().NewestChange() != before.History().NewestChange() {
 		t.Fatalf("after the restart it is %s %s, before it was %s %s", after.Cluster, after.Version(), before.Cluster, before.Version())
 	}
 }

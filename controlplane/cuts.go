@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/cuts"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 )
 
@@ -33,7 +34,7 @@ func (l *leader) markCutOff(ctx context.Context) {
 	if len(due.CutOff)+len(due.Reconnected) == 0 {
 		return
 	}
-	isCommitted := l.proposer.proposeTask(ctx, fsm.MarkCutOff{CutOff: due.CutOff, Reconnected: due.Reconnected})
+	isCommitted := l.proposer.proposeTask(ctx, ringstate.MarkCutOff{CutOff: due.CutOff, Reconnected: due.Reconnected})
 	if isCommitted {
 		logCuts(l.logger, "node", due)
 	}
@@ -59,15 +60,15 @@ func (l *leader) markProxiesCutOff(ctx context.Context) {
 		}
 	})
 	logCuts(l.logger, "proxy", due)
-	l.proposer.proposeTask(ctx, fsm.RecordProxyCuts{CutOff: due.CutOff, Reconnected: due.Reconnected}) // the marks do not depend on it
+	l.proposer.proposeTask(ctx, ringstate.RecordProxyCuts{CutOff: due.CutOff, Reconnected: due.Reconnected}) // the marks do not depend on it
 }
 
 // watchedNodes describes the registered nodes for the watch.
 func watchedNodes(state *fsm.State) []cuts.Node {
-	registered := state.Nodes()
+	registered := state.Nodes.List()
 	nodes := make([]cuts.Node, len(registered))
 	isJoining := make(map[api.NodeID]bool)
-	for _, change := range state.Pending() {
+	for _, change := range state.History().Pending() {
 		if change.IsJoin() {
 			isJoining[change.Node] = true
 		}
@@ -82,7 +83,7 @@ func watchedNodes(state *fsm.State) []cuts.Node {
 }
 
 // beatGapMax returns cuts.Node.BeatGapMax. In mode none, a server may send its own beats, and as rarely as its ttl allows.
-func beatGapMax(state *fsm.State, node *fsm.Node) time.Duration {
+func beatGapMax(state *fsm.State, node *ringstate.Node) time.Duration {
 	switch check := node.Registration.Check; {
 	case check != nil:
 		return check.GapMax()
@@ -97,7 +98,7 @@ func beatGapMax(state *fsm.State, node *fsm.Node) time.Duration {
 
 // holdsUpJoins reports whether it is too early to give slots to a node that has registered. The operator vouches for a static node
 // without a health check. Nodes that hand slots over can take them back without a loss, so only a failed check holds those up.
-func (l *leaderState) holdsUpJoins(node *fsm.Node, handsOver bool) bool {
+func (l *leaderState) holdsUpJoins(node *ringstate.Node, handsOver bool) bool {
 	hasCheck := node.Registration.Check != nil
 	if node.Static() && !hasCheck {
 		return false
@@ -123,7 +124,7 @@ func (b *beats) useCuts(f func(*cuts.Watch)) {
 }
 
 // LinksTo says who cannot connect to a node, and whether it has just registered and is still being checked. Only the leader knows.
-func (b *beats) LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool) {
+func (b *beats) LinksTo(node *ringstate.Node) (brokenFrom api.Callers, isChecking bool) {
 	b.useCuts(func(watch *cuts.Watch) {
 		brokenFrom = watch.BrokenFrom(node.Registration.ID)
 		isChecking = watch.IsChecking(node.Registration.ID, node.Session, time.Now())
@@ -132,7 +133,7 @@ func (b *beats) LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool
 }
 
 // FlappingFrom says whose link to a node keeps failing. Only the leader knows.
-func (b *beats) FlappingFrom(node *fsm.Node) (callers api.Callers) {
+func (b *beats) FlappingFrom(node *ringstate.Node) (callers api.Callers) {
 	b.useCuts(func(watch *cuts.Watch) { callers = watch.FlappingFrom(node.Registration.ID) })
 	return callers
 }
@@ -150,7 +151,7 @@ func (b *beats) OrdersFor(id api.ProxyID) (check []api.NodeID, cutOff string, ke
 // DelaysDrops reports whether proposals have to wait because they drop followers without evidence. If their primary turns out to be cut
 // off, the slots fail over meanwhile, and the proposals are stale.
 func (b *beats) DelaysDrops(asked api.SlotProposals) (delays bool) {
-	for _, follower := range b.local.State().DroppedAsSilent(asked.Node, asked.Proposals) {
+	for _, follower := range b.local.State().Ring().DroppedAsSilent(asked.Node, asked.Proposals) {
 		mustWait := true // the leader's term may not have begun yet
 		b.useCuts(func(watch *cuts.Watch) {
 			mustWait = watch.DelaysDrop(cuts.Drop{Primary: asked.Node, Follower: follower, PeersHeard: asked.PeersHeard}, time.Now())

@@ -49,7 +49,7 @@ func TestMembersSendTheSameEvents(t *testing.T) {
 	}
 	wait.For(t, "slots on all nodes, known to all members", func() bool {
 		for _, member := range c.members {
-			if len(member.local.State().SlotsHeld()) != 3 || len(member.local.State().Pending()) > 0 {
+			if len(member.local.State().Slots.Held()) != 3 || len(member.local.State().History().Pending()) > 0 {
 				return false
 			}
 		}
@@ -133,7 +133,7 @@ func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
 
 // newestEvent returns the log index of the newest event.
 func newestEvent(member *Member) (newest uint64) {
-	for _, change := range member.local.State().Events(api.EventID{Generation: 1}) {
+	for _, change := range member.local.State().History().Events(api.EventID{Generation: 1}) {
 		newest = max(newest, change.Updated)
 	}
 	return newest
@@ -177,7 +177,7 @@ func TestDiffOfAChange(t *testing.T) {
 		if err := json.Unmarshal(content, &changed); err != nil || response.StatusCode/100 != 2 {
 			t.Fatalf("%s %s: %d %s", method, path, response.StatusCode, content)
 		}
-		wait.For(t, "the plan", func() bool { return len(l.local.State().Pending()) == 0 })
+		wait.For(t, "the plan", func() bool { return len(l.local.State().History().Pending()) == 0 })
 		return changed.Change
 	}
 	f := func(id api.ChangeID) {
@@ -187,7 +187,7 @@ func TestDiffOfAChange(t *testing.T) {
 		if err := json.Unmarshal(content, &diff); err != nil || response.StatusCode != 200 {
 			t.Fatalf("change %d: %d %s", id, response.StatusCode, content)
 		}
-		change, problem := l.local.State().Change(id)
+		change, problem := l.local.State().History().Change(id)
 		if problem != nil || diff.Moved != change.Progress.Done || diff.To != change.Last {
 			t.Errorf("change %d (%s) moved %d slots up to %s; its diff shows %d up to %s", id, change.Kind, change.Progress.Done, change.Last, diff.Moved, diff.To)
 		}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -84,7 +86,7 @@ func TestEvidence(t *testing.T) {
 func removeNode(s *scene) func() bool {
 	return func() bool {
 		s.send(http.MethodDelete, "/v1/nodes/n1", nil)
-		return s.member.local.State().Node("n1") == nil
+		return s.member.local.State().Nodes.Get("n1") == nil
 	}
 }
 
@@ -92,11 +94,11 @@ func removeNode(s *scene) func() bool {
 func dropFollower(s *scene) func() bool {
 	return func() bool {
 		state := s.member.local.State()
-		slots := state.SlotsSince(0, true)
+		slots := state.Ring().SlotsSince(0, true)
 		slot := slots[slices.IndexFunc(slots, func(slot api.SlotConfig) bool { return slot.Primary == "n1" && slot.Holds("n3") })]
-		primary := api.Replica{Node: "n1", Store: state.Node("n1").Registration.StoreID}
+		primary := api.Replica{Node: "n1", Store: state.Nodes.Get("n1").Registration.StoreID}
 		asked := api.SlotProposals{
-			Node: "n1", Session: state.Node("n1").Session, Generation: state.Generation, SlotBits: state.Settings.SlotBits,
+			Node: "n1", Session: state.Nodes.Get("n1").Session, Generation: state.Generation, SlotBits: state.Settings.SlotBits,
 			Proposals:  []api.SlotProposal{{Slot: slot.Slot, Base: slot.Epoch, Kind: "shrink", Primary: "n1", ISR: []api.Replica{primary}, Silent: true}},
 			PeersHeard: new(len(s.reporting()) - 2),
 		}
@@ -104,7 +106,7 @@ func dropFollower(s *scene) func() bool {
 			s.send(http.MethodPost, "/v1/slots/cas", asked)
 			s.run(api.NodeBeatInterval)
 		}
-		return s.member.local.State().SlotConfig(slot.Slot).Epoch > slot.Epoch
+		return s.member.local.State().Ring().SlotConfig(slot.Slot).Epoch > slot.Epoch
 	}
 }
 
@@ -114,36 +116,36 @@ func drainAfterRestore(s *scene) func() bool {
 	s.propose(restore)
 	return func() bool {
 		for _, id := range s.reporting() {
-			s.propose(fsm.Register{Registration: s.member.local.State().Node(id).Registration})
-			s.propose(fsm.Report{Node: id, Session: s.member.local.State().Node(id).Session})
+			s.propose(ringstate.Register{Registration: s.member.local.State().Nodes.Get(id).Registration})
+			s.propose(ringstate.Report{Node: id, Session: s.member.local.State().Nodes.Get(id).Session})
 		}
-		drain := s.propose(fsm.Drain{Node: "n1", On: true}).Change
+		drain := s.propose(ringstate.Drain{Node: "n1", On: true}).Change
 		s.run(conditionTime)
-		change, _ := s.member.local.State().Change(drain)
+		change, _ := s.member.local.State().History().Change(drain)
 		return change.Status != api.ChangePending
 	}
 }
 
 // endErasure: all nodes have confirmed the first round of their tasks before the condition begins.
 func endErasure(s *scene) func() bool {
-	id := s.propose(fsm.BeginErasure{Key: "k"}).Change
+	id := s.propose(tenants.BeginErasure{Key: "k"}).Change
 	confirm := func() {
 		for _, node := range s.reporting() {
-			report := api.ErasureReport{Store: s.member.local.State().Node(node).Registration.StoreID}
-			for _, task := range s.member.local.State().ErasureTasks(node) {
+			report := api.ErasureReport{Store: s.member.local.State().Nodes.Get(node).Registration.StoreID}
+			for _, task := range s.member.local.State().Tenants().ErasureTasks(node) {
 				report.Results = append(report.Results, api.ErasureResult{ErasureRound: task.ErasureRound})
 			}
-			s.propose(fsm.ReportErasures{Node: node, ErasureReport: report})
+			s.propose(tenants.ReportErasures{Node: node, ErasureReport: report})
 		}
 	}
-	s.propose(fsm.StartErasure{ID: id, Key: "k"})
+	s.propose(tenants.StartErasure{ID: id, Key: "k"})
 	confirm()
-	s.propose(fsm.StartErasure{ID: id, Key: "k", Position: api.LogPosition{Epoch: 1}}) // the key was deleted again
+	s.propose(tenants.StartErasure{ID: id, Key: "k", Position: api.LogPosition{Epoch: 1}}) // the key was deleted again
 	return func() bool {
 		for range 3 {
 			confirm()
 		}
-		erasure, _ := s.member.local.State().Erasure(id)
+		erasure, _ := s.member.local.State().Tenants().Erasure(id)
 		return erasure.Status == api.ErasureDone
 	}
 }
@@ -152,8 +154,8 @@ func endErasure(s *scene) func() bool {
 func expireNode(s *scene) func() bool {
 	node := managed("n4", 4)
 	node.TTL = api.Duration(api.TTLDefault)
-	s.propose(fsm.Register{Registration: node})
-	return func() bool { return s.member.local.State().Node("n4").Status == api.NodeDown }
+	s.propose(ringstate.Register{Registration: node})
+	return func() bool { return s.member.local.State().Nodes.Get("n4").Status == api.NodeDown }
 }
 
 func replaceNode(s *scene) func() bool {
@@ -161,7 +163,7 @@ func replaceNode(s *scene) func() bool {
 	for !isDown() {
 		s.run(api.NodeBeatInterval)
 	}
-	return func() bool { return s.member.local.State().Node("n4").Out }
+	return func() bool { return s.member.local.State().Nodes.Get("n4").Out }
 }
 
 // releaseAddress: p2 asks for a floating address whose holder has fallen silent.

@@ -39,7 +39,7 @@ func newScene(t *testing.T) *scene {
 	t.Cleanup(s.stop)
 	lone{t, s.member}.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
 	s.run(conditionTime)
-	if held := s.member.local.State().SlotsHeld(); len(held) != 3 {
+	if held := s.member.local.State().Slots.Held(); len(held) != 3 {
 		t.Fatalf("the nodes have the slots %v", held)
 	}
 	return s

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/internal/healthcheck"
 	"github.com/stead-io/stead/internal/control/cuts"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/internal/pace"
 )
@@ -19,7 +19,7 @@ import (
 type probes struct {
 	security transport.Security
 	cluster  func() api.ClusterID
-	report   func(*fsm.Node, liveness.Probe)
+	report   func(*ringstate.Node, liveness.Probe)
 	logger   *slog.Logger
 	running  map[api.NodeID]probe
 	all      sync.WaitGroup
@@ -31,12 +31,12 @@ type probe struct {
 	stop    context.CancelFunc
 }
 
-func newProbes(security transport.Security, cluster func() api.ClusterID, report func(*fsm.Node, liveness.Probe), logger *slog.Logger) *probes {
+func newProbes(security transport.Security, cluster func() api.ClusterID, report func(*ringstate.Node, liveness.Probe), logger *slog.Logger) *probes {
 	return &probes{security: security, cluster: cluster, report: report, logger: logger, running: make(map[api.NodeID]probe)}
 }
 
 // probed records the result of a health check.
-func (l *leader) probed(node *fsm.Node, result liveness.Probe) {
+func (l *leader) probed(node *ringstate.Node, result liveness.Probe) {
 	id, now := node.Registration.ID, time.Now()
 	l.cuts.use(func(watch *cuts.Watch) {
 		watch.RecordCheck(id, result.Unreachable, now)
@@ -51,7 +51,7 @@ func (l *leader) probed(node *fsm.Node, result liveness.Probe) {
 }
 
 // sync starts and stops probes, so that every node with a check has one and no other node has.
-func (p *probes) sync(ctx context.Context, nodes []*fsm.Node) {
+func (p *probes) sync(ctx context.Context, nodes []*ringstate.Node) {
 	wanted := make(map[api.NodeID]bool)
 	for _, node := range nodes {
 		if node.Registration.Check == nil {
@@ -86,7 +86,7 @@ func (p *probes) hurry(id api.NodeID) {
 }
 
 // probe checks one node every interval until ctx ends. After a failed check it does not hurry, because failures are counted.
-func (p *probes) probe(ctx context.Context, node *fsm.Node, hurry <-chan struct{}) {
+func (p *probes) probe(ctx context.Context, node *ringstate.Node, hurry <-chan struct{}) {
 	tick := time.NewTicker(time.Duration(node.Registration.Check.Interval))
 	defer tick.Stop()
 	for wasHealthy := true; ; {

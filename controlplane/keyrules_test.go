@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -17,7 +17,7 @@ func TestTrailingSlashInKeyRules(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, func(config *Config) { config.Settings.Keys = []string{"path:/t/{key}/"} })
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`) // it sends no beats
-	wait.For(t, "slots on the node", func() bool { return len(l.local.State().SlotsHeld()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.local.State().Slots.Held()) == 1 })
 	holds := func(keys ...string) {
 		t.Helper()
 		if got := l.local.State().Settings.Keys; !slices.Equal(got, keys) {
@@ -41,7 +41,7 @@ func TestTrailingSlashInKeyRules(t *testing.T) {
 	holds(below, "path:/u/{key}/{rest...}")
 
 	old := []string{"path:/t/{key}/"}
-	if _, err := l.proposer.Propose(t.Context(), bySystem, fsm.Settings{Keys: old, Force: true}); err != nil {
+	if _, err := l.proposer.Propose(t.Context(), bySystem, ringstate.Settings{Keys: old, Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	if response := set(`["path:/t/{key}/"]`); response.Change != 0 || !strings.Contains(response.Note, below) {
@@ -57,7 +57,7 @@ func TestPlusInKeyRules(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, func(config *Config) { config.Settings.Keys = []string{"query:new", "query:old+plus"} })
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`) // it sends no beats
-	wait.For(t, "slots on the node", func() bool { return len(l.local.State().SlotsHeld()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.local.State().Slots.Held()) == 1 })
 	f := func(patch, response, stored string) {
 		t.Helper()
 		if _, body := l.send("PATCH", "/v1/cluster", patch); !strings.Contains(string(body), response) {

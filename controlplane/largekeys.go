@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/liveness"
 )
 
@@ -43,7 +44,7 @@ func (l *leader) recordLargeKeys(ctx context.Context, now time.Time) {
 
 func (l *leader) namedLargeKeys(state *fsm.State, now time.Time) (keys []api.LargeKey) {
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
-		for _, node := range state.Nodes() {
+		for _, node := range state.Nodes.List() {
 			_, load, _ := nodes.LastBeat(node.Registration.ID, now)
 			if node.Status != api.NodeDown && load != nil && load.Programs != nil && load.Programs.Large != nil {
 				keys = append(keys, load.Programs.Large.Examples...)
@@ -76,6 +77,6 @@ func (h *largeKeyHistory) add(key api.LargeKey, now time.Time) {
 }
 
 // recordOfLargeKey names no file: all readers see the result, and it outlasts an erasure of the key.
-func recordOfLargeKey(key api.LargeKey) fsm.RecordKeyChange {
-	return fsm.RecordKeyChange{Cause: "key too large", Keys: key.Key, Result: "it " + key.State.Describe() + "; stead doctor says what helps"}
+func recordOfLargeKey(key api.LargeKey) history.RecordKeyChange {
+	return history.RecordKeyChange{Cause: "key too large", Keys: key.Key, Result: "it " + key.State.Describe() + "; stead doctor says what helps"}
 }

@@ -95,7 +95,7 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 	defer l.connects.Wait()
 
 	l.trackers = newTrackers(s.local.State().Generation, l.knownProxies(), time.Now())
-	l.trackers.hasInherited = len(s.local.State().Nodes()) > 0
+	l.trackers.hasInherited = len(s.local.State().Nodes.List()) > 0
 	l.traffic, l.slow.logger = newTrafficWindows(), s.logger
 	l.pauses = &pauseWatch{trackers: l.trackers, logger: s.logger, awake: time.Now()}
 	reconciling.Go(func() { l.pauses.watchSuspensions(ctx) })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/planner"
 	"github.com/stead-io/stead/internal/pace"
 )
@@ -111,7 +112,7 @@ func (l *leader) repeatTasks(ctx context.Context) {
 		}
 		l.checkSlow(now)
 		l.raiseLevel(ctx, now)
-		nodes := l.local.State().Nodes()
+		nodes := l.local.State().Nodes.List()
 		l.probes.sync(ctx, nodes)
 		if now.Sub(lastForget) > forgetInterval {
 			l.trackers.forget(l.local.State(), now)
@@ -134,7 +135,7 @@ func (l *leaderState) wakeUp() {
 // runLeaderTasks proposes what is due: first which nodes are up or down, then the plans that depend on it.
 func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	before := l.local.State()
-	if transitions := l.trackers.findTransitions(before, &l.cuts, now); len(transitions) > 0 && l.proposer.proposeTask(ctx, fsm.Status{Transitions: transitions}) {
+	if transitions := l.trackers.findTransitions(before, &l.cuts, now); len(transitions) > 0 && l.proposer.proposeTask(ctx, ringstate.Status{Transitions: transitions}) {
 		l.logTransitions(before, transitions)
 	}
 	l.markCutOff(ctx)
@@ -146,8 +147,8 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
 	due := planner.NextActions(state, l.config.planPolicy(), l.pendingSince, now)
-	due.Plan = planner.WithoutUncheckedJoins(state, due.Plan, func(node *fsm.Node) bool { return l.holdsUpJoins(node, state.HandsOver()) })
-	if state.MayReport() && leadingFor < reportTimeout {
+	due.Plan = planner.WithoutUncheckedJoins(state, due.Plan, func(node *ringstate.Node) bool { return l.holdsUpJoins(node, state.HandsOver()) })
+	if state.Nodes.MayReport() && leadingFor < reportTimeout {
 		return // it is not known yet which node holds which slot
 	}
 	if leadingFor < l.config.electionMax(replanAfterElection) && anyFailure(state, append(due.Plan, due.Hold...)) {
@@ -155,7 +156,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	}
 	if len(due.Hold) > 0 {
 		l.logger.Warn("too many nodes went down at once; their slots are not reassigned", "changes", formatChanges(due.Hold))
-		l.proposer.proposeTask(ctx, fsm.Hold{Changes: due.Hold, Reason: "too many nodes went down at once"})
+		l.proposer.proposeTask(ctx, ringstate.Hold{Changes: due.Hold, Reason: "too many nodes went down at once"})
 		return // the next plan is made from a state that includes this
 	}
 	if len(due.Plan) > 0 {
@@ -173,7 +174,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 func (l *leader) markNodesSteady(ctx context.Context, now time.Time) {
 	steady := l.steadiness.Due(l.local.State(), l.config.planPolicy(), now)
 	if len(steady) > 0 {
-		l.proposer.proposeTask(ctx, fsm.MarkSteady{Nodes: steady})
+		l.proposer.proposeTask(ctx, ringstate.MarkSteady{Nodes: steady})
 	}
 }
 
@@ -192,7 +193,7 @@ func (l *leader) markNodesOut(ctx context.Context, now time.Time) {
 // anyFailure reports whether one of the changes gives the slots of a failed node to others.
 func anyFailure(state *fsm.State, ids []api.ChangeID) bool {
 	for _, id := range ids {
-		if change, problem := state.Change(id); problem == nil && planner.IsEviction(state, change) {
+		if change, problem := state.History().Change(id); problem == nil && planner.IsEviction(state, change) {
 			return true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/upgrade"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/internal/nodeadvice"
 )
@@ -25,7 +26,7 @@ type buildWatch struct {
 }
 
 // recordNode takes the build from a node's beat, and refuses a node that is too old. That node registers again, and checkNode ends it.
-func (w *buildWatch) recordNode(node *fsm.Node, beat api.Beat) *api.Problem {
+func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat) *api.Problem {
 	registration := node.Registration
 	if nodeadvice.IsByHand(registration) || beat.Load == nil { // only a regular beat has the level
 		return nil
@@ -123,7 +124,7 @@ func (l *leader) isLevelDue(now time.Time) bool {
 	}
 	all := upgrade.Processes{Members: l.members.Members()}
 	l.trackers.use(func(_ *liveness.Tracker, proxies *liveness.Fleet) { all.Proxies = proxies.Roster(now) })
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if !nodeadvice.IsByHand(node.Registration) {
 			all.Nodes = append(all.Nodes, upgrade.Node{ID: node.Registration.ID, Session: node.Session, IsUp: node.Status == api.NodeUp})
 		}

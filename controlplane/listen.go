@@ -7,7 +7,6 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/internal/httpapi"
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/processmetrics"
 )
@@ -33,7 +32,7 @@ func dialQuietly(security transport.Security) transport.Security {
 type keptTokens struct{ member *Member }
 
 // AcceptsTokens is called only once the member serves.
-func (k keptTokens) AcceptsTokens() bool { return fsm.TokensOf(k.member.local.State()).IsUsed }
+func (k keptTokens) AcceptsTokens() bool { return k.member.local.State().Tenants().Tokens().IsUsed }
 
 // memberTransport connects to the API of other members. It accepts any member's certificate, because the names behind the
 // addresses in Join are not known yet.

@@ -43,12 +43,12 @@ func (l *leaderState) sumLoads(state *fsm.State, now time.Time) *balance.Loads {
 	w := &l.loads
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.sum != nil && now.Sub(w.summed) < loadsAgeMax && len(w.sum.Slots) == state.SlotCount() {
+	if w.sum != nil && now.Sub(w.summed) < loadsAgeMax && len(w.sum.Slots) == state.Slots.Count() {
 		return w.sum
 	}
-	w.sum, w.summed = w.window.Sum(state.SlotCount(), now), now
+	w.sum, w.summed = w.window.Sum(state.Slots.Count(), now), now
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
-		for _, node := range state.Nodes() {
+		for _, node := range state.Nodes.List() {
 			id := node.Registration.ID
 			if store := nodes.StoreOf(id, node.Session); store != nil && store.HasDisk() {
 				w.sum.Disks[id] = balance.Disk{IsKnown: true, Used: store.Used, Room: store.Room}

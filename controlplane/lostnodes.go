@@ -34,7 +34,7 @@ func (l *leader) connectToLostNodes(ctx context.Context, now time.Time) {
 
 func (l *leader) connectToNode(ctx context.Context, state *fsm.State, id api.NodeID) {
 	session, refused := api.SessionID(""), false
-	if node := state.Node(id); node != nil && !node.Static() {
+	if node := state.Nodes.Get(id); node != nil && !node.Static() {
 		session, refused = node.Session, refusesSoon(ctx, l.config.Security, id, node.Registration.Address)
 	}
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -37,27 +37,27 @@ func TestCrashedNodeIsDownAtOnce(t *testing.T) {
 	for id := range listeners {
 		beat(l, id)
 	}
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().SlotsHeld()) == len(listeners) })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == len(listeners) })
 	_ = listeners["crashed"].Close()
 	_ = listeners["firewalled"].Close()
 	wait.For(t, "the crashed node to be down", func() bool {
 		beat(l, "firewalled")
 		beat(l, "healthy", "crashed", "firewalled", "hung", "unknown", "")
-		return l.local.State().Node("crashed").Status == api.NodeDown
+		return l.local.State().Nodes.Get("crashed").Status == api.NodeDown
 	})
 	wait.For(t, "the firewalled node to be up", func() bool { // on a slow machine, its beats may have been late
 		beat(l, "firewalled")
-		return l.local.State().Node("firewalled").Status == api.NodeUp
+		return l.local.State().Nodes.Get("firewalled").Status == api.NodeUp
 	})
 	state := l.local.State()
-	if node := state.Node("hung"); node.Status == api.NodeDown {
+	if node := state.Nodes.Get("hung"); node.Status == api.NodeDown {
 		t.Error("the node that hangs is down before its ttl has passed")
 	}
-	if held := state.SlotsHeld()[state.Node("crashed").Index]; held > 0 {
+	if held := state.Slots.Held()[state.Nodes.Get("crashed").Index]; held > 0 {
 		t.Errorf("%d slots have not failed over", held)
 	}
-	changes, _ := state.Changes(0, 10)
-	if !slices.ContainsFunc(changes, func(change *fsm.Change) bool {
+	changes, _ := state.History().Changes(0, 10)
+	if !slices.ContainsFunc(changes, func(change *history.Change) bool {
 		return change.Node == "crashed" && strings.Contains(change.Detail, "its process has ended")
 	}) {
 		t.Error("history does not say why the node is down")

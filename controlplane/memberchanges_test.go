@@ -115,7 +115,7 @@ func TestLeaderIsReplaced(t *testing.T) {
 		members := c.listed()
 		return len(members) == 3 && members["c4"].Stage == api.StageVoter && len(fourth.local.State().RequestedMembers) == 0
 	})
-	if fourth.local.State().Node("n1") == nil {
+	if fourth.local.State().Nodes.Get("n1") == nil {
 		t.Fatal("the new member lacks a registration")
 	}
 	config := c.config(i)
@@ -253,7 +253,7 @@ func TestNewcomerGetsASnapshot(t *testing.T) {
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: "c4"})
 	wait.For(t, "the new member to vote", func() bool { return c.listed()["c4"].Stage == api.StageVoter })
 	wait.For(t, "its state", func() bool { return fourth.local.State().Index == c.members[0].local.State().Index })
-	if got := len(fourth.local.State().Nodes()); got != 60 {
+	if got := len(fourth.local.State().Nodes.List()); got != 60 {
 		t.Fatalf("the new member has %d nodes", got)
 	}
 	if found, err := os.ReadDir(filepath.Join(dir, "snapshots")); err != nil || len(found) == 0 {

@@ -18,7 +18,7 @@ func (b *beats) CheckNode(registration api.Registration) *api.Problem {
 	if problem := checkAddress(registration, b.nodeCIDRs); problem != nil {
 		return problem
 	}
-	if problem := b.local.State().CheckKind(registration); problem != nil {
+	if problem := b.local.State().Admission().CheckKind(registration); problem != nil {
 		return problem
 	}
 	if leader := b.local.leading.Load(); leader != nil {
@@ -54,7 +54,7 @@ func checkAddress(registration api.Registration, allowed []netip.Prefix) *api.Pr
 // a store is a copy of the node's data directory: it lacks what was acknowledged since it was made, and would replace the
 // original. A registration from the old address is accepted: it has the port, so the previous process has ended.
 func (b *beats) checkCopy(registration api.Registration, now time.Time) *api.Problem {
-	node := b.local.State().Node(registration.ID)
+	node := b.local.State().Nodes.Get(registration.ID)
 	if node == nil || node.Session == "" || node.Status == api.NodeDown || registration.StoreID == "" {
 		return nil
 	}

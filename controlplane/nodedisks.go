@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/internal/control/planner"
 )
@@ -14,7 +14,7 @@ import (
 const storesInterval = time.Second
 
 // StoreOf is what a node reported last about its data directory and its disks, nil if it reports nothing.
-func (b *beats) StoreOf(node *fsm.Node) (reported *api.StoreReport) {
+func (b *beats) StoreOf(node *ringstate.Node) (reported *api.StoreReport) {
 	if node.Damaged != "" && node.Status == api.NodeDown { // it may have told an earlier leader
 		return &api.StoreReport{Damaged: node.Damaged}
 	}
@@ -34,9 +34,9 @@ func (l *leader) relieveStores(ctx context.Context, now time.Time) {
 	}
 	l.storesSeen = now
 	disks := make(map[api.NodeID]planner.Disk)
-	var damaged []fsm.MarkOut
+	var damaged []ringstate.MarkOut
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
-		for _, node := range state.Nodes() {
+		for _, node := range state.Nodes.List() {
 			switch store := nodes.StoreOf(node.Registration.ID, node.Session); {
 			case store == nil:
 			case store.Damaged != "":
@@ -59,7 +59,7 @@ func (l *leader) relieveStores(ctx context.Context, now time.Time) {
 }
 
 // markDamaged returns the command for a node that has reported a damaged file. Such a node will not return with its state.
-func markDamaged(node *fsm.Node, file string) (out fsm.MarkOut, isDue bool) {
-	out = fsm.MarkOut{Node: node.Registration.ID, Session: node.Session, Damaged: file}
+func markDamaged(node *ringstate.Node, file string) (out ringstate.MarkOut, isDue bool) {
+	out = ringstate.MarkOut{Node: node.Registration.ID, Session: node.Session, Damaged: file}
 	return out, node.Status == api.NodeDown && node.Damaged == ""
 }

@@ -24,7 +24,7 @@ func newPlanned(t *testing.T, onDown api.OnDown) lone {
 	n1, n2 := registration("n1", 1), registration("n2", 2)
 	n1.OnDown, n2.OnDown = onDown, onDown
 	l.registerTogether(n1, n2)
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().SlotsHeld()) == 2 })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == 2 })
 	return l
 }
 
@@ -97,7 +97,7 @@ func TestBadPlansChangeNothing(t *testing.T) {
 	f(maintain, `{"for":"25h"}`, 400, api.CodeInvalid, "for")
 	f(maintain, `{"from":"1h"}`, 400, api.CodeInvalid, "from")
 	f("/v1/nodes/n9/maintenance", `{"for":"1m"}`, 404, api.CodeNodeUnknown, "")
-	if after := l.local.State(); after.Version() != before.Version() || after.NewestChange() != before.NewestChange() {
+	if after := l.local.State(); after.Version() != before.Version() || after.History().NewestChange() != before.History().NewestChange() {
 		t.Errorf("bad input changed the ring from %s to %s", before.Version(), after.Version())
 	}
 }
@@ -109,10 +109,10 @@ func TestPlanApplyRollback(t *testing.T) {
 	first := l.local.State()
 	body := `{"add":[{"id":"n9","address":"127.0.0.1:9","weight":2}],"drain":["n2"]%s}`
 	plan, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", fmt.Sprintf(body, ""))
-	if plan.Applied != nil || !plan.Changes || l.local.State().NewestChange() != first.NewestChange() {
+	if plan.Applied != nil || !plan.Changes || l.local.State().History().NewestChange() != first.History().NewestChange() {
 		t.Fatalf("a plan was applied: %+v", plan.Applied)
 	}
-	if plan.Moved != plan.Minimum || plan.Change != first.NewestChange() || plan.Modulo == nil {
+	if plan.Moved != plan.Minimum || plan.Change != first.History().NewestChange() || plan.Modulo == nil {
 		t.Errorf("got %d moved, minimum %d, change %d, modulo %v", plan.Moved, plan.Minimum, plan.Change, plan.Modulo)
 	}
 	applied, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", fmt.Sprintf(body, fmt.Sprintf(`,"apply":true,"expect":%q`, plan.Digest)),
@@ -120,9 +120,9 @@ func TestPlanApplyRollback(t *testing.T) {
 	if diff := l.diff(first.Version(), applied.Applied.Version); !reflect.DeepEqual(diff, plan.Diff) || !reflect.DeepEqual(diff, applied.Diff) {
 		t.Fatal("the plan and the diff differ")
 	}
-	back, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"dry_run":true}`, first.NewestChange()))
-	undone, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"expect":%q}`, first.NewestChange(), back.Digest))
-	if undone.Cause != fmt.Sprintf("rollback to change %d", first.NewestChange()) || undone.Note == "" {
+	back, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"dry_run":true}`, first.History().NewestChange()))
+	undone, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"expect":%q}`, first.History().NewestChange(), back.Digest))
+	if undone.Cause != fmt.Sprintf("rollback to change %d", first.History().NewestChange()) || undone.Note == "" {
 		t.Errorf("got %q, %q", undone.Cause, undone.Note)
 	}
 	if diff := l.diff(applied.Applied.Version, undone.Applied.Version); !reflect.DeepEqual(diff, back.Diff) {
@@ -142,9 +142,9 @@ func TestRepeatedPlanIsAppliedOnce(t *testing.T) {
 	l := newPlanned(t, api.OnDownWait)
 	body, key := `{"weights":{"n1":3},"apply":true}`, "Idempotency-Key: k1"
 	once, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", body, key)
-	newest := l.local.State().NewestChange()
+	newest := l.local.State().History().NewestChange()
 	again, response := post[api.RingPlan](l, 200, "/v1/ring/plan", body, key)
-	if response.Header.Get(api.HeaderReplayed) != "true" || l.local.State().NewestChange() != newest {
+	if response.Header.Get(api.HeaderReplayed) != "true" || l.local.State().History().NewestChange() != newest {
 		t.Errorf("it was not replayed: %v", response.Header)
 	}
 	if !reflect.DeepEqual(again.Applied, once.Applied) || !reflect.DeepEqual(again.Diff, once.Diff) || again.Cause != once.Cause || again.Change != once.Change {
@@ -166,7 +166,7 @@ func TestPlanWithoutEffectIsNotApplied(t *testing.T) {
 			t.Errorf("%s: got %+v", body, plan)
 		}
 	}
-	if l.local.State().NewestChange() != before.NewestChange() {
+	if l.local.State().History().NewestChange() != before.History().NewestChange() {
 		t.Error("a plan without effect made a change")
 	}
 }
@@ -178,9 +178,9 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	l.send("POST", "/v1/nodes", `{"id":"n3","address":"127.0.0.1:3","on_down":"reset","ttl":"500ms"}`)
 	wait.For(t, "slots on all nodes", func() bool {
 		_ = l.beats.Beat("n3", api.Beat{}, time.Now().Add(time.Hour)) // n3 must not be down before its maintenance begins
-		return len(l.local.State().SlotsHeld()) == 3
+		return len(l.local.State().Slots.Held()) == 3
 	})
-	held := func() int { return l.local.State().SlotsHeld()[l.local.State().Node("n3").Index] }
+	held := func() int { return l.local.State().Slots.Held()[l.local.State().Nodes.Get("n3").Index] }
 	before := held()
 	changed, _ := post[api.ChangeResponse](l, 200, "/v1/nodes/n3/maintenance", `{"for":"1h"}`)
 	if changed.Change == 0 {
@@ -194,13 +194,13 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	if problem := l.beats.Beat("n3", api.Beat{}, time.Now()); problem != nil {
 		t.Fatal(problem)
 	}
-	wait.For(t, "the node to be down", func() bool { return l.local.State().Node("n3").Status == api.NodeDown })
+	wait.For(t, "the node to be down", func() bool { return l.local.State().Nodes.Get("n3").Status == api.NodeDown })
 	wait.For(t, "the leader to plan for nodes that are down", func() bool {
 		leader := l.local.leading.Load()
 		return leader != nil && leader.trackers.leadingFor(time.Now()) > replanAfterElection
 	})
 	post[api.ChangeResponse](l, 200, "/v1/ring/rebalance", `{}`)
-	if held() != before || len(l.local.State().Pending()) == 0 {
+	if held() != before || len(l.local.State().History().Pending()) == 0 {
 		t.Fatalf("it has %d slots during its maintenance, and had %d before", held(), before)
 	}
 	post[api.ChangeResponse](l, 200, "/v1/nodes/n3/maintenance", `{"for":"0s"}`)

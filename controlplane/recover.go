@@ -92,7 +92,7 @@ func recoverAlone(config RecoverConfig, identity *peers.Identity, done *Recovere
 		return errors.Join(err, machine.broken)
 	}
 	before, after := machine.state.Load(), machine.recovered
-	done.Cluster, done.From, done.To, done.Waiting = after.Cluster, before.Version(), after.Version(), after.Recovering()
+	done.Cluster, done.From, done.To, done.Waiting = after.Cluster, before.Version(), after.Version(), after.Slots.Recovering()
 	note, err := json.MarshalIndent(done, "", "\t")
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func TestRecover(t *testing.T) {
 	}
 	wait.For(t, "all to have both nodes", func() bool {
 		for _, member := range c.members {
-			if len(member.local.State().SlotsHeld()) != 2 {
+			if len(member.local.State().Slots.Held()) != 2 {
 				return false
 			}
 		}
@@ -62,8 +62,8 @@ func TestRecover(t *testing.T) {
 	alone := c.start(0)
 	wait.For(t, "the recovered member to lead", alone.local.IsLeader)
 	state := alone.local.State()
-	change, problem := state.Change(before.NewestChange() + 1)
-	if problem != nil || change.Kind != "recover" || !change.Lossy || state.Generation != 2 || len(state.SlotsHeld()) != 2 {
+	change, problem := state.History().Change(before.History().NewestChange() + 1)
+	if problem != nil || change.Kind != "recover" || !change.Lossy || state.Generation != 2 || len(state.Slots.Held()) != 2 {
 		t.Fatalf("history says %+v, %v", change, problem)
 	}
 	if status := call(t, alone, "POST", "/v1/nodes", registration("n9", 9009), nil); status != 201 {

@@ -87,17 +87,17 @@ func (r *renewer) admit(ctx context.Context) transport.Admit {
 func isRenewable(owner transport.Identity, recent bool, state *fsm.State, members []api.Member) bool {
 	isMember := slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == owner.Name }) ||
 		slices.ContainsFunc(state.RequestedMembers, func(m fsm.RequestedMember) bool { return m.Name == owner.Name })
-	isNode := state.Node(api.NodeID(owner.Name)) != nil
+	isNode := state.Nodes.Get(api.NodeID(owner.Name)) != nil
 	switch owner.Role {
 	case transport.RoleMember:
 		return isMember
 	case transport.RoleNode:
 		return isNode
 	case transport.RoleProxy:
-		return isMember || isNode || recent && !fsm.WasRemoved(state, api.NodeID(owner.Name))
+		return isMember || isNode || recent && !state.Nodes.WasRemoved(api.NodeID(owner.Name))
 	case transport.RoleOperator:
 		machine, isRoot := strings.CutPrefix(owner.Name, "root@")
-		return isRoot && state.Node(api.NodeID(machine)) != nil
+		return isRoot && state.Nodes.Get(api.NodeID(machine)) != nil
 	}
 	return false
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestSetDirectOverHTTP sets the size from which on bodies go directly. A note says if no node can be reached by clients.
@@ -29,7 +30,7 @@ func TestSetDirectOverHTTP(t *testing.T) {
 	f(`{"direct":1000}`, http.StatusBadRequest, 8<<20, false)
 	f(`{"direct":0}`, http.StatusOK, 0, false)
 	registration := api.Registration{ID: "n1", Address: "127.0.0.1:1", PublicAddress: "n1.example:443", Lease: api.LeaseNone}
-	if _, err := l.proposer.Propose(t.Context(), fsm.By("test"), fsm.Register{Registration: registration}); err != nil {
+	if _, err := l.proposer.Propose(t.Context(), fsm.By("test"), ringstate.Register{Registration: registration}); err != nil {
 		t.Fatal(err)
 	}
 	f(`{"direct":65536,"no_key":"any"}`, http.StatusOK, 1<<16, false)

@@ -18,11 +18,13 @@ func TestReplicasChangeOverHTTP(t *testing.T) {
 		config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = api.StateManaged, 2, api.SlotBitsMin
 	})
 	l.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Pending()) == 0 && len(l.local.State().SlotsHeld()) == 3 })
+	wait.For(t, "slots on all nodes", func() bool {
+		return len(l.local.State().History().Pending()) == 0 && len(l.local.State().Slots.Held()) == 3
+	})
 	f := func(method, path, body, key string, replicas int) (changed api.ChangeResponse) {
 		t.Helper()
 		response, first := l.send(method, path, body, "Idempotency-Key: "+key)
-		if err := json.Unmarshal(first, &changed); err != nil || response.StatusCode != http.StatusOK || changed.Change != l.local.State().NewestChange() {
+		if err := json.Unmarshal(first, &changed); err != nil || response.StatusCode != http.StatusOK || changed.Change != l.local.State().History().NewestChange() {
 			t.Fatalf("%s %s: %d %s", method, path, response.StatusCode, first)
 		}
 		again, repeated := l.send(method, path, body, "Idempotency-Key: "+key)
@@ -36,7 +38,7 @@ func TestReplicasChangeOverHTTP(t *testing.T) {
 	}
 	raised := f("PATCH", "/v1/cluster", `{"replicas":3}`, "raise", 3)
 	f("POST", fmt.Sprintf("/v1/ring/changes/%d/cancel", raised.Change), "", "cancel", 2)
-	if change, problem := l.local.State().Change(raised.Change); problem != nil || change.Status != api.ChangeCancelled {
+	if change, problem := l.local.State().History().Change(raised.Change); problem != nil || change.Status != api.ChangeCancelled {
 		t.Errorf("the cancelled change is %+v, %v", change, problem)
 	}
 	response, body := l.send("PATCH", "/v1/cluster", `{"replicas":3,"min_in_sync":2}`)

@@ -25,7 +25,7 @@ type shortDisks struct {
 // ShortDisks returns the disks that may stop a key of a node before the node's own disk does, or nil.
 func (b *beats) ShortDisks(id api.NodeID, now time.Time) *api.ShortDisks {
 	leader, state := b.local.leading.Load(), b.local.State()
-	node := state.Node(id)
+	node := state.Nodes.Get(id)
 	if leader == nil || node == nil || !state.Settings.DiskMargin {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (b *beats) ShortDisks(id api.NodeID, now time.Time) *api.ShortDisks {
 }
 
 func listLeastRoom(state *fsm.State, nodes *liveness.Tracker) (disks []api.ShortDisk) {
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		id := node.Registration.ID
 		store := nodes.StoreOf(id, node.Session)
 		if node.Status != api.NodeDown && store != nil && store.HasDisk() && store.Size > 0 {

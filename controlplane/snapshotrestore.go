@@ -43,14 +43,14 @@ func ReadSnapshot(source io.Reader) (api.SnapshotInfo, error) {
 	}
 	facts := api.SnapshotInfo{
 		Cluster: state.Cluster, Version: state.Version(), Index: state.Index, Level: state.Level,
-		Time: state.Time(), Settings: state.Settings, Nodes: len(state.Nodes()), Slots: state.SlotCount(),
-		Recovering: state.Recovering(), Change: state.NewestChange(),
+		Time: state.Time(), Settings: state.Settings, Nodes: len(state.Nodes.List()), Slots: state.Slots.Count(),
+		Recovering: state.Slots.Recovering(), Change: state.History().NewestChange(),
 		Bytes: read.bytes, Digest: hex.EncodeToString(read.digest.Sum(nil)),
 	}
 	facts.Settings.HashKey = ""
-	facts.Changes = fsm.PastOf(state).ChangeCount()
-	for slot := range state.SlotCount() {
-		if config := state.Slot(ring.Slot(slot)); config.Primary == ring.NoNode && !config.Recovering() {
+	facts.Changes = state.Past().ChangeCount()
+	for slot := range state.Slots.Count() {
+		if config := state.Slots.At(ring.Slot(slot)); config.Primary == ring.NoNode && !config.Recovering() {
 			facts.Unassigned++
 		}
 	}

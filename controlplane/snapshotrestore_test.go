@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/internal/testkit/fakelog"
 	"github.com/stead-io/stead/tests/tier"
@@ -75,7 +76,7 @@ func TestRestore(t *testing.T) {
 		c.send("POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 9000+i), nil)
 	}
 	wait.For(t, "all to know the leader", func() bool { return knowLeader(c) })
-	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().SlotsHeld()) == 3 })
+	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().Slots.Held()) == 3 })
 	response, snapshot := roundTrip(t, c.members[1], "GET", "/v1/snapshot", nil)
 	if response.StatusCode != http.StatusOK || response.Header.Get(api.HeaderGeneration) != "1" || response.Header.Get(api.HeaderVersion) == "" {
 		t.Fatalf("%d %v", response.StatusCode, response.Header)
@@ -88,7 +89,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("digest is %s", facts.Digest)
 	}
 	c.sendTo(c.member(0), "DELETE", "/v1/nodes/n2?force=lossy", nil, nil)
-	wait.For(t, "the removal of n2", func() bool { return len(c.leading().local.State().SlotsHeld()) == 2 })
+	wait.For(t, "the removal of n2", func() bool { return len(c.leading().local.State().Slots.Held()) == 2 })
 	before := c.leading().local.State()
 	for i, member := range c.members { // one is the leader, the others forward the request
 		var changed api.ChangeResponse
@@ -96,18 +97,18 @@ func TestRestore(t *testing.T) {
 		if err := json.Unmarshal(body, &changed); err != nil || status != http.StatusOK {
 			t.Fatalf("member %d: %d %s", i, status, body)
 		}
-		if changed.Change <= before.NewestChange() || changed.Version.Number <= before.Number {
-			t.Errorf("%+v follows %s, change %d", changed, before.Version(), before.NewestChange())
+		if changed.Change <= before.History().NewestChange() || changed.Version.Number <= before.Number {
+			t.Errorf("%+v follows %s, change %d", changed, before.Version(), before.History().NewestChange())
 		}
 	}
 	for _, member := range c.members {
 		wait.For(t, "the restored state", func() bool {
 			state := member.local.State()
-			return state.Generation >= 4 && state.Node("n2") != nil && len(state.SlotsHeld()) == 3
+			return state.Generation >= 4 && state.Nodes.Get("n2") != nil && len(state.Slots.Held()) == 3
 		})
 	}
 	c.send("POST", "/v1/nodes", registration("n9", 9009), nil)
-	wait.For(t, "the next log entry", func() bool { return c.members[2].local.State().Node("n9") != nil })
+	wait.For(t, "the next log entry", func() bool { return c.members[2].local.State().Nodes.Get("n9") != nil })
 }
 
 // TestRestoreWithoutAMajority: a leader without a majority does not restore a snapshot. When the other members are back, all
@@ -143,9 +144,9 @@ func TestRestoreWithoutAMajority(t *testing.T) {
 	c.send("POST", "/v1/nodes", registration("n2", 9002), nil)
 	wait.For(t, "the same state on all members", func() bool {
 		first := c.members[0].local.State()
-		return first.Node("n2") != nil && !slices.ContainsFunc(c.members[:], func(member *Member) bool {
+		return first.Nodes.Get("n2") != nil && !slices.ContainsFunc(c.members[:], func(member *Member) bool {
 			state := member.local.State()
-			return state.Version() != first.Version() || state.NewestChange() != first.NewestChange()
+			return state.Version() != first.Version() || state.History().NewestChange() != first.History().NewestChange()
 		})
 	})
 }
@@ -156,7 +157,7 @@ func TestRestoreRefuses(t *testing.T) {
 	c := newCluster(t)
 	wait.For(t, "all to know the leader", func() bool { return knowLeader(c) })
 	c.send("POST", "/v1/nodes", registration("n1", 9001), nil)
-	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().SlotsHeld()) == 1 })
+	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().Slots.Held()) == 1 })
 	_, snapshot := roundTrip(t, c.leading(), "GET", "/v1/snapshot", nil)
 	foreign := func() []byte {
 		config := c.config(0)
@@ -221,7 +222,7 @@ func TestReportsOverTheAPI(t *testing.T) {
 	if err != nil || registered.Report {
 		t.Fatalf("%+v, %v", registered, err)
 	}
-	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().SlotsHeld()) == 1 })
+	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().Slots.Held()) == 1 })
 	view, err := control.Ring(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -256,7 +257,7 @@ func TestReportsOverTheAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.send("GET", "/v1/cluster", nil, &shown)
-	if state := c.leading().local.State(); shown.Recovering != 0 || state.InRecovery() || state.Table().Epochs[7] <= view.Table.Epochs[7] {
+	if state := c.leading().local.State(); shown.Recovering != 0 || state.Ring().InRecovery() || state.Ring().Table().Epochs[7] <= view.Table.Epochs[7] {
 		t.Errorf("after the report: %+v", shown)
 	}
 	if status := c.send("POST", "/v1/nodes/n1/report?session=x", nil, nil); status != http.StatusOK {
@@ -331,7 +332,7 @@ func TestCheckRestore(t *testing.T) {
 		founding.Cluster, founding.Level = cluster, level
 		log := fakelog.New(t, founding)
 		for i := range nodes {
-			log.Apply(fsm.Register{Registration: registration(fmt.Sprintf("n%d", i), 9000+i)})
+			log.Apply(ringstate.Register{Registration: registration(fmt.Sprintf("n%d", i), 9000+i)})
 		}
 		return log.State()
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/cuts"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // loggedMax is how many nodes or proxies whose status changes at the same time have a line each in the log. One more line names some of
@@ -43,11 +44,11 @@ func (s *statusLines) end() {
 }
 
 // logTransitions logs which nodes are down, or up again. state is from before the transitions.
-func (l *leader) logTransitions(state *fsm.State, transitions []fsm.Transition) {
+func (l *leader) logTransitions(state *fsm.State, transitions []ringstate.Transition) {
 	log := statusLines{logger: l.logger, what: "node"}
 	defer log.end()
 	for _, transition := range transitions {
-		node := state.Node(transition.Node)
+		node := state.Nodes.Get(transition.Node)
 		switch {
 		case node == nil:
 		case transition.Left:

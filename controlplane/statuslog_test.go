@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/testkit/fakelog"
 	"github.com/stead-io/stead/internal/testkit/logs"
 )
@@ -22,11 +22,11 @@ func statusLog(t *testing.T) (*leader, *logs.Recorder) {
 func TestFailedNodesAreLogged(t *testing.T) {
 	l, recorder := statusLog(t)
 	log := fakelog.New(t, fakelog.Founding())
-	var transitions []fsm.Transition
+	var transitions []ringstate.Transition
 	for i := range 3 * loggedMax {
 		id := api.NodeID(fmt.Sprint("n", i))
-		log.Apply(fsm.Register{Registration: api.Registration{ID: id, Address: fmt.Sprintf("127.0.0.1:%d", i+1)}.WithDefaults()})
-		transitions = append(transitions, fsm.Transition{Node: id, Session: log.State().Node(id).Session, Status: api.NodeDown, Reason: "no beat for 2s"})
+		log.Apply(ringstate.Register{Registration: api.Registration{ID: id, Address: fmt.Sprintf("127.0.0.1:%d", i+1)}.WithDefaults()})
+		transitions = append(transitions, ringstate.Transition{Node: id, Session: log.State().Nodes.Get(id).Session, Status: api.NodeDown, Reason: "no beat for 2s"})
 	}
 	l.logTransitions(log.State(), transitions[:1])
 	if lines := recorder.From(slog.LevelWarn); len(lines) != 1 || !strings.Contains(fmt.Sprint(lines[0]), "n0") {
@@ -36,13 +36,13 @@ func TestFailedNodesAreLogged(t *testing.T) {
 	if lines := recorder.From(slog.LevelWarn); len(lines) != 1+loggedMax+1 {
 		t.Errorf("%d lines: %v", len(lines), lines)
 	}
-	suspect := []fsm.Transition{{Node: "n0", Status: api.NodeSuspect}}
+	suspect := []ringstate.Transition{{Node: "n0", Status: api.NodeSuspect}}
 	if l.logTransitions(log.State(), suspect); len(recorder.From(slog.LevelInfo)) != loggedMax+2 {
 		t.Error("a suspect node is logged")
 	}
-	log.Apply(fsm.Status{Transitions: transitions[:1]})
-	l.logTransitions(log.State(), []fsm.Transition{{Node: "n0", Status: api.NodeUp}})
-	l.logTransitions(log.State(), []fsm.Transition{{Node: "n1", Status: api.NodeDown, Left: true}})
+	log.Apply(ringstate.Status{Transitions: transitions[:1]})
+	l.logTransitions(log.State(), []ringstate.Transition{{Node: "n0", Status: api.NodeUp}})
+	l.logTransitions(log.State(), []ringstate.Transition{{Node: "n1", Status: api.NodeDown, Left: true}})
 	if warnings, lines := recorder.From(slog.LevelWarn), recorder.From(slog.LevelInfo); len(warnings) != loggedMax+2 || len(lines) != len(warnings)+2 {
 		t.Errorf("a return and a stop: %d warnings in %d lines", len(warnings), len(lines))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/cuts"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 )
 
@@ -76,12 +77,12 @@ func (t *trackers) mayLackReports(needed time.Duration, now time.Time) bool {
 func (t *trackers) forget(state *fsm.State, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.nodes.Forget(func(id api.NodeID) bool { return state.Node(id) != nil })
+	t.nodes.Forget(func(id api.NodeID) bool { return state.Nodes.Get(id) != nil })
 	t.proxies.Forget(now)
 }
 
 // findTransitions returns the nodes whose recorded status differs from what beats and probes say.
-func (t *trackers) findTransitions(state *fsm.State, links *cutWatch, now time.Time) []fsm.Transition {
+func (t *trackers) findTransitions(state *fsm.State, links *cutWatch, now time.Time) []ringstate.Transition {
 	nodes := nodesOf(state)
 	links.use(func(watch *cuts.Watch) {
 		for i, node := range nodes {
@@ -95,19 +96,19 @@ func (t *trackers) findTransitions(state *fsm.State, links *cutWatch, now time.T
 		t.since, t.generation, t.hasInherited = now, state.Generation, true
 	}
 	refuses := func(id api.NodeID) bool {
-		probe, _ := t.nodes.LastProbe(id, state.Node(id).Session)
-		isUnhealthy := state.Lends() && t.nodes.Unhealthy(id, time.Duration(state.Node(id).Registration.TTL), now) != ""
+		probe, _ := t.nodes.LastProbe(id, state.Nodes.Get(id).Session)
+		isUnhealthy := state.Lends() && t.nodes.Unhealthy(id, time.Duration(state.Nodes.Get(id).Registration.TTL), now) != ""
 		return t.nodes.Refuses(id) || probe.Refused || isUnhealthy
 	}
 	for i, node := range nodes {
-		nodes[i].FailsOver = node.Status != api.NodeDown && refuses(node.ID) && state.FailsOver(state.Node(node.ID), refuses)
+		nodes[i].FailsOver = node.Status != api.NodeDown && refuses(node.ID) && state.Ring().FailsOver(state.Nodes.Get(node.ID), refuses)
 	}
-	var transitions []fsm.Transition
+	var transitions []ringstate.Transition
 	for _, found := range t.nodes.Transitions(nodes, now) {
-		if state.DisplacedBy(state.Node(found.ID)) != nil {
+		if state.Nodes.DisplacedBy(state.Nodes.Get(found.ID)) != nil {
 			continue
 		}
-		transitions = append(transitions, fsm.Transition{
+		transitions = append(transitions, ringstate.Transition{
 			Node: found.ID, Session: found.Session, Status: found.Status, Left: found.Left, Reason: found.Reason,
 			Ended: found.Ended, Silent: found.Silent,
 		})
@@ -117,7 +118,7 @@ func (t *trackers) findTransitions(state *fsm.State, links *cutWatch, now time.T
 
 // nodesOf returns the registered nodes, without FailsOver and Proxies.
 func nodesOf(state *fsm.State) []liveness.Node {
-	registered := state.Nodes()
+	registered := state.Nodes.List()
 	nodes := make([]liveness.Node, len(registered))
 	for i, node := range registered {
 		nodes[i] = liveness.Node{
@@ -137,7 +138,7 @@ func nodesOf(state *fsm.State) []liveness.Node {
 // recordProgress records how many slots the running changes have yet to move.
 func (t *trackers) recordProgress(state *fsm.State, now time.Time) {
 	left := make(map[api.ChangeID]int)
-	for _, change := range state.RunningChanges() {
+	for _, change := range state.History().RunningChanges() {
 		left[change.ID] = change.Progress.Total - change.Progress.Done
 	}
 	t.mu.Lock()

@@ -37,7 +37,7 @@ func (b *beats) useTraffic(f func(*traffic.Windows)) {
 
 // lifeOf returns the zero value for a node that is not registered.
 func (b *beats) lifeOf(id api.NodeID) traffic.Life {
-	node := b.local.State().Node(id)
+	node := b.local.State().Nodes.Get(id)
 	if node == nil {
 		return traffic.Life{}
 	}
@@ -79,7 +79,7 @@ func (t *trafficWindows) sum(state *fsm.State, window time.Duration, now time.Ti
 // placeTraffic adds the nodes of slots and keys, and the nodes without requests. It removes those that are no longer registered.
 func placeTraffic(sum *api.Traffic, state *fsm.State) {
 	primary := func(slot api.Slot) api.NodeID {
-		if node := state.NodeAt(state.Slot(slot).Primary); node != nil {
+		if node := state.Nodes.At(state.Slots.At(slot).Primary); node != nil {
 			return node.Registration.ID
 		}
 		return ""
@@ -95,7 +95,7 @@ func placeTraffic(sum *api.Traffic, state *fsm.State) {
 		reported[node.ID] = node
 	}
 	sum.Nodes = []api.NodeTraffic{}
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		shown := reported[node.Registration.ID]
 		shown.ID = node.Registration.ID
 		sum.Nodes = append(sum.Nodes, shown)

@@ -71,6 +71,7 @@ var importRules = []importRule{
 	{from: "", except: []string{"controlplane/internal/issuer"}, to: "github.com/mholt/", direct: true, reason: "only the leader's issuer speaks ACME, so that no handshake can cause an order"},
 	{from: "", except: []string{"cmd/stead/internal/image", "tests", "internal/testkit"}, to: "github.com/google/go-containerregistry", direct: true, reason: "only the command reads images, so that no node depends on a registry"},
 	{from: "controlplane/internal/dns", to: "internal/control/fsm", reason: "DNS responds from rosters and works without a leader; it does not need the replicated state"},
+	{from: "internal/control/fsm/archives", to: "internal/control/fsm/ringstate", reason: "the archives know nodes only by an interface, so that they cannot depend on where slots are"},
 	{from: "controlplane/internal/dns", to: "controlplane/internal/consensus", reason: "DNS responds from rosters and works without a leader; it does not need Raft"},
 	{from: "", except: []string{"dataplane/internal/admin", "dataplane/internal/inbound", "tests"}, to: "github.com/valyala/fasthttp", direct: true, reason: "fasthttp serves the proxy's two ports; other servers use net/http, which notices a client that disconnects"},
 	{from: "", except: []string{"nodesvc/internal/slotstore", "nodesvc/internal/replication/slotlog", "nodesvc/internal/scrub"}, to: "github.com/cockroachdb/", direct: true, reason: "Pebble stores the state of slots and the replication log; services choose their own storage"},
@@ -91,6 +92,8 @@ var importRules = []importRule{
 var purePackages = []string{
 	"api", "api/ring", "api/ownership", "internal/http/forwarded", "internal/shardkey", "internal/explain", "internal/http/wire",
 	"internal/control/fsm", "internal/control/planner", "internal/control/liveness", "controlplane/internal/membership", "controlplane/internal/traffic", "cmd/stead/internal/simulate",
+	"internal/control/fsm/clusterinfo", "internal/control/fsm/sharedlist", "internal/control/fsm/wanttable", "internal/control/fsm/history",
+	"internal/control/fsm/ringstate", "internal/control/fsm/archives", "internal/control/fsm/tenants",
 	"internal/control/balance", "internal/control/cuts", "internal/lifecheck", "internal/margin",
 	"cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/state/keydir/verdict",
 	"nodesvc/internal/hosting/network/reach", "nodesvc/internal/hosting/perkey/decide",

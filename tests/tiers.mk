@@ -29,6 +29,7 @@ export GORACE ?= clear_shadow_mmap_threshold=67108864
 # The tests of these packages have nothing for the race detector to find, or would take ten times as long with it.
 # The issuer's tests run Let's Encrypt's Pebble, which has a race of its own.
 UNRACED := ./nodesvc/internal/state/stops ./nodesvc/internal/simulation ./api/ownership ./api/ring ./internal/control/fsm ./internal/control/liveness \
+	$(addprefix ./internal/control/fsm/,archives clusterinfo history ringstate sharedlist tenants wanttable) \
 	./controlplane/internal/membership ./internal/control/planner ./internal/shardkey ./internal/http/wire ./internal/testkit/history ./controlplane/internal/issuer \
 	./tests ./tests/internal/report ./internal/keysettings
 

@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
 // TestKinds: the filter suggests the kinds of changes that members know.
 func TestKinds(t *testing.T) {
 	got := runScript(t, `import { changeKinds } from './ui/lib/past.js'; console.log(changeKinds.join(', '))`)
-	if problem := fsm.CheckFilter(api.ChangeFilter{Kinds: []string{"?"}}); !strings.HasSuffix(problem.Detail, ": "+got) {
+	if problem := history.CheckFilter(api.ChangeFilter{Kinds: []string{"?"}}); !strings.HasSuffix(problem.Detail, ": "+got) {
 		t.Errorf("the console has %s, but %s", got, problem.Detail)
 	}
 }

@@ -8,6 +8,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 const (
@@ -41,7 +44,7 @@ func newCluster() *cluster {
 	node := api.Registration{ID: "n1", Address: "127.0.0.1:1", Weight: 1, Service: "s", State: api.StateManaged, StoreID: id, Boot: 1, Nonce: "n"}.WithKind(api.KindPerKey)
 	node.Meta[api.MetaDeploy] = "true"
 	archive := api.ArchiveSettings{URL: "s3://b/p", ID: id[:16], KeyID: id[:16], Keep: api.Duration(time.Hour), Every: api.Duration(time.Second)}
-	state, problem := apply(fsm.New(), fsm.Bootstrap{Cluster: id, Settings: settings, Level: api.LivesLevel}, fsm.Register{Registration: node}, fsm.EnableArchive{Settings: archive})
+	state, problem := apply(fsm.New(), fsm.Bootstrap{Cluster: id, Settings: settings, Level: api.LivesLevel}, ringstate.Register{Registration: node}, archives.EnableArchive{Settings: archive})
 	if problem != nil {
 		panic(problem)
 	}
@@ -72,15 +75,15 @@ func (c *cluster) after(do string, number int) *cluster {
 
 func (c *cluster) run(do string, number int) (state *fsm.State) {
 	change := func(state *fsm.State, do api.ReleaseAction, number, share int) *fsm.State {
-		program, _ := fsm.ProgramsOf(state).Program(programName)
+		program, _ := state.Tenants().Programs().Program(programName)
 		asked := api.ReleaseChange{Program: programName, Release: number, Change: program.Release(number).Change, Do: do, Share: share}
-		state, _ = apply(state, fsm.ChangeRelease{ReleaseChange: asked})
+		state, _ = apply(state, tenants.ChangeRelease{ReleaseChange: asked})
 		return state
 	}
 	switch do {
 	case "deploy":
 		variable := api.VariableChange{Env: []string{fmt.Sprint("TOKEN=", c.program.Newest+1)}}
-		state, _ = apply(c.state, fsm.StageRelease{Program: programName, Share: number, Command: []string{"app"}, VariableChange: variable})
+		state, _ = apply(c.state, tenants.StageRelease{Program: programName, Share: number, Command: []string{"app"}, VariableChange: variable})
 		if state == nil || c.program.Newest == releasesMax {
 			return nil
 		}
@@ -89,14 +92,14 @@ func (c *cluster) run(do string, number int) (state *fsm.State) {
 		state = c.state
 		for tag := range number {
 			failure := api.ReleaseFailure{Program: programName, Release: c.program.Newest, Attempt: c.program.Release(c.program.Newest).Attempt, Tag: tag}
-			state, _ = apply(state, fsm.ReportRelease{Failure: &failure})
+			state, _ = apply(state, tenants.ReportRelease{Failure: &failure})
 		}
 		return state
 	case "withdraw", "undo", "failed undo":
 		work := api.JobRestore{Undo: do != "withdraw", Rollback: &api.Rollback{Program: programName, Release: number}}
-		if state, _ = apply(c.state, fsm.CreateJob{Restore: &work}); state != nil {
+		if state, _ = apply(c.state, tenants.CreateJob{Restore: &work}); state != nil {
 			status := map[bool]api.JobStatus{false: api.JobDone, true: api.JobFailed}[do == "failed undo"]
-			state, _ = apply(state, fsm.JobProgress{ID: state.Jobs()[len(state.Jobs())-1].ID, Stopped: true, Status: status})
+			state, _ = apply(state, tenants.JobProgress{ID: state.Tenants().Jobs()[len(state.Tenants().Jobs())-1].ID, Stopped: true, Status: status})
 		}
 		return state
 	}
@@ -104,7 +107,7 @@ func (c *cluster) run(do string, number int) (state *fsm.State) {
 }
 
 func (c *cluster) successor(state *fsm.State, do string, number int) *cluster {
-	next := &cluster{id: len(c.known), state: state, list: fsm.ProgramsOf(state), named: c.named, next: map[command]*cluster{}, known: c.known}
+	next := &cluster{id: len(c.known), state: state, list: state.Tenants().Programs(), named: c.named, next: map[command]*cluster{}, known: c.known}
 	next.program, _ = next.list.Program(programName)
 	if do == "revert" {
 		next.named[number] = c.program.Fallback(number).Number
@@ -118,7 +121,7 @@ func (c *cluster) successor(state *fsm.State, do string, number int) *cluster {
 	for i := range releases {
 		releases[i].Change = 0
 	}
-	identity, _ := json.Marshal([]any{releases, next.program.Newest, next.named, len(state.Jobs())})
+	identity, _ := json.Marshal([]any{releases, next.program.Newest, next.named, len(state.Tenants().Jobs())})
 	if c.known[string(identity)] == nil {
 		c.known[string(identity)] = next
 	}

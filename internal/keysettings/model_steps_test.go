@@ -291,7 +291,7 @@ func (w *world) plan(order keysettings.Order) (p plan, isPossible bool) {
 	for _, id := range release.Jobs {
 		order.Undone = append(order.Undone, id.RequestID())
 	}
-	if order.Request = api.JobID(len(w.cluster.state.Jobs()) + 1).RequestID(); order.IsForKey {
+	if order.Request = api.JobID(len(w.cluster.state.Tenants().Jobs()) + 1).RequestID(); order.IsForKey {
 		order.Request = "own:" + strconv.Itoa(w.now())
 	}
 	p = plan{order, w.decide(order, true), w.archive.number}

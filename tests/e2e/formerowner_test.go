@@ -382,7 +382,7 @@ func (c *releaseCluster) awaitArchivedHosts(a *lostArchive) {
 		if err != nil {
 			return false
 		}
-		archived := fsm.DomainsOf(state).Find(list.Domains[0].Host)
+		archived := state.Tenants().Domains().Find(list.Domains[0].Host)
 		return archived != nil && archived.Added.Equal(list.Domains[0].Added)
 	})
 }

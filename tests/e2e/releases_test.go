@@ -393,6 +393,6 @@ func awaitArchivedRelease(t *testing.T, a *lostArchive, number int) {
 		}
 		snapshot, _ := opened.Snapshot(t.Context(), reader.Catalog()) // the archiver may just have replaced it
 		state, err := fsm.DecodeState(bytes.NewReader(snapshot))
-		return err == nil && slices.ContainsFunc(fsm.ProgramsOf(state).Programs, func(p api.Program) bool { return p.Newest == number })
+		return err == nil && slices.ContainsFunc(state.Tenants().Programs().Programs, func(p api.Program) bool { return p.Newest == number })
 	})
 }

@@ -83,7 +83,7 @@ func (c *releaseCluster) snapshotWithOwners() (path string) {
 		defer body.Close()
 		content, _ = io.ReadAll(body) // a part does not decode
 		state, err := fsm.DecodeState(bytes.NewReader(content))
-		return err == nil && len(fsm.OwnerQuestionsOf(state).Unknown) == 0
+		return err == nil && len(state.Tenants().OwnerQuestions().Unknown) == 0
 	})
 	path = filepath.Join(c.t.TempDir(), "snapshot")
 	if err := os.WriteFile(path, content, 0o600); err != nil {

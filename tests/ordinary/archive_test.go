@@ -73,7 +73,7 @@ func (s *site) compareReleases(opened *archive.Archive, reader *archive.Reader) 
 	if err := errors.Join(snapshotErr, stateErr, liveErr); err != nil {
 		return err
 	}
-	if got, want := describeReleases(fsm.ProgramsOf(state)), describeReleases(live); got != want {
+	if got, want := describeReleases(state.Tenants().Programs()), describeReleases(live); got != want {
 		return fmt.Errorf("the archive has %s, and the cluster %s", got, want)
 	}
 	return nil

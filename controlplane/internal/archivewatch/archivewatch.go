@@ -15,6 +15,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 const (
@@ -63,7 +65,7 @@ type node struct {
 
 // follow needs w.mu. The state has an archive.
 func (w *Watch) follow(state *fsm.State, term uint64, now time.Time) {
-	a := state.Archive()
+	a := state.Archives.Current
 	if w.nodes == nil || w.term != term || w.archive != a.ID {
 		w.period = period{
 			term: term, archive: a.ID, began: now, nodes: make(map[api.NodeID]*node), uploads: uint64(now.UnixMicro()), archiver: a.Archiver,
@@ -76,7 +78,7 @@ func (w *Watch) follow(state *fsm.State, term uint64, now time.Time) {
 
 // Order returns the order for a node that is not the archiver, or nil if the cluster has no archive.
 func Order(state *fsm.State) *api.ArchiveOrder {
-	a := state.Archive()
+	a := state.Archives.Current
 	if a == nil {
 		return nil
 	}
@@ -85,7 +87,7 @@ func Order(state *fsm.State) *api.ArchiveOrder {
 
 // Exchange records a node's beat, and returns its order. term is that of the leader.
 func (w *Watch) Exchange(state *fsm.State, term uint64, id api.NodeID, beat api.Beat, now time.Time) *api.ArchiveOrder {
-	order, registered := Order(state), state.Node(id)
+	order, registered := Order(state), state.Nodes.Get(id)
 	if order == nil || registered == nil {
 		return order
 	}
@@ -97,24 +99,24 @@ func (w *Watch) Exchange(state *fsm.State, term uint64, id api.NodeID, beat api.
 	if w.choose(state, now); w.archiver == id {
 		// A node may end between an upload and its beat. Then its status changes, and so does SlotsIndex.
 		order.Archiver = &api.ArchiverOrder{
-			Uploads: w.uploads + state.SlotsIndex(), Revision: state.Archive().Revision, Erasures: state.ArchiveErasures(),
+			Uploads: w.uploads + state.Slots.Index(), Revision: state.Archives.Current.Revision, Erasures: state.Tenants().ArchiveErasures(),
 			Rotates: order.OldKeyID != "" && w.allHaveKey(state, now),
 		}
 	}
 	return order
 }
 
-func (p *period) record(state *fsm.State, registered *fsm.Node, beat api.Beat, now time.Time) {
+func (p *period) record(state *fsm.State, registered *ringstate.Node, beat api.Beat, now time.Time) {
 	id := registered.Registration.ID
 	known := p.nodes[id]
 	if known == nil {
-		maps.DeleteFunc(p.nodes, func(id api.NodeID, _ *node) bool { return state.Node(id) == nil })
+		maps.DeleteFunc(p.nodes, func(id api.NodeID, _ *node) bool { return state.Nodes.Get(id) == nil })
 		known = new(node)
 		p.nodes[id] = known
 	}
 	if was, is := known.report, beat.Archive; is != nil {
 		isSameProcess := was != nil && was.Requests.Since.Equal(is.Requests.Since)
-		if summary := state.Archive().Summary; isSameProcess && summary != nil && !summary.Since.IsZero() { // the first upload is no rate
+		if summary := state.Archives.Current.Summary; isSameProcess && summary != nil && !summary.Since.IsZero() { // the first upload is no rate
 			p.rate.add(was.Requests, is.Requests, now)
 		}
 		if !isSameProcess || was.Uploads != is.Uploads {
@@ -129,7 +131,7 @@ func (p *period) record(state *fsm.State, registered *fsm.Node, beat api.Beat, n
 
 // heard returns what a node that is not down has said lately, or nil.
 func (p *period) heard(state *fsm.State, id api.NodeID, now time.Time) *node {
-	known, registered := p.nodes[id], state.Node(id)
+	known, registered := p.nodes[id], state.Nodes.Get(id)
 	if known == nil || registered == nil || registered.Status == api.NodeDown || registered.Session != known.session {
 		return nil
 	}
@@ -142,7 +144,7 @@ func (p *period) heard(state *fsm.State, id api.NodeID, now time.Time) *node {
 // able returns the report of a node that could be the archiver, or nil.
 func (p *period) able(state *fsm.State, id api.NodeID, now time.Time) *api.ArchiveReport {
 	known := p.heard(state, id, now)
-	if known == nil || known.stopping || known.report == nil || known.report.KeyID != state.Archive().KeyID {
+	if known == nil || known.stopping || known.report == nil || known.report.KeyID != state.Archives.Current.KeyID {
 		return nil
 	}
 	return known.report
@@ -150,16 +152,16 @@ func (p *period) able(state *fsm.State, id api.NodeID, now time.Time) *api.Archi
 
 // allHaveKey reports whether all nodes that are not down write with the archive's key.
 func (p *period) allHaveKey(state *fsm.State, now time.Time) bool {
-	return !slices.ContainsFunc(state.Nodes(), func(n *fsm.Node) bool {
+	return !slices.ContainsFunc(state.Nodes.List(), func(n *ringstate.Node) bool {
 		known := p.heard(state, n.Registration.ID, now)
-		return n.Status != api.NodeDown && (known == nil || known.report != nil && known.report.KeyID != state.Archive().KeyID)
+		return n.Status != api.NodeDown && (known == nil || known.report != nil && known.report.KeyID != state.Archives.Current.KeyID)
 	})
 }
 
 // choose keeps the archiver unless it cannot do its work, or has failed for some time and another node may do better.
 func (p *period) choose(state *fsm.State, now time.Time) {
 	report := p.able(state, p.archiver, now)
-	switch registered := state.Node(p.archiver); {
+	switch registered := state.Nodes.Get(p.archiver); {
 	case p.nodes[p.archiver] == nil && registered != nil && registered.Status != api.NodeDown && now.Sub(p.began) < handoverWait:
 	case report == nil:
 		p.archiver, p.failing = p.successor(state, now), time.Time{}
@@ -180,7 +182,7 @@ func (p *period) choose(state *fsm.State, now time.Time) {
 func (p *period) successor(state *fsm.State, now time.Time) (best api.NodeID) {
 	for id, known := range p.nodes {
 		report := p.able(state, id, now)
-		if id == p.archiver || report == nil || report.Problem != "" || state.Node(id).Status != api.NodeUp {
+		if id == p.archiver || report == nil || report.Problem != "" || state.Nodes.Get(id).Status != api.NodeUp {
 			continue
 		}
 		if best == "" || cmp.Or(known.dismissed.Compare(p.nodes[best].dismissed), cmp.Compare(id, best)) < 0 {
@@ -192,7 +194,7 @@ func (p *period) successor(state *fsm.State, now time.Time) (best api.NodeID) {
 
 // IsArchiver reports whether a node has the order to be the archiver.
 func (w *Watch) IsArchiver(state *fsm.State, term uint64, id api.NodeID, now time.Time) bool {
-	if state.Archive() == nil {
+	if state.Archives.Current == nil {
 		return false
 	}
 	w.mu.Lock()
@@ -202,12 +204,12 @@ func (w *Watch) IsArchiver(state *fsm.State, term uint64, id api.NodeID, now tim
 }
 
 // NewDrills returns the commands for the drills that nodes have reported, and the state lacks.
-func (w *Watch) NewDrills(state *fsm.State) (commands []fsm.RecordDrill) {
+func (w *Watch) NewDrills(state *fsm.State) (commands []archives.RecordDrill) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, known := range w.nodes {
 		if HasNewDrill(state, id, known.report) {
-			commands = append(commands, fsm.RecordDrill{Archive: known.report.Archive, Node: id, Drill: *known.report.Drill})
+			commands = append(commands, archives.RecordDrill{Archive: known.report.Archive, Node: id, Drill: *known.report.Drill})
 		}
 	}
 	return commands
@@ -215,8 +217,8 @@ func (w *Watch) NewDrills(state *fsm.State) (commands []fsm.RecordDrill) {
 
 // HasNewDrill reports whether a node's report, which may be nil, has a drill that the state lacks.
 func HasNewDrill(state *fsm.State, id api.NodeID, report *api.ArchiveReport) bool {
-	a := state.Archive()
-	if a == nil || report == nil || report.Drill == nil || report.Archive != a.ID || state.Node(id) == nil {
+	a := state.Archives.Current
+	if a == nil || report == nil || report.Drill == nil || report.Archive != a.ID || state.Nodes.Get(id) == nil {
 		return false
 	}
 	return !report.Drill.Time.Equal(a.Drills[id].Time)

@@ -8,6 +8,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -30,14 +33,14 @@ func newLeader(t *testing.T) *leader {
 	}})
 	var joins []api.ChangeID
 	for i := 1; i <= 2; i++ {
-		joins = append(joins, l.apply(fsm.Register{Registration: api.Registration{
+		joins = append(joins, l.apply(ringstate.Register{Registration: api.Registration{
 			ID: api.NodeID(fmt.Sprint("n", i)), Address: fmt.Sprint("127.0.0.1:", i), State: api.StateManaged,
 			StoreID: api.StoreID(fmt.Sprintf("%032x", i)), Meta: map[string]string{api.MetaKind: string(api.KindKV)},
 		}.WithDefaults()}).Change)
 	}
 	want, _ := planner.Plan(l.state, joins)
-	l.apply(fsm.Want{PlanBase: l.state.PlanBase(), Want: fsm.PackWant(want), Changes: joins})
-	l.apply(fsm.EnableArchive{Settings: api.ArchiveSettings{
+	l.apply(ringstate.Want{PlanBase: l.state.Ring().PlanBase(), Want: wanttable.Pack(want), Changes: joins})
+	l.apply(archives.EnableArchive{Settings: api.ArchiveSettings{
 		ArchiveLocation: api.ArchiveLocation{URL: "s3://b/p"}, ID: archiveID, KeyID: keyID, Keep: api.Duration(time.Hour), Every: api.Duration(time.Second),
 	}})
 	return l
@@ -72,7 +75,7 @@ func TestArchiverStaysUntilItCannotWork(t *testing.T) {
 	if l.beat("n1", nil) != nil || l.beat("n1", &api.ArchiveReport{KeyID: "other"}) != nil || l.beat("n2", healthy()) == nil || l.beat("n1", healthy()) != nil {
 		t.Fatal("the archiver is not the first node with the key")
 	}
-	l.apply(fsm.BeginArchiveTerm{Archive: archiveID, Node: "n2"})
+	l.apply(archives.BeginArchiveTerm{Archive: archiveID, Node: "n2"})
 	if l.term++; l.beat("n1", healthy()) != nil || l.beat("n2", healthy()) == nil {
 		t.Fatal("a new leader has chosen another archiver")
 	}

@@ -28,8 +28,8 @@ func (v View) detail(text string) string {
 
 // Status returns how the archive is doing.
 func (w *Watch) Status(state *fsm.State, view View) api.ArchiveStatus {
-	status := api.ArchiveStatus{State: api.ArchiveOff, Former: state.FormerArchives(), Backup: state.LastBackup()}
-	a := state.Archive()
+	status := api.ArchiveStatus{State: api.ArchiveOff, Former: state.Archives.Former, Backup: state.Archives.LastBackup()}
+	a := state.Archives.Current
 	if a == nil {
 		return status
 	}
@@ -68,9 +68,9 @@ func (w *Watch) Status(state *fsm.State, view View) api.ArchiveStatus {
 
 // addNodes adds the nodes, and their sums.
 func (p *period) addNodes(status *api.ArchiveStatus, state *fsm.State, view View) {
-	held, reported := state.SlotsHeld(), 0
+	held, reported := state.Slots.Held(), 0
 	var lag api.Duration
-	for _, registered := range state.Nodes() {
+	for _, registered := range state.Nodes.List() {
 		shown := p.showNode(state, registered.Registration.ID, view)
 		status.Nodes, status.HeldBytes = append(status.Nodes, shown), status.HeldBytes+shown.HeldBytes
 		if shown.Lag != nil {
@@ -80,7 +80,7 @@ func (p *period) addNodes(status *api.ArchiveStatus, state *fsm.State, view View
 			status.Drill = addDrill(status.Drill, shown.Node, *shown.Drill)
 		}
 	}
-	if reported == state.SlotCount() {
+	if reported == state.Slots.Count() {
 		status.Lag = &lag
 	}
 }
@@ -97,7 +97,7 @@ func addDrill(sum *api.ArchiveDrill, id api.NodeID, drill api.ArchiveDrill) *api
 }
 
 func (p *period) showNode(state *fsm.State, id api.NodeID, view View) api.ArchiveNode {
-	a, shown := state.Archive(), api.ArchiveNode{Node: id, State: api.ArchiveNodeUnknown}
+	a, shown := state.Archives.Current, api.ArchiveNode{Node: id, State: api.ArchiveNodeUnknown}
 	if drill, exists := a.Drills[id]; exists {
 		drill.Problem = view.detail(drill.Problem)
 		shown.Drill = &drill
@@ -127,7 +127,7 @@ func (p *period) showNode(state *fsm.State, id api.NodeID, view View) api.Archiv
 
 // Obstacle says why the archive cannot erase a key of a slot now, or returns "". It needs the leader.
 func (w *Watch) Obstacle(state *fsm.State, slot api.Slot, view View) string {
-	if state.Archive() == nil || !view.IsLeader {
+	if state.Archives.Current == nil || !view.IsLeader {
 		return ""
 	}
 	w.mu.Lock()
@@ -141,7 +141,7 @@ func (w *Watch) Obstacle(state *fsm.State, slot api.Slot, view View) string {
 	if problem := w.archiverProblem(state, view.Now); problem != "" {
 		return "the archiver fails: " + view.detail(problem)
 	}
-	primary := state.NodeAt(state.Slot(slot).Primary)
+	primary := state.Nodes.At(state.Slots.At(slot).Primary)
 	if primary == nil || w.showNode(state, primary.Registration.ID, view).State != api.ArchiveNodeOK {
 		return fmt.Sprintf("the primary of slot %d does not upload", slot)
 	}

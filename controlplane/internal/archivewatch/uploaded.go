@@ -21,17 +21,17 @@ func (p *period) uploaded(state *fsm.State, now time.Time) api.ArchiveUploaded {
 	if now.Sub(u.Time) < api.NodeBeatInterval {
 		return u.ArchiveUploaded
 	}
-	if u.held == nil || u.slotsIndex != state.SlotsIndex() {
-		u.held, u.slotsIndex = state.SlotsHeld(), state.SlotsIndex()
+	if u.held == nil || u.slotsIndex != state.Slots.Index() {
+		u.held, u.slotsIndex = state.Slots.Held(), state.Slots.Index()
 	}
 	until, known, lagging := now, 0, []string(nil)
-	for _, registered := range state.Nodes() {
+	for _, registered := range state.Nodes.List() {
 		// The last report of a node that is down still says what its slots lack.
 		last, slots := p.nodes[registered.Registration.ID], u.held[registered.Index]
 		if last == nil || slots == 0 {
 			continue
 		}
-		if isLagging(last.report, state.Archive().ArchiveSettings) {
+		if isLagging(last.report, state.Archives.Current.ArchiveSettings) {
 			lagging = append(lagging, string(registered.Registration.ID))
 		}
 		if report := last.report; report != nil && report.Archive == p.archive && report.CaughtUp != nil {
@@ -40,7 +40,7 @@ func (p *period) uploaded(state *fsm.State, now time.Time) api.ArchiveUploaded {
 			}
 		}
 	}
-	if known == state.SlotCount() && until.After(u.Until) {
+	if known == state.Slots.Count() && until.After(u.Until) {
 		u.Until = until.UTC()
 	}
 	if !u.Until.IsZero() || now.Sub(p.began) >= settleTime {

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/archivewatch"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
 )
 
 // archiveTextMax is how many bytes of a node's text about the archive are kept.
@@ -44,7 +45,7 @@ func (g *archiveRoutes) view(seesKeys bool) archivewatch.View {
 
 func (g *archiveRoutes) status(seesKeys bool) api.ArchiveStatus {
 	state := g.replica.State()
-	if state.Archive() == nil {
+	if state.Archives.Current == nil {
 		return g.watch.Status(state, archivewatch.View{})
 	}
 	return g.watch.Status(state, g.view(seesKeys))
@@ -57,7 +58,7 @@ func (g *archiveRoutes) showArchive(w http.ResponseWriter, r *http.Request) erro
 
 // exchange records what a beat says about the archive, and returns the node's order.
 func (g *archiveRoutes) exchange(state *fsm.State, id api.NodeID, beat api.Beat) *api.ArchiveOrder {
-	if state.Archive() == nil {
+	if state.Archives.Current == nil {
 		return nil
 	}
 	if report := beat.Archive; report != nil {
@@ -104,7 +105,7 @@ func (g *archiveRoutes) recordBackup(w http.ResponseWriter, r *http.Request) err
 	if problem := decodeStrict(r, &struct{}{}); problem != nil {
 		return problem
 	}
-	return g.proposeAndRespond(w, r, fsm.By(actor(r)), fsm.RecordBackup{})
+	return g.proposeAndRespond(w, r, fsm.By(actor(r)), archives.RecordBackup{})
 }
 
 // proposeAndRespond is for commands that can be repeated. Their results are not stored, where they would displace those of operators.
@@ -119,7 +120,7 @@ func (g *archiveRoutes) proposeAndRespond(w http.ResponseWriter, r *http.Request
 // checkArchiver refuses a node that has neither the archiver's order nor, if that is enough, the current term.
 func (g *archiveRoutes) checkArchiver(id api.NodeID, termIsEnough bool) *api.Problem {
 	state := g.replica.State()
-	if a := state.Archive(); a != nil && (termIsEnough && a.Archiver == id || g.watch.IsArchiver(state, g.replica.Term(), id, time.Now())) {
+	if a := state.Archives.Current; a != nil && (termIsEnough && a.Archiver == id || g.watch.IsArchiver(state, g.replica.Term(), id, time.Now())) {
 		return nil
 	}
 	return api.NewProblem(api.CodeConflict, "node %s is not the archiver", api.Truncate(string(id)))
@@ -135,7 +136,7 @@ func (g *archiveRoutes) beginTerm(w http.ResponseWriter, r *http.Request) error 
 	if problem := g.checkArchiver(id, false); problem != nil {
 		return problem
 	}
-	result, err := g.proposer.Propose(r.Context(), fsm.By("node "+string(id)), fsm.BeginArchiveTerm{Archive: asked.Archive, Node: id})
+	result, err := g.proposer.Propose(r.Context(), fsm.By("node "+string(id)), archives.BeginArchiveTerm{Archive: asked.Archive, Node: id})
 	if err != nil {
 		return err
 	}
@@ -144,7 +145,7 @@ func (g *archiveRoutes) beginTerm(w http.ResponseWriter, r *http.Request) error 
 
 // commit answers POST /v1/nodes/{id}/archive/commit.
 func (g *archiveRoutes) commit(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.CommitArchive
+	var command archives.CommitArchive
 	if problem := decodeLenient(r, &command.ArchiveCommit); problem != nil {
 		return problem
 	}

@@ -14,7 +14,7 @@ func (g *archiveSettingRoutes) check(w http.ResponseWriter, r *http.Request) err
 		return problem
 	}
 	state := g.replica.State()
-	current := state.Archive()
+	current := state.Archives.Current
 	if current == nil {
 		return api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
 	}

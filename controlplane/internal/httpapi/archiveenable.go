@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/archivewatch"
 	"github.com/stead-io/stead/internal/archive/archiveprobe"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
 	"github.com/stead-io/stead/internal/random"
 )
 
@@ -76,7 +77,7 @@ func (g *archiveSettingRoutes) enable(w http.ResponseWriter, r *http.Request) er
 		enabled := api.ArchiveEnabled{
 			ArchiveSettings: plan.Settings, Change: result.Change, New: plan.Settings.ID != plan.Replaces, Notes: plan.notes, Remains: survey.Remains,
 		}
-		if current := g.replica.State().Archive(); result.Replayed && current != nil {
+		if current := g.replica.State().Archives.Current; result.Replayed && current != nil {
 			enabled.ArchiveSettings = current.ArchiveSettings
 		}
 		return enabled, err
@@ -84,7 +85,7 @@ func (g *archiveSettingRoutes) enable(w http.ResponseWriter, r *http.Request) er
 }
 
 func upAndDown(state *fsm.State) (up []ring.Node, down []string) {
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if id := node.Registration.ID; node.Status == api.NodeDown {
 			down = append(down, string(id))
 		} else {
@@ -96,7 +97,7 @@ func upAndDown(state *fsm.State) (up []ring.Node, down []string) {
 
 // archivePlan is what a request to enable the archive leads to.
 type archivePlan struct {
-	fsm.EnableArchive
+	archives.EnableArchive
 	notes []string
 }
 
@@ -107,12 +108,12 @@ func planArchive(state *fsm.State, asked api.ArchiveEnable) (*archivePlan, *api.
 	}
 	plan, url := &archivePlan{}, strings.TrimRight(asked.URL, "/")
 	last := api.ArchiveSettings{ID: random.Hex(8), Keep: api.Duration(api.ArchiveKeepDefault), Every: api.Duration(api.ArchiveEveryDefault)}
-	for _, former := range state.FormerArchives() {
+	for _, former := range state.Archives.Former {
 		if former.URL == url {
 			last.ArchiveLocation, last.Parent, last.Keep, last.Every = former.ArchiveLocation, former.ID, former.Keep, former.Every
 		}
 	}
-	current := state.Archive()
+	current := state.Archives.Current
 	if current != nil {
 		plan.Replaces, last.KeyID, last.Keep, last.Every = current.ID, current.KeyID, current.Keep, current.Every
 	}
@@ -156,11 +157,11 @@ func (p *archivePlan) complete(before, after *fsm.State, survey archiveprobe.Res
 	for _, one := range survey.Archives {
 		found[one.ID] = one
 	}
-	if next.ID == p.Replaces && after.Archive() != nil {
+	if next.ID == p.Replaces && after.Archives.Current != nil {
 		own := found[next.ID]
-		if p.Contested = own.Catalog > after.Archive().Catalog.Number+1; p.Contested {
+		if p.Contested = own.Catalog > after.Archives.Current.Catalog.Number+1; p.Contested {
 			p.note("another cluster writes to archive %s, so a new one begins", next.ID)
-		} else if own.Catalog < before.Archive().Catalog.Number {
+		} else if own.Catalog < before.Archives.Current.Catalog.Number {
 			p.note("the bucket lacks the last catalog of archive %s, or it is damaged, so a new archive begins", next.ID)
 		}
 		if len(p.notes) > 0 {
@@ -220,14 +221,14 @@ func (p *archivePlan) describe(state *fsm.State, survey archiveprobe.Response) {
 	if len(survey.Others) > 0 {
 		p.note("the URL also has other directories, which stay as they are: %q", survey.Others)
 	}
-	if current := state.Archive(); current != nil && current.URL != p.Settings.URL {
+	if current := state.Archives.Current; current != nil && current.URL != p.Settings.URL {
 		p.note("%s/%s has ended, and nothing in it expires; to delete it: stead archive drop %s", current.URL, current.ID, current.ID)
 	}
 }
 
 // disable answers POST /v1/archive/disable.
 func (g *archiveSettingRoutes) disable(w http.ResponseWriter, r *http.Request) error {
-	return g.commands.changeRing(w, r, fsm.DisableArchive{}, nil)
+	return g.commands.changeRing(w, r, archives.DisableArchive{}, nil)
 }
 
 // drop answers POST /v1/archive/drop.
@@ -241,17 +242,17 @@ func (g *archiveSettingRoutes) drop(w http.ResponseWriter, r *http.Request) erro
 		return problem
 	} else if stored != nil {
 		dropped := api.ArchiveDropped{ID: asked.ID, Change: stored.Change}
-		if _, problem := state.FormerArchive(asked.ID); problem == nil {
+		if _, problem := state.Archives.FindFormer(asked.ID); problem == nil {
 			dropped.Remains = "the bucket may keep the deleted objects"
 		}
 		return writeJSON(w, http.StatusOK, dropped)
 	}
-	former, problem := state.FormerArchive(asked.ID)
-	if problem = cmp.Or(problem, state.CheckBase(originOf(r).BaseChange)); problem != nil {
+	former, problem := state.Archives.FindFormer(asked.ID)
+	if problem = cmp.Or(problem, state.History().CheckBase(originOf(r).BaseChange)); problem != nil {
 		return problem
 	}
 	return respondWithProgress(w, r, func(func(api.KeyProgress)) (_ any, err error) {
-		dropped, command := api.ArchiveDropped{}, fsm.ForgetArchive{ID: asked.ID, Result: "forgotten; Stead has deleted nothing"}
+		dropped, command := api.ArchiveDropped{}, archives.ForgetArchive{ID: asked.ID, Result: "forgotten; Stead has deleted nothing"}
 		if !asked.Forget {
 			if dropped, err = g.deleteObjects(r, state, former); err != nil {
 				return nil, err
@@ -269,7 +270,7 @@ func (g *archiveSettingRoutes) drop(w http.ResponseWriter, r *http.Request) erro
 }
 
 func (g *archiveSettingRoutes) deleteObjects(r *http.Request, state *fsm.State, former api.FormerArchive) (api.ArchiveDropped, error) {
-	if current := state.Archive(); current != nil && !(api.ArchiveStatus{Summary: current.Summary}).IsComplete() {
+	if current := state.Archives.Current; current != nil && !(api.ArchiveStatus{Summary: current.Summary}).IsComplete() {
 		return api.ArchiveDropped{}, api.NewProblem(api.CodeConflict, "the current archive does not have all slots, so %s may be needed", former.ID).
 			WithNext("wait until it has: stead archive status")
 	}
@@ -281,7 +282,7 @@ func (g *archiveSettingRoutes) deleteObjects(r *http.Request, state *fsm.State, 
 	if err != nil {
 		return api.ArchiveDropped{}, err
 	}
-	if current := state.Archive(); current != nil { // an idle cluster does not notice that its bucket was emptied
+	if current := state.Archives.Current; current != nil { // an idle cluster does not notice that its bucket was emptied
 		survey, err := archiveprobe.Probe(ctx, nodes, up, current.ArchiveSettings)
 		if err != nil {
 			return api.ArchiveDropped{}, err

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
 )
 
 // rebuildRoutes keep clients away from a cluster while its nodes fill their slots from an archive.
@@ -26,10 +26,10 @@ func (g *rebuildRoutes) begin(w http.ResponseWriter, r *http.Request) error {
 	if problem := rebuild.Validate(); problem != nil {
 		return problem
 	}
-	return g.limits.propose(w, r, "", nil, fsm.SetRebuild{Rebuild: &rebuild})
+	return g.limits.propose(w, r, "", nil, archives.SetRebuild{Rebuild: &rebuild})
 }
 
 // end answers POST /v1/archive/rebuild/end.
 func (g *rebuildRoutes) end(w http.ResponseWriter, r *http.Request) error {
-	return g.limits.propose(w, r, "", nil, fsm.SetRebuild{})
+	return g.limits.propose(w, r, "", nil, archives.SetRebuild{})
 }

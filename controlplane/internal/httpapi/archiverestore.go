@@ -65,7 +65,7 @@ func (g *restoreRoutes) keyHistory(w http.ResponseWriter, r *http.Request) error
 // erasing returns a problem for each key whose erasure has not ended. The archive may still have its state, which must not come back.
 func (g *restoreRoutes) erasing() map[string]*api.Problem {
 	problems := make(map[string]*api.Problem)
-	for _, e := range g.replica.State().Erasures().Erasures {
+	for _, e := range g.replica.State().Tenants().Erasures().Erasures {
 		problems[e.Key] = api.NewProblem(api.CodeNotRestorable, "the key is being erased (erasure %d), so it cannot be restored", e.ID).
 			WithNext("stead keys erasures")
 	}

@@ -70,7 +70,7 @@ func (p *progressReporter) showProgress(change api.Change) api.Change {
 
 // whyJoinWaits says who cannot connect to a node that joins; "" if all can.
 func (p *progressReporter) whyJoinWaits(id api.NodeID) string {
-	node := p.replica.State().Node(id)
+	node := p.replica.State().Nodes.Get(id)
 	if node == nil {
 		return ""
 	}

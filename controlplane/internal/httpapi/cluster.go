@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -40,12 +41,12 @@ func (g *clusterRoutes) cluster() api.Cluster {
 	state := g.replica.State()
 	cluster := api.Cluster{
 		Cluster: state.Cluster, Settings: state.Settings, Version: state.Version(),
-		Change: state.NewestChange(), Level: state.Level, Kinds: state.Kinds(),
+		Change: state.History().NewestChange(), Level: state.Level, Kinds: state.Nodes.Kinds(),
 		Leader: g.replica.Leader(), Term: g.replica.Term(), Members: g.members.Members(),
-		Time: time.Now().UTC(), APIHosts: fsm.DomainsOf(state).APIHosts(),
+		Time: time.Now().UTC(), APIHosts: state.Tenants().Domains().APIHosts(),
 		LevelHeld: fsm.IsLevelHeld(state), NextLevel: g.beats.NextLevel(),
 	}
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		switch node.Status {
 		case api.NodeUp:
 			cluster.Nodes.Up++
@@ -58,13 +59,13 @@ func (g *clusterRoutes) cluster() api.Cluster {
 			cluster.Nodes.Draining++
 		}
 	}
-	for slot := range state.SlotCount() {
-		if held := state.Slot(ring.Slot(slot)); held.Primary == ring.NoNode && !held.Recovering() {
+	for slot := range state.Slots.Count() {
+		if held := state.Slots.At(ring.Slot(slot)); held.Primary == ring.NoNode && !held.Recovering() {
 			cluster.Unassigned++
 		}
 	}
-	cluster.Recovering = state.Recovering()
-	cluster.Copies = state.CopiesNeeded()
+	cluster.Recovering = state.Slots.Recovering()
+	cluster.Copies = state.Ring().CopiesNeeded()
 	cluster.Slots = countSlots(state, cluster.Copies)
 	cluster.Alarms = warnings(state)
 	degraded, warning := planner.Degraded(state, g.replace, g.brokenPeers(state), cluster.Time)
@@ -78,7 +79,7 @@ func (g *clusterRoutes) cluster() api.Cluster {
 // brokenPeers returns, for each node, the nodes that cannot connect to it.
 func (g *clusterRoutes) brokenPeers(state *fsm.State) map[api.NodeID][]api.NodeID {
 	found := make(map[api.NodeID][]api.NodeID)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		callers, _ := g.links.LinksTo(node)
 		if len(callers.Nodes) > 0 {
 			found[node.Registration.ID] = callers.Nodes
@@ -90,9 +91,9 @@ func (g *clusterRoutes) brokenPeers(state *fsm.State) map[api.NodeID][]api.NodeI
 // strandedSlots counts the stranded slots by the nodes that they wait for.
 func strandedSlots(state *fsm.State) api.StrandedSlots {
 	stranded := api.StrandedSlots{}
-	for i := range state.SlotCount() {
-		if slot := ring.Slot(i); state.SlotHealth(slot, 0) == api.SlotStranded {
-			stranded.Add(state.SlotConfig(slot))
+	for i := range state.Slots.Count() {
+		if slot := ring.Slot(i); state.Ring().SlotHealth(slot, 0) == api.SlotStranded {
+			stranded.Add(state.Ring().SlotConfig(slot))
 		}
 	}
 	return stranded
@@ -141,7 +142,7 @@ func (g *clusterRoutes) setCluster(w http.ResponseWriter, r *http.Request) error
 }
 
 func (g *clusterRoutes) changeSettings(w http.ResponseWriter, r *http.Request, patch api.SettingsPatch) error {
-	command := fsm.Settings{
+	command := ringstate.Settings{
 		Keys: patch.Keys, Force: patch.Force, MinInSync: patch.MinInSync, OnLastCopy: patch.OnLastCopy, Direct: patch.Direct,
 		Balance: patch.Balance, DiskMargin: patch.DiskMargin, Cache: patch.Cache, AutoReplicas: patch.AutoReplicas, AutoMinInSync: patch.AutoMinInSync,
 	}
@@ -158,8 +159,8 @@ func (g *clusterRoutes) changeSettings(w http.ResponseWriter, r *http.Request, p
 
 // withDirect adds to a note that direct has no effect, because clients can reach no node.
 func (g *clusterRoutes) withDirect(note string, direct *int64) string {
-	isPublic := func(node *fsm.Node) bool { return node.Registration.PublicAddress != "" }
-	if direct == nil || *direct == 0 || slices.ContainsFunc(g.replica.State().Nodes(), isPublic) {
+	isPublic := func(node *ringstate.Node) bool { return node.Registration.PublicAddress != "" }
+	if direct == nil || *direct == 0 || slices.ContainsFunc(g.replica.State().Nodes.List(), isPublic) {
 		return note
 	}
 	return joinNotes(note, "no node has a public address, so all bodies still go through the proxies")

@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 )
 
@@ -77,9 +78,9 @@ type Beats interface {
 	// CheckNode refuses registrations with an address outside the allow-list, of a build that is too old, or with a copy of a running node's store.
 	CheckNode(registration api.Registration) *api.Problem
 	// Unhealthy is why a node cannot serve, as its recent beats say; "" if they don't.
-	Unhealthy(node *fsm.Node, now time.Time) string
+	Unhealthy(node *ringstate.Node, now time.Time) string
 	// FailedCheck is the request and the result of a static node's last health check, if that has failed; otherwise "".
-	FailedCheck(node *fsm.Node) string
+	FailedCheck(node *ringstate.Node) string
 	// Traffic sums up what the proxies have reported about a window of time, one of api.TrafficWindows. The result must not be changed.
 	Traffic(window time.Duration, now time.Time) (*api.Traffic, *api.Problem)
 	// Stopping reports whether a node has said that it will stop soon.
@@ -94,7 +95,7 @@ type Beats interface {
 	// FilesOf is what a node reports about files that are not replicated.
 	FilesOf(id api.NodeID) *api.FileReport
 	// StoreOf is what a node reports about its data directory and its disks. Every member knows of damage.
-	StoreOf(node *fsm.Node) *api.StoreReport
+	StoreOf(node *ringstate.Node) *api.StoreReport
 	// Loads sums up what the nodes report about their slots. The result must not be changed.
 	Loads(now time.Time) (*balance.Loads, *api.Problem)
 	// NextLevel says when the cluster gets a higher level, or is nil.
@@ -106,9 +107,9 @@ type Beats interface {
 // Links has what nodes and proxies report about their connections with nodes. Only the leader has this information.
 type Links interface {
 	// LinksTo says who cannot connect to a node, and whether it has just registered and is still being checked.
-	LinksTo(node *fsm.Node) (brokenFrom api.Callers, isChecking bool)
+	LinksTo(node *ringstate.Node) (brokenFrom api.Callers, isChecking bool)
 	// FlappingFrom says whose link to a node keeps failing.
-	FlappingFrom(node *fsm.Node) api.Callers
+	FlappingFrom(node *ringstate.Node) api.Callers
 	// OrdersFor returns the nodes that a proxy is to check, which must not be changed, and why it is cut off if it is.
 	OrdersFor(id api.ProxyID) (check []api.NodeID, cutOff string, keepsFloating bool)
 	// DelaysDrops reports whether proposals have to wait, because they drop followers that send beats and their primary may be cut off.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
 // keyResultTimeout limits the write of a result to the history.
@@ -38,8 +39,8 @@ type keyEntry struct {
 // begin adds an entry, before anything is changed. All readers see the cause, and only operators the keys, which are encoded.
 func (h keyHistory) begin(w http.ResponseWriter, r *http.Request, aim *keyAim, cause string, keys ...string) (*keyEntry, error) {
 	entry := &keyEntry{history: h, request: r}
-	begun, err := aim.begin(w, r, fsm.RecordKeyChange{Cause: cause, Keys: strings.Join(keys, " ")}, func(id api.ChangeID) bool {
-		earlier, gone := h.commands.replica.State().Change(id)
+	begun, err := aim.begin(w, r, history.RecordKeyChange{Cause: cause, Keys: strings.Join(keys, " ")}, func(id api.ChangeID) bool {
+		earlier, gone := h.commands.replica.State().History().Change(id)
 		if gone != nil || strings.HasPrefix(earlier.Detail, failedResult) {
 			return false
 		}
@@ -62,7 +63,7 @@ func (e *keyEntry) end(result string, failure error) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.request.Context()), keyResultTimeout)
 	defer cancel()
-	command := fsm.RecordData{Change: e.change, Result: result}
+	command := history.RecordData{Change: e.change, Result: result}
 	if _, err := e.history.commands.proposer.Propose(ctx, fsm.Origin{Actor: actor(e.request)}, command); err != nil {
 		e.history.logger.Warn("a change in the history lacks its result", "change", e.change, "result", result, "error", err)
 	}

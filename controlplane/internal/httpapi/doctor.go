@@ -17,7 +17,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/doctor"
 )
 
@@ -146,7 +145,7 @@ func (m localMember) Alarms(context.Context) (api.AlarmSummary, error) {
 
 // Restrictions has keys only if the cluster has no roles, because everyone who may read sees the findings.
 func (m localMember) Restrictions(context.Context) (api.Restrictions, error) {
-	list := m.replica.State().Restrictions(time.Now())
+	list := m.replica.State().Tenants().Restrictions(time.Now())
 	if m.auth.disabled() {
 		return list, nil
 	}
@@ -155,7 +154,7 @@ func (m localMember) Restrictions(context.Context) (api.Restrictions, error) {
 
 // Erasures has no keys: the findings do not name them.
 func (m localMember) Erasures(context.Context) (api.ErasureList, error) {
-	return m.replica.State().Erasures().WithoutKeys(), nil
+	return m.replica.State().Tenants().Erasures().WithoutKeys(), nil
 }
 
 func (m localMember) DomainStatus(context.Context) (api.DomainStatus, error) {
@@ -168,7 +167,7 @@ func (m localMember) DomainStatus(context.Context) (api.DomainStatus, error) {
 
 // Programs has the values of variables, which no finding quotes.
 func (m localMember) Programs(context.Context) (api.ProgramList, error) {
-	return fsm.ProgramsOf(m.replica.State()), nil
+	return m.replica.State().Tenants().Programs(), nil
 }
 
 // ArchiveStatus has the texts that may name keys only if the cluster has no roles.

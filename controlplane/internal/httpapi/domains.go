@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 )
 
@@ -39,7 +40,7 @@ func (g *domainRoutes) routes() []route {
 	}
 }
 
-func (g *domainRoutes) table() *fsm.Domains { return fsm.DomainsOf(g.replica.State()) }
+func (g *domainRoutes) table() *tenants.Domains { return g.replica.State().Tenants().Domains() }
 
 func (g *domainRoutes) survey() *issuer.Survey {
 	return g.issuer.Survey(g.replica.State(), g.beats.Proxies(time.Now()), time.Now())
@@ -54,7 +55,7 @@ func (g *domainRoutes) list(w http.ResponseWriter, r *http.Request) error {
 			return problem
 		}
 		above := domains.WildcardAbove(name)
-		hosts = slices.DeleteFunc(slices.Clone(hosts), func(listed *fsm.Domain) bool { return listed.Host != name && listed.Host != above })
+		hosts = slices.DeleteFunc(slices.Clone(hosts), func(listed *tenants.Domain) bool { return listed.Host != name && listed.Host != above })
 	}
 	list := api.DomainList{Domains: g.survey().Describe(hosts...), Account: g.issuer.AccountURL()}
 	return writeJSON(w, http.StatusOK, scopeOf(r).hosts(list))
@@ -73,7 +74,7 @@ func (g *domainRoutes) update(w http.ResponseWriter, r *http.Request) error {
 		return api.NewProblem(api.CodeInvalid, "%v", err).InField("after")
 	}
 	state := g.replica.State()
-	update := fsm.DomainsOf(state).After(has)
+	update := state.Tenants().Domains().After(has)
 	update.Cluster = state.Cluster
 	return writeJSON(w, http.StatusOK, update)
 }
@@ -88,7 +89,7 @@ func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
 	if problem = cmp.Or(problem, g.survey().CheckProxies()); problem != nil {
 		return problem
 	}
-	command := fsm.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck, Renew: asked.Renew}
+	command := tenants.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck, Renew: asked.Renew}
 	command.API, command.ByToken = asked.API, scopeOf(r) != nil
 	if asked.Redirect != "" {
 		command.Redirect, problem = domains.ParseTarget(asked.Redirect)
@@ -136,7 +137,7 @@ func (g *domainRoutes) remove(w http.ResponseWriter, r *http.Request) error {
 	if listed := g.table().Find(host); listed != nil && !scopeOf(r).hides(listed.Key) {
 		key = listed.Key
 	}
-	return g.change(w, r, host, key, fsm.RemoveDomains{Host: host, TokenPrefix: scopeOf(r).prefix()})
+	return g.change(w, r, host, key, tenants.RemoveDomains{Host: host, TokenPrefix: scopeOf(r).prefix()})
 }
 
 // change proposes a command about the host of an encoded key, which may be empty, and responds when the proxies know the result.

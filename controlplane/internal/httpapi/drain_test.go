@@ -9,6 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -20,7 +22,7 @@ func (p planningControl) Propose(ctx context.Context, origin fsm.Origin, command
 	state := p.State()
 	if agenda := planner.NextActions(state, planner.Policy{}, nil, time.Now()); err == nil && len(agenda.Plan) > 0 {
 		want, _ := planner.Plan(state, agenda.Plan)
-		p.log.Apply(fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: agenda.Plan})
+		p.log.Apply(ringstate.Want{PlanBase: state.Ring().PlanBase(), Want: wanttable.Pack(want), Changes: agenda.Plan})
 	}
 	return result, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/slotclient"
 )
@@ -55,8 +56,8 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 	aim := g.owners.aim(r, key, asked.Life)
 	aim.erases = true
 	encoded := api.EncodeKey(key)
-	begun, err := aim.begin(w, r, fsm.BeginErasure{Key: encoded, Slot: nodes.View().Slot(key)}, func(id api.ChangeID) bool {
-		_, isKnown := g.replica.State().Erasure(id) // one that has failed is not
+	begun, err := aim.begin(w, r, tenants.BeginErasure{Key: encoded, Slot: nodes.View().Slot(key)}, func(id api.ChangeID) bool {
+		_, isKnown := g.replica.State().Tenants().Erasure(id) // one that has failed is not
 		return isKnown
 	})
 	if err != nil {
@@ -66,7 +67,7 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 		if err := g.erase(ctx, r, nodes, aim, begun, progress); err != nil {
 			return nil, err
 		}
-		erasure, _ := g.replica.State().Erasure(begun.Change)
+		erasure, _ := g.replica.State().Tenants().Erasure(begun.Change)
 		erasure.Key = encoded
 		return api.ErasureResponse{Erasure: erasure, Note: api.ErasureOutOfReach}, nil
 	})
@@ -75,17 +76,17 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 // erase does what earlier attempts have left to do.
 func (g *erasureRoutes) erase(ctx context.Context, r *http.Request, nodes *slotclient.Client, aim *keyAim, begun fsm.Result, progress func(api.KeyProgress)) error {
 	state, key := g.replica.State(), api.EncodeKey(aim.key)
-	switch earlier, _ := state.Erasure(begun.Change); {
+	switch earlier, _ := state.Tenants().Erasure(begun.Change); {
 	case !begun.Replayed || earlier.Status == api.ErasureDeleting:
 		deleted, failure := aim.deleteKey(ctx, nodes, keychange.Delete{Key: key, IsErasure: true}, progress)
-		start := fsm.StartErasure{
+		start := tenants.StartErasure{
 			ID: begun.Change, Key: key, Position: api.LogPosition{Epoch: deleted.Epoch, Seq: uint64(deleted.Seq)},
 			Found: deleted.Found || begun.Replayed,
 		}
 		if err := g.start(r, start, failure, begun.Replayed); err != nil {
 			return err
 		}
-	case !state.KnowsOf(key) || state.MayHaveChangedOwner(key, begun.Change):
+	case !state.Tenants().KnowsOf(key) || state.History().MayHaveChangedOwner(key, begun.Change):
 		return nil
 	default: // the key is deleted, so one that has the name now is the next owner's, with its hosts and limits
 		present, err := keychange.AwaitLife(ctx, nodes, aim.key)
@@ -95,11 +96,11 @@ func (g *erasureRoutes) erase(ctx context.Context, r *http.Request, nodes *slotc
 			return err
 		}
 	}
-	return g.lives.change(r, aim.key, fsm.ChangeLife{Ended: api.LifeUnknown, IsErased: true})
+	return g.lives.change(r, aim.key, tenants.ChangeLife{Ended: api.LifeUnknown, IsErased: true})
 }
 
 // start records the outcome of a deletion, also if the client has gone. If that is not known, the erasure stays in the list.
-func (g *erasureRoutes) start(r *http.Request, command fsm.StartErasure, failure error, isRepeated bool) error {
+func (g *erasureRoutes) start(r *http.Request, command tenants.StartErasure, failure error, isRepeated bool) error {
 	if command.Refused = api.CodeOf(failure); failure != nil && (isRepeated || command.Refused == api.CodeOutcomeUnknown || command.Refused == "") {
 		return failure
 	}
@@ -114,7 +115,7 @@ func (g *erasureRoutes) start(r *http.Request, command fsm.StartErasure, failure
 
 // listErasures answers GET /v1/keys/erasures.
 func (g *erasureRoutes) listErasures(w http.ResponseWriter, r *http.Request) error {
-	list := g.replica.State().Erasures()
+	list := g.replica.State().Tenants().Erasures()
 	for i := range list.Erasures {
 		g.archive.explainErasure(r, &list.Erasures[i])
 	}
@@ -134,7 +135,7 @@ func (g *erasureRoutes) listErased(w http.ResponseWriter, r *http.Request) error
 		}
 		slot = new(api.Slot(number))
 	}
-	list := api.ErasedKeys{Keys: g.replica.State().ErasedKeys(slot)}
+	list := api.ErasedKeys{Keys: g.replica.State().Tenants().ErasedKeys(slot)}
 	for i := 0; i < len(list.Keys) && !seesKeys(r); i++ {
 		list.Keys[i].Key = ""
 	}
@@ -144,7 +145,7 @@ func (g *erasureRoutes) listErased(w http.ResponseWriter, r *http.Request) error
 // showErasure answers GET /v1/keys/erasures/{id}.
 func (g *erasureRoutes) showErasure(w http.ResponseWriter, r *http.Request) error {
 	id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
-	erasure, isKnown := g.replica.State().Erasure(api.ChangeID(id))
+	erasure, isKnown := g.replica.State().Tenants().Erasure(api.ChangeID(id))
 	if err != nil || !isKnown {
 		return api.NewProblem(api.CodeNotFound, "there is no erasure %s; the last %d that have ended are kept", api.Truncate(r.PathValue("id")), api.ErasuresMax)
 	}
@@ -156,14 +157,14 @@ func (g *erasureRoutes) showErasure(w http.ResponseWriter, r *http.Request) erro
 
 // reportErasures answers POST /v1/nodes/{id}/erasures.
 func (g *erasureRoutes) reportErasures(w http.ResponseWriter, r *http.Request) error {
-	command := fsm.ReportErasures{Node: api.NodeID(r.PathValue("id"))}
+	command := tenants.ReportErasures{Node: api.NodeID(r.PathValue("id"))}
 	if problem := decodeLenient(r, &command.ErasureReport); problem != nil {
 		return problem
 	}
 	if len(command.Results) > api.ErasuresMax {
 		return api.NewProblem(api.CodeInvalid, "a report has at most %d results", api.ErasuresMax).InField("results")
 	}
-	if problem := g.replica.State().CheckErasing(command.Node, command.Store); problem != nil {
+	if problem := g.replica.State().Tenants().CheckErasing(command.Node, command.Store); problem != nil {
 		return problem
 	}
 	for i, result := range command.Results {
@@ -174,5 +175,5 @@ func (g *erasureRoutes) reportErasures(w http.ResponseWriter, r *http.Request) e
 			return err
 		}
 	}
-	return writeJSON(w, http.StatusOK, api.ErasureTasks{Tasks: append([]api.ErasureTask{}, g.replica.State().ErasureTasks(command.Node)...)})
+	return writeJSON(w, http.StatusOK, api.ErasureTasks{Tasks: append([]api.ErasureTask{}, g.replica.State().Tenants().ErasureTasks(command.Node)...)})
 }

@@ -94,7 +94,7 @@ func eventsAfter(r *http.Request, state *fsm.State) (api.EventID, *api.Problem) 
 		text, field = r.URL.Query().Get("after"), "after"
 	}
 	if text == "" {
-		return state.EndOfEvents(), nil
+		return state.History().EndOfEvents(), nil
 	}
 	if index, err := strconv.ParseUint(text, 10, 53); err == nil {
 		return api.EventID{Generation: state.Generation, Index: index}, nil
@@ -144,12 +144,12 @@ func (e *eventStream) run(ctx context.Context) {
 // catchUp writes the events after e.at.
 func (e *eventStream) catchUp(state *fsm.State) bool {
 	var text bytes.Buffer
-	if state.EventsGone(e.at) {
+	if state.History().EventsGone(e.at) {
 		e.at = api.EventID{Generation: state.Generation}
-		e.append(&text, api.EventReset, api.Event{ID: e.at, Kind: api.EventReset, Cluster: state.Cluster, Oldest: state.OldestChange()})
+		e.append(&text, api.EventReset, api.Event{ID: e.at, Kind: api.EventReset, Cluster: state.Cluster, Oldest: state.History().OldestChange()})
 	}
-	for _, change := range state.Events(e.at) {
-		e.at = state.EventID(change)
+	for _, change := range state.History().Events(e.at) {
+		e.at = state.History().EventID(change)
 		shown := change.API()
 		if e.seesKeys {
 			shown = change.ForOperators()

@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
@@ -49,15 +50,15 @@ func (p *fakeControl) Stopping(api.NodeID) bool { return false }
 
 func (p *fakeControl) ExpectsReports(time.Time) bool { return false }
 
-func (p *fakeControl) LinksTo(*fsm.Node) (api.Callers, bool) { return api.Callers{}, false }
+func (p *fakeControl) LinksTo(*ringstate.Node) (api.Callers, bool) { return api.Callers{}, false }
 
-func (p *fakeControl) FlappingFrom(*fsm.Node) api.Callers { return api.Callers{} }
+func (p *fakeControl) FlappingFrom(*ringstate.Node) api.Callers { return api.Callers{} }
 
 func (p *fakeControl) OrdersFor(api.ProxyID) ([]api.NodeID, string, bool) { return nil, "", false }
 
 func (p *fakeControl) DelaysDrops(api.SlotProposals) bool { return false }
 
-func (p *fakeControl) StoreOf(*fsm.Node) *api.StoreReport { return nil }
+func (p *fakeControl) StoreOf(*ringstate.Node) *api.StoreReport { return nil }
 
 func (p *fakeControl) FilesOf(api.NodeID) *api.FileReport { return nil }
 
@@ -94,7 +95,7 @@ func (p *fakeControl) Propose(ctx context.Context, origin fsm.Origin, command fs
 }
 
 func (p *fakeControl) register(id string, port int) {
-	p.log.Apply(fsm.Register{Registration: api.Registration{ID: api.NodeID(id), Address: fmt.Sprintf("127.0.0.1:%d", port)}.WithDefaults()})
+	p.log.Apply(ringstate.Register{Registration: api.Registration{ID: api.NodeID(id), Address: fmt.Sprintf("127.0.0.1:%d", port)}.WithDefaults()})
 }
 
 // pipeListener is a listener for net.Pipe connections. They do not buffer, so a write waits for the reader.
@@ -209,10 +210,10 @@ func TestEventStream(t *testing.T) {
 func TestEventStreamReportsDroppedEvents(t *testing.T) {
 	testStreams(t, 2, func(t *testing.T, p *fakeControl, s *Server, ask func(string, ...string) (*http.Response, net.Conn)) {
 		register := func(port int) {
-			p.log.Apply(fsm.Register{Registration: api.Registration{ID: "n1", Address: fmt.Sprintf("127.0.0.1:%d", port), Nonce: "nonce"}})
+			p.log.Apply(ringstate.Register{Registration: api.Registration{ID: "n1", Address: fmt.Sprintf("127.0.0.1:%d", port), Nonce: "nonce"}})
 		}
 		register(1)
-		p.log.Apply(fsm.Hold{Changes: []api.ChangeID{2}}) // a pending change would stay in the history
+		p.log.Apply(ringstate.Hold{Changes: []api.ChangeID{2}}) // a pending change would stay in the history
 		for i := range 1005 {
 			register(2 + i%2)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
 // A response says which member has forwarded the request, and names the leader as the leader does.
@@ -37,7 +37,7 @@ func TestLeaderOfEarlierVersion(t *testing.T) {
 		api.NewProblem(api.CodeNotFound, "%s is not a path of the control API", r.URL.Path).WriteTo(w)
 	}))
 	defer leader.Close()
-	follower := &followingControl{&countingControl{fakeControl: newFakeControl(t, fsm.EventsLevel)}, leader.URL}
+	follower := &followingControl{&countingControl{fakeControl: newFakeControl(t, clusterinfo.EventsLevel)}, leader.URL}
 	follower.follows.Store(true)
 	s := New(Config{Control: controlOf(follower), HTTP: leader.Client(), Logger: slog.New(slog.DiscardHandler)})
 	ask := func(path string) (*httptest.ResponseRecorder, string) {
@@ -59,7 +59,7 @@ func TestLeaderLacksThingOrRoute(t *testing.T) {
 			said.WriteTo(w)
 		}))
 		defer leader.Close()
-		follower := &followingControl{&countingControl{fakeControl: newFakeControl(t, fsm.EventsLevel)}, leader.URL}
+		follower := &followingControl{&countingControl{fakeControl: newFakeControl(t, clusterinfo.EventsLevel)}, leader.URL}
 		follower.follows.Store(true)
 		s := New(Config{Control: controlOf(follower), HTTP: leader.Client(), Logger: slog.New(slog.DiscardHandler)})
 		got, wanted := httptest.NewRecorder(), httptest.NewRecorder()

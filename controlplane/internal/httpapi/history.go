@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
 // historyRoutes show the versions and changes of the ring.
@@ -35,8 +36,8 @@ func (g *historyRoutes) listVersions(w http.ResponseWriter, r *http.Request) err
 		return problem
 	}
 	state := g.replica.State()
-	versions, more := state.Versions(before, limit)
-	list := api.VersionList{Versions: versions, Oldest: state.OldestVersion()}
+	versions, more := state.History().Versions(before, limit)
+	list := api.VersionList{Versions: versions, Oldest: state.History().OldestVersion()}
 	if more {
 		list.Next = versions[len(versions)-1].Version.Number
 	}
@@ -54,7 +55,7 @@ func (g *historyRoutes) showVersion(w http.ResponseWriter, r *http.Request) erro
 	if problem != nil {
 		return problem
 	}
-	versions, _ := state.Versions(version.Number+1, 1)
+	versions, _ := state.History().Versions(version.Number+1, 1)
 	shown := api.RingVersion{Version: version, Cause: "the oldest kept"}
 	if len(versions) == 1 && versions[0].Version == version {
 		shown = versions[0]
@@ -63,14 +64,14 @@ func (g *historyRoutes) showVersion(w http.ResponseWriter, r *http.Request) erro
 	return writeJSON(w, http.StatusOK, shown)
 }
 
-func pastAt(state *fsm.State, version api.Version) (fsm.RingAt, *api.Problem) {
+func pastAt(state *fsm.State, version api.Version) (history.RingAt, *api.Problem) {
 	switch {
 	case version.Generation > state.Generation:
-		return fsm.RingAt{}, api.NewProblem(api.CodeVersionUnknown, "the ring is in generation %d", state.Generation)
+		return history.RingAt{}, api.NewProblem(api.CodeVersionUnknown, "the ring is in generation %d", state.Generation)
 	case version.Generation < state.Generation:
 		problem := api.NewProblem(api.CodeVersionGone, "generation %d is no longer kept", version.Generation)
-		problem.Oldest = state.OldestVersion().String()
-		return fsm.RingAt{}, problem
+		problem.Oldest = state.History().OldestVersion().String()
+		return history.RingAt{}, problem
 	}
 	return state.At(version.Number)
 }
@@ -93,7 +94,7 @@ func (g *historyRoutes) listChanges(w http.ResponseWriter, r *http.Request) erro
 }
 
 func (g *historyRoutes) changes(filter api.ChangeFilter, before api.ChangeID, limit int, seesKeys bool) (api.ChangeList, error) {
-	past := fsm.PastOf(g.replica.State())
+	past := g.replica.State().Past()
 	completeSince, problem := past.CompleteSince(filter, time.Now())
 	if problem != nil {
 		return api.ChangeList{}, problem
@@ -116,7 +117,7 @@ func (g *historyRoutes) showChange(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
-	change, problem := fsm.PastOf(g.replica.State()).Change(id)
+	change, problem := g.replica.State().Past().Change(id)
 	if problem != nil {
 		return problem
 	}
@@ -135,7 +136,7 @@ func changeOf(r *http.Request) (api.ChangeID, *api.Problem) {
 
 // diffRing answers GET /v1/ring/diff?from=&to=, or ?change= for the effect of one change.
 func (g *historyRoutes) diffRing(w http.ResponseWriter, r *http.Request) error {
-	past, query := fsm.PastOf(g.replica.State()), r.URL.Query()
+	past, query := g.replica.State().Past(), r.URL.Query()
 	compare := diffPoints
 	if query.Has("change") {
 		compare = diffChange
@@ -147,7 +148,7 @@ func (g *historyRoutes) diffRing(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, diff)
 }
 
-func diffPoints(past *fsm.Past, query url.Values) (api.RingDiff, *api.Problem) {
+func diffPoints(past *history.Past, query url.Values) (api.RingDiff, *api.Problem) {
 	if query.Get("from") == "" {
 		return api.RingDiff{}, api.NewProblem(api.CodeInvalid, "a version such as 7 or 1-7, or a change such as c3, is required").InField("from")
 	}
@@ -160,10 +161,10 @@ func diffPoints(past *fsm.Past, query url.Values) (api.RingDiff, *api.Problem) {
 	if problem != nil {
 		return api.RingDiff{}, inField(problem, "to")
 	}
-	return fsm.Diff(from, to)
+	return history.Diff(from, to)
 }
 
-func diffChange(past *fsm.Past, query url.Values) (api.RingDiff, *api.Problem) {
+func diffChange(past *history.Past, query url.Values) (api.RingDiff, *api.Problem) {
 	if query.Has("from") || query.Has("to") {
 		return api.RingDiff{}, api.NewProblem(api.CodeInvalid, "change cannot be combined with from or to").InField("change")
 	}
@@ -182,7 +183,7 @@ func inField(problem *api.Problem, field string) *api.Problem {
 }
 
 // show returns a change with its progress, and with the keys that it is about if the client may see them.
-func (g *historyRoutes) show(change *fsm.Change, seesKeys bool) api.Change {
+func (g *historyRoutes) show(change *history.Change, seesKeys bool) api.Change {
 	if !seesKeys {
 		shown := g.progress.showProgress(change.API())
 		shown.Progress.Blocked = blockedWithoutKeys(shown.Progress.Blocked)
@@ -212,5 +213,5 @@ func (g *historyRoutes) recordData(w http.ResponseWriter, r *http.Request) error
 	if problem := asked.Validate(); problem != nil {
 		return problem
 	}
-	return g.commands.proposeAndRespond(w, r, fsm.RecordData{DataChange: asked})
+	return g.commands.proposeAndRespond(w, r, history.RecordData{DataChange: asked})
 }

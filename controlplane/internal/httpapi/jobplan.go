@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/jobdriver"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/jobcall"
 )
 
@@ -18,7 +18,7 @@ const planPatience = 30 * time.Second
 
 // planRestore answers POST /v1/archive/job-plan.
 func (g *jobRoutes) planRestore(w http.ResponseWriter, r *http.Request) error {
-	command := fsm.CreateJob{Token: rand.Uint64()}
+	command := tenants.CreateJob{Token: rand.Uint64()}
 	if problem := decodeStrict(r, &command.NewJob); problem != nil {
 		return problem
 	}
@@ -32,13 +32,13 @@ func (g *jobRoutes) planRestore(w http.ResponseWriter, r *http.Request) error {
 	if result.Problem != nil {
 		return result.Problem
 	}
-	job := next.Jobs()[len(next.Jobs())-1]
+	job := next.Tenants().Jobs()[len(next.Tenants().Jobs())-1]
 	if rollback := job.Restore.Rollback; rollback != nil {
-		rollback.Revision = fsm.ProgramsOf(state).Revision // nodes will not get that of a preview
+		rollback.Revision = state.Tenants().Programs().Revision // nodes will not get that of a preview
 	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
 		began := time.Now().UTC()
-		plan, err := g.countRestores(r, job, state.SlotCount(), progress)
+		plan, err := g.countRestores(r, job, state.Slots.Count(), progress)
 		plan.Restore.Planned = cmp.Or(cmp.Or(plan.Details, new(api.RollbackDetails)).Read, began)
 		return plan, err
 	})
@@ -52,7 +52,7 @@ func checkPast(at time.Time) *api.Problem {
 }
 
 // countRestores fails unless every slot has counted its keys.
-func (g *jobRoutes) countRestores(r *http.Request, job fsm.Job, slots int, progress func(api.KeyProgress)) (api.JobPlan, error) {
+func (g *jobRoutes) countRestores(r *http.Request, job tenants.Job, slots int, progress func(api.KeyProgress)) (api.JobPlan, error) {
 	plan, advanced := api.JobPlan{Restore: *job.Restore}, time.Now()
 	err := jobcall.ForEverySlot(r.Context(), slots, func(left []api.Slot) []jobcall.Result {
 		ctx, nodes, err := g.nodes.forRequest(r)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/jobcall"
 )
 
@@ -33,7 +33,7 @@ func (g *jobRoutes) routes() []route {
 		{"POST", "/v1/jobs/{id}/keys", onLeader, g.addKeys},
 		{"GET", "/v1/jobs/{id}/failures", onLeaderOrStale, g.listFailures},
 	}
-	for _, action := range []fsm.JobAction{fsm.PauseJob, fsm.ResumeJob, fsm.RetryJob, fsm.CancelJob} {
+	for _, action := range []tenants.JobAction{tenants.PauseJob, tenants.ResumeJob, tenants.RetryJob, tenants.CancelJob} {
 		routes = append(routes, route{"POST", "/v1/jobs/{id}/" + string(action), onLeader, func(w http.ResponseWriter, r *http.Request) error {
 			return g.change(w, r, action)
 		}})
@@ -43,7 +43,7 @@ func (g *jobRoutes) routes() []route {
 
 // create answers POST /v1/jobs.
 func (g *jobRoutes) create(w http.ResponseWriter, r *http.Request) error {
-	command := fsm.CreateJob{Token: rand.Uint64()}
+	command := tenants.CreateJob{Token: rand.Uint64()}
 	if problem := decodeStrict(r, &command.NewJob); problem != nil {
 		return problem.InField(strings.TrimPrefix(problem.Field, "JobOptions.")) // JSON does not have the name of an embedded type
 	}
@@ -57,7 +57,7 @@ func (g *jobRoutes) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	for _, job := range slices.Backward(g.replica.State().Jobs()) {
+	for _, job := range slices.Backward(g.replica.State().Tenants().Jobs()) {
 		if job.Change == result.Change {
 			return writeJSON(w, http.StatusCreated, job.Job)
 		}
@@ -93,7 +93,7 @@ func (g *jobRoutes) check(r *http.Request, job api.NewJob) *api.Problem {
 // list answers GET /v1/jobs.
 func (g *jobRoutes) list(w http.ResponseWriter, r *http.Request) error {
 	list := api.Jobs{Jobs: []api.Job{}}
-	for _, job := range slices.Backward(g.replica.State().Jobs()) {
+	for _, job := range slices.Backward(g.replica.State().Tenants().Jobs()) {
 		list.Jobs = append(list.Jobs, shownJob(r, job))
 	}
 	return writeJSON(w, http.StatusOK, list)
@@ -109,9 +109,9 @@ func (g *jobRoutes) get(w http.ResponseWriter, r *http.Request) error {
 }
 
 // change answers POST /v1/jobs/{id}/pause, resume, retry and cancel.
-func (g *jobRoutes) change(w http.ResponseWriter, r *http.Request, action fsm.JobAction) error {
-	command, body := fsm.ChangeJob{Do: action}, any(&struct{}{})
-	if action == fsm.ResumeJob || action == fsm.RetryJob {
+func (g *jobRoutes) change(w http.ResponseWriter, r *http.Request, action tenants.JobAction) error {
+	command, body := tenants.ChangeJob{Do: action}, any(&struct{}{})
+	if action == tenants.ResumeJob || action == tenants.RetryJob {
 		body = &command.JobOptions
 	}
 	if problem := decodeStrict(r, body); problem != nil {
@@ -128,15 +128,15 @@ func (g *jobRoutes) change(w http.ResponseWriter, r *http.Request, action fsm.Jo
 	return g.get(w, r)
 }
 
-func (g *jobRoutes) jobOf(r *http.Request) (fsm.Job, *api.Problem) {
+func (g *jobRoutes) jobOf(r *http.Request) (tenants.Job, *api.Problem) {
 	id, err := strconv.ParseUint(r.PathValue("id"), 10, 53)
 	if err != nil {
-		return fsm.Job{}, api.NewProblem(api.CodeInvalid, "%q is not the number of a job", api.Truncate(r.PathValue("id"))).InField("id")
+		return tenants.Job{}, api.NewProblem(api.CodeInvalid, "%q is not the number of a job", api.Truncate(r.PathValue("id"))).InField("id")
 	}
-	return g.replica.State().Job(api.JobID(id))
+	return g.replica.State().Tenants().Job(api.JobID(id))
 }
 
-func shownJob(r *http.Request, job fsm.Job) api.Job {
+func shownJob(r *http.Request, job tenants.Job) api.Job {
 	if !seesKeys(r) {
 		job.Request, job.Restore, job.Prefix = nil, nil, ""
 	}

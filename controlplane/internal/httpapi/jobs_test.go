@@ -8,12 +8,12 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/access"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // TestJobsOfReaders: readers see a job's counts, but neither its request, nor keys, nor responses.
 func TestJobsOfReaders(t *testing.T) {
-	job := fsm.Job{Request: &api.JobRequest{Body: "secret"}, Prefix: "acme", Failed: 1}
+	job := tenants.Job{Request: &api.JobRequest{Body: "secret"}, Prefix: "acme", Failed: 1}
 	for role, sees := range map[transport.Role]bool{transport.RoleOperator: true, transport.RoleReader: false, transport.RoleNode: false} {
 		caller := transport.Identity{Role: role, Name: "bob"}
 		shown := shownJob(httptest.NewRequestWithContext(context.WithValue(t.Context(), callerKey{}, caller), "GET", "/v1/jobs", nil), job)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/internal/slotclient"
@@ -46,7 +46,7 @@ func (g *keyConditionRoutes) describe(w http.ResponseWriter, r *http.Request) er
 		return problem
 	}
 	var programs map[string]api.KeyCondition
-	if slices.ContainsFunc(g.replica.State().Kinds(), api.Kind.RunsPrograms) {
+	if slices.ContainsFunc(g.replica.State().Nodes.Kinds(), api.Kind.RunsPrograms) {
 		ctx, client, err := g.nodes.forRequest(r)
 		if err != nil {
 			return err
@@ -55,7 +55,7 @@ func (g *keyConditionRoutes) describe(w http.ResponseWriter, r *http.Request) er
 	}
 
 	state, now := g.replica.State(), time.Now()
-	restrictions := state.Restrictions(now).Keys
+	restrictions := state.Tenants().Restrictions(now).Keys
 	proxies, survey := g.beats.Proxies(now), g.hosts.survey()
 	var response api.KeyConditions
 	for _, key := range keys {
@@ -65,7 +65,7 @@ func (g *keyConditionRoutes) describe(w http.ResponseWriter, r *http.Request) er
 		if i := slices.IndexFunc(restrictions, func(one api.Restriction) bool { return one.Key == encoded }); i >= 0 {
 			condition.Restriction = &restrictions[i]
 		}
-		hosts := fsm.DomainsOf(state).HostsOf(encoded)
+		hosts := state.Tenants().Domains().HostsOf(encoded)
 		condition.Hosts = len(hosts)
 		condition.Site = site.Link(state.Settings, key, servingHosts(hosts), proxies, survey.HostState)
 		response.Keys = append(response.Keys, condition)
@@ -74,7 +74,7 @@ func (g *keyConditionRoutes) describe(w http.ResponseWriter, r *http.Request) er
 }
 
 // servingHosts returns the hosts that are neither wildcards nor redirects.
-func servingHosts(hosts []*fsm.Domain) (names []string) {
+func servingHosts(hosts []*tenants.Domain) (names []string) {
 	for _, listed := range hosts {
 		if listed.Redirect == "" && !strings.HasPrefix(listed.Host, "*") {
 			names = append(names, listed.Host)

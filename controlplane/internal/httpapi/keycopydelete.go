@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/slotclient"
 )
@@ -123,7 +123,7 @@ func (g *keyChangeRoutes) endLife(r *http.Request, aim *keyAim, deleted keychang
 	isUnnamedRepetition := aim.named == "" && aim.isRepeated
 	switch {
 	case deleted.Found || isUnnamedRepetition || g.lives.hasLeftovers(aim.key, aim.named):
-		return g.lives.change(r, aim.key, fsm.ChangeLife{Ended: deleted.Life})
+		return g.lives.change(r, aim.key, tenants.ChangeLife{Ended: deleted.Life})
 	case aim.mayHaveDeleted():
 		return nil
 	default:

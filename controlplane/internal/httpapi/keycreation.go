@@ -7,7 +7,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/keycreator"
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/site"
 )
@@ -84,14 +83,14 @@ func parseCreation(asked api.KeyCreation) (keycreator.Request, *api.Problem) {
 // check refuses a key that this cluster cannot create, or that its clients could not reach.
 func (g *keyCreationRoutes) check(request keycreator.Request) *api.Problem {
 	state := g.replica.State()
-	if kinds := state.Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
+	if kinds := state.Nodes.Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
 		return api.NewProblem(api.CodeUnsupported, "only a cluster whose nodes run stead sidecar --per-key creates keys")
 	}
 	if reason := site.WhyUnreachable(state.Settings, request.Key); reason != "" {
 		return api.NewProblem(api.CodeInvalid, "%s", reason).InField("key")
 	}
 	host := site.HostByRules(state.Settings, request.Key)
-	listed := fsm.DomainsOf(state).Find(host)
+	listed := state.Tenants().Domains().Find(host)
 	if listed != nil && listed.Key != api.EncodeKey(request.Key) {
 		return api.NewProblem(api.CodeKeyExists, "%s is listed for another purpose", host).InField("key")
 	}

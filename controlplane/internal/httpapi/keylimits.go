@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // nodesNamed is how many nodes a note names.
@@ -38,9 +39,9 @@ func (g *limitRoutes) list(w http.ResponseWriter, r *http.Request) error {
 		if problem != nil {
 			return problem
 		}
-		return writeJSON(w, http.StatusOK, api.LimitList{Default: state.DefaultLimits(), Keys: []api.KeyLimits{state.LimitsOf(key)}})
+		return writeJSON(w, http.StatusOK, api.LimitList{Default: state.Tenants().DefaultLimits(), Keys: []api.KeyLimits{state.Tenants().LimitsOf(key)}})
 	}
-	list := state.Limits()
+	list := state.Tenants().Limits()
 	for i := range list.Keys {
 		list.Keys[i].Effective = list.Keys[i].Own.Or(list.Default)
 	}
@@ -54,7 +55,7 @@ func (g *limitRoutes) listForNode(w http.ResponseWriter, _ *http.Request) error 
 
 // change answers POST /v1/keys/limits.
 func (g *limitRoutes) change(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.ChangeLimits
+	var command tenants.ChangeLimits
 	if problem := decodeStrict(r, &command.LimitChange); problem != nil {
 		return problem
 	}
@@ -92,7 +93,7 @@ func (g *limitRoutes) checkEnforced(ctx context.Context, set api.Limits) error {
 
 // suspend answers POST /v1/keys/suspend.
 func (g *limitRoutes) suspend(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.SuspendKey
+	var command tenants.SuspendKey
 	if problem := decodeStrict(r, &command.KeySuspension); problem != nil {
 		return problem
 	}

@@ -47,7 +47,7 @@ func (g *keyListRoutes) routes() []route {
 
 // list answers GET /v1/keys.
 func (g *keyListRoutes) list(w http.ResponseWriter, r *http.Request) error {
-	query, after, problem := parseKeyQuery(r.URL.Query(), g.replica.State().SlotCount())
+	query, after, problem := parseKeyQuery(r.URL.Query(), g.replica.State().Slots.Count())
 	if problem != nil {
 		return problem
 	}
@@ -79,7 +79,7 @@ func (g *keyListRoutes) list(w http.ResponseWriter, r *http.Request) error {
 
 // checkKeyed refuses a cluster of sidecars without state. They would pass a request about keys on to the service.
 func (g *keyListRoutes) checkKeyed() *api.Problem {
-	if slices.Contains(g.replica.State().Kinds(), api.KindPlain) {
+	if slices.Contains(g.replica.State().Nodes.Kinds(), api.KindPlain) {
 		return api.NewProblem(api.CodeUnsupported, "the sidecars of this cluster keep no state, so they do not know its keys").WithNext(insteadOfKeys)
 	}
 	return nil

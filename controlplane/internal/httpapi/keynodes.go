@@ -9,6 +9,8 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/nodeadvice"
 	"github.com/stead-io/stead/internal/reach"
 	"github.com/stead-io/stead/internal/slotclient"
@@ -34,7 +36,7 @@ func newKeyNodes(replica Replica, security transport.Security, monitor *reach.Mo
 // Ring implements slotclient.Cluster.
 func (n *keyNodes) Ring(context.Context) (*ring.View, error) {
 	state := n.replica.State()
-	return ring.NewView(state.Settings, state.Table())
+	return ring.NewView(state.Settings, state.Ring().Table())
 }
 
 // forRequest returns the client with the current ring, and a context in which it names the request's actor.
@@ -57,7 +59,7 @@ func checkNodesKnowKeys(state *fsm.State) *api.Problem {
 	if state.HandsOver() {
 		return nil
 	}
-	nodes, isOfStead := state.Nodes(), func(node *fsm.Node) bool { return !nodeadvice.IsByHand(node.Registration) }
+	nodes, isOfStead := state.Nodes.List(), func(node *ringstate.Node) bool { return !nodeadvice.IsByHand(node.Registration) }
 	if len(nodes) == 0 || slices.ContainsFunc(nodes, isOfStead) {
 		return nil
 	}
@@ -77,5 +79,5 @@ func (g *keyRecordRoutes) allow(w http.ResponseWriter, r *http.Request) error {
 	if problem := decodeLenient(r, &struct{}{}); problem != nil {
 		return problem
 	}
-	return g.commands.proposeAndRespond(w, r, fsm.AllowKeyRecords{})
+	return g.commands.proposeAndRespond(w, r, tenants.AllowKeyRecords{})
 }

@@ -87,7 +87,7 @@ func (o keyOwners) propose(w http.ResponseWriter, r *http.Request, encoded strin
 		return fsm.Result{}, err
 	}
 	return o.commands.proposer.ProposeExclusive(r.Context(), origin, func(now *fsm.State) (fsm.Command, error) {
-		if now.MayHaveChangedOwner(api.EncodeKey(key), before.NewestChange()) {
+		if now.History().MayHaveChangedOwner(api.EncodeKey(key), before.History().NewestChange()) {
 			return nil, api.NewProblem(api.CodeConflict, "the key was created, deleted or restored during the request").WithNext("repeat the request")
 		}
 		return command, nil
@@ -96,7 +96,7 @@ func (o keyOwners) propose(w http.ResponseWriter, r *http.Request, encoded strin
 
 // requireSoon is require for a request that the node need not take part in. Nodes without lives may not even know the question.
 func (a *keyAim) requireSoon(r *http.Request) error {
-	if a.named == "" && !a.state().HasLives() {
+	if a.named == "" && !a.state().Tenants().HasLives() {
 		if problem := a.firstAttempt().Refuse(api.LifeUnnamed); problem != nil {
 			return problem
 		}
@@ -116,7 +116,7 @@ func (a *keyAim) requireSoon(r *http.Request) error {
 // with Replayed, if stands says so. Otherwise it gets a new one.
 func (a *keyAim) begin(w http.ResponseWriter, r *http.Request, command fsm.Command, stands func(api.ChangeID) bool) (fsm.Result, error) {
 	isFirstUnnamed := a.first == nil && a.named == ""
-	if isFirstUnnamed && a.key != nil && a.state().HasLives() {
+	if isFirstUnnamed && a.key != nil && a.state().Tenants().HasLives() {
 		a.found = a.glance(r)
 	}
 	commands, origin := a.owners.commands, a.origin(r)
@@ -165,7 +165,7 @@ func (a *keyAim) confirm(ctx context.Context, nodes *slotclient.Client) (api.Lif
 // require asks the key's node, and returns the present life if the request is meant for it. The request names a life, or is a repetition.
 func (a *keyAim) require(ctx context.Context, nodes *slotclient.Client) (api.Life, error) {
 	present, err := keychange.AwaitLife(ctx, nodes, a.key)
-	cannotTell := api.CodeOf(err) == api.CodeUnsupported && !a.state().HasLives()
+	cannotTell := api.CodeOf(err) == api.CodeUnsupported && !a.state().Tenants().HasLives()
 	if cannotTell && a.named == "" {
 		return "", nil
 	} else if err != nil {
@@ -197,11 +197,11 @@ func (a *keyAim) mayHaveDeleted() bool {
 // firstAttempt completes what the state remembers of the first attempt from the history.
 func (a *keyAim) firstAttempt() lifecheck.FirstAttempt {
 	state := a.state()
-	first := lifecheck.FirstAttempt{Life: a.first.Life, Time: a.first.Time, IsOvertaken: state.MayHaveChangedOwner(api.EncodeKey(a.key), a.first.Change)}
+	first := lifecheck.FirstAttempt{Life: a.first.Life, Time: a.first.Time, IsOvertaken: state.History().MayHaveChangedOwner(api.EncodeKey(a.key), a.first.Change)}
 	if a.first.IsRefused {
 		return first
 	}
-	change, gone := state.Change(a.first.Change)
+	change, gone := state.History().Change(a.first.Change)
 	if gone != nil {
 		first.IsOvertaken = true
 	} else if change.Detail == failedResult+string(api.CodeKeyUnknown) {

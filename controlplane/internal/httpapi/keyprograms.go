@@ -79,7 +79,7 @@ func (g *keyProgramRoutes) setVariables(w http.ResponseWriter, r *http.Request) 
 
 // nodesFor returns a client for the nodes, and a context that ends after programChangeTimeout.
 func (g *keyProgramRoutes) nodesFor(r *http.Request) (context.Context, context.CancelFunc, *slotclient.Client, error) {
-	if !slices.ContainsFunc(g.replica.State().Kinds(), api.Kind.RunsPrograms) {
+	if !slices.ContainsFunc(g.replica.State().Nodes.Kinds(), api.Kind.RunsPrograms) {
 		return nil, nil, nil, api.NewProblem(api.CodeUnsupported, "no node runs a program for each key").WithNext("start the sidecars with --per-key")
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)

@@ -42,7 +42,7 @@ func (g *keyQueryRoutes) query(w http.ResponseWriter, r *http.Request) error {
 func (g *keyQueryRoutes) requireDatabases() *api.Problem {
 	const needs = "queries need a service behind stead sidecar with --sqlite or --per-key"
 	state := g.replica.State()
-	kinds := state.Kinds()
+	kinds := state.Nodes.Kinds()
 	switch {
 	case len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k api.Kind) bool { return k.RunsPrograms() || k.Serves(api.KindSQLite) }):
 		return api.NewProblem(api.CodeUnsupported, "%s; this one is %s", needs, kinds[0].Describe())

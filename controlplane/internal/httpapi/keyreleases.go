@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/releasecall/census"
@@ -14,7 +13,7 @@ import (
 
 // countReleases answers GET /v1/keys/releases.
 func (g *keyListRoutes) countReleases(w http.ResponseWriter, r *http.Request) error {
-	list := fsm.ProgramsOf(g.replica.State())
+	list := g.replica.State().Tenants().Programs()
 	response := api.ReleaseCounts{Releases: []api.ReleaseCount{}}
 	if len(list.Programs) == 0 {
 		return writeJSON(w, http.StatusOK, response)

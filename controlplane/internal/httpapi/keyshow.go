@@ -44,14 +44,14 @@ func (g *keyListRoutes) show(w http.ResponseWriter, r *http.Request) error {
 	detail.Files, detail.MoreFiles, detail.Process = append([]api.KeyFile{}, ofSidecar.Files...), ofSidecar.MoreFiles, ofSidecar.Process
 	detail.Alarms, detail.Minutes = append([]api.Alarm{}, detail.Alarms...), append([]api.KeyMinute{}, detail.Minutes...)
 	detail.Replicas = replicasOf(state, detail.Slot, detail.Node)
-	for _, restriction := range state.Restrictions(time.Now()).Keys {
+	for _, restriction := range state.Tenants().Restrictions(time.Now()).Keys {
 		if restriction.Key == detail.Key {
 			detail.Restriction = &restriction
 		}
 	}
-	limits := state.LimitsOf(key)
+	limits := state.Tenants().LimitsOf(key)
 	detail.Limits = limits.Effective
-	detail.Domains = g.hosts.survey().Describe(fsm.DomainsOf(state).HostsOf(api.EncodeKey(key))...)
+	detail.Domains = g.hosts.survey().Describe(state.Tenants().Domains().HostsOf(api.EncodeKey(key))...)
 	if !detail.HasState && len(detail.Domains) == 0 && len(detail.Alarms) == 0 && detail.Restriction == nil && limits.Own == (api.Limits{}) {
 		return api.NewProblem(api.CodeKeyUnknown, "the key has no state, alarms or limits").WithNext("list the keys: stead keys")
 	}
@@ -62,13 +62,13 @@ func (g *keyListRoutes) show(w http.ResponseWriter, r *http.Request) error {
 func replicasOf(state *fsm.State, slot api.Slot, primary api.NodeID) []api.KeyReplica {
 	replicas := []api.KeyReplica{}
 	add := func(id api.NodeID, isInSync bool) {
-		node := state.Node(id)
+		node := state.Nodes.Get(id)
 		if node != nil && !slices.ContainsFunc(replicas, func(r api.KeyReplica) bool { return r.Node == id }) {
 			replicas = append(replicas, api.KeyReplica{Node: id, Status: string(node.Status), Primary: id == primary, InSync: isInSync})
 		}
 	}
 	add(primary, true)
-	config := state.SlotConfig(slot)
+	config := state.Ring().SlotConfig(slot)
 	for _, replica := range config.ISR {
 		add(replica.Node, true)
 	}
@@ -94,7 +94,7 @@ func (g *keyListRoutes) logs(w http.ResponseWriter, r *http.Request) error {
 	} else if values.Has("since") && !values.Has("limit") {
 		limit = math.MaxInt32 // the size of a log limits it
 	}
-	if kinds := g.replica.State().Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
+	if kinds := g.replica.State().Nodes.Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
 		return api.NewProblem(api.CodeUnsupported, "the nodes are of the kind %s: one process has all keys, so its output belongs to no key", kinds[0].Describe()).
 			WithNext("read the log of the key's node; stead keys show KEY names it")
 	}

@@ -69,9 +69,9 @@ func (g *keyListRoutes) parseUsage(r *http.Request) (query keylist.UsageQuery, f
 		query.Key, problem = api.LookupKey(values)
 	}
 	first, err := strconv.Atoi(values.Get("after"))
-	switch kinds := state.Kinds(); {
+	switch kinds := state.Nodes.Kinds(); {
 	case problem != nil:
-	case values.Has("after") && (err != nil || first < 0 || first >= state.SlotCount()):
+	case values.Has("after") && (err != nil || first < 0 || first >= state.Slots.Count()):
 		problem = api.NewProblem(api.CodeInvalid, "it is not the field next of a page").InField("after")
 	case len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms):
 		problem = api.NewProblem(api.CodeUnsupported, "the nodes are of the kind %s; only sidecars with --per-key count usage", kinds[0].Describe())

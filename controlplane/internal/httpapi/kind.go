@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // setKind answers PATCH /v1/cluster if the patch has a kind.
@@ -16,7 +16,7 @@ func (g *clusterRoutes) setKind(w http.ResponseWriter, r *http.Request, patch ap
 	if problem := patch.Kind.Validate(); problem != nil {
 		return problem
 	}
-	result, err := g.commands.propose(w, r, fsm.SetKind{Kind: *patch.Kind, Force: patch.Force})
+	result, err := g.commands.propose(w, r, ringstate.SetKind{Kind: *patch.Kind, Force: patch.Force})
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // unstableLeader is a Control that becomes the leader at a given time, and whose first proposals fail.
@@ -27,7 +28,7 @@ func (w *unstableLeader) ID() api.MemberID          { return "c1" }
 
 func (w *unstableLeader) Beat(api.NodeID, api.Beat, time.Time) *api.Problem { return nil }
 func (w *unstableLeader) MovesOf(api.NodeID, time.Time) *api.Moves          { return nil }
-func (w *unstableLeader) Unhealthy(*fsm.Node, time.Time) string             { return "" }
+func (w *unstableLeader) Unhealthy(*ringstate.Node, time.Time) string       { return "" }
 func (w *unstableLeader) LastHeard(api.NodeID, time.Time) (time.Duration, *api.Load, bool) {
 	return 0, nil, false
 }

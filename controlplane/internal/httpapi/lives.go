@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // lifeRoutes end and begin the lives of keys in the control plane, whichever route has deleted, created or restored the key.
@@ -28,7 +29,7 @@ func (g *lifeRoutes) changeForNode(w http.ResponseWriter, r *http.Request) error
 	if len(asked.More) >= api.LifeChangesMax {
 		return api.NewProblem(api.CodeInvalid, "a request changes at most %d lives", api.LifeChangesMax).InField("more")
 	}
-	var commands []fsm.ChangeLife
+	var commands []tenants.ChangeLife
 	for _, change := range append([]api.LifeChange{asked.LifeChange}, asked.More...) {
 		key, problem := api.KeyDelete{Key: change.Key}.Decode()
 		if problem != nil {
@@ -39,7 +40,7 @@ func (g *lifeRoutes) changeForNode(w http.ResponseWriter, r *http.Request) error
 			change.Ended = cmp.Or(change.Ended, api.LifeUnknown)
 		}
 		change.Key = api.EncodeKey(key)
-		commands = append(commands, fsm.ChangeLife{LifeChange: change})
+		commands = append(commands, tenants.ChangeLife{LifeChange: change})
 	}
 	if err := g.changeAll(r, commands); err != nil {
 		return err
@@ -51,24 +52,24 @@ func (g *lifeRoutes) changeForNode(w http.ResponseWriter, r *http.Request) error
 // be known to belong to it.
 func (g *lifeRoutes) hasLeftovers(key []byte, named api.Life) bool {
 	state := g.commands.replica.State()
-	if named != "" && state.OwnerOf(api.EncodeKey(key)) != named {
+	if named != "" && state.Tenants().OwnerOf(api.EncodeKey(key)) != named {
 		return false
 	}
-	return len(g.hosts.table().HostsOf(api.EncodeKey(key))) > 0 || state.LimitsOf(key).Own != api.Limits{} || state.IsPinned(key)
+	return len(g.hosts.table().HostsOf(api.EncodeKey(key))) > 0 || state.Tenants().LimitsOf(key).Own != api.Limits{} || state.Placement.IsPinned(key)
 }
 
 // change returns when proxies and nodes know the result.
-func (g *lifeRoutes) change(r *http.Request, key []byte, command fsm.ChangeLife) error {
+func (g *lifeRoutes) change(r *http.Request, key []byte, command tenants.ChangeLife) error {
 	command.Key = api.EncodeKey(key)
-	return g.changeAll(r, []fsm.ChangeLife{command})
+	return g.changeAll(r, []tenants.ChangeLife{command})
 }
 
 // changeAll is change for several keys. It waits for proxies and nodes only once.
-func (g *lifeRoutes) changeAll(r *http.Request, commands []fsm.ChangeLife) (err error) {
+func (g *lifeRoutes) changeAll(r *http.Request, commands []tenants.ChangeLife) (err error) {
 	revision := g.hosts.table().Revision
 	hasBegun := false
 	for _, command := range commands {
-		if err == nil && command.MayChange(g.commands.replica.State()) {
+		if err == nil && command.MayChange(g.commands.replica.State().Tenants()) {
 			err = g.commit(r, command)
 			hasBegun = hasBegun || command.Begun != ""
 		}
@@ -87,14 +88,14 @@ func (g *lifeRoutes) changeAll(r *http.Request, commands []fsm.ChangeLife) (err 
 }
 
 // commit changes the hosts, limits and pin of a key.
-func (g *lifeRoutes) commit(r *http.Request, command fsm.ChangeLife) (err error) {
+func (g *lifeRoutes) commit(r *http.Request, command tenants.ChangeLife) (err error) {
 	key, _ := api.DecodeKey(command.Key) // the caller has encoded it
 	before := g.commands.replica.State()
 	_, err = g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), command)
-	if err == nil && command.Ended != "" && before.IsPinned(key) {
+	if err == nil && command.Ended != "" && before.Placement.IsPinned(key) {
 		err = changePins(r, g.commands, api.PlanRequest{Unpin: []string{command.Key}})
 	}
-	if pin := before.EndedLife(command.Key, command.Begun).Pin; err == nil && pin.Node != "" && before.CheckTarget(pin.Node) == nil {
+	if pin := before.Tenants().EndedLife(command.Key, command.Begun).Pin; err == nil && pin.Node != "" && before.Ring().CheckTarget(pin.Node) == nil {
 		err = changePins(r, g.commands, api.PlanRequest{Pin: []api.Pin{pin}})
 	}
 	return err

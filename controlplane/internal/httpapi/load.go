@@ -54,8 +54,8 @@ func clusterLoad(replica Replica, beats Beats) (api.ClusterLoad, error) {
 // listPins answers GET /v1/keys/pins.
 func (g *loadRoutes) listPins(w http.ResponseWriter, _ *http.Request) error {
 	state, list := g.replica.State(), api.PinList{Pins: []api.PinStatus{}}
-	for _, pin := range state.Pins() {
-		list.Pins = append(list.Pins, api.PinStatus{Pin: pin.Pin, Slot: pin.Slot, Primary: state.SlotConfig(pin.Slot).Primary})
+	for _, pin := range state.Placement.Pins {
+		list.Pins = append(list.Pins, api.PinStatus{Pin: pin.Pin, Slot: pin.Slot, Primary: state.Ring().SlotConfig(pin.Slot).Primary})
 	}
 	return writeJSON(w, http.StatusOK, list)
 }

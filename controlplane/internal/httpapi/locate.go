@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/explain"
 )
@@ -36,9 +37,9 @@ func (g *locateRoutes) locateKey(w http.ResponseWriter, r *http.Request) error {
 	}
 	state := g.replica.State()
 	if point != "" {
-		return locateEarlier(w, fsm.PastOf(state), key, point, field)
+		return locateEarlier(w, state.Past(), key, point, field)
 	}
-	view, err := ring.NewView(state.Settings, state.Table())
+	view, err := ring.NewView(state.Settings, state.Ring().Table())
 	if err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func (g *locateRoutes) locateKey(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, location)
 }
 
-func locateEarlier(w http.ResponseWriter, past *fsm.Past, key []byte, point api.RingPoint, field string) error {
+func locateEarlier(w http.ResponseWriter, past *history.Past, key []byte, point api.RingPoint, field string) error {
 	then, problem := past.Ring(point, time.Now())
 	if problem != nil {
 		return inField(problem, field)
@@ -74,12 +75,12 @@ func (g *locateRoutes) explainRequest(w http.ResponseWriter, r *http.Request) er
 		return err
 	}
 	state := g.replica.State()
-	view, err := ring.NewView(state.Settings, state.Table())
+	view, err := ring.NewView(state.Settings, state.Ring().Table())
 	if err != nil {
 		return err
 	}
 	host, _ := domains.ParseHost(string(request.Host)) // other names are not listed
-	hostKey := fsm.DomainsOf(state).KeyOf(host)
+	hostKey := state.Tenants().Domains().KeyOf(host)
 	if hostKey != "" && !seesKeys(r) {
 		return api.NewProblem(api.CodeForbidden, "the host is listed for a key, which only operators see")
 	}
@@ -94,7 +95,7 @@ func (g *locateRoutes) explainRequest(w http.ResponseWriter, r *http.Request) er
 // addPublicAddresses adds what the ring does not have.
 func addPublicAddresses(location *api.Location, state *fsm.State) {
 	for i := range location.Replicas {
-		if node := state.Node(location.Replicas[i].ID); node != nil {
+		if node := state.Nodes.Get(location.Replicas[i].ID); node != nil {
 			location.Replicas[i].PublicAddress = node.Registration.PublicAddress
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -17,12 +18,12 @@ func (g *nodeRoutes) drainNode(w http.ResponseWriter, r *http.Request) error {
 	if problem := planner.CheckDrain(g.replica.State(), id, loads); problem != nil {
 		return problem
 	}
-	return g.commands.changeRing(w, r, fsm.Drain{Node: id, On: true}, nil)
+	return g.commands.changeRing(w, r, ringstate.Drain{Node: id, On: true}, nil)
 }
 
 func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 	id := api.NodeID(r.PathValue("id"))
-	changed, err := g.commands.change(w, r, fsm.Drain{Node: id}, nil)
+	changed, err := g.commands.change(w, r, ringstate.Drain{Node: id}, nil)
 	if err != nil {
 		return err
 	}
@@ -41,13 +42,13 @@ func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 // cancelWaitingDrain returns the command that ends the drain of a node with rooms, after the node was undrained, or nil. Otherwise
 // the drain would go on waiting for those rooms, and end them at --move-wait-max.
 func cancelWaitingDrain(state *fsm.State, id api.NodeID) fsm.Command {
-	node := state.Node(id)
+	node := state.Nodes.Get(id)
 	if node == nil || node.Draining || node.Registration.Kind() != api.KindRooms {
 		return nil
 	}
-	for _, change := range state.RunningChanges() {
+	for _, change := range state.History().RunningChanges() {
 		if change.Kind == "drain" && change.Node == id {
-			return fsm.Cancel{Change: change.ID}
+			return ringstate.Cancel{Change: change.ID}
 		}
 	}
 	return nil
@@ -63,7 +64,7 @@ func (g *nodeRoutes) patchNode(w http.ResponseWriter, r *http.Request) error {
 		if patch.Weight == nil && patch.Zone == nil {
 			return nil, api.NewProblem(api.CodeInvalid, "weight or zone is required")
 		}
-		return fsm.Patch{Node: api.NodeID(r.PathValue("id")), Patch: patch}, nil
+		return ringstate.Patch{Node: api.NodeID(r.PathValue("id")), Patch: patch}, nil
 	})
 }
 
@@ -73,7 +74,7 @@ func (g *nodeRoutes) removeNode(w http.ResponseWriter, r *http.Request) error {
 	if force != "" && force != "lossy" {
 		return api.NewProblem(api.CodeInvalid, "%q is not lossy", api.Truncate(force)).InField("force")
 	}
-	command := fsm.Remove{Node: api.NodeID(r.PathValue("id")), Force: force == "lossy"}
+	command := ringstate.Remove{Node: api.NodeID(r.PathValue("id")), Force: force == "lossy"}
 	commands := *g.commands
 	if !command.Force {
 		awaitOtherCopies(r.Context(), g.replica, g.beats, command.Node)
@@ -95,14 +96,14 @@ func (g *nodeRoutes) maintainNode(w http.ResponseWriter, r *http.Request) error 
 		if problem := api.ValidateMaintenance(*request.For); problem != nil {
 			return nil, problem
 		}
-		return fsm.Maintenance{Node: api.NodeID(r.PathValue("id")), For: *request.For}, nil
+		return ringstate.Maintenance{Node: api.NodeID(r.PathValue("id")), For: *request.For}, nil
 	})
 }
 
 // evictNode answers POST /v1/nodes/{id}/evict.
 func (g *nodeRoutes) evictNode(w http.ResponseWriter, r *http.Request) error {
 	id := api.NodeID(r.PathValue("id"))
-	changed, err := g.commands.change(w, r, fsm.Evict{Node: id}, nil)
+	changed, err := g.commands.change(w, r, ringstate.Evict{Node: id}, nil)
 	if err != nil {
 		return err
 	}
@@ -111,12 +112,12 @@ func (g *nodeRoutes) evictNode(w http.ResponseWriter, r *http.Request) error {
 
 // keptBy lists the slots that an evicted node is still primary of, grouped by the reason.
 func keptBy(state *fsm.State, id api.NodeID) []api.SlotsKept {
-	node := state.Node(id)
+	node := state.Nodes.Get(id)
 	if node == nil {
 		return nil
 	}
 	var kept []api.SlotsKept
-	for _, stuck := range state.StuckSlots(node) {
+	for _, stuck := range state.Ring().StuckSlots(node) {
 		at := slices.IndexFunc(kept, func(k api.SlotsKept) bool { return k.Reason == stuck.Reason })
 		if at < 0 {
 			at, kept = len(kept), append(kept, api.SlotsKept{Reason: stuck.Reason})

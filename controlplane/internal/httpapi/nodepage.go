@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // nodePage selects nodes for GET /v1/nodes, so that a console or a script needs not read all of a large cluster.
@@ -36,8 +36,8 @@ func parseNodePage(query url.Values) (page nodePage, problem *api.Problem) {
 }
 
 // of returns the nodes of the page, and how many there would be without after and limit. The nodes are sorted by id.
-func (p nodePage) of(nodes []*fsm.Node) (page []*fsm.Node, total int) {
-	matching := slices.Collect(func(yield func(*fsm.Node) bool) {
+func (p nodePage) of(nodes []*ringstate.Node) (page []*ringstate.Node, total int) {
+	matching := slices.Collect(func(yield func(*ringstate.Node) bool) {
 		for _, node := range nodes {
 			if p.selects(node) && !yield(node) {
 				return
@@ -45,7 +45,7 @@ func (p nodePage) of(nodes []*fsm.Node) (page []*fsm.Node, total int) {
 		}
 	})
 	total = len(matching)
-	start, found := slices.BinarySearchFunc(matching, p.after, func(node *fsm.Node, id api.NodeID) int {
+	start, found := slices.BinarySearchFunc(matching, p.after, func(node *ringstate.Node, id api.NodeID) int {
 		return strings.Compare(string(node.Registration.ID), string(id))
 	})
 	if found {
@@ -58,7 +58,7 @@ func (p nodePage) of(nodes []*fsm.Node) (page []*fsm.Node, total int) {
 	return page, total
 }
 
-func (p nodePage) selects(node *fsm.Node) bool {
+func (p nodePage) selects(node *ringstate.Node) bool {
 	registration := &node.Registration
 	return (p.status == "" || p.status == node.Status) &&
 		(p.match == "" || strings.Contains(string(registration.ID), p.match) || strings.Contains(registration.Zone, p.match) || strings.Contains(registration.Address, p.match))

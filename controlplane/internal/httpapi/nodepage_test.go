@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestNodePage(t *testing.T) {
-	var nodes []*fsm.Node
+	var nodes []*ringstate.Node
 	for i := range 9 {
-		node := &fsm.Node{Registration: api.Registration{ID: api.NodeID(fmt.Sprintf("n%d", i)), Zone: string(rune('a' + i%3)), Address: "10.0.0.1:80"}, Status: api.NodeUp}
+		node := &ringstate.Node{Registration: api.Registration{ID: api.NodeID(fmt.Sprintf("n%d", i)), Zone: string(rune('a' + i%3)), Address: "10.0.0.1:80"}, Status: api.NodeUp}
 		if i == 4 || i == 7 {
 			node.Status = api.NodeDown
 		}

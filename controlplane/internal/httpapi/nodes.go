@@ -8,6 +8,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/reach"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/internal/slotclient"
@@ -47,7 +49,7 @@ func (g *nodeRoutes) routes() []route {
 }
 
 // show describes a node for the API.
-func (g *nodeRoutes) show(node *fsm.Node, shares slotShares, seesKeys bool) api.Node {
+func (g *nodeRoutes) show(node *ringstate.Node, shares slotShares, seesKeys bool) api.Node {
 	shown := api.Node{
 		Registration: node.Registration,
 		Status:       node.Status, Draining: node.Draining,
@@ -57,7 +59,7 @@ func (g *nodeRoutes) show(node *fsm.Node, shares slotShares, seesKeys bool) api.
 		Unsteady: node.Status != api.NodeDown && node.Unsteady,
 		CutOff:   node.CutOff,
 	}
-	shown.Lends = g.replica.State().WouldLend(node)
+	shown.Lends = g.replica.State().Ring().WouldLend(node)
 	shown.BrokenFrom, shown.Checking = g.links.LinksTo(node)
 	shown.FlappingFrom = g.links.FlappingFrom(node)
 	if node.Maintained(g.replica.State().Time()) {
@@ -88,7 +90,7 @@ func (g *nodeRoutes) show(node *fsm.Node, shares slotShares, seesKeys bool) api.
 }
 
 // displacer returns api.Node.DisplacedBy. It searches only for a node whose beats or checks arrive, because many others may be down.
-func (g *nodeRoutes) displacer(node *fsm.Node, shown api.Node) api.NodeID {
+func (g *nodeRoutes) displacer(node *ringstate.Node, shown api.Node) api.NodeID {
 	silenceMax := shown.TTL
 	if shown.Check != nil {
 		silenceMax = api.Duration(shown.Check.GapMax())
@@ -96,7 +98,7 @@ func (g *nodeRoutes) displacer(node *fsm.Node, shown api.Node) api.NodeID {
 	if shown.LastBeat == nil || *shown.LastBeat > silenceMax {
 		return ""
 	}
-	other := g.replica.State().DisplacedBy(node)
+	other := g.replica.State().Nodes.DisplacedBy(node)
 	if other == nil {
 		return ""
 	}
@@ -109,7 +111,7 @@ type slotShares struct {
 	lent map[api.NodeID]int
 }
 
-func sharesOf(state *fsm.State) slotShares { return slotShares{state.SlotsHeld(), state.SlotsLent()} }
+func sharesOf(state *fsm.State) slotShares { return slotShares{state.Slots.Held(), state.Slots.Lent()} }
 
 // listNodes answers GET /v1/nodes.
 func (g *nodeRoutes) listNodes(w http.ResponseWriter, r *http.Request) error {
@@ -126,7 +128,7 @@ func (g *nodeRoutes) listNodes(w http.ResponseWriter, r *http.Request) error {
 func (g *nodeRoutes) nodes(page nodePage, seesKeys bool) api.NodeList {
 	state := g.replica.State()
 	shares := sharesOf(state)
-	nodes, total := page.of(state.Nodes())
+	nodes, total := page.of(state.Nodes.List())
 	list := api.NodeList{Nodes: []api.Node{}, Version: state.Version(), Total: total, IsPartial: g.beats.ExpectsReports(time.Now())}
 	for _, node := range nodes {
 		list.Nodes = append(list.Nodes, g.show(node, shares, seesKeys))
@@ -137,7 +139,7 @@ func (g *nodeRoutes) nodes(page nodePage, seesKeys bool) api.NodeList {
 // showNode answers GET /v1/nodes/{id}.
 func (g *nodeRoutes) showNode(w http.ResponseWriter, r *http.Request) error {
 	state := g.replica.State()
-	node := state.Node(api.NodeID(r.PathValue("id")))
+	node := state.Nodes.Get(api.NodeID(r.PathValue("id")))
 	if node == nil {
 		return api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", api.Truncate(r.PathValue("id")))
 	}
@@ -175,22 +177,22 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	if g.clocks.record(id, beat.Time, time.Now()); beat.Leaving {
 		awaitState(r.Context(), g.replica, func(state *fsm.State) bool {
-			node := state.Node(id)
+			node := state.Nodes.Get(id)
 			return node == nil || node.Status == api.NodeDown
 		})
 	}
 	state := g.replica.State()
 	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat)}
-	response.KeyRecords = state.HasKeyRecords()
-	response.Domains = len(fsm.DomainsOf(state).Hosts) > 0
-	response.Scheme, response.Hosts = g.scheme.Heard(), hostsFor(fsm.DomainsOf(state), beat.Hosts)
+	response.KeyRecords = state.Tenants().HasKeyRecords()
+	response.Domains = len(state.Tenants().Domains().Hosts) > 0
+	response.Scheme, response.Hosts = g.scheme.Heard(), hostsFor(state.Tenants().Domains(), beat.Hosts)
 	response.Archive = g.archive.exchange(state, id, beat)
 	if beat.Load != nil && beat.Load.Programs != nil {
 		response.ShortDisks = g.beats.ShortDisks(id, time.Now())
 		response.SaveWaits = g.saveWaits.exchange(beat.Load.Programs.SaveWaits)
 	}
-	response.Erasures = len(state.ErasureTasks(id)) > 0
-	if node := state.Node(id); node != nil {
+	response.Erasures = len(state.Tenants().ErasureTasks(id)) > 0
+	if node := state.Nodes.Get(id); node != nil {
 		response.Status = node.Status
 	}
 	if response.Status == api.NodeDown {
@@ -201,7 +203,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 // hostsFor returns the listed hosts for a node that has another revision of them, or nil.
-func hostsFor(table *fsm.Domains, has *api.Version) *api.KeyHosts {
+func hostsFor(table *tenants.Domains, has *api.Version) *api.KeyHosts {
 	if has == nil || *has == table.Revision {
 		return nil
 	}

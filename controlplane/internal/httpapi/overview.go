@@ -61,7 +61,7 @@ func (b *overviewBuilder) overviewCluster(now time.Time) api.Cluster {
 
 // overviewMoves sums up the running changes.
 func (b *overviewBuilder) overviewMoves(now time.Time) *api.OverviewMoves {
-	running := b.replica.State().RunningChanges()
+	running := b.replica.State().History().RunningChanges()
 	if len(running) == 0 {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (b *overviewBuilder) overviewMoves(now time.Time) *api.OverviewMoves {
 func (b *overviewBuilder) overviewNodes() (nodes api.OverviewNodes) {
 	names := &nodes.Names
 	names.Suspect, names.Down, names.Draining = []api.NodeID{}, []api.NodeID{}, []api.NodeID{}
-	for _, node := range b.replica.State().Nodes() {
+	for _, node := range b.replica.State().Nodes.List() {
 		id := node.Registration.ID
 		nodes.Total++
 		switch node.Status {

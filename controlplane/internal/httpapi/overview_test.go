@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // countingControl counts how often the overview is computed.
@@ -37,7 +38,7 @@ func (c *countingControl) Traffic(time.Duration, time.Time) (*api.Traffic, *api.
 	return nil, api.NewProblem(api.CodeNoLeader, "")
 }
 
-func (c *countingControl) Unhealthy(*fsm.Node, time.Time) string { return "" }
+func (c *countingControl) Unhealthy(*ringstate.Node, time.Time) string { return "" }
 
 func (c *countingControl) MovesOf(api.NodeID, time.Time) *api.Moves { return nil }
 
@@ -45,7 +46,7 @@ func (c *countingControl) MovesOf(api.NodeID, time.Time) *api.Moves { return nil
 // changed.
 func TestOverviewIsComputedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		control := &countingControl{fakeControl: newFakeControl(t, fsm.EventsLevel)}
+		control := &countingControl{fakeControl: newFakeControl(t, clusterinfo.EventsLevel)}
 		s := New(Config{Control: controlOf(control), Logger: slog.New(slog.DiscardHandler)})
 		ctx, stop := context.WithCancel(t.Context())
 		running := make(chan struct{})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
 // Limits of a filter of changes.
@@ -38,7 +38,7 @@ func (g *pastRoutes) showPrimaries(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
-	then, problem := fsm.PastOf(g.replica.State()).Ring(point, time.Now())
+	then, problem := g.replica.State().Past().Ring(point, time.Now())
 	if problem != nil {
 		return inField(problem, field)
 	}
@@ -59,11 +59,11 @@ func (g *pastRoutes) listMoves(w http.ResponseWriter, r *http.Request) error {
 		return problem
 	}
 	state := g.replica.State()
-	view, err := ring.NewView(state.Settings, state.Table())
+	view, err := ring.NewView(state.Settings, state.Ring().Table())
 	if err != nil {
 		return err
 	}
-	past, now := fsm.PastOf(state), view.Location(key)
+	past, now := state.Past(), view.Location(key)
 	moves, more := past.Moves(key, before, limit)
 	list := api.KeyMoveList{Key: now.Key, KeyHex: now.KeyHex, Slot: now.Slot, Moves: moves, HistoryReach: past.Reach()}
 	if len(now.Replicas) > 0 {
@@ -81,7 +81,7 @@ func (g *pastRoutes) showTimeline(w http.ResponseWriter, r *http.Request) error 
 	if problem != nil {
 		return problem
 	}
-	timeline, problem := fsm.PastOf(g.replica.State()).Timeline(since, until, time.Now())
+	timeline, problem := g.replica.State().Past().Timeline(since, until, time.Now())
 	if problem != nil {
 		return problem
 	}
@@ -168,5 +168,5 @@ func changeFilterOf(query url.Values) (api.ChangeFilter, *api.Problem) {
 	filter.Since, filter.Until, period = periodOf(query)
 	filter.NoData, noData = flagParameter(query, "no_data")
 	filter.People, people = flagParameter(query, "people")
-	return filter, cmp.Or(period, noData, people, fsm.CheckFilter(filter))
+	return filter, cmp.Or(period, noData, people, history.CheckFilter(filter))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -131,21 +132,21 @@ func errorOrNil(problem *api.Problem) error {
 }
 
 // computePlan makes a plan from a state. It returns a problem if the plan cannot be applied but should be.
-func (g *planRoutes) computePlan(r *http.Request, state *fsm.State, intent intent) (api.RingPlan, fsm.ApplyPlan, *api.Problem) {
+func (g *planRoutes) computePlan(r *http.Request, state *fsm.State, intent intent) (api.RingPlan, ringstate.ApplyPlan, *api.Problem) {
 	now := time.Now()
-	if problem := state.CheckBase(conditions(r.Context()).BaseChange); problem != nil {
-		return api.RingPlan{}, fsm.ApplyPlan{}, problem
+	if problem := state.History().CheckBase(conditions(r.Context()).BaseChange); problem != nil {
+		return api.RingPlan{}, ringstate.ApplyPlan{}, problem
 	}
 	proposal, problem := intent.propose(state, g.proposer.PlannableChanges(state, now))
 	if problem != nil {
-		return api.RingPlan{}, fsm.ApplyPlan{}, problem
+		return api.RingPlan{}, ringstate.ApplyPlan{}, problem
 	}
 	plan, edits := proposal.Plan, proposal.Command.Edits
 	if problem := checkRemoval(state, g.beats, edits.Remove...); problem != nil && !edits.Force {
 		plan.Blocked = append(plan.Blocked, api.PlanProblem{Field: "remove", Code: problem.Code, Detail: problem.Detail, Next: problem.Next})
 	}
 	if problem := refusePlan(plan, intent); problem != nil {
-		return api.RingPlan{}, fsm.ApplyPlan{}, problem
+		return api.RingPlan{}, ringstate.ApplyPlan{}, problem
 	}
 	plan.CopiedBytes = g.copiedBytes(state, plan.Diff, now)
 	for i, node := range plan.Nodes {
@@ -167,15 +168,15 @@ func (g *planRoutes) copiedBytes(state *fsm.State, diff api.RingDiff, now time.T
 			return total
 		}
 	}
-	perSlot, held := make(map[ring.NodeIndex]float64), state.SlotsInSync()
-	for _, node := range state.Nodes() {
+	perSlot, held := make(map[ring.NodeIndex]float64), state.Slots.InSync()
+	for _, node := range state.Nodes.List() {
 		if _, load, known := g.beats.LastHeard(node.Registration.ID, now); known && load != nil && held[node.Index] > 0 {
 			perSlot[node.Index] = float64(load.Bytes) / float64(held[node.Index])
 		}
 	}
 	total := 0.0
 	for _, slot := range diff.Slots {
-		total += float64(planner.CountNew(slot)) * perSlot[state.Slot(slot.Slot).Primary]
+		total += float64(planner.CountNew(slot)) * perSlot[state.Slots.At(slot.Slot).Primary]
 	}
 	return uint64(total)
 }
@@ -197,17 +198,17 @@ func refusePlan(plan api.RingPlan, intent intent) *api.Problem {
 // storedPlan describes a plan that was applied earlier under the same idempotency key, as far as the history still has it.
 func storedPlan(state *fsm.State, earlier fsm.Result) api.RingPlan {
 	plan := api.RingPlan{
-		Slots: state.SlotCount(), Nodes: []api.PlanNode{}, Diff: api.RingDiff{Slots: []api.SlotDiff{}, Nodes: []api.NodeDiff{}},
+		Slots: state.Slots.Count(), Nodes: []api.PlanNode{}, Diff: api.RingDiff{Slots: []api.SlotDiff{}, Nodes: []api.NodeDiff{}},
 		Changes: true, Applied: &api.ChangeResponse{Change: earlier.Change, Version: earlier.Version},
 		Note: "applied earlier, under the same Idempotency-Key",
 	}
-	change, problem := state.Change(earlier.Change)
+	change, problem := state.History().Change(earlier.Change)
 	if problem != nil {
 		return plan
 	}
 	plan.Change, plan.Cause, plan.LeavesState = change.ID-1, change.API().Cause, change.LeavesState
 	plan.Applied.LeavesState = change.LeavesState
-	made, _ := state.Versions(change.First.Number+1, 1)
+	made, _ := state.History().Versions(change.First.Number+1, 1)
 	if len(made) == 0 || made[0].Change != change.ID {
 		return plan // the change did not change the ring
 	}
@@ -223,7 +224,7 @@ func storedPlan(state *fsm.State, earlier fsm.Result) api.RingPlan {
 
 func (g *planRoutes) rebalanceRing(w http.ResponseWriter, r *http.Request) error {
 	return g.commands.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
-		return fsm.Rebalance{}, decodeStrict(r, &api.Rebalance{})
+		return ringstate.Rebalance{}, decodeStrict(r, &api.Rebalance{})
 	})
 }
 
@@ -233,11 +234,11 @@ func (g *planRoutes) cancelChange(w http.ResponseWriter, r *http.Request) error 
 	if problem != nil {
 		return problem
 	}
-	if change, problem := g.replica.State().Change(id); problem == nil && change.ReplicasBefore != 0 && change.Status == api.ChangeRunning {
+	if change, problem := g.replica.State().History().Change(id); problem == nil && change.ReplicasBefore != 0 && change.Status == api.ChangeRunning {
 		if problem := decodeStrict(r, &struct{}{}); problem != nil {
 			return problem
 		}
 		return g.cancelReplicas(w, r, id)
 	}
-	return g.commands.changeRing(w, r, fsm.Cancel{Change: id}, nil)
+	return g.commands.changeRing(w, r, ringstate.Cancel{Change: id}, nil)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 const (
@@ -66,9 +67,9 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 	state, anyDown := c.control.Replica.State(), false
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		anyDown = anyDown || node.Status == api.NodeDown
-		hasLeftRing := node.Left && node.Away && state.CanLend(node)
+		hasLeftRing := node.Left && node.Away && state.Ring().CanLend(node)
 		if node.Maintained(now) || hasLeftRing {
 			continue
 		}
@@ -90,7 +91,7 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 }
 
 // linkProblem returns the kind of a node's problem with its callers; "" if there is none.
-func (c problemCollector) linkProblem(node *fsm.Node) string {
+func (c problemCollector) linkProblem(node *ringstate.Node) string {
 	if node.CutOff != "" {
 		return problemCutOff
 	}
@@ -156,7 +157,7 @@ func collectStranded(out chan<- prometheus.Metric, state *fsm.State, now time.Ti
 // allMaintained reports whether all nodes of a group in api.StrandedSlots are in maintenance.
 func allMaintained(state *fsm.State, nodes string, now time.Time) bool {
 	for id := range strings.SplitSeq(nodes, " or ") {
-		if node := state.Node(api.NodeID(id)); node == nil || !node.Maintained(now) {
+		if node := state.Nodes.Get(api.NodeID(id)); node == nil || !node.Maintained(now) {
 			return false
 		}
 	}

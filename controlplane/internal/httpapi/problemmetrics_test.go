@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // troubledControl is a member of a cluster in which processes have failed.
@@ -23,7 +23,7 @@ type troubledControl struct {
 
 func (c *troubledControl) Members() []api.Member         { return c.members }
 func (c *troubledControl) Proxies(time.Time) []api.Proxy { return c.proxies }
-func (c *troubledControl) Unhealthy(node *fsm.Node, _ time.Time) string {
+func (c *troubledControl) Unhealthy(node *ringstate.Node, _ time.Time) string {
 	if node.Registration.ID == c.unhealthy {
 		return "the disk hangs"
 	}
@@ -107,7 +107,7 @@ func TestNodesInMaintenanceAreNoProblem(t *testing.T) {
 	}
 	f("n1 or n3=85", "n2=86", "n3=85", "node n1 down=1", "node n2 down=1", "node n3 down=1")
 	for _, node := range []api.NodeID{"n1", "n3"} {
-		s.log.Apply(fsm.Maintenance{Node: node, For: api.Duration(time.Hour)})
+		s.log.Apply(ringstate.Maintenance{Node: node, For: api.Duration(time.Hour)})
 	}
 	f("n2=86", "node n2 down=1")
 }

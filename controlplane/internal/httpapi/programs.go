@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/releasecall"
 )
 
@@ -30,7 +30,7 @@ func stoppedRollouts(replica Replica) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "stead_rollouts_stopped", Help: "Programs whose newest release has not started for some keys, so that no further key gets it.",
 	}, func() (count float64) {
-		for _, program := range fsm.ProgramsOf(replica.State()).Programs {
+		for _, program := range replica.State().Tenants().Programs().Programs {
 			if program.HasStopped() {
 				count++
 			}
@@ -41,7 +41,7 @@ func stoppedRollouts(replica Replica) prometheus.Collector {
 
 // list answers GET /v1/programs.
 func (g *programRoutes) list(w http.ResponseWriter, _ *http.Request) error {
-	list := fsm.ProgramsOf(g.replica.State())
+	list := g.replica.State().Tenants().Programs()
 	shown := api.ProgramList{Revision: list.Revision}
 	for _, program := range list.Programs {
 		program.Releases = slices.Clone(program.Releases)
@@ -62,7 +62,7 @@ func (g *programRoutes) list(w http.ResponseWriter, _ *http.Request) error {
 
 // stage answers POST /v1/programs/releases.
 func (g *programRoutes) stage(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.StageRelease
+	var command tenants.StageRelease
 	if problem := decodeStrict(r, &command.NewRelease); problem != nil {
 		return problem
 	}
@@ -77,7 +77,7 @@ func (g *programRoutes) stage(w http.ResponseWriter, r *http.Request) error {
 
 // change answers POST /v1/programs/rollout.
 func (g *programRoutes) change(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.ChangeRelease
+	var command tenants.ChangeRelease
 	if problem := decodeStrict(r, &command.ReleaseChange); problem != nil {
 		return problem
 	}
@@ -86,7 +86,7 @@ func (g *programRoutes) change(w http.ResponseWriter, r *http.Request) error {
 
 // report answers POST /v1/nodes/{id}/releases.
 func (g *programRoutes) report(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.ReportRelease
+	var command tenants.ReportRelease
 	if problem := decodeLenient(r, &command.ReleaseReport); problem != nil {
 		return problem
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -107,9 +108,9 @@ func (c *commandWriter) explainChange(before *fsm.State, id api.ChangeID) string
 }
 
 // awaitPlan waits until a change is planned. It does not wait for an undrain, which the planner delays like a join, nor for reports.
-func (c *commandWriter) awaitPlan(ctx context.Context, id api.ChangeID) *fsm.Change {
-	planned := func(state *fsm.State) (*fsm.Change, bool) {
-		change, problem := state.Change(id)
+func (c *commandWriter) awaitPlan(ctx context.Context, id api.ChangeID) *history.Change {
+	planned := func(state *fsm.State) (*history.Change, bool) {
+		change, problem := state.History().Change(id)
 		return change, problem != nil || change.Status != api.ChangePending || change.Kind == "undrain" || planner.AwaitsReports(state, change)
 	}
 	if id == 0 {

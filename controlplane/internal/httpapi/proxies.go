@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/site"
 )
@@ -60,7 +59,9 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	if checks := beat.Checks; checks != nil {
 		checks.Reached, checks.Unreached, checks.Served = api.LimitLinks(checks.Reached), api.LimitLinks(checks.Unreached), api.LimitLinks(checks.Served)
 	}
-	maps.DeleteFunc(beat.InFlight, func(id api.NodeID, requests int64) bool { return g.replica.State().Node(id) == nil || requests < 0 })
+	maps.DeleteFunc(beat.InFlight, func(id api.NodeID, requests int64) bool {
+		return g.replica.State().Nodes.Get(id) == nil || requests < 0
+	})
 	if beat.Domains != nil {
 		beat.Domains.Seal = api.Truncate(beat.Domains.Seal)
 	}
@@ -73,7 +74,7 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	g.scheme.Hear(beat.Scheme)
 	state := g.replica.State()
 	check, cutOff, keepsFloating := g.links.OrdersFor(id)
-	response := api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision, CutOff: cutOff, KeepsFloating: keepsFloating}
+	response := api.ProxyBeatResponse{Version: state.Version(), Domains: state.Tenants().Domains().Revision, CutOff: cutOff, KeepsFloating: keepsFloating}
 	response.Challenge = g.beats.ProxyChallenge(id)
 	if len(check) > 0 {
 		response.Check = &api.CheckOrder{Nodes: check}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // registrationLanes is how many registrations the log works on at once. Raft sends up to as many entries in one round trip.
@@ -68,7 +69,7 @@ func (g *registrar) register(ctx context.Context, origin fsm.Origin, asked api.R
 	if result, isKnown := g.recall(origin, asked); isKnown {
 		return g.tellAgain(ctx, origin, asked, result)
 	}
-	result, err := g.proposer.Propose(ctx, origin, fsm.Register{Registration: asked})
+	result, err := g.proposer.Propose(ctx, origin, ringstate.Register{Registration: asked})
 	return g.tell(ctx, origin, asked, result, err)
 }
 
@@ -115,7 +116,7 @@ func (g *registrar) recall(origin fsm.Origin, asked api.Registration) (result fs
 	if asked.Nonce == "" {
 		return g.takeUntold(state, asked)
 	}
-	node := state.Repeats(asked)
+	node := state.Admission().Repeats(asked)
 	return fsm.Result{Node: node, Version: state.Version()}, node != nil
 }
 
@@ -142,7 +143,7 @@ func (g *registrar) takeUntold(state *fsm.State, asked api.Registration) (result
 
 // lasts reports whether the node still has the session, and is not down.
 func (u untoldSession) lasts(state *fsm.State) bool {
-	node := state.Node(u.asked.ID)
+	node := state.Nodes.Get(u.asked.ID)
 	return node != nil && node.Session == u.result.Node.Session && node.Status != api.NodeDown
 }
 

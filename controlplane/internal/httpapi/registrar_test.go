@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // slowLeader is a leader whose commits take time. It counts them.
@@ -89,8 +90,8 @@ func TestMassStart(t *testing.T) {
 				}
 				running.Wait()
 				const alone = nodes / 100 // the first and the last requests may run alone, and get their sessions although they have left
-				if entries := leader.entries.Load(); entries > nodes+alone || len(leader.State().Nodes()) != nodes {
-					t.Errorf("%d entries for %d nodes", entries, len(leader.State().Nodes()))
+				if entries := leader.entries.Load(); entries > nodes+alone || len(leader.State().Nodes.List()) != nodes {
+					t.Errorf("%d entries for %d nodes", entries, len(leader.State().Nodes.List()))
 				}
 			})
 		})
@@ -148,7 +149,7 @@ func TestRepetitions(t *testing.T) {
 		f(fsm.Origin{}, otherService, 1, api.CodeServiceMismatch)
 		f(fsm.Origin{BaseChange: 99}, registrationOf(1, "a"), 1, api.CodePrecondition)
 
-		leader.log.Apply(fsm.Status{Transitions: []fsm.Transition{{Node: "n1", Session: first.Node.Session, Status: api.NodeDown}}})
+		leader.log.Apply(ringstate.Status{Transitions: []ringstate.Transition{{Node: "n1", Session: first.Node.Session, Status: api.NodeDown}}})
 		if session := f(fsm.Origin{}, registrationOf(1, "a"), 1, ""); session == first.Node.Session {
 			t.Error("a node that was down has its old session")
 		}
@@ -173,7 +174,7 @@ func TestARepetitionHasTheNewestVersion(t *testing.T) {
 	withSlowLeader(t, 0, func(t *testing.T, leader *slowLeader, g *registrar) {
 		asked := api.Registration{ID: "n1", Address: "127.0.0.1:2001", Nonce: "first"}
 		first, _ := g.register(t.Context(), fsm.By("node n1"), asked)
-		leader.unapplied = fsm.Register{Registration: api.Registration{ID: "n2", Address: "127.0.0.1:2002"}}
+		leader.unapplied = ringstate.Register{Registration: api.Registration{ID: "n2", Address: "127.0.0.1:2002"}}
 		again, err := g.register(t.Context(), fsm.By("node n1"), asked)
 		if err != nil || again.Version.Number != first.Version.Number+1 || leader.entries.Load() != 1 {
 			t.Errorf("after version %s, the repetition has %s, with %d entries: %v", first.Version, again.Version, leader.entries.Load(), err)

@@ -20,7 +20,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 	if origin.Actor == anonymous {
 		origin.Actor = "node " + string(asked.ID)
 	}
-	before := g.replica.State().Node(asked.ID)
+	before := g.replica.State().Nodes.Get(asked.ID)
 	result, err := g.registrar.register(r.Context(), origin, asked)
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 		Node:    g.show(result.Node, shares, seesKeys(r)),
 		Session: result.Node.Session, BeatEvery: beatEvery(asked),
 		Change: result.Change, Version: result.Version, Note: note,
-		Report: asked.Reports && state.InRecovery(), Cursor: cursor, Level: state.Level,
+		Report: asked.Reports && state.Ring().InRecovery(), Cursor: cursor, Level: state.Level,
 		Mark:         result.Node.Mark,
 		Restrictions: restrictionsFor(state, 0),
 		Archive:      archivewatch.Order(state),
@@ -59,7 +59,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 // readRegistration returns the request's registration with its defaults and without them, unless the leader can refuse it without the log.
 func (g *nodeRoutes) readRegistration(r *http.Request) (asked, given api.Registration, _ *api.Problem) {
 	state := g.replica.State()
-	asked = state.WithDefaults(asked) // set before decoding, so that an explicit zero stays a zero
+	asked = state.Admission().WithDefaults(asked) // set before decoding, so that an explicit zero stays a zero
 	body, problem := wholeBody(r)
 	if problem != nil {
 		return asked, given, problem
@@ -68,7 +68,7 @@ func (g *nodeRoutes) readRegistration(r *http.Request) (asked, given api.Registr
 		return asked, given, problem
 	}
 	if asked.Check != nil {
-		asked = state.WithDefaults(asked)
+		asked = state.Admission().WithDefaults(asked)
 	}
 	if problem := asked.Validate(); problem != nil {
 		return asked, given, problem

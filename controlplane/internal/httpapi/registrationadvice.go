@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/nodeadvice"
 )
 
@@ -44,12 +45,12 @@ func adviseRefused(problem *api.Problem) *api.Problem {
 
 // adviseRegistered says why a node that has just registered cannot serve yet, and what to do next. It returns "" if there is nothing to do.
 // before is the node as it was before the request, or nil.
-func adviseRegistered(state *fsm.State, before, node *fsm.Node, asked api.Registration) string {
+func adviseRegistered(state *fsm.State, before, node *ringstate.Node, asked api.Registration) string {
 	isByHand := nodeadvice.IsByHand(asked)
 	switch {
 	case state.HandsOver() && isByHand:
 		return fmt.Sprintf("this node can serve only if it hands over state as Stead's own nodes do. If it cannot, run stead nodes remove %s. Then, %s",
-			asked.ID, state.OwnServerAdvice())
+			asked.ID, state.Admission().OwnServerAdvice())
 	case state.HandsOver():
 		return ""
 	case !isByHand:
@@ -83,7 +84,7 @@ func ignoredNote(has, given api.Registration) (note string) {
 }
 
 // addressNote is for a user who wanted to add a server, but has repeated the id of one that is up.
-func addressNote(before *fsm.Node, asked api.Registration) string {
+func addressNote(before *ringstate.Node, asked api.Registration) string {
 	if before == nil || before.Status != api.NodeUp || before.Registration.Address == asked.Address {
 		return ""
 	}
@@ -104,16 +105,16 @@ func livenessNote(asked api.Registration) string {
 }
 
 // slotsNote says how a node without slots gets some, in a cluster of state none.
-func slotsNote(state *fsm.State, node *fsm.Node) string {
-	id, held := node.Registration.ID, state.SlotsHeld()
+func slotsNote(state *fsm.State, node *ringstate.Node) string {
+	id, held := node.Registration.ID, state.Slots.Held()
 	switch {
-	case state.InRecovery() || held[node.Index] > 0:
+	case state.Ring().InRecovery() || held[node.Index] > 0:
 		return ""
 	case node.Draining:
 		return fmt.Sprintf("it is drained: stead nodes undrain %s lets it have slots", id)
 	case node.Status == api.NodeDown:
 		return "it is down until its health check passes: stead nodes shows why that fails"
-	case keptSlots(state, held) == state.SlotCount():
+	case keptSlots(state, held) == state.Slots.Count():
 		return fmt.Sprintf("holds no slots yet: the other nodes keep theirs (on_down: wait); "+
 			"after `stead nodes wait %s`, `stead ring rebalance` moves some, without their state", id)
 	case node.Static():
@@ -125,7 +126,7 @@ func slotsNote(state *fsm.State, node *fsm.Node) string {
 // keptSlots counts the slots that their nodes keep when another node joins.
 func keptSlots(state *fsm.State, held map[ring.NodeIndex]int) (kept int) {
 	for index, slots := range held {
-		if node := state.NodeAt(index); node != nil && !node.ResetsOnDown() {
+		if node := state.Nodes.At(index); node != nil && !node.ResetsOnDown() {
 			kept += slots
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // informTimeout is how long a change of the restrictions waits until all nodes have it. Nodes send four beats in this time.
@@ -36,7 +37,7 @@ func (g *restrictionRoutes) routes() []route {
 // listRestrictions answers GET /v1/keys/suspended.
 func (g *restrictionRoutes) listRestrictions(w http.ResponseWriter, r *http.Request) error {
 	scope := scopeOf(r)
-	list := scope.restrictions(g.replica.State().Restrictions(time.Now()))
+	list := scope.restrictions(g.replica.State().Tenants().Restrictions(time.Now()))
 	if scope == nil && !seesKeys(r) {
 		list = list.WithoutKeys()
 	}
@@ -46,7 +47,7 @@ func (g *restrictionRoutes) listRestrictions(w http.ResponseWriter, r *http.Requ
 // reportSuspects answers POST /v1/nodes/{id}/suspects. The node hands over its slots after the response, so the next nodes must know
 // the suspects before that.
 func (g *restrictionRoutes) reportSuspects(w http.ResponseWriter, r *http.Request) error {
-	command := fsm.ReportSuspects{Node: api.NodeID(r.PathValue("id"))}
+	command := tenants.ReportSuspects{Node: api.NodeID(r.PathValue("id"))}
 	if problem := decodeLenient(r, &command.SuspectReport); problem != nil {
 		return problem
 	}
@@ -57,7 +58,7 @@ func (g *restrictionRoutes) reportSuspects(w http.ResponseWriter, r *http.Reques
 	if err != nil {
 		return err
 	}
-	if change, problem := g.replica.State().Change(result.Change); problem == nil && !result.Replayed {
+	if change, problem := g.replica.State().History().Change(result.Change); problem == nil && !result.Replayed {
 		g.logger.Warn("a key is suspended", "key", change.Key, "detail", change.Detail)
 	}
 	return g.respondWhenInformed(w, r, result)
@@ -65,14 +66,14 @@ func (g *restrictionRoutes) reportSuspects(w http.ResponseWriter, r *http.Reques
 
 // resumeKeys answers POST /v1/keys/resume.
 func (g *restrictionRoutes) resumeKeys(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.ResumeKeys
+	var command tenants.ResumeKeys
 	if problem := decodeStrict(r, &command.KeyResume); problem != nil {
 		return problem
 	}
 	if problem := command.Validate(); problem != nil {
 		return problem
 	}
-	if problem := fsm.CheckOwner(g.replica.State(), command.Key); problem != nil && scopeOf(r) != nil { // only an operator may end a doubt
+	if problem := g.replica.State().Tenants().CheckOwner(command.Key); problem != nil && scopeOf(r) != nil { // only an operator may end a doubt
 		return problem
 	}
 	named := command.Life
@@ -94,7 +95,7 @@ func (g *restrictionRoutes) respondWhenInformed(w http.ResponseWriter, r *http.R
 
 // restrictionsFor returns the restrictions for a node that has the given revision, or nil if that is the current one.
 func restrictionsFor(state *fsm.State, has uint64) *api.Restrictions {
-	if has == state.RestrictionsRevision() {
+	if has == state.Tenants().RestrictionsRevision() {
 		return nil
 	}
 	return nodeRestrictions(state)
@@ -102,11 +103,11 @@ func restrictionsFor(state *fsm.State, has uint64) *api.Restrictions {
 
 // nodeRestrictions returns the restrictions with the limits and the programs.
 func nodeRestrictions(state *fsm.State) *api.Restrictions {
-	list, limits := state.Restrictions(time.Now()), state.Limits()
+	list, limits := state.Tenants().Restrictions(time.Now()), state.Tenants().Limits()
 	if len(limits.Keys) > 0 || limits.Default != (api.Limits{}) {
 		list.Limits = &limits
 	}
-	if programs := fsm.ProgramsOf(state); programs.Revision > 0 {
+	if programs := state.Tenants().Programs(); programs.Revision > 0 {
 		list.Programs = &programs
 	}
 	return &list
@@ -142,7 +143,7 @@ func (n *informedNodes) record(state *fsm.State, id api.NodeID, node informedNod
 	before := len(n.nodes)
 	n.nodes[id] = node
 	if count := len(n.nodes); count > before && count&(count-1) == 0 { // whenever the number has doubled
-		maps.DeleteFunc(n.nodes, func(id api.NodeID, _ informedNode) bool { return state.Node(id) == nil })
+		maps.DeleteFunc(n.nodes, func(id api.NodeID, _ informedNode) bool { return state.Nodes.Get(id) == nil })
 	}
 	if n.changed != nil {
 		close(n.changed)
@@ -154,7 +155,7 @@ func (n *informedNodes) record(state *fsm.State, id api.NodeID, node informedNod
 func (n *informedNodes) await(ctx context.Context, replica Replica) []api.NodeID {
 	ctx, cancel := context.WithTimeout(ctx, informTimeout)
 	defer cancel()
-	revision := replica.State().RestrictionsRevision()
+	revision := replica.State().Tenants().RestrictionsRevision()
 	for {
 		late, changed := n.lacking(replica.State(), revision)
 		if len(late) == 0 {
@@ -171,10 +172,10 @@ func (n *informedNodes) await(ctx context.Context, replica Replica) []api.NodeID
 func (n *informedNodes) lacking(state *fsm.State, revision uint64) (late []api.NodeID, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		said, heard := n.nodes[node.Registration.ID]
 		has := said.revision // a higher one than the state's is from before a restore
-		if node.Status != api.NodeDown && !node.Static() && (!heard || has != nil && (*has < revision || *has > state.RestrictionsRevision())) {
+		if node.Status != api.NodeDown && !node.Static() && (!heard || has != nil && (*has < revision || *has > state.Tenants().RestrictionsRevision())) {
 			late = append(late, node.Registration.ID)
 		}
 	}
@@ -188,7 +189,7 @@ func (n *informedNodes) lacking(state *fsm.State, revision uint64) (late []api.N
 func (n *informedNodes) enforcing(state *fsm.State, enforces api.Enforcement) (ids []api.NodeID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if said, heard := n.nodes[node.Registration.ID]; node.Status != api.NodeDown && (heard || node.Static()) && said.enforces == enforces {
 			ids = append(ids, node.Registration.ID)
 		}

@@ -17,7 +17,7 @@ var ringFeed = feed{
 	coalesce: ringCoalesce,
 	mark:     (*fsm.State).Version,
 	read: func(state *fsm.State) (content, error) {
-		view, err := ring.NewView(state.Settings, state.Table())
+		view, err := ring.NewView(state.Settings, state.Ring().Table())
 		return ringContent{state, view}, err
 	},
 }

@@ -112,7 +112,7 @@ func writeRing(w http.ResponseWriter, r *http.Request, p *publication, after api
 	}
 	if media == "" {
 		problem := api.NewProblem(api.CodeVersionGone, "there is no delta from %s to %s", after, p.state.Version())
-		problem.Oldest = p.state.OldestVersion().String()
+		problem.Oldest = p.state.History().OldestVersion().String()
 		return problem
 	}
 	if sent.data == nil {

@@ -18,7 +18,7 @@ func (g *planRoutes) setReplicas(w http.ResponseWriter, r *http.Request, replica
 // cancelReplicas cancels a running change of the number of replicas, by a plan that returns to the earlier number.
 func (g *planRoutes) cancelReplicas(w http.ResponseWriter, r *http.Request, id api.ChangeID) error {
 	return g.changeReplicas(w, r, func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
-		change, problem := state.Change(id)
+		change, problem := state.History().Change(id)
 		if problem != nil {
 			return planner.Proposal{}, problem
 		}

@@ -22,7 +22,7 @@ const slotCoalesce = 100 * time.Millisecond
 var slotFeed = feed{
 	coalesce: slotCoalesce,
 	mark: func(state *fsm.State) api.Version {
-		return api.Version{Generation: state.Generation, Number: state.SlotsIndex()}
+		return api.Version{Generation: state.Generation, Number: state.Slots.Index()}
 	},
 	read: func(state *fsm.State) (content, error) { return slotContent{state}, nil },
 }
@@ -35,8 +35,8 @@ func (c slotContent) encode(kind encodingKey) ([]byte, *api.Problem, error) {
 	full := kind.from.Generation != c.state.Generation
 	feed := api.SlotFeed{
 		Cluster: c.state.Cluster, Version: c.state.Version(), Cursor: cursorOf(c.state),
-		Full: full, Settings: c.state.Settings, Copies: c.state.CopiesNeeded(),
-		Nodes: c.state.SlotNodes(), Slots: c.state.SlotsSince(kind.from.Number, full),
+		Full: full, Settings: c.state.Settings, Copies: c.state.Ring().CopiesNeeded(),
+		Nodes: c.state.Nodes.SlotNodes(), Slots: c.state.Ring().SlotsSince(kind.from.Number, full),
 	}
 	if kind.media == api.TypeSlots {
 		body, err := slotfeed.Encode(feed)

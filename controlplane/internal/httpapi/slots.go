@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // slotRoutes show and change the configurations of slots.
@@ -35,14 +36,14 @@ func (g *slotRoutes) showSlot(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	return writeJSON(w, http.StatusOK, state.SlotConfig(slot))
+	return writeJSON(w, http.StatusOK, state.Ring().SlotConfig(slot))
 }
 
 func slotOf(r *http.Request, state *fsm.State) (api.Slot, *api.Problem) {
 	text := r.PathValue("slot")
 	number, err := strconv.ParseUint(text, 10, api.SlotBitsMax)
-	if err != nil || int(number) >= state.SlotCount() {
-		return 0, api.NewProblem(api.CodeInvalid, "%q is not one of the slots 0 to %d", api.Truncate(text), state.SlotCount()-1).InField("slot")
+	if err != nil || int(number) >= state.Slots.Count() {
+		return 0, api.NewProblem(api.CodeInvalid, "%q is not one of the slots 0 to %d", api.Truncate(text), state.Slots.Count()-1).InField("slot")
 	}
 	return api.Slot(number), nil
 }
@@ -72,7 +73,7 @@ func (g *slotRoutes) proposeSlots(w http.ResponseWriter, r *http.Request) error 
 		return api.NewProblem(api.CodeConflict, "the primary that would drop a follower may be the one that is cut off").
 			InField("proposals").WithNext("send the proposals again in a moment")
 	}
-	result, err := g.commands.proposeFor(w, r, "node "+string(asked.Node), fsm.ProposeSlots{
+	result, err := g.commands.proposeFor(w, r, "node "+string(asked.Node), ringstate.ProposeSlots{
 		Node: asked.Node, Session: asked.Session, Generation: asked.Generation, Proposals: asked.Proposals,
 	})
 	if err != nil {
@@ -94,8 +95,8 @@ func checkProposals(state *fsm.State, asked api.SlotProposals) *api.Problem {
 			InField("generation").WithNext("read the slots again")
 	}
 	for i, proposal := range asked.Proposals {
-		if int(proposal.Slot) >= state.SlotCount() {
-			return api.NewProblem(api.CodeInvalid, "%d is not one of the slots 0 to %d", proposal.Slot, state.SlotCount()-1).
+		if int(proposal.Slot) >= state.Slots.Count() {
+			return api.NewProblem(api.CodeInvalid, "%d is not one of the slots 0 to %d", proposal.Slot, state.Slots.Count()-1).
 				InField(fmt.Sprintf("proposals[%d].slot", i))
 		}
 		if kind, known := ownership.ParseKind(proposal.Kind); !known || !nodeKinds[kind] {
@@ -120,11 +121,11 @@ func (g *slotRoutes) forceSlot(w http.ResponseWriter, r *http.Request) error {
 		if err := asked.Node.Validate(); err != nil {
 			return nil, api.NewProblem(api.CodeInvalid, "%v", err).InField("node")
 		}
-		return fsm.Force{Slot: slot, Node: asked.Node}, nil
+		return ringstate.Force{Slot: slot, Node: asked.Node}, nil
 	})
 }
 
 // recreateSlots answers POST /v1/slots/recreate.
 func (g *slotRoutes) recreateSlots(w http.ResponseWriter, r *http.Request) error {
-	return g.commands.changeRing(w, r, fsm.RecreateLost{}, nil)
+	return g.commands.changeRing(w, r, ringstate.RecreateLost{}, nil)
 }

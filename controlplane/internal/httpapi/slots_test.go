@@ -21,6 +21,9 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/slotfeed"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
@@ -34,19 +37,19 @@ type slotServer struct {
 
 func newSlotServer(t *testing.T) slotServer {
 	founding := fakelog.Founding()
-	founding.Level, founding.Settings.State, founding.Settings.Replicas = fsm.ManagedLevel, api.StateManaged, 2
+	founding.Level, founding.Settings.State, founding.Settings.Replicas = clusterinfo.ManagedLevel, api.StateManaged, 2
 	p := &fakeControl{log: fakelog.New(t, founding)}
 	for i := range 3 {
 		id := fmt.Sprintf("n%d", i+1)
-		p.log.Apply(fsm.Register{Registration: api.Registration{
+		p.log.Apply(ringstate.Register{Registration: api.Registration{
 			ID: api.NodeID(id), Address: fmt.Sprintf("127.0.0.1:%d", i+1), State: api.StateManaged, StoreID: storeOf(id),
 		}.WithDefaults()})
 	}
-	rows := make([]ring.NodeIndex, 2*p.State().SlotCount())
+	rows := make([]ring.NodeIndex, 2*p.State().Slots.Count())
 	for i := range rows {
 		rows[i] = ring.NodeIndex((i/2 + i%2) % 3)
 	}
-	p.log.Apply(fsm.Want{PlanBase: p.State().PlanBase(), Want: fsm.PackWant(rows)})
+	p.log.Apply(ringstate.Want{PlanBase: p.State().Ring().PlanBase(), Want: wanttable.Pack(rows)})
 	return slotServer{t, p, New(Config{Control: controlOf(p), Logger: slog.New(slog.DiscardHandler)})}
 }
 
@@ -74,14 +77,14 @@ func (s slotServer) ask(method, path, body string, into any) *httptest.ResponseR
 }
 
 func (s slotServer) status(id api.NodeID, status api.NodeStatus) {
-	s.log.Apply(fsm.Status{Transitions: []fsm.Transition{{Node: id, Session: s.State().Node(id).Session, Status: status}}})
+	s.log.Apply(ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: s.State().Nodes.Get(id).Session, Status: status}}})
 }
 
 // proposal returns a JSON body in which n1 removes the other replica of slot 0.
 func (s slotServer) proposal(edit func(*api.SlotProposals)) string {
-	config := s.State().SlotConfig(0)
+	config := s.State().Ring().SlotConfig(0)
 	proposals := api.SlotProposals{
-		Node: "n1", Session: s.State().Node("n1").Session, Generation: 1, SlotBits: api.SlotBitsMin,
+		Node: "n1", Session: s.State().Nodes.Get("n1").Session, Generation: 1, SlotBits: api.SlotBitsMin,
 		Proposals: []api.SlotProposal{{Slot: 0, Base: config.Epoch, Kind: "shrink", Primary: "n1", ISR: config.ISR[:1], Silent: true}},
 	}
 	if edit != nil {
@@ -243,7 +246,7 @@ type overtakenControl struct{ *fakeControl }
 
 func (p overtakenControl) Propose(ctx context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
 	result, err := p.fakeControl.Propose(ctx, origin, command)
-	p.log.Apply(fsm.Drain{Node: "n3", On: true})
+	p.log.Apply(ringstate.Drain{Node: "n3", On: true})
 	return result, err
 }
 
@@ -355,7 +358,7 @@ func TestForceRefusesServedSlots(t *testing.T) {
 func TestSlotsKeptByAnEvictedNode(t *testing.T) {
 	s := newSlotServer(t)
 	s.ask("POST", "/v1/slots/cas", s.proposal(nil), new(api.ProposalResults)) // n1 alone has slot 0
-	s.log.Apply(fsm.Evict{Node: "n1"})
+	s.log.Apply(ringstate.Evict{Node: "n1"})
 	kept := keptBy(s.State(), "n1")
 	if len(kept) != 1 || !slices.Equal(kept[0].Slots, []api.Slot{0}) || !strings.Contains(kept[0].Reason, "only copy") {
 		t.Errorf("got %+v", kept)

@@ -32,7 +32,7 @@ func (p *progressReporter) slotsInUse(id api.ChangeID, now time.Time) *api.Slots
 	state := p.replica.State()
 	var sum api.SlotsInUse
 	for index, left := range slotsLeft(state, id) {
-		moves := p.beats.MovesOf(state.NodeAt(index).Registration.ID, now)
+		moves := p.beats.MovesOf(state.Nodes.At(index).Registration.ID, now)
 		if moves == nil || moves.InUse == nil {
 			continue
 		}
@@ -56,9 +56,9 @@ func slotsLeft(state *fsm.State, id api.ChangeID) map[ring.NodeIndex]int {
 	if state.Settings.State != api.StateHooks {
 		return left
 	}
-	for number := range state.SlotCount() {
+	for number := range state.Slots.Count() {
 		if slot := api.Slot(number); movesFor(state, slot, id) {
-			left[state.Slot(slot).Primary]++
+			left[state.Slots.At(slot).Primary]++
 		}
 	}
 	return left
@@ -66,14 +66,14 @@ func slotsLeft(state *fsm.State, id api.ChangeID) map[ring.NodeIndex]int {
 
 // movesFor reports whether a change wants a slot on another node than its primary.
 func movesFor(state *fsm.State, number api.Slot, id api.ChangeID) bool {
-	if int(number) >= state.SlotCount() {
+	if int(number) >= state.Slots.Count() {
 		return false
 	}
-	slot := state.Slot(number)
-	if slot.WantedBy != id || state.NodeAt(slot.Primary) == nil {
+	slot := state.Slots.At(number)
+	if slot.WantedBy != id || state.Nodes.At(slot.Primary) == nil {
 		return false
 	}
-	wanted := state.Wanted(number)
+	wanted := state.Slots.Wanted(number)
 	return len(wanted) > 0 && wanted[0] != slot.Primary
 }
 

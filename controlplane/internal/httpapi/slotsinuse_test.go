@@ -9,7 +9,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
@@ -27,20 +30,20 @@ func (c *roomsControl) MovesOf(id api.NodeID, _ time.Time) *api.Moves {
 }
 
 // newRoomsControl returns a cluster of state hooks, and its running change, which wants the slots 0 to 2 of n1 on n2.
-func newRoomsControl(t *testing.T) (*roomsControl, *fsm.Change) {
+func newRoomsControl(t *testing.T) (*roomsControl, *history.Change) {
 	founding := fakelog.Founding()
-	founding.Level, founding.Settings.State = fsm.ManagedLevel, api.StateHooks
+	founding.Level, founding.Settings.State = clusterinfo.ManagedLevel, api.StateHooks
 	c := &roomsControl{fakeControl: &fakeControl{log: fakelog.New(t, founding)}}
-	rows := make([]ring.NodeIndex, c.State().SlotCount())
+	rows := make([]ring.NodeIndex, c.State().Slots.Count())
 	for i, id := range []string{"n1", "n2"} {
-		c.log.Apply(fsm.Register{Registration: api.Registration{
+		c.log.Apply(ringstate.Register{Registration: api.Registration{
 			ID: api.NodeID(id), Address: fmt.Sprintf("127.0.0.1:%d", i+1), State: api.StateHooks, StoreID: storeOf(id),
 		}.WithDefaults()})
 		rows[0], rows[1], rows[2] = ring.NodeIndex(i), ring.NodeIndex(i), ring.NodeIndex(i)
-		newest, _ := c.State().Changes(0, 1)
-		c.log.Apply(fsm.Want{PlanBase: c.State().PlanBase(), Want: fsm.PackWant(rows), Changes: []api.ChangeID{newest[0].ID}})
+		newest, _ := c.State().History().Changes(0, 1)
+		c.log.Apply(ringstate.Want{PlanBase: c.State().Ring().PlanBase(), Want: wanttable.Pack(rows), Changes: []api.ChangeID{newest[0].ID}})
 	}
-	return c, c.State().RunningChanges()[0]
+	return c, c.State().History().RunningChanges()[0]
 }
 
 func TestChangeShowsSlotsInUse(t *testing.T) {

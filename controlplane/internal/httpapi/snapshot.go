@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 const (
@@ -163,10 +164,10 @@ func (g *snapshotRoutes) rebuild(w http.ResponseWriter, r *http.Request, from *f
 // slotCountNote says that a snapshot has changed the number of slots, if it has. Nodes store their state by slot, so a restore cannot
 // keep the cluster's number.
 func slotCountNote(before, restored *fsm.State) string {
-	if before.SlotCount() == restored.SlotCount() {
+	if before.Slots.Count() == restored.Slots.Count() {
 		return ""
 	}
-	return fmt.Sprintf("the cluster now has the snapshot's %d slots instead of %d", restored.SlotCount(), before.SlotCount())
+	return fmt.Sprintf("the cluster now has the snapshot's %d slots instead of %d", restored.Slots.Count(), before.Slots.Count())
 }
 
 // reportNode answers POST /v1/nodes/{id}/report. The body is the last ring of an earlier generation that the node used, in its
@@ -187,7 +188,7 @@ func (g *snapshotRoutes) reportNode(w http.ResponseWriter, r *http.Request) erro
 		return problem
 	}
 	session := api.SessionID(r.URL.Query().Get("session"))
-	return g.proposeReport(w, r, state, state.ReportOf(api.NodeID(r.PathValue("id")), session, table))
+	return g.proposeReport(w, r, state, state.Ring().ReportOf(api.NodeID(r.PathValue("id")), session, table))
 }
 
 // reportSlots answers POST /v1/nodes/{id}/slots. The body holds the slot configurations that the node's store had in an earlier
@@ -203,13 +204,13 @@ func (g *snapshotRoutes) reportSlots(w http.ResponseWriter, r *http.Request) err
 		return problem
 	}
 	state := g.replica.State()
-	report := state.ReportOfConfigs(api.NodeID(r.PathValue("id")), asked.Session, api.Version{}, asked.Slots)
+	report := state.Ring().ReportOfConfigs(api.NodeID(r.PathValue("id")), asked.Session, api.Version{}, asked.Slots)
 	return g.proposeReport(w, r, state, report)
 }
 
 // proposeReport proposes a report if the cluster is waiting for reports.
-func (g *snapshotRoutes) proposeReport(w http.ResponseWriter, r *http.Request, state *fsm.State, report fsm.Report) error {
-	if !state.InRecovery() {
+func (g *snapshotRoutes) proposeReport(w http.ResponseWriter, r *http.Request, state *fsm.State, report ringstate.Report) error {
+	if !state.Ring().InRecovery() {
 		return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: state.Version(), Note: "no report is expected"})
 	}
 	result, err := g.commands.proposeFor(w, r, "node "+r.PathValue("id"), report)

@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // MemberStats are measurements of a member's log and disk, taken when its metrics are read.
@@ -54,7 +55,7 @@ func (c stateCollector) read(now time.Time) stateSample {
 		nodes: map[api.NodeStatus]int{}, proxies: c.control.Beats.Proxies(now), watchers: c.fanout.waiting.Load(), followers: c.slots.waiting.Load(),
 		leads: c.control.Replica.IsLeader(), inTouch: c.control.Replica.HasLeaderContact(), following: c.control.Replica.CaughtUp(),
 	}
-	r.size, r.slots, r.standings = r.state.Size(), r.state.SlotsHeld(), countSlotStates(r.state)
+	r.size, r.slots, r.standings = r.state.Size(), r.state.Slots.Held(), countSlotStates(r.state)
 	r.degraded = countDegraded(r.state)
 	for _, member := range c.control.Members.Members() {
 		if member.Voter {
@@ -62,7 +63,7 @@ func (c stateCollector) read(now time.Time) stateSample {
 			r.alive += int(asNumber(member.Alive))
 		}
 	}
-	for _, node := range r.state.Nodes() {
+	for _, node := range r.state.Nodes.List() {
 		r.nodes[node.Status]++
 		r.draining += int(asNumber(node.Draining))
 		r.held += int(asNumber(node.Held))
@@ -79,17 +80,17 @@ func countSlots(state *fsm.State, needed int) map[api.SlotHealth]int {
 	for _, health := range api.SlotHealths {
 		counts[health] = 0
 	}
-	for slot := range state.SlotCount() {
-		counts[state.SlotHealth(ring.Slot(slot), needed)]++
+	for slot := range state.Slots.Count() {
+		counts[state.Ring().SlotHealth(ring.Slot(slot), needed)]++
 	}
 	return counts
 }
 
 // countDegraded counts the degraded slots by their number of copies.
 func countDegraded(state *fsm.State) (left [api.ReplicasMax]int) {
-	needed := state.CopiesNeeded()
-	for slot := range state.SlotCount() {
-		if copies := state.CopiesUp(ring.Slot(slot)); copies > 0 && copies < needed {
+	needed := state.Ring().CopiesNeeded()
+	for slot := range state.Slots.Count() {
+		if copies := state.Ring().CopiesUp(ring.Slot(slot)); copies > 0 && copies < needed {
 			left[copies]++
 		}
 	}
@@ -97,7 +98,7 @@ func countDegraded(state *fsm.State) (left [api.ReplicasMax]int) {
 }
 
 func (r stateSample) unassigned() int {
-	free := r.state.SlotCount()
+	free := r.state.Slots.Count()
 	for _, held := range r.slots {
 		free -= held
 	}
@@ -112,9 +113,9 @@ func (r stateSample) mostSlots() (most int) {
 }
 
 // skew returns how many times its share by weight the busiest node holds. Nodes that should have no slots don't count.
-func skew(nodes []*fsm.Node, held map[ring.NodeIndex]int) (most float64) {
+func skew(nodes []*ringstate.Node, held map[ring.NodeIndex]int) (most float64) {
 	slots, weights := 0, 0
-	counts := func(node *fsm.Node) bool { return !node.Draining && node.Status != api.NodeDown }
+	counts := func(node *ringstate.Node) bool { return !node.Draining && node.Status != api.NodeDown }
 	for _, node := range nodes {
 		if counts(node) {
 			slots += held[node.Index]
@@ -186,15 +187,15 @@ var gauges = []gauge{
 	single("stead_control_slot_watchers", "Requests that wait at this member for slots to change.", func(r stateSample) int64 { return r.followers }),
 	single("stead_ring_generation", "Generation of the ring.", func(r stateSample) uint64 { return r.state.Generation }),
 	single("stead_ring_version", "Number of the ring version.", func(r stateSample) uint64 { return r.state.Number }),
-	single("stead_ring_slots", "Slots of the ring.", func(r stateSample) int { return r.state.SlotCount() }),
+	single("stead_ring_slots", "Slots of the ring.", func(r stateSample) int { return r.state.Slots.Count() }),
 	single("stead_ring_slots_unassigned", "Slots that no node holds.", stateSample.unassigned),
-	single("stead_ring_slots_recovering", "Slots that wait for reports of nodes after a restore.", func(r stateSample) int { return r.state.Recovering() }),
+	single("stead_ring_slots_recovering", "Slots that wait for reports of nodes after a restore.", func(r stateSample) int { return r.state.Slots.Recovering() }),
 	single("stead_ring_slots_most", "Slots of the node that holds the most.", stateSample.mostSlots),
-	single("stead_ring_skew_ratio", "Slots of a node, relative to its share by weight, for the node with the highest ratio. Without nodes that are down or draining.", func(r stateSample) float64 { return skew(r.state.Nodes(), r.slots) }),
-	single("stead_ring_changes_pending", "Changes that wait to be planned.", func(r stateSample) int { return len(r.state.Pending()) }),
-	single("stead_ring_changes_held", "Changes that the eviction governor defers until an operator decides.", func(r stateSample) int { return len(r.state.HeldChanges()) }),
+	single("stead_ring_skew_ratio", "Slots of a node, relative to its share by weight, for the node with the highest ratio. Without nodes that are down or draining.", func(r stateSample) float64 { return skew(r.state.Nodes.List(), r.slots) }),
+	single("stead_ring_changes_pending", "Changes that wait to be planned.", func(r stateSample) int { return len(r.state.History().Pending()) }),
+	single("stead_ring_changes_held", "Changes that the eviction governor defers until an operator decides.", func(r stateSample) int { return len(r.state.History().HeldChanges()) }),
 	single("stead_keys_suspended", "Keys that are suspended because a service has failed during their requests.", func(r stateSample) int {
-		return len(r.state.Restrictions(time.Now()).AfterFailures().Of(api.KeySuspended))
+		return len(r.state.Tenants().Restrictions(time.Now()).AfterFailures().Of(api.KeySuspended))
 	}),
 	single("stead_nodes_draining", "Registered nodes that are draining.", func(r stateSample) int { return r.draining }),
 	single("stead_nodes_held", "Registered nodes that are down and keep their slots because of the eviction governor.", func(r stateSample) int { return r.held }),

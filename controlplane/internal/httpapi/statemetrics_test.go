@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestSkew: a node may hold many slots because of its weight, or because others are drained.
@@ -18,11 +18,11 @@ func TestSkew(t *testing.T) {
 	}
 	f := func(want float64, nodes ...node) {
 		t.Helper()
-		held, list := map[ring.NodeIndex]int{}, []*fsm.Node{}
+		held, list := map[ring.NodeIndex]int{}, []*ringstate.Node{}
 		for i, n := range nodes {
 			index := ring.NodeIndex(i)
 			held[index] = n.slots
-			list = append(list, &fsm.Node{Index: index, Registration: api.Registration{Weight: n.weight}, Draining: n.draining, Status: n.status})
+			list = append(list, &ringstate.Node{Index: index, Registration: api.Registration{Weight: n.weight}, Draining: n.draining, Status: n.status})
 		}
 		if got := skew(list, held); math.Abs(got-want) > 0.01 {
 			t.Errorf("%+v: got %.2f, want %.2f", nodes, got, want)

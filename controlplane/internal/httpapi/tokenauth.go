@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/tokens"
 )
 
@@ -64,9 +65,9 @@ func confirmToken(replica Replica, zone string, at Endpoint, r *http.Request) (*
 }
 
 // validToken returns the token with a digest, unless it has expired.
-func validToken(state *fsm.State, digest string) (fsm.Token, *api.Problem) {
+func validToken(state *fsm.State, digest string) (tenants.Token, *api.Problem) {
 	const next = "ask an operator for a new one: stead tokens create"
-	token, found := fsm.TokensOf(state).WithDigest(digest)
+	token, found := state.Tenants().Tokens().WithDigest(digest)
 	if !found {
 		return token, api.NewProblem(api.CodeUnauthenticated, "this cluster does not know the token; it may have been revoked").WithNext(next)
 	}

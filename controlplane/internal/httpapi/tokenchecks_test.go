@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/tokens"
 )
 
@@ -105,7 +106,7 @@ func TestTokenExpires(t *testing.T) {
 	f := func(expires time.Time, isValid bool) {
 		t.Helper()
 		state := new(fsm.State)
-		fsm.TokensOf(state).List = []fsm.Token{{Expires: expires, Digest: "5e"}}
+		state.Tenants().Tokens().List = []tenants.Token{{Expires: expires, Digest: "5e"}}
 		if _, problem := validToken(state, "5e"); (problem == nil) != isValid {
 			t.Errorf("a token that ends at %v: %v", expires, problem)
 		}

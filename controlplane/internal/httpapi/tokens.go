@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/tokens"
 )
 
@@ -26,7 +26,7 @@ func (g *tokenRoutes) routes() []route {
 // list answers GET /v1/tokens.
 func (g *tokenRoutes) list(w http.ResponseWriter, _ *http.Request) error {
 	list := api.TokenList{Tokens: []api.ListedToken{}}
-	for _, token := range fsm.TokensOf(g.replica.State()).List {
+	for _, token := range g.replica.State().Tenants().Tokens().List {
 		listed := api.ListedToken{Token: token.Token, Created: token.Created, CreatedBy: token.CreatedBy, IsExpired: token.HasExpired(time.Now())}
 		list.Tokens = append(list.Tokens, listed)
 	}
@@ -35,7 +35,7 @@ func (g *tokenRoutes) list(w http.ResponseWriter, _ *http.Request) error {
 
 // create answers POST /v1/tokens.
 func (g *tokenRoutes) create(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.CreateToken
+	var command tenants.CreateToken
 	if problem := decodeStrict(r, &command.TokenCreation); problem != nil {
 		return problem
 	}
@@ -47,7 +47,7 @@ func (g *tokenRoutes) create(w http.ResponseWriter, r *http.Request) error {
 
 // revoke answers POST /v1/tokens/revoke.
 func (g *tokenRoutes) revoke(w http.ResponseWriter, r *http.Request) error {
-	var command fsm.RevokeToken
+	var command tenants.RevokeToken
 	if problem := decodeStrict(r, &command.TokenRevocation); problem != nil {
 		return problem
 	}

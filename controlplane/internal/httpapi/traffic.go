@@ -102,8 +102,8 @@ func limitTraffic(report *api.TrafficReport, state *fsm.State) {
 	if report == nil {
 		return
 	}
-	report.Nodes = slices.DeleteFunc(report.Nodes[:min(len(report.Nodes), api.TrafficNodesMax)], func(n api.NodeRequests) bool { return state.Node(n.Node) == nil })
-	unknown := func(slot api.Slot) bool { return int(slot) >= state.SlotCount() }
+	report.Nodes = slices.DeleteFunc(report.Nodes[:min(len(report.Nodes), api.TrafficNodesMax)], func(n api.NodeRequests) bool { return state.Nodes.Get(n.Node) == nil })
+	unknown := func(slot api.Slot) bool { return int(slot) >= state.Slots.Count() }
 	report.Slots = slices.DeleteFunc(report.Slots[:min(len(report.Slots), api.TrafficBusiestMax)], func(s api.SlotRequests) bool { return unknown(s.Slot) })
 	report.Keys = slices.DeleteFunc(report.Keys[:min(len(report.Keys), api.TrafficBusiestMax)], func(k api.KeyRequests) bool {
 		_, err := api.DecodeKey(k.Key)

@@ -10,13 +10,13 @@ import (
 
 // adviseUndrained says which slots a node gets after an undrain in mode none, or returns "" if it simply gets its share.
 func adviseUndrained(state *fsm.State, id api.NodeID) string {
-	node := state.Node(id)
+	node := state.Nodes.Get(id)
 	if node == nil || state.HandsOver() {
 		return ""
 	}
-	lent, rollback := state.SlotsLent()[id], beforeDrain(state, id)
+	lent, rollback := state.Slots.Lent()[id], beforeDrain(state, id)
 	former := fmt.Sprintf("stead ring rollback %d returns those that it had, without what was written to them since", rollback)
-	switch getsNone := keptSlots(state, state.SlotsHeld()) == state.SlotCount(); {
+	switch getsNone := keptSlots(state, state.Slots.Held()) == state.Slots.Count(); {
 	case lent > 0 && node.Status == api.NodeDown:
 		return fmt.Sprintf("it gets its %d slots back when it is up", lent)
 	case lent > 0:
@@ -33,7 +33,7 @@ func adviseUndrained(state *fsm.State, id api.NodeID) string {
 
 // beforeDrain returns the last planned change after which a node had slots, or 0 if the list has none.
 func beforeDrain(state *fsm.State, id api.NodeID) api.ChangeID {
-	changes, _ := state.Changes(0, math.MaxInt)
+	changes, _ := state.History().Changes(0, math.MaxInt)
 	for _, change := range changes {
 		if change.Gives(id) {
 			return change.ID

@@ -18,14 +18,14 @@ const warningNamesMax = 10
 func warnings(state *fsm.State) []string {
 	list := recoveryWarnings(state)
 	listed := make(map[api.NodeID]bool)
-	for _, change := range state.HeldChanges() {
+	for _, change := range state.History().HeldChanges() {
 		listed[change.Node] = true
 		list = append(list, fmt.Sprintf(
 			"change %d (%s) is held: too many nodes went down at once; `stead nodes drain %s` reassigns its slots", change.ID, change.API().Cause, change.Node))
 	}
 	list = append(list, undecidedWarnings(state)...)
 	list = append(list, strandedWarnings(state)...)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if id := node.Registration.ID; node.Held && !node.Draining && !listed[id] {
 			list = append(list, fmt.Sprintf("node %s is held: too many nodes went down at once; `stead nodes drain %s` reassigns its slots", id, id))
 		}
@@ -35,11 +35,11 @@ func warnings(state *fsm.State) []string {
 
 // recoveryWarnings names the nodes whose report is missing after a restore.
 func recoveryWarnings(state *fsm.State) []string {
-	if !state.InRecovery() {
+	if !state.Ring().InRecovery() {
 		return nil
 	}
 	var names []string
-	awaited := state.Awaiting()
+	awaited := state.Ring().Awaiting()
 	for _, id := range awaited[:min(len(awaited), warningNamesMax)] {
 		names = append(names, string(id))
 	}
@@ -47,21 +47,21 @@ func recoveryWarnings(state *fsm.State) []string {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
 	return []string{fmt.Sprintf("the state was restored: %d slots wait for the reports of %s; if a node is lost: `stead nodes remove ID --force`",
-		state.Recovering(), strings.Join(names, ", "))}
+		state.Slots.Recovering(), strings.Join(names, ", "))}
 }
 
 // undecidedWarnings says which slots are not served because a disk has lost writes, and what an operator can do.
 func undecidedWarnings(state *fsm.State) (list []string) {
 	awaited, diverged := map[api.NodeID]int{}, map[string]int{}
-	for i := range state.SlotCount() {
-		switch number := ring.Slot(i); state.Slot(number).Undecided() {
+	for i := range state.Slots.Count() {
+		switch number := ring.Slot(i); state.Slots.At(number).Undecided() {
 		case api.StoreCompared:
-			for _, id := range state.Unreported(number) {
+			for _, id := range state.Ring().Unreported(number) {
 				awaited[id]++
 			}
 		case api.StoreDiverged:
 			var names []string
-			for _, replica := range state.SlotConfig(number).ISR {
+			for _, replica := range state.Ring().SlotConfig(number).ISR {
 				names = append(names, string(replica.Node))
 			}
 			slices.Sort(names)
@@ -91,14 +91,14 @@ func strandedWarnings(state *fsm.State) (list []string) {
 		return nil
 	}
 	waiting, lost, by := 0, 0, api.StrandedSlots{}
-	for i := range state.SlotCount() {
+	for i := range state.Slots.Count() {
 		switch slot := ring.Slot(i); {
-		case state.SlotHealth(slot, 0) != api.SlotStranded || state.Slot(slot).Undecided() != "":
-		case state.IsLost(slot):
+		case state.Ring().SlotHealth(slot, 0) != api.SlotStranded || state.Slots.At(slot).Undecided() != "":
+		case state.Ring().IsLost(slot):
 			lost++
 		default:
 			waiting++
-			by.Add(state.SlotConfig(slot).WithoutReplaced(func(id api.NodeID) api.StoreID { return state.Node(id).Registration.StoreID }))
+			by.Add(state.Ring().SlotConfig(slot).WithoutReplaced(func(id api.NodeID) api.StoreID { return state.Nodes.Get(id).Registration.StoreID }))
 		}
 	}
 	if waiting > 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // lookupInterval is the time between two attempts to learn the account's URL without an order.
@@ -56,7 +56,7 @@ func (a *authority) register(ctx context.Context, client *acme.Client, number in
 
 // lookUpAccount learns the account's URL, so that operators see it although no order is due. The caller holds i.mu.
 func (i *issuer) lookUpAccount(ctx context.Context, s *Survey) {
-	if i.AccountURL() != "" || s.now.Before(i.nextLookup) || !slices.ContainsFunc(s.table.Hosts, func(host *fsm.Domain) bool { return host.IsOrdered }) {
+	if i.AccountURL() != "" || s.now.Before(i.nextLookup) || !slices.ContainsFunc(s.table.Hosts, func(host *tenants.Domain) bool { return host.IsOrdered }) {
 		return
 	}
 	i.nextLookup = s.now.Add(lookupInterval)
@@ -73,7 +73,7 @@ func (i *issuer) lookUpAccount(ctx context.Context, s *Survey) {
 func (v *visit) replaceAccount(ctx context.Context, failed *failure) bool {
 	failed.text += "; to open a new account, "
 	if v.host.Order.Asked && v.host.Order.Attempts == 0 {
-		v.order = fsm.DomainOrder{Asked: true, Attempts: 1, Placed: fsm.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account + 1}}
+		v.order = tenants.DomainOrder{Asked: true, Attempts: 1, Placed: tenants.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account + 1}}
 		v.pause(awayPause) // for the proxies to learn of it
 		v.logger.Warn("the CA has deactivated the account; the cluster opens a new one")
 		return v.record(ctx, nil) == nil

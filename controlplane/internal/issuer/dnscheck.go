@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/random"
 )
@@ -33,7 +34,7 @@ type verdict struct {
 }
 
 // check tries what the CA will try. It uses up none of the CA's limits.
-func (i *issuer) check(ctx context.Context, host *fsm.Domain, account int) verdict {
+func (i *issuer) check(ctx context.Context, host *tenants.Domain, account int) verdict {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	switch {
@@ -118,7 +119,7 @@ func (c Config) Challenges(state *fsm.State) []string {
 		return nil
 	}
 	texts := []string{c.marker()}
-	for _, host := range fsm.DomainsOf(state).Hosts {
+	for _, host := range state.Tenants().Domains().Hosts {
 		if host.Order.Challenge != "" {
 			texts = append(texts, host.Order.Challenge)
 		}

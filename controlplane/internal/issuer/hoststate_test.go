@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/site"
 )
 
 func TestHostState(t *testing.T) {
 	now := time.Date(2030, 1, 31, 8, 0, 0, 0, time.UTC)
-	listed := func(name, seal string, left time.Duration) *fsm.Domain {
-		host := &fsm.Domain{Host: name}
+	listed := func(name, seal string, left time.Duration) *tenants.Domain {
+		host := &tenants.Domain{Host: name}
 		if seal != "" {
 			host.Certificate = &api.SealedCertificate{Seal: seal, NotAfter: now.Add(left)}
 		}
@@ -20,7 +20,7 @@ func TestHostState(t *testing.T) {
 	}
 	parked := listed("parked.com", "", 0)
 	parked.Order.DNS = "it does not lead to the cluster"
-	s := &Survey{now: now, proxies: []api.Proxy{{Domains: &api.ProxyDomains{HTTPS: true, Seal: "s"}}}, table: &fsm.Domains{Hosts: []*fsm.Domain{
+	s := &Survey{now: now, proxies: []api.Proxy{{Domains: &api.ProxyDomains{HTTPS: true, Seal: "s"}}}, table: &tenants.Domains{Hosts: []*tenants.Domain{
 		listed("*.expired.com", "s", -time.Hour), listed("*.valid.com", "s", time.Hour), listed("expired.com", "s", -time.Hour), listed("new.com", "", 0),
 		listed("old.valid.com", "s", -time.Hour), parked, listed("sealed.com", "other", time.Hour), listed("valid.com", "s", time.Hour),
 	}}}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/pace"
 )
@@ -136,8 +137,8 @@ func (i *issuer) startVisits(ctx context.Context) (waiting int) {
 	if len(i.rests) > len(survey.table.Hosts) {
 		maps.DeleteFunc(i.rests, func(host string, _ rest) bool { return survey.table.Find(host) == nil })
 	}
-	due := slices.DeleteFunc(slices.Clone(survey.table.Hosts), func(host *fsm.Domain) bool { return !i.isDue(survey, host) })
-	slices.SortFunc(due, func(a, b *fsm.Domain) int {
+	due := slices.DeleteFunc(slices.Clone(survey.table.Hosts), func(host *tenants.Domain) bool { return !i.isDue(survey, host) })
+	slices.SortFunc(due, func(a, b *tenants.Domain) int {
 		return cmp.Or(cmp.Compare(survey.rank(a), survey.rank(b)), b.Added.Compare(a.Added))
 	})
 	for _, host := range due {
@@ -155,7 +156,7 @@ func (i *issuer) startVisits(ctx context.Context) (waiting int) {
 }
 
 // hasRoom reports whether a visit can begin. A domain gets half of the room, and its wildcard goes before the hosts that it will serve.
-func (i *issuer) hasRoom(survey *Survey, host *fsm.Domain) bool {
+func (i *issuer) hasRoom(survey *Survey, host *tenants.Domain) bool {
 	above := survey.table.Find(domains.WildcardAbove(host.Host))
 	if len(i.visiting) >= visitsMax || host.Certificate == nil && above != nil && i.visiting[above.Host] != "" && above.Order.DNS == "" {
 		return false
@@ -164,7 +165,7 @@ func (i *issuer) hasRoom(survey *Survey, host *fsm.Domain) bool {
 	return len(slices.DeleteFunc(slices.Collect(maps.Values(i.visiting)), func(other string) bool { return other != domain })) < visitsMax/2
 }
 
-func (i *issuer) isDue(survey *Survey, host *fsm.Domain) bool {
+func (i *issuer) isDue(survey *Survey, host *tenants.Domain) bool {
 	last, isKnown := i.rests[host.Host]
 	if !isKnown && !i.needsOrder(host, survey.now) { // a new leader does not ask for advice about all certificates at once
 		last = rest{added: host.Added, until: earlier(survey.now.Add(shareOf(adviceInterval, host)), renewalOf(host))}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/testkit/acme"
 	testauthority "github.com/stead-io/stead/internal/testkit/authority"
@@ -44,7 +45,7 @@ func TestAYearOfRenewals(t *testing.T) {
 
 func TestRenewalOnTheCAsAdvice(t *testing.T) {
 	s := issued(t)
-	leaf, err := x509.ParseCertificate(fsm.DomainsOf(s.State()).Find(shop).Certificate.Leaf)
+	leaf, err := x509.ParseCertificate(s.State().Tenants().Domains().Find(shop).Certificate.Leaf)
 	if err == nil {
 		err = s.Store.SetARIResponse(leaf.SerialNumber, `{"suggestedWindow": {"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}}`)
 	}
@@ -138,7 +139,7 @@ func TestADomainLeavesRoomForOthers(t *testing.T) {
 		s.add(fmt.Sprint("h", n, ".acme.co.uk"))
 	}
 	s.issuer.startVisits(t.Context())
-	if s.issuer.visits.Wait(); !fsm.DomainsOf(s.State()).Find("other.co.uk").IsOrdered {
+	if s.issuer.visits.Wait(); !s.State().Tenants().Domains().Find("other.co.uk").IsOrdered {
 		t.Error("it has to wait")
 	}
 }
@@ -220,7 +221,7 @@ func TestDeactivatedAccount(t *testing.T) {
 	s.add("other.test", "127.0.0.1")
 	s.pass(3, time.Hour)
 	s.expect("other.test", api.DomainFailed, "run: stead domains add 'other.test' --renew", 1)
-	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Renew: true})
+	_, _ = s.Propose(t.Context(), fsm.By("ann"), tenants.AddDomain{Host: shop, Renew: true})
 	s.pass(2, time.Minute)
 	s.expect("other.test", api.DomainValid, "", 3)
 	if second := s.config.AccountURL(); second == first || second == "" {
@@ -231,12 +232,12 @@ func TestDeactivatedAccount(t *testing.T) {
 // TestShortChain stores a certificate as members of level 12 did, with the period of the leaf. Its chain has six days left.
 func TestShortChain(t *testing.T) {
 	s := issued(t)
-	host := fsm.DomainsOf(s.State()).Find(shop)
+	host := s.State().Tenants().Domains().Find(shop)
 	text, _ := testauthority.SelfSigned(t, 6*day)
 	block, _ := pem.Decode(text)
 	stored := &domains.Certificate{SealedCertificate: *host.Certificate, Intermediates: [][]byte{block.Bytes}}
 	stored.Chain = "short"
-	_, _ = s.Propose(t.Context(), fsm.By("system"), fsm.RecordOrder{Host: shop, Revised: host.Revised, Certificate: stored})
+	_, _ = s.Propose(t.Context(), fsm.By("system"), tenants.RecordOrder{Host: shop, Revised: host.Revised, Certificate: stored})
 	s.Advance(7 * day)
 	s.expect(shop, api.DomainExpired, "of its chain is valid only", 1)
 	s.Advance(-7 * day)
@@ -259,10 +260,10 @@ func TestOwnCertificateIsReplacedOnlyOnRequest(t *testing.T) {
 	s.add(shop, "127.0.0.1")
 	certificate, key := testauthority.SelfSigned(t, day, shop)
 	own, _ := s.config.Seal.Seal(shop, certificate, key)
-	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Certificate: own})
+	_, _ = s.Propose(t.Context(), fsm.By("ann"), tenants.AddDomain{Host: shop, Certificate: own})
 	s.pass(2, time.Hour)
 	s.expect(shop, api.DomainExpiring, "does not renew it", 0)
-	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Renew: true})
+	_, _ = s.Propose(t.Context(), fsm.By("ann"), tenants.AddDomain{Host: shop, Renew: true})
 	s.pass(2, time.Hour)
 	s.expect(shop, api.DomainValid, "", 1)
 }
@@ -270,7 +271,7 @@ func TestOwnCertificateIsReplacedOnlyOnRequest(t *testing.T) {
 func TestOneProxyWithoutTheSealKey(t *testing.T) {
 	s := issued(t)
 	proxies := append(s.Proxies(s.Now()), api.Proxy{ID: "p2", Status: api.ProxyUp, Domains: &api.ProxyDomains{HTTPS: true}})
-	got := s.config.Survey(s.State(), proxies, s.Now()).Describe(fsm.DomainsOf(s.State()).Hosts...)[0]
+	got := s.config.Survey(s.State(), proxies, s.Now()).Describe(s.State().Tenants().Domains().Hosts...)[0]
 	if got.State != api.DomainFailed || !strings.Contains(got.Problem, "proxy p2") {
 		t.Errorf("got %+v", got)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/net/publicsuffix"
 
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 )
 
@@ -25,7 +25,7 @@ var (
 )
 
 // scopeOf returns whom the limit concerns that a host has met: allDomains, its registered domain, or "" for no other host.
-func scopeOf(host *fsm.Domain) string {
+func scopeOf(host *tenants.Domain) string {
 	switch text := host.Order.Failure; {
 	case !host.Order.Limited || !strings.HasPrefix(text, limitText) || hostLimit.MatchString(text):
 		return ""
@@ -46,7 +46,7 @@ func registeredDomain(host string) string {
 }
 
 // noteLimit keeps the limit of each scope that ends last.
-func (s *Survey) noteLimit(host *fsm.Domain) {
+func (s *Survey) noteLimit(host *tenants.Domain) {
 	if !s.now.Before(host.Order.Retry) {
 		return
 	}
@@ -57,7 +57,7 @@ func (s *Survey) noteLimit(host *fsm.Domain) {
 
 // limiting returns the host whose limit makes another one wait, or nil. Renewals are exempt at the CA, and a placed order has been
 // counted. A wildcard, and a host for which an operator asks, may try once.
-func (s *Survey) limiting(host *fsm.Domain) *fsm.Domain {
+func (s *Survey) limiting(host *tenants.Domain) *tenants.Domain {
 	isRenewal := host.Certificate != nil && host.Certificate.CA == s.config.URL
 	mayTry := !host.Order.Limited && (host.Order.Asked || domains.IsWildcard(host.Host))
 	if len(s.limits) == 0 || isRenewal || mayTry || host.Order.Placed.URL != "" {
@@ -67,7 +67,7 @@ func (s *Survey) limiting(host *fsm.Domain) *fsm.Domain {
 }
 
 // withLimit returns a host as operators see it: with the limit that it waits for, and the way around that.
-func (s *Survey) withLimit(host *fsm.Domain) *fsm.Domain {
+func (s *Survey) withLimit(host *tenants.Domain) *tenants.Domain {
 	shown := *host
 	if other := s.limiting(host); other != nil && s.orders(host) && other.Order.Retry.After(host.Order.Retry) {
 		shown.Order.Failure, shown.Order.Retry, shown.Order.Limited = other.Order.Failure, other.Order.Retry, true

@@ -16,7 +16,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/random"
@@ -59,7 +59,7 @@ func (a *authority) newClient() (*acme.Client, *politeTransport) {
 
 // advise returns when to renew a certificate: earlier than usual if the CA says so, as it does before it revokes one. It also returns when
 // to ask again.
-func (a *authority) advise(ctx context.Context, host *fsm.Domain) (renewal time.Time, interval time.Duration) {
+func (a *authority) advise(ctx context.Context, host *tenants.Domain) (renewal time.Time, interval time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	client, _ := a.newClient()
@@ -109,8 +109,8 @@ type purchase struct {
 	polite    *politeTransport
 	account   acme.Account
 	visit     *visit
-	host      *fsm.Domain
-	placed    *fsm.PlacedOrder // of the visit
+	host      *tenants.Domain
+	placed    *tenants.PlacedOrder // of the visit
 	isResumed bool
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // These begin the failure of an order that has met an outage. The replicated state thus says which hosts wait only for the CA.
@@ -32,7 +32,7 @@ type turn struct {
 }
 
 // awaitsCA reports whether a host backs off after an outage for which the CA has named no end.
-func (s *Survey) awaitsCA(host *fsm.Domain) bool {
+func (s *Survey) awaitsCA(host *tenants.Domain) bool {
 	order := host.Order
 	hasMetOutage := strings.HasPrefix(order.Failure, outOfOrderText) || strings.HasPrefix(order.Failure, unreachableText)
 	return hasMetOutage && !order.Limited && s.now.Before(order.Retry)
@@ -40,7 +40,7 @@ func (s *Survey) awaitsCA(host *fsm.Domain) bool {
 
 // mayTryEarly reports whether the CA has come back since a host's last turn. No two turns in a row are early, because the CA may fail
 // for this host alone. The caller holds i.mu.
-func (i *issuer) mayTryEarly(s *Survey, host *fsm.Domain) bool {
+func (i *issuer) mayTryEarly(s *Survey, host *tenants.Domain) bool {
 	last := i.rests[host.Host].turn
 	return s.awaitsCA(host) && i.outage.signs > last.signs && !last.wasEarly
 }

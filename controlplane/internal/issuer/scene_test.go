@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/testkit/acme"
 	"github.com/stead-io/stead/tests/cluster"
@@ -41,7 +42,7 @@ func newScene(t *testing.T) *scene {
 	s := &scene{t: t, state: fsm.New()}
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.Host, "foreign") {
-			fmt.Fprint(w, seal.ForAccount(fsm.DomainsOf(s.State()).Account).ChallengeResponse(strings.TrimPrefix(r.URL.Path, domains.ChallengePath)))
+			fmt.Fprint(w, seal.ForAccount(s.State().Tenants().Domains().Account).ChallengeResponse(strings.TrimPrefix(r.URL.Path, domains.ChallengePath)))
 		}
 	}))
 	t.Cleanup(proxy.Close)
@@ -68,7 +69,7 @@ func (s *scene) State() *fsm.State {
 }
 
 func (s *scene) Proxies(time.Time) []api.Proxy {
-	return []api.Proxy{{Status: api.ProxyUp, Domains: &api.ProxyDomains{Revision: fsm.DomainsOf(s.State()).Revision, Seal: s.config.Seal.ID()}}}
+	return []api.Proxy{{Status: api.ProxyUp, Domains: &api.ProxyDomains{Revision: s.State().Tenants().Domains().Revision, Seal: s.config.Seal.ID()}}}
 }
 
 func (s *scene) Propose(_ context.Context, origin fsm.Origin, command fsm.Command) (result fsm.Result, err error) {
@@ -90,7 +91,7 @@ func (s *scene) Propose(_ context.Context, origin fsm.Origin, command fsm.Comman
 // add lists a host, and gives it addresses in DNS.
 func (s *scene) add(host string, addresses ...string) {
 	s.point(host, addresses...)
-	_, _ = s.Propose(s.t.Context(), fsm.By("ann"), fsm.AddDomain{Host: host})
+	_, _ = s.Propose(s.t.Context(), fsm.By("ann"), tenants.AddDomain{Host: host})
 }
 
 func (s *scene) point(host string, addresses ...string) {
@@ -114,7 +115,7 @@ func (s *scene) survey() *Survey { return s.config.Survey(s.State(), s.Proxies(s
 // expect checks what operators see of a host, and how many orders the CA has had in all.
 func (s *scene) expect(host string, state api.DomainState, problem string, orders int64) api.Domain {
 	s.t.Helper()
-	got := s.survey().Describe(fsm.DomainsOf(s.State()).Find(host))[0]
+	got := s.survey().Describe(s.State().Tenants().Domains().Find(host))[0]
 	if got.State != state || !strings.Contains(got.Problem, problem) || s.Orders.Load() != orders {
 		s.t.Fatalf("got %+v after %d orders; want %s, %q, %d orders", got, s.Orders.Load(), state, problem, orders)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 )
 
@@ -21,8 +22,8 @@ const ProxySilenceMax = 3 * time.Second
 // Survey is the state of all hosts at one moment.
 type Survey struct {
 	config  Config
-	table   *fsm.Domains           // see current
-	limits  map[string]*fsm.Domain // by scope, see noteLimit
+	table   *tenants.Domains           // see current
+	limits  map[string]*tenants.Domain // by scope, see noteLimit
 	rules   []api.KeyRule
 	proxies []api.Proxy // that are up
 	now     time.Time
@@ -34,7 +35,7 @@ func (c Config) Survey(state *fsm.State, proxies []api.Proxy, now time.Time) *Su
 	up := slices.DeleteFunc(slices.Clone(proxies), func(p api.Proxy) bool {
 		return p.Status == api.ProxyDown && (p.Domains == nil || time.Duration(p.LastBeat) > ProxySilenceMax)
 	})
-	s := &Survey{config: c, table: new(*fsm.DomainsOf(state)), limits: make(map[string]*fsm.Domain), rules: rules, proxies: up, now: now}
+	s := &Survey{config: c, table: new(*state.Tenants().Domains()), limits: make(map[string]*tenants.Domain), rules: rules, proxies: up, now: now}
 	s.table.Hosts = slices.Clone(s.table.Hosts)
 	periods := cmp.Or(c.Memory, new(Memory)).periodsOf(s.table.Chains)
 	for n, host := range s.table.Hosts {
@@ -57,15 +58,15 @@ func (m *Memory) periodsOf(chains map[string][][]byte) map[string]domains.Period
 }
 
 // current returns a host whose certificate ends with its chain, and without the order, failures and limits of another CA or account.
-func (s *Survey) current(host *fsm.Domain, periods map[string]domains.Period) *fsm.Domain {
+func (s *Survey) current(host *tenants.Domain, periods map[string]domains.Period) *tenants.Domain {
 	has, order := host.Certificate, host.Order
 	if has != nil {
 		has = periods[has.Chain].Narrow(has)
 	}
 	if placed := order.Placed; placed.CA != "" && placed.CA != s.config.URL {
-		order = fsm.DomainOrder{Asked: order.Asked}
+		order = tenants.DomainOrder{Asked: order.Asked}
 	} else if placed.Account != s.table.Account {
-		order = fsm.DomainOrder{Asked: order.Asked, Attempts: min(order.Attempts, 1)} // see replaceAccount
+		order = tenants.DomainOrder{Asked: order.Asked, Attempts: min(order.Attempts, 1)} // see replaceAccount
 	}
 	if has != host.Certificate || order != host.Order {
 		host = new(*host)
@@ -115,7 +116,7 @@ func (s *Survey) Unopened(seal string) string {
 }
 
 // orders reports whether the issuer is responsible for a host's certificate.
-func (s *Survey) orders(host *fsm.Domain) bool {
+func (s *Survey) orders(host *tenants.Domain) bool {
 	switch {
 	case s.config.URL == "", domains.IsWildcard(host.Host) && s.config.Zone == "":
 		return false
@@ -129,25 +130,25 @@ func (s *Survey) orders(host *fsm.Domain) bool {
 }
 
 // rank is lower for more urgent hosts: renewals and wildcards come first, and hosts that have failed last.
-func (s *Survey) rank(host *fsm.Domain) int {
+func (s *Survey) rank(host *tenants.Domain) int {
 	switch {
 	case (s.isValid(host) || domains.IsWildcard(host.Host)) && s.config.needsOrder(host, s.now) && host.Order.DNS == "":
 		return 0
-	case host.Order == fsm.DomainOrder{} && host.Certificate == nil:
+	case host.Order == tenants.DomainOrder{} && host.Certificate == nil:
 		return 1
-	case host.Order == fsm.DomainOrder{}: // the CA may advise a renewal
+	case host.Order == tenants.DomainOrder{}: // the CA may advise a renewal
 		return 2
 	default:
 		return 3
 	}
 }
 
-func (s *Survey) isValid(host *fsm.Domain) bool {
+func (s *Survey) isValid(host *tenants.Domain) bool {
 	return host != nil && host.Certificate != nil && s.now.Before(host.Certificate.NotAfter)
 }
 
 // certified returns the wildcard whose certificate serves a host, or else the host.
-func (s *Survey) certified(host *fsm.Domain) *fsm.Domain {
+func (s *Survey) certified(host *tenants.Domain) *tenants.Domain {
 	if !s.isValid(host) {
 		if above := s.table.Find(domains.WildcardAbove(host.Host)); s.isValid(above) {
 			return above
@@ -157,7 +158,7 @@ func (s *Survey) certified(host *fsm.Domain) *fsm.Domain {
 }
 
 // Describe returns hosts as operators see them.
-func (s *Survey) Describe(hosts ...*fsm.Domain) []api.Domain {
+func (s *Survey) Describe(hosts ...*tenants.Domain) []api.Domain {
 	list := make([]api.Domain, len(hosts))
 	for n, host := range hosts {
 		host = cmp.Or(s.table.Find(host.Host), host)
@@ -182,7 +183,7 @@ func (s *Survey) Describe(hosts ...*fsm.Domain) []api.Domain {
 }
 
 // judge returns the state of a host's own certificate, and what is wrong.
-func (s *Survey) judge(host *fsm.Domain) (api.DomainState, string) {
+func (s *Survey) judge(host *tenants.Domain) (api.DomainState, string) {
 	tried := strings.Trim(host.Order.DNS+"; "+host.Order.Failure, "; ")
 	has := host.Certificate
 	if has == nil {
@@ -219,13 +220,13 @@ func (s *Survey) blameChain(has *api.SealedCertificate) string {
 }
 
 // isArriving reports whether a proxy lacks the host's last change.
-func (s *Survey) isArriving(host *fsm.Domain) bool {
+func (s *Survey) isArriving(host *tenants.Domain) bool {
 	needed := api.Version{Generation: s.table.Revision.Generation, Number: host.Revised}
 	return slices.ContainsFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && p.Domains.Revision.Compare(needed) < 0 })
 }
 
 // judgeOrder is judge for a host without a certificate.
-func (s *Survey) judgeOrder(host *fsm.Domain, tried string) (api.DomainState, string) {
+func (s *Survey) judgeOrder(host *tenants.Domain, tried string) (api.DomainState, string) {
 	switch {
 	case s.config.URL == "":
 		return api.DomainNone, ""

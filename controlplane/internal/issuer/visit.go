@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/pace"
 )
@@ -21,8 +22,8 @@ const (
 // visit is one turn of a host.
 type visit struct {
 	*issuer
-	host  *fsm.Domain     // as it was at the beginning
-	order fsm.DomainOrder // as it is to be recorded
+	host  *tenants.Domain     // as it was at the beginning
+	order tenants.DomainOrder // as it is to be recorded
 	turn  turn
 }
 
@@ -85,12 +86,12 @@ func (v *visit) attempt(ctx context.Context) {
 
 // afterSuccess ends an order. If a clock is wrong, the new certificate is due at once, and the backoff must go on. That of a
 // resumed order may really be old.
-func (v *visit) afterSuccess(certificate *domains.Certificate, isResumed bool) fsm.DomainOrder {
+func (v *visit) afterSuccess(certificate *domains.Certificate, isResumed bool) tenants.DomainOrder {
 	renewed := *v.host
 	if renewed.Certificate = &certificate.SealedCertificate; isResumed || v.now().Before(renewalOf(&renewed)) {
-		return fsm.DomainOrder{}
+		return tenants.DomainOrder{}
 	}
-	return fsm.DomainOrder{Retry: v.now().Add(backoffs[len(backoffs)-1]).UTC(), Failure: "the new certificate is old already: check the leader's clock"}
+	return tenants.DomainOrder{Retry: v.now().Add(backoffs[len(backoffs)-1]).UTC(), Failure: "the new certificate is old already: check the leader's clock"}
 }
 
 // publish has all members serve the TXT record of a challenge.
@@ -106,9 +107,9 @@ func (v *visit) record(ctx context.Context, certificate *domains.Certificate) er
 	if ctx.Err() != nil { // a check may have failed only for that reason
 		return ctx.Err()
 	}
-	command := fsm.RecordOrder{Host: v.host.Host, Revised: v.host.Revised, Order: v.order, Certificate: certificate}
-	if v.order == (fsm.DomainOrder{Placed: fsm.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account}}) {
-		command.Order.Placed = fsm.PlacedOrder{} // there is no order
+	command := tenants.RecordOrder{Host: v.host.Host, Revised: v.host.Revised, Order: v.order, Certificate: certificate}
+	if v.order == (tenants.DomainOrder{Placed: tenants.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account}}) {
+		command.Order.Placed = tenants.PlacedOrder{} // there is no order
 	}
 	_, err := v.cluster.Propose(ctx, fsm.By("system"), command)
 	return err

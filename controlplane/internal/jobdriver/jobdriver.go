@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/jobcall"
 )
 
@@ -75,9 +76,9 @@ func (c cluster) drive(ctx context.Context) {
 	for {
 		changed := c.Changed()
 		state := c.State()
-		for _, job := range state.Jobs() {
+		for _, job := range state.Tenants().Jobs() {
 			if job.Status == api.JobPreparing && time.Since(job.Created) > preparingMax {
-				c.propose(ctx, fsm.ChangeJob{ID: job.ID, Do: fsm.CancelJob})
+				c.propose(ctx, tenants.ChangeJob{ID: job.ID, Do: tenants.CancelJob})
 			}
 			if !job.Active || driven[job.ID] {
 				continue
@@ -112,7 +113,7 @@ func (c cluster) propose(ctx context.Context, command fsm.Command) bool {
 }
 
 // ForNodes returns what nodes need to know of a job, without its request.
-func ForNodes(job fsm.Job) jobcall.Job {
+func ForNodes(job tenants.Job) jobcall.Job {
 	prefix, _ := api.DecodeKey(job.Prefix) // nil if there is none
 	return jobcall.Job{
 		ID: job.ID, Token: job.Token, Restore: job.Restore, Prefix: prefix, Pass: job.Pass, Since: job.Since,

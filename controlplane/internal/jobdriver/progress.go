@@ -94,7 +94,7 @@ func (p progress) toRun(state *fsm.State, now time.Time, hasRoom func(ring.NodeI
 			continue
 		}
 		isAnyBegun = isAnyBegun || s.begun > 0
-		if !s.isCounted || s.isAsked || now.Before(s.notBefore) || !hasRoom(state.Slot(api.Slot(i)).Primary) {
+		if !s.isCounted || s.isAsked || now.Before(s.notBefore) || !hasRoom(state.Slots.At(api.Slot(i)).Primary) {
 			continue
 		}
 		if slot, found = api.Slot(i), true; s.begun > 0 {
@@ -116,7 +116,7 @@ func (p progress) waiting(state *fsm.State, now time.Time) string {
 		return ""
 	}
 	node, code := "no node", p[first].refused
-	if primary := state.NodeAt(state.Slot(api.Slot(first)).Primary); primary != nil {
+	if primary := state.Nodes.At(state.Slots.At(api.Slot(first)).Primary); primary != nil {
 		node = "node " + string(primary.Registration.ID)
 	}
 	meaning := cmp.Or(waitingReasons[code], api.Codes[code].Meaning)

@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/internal/pace"
 )
@@ -31,7 +32,7 @@ const (
 // existed when it began. The next round finds the keys that were created, replaced or restored meanwhile.
 type run struct {
 	cluster
-	job        fsm.Job // as it was when the run began
+	job        tenants.Job // as it was when the run began
 	generation uint64
 	slots      progress
 
@@ -42,8 +43,8 @@ type run struct {
 	batchKeys  int64                  // how many keys they may run
 	nextBatch  time.Time              // by the rate
 
-	report     fsm.JobProgress // the next one; it has a status once the run is to stop
-	reported   fsm.JobProgress
+	report     tenants.JobProgress // the next one; it has a status once the run is to stop
+	reported   tenants.JobProgress
 	reportedAt time.Time
 }
 
@@ -55,10 +56,10 @@ type answer struct {
 	limit   int64          // of a batch; 0: the request has counted
 }
 
-func newRun(c cluster, state *fsm.State, job fsm.Job) *run {
+func newRun(c cluster, state *fsm.State, job tenants.Job) *run {
 	return &run{
-		cluster: c, job: job, generation: state.Generation, slots: make(progress, state.SlotCount()),
-		answers: make(chan answer), batches: make(map[ring.NodeIndex]int), report: fsm.JobProgress{ID: job.ID, Token: job.Token, Run: job.Run},
+		cluster: c, job: job, generation: state.Generation, slots: make(progress, state.Slots.Count()),
+		answers: make(chan answer), batches: make(map[ring.NodeIndex]int), report: tenants.JobProgress{ID: job.ID, Token: job.Token, Run: job.Run},
 	}
 }
 
@@ -89,7 +90,7 @@ func (r *run) drive(ctx context.Context) {
 // isStopping reports whether the run must begin no more batches.
 func (r *run) isStopping(ctx context.Context) bool {
 	state := r.State()
-	job, _ := state.Job(r.job.ID)
+	job, _ := state.Tenants().Job(r.job.ID)
 	return ctx.Err() != nil || r.report.Status != "" || job.Status != api.JobRunning || job.Run != r.job.Run || state.Generation != r.generation
 }
 
@@ -150,7 +151,7 @@ func (r *run) beginBatch(ctx context.Context, all totals) bool {
 		limit = 1
 	}
 	limit = r.pace(limit, now)
-	node, request := state.Slot(slot).Primary, jobcall.Request{Job: ForNodes(r.job), Limit: int(limit)}
+	node, request := state.Slots.At(slot).Primary, jobcall.Request{Job: ForNodes(r.job), Limit: int(limit)}
 	if r.job.Request != nil {
 		request.Job.Request = *r.job.Request
 	}

@@ -27,7 +27,7 @@ func (c cluster) sweep(ctx context.Context) {
 		next := sweepRequest(state)
 		if deletesMore(next, request) {
 			left = make(map[api.Slot]bool)
-			for slot := range state.SlotCount() {
+			for slot := range state.Slots.Count() {
 				left[api.Slot(slot)] = true
 			}
 		}
@@ -39,7 +39,7 @@ func (c cluster) sweep(ctx context.Context) {
 			continue
 		}
 		before := len(left)
-		maps.DeleteFunc(left, func(slot api.Slot, _ bool) bool { return int(slot) >= state.SlotCount() }) // the cluster was rebuilt
+		maps.DeleteFunc(left, func(slot api.Slot, _ bool) bool { return int(slot) >= state.Slots.Count() }) // the cluster was rebuilt
 		next.Slots = slices.Sorted(maps.Keys(left))
 		for _, result := range c.ask(ctx, jobcall.Sweep, next) {
 			if result.Problem == nil {
@@ -53,7 +53,7 @@ func (c cluster) sweep(ctx context.Context) {
 }
 
 func sweepRequest(state *fsm.State) (request jobcall.Request) {
-	for _, job := range state.Jobs() {
+	for _, job := range state.Tenants().Jobs() {
 		kept := jobcall.Job{Ref: ForNodes(job).Ref, Since: job.Since}
 		if job.Status.HasEnded() && !job.Active {
 			kept.Since = job.Pass + 1

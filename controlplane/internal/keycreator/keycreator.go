@@ -2,9 +2,9 @@
 // Raft the rest. One record on the node decides whether the key exists:
 //
 //  1. The node reserves a life for the key, in its memory (keychange.Reserve).
-//  2. Raft gives the name its hosts and limits, and notes that life (fsm.BeginKeyCreation). The hosts lead to no key yet.
+//  2. Raft gives the name its hosts and limits, and notes that life (tenants.BeginKeyCreation). The hosts lead to no key yet.
 //  3. The node creates the key with that life (keychange.CreateReserved). From here on the key is whole.
-//  4. Raft drops the note, and stores the result for repetitions of the request (fsm.EndKeyCreation).
+//  4. Raft drops the note, and stores the result for repetitions of the request (tenants.EndKeyCreation).
 //
 // If anything fails after step 2, some leader asks the node which life the key has. That question ends the reservation, so the response is
 // final: step 4 follows, or the hosts and limits go. Sweep does this for requests that have ended.
@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/keylocks"
 	"github.com/stead-io/stead/internal/slotclient"
@@ -53,7 +54,7 @@ type Request struct {
 	Settings api.KeySettingsChange
 	Limits   api.Limits
 	Hosts    []string // from domains.ParseHost
-	ByToken  bool     // as in fsm.AddDomain
+	ByToken  bool     // as in tenants.AddDomain
 }
 
 // Created is the result of a Request.
@@ -100,7 +101,7 @@ func (c *Creator) Create(ctx context.Context, nodes *slotclient.Client, asked Re
 
 func (c *Creator) attempt(ctx context.Context, nodes *slotclient.Client, asked Request) (Created, error) {
 	encoded := api.EncodeKey(asked.Key)
-	if earlier, isOpen := fsm.OpenCreationOf(c.leader.State(), encoded); isOpen {
+	if earlier, isOpen := c.leader.State().Tenants().OpenCreationOf(encoded); isOpen {
 		if _, err := settle(ctx, nodes, c.proposer, earlier); err != nil {
 			return Created{}, err
 		}
@@ -119,7 +120,7 @@ func (c *Creator) attempt(ctx context.Context, nodes *slotclient.Client, asked R
 	if reserved.Exists {
 		return Created{}, c.refuseAsTaken(ctx, asked)
 	}
-	open := fsm.OpenCreation{BeginKeyCreation: fsm.BeginKeyCreation{
+	open := tenants.OpenCreation{BeginKeyCreation: tenants.BeginKeyCreation{
 		Key: encoded, Life: reserved.Life, Limits: asked.Limits, Hosts: asked.Hosts, ByToken: asked.ByToken,
 		IdempotencyKey: asked.Origin.Key, Request: asked.Origin.Request,
 	}}
@@ -140,17 +141,17 @@ func (c *Creator) refuseAsTaken(ctx context.Context, asked Request) error {
 	}
 	state := c.leader.State()
 	stored, _ := state.StoredResult(asked.Origin)
-	if _, isOpen := fsm.OpenCreationOf(state, api.EncodeKey(asked.Key)); isOpen || stored != nil {
+	if _, isOpen := state.Tenants().OpenCreationOf(api.EncodeKey(asked.Key)); isOpen || stored != nil {
 		return errAgain
 	}
 	return api.NewProblem(api.CodeKeyExists, "a key has this name").InField("key")
 }
 
 // complete has the node create the key of an open creation, and ends that.
-func (c *Creator) complete(ctx context.Context, nodes *slotclient.Client, key []byte, open fsm.OpenCreation) error {
+func (c *Creator) complete(ctx context.Context, nodes *slotclient.Client, key []byte, open tenants.OpenCreation) error {
 	var restrictions uint64
 	if open.Limits != (api.Limits{}) {
-		restrictions = c.leader.State().RestrictionsRevision()
+		restrictions = c.leader.State().Tenants().RestrictionsRevision()
 	}
 	failure := keychange.CreateReservedKey(ctx, nodes, key, open.Life, restrictions)
 	if failure == nil {
@@ -171,7 +172,7 @@ func (c *Creator) complete(ctx context.Context, nodes *slotclient.Client, key []
 }
 
 // settle asks the key's node whether an open creation has succeeded, and ends it.
-func settle(ctx context.Context, nodes *slotclient.Client, proposer Proposer, open fsm.OpenCreation) (isCreated bool, err error) {
+func settle(ctx context.Context, nodes *slotclient.Client, proposer Proposer, open tenants.OpenCreation) (isCreated bool, err error) {
 	key, _ := api.DecodeKey(open.Key) // the state machine has checked it
 	found, err := keychange.ReserveKey(ctx, nodes, key, nil)
 	if err != nil {
@@ -183,8 +184,8 @@ func settle(ctx context.Context, nodes *slotclient.Client, proposer Proposer, op
 }
 
 // end never fails with no_leader, which says that the request has had no effect.
-func end(ctx context.Context, proposer Proposer, open fsm.OpenCreation, isCreated bool) error {
-	command := fsm.EndKeyCreation{Key: open.Key, Life: open.Life, IsCreated: isCreated}
+func end(ctx context.Context, proposer Proposer, open tenants.OpenCreation, isCreated bool) error {
+	command := tenants.EndKeyCreation{Key: open.Key, Life: open.Life, IsCreated: isCreated}
 	if _, err := proposer.Propose(ctx, fsm.By("system"), command); err != nil {
 		return api.NewProblem(api.CodeAmbiguous, "the key may have been created, and the leader cannot record that: %v", err).
 			WithNext("repeat the request with the same %s", api.HeaderIdempotencyKey)

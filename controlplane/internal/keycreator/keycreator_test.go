@@ -16,6 +16,8 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/tests/wait"
@@ -48,8 +50,8 @@ func newScene(t *testing.T, fault string) *scene {
 		Hash: api.HashSipHash24, HashKey: fmt.Sprintf("%032x", 1),
 	}
 	s.must(fsm.Bootstrap{Cluster: api.ClusterID(settings.HashKey), Settings: settings, Level: fsm.LevelSupported})
-	s.must(fsm.Register{Registration: api.Registration{ID: "n1", Address: node.Listener.Addr().String(), Weight: 1}})
-	s.must(fsm.Want{PlanBase: s.state.PlanBase(), Want: fsm.PackWant(make([]ring.NodeIndex, 256))})
+	s.must(ringstate.Register{Registration: api.Registration{ID: "n1", Address: node.Listener.Addr().String(), Weight: 1}})
+	s.must(ringstate.Want{PlanBase: s.state.Ring().PlanBase(), Want: wanttable.Pack(make([]ring.NodeIndex, 256))})
 	s.client = nodeclient.New(s, transport.Security{}, nil)
 	t.Cleanup(s.client.Close)
 	nodes, err := s.client.Nodes(t.Context())
@@ -92,7 +94,7 @@ func (s *scene) fails(when string) bool {
 func (s *scene) Propose(_ context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	step := map[string]string{"fsm.BeginKeyCreation": "begin", "fsm.EndKeyCreation": "end"}[fmt.Sprintf("%T", command)]
+	step := map[string]string{"tenants.BeginKeyCreation": "begin", "tenants.EndKeyCreation": "end"}[fmt.Sprintf("%T", command)]
 	if s.fails("before " + step) {
 		return fsm.Result{}, api.NewProblem(api.CodeNoLeader, "")
 	}
@@ -154,9 +156,9 @@ func (s *scene) want(life api.Life, isWhole bool) {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	hasHost, hasLimit := fsm.DomainsOf(s.state).KeyOf("acme.com") == "acme", s.state.LimitsOf(acme.Key).Own == acme.Limits
-	if s.life != life || hasHost != isWhole || hasLimit != isWhole || fsm.OpenCreations(s.state) != nil {
-		s.t.Errorf("life %q, host %v, limit %v, open %v; want %q and %v", s.life, hasHost, hasLimit, fsm.OpenCreations(s.state), life, isWhole)
+	hasHost, hasLimit := s.state.Tenants().Domains().KeyOf("acme.com") == "acme", s.state.Tenants().LimitsOf(acme.Key).Own == acme.Limits
+	if s.life != life || hasHost != isWhole || hasLimit != isWhole || s.state.Tenants().OpenCreations() != nil {
+		s.t.Errorf("life %q, host %v, limit %v, open %v; want %q and %v", s.life, hasHost, hasLimit, s.state.Tenants().OpenCreations(), life, isWhole)
 	}
 }
 
@@ -199,7 +201,7 @@ func TestNextLeaderEndsACreation(t *testing.T) {
 	f := func(fault string, life api.Life) {
 		t.Run(fault, func(t *testing.T) {
 			s := newScene(t, fault)
-			if _, err := New(s, s).Create(t.Context(), s.nodes, acme); err == nil || fsm.OpenCreations(s.State()) == nil {
+			if _, err := New(s, s).Create(t.Context(), s.nodes, acme); err == nil || s.State().Tenants().OpenCreations() == nil {
 				t.Fatalf("the request has left nothing to do: %v", err)
 			}
 			term, resign := context.WithCancel(t.Context())
@@ -207,7 +209,7 @@ func TestNextLeaderEndsACreation(t *testing.T) {
 			defer leading.Wait()
 			defer resign()
 			leading.Go(func() { Sweep(term, s, s, s.client, slog.New(slog.DiscardHandler)) })
-			wait.For(t, "the end of the creation", func() bool { return fsm.OpenCreations(s.State()) == nil })
+			wait.For(t, "the end of the creation", func() bool { return s.State().Tenants().OpenCreations() == nil })
 			s.want(life, life != "")
 			if stored, _ := s.State().StoredResult(acme.Origin); (stored != nil) != (life != "") {
 				t.Errorf("a repetition would get %+v", stored)

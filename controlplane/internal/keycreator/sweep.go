@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/pace"
 )
 
@@ -22,7 +22,7 @@ const (
 // Sweep ends the creations that no request has ended, until ctx ends. It begins with those of earlier leaders.
 func Sweep(ctx context.Context, replica Replica, proposer Proposer, client *nodeclient.Client, logger *slog.Logger) {
 	s := &sweeper{replica: replica, proposer: proposer, client: client, logger: logger}
-	for due := fsm.OpenCreations(replica.State()); ctx.Err() == nil; due = s.awaitDue(ctx) {
+	for due := replica.State().Tenants().OpenCreations(); ctx.Err() == nil; due = s.awaitDue(ctx) {
 		s.settleAll(ctx, due)
 	}
 }
@@ -35,9 +35,9 @@ type sweeper struct {
 }
 
 // awaitDue waits until there are creations, and returns those that are still open after sweepDelay.
-func (s *sweeper) awaitDue(ctx context.Context) []fsm.OpenCreation {
+func (s *sweeper) awaitDue(ctx context.Context) []tenants.OpenCreation {
 	changed := s.replica.Changed()
-	seen := fsm.OpenCreations(s.replica.State())
+	seen := s.replica.State().Tenants().OpenCreations()
 	if len(seen) == 0 {
 		select {
 		case <-changed:
@@ -49,13 +49,13 @@ func (s *sweeper) awaitDue(ctx context.Context) []fsm.OpenCreation {
 		return nil
 	}
 	state := s.replica.State()
-	return slices.DeleteFunc(slices.Clone(seen), func(earlier fsm.OpenCreation) bool {
-		open, _ := fsm.OpenCreationOf(state, earlier.Key)
+	return slices.DeleteFunc(slices.Clone(seen), func(earlier tenants.OpenCreation) bool {
+		open, _ := state.Tenants().OpenCreationOf(earlier.Key)
 		return open.Life != earlier.Life
 	})
 }
 
-func (s *sweeper) settleAll(ctx context.Context, due []fsm.OpenCreation) {
+func (s *sweeper) settleAll(ctx context.Context, due []tenants.OpenCreation) {
 	if len(due) == 0 {
 		return
 	}

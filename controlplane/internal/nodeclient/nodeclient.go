@@ -64,7 +64,7 @@ func (c *Client) Ring(context.Context) (_ *ring.View, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if state := c.replica.State(); c.view == nil || c.view.Table.Version != state.Version() {
-		c.view, err = ring.NewView(state.Settings, state.Table())
+		c.view, err = ring.NewView(state.Settings, state.Ring().Table())
 	}
 	return c.view, err
 }

@@ -1,5 +1,5 @@
 // Package ownercheck is the leader's part of knowing to which life the hosts, limits and pin of a name belong. It asks the name's primary,
-// and proposes fsm.ConfirmOwners. It does so once after a name has got any of these, and again after a snapshot is restored.
+// and proposes tenants.ConfirmOwners. It does so once after a name has got any of these, and again after a snapshot is restored.
 //
 // The invariant: only a primary's response confirms or replaces an owner. A node that does not respond changes nothing.
 package ownercheck
@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/pace"
 )
@@ -62,7 +63,7 @@ type checker struct {
 	logger *slog.Logger
 
 	state     *fsm.State // of questions
-	questions fsm.OwnerQuestions
+	questions tenants.OwnerQuestions
 	retries   map[string]retry // for the unknown owners that a question has not found
 }
 
@@ -73,7 +74,7 @@ type retry struct {
 
 func (c *checker) round(ctx context.Context) {
 	if state := c.leader.State(); state != c.state {
-		c.state, c.questions = state, fsm.OwnerQuestionsOf(state)
+		c.state, c.questions = state, state.Tenants().OwnerQuestions()
 		maps.DeleteFunc(c.retries, func(key string, _ retry) bool {
 			_, isUnknown := slices.BinarySearch(c.questions.Unknown, key)
 			return !isUnknown
@@ -88,7 +89,7 @@ func (c *checker) round(ctx context.Context) {
 
 // resolve asks about names that are in doubt. The next round asks again about those that remain so.
 func (c *checker) resolve(ctx context.Context, doubted []string) {
-	for keys := range slices.Chunk(doubted, fsm.OwnersMax) {
+	for keys := range slices.Chunk(doubted, tenants.OwnersMax) {
 		asked := c.leader.State().Index
 		c.propose(ctx, asked, c.ask(ctx, keys))
 	}
@@ -96,7 +97,7 @@ func (c *checker) resolve(ctx context.Context, doubted []string) {
 
 // haveProxiesTheHosts reports whether the proxies that are up route by the state of the questions, or by a later one.
 func (c *checker) haveProxiesTheHosts() bool {
-	late, _ := issuer.ProxiesLacking(fsm.DomainsOf(c.state).Revision, c.leader.Roster(), c.leader.Proxies(time.Now()))
+	late, _ := issuer.ProxiesLacking(c.state.Tenants().Domains().Revision, c.leader.Roster(), c.leader.Proxies(time.Now()))
 	return len(late) == 0
 }
 
@@ -105,22 +106,22 @@ func (c *checker) findUnknown(ctx context.Context) {
 	now := time.Now()
 	var due []string
 	for _, key := range c.questions.Unknown {
-		if len(due) < fsm.OwnersMax && !now.Before(c.retries[key].due) {
+		if len(due) < tenants.OwnersMax && !now.Before(c.retries[key].due) {
 			due = append(due, key)
 			delay := min(max(2*c.retries[key].delay, retryDelayMin), retryDelayMax)
 			c.retries[key] = retry{delay: delay, due: now.Add(delay)}
 		}
 	}
 	asked := c.leader.State().Index
-	found := slices.DeleteFunc(c.ask(ctx, due), func(name fsm.KeyLife) bool { return name.Life == "" })
+	found := slices.DeleteFunc(c.ask(ctx, due), func(name tenants.KeyLife) bool { return name.Life == "" })
 	if len(found) == 0 && c.questions.HasUnused {
-		_, _ = c.leader.Propose(ctx, fsm.By("system"), fsm.ConfirmOwners{Asked: asked}) // the next round tries again
+		_, _ = c.leader.Propose(ctx, fsm.By("system"), tenants.ConfirmOwners{Asked: asked}) // the next round tries again
 	}
 	c.propose(ctx, asked, found)
 }
 
 // ask returns the responses about some encoded keys. It leaves out those whose primaries have not responded.
-func (c *checker) ask(ctx context.Context, keys []string) (found []fsm.KeyLife) {
+func (c *checker) ask(ctx context.Context, keys []string) (found []tenants.KeyLife) {
 	var mu sync.Mutex
 	var asking errgroup.Group
 	asking.SetLimit(questionsMax)
@@ -135,7 +136,7 @@ func (c *checker) ask(ctx context.Context, keys []string) (found []fsm.KeyLife) 
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			found = append(found, fsm.KeyLife{Key: encoded, Life: life})
+			found = append(found, tenants.KeyLife{Key: encoded, Life: life})
 			return nil
 		})
 	}
@@ -145,11 +146,11 @@ func (c *checker) ask(ctx context.Context, keys []string) (found []fsm.KeyLife) 
 	return found
 }
 
-func (c *checker) propose(ctx context.Context, asked uint64, found []fsm.KeyLife) {
+func (c *checker) propose(ctx context.Context, asked uint64, found []tenants.KeyLife) {
 	if len(found) == 0 {
 		return
 	}
-	_, err := c.leader.Propose(ctx, fsm.By("system"), fsm.ConfirmOwners{Found: found, Asked: asked})
+	_, err := c.leader.Propose(ctx, fsm.By("system"), tenants.ConfirmOwners{Found: found, Asked: asked})
 	if err == nil {
 		return
 	}

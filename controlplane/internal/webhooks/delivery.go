@@ -47,7 +47,7 @@ func (d *delivery) resume(state *fsm.State) {
 
 // startPosition returns the last event that the log records as accepted, or the latest event for a new webhook.
 func startPosition(target target, state *fsm.State) api.EventID {
-	at := state.EndOfEvents()
+	at := state.History().EndOfEvents()
 	if index, known := state.Delivery(target.digest); known {
 		at.Index = index
 	}
@@ -99,18 +99,18 @@ func (d *delivery) nextEvent(state *fsm.State) (event api.Event, due bool) {
 	if d.at.Generation != state.Generation {
 		d.at = startPosition(d.target, state)
 	}
-	if lost := state.LastDroppedIndex(); lost > max(d.at.Index, d.skipped) {
+	if lost := state.History().LastDroppedIndex(); lost > max(d.at.Index, d.skipped) {
 		if d.skipped <= d.at.Index { // logged once, until the receiver accepts an event
-			d.logger.Warn("the history no longer has the webhook's next events; they are skipped", "after", d.at, "oldest", state.OldestChange())
+			d.logger.Warn("the history no longer has the webhook's next events; they are skipped", "after", d.at, "oldest", state.History().OldestChange())
 		}
 		d.skipped = lost
 	}
-	changes := state.Events(d.at)
+	changes := state.History().Events(d.at)
 	if len(changes) == 0 {
 		return api.Event{}, false
 	}
 	shown := changes[0].API()
-	return api.Event{ID: state.EventID(changes[0]), Kind: api.EventChange, Cluster: state.Cluster, Change: &shown}, true
+	return api.Event{ID: state.History().EventID(changes[0]), Kind: api.EventChange, Cluster: state.Cluster, Change: &shown}, true
 }
 
 // deliver makes one attempt to send an event.
@@ -179,7 +179,7 @@ func (d *delivery) position() fsm.WebhookProgress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	index := d.at.Index
-	for _, change := range state.Events(d.at) {
+	for _, change := range state.History().Events(d.at) {
 		if change.Updated == index {
 			index-- // some of that entry's events are still to be sent
 			break

@@ -21,6 +21,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/testkit/fakelog"
 )
 
@@ -38,7 +39,7 @@ func newFakeLog(t *testing.T, level int) *fakeLog {
 	founding := fakelog.Founding()
 	founding.Level = level
 	p := &fakeLog{Log: fakelog.New(t, founding)}
-	p.Apply(fsm.Register{Registration: api.Registration{ID: "n1", Address: "127.0.0.1:1"}.WithDefaults()})
+	p.Apply(ringstate.Register{Registration: api.Registration{ID: "n1", Address: "127.0.0.1:1"}.WithDefaults()})
 	return p
 }
 
@@ -51,18 +52,18 @@ func (p *fakeLog) Delivered(_ context.Context, progress fsm.WebhookProgress) err
 // addChanges adds a number of changes to the history.
 func (p *fakeLog) addChanges(count int) {
 	for range count {
-		draining := p.State().Node("n1").Draining
-		p.Apply(fsm.Drain{Node: "n1", On: !draining})
+		draining := p.State().Nodes.Get("n1").Draining
+		p.Apply(ringstate.Drain{Node: "n1", On: !draining})
 	}
 }
 
 // holdPending holds all pending changes, so that the history may drop them.
 func (p *fakeLog) holdPending() {
 	var waiting []api.ChangeID
-	for _, change := range p.State().Pending() {
+	for _, change := range p.State().History().Pending() {
 		waiting = append(waiting, change.ID)
 	}
-	p.Apply(fsm.Hold{Changes: waiting})
+	p.Apply(ringstate.Hold{Changes: waiting})
 }
 
 // receivers is an http.RoundTripper with a receiver for each host.
@@ -273,7 +274,7 @@ func TestEventsMissingInTheHistoryAreSkipped(t *testing.T) {
 		d.to.respond = acceptAll
 		d.to.mu.Unlock()
 		pass(2 * retryDelayMax)
-		newest := int(d.log.State().NewestChange())
+		newest := int(d.log.State().History().NewestChange())
 		d.want("a.example", newest-999, newest)
 		if count := strings.Count(d.notes.String(), "they are skipped"); count != 1 {
 			t.Errorf("logged %d times that events are skipped", count)

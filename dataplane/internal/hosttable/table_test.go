@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 )
 
@@ -28,17 +29,17 @@ func TestUpdatesLeadToTheMembersTable(t *testing.T) {
 		host, key := fmt.Sprint("h", random.IntN(12), ".test"), fmt.Sprint("k", random.IntN(4))
 		certificate := &domains.Certificate{Leaf: []byte{byte(step)}, Chain: key, Intermediates: [][]byte{[]byte(key)}}
 		state, _ = state.Preview([]fsm.Command{
-			fsm.AddDomain{Host: host, Key: key}, fsm.AddDomain{Host: host, Certificate: certificate}, fsm.RemoveDomains{Host: host}, fsm.RemoveDomains{Key: key},
+			tenants.AddDomain{Host: host, Key: key}, tenants.AddDomain{Host: host, Certificate: certificate}, tenants.RemoveDomains{Host: host}, tenants.RemoveDomains{Key: key},
 		}[random.IntN(4)])
 		if random.IntN(3) > 0 {
 			continue
 		}
-		if table = must(table.with(fsm.DomainsOf(state).After(table.revision), nil)); step%50 == 49 {
+		if table = must(table.with(state.Tenants().Domains().After(table.revision), nil)); step%50 == 49 {
 			must(nil, store(dir, table.whole()))
 			saved, err := load(dir)
 			table = must(must(new(Table), err).with(saved, nil))
 		}
-		if want := must(new(Table).with(fsm.DomainsOf(state).After(api.Version{}), nil)); !reflect.DeepEqual(table, want) {
+		if want := must(new(Table).with(state.Tenants().Domains().After(api.Version{}), nil)); !reflect.DeepEqual(table, want) {
 			t.Fatalf("step %d: got %+v, want %+v", step, table, want)
 		}
 	}

@@ -4,6 +4,10 @@ import (
 	"fmt"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // Result is what the proposer of a command receives.
@@ -12,9 +16,9 @@ type Result struct {
 	Problem *api.Problem
 	Change  api.ChangeID // that the command made, 0 if none
 	Version api.Version
-	Index   uint64 // of the log entry
-	Node    *Node  // of a registration
-	Created bool   // the registration added a node
+	Index   uint64          // of the log entry
+	Node    *ringstate.Node // of a registration
+	Created bool            // the registration added a node
 	Note    string
 	Term    api.ArchiveTerm // that a BeginArchiveTerm has begun
 	// Verdicts are the results of the proposals in a ProposeSlots, in the same order.
@@ -47,63 +51,57 @@ func Apply(before *State, index uint64, entry []byte) (*State, Result, error) {
 		t.noteRefusal()
 		return t.newState(), Result{Problem: problem, Version: before.Version(), Index: index}, nil
 	}
-	t.planAfterRecovery()
-	t.lendSlots()
-	t.followNodes()
-	t.creditMoves()
+	t.ring.Settle()
 	t.commit()
-	t.recordHistory()
-	t.result.Index = index
-	t.state.results.store(t.header, t.result)
-	return t.newState(), t.result, nil
+	t.ring.WriteLedger()
+	result := t.result()
+	result.Index = index
+	t.state.results.store(t.header, result)
+	return t.newState(), result, nil
 }
 
 // Preview returns the state and the result that a command would lead to, without adding to the ledger. The state itself does not change.
 func (s *State) Preview(command Command) (*State, Result) {
 	before := *s
-	before.versions.records = before.versions.records.fork()
+	before.history = before.history.Fork()
 	t := newTxn(&before, s.Index+1, Header{})
 	if problem := t.run(command); problem != nil {
 		return s, Result{Problem: problem, Version: s.Version()}
 	}
-	t.lendSlots()
-	t.followNodes()
+	t.ring.SettlePreview()
 	t.commit()
-	return t.newState(), t.result
+	return t.newState(), t.result()
 }
 
-// run checks what all commands need, and applies the command.
+// run checks what all commands need, and gives the command to its part.
 func (t *txn) run(command Command) *api.Problem {
-	if problem := t.state.CheckBase(t.header.BaseChange); problem != nil {
+	if problem := t.state.History().CheckBase(t.header.BaseChange); problem != nil {
 		return problem
 	}
 	if _, first := command.(Bootstrap); !first && t.state.Cluster == "" {
 		return api.NewProblem(api.CodeConflict, "the cluster has not been bootstrapped yet")
 	}
-	if _, spec := specOf(command); spec.handsOver && !t.state.HandsOver() {
-		return t.state.needsHandovers()
+	switch command := command.(type) {
+	case ringstate.Command:
+		return t.ring.Apply(command)
+	case tenants.Command:
+		return t.tenants.Apply(command)
+	case archives.Command:
+		return t.archives.Apply(command)
+	case history.Command:
+		return t.changes.Apply(command)
+	case ownCommand:
+		return command.apply(t)
+	default:
+		return api.NewProblem(api.CodeInvalid, "%T is not a command", command)
 	}
-	if ofKey, is := command.(keyCommand); is {
-		if problem := CheckOwner(&t.state, ofKey.ownedName()); problem != nil {
-			return problem
-		}
-	}
-	return command.apply(t)
 }
 
-func (s *State) needsHandovers() *api.Problem {
-	return api.NewProblem(api.CodeConflict, "this command needs state managed or hooks; the cluster has state %s, where slots move at once", s.Settings.State)
-}
-
-// CheckBase refuses a command if base is not the newest change, apart from incidental ones. A base of 0 is always accepted.
-func (s *State) CheckBase(base api.ChangeID) *api.Problem {
-	if base == 0 || s.changes.isNewest(base) {
-		return nil
-	}
-	newest, problem := s.Change(s.changes.lastID)
-	if problem != nil {
-		return api.NewProblem(api.CodePrecondition, "there is no change yet, so %d cannot be the newest", base).InField("If-Match")
-	}
-	return api.NewProblem(api.CodePrecondition, "the newest change is %d (%s by %s), not %d", s.changes.lastID, newest.cause(), newest.Actor, base).
-		InField("If-Match").WithNext("look at what changed: stead ring diff c%d c%d", base, s.changes.lastID)
+// WithEdits returns the state after the edits, before any plan for it. Planners start from this state. Edits that cannot
+// be made are left out of done and listed in refused. Nodes to be removed are still registered, but draining. The state
+// itself does not change.
+func (s *State) WithEdits(edits ringstate.Edits) (after *State, done ringstate.Edits, refused []ringstate.Refusal) {
+	t := newTxn(s, s.Index+1, Header{})
+	done, refused = t.ring.Edit(edits)
+	return t.newState(), done, refused
 }

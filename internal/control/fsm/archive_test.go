@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 const firstArchive, secondArchive = "00000000000000a1", "00000000000000b2"
@@ -35,8 +37,8 @@ func newArchiving(t *testing.T, cluster api.ClusterID) *archiving {
 
 func withArchive(t *testing.T) *archiving {
 	a := newArchiving(t, testCluster)
-	a.do(EnableArchive{Settings: testArchive(firstArchive)}, "")
-	a.do(BeginArchiveTerm{Archive: firstArchive, Node: "n1"}, "")
+	a.do(archives.EnableArchive{Settings: testArchive(firstArchive)}, "")
+	a.do(archives.BeginArchiveTerm{Archive: firstArchive, Node: "n1"}, "")
 	return a
 }
 
@@ -59,17 +61,17 @@ func (a *archiving) do(command Command, want api.Code) Result {
 	if encode(a.State).String() != before {
 		a.t.Fatalf("%T has changed the state before it", command)
 	}
-	if decoded, err := DecodeState(encode(next)); err != nil || !reflect.DeepEqual(decoded.parts.Archives, next.parts.Archives) {
+	if decoded, err := DecodeState(encode(next)); err != nil || !reflect.DeepEqual(decoded.Archives, next.Archives) {
 		a.t.Fatalf("after %T, a snapshot has other archives: %v", command, err)
 	}
 	a.State = next
 	return result
 }
 
-func (a *archiving) nextCommit(erased ...api.ArchiveErased) CommitArchive {
-	current := a.Archive()
+func (a *archiving) nextCommit(erased ...api.ArchiveErased) archives.CommitArchive {
+	current := a.Archives.Current
 	catalog := api.ArchiveCatalog{Number: current.Catalog.Number + 1, Name: "catalog"}
-	return CommitArchive{api.ArchiveCommit{Archive: current.ID, Term: current.Term, Catalog: catalog, Erased: erased}}
+	return archives.CommitArchive{ArchiveCommit: api.ArchiveCommit{Archive: current.ID, Term: current.Term, Catalog: catalog, Erased: erased}}
 }
 
 func (a *archiving) restore(from *State) {
@@ -82,27 +84,27 @@ func (a *archiving) restore(from *State) {
 
 func TestArchiveCommitsNeedTheTermAndTheNextNumber(t *testing.T) {
 	a := withArchive(t)
-	change, version, revision := a.NewestChange(), a.Version(), a.Archive().Revision
+	change, version, revision := a.History().NewestChange(), a.Version(), a.Archives.Current.Revision
 	first := a.nextCommit()
 	a.do(first, "")
 	a.do(first, "")
 	other, late, foreign, deposed := first, a.nextCommit(), a.nextCommit(), a.nextCommit()
 	other.Catalog.Name, late.Catalog.Number, foreign.Archive = "other", 3, secondArchive
-	for _, refused := range []CommitArchive{other, late, foreign} {
+	for _, refused := range []archives.CommitArchive{other, late, foreign} {
 		a.do(refused, api.CodeConflict)
 	}
-	if term := a.do(BeginArchiveTerm{Archive: firstArchive, Node: "n2"}, "").Term; term != (api.ArchiveTerm{Term: 2, Catalog: first.Catalog}) {
+	if term := a.do(archives.BeginArchiveTerm{Archive: firstArchive, Node: "n2"}, "").Term; term != (api.ArchiveTerm{Term: 2, Catalog: first.Catalog}) {
 		t.Errorf("the next term is %+v", term)
 	}
 	a.do(deposed, api.CodeConflict)
-	if a.NewestChange() != change || a.Version() != version || a.Archive().Revision != revision {
+	if a.History().NewestChange() != change || a.Version() != version || a.Archives.Current.Revision != revision {
 		t.Error("commits have changed the history, the ring or the revision")
 	}
-	a.do(SuspendKey{api.KeySuspension{Key: "acme"}}, "")
-	if a.Archive().Revision == revision {
+	a.do(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}}, "")
+	if a.Archives.Current.Revision == revision {
 		t.Error("a suspension has left the revision as it was")
 	}
-	if lean := a.ForArchive(); lean.Check() != nil || lean.changes.list[len(lean.changes.list)-1].Key != "" {
+	if lean := a.ForArchive(); lean.Check() != nil || lean.History().List()[len(lean.History().List())-1].Key != "" {
 		t.Errorf("the archiver's snapshot is not valid, or its history has a key: %v", lean.Check())
 	}
 }
@@ -124,21 +126,21 @@ func TestRestoredClustersBeginArchivesOfTheirOwn(t *testing.T) {
 	snapshot, ids := lost.State, map[string]bool{firstArchive: true}
 	for _, a := range []*archiving{lost, newArchiving(t, api.ClusterID(strings.Repeat("1", 32))), newArchiving(t, api.ClusterID(strings.Repeat("2", 32)))} {
 		a.restore(snapshot)
-		got := a.Archive()
-		if ids[got.ID] || got.Parent != firstArchive || got.Catalog.Number != 0 || len(a.FormerArchives()) != 1 {
-			t.Errorf("after a restore: %+v, former %+v", got, a.FormerArchives())
+		got := a.Archives.Current
+		if ids[got.ID] || got.Parent != firstArchive || got.Catalog.Number != 0 || len(a.Archives.Former) != 1 {
+			t.Errorf("after a restore: %+v, former %+v", got, a.Archives.Former)
 		}
 		ids[got.ID] = true
 	}
-	lost.do(DisableArchive{}, "")
-	if lost.restore(snapshot); lost.Archive() != nil {
+	lost.do(archives.DisableArchive{}, "")
+	if lost.restore(snapshot); lost.Archives.Current != nil {
 		t.Error("an older snapshot has enabled the archive again")
 	}
 
 	rebuilt := withArchive(t)
 	rebuilt.Settings.HashKey = strings.Repeat("3", 32)
 	packed, _ := NewRestore(snapshot.ForArchive(), false)
-	if rebuilt.do(Rebuild{Snapshot: packed.Snapshot}, ""); rebuilt.Archive() != nil {
+	if rebuilt.do(Rebuild{Snapshot: packed.Snapshot}, ""); rebuilt.Archives.Current != nil {
 		t.Error("the archive is on after a rebuild")
 	}
 }
@@ -147,18 +149,18 @@ func TestErasureWaitsForTheArchive(t *testing.T) {
 	a := withArchive(t)
 	at := api.LogPosition{Epoch: 2, Seq: 9}
 	begin := func() api.ChangeID {
-		id := a.do(BeginErasure{Key: "acme", Slot: 7}, "").Change
-		a.do(StartErasure{ID: id, Key: "acme", Position: at}, "")
+		id := a.do(tenants.BeginErasure{Key: "acme", Slot: 7}, "").Change
+		a.do(tenants.StartErasure{ID: id, Key: "acme", Position: at}, "")
 		return id
 	}
 	f := func(id api.ChangeID, status api.ErasureStatus, remains string) {
 		t.Helper()
-		got, _ := a.Erasure(id)
+		got, _ := a.Tenants().Erasure(id)
 		if all := strings.Join(got.Remains, ";"); got.Status != status || !strings.Contains(all, remains) || (all == "") != (remains == "") {
 			t.Fatalf("got %+v, want %s with %q", got, status, remains)
 		}
-		if isOrdered := len(a.ArchiveErasures()) > 0; isOrdered != (status == api.ErasureRunning) {
-			t.Fatalf("the order has %v", a.ArchiveErasures())
+		if isOrdered := len(a.Tenants().ArchiveErasures()) > 0; isOrdered != (status == api.ErasureRunning) {
+			t.Fatalf("the order has %v", a.Tenants().ArchiveErasures())
 		}
 	}
 	id := begin()
@@ -172,17 +174,17 @@ func TestErasureWaitsForTheArchive(t *testing.T) {
 	f(id, api.ErasureIncomplete, "only as a whole")
 
 	id = begin()
-	a.do(DisableArchive{}, "")
+	a.do(archives.DisableArchive{}, "")
 	f(id, api.ErasureIncomplete, firstArchive)
-	a.do(ForgetArchive{ID: firstArchive}, "")
+	a.do(archives.ForgetArchive{ID: firstArchive}, "")
 	f(begin(), api.ErasureDone, "")
 
-	a.do(EnableArchive{Settings: testArchive(secondArchive), Replaces: firstArchive}, api.CodeConflict)
-	a.do(EnableArchive{Settings: testArchive(secondArchive), Versioned: true}, "")
-	a.do(ForgetArchive{ID: secondArchive}, api.CodeInvalid)
+	a.do(archives.EnableArchive{Settings: testArchive(secondArchive), Replaces: firstArchive}, api.CodeConflict)
+	a.do(archives.EnableArchive{Settings: testArchive(secondArchive), Versioned: true}, "")
+	a.do(archives.ForgetArchive{ID: secondArchive}, api.CodeInvalid)
 	id = begin()
 	a.do(a.nextCommit(), api.CodeConflict)
-	a.do(BeginArchiveTerm{Archive: secondArchive}, "")
+	a.do(archives.BeginArchiveTerm{Archive: secondArchive}, "")
 	a.do(a.nextCommit(api.ArchiveErased{ID: id, Position: at}), "")
 	f(id, api.ErasureIncomplete, "versions")
 }

@@ -1,53 +1,46 @@
 package fsm
 
 import (
+	"cmp"
 	"reflect"
-	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
 )
 
 // An archive has a snapshot of the state, from which a cluster can be rebuilt.
+
+// CheckArchivable returns a problem unless the cluster can have an archive.
+func (s *State) CheckArchivable() *api.Problem {
+	return cmp.Or(archives.CheckCluster(&s.Info), newTxn(s, s.Index, Header{}).tenants.CheckKeyRecords())
+}
 
 // ForArchive returns the state without what a rebuild does not use and a node may not read: jobs, and the keys of erasures and changes.
 // Nodes know the hash key and the limits of keys anyway.
 func (s *State) ForArchive() *State {
 	lean := *s
-	lean.versions = versionLog{}
-	lean.results, lean.deliveries, lean.keys.Records = resultList{}, nil, nil
-	lean.changes.list = slices.Clone(s.changes.list)
-	for i, change := range lean.changes.list {
-		lean.changes.list[i] = change.withoutKeys()
-	}
-	for p := range lean.parts.all() {
-		p.redact()
-	}
+	lean.history = s.history.ForArchive()
+	lean.results, lean.deliveries = resultList{}, nil
+	lean.Archives.Redact()
+	lean.tenants.Redact()
 	return &lean
 }
 
-// reviseArchive gives the archive a new revision if the command has changed what a rebuild needs.
-func (t *txn) reviseArchive() {
+// needsArchiving reports whether the command has changed what a rebuild needs.
+func (t *txn) needsArchiving() bool {
 	was, next := t.before, &t.state
-	if next.Archive() == nil {
-		return
+	hasChanged := was.tenants.Suspects.Revision != next.tenants.Suspects.Revision || was.Nodes.ChosenKind() != next.Nodes.ChosenKind() ||
+		was.Level != next.Level || !reflect.DeepEqual(was.Settings, next.Settings)
+	if hasChanged || next.Level < api.RecoveryLevel {
+		return hasChanged
 	}
-	hasChanged := was.keys.Revision != next.keys.Revision || was.kind != next.kind || was.Level != next.Level ||
-		!reflect.DeepEqual(was.Settings, next.Settings)
-	if next.Level >= api.RecoveryLevel {
-		for p := range next.parts.all() {
-			hasChanged = hasChanged || p.needsArchiving(was)
-		}
-	}
-	if hasChanged {
-		next.parts.Archives.edit().Revision = next.Index
-	}
+	return t.tenants.NeedsArchiving() || next.Archives.NeedsArchiving(&was.Archives) || next.Placement.NeedsArchiving(&was.Placement)
 }
 
 // WithKnowledgeOf returns the state of an earlier archive with the erasures, the archives and the numbers of jobs that a later one knows.
 func (s *State) WithKnowledgeOf(later *State) *State {
 	t := newTxn(s, s.Index, Header{Time: later.Clock})
-	t.state.parts.Archives.learn(t, later)
-	t.state.parts.Erasures.learn(t, later)
-	t.state.parts.Jobs.Newest = max(s.parts.Jobs.Newest, later.parts.Jobs.Newest)
+	t.archives.Learn(&later.Archives)
+	t.tenants.Learn(later.Tenants())
 	return t.newState()
 }

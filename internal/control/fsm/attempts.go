@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +33,7 @@ func (s *State) Attempts(origin Origin) (attempts []Attempt) {
 	if origin.Key == "" {
 		return nil
 	}
-	for _, stored := range s.results.items {
+	for _, stored := range s.results.Items {
 		if stored.Request != origin.Request {
 			continue
 		}
@@ -51,28 +50,8 @@ func (t *txn) noteRefusal() {
 	if header.Life == "" || header.Key == "" || len(t.state.Attempts(header.Origin)) > 0 {
 		return
 	}
-	t.state.results.sharedList = t.state.results.append(&keyedResult{
+	t.state.results.List = t.state.results.Append(&keyedResult{
 		Key: header.Key + attemptMark + "refused " + header.Request, Request: header.Request, Time: header.Time,
-		Change: t.state.changes.lastID, Version: t.state.Version(), Life: header.Life, IsRefused: true,
-	})
-}
-
-// HasLives reports whether the cluster's keys have lives that their nodes can name.
-func (s *State) HasLives() bool { return s.hasOwners() }
-
-// MayHaveChangedOwner reports whether the history has a creation, deletion or restore of an encoded key that has begun after a change.
-func (s *State) MayHaveChangedOwner(key string, since api.ChangeID) bool {
-	first, _ := s.changes.search(since + 1)
-	return slices.ContainsFunc(s.changes.list[first:], func(c *Change) bool {
-		if c.Kind != api.ChangeKindData || c.Key != key {
-			return false
-		}
-		switch c.Words {
-		case "keys create", "archive restore":
-			return c.outcome() != "failed"
-		case "keys delete", eraseWords: // one without a result may be an attempt at the request itself
-			return c.outcome() == ""
-		}
-		return false
+		Change: t.state.History().NewestChange(), Version: t.state.Version(), Life: header.Life, IsRefused: true,
 	})
 }

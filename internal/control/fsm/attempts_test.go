@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 func TestAttempts(t *testing.T) {
 	h := managed(t, 2)
-	origin, deletion := Origin{Actor: "test", Key: "k", Request: "a", Life: "1"}, RecordKeyChange{Cause: "keys delete", Keys: "acme"}
+	origin, deletion := Origin{Actor: "test", Key: "k", Request: "a", Life: "1"}, history.RecordKeyChange{Cause: "keys delete", Keys: "acme"}
 	first := h.applyFrom(origin, deletion)
 	origin.Life = "2"
 	second := h.applyFrom(origin.Again(first.Change), deletion)
@@ -30,7 +32,7 @@ func TestAttempts(t *testing.T) {
 
 func TestRefusedAttempts(t *testing.T) {
 	h := managed(t, 2)
-	origin, resume := Origin{Actor: "test", Key: "k", Request: "a"}, ResumeKeys{api.KeyResume{Key: "acme"}}
+	origin, resume := Origin{Actor: "test", Key: "k", Request: "a"}, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "acme"}}
 	h.applyFrom(origin, resume)
 	if attempts := h.state.Attempts(origin); attempts != nil {
 		t.Errorf("an entry of an earlier level has left %+v", attempts)
@@ -42,11 +44,11 @@ func TestRefusedAttempts(t *testing.T) {
 			t.Fatalf("the result is %+v", result)
 		}
 	}
-	if attempts := h.state.Attempts(origin); len(attempts) != 1 || !attempts[0].IsRefused || attempts[0].Change != h.state.NewestChange() {
+	if attempts := h.state.Attempts(origin); len(attempts) != 1 || !attempts[0].IsRefused || attempts[0].Change != h.state.History().NewestChange() {
 		t.Errorf("the attempts are %+v", attempts)
 	}
 	other := Origin{Actor: "test", Key: "k", Request: "b", Life: "?"}
-	if result := h.applyFrom(other, SuspendKey{api.KeySuspension{Key: "acme"}}); result.Problem != nil || result.Replayed {
+	if result := h.applyFrom(other, tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}}); result.Problem != nil || result.Replayed {
 		t.Errorf("the idempotency key of a refused request is not free: %+v", result)
 	}
 }
@@ -55,12 +57,12 @@ func TestMayHaveChangedOwner(t *testing.T) {
 	f := func(cause, key, result string, want bool) {
 		t.Helper()
 		h := managed(t, 2)
-		before := h.state.NewestChange()
-		change := h.must(RecordKeyChange{Cause: cause, Keys: key}).Change
+		before := h.state.History().NewestChange()
+		change := h.must(history.RecordKeyChange{Cause: cause, Keys: key}).Change
 		if result != "" {
-			h.must(RecordData{api.DataChange{Change: change, Result: result}})
+			h.must(history.RecordData{DataChange: api.DataChange{Change: change, Result: result}})
 		}
-		if got := h.state.MayHaveChangedOwner("acme", before); got != want || h.state.MayHaveChangedOwner("acme", change) {
+		if got := h.state.History().MayHaveChangedOwner("acme", before); got != want || h.state.History().MayHaveChangedOwner("acme", change) {
 			t.Errorf("after %s %s with the result %q: %v", cause, key, result, got)
 		}
 	}

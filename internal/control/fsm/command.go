@@ -8,84 +8,94 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
-// Command is what a log entry holds. Each type applies itself, and is listed in a commandTable.
-type Command interface {
+// Command is what a log entry holds: a value of one of the types in commands.
+type Command any
+
+// ownCommand is a command of this package. The others belong to a part of the state.
+type ownCommand interface {
 	// apply changes the state. If it returns a problem, the command is refused and its changes are discarded.
 	apply(t *txn) *api.Problem
 }
 
-// commandTable lists types of commands by number. The number is the first byte of a log entry and is stored in every
-// Raft log: never renumber a type, never reuse a number. testdata/log holds an entry of each type, and so shows which numbers are taken.
-type commandTable map[byte]commandSpec
-
-// coreCommands are those that belong to no part.
-var coreCommands = commandTable{
+// commands lists the types of commands by number. The number is the first byte of a log entry and is stored in every
+// Raft log: never renumber a type, never reuse a number. testdata/log holds an entry of each type.
+var commands = []commandSpec{
 	1:  spec[Bootstrap](),
 	2:  spec[Member](),
-	3:  spec[Register](),
-	4:  spec[Status](),
-	5:  spec[Drain](),
-	6:  spec[Patch](),
-	7:  spec[Remove](),
-	8:  spec[Rebalance](),
-	9:  spec[Settings](),
-	10: spec[Want](),
-	11: spec[Hold](),
+	3:  spec[ringstate.Register](),
+	4:  spec[ringstate.Status](),
+	5:  spec[ringstate.Drain](),
+	6:  spec[ringstate.Patch](),
+	7:  spec[ringstate.Remove](),
+	8:  spec[ringstate.Rebalance](),
+	9:  spec[ringstate.Settings](),
+	10: spec[ringstate.Want](),
+	11: spec[ringstate.Hold](),
 	12: spec[Level](),
-	13: spec[ApplyPlan](),
-	14: spec[Maintenance](),
-	15: spec[Report](),
+	13: spec[ringstate.ApplyPlan](),
+	14: spec[ringstate.Maintenance](),
+	15: spec[ringstate.Report](),
 	16: spec[ForgetMember](),
 	17: spec[WebhookProgress](),
 	18: spec[RequestMember](),
 	19: spec[Restore](),
-	20: handoverSpec[ProposeSlots](),
-	21: handoverSpec[Cancel](),
-	22: handoverSpec[Evict](),
-	23: handoverSpec[Force](),
-	24: spec[MarkOut](),
-	25: spec[RecordData](),
+	20: spec[ringstate.ProposeSlots](),
+	21: spec[ringstate.Cancel](),
+	22: spec[ringstate.Evict](),
+	23: spec[ringstate.Force](),
+	24: spec[ringstate.MarkOut](),
+	25: spec[history.RecordData](),
 	26: spec[Rebuild](),
-	27: spec[RecreateLost](),
-	28: spec[SetKind](),
-	29: spec[Marks](),
-	30: spec[ReportSuspects](),
-	31: spec[ResumeKeys](),
-	33: spec[RecordKeyChange](),
-	57: spec[MarkSteady](),
-	76: spec[MarkCutOff](),
-	77: spec[RecordProxyCuts](),
-}
-
-// commands has all types of commands, by number.
-var commands = allCommands()
-
-func allCommands() (list []commandSpec) {
-	tables := []commandTable{coreCommands}
-	for p := range new(parts).all() {
-		tables = append(tables, p.commands())
-	}
-	for _, table := range tables {
-		for number, added := range table {
-			for int(number) >= len(list) {
-				list = append(list, commandSpec{})
-			}
-			if taken := list[number].goType; taken != nil {
-				panic(fmt.Sprintf("commands %v and %v both have the number %d", taken, added.goType, number))
-			}
-			list[number] = added
-		}
-	}
-	return list
+	27: spec[ringstate.RecreateLost](),
+	28: spec[ringstate.SetKind](),
+	29: spec[ringstate.Marks](),
+	30: spec[tenants.ReportSuspects](),
+	31: spec[tenants.ResumeKeys](),
+	32: spec[tenants.AllowKeyRecords](),
+	33: spec[history.RecordKeyChange](),
+	34: spec[tenants.ChangeLimits](),
+	35: spec[tenants.SuspendKey](),
+	36: spec[tenants.BeginErasure](),
+	37: spec[tenants.StartErasure](),
+	38: spec[tenants.ReportErasures](),
+	39: spec[tenants.CreateJob](),
+	40: spec[tenants.ChangeJob](),
+	41: spec[tenants.JobProgress](),
+	42: spec[archives.EnableArchive](),
+	43: spec[archives.DisableArchive](),
+	44: spec[archives.ForgetArchive](),
+	45: spec[archives.BeginArchiveTerm](),
+	46: spec[archives.CommitArchive](),
+	47: spec[archives.RecordDrill](),
+	48: spec[archives.RecordBackup](),
+	49: spec[archives.SetRebuild](),
+	50: spec[tenants.AddDomain](),
+	51: spec[tenants.RemoveDomains](),
+	52: spec[tenants.RecordOrder](),
+	53: spec[tenants.StageRelease](),
+	54: spec[tenants.ChangeRelease](),
+	55: spec[tenants.ReportRelease](),
+	56: spec[tenants.ChangeLife](),
+	57: spec[ringstate.MarkSteady](),
+	60: spec[tenants.BeginKeyCreation](),
+	61: spec[tenants.EndKeyCreation](),
+	62: spec[tenants.ConfirmOwners](),
+	65: spec[tenants.CreateToken](),
+	66: spec[tenants.RevokeToken](),
+	76: spec[ringstate.MarkCutOff](),
+	77: spec[ringstate.RecordProxyCuts](),
 }
 
 // commandSpec describes a type of command.
 type commandSpec struct {
-	goType    reflect.Type
-	decode    func(body []byte) (Command, error)
-	handsOver bool // refused unless State.HandsOver
+	goType reflect.Type
+	decode func(body []byte) (Command, error)
 }
 
 func spec[C Command]() commandSpec {
@@ -96,21 +106,15 @@ func spec[C Command]() commandSpec {
 	}}
 }
 
-func handoverSpec[C Command]() commandSpec {
-	found := spec[C]()
-	found.handsOver = true
-	return found
-}
-
-// specOf finds the type of a command. The number is 0 if it is not listed.
-func specOf(command Command) (number byte, found commandSpec) {
+// numberOf returns the number of a command's type, 0 if it is not listed.
+func numberOf(command Command) byte {
 	goType := reflect.TypeOf(command)
-	for i, listed := range commands {
+	for number, listed := range commands {
 		if listed.goType == goType {
-			return byte(i), listed
+			return byte(number)
 		}
 	}
-	return 0, commandSpec{}
+	return 0
 }
 
 // ErrUnknownCommand means that a newer program wrote the log. Skipping the entry would lead to another state than the
@@ -153,7 +157,7 @@ type envelope struct {
 
 // Encode returns a log entry: one byte with the number of the command's type, then JSON.
 func Encode(header Header, command Command) ([]byte, error) {
-	number, _ := specOf(command)
+	number := numberOf(command)
 	if number == 0 {
 		return nil, fmt.Errorf("cannot encode %T: the type has no number", command)
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func damagedAt(seq uint64) api.LogEnd {
@@ -16,18 +17,18 @@ func TestDamagedReplicaLeavesOneSlot(t *testing.T) {
 	h := marked(t)
 	h.state.Level = api.DiskFaultsLevel
 	h.restart("n1", 50)
-	other := h.state.Slot(2).Epoch
+	other := h.state.Slots.At(2).Epoch
 	h.proposeLog("n3", 0, "dispute", damagedAt(5)) // it may be joining
 	h.expect(0, "3 [n2 n1] want [n1 n2]")
 	h.proposeLog("n1", 0, "dispute", damagedAt(5))
-	if h.expect(0, "4 [n2] want [n1 n2]"); h.state.Slot(2).Epoch != other {
+	if h.expect(0, "4 [n2] want [n1 n2]"); h.state.Slots.At(2).Epoch != other {
 		t.Error("another slot of the node has changed")
 	}
 }
 
 // TestDamagedReplicaWasAloneInSync: n1 knows that it had five records.
 func TestDamagedReplicaWasAloneInSync(t *testing.T) {
-	f := func(damaged, sound api.LogEnd) *history {
+	f := func(damaged, sound api.LogEnd) *script {
 		t.Helper()
 		h := marked(t)
 		h.state.Level = api.DiskFaultsLevel
@@ -47,7 +48,7 @@ func TestDamagedReplicaWasAloneInSync(t *testing.T) {
 	h := f(damagedAt(5), logAt(4))
 	h.expectUndecided(0, api.StoreDiverged, "n1", "n2")
 
-	h.must(Force{Slot: 0, Node: "n1"})
+	h.must(ringstate.Force{Slot: 0, Node: "n1"})
 	if refusal := h.proposeLog("n1", 0, "dispute", damagedAt(5)); refusal != "given_up" {
 		t.Errorf("after the slot was forced: %q", refusal)
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestSettingDirect: the size can be set from its level on. Snapshots, earlier ring versions and a restore have it.
@@ -14,14 +16,14 @@ func TestSettingDirect(t *testing.T) {
 	large, small, off := int64(8<<20), int64(api.DirectMin-1), int64(0)
 	settings := testSettings()
 	settings.Direct = large
-	if problem := (&history{t: t, state: New()}).apply(Bootstrap{Cluster: testCluster, Settings: settings, Level: DirectLevel - 1}).Problem; problem == nil || problem.Field != "direct" {
+	if problem := (&script{t: t, state: New()}).apply(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.DirectLevel - 1}).Problem; problem == nil || problem.Field != "direct" {
 		t.Errorf("founding at an earlier level: %v", problem)
 	}
-	h.must(Level{Level: DirectLevel})
+	h.must(Level{Level: clusterinfo.DirectLevel})
 	before := h.state
-	h.must(Settings{Direct: &large})
-	h.refuse(api.CodeInvalid, Settings{Direct: &small})
-	h.must(Settings{NoKey: api.NoKeyAny})
+	h.must(ringstate.Settings{Direct: &large})
+	h.refuse(api.CodeInvalid, ringstate.Settings{Direct: &small})
+	h.must(ringstate.Settings{NoKey: api.NoKeyAny})
 	if h.state.Settings.Direct != large || h.state.Version() == before.Version() {
 		t.Errorf("it is %d in ring %s", h.state.Settings.Direct, h.state.Version())
 	}
@@ -30,7 +32,7 @@ func TestSettingDirect(t *testing.T) {
 		t.Errorf("a snapshot has %+v, %v", decoded, err)
 	}
 	saved := h.state
-	h.must(Settings{Direct: &off})
+	h.must(ringstate.Settings{Direct: &off})
 	if h.state.Settings.Direct != 0 {
 		t.Error("it is not off")
 	}
@@ -41,15 +43,15 @@ func TestSettingDirect(t *testing.T) {
 }
 
 // recordDirect records changes of the setting between others.
-func recordDirect(t testing.TB) *history {
-	h, random := &history{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(9, 10))
+func recordDirect(t testing.TB) *script {
+	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(9, 10))
 	settings := testSettings()
 	settings.Direct = api.DirectMax
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: DirectLevel})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.DirectLevel})
 	for i := range 60 {
 		size := int64(i%4) * api.DirectMin
 		h.apply(randomCommand(random, h.state))
-		h.must(Settings{Direct: &size})
+		h.must(ringstate.Settings{Direct: &size})
 	}
 	return h
 }

@@ -6,17 +6,19 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
-func (h *history) beginErasure(key string) api.ChangeID {
-	return h.must(BeginErasure{Key: key}).Change
+func (h *script) beginErasure(key string) api.ChangeID {
+	return h.must(tenants.BeginErasure{Key: key}).Change
 }
 
 // confirm has a node confirm tasks, by default those that it has now.
-func (h *history) confirm(node string, tasks ...api.ErasureTask) {
-	report := ReportErasures{Node: api.NodeID(node), Store: storeOf(node, 'a')}
+func (h *script) confirm(node string, tasks ...api.ErasureTask) {
+	report := tenants.ReportErasures{Node: api.NodeID(node), Store: storeOf(node, 'a')}
 	if tasks == nil {
-		tasks = h.state.ErasureTasks(report.Node)
+		tasks = h.state.Tenants().ErasureTasks(report.Node)
 	}
 	for _, task := range tasks {
 		report.Results = append(report.Results, api.ErasureResult{ErasureRound: task.ErasureRound})
@@ -24,9 +26,9 @@ func (h *history) confirm(node string, tasks ...api.ErasureTask) {
 	h.must(report)
 }
 
-func (h *history) expectErasure(id api.ChangeID, want string) {
+func (h *script) expectErasure(id api.ChangeID, want string) {
 	h.t.Helper()
-	erasure, _ := h.state.Erasure(id)
+	erasure, _ := h.state.Tenants().Erasure(id)
 	words := []string{string(erasure.Status)}
 	for _, node := range erasure.Pending {
 		words = append(words, string(node.Node))
@@ -42,20 +44,20 @@ func TestErasure(t *testing.T) {
 	h.want(h.rows("n1 n2"))
 	id := h.beginErasure("acme")
 	h.expectErasure(id, "deleting")
-	h.must(StartErasure{ID: id, Key: "acme", Position: api.LogPosition{Epoch: 1, Seq: 5}})
-	early := h.state.ErasureTasks("n2")
+	h.must(tenants.StartErasure{ID: id, Key: "acme", Position: api.LogPosition{Epoch: 1, Seq: 5}})
+	early := h.state.Tenants().ErasureTasks("n2")
 	h.confirm("n1")
 	h.confirm("n2", early...)
 	h.expectErasure(id, "running n2 n3")
 	h.confirm("n2")
 	h.expectErasure(id, "running n1 n3")
 	h.confirm("n1")
-	h.refuse(api.CodeNodeUnknown, ReportErasures{Node: "n3", Store: storeOf("n3", 'b')})
+	h.refuse(api.CodeNodeUnknown, tenants.ReportErasures{Node: "n3", Store: storeOf("n3", 'b')})
 	h.status("n3", api.NodeDown)
 	h.expectErasure(id, "waiting n3")
 	h.confirm("n3")
 	h.expectErasure(id, "done")
-	if erasure, _ := h.state.Erasure(id); erasure.Key != "" || len(h.state.Erasures().Erasures) > 0 {
+	if erasure, _ := h.state.Tenants().Erasure(id); erasure.Key != "" || len(h.state.Tenants().Erasures().Erasures) > 0 {
 		t.Errorf("after its end: %+v", erasure)
 	}
 }
@@ -65,18 +67,18 @@ func TestErasureInterrupted(t *testing.T) {
 	h := threeNodes(t, 2)
 	h.want(h.rows("n1 n2"))
 	interrupted, refused := h.beginErasure("acme"), h.beginErasure("acme")
-	h.must(StartErasure{ID: refused, Key: "acme", Refused: api.CodeOwnerDown})
-	if list := h.state.Erasures().Erasures; len(list) != 1 || list[0].ID != interrupted {
+	h.must(tenants.StartErasure{ID: refused, Key: "acme", Refused: api.CodeOwnerDown})
+	if list := h.state.Tenants().Erasures().Erasures; len(list) != 1 || list[0].ID != interrupted {
 		t.Fatalf("the erasures are %+v", list)
 	}
-	h.must(StartErasure{ID: h.beginErasure("acme"), Key: "acme", Position: api.LogPosition{Epoch: 1, Seq: 5}})
+	h.must(tenants.StartErasure{ID: h.beginErasure("acme"), Key: "acme", Position: api.LogPosition{Epoch: 1, Seq: 5}})
 	for _, node := range []string{"n1", "n2", "n1"} {
 		h.confirm(node)
 	}
 	h.expectErasure(interrupted, "running n3")
-	h.must(Remove{Node: "n3", Force: true})
+	h.must(ringstate.Remove{Node: "n3", Force: true})
 	h.expectErasure(interrupted, "incomplete")
-	if change, _ := h.state.Change(interrupted); !strings.Contains(change.Detail, "not erased on nodes that were removed: [n3]") {
+	if change, _ := h.state.History().Change(interrupted); !strings.Contains(change.Detail, "not erased on nodes that were removed: [n3]") {
 		t.Errorf("the history says %q", change.Detail)
 	}
 }
@@ -84,7 +86,7 @@ func TestErasureInterrupted(t *testing.T) {
 func TestErasuresMax(t *testing.T) {
 	h := threeNodes(t, 2)
 	for i := range api.ErasuresMax {
-		h.applyUnchecked(By("alice"), BeginErasure{Key: fmt.Sprint(i)})
+		h.applyUnchecked(By("alice"), tenants.BeginErasure{Key: fmt.Sprint(i)})
 	}
-	h.refuse(api.CodeConflict, BeginErasure{Key: "acme"})
+	h.refuse(api.CodeConflict, tenants.BeginErasure{Key: "acme"})
 }

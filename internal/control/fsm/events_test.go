@@ -7,23 +7,25 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
-func (h *history) events(after api.EventID) (ids []string) {
-	for _, change := range h.state.Events(after) {
-		ids = append(ids, h.state.EventID(change).String()+" "+string(change.Status))
+func (h *script) events(after api.EventID) (ids []string) {
+	for _, change := range h.state.History().Events(after) {
+		ids = append(ids, h.state.History().EventID(change).String()+" "+string(change.Status))
 	}
 	return ids
 }
 
 func TestEventsAreInLogOrder(t *testing.T) {
 	h := newHistoryWithEvents(t)
-	start := h.state.EndOfEvents()
+	start := h.state.History().EndOfEvents()
 	if got := h.events(start); got != nil {
 		t.Fatalf("after the last event there are %v", got)
 	}
-	h.must(Register{node("n1", 1)}) // change 2, pending
-	h.must(Register{node("n2", 2)}) // change 3, pending
+	h.must(ringstate.Register{Registration: node("n1", 1)}) // change 2, pending
+	h.must(ringstate.Register{Registration: node("n2", 2)}) // change 3, pending
 	first := h.state.Index
 	at := func(index uint64, change int, status string) string {
 		return fmt.Sprintf("1-%d-%d %s", index, change, status)
@@ -51,35 +53,35 @@ func TestEventsOfForgottenChangesAreGone(t *testing.T) {
 	move := func(i int) { // makes a change that is done at once, so that it may be forgotten
 		moved := node("n1", 10+i%2)
 		moved.Nonce = "nonce"
-		h.must(Register{moved})
+		h.must(ringstate.Register{Registration: moved})
 	}
 	move(1)
-	h.must(Register{node("n2", 2)})
+	h.must(ringstate.Register{Registration: node("n2", 2)})
 	h.spread("n1", "n2")
-	point := h.state.EndOfEvents()
-	for i := range changesMax {
+	point := h.state.History().EndOfEvents()
+	for i := range history.ChangesMax {
 		move(i)
-		if gone := h.state.EventsGone(point); gone {
+		if gone := h.state.History().EventsGone(point); gone {
 			t.Fatalf("after %d changes an event after %s is gone", i+1, point)
 		}
 	}
-	move(changesMax)
-	if gone := h.state.EventsGone(point); !gone {
+	move(history.ChangesMax)
+	if gone := h.state.History().EventsGone(point); !gone {
 		t.Fatal("the first change after the point was forgotten, but its event is not gone")
 	}
 	point.Generation++
-	if gone := h.state.EventsGone(point); !gone {
+	if gone := h.state.History().EventsGone(point); !gone {
 		t.Fatal("an event ID of another generation was accepted")
 	}
 	restored, err := DecodeState(bytes.NewReader(encode(t, h.state)))
-	if err != nil || restored.changes.lastDropped != h.state.changes.lastDropped {
-		t.Fatalf("a snapshot kept %d of %d, %v", restored.changes.lastDropped, h.state.changes.lastDropped, err)
+	if err != nil || restored.History().LastDroppedIndex() != h.state.History().LastDroppedIndex() {
+		t.Fatalf("a snapshot kept %d of %d, %v", restored.History().LastDroppedIndex(), h.state.History().LastDroppedIndex(), err)
 	}
 }
 
 func TestChangesAtLevelOneAreNotEvents(t *testing.T) {
 	h := newHistory(t)
-	h.must(Register{node("n1", 1)})
+	h.must(ringstate.Register{Registration: node("n1", 1)})
 	if got := h.events(api.EventID{Generation: 1}); got != nil {
 		t.Fatalf("got %v", got)
 	}
@@ -87,7 +89,7 @@ func TestChangesAtLevelOneAreNotEvents(t *testing.T) {
 
 func TestWebhookProgressOnlyIncreases(t *testing.T) {
 	h := newHistoryWithEvents(t)
-	version, change := h.state.Version(), h.state.NewestChange()
+	version, change := h.state.Version(), h.state.History().NewestChange()
 	f := func(webhook string, index, want uint64) {
 		t.Helper()
 		h.must(WebhookProgress{Webhook: webhook, Index: index})
@@ -111,7 +113,7 @@ func TestWebhookProgressOnlyIncreases(t *testing.T) {
 	if _, known := h.state.Delivery("b"); known || len(h.state.deliveries) != deliveriesMax {
 		t.Errorf("%d are kept, the one with the lowest index among them: %v", len(h.state.deliveries), known)
 	}
-	if h.state.Version() != version || h.state.NewestChange() != change {
+	if h.state.Version() != version || h.state.History().NewestChange() != change {
 		t.Error("a delivery changed the ring or the history")
 	}
 	restored, err := DecodeState(bytes.NewReader(encode(t, h.state)))

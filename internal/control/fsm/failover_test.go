@@ -9,6 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestFailover(t *testing.T) {
@@ -35,17 +37,17 @@ func TestFailover(t *testing.T) {
 // TestAllNodesStop: all nodes stop, one after another or in one command. Whichever returns alone serves every slot of which it has
 // a copy, and no other.
 func TestAllNodesStop(t *testing.T) {
-	f := func(h *history, back string, batches ...string) {
+	f := func(h *script, back string, batches ...string) {
 		t.Helper()
 		for _, batch := range batches {
 			h.stop(strings.Fields(batch)...)
 		}
 		h.must(onDisk(back, int(back[1]-'0'), 'a', 2))
-		index := h.state.Node(api.NodeID(back)).Index
-		for number := range h.state.SlotCount() {
+		index := h.state.Nodes.Get(api.NodeID(back)).Index
+		for number := range h.state.Slots.Count() {
 			slot := ring.Slot(number)
-			hasCopy := slices.Contains(h.state.Wanted(slot), index)
-			if serves := h.state.Slot(slot).Primary == index; serves != hasCopy {
+			hasCopy := slices.Contains(h.state.Slots.Wanted(slot), index)
+			if serves := h.state.Slots.At(slot).Primary == index; serves != hasCopy {
 				t.Fatalf("%q stopped, %s is back: slot %d is %s", batches, back, number, h.describeSlot(slot))
 			}
 		}
@@ -79,21 +81,21 @@ func TestStoppedStaysInSync(t *testing.T) {
 }
 
 // stop has nodes say that they stop, in one command.
-func (h *history) stop(ids ...string) {
+func (h *script) stop(ids ...string) {
 	h.t.Helper()
-	var command Status
+	var command ringstate.Status
 	for _, id := range ids {
-		command.Transitions = append(command.Transitions, Transition{
-			Node: api.NodeID(id), Session: h.state.Node(api.NodeID(id)).Session, Status: api.NodeDown, Left: true,
+		command.Transitions = append(command.Transitions, ringstate.Transition{
+			Node: api.NodeID(id), Session: h.state.Nodes.Get(api.NodeID(id)).Session, Status: api.NodeDown, Left: true,
 		})
 	}
 	h.must(command)
 }
 
 // end has the process of a node end.
-func (h *history) end(id api.NodeID) {
+func (h *script) end(id api.NodeID) {
 	h.t.Helper()
-	h.must(Status{[]Transition{{Node: id, Session: h.state.Node(id).Session, Status: api.NodeDown, Ended: true}}})
+	h.must(ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: h.state.Nodes.Get(id).Session, Status: api.NodeDown, Ended: true}}})
 }
 
 // TestEndedProcess: a node whose process has ended leaves all in-sync sets in the same command, except those of slots that only it
@@ -113,9 +115,9 @@ func TestEndedProcess(t *testing.T) {
 // replica must become primary in the same command, because no later command would check the slot.
 func TestPrimaryMarkedDownExpands(t *testing.T) {
 	h := threeNodes(t, 2)
-	h.proposeOne("n1", api.SlotProposal{Slot: 0, Base: h.state.Slot(0).Epoch, Kind: "shrink", ISR: h.members("n1"), Primary: "n1", Silent: true})
+	h.proposeOne("n1", api.SlotProposal{Slot: 0, Base: h.state.Slots.At(0).Epoch, Kind: "shrink", ISR: h.members("n1"), Primary: "n1", Silent: true})
 	h.status("n1", api.NodeDown)
-	epoch := h.state.Slot(0).Epoch
+	epoch := h.state.Slots.At(0).Epoch
 	if refusal := h.propose("n1", 0, "expand", "n1 n2"); refusal != "" {
 		t.Fatal(refusal)
 	}
@@ -127,9 +129,9 @@ func TestPrimaryMarkedDownExpands(t *testing.T) {
 
 // TestFailsOver: a node fails over if other nodes have all slots in sync of which it is the primary.
 func TestFailsOver(t *testing.T) {
-	f := func(h *history, id, lost api.NodeID, want bool) {
+	f := func(h *script, id, lost api.NodeID, want bool) {
 		t.Helper()
-		if got := h.state.FailsOver(h.state.Node(id), func(other api.NodeID) bool { return other == lost }); got != want {
+		if got := h.state.Ring().FailsOver(h.state.Nodes.Get(id), func(other api.NodeID) bool { return other == lost }); got != want {
 			t.Errorf("%s fails over if %q is lost: %v", id, lost, got)
 		}
 	}
@@ -144,11 +146,11 @@ func TestFailsOver(t *testing.T) {
 }
 
 // recordStops records a managed cluster whose nodes stop, crash and return, while changes overtake each other.
-func recordStops(t testing.TB) *history {
-	h, random := &history{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(7, 8))
+func recordStops(t testing.TB) *script {
+	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(7, 8))
 	settings := testSettings()
 	settings.State, settings.Replicas = api.StateManaged, 2
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: StopsLevel})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.StopsLevel})
 	for i := range 3 {
 		h.must(onDisk(fmt.Sprintf("n%d", i+1), i+1, 'a', 1))
 	}
@@ -163,7 +165,7 @@ func recordStops(t testing.TB) *history {
 	h.resize(2, 0, "n1 n2", "n2 n3", "n3 n1")
 	for range 120 {
 		command := randomResize(random, h.state)
-		if many, is := command.(ProposeSlots); is {
+		if many, is := command.(ringstate.ProposeSlots); is {
 			many.Proposals = many.Proposals[:min(4, len(many.Proposals))]
 			command = many
 		}

@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // fate says what becomes of a field when a cluster comes back. A backup has a whole snapshot; an archive has that of ForArchive.
@@ -27,39 +31,45 @@ const (
 // fates has each field of State: its fate when a snapshot is restored into other members, and when a cluster is rebuilt from a backup
 // (restore --new-cluster) or from an archive. If you add a field, decide both here, and in docs/operating/backup.md.
 var fates = map[string]struct{ restore, rebuild fate }{
-	"Cluster": {taken, own}, "Generation": {renewed, renewed}, "Number": {renewed, renewed}, "Index": {renewed, renewed},
-	"Level": {own, own}, "Clock": {renewed, renewed}, "Settings": {taken, taken}, "kind": {taken, taken},
+	"Info": {container, container}, "Info.Cluster": {taken, own}, "Info.Generation": {renewed, renewed}, "Info.Number": {renewed, renewed},
+	"Info.Index": {renewed, renewed}, "Info.Level": {own, own}, "Info.Clock": {renewed, renewed}, "Info.Settings": {taken, taken},
 	"Members": {own, own}, "RequestedMembers": {own, own}, "deliveries": {own, own}, "results": {own, own},
-	"nodes": {container, container}, "nodes.byIndex": {renewed, renewed}, "nodes.byID": {taken, renewed}, "nodes.awaited": {renewed, renewed},
-	"removed": {taken, renewed}, "slots": {renewed, renewed}, "want": {taken, renewed},
-	"changes": {container, container}, "changes.list": {merged, merged}, "changes.lastID": {merged, merged}, // TestRebuild
-	"changes.lastDropped": {renewed, renewed}, "changes.pending": {renewed, renewed}, "changes.incidental": {renewed, renewed},
-	"parts.Ledger": {merged, merged}, // TestHistoryAgreesWithEveryRing, TestHistorySurvivesInANewCluster
-	"versions":     {renewed, renewed}, "recovering": {renewed, renewed},
-	"slotsIndex": {renewed, renewed}, "tableIndex": {renewed, renewed}, "planIndex": {renewed, renewed},
-	"keys": {renewed, renewed}, // suspects are found again
 
-	"parts": {container, container}, "parts.HasKeyRecords": {taken, taken}, "parts.Rebuild": {own, own},
-	"parts.Limits": {container, container}, "parts.Limits.Default": {taken, taken}, "parts.Limits.Keys": {taken, taken},
-	"parts.Placement": {container, container}, "parts.Placement.Pins": {taken, taken}, "parts.Placement.Homes": {taken, renewed},
-	"parts.Jobs": {container, container}, "parts.Jobs.Jobs": {own, own}, "parts.Jobs.Newest": {merged, merged}, // checkInherited
-	"parts.Erasures": {container, container}, "parts.Erasures.Records": {taken, taken},
-	"parts.Erasures.Open": {merged, own}, "parts.Erasures.Ended": {renewed, own},
-	"parts.Archives": {container, container}, "parts.Archives.Current": {renewed, renewed}, "parts.Archives.Former": {merged, merged}, // checkInherited
-	"parts.Archives.Backup": {taken, taken},
-	"parts.Domains":         {container, container}, "parts.Domains.Hosts": {taken, taken}, "parts.Domains.Chains": {taken, taken},
-	"parts.Domains.Account": {taken, taken},
-	"parts.Domains.Edited":  {taken, taken}, "parts.Domains.Revision": {renewed, renewed}, "parts.Domains.LastRemoval": {renewed, renewed},
+	"Nodes": {container, container}, "Nodes.byIndex": {renewed, renewed}, "Nodes.byID": {taken, renewed}, "Nodes.awaited": {renewed, renewed},
+	"Nodes.removed": {taken, renewed}, "Nodes.kind": {taken, taken},
+	"Slots": {container, container}, "Slots.chunks": {renewed, renewed}, "Slots.want": {taken, renewed}, "Slots.recovering": {renewed, renewed},
+	"Slots.slotsIndex": {renewed, renewed}, "Slots.tableIndex": {renewed, renewed}, "Slots.planIndex": {renewed, renewed},
+	"Placement": {container, container}, "Placement.Pins": {taken, taken}, "Placement.Homes": {taken, renewed},
 
-	"parts.Tokens": {own, own}, // a snapshot may have revoked ones
+	"history": {container, container}, "history.versions": {renewed, renewed}, "history.changes": {container, container},
+	"history.changes.list": {merged, merged}, "history.changes.lastID": {merged, merged}, // TestRebuild
+	"history.changes.lastDropped": {renewed, renewed}, "history.changes.pending": {renewed, renewed}, "history.changes.incidental": {renewed, renewed},
+	"history.ledger": {merged, merged}, // TestHistoryAgreesWithEveryRing, TestHistorySurvivesInANewCluster
 
-	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
-	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},
-	"parts.Programs.LikeDocker": {taken, taken}, "parts.EndedLives": {taken, taken},
+	"Archives": {container, container}, "Archives.Current": {renewed, renewed}, "Archives.Former": {merged, merged}, // checkInherited
+	"Archives.Backup": {taken, taken}, "Archives.Rebuild": {own, own},
 
-	"parts.KeyCreations": {renewed, renewed},
+	"tenants": {container, container}, "tenants.HasKeyRecords": {taken, taken}, "tenants.EndedLives": {taken, taken},
+	"tenants.Suspects": {renewed, renewed}, // they are found again
+	"tenants.Tokens":   {own, own},         // a snapshot may have revoked ones
+	"tenants.Owners":   {merged, renewed},  // TestFreshClusterDoubtsOwners
 
-	"parts.Limits.Edited": {taken, taken}, "parts.Owners": {merged, renewed}, // TestFreshClusterDoubtsOwners
+	"tenants.KeyCreations": {renewed, renewed},
+
+	"tenants.Limits": {container, container}, "tenants.Limits.Default": {taken, taken}, "tenants.Limits.Keys": {taken, taken},
+	"tenants.Limits.Edited": {taken, taken},
+
+	"tenants.Jobs": {container, container}, "tenants.Jobs.Jobs": {own, own}, "tenants.Jobs.Newest": {merged, merged}, // checkInherited
+
+	"tenants.Erasures": {container, container}, "tenants.Erasures.Records": {taken, taken},
+	"tenants.Erasures.Open": {merged, own}, "tenants.Erasures.Ended": {renewed, own},
+
+	"tenants.Domains": {container, container}, "tenants.Domains.Hosts": {taken, taken}, "tenants.Domains.Chains": {taken, taken},
+	"tenants.Domains.Account": {taken, taken}, "tenants.Domains.Edited": {taken, taken},
+	"tenants.Domains.Revision": {renewed, renewed}, "tenants.Domains.LastRemoval": {renewed, renewed},
+
+	"tenants.Programs": {container, container}, "tenants.Programs.ProgramList": {container, container}, "tenants.Programs.LikeDocker": {taken, taken},
+	"tenants.Programs.ProgramList.Programs": {taken, taken}, "tenants.Programs.ProgramList.Revision": {renewed, renewed},
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.
@@ -75,58 +85,66 @@ func fieldsOf(s *State) map[string]string {
 		}
 	}
 	add("", reflect.ValueOf(*s))
-	fields["parts.Erasures.Records"] = ""
-	for _, record := range s.parts.Erasures.Records {
-		fields["parts.Erasures.Records"] += fmt.Sprint(record.ID, record.Hash, record.Position, record.Result)
+	fields["tenants.Erasures.Records"] = ""
+	for _, record := range s.tenants.Erasures.Records {
+		fields["tenants.Erasures.Records"] += fmt.Sprint(record.ID, record.Hash, record.Position, record.Result)
 	}
-	hosts, _ := json.Marshal(s.parts.Domains.Hosts)
-	fields["parts.Domains.Hosts"] = string(hosts)
+	hosts, _ := json.Marshal(s.tenants.Domains.Hosts)
+	fields["tenants.Domains.Hosts"] = string(hosts)
 	return fields
 }
 
 // usedCluster has something in each part that an operator sets.
-func usedCluster(t *testing.T) *history {
+func usedCluster(t *testing.T) *script {
 	h := managed(t, 2)
 	h.must(Level{Level: LevelSupported})
 	for i, id := range []string{"n1", "n2"} {
 		r := onDisk(id, i+1, 'a', 1).Registration.WithKind("kv")
 		r.Meta[api.MetaDeploy] = "true"
-		h.must(Register{r})
+		h.must(ringstate.Register{Registration: r})
 	}
 	h.want(h.rows("n1 n2"))
-	h.must(EnableArchive{Settings: testArchive(firstArchive)})
-	h.must(EnableArchive{Settings: testArchive(secondArchive), Replaces: firstArchive})
+	h.must(archives.EnableArchive{Settings: testArchive(firstArchive)})
+	h.must(archives.EnableArchive{Settings: testArchive(secondArchive), Replaces: firstArchive})
 	revised := func(change func()) {
 		t.Helper()
-		before := h.state.Archive().Revision
-		if change(); h.state.Archive().Revision == before {
+		before := h.state.Archives.Current.Revision
+		if change(); h.state.Archives.Current.Revision == before {
 			t.Error("the archive gets no snapshot after this change")
 		}
 	}
-	revised(func() { h.must(ChangeLimits{api.LimitChange{Default: true, Bytes: new(int64(1 << 20))}}) })
-	revised(func() { h.must(SuspendKey{api.KeySuspension{Key: "unpaid"}}) })
-	revised(func() { h.must(CreateJob{Request: api.JobRequest{Method: "POST", Path: "/"}}) })
-	revised(func() { h.must(AddDomain{Host: "shop.acme.com", Key: "acme", Certificate: testCertificate}) })
-	revised(func() { h.must(StageRelease{api.NewRelease{Program: "notes", Share: 100, Command: []string{"notes"}}}) })
-	revised(func() { h.erase("gone", true) })
-	revised(func() { h.must(ChangeLife{Key: "unpaid", Ended: api.LifeUnnamed}) })
 	revised(func() {
-		pinning := newTxn(h.state, h.state.Index+1, Header{})
-		if problem := pinning.state.parts.Placement.pin(pinning, api.Pin{Key: "large", Node: "n1"}); problem != nil {
-			t.Fatal(problem)
-		}
-		pinning.commit()
-		h.state = pinning.newState()
+		h.must(tenants.ChangeLimits{LimitChange: api.LimitChange{Default: true, Bytes: new(int64(1 << 20))}})
 	})
+	revised(func() { h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "unpaid"}}) })
+	revised(func() { h.must(tenants.CreateJob{Request: api.JobRequest{Method: "POST", Path: "/"}}) })
+	revised(func() { h.must(tenants.AddDomain{Host: "shop.acme.com", Key: "acme", Certificate: testCertificate}) })
+	revised(func() {
+		h.must(tenants.StageRelease{NewRelease: api.NewRelease{Program: "notes", Share: 100, Command: []string{"notes"}}})
+	})
+	revised(func() { h.erase("gone", true) })
+	revised(func() { h.must(tenants.ChangeLife{Key: "unpaid", Ended: api.LifeUnnamed}) })
+	revised(func() { h.pin("large", "n1") })
 	h.must(tokenNamed("sign-up"))
-	h.must(RecordBackup{})
+	h.must(archives.RecordBackup{})
 	return h
 }
 
+// pin pins a key without a plan.
+func (h *script) pin(key string, node api.NodeID) {
+	h.t.Helper()
+	pinning := newTxn(h.state, h.state.Index+1, Header{})
+	if _, refused := pinning.ring.Edit(ringstate.Edits{Pin: []api.Pin{{Key: key, Node: node}}}); len(refused) > 0 {
+		h.t.Fatal(refused[0].Problem)
+	}
+	pinning.commit()
+	h.state = pinning.newState()
+}
+
 // erase begins an erasure, and confirms its deletion.
-func (h *history) erase(key string, isFound bool) api.ChangeID {
+func (h *script) erase(key string, isFound bool) api.ChangeID {
 	id := h.beginErasure(key)
-	h.must(StartErasure{ID: id, Key: key, Position: api.LogPosition{Epoch: 1, Seq: 5}, Found: isFound})
+	h.must(tenants.StartErasure{ID: id, Key: key, Position: api.LogPosition{Epoch: 1, Seq: 5}, Found: isFound})
 	return id
 }
 
@@ -155,11 +173,11 @@ func TestFates(t *testing.T) {
 
 func checkInherited(t *testing.T, how string, s *State) {
 	var former []string
-	for _, archive := range s.FormerArchives() {
+	for _, archive := range s.Archives.Former {
 		former = append(former, archive.ID)
 	}
-	if !slices.Equal(former, []string{firstArchive, secondArchive}) || s.parts.Jobs.Newest < 1+lostJobsMax {
-		t.Errorf("%s: the former archives are %v, and the last job is %d", how, former, s.parts.Jobs.Newest)
+	if !slices.Equal(former, []string{firstArchive, secondArchive}) || s.tenants.Jobs.Newest < 1+tenants.LostJobsMax {
+		t.Errorf("%s: the former archives are %v, and the last job is %d", how, former, s.tenants.Jobs.Newest)
 	}
 }
 
@@ -173,31 +191,31 @@ func TestAnArchiveHasNoErasedKey(t *testing.T) {
 func TestErasuresStayInTheHistory(t *testing.T) {
 	h := usedCluster(t)
 	second := h.erase("second", true)
-	for range changesMax {
-		h.must(RecordData{api.DataChange{Cause: "archive restore"}})
+	for range history.ChangesMax {
+		h.must(history.RecordData{DataChange: api.DataChange{Cause: "archive restore"}})
 	}
 	var older []string
 	for before, more := api.ChangeID(0), true; more; {
-		var page []*Change
-		page, more = h.state.History(before, changesMax+1)
+		var page []*history.Change
+		page, more = h.state.Past().Changes(api.ChangeFilter{}, before, history.ChangesMax+1)
 		for _, change := range page {
-			if before = change.ID; change.ID <= second && change.Words == eraseWords {
+			if before = change.ID; change.ID <= second && change.Words == history.EraseWords {
 				older = append(older, change.Words+" "+change.Key+change.API().Cause)
 			}
 		}
 	}
-	if want := []string{eraseWords + " second" + eraseWords, eraseWords + " gone" + eraseWords}; !slices.Equal(older, want) {
+	if want := []string{history.EraseWords + " second" + history.EraseWords, history.EraseWords + " gone" + history.EraseWords}; !slices.Equal(older, want) {
 		t.Errorf("the history ends with %q", older)
 	}
 }
 
 func TestUnknownKeys(t *testing.T) {
 	h := usedCluster(t)
-	deletion := h.must(RecordKeyChange{Cause: "keys delete", Keys: "deleted"}).Change
-	h.must(RecordData{api.DataChange{Change: deletion, Result: "deleted, with alarms: 0"}})
+	deletion := h.must(history.RecordKeyChange{Cause: "keys delete", Keys: "deleted"}).Change
+	h.must(history.RecordData{DataChange: api.DataChange{Change: deletion, Result: "deleted, with alarms: 0"}})
 	f := func(key string, isUnknown bool) {
 		t.Helper()
-		if erasure, _ := h.state.Erasure(h.erase(key, false)); erasure.Unknown != isUnknown {
+		if erasure, _ := h.state.Tenants().Erasure(h.erase(key, false)); erasure.Unknown != isUnknown {
 			t.Errorf("%s: %+v", key, erasure)
 		}
 	}
@@ -212,12 +230,12 @@ func TestKnowledgeOfALaterArchive(t *testing.T) {
 	h := usedCluster(t)
 	earlier := h.state.ForArchive()
 	h.state = h.state.WithNewGeneration(h.state, GenerationStart{Kind: "restore", Time: h.state.Time().Add(time.Hour)})
-	h.must(StartErasure{ID: h.beginErasure("late"), Key: "late", Position: api.LogPosition{Epoch: api.EpochFloor(2) + 7, Seq: 9}, Found: true})
+	h.must(tenants.StartErasure{ID: h.beginErasure("late"), Key: "late", Position: api.LogPosition{Epoch: api.EpochFloor(2) + 7, Seq: 9}, Found: true})
 	site := newSite(t)
 	site.must(rebuildFrom(t, earlier.WithKnowledgeOf(h.state.ForArchive()).WithKnowledgeOf(h.state.ForArchive())))
-	erased := site.state.ErasedKeys(nil)
-	if len(site.state.parts.Erasures.Records) != 2 || erased[1].Position.Epoch != api.EpochFloor(site.state.Generation) || len(site.state.FormerArchives()) != 3 {
-		t.Errorf("erased: %+v; former: %+v", erased, site.state.FormerArchives())
+	erased := site.state.Tenants().ErasedKeys(nil)
+	if len(site.state.tenants.Erasures.Records) != 2 || erased[1].Position.Epoch != api.EpochFloor(site.state.Generation) || len(site.state.Archives.Former) != 3 {
+		t.Errorf("erased: %+v; former: %+v", erased, site.state.Archives.Former)
 	}
 }
 
@@ -225,10 +243,10 @@ func TestRaisingTheLevelRecordsErasures(t *testing.T) {
 	h := threeNodes(t, 2)
 	h.state.Level = api.ArchiveLevel
 	h.erase("acme", true)
-	if len(h.state.parts.Erasures.Records) > 0 {
+	if len(h.state.tenants.Erasures.Records) > 0 {
 		t.Fatal("members of level 11 would have another state")
 	}
-	if h.must(Level{Level: api.RecoveryLevel}); len(h.state.parts.Erasures.Records) != 1 {
-		t.Errorf("the records: %v", h.state.parts.Erasures.Records)
+	if h.must(Level{Level: api.RecoveryLevel}); len(h.state.tenants.Erasures.Records) != 1 {
+		t.Errorf("the records: %v", h.state.tenants.Erasures.Records)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestGoldenSnapshot reads a snapshot that the first version wrote.
@@ -13,10 +15,10 @@ func TestGoldenSnapshot(t *testing.T) {
 	path := filepath.Join("testdata", "snapshot", "level1.snapshot")
 	if *update {
 		h := newHistory(t)
-		h.must(Register{node("n1", 1)})
-		h.must(Register{node("n2", 2)})
+		h.must(ringstate.Register{Registration: node("n1", 1)})
+		h.must(ringstate.Register{Registration: node("n2", 2)})
 		h.spread("n1", "n2")
-		h.must(Drain{Node: "n2", On: true})
+		h.must(ringstate.Drain{Node: "n2", On: true})
 		if err := os.WriteFile(path, encode(t, h.state), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -26,7 +28,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	state, err := DecodeState(bytes.NewReader(raw))
-	if err != nil || state.Level != 1 || state.Version().String() != "1-5" || !state.Node("n2").Draining {
+	if err != nil || state.Level != 1 || state.Version().String() != "1-5" || !state.Nodes.Get("n2").Draining {
 		t.Fatalf("%+v, %v", state, err)
 	}
 	if !bytes.Equal(encode(t, state), raw) {

@@ -7,6 +7,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 const testCluster = "0123456789abcdef0123456789abcdef"
@@ -18,8 +22,8 @@ func testSettings() api.Settings {
 	}
 }
 
-// history applies commands one after another, and checks the invariants after each.
-type history struct {
+// script applies commands one after another, and checks the invariants after each.
+type script struct {
 	t     testing.TB
 	state *State
 	clock int64
@@ -28,55 +32,59 @@ type history struct {
 	recording bool
 }
 
-func newHistory(t testing.TB) *history {
-	h := &history{t: t, state: New()}
+func newHistory(t testing.TB) *script {
+	h := &script{t: t, state: New()}
 	h.must(Bootstrap{Cluster: testCluster, Settings: testSettings()})
 	return h
 }
 
-func newHistoryAtLevel2(t testing.TB) *history {
+func newHistoryAtLevel2(t testing.TB) *script {
 	h := newHistory(t)
 	h.must(Level{Level: 2})
 	return h
 }
 
 // newHistoryWithEvents returns a history at the level from which changes are events.
-func newHistoryWithEvents(t testing.TB) *history {
+func newHistoryWithEvents(t testing.TB) *script {
 	h := newHistory(t)
-	h.must(Level{Level: EventsLevel})
+	h.must(Level{Level: clusterinfo.EventsLevel})
 	return h
 }
 
 // twoNodes returns a cluster of state none whose slots are divided among n1 and n2.
-func twoNodes(t testing.TB) *history {
+func twoNodes(t testing.TB) *script {
 	h := newHistory(t)
-	h.must(Register{node("n1", 1)})
-	h.must(Register{node("n2", 2)})
+	h.must(ringstate.Register{Registration: node("n1", 1)})
+	h.must(ringstate.Register{Registration: node("n2", 2)})
 	h.spread("n1", "n2")
 	return h
 }
 
-func (h *history) apply(command Command) Result {
+func (h *script) apply(command Command) Result {
 	h.t.Helper()
 	return h.applyFrom(By("test"), command)
 }
 
-func (h *history) applyFrom(origin Origin, command Command) Result {
+func (h *script) applyFrom(origin Origin, command Command) Result {
 	h.t.Helper()
 	result := h.applyUnchecked(origin, command)
 	if err := h.state.Check(); err != nil {
 		h.t.Fatalf("after %T %+v: %v", command, command, err)
 	}
 	if newest := h.newest(); newest != nil {
-		if _, isListed := changeKinds[newest.Kind]; !isListed {
+		if !isKnownKind(newest.Kind) {
 			h.t.Fatalf("changeKinds lacks the kind %q", newest.Kind)
 		}
 	}
 	return result
 }
 
+func isKnownKind(kind string) bool {
+	return history.CheckFilter(api.ChangeFilter{Kinds: []string{kind}}) == nil
+}
+
 // applyUnchecked is applyFrom without checking the invariants, which takes longer than most commands.
-func (h *history) applyUnchecked(origin Origin, command Command) Result {
+func (h *script) applyUnchecked(origin Origin, command Command) Result {
 	h.t.Helper()
 	h.clock += 10
 	entry, err := Encode(Header{Time: h.clock, Origin: origin}, command)
@@ -93,14 +101,14 @@ func (h *history) applyUnchecked(origin Origin, command Command) Result {
 }
 
 // run applies a command that must succeed, without checking the invariants.
-func (h *history) run(command Command) {
+func (h *script) run(command Command) {
 	h.t.Helper()
 	if result := h.applyUnchecked(By("test"), command); result.Problem != nil {
 		h.t.Fatalf("%T: %v", command, result.Problem)
 	}
 }
 
-func (h *history) must(command Command) Result {
+func (h *script) must(command Command) Result {
 	h.t.Helper()
 	result := h.apply(command)
 	if result.Problem != nil {
@@ -109,38 +117,38 @@ func (h *history) must(command Command) Result {
 	return result
 }
 
-func (h *history) refuse(code api.Code, command Command) {
+func (h *script) refuse(code api.Code, command Command) {
 	h.t.Helper()
 	before := h.state
 	result := h.apply(command)
 	if result.Problem == nil || result.Problem.Code != code {
 		h.t.Fatalf("%T %+v: got %v, want %s", command, command, result.Problem, code)
 	}
-	if h.state.Version() != before.Version() || h.state.NewestChange() != before.NewestChange() {
+	if h.state.Version() != before.Version() || h.state.History().NewestChange() != before.History().NewestChange() {
 		h.t.Fatalf("%T was refused and changed the state", command)
 	}
 }
 
 // spread applies a plan that gives the slots to the nodes in turn. It settles all pending changes.
-func (h *history) spread(ids ...api.NodeID) Result {
+func (h *script) spread(ids ...api.NodeID) Result {
 	h.t.Helper()
-	want := make([]ring.NodeIndex, h.state.SlotCount())
+	want := make([]ring.NodeIndex, h.state.Slots.Count())
 	for slot := range want {
 		want[slot] = ring.NoNode
 		if len(ids) > 0 {
-			want[slot] = h.state.Node(ids[slot%len(ids)]).Index
+			want[slot] = h.state.Nodes.Get(ids[slot%len(ids)]).Index
 		}
 	}
-	return h.must(Want{PlanBase: h.state.Number, Want: PackWant(want), Changes: h.state.changes.pending})
+	return h.must(ringstate.Want{PlanBase: h.state.Number, Want: wanttable.Pack(want), Changes: h.state.History().PendingIDs()})
 }
 
-func (h *history) status(id string, status api.NodeStatus) {
+func (h *script) status(id string, status api.NodeStatus) {
 	h.t.Helper()
-	h.must(Status{[]Transition{{Node: api.NodeID(id), Session: h.state.Node(api.NodeID(id)).Session, Status: status}}})
+	h.must(ringstate.Status{Transitions: []ringstate.Transition{{Node: api.NodeID(id), Session: h.state.Nodes.Get(api.NodeID(id)).Session, Status: status}}})
 }
 
-func (h *history) newest() *Change {
-	change, _ := h.state.Change(h.state.NewestChange())
+func (h *script) newest() *history.Change {
+	change, _ := h.state.History().Change(h.state.History().NewestChange())
 	return change
 }
 
@@ -159,8 +167,8 @@ func encode(t testing.TB, state *State) []byte {
 
 // evenRows returns wanted replicas that give the slots to all schedulable nodes in turn.
 func evenRows(state *State) []ring.NodeIndex {
-	want, takers := make([]ring.NodeIndex, state.SlotCount()), []ring.NodeIndex{ring.NoNode}
-	for _, node := range state.Nodes() {
+	want, takers := make([]ring.NodeIndex, state.Slots.Count()), []ring.NodeIndex{ring.NoNode}
+	for _, node := range state.Nodes.List() {
 		if node.Schedulable() {
 			takers = append(takers, node.Index)
 		}
@@ -175,11 +183,11 @@ func evenRows(state *State) []ring.NodeIndex {
 }
 
 // evenPlan returns a plan with the edits, after which all nodes have equally many slots.
-func (h *history) evenPlan(edits Edits) ApplyPlan {
+func (h *script) evenPlan(edits ringstate.Edits) ringstate.ApplyPlan {
 	h.t.Helper()
 	after, done, refused := h.state.WithEdits(edits)
 	if len(refused) > 0 {
 		h.t.Fatalf("%+v: %v", refused[0], refused[0].Problem)
 	}
-	return ApplyPlan{PlanBase: h.state.Number, BaseChange: h.state.changes.lastID, Edits: done, Planned: h.state.changes.pending, Want: PackWant(evenRows(after))}
+	return ringstate.ApplyPlan{PlanBase: h.state.Number, BaseChange: h.state.History().NewestChange(), Edits: done, Planned: h.state.History().PendingIDs(), Want: wanttable.Pack(evenRows(after))}
 }

@@ -10,5 +10,7 @@ type Size struct {
 
 // Size returns how much history the state holds.
 func (s *State) Size() Size {
-	return Size{Changes: len(s.changes.list), Versions: len(s.versions.records.items), HistoryBytes: s.versions.bytes, Results: len(s.results.items)}
+	size := Size{Results: len(s.results.Items)}
+	size.Changes, size.Versions, size.HistoryBytes = s.history.Size()
+	return size
 }

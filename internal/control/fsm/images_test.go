@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 var testDigest = strings.Repeat("ab", 32)
@@ -16,16 +18,16 @@ func imageRelease(settings api.ImageSettings) api.NewRelease {
 	return api.NewRelease{Program: "p", Share: 100, Image: image, Pieces: []string{testDigest}}
 }
 
-func nodeFor(architecture string, boot uint64) Register {
+func nodeFor(architecture string, boot uint64) ringstate.Register {
 	r := onDisk("n1", 1, 'a', boot).Registration.WithKind(api.KindPerKey)
 	r.Meta[api.MetaDeploy], r.Meta[api.MetaImages] = "true", architecture
 	r.Meta[api.MetaLikeDocker] = "true"
-	return Register{r}
+	return ringstate.Register{Registration: r}
 }
 
 func TestImagesNeedTheirNodesAndLevel(t *testing.T) {
 	h := managed(t, 2)
-	stage := StageRelease{imageRelease(api.ImageSettings{Command: []string{"app"}, Port: 80, Volumes: []string{}})}
+	stage := tenants.StageRelease{NewRelease: imageRelease(api.ImageSettings{Command: []string{"app"}, Port: 80, Volumes: []string{}})}
 	h.must(nodeFor("", 1))
 	h.refuse(api.CodeUnsupported, stage)
 	h.must(nodeFor("amd64", 2))
@@ -48,20 +50,21 @@ func TestImageReleasesKeepOverrides(t *testing.T) {
 		t.Helper()
 		asked.Program, asked.Share = "p", 100
 		change(&asked)
-		program, _ := ProgramsOf(h.state).Program("p")
-		if _, problem := (StageRelease{asked}).complete(program, api.ImageLevel); problem != nil {
-			if h.refuse(api.CodeInvalid, StageRelease{asked}); !strings.Contains(problem.Detail+problem.Next, want) {
+		program, _ := h.state.Tenants().Programs().Program("p")
+		if _, result := h.state.Preview(tenants.StageRelease{NewRelease: asked}); result.Problem != nil {
+			problem := result.Problem
+			if h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: asked}); !strings.Contains(problem.Detail+problem.Next, want) {
 				t.Fatalf("got %v; %s, want %q", problem, problem.Next, want)
 			}
 			return
 		}
-		h.must(StageRelease{asked})
+		h.must(tenants.StageRelease{NewRelease: asked})
 		state, err := DecodeState(bytes.NewReader(encode(t, h.state)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		release := ProgramsOf(state).Programs[0].Release(program.Newest + 1)
-		h.must(ChangeRelease{api.ReleaseChange{Program: "p", Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
+		release := state.Tenants().Programs().Programs[0].Release(program.Newest + 1)
+		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
 		settings := release.ImageSettings()
 		if got := fmt.Sprintf("%v %s %d %#v", release.Command, settings.User, settings.Port, settings.Volumes); got != want {
 			t.Fatalf("got %q, want %q", got, want)
@@ -92,8 +95,8 @@ func TestImageReleasesKeepOverrides(t *testing.T) {
 }
 
 // foundedAt returns a cluster of today's level with a node for images.
-func foundedAt(t *testing.T, level int) *history {
-	h := &history{t: t, state: New()}
+func foundedAt(t *testing.T, level int) *script {
+	h := &script{t: t, state: New()}
 	settings := testSettings()
 	settings.State = api.StateManaged
 	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: level})
@@ -113,10 +116,10 @@ func TestLikeDockerIsTheDefaultOfNewClusters(t *testing.T) {
 			t.Helper()
 			asked := servingImage()
 			asked.Program, asked.LikeDocker, asked.Reset = program, given, true
-			h.must(StageRelease{asked})
-			staged, _ := ProgramsOf(h.state).Program(program)
+			h.must(tenants.StageRelease{NewRelease: asked})
+			staged, _ := h.state.Tenants().Programs().Program(program)
 			release := staged.Release(staged.Newest + 1)
-			h.must(ChangeRelease{api.ReleaseChange{Program: program, Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
+			h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: program, Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
 			if release.LikeDocker != want {
 				t.Errorf("founded at level %d, release %d of %s has %v", level, release.Number, program, release.LikeDocker)
 			}
@@ -134,26 +137,26 @@ func TestLikeDockerIsTheDefaultOfNewClusters(t *testing.T) {
 }
 
 func TestLikeDockerNeedsItsNodesAndLevel(t *testing.T) {
-	older := func(boot uint64) Register {
+	older := func(boot uint64) ringstate.Register {
 		r := nodeFor("arm64", boot)
 		delete(r.Registration.Meta, api.MetaLikeDocker)
 		return r
 	}
 	h := foundedAt(t, api.LikeDockerLevel)
 	h.must(older(2))
-	h.refuse(api.CodeUnsupported, StageRelease{servingImage()})
+	h.refuse(api.CodeUnsupported, tenants.StageRelease{NewRelease: servingImage()})
 	h.must(nodeFor("arm64", 3))
-	h.must(StageRelease{servingImage()})
+	h.must(tenants.StageRelease{NewRelease: servingImage()})
 	h.refuse(api.CodeServiceMismatch, older(4))
-	h.refuse(api.CodeInvalid, StageRelease{api.NewRelease{Program: "files", Share: 100, Command: []string{"app"}, LikeDocker: new(true)}})
+	h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: api.NewRelease{Program: "files", Share: 100, Command: []string{"app"}, LikeDocker: new(true)}})
 
 	checked := servingImage()
 	for _, check := range []string{"", "a\x00", strings.Repeat("a", api.ReleaseCommandMax+1)} {
 		checked.Image.HealthCheck = []string{check}
-		h.refuse(api.CodeInvalid, StageRelease{checked})
+		h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: checked})
 	}
 	checked.Image.HealthCheck, checked.Image.HealthCheckTimeout = []string{"check"}, -1
-	h.refuse(api.CodeInvalid, StageRelease{checked})
+	h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: checked})
 	checked.Image.HealthCheck, checked.Image.HealthCheckTimeout = nil, 1
-	h.refuse(api.CodeInvalid, StageRelease{checked})
+	h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: checked})
 }

@@ -5,22 +5,23 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
-func creatingCluster(t *testing.T) *history {
+func creatingCluster(t *testing.T) *script {
 	h := managed(t, 2)
 	h.must(Level{Level: LevelSupported})
 	return h
 }
 
-var acmeCreation = BeginKeyCreation{
+var acmeCreation = tenants.BeginKeyCreation{
 	Key: "acme", Life: "1", Limits: api.Limits{Rate: "5/s"}, Hosts: []string{"acme.com", "shop.acme.com"}, IdempotencyKey: "form-1", Request: "ab",
 }
 
 // wantOfAcme expects the number of hosts and the rate of the key acme.
-func (h *history) wantOfAcme(hosts int, rate api.Rate) {
+func (h *script) wantOfAcme(hosts int, rate api.Rate) {
 	h.t.Helper()
-	listed, limits := DomainsOf(h.state).HostsOf("acme"), h.state.LimitsOf([]byte("acme")).Own
+	listed, limits := h.state.Tenants().Domains().HostsOf("acme"), h.state.Tenants().LimitsOf([]byte("acme")).Own
 	if len(listed) != hosts || limits.Rate != rate {
 		h.t.Errorf("%d hosts and the limits %s, want %d and rate %s", len(listed), limits, hosts, rate)
 	}
@@ -32,16 +33,16 @@ func TestCreationHasAResultOnlyWhenTheKeyExists(t *testing.T) {
 		t.Helper()
 		id := h.must(acmeCreation).Change
 		h.wantOfAcme(2, "5/s")
-		h.must(EndKeyCreation{Key: "acme", Life: "another"})
-		if stored, _ := h.state.StoredResult(acmeCreation.origin()); stored != nil || len(OpenCreations(h.state)) != 1 {
+		h.must(tenants.EndKeyCreation{Key: "acme", Life: "another"})
+		if stored, _ := h.state.StoredResult(Origin{Key: acmeCreation.IdempotencyKey, Request: acmeCreation.Request}); stored != nil || len(h.state.Tenants().OpenCreations()) != 1 {
 			t.Fatalf("the creation has ended early: %+v", stored)
 		}
-		h.must(EndKeyCreation{Key: "acme", Life: "1", IsCreated: isCreated})
-		h.must(EndKeyCreation{Key: "acme", Life: "1", IsCreated: !isCreated}) // a late one
-		if change, _ := h.state.Change(id); change.Words != "keys create" || change.Detail != detail || OpenCreations(h.state) != nil {
+		h.must(tenants.EndKeyCreation{Key: "acme", Life: "1", IsCreated: isCreated})
+		h.must(tenants.EndKeyCreation{Key: "acme", Life: "1", IsCreated: !isCreated}) // a late one
+		if change, _ := h.state.History().Change(id); change.Words != "keys create" || change.Detail != detail || h.state.Tenants().OpenCreations() != nil {
 			t.Errorf("the change: %+v", change)
 		}
-		stored, _ := h.state.StoredResult(acmeCreation.origin())
+		stored, _ := h.state.StoredResult(Origin{Key: acmeCreation.IdempotencyKey, Request: acmeCreation.Request})
 		return stored
 	}
 	if stored := f(false, "failed: the node has not created the key"); stored != nil {
@@ -62,28 +63,28 @@ func TestCreationIsRefused(t *testing.T) {
 			h.must(command)
 		}
 		after, result := h.state.Preview(acmeCreation)
-		if result.Problem == nil || result.Problem.Code != want || !reflect.DeepEqual(after.parts, h.state.parts) {
+		if result.Problem == nil || result.Problem.Code != want || !reflect.DeepEqual(after.tenants, h.state.tenants) {
 			t.Errorf("after %+v: %v, want %s", before, result.Problem, want)
 		}
 	}
-	f(api.CodeKeyExists, AddDomain{Host: "former.com", Key: "acme"})
-	f(api.CodeKeyExists, ChangeLimits{api.Limits{Bytes: 1}.Set("acme")})
-	f(api.CodeKeyExists, SuspendKey{api.KeySuspension{Key: "acme"}})
-	f(api.CodeHostTaken, AddDomain{Host: "shop.acme.com", Key: "other"})
-	f(api.CodeConflict, BeginKeyCreation{Key: "acme", Life: "0"})
-	other := BeginKeyCreation{Key: "other", Life: "0", IdempotencyKey: "form-1", Request: "cd"}
+	f(api.CodeKeyExists, tenants.AddDomain{Host: "former.com", Key: "acme"})
+	f(api.CodeKeyExists, tenants.ChangeLimits{LimitChange: api.Limits{Bytes: 1}.Set("acme")})
+	f(api.CodeKeyExists, tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	f(api.CodeHostTaken, tenants.AddDomain{Host: "shop.acme.com", Key: "other"})
+	f(api.CodeConflict, tenants.BeginKeyCreation{Key: "acme", Life: "0"})
+	other := tenants.BeginKeyCreation{Key: "other", Life: "0", IdempotencyKey: "form-1", Request: "cd"}
 	f(api.CodeKeyReused, other)
-	f(api.CodeKeyReused, other, EndKeyCreation{Key: "other", Life: "0", IsCreated: true})
+	f(api.CodeKeyReused, other, tenants.EndKeyCreation{Key: "other", Life: "0", IsCreated: true})
 }
 
 func TestCreationEndsTheSuspensionOfADeletedKey(t *testing.T) {
 	h := creatingCluster(t)
-	h.must(SuspendKey{api.KeySuspension{Key: "acme"}})
-	h.must(ChangeLife{Key: "acme", Ended: "0"})
+	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	h.must(tenants.ChangeLife{Key: "acme", Ended: "0"})
 	for _, isCreated := range []bool{false, true} {
 		h.must(acmeCreation)
-		h.must(EndKeyCreation{Key: "acme", Life: "1", IsCreated: isCreated})
-		if isSuspended := h.state.parts.Limits.of("acme").Suspended != 0; isSuspended == isCreated {
+		h.must(tenants.EndKeyCreation{Key: "acme", Life: "1", IsCreated: isCreated})
+		if isSuspended := h.state.tenants.Limits.Of("acme").Suspended != 0; isSuspended == isCreated {
 			t.Errorf("created: %v, suspended: %v", isCreated, isSuspended)
 		}
 	}
@@ -94,12 +95,12 @@ func TestLateDeletionSparesACreation(t *testing.T) {
 	h := creatingCluster(t)
 	h.must(acmeCreation)
 	for _, ended := range []api.Life{"0", api.LifeUnknown} {
-		h.must(ChangeLife{Key: "acme", Ended: ended})
+		h.must(tenants.ChangeLife{Key: "acme", Ended: ended})
 		h.wantOfAcme(2, "5/s")
-		if hosts := h.state.EndedLife("acme", ended).Hosts; hosts != nil {
+		if hosts := h.state.Tenants().EndedLife("acme", ended).Hosts; hosts != nil {
 			t.Errorf("life %s would come back with %v", ended, hosts)
 		}
 	}
-	h.must(ChangeLife{Key: "acme", Ended: "1"})
+	h.must(tenants.ChangeLife{Key: "acme", Ended: "1"})
 	h.wantOfAcme(0, "")
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // keysLevel is the level that rules on cookies, hosts and bodies need.
@@ -17,7 +19,7 @@ const keysLevel = 4
 func TestKeysNeedTheirLevel(t *testing.T) {
 	settings := testSettings()
 	settings.Keys = []string{"json:/user/id"}
-	h := &history{t: t, state: New()}
+	h := &script{t: t, state: New()}
 	if problem := h.apply(Bootstrap{Cluster: testCluster, Settings: settings, Level: 3}).Problem; problem == nil || problem.Code != api.CodeUnsupported {
 		t.Errorf("got %v", problem)
 	}
@@ -25,17 +27,17 @@ func TestKeysNeedTheirLevel(t *testing.T) {
 
 	h = newHistory(t)
 	h.must(Level{Level: keysLevel - 1})
-	h.refuse(api.CodeUnsupported, Settings{Keys: []string{"cookie:sid"}})
-	h.refuse(api.CodeUnsupported, Settings{NoKey: api.NoKeySticky})
-	h.must(Settings{NoKey: api.NoKeyAny})
+	h.refuse(api.CodeUnsupported, ringstate.Settings{Keys: []string{"cookie:sid"}})
+	h.refuse(api.CodeUnsupported, ringstate.Settings{NoKey: api.NoKeySticky})
+	h.must(ringstate.Settings{NoKey: api.NoKeyAny})
 	h.must(Level{Level: keysLevel})
-	h.refuse(api.CodeUnsupported, Settings{Keys: []string{"path:/t/{key}/{rest...}"}})
-	h.must(Settings{Keys: []string{"cookie:sid", "host:{key}.example.com"}, NoKey: api.NoKeySticky})
+	h.refuse(api.CodeUnsupported, ringstate.Settings{Keys: []string{"path:/t/{key}/{rest...}"}})
+	h.must(ringstate.Settings{Keys: []string{"cookie:sid", "host:{key}.example.com"}, NoKey: api.NoKeySticky})
 	if got := h.state.Settings; !slices.Equal(got.Keys, []string{"cookie:sid", "host:{key}.example.com"}) || got.NoKey != api.NoKeySticky {
 		t.Errorf("the settings are %+v", got)
 	}
-	h.refuse(api.CodeInvalid, Settings{Keys: []string{"cookie:a b"}})
-	h.refuse(api.CodeInvalid, Settings{NoKey: "nearest"})
+	h.refuse(api.CodeInvalid, ringstate.Settings{Keys: []string{"cookie:a b"}})
+	h.refuse(api.CodeInvalid, ringstate.Settings{NoKey: "nearest"})
 }
 
 // TestStickyKeysAreGuarded: without sticky keys, clients that have one no longer find their state, so that change must be
@@ -43,18 +45,18 @@ func TestKeysNeedTheirLevel(t *testing.T) {
 func TestStickyKeysAreGuarded(t *testing.T) {
 	h := newHistory(t)
 	h.must(Level{Level: keysLevel})
-	h.must(Register{node("n1", 1)})
+	h.must(ringstate.Register{Registration: node("n1", 1)})
 	h.spread("n1")
-	h.must(Settings{NoKey: api.NoKeySticky})
-	problem := h.apply(Settings{NoKey: api.NoKeyReject}).Problem
+	h.must(ringstate.Settings{NoKey: api.NoKeySticky})
+	problem := h.apply(ringstate.Settings{NoKey: api.NoKeyReject}).Problem
 	if problem == nil || problem.Code != api.CodeSettingGuarded || problem.Field != "no_key" {
 		t.Errorf("got %v", problem)
 	}
-	change, problem := h.state.Change(h.must(Settings{NoKey: api.NoKeyReject, Force: true}).Change)
+	change, problem := h.state.History().Change(h.must(ringstate.Settings{NoKey: api.NoKeyReject, Force: true}).Change)
 	if problem != nil || !change.Lossy {
 		t.Errorf("the change is %+v, %v", change, problem)
 	}
-	change, problem = h.state.Change(h.must(Settings{NoKey: api.NoKeyAny}).Change)
+	change, problem = h.state.History().Change(h.must(ringstate.Settings{NoKey: api.NoKeyAny}).Change)
 	if problem != nil || change.Lossy {
 		t.Errorf("the change is %+v, %v", change, problem)
 	}
@@ -64,25 +66,25 @@ func TestStickyKeysAreGuarded(t *testing.T) {
 // level 5 they are guarded, because older members refuse them.
 func TestKeysCanBeAdded(t *testing.T) {
 	h := newHistory(t)
-	h.must(Level{Level: AddKeysLevel - 1})
-	h.must(Register{node("n1", 1)})
+	h.must(Level{Level: clusterinfo.AddKeysLevel - 1})
+	h.must(ringstate.Register{Registration: node("n1", 1)})
 	h.spread("n1")
 	old := h.state.Settings.Keys
-	added := Settings{Keys: append(slices.Clone(old), "query:added")}
+	added := ringstate.Settings{Keys: append(slices.Clone(old), "query:added")}
 	problem := h.apply(added).Problem
 	if problem == nil || problem.Code != api.CodeSettingGuarded || !strings.Contains(problem.Next, "level 5") {
 		t.Errorf("below its level: got %v", problem)
 	}
-	h.must(Level{Level: AddKeysLevel})
+	h.must(Level{Level: clusterinfo.AddKeysLevel})
 	for _, force := range []bool{false, true} {
 		added.Keys, added.Force = append(added.Keys, "query:more"+strconv.FormatBool(force)), force
-		change, problem := h.state.Change(h.must(added).Change)
+		change, problem := h.state.History().Change(h.must(added).Change)
 		if problem != nil || change.Lossy {
 			t.Errorf("the change is %+v, %v", change, problem)
 		}
 	}
-	h.refuse(api.CodeSettingGuarded, Settings{Keys: old})
-	h.refuse(api.CodeSettingGuarded, Settings{Keys: append([]string{"query:first"}, added.Keys...)})
-	h.must(Settings{NoKey: api.NoKeyAny})
-	h.refuse(api.CodeSettingGuarded, Settings{Keys: append(added.Keys, "query:last")})
+	h.refuse(api.CodeSettingGuarded, ringstate.Settings{Keys: old})
+	h.refuse(api.CodeSettingGuarded, ringstate.Settings{Keys: append([]string{"query:first"}, added.Keys...)})
+	h.must(ringstate.Settings{NoKey: api.NoKeyAny})
+	h.refuse(api.CodeSettingGuarded, ringstate.Settings{Keys: append(added.Keys, "query:last")})
 }

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // ofKind returns the registration of node n1, n2, … with a kind, or without one.
-func ofKind(kind api.Kind, id string, boot uint64) Register {
+func ofKind(kind api.Kind, id string, boot uint64) ringstate.Register {
 	register := onDisk(id, int(id[1]-'0'), 'a', boot)
 	if kind != "" {
 		register.Registration = register.Registration.WithKind(kind)
@@ -38,10 +40,10 @@ func TestFirstNodeDecidesTheKind(t *testing.T) {
 func TestFromSidecarToSDK(t *testing.T) {
 	f := func(state api.State, first, second api.Kind) {
 		t.Helper()
-		h, settings := &history{t: t, state: New()}, testSettings()
+		h, settings := &script{t: t, state: New()}, testSettings()
 		settings.State = state
 		h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: LevelSupported})
-		register := func(kind api.Kind, id string) Register {
+		register := func(kind api.Kind, id string) ringstate.Register {
 			command := ofKind(kind, id, 1)
 			command.Registration.State = state
 			return command
@@ -49,7 +51,7 @@ func TestFromSidecarToSDK(t *testing.T) {
 		h.must(register(first, "n1"))
 		h.must(register(second, "n2"))
 		h.refuse(api.CodeServiceMismatch, register(api.KindKV, "n3"))
-		h.must(SetKind{Kind: first, Force: true})
+		h.must(ringstate.SetKind{Kind: first, Force: true})
 		h.refuse(api.CodeServiceMismatch, register(second, "n3"))
 	}
 	f(api.StateNone, api.KindPlain, api.KindGo)
@@ -60,7 +62,7 @@ func TestFromSidecarToSDK(t *testing.T) {
 func TestKindAfterAllNodesAreRemoved(t *testing.T) {
 	h := managed(t, 2)
 	h.must(ofKind(api.KindKV, "n1", 1))
-	h.must(Remove{Node: "n1", Force: true})
+	h.must(ringstate.Remove{Node: "n1", Force: true})
 	h.must(ofKind(api.KindSQLite, "n2", 1))
 }
 
@@ -69,7 +71,7 @@ func TestRefusalOffersOnlyPossibleChanges(t *testing.T) {
 	h.must(ofKind(api.KindSQLite, "n1", 1))
 	f := func(kind api.Kind, possible bool) {
 		t.Helper()
-		problem := h.state.CheckKind(ofKind(kind, "n2", 1).Registration)
+		problem := h.state.Admission().CheckKind(ofKind(kind, "n2", 1).Registration)
 		if problem == nil || !strings.Contains(problem.Detail, "stead sidecar --sqlite") || strings.Contains(problem.Next, "set kind="+string(kind)) != possible {
 			t.Errorf("%s: got %#v", kind, problem)
 		}
@@ -83,16 +85,16 @@ func TestRefusalOffersOnlyPossibleChanges(t *testing.T) {
 // TestKindsInAnUpgrade: a stray node that has named its kind first does not keep the cluster's own nodes out. Below KindLevel only the
 // leader refuses, because members of earlier versions would accept the command.
 func TestKindsInAnUpgrade(t *testing.T) {
-	h := &history{t: t, state: New()}
+	h := &script{t: t, state: New()}
 	settings := testSettings()
 	settings.State = api.StateManaged
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: KindLevel - 1})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.KindLevel - 1})
 	h.must(ofKind("", "n1", 1))
 	h.must(ofKind(api.KindKV, "n2", 1))
-	if problem := h.state.CheckKind(ofKind(api.KindSQLite, "n1", 2).Registration); problem != nil {
+	if problem := h.state.Admission().CheckKind(ofKind(api.KindSQLite, "n1", 2).Registration); problem != nil {
 		t.Errorf("the upgraded node is refused: %v", problem)
 	}
-	if h.state.CheckKind(ofKind(api.KindMemory, "n3", 1).Registration) == nil {
+	if h.state.Admission().CheckKind(ofKind(api.KindMemory, "n3", 1).Registration) == nil {
 		t.Error("the leader accepts a third kind")
 	}
 	h.must(ofKind(api.KindMemory, "n3", 1))
@@ -100,24 +102,24 @@ func TestKindsInAnUpgrade(t *testing.T) {
 
 // TestKindRoomsCannotBeSet: members that do not know the kind refuse the command, so all must.
 func TestKindRoomsCannotBeSet(t *testing.T) {
-	h := &history{t: t, state: New()}
+	h := &script{t: t, state: New()}
 	settings := testSettings()
 	settings.State = api.StateHooks
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: KindLevel})
-	h.refuse(api.CodeSettingFixed, SetKind{Kind: api.KindRooms, Force: true})
-	h.must(SetKind{Kind: api.KindHooks})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.KindLevel})
+	h.refuse(api.CodeSettingFixed, ringstate.SetKind{Kind: api.KindRooms, Force: true})
+	h.must(ringstate.SetKind{Kind: api.KindHooks})
 }
 
 func TestSetKind(t *testing.T) {
 	h := managed(t, 2)
 	h.must(ofKind(api.KindSQLite, "n1", 1))
 	h.must(ofKind(api.KindSQLite, "n2", 1))
-	h.refuse(api.CodeInvalid, SetKind{})
-	h.refuse(api.CodeSettingFixed, SetKind{Kind: api.KindHooks, Force: true})
-	h.refuse(api.CodeSettingFixed, SetKind{Kind: api.KindKV, Force: true})
-	h.refuse(api.CodeSettingGuarded, SetKind{Kind: api.KindMemory})
+	h.refuse(api.CodeInvalid, ringstate.SetKind{})
+	h.refuse(api.CodeSettingFixed, ringstate.SetKind{Kind: api.KindHooks, Force: true})
+	h.refuse(api.CodeSettingFixed, ringstate.SetKind{Kind: api.KindKV, Force: true})
+	h.refuse(api.CodeSettingGuarded, ringstate.SetKind{Kind: api.KindMemory})
 
-	h.must(SetKind{Kind: api.KindSQLiteMemory})
+	h.must(ringstate.SetKind{Kind: api.KindSQLiteMemory})
 	if change := h.newest(); change.Detail != "kind sqlite+memory" || change.Lossy {
 		t.Errorf("the history has %+v", change)
 	}
@@ -126,7 +128,7 @@ func TestSetKind(t *testing.T) {
 	h.refuse(api.CodeServiceMismatch, ofKind(api.KindSQLite, "n1", 3))
 	h.refuse(api.CodeServiceMismatch, ofKind(api.KindSQLite, "n3", 1))
 
-	h.must(SetKind{Kind: api.KindSQLite, Force: true})
+	h.must(ringstate.SetKind{Kind: api.KindSQLite, Force: true})
 	if !h.newest().Lossy {
 		t.Error("the history does not say that state was given up")
 	}
@@ -136,7 +138,7 @@ func TestSetKind(t *testing.T) {
 	}
 	restored := managed(t, 2)
 	restored.restoreState(saved)
-	if kinds := restored.state.Kinds(); len(kinds) != 1 || kinds[0] != api.KindSQLite {
+	if kinds := restored.state.Nodes.Kinds(); len(kinds) != 1 || kinds[0] != api.KindSQLite {
 		t.Errorf("after a restore: %v", kinds)
 	}
 }

@@ -7,12 +7,15 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 // recordLevel16 records, for TestReplay, a cluster that was founded at level 16: with causes of moves, network cuts, a margin on disks,
 // images that run like in Docker, and requests for a life. f6cd4ee1 wrote the log.
-func recordLevel16(t testing.TB) *history {
-	h, random := &history{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(16, 1))
+func recordLevel16(t testing.TB) *script {
+	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(16, 1))
 	settings := testSettings()
 	settings.State, settings.Replicas, settings.DiskMargin = api.StateManaged, 2, true
 	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: 16})
@@ -28,27 +31,27 @@ func recordLevel16(t testing.TB) *history {
 		h.reportConfigs(fmt.Sprint("n", number), number, 1, last)
 	}
 	h.recordRandomMoves(random)
-	for _, node := range h.state.Nodes() {
-		h.must(Remove{Node: node.Registration.ID, Force: true})
+	for _, node := range h.state.Nodes.List() {
+		h.must(ringstate.Remove{Node: node.Registration.ID, Force: true})
 	}
 	h.recordLikeDocker()
 	h.recordAttempts()
-	h.must(RecordKeyChange{Cause: "key too large", Keys: "acme", Result: "it will soon be too large for a disk"})
-	h.must(Settings{DiskMargin: new(false)})
+	h.must(history.RecordKeyChange{Cause: "key too large", Keys: "acme", Result: "it will soon be too large for a disk"})
+	h.must(ringstate.Settings{DiskMargin: new(false)})
 	return h
 }
 
 // recordCuts has a node lose its primaries in a cut, and get one back. Then a proxy is cut off.
-func (h *history) recordCuts() {
+func (h *script) recordCuts() {
 	h.cutOff("n1")
-	h.must(MarkCutOff{Reconnected: []api.NodeID{"n1"}})
+	h.must(ringstate.MarkCutOff{Reconnected: []api.NodeID{"n1"}})
 	h.accept("n1", 0, "transfer", "n1 n2")
-	h.must(RecordProxyCuts{CutOff: map[api.ProxyID]string{"p1": "it cannot connect to 3 of 3 nodes"}})
-	h.must(RecordProxyCuts{Reconnected: []api.ProxyID{"p1"}})
+	h.must(ringstate.RecordProxyCuts{CutOff: map[api.ProxyID]string{"p1": "it cannot connect to 3 of 3 nodes"}})
+	h.must(ringstate.RecordProxyCuts{Reconnected: []api.ProxyID{"p1"}})
 }
 
 // recordLikeDocker deploys an image with a health check: with the cluster's default, with the opposite, and with the inherited choice.
-func (h *history) recordLikeDocker() {
+func (h *script) recordLikeDocker() {
 	runner := imageRunner(9)
 	runner.Registration.Meta[api.MetaLikeDocker] = "true"
 	h.must(runner)
@@ -56,34 +59,34 @@ func (h *history) recordLikeDocker() {
 		asked := servingImage()
 		asked.LikeDocker = likeDocker
 		asked.Image.HealthCheck, asked.Image.HealthCheckTimeout = []string{"check"}, api.Duration(5*time.Second)
-		h.must(StageRelease{asked})
-		program, _ := ProgramsOf(h.state).Program("p")
-		h.must(ChangeRelease{api.ReleaseChange{Program: "p", Release: i + 1, Change: program.Release(i + 1).Change, Do: api.ActivateRelease}})
+		h.must(tenants.StageRelease{NewRelease: asked})
+		program, _ := h.state.Tenants().Programs().Program("p")
+		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: i + 1, Change: program.Release(i + 1).Change, Do: api.ActivateRelease}})
 	}
 }
 
 // recordAttempts has a deletion find two lives of a key, and a request for a life get refused twice.
-func (h *history) recordAttempts() {
+func (h *script) recordAttempts() {
 	origin := Origin{Actor: "ann", Key: "k1", Request: "delete", Life: "1"}
-	deletion := RecordKeyChange{Cause: "keys delete", Keys: "acme"}
+	deletion := history.RecordKeyChange{Cause: "keys delete", Keys: "acme"}
 	first := h.applyFrom(origin, deletion)
 	origin.Life = "2"
 	h.applyFrom(origin.Again(first.Change), deletion)
 	for range 2 {
-		h.applyFrom(Origin{Actor: "ann", Key: "k2", Request: "resume", Life: "2"}, ResumeKeys{api.KeyResume{Key: "acme"}})
+		h.applyFrom(Origin{Actor: "ann", Key: "k2", Request: "resume", Life: "2"}, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "acme"}})
 	}
 }
 
 // recordLedger records, for TestReplay, a cluster of state none that gets a ledger from its ring versions. f6cd4ee1 wrote the log.
-func recordLedger(t testing.TB) *history {
-	h, random := &history{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(16, 2))
+func recordLedger(t testing.TB) *script {
+	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(16, 2))
 	h.must(Bootstrap{Cluster: testCluster, Settings: testSettings(), Level: 15})
 	for range 40 {
 		h.apply(randomCommand(random, h.state))
 	}
 	h.must(Level{Level: 16})
-	for _, node := range h.state.Nodes() {
-		h.must(Remove{Node: node.Registration.ID, Force: true})
+	for _, node := range h.state.Nodes.List() {
+		h.must(ringstate.Remove{Node: node.Registration.ID, Force: true})
 	}
 	h.recordNodes()
 	h.recordReports()

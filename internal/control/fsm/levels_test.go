@@ -5,12 +5,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestLevelsOfCommands(t *testing.T) {
 	settings := testSettings()
 	settings.State = api.StateManaged
-	h := &history{t: t, state: New()}
+	h := &script{t: t, state: New()}
 	if problem := h.apply(Bootstrap{Cluster: testCluster, Settings: settings, Level: 2}).Problem; problem == nil || problem.Code != api.CodeUnsupported {
 		t.Errorf("got %v", problem)
 	}
@@ -21,32 +23,32 @@ func TestLevelsOfCommands(t *testing.T) {
 		}
 	}
 	f(1, Bootstrap{Settings: settings})
-	f(1, Settings{Keys: []string{"path:/t/{key}/{rest...}", "cookie:sid"}, MinInSync: new(1)})
-	f(17, Settings{Keys: []string{"url"}})
-	f(17, Settings{Cache: new(false)})
-	f(17, Settings{AutoReplicas: true})
-	f(17, Settings{AutoMinInSync: true})
+	f(1, ringstate.Settings{Keys: []string{"path:/t/{key}/{rest...}", "cookie:sid"}, MinInSync: new(1)})
+	f(17, ringstate.Settings{Keys: []string{"url"}})
+	f(17, ringstate.Settings{Cache: new(false)})
+	f(17, ringstate.Settings{AutoReplicas: true})
+	f(17, ringstate.Settings{AutoMinInSync: true})
 	settings.AutoReplicas = true
 	f(17, Bootstrap{Settings: settings})
-	f(1, Want{})
-	f(17, Want{Replicas: 2})
+	f(1, ringstate.Want{})
+	f(17, ringstate.Want{Replicas: 2})
 	checked := node("n1", 1)
-	f(1, Register{checked})
+	f(1, ringstate.Register{Registration: checked})
 	checked.Check = &api.Check{TCP: true}
-	f(17, Register{checked})
-	f(1, ApplyPlan{Edits: Edits{Replicas: 3}})
-	f(17, ApplyPlan{Edits: Edits{Add: []api.Registration{checked}}})
+	f(17, ringstate.Register{Registration: checked})
+	f(1, ringstate.ApplyPlan{Edits: ringstate.Edits{Replicas: 3}})
+	f(17, ringstate.ApplyPlan{Edits: ringstate.Edits{Add: []api.Registration{checked}}})
 }
 
 func TestLevelsOfOrigins(t *testing.T) {
 	h := newHistory(t)
-	h.must(Register{node("n1", 1)})
-	if change, _ := h.state.Change(h.state.NewestChange()); change.Updated != 0 {
+	h.must(ringstate.Register{Registration: node("n1", 1)})
+	if change, _ := h.state.History().Change(h.state.History().NewestChange()); change.Updated != 0 {
 		t.Error("a change at level 1 has an update index, which older members do not set")
 	}
 	h.must(Level{Level: 2})
-	h.must(Drain{Node: "n1", On: true})
-	if change, _ := h.state.Change(h.state.NewestChange()); change.Updated != h.state.Index {
+	h.must(ringstate.Drain{Node: "n1", On: true})
+	if change, _ := h.state.History().Change(h.state.History().NewestChange()); change.Updated != h.state.Index {
 		t.Errorf("a change at level 2 has update index %d, the log is at %d", change.Updated, h.state.Index)
 	}
 	entry, err := Encode(At(time.UnixMilli(h.clock), By("test")), Level{Level: LevelSupported + 1})
@@ -75,14 +77,14 @@ func TestH2CNeedsItsLevel(t *testing.T) {
 	h2c := node("n1", 1)
 	h2c.Address = api.SchemeH2C + h2c.Address
 	h := newHistory(t)
-	h.must(Level{Level: H2CLevel - 1})
-	h.refuse(api.CodeUnsupported, Register{h2c})
-	h.must(Level{Level: H2CLevel})
-	h.must(Register{h2c})
-	if got := h.state.Node("n1").Registration.Address; got != h2c.Address {
+	h.must(Level{Level: clusterinfo.H2CLevel - 1})
+	h.refuse(api.CodeUnsupported, ringstate.Register{Registration: h2c})
+	h.must(Level{Level: clusterinfo.H2CLevel})
+	h.must(ringstate.Register{Registration: h2c})
+	if got := h.state.Nodes.Get("n1").Registration.Address; got != h2c.Address {
 		t.Errorf("its address is %s", got)
 	}
 	other := node("n2", 1)
 	other.Address = api.HostPort(h2c.Address)
-	h.refuse(api.CodeAddressInUse, Register{other})
+	h.refuse(api.CodeAddressInUse, ringstate.Register{Registration: other})
 }

@@ -7,29 +7,30 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
-func rateOf(key string, rate api.Rate) ChangeLimits {
-	return ChangeLimits{api.LimitChange{Key: key, Default: key == "", Rate: &rate}}
+func rateOf(key string, rate api.Rate) tenants.ChangeLimits {
+	return tenants.ChangeLimits{LimitChange: api.LimitChange{Key: key, Default: key == "", Rate: &rate}}
 }
 
 func TestLimits(t *testing.T) {
 	h := twoNodes(t)
-	f := func(command ChangeLimits, want string) {
+	f := func(command tenants.ChangeLimits, want string) {
 		t.Helper()
-		before := h.state.RestrictionsRevision()
+		before := h.state.Tenants().RestrictionsRevision()
 		h.must(command)
-		if got := h.state.LimitsOf([]byte("a")).Effective.String(); got != want || h.state.RestrictionsRevision() == before {
+		if got := h.state.Tenants().LimitsOf([]byte("a")).Effective.String(); got != want || h.state.Tenants().RestrictionsRevision() == before {
 			t.Errorf("got %q, want %q and a new revision", got, want)
 		}
 	}
 	f(rateOf("", "50/s"), "rate 50/s")
-	f(ChangeLimits{api.LimitChange{Key: "a", Bytes: new(int64(9))}}, "rate 50/s, bytes 9")
+	f(tenants.ChangeLimits{LimitChange: api.LimitChange{Key: "a", Bytes: new(int64(9))}}, "rate 50/s, bytes 9")
 	f(rateOf("a", "1/h"), "rate 1/h, bytes 9")
 	f(rateOf("a", api.RateUnlimited), "bytes 9")
-	f(ChangeLimits{api.ClearLimits([]byte("a"))}, "rate 50/s")
+	f(tenants.ChangeLimits{LimitChange: api.ClearLimits([]byte("a"))}, "rate 50/s")
 	f(rateOf("", api.RateUnlimited), "none")
-	if list := h.state.Limits(); len(list.Keys) != 0 || list.Default != (api.Limits{}) {
+	if list := h.state.Tenants().Limits(); len(list.Keys) != 0 || list.Default != (api.Limits{}) {
 		t.Errorf("%+v remains", list)
 	}
 	for _, rate := range []api.Rate{"0/s", "5", "+5/s", "1.5/s", "5/d", "1000000001/s"} {
@@ -40,54 +41,37 @@ func TestLimits(t *testing.T) {
 func TestSuspensionByAnOperator(t *testing.T) {
 	h := twoNodes(t)
 	h.must(rateOf("a", "1/s"))
-	h.must(SuspendKey{api.KeySuspension{Key: "a", Reason: "unpaid"}})
+	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "a", Reason: "unpaid"}})
 	h.must(failureOf(api.ServiceCrashed, "a"))
 	for _, now := range []time.Time{time.UnixMilli(h.clock), time.UnixMilli(h.clock).AddDate(10, 0, 0)} {
-		list := h.state.Restrictions(now)
+		list := h.state.Tenants().Restrictions(now)
 		if len(list.Keys) != 1 || !list.Keys[0].ByOperator || list.Keys[0].Reason != "unpaid" || list.WithoutKeys().Keys[0].Reason != "" {
 			t.Errorf("at %v: %+v", now, list.Keys)
 		}
 	}
-	h.must(ResumeKeys{api.KeyResume{Key: "a"}})
-	if h.restricted() != "" || h.state.LimitsOf([]byte("a")).Own.Rate != "1/s" {
-		t.Errorf("after resume: %q, %+v", h.restricted(), h.state.Limits())
+	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a"}})
+	if h.restricted() != "" || h.state.Tenants().LimitsOf([]byte("a")).Own.Rate != "1/s" {
+		t.Errorf("after resume: %q, %+v", h.restricted(), h.state.Tenants().Limits())
 	}
-}
-
-func TestLimitsAreNotDroppedForRoom(t *testing.T) {
-	f := func(count, length int) {
-		var limits keyLimits
-		for i := range count {
-			limits.Keys = append(limits.Keys, limitedKey{Key: fmt.Sprintf("%0*d", length, i), Suspended: 1})
-		}
-		if problem := limits.put(limitedKey{Key: strings.Repeat("x", length), Suspended: 1}); problem == nil || len(limits.Keys) != count {
-			t.Errorf("%d keys of %d bytes: %v, and %d are left", count, length, problem, len(limits.Keys))
-		}
-		if problem := limits.put(limitedKey{Key: limits.Keys[0].Key, Suspended: 2}); problem != nil {
-			t.Errorf("a change needs no room: %v", problem)
-		}
-	}
-	f(api.LimitedKeysMax, 5)
-	f(api.LimitedKeyBytesMax/api.KeyLengthMax, api.KeyLengthMax)
 }
 
 func TestLimitsInSnapshots(t *testing.T) {
 	h := twoNodes(t)
 	h.must(rateOf("", "9/s"))
 	h.must(rateOf("a", "1/s"))
-	h.must(SuspendKey{api.KeySuspension{Key: "b"}})
+	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "b"}})
 	decoded, err := h.state.document().state()
 	if err != nil {
 		t.Fatal(err)
 	}
 	restored := twoNodes(t)
 	restored.restoreState(decoded)
-	if got, want := fmt.Sprint(restored.state.parts.Limits), fmt.Sprint(h.state.parts.Limits); got != want || restored.state.RestrictionsRevision() == 0 {
+	if got, want := fmt.Sprint(restored.state.tenants.Limits), fmt.Sprint(h.state.tenants.Limits); got != want || restored.state.Tenants().RestrictionsRevision() == 0 {
 		t.Errorf("after a restore: got %s, want %s", got, want)
 	}
-	rebuilt := &txn{state: *twoNodes(t).state}
-	rebuilt.state.parts.Limits.rebuild(rebuilt, decoded)
-	if got, want := fmt.Sprint(rebuilt.state.parts.Limits), fmt.Sprint(h.state.parts.Limits); got != want || rebuilt.state.RestrictionsRevision() == 0 {
+	rebuilt := newTxn(twoNodes(t).state, h.state.Index, Header{})
+	rebuilt.tenants.Rebuild(decoded.Tenants())
+	if got, want := fmt.Sprint(rebuilt.state.tenants.Limits), fmt.Sprint(h.state.tenants.Limits); got != want || rebuilt.state.Tenants().RestrictionsRevision() == 0 {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -96,8 +80,8 @@ func TestAMessageEndsWithItsSuspension(t *testing.T) {
 	h := managed(t, 2)
 	f := func(message *string, want string) {
 		t.Helper()
-		h.must(SuspendKey{api.KeySuspension{Key: "a", Message: message}})
-		if list := h.state.Restrictions(h.state.Time()); list.Keys[0].Message != want || list.WithoutKeys().Keys[0].Message != "" {
+		h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "a", Message: message}})
+		if list := h.state.Tenants().Restrictions(h.state.Time()); list.Keys[0].Message != want || list.WithoutKeys().Keys[0].Message != "" {
 			t.Errorf("got %+v, want %q", list.Keys, want)
 		}
 	}
@@ -105,9 +89,9 @@ func TestAMessageEndsWithItsSuspension(t *testing.T) {
 	f(nil, "à 10\u00a0h")
 	f(new(""), "")
 	f(new("soon"), "soon")
-	h.must(ResumeKeys{api.KeyResume{Key: "a"}})
+	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a"}})
 	f(nil, "")
 	for _, bad := range []string{"a\nb", strings.Repeat("a", api.SuspensionMessageMax+1)} {
-		h.refuse(api.CodeInvalid, SuspendKey{api.KeySuspension{Key: "a", Message: &bad}})
+		h.refuse(api.CodeInvalid, tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "a", Message: &bad}})
 	}
 }

@@ -6,39 +6,40 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // marked returns three nodes with two replicas, each of which has reported mark 50.
-func marked(t testing.TB) *history {
+func marked(t testing.TB) *script {
 	h := threeNodes(t, 2)
-	var command Marks
-	for _, node := range h.state.Nodes() {
-		command.Marks = append(command.Marks, NodeMark{Node: node.Registration.ID, Session: node.Session, Mark: 50})
+	var command ringstate.Marks
+	for _, node := range h.state.Nodes.List() {
+		command.Marks = append(command.Marks, ringstate.NodeMark{Node: node.Registration.ID, Session: node.Session, Mark: 50})
 	}
 	h.must(command)
 	return h
 }
 
 // restart registers the next start of a node, with a mark.
-func (h *history) restart(id string, mark uint64) Result {
+func (h *script) restart(id string, mark uint64) Result {
 	h.t.Helper()
-	command := onDisk(id, int(id[1]-'0'), 'a', h.state.Node(api.NodeID(id)).Registration.Boot+1)
+	command := onDisk(id, int(id[1]-'0'), 'a', h.state.Nodes.Get(api.NodeID(id)).Registration.Boot+1)
 	command.Registration.Mark = mark
 	return h.must(command)
 }
 
 // proposeLog has a node propose with the end of its log, and returns the refusal.
-func (h *history) proposeLog(by string, slot ring.Slot, kind string, log api.LogEnd) string {
+func (h *script) proposeLog(by string, slot ring.Slot, kind string, log api.LogEnd) string {
 	h.t.Helper()
-	return h.proposeOne(by, api.SlotProposal{Slot: slot, Base: h.state.Slot(slot).Epoch, Kind: kind, Primary: api.NodeID(by), ISR: h.members(by), Log: &log})
+	return h.proposeOne(by, api.SlotProposal{Slot: slot, Base: h.state.Slots.At(slot).Epoch, Kind: kind, Primary: api.NodeID(by), ISR: h.members(by), Log: &log})
 }
 
-func (h *history) expectUndecided(slot ring.Slot, how api.StoreID, unreported ...api.NodeID) {
+func (h *script) expectUndecided(slot ring.Slot, how api.StoreID, unreported ...api.NodeID) {
 	h.t.Helper()
-	got := h.state.Unreported(slot)
+	got := h.state.Ring().Unreported(slot)
 	slices.Sort(got)
-	if h.state.Slot(slot).Undecided() != how || h.state.SlotHealth(slot, 2) != api.SlotStranded || !slices.Equal(got, unreported) {
-		h.t.Errorf("slot %d is %+v and waits for %v, want %s and %v", slot, h.state.SlotConfig(slot), got, how, unreported)
+	if h.state.Slots.At(slot).Undecided() != how || h.state.Ring().SlotHealth(slot, 2) != api.SlotStranded || !slices.Equal(got, unreported) {
+		h.t.Errorf("slot %d is %+v and waits for %v, want %s and %v", slot, h.state.Ring().SlotConfig(slot), got, how, unreported)
 	}
 }
 
@@ -48,11 +49,11 @@ func logAt(seq uint64) api.LogEnd { return api.LogEnd{Seq: seq, Epoch: 1, Follow
 func TestMarksChangeNoRing(t *testing.T) {
 	h := marked(t)
 	before := h.state
-	h.must(Marks{[]NodeMark{{Node: "n1", Session: before.Node("n1").Session, Mark: 60}, {Node: "n2", Session: "1-1", Mark: 60}, {Node: "n9", Mark: 60}}})
-	if after := h.state; after.Version() != before.Version() || after.PlanBase() != before.PlanBase() || after.SlotsIndex() != before.SlotsIndex() {
+	h.must(ringstate.Marks{Marks: []ringstate.NodeMark{{Node: "n1", Session: before.Nodes.Get("n1").Session, Mark: 60}, {Node: "n2", Session: "1-1", Mark: 60}, {Node: "n9", Mark: 60}}})
+	if after := h.state; after.Version() != before.Version() || after.Ring().PlanBase() != before.Ring().PlanBase() || after.Slots.Index() != before.Slots.Index() {
 		t.Error("the ring, the base of plans or the feed has changed")
 	}
-	if n1, n2 := h.state.Node("n1").Mark, h.state.Node("n2").Mark; n1 != 60 || n2 != 50 {
+	if n1, n2 := h.state.Nodes.Get("n1").Mark, h.state.Nodes.Get("n2").Mark; n1 != 60 || n2 != 50 {
 		t.Errorf("the marks are %d and %d", n1, n2)
 	}
 }
@@ -61,10 +62,10 @@ func TestOlderDiskLeavesInSyncSets(t *testing.T) {
 	f := func(mark uint64, slot0, slot2 string) {
 		t.Helper()
 		h := marked(t)
-		h.must(Status{[]Transition{
-			{Node: "n1", Session: h.state.Node("n1").Session, Status: api.NodeDown},
-			{Node: "n2", Session: h.state.Node("n2").Session, Status: api.NodeDown},
-			{Node: "n3", Session: h.state.Node("n3").Session, Status: api.NodeDown},
+		h.must(ringstate.Status{Transitions: []ringstate.Transition{
+			{Node: "n1", Session: h.state.Nodes.Get("n1").Session, Status: api.NodeDown},
+			{Node: "n2", Session: h.state.Nodes.Get("n2").Session, Status: api.NodeDown},
+			{Node: "n3", Session: h.state.Nodes.Get("n3").Session, Status: api.NodeDown},
 		}})
 		result := h.restart("n1", mark)
 		h.expect(0, slot0)
@@ -80,7 +81,7 @@ func TestOlderDiskLeavesInSyncSets(t *testing.T) {
 }
 
 // soleOlder returns a cluster in which n1 has returned with an older disk. It was alone in sync for slot 0, after n2 had failed.
-func soleOlder(t testing.TB) *history {
+func soleOlder(t testing.TB) *script {
 	h := marked(t)
 	h.end("n2")
 	h.restart("n1", 49)
@@ -98,8 +99,8 @@ func TestSoleOlderDiskWaitsForFormerReplica(t *testing.T) {
 	if refusal := h.proposeLog("n3", 0, "compare", logAt(9)); refusal != "not_in_sync" {
 		t.Errorf("a node that is not compared: %q", refusal)
 	}
-	h.refuse(api.CodeLastCopy, Remove{Node: "n2"})
-	h.must(RecreateLost{})
+	h.refuse(api.CodeLastCopy, ringstate.Remove{Node: "n2"})
+	h.must(ringstate.RecreateLost{})
 	h.restart("n2", 50)
 	h.expectUndecided(0, api.StoreCompared, "n1", "n2")
 	h.proposeLog("n2", 0, "compare", logAt(5))
@@ -126,7 +127,7 @@ func TestFormerReplicaOutlivesFewerReplicas(t *testing.T) {
 
 // TestFormerReplicaOutlivesSurplus: n1 leaves a set that has enough replicas without it. Then the other disks turn out to be older.
 func TestFormerReplicaOutlivesSurplus(t *testing.T) {
-	f := func(level int, leave func(*history), want ...api.NodeID) {
+	f := func(level int, leave func(*script), want ...api.NodeID) {
 		t.Helper()
 		h := marked(t)
 		h.state.Level = level
@@ -137,16 +138,16 @@ func TestFormerReplicaOutlivesSurplus(t *testing.T) {
 		h.restart("n3", 49)
 		h.expectUndecided(0, api.StoreCompared, want...)
 	}
-	fails := func(h *history) { h.end("n1") }
-	handsOver := func(h *history) { h.propose("n2", 0, "transfer", "n2 n3") }
-	isRestored := func(h *history) {
+	fails := func(h *script) { h.end("n1") }
+	handsOver := func(h *script) { h.propose("n2", 0, "transfer", "n2 n3") }
+	isRestored := func(h *script) {
 		fails(h)
 		lost := h.loseAndRestore(h.state)
 		for i, id := range []string{"n1", "n2", "n3"} {
 			h.reportConfigs(id, i+1, 1, lost)
 		}
 	}
-	for _, leave := range []func(*history){fails, handsOver, isRestored} {
+	for _, leave := range []func(*script){fails, handsOver, isRestored} {
 		f(api.DiskFaultsLevel, leave, "n1", "n2", "n3")
 		f(api.DiskFaultsLevel-1, leave, "n2", "n3")
 	}
@@ -165,7 +166,7 @@ func TestReplacedReplicaIsForgotten(t *testing.T) {
 
 func TestRemovalEndsTheWaitForALog(t *testing.T) {
 	h := soleOlder(t)
-	h.must(Remove{Node: "n2", Force: true})
+	h.must(ringstate.Remove{Node: "n2", Force: true})
 	h.proposeLog("n1", 0, "compare", logAt(3))
 	h.expect(0, "6 [n1] want [n1]")
 }
@@ -175,9 +176,9 @@ func TestFormerReplicaOutlivesLastCopy(t *testing.T) {
 	recreate := api.OnLastCopyRecreate
 	empty := onDisk("n1", 1, 'b', 1)
 	empty.Registration.Replace = true
-	for _, command := range []Command{empty, Remove{Node: "n1", Force: true}} {
+	for _, command := range []Command{empty, ringstate.Remove{Node: "n1", Force: true}} {
 		h := marked(t)
-		h.must(Settings{OnLastCopy: &recreate})
+		h.must(ringstate.Settings{OnLastCopy: &recreate})
 		h.end("n2")
 		h.end("n1")
 		h.must(command)
@@ -197,7 +198,7 @@ func TestFormerReplicaOutlivesReplacement(t *testing.T) {
 	h.end("n1")
 	h.must(empty)
 	h.end("n1")
-	h.must(Remove{Node: "n1", Force: true})
+	h.must(ringstate.Remove{Node: "n1", Force: true})
 	h.expectUndecided(0, api.StoreCompared, "n2")
 }
 
@@ -214,7 +215,7 @@ func TestDisputes(t *testing.T) {
 	h.proposeLog("n1", 3, "compare", logAt(5))
 	h.restart("n2", 50)
 	h.expectUndecided(3, api.StoreDiverged, "n1", "n2")
-	h.must(Force{Slot: 3, Node: "n1"})
+	h.must(ringstate.Force{Slot: 3, Node: "n1"})
 	h.restart("n1", 50)
 	if refusal := h.proposeLog("n2", 3, "diverge", logAt(5)); refusal != "given_up" {
 		t.Errorf("after force: %q", refusal)

@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
 )
 
 // Members of different versions write the same snapshot of a state.
 func TestPartsKeepTheirPlacesInASnapshot(t *testing.T) {
 	h := usedCluster(t)
-	h.must(SetRebuild{&api.ArchiveRebuild{Archive: firstArchive}})
+	h.must(archives.SetRebuild{Rebuild: &api.ArchiveRebuild{Archive: firstArchive}})
 	encoded := encode(t, h.state)
 	_, body, _ := bytes.Cut(encoded, []byte("\n"))
 	decoder, names := json.NewDecoder(bytes.NewReader(body)), ""
@@ -33,13 +34,11 @@ func TestPartsKeepTheirPlacesInASnapshot(t *testing.T) {
 // Package json would leave out a part whose name another field has, and report no error.
 func TestPartsHaveNamesOfTheirOwn(t *testing.T) {
 	taken := make(map[string]bool)
-	for _, of := range []reflect.Type{reflect.TypeFor[snapshotDocument](), reflect.TypeFor[parts]()} {
-		for field := range of.Fields() {
-			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-			if taken[name] {
-				t.Errorf("%s.%s needs another name in JSON than %q", of.Name(), field.Name, name)
-			}
-			taken[name] = true
+	for field := range reflect.TypeFor[snapshotDocument]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if taken[name] {
+			t.Errorf("%s needs another name in JSON than %q", field.Name, name)
 		}
+		taken[name] = true
 	}
 }

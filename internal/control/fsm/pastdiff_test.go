@@ -6,16 +6,17 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
 // TestFirstChangeKeepsItsDifference: the founding moves no slot, and no ring precedes it.
 func TestFirstChangeKeepsItsDifference(t *testing.T) {
 	founded := managed(t, 2).state
 	before, _ := founded.At(0)
-	want := ring.Diff(before.Table, founded.Table())
+	want := ring.Diff(before.Table, founded.Ring().Table())
 	f := func(name string, state *State) {
 		t.Helper()
-		past := PastOf(state)
+		past := state.Past()
 		if _, problem := past.Change(1); problem != nil {
 			t.Fatalf("%s: %v", name, problem)
 		}
@@ -32,7 +33,7 @@ func TestFirstChangeKeepsItsDifference(t *testing.T) {
 	f("in a fresh cluster", fresh.state)
 	h.restore(h.state)
 	f("after a restore", h.state)
-	h.signUp(2 * changesMax)
+	h.signUp(2 * history.ChangesMax)
 	f("in the ledger", h.state)
 
 	upgraded := twoNodes(t)

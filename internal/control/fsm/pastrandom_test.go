@@ -11,6 +11,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -40,7 +43,7 @@ func TestHistoryAgreesWithEveryRing(t *testing.T) {
 			if !isTrimmed {
 				w.checkChangesAddUp(w.state)
 				w.checkChangesAddUp(withoutVersions(w.state))
-			} else if !isManaged && w.state.parts.Ledger.Moves.First().Version.Number < 100 {
+			} else if !isManaged && w.state.document().Ledger.Moves.First().Version.Number < 100 {
 				t.Error("no moves were dropped, so the test has not tried that")
 			}
 			w.checkTwin()
@@ -50,16 +53,16 @@ func TestHistoryAgreesWithEveryRing(t *testing.T) {
 
 // lowerLedgerLimits lets a test fill the ledger.
 func lowerLedgerLimits(t *testing.T) {
-	usual := ledgerLimits
-	t.Cleanup(func() { ledgerLimits = usual })
-	ledgerLimits.moves, ledgerLimits.marks = 100<<10, 100<<10
-	ledgerLimits.shelves = [classCount]int{16 << 10, 16 << 10, 16 << 10}
+	usual := history.LedgerLimits
+	t.Cleanup(func() { history.LedgerLimits = usual })
+	history.LedgerLimits.Moves, history.LedgerLimits.Marks = 100<<10, 100<<10
+	history.LedgerLimits.Shelves = [...]int{16 << 10, 16 << 10, 16 << 10}
 }
 
 // withoutVersions returns a state as it is when later versions have replaced all of today's.
 func withoutVersions(s *State) *State {
 	lean := *s
-	lean.versions = versionLog{}
+	lean.history = s.history.WithoutVersions()
 	return &lean
 }
 
@@ -118,8 +121,8 @@ func (w *witness) step() {
 		}
 		w.apply(actor, restore)
 	case dice < 7 && w.state.Level >= api.HistoryLevel:
-		for range changesMax / 2 {
-			w.apply(actor, RecordKeyChange{Cause: "keys delete", Keys: "acme"})
+		for range history.ChangesMax / 2 {
+			w.apply(actor, history.RecordKeyChange{Cause: "keys delete", Keys: "acme"})
 		}
 	case dice < 12:
 		w.restartTwin()
@@ -129,8 +132,8 @@ func (w *witness) step() {
 		w.apply(actor, w.nextHandovers())
 	case w.state.HandsOver():
 		w.apply(actor, randomManaged(w.random, w.state))
-	case w.state.InRecovery(): // the planner refuses to edit nodes whose reports are awaited
-		w.apply(actor, Remove{Node: w.state.Awaiting()[0], Force: true})
+	case w.state.Ring().InRecovery(): // the planner refuses to edit nodes whose reports are awaited
+		w.apply(actor, ringstate.Remove{Node: w.state.Ring().Awaiting()[0], Force: true})
 	default:
 		w.apply(actor, withPlanBase(randomCommand(w.random, w.state), w.state))
 	}
@@ -139,11 +142,11 @@ func (w *witness) step() {
 // withPlanBase makes a random plan current.
 func withPlanBase(command Command, s *State) Command {
 	switch plan := command.(type) {
-	case Want:
-		plan.PlanBase = s.PlanBase()
+	case ringstate.Want:
+		plan.PlanBase = s.Ring().PlanBase()
 		return plan
-	case ApplyPlan:
-		plan.PlanBase = s.PlanBase()
+	case ringstate.ApplyPlan:
+		plan.PlanBase = s.Ring().PlanBase()
 		return plan
 	default:
 		return command
@@ -152,28 +155,28 @@ func withPlanBase(command Command, s *State) Command {
 
 // rollback returns a plan that goes back to where the slots were after a random change.
 func (w *witness) rollback() Command {
-	s, id := w.state, api.ChangeID(1+w.random.Uint64N(uint64(w.state.NewestChange())))
-	want := slices.Repeat([]ring.NodeIndex{ring.NoNode}, s.SlotCount()*s.Settings.Replicas)
-	if change, problem := PastOf(s).Change(id); problem == nil {
-		rows, _ := PastOf(s).ReplicasAfter(change)
+	s, id := w.state, api.ChangeID(1+w.random.Uint64N(uint64(w.state.History().NewestChange())))
+	want := slices.Repeat([]ring.NodeIndex{ring.NoNode}, s.Slots.Count()*s.Settings.Replicas)
+	if change, problem := s.Past().Change(id); problem == nil {
+		rows, _ := s.Past().ReplicasAfter(change)
 		for slot, row := range rows {
-			if len(row) > 0 && s.Node(row[0]) != nil {
-				want[slot*s.Settings.Replicas] = s.Node(row[0]).Index
+			if len(row) > 0 && s.Nodes.Get(row[0]) != nil {
+				want[slot*s.Settings.Replicas] = s.Nodes.Get(row[0]).Index
 			}
 		}
 	}
-	return ApplyPlan{PlanBase: s.PlanBase(), BaseChange: s.changes.lastDeliberate(), Rollback: id, Planned: s.changes.pending, Want: PackWant(want)}
+	return ringstate.ApplyPlan{PlanBase: s.Ring().PlanBase(), BaseChange: s.History().LastDeliberate(), Rollback: id, Planned: s.History().PendingIDs(), Want: wanttable.Pack(want)}
 }
 
 // nextHandovers returns what a random node proposes to bring some slots closer to their wanted replicas.
 func (w *witness) nextHandovers() Command {
-	nodes := w.state.Nodes()
+	nodes := w.state.Nodes.List()
 	if len(nodes) == 0 {
-		return Rebalance{}
+		return ringstate.Rebalance{}
 	}
 	node := nodes[w.random.IntN(len(nodes))]
-	command := ProposeSlots{Node: node.id(), Session: node.Session, Generation: w.state.Generation}
-	for _, slot := range w.random.Perm(w.state.SlotCount()) {
+	command := ringstate.ProposeSlots{Node: node.ID(), Session: node.Session, Generation: w.state.Generation}
+	for _, slot := range w.random.Perm(w.state.Slots.Count()) {
 		if proposal, exists := nextProposal(w.state, ring.Slot(slot), node); exists && len(command.Proposals) < 32 {
 			command.Proposals = append(command.Proposals, proposal)
 		}
@@ -182,8 +185,8 @@ func (w *witness) nextHandovers() Command {
 }
 
 // nextProposal returns the step with which a node brings a slot closer to its wanted replicas.
-func nextProposal(s *State, slot ring.Slot, by *Node) (proposal api.SlotProposal, exists bool) {
-	now := s.SlotConfig(slot)
+func nextProposal(s *State, slot ring.Slot, by *ringstate.Node) (proposal api.SlotProposal, exists bool) {
+	now := s.Ring().SlotConfig(slot)
 	proposal = api.SlotProposal{Slot: slot, Base: now.Epoch, Primary: now.Primary, ISR: now.ISR}
 	isInSync := func(id api.NodeID) bool {
 		return slices.ContainsFunc(now.ISR, func(r api.Replica) bool { return r.Node == id })
@@ -191,13 +194,13 @@ func nextProposal(s *State, slot ring.Slot, by *Node) (proposal api.SlotProposal
 	if len(now.Want) == 0 {
 		return proposal, false
 	}
-	if now.Primary != by.id() {
-		proposal.Kind, proposal.Primary = "transfer", by.id()
-		return proposal, now.Want[0] == by.id() && isInSync(by.id())
+	if now.Primary != by.ID() {
+		proposal.Kind, proposal.Primary = "transfer", by.ID()
+		return proposal, now.Want[0] == by.ID() && isInSync(by.ID())
 	}
 	for _, id := range now.Want {
 		if !isInSync(id) {
-			proposal.Kind, proposal.ISR = "expand", append(now.ISR, api.Replica{Node: id, Store: s.Node(id).Registration.StoreID})
+			proposal.Kind, proposal.ISR = "expand", append(now.ISR, api.Replica{Node: id, Store: s.Nodes.Get(id).Registration.StoreID})
 			return proposal, true
 		}
 	}
@@ -220,9 +223,9 @@ func (w *witness) apply(actor string, command Command) {
 		}
 	}
 	if w.state.Version() != before.Version() {
-		w.notes = append(w.notes, ringNote{time: w.clock, version: w.state.Version(), ring: PastRing{Table: w.state.Table()}.Primaries()})
+		w.notes = append(w.notes, ringNote{time: w.clock, version: w.state.Version(), ring: history.PastRing{Table: w.state.Ring().Table()}.Primaries()})
 	}
-	if w.state.changes.lastDeliberate() == before.changes.lastDeliberate() && w.state.CheckBase(before.NewestChange()) != nil {
+	if w.state.History().LastDeliberate() == before.History().LastDeliberate() && w.state.History().CheckBase(before.History().NewestChange()) != nil {
 		w.Fatalf("after %T, If-Match fails although no change was asked for", command)
 	}
 }
@@ -244,8 +247,8 @@ func (w *witness) checkTwin() {
 
 // checkAnswers asks for about 100 versions and their times, and for the moves of some keys.
 func (w *witness) checkAnswers(s *State) {
-	past, now := PastOf(s), time.UnixMilli(w.clock)
-	first := past.ledger().Moves.First()
+	past, now := s.Past(), time.UnixMilli(w.clock)
+	first := past.First()
 	for i, note := range w.notes {
 		if w.random.IntN(len(w.notes)) >= 100 {
 			continue
@@ -275,7 +278,7 @@ func (w *witness) checkAnswers(s *State) {
 	}
 }
 
-func (w *witness) checkTime(past *Past, at int64, note ringNote) {
+func (w *witness) checkTime(past *history.Past, at int64, note ringNote) {
 	then, problem := past.Ring(api.PointAt(time.UnixMilli(at)), time.UnixMilli(w.clock))
 	if isKept := at >= past.Reach().Begins.UnixMilli(); isKept != (problem == nil) {
 		w.Fatalf("at %d, with a history from %v: %v", at, past.Reach().Begins, problem)
@@ -290,9 +293,9 @@ func (w *witness) checkTime(past *Past, at int64, note ringNote) {
 }
 
 // checkMoves pages through the moves of a key, and locates the key at each.
-func (w *witness) checkMoves(past *Past, key []byte) {
+func (w *witness) checkMoves(past *history.Past, key []byte) {
 	hasher, _ := ring.NewHasher(w.state.Settings)
-	slot, first := ring.Bits(w.state.Settings.SlotBits).SlotOf(hasher.Hash(key)), past.ledger().Moves.First()
+	slot, first := ring.Bits(w.state.Settings.SlotBits).SlotOf(hasher.Hash(key)), past.First()
 	var want, got []api.KeyMove
 	for i := len(w.notes) - 1; i > 0 && w.notes[i].version.Number > first.Version.Number; i-- {
 		note := w.notes[i]
@@ -320,8 +323,8 @@ func (w *witness) checkMoves(past *Past, key []byte) {
 	}
 }
 
-func (w *witness) checkCause(past *Past, move api.KeyMove) {
-	if past.state.Level < api.HistoryLevel || move.Version.Number <= w.upgraded.Number {
+func (w *witness) checkCause(past *history.Past, move api.KeyMove) {
+	if w.state.Level < api.HistoryLevel || move.Version.Number <= w.upgraded.Number {
 		return
 	}
 	change, problem := past.Change(move.Change)
@@ -329,12 +332,12 @@ func (w *witness) checkCause(past *Past, move api.KeyMove) {
 	case problem != nil && problem.Code != api.CodeChangeGone:
 		w.Fatalf("the move %+v has no change: %v", move, problem)
 	case problem != nil:
-	case move.Version.Number < change.First.Number || move.Version.Number > change.Last.Number || move.Cause != change.cause():
+	case move.Version.Number < change.First.Number || move.Version.Number > change.Last.Number || move.Cause != change.Cause():
 		w.Fatalf("the move %+v is not in its change %+v", move, change.API())
 	}
 }
 
-func (w *witness) checkStay(past *Past, key []byte, since, until api.KeyMove) {
+func (w *witness) checkStay(past *history.Past, key []byte, since, until api.KeyMove) {
 	then, _ := past.Ring(api.RingPoint(fmt.Sprint(until.Version.Number-1)), time.Time{})
 	location, err := past.Locate(key, then)
 	if err != nil || location.Past.Since == nil || location.Past.Until == nil || *location.Past.Since != since || *location.Past.Until != until {
@@ -344,17 +347,17 @@ func (w *witness) checkStay(past *Past, key []byte, since, until api.KeyMove) {
 
 // checkList pages through all changes. Those that began after CompleteSince must all be there.
 func (w *witness) checkList() {
-	past := PastOf(w.state)
+	past := w.state.Past()
 	complete, _ := past.CompleteSince(api.ChangeFilter{}, w.state.Time())
-	before := w.state.NewestChange() + 1
+	before := w.state.History().NewestChange() + 1
 	for more := true; more; {
-		var page []*Change
+		var page []*history.Change
 		page, more = past.Changes(api.ChangeFilter{}, before, 333)
 		for _, change := range page {
 			if change.ID >= before || change.ID != before-1 && change.Time > complete.UnixMilli() {
 				w.Fatalf("change %d follows change %d", change.ID, before)
 			}
-			if _, isKnown := changeKinds[change.Kind]; !isKnown {
+			if !isKnownKind(change.Kind) {
 				w.Fatalf("changeKinds lacks %q", change.Kind)
 			}
 			before = change.ID
@@ -367,11 +370,11 @@ func (w *witness) checkList() {
 
 // checkChangesAddUp applies the differences of all changes in their order.
 func (w *witness) checkChangesAddUp(s *State) {
-	past, sum := PastOf(s), make([]api.NodeID, s.SlotCount())
+	past, sum := s.Past(), make([]api.NodeID, s.Slots.Count())
 	for slot := range sum {
-		sum[slot] = w.upgraded.NodeAt(w.upgraded.Table().Primary(ring.Slot(slot))).id()
+		sum[slot] = w.upgraded.Nodes.At(w.upgraded.Ring().Table().Primary(ring.Slot(slot))).ID()
 	}
-	for id := w.upgraded.NewestChange() + 1; id <= s.NewestChange(); id++ {
+	for id := w.upgraded.History().NewestChange() + 1; id <= s.History().NewestChange(); id++ {
 		if change, _ := past.Change(id); change.Kind == api.ChangeKindData {
 			continue
 		}
@@ -380,15 +383,18 @@ func (w *witness) checkChangesAddUp(s *State) {
 			w.Fatalf("change %d: %v", id, problem)
 		}
 		for _, slot := range diff.Slots {
-			if hasMoved(slot) {
+			if !slices.Equal(primaryIn(slot.Before), primaryIn(slot.After)) {
 				sum[slot.Slot] = append(slot.After.Replicas, "")[0]
 			}
 		}
 	}
 	for slot, got := range sum {
-		isByOlderChange := s.Slot(ring.Slot(slot)).MovedBy <= w.upgraded.NewestChange()
+		isByOlderChange := s.Slots.At(ring.Slot(slot)).MovedBy <= w.upgraded.History().NewestChange()
 		if want := w.notes[len(w.notes)-1].primary(ring.Slot(slot)); got != want && !isByOlderChange {
-			w.Fatalf("the changes give slot %d to %q, want %q by change %d", slot, got, want, s.Slot(ring.Slot(slot)).MovedBy)
+			w.Fatalf("the changes give slot %d to %q, want %q by change %d", slot, got, want, s.Slots.At(ring.Slot(slot)).MovedBy)
 		}
 	}
 }
+
+// primaryIn returns the primary of a slot in a difference, as a list that may be empty.
+func primaryIn(owner api.SlotOwner) []api.NodeID { return owner.Replicas[:min(1, len(owner.Replicas))] }

@@ -5,29 +5,32 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
 func TestRollout(t *testing.T) {
 	h := managed(t, 2)
-	register := func(boot uint64, takes string) Register {
+	register := func(boot uint64, takes string) ringstate.Register {
 		r := onDisk("n1", 1, 'a', boot).Registration.WithKind(api.KindPerKey)
 		r.Meta[api.MetaDeploy] = takes
-		return Register{r}
+		return ringstate.Register{Registration: r}
 	}
 	stage := func(share int) Command {
-		return StageRelease{api.NewRelease{Program: "p", Share: share, Command: []string{"app"}}}
+		return tenants.StageRelease{NewRelease: api.NewRelease{Program: "p", Share: share, Command: []string{"app"}}}
 	}
 	change := func(do api.ReleaseAction, number int) Command {
-		return ChangeRelease{api.ReleaseChange{Program: "p", Release: number, Change: ProgramsOf(h.state).Programs[0].Release(number).Change, Do: do, Share: 100}}
+		return tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: number, Change: h.state.Tenants().Programs().Programs[0].Release(number).Change, Do: do, Share: 100}}
 	}
 	fail := func(number int, tags ...int) {
 		for _, tag := range tags {
-			h.must(ReportRelease{api.ReleaseReport{Failure: &api.ReleaseFailure{Program: "p", Release: number, Tag: tag}}})
+			h.must(tenants.ReportRelease{ReleaseReport: api.ReleaseReport{Failure: &api.ReleaseFailure{Program: "p", Release: number, Tag: tag}}})
 		}
 	}
 	expect := func(want ...api.ReleaseStatus) {
 		t.Helper()
-		if got := ProgramsOf(h.state).Programs[0].Releases; !slices.EqualFunc(got, want, func(r api.Release, s api.ReleaseStatus) bool { return r.Status == s }) {
+		if got := h.state.Tenants().Programs().Programs[0].Releases; !slices.EqualFunc(got, want, func(r api.Release, s api.ReleaseStatus) bool { return r.Status == s }) {
 			t.Fatalf("got %+v, want %v", got, want)
 		}
 	}
@@ -47,7 +50,7 @@ func TestRollout(t *testing.T) {
 		h.must(stage(5))
 		h.must(change(api.ActivateRelease, number))
 	}
-	h.refuse(api.CodeInvalid, StageRelease{api.NewRelease{Program: "p", Share: 100}}) // it would give all keys the canary's command
+	h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: api.NewRelease{Program: "p", Share: 100}}) // it would give all keys the canary's command
 	fail(1, 1, 2, 3)
 	fail(3, 1, 2, 2)
 	expect("active", "stopped", "active")
@@ -58,8 +61,8 @@ func TestRollout(t *testing.T) {
 	h.restoreState(saved)
 	expect("active", "stopped", "active")
 
-	h.must(EnableArchive{Settings: testArchive(firstArchive)})
-	h.must(CreateJob{Restore: &api.JobRestore{Rollback: &api.Rollback{Program: "p", Release: 3}}})
+	h.must(archives.EnableArchive{Settings: testArchive(firstArchive)})
+	h.must(tenants.CreateJob{Restore: &api.JobRestore{Rollback: &api.Rollback{Program: "p", Release: 3}}})
 	expect("active", "stopped", "withdrawn")
 	h.refuse(api.CodePrecondition, stage(100))
 }

@@ -6,21 +6,22 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestMoveOfASlot moves a slot as its primary does: the new replica joins the in-sync set, becomes primary, and the old one
 // leaves.
 func TestMoveOfASlot(t *testing.T) {
 	h := threeNodes(t, 1)
-	h.must(Drain{Node: "n1", On: true})
-	drain := h.state.NewestChange()
+	h.must(ringstate.Drain{Node: "n1", On: true})
+	drain := h.state.History().NewestChange()
 	h.want(h.rows("n2", "n2", "n3"))
 	h.expect(0, "1 [n1] want [n2]")
-	running, _ := h.state.Change(drain)
+	running, _ := h.state.History().Change(drain)
 	if running.Status != api.ChangeRunning || running.Progress.Done != 0 || running.Progress.Total != 86 {
 		t.Fatalf("the drain is %+v", running)
 	}
-	event := h.state.EventID(running)
+	event := h.state.History().EventID(running)
 	refused := func(want, by, kind, isr string) {
 		t.Helper()
 		if got := h.propose(by, 0, kind, isr); got != want {
@@ -36,21 +37,21 @@ func TestMoveOfASlot(t *testing.T) {
 	h.expect(0, "2 [n1 n2] want [n2]")
 	refused("", "n2", "transfer", "n2")
 	h.expect(0, "3 [n2] want [n2]")
-	if again := h.proposeOne("n2", api.SlotProposal{Slot: 0, Base: 2, Kind: "transfer", Primary: "n2", ISR: h.members("n2")}); again != "" || h.state.Slot(0).Epoch != 3 {
+	if again := h.proposeOne("n2", api.SlotProposal{Slot: 0, Base: 2, Kind: "transfer", Primary: "n2", ISR: h.members("n2")}); again != "" || h.state.Slots.At(0).Epoch != 3 {
 		t.Errorf("a repeated proposal: %q, %s", again, h.describeSlot(0))
 	}
 	if late := h.proposeOne("n1", api.SlotProposal{Slot: 0, Base: 2, Kind: "abort", Primary: "n1", ISR: h.members("n1 n2")}); late != "stale_epoch" {
 		t.Errorf("a late proposal: %q", late)
 	}
-	running, _ = h.state.Change(drain)
-	if running.Progress.Done != 1 || h.state.EventID(running) != event {
+	running, _ = h.state.History().Change(drain)
+	if running.Progress.Done != 1 || h.state.History().EventID(running) != event {
 		t.Errorf("progress is not an event: %+v", running)
 	}
 	for slot := ring.Slot(3); slot < 256; slot += 3 {
 		h.propose("n1", slot, "expand", "n1 n2")
 		h.propose("n2", slot, "transfer", "n2")
 	}
-	done, _ := h.state.Change(drain)
+	done, _ := h.state.History().Change(drain)
 	if done.Status != api.ChangeDone || done.Progress.Done != 86 || done.Updated != h.state.Index || done.Last != h.state.Version() {
 		t.Errorf("the drain is %+v", done)
 	}
@@ -58,22 +59,22 @@ func TestMoveOfASlot(t *testing.T) {
 
 func TestInvalidProposeSlots(t *testing.T) {
 	h := threeNodes(t, 2)
-	session := h.state.Node("n1").Session
+	session := h.state.Nodes.Get("n1").Session
 	one := []api.SlotProposal{{Slot: 0}}
-	h.refuse(api.CodeNodeUnknown, ProposeSlots{Node: "n9", Session: session, Generation: 1, Proposals: one})
-	h.refuse(api.CodeUnknownSession, ProposeSlots{Node: "n1", Session: "1-1", Generation: 1, Proposals: one})
-	h.refuse(api.CodeConflict, ProposeSlots{Node: "n1", Session: session, Generation: 2, Proposals: one})
-	h.refuse(api.CodeInvalid, ProposeSlots{Node: "n1", Session: session, Generation: 1})
-	h.refuse(api.CodeInvalid, ProposeSlots{Node: "n1", Session: session, Generation: 1, Proposals: make([]api.SlotProposal, 65)})
-	h.refuse(api.CodeRingGeometry, ProposeSlots{Node: "n1", Session: session, Generation: 1, Proposals: []api.SlotProposal{{Slot: 256}}})
+	h.refuse(api.CodeNodeUnknown, ringstate.ProposeSlots{Node: "n9", Session: session, Generation: 1, Proposals: one})
+	h.refuse(api.CodeUnknownSession, ringstate.ProposeSlots{Node: "n1", Session: "1-1", Generation: 1, Proposals: one})
+	h.refuse(api.CodeConflict, ringstate.ProposeSlots{Node: "n1", Session: session, Generation: 2, Proposals: one})
+	h.refuse(api.CodeInvalid, ringstate.ProposeSlots{Node: "n1", Session: session, Generation: 1})
+	h.refuse(api.CodeInvalid, ringstate.ProposeSlots{Node: "n1", Session: session, Generation: 1, Proposals: make([]api.SlotProposal, 65)})
+	h.refuse(api.CodeRingGeometry, ringstate.ProposeSlots{Node: "n1", Session: session, Generation: 1, Proposals: []api.SlotProposal{{Slot: 256}}})
 	none := twoNodes(t)
-	none.refuse(api.CodeConflict, ProposeSlots{Node: "n1", Session: none.state.Node("n1").Session, Generation: 1, Proposals: one})
+	none.refuse(api.CodeConflict, ringstate.ProposeSlots{Node: "n1", Session: none.state.Nodes.Get("n1").Session, Generation: 1, Proposals: one})
 }
 
 func TestEachProposalIsDecidedOnItsOwn(t *testing.T) {
 	h := threeNodes(t, 1)
 	version := h.state.Number
-	result := h.must(ProposeSlots{Node: "n1", Session: h.state.Node("n1").Session, Generation: 1, Proposals: []api.SlotProposal{
+	result := h.must(ringstate.ProposeSlots{Node: "n1", Session: h.state.Nodes.Get("n1").Session, Generation: 1, Proposals: []api.SlotProposal{
 		{Slot: 0, Base: 1, Kind: "expand", Primary: "n1", ISR: h.members("n1 n2")},
 		{Slot: 1, Base: 1, Kind: "expand", Primary: "n1", ISR: h.members("n1 n2")},
 		{Slot: 3, Base: 1, Kind: "abort", Primary: "n1", ISR: h.members("n1")},
@@ -85,7 +86,7 @@ func TestEachProposalIsDecidedOnItsOwn(t *testing.T) {
 	if !slices.Equal(refusals, []string{"", "not_primary", ""}) || h.state.Number != version+1 {
 		t.Errorf("got %q at version %d after %d", refusals, h.state.Number, version)
 	}
-	if changed := h.state.SlotsSince(h.state.Index-1, false); len(changed) != 2 || changed[0].Slot != 0 || changed[1].Epoch != 2 || h.state.SlotsIndex() != h.state.Index {
+	if changed := h.state.Ring().SlotsSince(h.state.Index-1, false); len(changed) != 2 || changed[0].Slot != 0 || changed[1].Epoch != 2 || h.state.Slots.Index() != h.state.Index {
 		t.Errorf("the changed slots are %+v", changed)
 	}
 }

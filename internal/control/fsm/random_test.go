@@ -9,6 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -17,12 +19,12 @@ func TestRandomHistories(t *testing.T) {
 	for seed := range uint64(tier.Size(4, 20)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		h := newHistory(t)
-		digests := map[uint64]ring.Digest{h.state.Number: h.state.Table().Digest()}
+		digests := map[uint64]ring.Digest{h.state.Number: h.state.Ring().Table().Digest()}
 		var kept []*State
 		var encodings [][]byte
 		for range 120 {
 			h.apply(randomCommand(random, h.state))
-			digest := h.state.Table().Digest()
+			digest := h.state.Ring().Table().Digest()
 			if earlier, known := digests[h.state.Number]; known && earlier != digest {
 				t.Fatalf("seed %d: version %d has two tables", seed, h.state.Number)
 			}
@@ -54,7 +56,7 @@ func randomCommand(random *rand.Rand, state *State) Command {
 	id := api.NodeID(fmt.Sprintf("n%d", n))
 	switch random.IntN(15) {
 	case 12:
-		return Maintenance{Node: id, For: api.Duration(random.IntN(3)) * api.Duration(10*time.Millisecond)}
+		return ringstate.Maintenance{Node: id, For: api.Duration(random.IntN(3)) * api.Duration(10*time.Millisecond)}
 	case 13, 14:
 		return randomPlan(random, state)
 	case 0, 1, 2:
@@ -65,33 +67,33 @@ func randomCommand(random *rand.Rand, state *State) Command {
 		registration.StoreID = api.StoreID(fmt.Sprintf("%032x", random.IntN(2)))
 		registration.Boot = uint64(random.IntN(5))
 		registration.Replace = random.IntN(2) == 0
-		return Register{registration}
+		return ringstate.Register{Registration: registration}
 	case 3, 4:
-		if known := state.Node(id); known != nil {
+		if known := state.Nodes.Get(id); known != nil {
 			statuses := []api.NodeStatus{api.NodeUp, api.NodeSuspect, api.NodeDown}
-			return Status{[]Transition{{Node: id, Session: known.Session, Status: statuses[random.IntN(3)]}}}
+			return ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: known.Session, Status: statuses[random.IntN(3)]}}}
 		}
-		return Rebalance{}
+		return ringstate.Rebalance{}
 	case 5:
-		return Drain{Node: id, On: random.IntN(2) == 0}
+		return ringstate.Drain{Node: id, On: random.IntN(2) == 0}
 	case 6:
 		weight := random.IntN(12)
-		return Patch{Node: id, Patch: api.NodePatch{Weight: &weight}}
+		return ringstate.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}}
 	case 7:
-		return Remove{Node: id, Force: random.IntN(3) == 0}
+		return ringstate.Remove{Node: id, Force: random.IntN(3) == 0}
 	case 8:
-		return Settings{NoKey: []api.NoKey{api.NoKeyAny, api.NoKeyReject}[random.IntN(2)], Keys: []string{"query:a", "header:b"}[:1+random.IntN(2)], Force: true}
+		return ringstate.Settings{NoKey: []api.NoKey{api.NoKeyAny, api.NoKeyReject}[random.IntN(2)], Keys: []string{"query:a", "header:b"}[:1+random.IntN(2)], Force: true}
 	case 9:
-		return Hold{Changes: state.changes.pending}
+		return ringstate.Hold{Changes: state.History().PendingIDs()}
 	default:
-		want := make([]ring.NodeIndex, state.SlotCount())
+		want := make([]ring.NodeIndex, state.Slots.Count())
 		for slot := range want {
 			want[slot] = ring.NoNode
-			if len(state.nodes.byID) > 0 {
-				want[slot] = ring.NodeIndex(state.nodes.byID[random.IntN(len(state.nodes.byID))])
+			if nodes := state.Nodes.List(); len(nodes) > 0 {
+				want[slot] = nodes[random.IntN(len(nodes))].Index
 			}
 		}
-		return Want{PlanBase: state.Number - uint64(random.IntN(2)), Want: PackWant(want), Changes: state.changes.pending}
+		return ringstate.Want{PlanBase: state.Number - uint64(random.IntN(2)), Want: wanttable.Pack(want), Changes: state.History().PendingIDs()}
 	}
 }
 
@@ -99,7 +101,7 @@ func randomCommand(random *rand.Rand, state *State) Command {
 func randomPlan(random *rand.Rand, state *State) Command {
 	id := func() api.NodeID { return api.NodeID(fmt.Sprintf("n%d", random.IntN(8))) }
 	weight := random.IntN(5)
-	edits := Edits{Force: random.IntN(2) == 0}
+	edits := ringstate.Edits{Force: random.IntN(2) == 0}
 	for range 1 + random.IntN(3) {
 		switch random.IntN(5) {
 		case 0:
@@ -111,14 +113,14 @@ func randomPlan(random *rand.Rand, state *State) Command {
 		case 3:
 			edits.Undrain = append(edits.Undrain, id())
 		case 4:
-			edits.Patch = append(edits.Patch, Patch{Node: id(), Patch: api.NodePatch{Weight: &weight}})
+			edits.Patch = append(edits.Patch, ringstate.Patch{Node: id(), Patch: api.NodePatch{Weight: &weight}})
 		}
 	}
 	after, done, _ := state.WithEdits(edits)
-	command := ApplyPlan{PlanBase: state.Number, BaseChange: state.changes.lastID, Edits: done, Planned: state.changes.pending}
+	command := ringstate.ApplyPlan{PlanBase: state.Number, BaseChange: state.History().NewestChange(), Edits: done, Planned: state.History().PendingIDs()}
 	if random.IntN(8) == 0 {
 		command.Edits = edits // also those that are refused
 	}
-	command.Want = PackWant(evenRows(after))
+	command.Want = wanttable.Pack(evenRows(after))
 	return command
 }

@@ -5,21 +5,22 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestRegisterAndPlan(t *testing.T) {
 	h := newHistory(t)
-	first := h.must(Register{node("n1", 1)})
+	first := h.must(ringstate.Register{Registration: node("n1", 1)})
 	if !first.Created || first.Node.Session == "" || h.state.Number != 2 {
 		t.Fatalf("got %+v at version %d", first, h.state.Number)
 	}
-	h.must(Register{node("n2", 2)})
+	h.must(ringstate.Register{Registration: node("n2", 2)})
 	h.spread("n1", "n2")
-	held := h.state.SlotsHeld()
+	held := h.state.Slots.Held()
 	if held[0] != 128 || held[1] != 128 {
 		t.Fatalf("got %v", held)
 	}
-	change, problem := h.state.Change(3)
+	change, problem := h.state.History().Change(3)
 	if problem != nil || change.Status != api.ChangeDone || change.Progress.Total != 256 || change.Last.Number != h.state.Number {
 		t.Fatalf("got %+v, %v", change, problem)
 	}
@@ -50,15 +51,15 @@ func TestReregister(t *testing.T) {
 	f := func(name string, first api.Registration, s step) {
 		t.Helper()
 		h := newHistory(t)
-		session := h.must(Register{first}).Node.Session
+		session := h.must(ringstate.Register{Registration: first}).Node.Session
 		if s.status != api.NodeUp {
-			h.must(Status{[]Transition{{Node: "n1", Session: session, Status: s.status}}})
+			h.must(ringstate.Status{Transitions: []ringstate.Transition{{Node: "n1", Session: session, Status: s.status}}})
 		}
 		if s.want != "" {
-			h.refuse(s.want, Register{s.again})
+			h.refuse(s.want, ringstate.Register{Registration: s.again})
 			return
 		}
-		if result := h.must(Register{s.again}); result.Created || h.state.Node("n1").Status != api.NodeUp {
+		if result := h.must(ringstate.Register{Registration: s.again}); result.Created || h.state.Nodes.Get("n1").Status != api.NodeUp {
 			t.Errorf("%s: got %+v", name, result)
 		}
 	}
@@ -84,7 +85,7 @@ func TestRegistrationMustFitTheClustersState(t *testing.T) {
 		h := managed(t, 2)
 		registration := onDisk("n1", 1, 'a', 1).Registration
 		edit(&registration)
-		if problem := h.apply(Register{registration}).Problem; problem == nil || problem.Code != want || problem.Field != field {
+		if problem := h.apply(ringstate.Register{Registration: registration}).Problem; problem == nil || problem.Code != want || problem.Field != field {
 			t.Errorf("got %v, want %s in %s", problem, want, field)
 		}
 	}

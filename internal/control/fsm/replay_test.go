@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 // TestReplay applies the recorded logs in testdata/replay. After each entry the state must be the one that the
@@ -22,7 +24,7 @@ import (
 //
 // A line of a recorded log is the digest of the snapshot after the entry, the entry's type number, and its JSON.
 func TestReplay(t *testing.T) {
-	for name, record := range map[string]func(testing.TB) *history{
+	for name, record := range map[string]func(testing.TB) *script{
 		"none": recordNone, "managed": recordManaged, "replicas": recordReplicas, "stops": recordStops, "direct": recordDirect,
 		"level12": recordLevel12, "level13": recordLevel13, "level15": recordLevel15, "level16": recordLevel16, "ledger": recordLedger,
 	} {
@@ -69,14 +71,14 @@ func digest(t testing.TB, state *State) string {
 }
 
 // record adds an entry, which led to the present state, to the log of the history.
-func (h *history) record(entry []byte) {
+func (h *script) record(entry []byte) {
 	if h.recording {
 		fmt.Fprintf(&h.log, "%s %d %s\n", digest(h.t, h.state), entry[0], entry[1:])
 	}
 }
 
 // restore restores a state as an operator does, by a command.
-func (h *history) restore(from *State) {
+func (h *script) restore(from *State) {
 	h.t.Helper()
 	command, err := NewRestore(from, false)
 	if err != nil {
@@ -86,16 +88,16 @@ func (h *history) restore(from *State) {
 }
 
 // recordNone records a cluster of state none.
-func recordNone(t testing.TB) *history {
-	h, random := &history{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(1, 2))
+func recordNone(t testing.TB) *script {
+	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(1, 2))
 	h.must(Bootstrap{Cluster: testCluster, Settings: testSettings()})
 	for range 40 {
 		h.apply(randomCommand(random, h.state))
 	}
 	h.must(Level{Level: 2})
 	h.recordMembers()
-	for _, node := range h.state.Nodes() {
-		h.must(Remove{Node: node.Registration.ID, Force: true})
+	for _, node := range h.state.Nodes.List() {
+		h.must(ringstate.Remove{Node: node.Registration.ID, Force: true})
 	}
 	h.recordNodes()
 	h.recordReports()
@@ -106,7 +108,7 @@ func recordNone(t testing.TB) *history {
 }
 
 // recordMembers records commands that do not depend on the kind of state.
-func (h *history) recordMembers() {
+func (h *script) recordMembers() {
 	for i := range 3 {
 		h.must(Member{ID: api.MemberID(fmt.Sprintf("c%d-0011223344556677", i)), Name: fmt.Sprintf("c%d", i)})
 	}
@@ -117,40 +119,40 @@ func (h *history) recordMembers() {
 	h.must(WebhookProgress{Webhook: "00112233445566778899aabbccddeeff", Index: 2})
 }
 
-func (h *history) recordNodes() {
+func (h *script) recordNodes() {
 	reset := node("cache", 1)
 	reset.OnDown = api.OnDownReset
-	h.must(Register{reset})
-	h.must(Register{node("kv", 2)})
+	h.must(ringstate.Register{Registration: reset})
+	h.must(ringstate.Register{Registration: node("kv", 2)})
 	h.spread("cache", "kv")
-	keyed := Origin{Actor: "ann", Key: "k1", Request: "drain", BaseChange: h.state.NewestChange()}
-	h.applyFrom(keyed, Drain{Node: "kv", On: true})
-	h.applyFrom(keyed, Drain{Node: "kv", On: true})
-	h.applyFrom(keyed, Drain{Node: "kv"})
-	h.must(Drain{Node: "kv"})
-	h.must(h.evenPlan(Edits{Add: []api.Registration{node("n3", 3)}, Drain: []api.NodeID{"kv"}}))
-	h.must(h.evenPlan(Edits{Undrain: []api.NodeID{"kv"}, Remove: []api.NodeID{"n3"}, Force: true}))
+	keyed := Origin{Actor: "ann", Key: "k1", Request: "drain", BaseChange: h.state.History().NewestChange()}
+	h.applyFrom(keyed, ringstate.Drain{Node: "kv", On: true})
+	h.applyFrom(keyed, ringstate.Drain{Node: "kv", On: true})
+	h.applyFrom(keyed, ringstate.Drain{Node: "kv"})
+	h.must(ringstate.Drain{Node: "kv"})
+	h.must(h.evenPlan(ringstate.Edits{Add: []api.Registration{node("n3", 3)}, Drain: []api.NodeID{"kv"}}))
+	h.must(h.evenPlan(ringstate.Edits{Undrain: []api.NodeID{"kv"}, Remove: []api.NodeID{"n3"}, Force: true}))
 	for i, id := range []string{"cache", "kv"} {
-		h.must(Maintenance{Node: api.NodeID(id), For: api.Duration(1e9)})
+		h.must(ringstate.Maintenance{Node: api.NodeID(id), For: api.Duration(1e9)})
 		h.status(id, api.NodeSuspect)
 		h.status(id, api.NodeDown)
 		h.status(id, api.NodeUp)
-		h.must(Maintenance{Node: api.NodeID(id)})
+		h.must(ringstate.Maintenance{Node: api.NodeID(id)})
 		h.status(id, api.NodeDown)
-		h.must(Hold{Changes: h.state.changes.pending, Reason: "held"})
+		h.must(ringstate.Hold{Changes: h.state.History().PendingIDs(), Reason: "held"})
 		again := node(id, 7+i)
-		h.must(Register{again})
-		h.must(Register{again})
+		h.must(ringstate.Register{Registration: again})
+		h.must(ringstate.Register{Registration: again})
 		h.status(id, api.NodeDown)
 		again.StoreID = storeOf("n1", 'a')
-		h.must(Register{again})
+		h.must(ringstate.Register{Registration: again})
 		h.status(id, api.NodeDown)
 		again.StoreID, again.Replace = storeOf("n1", 'b'), true
-		h.must(Register{again})
+		h.must(ringstate.Register{Registration: again})
 	}
 }
 
-func (h *history) recordReports() {
+func (h *script) recordReports() {
 	h.must(canReport("n1", 1))
 	h.must(canReport("n2", 2))
 	h.spread("n1", "n2")
@@ -161,17 +163,17 @@ func (h *history) recordReports() {
 	h.restore(saved)
 	h.reportRing("n1", 1, last)
 	h.reportRing("n2", 2, saved)
-	h.must(Remove{Node: "n3", Force: true})
-	for _, node := range h.state.Nodes() {
+	h.must(ringstate.Remove{Node: "n3", Force: true})
+	for _, node := range h.state.Nodes.List() {
 		if node.Awaited {
-			h.must(Remove{Node: node.Registration.ID, Force: true})
+			h.must(ringstate.Remove{Node: node.Registration.ID, Force: true})
 		}
 	}
 }
 
 // recordManaged records a managed cluster.
-func recordManaged(t testing.TB) *history {
-	h, random := &history{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(3, 4))
+func recordManaged(t testing.TB) *script {
+	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(3, 4))
 	settings := testSettings()
 	settings.State, settings.Replicas = api.StateManaged, 2
 	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: LevelSupported})
@@ -191,17 +193,17 @@ func recordManaged(t testing.TB) *history {
 	h.restore(saved)
 	h.reportConfigs("n1", 1, 9, last)
 	h.reportConfigs("n2", 2, 9, saved)
-	h.must(Force{Slot: 5, Node: "n1"})
-	h.must(Remove{Node: "n3", Force: true})
+	h.must(ringstate.Force{Slot: 5, Node: "n1"})
+	h.must(ringstate.Remove{Node: "n3", Force: true})
 	h.recordRandomMoves(random)
 	return h
 }
 
 // recordRandomMoves records random commands of a managed cluster. It shortens long proposals, so that the log stays small.
-func (h *history) recordRandomMoves(random *rand.Rand) {
+func (h *script) recordRandomMoves(random *rand.Rand) {
 	for range 120 {
 		command := randomManaged(random, h.state)
-		if many, is := command.(ProposeSlots); is {
+		if many, is := command.(ringstate.ProposeSlots); is {
 			many.Proposals = many.Proposals[:min(4, len(many.Proposals))]
 			command = many
 		}
@@ -209,34 +211,34 @@ func (h *history) recordRandomMoves(random *rand.Rand) {
 	}
 }
 
-func (h *history) recordMoves() {
-	h.must(Drain{Node: "n1", On: true})
-	drain := h.state.NewestChange()
+func (h *script) recordMoves() {
+	h.must(ringstate.Drain{Node: "n1", On: true})
+	drain := h.state.History().NewestChange()
 	h.want(h.rows("n2 n3", "n2 n3", "n3 n2"))
 	h.propose("n1", 0, "expand", "n1 n2 n3")
 	h.propose("n2", 0, "transfer", "n2 n3")
 	h.propose("n2", 0, "transfer", "n2 n3")
 	h.propose("n1", 3, "expand", "n1 n2 n3")
-	h.must(Cancel{Change: drain})
-	h.must(Evict{Node: "n2"})
-	h.must(Drain{Node: "n2"})
-	h.must(Rebalance{})
+	h.must(ringstate.Cancel{Change: drain})
+	h.must(ringstate.Evict{Node: "n2"})
+	h.must(ringstate.Drain{Node: "n2"})
+	h.must(ringstate.Rebalance{})
 	h.want(h.rows("n1 n2", "n2 n3", "n3 n1"))
-	h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.changes.lastID, Edits: Edits{Remove: []api.NodeID{"n2"}}, Want: PackWant(h.rows("n1 n3"))})
+	h.must(ringstate.ApplyPlan{PlanBase: h.state.Ring().PlanBase(), BaseChange: h.state.History().NewestChange(), Edits: ringstate.Edits{Remove: []api.NodeID{"n2"}}, Want: wanttable.Pack(h.rows("n1 n3"))})
 	again := onDisk("n2", 2, 'a', 2)
 	again.Registration.Replace = true
 	h.must(again)
 	h.want(h.rows("n1 n2", "n2 n3", "n3 n1"))
 }
 
-func (h *history) recordFailures() {
+func (h *script) recordFailures() {
 	h.status("n1", api.NodeDown)
-	h.must(MarkOut{Node: "n1", Session: h.state.Node("n1").Session})
+	h.must(ringstate.MarkOut{Node: "n1", Session: h.state.Nodes.Get("n1").Session})
 	h.status("n1", api.NodeUp)
 	h.status("n1", api.NodeDown)
 	h.must(onDisk("n1", 1, 'a', 2))
 	recreate := api.OnLastCopyRecreate
-	h.must(Settings{OnLastCopy: &recreate})
+	h.must(ringstate.Settings{OnLastCopy: &recreate})
 	for _, id := range []string{"n3", "n1", "n2"} {
 		h.status(id, api.NodeDown)
 	}
@@ -247,5 +249,5 @@ func (h *history) recordFailures() {
 	}
 	h.must(onDisk("n4", 4, 'a', 1))
 	h.want(h.rows("n1 n4"))
-	h.must(Remove{Node: "n4"})
+	h.must(ringstate.Remove{Node: "n4"})
 }

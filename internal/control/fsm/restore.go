@@ -24,10 +24,7 @@ type Restore struct {
 // belongs to the control plane itself. A state from below api.HistoryLevel gets a ledger in place of its versions.
 func NewRestore(from *State, force bool) (Restore, error) {
 	lean := *from
-	if from.Cluster != "" {
-		lean.parts.Ledger = from.ledger()
-	}
-	lean.versions = versionLog{}
+	lean.history = from.History().ForRestore(from.Ring().Table)
 	lean.results, lean.deliveries = resultList{}, nil
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)
@@ -90,7 +87,7 @@ func (c Restore) apply(t *txn) *api.Problem {
 	if err != nil {
 		return api.NewProblem(api.CodeSnapshotDamaged, "the restored state would not be valid: %v", err)
 	}
-	t.result.Note = fmt.Sprintf("restored in generation %d; %d slots wait until the nodes have reported what they hold",
-		t.state.Generation, t.state.Recovering())
+	t.changes.Note = fmt.Sprintf("restored in generation %d; %d slots wait until the nodes have reported what they hold",
+		t.state.Generation, t.state.Slots.Recovering())
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"weak"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestOldStatesAreCollected: a state must not keep earlier states in memory.
@@ -14,7 +16,7 @@ func TestOldStatesAreCollected(t *testing.T) {
 	h := newHistory(t)
 	early := weak.Make(h.state)
 	for i := range 3 {
-		h.must(Register{Registration: node(fmt.Sprintf("n%d", i), 1000+i)})
+		h.must(ringstate.Register{Registration: node(fmt.Sprintf("n%d", i), 1000+i)})
 	}
 	runtime.GC()
 	runtime.GC()
@@ -27,22 +29,22 @@ func TestOldStatesAreCollected(t *testing.T) {
 // TestPendingChangesAreKept: from level 2 on, the history keeps pending changes, however many there are, until the planner
 // has settled them.
 func TestPendingChangesAreKept(t *testing.T) {
-	for level, want := range map[int]int{1: changesMax, 2: changesMax + 50} {
+	for level, want := range map[int]int{1: history.ChangesMax, 2: history.ChangesMax + 50} {
 		h := newHistory(t)
 		h.must(Level{Level: level})
-		for i := range changesMax + 50 {
-			h.run(Register{Registration: node(fmt.Sprintf("n%d", i), 1000+i)})
+		for i := range history.ChangesMax + 50 {
+			h.run(ringstate.Register{Registration: node(fmt.Sprintf("n%d", i), 1000+i)})
 		}
-		if pending := len(h.state.Pending()); pending != want {
+		if pending := len(h.state.History().Pending()); pending != want {
 			t.Errorf("level %d: %d changes are pending, want %d", level, pending, want)
 		}
 		var all []api.ChangeID
-		for _, change := range h.state.Pending() {
+		for _, change := range h.state.History().Pending() {
 			all = append(all, change.ID)
 		}
-		h.must(Hold{Changes: all})
-		h.must(Rebalance{})
-		if kept, _ := h.state.Changes(0, 2*changesMax); len(kept) != changesMax {
+		h.must(ringstate.Hold{Changes: all})
+		h.must(ringstate.Rebalance{})
+		if kept, _ := h.state.History().Changes(0, 2*history.ChangesMax); len(kept) != history.ChangesMax {
 			t.Errorf("level %d: %d changes are kept", level, len(kept))
 		}
 	}

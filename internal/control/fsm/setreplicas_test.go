@@ -9,26 +9,29 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 // resize changes the number of replicas, with a plan for all slots.
-func (h *history) resize(replicas int, cancels api.ChangeID, rows ...string) Result {
+func (h *script) resize(replicas int, cancels api.ChangeID, rows ...string) Result {
 	h.t.Helper()
-	after, done, refused := h.state.WithEdits(Edits{Replicas: replicas})
+	after, done, refused := h.state.WithEdits(ringstate.Edits{Replicas: replicas})
 	if len(refused) > 0 {
 		h.t.Fatal(refused[0].Problem)
 	}
-	planned := &history{t: h.t, state: after}
-	return h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.changes.lastID, Edits: done, Cancels: cancels, Want: PackWant(planned.rows(rows...))})
+	planned := &script{t: h.t, state: after}
+	return h.must(ringstate.ApplyPlan{PlanBase: h.state.Ring().PlanBase(), BaseChange: h.state.History().NewestChange(), Edits: done, Cancels: cancels, Want: wanttable.Pack(planned.rows(rows...))})
 }
 
-func (h *history) expectChange(id api.ChangeID, want string) {
+func (h *script) expectChange(id api.ChangeID, want string) {
 	h.t.Helper()
-	change, problem := h.state.Change(id)
+	change, problem := h.state.History().Change(id)
 	if problem != nil {
 		h.t.Fatal(problem)
 	}
-	if got := fmt.Sprintf("%s: %s %d/%d", change.cause(), change.Status, change.Progress.Done, change.Progress.Total); got != want {
+	if got := fmt.Sprintf("%s: %s %d/%d", change.Cause(), change.Status, change.Progress.Done, change.Progress.Total); got != want {
 		h.t.Errorf("change %d is %s, want %s", id, got, want)
 	}
 }
@@ -36,7 +39,7 @@ func (h *history) expectChange(id api.ChangeID, want string) {
 // TestReplicasChange adds a replica to one slot, cancels the change, and removes the replica again.
 func TestReplicasChange(t *testing.T) {
 	h := threeNodes(t, 2)
-	before, number := h.state.Table().Digest(), h.state.Number
+	before, number := h.state.Ring().Table().Digest(), h.state.Number
 	added := h.resize(3, 0, "n1 n2 n3", "n2 n3 n1", "n3 n1 n2")
 	h.expect(0, "1 [n1 n2] want [n1 n2 n3]")
 	h.expectChange(added.Change, "replicas=3: running 0/256")
@@ -44,15 +47,15 @@ func TestReplicasChange(t *testing.T) {
 		t.Fatal(refusal)
 	}
 	h.expectChange(added.Change, "replicas=3: running 1/256")
-	if needed := h.state.CopiesNeeded(); needed != 2 {
+	if needed := h.state.Ring().CopiesNeeded(); needed != 2 {
 		t.Errorf("slots are degraded with fewer than %d copies, although most have two", needed)
 	}
 
 	three := 3
-	if problem := h.apply(Settings{MinInSync: &three}).Problem; problem == nil || !strings.Contains(problem.Detail, "would refuse writes") {
+	if problem := h.apply(ringstate.Settings{MinInSync: &three}).Problem; problem == nil || !strings.Contains(problem.Detail, "would refuse writes") {
 		t.Errorf("min_in_sync=3 while slots have two replicas: %v", problem)
 	}
-	if problem := h.apply(Cancel{Change: added.Change}).Problem; problem == nil || problem.Next != "stead cluster set replicas=2" {
+	if problem := h.apply(ringstate.Cancel{Change: added.Change}).Problem; problem == nil || problem.Next != "stead cluster set replicas=2" {
 		t.Errorf("cancelled without a plan: %v", problem)
 	}
 	removed := h.resize(2, added.Change, "n1 n2", "n2 n3", "n3 n1")
@@ -80,7 +83,7 @@ func TestReplicasChange(t *testing.T) {
 			t.Errorf("the version with three replicas has %+v: %v", past.Settings, problem)
 		}
 	}
-	if change, _ := restored.Change(added.Change); len(change.Want()[0]) != 3 {
+	if change, _ := restored.History().Change(added.Change); len(change.Want()[0]) != 3 {
 		t.Errorf("the change wanted %v", change.Want()[0])
 	}
 }
@@ -94,7 +97,7 @@ func TestReplicasChangeTwice(t *testing.T) {
 	second := h.resize(2, 0, "n1 n2", "n2 n3", "n3 n1")
 	h.expectChange(first.Change, "replicas=3: superseded 1/256")
 	h.expectChange(second.Change, "replicas=2: running 255/256")
-	if change, _ := h.state.Change(first.Change); !strings.Contains(change.Detail, "later changes move 255 of its slots") {
+	if change, _ := h.state.History().Change(first.Change); !strings.Contains(change.Detail, "later changes move 255 of its slots") {
 		t.Errorf("history says %q", change.Detail)
 	}
 	h.resize(1, 0, "n1", "n2", "n3")
@@ -103,15 +106,15 @@ func TestReplicasChangeTwice(t *testing.T) {
 
 // TestReplicasRefused: settings that contradict the number of replicas are named.
 func TestReplicasRefused(t *testing.T) {
-	f := func(h *history, replicas int, want string) {
+	f := func(h *script, replicas int, want string) {
 		t.Helper()
-		if _, done, refused := h.state.WithEdits(Edits{Replicas: replicas}); len(refused) != 1 || !done.Empty() || !strings.Contains(refused[0].Problem.Error(), want) {
+		if _, done, refused := h.state.WithEdits(ringstate.Edits{Replicas: replicas}); len(refused) != 1 || !done.Empty() || !strings.Contains(refused[0].Problem.Error(), want) {
 			t.Errorf("%d replicas: %v, want %q", replicas, refused, want)
 		}
 	}
 	h := threeNodes(t, 2)
 	two := 2
-	h.must(Settings{MinInSync: &two})
+	h.must(ringstate.Settings{MinInSync: &two})
 	f(h, 1, "writes need 2 replicas in sync")
 	f(h, 4, "4 is not between 1 and 3")
 	f(h, -1, "-1 is not between 1 and 3")
@@ -136,7 +139,7 @@ func TestRandomReplicas(t *testing.T) {
 			default:
 				h.apply(randomResize(random, h.state))
 			}
-			digests[h.state.Number] = h.state.Table().Digest()
+			digests[h.state.Number] = h.state.Ring().Table().Digest()
 		}
 		for number, digest := range digests {
 			if past, problem := h.state.At(number); problem == nil && past.Table.Digest() != digest {
@@ -155,19 +158,19 @@ func randomResize(random *rand.Rand, state *State) Command {
 	if random.IntN(8) > 0 {
 		return randomManaged(random, state)
 	}
-	after, done, _ := state.WithEdits(Edits{Replicas: 1 + random.IntN(3)})
-	return ApplyPlan{
-		PlanBase: state.PlanBase(), BaseChange: state.changes.lastID, Edits: done, Planned: state.changes.pending, Want: PackWant(randomRows(random, after)),
-		Cancels: []api.ChangeID{0, state.changes.lastID}[random.IntN(2)],
+	after, done, _ := state.WithEdits(ringstate.Edits{Replicas: 1 + random.IntN(3)})
+	return ringstate.ApplyPlan{
+		PlanBase: state.Ring().PlanBase(), BaseChange: state.History().NewestChange(), Edits: done, Planned: state.History().PendingIDs(), Want: wanttable.Pack(randomRows(random, after)),
+		Cancels: []api.ChangeID{0, state.History().NewestChange()}[random.IntN(2)],
 	}
 }
 
 // recordReplicas records a managed cluster whose number of replicas changes.
-func recordReplicas(t testing.TB) *history {
-	h, random := &history{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(5, 6))
+func recordReplicas(t testing.TB) *script {
+	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(5, 6))
 	settings := testSettings()
 	settings.State, settings.Replicas = api.StateManaged, 2
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: ReplicasLevel})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.ReplicasLevel})
 	for i := range 3 {
 		h.must(onDisk(fmt.Sprintf("n%d", i+1), i+1, 'a', 1))
 	}
@@ -178,7 +181,7 @@ func recordReplicas(t testing.TB) *history {
 	h.resize(1, 0, "n1", "n2", "n3")
 	for range 120 {
 		command := randomResize(random, h.state)
-		if many, is := command.(ProposeSlots); is {
+		if many, is := command.(ringstate.ProposeSlots); is {
 			many.Proposals = many.Proposals[:min(4, len(many.Proposals))]
 			command = many
 		}

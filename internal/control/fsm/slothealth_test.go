@@ -17,14 +17,14 @@ func TestSlotHealth(t *testing.T) {
 		for range 100 {
 			h.apply(randomManaged(random, h.state))
 			nodes := map[api.NodeID]api.SlotNode{}
-			for _, node := range h.state.SlotNodes() {
+			for _, node := range h.state.Nodes.SlotNodes() {
 				nodes[node.ID] = node
 			}
 			up := func(r api.Replica) bool { return nodes[r.Node].IsUp(r) }
-			for i := range h.state.SlotCount() {
-				config := h.state.SlotConfig(ring.Slot(i))
+			for i := range h.state.Slots.Count() {
+				config := h.state.Ring().SlotConfig(ring.Slot(i))
 				for _, replicas := range []int{0, h.state.Settings.Replicas} {
-					got, want := h.state.SlotHealth(ring.Slot(i), replicas), config.HealthOf(replicas, up)
+					got, want := h.state.Ring().SlotHealth(ring.Slot(i), replicas), config.HealthOf(replicas, up)
 					if got != want {
 						t.Fatalf("seed %d: %s, want %s: %+v", seed, got, want, config)
 					}

@@ -3,10 +3,7 @@ package fsm
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"crypto/sha256"
-	"encoding/base64"
-	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -15,7 +12,11 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 // A snapshot is one line, "stead-snapshot/1 <SHA-256 of the rest, in hex>", followed by a JSON document. Tables of slots
@@ -28,59 +29,50 @@ const (
 // ErrSnapshot means that a snapshot is damaged, truncated, or in another format.
 var ErrSnapshot = errors.New("not a complete stead-snapshot/1")
 
+// snapshotDocument has the fields in the order of the snapshot. Add a field at the end, with omitzero, and never change a name in JSON.
 type snapshotDocument struct {
-	Cluster          api.ClusterID     `json:"cluster"`
-	Generation       uint64            `json:"generation"`
-	Number           uint64            `json:"number"`
-	Index            uint64            `json:"index"`
-	Level            int               `json:"level"`
-	Clock            int64             `json:"clock"`
-	Settings         api.Settings      `json:"settings"`
-	Members          []Member          `json:"members"`
-	RequestedMembers []RequestedMember `json:"enlisted,omitempty"`
-	NodeSpan         int               `json:"node_span"` // number of node indexes, free ones included
-	Nodes            []*Node           `json:"nodes"`
-	Slots            []Slot            `json:"slots"`
-	Chunks           []string          `json:"chunks"` // of all want tables; equal chunks are stored once
-	Want             wantDocument      `json:"want"`
-	LastChange       api.ChangeID      `json:"last_change"`
-	Pending          []api.ChangeID    `json:"pending"`
-	Changes          []changeDocument  `json:"changes"`
-	Versions         []versionDocument `json:"versions"`
-	Results          []*keyedResult    `json:"results,omitempty"`
-	Forgotten        uint64            `json:"forgotten,omitempty"`
-	Incidental       api.ChangeID      `json:"incidental,omitempty"`
-	Deliveries       []Delivery        `json:"deliveries,omitempty"`
-	Removed          []Removed         `json:"removed,omitempty"`
-	Kind             api.Kind          `json:"kind,omitempty"`
-	SlotsIndex       uint64            `json:"slots_index,omitempty"`
-	PlanIndex        uint64            `json:"plan_index,omitempty"`
-	Keys             keyRecords        `json:"keys,omitzero"`
-	parts
-}
+	Cluster          api.ClusterID             `json:"cluster"`
+	Generation       uint64                    `json:"generation"`
+	Number           uint64                    `json:"number"`
+	Index            uint64                    `json:"index"`
+	Level            int                       `json:"level"`
+	Clock            int64                     `json:"clock"`
+	Settings         api.Settings              `json:"settings"`
+	Members          []Member                  `json:"members"`
+	RequestedMembers []RequestedMember         `json:"enlisted,omitempty"`
+	NodeSpan         int                       `json:"node_span"` // number of node indexes, free ones included
+	Nodes            []*ringstate.Node         `json:"nodes"`
+	Slots            []ringstate.Slot          `json:"slots"`
+	Chunks           []string                  `json:"chunks"` // of all want tables; equal chunks are stored once
+	Want             wanttable.Document        `json:"want"`
+	LastChange       api.ChangeID              `json:"last_change"`
+	Pending          []api.ChangeID            `json:"pending"`
+	Changes          []history.ChangeDocument  `json:"changes"`
+	Versions         []history.VersionDocument `json:"versions"`
+	Results          []*keyedResult            `json:"results,omitempty"`
+	Forgotten        uint64                    `json:"forgotten,omitempty"`
+	Incidental       api.ChangeID              `json:"incidental,omitempty"`
+	Deliveries       []Delivery                `json:"deliveries,omitempty"`
+	Removed          []ringstate.Removed       `json:"removed,omitempty"`
+	Kind             api.Kind                  `json:"kind,omitempty"`
+	SlotsIndex       uint64                    `json:"slots_index,omitempty"`
+	PlanIndex        uint64                    `json:"plan_index,omitempty"`
+	Keys             tenants.Suspects          `json:"keys,omitzero"`
 
-// wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.
-type wantDocument struct {
-	Chunks []int        `json:"chunks,omitempty"`
-	Names  []api.NodeID `json:"names,omitempty"`
-	// Replicas is the length of a row, 0 if it is that of the settings.
-	Replicas int `json:"replicas,omitempty"`
-}
-
-type changeDocument struct {
-	Change
-	Want wantDocument `json:"want"`
-}
-
-type versionDocument struct {
-	Number   uint64           `json:"number"`
-	Time     int64            `json:"time"`
-	Change   api.ChangeID     `json:"change,omitempty"`
-	Cause    string           `json:"cause"`
-	Nodes    []ring.NodeEntry `json:"nodes,omitempty"`
-	Slots    string           `json:"slots,omitempty"` // for each slot: slot uint16, epoch uint64, R node indexes uint16
-	Settings *api.Settings    `json:"settings,omitempty"`
-	Replicas int              `json:"replicas,omitempty"` // R in Slots, 0 if it is that of the settings
+	Limits        tenants.Limits        `json:"limits,omitzero"`
+	HasKeyRecords tenants.HasKeyRecords `json:"has_key_records,omitzero"`
+	Erasures      tenants.Erasures      `json:"erasures,omitzero"`
+	Rebuild       *api.ArchiveRebuild   `json:"rebuild,omitzero"`
+	Jobs          tenants.Jobs          `json:"jobs,omitzero"`
+	Archives      archives.State        `json:"archives,omitzero"`
+	Placement     ringstate.Placement   `json:"placement,omitzero"`
+	Domains       tenants.Domains       `json:"domains,omitzero"`
+	Programs      tenants.Programs      `json:"programs,omitzero"`
+	EndedLives    tenants.EndedLives    `json:"ended_lives,omitzero"`
+	Tokens        tenants.Tokens        `json:"tokens,omitzero"`
+	KeyCreations  tenants.Creations     `json:"key_creations,omitzero"`
+	Owners        tenants.Owners        `json:"owners,omitzero"`
+	Ledger        history.Ledger        `json:"ledger,omitzero"`
 }
 
 // Encode writes a snapshot of the state to w.
@@ -98,74 +90,26 @@ func (s *State) Encode(w io.Writer) error {
 }
 
 func (s *State) document() *snapshotDocument {
+	wants := wanttable.NewEncoder(s.Settings.Replicas)
+	tables := ringstate.NewSnapshot(&s.Nodes, &s.Slots, wants)
+	past, keys := s.History().Snapshot(wants), &s.tenants
 	doc := &snapshotDocument{
-		Cluster: s.Cluster, Generation: s.Generation, Number: s.Number, Index: s.Index,
-		Level: s.Level, Clock: s.Clock, Settings: s.Settings, Members: s.Members, RequestedMembers: s.RequestedMembers,
-		NodeSpan: len(s.nodes.byIndex), Nodes: s.Nodes(), LastChange: s.changes.lastID, Pending: s.changes.pending,
-		Results: s.results.items, Forgotten: s.changes.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
-		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys, parts: s.parts,
-		Incidental: s.changes.incidental,
+		Cluster: s.Cluster, Generation: s.Generation, Number: s.Number, Index: s.Index, Level: s.Level, Clock: s.Clock, Settings: s.Settings,
+		Members: s.Members, RequestedMembers: s.RequestedMembers, Results: s.results.Items, Deliveries: s.deliveries, Chunks: wants.Chunks(),
+
+		NodeSpan: tables.NodeSpan, Nodes: tables.Nodes, Removed: tables.Removed, Kind: tables.Kind, Slots: tables.Slots, Want: tables.Want,
+		SlotsIndex: tables.SlotsIndex, PlanIndex: tables.PlanIndex, Placement: s.Placement,
+
+		LastChange: past.LastChange, Incidental: past.Incidental, Pending: past.Pending, Forgotten: past.Forgotten,
+		Changes: past.Changes, Versions: past.Versions, Ledger: past.Ledger,
+
+		Keys: keys.Suspects, Limits: keys.Limits, HasKeyRecords: keys.HasKeyRecords, Erasures: keys.Erasures, Jobs: keys.Jobs, Domains: keys.Domains,
+		Programs: keys.Programs, EndedLives: keys.EndedLives, Tokens: keys.Tokens, KeyCreations: keys.KeyCreations, Owners: keys.Owners,
+
+		Archives: s.Archives,
 	}
-	for i := range s.slots.count() {
-		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))
-	}
-	pool := chunkPool{replicas: s.Settings.Replicas, places: make(map[*ring.NodeIndex]int)}
-	doc.Want = pool.add(s.want)
-	for _, change := range s.changes.list {
-		doc.Changes = append(doc.Changes, changeDocument{Change: *change, Want: pool.add(change.want)})
-	}
-	doc.Chunks = pool.chunks
-	for _, record := range s.versions.records.items {
-		doc.Versions = append(doc.Versions, record.document(s.Settings.Replicas))
-	}
+	doc.Rebuild, doc.Archives.Rebuild = s.Archives.Rebuild, nil // so that omitzero leaves out archives that have nothing else
 	return doc
-}
-
-// chunkPool stores each chunk once. It recognises shared chunks by their address.
-type chunkPool struct {
-	replicas int                     // of the settings
-	places   map[*ring.NodeIndex]int // index in chunks, by the address of the chunk's first element
-	chunks   []string
-}
-
-func (p *chunkPool) add(want wantTable) wantDocument {
-	if want.replicas == 0 {
-		return wantDocument{}
-	}
-	doc := wantDocument{Names: want.names, Replicas: unlessEqual(want.replicas, p.replicas)}
-	for _, chunk := range want.chunks {
-		place, known := p.places[&chunk[0]]
-		if !known {
-			place = len(p.chunks)
-			p.chunks = append(p.chunks, base64.StdEncoding.EncodeToString(PackWant(chunk)))
-			p.places[&chunk[0]] = place
-		}
-		doc.Chunks = append(doc.Chunks, place)
-	}
-	return doc
-}
-
-// unlessEqual returns a number, or 0 if it is the usual one.
-func unlessEqual(number, usual int) int {
-	if number == usual {
-		return 0
-	}
-	return number
-}
-
-func (r *versionRecord) document(usualReplicas int) versionDocument {
-	var rows []byte
-	replicas := cmp.Or(r.replicas(), usualReplicas)
-	for i, slot := range r.Before.Slots {
-		rows = binary.BigEndian.AppendUint16(rows, uint16(slot))
-		rows = binary.BigEndian.AppendUint64(rows, uint64(r.Before.Epochs[i]))
-		rows = append(rows, PackWant(r.Before.Owners[i*replicas:(i+1)*replicas])...)
-	}
-	return versionDocument{
-		Number: r.Number, Time: r.Time, Change: r.Change, Cause: r.Cause,
-		Nodes: r.Before.Nodes, Slots: base64.StdEncoding.EncodeToString(rows), Settings: r.Settings,
-		Replicas: unlessEqual(replicas, usualReplicas),
-	}
 }
 
 // DecodeState reads a snapshot, and checks its digest and the invariants of the state. If the snapshot is damaged, the

@@ -5,12 +5,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // pause makes a node silent, and brings it back.
-func (h *history) pause(id api.NodeID) {
+func (h *script) pause(id api.NodeID) {
 	h.t.Helper()
-	h.must(Status{[]Transition{{Node: id, Session: h.state.Node(id).Session, Status: api.NodeDown, Silent: true}}})
+	h.must(ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: h.state.Nodes.Get(id).Session, Status: api.NodeDown, Silent: true}}})
 	h.status(string(id), api.NodeUp)
 }
 
@@ -25,14 +27,14 @@ func TestUnsteady(t *testing.T) {
 		if after != nil {
 			h.must(after)
 		}
-		if got := h.state.SlotNodes()[0].Unsteady; got != want {
+		if got := h.state.Nodes.SlotNodes()[0].Unsteady; got != want {
 			t.Errorf("got %v", got)
 		}
 	}
 	f(2, nil, nil, true)
 	f(1, nil, nil, false)
-	f(2, Maintenance{Node: "n1", For: api.Duration(time.Hour)}, nil, false)
-	f(2, nil, MarkSteady{Nodes: []api.NodeID{"n9", "n1"}}, false)
+	f(2, ringstate.Maintenance{Node: "n1", For: api.Duration(time.Hour)}, nil, false)
+	f(2, nil, ringstate.MarkSteady{Nodes: []api.NodeID{"n9", "n1"}}, false)
 	f(2, nil, onDisk("n1", 1, 'a', 1), true)
 	f(2, nil, onDisk("n1", 1, 'a', 2), false)
 }
@@ -43,7 +45,7 @@ func TestFailoverPrefersSteadyNodes(t *testing.T) {
 		h := threeNodes(t, replicas)
 		h.pause("n2")
 		h.status("n1", api.NodeDown)
-		if got := h.state.SlotConfig(0).Primary; got != want {
+		if got := h.state.Ring().SlotConfig(0).Primary; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
@@ -60,29 +62,29 @@ func TestReturnAfterMissedPlan(t *testing.T) {
 		h.must(onDisk("n4", 4, 'a', 1))
 		h.want(h.rows("n1 n2", "n2 n4", "n3 n1"))
 		h.status("n1", api.NodeUp)
-		if got := len(h.state.Pending()); got != want {
+		if got := len(h.state.History().Pending()); got != want {
 			t.Errorf("%d changes are pending, want %d", got, want)
 		}
 		h.want(h.rows("n1 n2", "n2 n4", "n3 n1", "n4 n3"))
 		h.status("n1", api.NodeDown)
 		h.status("n1", api.NodeUp)
-		if len(h.state.Pending()) > 0 {
+		if len(h.state.History().Pending()) > 0 {
 			t.Error("the second return causes a plan")
 		}
 	}
-	f(SteadyLevel, 1)
-	f(SteadyLevel-1, 0)
+	f(clusterinfo.SteadyLevel, 1)
+	f(clusterinfo.SteadyLevel-1, 0)
 }
 
 func TestReturnLeavesACancelledPlanAlone(t *testing.T) {
 	h := threeNodes(t, 2)
-	h.state.Level = SteadyLevel
+	h.state.Level = clusterinfo.SteadyLevel
 	h.status("n1", api.NodeDown)
 	joined := h.must(onDisk("n4", 4, 'a', 1))
 	h.want(h.rows("n1 n2", "n2 n4", "n3 n1"))
-	h.must(Cancel{Change: joined.Change})
+	h.must(ringstate.Cancel{Change: joined.Change})
 	h.status("n1", api.NodeUp)
-	if len(h.state.Pending()) > 0 {
+	if len(h.state.History().Pending()) > 0 {
 		t.Error("the return causes a plan")
 	}
 }

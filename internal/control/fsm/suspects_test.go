@@ -10,16 +10,17 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
-func failureOf(failure api.ServiceFailure, keys string) ReportSuspects {
-	return ReportSuspects{Node: "n1", Failure: failure, Keys: strings.Fields(keys)}
+func failureOf(failure api.ServiceFailure, keys string) tenants.ReportSuspects {
+	return tenants.ReportSuspects{Node: "n1", Failure: failure, Keys: strings.Fields(keys)}
 }
 
 // restricted lists suspects by their key, and suspended keys with the length of their suspension.
-func (h *history) restricted() string {
+func (h *script) restricted() string {
 	var words []string
-	for _, key := range h.state.Restrictions(time.UnixMilli(h.clock)).Keys {
+	for _, key := range h.state.Tenants().Restrictions(time.UnixMilli(h.clock)).Keys {
 		if key.Status == api.KeySuspended {
 			key.Key += ":" + key.Until.Sub(key.Since).String()
 		}
@@ -39,7 +40,7 @@ func TestBlame(t *testing.T) {
 			if wait, err := time.ParseDuration(what); err == nil {
 				h.clock += wait.Milliseconds()
 			} else if what == "resume" {
-				h.must(ResumeKeys{api.KeyResume{Key: keys, All: keys == ""}})
+				h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: keys, All: keys == ""}})
 			} else {
 				h.must(failureOf(api.ServiceFailure(what), keys))
 			}
@@ -84,10 +85,10 @@ func TestInvalidSuspects(t *testing.T) {
 	report := failureOf(api.ServiceCrashed, "a")
 	report.Detail = "\x1b[2J"
 	h.refuse(api.CodeInvalid, report)
-	h.refuse(api.CodeNodeUnknown, ReportSuspects{Node: "n9"})
-	h.refuse(api.CodeNotFound, ResumeKeys{api.KeyResume{Key: "a"}})
-	h.refuse(api.CodeInvalid, ResumeKeys{})
-	h.refuse(api.CodeInvalid, ResumeKeys{api.KeyResume{Key: "a", All: true}})
+	h.refuse(api.CodeNodeUnknown, tenants.ReportSuspects{Node: "n9"})
+	h.refuse(api.CodeNotFound, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a"}})
+	h.refuse(api.CodeInvalid, tenants.ResumeKeys{})
+	h.refuse(api.CodeInvalid, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a", All: true}})
 }
 
 // TestManySuspects: they displace each other, not a suspended key. A snapshot has all of them.
@@ -104,12 +105,12 @@ func TestManySuspects(t *testing.T) {
 		}
 		h.must(failureOf(api.ServiceCrashed, keys.String()))
 	}
-	list := h.state.Restrictions(h.state.Time())
+	list := h.state.Tenants().Restrictions(h.state.Time())
 	if len(list.Keys) != api.RestrictionsMax || list.Keys[0].Key != "bad" {
 		t.Errorf("there are %d keys, the first is %+v", len(list.Keys), list.Keys[0])
 	}
 	decoded, err := DecodeState(bytes.NewReader(encode(t, h.state)))
-	if err != nil || !reflect.DeepEqual(decoded.Restrictions(h.state.Time()), list) {
+	if err != nil || !reflect.DeepEqual(decoded.Tenants().Restrictions(h.state.Time()), list) {
 		t.Errorf("the snapshot has other keys: %v", err)
 	}
 }

@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
 // newAuto returns a cluster with the default numbers, whose nodes have started together.
 func newAuto(t *testing.T, nodes int) *world {
 	w := newManaged(t, 1, 0)
-	w.apply(fsm.Settings{AutoReplicas: true, AutoMinInSync: true})
+	w.apply(ringstate.Settings{AutoReplicas: true, AutoMinInSync: true})
 	for i := range nodes {
 		w.join(fmt.Sprint("n", i+1), "")
 	}
@@ -75,15 +76,15 @@ func TestOnlyOperatorsLowerTheNumbers(t *testing.T) {
 		})
 	}
 	f("out", func(w *world) { w.out("n2"); w.out("n3") }, 3, 2)
-	f("full disk", func(w *world) { w.apply(fsm.Drain{Node: "n3", On: true, DiskFull: true}) }, 3, 2)
-	f("drain", func(w *world) { w.apply(fsm.Drain{Node: "n3", On: true}) }, 2, 1)
-	f("evict", func(w *world) { w.apply(fsm.Evict{Node: "n3"}) }, 2, 1)
-	f("remove", func(w *world) { w.down("n3"); w.apply(fsm.Remove{Node: "n3"}) }, 2, 1)
+	f("full disk", func(w *world) { w.apply(ringstate.Drain{Node: "n3", On: true, DiskFull: true}) }, 3, 2)
+	f("drain", func(w *world) { w.apply(ringstate.Drain{Node: "n3", On: true}) }, 2, 1)
+	f("evict", func(w *world) { w.apply(ringstate.Evict{Node: "n3"}) }, 2, 1)
+	f("remove", func(w *world) { w.down("n3"); w.apply(ringstate.Remove{Node: "n3"}) }, 2, 1)
 	f("plan", func(w *world) { w.apply(w.propose(api.PlanRequest{Drain: []api.NodeID{"n3"}}).Command) }, 2, 1)
 	f("cancelled drain", func(w *world) {
-		drain := w.apply(fsm.Drain{Node: "n3", On: true})
+		drain := w.apply(ringstate.Drain{Node: "n3", On: true})
 		w.planAll()
-		w.apply(fsm.Cancel{Change: drain.Change})
+		w.apply(ringstate.Cancel{Change: drain.Change})
 	}, 3, 2)
 }
 
@@ -95,14 +96,14 @@ func TestChosenNumbersStay(t *testing.T) {
 	w.reconcile(1 << 20)
 	w.expectNumbers(2, 1)
 
-	w.apply(fsm.Settings{AutoReplicas: true, MinInSync: new(1)})
+	w.apply(ringstate.Settings{AutoReplicas: true, MinInSync: new(1)})
 	w.planAll()
 	w.reconcile(1 << 20)
 	w.expectNumbers(3, 1)
 
-	w.apply(fsm.Settings{MinInSync: new(2)})
+	w.apply(ringstate.Settings{MinInSync: new(2)})
 	for _, id := range []api.NodeID{"n2", "n3", "n4"} {
-		w.apply(fsm.Drain{Node: id, On: true})
+		w.apply(ringstate.Drain{Node: id, On: true})
 		w.planAll()
 		w.reconcile(1 << 20)
 	}
@@ -116,7 +117,7 @@ func TestNumbersFollowRandomChanges(t *testing.T) {
 		for range 60 {
 			w.try(w.randomCommand(random))
 			if random.IntN(2) == 0 {
-				unfinished := append(w.state.Pending(), w.state.RunningChanges()...)
+				unfinished := append(w.state.History().Pending(), w.state.History().RunningChanges()...)
 				w.planAll()
 				w.unblock()
 				w.reconcile(random.IntN(600))
@@ -133,13 +134,13 @@ func TestNumbersFollowRandomChanges(t *testing.T) {
 	}
 }
 
-func (w *world) expectDrained(changes []*fsm.Change) {
+func (w *world) expectDrained(changes []*history.Change) {
 	w.t.Helper()
 	for _, was := range changes {
-		change, _ := w.state.Change(was.ID)
-		node := w.state.Node(change.Node)
-		if change.EmptiesNode() && change.Status == api.ChangeDone && node.Draining && w.state.SlotsInSync()[node.Index] > 0 {
-			w.t.Fatalf("%s holds %d slots after %+v", change.Node, w.state.SlotsInSync()[node.Index], change.API())
+		change, _ := w.state.History().Change(was.ID)
+		node := w.state.Nodes.Get(change.Node)
+		if change.EmptiesNode() && change.Status == api.ChangeDone && node.Draining && w.state.Slots.InSync()[node.Index] > 0 {
+			w.t.Fatalf("%s holds %d slots after %+v", change.Node, w.state.Slots.InSync()[node.Index], change.API())
 		}
 	}
 }

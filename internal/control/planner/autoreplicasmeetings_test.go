@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -19,7 +19,7 @@ func TestNumbersMeetOtherFeatures(t *testing.T) {
 		for range 50 {
 			w.meetAtRandom(random)
 			if random.IntN(2) == 0 {
-				unfinished := append(w.state.Pending(), w.state.RunningChanges()...)
+				unfinished := append(w.state.History().Pending(), w.state.History().RunningChanges()...)
 				w.planAll()
 				w.unblock()
 				w.reconcile(random.IntN(600))
@@ -29,21 +29,21 @@ func TestNumbersMeetOtherFeatures(t *testing.T) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		}
-		for _, id := range w.state.Awaiting() {
+		for _, id := range w.state.Ring().Awaiting() {
 			w.report(string(id))
 		}
 		w.heal()
 		w.reconcile(1 << 20)
 		w.expectNumbers(3, 2)
 		w.expectNoneDegraded()
-		if unfinished := append(w.state.Pending(), w.state.RunningChanges()...); len(unfinished) > 0 {
+		if unfinished := append(w.state.History().Pending(), w.state.History().RunningChanges()...); len(unfinished) > 0 {
 			t.Errorf("seed %d: %+v", seed, unfinished[0].API())
 		}
 	}
 }
 
 func (w *world) meetAtRandom(random *rand.Rand) {
-	nodes := w.state.Nodes()
+	nodes := w.state.Nodes.List()
 	node := nodes[random.IntN(len(nodes))]
 	id := node.Registration.ID
 	applyIfPossible := func(proposal Proposal, problem *api.Problem) {
@@ -57,24 +57,24 @@ func (w *world) meetAtRandom(random *rand.Rand) {
 	case choice == 0:
 		w.restore()
 	case choice == 1:
-		applyIfPossible(Rollback(w.state, api.ChangeID(1+random.IntN(int(w.state.NewestChange()))), nil))
+		applyIfPossible(Rollback(w.state, api.ChangeID(1+random.IntN(int(w.state.History().NewestChange()))), nil))
 	case choice == 2:
 		pin := api.Pin{Key: fmt.Sprint("key", random.IntN(3)), Node: id, Alone: random.IntN(2) == 0}
 		applyIfPossible(Propose(w.state, api.PlanRequest{Pin: []api.Pin{pin}}, nil))
 	case choice == 3:
-		w.try(fsm.Patch{Node: id, Patch: api.NodePatch{Zone: new(fmt.Sprint("z", random.IntN(3)))}})
+		w.try(ringstate.Patch{Node: id, Patch: api.NodePatch{Zone: new(fmt.Sprint("z", random.IntN(3)))}})
 	case choice == 4:
 		applyIfPossible(Propose(w.state, api.PlanRequest{Drain: []api.NodeID{id}}, nil))
 	case choice == 5:
-		w.try(fsm.Drain{Node: id, On: true, DiskFull: true})
+		w.try(ringstate.Drain{Node: id, On: true, DiskFull: true})
 	case choice == 6:
-		w.try(fsm.Drain{Node: id, On: true})
+		w.try(ringstate.Drain{Node: id, On: true})
 	case choice == 7:
 		w.down(string(id))
 	case choice < 11:
-		w.try(fsm.Drain{Node: id})
+		w.try(ringstate.Drain{Node: id})
 	default:
-		w.try(fsm.Status{Transitions: []fsm.Transition{{Node: id, Session: node.Session, Status: api.NodeUp}}})
+		w.try(ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: node.Session, Status: api.NodeUp}}})
 	}
 }
 
@@ -83,7 +83,7 @@ func TestCancelledRiseSaysThatTheNumberIsFixed(t *testing.T) {
 	w := newAuto(t, 2)
 	w.join("n3", "")
 	w.planAll()
-	proposal, problem := CancelResize(w.state, w.state.RunningChanges()[0], nil)
+	proposal, problem := CancelResize(w.state, w.state.History().RunningChanges()[0], nil)
 	if problem != nil {
 		t.Fatal(problem)
 	}

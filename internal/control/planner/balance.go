@@ -10,6 +10,8 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 const (
@@ -53,7 +55,7 @@ func Resting(state *fsm.State, loads *balance.Loads, now time.Time) string {
 		return reason
 	}
 	switch {
-	case len(state.Pending())+len(state.RunningChanges()) > 0:
+	case len(state.History().Pending())+len(state.History().RunningChanges()) > 0:
 		return "another change is in progress"
 	case loads.Rate < balanceRateMin && !hasFillingDisk(state, loads):
 		return fmt.Sprintf("there are fewer than %d requests a second", balanceRateMin)
@@ -66,8 +68,8 @@ func Resting(state *fsm.State, loads *balance.Loads, now time.Time) string {
 
 // hasFillingDisk reports whether a node that takes part in rounds has a disk to relieve.
 func hasFillingDisk(state *fsm.State, loads *balance.Loads) bool {
-	kept := state.KeptNodes()
-	return slices.ContainsFunc(state.Nodes(), func(node *fsm.Node) bool {
+	kept := state.Placement.KeptNodes()
+	return slices.ContainsFunc(state.Nodes.List(), func(node *ringstate.Node) bool {
 		return sharesLoad(node, kept) && loads.Disks[node.Registration.ID].IsFilling()
 	})
 }
@@ -77,10 +79,10 @@ func cannotBalance(state *fsm.State, loads *balance.Loads) string {
 	if !state.HandsOver() {
 		return fmt.Sprintf("in mode %s, a slot would move without its state", state.Settings.State)
 	}
-	if loads == nil || len(loads.Slots) != state.SlotCount() {
+	if loads == nil || len(loads.Slots) != state.Slots.Count() {
 		return "the load is not known"
 	}
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		id := node.Registration.ID
 		switch reporter, reports := loads.Nodes[id]; {
 		case node.Status == api.NodeDown && (node.Out || node.Draining):
@@ -98,9 +100,9 @@ func cannotBalance(state *fsm.State, loads *balance.Loads) string {
 			return fmt.Sprintf("node %s has reported its load for less than %v", id, balance.WindowLength)
 		}
 	}
-	copies := state.CopiesNeeded()
-	for number := range state.SlotCount() {
-		if health := state.SlotHealth(ring.Slot(number), copies); health != api.SlotSettled && health != api.SlotMoving {
+	copies := state.Ring().CopiesNeeded()
+	for number := range state.Slots.Count() {
+		if health := state.Ring().SlotHealth(ring.Slot(number), copies); health != api.SlotSettled && health != api.SlotMoving {
 			return fmt.Sprintf("slot %d is %s", number, health)
 		}
 	}
@@ -109,11 +111,11 @@ func cannotBalance(state *fsm.State, loads *balance.Loads) string {
 
 // pauseEnd returns when the pause after the last plans ends, and the change that causes it.
 func pauseEnd(state *fsm.State, now time.Time) (until time.Time, after api.ChangeID) {
-	changes, _ := state.Changes(0, maxInt)
-	changes = slices.DeleteFunc(changes, func(c *fsm.Change) bool { return !c.Planned() || now.Sub(time.UnixMilli(c.Finished)) > roundsSpan })
+	changes, _ := state.History().Changes(0, maxInt)
+	changes = slices.DeleteFunc(changes, func(c *history.Change) bool { return !c.Planned() || now.Sub(time.UnixMilli(c.Finished)) > roundsSpan })
 	pause, rounds := balancePause, 0
 	for _, change := range changes {
-		if change.Kind != fsm.ChangeKindBalance {
+		if change.Kind != history.KindBalance {
 			continue
 		}
 		if rounds++; rounds > roundsFree {
@@ -122,7 +124,7 @@ func pauseEnd(state *fsm.State, now time.Time) (until time.Time, after api.Chang
 	}
 	for _, change := range changes {
 		end := time.UnixMilli(change.Finished).Add(pause)
-		if change.Kind == fsm.ChangeKindBalance && change.Status == api.ChangeCancelled || change.Kind == "rollback" {
+		if change.Kind == history.KindBalance && change.Status == api.ChangeCancelled || change.Kind == "rollback" {
 			end = time.UnixMilli(change.Finished).Add(balancePauseMax)
 		}
 		if end.After(until) {
@@ -143,7 +145,7 @@ func (l *layout) balance(loads *balance.Loads) (reason, note string) {
 	for slot := range pinnedSlots(l.state) {
 		r.Fixed[slot] = true
 	}
-	for _, node := range l.state.Nodes() {
+	for _, node := range l.state.Nodes.List() {
 		if is, reporter := node.Registration, loads.Nodes[node.Registration.ID]; sharesLoad(node, l.kept) {
 			disk := loads.Disks[is.ID]
 			r.Nodes = append(r.Nodes, balance.Node{
@@ -160,7 +162,7 @@ func (l *layout) balance(loads *balance.Loads) (reason, note string) {
 }
 
 // sharesLoad reports whether a node should have a share of the load.
-func sharesLoad(node *fsm.Node, kept map[api.NodeID]bool) bool {
+func sharesLoad(node *ringstate.Node, kept map[api.NodeID]bool) bool {
 	return node.Schedulable() && !kept[node.Registration.ID]
 }
 
@@ -169,11 +171,11 @@ const goalWords = "its fair load"
 func describeRound(state *fsm.State, round balance.Round) string {
 	var parts []string
 	for _, index := range round.Filling[:min(len(round.Filling), missingNamesMax)] {
-		parts = append(parts, fmt.Sprintf("the disk of %s is filling", state.NodeAt(index).Registration.ID))
+		parts = append(parts, fmt.Sprintf("the disk of %s is filling", state.Nodes.At(index).Registration.ID))
 	}
 	if round.After < round.Before || len(parts) == 0 {
 		parts = append(parts, fmt.Sprintf("the load of %s is %.2f times %s; afterwards at most %.2f",
-			state.NodeAt(round.Busiest).Registration.ID, round.Before, goalWords, round.After))
+			state.Nodes.At(round.Busiest).Registration.ID, round.Before, goalWords, round.After))
 	}
 	return strings.Join(append(parts, fmt.Sprintf("slots that followers take over: %d, that are copied: %d", round.Switched, round.Copied)), "; ")
 }

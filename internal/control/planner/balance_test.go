@@ -8,19 +8,19 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // loadsOn returns complete reports in which 24 slots of one node have all the load.
 func (w *world) loadsOn(id api.NodeID) *balance.Loads {
 	loads := &balance.Loads{
-		Slots: make([]balance.SlotLoad, w.state.SlotCount()), Nodes: make(map[api.NodeID]balance.Reporter), Measured: balance.WindowLength,
+		Slots: make([]balance.SlotLoad, w.state.Slots.Count()), Nodes: make(map[api.NodeID]balance.Reporter), Measured: balance.WindowLength,
 	}
-	for _, node := range w.state.Nodes() {
+	for _, node := range w.state.Nodes.List() {
 		loads.Nodes[node.Registration.ID] = balance.Reporter{IsComplete: true}
 	}
 	for slot := range loads.Slots {
-		if want := w.state.SlotConfig(ring.Slot(slot)).Want; len(want) > 0 && want[0] == id && loads.Rate < 2400 {
+		if want := w.state.Ring().SlotConfig(ring.Slot(slot)).Want; len(want) > 0 && want[0] == id && loads.Rate < 2400 {
 			loads.Slots[slot], loads.Rate = balance.SlotLoad{Rate: 100, Load: 100, Bytes: 1000}, loads.Rate+100
 		}
 	}
@@ -40,7 +40,7 @@ func (w *world) nextRound(loads *balance.Loads) (round Proposal, waited time.Dur
 
 func newBalanced(t *testing.T) *world {
 	w := newManaged(t, 2, 4)
-	w.apply(fsm.Settings{Balance: new(api.BalanceLoad)})
+	w.apply(ringstate.Settings{Balance: new(api.BalanceLoad)})
 	w.now = w.now.Add(time.Hour)
 	return w
 }
@@ -57,7 +57,7 @@ func TestRound(t *testing.T) {
 			t.Errorf("%s: %+v", node.ID, node.Load)
 		}
 	}
-	change, _ := w.state.Change(w.apply(round.Command).Change)
+	change, _ := w.state.History().Change(w.apply(round.Command).Change)
 	if change.Kind != "balance" || !strings.HasPrefix(change.Detail, "the load of n1 is 4.00 times its fair load") {
 		t.Errorf("%+v", change.API())
 	}
@@ -65,7 +65,7 @@ func TestRound(t *testing.T) {
 	if _, waited := w.nextRound(loads); waited < time.Hour {
 		t.Errorf("another round follows after %v", waited)
 	}
-	w.apply(fsm.Rebalance{})
+	w.apply(ringstate.Rebalance{})
 	w.expectMoved(w.settle(), 0)
 	if described := DescribeLoad(w.state, loads, w.now); described.Nodes[0].Placed != -18 || described.Nodes[0].Share != 600 {
 		t.Errorf("%+v", described.Nodes)
@@ -83,20 +83,20 @@ func TestResting(t *testing.T) {
 			t.Errorf("it rests for %v, because %q; want %q", waited, got, want)
 		}
 	}
-	f(func(w *world, _ *balance.Loads) { w.apply(fsm.Settings{Balance: new(api.BalanceCount)}) }, "is count")
+	f(func(w *world, _ *balance.Loads) { w.apply(ringstate.Settings{Balance: new(api.BalanceCount)}) }, "is count")
 	f(func(_ *world, loads *balance.Loads) { loads.Rate = 49 }, "fewer than 50")
 	f(func(_ *world, loads *balance.Loads) { delete(loads.Nodes, "n2") }, "n2 reports no load")
 	f(func(_ *world, loads *balance.Loads) { loads.Nodes["n2"] = balance.Reporter{} }, "for less than 45s")
 	f(func(w *world, _ *balance.Loads) { w.down("n2") }, "n2 is down")
 	f(func(w *world, _ *balance.Loads) { w.out("n2") }, "degraded")
-	f(func(w *world, _ *balance.Loads) { w.apply(fsm.Drain{Node: "n2", On: true}) }, "another change")
+	f(func(w *world, _ *balance.Loads) { w.apply(ringstate.Drain{Node: "n2", On: true}) }, "another change")
 }
 
 // TestPauses: the leader does not repeat a round that was cancelled, and does not chase a load that keeps changing.
 func TestPauses(t *testing.T) {
 	w := newBalanced(t)
 	round, _ := w.nextRound(w.loadsOn("n1"))
-	w.apply(fsm.Cancel{Change: w.apply(round.Command).Change})
+	w.apply(ringstate.Cancel{Change: w.apply(round.Command).Change})
 	if _, waited := w.nextRound(w.loadsOn("n1")); waited < balancePauseMax || waited > 2*balancePauseMax {
 		t.Errorf("after a cancelled round, it waits for %v", waited)
 	}
@@ -130,10 +130,10 @@ func TestRoundsKeepPins(t *testing.T) {
 	w := newBalanced(t)
 	w.place(pinRequest("acme", "n1", false))
 	w.finish()
-	slot := w.state.Pins()[0].Slot
+	slot := w.state.Placement.Pins[0].Slot
 	f := func(isOnPinnedNode bool) {
 		t.Helper()
-		loads := w.loadsOn(w.state.SlotConfig(slot).Primary)
+		loads := w.loadsOn(w.state.Ring().SlotConfig(slot).Primary)
 		loads.Slots[slot].Load = 300
 		round, _ := w.nextRound(loads)
 		w.apply(round.Command)
@@ -141,7 +141,7 @@ func TestRoundsKeepPins(t *testing.T) {
 		w.expectPrimary(slot, "n1", isOnPinnedNode)
 	}
 	f(true)
-	w.apply(fsm.Drain{Node: "n1", On: true})
+	w.apply(ringstate.Drain{Node: "n1", On: true})
 	w.finish()
 	f(false)
 	if replicas, _ := w.wanted(); replicas["n1"] > 0 {

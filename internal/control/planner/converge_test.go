@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -33,12 +34,12 @@ func TestManagedClusterConverges(t *testing.T) {
 		if w.state.Number < 1000 {
 			t.Errorf("seed %d: only %d versions: hardly any slots moved", seed, w.state.Number)
 		}
-		for _, slot := range w.state.SlotsSince(0, true) {
+		for _, slot := range w.state.Ring().SlotsSince(0, true) {
 			if len(slot.Want) != w.state.Settings.Replicas || len(slot.ISR) != len(slot.Want) || slot.Primary != slot.Want[0] {
 				t.Fatalf("seed %d: %+v", seed, slot)
 			}
 		}
-		changes, _ := w.state.Changes(0, maxInt)
+		changes, _ := w.state.History().Changes(0, maxInt)
 		for _, change := range changes {
 			if change.Status == api.ChangeRunning || change.Status == api.ChangePending {
 				t.Errorf("seed %d: %+v", seed, change.API())
@@ -52,34 +53,34 @@ func TestManagedClusterConverges(t *testing.T) {
 
 func (w *world) randomCommand(random *rand.Rand) fsm.Command {
 	id := api.NodeID(fmt.Sprintf("n%d", 1+random.IntN(5)))
-	node := w.state.Node(id)
+	node := w.state.Nodes.Get(id)
 	switch random.IntN(9) {
 	case 0, 1:
-		return fsm.Drain{Node: id, On: random.IntN(2) == 0}
+		return ringstate.Drain{Node: id, On: random.IntN(2) == 0}
 	case 2:
-		return fsm.Evict{Node: id}
+		return ringstate.Evict{Node: id}
 	case 3, 4:
-		return fsm.Status{Transitions: []fsm.Transition{{Node: id, Session: node.Session, Status: api.NodeDown}}}
+		return ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: node.Session, Status: api.NodeDown}}}
 	case 5:
-		return fsm.Status{Transitions: []fsm.Transition{{Node: id, Session: node.Session, Status: api.NodeUp}}}
+		return ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: node.Session, Status: api.NodeUp}}}
 	case 6:
-		return fsm.MarkOut{Node: id, Session: node.Session}
+		return ringstate.MarkOut{Node: id, Session: node.Session}
 	case 7:
-		return fsm.Cancel{Change: w.state.NewestChange() - api.ChangeID(random.IntN(3))}
+		return ringstate.Cancel{Change: w.state.History().NewestChange() - api.ChangeID(random.IntN(3))}
 	default:
 		weight := 1 + random.IntN(3)
-		return fsm.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}}
+		return ringstate.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}}
 	}
 }
 
 // heal marks every node as up, ends all drains, and applies the plans that are due.
 func (w *world) heal() {
-	for _, node := range w.state.Nodes() {
+	for _, node := range w.state.Nodes.List() {
 		id := node.Registration.ID
-		w.try(fsm.Status{Transitions: []fsm.Transition{{Node: id, Session: node.Session, Status: api.NodeUp}}})
-		w.try(fsm.Drain{Node: id})
+		w.try(ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: node.Session, Status: api.NodeUp}}})
+		w.try(ringstate.Drain{Node: id})
 	}
-	w.try(fsm.Rebalance{})
+	w.try(ringstate.Rebalance{})
 	w.now = w.now.Add(policy.Delay)
 	for w.settle() >= 0 {
 	}
@@ -89,7 +90,7 @@ func (w *world) heal() {
 func (w *world) reconcile(steps int) {
 	for progress := true; progress && steps > 0; {
 		progress = false
-		for slot := range w.state.SlotCount() {
+		for slot := range w.state.Slots.Count() {
 			if steps > 0 && w.step(ring.Slot(slot)) {
 				progress = true
 				steps--
@@ -100,7 +101,7 @@ func (w *world) reconcile(steps int) {
 
 // step takes the next step of a slot's primary. It returns false if there is none, or if the primary is down.
 func (w *world) step(slot ring.Slot) bool {
-	is := w.state.SlotConfig(slot)
+	is := w.state.Ring().SlotConfig(slot)
 	if is.Primary == "" || !w.up(is.PrimaryReplica()) {
 		return false
 	}
@@ -112,7 +113,7 @@ func (w *world) step(slot ring.Slot) bool {
 		},
 	}
 	for _, id := range is.Want {
-		view.Want = append(view.Want, api.Replica{Node: id, Store: w.state.Node(id).Registration.StoreID})
+		view.Want = append(view.Want, api.Replica{Node: id, Store: w.state.Nodes.Get(id).Registration.StoreID})
 	}
 	proposal := api.SlotProposal{Slot: slot, Base: is.Epoch, Primary: is.Primary, ISR: is.ISR}
 	by := is.Primary
@@ -127,7 +128,7 @@ func (w *world) step(slot ring.Slot) bool {
 	default:
 		return false
 	}
-	result := w.apply(fsm.ProposeSlots{Node: by, Session: w.state.Node(by).Session, Generation: w.state.Generation, Proposals: []api.SlotProposal{proposal}})
+	result := w.apply(ringstate.ProposeSlots{Node: by, Session: w.state.Nodes.Get(by).Session, Generation: w.state.Generation, Proposals: []api.SlotProposal{proposal}})
 	if refusal := result.Verdicts[0].Refusal; refusal != "" {
 		w.t.Fatalf("%s of slot %d, %+v, is refused: %s", proposal.Kind, slot, is, refusal)
 	}
@@ -135,6 +136,6 @@ func (w *world) step(slot ring.Slot) bool {
 }
 
 func (w *world) up(r api.Replica) bool {
-	node := w.state.Node(r.Node)
+	node := w.state.Nodes.Get(r.Node)
 	return node != nil && node.Status != api.NodeDown && node.Registration.StoreID == r.Store
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestPlanReportsFewerCopies: a plan says how many slots will have too few copies. FewerCopies says the same after the
@@ -13,7 +13,7 @@ func TestPlanReportsFewerCopies(t *testing.T) {
 	f := func(replicas, nodes, minInSync int, ask api.PlanRequest, want string) {
 		t.Helper()
 		w := newManaged(t, replicas, nodes)
-		w.apply(fsm.Settings{MinInSync: &minInSync})
+		w.apply(ringstate.Settings{MinInSync: &minInSync})
 		before := w.state
 		proposal := w.propose(ask)
 		if got := proposal.Plan.Note; got != want {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestJoinOfCutOffNodeWaits(t *testing.T) {
@@ -13,12 +13,12 @@ func TestJoinOfCutOffNodeWaits(t *testing.T) {
 	w.state.Level = api.CutsLevel
 	w.register("n1", api.OnDownReset)
 	w.register("n2", api.OnDownReset)
-	w.apply(fsm.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no proxy reaches it"}})
+	w.apply(ringstate.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no proxy reaches it"}})
 	w.now = w.now.Add(policy.Delay)
 	w.settle()
 	w.expectHeld("n1:256", "n2:0")
 	w.expectMoved(w.settle(), -1)
-	w.apply(fsm.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
+	w.apply(ringstate.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
 	w.settle()
 	w.expectHeld("n1:128", "n2:128")
 }
@@ -27,12 +27,12 @@ func TestJoinsWaitForAnUncheckedNode(t *testing.T) {
 	w := newWorld(t)
 	w.register("n1", api.OnDownReset)
 	w.register("n2", api.OnDownReset)
-	w.apply(fsm.Rebalance{})
+	w.apply(ringstate.Rebalance{})
 	w.now = w.now.Add(policy.Delay)
 	f := func(unchecked api.NodeID, want int) {
 		t.Helper()
 		due := NextActions(w.state, policy, w.seen, w.now).Plan
-		got := WithoutUncheckedJoins(w.state, due, func(node *fsm.Node) bool { return node.Registration.ID == unchecked })
+		got := WithoutUncheckedJoins(w.state, due, func(node *ringstate.Node) bool { return node.Registration.ID == unchecked })
 		if len(got) != want {
 			t.Errorf("of %v, %v are planned", due, got)
 		}
@@ -44,15 +44,15 @@ func TestJoinsWaitForAnUncheckedNode(t *testing.T) {
 func TestDrainNamesTheCutOffNodeThatItWaitsFor(t *testing.T) {
 	w := newManaged(t, 2, 4)
 	w.state.Level = api.CutsLevel
-	w.apply(fsm.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
-	w.apply(fsm.Drain{Node: "n1", On: true})
-	drain := w.state.Pending()[0].ID
+	w.apply(ringstate.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
+	w.apply(ringstate.Drain{Node: "n1", On: true})
+	drain := w.state.History().Pending()[0].ID
 	w.settle()
 	blocked := BlockedByCuts(w.state, drain)
 	if len(blocked) != 1 || blocked[0].To != "n2" || !strings.HasSuffix(blocked[0].Reason, "stead nodes drain n2") {
 		t.Errorf("got %+v", blocked)
 	}
-	w.apply(fsm.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
+	w.apply(ringstate.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
 	if blocked := BlockedByCuts(w.state, drain); len(blocked) > 0 {
 		t.Errorf("after the repair: %+v", blocked)
 	}

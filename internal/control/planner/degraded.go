@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 const (
@@ -23,10 +24,10 @@ const (
 // brokenFrom lists, for each node, the nodes that cannot connect to it.
 func Degraded(state *fsm.State, times ReplaceTimes, brokenFrom map[api.NodeID][]api.NodeID, now time.Time) (found *api.Degraded, warn bool) {
 	d := degradation{
-		state: state, needed: state.CopiesNeeded(), now: now, times: times, available: countSchedulable(state), brokenFrom: brokenFrom,
+		state: state, needed: state.Ring().CopiesNeeded(), now: now, times: times, available: countSchedulable(state), brokenFrom: brokenFrom,
 		missing: make(map[ring.NodeIndex]int),
 	}
-	for number := range state.SlotCount() {
+	for number := range state.Slots.Count() {
 		d.add(ring.Slot(number))
 	}
 	if d.slots == 0 {
@@ -56,7 +57,7 @@ type degradation struct {
 }
 
 func (d *degradation) add(number ring.Slot) {
-	copies := d.state.CopiesUp(number)
+	copies := d.state.Ring().CopiesUp(number)
 	if copies == 0 || copies >= d.needed {
 		return
 	}
@@ -64,10 +65,10 @@ func (d *degradation) add(number ring.Slot) {
 	d.left[copies]++
 	d.spare = d.spare || copies < d.available
 	if d.networkFault == "" {
-		d.networkFault = d.faultBetween(d.state.Wanted(number))
+		d.networkFault = d.faultBetween(d.state.Slots.Wanted(number))
 	}
-	for _, index := range d.state.Wanted(number) {
-		if node := d.state.NodeAt(index); node != nil && node.Status == api.NodeDown {
+	for _, index := range d.state.Slots.Wanted(number) {
+		if node := d.state.Nodes.At(index); node != nil && node.Status == api.NodeDown {
 			if fewest, known := d.missing[index]; !known || copies < fewest {
 				d.missing[index] = copies
 			}
@@ -79,7 +80,7 @@ func (d *degradation) add(number ring.Slot) {
 func (d *degradation) faultBetween(indexes []ring.NodeIndex) string {
 	var ids []api.NodeID
 	for _, index := range indexes {
-		node := d.state.NodeAt(index)
+		node := d.state.Nodes.At(index)
 		if node == nil || node.Status == api.NodeDown {
 			continue
 		}
@@ -99,8 +100,8 @@ func (d *degradation) faultBetween(indexes []ring.NodeIndex) string {
 }
 
 // missingNodes returns the nodes that are down and should have a copy, by id.
-func (d *degradation) missingNodes() []*fsm.Node {
-	return slices.DeleteFunc(d.state.Nodes(), func(node *fsm.Node) bool { return d.missing[node.Index] == 0 })
+func (d *degradation) missingNodes() []*ringstate.Node {
+	return slices.DeleteFunc(d.state.Nodes.List(), func(node *ringstate.Node) bool { return d.missing[node.Index] == 0 })
 }
 
 func (d *degradation) needsWarning() bool {
@@ -108,7 +109,7 @@ func (d *degradation) needsWarning() bool {
 	if len(missing) == 0 {
 		return d.blocked() != ""
 	}
-	return slices.ContainsFunc(missing, func(node *fsm.Node) bool {
+	return slices.ContainsFunc(missing, func(node *ringstate.Node) bool {
 		return !node.Maintained(d.now) && d.now.Sub(time.UnixMilli(node.Since)) >= warnAfter
 	})
 }
@@ -151,7 +152,7 @@ func (d *degradation) countAvailable() string {
 	if d.available == 1 {
 		text = "1 node is up"
 	}
-	if slices.ContainsFunc(d.state.Nodes(), func(node *fsm.Node) bool { return node.Draining && node.Status != api.NodeDown }) {
+	if slices.ContainsFunc(d.state.Nodes.List(), func(node *ringstate.Node) bool { return node.Draining && node.Status != api.NodeDown }) {
 		text += " and not draining"
 	}
 	return text
@@ -195,7 +196,7 @@ func (d *degradation) countCopies(left []api.CopiesLeft) string {
 }
 
 // becauseOf returns a text such as ", because n1 is down", or "" if no nodes are missing.
-func (d *degradation) becauseOf(nodes []*fsm.Node) string {
+func (d *degradation) becauseOf(nodes []*ringstate.Node) string {
 	if len(nodes) == 0 {
 		return ""
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestDegraded(t *testing.T) {
@@ -31,10 +31,10 @@ func TestDegraded(t *testing.T) {
 	times.LastCopy = 0
 	w.now = w.now.Add(warnAfter)
 	f(w, "128 slots have 1 copy, instead of 2, because n4 is down; other nodes copy these slots from 1970-01-01T00:26:43Z on", true)
-	w.apply(fsm.Maintenance{Node: "n4", For: api.Duration(time.Hour)})
+	w.apply(ringstate.Maintenance{Node: "n4", For: api.Duration(time.Hour)})
 	f(w, "128 slots have 1 copy, instead of 2, because n4 is down; other nodes copy these slots from 1970-01-01T01:17:13Z on", false)
-	w.apply(fsm.Maintenance{Node: "n4"})
-	w.apply(fsm.MarkOut{Node: "n4", Session: w.state.Node("n4").Session})
+	w.apply(ringstate.Maintenance{Node: "n4"})
+	w.apply(ringstate.MarkOut{Node: "n4", Session: w.state.Nodes.Get("n4").Session})
 	w.settle()
 	f(w, "128 slots have 1 copy, instead of 2; nodes are copying them", false)
 	found, warn := Degraded(w.state, times, map[api.NodeID][]api.NodeID{"n3": {"n1"}}, w.now)
@@ -43,9 +43,9 @@ func TestDegraded(t *testing.T) {
 	}
 	level := w.state.Level
 	w.state.Level = api.CutsLevel
-	w.apply(fsm.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
+	w.apply(ringstate.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
 	f(w, "128 slots have 1 copy, instead of 2; not all copies can be made: n2 is cut off", true)
-	w.apply(fsm.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
+	w.apply(ringstate.MarkCutOff{Reconnected: []api.NodeID{"n2"}})
 	w.state.Level = level
 
 	w = newManaged(t, 3, 3)

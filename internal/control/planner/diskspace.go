@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // fieldRoom is the field of a PlanProblem about a disk.
@@ -28,23 +29,23 @@ func CheckDrain(state *fsm.State, id api.NodeID, loads *balance.Loads) *api.Prob
 }
 
 func knowsDisks(state *fsm.State, loads *balance.Loads) bool {
-	return state.HandsOver() && loads != nil && len(loads.Disks) > 0 && len(loads.Slots) == state.SlotCount()
+	return state.HandsOver() && loads != nil && len(loads.Disks) > 0 && len(loads.Slots) == state.Slots.Count()
 }
 
 // checkRoom spares filling disks. It blocks a drain, move or pin that still gives a node more than its disk has room for.
-func (r *planRequest) checkRoom(l *layout, ask api.PlanRequest, done fsm.Edits, loads *balance.Loads) {
+func (r *planRequest) checkRoom(l *layout, ask api.PlanRequest, done ringstate.Edits, loads *balance.Loads) {
 	asked := make(map[ring.Slot]bool)
 	for _, move := range ask.Move {
 		asked[move.Slot] = true
 	}
-	for _, pin := range l.state.Pins() {
+	for _, pin := range l.state.Placement.Pins {
 		asked[pin.Slot] = asked[pin.Slot] || slices.Contains(done.Pin, pin.Pin)
 	}
 	disks := l.spareDisks(r.state, loads, asked)
 	if len(done.Drain)+len(done.Pin)+len(ask.Move) == 0 {
 		return
 	}
-	for _, node := range l.state.Nodes() {
+	for _, node := range l.state.Nodes.List() {
 		if id, disk := node.Registration.ID, disks[node.Index]; disk != nil && disk.gains && disk.excess(0) > 0 && disk.IsKnown {
 			r.block(fieldRoom, id, api.NewProblem(api.CodeConflict, "node %s would need %.1f MB more on its disk, and has room for %.1f MB",
 				id, disk.need/1e6, float64(disk.Room)/1e6).WithNext("free space on %s, or add a node", id))
@@ -110,7 +111,7 @@ func (l *layout) spareDisks(before *fsm.State, loads *balance.Loads, asked map[r
 // countDisks returns the disks with all replicas except the new ones, and those.
 func (l *layout) countDisks(before *fsm.State, loads *balance.Loads) (disks map[ring.NodeIndex]*plannedDisk, replicas []newReplica) {
 	disks = make(map[ring.NodeIndex]*plannedDisk)
-	for _, node := range slices.Concat(before.Nodes(), l.state.Nodes()) {
+	for _, node := range slices.Concat(before.Nodes.List(), l.state.Nodes.List()) {
 		disks[node.Index] = &plannedDisk{Disk: loads.Disks[node.Registration.ID]}
 	}
 	perByte := diskPerByte(before, loads)
@@ -123,7 +124,7 @@ func (l *layout) countDisks(before *fsm.State, loads *balance.Loads) (disks map[
 		for place, index := range l.row(l.want, slot) {
 			switch {
 			case disks[index] == nil || slices.Contains(holders, index):
-			case slices.Contains(before.Wanted(slot), index):
+			case slices.Contains(before.Slots.Wanted(slot), index):
 				disks[index].need += bytes
 			default:
 				replicas = append(replicas, newReplica{slot: slot, place: place, bytes: bytes})
@@ -140,7 +141,7 @@ func diskPerByte(state *fsm.State, loads *balance.Loads) float64 {
 		used += float64(disk.Used)
 	}
 	for slot, load := range loads.Slots {
-		stored += float64(load.Bytes) * float64(len(state.Slot(ring.Slot(slot)).ISR))
+		stored += float64(load.Bytes) * float64(len(state.Slots.At(ring.Slot(slot)).ISR))
 	}
 	if stored == 0 {
 		return 1
@@ -156,7 +157,7 @@ func (l *layout) nodeWithRoom(replica newReplica, holders []ring.NodeIndex, disk
 	if len(holders) >= len(row) {
 		zones = min(zones, balance.Zones(holders, l.zoneOf))
 	}
-	for _, node := range l.state.Nodes() {
+	for _, node := range l.state.Nodes.List() {
 		isKept := l.isKept(node.Index) && replica.place == 0
 		if !l.usable[node.Index] || !node.Schedulable() || isKept || slices.Contains(l.row(l.want, replica.slot), node.Index) {
 			continue

@@ -8,12 +8,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/balance"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // loadsWithRoom returns reports in which each slot takes 1 MB on a disk, twice its size. The nodes from n1 on have so many MB of room.
 func (w *world) loadsWithRoom(rooms ...uint64) *balance.Loads {
-	loads := &balance.Loads{Slots: slices.Repeat([]balance.SlotLoad{{Bytes: 500_000}}, w.state.SlotCount()), Disks: map[api.NodeID]balance.Disk{}}
+	loads := &balance.Loads{Slots: slices.Repeat([]balance.SlotLoad{{Bytes: 500_000}}, w.state.Slots.Count()), Disks: map[api.NodeID]balance.Disk{}}
 	held, _ := w.wanted()
 	for i, room := range rooms {
 		id := api.NodeID(fmt.Sprint("n", i+1))
@@ -28,7 +28,7 @@ func (w *world) planWithRoom(rooms ...uint64) map[api.NodeID]int {
 	command, _ := CommandWithLoads(w.state, NextActions(w.state, Policy{}, nil, w.now).Plan, w.loadsWithRoom(rooms...))
 	w.apply(command)
 	w.finish()
-	if w.state.HasHomes() {
+	if w.state.Placement.HasHomes() {
 		w.t.Error("the plan has made exceptions")
 	}
 	held, _ := w.wanted()
@@ -46,11 +46,11 @@ func TestJoinGetsWhatFits(t *testing.T) {
 		if held["n4"] != want || held["n1"]+held["n2"]+held["n3"] != 512-want || held["n1"] > before["n1"] || held["n2"] > before["n2"] {
 			t.Errorf("with %d MB, the nodes have %v replicas", room, held)
 		}
-		w.apply(fsm.Rebalance{})
+		w.apply(ringstate.Rebalance{})
 		if held := w.planWithRoom(1000, 1000, 1000, room-uint64(want)); held["n4"] != want {
 			t.Errorf("with %d MB, the next plan leaves %v", room, held)
 		}
-		w.apply(fsm.Rebalance{})
+		w.apply(ringstate.Rebalance{})
 		if held := w.planWithRoom(1000, 1000, 1000, 1000); held["n4"] != 128 {
 			t.Errorf("with a larger disk: %v", held)
 		}
@@ -73,7 +73,7 @@ func TestDrainNeedsRoom(t *testing.T) {
 		if problem != nil {
 			return
 		}
-		w.apply(fsm.Drain{Node: "n1", On: true})
+		w.apply(ringstate.Drain{Node: "n1", On: true})
 		held := w.planWithRoom(rooms...)
 		for i, room := range rooms {
 			if got := held[api.NodeID(fmt.Sprint("n", i+1))]; got > 128+int(room) || held["n1"] > 0 {
@@ -94,8 +94,8 @@ func TestMoveAndPinNeedRoom(t *testing.T) {
 	w.finish()
 	made, _ := Propose(w.state, pinRequest("acme", "n1", false), nil)
 	after, _ := w.state.Preview(made.Command)
-	slot := after.Pins()[0].Slot
-	from, to := w.state.SlotConfig(slot).Primary, api.NodeID("n1")
+	slot := after.Placement.Pins[0].Slot
+	from, to := w.state.Ring().SlotConfig(slot).Primary, api.NodeID("n1")
 	if from == to {
 		to = "n2"
 	}
@@ -103,8 +103,8 @@ func TestMoveAndPinNeedRoom(t *testing.T) {
 		t.Helper()
 		made, problem := ProposeWithLoads(w.state, ask, nil, w.loadsWithRoom(room, room))
 		after, _ := w.state.Preview(made.Command)
-		if problem != nil || (len(made.Plan.Blocked) > 0) != isBlocked || after.SlotConfig(slot).Want[0] != node {
-			t.Errorf("%+v with %d MB: %v, %+v, to %v", ask, room, problem, made.Plan.Blocked, after.SlotConfig(slot).Want)
+		if problem != nil || (len(made.Plan.Blocked) > 0) != isBlocked || after.Ring().SlotConfig(slot).Want[0] != node {
+			t.Errorf("%+v with %d MB: %v, %+v, to %v", ask, room, problem, made.Plan.Blocked, after.Ring().SlotConfig(slot).Want)
 		}
 	}
 	move := api.PlanRequest{Move: []api.SlotMove{{Slot: slot, Node: to}}}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
 // estimateSlotsMin is the least number of slots that a change must have moved to tell the pace of others.
@@ -17,7 +18,7 @@ func estimate(state *fsm.State, slots int) *api.PlanEstimate {
 	if !state.HandsOver() || slots == 0 {
 		return nil
 	}
-	changes, _ := state.Changes(0, maxInt)
+	changes, _ := state.History().Changes(0, maxInt)
 	for i, change := range changes { // newest first
 		took := time.Duration(change.Finished-change.Time) * time.Millisecond
 		moved := change.Progress.Done
@@ -31,9 +32,9 @@ func estimate(state *fsm.State, slots int) *api.PlanEstimate {
 }
 
 // isFirstPlan reports whether a change gave the slots to their first nodes. They were empty then, so nothing had to move.
-func isFirstPlan(change *fsm.Change, older []*fsm.Change) bool {
+func isFirstPlan(change *history.Change, older []*history.Change) bool {
 	if len(older) == 0 || older[len(older)-1].ID > 1 {
 		return false // the history has forgotten the first plan
 	}
-	return !slices.ContainsFunc(older, func(other *fsm.Change) bool { return other.Planned() && other.With != change.ID })
+	return !slices.ContainsFunc(older, func(other *history.Change) bool { return other.Planned() && other.With != change.ID })
 }

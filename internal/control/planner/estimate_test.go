@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // TestPlanSaysHowLongItTakes: the pace is that of the last change that moved slots. The first plan gave away empty slots.
@@ -22,12 +22,12 @@ func TestPlanSaysHowLongItTakes(t *testing.T) {
 	if got := estimated(); got != nil {
 		t.Errorf("without any move, the plan takes %v", got.Takes)
 	}
-	w.apply(fsm.Drain{Node: "n1", On: true})
+	w.apply(ringstate.Drain{Node: "n1", On: true})
 	w.settle()
-	drain := w.state.NewestChange()
+	drain := w.state.History().NewestChange()
 	w.now = w.now.Add(10 * time.Second)
 	w.reconcile(1 << 20)
-	change, _ := w.state.Change(drain)
+	change, _ := w.state.History().Change(drain)
 	got := estimated()
 	if got == nil || got.Change != drain || change.Status != api.ChangeDone {
 		t.Fatalf("got %+v after %+v", got, change.API())

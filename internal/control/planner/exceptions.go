@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // layout is a plan in two passes. The first distributes the slots by their number. The second makes exceptions to that: for slots that
@@ -20,7 +21,7 @@ type layout struct {
 
 // newLayout continues a first pass.
 func newLayout(state *fsm.State, even []ring.NodeIndex, changes []api.ChangeID) *layout {
-	l := &layout{state: state, even: even, usable: pinnedNodes(state, changes), kept: state.KeptNodes()}
+	l := &layout{state: state, even: even, usable: pinnedNodes(state, changes), kept: state.Placement.KeptNodes()}
 	for _, node := range candidates(state, false) {
 		l.usable[node.Index] = true
 	}
@@ -35,7 +36,7 @@ func newLayout(state *fsm.State, even []ring.NodeIndex, changes []api.ChangeID) 
 // evenTable returns the ring that a first pass starts from: the exceptions are at home.
 func evenTable(state *fsm.State) *ring.Table {
 	table := current(state)
-	for slot, home := range state.Homes() {
+	for slot, home := range state.Ring().Homes() {
 		copy(table.ReplicasOf(slot), home)
 	}
 	return table
@@ -47,12 +48,12 @@ func (l *layout) row(rows []ring.NodeIndex, slot ring.Slot) []ring.NodeIndex {
 }
 
 func (l *layout) isKept(index ring.NodeIndex) bool {
-	node := l.state.NodeAt(index)
+	node := l.state.Nodes.At(index)
 	return node != nil && l.kept[node.Registration.ID]
 }
 
 func (l *layout) zoneOf(index ring.NodeIndex) string {
-	if node := l.state.NodeAt(index); node != nil {
+	if node := l.state.Nodes.At(index); node != nil {
 		return node.Registration.Zone
 	}
 	return ""
@@ -60,14 +61,14 @@ func (l *layout) zoneOf(index ring.NodeIndex) string {
 
 // keepExceptions leaves those exceptions where they are that stay, as long as their nodes can hold them. The others go home.
 func (l *layout) keepExceptions(stays func(ring.Slot) bool) {
-	if !l.state.HasHomes() {
+	if !l.state.Placement.HasHomes() {
 		return
 	}
 	table := current(l.state)
-	for slot := range l.state.Homes() {
+	for slot := range l.state.Ring().Homes() {
 		row, home := table.ReplicasOf(slot), l.row(l.even, slot)
 		isHomeGone := !l.isSound(slot, home, ring.NoNode) // no first pass has followed the loss of its node
-		if l.state.Slot(slot).Recovering() || isHomeGone || stays(slot) && l.isSound(slot, row, ring.NoNode) && !l.isKept(row[0]) {
+		if l.state.Slots.At(slot).Recovering() || isHomeGone || stays(slot) && l.isSound(slot, row, ring.NoNode) && !l.isKept(row[0]) {
 			copy(l.row(l.want, slot), row)
 		}
 	}
@@ -85,14 +86,14 @@ func (l *layout) isSound(slot ring.Slot, row []ring.NodeIndex, pinned ring.NodeI
 }
 
 // homes returns the homes of the exceptions for a command: nil if there neither are nor were any.
-func (l *layout) homes() *fsm.Homes {
-	homes := fsm.Homes{}
-	for number := range l.state.SlotCount() {
+func (l *layout) homes() *ringstate.Homes {
+	homes := ringstate.Homes{}
+	for number := range l.state.Slots.Count() {
 		if slot := ring.Slot(number); !slices.Equal(l.row(l.want, slot), l.row(l.even, slot)) {
 			homes = homes.Add(slot, l.row(l.even, slot))
 		}
 	}
-	if len(homes) == 0 && !l.state.HasHomes() {
+	if len(homes) == 0 && !l.state.Placement.HasHomes() {
 		return nil
 	}
 	return &homes
@@ -101,7 +102,7 @@ func (l *layout) homes() *fsm.Homes {
 // endsExceptions reports whether an operator has asked for equal numbers of slots. Pins stay.
 func endsExceptions(state *fsm.State, isAsked bool, changes []api.ChangeID) bool {
 	isRequest := func(id api.ChangeID) bool {
-		change, problem := state.Change(id)
+		change, problem := state.History().Change(id)
 		return problem == nil && change.Kind == "rebalance" && change.Actor != "system"
 	}
 	return state.Settings.Balance != api.BalanceLoad && (isAsked || slices.ContainsFunc(changes, isRequest))

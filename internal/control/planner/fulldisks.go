@@ -5,6 +5,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // fullDiskDelay is how long a disk must be nearly full before its node is drained, and have room before the node gets slots again. A
@@ -20,21 +21,21 @@ type Disk struct {
 
 // ForFullDisks returns a command that drains a node whose disk is nearly full, if the other nodes have room for its slots. Or it returns
 // one that ends such a drain, if the node has room for its share of all slots. found is false if there is neither.
-func ForFullDisks(state *fsm.State, disks map[api.NodeID]Disk, now time.Time) (command fsm.Drain, found bool) {
+func ForFullDisks(state *fsm.State, disks map[api.NodeID]Disk, now time.Time) (command ringstate.Drain, found bool) {
 	if state.Settings.State != api.StateManaged {
 		return command, false
 	}
 	space := sumUp(state, disks)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		disk, known := disks[node.Registration.ID]
 		if !known || now.Sub(disk.Since) < fullDiskDelay || node.Maintained(now) {
 			continue
 		}
 		switch {
 		case disk.IsFull && !node.Draining && space.canDoWithout(state, disk):
-			return fsm.Drain{Node: node.Registration.ID, On: true, DiskFull: true}, true
+			return ringstate.Drain{Node: node.Registration.ID, On: true, DiskFull: true}, true
 		case !disk.IsFull && node.DiskFull && node.Status == api.NodeUp && fits(space.lackedBy(state, node, disk), float64(disk.Room)):
-			return fsm.Drain{Node: node.Registration.ID, DiskFull: true}, true
+			return ringstate.Drain{Node: node.Registration.ID, DiskFull: true}, true
 		}
 	}
 	return command, false
@@ -52,7 +53,7 @@ func (s diskSums) canDoWithout(state *fsm.State, full Disk) bool {
 }
 
 // lackedBy returns how many more bytes a drained node would store with its share.
-func (s diskSums) lackedBy(state *fsm.State, node *fsm.Node, disk Disk) float64 {
+func (s diskSums) lackedBy(state *fsm.State, node *ringstate.Node, disk Disk) float64 {
 	own, weight := float64(disk.Used), float64(node.Registration.Weight)
 	if s.kept < state.Settings.Replicas { // it would get every slot
 		return s.largest - own
@@ -78,7 +79,7 @@ type diskSums struct {
 }
 
 func sumUp(state *fsm.State, disks map[api.NodeID]Disk) (sums diskSums) {
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		disk, known := disks[node.Registration.ID]
 		sums.used += float64(disk.Used)
 		if node.Draining {

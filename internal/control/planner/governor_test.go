@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestGovernorHoldsFailures(t *testing.T) {
@@ -21,14 +22,14 @@ func TestGovernorHoldsFailures(t *testing.T) {
 	}
 	w.settle() // two of eight nodes may lose their slots within the window
 	w.expectHeld("n0:0", "n1:0", "n2:32", "n3:32", "n4:32", "n5:54", "n6:53", "n7:53")
-	if held := len(w.state.HeldChanges()); held != 3 {
+	if held := len(w.state.History().HeldChanges()); held != 3 {
 		t.Fatalf("%d changes are held", held)
 	}
 	w.now = w.now.Add(time.Hour)
 	w.expectMoved(w.settle(), -1) // held changes wait for an operator, however long
-	w.apply(fsm.Drain{Node: "n2", On: true})
+	w.apply(ringstate.Drain{Node: "n2", On: true})
 	w.expectMoved(w.settle(), 32)
-	if held := len(w.state.HeldChanges()); held != 2 {
+	if held := len(w.state.History().HeldChanges()); held != 2 {
 		t.Fatalf("%d changes are held", held)
 	}
 }
@@ -42,7 +43,7 @@ func TestStoppedNodesAreNotFailures(t *testing.T) {
 	w.now = w.now.Add(4 * time.Second)
 	w.settle()
 	for _, id := range []api.NodeID{"n1", "n2"} {
-		w.apply(fsm.Status{Transitions: []fsm.Transition{{Node: id, Session: w.state.Node(id).Session, Status: api.NodeDown, Left: true}}})
+		w.apply(ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: w.state.Nodes.Get(id).Session, Status: api.NodeDown, Left: true}}})
 		if w.settle() <= 0 {
 			t.Fatalf("the slots of %s were held", id)
 		}
@@ -64,7 +65,7 @@ func TestGovernorIgnoresNodesThatReturned(t *testing.T) {
 		if moved := w.settle(); moved <= 0 {
 			t.Fatalf("round %d: the slots of %s were held", round, id)
 		}
-		w.apply(fsm.Register{Registration: w.state.Node(api.NodeID(id)).Registration})
+		w.apply(ringstate.Register{Registration: w.state.Nodes.Get(api.NodeID(id)).Registration})
 		w.now = w.now.Add(4 * time.Second)
 		w.settle()
 	}
@@ -76,22 +77,22 @@ func TestGovernorCountsForgottenFailures(t *testing.T) {
 	w := newWorld(t)
 	w.apply(fsm.Level{Level: 2})
 	for i := range nodes {
-		w.apply(fsm.Register{Registration: api.Registration{
+		w.apply(ringstate.Register{Registration: api.Registration{
 			ID: api.NodeID(fmt.Sprintf("n%04d", i)), Address: fmt.Sprintf("10.0.%d.%d:80", i>>8, i&255), OnDown: api.OnDownReset,
 		}})
 	}
 	w.now = w.now.Add(time.Minute)
 	w.settle()
 	for first := 0; first < failed; first += failed / 2 { // in two steps, so that the history forgets the first
-		var silent []fsm.Transition
-		for _, node := range w.state.Nodes()[first : first+failed/2] {
-			silent = append(silent, fsm.Transition{Node: node.Registration.ID, Session: node.Session, Status: api.NodeDown, Reason: "silent"})
+		var silent []ringstate.Transition
+		for _, node := range w.state.Nodes.List()[first : first+failed/2] {
+			silent = append(silent, ringstate.Transition{Node: node.Registration.ID, Session: node.Session, Status: api.NodeDown, Reason: "silent"})
 		}
-		w.apply(fsm.Status{Transitions: silent})
+		w.apply(ringstate.Status{Transitions: silent})
 		w.settle()
 	}
 	held, replaced := 0, 0
-	for _, node := range w.state.Nodes() {
+	for _, node := range w.state.Nodes.List() {
 		switch {
 		case node.Held:
 			held++

@@ -14,7 +14,7 @@ import (
 // do not wait.
 func keepCopies(state *fsm.State, want []ring.NodeIndex, removed []api.NodeID) {
 	draining := make(map[ring.NodeIndex]bool)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if id := node.Registration.ID; node.Draining && node.Status != api.NodeDown && !slices.Contains(removed, id) {
 			draining[node.Index] = true
 		}
@@ -24,7 +24,7 @@ func keepCopies(state *fsm.State, want []ring.NodeIndex, removed []api.NodeID) {
 		return
 	}
 	replicas := state.Settings.Replicas
-	for number := range state.SlotCount() {
+	for number := range state.Slots.Count() {
 		row := want[number*replicas : (number+1)*replicas]
 		vacancy := slices.Index(row, ring.NoNode)
 		if vacancy < 0 {
@@ -32,7 +32,7 @@ func keepCopies(state *fsm.State, want []ring.NodeIndex, removed []api.NodeID) {
 		}
 		for _, holder := range holdersUp(state, ring.Slot(number)) {
 			if draining[holder] && vacancy < len(row) {
-				row[vacancy] = r.pickNode(row, vacancy, state.Wanted(ring.Slot(number)))
+				row[vacancy] = r.pickNode(row, vacancy, state.Slots.Wanted(ring.Slot(number)))
 				vacancy++
 			}
 		}
@@ -41,7 +41,7 @@ func keepCopies(state *fsm.State, want []ring.NodeIndex, removed []api.NodeID) {
 
 // absent returns the nodes that are down and may come back.
 func absent(state *fsm.State) (list []ring.Candidate) {
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if is := node.Registration; node.Status == api.NodeDown && !node.Draining {
 			list = append(list, ring.Candidate{Index: node.Index, ID: is.ID, Weight: is.Weight, Zone: is.Zone})
 		}

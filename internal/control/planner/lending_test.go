@@ -11,6 +11,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -29,7 +31,7 @@ func newLenders(t *testing.T, nodes int) *world {
 
 func (w *world) joinAs(id api.NodeID, onDown api.OnDown) {
 	w.t.Helper()
-	w.apply(fsm.Register{Registration: api.Registration{ID: id, Address: string(id) + ":80", OnDown: onDown}})
+	w.apply(ringstate.Register{Registration: api.Registration{ID: id, Address: string(id) + ":80", OnDown: onDown}})
 }
 
 // wait lets time pass, and does what the leader does then.
@@ -46,8 +48,8 @@ func (w *world) wait(lasts time.Duration) {
 }
 
 func (w *world) primaries() (ids []api.NodeID) {
-	for slot := range w.state.SlotCount() {
-		ids = append(ids, w.state.SlotConfig(ring.Slot(slot)).Primary)
+	for slot := range w.state.Slots.Count() {
+		ids = append(ids, w.state.Ring().SlotConfig(ring.Slot(slot)).Primary)
 	}
 	return ids
 }
@@ -76,9 +78,9 @@ func TestOneVersionMarksAndLends(t *testing.T) {
 	w := newLenders(t, 5)
 	before := w.primaries()
 	for _, id := range []api.NodeID{"n1", "n2", "n3", "n4"} { // more than the governor allows
-		version, held := w.state.Number, w.state.SlotsHeld()[w.state.Node(id).Index]
+		version, held := w.state.Number, w.state.Slots.Held()[w.state.Nodes.Get(id).Index]
 		w.setStatus(id, api.NodeDown)
-		change, _ := w.state.Change(w.state.NewestChange())
+		change, _ := w.state.History().Change(w.state.History().NewestChange())
 		if w.state.Number != version+1 || slices.Contains(w.primaries(), id) || change.Status != api.ChangeDone || change.Progress.Done != held {
 			t.Fatalf("%s had %d slots at version %d; at %d its change is %+v", id, held, version, w.state.Number, change)
 		}
@@ -105,7 +107,7 @@ func TestJoinerGetsItsShareOfLentSlots(t *testing.T) {
 	w.setStatus("n1", api.NodeDown)
 	w.joinAs("n3", api.OnDownReset)
 	w.wait(policy.Delay)
-	if held := w.state.SlotsHeld()[w.state.Node("n3").Index]; held < 115 || held > 141 {
+	if held := w.state.Slots.Held()[w.state.Nodes.Get("n3").Index]; held < 115 || held > 141 {
 		t.Errorf("one of two nodes that are up has %d of 256 slots", held)
 	}
 }
@@ -130,25 +132,25 @@ func TestLendingEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newLenders(t, 5)
 			before := w.primaries()
-			w.apply(fsm.Status{Transitions: []fsm.Transition{{Node: "n1", Session: w.state.Node("n1").Session, Status: api.NodeDown, Left: name == "stopped"}}})
+			w.apply(ringstate.Status{Transitions: []ringstate.Transition{{Node: "n1", Session: w.state.Nodes.Get("n1").Session, Status: api.NodeDown, Left: name == "stopped"}}})
 			lent := w.primaries()
 			end(w)
 			w.expectHeld(want...)
-			if twice := w.expectMoves(lent, func(slot int, _, _ api.NodeID) bool { return before[slot] == "n1" }); twice > 10 || len(w.state.SlotsLent()) > 0 {
-				t.Errorf("%d of 52 slots have moved twice, and %v are still lent", twice, w.state.SlotsLent())
+			if twice := w.expectMoves(lent, func(slot int, _, _ api.NodeID) bool { return before[slot] == "n1" }); twice > 10 || len(w.state.Slots.Lent()) > 0 {
+				t.Errorf("%d of 52 slots have moved twice, and %v are still lent", twice, w.state.Slots.Lent())
 			}
 		})
 	}
 	others := []string{"n2:64", "n3:64", "n4:64", "n5:64"}
 	f("failed", func(w *world) { w.wait(replaceTimes.Any) }, append([]string{"n1:0"}, others...)...)
 	f("stopped", func(w *world) { w.wait(replaceTimes.Any) }, others...)
-	f("removed", func(w *world) { w.apply(fsm.Remove{Node: "n1"}); w.wait(0) }, others...)
+	f("removed", func(w *world) { w.apply(ringstate.Remove{Node: "n1"}); w.wait(0) }, others...)
 	f("removed by a plan", func(w *world) { w.place(api.PlanRequest{Remove: []api.NodeID{"n1"}}) }, others...)
 }
 
 func TestRemovalLeavesNoSlotWithoutNode(t *testing.T) {
 	w := newLenders(t, 3)
-	w.apply(fsm.Remove{Node: "n1"})
+	w.apply(ringstate.Remove{Node: "n1"})
 	if slices.Contains(w.primaries(), "") {
 		t.Error("slots have no node until the next plan")
 	}
@@ -189,7 +191,7 @@ func TestZoneMovesNoSlot(t *testing.T) {
 	w.wait(policy.Delay)
 	w.joinAs("w2", api.OnDownWait)
 	w.wait(policy.Delay)
-	w.apply(fsm.Patch{Node: "w2", Patch: api.NodePatch{Zone: new("a")}})
+	w.apply(ringstate.Patch{Node: "w2", Patch: api.NodePatch{Zone: new("a")}})
 	w.wait(0)
 	w.place(api.PlanRequest{Add: []api.PlanAdd{{ID: "w2", Zone: "b"}}})
 	w.expectHeld("w1:256", "w2:0")
@@ -206,7 +208,7 @@ func TestUpgradeLendsTheSlotsThatTheGovernorHolds(t *testing.T) {
 	w.wait(0)
 	w.apply(fsm.Level{Level: api.CacheLevel})
 	w.expectHeld("n1:0", "n2:0", "n3:256")
-	if held := w.state.HeldChanges(); len(held) > 0 {
+	if held := w.state.History().HeldChanges(); len(held) > 0 {
 		t.Errorf("change %d is still held", held[0].ID)
 	}
 }
@@ -219,7 +221,7 @@ func TestPinInModeNone(t *testing.T) {
 	pinned := w.primaries()
 	for _, id := range []api.NodeID{"n1", "n3"} {
 		w.setStatus(id, api.NodeDown)
-		if held := w.state.SlotsHeld()[w.state.Node("n3").Index]; held > 1 {
+		if held := w.state.Slots.Held()[w.state.Nodes.Get("n3").Index]; held > 1 {
 			t.Errorf("the node that is kept for one key has %d slots", held)
 		}
 		w.setStatus(id, api.NodeUp)
@@ -231,7 +233,7 @@ func TestPinInModeNone(t *testing.T) {
 	w.wait(policy.Delay)
 	w.setStatus("n3", api.NodeUp)
 	w.wait(policy.Delay)
-	w.expectPrimary(w.state.Pins()[0].Slot, "n3", true)
+	w.expectPrimary(w.state.Placement.Pins[0].Slot, "n3", true)
 }
 
 // TestNodesGetTheirSlotsBack lets nodes join, fail, stop, drain, return and leave at random. Each event may move only its own slots.
@@ -242,7 +244,7 @@ func TestNodesGetTheirSlotsBack(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 17))
 			w := newLenders(t, 2+random.IntN(7))
-			w.apply(fsm.Settings{Cache: new(seed%2 == 0)})
+			w.apply(ringstate.Settings{Cache: new(seed%2 == 0)})
 			for range 6 {
 				before, hasChanged := w.primaries(), false
 				for range 1 + random.IntN(12) {
@@ -281,10 +283,10 @@ func (w *world) fromSnapshot() *world {
 
 // randomEvent lets something happen to a node, and checks which slots move. It reports whether a node has joined or gone.
 func (w *world) randomEvent(random *rand.Rand) (hasChanged bool) {
-	nodes := w.state.Nodes()
+	nodes := w.state.Nodes.List()
 	node := nodes[random.IntN(len(nodes))]
-	id, before, unlent := node.Registration.ID, w.primaries(), w.state.UnlentTable()
-	wasServed := !slices.ContainsFunc(before, func(id api.NodeID) bool { return !w.state.Node(id).Schedulable() })
+	id, before, unlent := node.Registration.ID, w.primaries(), w.state.Ring().UnlentTable()
+	wasServed := !slices.ContainsFunc(before, func(id api.NodeID) bool { return !w.state.Nodes.Get(id).Schedulable() })
 	isAllowed := func(_ int, from, to api.NodeID) bool { return from == id }
 	switch dice := random.IntN(20); {
 	case dice == 0 && wasServed:
@@ -292,12 +294,12 @@ func (w *world) randomEvent(random *rand.Rand) (hasChanged bool) {
 		w.joinAs(id, api.OnDownReset)
 		isAllowed = func(_ int, _, to api.NodeID) bool { return to == id }
 	case dice == 1 && wasServed && len(nodes) > 2:
-		hasChanged = w.try(fsm.Remove{Node: id}).Problem == nil
+		hasChanged = w.try(ringstate.Remove{Node: id}).Problem == nil
 		isAllowed = func(slot int, from, _ api.NodeID) bool { return from == id || unlent.Owners[slot] == node.Index }
 	case dice < 6 && !node.Draining:
-		w.try(fsm.Drain{Node: id, On: true})
+		w.try(ringstate.Drain{Node: id, On: true})
 	case dice < 12 && node.Status != api.NodeDown:
-		w.apply(fsm.Status{Transitions: []fsm.Transition{{Node: id, Session: node.Session, Status: api.NodeDown, Left: dice%2 == 0}}})
+		w.apply(ringstate.Status{Transitions: []ringstate.Transition{{Node: id, Session: node.Session, Status: api.NodeDown, Left: dice%2 == 0}}})
 	default:
 		lenders := w.lendersOfSlots()
 		w.bringBack(node)
@@ -311,19 +313,19 @@ func (w *world) randomEvent(random *rand.Rand) (hasChanged bool) {
 }
 
 func (w *world) lendersOfSlots() (lenders [][]api.NodeID) {
-	for slot := range w.state.SlotCount() {
-		lenders = append(lenders, w.state.Slot(ring.Slot(slot)).Lenders)
+	for slot := range w.state.Slots.Count() {
+		lenders = append(lenders, w.state.Slots.At(ring.Slot(slot)).Lenders)
 	}
 	return lenders
 }
 
-func (w *world) bringBack(node *fsm.Node) {
+func (w *world) bringBack(node *ringstate.Node) {
 	w.setStatus(node.Registration.ID, api.NodeUp)
-	w.apply(fsm.Drain{Node: node.Registration.ID})
+	w.apply(ringstate.Drain{Node: node.Registration.ID})
 }
 
 func (w *world) bringAllBack() {
-	for _, node := range w.state.Nodes() {
+	for _, node := range w.state.Nodes.List() {
 		w.bringBack(node)
 	}
 	w.wait(policy.Delay)
@@ -331,9 +333,9 @@ func (w *world) bringAllBack() {
 
 func (w *world) expectEven() {
 	w.t.Helper()
-	nodes, held := w.state.Nodes(), w.state.SlotsHeld()
+	nodes, held := w.state.Nodes.List(), w.state.Slots.Held()
 	for _, node := range nodes {
-		if extra := held[node.Index] - w.state.SlotCount()/len(nodes); extra != 0 && extra != 1 {
+		if extra := held[node.Index] - w.state.Slots.Count()/len(nodes); extra != 0 && extra != 1 {
 			w.t.Fatalf("all nodes are back, and have %v slots", held)
 		}
 	}
@@ -346,7 +348,7 @@ func TestFlappingNodeHasOnePendingChange(t *testing.T) {
 	for _, id := range []api.NodeID{"n1", "n2", "new"} {
 		for i := range 10 {
 			w.setStatus(id, []api.NodeStatus{api.NodeDown, api.NodeUp}[i%2])
-			pending := slices.DeleteFunc(w.state.Pending(), func(change *fsm.Change) bool { return change.Node != id })
+			pending := slices.DeleteFunc(w.state.History().Pending(), func(change *history.Change) bool { return change.Node != id })
 			if len(pending) > 1 {
 				t.Fatalf("%s has %d pending changes", id, len(pending))
 			}

@@ -6,13 +6,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // These tests have lent slots meet other features.
 
 func (w *world) joinWithCheck(id api.NodeID) {
-	w.apply(fsm.Register{Registration: api.Registration{
+	w.apply(ringstate.Register{Registration: api.Registration{
 		ID: id, Address: string(id) + ":80", OnDown: api.OnDownReset, Lease: api.LeaseNone, Check: &api.Check{TCP: true},
 	}})
 }
@@ -44,7 +44,7 @@ func TestNodeIsOutAfterALongMaintenance(t *testing.T) {
 	w.setStatus("n1", api.NodeDown)
 	w.wait(16 * time.Minute)
 	w.expectHeld("n1:0", "n2:128", "n3:128")
-	if lent := w.state.SlotsLent(); len(lent) > 0 {
+	if lent := w.state.Slots.Lent(); len(lent) > 0 {
 		t.Errorf("slots are lent: %v", lent)
 	}
 }
@@ -54,7 +54,7 @@ func TestKeptNodeServesIfNoOtherCan(t *testing.T) {
 	w.place(pinRequest("acme", "n2", true))
 	w.joinWithCheck("typo")
 	w.setStatus("typo", api.NodeDown)
-	w.apply(fsm.Remove{Node: "n1"})
+	w.apply(ringstate.Remove{Node: "n1"})
 	w.wait(time.Hour)
 	w.expectHeld("n2:256", "typo:0")
 }
@@ -75,10 +75,10 @@ func TestNodesBecomeCaches(t *testing.T) {
 	w := newLenders(t, 2)
 	w.maintain("n1", time.Hour)
 	w.setStatus("n1", api.NodeDown)
-	before := w.state.Table().Epochs
-	w.apply(fsm.Settings{Cache: new(true)})
+	before := w.state.Ring().Table().Epochs
+	w.apply(ringstate.Settings{Cache: new(true)})
 	for slot, epoch := range before {
-		if w.state.Slot(ring.Slot(slot)).Epoch <= epoch {
+		if w.state.Slots.At(ring.Slot(slot)).Epoch <= epoch {
 			t.Fatalf("slot %d keeps its epoch, although its node may have missed purges", slot)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // loadsByNode adds up the slots of a table.
@@ -73,11 +74,11 @@ func DescribeLoad(state *fsm.State, loads *balance.Loads, now time.Time) api.Clu
 
 // NeedsTraffic reports whether only the proxies know the load. Unchanged servers report none, and a cache also serves the slots of others.
 func NeedsTraffic(state *fsm.State, loads *balance.Loads) bool {
-	isSilent := func(node *fsm.Node) bool {
+	isSilent := func(node *ringstate.Node) bool {
 		_, reports := loads.Nodes[node.Registration.ID]
 		return !reports && node.Status != api.NodeDown
 	}
-	return !state.HandsOver() && (state.Settings.Cache || slices.ContainsFunc(state.Nodes(), isSilent))
+	return !state.HandsOver() && (state.Settings.Cache || slices.ContainsFunc(state.Nodes.List(), isSilent))
 }
 
 // DescribeTraffic is DescribeLoad with the requests that the proxies have counted.
@@ -98,18 +99,18 @@ func DescribeTraffic(state *fsm.State, loads *balance.Loads, traffic *api.Traffi
 // describeNodes compares the load of each node with its share.
 func describeNodes(state *fsm.State, loads *balance.Loads, sums map[api.NodeID]api.NodeLoad, now time.Time) api.ClusterLoad {
 	described := api.ClusterLoad{Balance: cmp.Or(state.Settings.Balance, api.BalanceCount), Resting: Resting(state, loads, now), Nodes: []api.NodeLoad{}}
-	table, kept, placed := current(state), state.KeptNodes(), make(map[ring.NodeIndex]int)
-	for slot, home := range state.Homes() {
+	table, kept, placed := current(state), state.Placement.KeptNodes(), make(map[ring.NodeIndex]int)
+	for slot, home := range state.Ring().Homes() {
 		placed[table.Primary(slot)]++
 		placed[home[0]]--
 	}
 	var shared, weights float64
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if sharesLoad(node, kept) {
 			shared, weights = shared+sums[node.Registration.ID].Load, weights+float64(node.Registration.Weight)
 		}
 	}
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		id := node.Registration.ID
 		sum, reporter := sums[id], loads.Nodes[id]
 		if sum.Placed, sum.Alone = placed[node.Index], kept[id]; sharesLoad(node, kept) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // newCaches returns a cluster of nodes with on_down "reset".
@@ -22,7 +22,7 @@ func newCaches(t *testing.T, count int) *world {
 
 func (w *world) maintain(id string, lasts time.Duration) {
 	w.t.Helper()
-	w.apply(fsm.Maintenance{Node: api.NodeID(id), For: api.Duration(lasts)})
+	w.apply(ringstate.Maintenance{Node: api.NodeID(id), For: api.Duration(lasts)})
 }
 
 func TestMaintenanceKeepsSlotsUntilItEnds(t *testing.T) {
@@ -35,12 +35,12 @@ func TestMaintenanceKeepsSlotsUntilItEnds(t *testing.T) {
 	if want := 15*time.Minute - time.Millisecond; agenda.Wait != want || len(agenda.Hold) != 0 {
 		t.Fatalf("got %+v, want to wait %v", agenda, want)
 	}
-	w.apply(fsm.Rebalance{}) // other plans do not move its slots either
+	w.apply(ringstate.Rebalance{}) // other plans do not move its slots either
 	w.expectMoved(w.settle(), 0)
 	w.expectHeld("n1:64", "n2:64", "n3:64", "n4:64")
 	w.now = w.now.Add(15 * time.Minute)
 	w.expectMoved(w.settle(), 64)
-	change, _ := w.state.Change(w.state.NewestChange() - 1)
+	change, _ := w.state.History().Change(w.state.History().NewestChange() - 1)
 	if change.Kind != "expire" || change.Status != api.ChangeDone || !change.Lossy {
 		t.Errorf("got %+v", change)
 	}
@@ -61,10 +61,10 @@ func TestReturnFromMaintenance(t *testing.T) {
 	w := newCaches(t, 3)
 	w.maintain("n1", 15*time.Minute)
 	w.down("n1")
-	expired := w.state.NewestChange()
+	expired := w.state.History().NewestChange()
 	w.settle()
-	w.apply(fsm.Register{Registration: w.state.Node("n1").Registration})
-	if change, _ := w.state.Change(expired); change.Status != api.ChangeSuperseded {
+	w.apply(ringstate.Register{Registration: w.state.Nodes.Get("n1").Registration})
+	if change, _ := w.state.History().Change(expired); change.Status != api.ChangeSuperseded {
 		t.Errorf("the expiry is %s", change.Status)
 	}
 	w.now = w.now.Add(time.Hour)
@@ -81,9 +81,9 @@ func TestDrainDuringMaintenance(t *testing.T) {
 	w.maintain("n1", 15*time.Minute)
 	w.down("n1")
 	w.settle()
-	w.apply(fsm.Drain{Node: "n1", On: true})
+	w.apply(ringstate.Drain{Node: "n1", On: true})
 	w.expectMoved(w.settle(), 64)
-	if pending := w.state.Pending(); len(pending) != 0 {
+	if pending := w.state.History().Pending(); len(pending) != 0 {
 		t.Errorf("still pending: %+v", pending)
 	}
 	w.down("n2") // the governor does not count the drained node
@@ -107,7 +107,7 @@ func TestGovernorCountsFromTheEndOfMaintenance(t *testing.T) {
 		w.now = w.now.Add(time.Second)
 		w.settle()
 	}
-	if held := len(w.state.HeldChanges()); held != 3 {
+	if held := len(w.state.History().HeldChanges()); held != 3 {
 		t.Errorf("%d changes are held, want 3: two of eight are allowed", held)
 	}
 }
@@ -117,7 +117,7 @@ func TestMaintenanceByTheStatesClock(t *testing.T) {
 	w := newCaches(t, 4)
 	w.maintain("n1", 15*time.Minute)
 	w.down("n1")
-	w.apply(fsm.Rebalance{})
+	w.apply(ringstate.Rebalance{})
 	behind := w.now.Add(-time.Hour)
 	agenda := NextActions(w.state, policy, w.seen, behind)
 	if agenda.Wait <= 0 || agenda.Wait > 15*time.Minute {

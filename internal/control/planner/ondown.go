@@ -6,6 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // movableSlots returns the slots that a plan may move: all except those in recovery, which a store may still report, and
@@ -15,7 +16,7 @@ func movableSlots(state *fsm.State, table *ring.Table, changes []api.ChangeID) [
 	free := make([]ring.Slot, 0, len(table.Epochs))
 	for slot := range table.Epochs {
 		stays := slices.ContainsFunc(table.ReplicasOf(ring.Slot(slot)), func(index ring.NodeIndex) bool { return pinned[index] })
-		if !stays && !state.Slot(ring.Slot(slot)).Recovering() {
+		if !stays && !state.Slots.At(ring.Slot(slot)).Recovering() {
 			free = append(free, ring.Slot(slot))
 		}
 	}
@@ -26,14 +27,14 @@ func movableSlots(state *fsm.State, table *ring.Table, changes []api.ChangeID) [
 // in maintenance, or the plan does not include their expiry.
 func pinnedNodes(state *fsm.State, changes []api.ChangeID) map[ring.NodeIndex]bool {
 	expiring, planned := make(map[api.NodeID]bool), make(map[api.NodeID]bool)
-	for _, change := range state.Pending() {
+	for _, change := range state.History().Pending() {
 		if change.IsExpiry() {
 			expiring[change.Node] = true
 			planned[change.Node] = planned[change.Node] || slices.Contains(changes, change.ID)
 		}
 	}
 	pinned, lends := make(map[ring.NodeIndex]bool), lenders(state)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		id := node.Registration.ID
 		awaited := !planned[id] && (expiring[id] || node.Maintained(state.Time()))
 		isAbsent := (node.Status == api.NodeDown || node.Unchecked) && !node.Draining && !lends[node.Index]
@@ -45,7 +46,7 @@ func pinnedNodes(state *fsm.State, changes []api.ChangeID) map[ring.NodeIndex]bo
 }
 
 // replaceable reports whether other nodes may take over the slots of a node that is down.
-func replaceable(state *fsm.State, node *fsm.Node) bool {
+func replaceable(state *fsm.State, node *ringstate.Node) bool {
 	if state.HandsOver() {
 		return node.Out
 	}
@@ -56,7 +57,7 @@ func replaceable(state *fsm.State, node *fsm.Node) bool {
 // on_down "wait", without their state.
 func mayMoveWaiting(state *fsm.State, changes []api.ChangeID) bool {
 	for _, id := range changes {
-		change, problem := state.Change(id)
+		change, problem := state.History().Change(id)
 		if problem == nil && (change.Kind == "rebalance" || change.Kind == "weight") {
 			return true
 		}

@@ -13,14 +13,14 @@ import (
 
 // applyPins gives pinned slots to their nodes. A node that is down keeps its slots until it is out, and gets no others.
 func (l *layout) applyPins(changes []api.ChangeID) {
-	if len(l.state.Pins()) == 0 {
+	if len(l.state.Placement.Pins) == 0 {
 		return
 	}
 	table, awaited := current(l.state), pinnedNodes(l.state, changes)
 	maps.Copy(awaited, lenders(l.state))
-	for _, pin := range l.state.Pins() {
-		node, row, was := l.state.Node(pin.Node), l.row(l.want, pin.Slot), table.ReplicasOf(pin.Slot)
-		if node == nil || l.state.Slot(pin.Slot).Recovering() || !node.Schedulable() && !(awaited[node.Index] && was[0] == node.Index) {
+	for _, pin := range l.state.Placement.Pins {
+		node, row, was := l.state.Nodes.Get(pin.Node), l.row(l.want, pin.Slot), table.ReplicasOf(pin.Slot)
+		if node == nil || l.state.Slots.At(pin.Slot).Recovering() || !node.Schedulable() && !(awaited[node.Index] && was[0] == node.Index) {
 			continue
 		}
 		if l.isSound(pin.Slot, was, node.Index) {
@@ -59,7 +59,7 @@ func (l *layout) placeFor(row []ring.NodeIndex, to ring.NodeIndex) (best int) {
 // pinnedSlots returns the node of each slot that has a pinned key.
 func pinnedSlots(state *fsm.State) map[ring.Slot]api.NodeID {
 	pinned := make(map[ring.Slot]api.NodeID)
-	for _, pin := range state.Pins() {
+	for _, pin := range state.Placement.Pins {
 		pinned[pin.Slot] = pin.Node
 	}
 	return pinned
@@ -68,14 +68,14 @@ func pinnedSlots(state *fsm.State) map[ring.Slot]api.NodeID {
 // setAside returns the nodes that get nothing in a first pass, because they are kept for pinned keys. It returns none if the others are
 // too few for the replicas of a slot, or are in too few zones.
 func setAside(state *fsm.State) map[ring.NodeIndex]bool {
-	kept := state.KeptNodes()
+	kept := state.Placement.KeptNodes()
 	if len(kept) == 0 {
 		return nil
 	}
 	aside := make(map[ring.NodeIndex]bool)
 	var all, others []ring.NodeIndex
 	lends := lenders(state)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		switch {
 		case node.Draining || node.Out:
 		case !state.HandsOver() && !node.Schedulable() && !lends[node.Index]: // no plan gives it slots
@@ -100,7 +100,7 @@ func (l *layout) spareKeptNodes() {
 		return
 	}
 	primaries, before := make(map[ring.NodeIndex]int), evenTable(l.state)
-	for number := range l.state.SlotCount() {
+	for number := range l.state.Slots.Count() {
 		row, was := l.row(l.even, ring.Slot(number)), before.ReplicasOf(ring.Slot(number))
 		isSame := slices.Equal(slices.Sorted(slices.Values(row)), slices.Sorted(slices.Values(was)))
 		gainsShared := slices.ContainsFunc(row, func(index ring.NodeIndex) bool { return l.isShared(index) && !slices.Contains(was, index) })
@@ -110,11 +110,11 @@ func (l *layout) spareKeptNodes() {
 		primaries[row[0]]++
 	}
 	share := func(index ring.NodeIndex) float64 {
-		return float64(primaries[index]) / float64(l.state.NodeAt(index).Registration.Weight)
+		return float64(primaries[index]) / float64(l.state.Nodes.At(index).Registration.Weight)
 	}
-	for number := range l.state.SlotCount() {
+	for number := range l.state.Slots.Count() {
 		row := l.row(l.even, ring.Slot(number))
-		if !l.isKept(row[0]) || l.state.Slot(ring.Slot(number)).Recovering() {
+		if !l.isKept(row[0]) || l.state.Slots.At(ring.Slot(number)).Recovering() {
 			continue
 		}
 		choices := slices.DeleteFunc(slices.Clone(row), func(index ring.NodeIndex) bool { return !l.isShared(index) })

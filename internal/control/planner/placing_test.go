@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -33,7 +34,7 @@ func (w *world) finish() {
 
 func (w *world) expectPrimary(slot ring.Slot, want api.NodeID, isWanted bool) {
 	w.t.Helper()
-	if got := w.state.SlotConfig(slot).Primary; (got == want) != isWanted {
+	if got := w.state.Ring().SlotConfig(slot).Primary; (got == want) != isWanted {
 		w.t.Errorf("%s serves slot %d; should that be %s: %v", got, slot, want, isWanted)
 	}
 }
@@ -48,26 +49,26 @@ func TestPinLastsAndGivesWay(t *testing.T) {
 		if plan := w.place(pinRequest("acme", node, false)); len(plan.Diff.Slots) > 1 {
 			t.Errorf("%d slots move", len(plan.Diff.Slots))
 		}
-		slot := w.state.Pins()[0].Slot
+		slot := w.state.Placement.Pins[0].Slot
 		for _, step := range []struct {
 			do       func()
 			isPinned bool
 		}{
 			{func() { w.join("n4", "") }, true},
-			{func() { w.apply(fsm.Rebalance{}) }, true},
+			{func() { w.apply(ringstate.Rebalance{}) }, true},
 			{func() { w.place(api.PlanRequest{Replicas: 3}) }, true},
 			{func() { w.out(string(node)) }, false},
 			{func() { w.heal() }, true},
-			{func() { w.apply(fsm.Drain{Node: node, On: true}) }, false},
-			{func() { w.apply(fsm.Drain{Node: node}) }, true},
+			{func() { w.apply(ringstate.Drain{Node: node, On: true}) }, false},
+			{func() { w.apply(ringstate.Drain{Node: node}) }, true},
 		} {
 			step.do()
 			w.finish()
 			w.expectPrimary(slot, node, step.isPinned)
 		}
 		w.place(api.PlanRequest{Unpin: []string{"acme"}})
-		if len(w.state.Pins()) > 0 || w.state.HasHomes() {
-			t.Errorf("the pin has left %+v, or an exception", w.state.Pins())
+		if len(w.state.Placement.Pins) > 0 || w.state.Placement.HasHomes() {
+			t.Errorf("the pin has left %+v, or an exception", w.state.Placement.Pins)
 		}
 	}
 }
@@ -77,7 +78,7 @@ func TestPinAlone(t *testing.T) {
 		t.Helper()
 		w := newManaged(t, replicas, nodes, zones...)
 		w.place(pinRequest("acme", "n2", true))
-		w.apply(fsm.Rebalance{})
+		w.apply(ringstate.Rebalance{})
 		if moved := w.settle(); moved != 0 {
 			t.Errorf("the next plan moves %d slots", moved)
 		}
@@ -106,7 +107,7 @@ func TestSeveralAlone(t *testing.T) {
 		if _, primaries := w.wanted(); primaries["n1"] != 256-(nodes-1) {
 			t.Errorf("%d replicas, %d nodes: the primaries are %v", replicas, nodes, primaries)
 		}
-		w.apply(fsm.Rebalance{})
+		w.apply(ringstate.Rebalance{})
 		if moved := w.settle(); moved != 0 {
 			t.Errorf("%d replicas, %d nodes: the next plan moves %d slots", replicas, nodes, moved)
 		}
@@ -119,8 +120,8 @@ func TestSeveralAlone(t *testing.T) {
 func TestRefusedPlacing(t *testing.T) {
 	w := newManaged(t, 2, 3)
 	w.place(pinRequest("acme", "n1", true))
-	w.apply(fsm.Drain{Node: "n3", On: true})
-	slot, neighbour := w.state.Pins()[0].Slot, ""
+	w.apply(ringstate.Drain{Node: "n3", On: true})
+	slot, neighbour := w.state.Placement.Pins[0].Slot, ""
 	hasher, _ := ring.NewHasher(w.state.Settings)
 	for i := 0; neighbour == ""; i++ {
 		if key := fmt.Sprint("k", i); ring.Bits(8).SlotOf(hasher.Hash([]byte(key))) == slot {
@@ -163,7 +164,7 @@ func TestMovedSlotsStay(t *testing.T) {
 		t.Errorf("the next plan moves %d slots", plan.Moved)
 	}
 	exceptions := map[ring.Slot]bool{}
-	for slot := range w.state.Homes() {
+	for slot := range w.state.Ring().Homes() {
 		exceptions[slot] = true
 	}
 	w.join("n5", "")
@@ -172,7 +173,7 @@ func TestMovedSlotsStay(t *testing.T) {
 		w.expectPrimary(slot, "n1", true)
 	}
 	w.place(api.PlanRequest{Rebalance: true})
-	if _, primaries := w.wanted(); w.state.HasHomes() || primaries["n1"] > 52 || len(exceptions) < 50 {
+	if _, primaries := w.wanted(); w.state.Placement.HasHomes() || primaries["n1"] > 52 || len(exceptions) < 50 {
 		t.Errorf("after %d exceptions and a rebalance: %v", len(exceptions), primaries)
 	}
 }
@@ -180,8 +181,8 @@ func TestMovedSlotsStay(t *testing.T) {
 func TestCancelledPin(t *testing.T) {
 	w := newManaged(t, 1, 2)
 	w.place(pinRequest("acme", "n1", true))
-	if w.apply(fsm.Cancel{Change: w.state.NewestChange()}); len(w.state.Pins()) > 0 {
-		t.Errorf("pins: %+v", w.state.Pins())
+	if w.apply(ringstate.Cancel{Change: w.state.History().NewestChange()}); len(w.state.Placement.Pins) > 0 {
+		t.Errorf("pins: %+v", w.state.Placement.Pins)
 	}
 }
 
@@ -207,7 +208,7 @@ func TestExceptionsConverge(t *testing.T) {
 			}
 			w.reconcile(random.IntN(200))
 		}
-		w.apply(fsm.Settings{Balance: new(api.BalanceLoad)}) // so that the exceptions stay
+		w.apply(ringstate.Settings{Balance: new(api.BalanceLoad)}) // so that the exceptions stay
 		w.heal()
 		w.finish()
 		w.expectSettled(seed)
@@ -225,8 +226,8 @@ func randomPlacing(random *rand.Rand) api.PlanRequest {
 func (w *world) expectSettled(seed uint64) {
 	w.t.Helper()
 	l, pinned := newLayout(w.state, current(w.state).Owners, nil), pinnedSlots(w.state)
-	for _, slot := range w.state.SlotsSince(0, true) {
-		row := w.state.Wanted(slot.Slot)
+	for _, slot := range w.state.Ring().SlotsSince(0, true) {
+		row := w.state.Slots.Wanted(slot.Slot)
 		zones := map[string]bool{}
 		for _, index := range row {
 			zones[l.zoneOf(index)] = true
@@ -234,7 +235,7 @@ func (w *world) expectSettled(seed uint64) {
 		isPinned := pinned[slot.Slot] != ""
 		if len(zones) != w.state.Settings.Replicas || len(slot.ISR) != len(row) || slot.Primary != slot.Want[0] ||
 			isPinned && slot.Primary != pinned[slot.Slot] || !isPinned && l.kept[slot.Primary] && slices.ContainsFunc(row, func(i ring.NodeIndex) bool { return !l.isKept(i) }) {
-			w.t.Fatalf("seed %d: %+v, pins %+v", seed, slot, w.state.Pins())
+			w.t.Fatalf("seed %d: %+v, pins %+v", seed, slot, w.state.Placement.Pins)
 		}
 	}
 	var snapshot bytes.Buffer
@@ -242,7 +243,7 @@ func (w *world) expectSettled(seed uint64) {
 		w.t.Fatal(err)
 	}
 	decoded, err := fsm.DecodeState(&snapshot)
-	if err != nil || !slices.Equal(decoded.Pins(), w.state.Pins()) || !slices.Equal(evenTable(decoded).Owners, evenTable(w.state).Owners) {
+	if err != nil || !slices.Equal(decoded.Placement.Pins, w.state.Placement.Pins) || !slices.Equal(evenTable(decoded).Owners, evenTable(w.state).Owners) {
 		w.t.Errorf("seed %d: the snapshot has other exceptions: %v", seed, err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // Agenda is what the planner has to do now.
@@ -21,9 +23,9 @@ type Agenda struct {
 // FirstSeen returns when a leader first saw each pending change; for a join, since its node was last down. seen is the previous result, nil after an election.
 func FirstSeen(state *fsm.State, seen map[api.ChangeID]time.Time, now time.Time) map[api.ChangeID]time.Time {
 	next := make(map[api.ChangeID]time.Time)
-	for _, change := range state.Pending() {
+	for _, change := range state.History().Pending() {
 		next[change.ID] = now
-		if earlier, known := seen[change.ID]; known && !(change.IsJoin() && isDown(state.Node(change.Node))) {
+		if earlier, known := seen[change.ID]; known && !(change.IsJoin() && isDown(state.Nodes.Get(change.Node))) {
 			next[change.ID] = earlier
 		}
 	}
@@ -37,9 +39,9 @@ func NextActions(state *fsm.State, policy Policy, seen map[api.ChangeID]time.Tim
 	var agenda Agenda
 	var joins []api.ChangeID
 	var lastJoin time.Time
-	pending := state.Pending()
+	pending := state.History().Pending()
 	allowed := 0
-	if slices.ContainsFunc(pending, func(change *fsm.Change) bool { return IsEviction(state, change) }) {
+	if slices.ContainsFunc(pending, func(change *history.Change) bool { return IsEviction(state, change) }) {
 		allowed = evictionBudget(state, policy, now)
 	}
 	for _, change := range pending {
@@ -54,7 +56,7 @@ func NextActions(state *fsm.State, policy Policy, seen map[api.ChangeID]time.Tim
 		case IsEviction(state, change):
 			allowed--
 			agenda.Plan = append(agenda.Plan, change.ID)
-		case change.IsJoin() && isAway(state.Node(change.Node)):
+		case change.IsJoin() && isAway(state.Nodes.Get(change.Node)):
 		case change.IsJoin():
 			joins = append(joins, change.ID)
 			if seen[change.ID].After(lastJoin) {
@@ -80,9 +82,9 @@ func NextActions(state *fsm.State, policy Policy, seen map[api.ChangeID]time.Tim
 var sharingKinds = []string{"rebalance", "weight", "zone"}
 
 // AwaitsReports reports whether a change would move slots that recover. A plan would leave these out, and the change would be done at once.
-func AwaitsReports(state *fsm.State, change *fsm.Change) bool {
+func AwaitsReports(state *fsm.State, change *history.Change) bool {
 	movesAny := change.EmptiesNode() || state.HandsOver() && slices.Contains(sharingKinds, change.Kind)
-	return movesAny && change.Status == api.ChangePending && state.Recovering() > 0
+	return movesAny && change.Status == api.ChangePending && state.Slots.Recovering() > 0
 }
 
 func (a *Agenda) postpone(wait time.Duration) {
@@ -93,32 +95,32 @@ func (a *Agenda) postpone(wait time.Duration) {
 
 // maintenanceLeft returns how long the expiry of a node has to wait for the end of its maintenance. The maintenance ends by
 // the state's clock, which may be ahead of this leader's.
-func maintenanceLeft(state *fsm.State, change *fsm.Change, now time.Time) time.Duration {
+func maintenanceLeft(state *fsm.State, change *history.Change, now time.Time) time.Duration {
 	if latest := state.Time(); latest.After(now) {
 		now = latest
 	}
-	node := state.Node(change.Node)
+	node := state.Nodes.Get(change.Node)
 	if !change.IsExpiry() || node == nil || !node.Maintained(now) || state.Settings.Cache {
 		return 0
 	}
 	return time.UnixMilli(node.Maintenance).Sub(now)
 }
 
-func isDown(node *fsm.Node) bool { return node != nil && node.Status == api.NodeDown }
+func isDown(node *ringstate.Node) bool { return node != nil && node.Status == api.NodeDown }
 
-func isAway(node *fsm.Node) bool {
+func isAway(node *ringstate.Node) bool {
 	return node != nil && (node.Status == api.NodeDown || node.Unchecked || node.CutOff != "")
 }
 
 // WithoutUncheckedJoins returns the changes of a plan without any join if one of the joining nodes is still being checked. A plan for the
 // other joins would give slots to that node too.
-func WithoutUncheckedJoins(state *fsm.State, plan []api.ChangeID, isChecking func(*fsm.Node) bool) []api.ChangeID {
+func WithoutUncheckedJoins(state *fsm.State, plan []api.ChangeID, isChecking func(*ringstate.Node) bool) []api.ChangeID {
 	if len(plan) == 0 {
 		return plan
 	}
 	joins, mustWait := make(map[api.ChangeID]bool), false
-	for _, change := range state.Pending() {
-		node := state.Node(change.Node)
+	for _, change := range state.History().Pending() {
+		node := state.Nodes.Get(change.Node)
 		if node != nil && change.IsJoin() && slices.Contains(plan, change.ID) {
 			joins[change.ID] = true
 			mustWait = mustWait || isChecking(node)

@@ -19,6 +19,9 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 // Policy holds the planner's settings.
@@ -40,24 +43,24 @@ func Plan(state *fsm.State, changes []api.ChangeID) (want []ring.NodeIndex, move
 }
 
 // Command is Plan, as the command that applies it.
-func Command(state *fsm.State, changes []api.ChangeID) (command fsm.Want, moved int) {
+func Command(state *fsm.State, changes []api.ChangeID) (command ringstate.Want, moved int) {
 	return CommandWithLoads(state, changes, nil)
 }
 
 // CommandWithLoads is Command for a plan that spares filling disks. loads may be nil.
-func CommandWithLoads(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (command fsm.Want, moved int) {
+func CommandWithLoads(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (command ringstate.Want, moved int) {
 	want, homes, moved := plan(state, changes, loads)
-	command = fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: changes, Homes: homes}
-	if due := state.ReplicasDue(); due != state.Settings.Replicas {
+	command = ringstate.Want{PlanBase: state.Ring().PlanBase(), Want: wanttable.Pack(want), Changes: changes, Homes: homes}
+	if due := state.Ring().ReplicasDue(); due != state.Settings.Replicas {
 		command.Replicas = due
 	}
 	return command, moved
 }
 
-func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want []ring.NodeIndex, homes *fsm.Homes, moved int) {
+func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want []ring.NodeIndex, homes *ringstate.Homes, moved int) {
 	before := state
-	if due := state.ReplicasDue(); due != state.Settings.Replicas {
-		state, _, _ = state.WithEdits(fsm.Edits{Replicas: due, IsAuto: true})
+	if due := state.Ring().ReplicasDue(); due != state.Settings.Replicas {
+		state, _, _ = state.WithEdits(ringstate.Edits{Replicas: due, IsAuto: true})
 	}
 	table, ends := current(state), endsExceptions(state, false, changes)
 	even := evenTable(state)
@@ -85,17 +88,17 @@ func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want 
 // current returns the ring that a plan starts from: the one without lent slots, or in managed clusters the wanted one.
 func current(state *fsm.State) *ring.Table {
 	if state.HandsOver() {
-		return state.WantTable()
+		return state.Ring().WantTable()
 	}
-	return state.UnlentTable()
+	return state.Ring().UnlentTable()
 }
 
 // settled returns the ring as it is once all moves have ended. Unlike in current, lent slots are with their stand-ins.
 func settled(state *fsm.State) *ring.Table {
 	if state.HandsOver() {
-		return state.WantTable()
+		return state.Ring().WantTable()
 	}
-	return state.Table()
+	return state.Ring().Table()
 }
 
 // spread returns the wanted replicas of all slots. Slots that the plan may not move keep theirs.
@@ -122,7 +125,7 @@ func spread(state *fsm.State, table *ring.Table, changes []api.ChangeID, takeFro
 // withoutLeaving is the plan for a cluster in which no node can take slots: they stay, except on nodes that a plan removes.
 func withoutLeaving(state *fsm.State, want []ring.NodeIndex) []ring.NodeIndex {
 	for slot, index := range want {
-		if node := state.NodeAt(index); node != nil && node.Out {
+		if node := state.Nodes.At(index); node != nil && node.Out {
 			want[slot] = ring.NoNode
 		}
 	}
@@ -134,7 +137,7 @@ func withoutLeaving(state *fsm.State, want []ring.NodeIndex) []ring.NodeIndex {
 func candidates(state *fsm.State, takeFromWaiting bool) []ring.Candidate {
 	var list []ring.Candidate
 	aside, lends := setAside(state), lenders(state)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		mayHaveSlots := node.Schedulable() || lends[node.Index]
 		if !mayHaveSlots || aside[node.Index] || awaitsRepair(state, node) {
 			continue
@@ -149,7 +152,7 @@ func candidates(state *fsm.State, takeFromWaiting bool) []ring.Candidate {
 }
 
 // awaitsRepair reports whether a node is cut off, and its first plan has not been made yet.
-func awaitsRepair(state *fsm.State, node *fsm.Node) bool {
+func awaitsRepair(state *fsm.State, node *ringstate.Node) bool {
 	return node.CutOff != "" && !slices.Contains(current(state).Owners, node.Index) &&
-		slices.ContainsFunc(state.Pending(), func(change *fsm.Change) bool { return change.Node == node.Registration.ID && change.IsJoin() })
+		slices.ContainsFunc(state.History().Pending(), func(change *history.Change) bool { return change.Node == node.Registration.ID && change.IsJoin() })
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 var policy = Policy{Delay: 3 * time.Second, EvictShare: 0.25, EvictWindow: time.Minute}
@@ -42,16 +43,16 @@ func (w *world) apply(command fsm.Command) fsm.Result {
 
 func (w *world) register(id string, onDown api.OnDown) {
 	w.t.Helper()
-	port := 1000 + len(w.state.Nodes()) + int(id[len(id)-1])
-	w.apply(fsm.Register{Registration: api.Registration{
+	port := 1000 + len(w.state.Nodes.List()) + int(id[len(id)-1])
+	w.apply(ringstate.Register{Registration: api.Registration{
 		ID: api.NodeID(id), Address: fmt.Sprintf("127.0.0.1:%d", port), OnDown: onDown,
 	}})
 }
 
 func (w *world) down(id string) {
 	w.t.Helper()
-	node := w.state.Node(api.NodeID(id))
-	w.apply(fsm.Status{Transitions: []fsm.Transition{{Node: node.Registration.ID, Session: node.Session, Status: api.NodeDown, Reason: "silent"}}})
+	node := w.state.Nodes.Get(api.NodeID(id))
+	w.apply(ringstate.Status{Transitions: []ringstate.Transition{{Node: node.Registration.ID, Session: node.Session, Status: api.NodeDown, Reason: "silent"}}})
 }
 
 // settle applies a plan for all changes that are due. It returns how many slots moved, or -1 if no change was due.
@@ -59,7 +60,7 @@ func (w *world) settle() int {
 	w.t.Helper()
 	agenda := NextActions(w.state, policy, w.seen, w.now)
 	if len(agenda.Hold) > 0 {
-		w.apply(fsm.Hold{Changes: agenda.Hold, Reason: "held"})
+		w.apply(ringstate.Hold{Changes: agenda.Hold, Reason: "held"})
 	}
 	if len(agenda.Plan) == 0 {
 		return -1
@@ -72,8 +73,8 @@ func (w *world) settle() int {
 func (w *world) expectHeld(want ...string) {
 	w.t.Helper()
 	var got []string
-	held := w.state.SlotsHeld()
-	for _, node := range w.state.Nodes() {
+	held := w.state.Slots.Held()
+	for _, node := range w.state.Nodes.List() {
 		got = append(got, fmt.Sprintf("%s:%d", node.Registration.ID, held[node.Index]))
 	}
 	if !slices.Equal(got, want) {
@@ -108,7 +109,7 @@ func TestJoinsWaitByTheLeadersClock(t *testing.T) {
 	now := w.now
 	w.now = now.Add(time.Hour)
 	w.register("n1", api.OnDownWait)
-	w.seen[w.state.NewestChange()] = now
+	w.seen[w.state.History().NewestChange()] = now
 	w.now = now.Add(policy.Delay)
 	w.expectMoved(w.settle(), 256)
 }
@@ -125,13 +126,13 @@ func TestSlotsWithStateMoveOnRequest(t *testing.T) {
 	w.expectHeld("n1:256", "n2:0")
 	w.down("n1")
 	w.expectMoved(w.settle(), -1)
-	w.apply(fsm.Rebalance{})
+	w.apply(ringstate.Rebalance{})
 	w.expectMoved(w.settle(), 0) // n1 is down, and its slots wait for it
-	w.apply(fsm.Register{Registration: w.state.Node("n1").Registration})
-	w.apply(fsm.Rebalance{})
+	w.apply(ringstate.Register{Registration: w.state.Nodes.Get("n1").Registration})
+	w.apply(ringstate.Rebalance{})
 	w.expectMoved(w.settle(), 128)
 	w.expectHeld("n1:128", "n2:128")
-	w.apply(fsm.Drain{Node: "n2", On: true})
+	w.apply(ringstate.Drain{Node: "n2", On: true})
 	w.expectMoved(w.settle(), 128)
 	w.expectHeld("n1:256", "n2:0")
 }
@@ -149,11 +150,11 @@ func TestSlotsOfCachesMoveAutomatically(t *testing.T) {
 	w.expectMoved(w.settle(), 64)
 	w.down("n1")
 	w.expectMoved(w.settle(), 64)
-	change, _ := w.state.Change(w.state.NewestChange())
+	change, _ := w.state.History().Change(w.state.History().NewestChange())
 	if change.Kind != "expire" || !change.Lossy {
 		t.Errorf("got %+v", change)
 	}
-	w.apply(fsm.Register{Registration: w.state.Node("n1").Registration})
+	w.apply(ringstate.Register{Registration: w.state.Nodes.Get("n1").Registration})
 	w.now = w.now.Add(time.Minute)
 	w.expectMoved(w.settle(), 64)
 }

@@ -15,14 +15,14 @@ func CheckRemoval(state *fsm.State, ids []api.NodeID, isHeard func(api.NodeID) b
 		return nil
 	}
 	isProof := make(map[api.Replica]bool)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		id := node.Registration.ID
 		isProof[api.Replica{Node: id, Store: node.Registration.StoreID}] =
 			node.Status != api.NodeDown && !node.Awaited && !slices.Contains(ids, id) && isHeard(id)
 	}
 	unproven, holder, other := 0, api.NodeID(""), api.NodeID("")
-	for number := range state.SlotCount() {
-		copies := state.Copies(ring.Slot(number))
+	for number := range state.Slots.Count() {
+		copies := state.Ring().Copies(ring.Slot(number))
 		removed := slices.IndexFunc(copies, func(r api.Replica) bool { return slices.Contains(ids, r.Node) })
 		if removed < 0 || slices.ContainsFunc(copies, func(r api.Replica) bool { return isProof[r] }) {
 			continue

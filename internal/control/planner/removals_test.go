@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // restore restores the present state, and lets some nodes register and report.
@@ -25,7 +26,7 @@ func (w *world) restore(reporting ...string) {
 func (w *world) report(id string) {
 	w.t.Helper()
 	w.join(id, "")
-	w.apply(fsm.Report{Node: api.NodeID(id), Session: w.state.Node(api.NodeID(id)).Session})
+	w.apply(ringstate.Report{Node: api.NodeID(id), Session: w.state.Nodes.Get(api.NodeID(id)).Session})
 }
 
 func TestRemovalNeedsProof(t *testing.T) {
@@ -39,7 +40,7 @@ func TestRemovalNeedsProof(t *testing.T) {
 		}
 		problem := CheckRemoval(w.state, ids, func(id api.NodeID) bool { return string(id) != unheard })
 		if problem == nil {
-			problem = w.try(fsm.Remove{Node: ids[0]}).Problem
+			problem = w.try(ringstate.Remove{Node: ids[0]}).Problem
 		}
 		if problem != nil != isRefused {
 			t.Errorf("%s: %v", name, problem)
@@ -59,10 +60,10 @@ func TestDrainWaitsForReports(t *testing.T) {
 	w := newManaged(t, 2, 3)
 	w.restore("n1", "n2")
 	w.down("n3")
-	drain := w.apply(fsm.Drain{Node: "n1", On: true}).Change
+	drain := w.apply(ringstate.Drain{Node: "n1", On: true}).Change
 	w.planAll()
 	waits := Waits(w.state, drain, ReplaceTimes{}, w.now)
-	if change, _ := w.state.Change(drain); change.Status != api.ChangePending || len(waits) != 1 || waits[0].Node != "n3" {
+	if change, _ := w.state.History().Change(drain); change.Status != api.ChangePending || len(waits) != 1 || waits[0].Node != "n3" {
 		t.Errorf("the drain is %s, and waits for %+v", change.Status, waits)
 	}
 	if plan := w.propose(api.PlanRequest{Drain: []api.NodeID{"n2"}}).Plan; len(plan.Blocked) == 0 {
@@ -72,20 +73,20 @@ func TestDrainWaitsForReports(t *testing.T) {
 	w.report("n3")
 	w.planAll()
 	w.reconcile(1 << 20)
-	isHeld := slices.ContainsFunc(w.state.SlotsSince(0, true), func(slot api.SlotConfig) bool { return slot.Holds("n1") })
-	if change, _ := w.state.Change(drain); change.Status != api.ChangeDone || isHeld {
+	isHeld := slices.ContainsFunc(w.state.Ring().SlotsSince(0, true), func(slot api.SlotConfig) bool { return slot.Holds("n1") })
+	if change, _ := w.state.History().Change(drain); change.Status != api.ChangeDone || isHeld {
 		t.Errorf("after the report, the drain is %s, and n1 holds slots: %v", change.Status, isHeld)
 	}
 }
 
 func TestDrainWithoutATakerIsNotDone(t *testing.T) {
 	w := newManaged(t, 1, 2)
-	drain := w.apply(fsm.Drain{Node: "n1", On: true}).Change
+	drain := w.apply(ringstate.Drain{Node: "n1", On: true}).Change
 	w.planAll()
-	w.apply(fsm.Remove{Node: "n2", Force: true})
+	w.apply(ringstate.Remove{Node: "n2", Force: true})
 	w.planAll()
 	w.reconcile(1 << 20)
-	if change, _ := w.state.Change(drain); change.Status == api.ChangeDone {
-		t.Errorf("n1 holds %d slots after %+v", w.state.SlotsInSync()[w.state.Node("n1").Index], change.API())
+	if change, _ := w.state.History().Change(drain); change.Status == api.ChangeDone {
+		t.Errorf("n1 holds %d slots after %+v", w.state.Slots.InSync()[w.state.Nodes.Get("n1").Index], change.API())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // ReplaceTimes says how long a node must be down before other nodes take its places.
@@ -20,13 +21,13 @@ type ReplaceTimes struct {
 
 // NodesToReplace returns commands for nodes that have been down for so long that other nodes take their places, up to a limit. Nodes in
 // maintenance are expected back. In a managed cluster, draining nodes lose their slots anyway. In mode none, only lenders are replaced.
-func NodesToReplace(state *fsm.State, times ReplaceTimes, now time.Time, limit int) (outs []fsm.MarkOut) {
+func NodesToReplace(state *fsm.State, times ReplaceTimes, now time.Time, limit int) (outs []ringstate.MarkOut) {
 	var urgent map[ring.NodeIndex]bool
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if node.Status != api.NodeDown || node.Out || node.Maintenance > now.UnixMilli() || len(outs) == limit {
 			continue
 		}
-		if isReplaceable := state.HandsOver() && !node.Draining || state.CanLend(node); !isReplaceable {
+		if isReplaceable := state.HandsOver() && !node.Draining || state.Ring().CanLend(node); !isReplaceable {
 			continue
 		}
 		down := now.Sub(time.UnixMilli(node.Since))
@@ -34,7 +35,7 @@ func NodesToReplace(state *fsm.State, times ReplaceTimes, now time.Time, limit i
 			urgent = missLastCopies(state)
 		}
 		if down >= times.Any || urgent[node.Index] && down >= times.LastCopy {
-			outs = append(outs, fsm.MarkOut{Node: node.Registration.ID, Session: node.Session})
+			outs = append(outs, ringstate.MarkOut{Node: node.Registration.ID, Session: node.Session})
 		}
 	}
 	return outs
@@ -47,12 +48,12 @@ func missLastCopies(state *fsm.State) map[ring.NodeIndex]bool {
 	if state.Settings.Replicas == 1 || countSchedulable(state) < 2 {
 		return missing
 	}
-	for number := range state.SlotCount() {
-		if state.CopiesUp(ring.Slot(number)) != 1 {
+	for number := range state.Slots.Count() {
+		if state.Ring().CopiesUp(ring.Slot(number)) != 1 {
 			continue
 		}
-		for _, index := range state.Wanted(ring.Slot(number)) {
-			if node := state.NodeAt(index); node != nil && node.Status == api.NodeDown {
+		for _, index := range state.Slots.Wanted(ring.Slot(number)) {
+			if node := state.Nodes.At(index); node != nil && node.Status == api.NodeDown {
 				missing[index] = true
 			}
 		}
@@ -62,7 +63,7 @@ func missLastCopies(state *fsm.State) map[ring.NodeIndex]bool {
 
 // countSchedulable returns the number of nodes that may be given slots.
 func countSchedulable(state *fsm.State) (count int) {
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if node.Schedulable() {
 			count++
 		}

@@ -10,12 +10,14 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 // Proposal is a command that applies a plan, and its effect. The effect is found by applying the command to a copy of the
 // state, so it is exact.
 type Proposal struct {
-	Command fsm.ApplyPlan
+	Command ringstate.ApplyPlan
 	Plan    api.RingPlan
 }
 
@@ -52,8 +54,8 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 	default:
 		even = spread(edited, evenTable(edited), changes, takeFromWaiting)
 	}
-	command := fsm.ApplyPlan{
-		PlanBase: state.PlanBase(), BaseChange: state.NewestChange(), Edits: done, Rebalance: ask.Rebalance, Planned: changes, Cancels: cancels,
+	command := ringstate.ApplyPlan{
+		PlanBase: state.Ring().PlanBase(), BaseChange: state.History().NewestChange(), Edits: done, Rebalance: ask.Rebalance, Planned: changes, Cancels: cancels,
 	}
 	l, note := newLayout(edited, even, changes), ""
 	command.Places = request.place(l, ask, done, changes)
@@ -66,7 +68,7 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 	}
 	command.Homes = l.homes()
 	keepCopies(edited, l.want, done.Remove)
-	command.Want = fsm.PackWant(l.want)
+	command.Want = wanttable.Pack(l.want)
 	plan, problem := preview(state, command, loads)
 	if problem != nil {
 		return Proposal{}, problem
@@ -93,17 +95,17 @@ func (r *planRequest) block(field string, node api.NodeID, problem *api.Problem)
 	})
 }
 
-func (r *planRequest) edits(ask api.PlanRequest) fsm.Edits {
-	edits := fsm.Edits{Remove: r.withoutAwaited(ask.Remove), Drain: r.unlessRecovering(r.notYet(ask.Drain, true)), Undrain: r.notYet(ask.Undrain, false), Force: ask.Force}
+func (r *planRequest) edits(ask api.PlanRequest) ringstate.Edits {
+	edits := ringstate.Edits{Remove: r.withoutAwaited(ask.Remove), Drain: r.unlessRecovering(r.notYet(ask.Drain, true)), Undrain: r.notYet(ask.Undrain, false), Force: ask.Force}
 	if ask.Replicas != r.state.Settings.Replicas || r.state.Settings.AutoReplicas {
 		edits.Replicas = ask.Replicas
 	}
 	for i, add := range ask.Add {
-		if known := r.state.Node(add.ID); known != nil {
+		if known := r.state.Nodes.Get(add.ID); known != nil {
 			r.addKnown(&edits, known, add)
 			continue
 		}
-		if waiting := r.state.RecoveringFrom(add.ID); waiting > 0 {
+		if waiting := r.state.Ring().RecoveringFrom(add.ID); waiting > 0 {
 			r.block("add", add.ID, api.NewProblem(api.CodeConflict, "%d slots recover and wait for the report of node %s", waiting, add.ID).
 				WithNext("start the node: it then registers"))
 			continue
@@ -111,14 +113,14 @@ func (r *planRequest) edits(ask api.PlanRequest) fsm.Edits {
 		if registration, problem := r.newRegistration(add, i, ask.Apply); problem != nil {
 			r.block("add", add.ID, problem)
 		} else {
-			edits.Add = append(edits.Add, r.state.WithDefaults(registration))
+			edits.Add = append(edits.Add, r.state.Admission().WithDefaults(registration))
 			r.joins = true
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(ask.Weights)) {
 		weight := ask.Weights[id]
-		if known := r.state.Node(id); known == nil || known.Registration.Weight != weight {
-			edits.Patch = append(edits.Patch, fsm.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}})
+		if known := r.state.Nodes.Get(id); known == nil || known.Registration.Weight != weight {
+			edits.Patch = append(edits.Patch, ringstate.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}})
 		}
 	}
 	r.pinEdits(ask, &edits)
@@ -154,7 +156,7 @@ const noStore = "00000000000000000000000000000000"
 // notYet returns those of the nodes that are not draining, or still draining, as requested.
 func (r *planRequest) notYet(ids []api.NodeID, draining bool) (list []api.NodeID) {
 	for _, id := range ids {
-		if known := r.state.Node(id); known == nil || known.Draining != draining {
+		if known := r.state.Nodes.Get(id); known == nil || known.Draining != draining {
 			list = append(list, id)
 		}
 	}
@@ -163,10 +165,10 @@ func (r *planRequest) notYet(ids []api.NodeID, draining bool) (list []api.NodeID
 
 // unlessRecovering returns the nodes to drain, or none while it is not known which slots they hold.
 func (r *planRequest) unlessRecovering(ids []api.NodeID) []api.NodeID {
-	if len(ids) == 0 || r.state.Recovering() == 0 {
+	if len(ids) == 0 || r.state.Slots.Recovering() == 0 {
 		return ids
 	}
-	r.block("drain", ids[0], api.NewProblem(api.CodeConflict, "%d slots recover, and it is not known which of them %s holds", r.state.Recovering(), ids[0]).
+	r.block("drain", ids[0], api.NewProblem(api.CodeConflict, "%d slots recover, and it is not known which of them %s holds", r.state.Slots.Recovering(), ids[0]).
 		WithNext("stead doctor says for which nodes they wait"))
 	return nil
 }
@@ -175,7 +177,7 @@ func (r *planRequest) unlessRecovering(ids []api.NodeID) []api.NodeID {
 // force, not by a plan, because it is not known which slots it has.
 func (r *planRequest) withoutAwaited(ids []api.NodeID) (list []api.NodeID) {
 	for _, id := range ids {
-		if waiting := r.state.RecoveringFrom(id); waiting > 0 {
+		if waiting := r.state.Ring().RecoveringFrom(id); waiting > 0 {
 			r.block("remove", id, api.NewProblem(api.CodeConflict, "%d slots recover and wait for the report of node %s", waiting, id).
 				WithNext("start the node again, or declare it lost: stead nodes remove %s --force", id))
 			continue
@@ -190,7 +192,7 @@ func (r *planRequest) withoutAwaited(ids []api.NodeID) (list []api.NodeID) {
 func placeholderAddress(i int) string { return fmt.Sprintf("192.0.2.1:%d", i+1) }
 
 // addKnown adds edits that let a registered node take slots.
-func (r *planRequest) addKnown(edits *fsm.Edits, known *fsm.Node, add api.PlanAdd) {
+func (r *planRequest) addKnown(edits *ringstate.Edits, known *ringstate.Node, add api.PlanAdd) {
 	is := known.Registration
 	switch {
 	case add.Address != "" && add.Address != is.Address:
@@ -213,12 +215,12 @@ func (r *planRequest) addKnown(edits *fsm.Edits, known *fsm.Node, add api.PlanAd
 		patch.Zone = &add.Zone
 	}
 	if patch.Weight != nil || patch.Zone != nil {
-		edits.Patch = append(edits.Patch, fsm.Patch{Node: is.ID, Patch: patch})
+		edits.Patch = append(edits.Patch, ringstate.Patch{Node: is.ID, Patch: patch})
 	}
 }
 
 // fieldOf returns the field of the request that led to a refused edit.
-func fieldOf(ask api.PlanRequest, refusal fsm.Refusal) string {
+func fieldOf(ask api.PlanRequest, refusal ringstate.Refusal) string {
 	added := slices.ContainsFunc(ask.Add, func(add api.PlanAdd) bool { return add.ID == refusal.Node })
 	switch {
 	case added:
@@ -253,12 +255,12 @@ func joinNotes(notes ...string) string {
 }
 
 // preview returns the effect of a command, by applying it to a copy of the state.
-func preview(state *fsm.State, command fsm.ApplyPlan, loads *balance.Loads) (api.RingPlan, *api.Problem) {
+func preview(state *fsm.State, command ringstate.ApplyPlan, loads *balance.Loads) (api.RingPlan, *api.Problem) {
 	after, result := state.Preview(command)
 	if result.Problem != nil {
 		return api.RingPlan{}, result.Problem
 	}
-	change, problem := after.Change(result.Change)
+	change, problem := after.History().Change(result.Change)
 	if problem != nil {
 		return api.RingPlan{}, problem
 	}
@@ -268,8 +270,8 @@ func preview(state *fsm.State, command fsm.ApplyPlan, loads *balance.Loads) (api
 	}
 	diff := ring.Diff(was, is)
 	plan := api.RingPlan{
-		Cause: change.API().Cause, Change: state.NewestChange(),
-		Slots: state.SlotCount(), Moved: diff.Moved, Share: diff.Share,
+		Cause: change.API().Cause, Change: state.History().NewestChange(),
+		Slots: state.Slots.Count(), Moved: diff.Moved, Share: diff.Share,
 		Modulo: moduloShare(weights(state, was), weights(after, is)), LeavesState: change.LeavesState,
 		Nodes: planNodes(ringState{state, was}, ringState{after, is}, command, diff), Settles: command.Planned, Diff: diff,
 		Note:    joinNotes(FewerCopies(state, after), LowerNumbers(state, after)),
@@ -284,7 +286,7 @@ func preview(state *fsm.State, command fsm.ApplyPlan, loads *balance.Loads) (api
 	}
 	for _, node := range plan.Nodes {
 		plan.Minimum += max(0, node.After-node.Before)
-		known := state.Node(node.ID)
+		known := state.Nodes.Get(node.ID)
 		if !state.HandsOver() && (node.Fate == "remove" || known != nil && known.Status == api.NodeDown) {
 			plan.Lossy += node.Leaves
 		}

@@ -10,7 +10,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -34,14 +35,14 @@ func (w *world) propose(ask api.PlanRequest) Proposal {
 }
 
 // applyProposal applies a plan, and compares the result with what the proposal said.
-func (w *world) applyProposal(proposal Proposal) *fsm.Change {
+func (w *world) applyProposal(proposal Proposal) *history.Change {
 	w.t.Helper()
 	plan, before := proposal.Plan, w.state
 	w.apply(proposal.Command)
 	if err := w.state.Check(); err != nil {
 		w.t.Fatalf("after %s: %v", plan.Cause, err)
 	}
-	diff := ring.Diff(before.Table(), w.state.Table())
+	diff := ring.Diff(before.Ring().Table(), w.state.Ring().Table())
 	for i, node := range plan.Diff.Nodes {
 		if node.After != nil && node.After.Address == "" {
 			diff.Nodes[i].After.Address = "" // the plan was made before the node had an address
@@ -50,20 +51,20 @@ func (w *world) applyProposal(proposal Proposal) *fsm.Change {
 	if !reflect.DeepEqual(diff, plan.Diff) {
 		w.t.Fatalf("%s: the plan said that it moves %d slots, but it moved %d, or other ones", plan.Cause, plan.Diff.Moved, diff.Moved)
 	}
-	if w.state.NewestChange() != before.NewestChange()+1 || w.state.Number > before.Number+1 {
+	if w.state.History().NewestChange() != before.History().NewestChange()+1 || w.state.Number > before.Number+1 {
 		w.t.Fatalf("%s made more than one change or version", plan.Cause)
 	}
-	held := w.state.SlotsHeld()
+	held := w.state.Slots.Held()
 	for _, node := range plan.Nodes {
 		is := 0
-		if known := w.state.Node(node.ID); known != nil {
+		if known := w.state.Nodes.Get(node.ID); known != nil {
 			is = held[known.Index]
 		}
-		if is != node.After || (w.state.Node(node.ID) == nil) != (node.Fate == "remove") {
+		if is != node.After || (w.state.Nodes.Get(node.ID) == nil) != (node.Fate == "remove") {
 			w.t.Fatalf("%s: node %+v holds %d slots", plan.Cause, node, is)
 		}
 	}
-	change, problem := w.state.Change(w.state.NewestChange())
+	change, problem := w.state.History().Change(w.state.History().NewestChange())
 	if problem != nil || change.API().Cause != plan.Cause || change.Progress.Total != plan.Moved ||
 		change.LeavesState != plan.LeavesState || change.Lossy != (plan.Lossy > 0) || change.Status != api.ChangeDone {
 		w.t.Fatalf("the plan said %+v, history says %+v", plan, change)
@@ -95,7 +96,7 @@ func TestProposalIsExact(t *testing.T) {
 				w.applyProposal(proposal)
 				applied++
 			case 3:
-				to := 1 + random.Uint64N(uint64(w.state.NewestChange()))
+				to := 1 + random.Uint64N(uint64(w.state.History().NewestChange()))
 				if proposal, problem := Rollback(w.state, api.ChangeID(to), w.toPlan()); problem == nil && proposal.Plan.Changes {
 					w.applyProposal(proposal)
 				}
@@ -111,23 +112,23 @@ func TestProposalIsExact(t *testing.T) {
 func (w *world) changeNode(random *rand.Rand) {
 	n := random.IntN(7)
 	id := api.NodeID(fmt.Sprintf("n%d", n))
-	known := w.state.Node(id)
+	known := w.state.Nodes.Get(id)
 	switch {
 	case known == nil:
-		w.apply(fsm.Register{Registration: api.Registration{
+		w.apply(ringstate.Register{Registration: api.Registration{
 			ID: id, Address: fmt.Sprintf("127.0.2.1:%d", n+1), OnDown: []api.OnDown{api.OnDownWait, api.OnDownReset}[n%2],
 		}})
 	case known.Status == api.NodeDown:
-		w.apply(fsm.Register{Registration: known.Registration})
+		w.apply(ringstate.Register{Registration: known.Registration})
 	case random.IntN(3) == 0:
 		w.down(string(id))
 	case random.IntN(3) == 0:
-		w.apply(fsm.Maintenance{Node: id, For: api.Duration(random.IntN(10)) * api.Duration(time.Second)})
+		w.apply(ringstate.Maintenance{Node: id, For: api.Duration(random.IntN(10)) * api.Duration(time.Second)})
 	case known.Draining:
-		w.apply(fsm.Drain{Node: id})
+		w.apply(ringstate.Drain{Node: id})
 	default:
 		weight := 1 + random.IntN(4)
-		w.apply(fsm.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}})
+		w.apply(ringstate.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}})
 	}
 }
 
@@ -138,7 +139,7 @@ func (w *world) randomRequest(random *rand.Rand) api.PlanRequest {
 		switch random.IntN(12) {
 		case 0, 1:
 			add := api.PlanAdd{ID: id, Weight: random.IntN(4), Zone: []string{"", "a", "b"}[random.IntN(3)]}
-			if w.state.Node(id) == nil {
+			if w.state.Nodes.Get(id) == nil {
 				add.Address = fmt.Sprintf("127.0.1.1:%d", n+1)
 			}
 			ask.Add = append(ask.Add, add)
@@ -201,7 +202,7 @@ func TestPlanWithoutEffect(t *testing.T) {
 	f(api.PlanRequest{Add: []api.PlanAdd{{ID: "n1"}}})
 	f(api.PlanRequest{Rebalance: true})
 	f(api.PlanRequest{Undrain: []api.NodeID{"n1"}})
-	w.apply(fsm.Drain{Node: "n1", On: true})
+	w.apply(ringstate.Drain{Node: "n1", On: true})
 	w.settle()
 	f(api.PlanRequest{Drain: []api.NodeID{"n1"}})
 }
@@ -213,15 +214,15 @@ func TestPlanSettlesPendingJoins(t *testing.T) {
 	w.now = w.now.Add(time.Minute)
 	w.settle()
 	w.register("n2", api.OnDownReset)
-	joined := w.state.NewestChange()
+	joined := w.state.History().NewestChange()
 	proposal := w.propose(api.PlanRequest{Weights: api.PlanWeight{"n1": 3}})
 	if !slices.Equal(proposal.Plan.Settles, []api.ChangeID{joined}) {
 		t.Fatalf("settles %v", proposal.Plan.Settles)
 	}
 	w.applyProposal(proposal)
 	w.expectHeld("n1:192", "n2:64")
-	if len(w.state.Pending()) != 0 {
-		t.Errorf("still pending: %v", w.state.Pending())
+	if len(w.state.History().Pending()) != 0 {
+		t.Errorf("still pending: %v", w.state.History().Pending())
 	}
 }
 

@@ -7,26 +7,28 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // resize returns the wanted replicas after a change of their number. edited is the state with the new number.
 func resize(state, edited *fsm.State, changes []api.ChangeID) []ring.NodeIndex {
 	replicas := edited.Settings.Replicas
 	width := max(state.Settings.Replicas, replicas)
-	rows := slices.Repeat([]ring.NodeIndex{ring.NoNode}, state.SlotCount()*width)
-	for number := range state.SlotCount() {
+	rows := slices.Repeat([]ring.NodeIndex{ring.NoNode}, state.Slots.Count()*width)
+	for number := range state.Slots.Count() {
 		copy(rows[number*width:(number+1)*width], replicasToKeep(state, ring.Slot(number), replicas))
 	}
 	return assignManaged(edited, rows, width, changes)
 }
 
 // withReplicasDue is State.WithEdits for edits that may make the number of replicas follow the nodes.
-func withReplicasDue(state *fsm.State, edits fsm.Edits) (*fsm.State, fsm.Edits, []fsm.Refusal) {
+func withReplicasDue(state *fsm.State, edits ringstate.Edits) (*fsm.State, ringstate.Edits, []ringstate.Refusal) {
 	edited, done, refused := state.WithEdits(edits)
-	if edited.ReplicasDue() == edited.Settings.Replicas {
+	if edited.Ring().ReplicasDue() == edited.Settings.Replicas {
 		return edited, done, refused
 	}
-	edits.Replicas, edits.IsAuto = edited.ReplicasDue(), true
+	edits.Replicas, edits.IsAuto = edited.Ring().ReplicasDue(), true
 	return state.WithEdits(edits)
 }
 
@@ -51,12 +53,12 @@ func LowerNumbers(before, after *fsm.State) string {
 // are enough without them, it leaves out nodes that have yet to copy the slot. If there are too few, it adds nodes that
 // are about to delete it.
 func replicasToKeep(state *fsm.State, number ring.Slot, replicas int) []ring.NodeIndex {
-	wanted, inSync := state.Wanted(number), state.Slot(number).ISR
+	wanted, inSync := state.Slots.Wanted(number), state.Slots.At(number).ISR
 	holds := func(index ring.NodeIndex) bool {
-		return slices.ContainsFunc(inSync, func(r fsm.Replica) bool { return r.Node == index })
+		return slices.ContainsFunc(inSync, func(r ringstate.Replica) bool { return r.Node == index })
 	}
 	copied := slices.DeleteFunc(slices.Clone(wanted), func(index ring.NodeIndex) bool {
-		node := state.NodeAt(index)
+		node := state.Nodes.At(index)
 		return !holds(index) && node != nil && node.Status != api.NodeDown
 	})
 	if len(copied) >= replicas {
@@ -72,7 +74,7 @@ func replicasToKeep(state *fsm.State, number ring.Slot, replicas int) []ring.Nod
 }
 
 // CancelResize plans the return to the number of replicas that slots had before a change.
-func CancelResize(state *fsm.State, cancelled *fsm.Change, changes []api.ChangeID) (Proposal, *api.Problem) {
+func CancelResize(state *fsm.State, cancelled *history.Change, changes []api.ChangeID) (Proposal, *api.Problem) {
 	return propose(state, api.PlanRequest{Replicas: cancelled.ReplicasBefore}, cancelled.ID, changes, nil)
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // setReplicas plans and applies another number of replicas.
@@ -39,8 +39,8 @@ func (w *world) move(slots int) {
 func (w *world) proposeWanted(number ring.Slot, kind string) {
 	w.t.Helper()
 	for {
-		now := w.state.SlotConfig(number)
-		primary := w.state.Node(now.Primary)
+		now := w.state.Ring().SlotConfig(number)
+		primary := w.state.Nodes.Get(now.Primary)
 		proposal := api.SlotProposal{Slot: number, Base: now.Epoch, Kind: kind, Primary: now.Primary}
 		for _, replica := range now.ISR {
 			if kind == "expand" || strings.Contains(fmt.Sprint(now.Want), string(replica.Node)) {
@@ -49,13 +49,13 @@ func (w *world) proposeWanted(number ring.Slot, kind string) {
 		}
 		for _, id := range now.Want {
 			if kind == "expand" && !now.Holds(id) && len(proposal.ISR) == len(now.ISR) {
-				proposal.ISR = append(proposal.ISR, api.Replica{Node: id, Store: w.state.Node(id).Registration.StoreID})
+				proposal.ISR = append(proposal.ISR, api.Replica{Node: id, Store: w.state.Nodes.Get(id).Registration.StoreID})
 			}
 		}
 		if len(proposal.ISR) == len(now.ISR) {
 			return
 		}
-		result := w.apply(fsm.ProposeSlots{Node: now.Primary, Session: primary.Session, Generation: 1, Proposals: []api.SlotProposal{proposal}})
+		result := w.apply(ringstate.ProposeSlots{Node: now.Primary, Session: primary.Session, Generation: 1, Proposals: []api.SlotProposal{proposal}})
 		if refusal := result.Verdicts[0].Refusal; refusal != "" {
 			w.t.Fatalf("%+v: %s", proposal, refusal)
 		}
@@ -97,11 +97,11 @@ func TestCancelResize(t *testing.T) {
 		w := newManaged(t, from, 5)
 		w.setReplicas(to)
 		w.move(100)
-		before := w.state.SlotsSince(0, true)
-		change, _ := w.state.Change(w.state.NewestChange())
+		before := w.state.Ring().SlotsSince(0, true)
+		change, _ := w.state.History().Change(w.state.History().NewestChange())
 		w.applyResize(CancelResize(w.state, change, nil))
 		copies := 0
-		for number, slot := range w.state.SlotsSince(0, true) {
+		for number, slot := range w.state.Ring().SlotsSince(0, true) {
 			if len(slot.Want) != from {
 				t.Fatalf("%d to %d: slot %d wants %v", from, to, number, slot.Want)
 			}
@@ -115,10 +115,10 @@ func TestCancelResize(t *testing.T) {
 			t.Errorf("%d to %d, cancelled: %d replicas must be copied, not %d", from, to, copies, most)
 		}
 		w.move(256)
-		if change, _ := w.state.Change(w.state.NewestChange()); change.Status != api.ChangeDone {
+		if change, _ := w.state.History().Change(w.state.History().NewestChange()); change.Status != api.ChangeDone {
 			t.Errorf("%d to %d, cancelled: %+v", from, to, change)
 		}
-		if change, _ := w.state.Change(w.state.NewestChange() - 1); change.Status != api.ChangeCancelled {
+		if change, _ := w.state.History().Change(w.state.History().NewestChange() - 1); change.Status != api.ChangeCancelled {
 			t.Errorf("%d to %d: the cancelled change is %s", from, to, change.Status)
 		}
 	}
@@ -173,7 +173,7 @@ func TestResizeRefused(t *testing.T) {
 	}
 	w := newManaged(t, 2, 3)
 	two := 2
-	w.apply(fsm.Settings{MinInSync: &two})
+	w.apply(ringstate.Settings{MinInSync: &two})
 	f(w, 1, "writes need 2 replicas in sync")
 	f(newWorld(t), 2, "state none has one replica")
 }

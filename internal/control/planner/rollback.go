@@ -7,6 +7,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 // rollbackNote says what a rollback does not touch.
@@ -33,8 +36,8 @@ func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Propos
 		copy(want[int(slot)*now.Replicas:], now.ReplicasOf(slot))
 	}
 	keepCopies(state, want, nil)
-	command := fsm.ApplyPlan{
-		PlanBase: state.PlanBase(), BaseChange: state.NewestChange(), Rollback: to, Planned: changes, Want: fsm.PackWant(want),
+	command := ringstate.ApplyPlan{
+		PlanBase: state.Ring().PlanBase(), BaseChange: state.History().NewestChange(), Rollback: to, Planned: changes, Want: wanttable.Pack(want),
 	}
 	plan, problem := preview(state, command, nil)
 	if problem != nil {
@@ -55,7 +58,7 @@ const changesSearched = 1000
 
 // wantOf returns the wanted replicas of every slot after a change, and a note if it had to take others.
 func wantOf(state *fsm.State, id api.ChangeID) (rows [][]api.NodeID, note string, _ *api.Problem) {
-	past := fsm.PastOf(state)
+	past := state.Past()
 	change, problem := past.Change(id)
 	if problem != nil {
 		return nil, "", problem
@@ -74,7 +77,7 @@ func wantOf(state *fsm.State, id api.ChangeID) (rows [][]api.NodeID, note string
 }
 
 // refuseUnplanned returns the problem with a rollback to a change without a plan.
-func refuseUnplanned(past *fsm.Past, change *fsm.Change) *api.Problem {
+func refuseUnplanned(past *history.Past, change *history.Change) *api.Problem {
 	cause := change.API().Cause
 	if change.Status == api.ChangePending {
 		return api.NewProblem(api.CodeConflict, "change %d (%s) is not planned yet", change.ID, cause).InField("change")
@@ -95,8 +98,8 @@ func refuseUnplanned(past *fsm.Past, change *fsm.Change) *api.Problem {
 // withPresentFollowers fills up rows with the nodes that their slots want now, so that few slots have to be copied.
 func withPresentFollowers(state *fsm.State, rows [][]api.NodeID) [][]api.NodeID {
 	for slot := range rows {
-		for _, index := range state.Wanted(ring.Slot(slot)) {
-			if node := state.NodeAt(index); node != nil && !slices.Contains(rows[slot], node.Registration.ID) {
+		for _, index := range state.Slots.Wanted(ring.Slot(slot)) {
+			if node := state.Nodes.At(index); node != nil && !slices.Contains(rows[slot], node.Registration.ID) {
 				rows[slot] = append(rows[slot], node.Registration.ID)
 			}
 		}

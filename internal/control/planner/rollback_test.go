@@ -6,23 +6,23 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestRollbackRestoresEverySlot(t *testing.T) {
 	w := threeNodes(t)
-	back := w.state.NewestChange()
-	was := w.state.Table().Owners
+	back := w.state.History().NewestChange()
+	was := w.state.Ring().Table().Owners
 	w.applyProposal(w.propose(api.PlanRequest{Add: []api.PlanAdd{{ID: "n9"}}, Weights: api.PlanWeight{"n2": 5}}))
 	w.rollback(back)
-	if !slices.Equal(w.state.Table().Owners, was) {
+	if !slices.Equal(w.state.Ring().Table().Owners, was) {
 		t.Fatal("the ring is not as it was")
 	}
-	newest, _ := w.state.Change(w.state.NewestChange())
+	newest, _ := w.state.History().Change(w.state.History().NewestChange())
 	if shown := newest.API(); shown.Kind != "rollback" || shown.Cause != fmt.Sprintf("rollback to change %d", back) {
 		t.Errorf("history says %+v", shown)
 	}
-	if w.state.Node("n2").Registration.Weight != 5 {
+	if w.state.Nodes.Get("n2").Registration.Weight != 5 {
 		t.Error("a rollback changed a weight")
 	}
 }
@@ -41,20 +41,20 @@ func (w *world) rollback(to api.ChangeID) api.RingPlan {
 // again gets its slots back.
 func TestRollbackWithMissingNodes(t *testing.T) {
 	w := threeNodes(t)
-	back := w.state.NewestChange()
-	was := slices.Clone(w.state.Table().Owners)
-	w.apply(fsm.Remove{Node: "n1", Force: true})
+	back := w.state.History().NewestChange()
+	was := slices.Clone(w.state.Ring().Table().Owners)
+	w.apply(ringstate.Remove{Node: "n1", Force: true})
 	w.settle()
-	w.apply(fsm.Drain{Node: "n2", On: true})
+	w.apply(ringstate.Drain{Node: "n2", On: true})
 	w.settle()
 	w.expectHeld("n2:0", "n3:256")
 	if plan := w.rollback(back); plan.Changes && plan.Moved != 0 {
 		t.Errorf("only n3 can hold slots, and %d moved", plan.Moved)
 	}
-	w.apply(fsm.Drain{Node: "n2"})
-	w.apply(fsm.Register{Registration: api.Registration{ID: "n1", Address: "127.0.0.9:1"}})
+	w.apply(ringstate.Drain{Node: "n2"})
+	w.apply(ringstate.Register{Registration: api.Registration{ID: "n1", Address: "127.0.0.9:1"}})
 	w.rollback(back)
-	if !slices.Equal(w.state.Table().Owners, was) {
+	if !slices.Equal(w.state.Ring().Table().Owners, was) {
 		t.Fatal("the ring is not as it was")
 	}
 }
@@ -68,16 +68,16 @@ func TestRollbackRefusals(t *testing.T) {
 			t.Errorf("change %d: %+v", to, problem)
 		}
 	}
-	planned := w.state.NewestChange()
-	w.apply(fsm.Settings{NoKey: api.NoKeyAny})
+	planned := w.state.History().NewestChange()
+	w.apply(ringstate.Settings{NoKey: api.NoKeyAny})
 	w.register("n4", api.OnDownWait)
 	f(99, api.CodeChangeUnknown, false)
 	f(1, api.CodeInvalid, false)
 	f(planned+1, api.CodeInvalid, true)
 	f(planned+2, api.CodeConflict, false)
 	for range 1001 {
-		w.apply(fsm.Settings{NoKey: api.NoKeyReject})
-		w.apply(fsm.Settings{NoKey: api.NoKeyAny})
+		w.apply(ringstate.Settings{NoKey: api.NoKeyReject})
+		w.apply(ringstate.Settings{NoKey: api.NoKeyAny})
 	}
 	f(planned, api.CodeChangeGone, false)
 }

@@ -21,7 +21,7 @@ func assignManaged(state *fsm.State, rows []ring.NodeIndex, width int, changes [
 	pinned := pinnedNodes(state, changes)
 	available := candidates(state, false)
 	all, aside := slices.Clone(available), setAside(state)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if pinned[node.Index] && !aside[node.Index] {
 			all = append(all, ring.Candidate{
 				Index: node.Index, ID: node.Registration.ID, Weight: node.Registration.Weight, Zone: node.Registration.Zone, Pinned: true,
@@ -30,11 +30,11 @@ func assignManaged(state *fsm.State, rows []ring.NodeIndex, width int, changes [
 	}
 	var free []ring.Slot
 	var held []ring.NodeIndex
-	want := slices.Repeat([]ring.NodeIndex{ring.NoNode}, state.SlotCount()*replicas)
-	for slot := range state.SlotCount() {
+	want := slices.Repeat([]ring.NodeIndex{ring.NoNode}, state.Slots.Count()*replicas)
+	for slot := range state.Slots.Count() {
 		row := rows[slot*width : (slot+1)*width]
 		copy(want[slot*replicas:(slot+1)*replicas], row)
-		if !state.Slot(ring.Slot(slot)).Recovering() {
+		if !state.Slots.At(ring.Slot(slot)).Recovering() {
 			free = append(free, ring.Slot(slot))
 			held = append(held, row...)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // newManaged returns a managed cluster with nodes n1 to nN, whose slots are planned.
@@ -35,7 +36,7 @@ func newManaged(t *testing.T, replicas, nodes int, zones ...string) *world {
 func (w *world) join(id, zone string) {
 	w.t.Helper()
 	store := strings.Repeat("a", 31) + id[len(id)-1:]
-	w.apply(fsm.Register{Registration: api.Registration{
+	w.apply(ringstate.Register{Registration: api.Registration{
 		ID: api.NodeID(id), Address: fmt.Sprintf("127.0.0.1:%d", 2000+int(id[len(id)-1])), Zone: zone,
 		State: api.StateManaged, StoreID: api.StoreID(store), Boot: 1, Nonce: id,
 	}})
@@ -45,13 +46,13 @@ func (w *world) join(id, zone string) {
 func (w *world) out(id string) {
 	w.t.Helper()
 	w.down(id)
-	w.apply(fsm.MarkOut{Node: api.NodeID(id), Session: w.state.Node(api.NodeID(id)).Session})
+	w.apply(ringstate.MarkOut{Node: api.NodeID(id), Session: w.state.Nodes.Get(api.NodeID(id)).Session})
 }
 
 // wanted returns for each node how many slots it should hold, and how many of these as primary.
 func (w *world) wanted() (replicas, primaries map[api.NodeID]int) {
 	replicas, primaries = map[api.NodeID]int{}, map[api.NodeID]int{}
-	for _, slot := range w.state.SlotsSince(0, true) {
+	for _, slot := range w.state.Ring().SlotsSince(0, true) {
 		for i, id := range slot.Want {
 			replicas[id]++
 			if i == 0 {
@@ -66,7 +67,7 @@ func (w *world) expectWanted(want string) {
 	w.t.Helper()
 	replicas, primaries := w.wanted()
 	var got []string
-	for _, node := range w.state.Nodes() {
+	for _, node := range w.state.Nodes.List() {
 		id := node.Registration.ID
 		got = append(got, fmt.Sprintf("%s %d/%d", id, replicas[id], primaries[id]))
 	}
@@ -101,9 +102,9 @@ func TestJoinOfANodeThatIsDown(t *testing.T) {
 	w.expectWanted("n1 86/86, n2 85/85, n3 85/85")
 
 	w.down("n3")
-	w.apply(fsm.Drain{Node: "n3", On: true})
+	w.apply(ringstate.Drain{Node: "n3", On: true})
 	w.settle()
-	w.apply(fsm.Drain{Node: "n3", On: false})
+	w.apply(ringstate.Drain{Node: "n3", On: false})
 	w.now = w.now.Add(policy.Delay)
 	w.settle()
 	w.expectWanted("n1 128/128, n2 128/128, n3 0/0")
@@ -116,14 +117,14 @@ func TestJoinOfANodeThatIsDown(t *testing.T) {
 // TestJoinGetsItsShare: a node that joins gets its share without a request. Proposals for slots do not invalidate plans.
 func TestJoinGetsItsShare(t *testing.T) {
 	w := newManaged(t, 2, 3)
-	base := w.state.PlanBase()
-	node := w.state.Node("n1")
-	slot := slices.IndexFunc(w.state.SlotsSince(0, true), func(c api.SlotConfig) bool { return c.Primary == "n1" })
-	is := w.state.SlotConfig(ring.Slot(slot))
-	w.apply(fsm.ProposeSlots{Node: "n1", Session: node.Session, Generation: 1, Proposals: []api.SlotProposal{
+	base := w.state.Ring().PlanBase()
+	node := w.state.Nodes.Get("n1")
+	slot := slices.IndexFunc(w.state.Ring().SlotsSince(0, true), func(c api.SlotConfig) bool { return c.Primary == "n1" })
+	is := w.state.Ring().SlotConfig(ring.Slot(slot))
+	w.apply(ringstate.ProposeSlots{Node: "n1", Session: node.Session, Generation: 1, Proposals: []api.SlotProposal{
 		{Slot: is.Slot, Base: is.Epoch, Kind: "abort", Primary: "n1", ISR: is.ISR},
 	}})
-	if w.state.PlanBase() != base {
+	if w.state.Ring().PlanBase() != base {
 		t.Error("a proposal for a slot invalidated plans")
 	}
 	w.join("n4", "")
@@ -141,10 +142,10 @@ func TestNodeKeepsItsPlacesUntilItIsOut(t *testing.T) {
 	if w.settle() != -1 {
 		t.Error("a plan is due because a node is down")
 	}
-	w.apply(fsm.Rebalance{})
+	w.apply(ringstate.Rebalance{})
 	w.settle()
 	w.expectWanted("n1 128/64, n2 128/64, n3 128/64, n4 128/64")
-	w.apply(fsm.MarkOut{Node: "n4", Session: w.state.Node("n4").Session})
+	w.apply(ringstate.MarkOut{Node: "n4", Session: w.state.Nodes.Get("n4").Session})
 	w.settle()
 	w.expectWanted("n1 171/86, n2 171/85, n3 170/85, n4 0/0")
 	w.join("n4", "")
@@ -157,7 +158,7 @@ func TestNodeKeepsItsPlacesUntilItIsOut(t *testing.T) {
 func TestDrainWhileAnotherNodeIsDown(t *testing.T) {
 	w := newManaged(t, 2, 4, "a", "b")
 	w.down("n4")
-	w.apply(fsm.Drain{Node: "n1", On: true})
+	w.apply(ringstate.Drain{Node: "n1", On: true})
 	w.settle()
 	replicas, _ := w.wanted()
 	if replicas["n1"] != 0 || replicas["n4"] != 128 || replicas["n2"]+replicas["n3"] != 384 {
@@ -175,7 +176,7 @@ func TestGovernorHoldsNodesThatAreOut(t *testing.T) {
 		t.Fatalf("the agenda is %+v", agenda)
 	}
 	w.settle()
-	w.apply(fsm.Rebalance{})
+	w.apply(ringstate.Rebalance{})
 	w.settle()
 	if replicas, _ := w.wanted(); replicas["n1"] != 0 || replicas["n2"] == 0 {
 		t.Errorf("wanted: %v", replicas)
@@ -189,8 +190,8 @@ func TestGovernorHoldsNodesThatAreOut(t *testing.T) {
 
 func TestReplicasAreInDistinctZones(t *testing.T) {
 	w := newManaged(t, 2, 4, "a", "b")
-	for _, slot := range w.state.SlotsSince(0, true) {
-		first, second := w.state.Node(slot.Want[0]), w.state.Node(slot.Want[1])
+	for _, slot := range w.state.Ring().SlotsSince(0, true) {
+		first, second := w.state.Nodes.Get(slot.Want[0]), w.state.Nodes.Get(slot.Want[1])
 		if first.Registration.Zone == second.Registration.Zone {
 			t.Fatalf("slot %d should have the replicas %v, both in zone %s", slot.Slot, slot.Want, first.Registration.Zone)
 		}
@@ -218,7 +219,7 @@ func TestManagedPlanShowsTheWantedRing(t *testing.T) {
 		}
 	}
 	result := w.apply(drain.Command)
-	if change, _ := w.state.Change(result.Change); change.Status != api.ChangeRunning || change.Progress.Total != len(drain.Plan.Diff.Slots) {
+	if change, _ := w.state.History().Change(result.Change); change.Status != api.ChangeRunning || change.Progress.Total != len(drain.Plan.Diff.Slots) {
 		t.Errorf("after applying it the change is %+v", change)
 	}
 	w.expectHeld("n1:64", "n2:64", "n3:64", "n4:64")
@@ -235,8 +236,8 @@ func TestManagedPlanShowsTheWantedRing(t *testing.T) {
 	if plan := ask(api.PlanRequest{Remove: []api.NodeID{"n3"}}).Plan; len(plan.Blocked) != 0 || plan.Lossy != 0 {
 		t.Errorf("a removal with two replicas: %+v", plan)
 	}
-	w.apply(fsm.Drain{Node: "n4"})
-	back, problem := Rollback(w.state, 5, []api.ChangeID{w.state.NewestChange()})
+	w.apply(ringstate.Drain{Node: "n4"})
+	back, problem := Rollback(w.state, 5, []api.ChangeID{w.state.History().NewestChange()})
 	if problem != nil || back.Plan.Moved != 64 {
 		t.Fatalf("%v, %+v", problem, back.Plan)
 	}
@@ -264,9 +265,9 @@ func TestNodesToReplace(t *testing.T) {
 	f(0, "n1 n2")
 	w.down("n3")
 	f(0, "n1 n2") // the limit is two
-	w.apply(fsm.Maintenance{Node: "n1", For: api.Duration(time.Hour)})
+	w.apply(ringstate.Maintenance{Node: "n1", For: api.Duration(time.Hour)})
 	f(0, "n2 n3")
-	w.apply(fsm.MarkOut{Node: "n2", Session: w.state.Node("n2").Session})
+	w.apply(ringstate.MarkOut{Node: "n2", Session: w.state.Nodes.Get("n2").Session})
 	f(0, "n3")
 	w.now = w.now.Add(2 * time.Hour)
 	f(0, "n1 n3")

@@ -27,7 +27,7 @@ type upPeriod struct {
 // Due returns the unsteady nodes that have been up for long enough. The leader calls it after each change of a node's status.
 func (s *Steadiness) Due(state *fsm.State, policy Policy, now time.Time) (steady []api.NodeID) {
 	next := make(map[upPeriod]time.Time)
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if !node.Unsteady || node.Status != api.NodeUp {
 			continue
 		}

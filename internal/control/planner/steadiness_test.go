@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func (w *world) setStatus(id api.NodeID, status api.NodeStatus) {
 	w.t.Helper()
-	transition := fsm.Transition{Node: id, Session: w.state.Node(id).Session, Status: status, Silent: status == api.NodeDown}
-	w.apply(fsm.Status{Transitions: []fsm.Transition{transition}})
+	transition := ringstate.Transition{Node: id, Session: w.state.Nodes.Get(id).Session, Status: status, Silent: status == api.NodeDown}
+	w.apply(ringstate.Status{Transitions: []ringstate.Transition{transition}})
 }
 
 func TestSteadiness(t *testing.T) {

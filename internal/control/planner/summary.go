@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // ringState is a state with its settled ring.
@@ -21,7 +22,7 @@ type ringState struct {
 // held returns how many slots each node is the primary of, slots in recovery included.
 func (r ringState) held() map[ring.NodeIndex]int {
 	if !r.state.HandsOver() {
-		return r.state.SlotsHeld()
+		return r.state.Slots.Held()
 	}
 	held := make(map[ring.NodeIndex]int)
 	for slot := range r.table.Epochs {
@@ -31,7 +32,7 @@ func (r ringState) held() map[ring.NodeIndex]int {
 }
 
 // planNodes returns the effect of a plan on each node.
-func planNodes(before, after ringState, command fsm.ApplyPlan, diff api.RingDiff) []api.PlanNode {
+func planNodes(before, after ringState, command ringstate.ApplyPlan, diff api.RingDiff) []api.PlanNode {
 	leaves := make(map[api.NodeID]int)
 	for _, slot := range diff.Slots {
 		if was := primary(slot.Before); was != "" && was != primary(slot.After) {
@@ -40,12 +41,12 @@ func planNodes(before, after ringState, command fsm.ApplyPlan, diff api.RingDiff
 	}
 	nodes := make(map[api.NodeID]api.PlanNode)
 	held := before.held()
-	for _, node := range before.state.Nodes() {
+	for _, node := range before.state.Nodes.List() {
 		is := node.Registration
 		nodes[is.ID] = api.PlanNode{ID: is.ID, Weight: is.Weight, Zone: is.Zone, Before: held[node.Index], Leaves: leaves[is.ID]}
 	}
 	held = after.held()
-	for _, node := range after.state.Nodes() {
+	for _, node := range after.state.Nodes.List() {
 		is := node.Registration
 		listed := nodes[is.ID]
 		listed.ID, listed.Weight, listed.Zone, listed.After = is.ID, is.Weight, is.Zone, held[node.Index]
@@ -61,7 +62,7 @@ func planNodes(before, after ringState, command fsm.ApplyPlan, diff api.RingDiff
 	return list
 }
 
-func nodeOutcomes(edits fsm.Edits) map[api.NodeID]string {
+func nodeOutcomes(edits ringstate.Edits) map[api.NodeID]string {
 	fates := make(map[api.NodeID]string)
 	for _, added := range edits.Add {
 		fates[added.ID] = "add"
@@ -126,7 +127,7 @@ func weights(state *fsm.State, table *ring.Table) []weighted {
 		holds[table.Primary(ring.Slot(slot))] = true
 	}
 	var list []weighted
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if holds[node.Index] {
 			list = append(list, weighted{node.Registration.ID, node.Registration.Weight})
 		}

@@ -7,11 +7,13 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
 // Detour is a plan for slots of one change that could not finish their move, because they wait for nodes that are down.
 type Detour struct {
-	Command fsm.Want
+	Command ringstate.Want
 	Slots   int          // that get another wanted replica
 	Around  []api.NodeID // nodes whose places were taken
 }
@@ -24,8 +26,8 @@ type Detour struct {
 //
 // A command is for the slots of one change: call Unblock again after it is applied.
 func Unblock(state *fsm.State, after time.Duration, now time.Time) (found bool, detour Detour) {
-	gone := make(map[ring.NodeIndex]*fsm.Node)
-	for _, node := range state.Nodes() {
+	gone := make(map[ring.NodeIndex]*ringstate.Node)
+	for _, node := range state.Nodes.List() {
 		if node.Status == api.NodeDown && now.Sub(time.UnixMilli(node.Since)) >= after {
 			gone[node.Index] = node
 		}
@@ -33,12 +35,12 @@ func Unblock(state *fsm.State, after time.Duration, now time.Time) (found bool, 
 	if !state.HandsOver() || len(gone) == 0 {
 		return false, detour
 	}
-	table := state.WantTable()
+	table := state.Ring().WantTable()
 	r := redistribution{available: candidates(state, false), load: countPlaces(table.Owners)}
 	around := make(map[ring.NodeIndex]bool)
-	for number := range state.SlotCount() {
+	for number := range state.Slots.Count() {
 		slot := ring.Slot(number)
-		by := runningChange(state, state.Slot(slot).WantedBy)
+		by := runningChange(state, state.Slots.At(slot).WantedBy)
 		if detour.Slots > 0 && by != detour.change() {
 			continue
 		}
@@ -54,12 +56,12 @@ func Unblock(state *fsm.State, after time.Duration, now time.Time) (found bool, 
 	if detour.Slots == 0 {
 		return false, detour
 	}
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if around[node.Index] {
 			detour.Around = append(detour.Around, node.Registration.ID)
 		}
 	}
-	detour.Command.PlanBase, detour.Command.Want = state.PlanBase(), fsm.PackWant(table.Owners)
+	detour.Command.PlanBase, detour.Command.Want = state.Ring().PlanBase(), wanttable.Pack(table.Owners)
 	return true, detour
 }
 
@@ -73,7 +75,7 @@ func (d *Detour) change() api.ChangeID {
 
 // runningChange returns the change if it is running, otherwise 0.
 func runningChange(state *fsm.State, id api.ChangeID) api.ChangeID {
-	if change, problem := state.Change(id); problem != nil || change.Status != api.ChangeRunning {
+	if change, problem := state.History().Change(id); problem != nil || change.Status != api.ChangeRunning {
 		return 0
 	}
 	return id
@@ -81,13 +83,13 @@ func runningChange(state *fsm.State, id api.ChangeID) api.ChangeID {
 
 // isDrain reports whether a running change drains a node.
 func isDrain(state *fsm.State, running api.ChangeID) bool {
-	change, problem := state.Change(running)
+	change, problem := state.History().Change(running)
 	return problem == nil && (change.Kind == "drain" || change.Kind == "evict")
 }
 
 // unblock gives places of a slot's row to other nodes, as long as a copy cannot leave its node because of one that is gone. With
 // complete it does so until no place is left on nodes that are gone. It returns the nodes that lost their place.
-func (r *redistribution) unblock(state *fsm.State, slot ring.Slot, complete bool, row []ring.NodeIndex, gone map[ring.NodeIndex]*fsm.Node, now time.Time) (taken []ring.NodeIndex) {
+func (r *redistribution) unblock(state *fsm.State, slot ring.Slot, complete bool, row []ring.NodeIndex, gone map[ring.NodeIndex]*ringstate.Node, now time.Time) (taken []ring.NodeIndex) {
 	holders := holdersUp(state, slot)
 	if len(holders) == 0 {
 		return nil
@@ -112,7 +114,7 @@ func (r *redistribution) unblock(state *fsm.State, slot ring.Slot, complete bool
 func leavingCopies(state *fsm.State, holders, wanted []ring.NodeIndex) (leaving, draining bool) {
 	for _, holder := range holders {
 		if !slices.Contains(wanted, holder) {
-			leaving, draining = true, draining || state.NodeAt(holder).Draining
+			leaving, draining = true, draining || state.Nodes.At(holder).Draining
 		}
 	}
 	return leaving, draining
@@ -120,15 +122,15 @@ func leavingCopies(state *fsm.State, holders, wanted []ring.NodeIndex) (leaving,
 
 // keepsPlaces reports whether other nodes get the places of a node that is down only if a node is drained: it is expected back,
 // or the eviction governor defers it.
-func keepsPlaces(node *fsm.Node, now time.Time) bool { return node.Held || node.Maintained(now) }
+func keepsPlaces(node *ringstate.Node, now time.Time) bool { return node.Held || node.Maintained(now) }
 
 // holdersUp returns the nodes that are up and have a copy of the slot in sync.
 func holdersUp(state *fsm.State, slot ring.Slot) (holders []ring.NodeIndex) {
-	if state.CopiesUp(slot) == 0 {
+	if state.Ring().CopiesUp(slot) == 0 {
 		return nil // no node serves it
 	}
-	for _, replica := range state.Slot(slot).ISR {
-		node := state.NodeAt(replica.Node)
+	for _, replica := range state.Slots.At(slot).ISR {
+		node := state.Nodes.At(replica.Node)
 		if node != nil && node.Status != api.NodeDown && node.Registration.StoreID == replica.Store {
 			holders = append(holders, replica.Node)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -31,8 +31,8 @@ func (w *world) unblock() (count int) {
 
 // heldBy returns how many slots a node has in sync.
 func (w *world) heldBy(id string) (count int) {
-	for slot := range w.state.SlotCount() {
-		if w.state.SlotConfig(ring.Slot(slot)).Holds(api.NodeID(id)) {
+	for slot := range w.state.Slots.Count() {
+		if w.state.Ring().SlotConfig(ring.Slot(slot)).Holds(api.NodeID(id)) {
 			count++
 		}
 	}
@@ -42,12 +42,12 @@ func (w *world) heldBy(id string) (count int) {
 // expectDone checks that the newest change has ended, and that every slot has its copies on nodes that are up.
 func (w *world) expectDone(copies int) {
 	w.t.Helper()
-	if change, _ := w.state.Change(w.state.NewestChange()); change.Status != api.ChangeDone {
+	if change, _ := w.state.History().Change(w.state.History().NewestChange()); change.Status != api.ChangeDone {
 		w.t.Errorf("the change is %+v", change.API())
 	}
-	for slot := range w.state.SlotCount() {
-		if w.state.CopiesUp(ring.Slot(slot)) != copies {
-			w.t.Fatalf("want %d copies: %+v", copies, w.state.SlotConfig(ring.Slot(slot)))
+	for slot := range w.state.Slots.Count() {
+		if w.state.Ring().CopiesUp(ring.Slot(slot)) != copies {
+			w.t.Fatalf("want %d copies: %+v", copies, w.state.Ring().SlotConfig(ring.Slot(slot)))
 		}
 	}
 }
@@ -57,13 +57,13 @@ func TestDrainDoesNotWaitForANodeThatIsDown(t *testing.T) {
 		t.Helper()
 		w := newManaged(t, replicas, 5)
 		if drainFirst {
-			w.apply(fsm.Drain{Node: "n5", On: true})
+			w.apply(ringstate.Drain{Node: "n5", On: true})
 			w.settle()
 			w.reconcile(100)
 		}
 		w.down("n3")
 		if !drainFirst {
-			w.apply(fsm.Drain{Node: "n5", On: true})
+			w.apply(ringstate.Drain{Node: "n5", On: true})
 			w.settle()
 		}
 		w.reconcile(1 << 20)
@@ -78,7 +78,7 @@ func TestDrainDoesNotWaitForANodeThatIsDown(t *testing.T) {
 		if held := w.heldBy("n5"); held != 0 {
 			t.Errorf("%d replicas, drained first: %v: n5 still has %d slots", replicas, drainFirst, held)
 		}
-		if running := w.state.RunningChanges(); len(running) > 0 {
+		if running := w.state.History().RunningChanges(); len(running) > 0 {
 			t.Errorf("the drain is %+v", running[0].API())
 		}
 		if places, _ := w.wanted(); places["n3"] == 0 {
@@ -104,7 +104,7 @@ func TestDrainWhileReplicasAreAdded(t *testing.T) {
 			case "down":
 				w.down("n5")
 			case "drain":
-				w.apply(fsm.Drain{Node: "n1", On: true})
+				w.apply(ringstate.Drain{Node: "n1", On: true})
 				w.settle()
 			}
 			w.reconcile(100)
@@ -123,7 +123,7 @@ func TestDrainWhileReplicasAreAdded(t *testing.T) {
 // TestMaintenanceKeepsPlaces: a join waits for a node in maintenance, a drain does not.
 func TestMaintenanceKeepsPlaces(t *testing.T) {
 	w := newManaged(t, 2, 4)
-	w.apply(fsm.Maintenance{Node: "n3", For: api.Duration(time.Hour)})
+	w.apply(ringstate.Maintenance{Node: "n3", For: api.Duration(time.Hour)})
 	w.down("n3")
 	w.join("n5", "")
 	w.now = w.now.Add(unblockAfter)
@@ -134,11 +134,11 @@ func TestMaintenanceKeepsPlaces(t *testing.T) {
 		t.Error("the join took places of n3")
 	}
 	times := ReplaceTimes{Any: time.Minute, Moving: unblockAfter}
-	waits := Waits(w.state, w.state.NewestChange(), times, w.now)
+	waits := Waits(w.state, w.state.History().NewestChange(), times, w.now)
 	if len(waits) != 1 || waits[0].Until == nil || waits[0].Until.Sub(w.now) < 50*time.Minute {
 		t.Errorf("the join waits for %+v", waits)
 	}
-	w.apply(fsm.Drain{Node: "n1", On: true})
+	w.apply(ringstate.Drain{Node: "n1", On: true})
 	w.settle()
 	w.reconcile(1 << 20)
 	w.unblock()
@@ -166,7 +166,7 @@ func TestNoMoveWaitsInSilence(t *testing.T) {
 		w.unblock()
 		w.reconcile(1 << 20)
 		told := false
-		for _, change := range w.state.RunningChanges() {
+		for _, change := range w.state.History().RunningChanges() {
 			for _, wait := range Waits(w.state, change.ID, ReplaceTimes{Any: time.Hour, Moving: unblockAfter}, w.now) {
 				told = true
 				if wait.Slots == 0 || wait.Next == "" || wait.Until != nil && !wait.Until.After(w.now) {
@@ -174,11 +174,11 @@ func TestNoMoveWaitsInSilence(t *testing.T) {
 				}
 			}
 		}
-		for slot := range w.state.SlotCount() {
-			is := w.state.SlotConfig(ring.Slot(slot))
+		for slot := range w.state.Slots.Count() {
+			is := w.state.Ring().SlotConfig(ring.Slot(slot))
 			extra := len(holdersUp(w.state, ring.Slot(slot))) > 0 && len(is.ISR) > len(is.Want)
 			if extra && !told {
-				t.Fatalf("seed %d: slot %+v waits, and no change says why: %+v", seed, is, w.state.Nodes())
+				t.Fatalf("seed %d: slot %+v waits, and no change says why: %+v", seed, is, w.state.Nodes.List())
 			}
 		}
 		if told {
@@ -204,7 +204,7 @@ func TestJoinDoesNotWaitForANodeThatIsDown(t *testing.T) {
 	if places, _ := w.wanted(); places["n5"] < 90 || places["n3"] == 0 {
 		t.Errorf("wanted: %v", places)
 	}
-	for _, slot := range w.state.SlotsSince(0, true) {
+	for _, slot := range w.state.Ring().SlotsSince(0, true) {
 		if len(slot.ISR) > 2 || len(slot.ISR) == 2 && !slot.Holds(slot.Want[0]) {
 			t.Fatalf("a copy cannot leave: %+v", slot)
 		}
@@ -217,7 +217,7 @@ func TestDrainWaitsForACopy(t *testing.T) {
 	start := func() *world {
 		w := newManaged(t, 2, 3)
 		w.down("n1")
-		w.apply(fsm.Drain{Node: "n2", On: true})
+		w.apply(ringstate.Drain{Node: "n2", On: true})
 		w.settle()
 		w.now = w.now.Add(unblockAfter)
 		w.unblock()
@@ -225,7 +225,7 @@ func TestDrainWaitsForACopy(t *testing.T) {
 		if held := w.heldBy("n2"); held != kept {
 			t.Fatalf("n2 has %d slots", held)
 		}
-		w.apply(fsm.MarkOut{Node: "n1", Session: w.state.Node("n1").Session})
+		w.apply(ringstate.MarkOut{Node: "n1", Session: w.state.Nodes.Get("n1").Session})
 		w.settle()
 		w.unblock()
 		w.reconcile(1 << 20)
@@ -247,16 +247,16 @@ func TestDrainWaitsForACopy(t *testing.T) {
 		w.expectDone(copies)
 	}
 	back := start()
-	back.try(fsm.Status{Transitions: []fsm.Transition{{Node: "n1", Session: back.state.Node("n1").Session, Status: api.NodeUp}}})
+	back.try(ringstate.Status{Transitions: []ringstate.Transition{{Node: "n1", Session: back.state.Nodes.Get("n1").Session, Status: api.NodeUp}}})
 	finish(back, 2)
 	more := start()
 	more.join("n4", "")
 	finish(more, 2)
 	fewer := start()
-	fewer.apply(fsm.Remove{Node: "n1"})
+	fewer.apply(ringstate.Remove{Node: "n1"})
 	finish(fewer, 1)
 	undrained := start()
-	undrained.apply(fsm.Drain{Node: "n2"})
+	undrained.apply(ringstate.Drain{Node: "n2"})
 	undrained.now = undrained.now.Add(policy.Delay)
 	undrained.settle()
 	undrained.unblock()

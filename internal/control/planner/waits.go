@@ -9,30 +9,31 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // Waits returns the nodes that are down and for which slots of a change wait, by id.
 func Waits(state *fsm.State, id api.ChangeID, times ReplaceTimes, now time.Time) []api.MoveWait {
-	change, problem := state.Change(id)
+	change, problem := state.History().Change(id)
 	if problem == nil && AwaitsReports(state, change) {
 		return reportWaits(state)
 	}
 	if problem != nil || !state.HandsOver() || change.Status != api.ChangeRunning || change.Progress.Done == change.Progress.Total {
 		return nil
 	}
-	if state.Recovering() > 0 {
+	if state.Slots.Recovering() > 0 {
 		return reportWaits(state)
 	}
 	available := countSchedulable(state)
 	waits := make(map[ring.NodeIndex]*nodeWait)
-	for number := range state.SlotCount() {
-		if slot := ring.Slot(number); state.Slot(slot).WantedBy == id {
+	for number := range state.Slots.Count() {
+		if slot := ring.Slot(number); state.Slots.At(slot).WantedBy == id {
 			addWaits(waits, state, slot, available, now)
 		}
 	}
 	var list []api.MoveWait
 	for index, wait := range waits {
-		list = append(list, wait.describe(state.NodeAt(index), times, now))
+		list = append(list, wait.describe(state.Nodes.At(index), times, now))
 	}
 	slices.SortFunc(list, func(a, b api.MoveWait) int { return cmp.Compare(a.Node, b.Node) })
 	return list
@@ -40,10 +41,10 @@ func Waits(state *fsm.State, id api.ChangeID, times ReplaceTimes, now time.Time)
 
 // reportWaits returns the nodes for whose reports slots wait after a restore, except those that are about to send them.
 func reportWaits(state *fsm.State) (list []api.MoveWait) {
-	for _, id := range state.Awaiting() {
-		wait := api.MoveWait{Node: id, Since: state.Time().UTC(), Slots: state.RecoveringFrom(id)}
+	for _, id := range state.Ring().Awaiting() {
+		wait := api.MoveWait{Node: id, Since: state.Time().UTC(), Slots: state.Ring().RecoveringFrom(id)}
 		wait.Next = fmt.Sprintf("start it: it has not reported its slots since the restore; if it is lost: stead nodes remove %s --force", id)
-		if node := state.Node(id); node != nil && node.Status != api.NodeDown {
+		if node := state.Nodes.Get(id); node != nil && node.Status != api.NodeDown {
 			continue
 		} else if node != nil {
 			wait.Since = time.UnixMilli(node.Since).UTC()
@@ -56,18 +57,18 @@ func reportWaits(state *fsm.State) (list []api.MoveWait) {
 // BlockedByCuts returns, for each node that is cut off, the first slot of a change that cannot move because it wants that node.
 func BlockedByCuts(state *fsm.State, id api.ChangeID) (blocked []api.MoveBlocked) {
 	isNamed := make(map[ring.NodeIndex]bool)
-	for number := range state.SlotCount() {
+	for number := range state.Slots.Count() {
 		slot := ring.Slot(number)
-		if state.Slot(slot).WantedBy != id {
+		if state.Slots.At(slot).WantedBy != id {
 			continue
 		}
-		for place, index := range state.Wanted(slot) {
-			node := state.NodeAt(index)
+		for place, index := range state.Slots.Wanted(slot) {
+			node := state.Nodes.At(index)
 			if node == nil || node.CutOff == "" || isNamed[index] {
 				continue
 			}
-			isInSync := slices.ContainsFunc(state.Slot(slot).ISR, func(replica fsm.Replica) bool { return replica.Node == index })
-			isToServe := place == 0 && state.Slot(slot).Primary != index
+			isInSync := slices.ContainsFunc(state.Slots.At(slot).ISR, func(replica ringstate.Replica) bool { return replica.Node == index })
+			isToServe := place == 0 && state.Slots.At(slot).Primary != index
 			if !isInSync || isToServe {
 				isNamed[index] = true
 				reason := fmt.Sprintf("it is cut off; repair its network, or go on without it: stead nodes drain %s", node.Registration.ID)
@@ -89,18 +90,18 @@ type nodeWait struct {
 
 // addWaits counts a slot for each node that is down and that the slot needs to get its wanted replicas.
 func addWaits(waits map[ring.NodeIndex]*nodeWait, state *fsm.State, slot ring.Slot, available int, now time.Time) {
-	wanted, stranded := state.Wanted(slot), state.Slot(slot).Primary != ring.NoNode && state.CopiesUp(slot) == 0
+	wanted, stranded := state.Slots.Wanted(slot), state.Slots.At(slot).Primary != ring.NoNode && state.Ring().CopiesUp(slot) == 0
 	needed := slices.Clone(wanted)
 	if stranded {
 		needed = needed[:0]
-		for _, replica := range state.Slot(slot).ISR {
+		for _, replica := range state.Slots.At(slot).ISR {
 			needed = append(needed, replica.Node)
 		}
 	}
 	leaving, draining := leavingCopies(state, holdersUp(state, slot), wanted)
-	leaving = leaving || isDrain(state, state.Slot(slot).WantedBy)
+	leaving = leaving || isDrain(state, state.Slots.At(slot).WantedBy)
 	for _, index := range needed {
-		node := state.NodeAt(index)
+		node := state.Nodes.At(index)
 		if node == nil || node.Status != api.NodeDown {
 			continue
 		}
@@ -110,7 +111,7 @@ func addWaits(waits map[ring.NodeIndex]*nodeWait, state *fsm.State, slot ring.Sl
 		wait := waits[index]
 		wait.slots++
 		wait.unblocks = wait.unblocks || leaving && (draining || !keepsPlaces(node, now))
-		wait.last = wait.last || state.CopiesUp(slot) == 1
+		wait.last = wait.last || state.Ring().CopiesUp(slot) == 1
 		switch {
 		case stranded:
 			wait.stranded++
@@ -120,7 +121,7 @@ func addWaits(waits map[ring.NodeIndex]*nodeWait, state *fsm.State, slot ring.Sl
 	}
 }
 
-func (w *nodeWait) describe(node *fsm.Node, times ReplaceTimes, now time.Time) api.MoveWait {
+func (w *nodeWait) describe(node *ringstate.Node, times ReplaceTimes, now time.Time) api.MoveWait {
 	id, since := node.Registration.ID, time.UnixMilli(node.Since).UTC()
 	wait := api.MoveWait{Node: id, Since: since, Slots: w.slots}
 	switch {
@@ -142,7 +143,7 @@ func (w *nodeWait) describe(node *fsm.Node, times ReplaceTimes, now time.Time) a
 }
 
 // replacedAt returns when other nodes get the places for which slots wait.
-func (w *nodeWait) replacedAt(node *fsm.Node, times ReplaceTimes) time.Time {
+func (w *nodeWait) replacedAt(node *ringstate.Node, times ReplaceTimes) time.Time {
 	if w.unblocks {
 		return time.UnixMilli(node.Since).Add(times.Moving).UTC()
 	}

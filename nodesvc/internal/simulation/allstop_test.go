@@ -26,7 +26,7 @@ func TestAllNodesStop(t *testing.T) {
 			if !until(settleMax, func() bool { return c.settled() && !c.hasAlarms() }) {
 				t.Fatal("the slots are not settled, or have alarms that would be sent while the nodes stop")
 			}
-			before := c.controlPlane.newest().SlotsSince(0, true)
+			before := c.controlPlane.newest().Ring().SlotsSince(0, true)
 			c.leaveTogether()
 
 			back, random := c.nodes[seed%nodeCount], rand.New(rand.NewPCG(seed, 1))

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -33,10 +33,10 @@ func TestRepairGoesBeforeArchive(t *testing.T) {
 			second := c.writeAndDrain(11)
 			for _, at := range c.nodes {
 				if !slices.Contains([]api.NodeID{first, second, c.ownerOf(0, nil).id}, at.id) {
-					c.mustPropose(fsm.Drain{Node: at.id, On: true})
+					c.mustPropose(ringstate.Drain{Node: at.id, On: true})
 				}
 			}
-			c.mustPropose(fsm.Drain{Node: first, On: false})
+			c.mustPropose(ringstate.Drain{Node: first, On: false})
 			if !c.setReplicas(2) {
 				t.Fatal("cannot change the number of replicas")
 			}
@@ -73,7 +73,7 @@ func (c *cluster) writeAndDrain(id int) api.NodeID {
 	c.Helper()
 	c.putArchived(id)
 	drained := c.ownerOf(0, nil).id
-	c.mustPropose(fsm.Drain{Node: drained, On: true})
+	c.mustPropose(ringstate.Drain{Node: drained, On: true})
 	if !until(time.Minute, func() bool { return c.settled() && c.ownerOf(0, nil).id != drained }) {
 		c.Fatalf("the slot does not move: %s", c.state())
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
@@ -162,13 +163,13 @@ func until(atMost time.Duration, holds func() bool) bool {
 func (c *cluster) fullyReplicated() bool {
 	state := c.controlPlane.newest()
 	for _, n := range c.nodes {
-		listed := state.Node(n.id)
+		listed := state.Nodes.Get(n.id)
 		if n.process() == nil || listed == nil || listed.Status != api.NodeUp || listed.Registration.StoreID != n.store {
 			return false
 		}
 	}
-	for _, config := range state.SlotsSince(0, true) {
-		if config.Primary == "" || state.Slot(config.Slot).Undecided() != "" || len(config.ISR) < state.Settings.Replicas {
+	for _, config := range state.Ring().SlotsSince(0, true) {
+		if config.Primary == "" || state.Slots.At(config.Slot).Undecided() != "" || len(config.ISR) < state.Settings.Replicas {
 			return false
 		}
 	}
@@ -178,8 +179,8 @@ func (c *cluster) fullyReplicated() bool {
 // settled reports whether every slot has the wanted primary and all of its replicas.
 func (c *cluster) settled() bool {
 	state := c.controlPlane.newest()
-	for _, config := range state.SlotsSince(0, true) {
-		if config.Primary == "" || state.Slot(config.Slot).Undecided() != "" || len(config.ISR) != state.Settings.Replicas || config.Primary != config.Want[0] {
+	for _, config := range state.Ring().SlotsSince(0, true) {
+		if config.Primary == "" || state.Slots.At(config.Slot).Undecided() != "" || len(config.ISR) != state.Settings.Replicas || config.Primary != config.Want[0] {
 			return false
 		}
 	}
@@ -248,7 +249,7 @@ func (c *cluster) endFaults() {
 		n.skew.Store(0)
 	}
 	for _, n := range c.nodes {
-		_ = until(5*time.Second, func() bool { return c.proposeAsOperator(fsm.Drain{Node: n.id, On: false}) == nil })
+		_ = until(5*time.Second, func() bool { return c.proposeAsOperator(ringstate.Drain{Node: n.id, On: false}) == nil })
 	}
 	if !until(settleMax, c.settled) {
 		c.checker.violation("slots are not settled long after the last fault: %s", c.state())
@@ -275,7 +276,7 @@ func (c *cluster) checkFinalState() {
 
 // replicaDifference describes a slot whose replicas have different states, or returns "".
 func (c *cluster) replicaDifference() string {
-	for _, config := range c.controlPlane.newest().SlotsSince(0, true) {
+	for _, config := range c.controlPlane.newest().Ring().SlotsSince(0, true) {
 		var first string
 		for _, n := range c.nodes {
 			p := n.process()
@@ -301,11 +302,11 @@ func memberOf(config api.SlotConfig, self api.Replica) bool {
 func (c *cluster) state() string {
 	var text strings.Builder
 	state := c.controlPlane.newest()
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		fmt.Fprintf(&text, "\n%s %s draining %v out %v session %s", node.Registration.ID, node.Status, node.Draining, node.Out, node.Session)
 	}
 	shown := 0
-	for _, config := range state.SlotsSince(0, true) {
+	for _, config := range state.Ring().SlotsSince(0, true) {
 		if config.Primary != "" && len(config.ISR) == state.Settings.Replicas && config.Primary == config.Want[0] || shown == 5 {
 			continue
 		}

@@ -231,7 +231,7 @@ func (c *controlPlane) restore() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.states[len(c.states)-1]
-	if c.leader == nil || !c.majority(c.leader) || now.InRecovery() {
+	if c.leader == nil || !c.majority(c.leader) || now.Ring().InRecovery() {
 		return false
 	}
 	command, err := fsm.NewRestore(now, false)

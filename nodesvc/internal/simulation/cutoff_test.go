@@ -8,13 +8,14 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/cuts"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
 // findCuts returns the command that controlplane's markCutOff would propose, or nil.
 func (m *raftMember) findCuts(state *fsm.State, now time.Time) fsm.Command {
 	var nodes []cuts.Node
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		nodes = append(nodes, cuts.Node{
 			ID: node.Registration.ID, Session: node.Session, BeatGapMax: cuts.BeatGapMax, HasPeers: true,
 			IsDown: node.Status == api.NodeDown, IsCutOff: node.CutOff != "",
@@ -24,17 +25,17 @@ func (m *raftMember) findCuts(state *fsm.State, now time.Time) fsm.Command {
 	if len(due.CutOff)+len(due.Reconnected) == 0 {
 		return nil
 	}
-	return fsm.MarkCutOff{CutOff: due.CutOff, Reconnected: due.Reconnected}
+	return ringstate.MarkCutOff{CutOff: due.CutOff, Reconnected: due.Reconnected}
 }
 
 // delaysDrops does what controlplane's DelaysDrops does.
-func (m *raftMember) delaysDrops(asked fsm.ProposeSlots, peersHeard int) (delays bool) {
+func (m *raftMember) delaysDrops(asked ringstate.ProposeSlots, peersHeard int) (delays bool) {
 	m.controlPlane.mu.Lock()
 	defer m.controlPlane.mu.Unlock()
 	if m.controlPlane.leader != m {
 		return false
 	}
-	for _, follower := range m.state().DroppedAsSilent(asked.Node, asked.Proposals) {
+	for _, follower := range m.state().Ring().DroppedAsSilent(asked.Node, asked.Proposals) {
 		delays = m.watch.DelaysDrop(cuts.Drop{Primary: asked.Node, Follower: follower, PeersHeard: &peersHeard}, m.monotonicClock()) || delays
 	}
 	return delays
@@ -69,7 +70,7 @@ func TestCutOffNodeLosesItsSlots(t *testing.T) {
 			defer end()
 			leads := func() bool {
 				state := c.controlPlane.newest()
-				return state.SlotsHeld()[state.Node(id).Index] > 0
+				return state.Slots.Held()[state.Nodes.Get(id).Index] > 0
 			}
 			if !until(settleMax, c.settled) {
 				t.Fatalf("the cluster does not settle: %s", c.state())
@@ -80,8 +81,8 @@ func TestCutOffNodeLosesItsSlots(t *testing.T) {
 				t.Fatalf("%s keeps slots: %s", id, c.state())
 			}
 			faults.ways(false, ways...)
-			c.mustPropose(fsm.Drain{Node: "n2", On: true})
-			if !until(settleMax, leads) || c.controlPlane.newest().Node(id).CutOff != "" {
+			c.mustPropose(ringstate.Drain{Node: "n2", On: true})
+			if !until(settleMax, leads) || c.controlPlane.newest().Nodes.Get(id).CutOff != "" {
 				t.Errorf("%s does not lead, or leads too early: %s", id, c.state())
 			}
 			if !until(settleMax, c.settled) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // fault is a kind of fault. Its weight is its relative frequency.
@@ -343,7 +344,7 @@ func (n *nemesis) jumpNodeClock() {
 
 func (n *nemesis) drainOne() {
 	at := n.one()
-	n.emptyForAWhile(at, fsm.Drain{Node: at.id, On: true})
+	n.emptyForAWhile(at, ringstate.Drain{Node: at.id, On: true})
 }
 
 // evictOne removes a node from all in-sync sets at once. With stores in memory, or while a disk is restored, it drains the
@@ -351,11 +352,11 @@ func (n *nemesis) drainOne() {
 func (n *nemesis) evictOne() {
 	at := n.one()
 	if n.scenario.Memory || !n.sparingCopies.TryLock() {
-		n.emptyForAWhile(at, fsm.Drain{Node: at.id, On: true})
+		n.emptyForAWhile(at, ringstate.Drain{Node: at.id, On: true})
 		return
 	}
 	defer n.sparingCopies.Unlock()
-	n.emptyForAWhile(at, fsm.Evict{Node: at.id})
+	n.emptyForAWhile(at, ringstate.Evict{Node: at.id})
 }
 
 // emptyForAWhile drains or evicts a node, and undrains it later.
@@ -364,12 +365,12 @@ func (n *nemesis) emptyForAWhile(at *node, command fsm.Command) {
 		return
 	}
 	n.wait(3 * time.Second)
-	_ = until(10*time.Second, func() bool { return n.proposeAsOperator(fsm.Drain{Node: at.id, On: false}) == nil })
+	_ = until(10*time.Second, func() bool { return n.proposeAsOperator(ringstate.Drain{Node: at.id, On: false}) == nil })
 }
 
 func (n *nemesis) changeWeight() {
 	weight := 1 + n.random.IntN(4)
-	_ = n.proposeAsOperator(fsm.Patch{Node: n.one().id, Patch: api.NodePatch{Weight: &weight}})
+	_ = n.proposeAsOperator(ringstate.Patch{Node: n.one().id, Patch: api.NodePatch{Weight: &weight}})
 	n.wait(time.Second)
 }
 
@@ -411,6 +412,6 @@ func (n *nemesis) restore() {
 	defer n.sparingCopies.Unlock()
 	if n.controlPlane.restore() {
 		n.checker.count(func(c *counts) { c.Restores++ })
-		_ = until(30*time.Second, func() bool { return !n.controlPlane.newest().InRecovery() })
+		_ = until(30*time.Second, func() bool { return !n.controlPlane.newest().Ring().InRecovery() })
 	}
 }

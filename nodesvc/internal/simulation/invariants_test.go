@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 
@@ -116,7 +117,7 @@ func (c *checker) checkEntry(index uint64, entry []byte, state *fsm.State, resul
 			c.addViolation("the control plane's state after entry %d: %v", index, err)
 		}
 	}
-	for _, config := range state.SlotsSince(c.index, false) {
+	for _, config := range state.Ring().SlotsSince(c.index, false) {
 		c.checkConfig(config)
 	}
 	c.index = index
@@ -169,7 +170,7 @@ func (c *checker) countKind(kind string) {
 		c.counts.Expands++
 	case ownership.Shrink.String():
 		c.counts.Shrinks++
-	case fsm.KindReport.String():
+	case ringstate.KindReport.String():
 		c.counts.Reports++
 	}
 }

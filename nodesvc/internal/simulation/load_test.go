@@ -172,7 +172,7 @@ func (c *cluster) ownerOf(slot api.Slot, random *rand.Rand) *process {
 	if random != nil && random.IntN(20) == 0 {
 		return c.nodes[random.IntN(len(c.nodes))].process()
 	}
-	owner := c.controlPlane.newest().SlotConfig(slot).Primary
+	owner := c.controlPlane.newest().Ring().SlotConfig(slot).Primary
 	for _, n := range c.nodes {
 		if n.id == owner {
 			return n.process()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/pace"
 )
 
@@ -118,7 +118,7 @@ func (p *process) Propose(ctx context.Context, proposals []api.SlotProposal) (ap
 	if registered == nil {
 		return api.ProposalResults{}, noLeader()
 	}
-	asked := fsm.ProposeSlots{Node: p.id, Session: registered.Session, Generation: registered.Cursor.Generation, Proposals: proposals}
+	asked := ringstate.ProposeSlots{Node: p.id, Session: registered.Session, Generation: registered.Cursor.Generation, Proposals: proposals}
 	peersHeard := p.links.HeardLately(time.Now())
 	return callLeader(ctx, p, func(ctx context.Context, s *raftMember) (api.ProposalResults, error) {
 		return s.proposeSlots(ctx, asked, peersHeard)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 	"github.com/stead-io/stead/tests/tier"
 )
@@ -43,8 +44,8 @@ func (p *process) continueMark(registered api.RegisterResponse) {
 }
 
 // newMarks returns the marks that nodes have reported and the state lacks.
-func (m *raftMember) newMarks(state *fsm.State) (marks []fsm.NodeMark) {
-	for _, node := range state.Nodes() {
+func (m *raftMember) newMarks(state *fsm.State) (marks []ringstate.NodeMark) {
+	for _, node := range state.Nodes.List() {
 		if mark := m.marks[node.Registration.ID]; mark.Session == node.Session && mark.Mark > node.Mark {
 			marks = append(marks, mark)
 		}
@@ -54,7 +55,7 @@ func (m *raftMember) newMarks(state *fsm.State) (marks []fsm.NodeMark) {
 
 // isNoticed reports whether the control plane knows of more than a node had with a mark.
 func (c *cluster) isNoticed(at *node, mark uint64) bool {
-	listed := c.controlPlane.newest().Node(at.id)
+	listed := c.controlPlane.newest().Nodes.Get(at.id)
 	return c.scenario.TrustsDisks || listed != nil && listed.Mark > mark
 }
 
@@ -86,7 +87,7 @@ func (n *nemesis) restoreOne() {
 func (n *nemesis) awaitSpareCopies(holds func() bool) bool {
 	since := time.Now()
 	return until(10*time.Second, func() bool {
-		if state := n.controlPlane.newest(); !n.fullyReplicated() || state.Settings.Replicas == 1 || state.InRecovery() {
+		if state := n.controlPlane.newest(); !n.fullyReplicated() || state.Settings.Replicas == 1 || state.Ring().InRecovery() {
 			since = time.Now()
 		}
 		return time.Since(since) > quiet && holds()

@@ -15,9 +15,9 @@ import (
 func (n *nemesis) placeSlots() {
 	state, key := n.controlPlane.newest(), laneKey(n.random.IntN(3), 0)
 	ask := []api.PlanRequest{
-		{Pin: []api.Pin{{Key: key, Node: n.one().id, Alone: n.random.IntN(4) == 0 && len(state.KeptNodes()) == 0}}},
+		{Pin: []api.Pin{{Key: key, Node: n.one().id, Alone: n.random.IntN(4) == 0 && len(state.Placement.KeptNodes()) == 0}}},
 		{Unpin: []string{key}},
-		{Move: []api.SlotMove{{Slot: api.Slot(n.random.IntN(state.SlotCount())), Node: n.one().id}}},
+		{Move: []api.SlotMove{{Slot: api.Slot(n.random.IntN(state.Slots.Count())), Node: n.one().id}}},
 		{Balance: true},
 	}[n.random.IntN(4)]
 	loads := n.randomLoads(state)
@@ -33,7 +33,7 @@ func (n *nemesis) placeSlots() {
 
 // randomLoads returns complete reports in which the slots have loads by Zipf's law.
 func (n *nemesis) randomLoads(state *fsm.State) *balance.Loads {
-	loads := &balance.Loads{Slots: make([]balance.SlotLoad, state.SlotCount()), Nodes: make(map[api.NodeID]balance.Reporter)}
+	loads := &balance.Loads{Slots: make([]balance.SlotLoad, state.Slots.Count()), Nodes: make(map[api.NodeID]balance.Reporter)}
 	for rank, slot := range n.random.Perm(len(loads.Slots)) {
 		loads.Slots[slot].Load = 1000 * math.Pow(float64(rank+1), -1)
 	}

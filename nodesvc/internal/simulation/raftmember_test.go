@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/cuts"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/liveness"
 	"github.com/stead-io/stead/internal/control/planner"
 	"github.com/stead-io/stead/internal/pace"
@@ -45,10 +46,10 @@ type raftMember struct {
 	elected    time.Time
 	generation uint64
 	seen       map[api.ChangeID]time.Time
-	marks      map[api.NodeID]fsm.NodeMark // as reported
-	marked     time.Time                   // when marks were proposed last
-	skew       time.Duration               // error of the wall clock
-	rate       float64                     // speed of the monotonic clock
+	marks      map[api.NodeID]ringstate.NodeMark // as reported
+	marked     time.Time                         // when marks were proposed last
+	skew       time.Duration                     // error of the wall clock
+	rate       float64                           // speed of the monotonic clock
 }
 
 // startLeading starts a term, with random clock errors.
@@ -58,7 +59,7 @@ func (m *raftMember) startLeading(random *rand.Rand) {
 	m.rate = 0.7 + 0.6*random.Float64()
 	m.steadiness, m.watch = planner.Steadiness{}, cuts.NewWatch(policy.SteadyAfter())
 	m.elected, m.seen = now, make(map[api.ChangeID]time.Time)
-	m.tracker, m.marks, m.marked = liveness.NewTracker(now), make(map[api.NodeID]fsm.NodeMark), time.Time{}
+	m.tracker, m.marks, m.marked = liveness.NewTracker(now), make(map[api.NodeID]ringstate.NodeMark), time.Time{}
 }
 
 func (m *raftMember) state() *fsm.State { return m.controlPlane.states[m.applied] }
@@ -95,17 +96,17 @@ func (m *raftMember) nextCommand() fsm.Command {
 		return nil
 	}
 	if transitions := m.findTransitions(state, now); len(transitions) > 0 {
-		return fsm.Status{Transitions: transitions}
+		return ringstate.Status{Transitions: transitions}
 	}
 	if mark := m.findCuts(state, now); mark != nil {
 		return mark
 	}
 	if steady := m.steadiness.Due(state, policy, now); len(steady) > 0 && !m.controlPlane.keepsUnsteady.Load() {
-		return fsm.MarkSteady{Nodes: steady}
+		return ringstate.MarkSteady{Nodes: steady}
 	}
 	if marks := m.newMarks(state); len(marks) > 0 && now.Sub(m.marked) >= marksInterval {
 		m.marked = now
-		return fsm.Marks{Marks: marks}
+		return ringstate.Marks{Marks: marks}
 	}
 	ledFor := now.Sub(m.elected)
 	if ledFor >= replanAfterElection {
@@ -115,18 +116,18 @@ func (m *raftMember) nextCommand() fsm.Command {
 	}
 	m.seen = planner.FirstSeen(state, m.seen, now)
 	due := planner.NextActions(state, policy, m.seen, now)
-	if state.MayReport() && ledFor < reportTimeout {
+	if state.Nodes.MayReport() && ledFor < reportTimeout {
 		return nil
 	}
 	if ledFor < replanAfterElection && slices.ContainsFunc(append(due.Plan, due.Hold...), func(id api.ChangeID) bool {
-		change, problem := state.Change(id)
+		change, problem := state.History().Change(id)
 		return problem == nil && planner.IsEviction(state, change)
 	}) {
 		return nil
 	}
 	switch {
 	case len(due.Hold) > 0:
-		return fsm.Hold{Changes: due.Hold, Reason: "too many nodes went down at once"}
+		return ringstate.Hold{Changes: due.Hold, Reason: "too many nodes went down at once"}
 	case len(due.Plan) > 0:
 		command, _ := planner.Command(state, due.Plan)
 		return command
@@ -139,14 +140,14 @@ func (m *raftMember) nextCommand() fsm.Command {
 	return nil
 }
 
-func (m *raftMember) findTransitions(state *fsm.State, now time.Time) (transitions []fsm.Transition) {
+func (m *raftMember) findTransitions(state *fsm.State, now time.Time) (transitions []ringstate.Transition) {
 	m.connectToNodes(state, now)
 	var subjects []liveness.Node
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		id := node.Registration.ID
 		subjects = append(subjects, liveness.Node{
 			ID: id, Session: node.Session, Status: node.Status, TTL: time.Duration(node.Registration.TTL),
-			FailsOver: m.tracker.Refuses(id) && state.FailsOver(node, m.tracker.Refuses),
+			FailsOver: m.tracker.Refuses(id) && state.Ring().FailsOver(node, m.tracker.Refuses),
 		})
 	}
 	if m.generation != state.Generation {
@@ -154,7 +155,7 @@ func (m *raftMember) findTransitions(state *fsm.State, now time.Time) (transitio
 		m.generation = state.Generation
 	}
 	for _, found := range m.tracker.Transitions(subjects, now) {
-		transitions = append(transitions, fsm.Transition{
+		transitions = append(transitions, ringstate.Transition{
 			Node: found.ID, Session: found.Session, Status: found.Status, Left: found.Left, Ended: found.Ended, Reason: found.Reason,
 			Silent: found.Silent,
 		})
@@ -164,7 +165,7 @@ func (m *raftMember) findTransitions(state *fsm.State, now time.Time) (transitio
 
 // connectToNodes tries to connect to all nodes, without waiting for other nodes to report that one is lost.
 func (m *raftMember) connectToNodes(state *fsm.State, now time.Time) {
-	for _, node := range state.Nodes() {
+	for _, node := range state.Nodes.List() {
 		if id := node.Registration.ID; node.Status != api.NodeDown {
 			m.tracker.RecordConnect(id, node.Session, m.controlPlane.network.refuses(m.host, host(id)), now)
 		}
@@ -174,7 +175,7 @@ func (m *raftMember) connectToNodes(state *fsm.State, now time.Time) {
 // The following methods respond to nodes, as controlplane/internal/httpapi does.
 
 func (m *raftMember) register(ctx context.Context, asked api.Registration) (api.RegisterResponse, error) {
-	result, err := m.controlPlane.propose(ctx, m, "node "+string(asked.ID), fsm.Register{Registration: asked})
+	result, err := m.controlPlane.propose(ctx, m, "node "+string(asked.ID), ringstate.Register{Registration: asked})
 	if err != nil {
 		return api.RegisterResponse{}, err
 	}
@@ -184,7 +185,7 @@ func (m *raftMember) register(ctx context.Context, asked api.Registration) (api.
 		m.tracker.RecordBeat(asked.ID, m.monotonicClock(), nil)
 	}
 	return api.RegisterResponse{
-		Session: result.Node.Session, Version: result.Version, Report: m.state().InRecovery(), Cursor: cursorIn(result.Node.Session),
+		Session: result.Node.Session, Version: result.Version, Report: m.state().Ring().InRecovery(), Cursor: cursorIn(result.Node.Session),
 		Mark: result.Node.Mark,
 	}, nil
 }
@@ -207,7 +208,7 @@ func (m *raftMember) beat(id api.NodeID, beat api.Beat) error {
 	if c.leader != m {
 		return noLeader()
 	}
-	node := m.state().Node(id)
+	node := m.state().Nodes.Get(id)
 	switch {
 	case node == nil:
 		return api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", id)
@@ -218,20 +219,20 @@ func (m *raftMember) beat(id api.NodeID, beat api.Beat) error {
 	default:
 		m.tracker.RecordBeat(id, m.monotonicClock(), nil)
 		m.watch.RecordNode(id, beat, m.monotonicClock())
-		m.marks[id] = fsm.NodeMark{Node: id, Session: beat.Session, Mark: beat.Mark}
+		m.marks[id] = ringstate.NodeMark{Node: id, Session: beat.Session, Mark: beat.Mark}
 	}
 	return nil
 }
 
 func (m *raftMember) report(ctx context.Context, id api.NodeID, session api.SessionID, version api.Version, configs []api.SlotConfig) error {
 	m.controlPlane.mu.Lock()
-	report := m.state().ReportOfConfigs(id, session, version, configs)
+	report := m.state().Ring().ReportOfConfigs(id, session, version, configs)
 	m.controlPlane.mu.Unlock()
 	_, err := m.controlPlane.propose(ctx, m, "node "+string(id), report)
 	return err
 }
 
-func (m *raftMember) proposeSlots(ctx context.Context, asked fsm.ProposeSlots, peersHeard int) (api.ProposalResults, error) {
+func (m *raftMember) proposeSlots(ctx context.Context, asked ringstate.ProposeSlots, peersHeard int) (api.ProposalResults, error) {
 	if m.delaysDrops(asked, peersHeard) {
 		return api.ProposalResults{}, api.NewProblem(api.CodeConflict, "the primary may be cut off")
 	}
@@ -257,10 +258,10 @@ func (m *raftMember) feed(ctx context.Context, after api.SlotCursor) (api.SlotFe
 		state, changed := m.state(), m.controlPlane.changed
 		m.controlPlane.mu.Unlock()
 		other := state.Generation != after.Generation
-		if state.Cluster != "" && (other || state.SlotsIndex() > after.Index) {
+		if state.Cluster != "" && (other || state.Slots.Index() > after.Index) {
 			return api.SlotFeed{
 				Cluster: state.Cluster, Version: state.Version(), Cursor: cursorOf(state), Full: other,
-				Settings: state.Settings, Nodes: state.SlotNodes(), Slots: state.SlotsSince(after.Index, other),
+				Settings: state.Settings, Nodes: state.Nodes.SlotNodes(), Slots: state.Ring().SlotsSince(after.Index, other),
 			}, nil
 		}
 		select {

@@ -42,7 +42,7 @@ func (c *cluster) setReplicas(replicas int) bool {
 // cancelResize cancels the last change of the number of replicas if it is running.
 func (c *cluster) cancelResize() {
 	state := c.controlPlane.newest()
-	changes, _ := state.Changes(0, int(state.NewestChange()))
+	changes, _ := state.History().Changes(0, int(state.History().NewestChange()))
 	for _, change := range changes {
 		if change.ReplicasBefore == 0 || change.Status != api.ChangeRunning {
 			continue

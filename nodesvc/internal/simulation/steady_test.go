@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -19,10 +19,10 @@ func TestPausedNodeLeadsWhenSteady(t *testing.T) {
 		c := newCluster(t, scenario{Seed: 200, Replicas: 2, Length: shortLength})
 		end := c.start()
 		defer end()
-		paused := func() *fsm.Node { return c.controlPlane.newest().Node("n1") }
+		paused := func() *ringstate.Node { return c.controlPlane.newest().Nodes.Get("n1") }
 		held := func(id api.NodeID) int {
 			state := c.controlPlane.newest()
-			return state.SlotsHeld()[state.Node(id).Index]
+			return state.Slots.Held()[state.Nodes.Get(id).Index]
 		}
 		leads := func() bool { return held("n1") > 0 }
 		pauseAndReturn := func() {
@@ -50,7 +50,7 @@ func TestPausedNodeLeadsWhenSteady(t *testing.T) {
 		others := []api.NodeID{"n2", "n3", "n4"}
 		slices.SortFunc(others, func(a, b api.NodeID) int { return held(a) - held(b) })
 		for _, id := range others[1:] {
-			c.mustPropose(fsm.Drain{Node: id, On: true})
+			c.mustPropose(ringstate.Drain{Node: id, On: true})
 		}
 		if !until(settleMax, leads) || !paused().Unsteady {
 			t.Errorf("the slots of a drained node have waited for n1: %+v %s", paused(), c.state())

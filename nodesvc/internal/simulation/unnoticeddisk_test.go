@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/testkit/history"
 )
 
@@ -25,7 +25,7 @@ func withUnnoticedDisk(t *testing.T, test func(unnoticedDisk)) {
 		c := newCluster(t, scenario{Seed: 300, Replicas: 2, Length: shortLength, TrustsDisks: true})
 		defer c.start()()
 		u := unnoticedDisk{nemesis: &nemesis{cluster: c, random: rand.New(rand.NewPCG(300, 10))}}
-		isr := c.controlPlane.newest().SlotConfig(0).ISR
+		isr := c.controlPlane.newest().Ring().SlotConfig(0).ISR
 		for _, at := range c.nodes {
 			switch at.id {
 			case isr[0].Node:
@@ -106,11 +106,11 @@ func TestOperatorChoosesBetweenDivergedReplicas(t *testing.T) {
 		withUnnoticedDisk(t, func(u unnoticedDisk) {
 			u.put("newer")
 			u.startOthers()
-			isDiverged := func() bool { return u.controlPlane.newest().Slot(0).Undecided() == api.StoreDiverged }
+			isDiverged := func() bool { return u.controlPlane.newest().Slots.At(0).Undecided() == api.StoreDiverged }
 			if !until(time.Minute, isDiverged) || until(3*time.Second, func() bool { return !isDiverged() }) {
 				u.Fatalf("the slot does not wait for an operator: %s", u.state())
 			}
-			u.mustPropose(fsm.Force{Slot: 0, Node: map[string]*node{"new": u.other, "newer": u.older}[want].id})
+			u.mustPropose(ringstate.Force{Slot: 0, Node: map[string]*node{"new": u.other, "newer": u.older}[want].id})
 			u.expectEverywhere(want)
 		})
 	}

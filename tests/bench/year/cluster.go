@@ -12,6 +12,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -64,20 +66,20 @@ func nodeID(i int) api.NodeID { return api.NodeID(fmt.Sprintf("node-%03d", i)) }
 func (c *cluster) liveDay(day int) {
 	c.clock = max(c.clock, newYear.AddDate(0, 0, day).UnixMilli())
 	id := nodeID(day / 2 % nodeCount)
-	c.apply("", person, fsm.Patch{Node: id, Patch: api.NodePatch{Weight: new(2 - day%2)}})
+	c.apply("", person, ringstate.Patch{Node: id, Patch: api.NodePatch{Weight: new(2 - day%2)}})
 	c.settle()
 	c.note(day)
 	if day%7 == 0 {
 		for i := range nodeCount {
 			c.stop(i)
 			c.note(day)
-			c.start(i, c.state.Node(nodeID(i)).Registration.Boot+1)
+			c.start(i, c.state.Nodes.Get(nodeID(i)).Registration.Boot+1)
 			c.settle()
 		}
 	}
 	for i := range dataEachDay {
 		c.clock += 20_000
-		c.apply("change of data", "tenants sign-up", fsm.RecordKeyChange{Cause: "keys create", Keys: fmt.Sprintf("tenant-%d-%d", day, i)})
+		c.apply("change of data", "tenants sign-up", history.RecordKeyChange{Cause: "keys create", Keys: fmt.Sprintf("tenant-%d-%d", day, i)})
 	}
 }
 
@@ -86,15 +88,15 @@ func (c *cluster) note(day int) {
 		return
 	}
 	noted := notedRing{time: c.clock}
-	for slot := range c.state.SlotCount() {
-		noted.primaries = append(noted.primaries, c.state.Slot(ring.Slot(slot)).Primary)
+	for slot := range c.state.Slots.Count() {
+		noted.primaries = append(noted.primaries, c.state.Slots.At(ring.Slot(slot)).Primary)
 	}
 	c.firstDay = append(c.firstDay, noted)
 }
 
 func (c *cluster) start(i int, boot uint64) {
 	c.clock += 5000
-	c.apply("registration", "node "+string(nodeID(i)), fsm.Register{Registration: api.Registration{
+	c.apply("registration", "node "+string(nodeID(i)), ringstate.Register{Registration: api.Registration{
 		ID: nodeID(i), Address: fmt.Sprintf("127.1.0.%d:7500", 1+i), State: api.StateManaged,
 		StoreID: api.StoreID(fmt.Sprintf("%032x", i)), Boot: boot, Nonce: fmt.Sprint(i, "-", boot),
 	}})
@@ -102,45 +104,45 @@ func (c *cluster) start(i int, boot uint64) {
 
 // stop lets a node hand its slots to followers, and leave.
 func (c *cluster) stop(i int) {
-	node := c.state.Node(nodeID(i))
-	for slot := range c.state.SlotCount() {
-		if c.state.Slot(ring.Slot(slot)).Primary == node.Index {
-			now := c.state.SlotConfig(ring.Slot(slot))
+	node := c.state.Nodes.Get(nodeID(i))
+	for slot := range c.state.Slots.Count() {
+		if c.state.Slots.At(ring.Slot(slot)).Primary == node.Index {
+			now := c.state.Ring().SlotConfig(ring.Slot(slot))
 			c.propose(now, "transfer", now.ISR[1].Node, now.ISR)
 		}
 	}
-	left := fsm.Transition{Node: nodeID(i), Session: node.Session, Status: api.NodeDown, Left: true, Ended: true, Reason: "it has stopped"}
-	c.apply("node down", "system", fsm.Status{Transitions: []fsm.Transition{left}})
+	left := ringstate.Transition{Node: nodeID(i), Session: node.Session, Status: api.NodeDown, Left: true, Ended: true, Reason: "it has stopped"}
+	c.apply("node down", "system", ringstate.Status{Transitions: []ringstate.Transition{left}})
 }
 
 // settle plans the pending changes, and brings all slots to their wanted replicas.
 func (c *cluster) settle() {
 	var pending []api.ChangeID
-	for _, change := range c.state.Pending() {
+	for _, change := range c.state.History().Pending() {
 		pending = append(pending, change.ID)
 	}
 	if len(pending) > 0 {
 		plan, _ := planner.Command(c.state, pending)
 		c.apply("plan", "system", plan)
 	}
-	for number := range c.state.SlotCount() {
+	for number := range c.state.Slots.Count() {
 		slot := ring.Slot(number)
 		for !c.isSettled(slot) {
-			c.advance(c.state.SlotConfig(slot))
+			c.advance(c.state.Ring().SlotConfig(slot))
 		}
 	}
 }
 
 func (c *cluster) isSettled(number ring.Slot) bool {
-	slot, wanted := c.state.Slot(number), c.state.Wanted(number)
-	isUnwanted := func(r fsm.Replica) bool { return !slices.Contains(wanted, r.Node) }
+	slot, wanted := c.state.Slots.At(number), c.state.Slots.Wanted(number)
+	isUnwanted := func(r ringstate.Replica) bool { return !slices.Contains(wanted, r.Node) }
 	return slot.Primary == wanted[0] && len(slot.ISR) == len(wanted) && !slices.ContainsFunc(slot.ISR, isUnwanted)
 }
 
 // advance takes the next step toward a slot's wanted replicas.
 func (c *cluster) advance(now api.SlotConfig) {
 	for _, id := range now.Want {
-		replica := api.Replica{Node: id, Store: c.state.Node(id).Registration.StoreID}
+		replica := api.Replica{Node: id, Store: c.state.Nodes.Get(id).Registration.StoreID}
 		if !slices.Contains(now.ISR, replica) {
 			c.propose(now, "expand", now.Primary, append(now.ISR, replica))
 			return
@@ -158,8 +160,8 @@ func (c *cluster) propose(now api.SlotConfig, kind string, primary api.NodeID, i
 	if kind == "transfer" {
 		name = "move of a primary"
 	}
-	result := c.apply(name, "node "+string(primary), fsm.ProposeSlots{
-		Node: primary, Session: c.state.Node(primary).Session, Generation: c.state.Generation,
+	result := c.apply(name, "node "+string(primary), ringstate.ProposeSlots{
+		Node: primary, Session: c.state.Nodes.Get(primary).Session, Generation: c.state.Generation,
 		Proposals: []api.SlotProposal{{Slot: now.Slot, Base: now.Epoch, Kind: kind, Primary: primary, ISR: isr}},
 	})
 	if refusal := result.Verdicts[0].Refusal; refusal != "" {

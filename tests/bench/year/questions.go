@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -27,7 +27,7 @@ func init() {
 			var times []float64
 			for range questionRounds {
 				began := time.Now()
-				_, err := json.Marshal(question(fsm.PastOf(c.state)))
+				_, err := json.Marshal(question(c.state.Past()))
 				must(err)
 				times = append(times, time.Since(began).Seconds()*1e3)
 			}
@@ -38,26 +38,26 @@ func init() {
 }
 
 // questions returns what the routes of the history do. Each has to go back to the first day.
-func (c *cluster) questions() map[string]func(*fsm.Past) any {
+func (c *cluster) questions() map[string]func(*history.Past) any {
 	first, weight, now := api.PointAt(time.UnixMilli(c.firstDay[0].time)), c.firstWeight(), c.state.Time()
-	return map[string]func(*fsm.Past) any{
-		"show --at": func(p *fsm.Past) any { return answer(p.Ring(first, now)).Primaries() },
-		"locate --at": func(p *fsm.Past) any {
+	return map[string]func(*history.Past) any{
+		"show --at": func(p *history.Past) any { return answer(p.Ring(first, now)).Primaries() },
+		"locate --at": func(p *history.Past) any {
 			location, err := p.Locate(key, answer(p.Ring(first, now)))
 			must(err)
 			return location
 		},
-		"blame, all moves": func(p *fsm.Past) any {
+		"blame, all moves": func(p *history.Past) any {
 			moves, _ := p.Moves(key, 0, 1000)
 			return moves
 		},
-		"history --by, no match": func(p *fsm.Past) any {
+		"history --by, no match": func(p *history.Past) any {
 			changes, _ := p.Changes(api.ChangeFilter{Actor: "bob"}, 0, 1000)
 			return changes
 		},
-		"diff":     func(p *fsm.Past) any { return answer(p.DiffChange(fmt.Sprint(weight.ID))) },
-		"rollback": func(*fsm.Past) any { return answer(planner.Rollback(c.state, weight.ID, nil)).Plan },
-		"timeline": func(p *fsm.Past) any { return answer(p.Timeline(time.Time{}, time.Time{}, now)) },
+		"diff":     func(p *history.Past) any { return answer(p.DiffChange(fmt.Sprint(weight.ID))) },
+		"rollback": func(*history.Past) any { return answer(planner.Rollback(c.state, weight.ID, nil)).Plan },
+		"timeline": func(p *history.Past) any { return answer(p.Timeline(time.Time{}, time.Time{}, now)) },
 	}
 }
 
@@ -69,9 +69,9 @@ func answer[T any](value T, problem *api.Problem) T {
 }
 
 // firstWeight returns the change that a person has made on the first day.
-func (c *cluster) firstWeight() *fsm.Change {
+func (c *cluster) firstWeight() *history.Change {
 	filter := api.ChangeFilter{Kinds: []string{"weight"}, Actor: "ann", Until: newYear.Add(time.Hour)}
-	changes, _ := fsm.PastOf(c.state).Changes(filter, 0, 10)
+	changes, _ := c.state.Past().Changes(filter, 0, 10)
 	if len(changes) != 1 {
 		log.Fatalf("the first day has %d changes of a weight", len(changes))
 	}
@@ -80,7 +80,7 @@ func (c *cluster) firstWeight() *fsm.Change {
 
 // checkFirstDay compares the history with the rings that were noted.
 func (c *cluster) checkFirstDay() {
-	past := fsm.PastOf(c.state)
+	past := c.state.Past()
 	for _, noted := range c.firstDay {
 		then := answer(past.Ring(api.PointAt(time.UnixMilli(noted.time)), c.state.Time()))
 		for slot, want := range noted.primaries {

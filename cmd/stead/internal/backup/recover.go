@@ -39,8 +39,8 @@ func GiveUp(ctx context.Context, config Config, control Recoverer, survivors []a
 	if err != nil {
 		return err
 	}
-	lost := state.Awaiting()
-	for _, node := range state.SlotNodes() {
+	lost := state.Ring().Awaiting()
+	for _, node := range state.Nodes.SlotNodes() {
 		lost = append(lost, node.ID)
 	}
 	if lost = slices.DeleteFunc(lost, func(id api.NodeID) bool { return slices.Contains(survivors, id) }); len(lost) == 0 {
@@ -54,7 +54,7 @@ func GiveUp(ctx context.Context, config Config, control Recoverer, survivors []a
 		return err
 	}
 	outdated, empty := 0, 0
-	for _, slot := range state.SlotsClaimedByNoneOf(survivors) {
+	for _, slot := range state.Ring().SlotsClaimedByNoneOf(survivors) {
 		if best[slot].node != "" { // it would begin empty otherwise
 			if _, err := control.ForceSlot(ctx, slot, best[slot].node); err != nil {
 				return err
@@ -88,7 +88,7 @@ func (r *archiveRun) awaitReports(ctx context.Context, survivors []api.NodeID) (
 			return nil, err
 		}
 		silent := slices.DeleteFunc(slices.Clone(survivors), func(id api.NodeID) bool {
-			return state.Node(id) != nil && state.Node(id).Status == api.NodeUp && !state.Node(id).Awaited
+			return state.Nodes.Get(id) != nil && state.Nodes.Get(id).Status == api.NodeUp && !state.Nodes.Get(id).Awaited
 		})
 		if len(silent) > 0 {
 			const next = "see their logs; if a machine has lost its data, stop its units and empty /var/lib/stead; then run the command again"
@@ -112,7 +112,7 @@ func (r *archiveRun) bestReplicas(ctx context.Context, state *fsm.State, survivo
 		return best, nil
 	}
 	for _, id := range survivors {
-		holdings, err := r.target.holdings(ctx, ring.Node{ID: id, Address: state.Node(id).Registration.Address})
+		holdings, err := r.target.holdings(ctx, ring.Node{ID: id, Address: state.Nodes.Get(id).Registration.Address})
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +136,7 @@ func (r *archiveRun) closeForArchive(ctx context.Context, control Recoverer, sta
 	switch {
 	case err != nil:
 		return err
-	case !isClosed && !state.InRecovery():
+	case !isClosed && !state.Ring().InRecovery():
 		return &Refusal{"the cluster has not begun a new generation", "delete " + directory(r.config.RecordDir).file(recoveryName) + ", and run the command again"}
 	case !isClosed && (status.Settings == nil || status.Settings.Parent == ""):
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/explain"
 )
 
@@ -84,7 +84,7 @@ func trySettings(s *connection.Session, args []string, f trialFlags) error {
 	}
 	trial := settingsTrial{Keys: next.Keys, NoKey: next.NoKey, Moved: []movedRequest{}}
 	held := cluster.Unassigned < 1<<next.SlotBits
-	trial.NeedsForce = held && fsm.GuardedSetting(cluster.Settings, next, cluster.Level) != ""
+	trial.NeedsForce = held && ringstate.GuardedSetting(cluster.Settings, next, cluster.Level) != ""
 	if f.file != "" {
 		if err := trial.readFile(s, f, next); err != nil {
 			return fmt.Errorf("cannot read requests from %s: %w", f.file, err)
@@ -105,7 +105,7 @@ func patchedKeys(cluster api.Cluster, patch api.SettingsPatch) (next api.Setting
 	if _, problem := next.KeyRules(); problem != nil {
 		return next, problem
 	}
-	return next, fsm.CheckKeysLevel(next.Keys, next.NoKey, cluster.Level)
+	return next, ringstate.CheckKeysLevel(next.Keys, next.NoKey, cluster.Level)
 }
 
 // readFile applies the current and the next rules to every request of a file.

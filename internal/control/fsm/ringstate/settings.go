@@ -1,0 +1,119 @@
+package ringstate
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
+)
+
+// CheckKeysLevel refuses key rules that members of an earlier version refuse.
+func CheckKeysLevel(rules []string, noKey api.NoKey, level int) *api.Problem {
+	needed, setting := api.KeysLevel(rules, noKey)
+	if needed <= level {
+		return nil
+	}
+	return api.NewProblem(api.CodeUnsupported, "%s needs level %d, the cluster is at level %d", api.Truncate(setting), needed, level).InField("keys")
+}
+
+// Settings replaces those settings of the cluster that may change. Fields that are empty or nil leave a setting as it is.
+type Settings struct {
+	Keys  []string  `json:"keys,omitempty"`
+	NoKey api.NoKey `json:"no_key,omitempty"`
+	// Force allows key rules under which requests no longer find the state that nodes hold.
+	Force bool `json:"force,omitempty"`
+
+	MinInSync  *int            `json:"min_in_sync,omitempty"`
+	OnLastCopy *api.OnLastCopy `json:"on_last_copy,omitempty"`
+	Direct     *int64          `json:"direct,omitempty"`
+	Balance    *api.Balance    `json:"balance,omitempty"`
+	DiskMargin *bool           `json:"disk_margin,omitempty"`
+	Cache      *bool           `json:"cache,omitempty"`
+
+	AutoReplicas  bool `json:"auto_replicas,omitempty"`
+	AutoMinInSync bool `json:"auto_min_in_sync,omitempty"`
+}
+
+func (c Settings) apply(t *Txn) *api.Problem {
+	if problem := CheckKeysLevel(c.Keys, c.NoKey, t.info.Level); problem != nil {
+		return problem
+	}
+	old := t.info.Settings
+	next := c.applyTo(old)
+	if problem := next.Validate(); problem != nil {
+		return problem
+	}
+	if _, problem := api.ParseKeyRules(next.Keys); problem != nil {
+		return problem
+	}
+	if copies := t.state.CopiesNeeded(); next.MinInSync > max(copies, old.MinInSync) {
+		return api.NewProblem(api.CodeConflict, "nodes still copy slots that have %d replicas: these would refuse writes", copies).InField("min_in_sync").
+			WithNext("wait until the number of replicas has changed; stead ring history shows how far it is")
+	}
+	if problem := t.state.Nodes.checkCacheSetting(next); problem != nil {
+		return problem
+	}
+	if next.Equal(old) {
+		t.changes.Note = "the settings are so already"
+		return nil
+	}
+	field := GuardedSetting(old, next, t.info.Level)
+	losesState := field != "" && len(t.state.Slots.Held()) > 0
+	if losesState && !c.Force {
+		hint := "force it only if that state may be lost"
+		if old.MovesKeys(next) == "" {
+			hint = fmt.Sprintf("raise the cluster's level: from level %d on, rules can be added after the others", clusterinfo.AddKeysLevel)
+		}
+		return api.NewProblem(api.CodeSettingGuarded, "nodes hold slots, and with other key rules requests would not find their state").
+			InField(field).WithNext("%s", hint)
+	}
+	t.oldSettings = &old
+	t.info.Settings, t.state.Slots.slotsIndex = next, t.info.Index
+	t.changes.Add("settings", "", api.ChangeDone).Lossy = losesState
+	if next.Cache && !old.Cache {
+		t.slots.renewEpochs()
+	}
+	return nil
+}
+
+func (c Settings) applyTo(settings api.Settings) api.Settings {
+	if c.Keys != nil {
+		settings.Keys = c.Keys
+	}
+	if c.NoKey != "" {
+		settings.NoKey = c.NoKey
+	}
+	if c.MinInSync != nil {
+		settings.MinInSync, settings.AutoMinInSync = *c.MinInSync, false
+	}
+	settings.AutoReplicas = settings.AutoReplicas || c.AutoReplicas
+	settings.AutoMinInSync = settings.AutoMinInSync || c.AutoMinInSync
+	if c.OnLastCopy != nil {
+		settings.OnLastCopy = *c.OnLastCopy
+	}
+	if c.Direct != nil {
+		settings.Direct = *c.Direct
+	}
+	if c.DiskMargin != nil {
+		settings.DiskMargin = *c.DiskMargin
+	}
+	if c.Cache != nil {
+		settings.Cache = *c.Cache
+	}
+	if c.Balance != nil {
+		if settings.Balance = *c.Balance; *c.Balance == api.BalanceCount {
+			settings.Balance = ""
+		}
+	}
+	return settings
+}
+
+// GuardedSetting returns the name of the setting because of which a change has to be forced while nodes hold slots, or "" if
+// there is none.
+func GuardedSetting(old, next api.Settings, level int) string {
+	if level < clusterinfo.AddKeysLevel && !slices.Equal(next.Keys, old.Keys) {
+		return "keys"
+	}
+	return old.MovesKeys(next)
+}
