@@ -235,3 +235,17 @@ func (a *Alarm) SetHeader(name, value string) {
 	headers[http.CanonicalHeaderKey(name)] = value
 	a.Headers = headers
 }
+
+// AlarmAction is what an operator does with alarms: the body of POST /.stead/alarms.
+type AlarmAction struct {
+	Do   string `json:"do"`             // replay, delete, pause or resume
+	Key  string `json:"key,omitempty"`  // as EncodeKey returns it; empty: all slots of the node, to pause or resume
+	Name string `json:"name,omitempty"` // of the alarm, to replay or delete it
+}
+
+// PausedSlots is the response to an AlarmAction for all slots of a node.
+type PausedSlots struct {
+	// Slots are those that the node serves and that are paused now, or resumed. Others may be on their way from one node to another, so
+	// only all nodes together say whether every slot is among them.
+	Slots []Slot `json:"slots"`
+}

@@ -3,39 +3,14 @@ package nodesvc
 import (
 	"context"
 	"net/http"
-	"strings"
-	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
-	"github.com/stead-io/stead/nodesvc/internal/keys/keytable"
-	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/public"
-	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
-// decision is what the guard does with a request for a slot.
-type decision uint8
-
-const (
-	serve    decision = iota // the node is the primary
-	redirect                 // another node may be: nothing of the request is applied
-	park                     // the slot is being handed over to this node, or a newer ring than the node's has routed the request
-)
-
-// decide compares the node's role in a slot with the epoch that the proxy sent. The primary serves requests with an
-// older epoch. One with a newer epoch waits until the node has learned of it.
-func decide(status replication.SlotStatus, routed api.Epoch) decision {
-	switch {
-	case routed > status.Epoch, status.State == replication.ServingSoon:
-		return park
-	case status.State == replication.Serving:
-		return serve
-	default:
-		return redirect
-	}
-}
+// InternalPrefix is the prefix of the paths that a node with a Service keeps for other nodes and for operators.
+const InternalPrefix = api.ReservedPrefix
 
 // Guard returns a handler that calls next only while this node is the primary of the slot of the request's key. In
 // next, KeyOf, SlotOf and RouteOf return what the guard has found out about the request.
@@ -55,171 +30,48 @@ func decide(status replication.SlotStatus, routed api.Epoch) decision {
 // proxies send every request with the header Upgrade over HTTP/1.1.
 //
 // Unless [Node.HandleAlarms] names another one, the handler of the first call also gets the requests of alarms.
-func (n *Node) Guard(next http.Handler) http.Handler {
-	n.alarmSender.handler.CompareAndSwap(nil, &next)
-	internal, guarded := n.Internal(), n.guard.around(next)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.config.Service != nil && strings.HasPrefix(r.URL.Path, InternalPrefix) {
-			internal.ServeHTTP(w, r)
-			return
-		}
-		guarded.ServeHTTP(w, r)
-	})
+func (n *Node) Guard(next http.Handler) http.Handler { return n.node.Guard(next) }
+
+// Route is what the guard has found out about a request.
+type Route struct {
+	Key   []byte // the sharding key
+	Hash  uint64 // of the key; its highest bits are the slot
+	Slot  api.Slot
+	Epoch api.Epoch // of the slot while this node serves the request
 }
 
-// guard passes a request to the service only while the node serves the request's slot.
-type guard struct {
-	slots        *nodeSlots
-	life         *lifecycle
-	clock        *requestClock
-	restrictions *limits.Restrictions
-	limiter      *limits.Limiter
-	public       *public.Server // may be nil
-	parkWait     time.Duration
-	responder    *responder
-	stats        *counters
+// RouteOf returns the route of a guarded request. ok is false if the request has no sharding key: a browser's preflight, a
+// purge of caches, or any request in a cluster with no_key=any.
+func RouteOf(ctx context.Context) (route Route, ok bool) {
+	found, ok := guard.RouteOf(ctx)
+	return Route(found), ok
 }
 
-// around is Node.Guard without the paths below InternalPrefix.
-func (g *guard) around(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if g.responder.refuseWrongNode(w, r) {
-			return
-		}
-		if problem := checkCaller(r); problem != nil {
-			g.responder.refuse(w, r, problem)
-			return
-		}
-		removeNodeHeaders(r.Header)
-		admitted := g.life.gate.add()
-		if admitted {
-			defer g.life.gate.done()
-		}
-		if g.parkUntilReady(r) && g.responder.refuseWrongNode(w, r) {
-			return
-		}
-		former := formerContext(r)
-		route, problem := g.routeOf(r, former)
-		switch {
-		case !admitted && (problem != nil || route.Key == nil || !g.handedAway(route.Slot)):
-			g.responder.refuse(w, r, endpoint.Draining())
-		case problem != nil:
-			g.responder.refuse(w, r, problem)
-		case !admitted:
-			g.stats.redirected.Add(1)
-			g.responder.redirect(w, r, g.slots.status(route.Slot), route.Slot)
-		case route.Key == nil:
-			g.stats.served.Add(1)
-			g.responder.newContext(r, route, former).serve(next, w, r)
-		default:
-			g.admit(w, r, next, route, former)
-		}
-	})
-}
+// KeyOf returns the sharding key of a guarded request, or nil if it has none.
+func KeyOf(ctx context.Context) []byte { return guard.KeyOf(ctx) }
 
-// routeOf reads a request's route with the newest ring. It fails while the node cannot serve yet.
-func (g *guard) routeOf(r *http.Request, former *requestContext) (Route, *api.Problem) {
-	view := g.slots.view()
-	if view == nil {
-		return Route{}, endpoint.NoRing()
-	}
-	if g.slots.isOpening() {
-		return Route{}, g.slots.notOpenYet()
-	}
-	var keyBuffer []byte
-	if former != nil {
-		keyBuffer = former.route.Key[:0]
-	}
-	return readRoute(r, view, keyBuffer)
-}
+// SlotOf returns the slot of a guarded request. ok is false if the request has no sharding key.
+func SlotOf(ctx context.Context) (slot api.Slot, ok bool) { return guard.SlotOf(ctx) }
 
-// handedAway reports whether a node that is leaving has handed the slot over. Late requests for it can be redirected.
-func (g *guard) handedAway(slot api.Slot) bool {
-	return g.slots.isOpen() && g.life.failure.Err() == nil && g.slots.status(slot).State == replication.NotServedHere
-}
+// WriteError writes the response for an error of Update, Read or HoldSlot.
+//
+//   - If the slot has moved to another node and nothing of the request was appended, it redirects the request to that
+//     node (421).
+//   - If something was appended before the slot moved, the outcome of the whole request is unknown (503
+//     outcome_unknown). No proxy repeats the request, so a handler that calls Update twice never has its first update
+//     applied again.
+//   - Other problems are written as they are.
+//   - Any error that wraps no *api.Problem is a fault of the service. It is logged, and the client gets 500.
+func WriteError(w http.ResponseWriter, r *http.Request, err error) { guard.WriteError(w, r, err) }
 
-// admit serves, parks, redirects or refuses a request with a key.
-func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler, route Route, former *requestContext) {
-	// Only what neither reaches the service nor stores anything is free: the alarms of a key can be read and deleted whatever its limits.
-	_, isForAlarms := next.(keyalarms.ClientHandler)
-	isLimited := !isForAlarms || limits.MayStore(r)
-	if !g.screen(w, r, &route, isLimited) {
-		return
-	}
-	direct := g.public.TransferOf(r, g.slots.view())
-	if direct != nil && direct.IsUpload() && direct.RedirectUpload(w, route.Epoch) {
-		return
-	}
-	upload, problem := g.limiter.BeginUpload(r, route.Key)
-	if problem != nil {
-		g.refuseIn(route.Epoch, w, r, problem)
-		return
-	}
-	defer upload.End()
-	if upload != nil && r.ContentLength < 0 {
-		r = r.WithContext(r.Context()) // the server needs its own body
-		r.Body = upload
-	}
-	c := g.responder.newContext(r, route, former)
-	c.writer = epochWriter{ResponseWriter: w, request: c, context: r.Context(), direct: direct}
-	defer c.writer.close()
-	if isLimited && !g.limit(w, r, c) {
-		return
-	}
-	if r.Header["Upgrade"] != nil {
-		ctx, cancel := context.WithCancel(r.Context())
-		defer cancel()
-		r, c.writer.stream.Cancel = r.WithContext(ctx), cancel
-	}
-	g.stats.served.Add(1)
-	c.serve(next, c.writer.forHandler(), r)
-	c.writer.finish()
-}
+// AllowRepeat says that a guarded request may be repeated although updates were made with its context so far: they were not its own, or
+// it is idempotent. WriteError can then redirect it.
+func AllowRepeat(r *http.Request) { guard.AllowRepeat(r) }
 
-// screen reports whether the service may get a request now, and sets the epoch of its route. Otherwise it responds.
-func (g *guard) screen(w http.ResponseWriter, r *http.Request, route *Route, isLimited bool) bool {
-	status, problem := g.parkUntilKnown(r, *route)
-	switch {
-	case problem != nil:
-		g.responder.refuse(w, r, problem)
-		return false
-	case status.State == replication.NotServedHere:
-		g.stats.redirected.Add(1)
-		g.responder.redirect(w, r, status, route.Slot)
-		return false
-	case g.clock.expired(w.Header(), r): // a proxy that still waits sends the request again
-		problem = api.NewProblem(api.CodeExpired, "the request arrived after its deadline")
-	case isLimited:
-		problem = g.limiter.Check(r, route.Slot, route.Key)
-	default:
-		problem = g.restrictions.CheckRebuilding()
-	}
-	if route.Epoch = status.Epoch; problem != nil {
-		g.refuseIn(route.Epoch, w, r, problem)
-	}
-	return problem == nil
-}
+// ServePublic begins to serve clients at Config.PublicListen. The handler is the one that proxies reach, with [Node.Guard]. ServePublic
+// does nothing if there is no such address. Close ends it.
+func (n *Node) ServePublic(handler http.Handler) { n.node.ServePublic(handler) }
 
-// limit reports whether a request is within its key's limits, and waits for its turn. Otherwise it responds.
-func (g *guard) limit(w http.ResponseWriter, r *http.Request, c *requestContext) bool {
-	admitted, problem := g.limiter.Admit(r, c.route.Slot, c.route.Key, c.route.Hash, g.public.HasAccepted(r))
-	if admitted.MustWait {
-		problem = admitted.AwaitTurn(r.Context(), g.clock.patience(r, limits.TurnWaitMax))
-	}
-	if problem != nil {
-		g.refuseIn(c.route.Epoch, w, r, problem)
-		return false
-	}
-	if admitted.MustWait && !g.screen(w, r, &c.route, true) { // it has held no slot meanwhile
-		admitted.End(keytable.Repeated, false)
-		return false
-	}
-	c.writer.admission, c.writer.stream.Restrictions = admitted, g.restrictions
-	return true
-}
-
-// refuseIn refuses a request for a slot that the node serves in an epoch.
-func (g *guard) refuseIn(epoch api.Epoch, w http.ResponseWriter, r *http.Request, problem *api.Problem) {
-	w.Header().Set(api.HeaderEpoch, formatEpoch(epoch))
-	g.responder.refuse(w, r, problem)
-}
+// ErrDirectTransfer is what a handler gets when it writes the body of a response that the client will get directly from the node, with
+// another request: see [Node.ServePublic]. Nothing more needs to be written, and the handler should return.
+var ErrDirectTransfer = public.ErrDirectTransfer

@@ -3,100 +3,65 @@ package nodesvc
 import (
 	"context"
 
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/replication"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 )
 
-// Hold keeps a slot on this node until it is released. It is [Node.HoldSlot] as a value.
-type Hold struct {
-	held   heldContext
-	moving heldContext // does not end with the caller's context
-	end    func()      // of the engine's hold; nil: slots have no state
+// HoldSlot runs during for something that lasts longer than a request, such as a WebSocket connection. The slot of the
+// key is not handed over before during returns.
+//
+// The context passed to during is cancelled when the slot is about to be handed over, when another node serves it,
+// and when this node stops. during must then return within Config.DrainTimeout, otherwise the slot stays on this node
+// for the time being. It reads and changes state with Read and Update, like any handler. With its context, or one
+// derived from that, they do not wait for the handover: context.WithoutCancel(ctx) is for what must still be written
+// before the slot moves. After a failover they fail with not_owner, even if the slot has returned.
+//
+// HoldSlot returns an error only if it has not called during. Pass it to WriteError.
+func (n *Node) HoldSlot(ctx context.Context, key []byte, during func(context.Context)) error {
+	return n.node.HoldSlot(ctx, key, during)
 }
+
+// Hold keeps a slot on this node until it is released. It is [Node.HoldSlot] as a value.
+type Hold slotaccess.Hold
 
 // BeginHold waits until this node serves the slot of the key, and keeps the slot here. The caller calls Release. The errors are those of
 // HoldSlot.
 func (n *Node) BeginHold(ctx context.Context, key []byte) (*Hold, error) {
-	slot, _, problem := n.slots.slotOf(ctx, key)
-	if problem != nil {
-		return nil, problem
-	}
-	h := new(Hold)
-	if n.config.Service != nil {
-		err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
-			ctx, h.end, err = slots.BeginHold(ctx, slot)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	h.held = heldContext{Context: ctx, hold: ctx, holder: n.holder, slot: slot}
-	h.moving = heldContext{Context: context.Background(), hold: ctx, holder: n.holder, slot: slot}
-	return h, nil
+	hold, err := n.node.Access.BeginHold(ctx, key)
+	return (*Hold)(hold), err
 }
 
 // Context returns what HoldSlot would pass on.
-func (h *Hold) Context() context.Context { return &h.held }
+func (h *Hold) Context() context.Context { return (*slotaccess.Hold)(h).Context() }
 
 // Moving returns a channel that is closed when the slot is about to be handed over, when another node serves it, when this node stops,
 // and by Release. Unlike Context, it does not depend on the context that BeginHold got.
-func (h *Hold) Moving() <-chan struct{} { return h.moving.Done() }
-
-// LacksCopies reports whether the slot's state includes a write that fewer replicas have than the cluster requires. A client that
-// repeats such a write changes nothing, and must not be told that it has succeeded.
-func (h *Hold) LacksCopies() bool {
-	return h.held.holder.slots.status(h.held.slot).LacksCopies
-}
-
-// BeginRead is [Node.Read] in two steps, so that the replicas answer while the caller reads. It must be called after the request has
-// arrived. Do not pass on anything that was read before confirm has returned nil, and call that before Release.
-func (h *Hold) BeginRead() (confirm func(context.Context) error) {
-	opened, problem := h.held.holder.slots.require()
-	if problem != nil {
-		return func(context.Context) error { return problem }
-	}
-	return opened.engine.BeginRead(&h.held, h.held.slot)
-}
+func (h *Hold) Moving() <-chan struct{} { return (*slotaccess.Hold)(h).Moving() }
 
 // Release lets the slot move. Calls after the first do nothing.
-func (h *Hold) Release() {
-	h.held.stop()
-	h.moving.stop()
-	if h.end != nil {
-		h.end()
-	}
-}
+func (h *Hold) Release() { (*slotaccess.Hold)(h).Release() }
 
 // HandoverDelayMax is how long a handover waits for delays after their notice. A node that stops may wait less.
-const HandoverDelayMax = replication.HandoverDelayMax
+const HandoverDelayMax = slotaccess.HandoverDelayMax
 
 // HandoverDelay keeps the handover of a slot from beginning. It is for something that needs longer to end than Config.DrainTimeout.
 // Unlike a handover that waits for holds, one that waits for delays lets requests pass.
-type HandoverDelay struct{ delay *replication.HandoverDelay }
+type HandoverDelay slotaccess.HandoverDelay
 
 // DelayHandover waits until this node serves the slot of the key and is not about to hand it over, for HandoverDelayMax at most. The
 // caller calls End. It needs a Service. The errors are those of HoldSlot.
 func (n *Node) DelayHandover(ctx context.Context, key []byte) (*HandoverDelay, error) {
-	ctx, cancel := context.WithTimeout(ctx, HandoverDelayMax)
-	defer cancel()
-	d := new(HandoverDelay)
-	err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
-		d.delay, err = slots.DelayHandover(ctx, slot)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return d, nil
+	delay, err := n.node.DelayHandover(ctx, key)
+	return (*HandoverDelay)(delay), err
 }
 
 // Notice returns a channel that is closed when a handover waits for the delay. It stays open if the node loses the slot without a
 // handover, or stops with it.
-func (d *HandoverDelay) Notice() <-chan struct{} { return d.delay.Notice() }
+func (d *HandoverDelay) Notice() <-chan struct{} { return (*slotaccess.HandoverDelay)(d).Notice() }
 
 // Extend returns another delay with the same notice, without waiting. d must not have ended.
-func (d *HandoverDelay) Extend() *HandoverDelay { return &HandoverDelay{d.delay.Extend()} }
+func (d *HandoverDelay) Extend() *HandoverDelay {
+	return (*HandoverDelay)((*slotaccess.HandoverDelay)(d).Extend())
+}
 
 // End ends the delay. Calls after the first do nothing.
-func (d *HandoverDelay) End() { d.delay.End() }
+func (d *HandoverDelay) End() { (*slotaccess.HandoverDelay)(d).End() }

@@ -30,7 +30,7 @@ type Keyed interface {
 }
 
 // KeyState describes the state of a key.
-type KeyState struct {
+type KeyState = struct {
 	Key     []byte
 	Bytes   int64     // what listings show and limits count; it leaves out FreeBytes
 	Written time.Time // when the state last changed; zero: that is not known
@@ -51,7 +51,20 @@ type Replayer interface {
 }
 
 // Scratch is an instance of a service that serves no requests. If it is an [io.Closer], the node closes it.
-type Scratch interface {
+type Scratch = interface {
 	Service
 	Keyed
 }
+
+// CopyKey copies the state of a key to another one, whichever nodes serve them. The copy takes effect as a whole or not at all, and has no
+// alarms. The service must be [Keyed].
+//
+// Errors are *api.Problem: key_unknown if from has no state, and precondition_failed if to has some and replace is false. After
+// outcome_unknown the copy may have been made; after any other error it was not. Do not call CopyKey while Update has locked to.
+func (n *Node) CopyKey(ctx context.Context, from, to []byte, replace bool) error {
+	return n.node.Keys.Copy(ctx, from, to, replace)
+}
+
+// DeleteKey deletes the state and the alarms of a key, whichever node serves it. It waits for an alarm of the key that is being sent,
+// unless ctx is that of the alarm's request. Conditions and errors are those of [Node.CopyKey]; key_unknown means that the key had nothing.
+func (n *Node) DeleteKey(ctx context.Context, key []byte) error { return n.node.Keys.Delete(ctx, key) }

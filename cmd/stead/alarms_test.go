@@ -15,7 +15,6 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/internal/testkit/fakecontrol"
-	"github.com/stead-io/stead/nodesvc"
 )
 
 // alarmNode is a fake node with some alarms.
@@ -24,7 +23,7 @@ type alarmNode struct {
 	slow  bool
 
 	mu      sync.Mutex
-	actions []nodesvc.AlarmAction
+	actions []api.AlarmAction
 	clients map[string]bool // addresses
 
 	history      []string // what the control plane was told, in the first node
@@ -39,11 +38,11 @@ func (n *alarmNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	n.clients[r.RemoteAddr] = true
 	if r.Method == http.MethodPost {
-		var action nodesvc.AlarmAction
+		var action api.AlarmAction
 		_ = json.NewDecoder(r.Body).Decode(&action)
 		n.actions = append(n.actions, action)
 		if action.Key == "" {
-			fakecontrol.Respond(w, nodesvc.PausedSlots{Slots: n.slots(len(n.actions))})
+			fakecontrol.Respond(w, api.PausedSlots{Slots: n.slots(len(n.actions))})
 		}
 		return
 	}

@@ -9,18 +9,21 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 )
 
+// Node has statistics. *nodesvc.Node implements it.
+type Node interface{ Stats() nodesvc.Stats }
+
 // New returns a collector of a node's metrics.
-func New(node *nodesvc.Node) prometheus.Collector { return counters{node} }
+func New(node Node) prometheus.Collector { return counters{node} }
 
 // Registry returns a registry with the metrics that every node has: its own, and those of the build, the Go runtime and the
 // process.
-func Registry(node *nodesvc.Node) *prometheus.Registry {
+func Registry(node Node) *prometheus.Registry {
 	registry := processmetrics.NewRegistry()
 	registry.MustRegister(New(node))
 	return registry
 }
 
-type counters struct{ node *nodesvc.Node }
+type counters struct{ node Node }
 
 var nodeMetrics = []struct {
 	desc  *prometheus.Desc

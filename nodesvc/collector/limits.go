@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 )
 
 var (
@@ -21,7 +21,7 @@ func describeLimits(out chan<- *prometheus.Desc) {
 	}
 }
 
-func collectLimits(stats nodesvc.LimitStats, out chan<- prometheus.Metric) {
+func collectLimits(stats limits.Stats, out chan<- prometheus.Metric) {
 	for code, count := range map[api.Code]uint64{
 		api.CodeRateLimited: stats.Rate, api.CodeConcurrencyLimited: stats.Concurrency, api.CodeKeyFull: stats.Bytes,
 		api.CodeKeyBusy: stats.Busy, api.CodeKeySuspended: stats.Suspended,

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // StoreKind says where values are kept.
@@ -28,7 +29,7 @@ const storeDir = "kv"
 // Config configures a Server. NewConfig returns one with defaults.
 type Config struct {
 	// Node configures the node. If Advertise is empty, the node advertises the address on which it listens. The server replaces
-	// Kind, Service and Healthy, and ignores DataDir if the store is in memory.
+	// Service and Healthy, and ignores DataDir if the store is in memory.
 	Node nodesvc.Config
 	// Listen is the host:port to serve on. With port 0 the system chooses a free port.
 	Listen string
@@ -46,9 +47,9 @@ func NewConfig() Config {
 // Validate returns an error for the first invalid field. Node.Advertise may be empty if proxies can reach
 // the address Listen.
 func (c Config) Validate() error {
-	node := c.Node
-	node.Service = &store{}
-	if err := node.ValidateAt(c.Listen); err != nil {
+	config := c.node()
+	config.Service = &store{}
+	if err := config.ValidateAt(c.Listen); err != nil {
 		return err
 	}
 	switch c.Store {
@@ -64,3 +65,5 @@ func (c Config) Validate() error {
 }
 
 func (c Config) dir() string { return filepath.Join(c.Node.DataDir, storeDir) }
+
+func (c Config) node() node.Config { return node.Config{Settings: node.Settings(c.Node)} }

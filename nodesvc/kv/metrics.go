@@ -10,8 +10,8 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/processmetrics"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/collector"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // metrics is what GET /metrics shows.
@@ -21,7 +21,7 @@ type metrics struct {
 	seconds  *prometheus.HistogramVec
 }
 
-func newMetrics(node *nodesvc.Node, certificate *transport.TLS) *metrics {
+func newMetrics(node *node.Node, certificate *transport.TLS) *metrics {
 	m := &metrics{
 		registry: collector.Registry(node),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{

@@ -22,7 +22,7 @@ func (s *Server) routes() http.Handler {
 	}
 	forClients := s.node.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fixed[rawPath(r.RequestURI)].ServeHTTP(w, r) }))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.node.RefuseWrongNode(w, r) {
+		if s.node.Requests.RefuseWrongNode(w, r) {
 			return
 		}
 		path := rawPath(r.RequestURI)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 )
 
@@ -22,7 +23,7 @@ const bodyTimeout = 5 * time.Minute
 type Server struct {
 	logger   *slog.Logger
 	listener net.Listener
-	node     *nodesvc.Node
+	node     *node.Node
 	store    *store
 	values   *valueReader
 	metrics  *metrics
@@ -75,18 +76,18 @@ func (s *Server) open(config Config) (err error) {
 	if s.store, err = openStore(config, s.logger); err != nil {
 		return err
 	}
-	node := config.Node
-	node.Kind, node.Service, node.Healthy = api.KindKV, s.store, s.store.ProbeSparingly
-	if node.Advertise == "" {
-		node.Advertise = s.listener.Addr().String()
+	own := config.node()
+	own.Kind, own.Service, own.Healthy = api.KindKV, s.store, s.store.ProbeSparingly
+	if own.Advertise == "" {
+		own.Advertise = s.listener.Addr().String()
 	}
-	if node.Logger == nil {
-		node.Logger = s.logger
+	if own.Logger == nil {
+		own.Logger = s.logger
 	}
 	if config.Store == StoreMemory {
-		node.DataDir = ""
+		own.DataDir = ""
 	}
-	if s.node, err = nodesvc.Open(node); err != nil {
+	if s.node, err = node.Open(own); err != nil {
 		return errors.Join(err, s.store.Close())
 	}
 	s.store.node.Store(s.node)

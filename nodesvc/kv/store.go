@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
@@ -28,7 +28,7 @@ var (
 type store struct {
 	*slotstore.Store
 	versions *versions
-	node     atomic.Pointer[nodesvc.Node] // has the ring, which hashes keys; nil until it is open
+	node     atomic.Pointer[node.Node] // has the ring, which hashes keys; nil until it is open
 
 	fixedView *ring.View // the ring of a scratch store, which has no node
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
@@ -131,7 +132,7 @@ func NewConfig() Config {
 
 // Validate returns an error for the first invalid field. Node.Advertise may be empty if proxies can reach the address Listen.
 func (c Config) Validate() error {
-	node := c.Node
+	node := c.node()
 	if c.Hooks {
 		node.Service = &hooks{}
 	}
@@ -288,3 +289,6 @@ func (c Config) allowsKeys() bool {
 
 // replicates reports whether the sidecar replicates the service's state.
 func (c Config) replicates() bool { return c.SQLite != "" || c.MemoryState || c.PerKey != nil }
+
+// node returns the configuration of the node, without its hooks.
+func (c Config) node() node.Config { return node.Config{Settings: node.Settings(c.Node)} }

@@ -46,7 +46,7 @@ func (e *erasures) during(ctx context.Context, do func(context.Context) error) e
 	return do(ctx)
 }
 
-// eraseFiles implements nodesvc.Config.EraseFiles. What a keeper sets aside goes, too.
+// eraseFiles implements node.Hooks.EraseFiles. What a keeper sets aside goes, too.
 func (s *Sidecar) eraseFiles(ctx context.Context, slot api.Slot, key []byte) error {
 	return s.erasures.during(ctx, func(ctx context.Context) error {
 		for _, keeper := range s.fileErasers() {
@@ -74,7 +74,7 @@ func (s *Sidecar) fileErasers() (keepers []fileEraser) {
 	return keepers
 }
 
-// purgeFiles implements nodesvc.Config.PurgeFiles. The directories of keys go by themselves, a minute after their slots at most.
+// purgeFiles implements node.Hooks.PurgeFiles. The directories of keys go by themselves, a minute after their slots at most.
 func (s *Sidecar) purgeFiles(ctx context.Context) error {
 	return s.erasures.during(ctx, func(ctx context.Context) error {
 		if s.databases == nil {

@@ -40,7 +40,7 @@ type failureWatch struct {
 
 // watchFailures has the requests to the service tracked. The node is open, and the health checker does not run yet.
 func (s *Sidecar) watchFailures() *failureWatch {
-	w := &failureWatch{sidecar: s, tracker: suspects.New(s.node), frozen: make(chan api.SuspectReport, 1), done: make(chan struct{})}
+	w := &failureWatch{sidecar: s, tracker: suspects.New(s.node.Restrictions), frozen: make(chan api.SuspectReport, 1), done: make(chan struct{})}
 	s.forwarder.tracker, s.checker.checked = w.tracker, w.checked
 	return w
 }
@@ -173,7 +173,7 @@ func (w *failureWatch) report(ctx context.Context, report api.SuspectReport) {
 		"keys", strings.Join(report.Keys[:min(len(report.Keys), suspectsLogged)], " "), "count", len(report.Keys))
 	ctx, cancel := context.WithTimeout(ctx, suspectsTimeout)
 	defer cancel()
-	if err := s.node.ReportSuspects(ctx, report); err != nil {
+	if err := s.node.Cluster.ReportSuspects(ctx, report); err != nil {
 		s.logger.Warn("cannot report these keys, so they may make the service fail again", "error", err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 )
@@ -16,7 +16,7 @@ import (
 const warningsFile = "file-warnings.json"
 
 // openWarnings opens the list of the service's files that are not replicated, and their audit, and has the node report both.
-func (s *Sidecar) openWarnings(node *nodesvc.Config) {
+func (s *Sidecar) openWarnings(node *node.Config) {
 	s.warnings = filewarnings.Open(filewarnings.Config{
 		File: filepath.Join(node.DataDir, warningsFile), Aside: filepath.Join(node.DataDir, asideDir), Logger: s.logger,
 	})
@@ -24,7 +24,7 @@ func (s *Sidecar) openWarnings(node *nodesvc.Config) {
 	node.Files, node.AuditFiles = s.fileReporter(), s.auditor.Check
 }
 
-// fileReporter returns a function for nodesvc.Config.Files, which returns the same report until that has changed.
+// fileReporter returns a function for node.Hooks.Files, which returns the same report until that has changed.
 func (s *Sidecar) fileReporter() func() *api.FileReport {
 	var mu sync.Mutex
 	var warnings, whole *api.FileReport

@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/resolver"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/suspects"
@@ -172,7 +173,7 @@ func (x *exchange) finish(response upstream.Response, err error) {
 		}
 		x.endFailedCall(problem)
 		if x.goesElsewhere(problem, err) {
-			nodesvc.SendAgain(x.writer, x.incoming, problem)
+			guard.SendAgain(x.writer, x.incoming, problem)
 		} else {
 			nodesvc.WriteError(x.writer, x.incoming, problem)
 		}

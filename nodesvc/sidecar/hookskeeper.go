@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
 // hooksKeeper is the gate's keeper for a service with hooks. The service keeps its state itself, so there is nothing to replicate. The
 // keeper only confirms that the slot is still on this node. Requests of the same key run concurrently.
-type hooksKeeper struct{ node *nodesvc.Node }
+type hooksKeeper struct{ node *node.Node }
 
 // Options implements gate.Keeper.
 func (hooksKeeper) Options() gate.Options { return gate.Options{} }
@@ -27,7 +27,7 @@ func (k hooksKeeper) Begin(r *gate.Request) (gate.Visit, error) {
 
 // hooksVisit implements gate.Visit.
 type hooksVisit struct {
-	node    *nodesvc.Node
+	node    *node.Node
 	request *gate.Request
 	lasting context.Context // of the hold; does not end with the request
 }

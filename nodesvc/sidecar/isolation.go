@@ -6,8 +6,8 @@ import (
 	"maps"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // Means are the parts of an isolation of programs.
@@ -22,7 +22,7 @@ func (c Config) Isolate(ctx context.Context, declined Means) (Config, error) {
 	if c.PerKey == nil {
 		return c, nil
 	}
-	custom, err := nodesvc.LearnCustom(ctx, c.Node)
+	custom, err := node.LearnCustom(ctx, c.node())
 	if err != nil {
 		return c, err
 	}
@@ -45,7 +45,7 @@ func (c Config) Isolate(ctx context.Context, declined Means) (Config, error) {
 // BestIsolation is for a new cluster on this machine. If Isolate would fail, it returns the reason, and settings with the best partial
 // isolation.
 func BestIsolation(settings PerKey, declined Means, command []string) (best PerKey, lack error) {
-	_, lack = perkey.Choice{Custom: nodesvc.Custom{Isolates: true}, Declined: declined, Command: command}.ChooseIsolation(settings)
+	_, lack = perkey.Choice{Custom: node.Custom{Isolates: true}, Declined: declined, Command: command}.ChooseIsolation(settings)
 	if !errors.Is(lack, ErrNoIsolation) {
 		return settings, nil
 	}

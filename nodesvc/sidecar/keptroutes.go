@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
 )
 
 // KeptPath is the path at which operators get the files that this node has set aside.
@@ -24,7 +25,7 @@ func (s *Sidecar) keptRoutes(node http.Handler) http.Handler {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET "+KeptPath, s.forKey(s.listKept))
-	mux.Handle("GET "+KeptPath+"/file", nodesvc.OperatorHandler(s.serveKept))
+	mux.Handle("GET "+KeptPath+"/file", nodeapi.OperatorHandler(s.serveKept))
 	if s.programs == nil {
 		mux.Handle(KeyDeletedPath, s.forKey(refuseDeleted))
 	}

@@ -41,7 +41,7 @@ type keyHolder interface {
 	AroundKeyChange(held context.Context, slot api.Slot, key []byte, replace func() error) error
 }
 
-// around implements nodesvc.Config.AroundKeyChange.
+// around implements node.Hooks.AroundKeyChange.
 func (c *keyChanges) around(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error {
 	s, view := c.sidecar, c.sidecar.node.View()
 	if view == nil {

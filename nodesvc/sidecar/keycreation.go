@@ -7,20 +7,20 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/internal/site"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // creationRoutes serve the leader of the control plane when it creates a key.
 type creationRoutes struct {
-	node         *nodesvc.Node
+	node         *node.Node
 	reservations *perkey.Reservations
 }
 
 func (s *Sidecar) addCreationRoutes(mux *http.ServeMux) {
 	g := &creationRoutes{node: s.node, reservations: perkey.NewReservations(s.programs)}
-	mux.Handle("POST "+keychange.ReservePath, s.node.KeyHandler(g.reserve))
-	mux.Handle("POST "+keychange.CreateReservedPath, s.node.KeyHandler(g.create))
+	mux.Handle("POST "+keychange.ReservePath, s.node.API.KeyHandler(g.reserve))
+	mux.Handle("POST "+keychange.CreateReservedPath, s.node.API.KeyHandler(g.create))
 }
 
 func (g *creationRoutes) reserve(w http.ResponseWriter, r *http.Request) error {
@@ -42,7 +42,7 @@ func (g *creationRoutes) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := g.node.AwaitRestrictions(r.Context(), asked.Restrictions); err != nil {
+	if err := g.node.Membership.AwaitRestrictions(r.Context(), asked.Restrictions); err != nil {
 		return err
 	}
 	if err := g.reservations.Create(r.Context(), key, asked.Life); err != nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/stead-io/stead/internal/largekey"
 	"github.com/stead-io/stead/internal/lifecheck"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -24,17 +24,17 @@ const conditionsTimeout = 2 * time.Second
 
 // keyPrograms serves the requests about the programs of keys that members send for operators.
 type keyPrograms struct {
-	node     *nodesvc.Node
+	node     *node.Node
 	state    *keystate.Store
 	programs *perkey.Keeper
 	releases *releases.Host
 }
 
 func (p keyPrograms) addRoutes(mux *http.ServeMux) {
-	mux.Handle("POST "+api.NodeKeysPath+keylist.ConditionsName, p.node.KeyHandler(p.conditions))
-	mux.Handle("POST "+api.NodeKeysPath+keychange.RestartName, p.node.KeyHandler(p.restart))
-	mux.Handle("POST "+api.NodeKeysPath+keychange.VariablesName, p.node.KeyHandler(p.setVariables))
-	mux.Handle("POST "+api.NodeKeysPath+keychange.RemoveFilesName, p.node.KeyHandler(p.removeFiles))
+	mux.Handle("POST "+api.NodeKeysPath+keylist.ConditionsName, p.node.API.KeyHandler(p.conditions))
+	mux.Handle("POST "+api.NodeKeysPath+keychange.RestartName, p.node.API.KeyHandler(p.restart))
+	mux.Handle("POST "+api.NodeKeysPath+keychange.VariablesName, p.node.API.KeyHandler(p.setVariables))
+	mux.Handle("POST "+api.NodeKeysPath+keychange.RemoveFilesName, p.node.API.KeyHandler(p.removeFiles))
 }
 
 // conditions describes those keys of a query that the node serves, as their replicas confirm. It wakes no key.

@@ -13,6 +13,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
+	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 )
@@ -45,7 +47,7 @@ const (
 //	PUT    /.stead/key/settings?key=K creates it with settings; PATCH changes them; GET returns them, with the secret
 func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET "+KeysPath, nodesvc.OperatorHandler(s.listKeys))
+	mux.Handle("GET "+KeysPath, nodeapi.OperatorHandler(s.listKeys))
 	mux.Handle("GET "+KeyFilesPath, s.forKey(s.exportKey))
 	mux.Handle("PUT "+KeyFilesPath, s.forKey(s.importKey))
 	if s.programs != nil {
@@ -82,7 +84,7 @@ func (s *Sidecar) directories() directoryKeeper {
 
 // forKey returns a handler for a request about one key. serve responds itself, or returns the result for a api.KeyChange.
 func (s *Sidecar) forKey(serve func(w http.ResponseWriter, r *http.Request, key []byte) (result string, err error)) http.Handler {
-	return nodesvc.OperatorHandler(func(w http.ResponseWriter, r *http.Request) {
+	return nodeapi.OperatorHandler(func(w http.ResponseWriter, r *http.Request) {
 		key, problem := api.LookupKey(r.URL.Query())
 		if problem != nil {
 			problem.WriteTo(w)
@@ -165,7 +167,7 @@ func (s *Sidecar) revealKey(w http.ResponseWriter, r *http.Request, key []byte) 
 }
 
 func (s *Sidecar) deleteKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	return "deleted", s.node.DeleteOwnKey(r.Context(), key)
+	return "deleted", s.node.Keys.DeleteHere(r.Context(), key)
 }
 
 func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
@@ -178,7 +180,7 @@ func (s *Sidecar) startKey(w http.ResponseWriter, r *http.Request, key []byte) (
 		return "", api.NewProblem(api.CodeInvalid, "it must be the number of a release").InField("watch")
 	}
 	crash, err := s.programs.Try(r.Context(), key, watched)
-	if errors.As(err, new(nodesvc.Starting)) {
+	if errors.As(err, new(guard.Starting)) {
 		return releasecall.Starting, nil
 	}
 	if crash != nil {

@@ -10,16 +10,16 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // keyShower describes the files and the program of a key, from the store and from memory. It wakes no key.
 type keyShower struct {
-	node     *nodesvc.Node
+	node     *node.Node
 	state    *keystate.Store
 	pattern  *dbpath.Pattern // nil: the service has no databases
 	programs *perkey.Keeper  // nil: one service has all keys
@@ -36,10 +36,10 @@ func (s *Sidecar) showRoutes(node http.Handler) http.Handler {
 		shower.pattern = &s.pattern.pattern
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET "+api.NodeKeysPath+keylist.FilesName, s.node.KeyHandler(shower.showFiles))
+	mux.Handle("GET "+api.NodeKeysPath+keylist.FilesName, s.node.API.KeyHandler(shower.showFiles))
 	if s.programs != nil {
-		mux.Handle("GET "+api.NodeKeysPath+keylist.LogsName, s.node.KeyHandler(shower.showOutput))
-		mux.Handle("POST "+api.NodeKeysPath+keylist.UsageName, s.node.KeyHandler(s.programs.Usage.ServeReport))
+		mux.Handle("GET "+api.NodeKeysPath+keylist.LogsName, s.node.API.KeyHandler(shower.showOutput))
+		mux.Handle("POST "+api.NodeKeysPath+keylist.UsageName, s.node.API.KeyHandler(s.programs.Usage.ServeReport))
 		keyPrograms{node: s.node, state: s.state, programs: s.programs, releases: s.releases}.addRoutes(mux)
 	}
 	mux.Handle("/", node)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // handsOver reports whether the command has ended, and other nodes have the state. The node then hands over its slots.
@@ -54,7 +55,7 @@ func (s *Sidecar) awaitHandover(w http.ResponseWriter, r *http.Request) {
 
 // awaitMove waits until the slot of a key is on another node, and returns the error that redirects a request there. It returns
 // otherwise if there is no key, or if no other node can take the slot before this one stops.
-func awaitMove(ctx context.Context, node *nodesvc.Node, key []byte, otherwise error) error {
+func awaitMove(ctx context.Context, node *node.Node, key []byte, otherwise error) error {
 	if key == nil {
 		return otherwise
 	}

@@ -74,7 +74,7 @@ func (s *Sidecar) serveLocal(listener net.Listener) {
 
 func (s *Sidecar) localRoutes() http.Handler {
 	mux, served := http.NewServeMux(), "/alarms, /keys, /send"
-	alarms := s.node.AlarmsHandler()
+	alarms := s.node.Alarms.ForService()
 	mux.Handle("/alarms", alarms)
 	mux.Handle("/alarms/", alarms)
 	if s.memory != nil {

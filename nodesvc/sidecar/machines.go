@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // webPorts are open on the machines of proxies. A proxy reports only one port for clients, but may have one for HTTP and one for HTTPS.
@@ -20,7 +20,7 @@ var webPorts = []uint16{80, 443}
 // machineList finds the addresses of the cluster's machines, which programs with a network of their own must not reach. It keeps what it
 // has learned while the control plane or a name server does not respond.
 type machineList struct {
-	node    *nodesvc.Node
+	node    *node.Node
 	proxies []api.Proxy
 	byHost  map[string][]netip.Addr
 }
@@ -51,7 +51,7 @@ func (m *machineList) list(ctx context.Context) (machines reach.Machines) {
 			add(node.Address)
 		}
 	}
-	if proxies, err := m.node.Proxies(ctx); err == nil {
+	if proxies, err := m.node.Cluster.Proxies(ctx); err == nil {
 		m.proxies = proxies
 	}
 	for _, proxy := range m.proxies {

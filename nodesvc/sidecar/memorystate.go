@@ -10,7 +10,7 @@ func (s *Sidecar) openMemory() {
 	store := memoryStore{node: s.node, state: s.state}
 	states := memorystate.New(memorystate.Config{
 		Node: s.node, Store: store, Update: store.update, Set: keystate.ValueRecord, Append: keystate.AppendRecord, Warm: s.warmService(), Logger: s.logger,
-		CheckFull: s.node.CheckFull,
+		CheckFull: s.node.Limiter.CheckFull,
 	})
 	s.state.OnValue(func(c keystate.ValueChange) {
 		if !keystate.IsStampKey(c.Key) && (s.config.SQLite == "" || !keystate.IsModeKey(c.Key)) {

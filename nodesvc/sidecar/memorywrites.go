@@ -4,13 +4,13 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // memoryStore has the states that a service keeps in memory. They are values, as are the stamps with the times of their last writes.
 type memoryStore struct {
-	node  *nodesvc.Node
+	node  *node.Node
 	state *keystate.Store
 }
 

@@ -28,7 +28,7 @@ func TestWriteLacksCopies(t *testing.T) {
 		g.setMinInSync(1)
 		time.AfterFunc(5*time.Millisecond, func() { g.setMinInSync(2) })
 		for {
-			if err := g.sidecar.node.Schedule(t.Context(), []byte("acme"), api.Alarm{Name: "a", Path: "/", In: 3600}); err != nil {
+			if err := g.sidecar.node.Alarms.Schedule(t.Context(), []byte("acme"), api.Alarm{Name: "a", Path: "/", In: 3600}); err != nil {
 				return api.CodeOf(err) == api.CodeOutcomeUnknown
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
 )
 
 // Paths for operators who move databases in or out. Clients cannot use them, see nodesvc.OperatorHandler.
@@ -46,10 +47,10 @@ func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
 		return node
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET "+DatabasesPath, nodesvc.OperatorHandler(s.listDatabases))
-	mux.Handle("GET "+DatabasePath, nodesvc.OperatorHandler(s.exportDatabase))
-	mux.Handle("PUT "+DatabasePath, nodesvc.OperatorHandler(s.importDatabase))
-	mux.Handle("GET "+DatabaseCheckPath, nodesvc.OperatorHandler(s.checkImport))
+	mux.Handle("GET "+DatabasesPath, nodeapi.OperatorHandler(s.listDatabases))
+	mux.Handle("GET "+DatabasePath, nodeapi.OperatorHandler(s.exportDatabase))
+	mux.Handle("PUT "+DatabasePath, nodeapi.OperatorHandler(s.importDatabase))
+	mux.Handle("GET "+DatabaseCheckPath, nodeapi.OperatorHandler(s.checkImport))
 	mux.HandleFunc("PUT "+offerPath, s.adoptDatabase)
 	mux.Handle("/", node)
 	return mux

@@ -63,9 +63,9 @@ func (s *Sidecar) changeKey(w http.ResponseWriter, r *http.Request) {
 	change := api.KeyChange{Key: api.EncodeKey(order.key)}
 	switch {
 	case r.Method == http.MethodDelete:
-		change.Result, err = "deleted", s.node.DeleteKey(ctx, order.key)
+		change.Result, err = "deleted", s.node.Keys.Delete(ctx, order.key)
 	case order.from != nil:
-		change.Result, err = "copied", s.node.CopyKey(ctx, order.from, order.key, order.replace)
+		change.Result, err = "copied", s.node.Keys.Copy(ctx, order.from, order.key, order.replace)
 	default:
 		change.Result, err = "created", s.createForProgram(ctx, r, order.key)
 	}
@@ -121,10 +121,10 @@ func (s *Sidecar) createForProgram(ctx context.Context, r *http.Request, key []b
 			ctx = keyops.WithProgram(ctx, settings.Program)
 		}
 	}
-	return s.node.CreateKey(ctx, key)
+	return s.node.Keys.Create(ctx, key)
 }
 
-// createProgramKey is nodesvc.Config.CreateKey. The node may call it before the programs are open.
+// createProgramKey is node.Hooks.CreateKey. The node may call it before the programs are open.
 func (s *Sidecar) createProgramKey(ctx context.Context, key []byte) error {
 	programs, name := s.reported.Load(), keyops.ProgramOf(ctx)
 	if programs == nil {

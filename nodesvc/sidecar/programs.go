@@ -12,10 +12,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlquery"
 )
@@ -34,7 +34,7 @@ func RunHelper() { sqlquery.RunHelper() }
 const releasesDir = "releases"
 
 // openReleases has the node say whether it takes releases.
-func (s *Sidecar) openReleases(config *nodesvc.Config) error {
+func (s *Sidecar) openReleases(config *node.Config) error {
 	dir, err := filepath.Abs(filepath.Join(config.DataDir, releasesDir))
 	s.releases = releases.New(releases.Config{
 		IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger,
@@ -85,12 +85,12 @@ func (s *Sidecar) openPrograms(localPort string) error {
 	return err
 }
 
-// aroundRestore implements nodesvc.Config.AroundRestore. The sidecar serves no request before the programs are open.
+// aroundRestore implements node.Hooks.AroundRestore. The sidecar serves no request before the programs are open.
 func (s *Sidecar) aroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
 	return s.programs.Restores.AroundRestore(ctx, slot, restore)
 }
 
-// beforeRestore implements nodesvc.Config.BeforeRestore.
+// beforeRestore implements node.Hooks.BeforeRestore.
 func (s *Sidecar) beforeRestore(ctx context.Context, slot api.Slot, state io.Reader) error {
 	return s.programs.Restores.BeforeRestore(ctx, slot, state)
 }

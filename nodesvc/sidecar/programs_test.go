@@ -237,7 +237,7 @@ func TestProgramActsForItsKey(t *testing.T) {
 	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	wait.For(t, "the alarm", func() bool { return p.stored("acme")["woken"] == "yes" })
 	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
-	if _, found, err := p.sidecar.node.Scheduled(t.Context(), []byte("acme"), "never"); found || err != nil {
+	if _, found, err := p.sidecar.node.Alarms.Scheduled(t.Context(), []byte("acme"), "never"); found || err != nil {
 		t.Error(found, err)
 	}
 }
@@ -246,7 +246,7 @@ func TestProgramActsForItsKey(t *testing.T) {
 func TestAlarmCreatesKey(t *testing.T) {
 	p := openPerKey(t, func(c *Config) { c.PerKey.CreateOnRequest = true })
 	alarm := api.Alarm{Name: "first", At: time.Now(), Method: http.MethodPost, Path: "/write/woken", Body: "yes"}
-	if err := p.sidecar.node.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
+	if err := p.sidecar.node.Alarms.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
 		t.Fatal(err)
 	}
 	wait.For(t, "the alarm", func() bool {

@@ -117,7 +117,7 @@ func TestAlarmOutlastsItsWake(t *testing.T) {
 	p.succeed("acme", "/write/alarm", `{"in": 3600, "path": "/"}`)
 	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	alarm := api.Alarm{Name: "own", At: time.Now(), Method: http.MethodPost, Path: "/write/woken", Body: "yes"}
-	if err := p.sidecar.node.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
+	if err := p.sidecar.node.Alarms.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
 		t.Fatal(err)
 	}
 	wait.For(t, "the alarm", func() bool { return p.stored("acme")["woken"] == "yes" })

@@ -23,7 +23,7 @@ func (s *Sidecar) openQueries() {
 // queryRoute adds the path for these statements to those of the node.
 func (s *Sidecar) queryRoute(node http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("POST "+keysql.Path, s.node.KeyHandler(s.queries.Serve))
+	mux.Handle("POST "+keysql.Path, s.node.API.KeyHandler(s.queries.Serve))
 	mux.Handle("/", node)
 	return mux
 }

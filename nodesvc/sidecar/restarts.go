@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/restarts"
 )
@@ -73,7 +73,7 @@ func (s restartedService) Start(ctx context.Context) {
 
 // servedSlots implements restarts.Slots.
 type servedSlots struct {
-	node *nodesvc.Node
+	node *node.Node
 
 	counted *ring.View
 	count   int
@@ -105,5 +105,5 @@ func (s *servedSlots) Patience(r *gate.Request) (context.Context, context.Cancel
 	if r.Key == nil {
 		return context.WithCancel(r.HTTP.Context())
 	}
-	return s.node.Patience(r.HTTP)
+	return s.node.Requests.Patience(r.HTTP)
 }

@@ -14,8 +14,10 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/resolver"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
@@ -38,7 +40,7 @@ type Sidecar struct {
 	forwarder *forwarder         // has the connections to the service
 	checker   *healthChecker
 	failures  *failureWatch
-	node      *nodesvc.Node
+	node      *node.Node
 	state     *keystate.Store               // nil: the sidecar replicates no state
 	databases *sqlite.Replicator            // nil: the service has none
 	files     *keyfiles.Keeper              // nil: the service has no files beside its databases
@@ -143,7 +145,7 @@ func Open(config Config) (*Sidecar, error) {
 // open opens the node, then starts the command. If another process has the data directory, a service is running already, and open
 // must not start another.
 func (s *Sidecar) open() error {
-	config := s.config.Node
+	config := s.config.node()
 	config.Kind, config.Healthy = s.config.kind(), s.checker.healthy
 	if config.Advertise == "" {
 		config.Advertise = s.listener.Addr().String()
@@ -168,11 +170,11 @@ func (s *Sidecar) open() error {
 			return err
 		}
 	}
-	node, err := nodesvc.Open(config)
+	node, err := node.Open(config)
 	if err != nil {
 		return errors.Join(err, s.closeState())
 	}
-	s.node, s.checker.complete = node, node.CompleteRequest
+	s.node, s.checker.complete = node, node.AlarmSender.CompleteRequest
 	if s.auditor != nil {
 		s.auditor.Start(node)
 	}
@@ -206,16 +208,16 @@ func (s *Sidecar) routes() http.Handler {
 	s.forwarder.sameContext, s.forwarder.refused = s.gate == nil, s.noteRefusal
 	plain, upgrading, internal := http.Handler(s.forwarder), s.upgradeHandler(s.forwarder), http.Handler(nil)
 	if s.gate != nil {
-		plain, upgrading, internal = s.gate.Handler(plain), s.gate.Handler(upgrading), s.operatorRoutes(s.node.Internal())
+		plain, upgrading, internal = s.gate.Handler(plain), s.gate.Handler(upgrading), s.operatorRoutes(s.node.API.Handler())
 	}
 	if s.config.replicates() {
 		s.forwarder.ends = s.endsNow
 	}
-	s.node.HandleAlarms(s.whileHealthy(plain))
+	s.node.AlarmSender.Handle(s.whileHealthy(plain))
 	guarded := s.node.Guard(upgrading)
 	leaving, whenHealthy := s.node.Guard(http.HandlerFunc(s.awaitHandover)), s.whileHealthy(guarded)
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.node.RefuseWrongNode(w, r) {
+		if s.node.Requests.RefuseWrongNode(w, r) {
 			return
 		}
 		if internal != nil && strings.HasPrefix(r.URL.Path, nodesvc.InternalPrefix) {
@@ -255,7 +257,7 @@ func (s *Sidecar) whileHealthy(next http.Handler) http.Handler {
 			nodesvc.WriteError(w, r, problem)
 			return
 		}
-		s.node.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { nodesvc.SendAgain(w, r, problem) })).ServeHTTP(w, r)
+		s.node.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { guard.SendAgain(w, r, problem) })).ServeHTTP(w, r)
 	})
 }
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
@@ -19,7 +19,7 @@ import (
 const stateDir = "state"
 
 // openState opens the replicated state, and makes it the node's service. Without a data directory it is in memory.
-func (s *Sidecar) openState(config *nodesvc.Config) error {
+func (s *Sidecar) openState(config *node.Config) error {
 	dir := ""
 	if config.DataDir != "" {
 		dir = filepath.Join(config.DataDir, stateDir)

@@ -52,7 +52,7 @@ func (s *Sidecar) close(ctx context.Context) error {
 	if s.programs != nil {
 		s.programs.Close()
 		leaveErr = errors.Join(leaveErr, s.programs.CheckStops(began))
-		s.node.AwaitStoppingNodes(ctx)
+		s.node.Cluster.AwaitStoppingNodes(ctx)
 	}
 	s.stopChecks()
 	_ = s.closeLocal()

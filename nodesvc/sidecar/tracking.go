@@ -6,6 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/suspects"
 )
@@ -22,10 +23,10 @@ func (x *exchange) beginCall() error {
 	if key == nil {
 		return nil
 	}
-	if err := x.forwarder.tracker.Begin(x.incoming.Context(), &x.call, key); err != nil || !nodesvc.IsAlarmOrJob(x.incoming) {
+	if err := x.forwarder.tracker.Begin(x.incoming.Context(), &x.call, key); err != nil || !guard.IsAlarmOrJob(x.incoming) {
 		return err
 	}
-	if err := nodesvc.BeginAlarm(x.incoming); err != nil {
+	if err := guard.BeginAlarm(x.incoming); err != nil {
 		return api.NewProblem(api.CodeNotFound, "the alarm is not sent: %v", err)
 	}
 	return nil

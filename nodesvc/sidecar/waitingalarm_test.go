@@ -69,12 +69,12 @@ func testWaitingAlarm(t *testing.T, control nodesvc.ControlPlane, blocker func(k
 		go func() { _, _ = try("POST", sidecar.Addr(), "/pay", nil, api.HeaderKey+": "+blocker(key)) }()
 		<-running
 		served := node.Stats().Served
-		if err := node.Schedule(t.Context(), []byte(key), api.Alarm{Name: "expire", Path: "/"}); err != nil {
+		if err := node.Alarms.Schedule(t.Context(), []byte(key), api.Alarm{Name: "expire", Path: "/"}); err != nil {
 			t.Fatal(err)
 		}
 		wait.For(t, "the alarm to pass the guard", func() bool { return node.Stats().Served > served })
 		time.Sleep(100 * time.Millisecond) // nothing shows that the alarm has reached its wait
-		if err := errors.Join(change(), node.Schedule(t.Context(), []byte(key), api.Alarm{Name: "next", Path: "/"})); err != nil {
+		if err := errors.Join(change(), node.Alarms.Schedule(t.Context(), []byte(key), api.Alarm{Name: "next", Path: "/"})); err != nil {
 			t.Fatal(err)
 		}
 		proceed <- struct{}{}
@@ -82,8 +82,8 @@ func testWaitingAlarm(t *testing.T, control nodesvc.ControlPlane, blocker func(k
 			t.Fatalf("%s: the service got the alarm %s", key, got)
 		}
 	}
-	f("deleted", func() error { return node.Unschedule(t.Context(), []byte("deleted"), "expire") })
+	f("deleted", func() error { return node.Alarms.Unschedule(t.Context(), []byte("deleted"), "expire") })
 	f("postponed", func() error {
-		return node.Schedule(t.Context(), []byte("postponed"), api.Alarm{Name: "expire", Path: "/", In: 3600})
+		return node.Alarms.Schedule(t.Context(), []byte("postponed"), api.Alarm{Name: "expire", Path: "/", In: 3600})
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -84,15 +85,18 @@ func (s *textService) write(t *testing.T, key, text string) {
 	}
 }
 
-func (s *textService) around(ctx context.Context, key []byte, _ bool, change func(context.Context) error) (err error) {
-	if refused := s.node.HoldSlot(ctx, key, func(held context.Context) { err = change(held) }); refused != nil {
-		return refused
-	}
-	if after := s.afterChange.Swap(nil); after != nil {
-		(*after)()
+// losingResponses breaks off the response to a copy or a deletion while afterChange is set.
+func (s *textService) losingResponses(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		isChange := r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, api.NodeKeysPath)
+		if !isChange || s.afterChange.Load() == nil {
+			next.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(httptest.NewRecorder(), r)
+		(*s.afterChange.Swap(nil))()
 		panic(http.ErrAbortHandler)
-	}
-	return err
+	})
 }
 
 func startTextService(t *testing.T) (*cluster.Cluster, *textService) {
@@ -102,12 +106,12 @@ func startTextService(t *testing.T) (*cluster.Cluster, *textService) {
 		t.Fatal(err)
 	}
 	s, config := &textService{}, nodesvc.NewConfig()
-	config.ID, config.Advertise, config.Control, config.Service, config.AroundKeyChange = "n1", listener.Addr().String(), c.APIs, s, s.around
+	config.ID, config.Advertise, config.Control, config.Service = "n1", listener.Addr().String(), c.APIs, s
 	if s.node, err = nodesvc.Open(config); err != nil {
 		t.Fatal(err)
 	}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*s.onAlarm.Load())(w, r) })
-	server := nodesvc.NewServer(s.node.Guard(handler), slog.New(slog.DiscardHandler))
+	server := nodesvc.NewServer(s.losingResponses(s.node.Guard(handler)), slog.New(slog.DiscardHandler))
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = errors.Join(server.Close(), s.node.Close(context.Background())) })
 	wait.NoError(t, func() error {

@@ -21,7 +21,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
-// Node is what an Agent needs of a nodesvc.Node.
+// Node is what an Agent needs of a node.Node.
 type Node interface {
 	View() *ring.View
 	IsRegistered() bool

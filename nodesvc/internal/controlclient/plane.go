@@ -1,5 +1,5 @@
-// Package controlclient names the calls that a node makes to the control plane. A real node makes them with a *client.Client. A test
-// implements the few of [Basic], and [Complete] adds the others.
+// Package controlclient has the calls that a node makes to the control plane. [Plane] names them, and [Cluster] makes those about keys,
+// releases and other processes. A real node uses a *client.Client. A test implements [Basic], and [Complete] adds the rest.
 package controlclient
 
 import (

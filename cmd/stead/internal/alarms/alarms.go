@@ -13,7 +13,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc"
 )
 
 const (
@@ -46,7 +45,7 @@ func silentOf(missing []slotclient.Missing) Silent {
 }
 
 // call sends a request to a node. The response goes to result, unless that is nil.
-func (c Client) call(ctx context.Context, node ring.Node, query url.Values, action *nodesvc.AlarmAction, result any) error {
+func (c Client) call(ctx context.Context, node ring.Node, query url.Values, action *api.AlarmAction, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	request := slotclient.Request{Method: http.MethodGet, Target: path + "?" + query.Encode(), Unsupported: unsupported}
@@ -82,7 +81,7 @@ func (c Client) OfKey(ctx context.Context, key []byte) (found []api.Alarm, err e
 
 // Do carries out an action for a key. If the key no longer has the alarm, the error is a problem with api.CodeNotFound.
 func (c Client) Do(ctx context.Context, key []byte, do, name string) error {
-	action := &nodesvc.AlarmAction{Do: do, Key: api.EncodeKey(key), Name: name}
+	action := &api.AlarmAction{Do: do, Key: api.EncodeKey(key), Name: name}
 	attempts := 0
 	err := c.Nodes.Retry(ctx, c.Nodes.View().Slot(key), func(node ring.Node) error {
 		attempts++

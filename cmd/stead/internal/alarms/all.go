@@ -14,7 +14,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc"
 )
 
 // Changed says what was done to several alarms.
@@ -88,8 +87,8 @@ func (c Client) PauseAll(ctx context.Context, do string, progress func(done, slo
 		progress(done, len(all))
 	}}
 	missing := c.Nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
-		var paused nodesvc.PausedSlots
-		err := c.call(ctx, b.Node, nil, &nodesvc.AlarmAction{Do: do}, &paused)
+		var paused api.PausedSlots
+		err := c.call(ctx, b.Node, nil, &api.AlarmAction{Do: do}, &paused)
 		b.Done(paused.Slots...)
 		return err
 	})

@@ -38,7 +38,7 @@ const (
 	entryCost  = 512
 )
 
-// Node is the part of a nodesvc.Node that a Writer needs.
+// Node is the part of a node.Node that a Writer needs.
 type Node interface {
 	IsRegistered() bool
 	Owns(api.Slot) bool

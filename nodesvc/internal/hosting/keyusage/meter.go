@@ -27,7 +27,7 @@ const (
 	sizeMax = 64 << 10
 )
 
-// Node is the part of a nodesvc.Node that a Book needs.
+// Node is the part of a node.Node that a Book needs.
 type Node interface {
 	annex.Node
 	Level() int

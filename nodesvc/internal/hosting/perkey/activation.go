@@ -67,7 +67,7 @@ func (a *activation) update(held context.Context, records iter.Seq2[[]byte, erro
 // limits returns those of the key. They do not hold for an operator's command.
 func (a *activation) limits() (limits api.Limits) {
 	if a.serves() {
-		limits = a.config.Node.LimitsOf(a.key)
+		limits = a.config.Node.Restrictions.RuleOf(a.key).Limits
 	}
 	return limits
 }

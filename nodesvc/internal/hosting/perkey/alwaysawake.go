@@ -45,7 +45,7 @@ func newWaker(k *Keeper) *waker {
 
 func (w *waker) run() {
 	for pace.Sleep(w.keeper.life.open, pace.Align(wakeInterval)) == nil && !chans.IsClosed(w.keeper.config.Leaving) {
-		if w.keeper.config.Node.Programs().Revision > 0 {
+		if w.keeper.config.Node.Restrictions.Programs().Revision > 0 {
 			w.list()
 			w.wakeAll()
 		}

@@ -35,7 +35,7 @@ func (r *roster) backOff(key []byte, cause error, ranFor time.Duration) (backoff
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	crashes, wait := decide.AfterCrash(r.backoffs[string(key)].crashes, ranFor)
-	b := backoff{crashes: crashes, until: time.Now().Add(wait), cause: cause, revision: r.config.Node.Programs().Revision}
+	b := backoff{crashes: crashes, until: time.Now().Add(wait), cause: cause, revision: r.config.Node.Restrictions.Programs().Revision}
 	r.backoffs[string(key)] = b
 	return b, wait
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -164,7 +164,7 @@ type Config struct {
 	Aside   string // directory for files whose bytes the replicas do not have
 	// Reserve returns how many bytes of a disk of a size the node keeps free.
 	Reserve func(size uint64) uint64
-	Node    *nodesvc.Node
+	Node    *node.Node
 	Store   *keystate.Store // the node's Service
 	// Releases has the settings of keys. The Keeper starts and closes it.
 	Releases *releases.Host
@@ -188,7 +188,7 @@ func (c *Config) programs(trash *safedir.Trash) program.Config {
 		ConfineFiles: c.ConfineFiles, SharesCode: c.SharesCode, Recipe: c.recipe(),
 		AllowPorts: c.AllowPorts, AllowNets: c.AllowNets, Exclude: c.Exclude, StartTimeout: c.StartTimeout,
 		DataDir: c.DataDir, LocalPort: c.LocalPort, Machines: c.Machines, Forget: c.Forget,
-		Trash: trash, CompleteRequest: c.Node.CompleteRequest, Logger: c.Logger,
+		Trash: trash, CompleteRequest: c.Node.AlarmSender.CompleteRequest, Logger: c.Logger,
 	}
 }
 

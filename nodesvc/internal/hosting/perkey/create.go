@@ -39,7 +39,7 @@ func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byt
 		return k.template.create(a, force, value)
 	})
 	if err == nil {
-		k.config.Node.KeyCreated(ctx, key)
+		k.config.Node.Keys.Created(ctx, key)
 	}
 	return err
 }

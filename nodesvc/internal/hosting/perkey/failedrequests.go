@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
@@ -23,7 +23,7 @@ const (
 // NoteFailure implements gate.Config.Failed. It gives the key's log the request's id, which a visitor sees on the error page, and the reason.
 func (q *Requests) NoteFailure(r *gate.Request, arrived time.Time, err error) {
 	id := r.HTTP.Header.Get("X-Request-Id")
-	if id == "" || r.Key == nil || nodesvc.IsAlarmOrJob(r.HTTP) {
+	if id == "" || r.Key == nil || guard.IsAlarmOrJob(r.HTTP) {
 		return
 	}
 	reason := q.reasonOf(r.HTTP, arrived, err)
@@ -47,7 +47,7 @@ func (q *Requests) NoteFailure(r *gate.Request, arrived time.Time, err error) {
 
 // reasonOf returns "" if the proxy sends the request again, if its client has left early, or if its key cannot have a log.
 func (q *Requests) reasonOf(r *http.Request, arrived time.Time, err error) string {
-	if errors.As(err, new(nodesvc.Starting)) {
+	if errors.As(err, new(guard.Starting)) {
 		return ""
 	}
 	switch api.CodeOf(err) {

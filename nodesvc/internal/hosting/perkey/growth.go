@@ -8,7 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/margin"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
@@ -45,7 +45,7 @@ func (g *growthGuard) admit(r *gate.Request) error {
 	if problem := g.checkFullDisk(r.Slot, r.Key); problem != nil {
 		return problem
 	}
-	if nodesvc.IsAlarmOrJob(r.HTTP) { // as with limits: these may be what cleans up
+	if guard.IsAlarmOrJob(r.HTTP) { // as with limits: these may be what cleans up
 		return nil
 	}
 	var announced keydir.Growth
@@ -127,7 +127,7 @@ func (g *growthGuard) mayGrow(slot api.Slot, key []byte, growth keydir.Growth) e
 }
 
 func (g *growthGuard) findExcess(slot api.Slot, key []byte, growth keydir.Growth) (*excess, error) {
-	if limit := g.config.Node.LimitsOf(key).Bytes; limit > 0 {
+	if limit := g.config.Node.Restrictions.RuleOf(key).Limits.Bytes; limit > 0 {
 		stored, err := g.margins.storedBytes(slot, key)
 		if err != nil {
 			return nil, err

@@ -61,7 +61,7 @@ func (h *holder) holding(job job) job {
 			return err
 		}
 		defer delay.End()
-		hold, err := node.BeginHold(h.life.open, a.key)
+		hold, err := node.Access.BeginHold(h.life.open, a.key)
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func (h *holder) recorded(isFreeing bool, job job) job {
 		}
 		a.meter, a.log = h.usage.Meter(a.held, a.slot, a.key), h.logs.Log(a.held, a.slot, a.key)
 		// All keys are suspended during a rebuild, which installs the usage itself.
-		if releasecall.IsPieceKey(a.key) || a.config.Node.CheckSuspended(nil) != nil {
+		if releasecall.IsPieceKey(a.key) || a.config.Node.Restrictions.CheckSuspended(nil) != nil {
 			a.meter.Mute()
 		} else {
 			a.meter.Recover()

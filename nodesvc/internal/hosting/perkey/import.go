@@ -61,7 +61,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		return nil
 	})
 	if err == nil && result == keydir.Created {
-		k.config.Node.KeyCreated(ctx, key)
+		k.config.Node.Keys.Created(ctx, key)
 	}
 	return result, err
 }

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
@@ -58,7 +58,7 @@ func (s Settings) withMeans(m Means) Settings {
 
 // Choice has what decides on a sidecar's isolation, besides its Settings.
 type Choice struct {
-	Custom   nodesvc.Custom
+	Custom   node.Custom
 	Declined Means // the operator has turned them off
 	Command  []string
 

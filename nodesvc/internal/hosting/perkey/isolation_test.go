@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 func TestChooseIsolation(t *testing.T) {
 	all, onlyLandlock, onlySandbox := Means{true, true, true}, Means{Confine: true}, Means{Sandbox: true}
-	fresh, earlier := nodesvc.Custom{Isolates: true}, nodesvc.Custom{Kinds: []api.Kind{api.KindPerKey}}
-	ofKind := func(kind api.Kind) nodesvc.Custom { return nodesvc.Custom{Isolates: true, Kinds: []api.Kind{kind}} }
-	f := func(custom nodesvc.Custom, machine Means, given Settings, want string) {
+	fresh, earlier := node.Custom{Isolates: true}, node.Custom{Kinds: []api.Kind{api.KindPerKey}}
+	ofKind := func(kind api.Kind) node.Custom { return node.Custom{Isolates: true, Kinds: []api.Kind{kind}} }
+	f := func(custom node.Custom, machine Means, given Settings, want string) {
 		t.Helper()
 		try := func(s Settings) error {
 			if machine.with(s.Means()) != machine || s.ConfineFiles && !machine.Confine {

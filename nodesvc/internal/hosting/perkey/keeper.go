@@ -116,7 +116,7 @@ func (k *Keeper) connect() {
 	k.losses = &losses{config: config, dirs: k.dirs}
 	k.margins, k.large = &margins{config: config, disk: k.disk, dirs: k.dirs}, &largeKeys{byKey: make(map[string]*largeKey)}
 	growth := &growthGuard{config: config, margins: k.margins, large: k.large, undoneAt: make(map[string]time.Time)}
-	config.Node.OnKeyFull(growth.noteLimit)
+	config.Node.Limiter.OnFull(growth.noteLimit)
 	k.cutters = &cutters{
 		config: config, life: k.life, dirs: k.dirs, audits: k.audits, disk: k.disk, losses: k.losses, growth: growth,
 		habits: openSaveHabits(config),

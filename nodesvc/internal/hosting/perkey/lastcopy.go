@@ -38,7 +38,7 @@ func (c *cutter) storeLastCopy() (err error) {
 
 // lostSettings returns the settings for a key whose own are lost, or nil. They have the life of its directory, so the key keeps its hosts.
 func (c *cutter) lostSettings() []byte {
-	settings := keysettings.Settings{Program: c.config.Node.Programs().Default()}
+	settings := keysettings.Settings{Program: c.config.Node.Restrictions.Programs().Default()}
 	if life := c.shared.dirs.Local.LifeAt(c.shared.dirs.Local.BaseOf(c.slot, c.key)); life != api.LifeUnnamed {
 		settings.Life = life
 	}

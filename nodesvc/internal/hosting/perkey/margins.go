@@ -55,7 +55,7 @@ func (m *margins) ownSupplies() []supply {
 
 // withFollowers adds the disks of a slot's followers to ownSupplies, as far as the leader has called them short.
 func (m *margins) withFollowers(own []supply, slot api.Slot) []supply {
-	short := m.config.Node.ShortDisks()
+	short := m.config.Node.Membership.ShortDisks()
 	if own == nil || len(short) == 0 {
 		return own
 	}
@@ -88,7 +88,7 @@ func (s supply) lacksBytes() bool { return !s.isInodes && s.IsTight() }
 
 // find returns the worst shortage of a key that grows, or nil if none has at least some standing. It reads the store only if a disk is short.
 func (m *margins) find(slot api.Slot, key []byte, growth keydir.Growth, cost int64, atLeast margin.Standing) (worst *shortage) {
-	if m.config.Node.HasOwnByteLimit(key) {
+	if m.config.Node.Restrictions.RuleOf(key).HasOwnBytes {
 		return nil
 	}
 	for _, s := range m.supplies(slot) {

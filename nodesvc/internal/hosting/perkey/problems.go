@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
@@ -82,10 +82,10 @@ func errUnknown() error {
 // errStarting has the proxy send a request again, and says how long a start may take.
 func (c *Config) errStarting() error {
 	within := c.StartTimeout + 2*c.StopTimeout
-	if c.Node.Programs().Revision > 0 {
+	if c.Node.Restrictions.Programs().Revision > 0 {
 		within += c.StartTimeout // for the former release, after one that hangs
 	}
-	return nodesvc.Starting{Within: within}
+	return guard.Starting{Within: within}
 }
 
 // errUncommitted says that a release has started, and the replicas cannot take its first writes now.

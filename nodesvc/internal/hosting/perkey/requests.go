@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
@@ -36,7 +36,7 @@ func (q *Requests) Begin(r *gate.Request) (gate.Visit, error) {
 		return nil, api.NewProblem(api.CodeNoKey, "each key has a program of its own, and the request has no key")
 	}
 	if r.HTTP.Header[api.HeaderAlarm] != nil { // before the wake, so that a program that schedules it at its start does not replace it
-		if err := nodesvc.BeginAlarm(r.HTTP); err != nil {
+		if err := guard.BeginAlarm(r.HTTP); err != nil {
 			return nil, err
 		}
 	}
@@ -52,7 +52,7 @@ func (q *Requests) Begin(r *gate.Request) (gate.Visit, error) {
 		}
 		if waiting == nil {
 			var cancel context.CancelFunc
-			waiting, cancel = q.config.Node.Patience(r.HTTP)
+			waiting, cancel = q.config.Node.Requests.Patience(r.HTTP)
 			defer cancel()
 		}
 		if isReady, err := q.await(waiting, a, hasJoined, r.HTTP.Header[api.HeaderAlarm] == nil); isReady {
@@ -68,7 +68,7 @@ func (q *Requests) Begin(r *gate.Request) (gate.Visit, error) {
 // join returns the activation of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
 func (q *Requests) join(r *gate.Request) (a *activation, hasJoined bool, err error) {
 	a = q.roster.of(r.Key)
-	mayCreate := q.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
+	mayCreate := q.config.CreateOnRequest && !guard.IsAlarmOrJob(r.HTTP)
 	if a == nil && !mayCreate {
 		mayCreate, err = q.checkKnown(r)
 		if err != nil {
@@ -95,7 +95,7 @@ func (q *Requests) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 		return false, nil
 	}
 	if q.config.CreateOnRequest {
-		return true, nodesvc.BeginAlarm(r.HTTP)
+		return true, guard.BeginAlarm(r.HTTP)
 	}
 	return false, q.config.Node.Read(r.HTTP.Context(), r.Key, check)
 }

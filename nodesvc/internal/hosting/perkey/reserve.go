@@ -43,7 +43,7 @@ func NewReservations(keeper *Keeper) *Reservations {
 // Reserve serves a keychange.Reserve. It does not stop the program of a key that exists.
 func (r *Reservations) Reserve(ctx context.Context, key []byte, settings *api.KeySettingsChange) (found keychange.Reserved, err error) {
 	k := r.keeper
-	if problem := k.config.Node.CheckSuspended(nil); problem != nil { // a rebuild may still bring the key back
+	if problem := k.config.Node.Restrictions.CheckSuspended(nil); problem != nil { // a rebuild may still bring the key back
 		return found, problem
 	}
 	var next reservation
@@ -141,7 +141,7 @@ func (r *Reservations) Create(ctx context.Context, key []byte, life api.Life) er
 		return k.template.create(a, false, reserved.value)
 	})
 	if err == nil {
-		k.config.Node.KeyCreated(ctx, key)
+		k.config.Node.Keys.Created(ctx, key)
 	}
 	return err
 }

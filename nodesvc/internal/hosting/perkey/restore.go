@@ -74,7 +74,7 @@ func (r *Restores) BeforeRestore(ctx context.Context, slot api.Slot, state io.Re
 			ends = append(ends, api.LifeChange{Key: api.EncodeKey(key), Ended: cmp.Or(life, api.LifeUnnamed)})
 		}
 	}
-	return r.config.Node.ChangeLives(ctx, ends)
+	return r.config.Node.Cluster.ChangeLives(ctx, ends)
 }
 
 // beginLives gives the lives of a slot what the cluster remembers of them. It names all of them, so it also completes an earlier attempt,
@@ -91,7 +91,7 @@ func (r *Restores) beginLives(ctx context.Context, slot api.Slot) error {
 		for key, life := range lives {
 			begins = append(begins, api.LifeChange{Key: api.EncodeKey([]byte(key)), Begun: life})
 		}
-		err = node.ChangeLives(ctx, begins)
+		err = node.Cluster.ChangeLives(ctx, begins)
 	}
 	if err != nil {
 		return api.NewProblem(api.CodeOutcomeUnknown, "the slot is restored, but deleted keys may not have their hosts and limits back: %v", err)

@@ -154,7 +154,7 @@ func (r *roster) interrupt(key []byte) {
 
 // isUnwanted reports whether the work for a key's program is to end. A suspension leaves time for what the program has saved at its end.
 func (r *roster) isUnwanted(key []byte) bool {
-	isSuspended := r.config.Node.CheckSuspended(key) != nil
+	isSuspended := r.config.Node.Restrictions.CheckSuspended(key) != nil
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := r.activations[string(key)]

@@ -58,7 +58,7 @@ func (h *saveHabits) known(more ...api.SaveWait) api.SaveWaits {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	before := h.waits
-	h.waits = before.With(h.config.Node.SaveWaits()).With(more)
+	h.waits = before.With(h.config.Node.Membership.SaveWaits()).With(more)
 	if !slices.Equal(before, h.waits) {
 		content, _ := json.Marshal(h.waits)
 		_ = durable.WriteFile(filepath.Join(h.config.DataDir, saveWaitsName), content) // the other nodes have copies

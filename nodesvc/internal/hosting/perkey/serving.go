@@ -65,8 +65,8 @@ func (r *run) watch() {
 
 // stopIfSuspended returns a channel that is closed when it is time to ask again.
 func (r *run) stopIfSuspended() <-chan struct{} {
-	changed := r.config.Node.RestrictionsChanged()
-	if r.config.Node.CheckSuspended(r.key) != nil {
+	changed := r.config.Node.Restrictions.Changed()
+	if r.config.Node.Restrictions.CheckSuspended(r.key) != nil {
 		r.stopFor("the key is suspended")
 	}
 	return changed

@@ -39,7 +39,7 @@ func (w *sizeWatch) run() {
 			w.search()
 		}
 		for key, known := range w.large.all() {
-			isNews := known.shown.State != known.state || known.limits != w.config.Node.LimitsOf([]byte(key))
+			isNews := known.shown.State != known.state || known.limits != w.config.Node.Restrictions.RuleOf([]byte(key)).Limits
 			if isDue || isNews {
 				w.review([]byte(key), known)
 			}
@@ -55,7 +55,7 @@ func (w *sizeWatch) search() {
 	isShort := func(s supply) bool { return s.Worst(0) >= margin.Near }
 	own := w.margins.ownSupplies()
 	isOtherShort := func(disk api.ShortDisk) bool { return isShort(supply{Space: spaceOf(disk)}) }
-	haveAllRoom := !slices.ContainsFunc(own, isShort) && !slices.ContainsFunc(w.config.Node.ShortDisks(), isOtherShort)
+	haveAllRoom := !slices.ContainsFunc(own, isShort) && !slices.ContainsFunc(w.config.Node.Membership.ShortDisks(), isOtherShort)
 	if own == nil || haveAllRoom {
 		return
 	}
@@ -93,7 +93,7 @@ func (w *sizeWatch) review(key []byte, known largeKey) {
 		w.large.forget(key)
 		return
 	}
-	limits, short := w.config.Node.LimitsOf(key), w.shortageOf(known.slot, key)
+	limits, short := w.config.Node.Restrictions.RuleOf(key).Limits, w.shortageOf(known.slot, key)
 	hasChanged := shown.Bytes < known.shown.Bytes || limits != known.limits
 	wasHelped := hasChanged && known.shownAt.After(known.at)
 	isAtLimit := known.cause == api.SizeCauseLimit && limits.Bytes > 0 && shown.Bytes >= limits.Bytes

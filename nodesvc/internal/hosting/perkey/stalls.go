@@ -41,5 +41,5 @@ func (c *Config) responseDeadline(r *http.Request) (deadline time.Time, isKnown 
 	if r.ContentLength < 0 || r.ContentLength > endpoint.ShortBodyMax {
 		return time.Time{}, false
 	}
-	return c.Node.Deadline(r)
+	return c.Node.Requests.Deadline(r)
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
@@ -41,7 +41,7 @@ func (r *run) beginVisit(request *gate.Request, arrived time.Time) (gate.Visit, 
 	}
 	v := &visit{run: r, files: r.files, request: request, ticket: ticket}
 	request.Target, request.Ending, request.Pace = r.program.Target, r.stopping.Done(), v.pace
-	if !nodesvc.IsAlarmOrJob(request.HTTP) {
+	if !guard.IsAlarmOrJob(request.HTTP) {
 		v.usage = r.meter.Request()
 		request.Meter = &v.usage
 	}

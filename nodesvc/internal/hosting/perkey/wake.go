@@ -15,10 +15,10 @@ type wakeup struct {
 
 // wake gives a sleeping key an activation that runs its program. The roster is locked.
 func (r *roster) wake(key []byte, slot api.Slot, w wakeup) (*activation, error) {
-	if problem := r.config.Node.CheckSuspended(key); problem != nil { // since the guard has looked
+	if problem := r.config.Node.Restrictions.CheckSuspended(key); problem != nil { // since the guard has looked
 		return nil, problem
 	}
-	if b := r.backoffs[string(key)]; time.Now().Before(b.until) && b.revision == r.config.Node.Programs().Revision {
+	if b := r.backoffs[string(key)]; time.Now().Before(b.until) && b.revision == r.config.Node.Restrictions.Programs().Revision {
 		return nil, b.problem()
 	}
 	var err error

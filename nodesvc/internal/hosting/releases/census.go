@@ -52,7 +52,7 @@ func (h *Host) serveCensus(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *Host) count(slot api.Slot, plan releasecall.Plan) (releasecall.Census, error) {
-	c, list, view := releasecall.Census{Slots: []api.Slot{slot}}, h.node.Programs(), h.node.View()
+	c, list, view := releasecall.Census{Slots: []api.Slot{slot}}, h.node.Restrictions.Programs(), h.node.View()
 	for name, err := range h.Store.Names(slot) {
 		if err != nil {
 			return c, err
@@ -70,7 +70,7 @@ func (h *Host) count(slot api.Slot, plan releasecall.Plan) (releasecall.Census, 
 		if plan.Program != "" && (plan.Key == "" || plan.Key == api.EncodeKey(key)) {
 			s.Decide(program, view.Hash(key), order, nil).AddTo(&c.Plan, key)
 		}
-		if s.Program != "" && h.node.CheckSuspended(key) == nil {
+		if s.Program != "" && h.node.Restrictions.CheckSuspended(key) == nil {
 			someLike(&c, s, s.Next(list, view.Hash(key))).Add(releasecall.SomeKeys{api.EncodeKey(key)})
 		}
 	})

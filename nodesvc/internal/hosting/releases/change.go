@@ -19,7 +19,7 @@ func (h *Host) Check(ctx context.Context, change api.KeySettingsChange) error {
 		return errNotAllowed
 	}
 	if change.Program != nil {
-		if err := new(keysettings.Settings).Apply(change, h.node.Programs(), 0); err != nil {
+		if err := new(keysettings.Settings).Apply(change, h.node.Restrictions.Programs(), 0); err != nil {
 			return err
 		}
 	}
@@ -28,12 +28,12 @@ func (h *Host) Check(ctx context.Context, change api.KeySettingsChange) error {
 
 // allowSettings returns nil once all nodes obey settings, and no other node can join.
 func (h *Host) allowSettings(ctx context.Context) error {
-	if h.node.Programs().Revision > 0 {
+	if h.node.Restrictions.Programs().Revision > 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
-	if err := h.node.ReportRelease(ctx, api.ReleaseReport{}); err != nil {
+	if err := h.node.Cluster.ReportRelease(ctx, api.ReleaseReport{}); err != nil {
 		return err
 	}
 	h.awaitList(ctx, unknownWait, func(list api.ProgramList) bool { return list.Revision > 0 }) // so that a new key gets the id of its life
@@ -42,7 +42,7 @@ func (h *Host) allowSettings(ctx context.Context) error {
 
 // Initial returns the value of a new key, which the caller commits with its directory. Without a program, the key gets the default one.
 func (h *Host) Initial(key []byte, change api.KeySettingsChange) ([]byte, error) {
-	list := h.node.Programs()
+	list := h.node.Restrictions.Programs()
 	change.Program = cmp.Or(change.Program, new(list.Default()))
 	s := keysettings.Settings{Life: api.NewLife(time.Now())}
 	err := s.Apply(change, list, 0)
@@ -51,14 +51,14 @@ func (h *Host) Initial(key []byte, change api.KeySettingsChange) ([]byte, error)
 
 // Default is Initial for a key that is given no settings.
 func (h *Host) Default(key []byte) []byte {
-	s := keysettings.Settings{Program: h.node.Programs().Default(), Life: api.NewLife(time.Now())}
+	s := keysettings.Settings{Program: h.node.Restrictions.Programs().Default(), Life: api.NewLife(time.Now())}
 	return s.Encode(key)
 }
 
 // Set changes the settings of a key whose program does not run.
 func (h *Host) Set(held context.Context, slot api.Slot, key []byte, change api.KeySettingsChange) error {
 	return h.edit(held, slot, key, func(s *keysettings.Settings) error {
-		return s.Apply(change, h.node.Programs(), h.node.View().Hash(key))
+		return s.Apply(change, h.node.Restrictions.Programs(), h.node.View().Hash(key))
 	})
 }
 

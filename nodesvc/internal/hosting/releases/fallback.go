@@ -24,7 +24,7 @@ func (r *Run) Fail(cause error, output string) {
 
 // Ready says that the release has started. Only that shows that a newer one is to blame for its failed start, and not the key's data.
 func (r *Run) Ready() {
-	program, _ := r.host.node.Programs().Program(r.settings.Program)
+	program, _ := r.host.node.Restrictions.Programs().Program(r.settings.Program)
 	for _, failed := range r.settings.Failed {
 		failure := &api.ReleaseFailure{Program: program.Name, Release: failed.Release, Attempt: failed.Attempt, Tag: int(uint16(r.hash))}
 		release := program.Release(failed.Release)
@@ -62,7 +62,7 @@ func lastText(text string) string {
 func (h *Host) report(failure *api.ReleaseFailure) {
 	ctx, cancel := context.WithTimeout(h.open, reportTimeout)
 	defer cancel()
-	for h.node.ReportRelease(ctx, api.ReleaseReport{Failure: failure}) != nil {
+	for h.node.Cluster.ReportRelease(ctx, api.ReleaseReport{Failure: failure}) != nil {
 		if pace.Sleep(ctx, retryInterval) != nil {
 			return
 		}

@@ -27,7 +27,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -59,7 +59,7 @@ type Config struct {
 // Host has the releases of a node. Its methods are safe for concurrent use.
 type Host struct {
 	Config
-	node   *nodesvc.Node
+	node   *node.Node
 	pieces pieces
 	files  files
 
@@ -80,7 +80,7 @@ func New(config Config) *Host {
 }
 
 // Start has the Host follow the list of programs until Close.
-func (h *Host) Start(node *nodesvc.Node) {
+func (h *Host) Start(node *node.Node) {
 	h.node, h.pieces = node, newPieces(node, h.Config)
 	h.open, h.close = context.WithCancel(context.Background())
 	h.files = files{
@@ -104,7 +104,7 @@ func (h *Host) Close() {
 
 func (h *Host) follow() {
 	for h.open.Err() == nil {
-		changed := h.node.RestrictionsChanged()
+		changed := h.node.Restrictions.Changed()
 		h.stopOutdated()
 		select {
 		case <-changed:
@@ -117,7 +117,7 @@ func (h *Host) follow() {
 func (h *Host) stopOutdated() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	list := h.node.Programs()
+	list := h.node.Restrictions.Programs()
 	if list.Revision == h.revision {
 		return
 	}
@@ -135,7 +135,7 @@ func (h *Host) keepFiles() {
 	verify := time.NewTicker(verifyInterval)
 	defer verify.Stop()
 	for h.open.Err() == nil {
-		changed, list := h.node.RestrictionsChanged(), h.node.Programs()
+		changed, list := h.node.Restrictions.Changed(), h.node.Restrictions.Programs()
 		var retry <-chan time.Time
 		for _, program := range list.Programs {
 			for _, release := range keptReady(program) {
@@ -144,7 +144,7 @@ func (h *Host) keepFiles() {
 				}
 			}
 		}
-		if err := h.files.sweep(h.node.Programs); err != nil {
+		if err := h.files.sweep(h.node.Restrictions.Programs); err != nil {
 			h.Logger.Warn("cannot remove the files of former releases", "error", err)
 		}
 		select {
@@ -171,8 +171,8 @@ func keptReady(program api.Program) []api.Release {
 // awaitList reports whether the node has a list of programs that is good enough, or gets one within limit.
 func (h *Host) awaitList(ctx context.Context, limit time.Duration, isEnough func(api.ProgramList) bool) bool {
 	for timeout := time.After(limit); ; {
-		changed := h.node.RestrictionsChanged()
-		if isEnough(h.node.Programs()) {
+		changed := h.node.Restrictions.Changed()
+		if isEnough(h.node.Restrictions.Programs()) {
 			return true
 		}
 		select {

@@ -22,7 +22,7 @@ func (h *Host) serveMissing(w http.ResponseWriter, r *http.Request) error {
 	var missing releasecall.Missing
 	check := func(key []byte, s keysettings.Settings) {
 		// The list is read after the settings, so it has the release of a key that was upgraded a moment ago.
-		if s.Program != "" && len(s.Choices(h.node.Programs(), view.Hash(key))) == 0 {
+		if s.Program != "" && len(s.Choices(h.node.Restrictions.Programs(), view.Hash(key))) == 0 {
 			one := releasecall.KeyCount{Count: 1, Pinned: min(s.Pin, 1), Some: releasecall.SomeKeys{api.EncodeKey(key)}}
 			missing.Keys.Of(s.Program, max(s.Pin, s.Release())).Add(one)
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -23,12 +23,12 @@ const fetchTimeout = 2 * time.Minute
 
 // pieces keeps the pieces of releases in the store, each as the only database of its key, and gets them from other nodes.
 type pieces struct {
-	node  *nodesvc.Node
+	node  *node.Node
 	store *keystate.Store
 	nodes *slotclient.Client // reaches all nodes, including this one
 }
 
-func newPieces(node *nodesvc.Node, config Config) pieces {
+func newPieces(node *node.Node, config Config) pieces {
 	p := pieces{node: node, store: config.Store}
 	p.nodes = slotclient.New(slotclient.Config{
 		Cluster: p, Scheme: config.Security.Scheme(), Actor: "node " + string(node.ID()),
@@ -123,7 +123,7 @@ func (p pieces) serveChange(_ http.ResponseWriter, r *http.Request) (err error) 
 		ctx = fulldisk.Freeing(ctx)
 	}
 	err = p.node.UpdateParts(ctx, name.Key, func(yield func([]byte, error) bool) {
-		if releasecall.IsNeeded(p.node.Programs(), digest) != isUpload {
+		if releasecall.IsNeeded(p.node.Restrictions.Programs(), digest) != isUpload {
 			yield(nil, api.NewProblem(api.CodePrecondition, "another command has changed the releases meanwhile"))
 			return
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
 )
 
 const (
@@ -28,20 +28,20 @@ const (
 
 // AddRoutes adds the paths of package releasecall.
 func (h *Host) AddRoutes(mux *http.ServeMux) {
-	mux.Handle("GET "+releasecall.PiecePath, h.node.PeerHandler(h.atRevision(h.pieces.serveGet)))
-	mux.Handle("PUT "+releasecall.PiecePath, h.node.KeyHandler(h.atRevision(h.pieces.serveChange)))
-	mux.Handle("DELETE "+releasecall.PiecePath, h.node.KeyHandler(h.atRevision(h.pieces.serveChange)))
-	mux.Handle("POST "+releasecall.PreparePath, h.node.KeyHandler(h.atRevision(h.servePrepare)))
-	mux.Handle("POST "+releasecall.CensusPath, h.node.KeyHandler(h.atRevision(h.serveCensus)))
+	mux.Handle("GET "+releasecall.PiecePath, h.node.API.PeerHandler(h.atRevision(h.pieces.serveGet)))
+	mux.Handle("PUT "+releasecall.PiecePath, h.node.API.KeyHandler(h.atRevision(h.pieces.serveChange)))
+	mux.Handle("DELETE "+releasecall.PiecePath, h.node.API.KeyHandler(h.atRevision(h.pieces.serveChange)))
+	mux.Handle("POST "+releasecall.PreparePath, h.node.API.KeyHandler(h.atRevision(h.servePrepare)))
+	mux.Handle("POST "+releasecall.CensusPath, h.node.API.KeyHandler(h.atRevision(h.serveCensus)))
 	// A recovered cluster has revision 0 if its snapshot is older than the first deploy.
-	mux.Handle("POST "+releasecall.MissingPath, h.node.KeyHandler(h.fromRevision(0, h.serveMissing)))
+	mux.Handle("POST "+releasecall.MissingPath, h.node.API.KeyHandler(h.fromRevision(0, h.serveMissing)))
 }
 
 // atRevision calls serve when the node has the list of programs that a request names. It has a ring then.
-func (h *Host) atRevision(serve nodesvc.KeyFunc) nodesvc.KeyFunc { return h.fromRevision(1, serve) }
+func (h *Host) atRevision(serve nodeapi.KeyFunc) nodeapi.KeyFunc { return h.fromRevision(1, serve) }
 
 // fromRevision calls serve when the node has the list that a request names, and at least the one with revisionMin.
-func (h *Host) fromRevision(revisionMin uint64, serve nodesvc.KeyFunc) nodesvc.KeyFunc {
+func (h *Host) fromRevision(revisionMin uint64, serve nodeapi.KeyFunc) nodeapi.KeyFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		revision, err := strconv.ParseUint(r.URL.Query().Get("revision"), 10, 64)
 		if !h.IsAllowed {
@@ -69,7 +69,7 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), prepareWait)
 	defer cancel()
-	program, _ := h.node.Programs().Program(asked.Program)
+	program, _ := h.node.Restrictions.Programs().Program(asked.Program)
 	release := program.Release(asked.Release)
 	placed, layers, err := h.files.getAll(ctx, release)
 	if secret := h.files.secretIn(release); err == nil && secret != nil { // a deploy without --dir, or by an earlier version of stead

@@ -109,7 +109,7 @@ func (r *Run) choose() (ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r.hash = h.node.View().Hash(r.Key)
-	choices := r.settings.Choices(h.node.Programs(), r.hash)
+	choices := r.settings.Choices(h.node.Restrictions.Programs(), r.hash)
 	if len(choices) == 0 {
 		return false
 	}

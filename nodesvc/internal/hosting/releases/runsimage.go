@@ -7,7 +7,7 @@ import (
 
 // RunsImage reports whether a key's next start tries a container image. A key that does not exist would get the default program.
 func (h *Host) RunsImage(key []byte, exists bool) (runs bool, err error) {
-	view, programs := h.node.View(), h.node.Programs()
+	view, programs := h.node.View(), h.node.Restrictions.Programs()
 	s := keysettings.Settings{Program: programs.Default()}
 	if exists {
 		s, err = h.load(view.Slot(key), key)
@@ -21,6 +21,6 @@ func (h *Host) RunsImage(key []byte, exists bool) (runs bool, err error) {
 
 // FormerVolumes returns those of the release that has last written the key's files.
 func (r *Run) FormerVolumes() []string {
-	program, _ := r.host.node.Programs().Program(r.settings.Program)
+	program, _ := r.host.node.Restrictions.Programs().Program(r.settings.Program)
 	return program.Release(r.Former()).ImageSettings().Volumes
 }

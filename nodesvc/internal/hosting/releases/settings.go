@@ -57,7 +57,7 @@ func (h Settings) AwaitRollback(ctx context.Context, rollback api.Rollback) erro
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	program, _ := h.node.Programs().Program(rollback.Program)
+	program, _ := h.node.Restrictions.Programs().Program(rollback.Program)
 	for r := range h.runs {
 		isStarting := r.IsUpgrading() && r.settings.Program == rollback.Program && r.Release.Number == rollback.Release && r.settings.Pin == 0
 		if isStarting && program.Release(rollback.Release).Status.IsRolledBack() {
@@ -104,7 +104,7 @@ func (h *Host) Describe(slot api.Slot, key []byte) (*api.KeySettings, error) {
 		return nil, err
 	}
 	shown := &api.KeySettings{
-		Program: s.Program, Release: s.Release(), Next: s.Next(h.node.Programs(), h.node.View().Hash(key)), Pinned: s.Pin,
+		Program: s.Program, Release: s.Release(), Next: s.Next(h.node.Restrictions.Programs(), h.node.View().Hash(key)), Pinned: s.Pin,
 		Env: api.VariableNames(s.Env), AlwaysAwake: s.AlwaysAwake, Failed: s.Failed, Life: s.Life,
 	}
 	if len(s.Left) > 0 {

@@ -16,7 +16,7 @@ func (h *Host) BeginTrial(ctx context.Context, choice releasecall.Choice) (*Run,
 	if !h.IsAllowed {
 		return nil, errNotAllowed
 	}
-	program, _ := h.node.Programs().Program(choice.Program)
+	program, _ := h.node.Restrictions.Programs().Program(choice.Program)
 	release := program.Release(choice.Release)
 	if !release.CanRun() {
 		return nil, nil

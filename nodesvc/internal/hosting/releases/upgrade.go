@@ -45,9 +45,9 @@ func (h *Host) storeAlarms(use Use, s keysettings.Settings, changes map[string]*
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		if alarm := changes[name]; alarm == nil {
-			err = h.node.Unschedule(held, use.Key, name)
+			err = h.node.Alarms.Unschedule(held, use.Key, name)
 		} else {
-			err = h.node.Schedule(held, use.Key, *alarm)
+			err = h.node.Alarms.Schedule(held, use.Key, *alarm)
 		}
 		if problem, isProblem := errors.AsType[*api.Problem](err); isProblem && problem.Status/100 == 4 && !problem.Retryable() {
 			h.Logger.Warn("an alarm that a release has scheduled at its start is refused", "key", string(use.Key), "alarm", name, "error", err)

@@ -15,13 +15,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
-// Action is what an operator does with alarms: the body of POST /.stead/alarms.
-type Action struct {
-	Do   string `json:"do"`             // replay, delete, pause or resume
-	Key  string `json:"key,omitempty"`  // as api.EncodeKey returns it; empty: all slots of the node, to pause or resume
-	Name string `json:"name,omitempty"` // of the alarm, to replay or delete it
-}
-
 // ServeList responds to an operator with the alarms of all slots that this node serves, or of one key. ?status= selects those that are late, failing,
 // dead or paused. The first part of a list also has the number of all alarms of the node.
 func (a *Alarms) ServeList(w http.ResponseWriter, r *http.Request) {
@@ -82,7 +75,7 @@ func (a *Alarms) ServeAction(w http.ResponseWriter, r *http.Request) {
 		problem.WriteTo(w)
 		return
 	}
-	var action Action
+	var action api.AlarmAction
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&action); err != nil {
@@ -98,7 +91,7 @@ func (a *Alarms) ServeAction(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeBadKey, "%v", err).InField("key").WriteTo(w)
 		return
 	}
-	record, problem := action.record(key)
+	record, problem := recordOf(action, key)
 	if problem != nil {
 		problem.WriteTo(w)
 		return
@@ -119,8 +112,8 @@ func (a *Alarms) ServeAction(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// record returns the record that carries out the action for a key.
-func (a Action) record(key []byte) ([]byte, *api.Problem) {
+// recordOf returns the record that carries out the action for a key.
+func recordOf(a api.AlarmAction, key []byte) ([]byte, *api.Problem) {
 	switch a.Do {
 	case "replay":
 		return alarms.Replay(key, a.Name, time.Now()), nil
@@ -136,19 +129,12 @@ func (a Action) record(key []byte) ([]byte, *api.Problem) {
 // pausesAtOnce is how many slots are paused at a time.
 const pausesAtOnce = 64
 
-// PausedSlots is the response to an action for all slots of a node.
-type PausedSlots struct {
-	// Slots are those that the node serves and that are paused now, or resumed. Others may be on their way from one node to another, so
-	// only all nodes together say whether every slot is among them.
-	Slots []api.Slot `json:"slots"`
-}
-
 // pauseSlots pauses or resumes all slots that this node serves.
 func (a *Alarms) pauseSlots(w http.ResponseWriter, r *http.Request, opened *Slots, paused bool) {
 	var (
 		running sync.WaitGroup
 		mu      sync.Mutex
-		done    = PausedSlots{Slots: []api.Slot{}}
+		done    = api.PausedSlots{Slots: []api.Slot{}}
 		failure error
 	)
 	places := make(chan struct{}, pausesAtOnce)

@@ -7,6 +7,7 @@ package keyalarms
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"time"
@@ -18,7 +19,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
 )
 
-// Node is what alarms need of a nodesvc.Node.
+// Node is what alarms need of a node.Node.
 type Node interface {
 	ID() api.NodeID
 	View() *ring.View
@@ -155,4 +156,22 @@ func (a *Alarms) read(ctx context.Context, key []byte, read func(*alarms.Store, 
 		return problem
 	}
 	return a.Node.Read(ctx, key, func() error { return read(opened.Store, a.Node.View().Slot(key)) })
+}
+
+// Unschedule is Delete, but does nothing if there is no alarm of that name.
+func (a *Alarms) Unschedule(ctx context.Context, key []byte, name string) error {
+	err := a.Delete(ctx, key, name)
+	if errors.Is(err, alarms.ErrAbsent) {
+		return nil
+	}
+	return err
+}
+
+// Scheduled returns an alarm of a key; found is false if there is none of that name.
+func (a *Alarms) Scheduled(ctx context.Context, key []byte, name string) (alarm api.Alarm, found bool, err error) {
+	alarm, err = a.Get(ctx, key, name)
+	if errors.Is(err, alarms.ErrAbsent) {
+		return api.Alarm{}, false, nil
+	}
+	return alarm, err == nil, err
 }

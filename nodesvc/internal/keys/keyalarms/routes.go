@@ -34,7 +34,9 @@ func (a *Alarms) ForClients(withKey func(ServeKey) http.HandlerFunc) ClientHandl
 	return ClientHandler{a.at(api.AlarmsPath, byClient, withKey)}
 }
 
-// ForService implements nodesvc.Node.AlarmsHandler.
+// ForService returns a handler for the alarms of keys, for a service that runs beside the node. The path is /alarms or /alarms/{name}, and
+// the header Stead-Key has the key. Only the service may reach it. A slot that is about to move waits for these requests if it waits for
+// the service: they may be part of what the service does for another request.
 func (a *Alarms) ForService() http.Handler {
 	return a.at("/alarms", byService, func(serve ServeKey) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {

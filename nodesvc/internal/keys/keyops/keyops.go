@@ -26,7 +26,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
-// Node is what operations need of a nodesvc.Node.
+// Node is what operations need of a node.Node.
 type Node interface {
 	IsRegistered() bool
 	ID() api.NodeID
@@ -53,8 +53,8 @@ type Service interface {
 	Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error]
 }
 
-// KeyState is a nodesvc.KeyState.
-type KeyState struct {
+// KeyState is nodesvc.KeyState.
+type KeyState = struct {
 	Key       []byte
 	Bytes     int64
 	Written   time.Time

@@ -59,3 +59,9 @@ func MayStore(r *http.Request) bool {
 
 // ReadsOrDeletes reports whether a request is not meant to store anything, and opens no socket whose messages may.
 func ReadsOrDeletes(r *http.Request) bool { return !MayStore(r) && r.Header["Upgrade"] == nil }
+
+// CheckFull returns the problem key_full if a key's state has reached its limit, and otherwise nil. The guard refuses the writes of such
+// a key. A service that also stores something for reads, such as sessions, calls CheckFull before it does.
+func (l *Limiter) CheckFull(slot api.Slot, key []byte) *api.Problem {
+	return l.CheckSize(slot, key, nil)
+}

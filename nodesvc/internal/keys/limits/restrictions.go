@@ -147,3 +147,9 @@ func (r *Restrictions) CheckRebuilding() *api.Problem {
 	return api.NewProblem(api.CodeKeySuspended, "the cluster is being rebuilt from its archive, and serves no key until that has ended").
 		WithNext("if `stead archive rebuild` is not running, run it again")
 }
+
+// IsSuspect reports whether a key was in progress when a service failed a short time ago, and may be to blame.
+func (r *Restrictions) IsSuspect(key []byte) bool {
+	restriction, _ := r.Of(key)
+	return restriction.Status == api.KeySuspect
+}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -44,12 +44,12 @@ const (
 	Rested    Standing = 3 // it was audited, has rested, and is in use again: the disk may have changed it meanwhile
 )
 
-// Node is the part of a nodesvc.Node that an Auditor uses.
+// Node is the part of a node.Node that an Auditor uses.
 type Node interface {
 	Read(ctx context.Context, key []byte, read func() error) error
 	HoldSlot(ctx context.Context, key []byte, during func(context.Context)) error
 	BeforeHandover(ctx context.Context, key []byte, do func(context.Context)) error
-	DelayHandover(ctx context.Context, key []byte) (*nodesvc.HandoverDelay, error)
+	DelayHandover(ctx context.Context, key []byte) (*slotaccess.HandoverDelay, error)
 }
 
 // Keeper has files that are audited. A name stands for a database, or for all of a key's directory.

@@ -9,13 +9,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 const (
 	// finishMax is how long a planned move waits for audits. Requests are served meanwhile.
-	finishMax = nodesvc.HandoverDelayMax / 2
+	finishMax = slotaccess.HandoverDelayMax / 2
 	// HurryMax is how long the last writes are audited while requests wait: during a handover, and before a key sleeps.
 	HurryMax = 100 * time.Millisecond
 	// stuckMax is for how long steps that cannot go on are repeated at once.

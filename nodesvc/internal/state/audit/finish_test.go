@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -24,7 +24,7 @@ func (steadyNode) BeforeHandover(ctx context.Context, _ []byte, _ func(context.C
 	return ctx.Err()
 }
 
-func (steadyNode) DelayHandover(ctx context.Context, _ []byte) (*nodesvc.HandoverDelay, error) {
+func (steadyNode) DelayHandover(ctx context.Context, _ []byte) (*slotaccess.HandoverDelay, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }

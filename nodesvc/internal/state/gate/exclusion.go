@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 )
 
 const (
@@ -123,13 +123,13 @@ func (p *passage) admit() error {
 	if excluded == nil {
 		return nil
 	}
-	waiting, cancel := p.gate.config.Node.Patience(p.HTTP)
+	waiting, cancel := p.gate.config.Node.Requests.Patience(p.HTTP)
 	defer cancel()
 	for ; excluded != nil; excluded = t.tryAdd(p) {
 		select {
 		case <-excluded:
 		case <-waiting.Done():
-			return nodesvc.Starting{Within: excludedMax}
+			return guard.Starting{Within: excludedMax}
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // attemptsMax is how often a safe request is sent to the service if what it has read was undone. interruptionsMax is the same for a
@@ -21,7 +22,7 @@ const (
 
 // Config configures a Gate.
 type Config struct {
-	Node *nodesvc.Node
+	Node *node.Node
 	// Keepers are entered and settled in this order. If one fails to settle, those after it do not settle, and undo their part.
 	Keepers []Keeper
 	// MoveGrace is how long a planned move waits for writes of a key after its sockets have closed. 0: it does not wait.
@@ -50,7 +51,7 @@ type Gate struct {
 // New returns a Gate.
 func New(config Config) *Gate {
 	g := &Gate{config: config, options: Options{ReleasesEarly: true}}
-	config.Node.QueueAlarms()
+	config.Node.AlarmSender.Queue()
 	g.open, g.close = context.WithCancel(context.Background())
 	for _, keeper := range config.Keepers {
 		options := keeper.Options()

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/http/tunnel"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 )
 
 // Many services save a room when its last socket closes, or a moment later. So each socket delays the handover of its slot: while it
@@ -17,7 +17,7 @@ import (
 // meanwhile, and new sockets wait for the next primary.
 
 // MoveGraceMax is the limit of Config.MoveGrace. A move waits for twice that at most.
-const MoveGraceMax = nodesvc.HandoverDelayMax / 2
+const MoveGraceMax = slotaccess.HandoverDelayMax / 2
 
 // RequestedProtocols returns the protocols to which a request may switch.
 func RequestedProtocols(r *http.Request) []string {

@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 )
 
 // A Keeper keeps one kind of state of keys.
@@ -42,7 +42,7 @@ type Request struct {
 	Key  []byte
 	Slot api.Slot
 	// Hold keeps the slot on the node, from before Visit.Enter on. It is nil if the request has no key. The gate releases it.
-	Hold *nodesvc.Hold
+	Hold *slotaccess.Hold
 
 	// A keeper that runs a service for each key sets these in Begin. Target is where the service listens. Ending is closed when it is to
 	// stop, which ends sockets, event streams and polls as a move does. Pace gets each part of the body before the service

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 )
 
 // passage is one attempt of a request to pass the gate.
@@ -20,8 +22,8 @@ type passage struct {
 
 	visits  []visit
 	outcome Outcome
-	upload  *upload                // nil: the body is not watched
-	delay   *nodesvc.HandoverDelay // nil: the request cannot become a socket with a grace
+	upload  *upload                   // nil: the body is not watched
+	delay   *slotaccess.HandoverDelay // nil: the request cannot become a socket with a grace
 
 	forwarded context.Context // of the request to the service
 	cancel    context.CancelFunc
@@ -64,12 +66,12 @@ func (p *passage) run(service http.Handler) error {
 	if err := p.enter(); err != nil {
 		return err
 	}
-	if !p.gate.config.Node.IsSuspect(p.Key) { // a suspect has yet to wait for its turn, after which the service handler does this
-		if err := nodesvc.BeginAlarm(p.HTTP); err != nil {
+	if !p.gate.config.Node.Restrictions.IsSuspect(p.Key) { // a suspect has yet to wait for its turn, after which the service handler does this
+		if err := guard.BeginAlarm(p.HTTP); err != nil {
 			return err
 		}
 	}
-	p.endWrites = p.gate.config.Node.ShareWrites(p.HTTP)
+	p.endWrites = p.gate.config.Node.Origins.ShareWrites(p.HTTP)
 	complete := p.forward(service)
 	return p.response.finish(complete)
 }
@@ -87,7 +89,7 @@ func (p *passage) enter() error {
 	}
 	held := p.HTTP.Context()
 	if p.Key != nil {
-		hold, err := p.gate.config.Node.BeginHold(held, p.Key)
+		hold, err := p.gate.config.Node.Access.BeginHold(held, p.Key)
 		if err != nil {
 			return err
 		}
@@ -121,7 +123,7 @@ func (p *passage) forward(service http.Handler) (complete bool) {
 		p.cancel()
 	}()
 	p.silence.begin()
-	if p.isRepeatable() && !nodesvc.IsAlarmOrJob(p.HTTP) {
+	if p.isRepeatable() && !guard.IsAlarmOrJob(p.HTTP) {
 		p.mayBePoll.Store(true)
 		defer time.AfterFunc(pollWatchDelay, p.watchPoll).Stop()
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
@@ -65,7 +65,7 @@ type Keeper struct {
 // shared is what the work on every key uses.
 type shared struct {
 	config      Config
-	node        *nodesvc.Node // nil before Start
+	node        *node.Node // nil before Start
 	dirs        *keydir.Host
 	audits      *audit.Queue
 	tree        *dirwatch.Tree
@@ -107,7 +107,7 @@ func Open(config Config) (_ *Keeper, err error) {
 }
 
 // Start begins to work in the background. The service gets no requests before it.
-func (k *Keeper) Start(node *nodesvc.Node) {
+func (k *Keeper) Start(node *node.Node) {
 	k.shared.node = node
 	_ = safedir.RemoveAll(k.shared.config.Pattern.scratch()) // what a crash has left only takes room
 	k.running.Go(k.watch)

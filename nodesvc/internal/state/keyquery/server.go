@@ -26,7 +26,7 @@ const (
 	bodyMax     = 16 << 20 // bytes
 )
 
-// Node confirms reads. *nodesvc.Node implements it.
+// Node confirms reads. *node.Node implements it.
 type Node interface {
 	ReadSlot(ctx context.Context, slot api.Slot, read func() error) error
 }

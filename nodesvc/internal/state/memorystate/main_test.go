@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/tests/solo"
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testNode can be made to fail, or to wait before it replicates.
 type testNode struct {
-	*nodesvc.Node
+	*node.Node
 	beforeUpdate func() error // nil: nothing happens
 	isReplica    atomic.Bool
 	takeovers    atomic.Uint64

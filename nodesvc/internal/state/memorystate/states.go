@@ -55,7 +55,7 @@ type unusableError string
 
 func (e unusableError) Error() string { return string(e) }
 
-// Node is what a States needs of a *nodesvc.Node.
+// Node is what a States needs of a *node.Node.
 type Node interface {
 	Update(ctx context.Context, key []byte, propose func() ([]byte, error)) (any, error)
 	Read(ctx context.Context, key []byte, read func() error) error

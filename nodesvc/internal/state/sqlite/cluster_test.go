@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/tests/wait"
@@ -168,7 +169,7 @@ func (n *testNode) BeforeHandover(ctx context.Context, _ []byte, _ func(context.
 	return ctx.Err()
 }
 
-func (n *testNode) DelayHandover(context.Context, []byte) (*nodesvc.HandoverDelay, error) {
+func (n *testNode) DelayHandover(context.Context, []byte) (*slotaccess.HandoverDelay, error) {
 	return nil, errors.ErrUnsupported
 }
 

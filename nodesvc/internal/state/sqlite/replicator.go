@@ -26,7 +26,7 @@ import (
 // ledgerName is the file of the ledger in the sidecar's data directory. The service may have its own directory there, by any usual name.
 const ledgerName = "sqlite.ledger"
 
-// Node is the part of a nodesvc.Node that a Replicator uses.
+// Node is the part of a node.Node that a Replicator uses.
 type Node interface {
 	HoldSlot(ctx context.Context, key []byte, during func(context.Context)) error
 	BeforeHandover(ctx context.Context, key []byte, do func(context.Context)) error

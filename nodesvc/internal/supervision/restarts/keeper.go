@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
@@ -74,7 +74,7 @@ func (v *visit) awaitProcess() error {
 			if v.request.HTTP.Context().Err() != nil {
 				return errGone
 			}
-			return nodesvc.Starting{Within: waitMax}
+			return guard.Starting{Within: waitMax}
 		case <-r.done:
 			if !chans.IsClosed(later) {
 				return r.config.Slots.AwaitMove(v.request)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
@@ -70,7 +70,7 @@ func TestWaitForLullEnds(t *testing.T) {
 		endless := n.enterWith(http.MethodPost, "bob")
 		defer endless.Leave(gate.Failed)
 		n.change("ann")
-		if _, err := n.Begin(requestFor("ann")); !errors.As(err, new(nodesvc.Starting)) {
+		if _, err := n.Begin(requestFor("ann")); !errors.As(err, new(guard.Starting)) {
 			t.Errorf("at the end of its patience: %v", err)
 		}
 		n.expectStops(lullWaitMax, 1)

@@ -23,7 +23,7 @@ const (
 	answeredKept = 32
 )
 
-// Restrictions says which keys are restricted. *nodesvc.Node implements it.
+// Restrictions says which keys are restricted. *limits.Restrictions implements it.
 type Restrictions interface {
 	IsSuspect(key []byte) bool
 	CheckSuspended(key []byte) *api.Problem

@@ -25,7 +25,7 @@ func (s *Set) Stored(slot api.Slot, key []byte) (*dirstore.Stored, error) {
 	return dirstore.Open(s.Config.Store, slot, key)
 }
 
-// Reader is the part of a nodesvc.Node that confirms reads.
+// Reader is the part of a node.Node that confirms reads.
 type Reader interface {
 	Read(ctx context.Context, key []byte, read func() error) error
 }

@@ -11,7 +11,7 @@ import (
 // Until then, a node that restarts finds them in place.
 const SweepInterval = 30 * time.Second
 
-// Node is the part of a nodesvc.Node that tells where slots are.
+// Node is the part of a node.Node that tells where slots are.
 type Node interface {
 	ID() api.NodeID
 	View() *ring.View

@@ -1,0 +1,60 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/controlclient"
+	"github.com/stead-io/stead/nodesvc/internal/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/membership"
+)
+
+// Custom is how a cluster runs programs. A sidecar must know it before it opens its node.
+type Custom struct {
+	Kinds    []api.Kind // that fit; empty: any
+	Isolates bool       // programs are isolated without a flag
+}
+
+// LearnCustom returns the Custom with which the node has last registered. If it never has, it asks the control plane until ctx ends.
+func LearnCustom(ctx context.Context, config Config) (Custom, error) {
+	if saved, err := datadir.StoredIdentity(config.DataDir, config.ID); err == nil && saved.Kind != "" { // Open reports an error
+		return Custom{Kinds: []api.Kind{saved.Kind}, Isolates: saved.Isolates}, nil
+	}
+	logger := config.logger()
+	control, closeControl, err := config.connect(logger)
+	if err != nil {
+		return Custom{}, err
+	}
+	defer closeControl()
+	for attempt := 0; ; attempt++ {
+		custom, err := askCustom(ctx, control)
+		switch {
+		case err == nil:
+			return custom, nil
+		case slices.Contains(membership.FinalRefusals, api.CodeOf(err)):
+			return Custom{}, fmt.Errorf("cannot join as node %s: %w", config.ID, err)
+		case attempt == 0:
+			logger.Warn("cannot ask the control plane how it isolates programs yet, retrying", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return Custom{}, ctx.Err()
+		case <-time.After(membership.RegisterDelay(min(attempt, 2))):
+		}
+	}
+}
+
+func askCustom(ctx context.Context, control controlclient.Plane) (Custom, error) {
+	ctx, cancel := context.WithTimeout(ctx, membership.RegisterTimeout)
+	defer cancel()
+	cluster, err := control.Cluster(ctx)
+	if err != nil {
+		return Custom{}, err
+	}
+	list, err := control.Nodes(ctx)
+	isNew := len(list.Nodes) == 0 && cluster.Level >= api.IsolationLevel
+	return Custom{Kinds: cluster.Kinds, Isolates: isNew || list.IsolatesPrograms()}, err
+}
