@@ -138,7 +138,7 @@ func TestGoldenLogEntries(t *testing.T) {
 		if !listed {
 			continue
 		}
-		if level := LevelOf(Origin{}, command); (number > releasedCommand) != (level > releasedLevel) {
+		if level := LevelOf(command); (number > releasedCommand) != (level > releasedLevel) {
 			t.Errorf("command %d needs level %d, but the released level %d has exactly the commands up to %d", number, level, releasedLevel, releasedCommand)
 		}
 		header := Header{Time: 1_700_000_000_000, Origin: By("alice@host")}

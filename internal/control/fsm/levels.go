@@ -18,7 +18,7 @@ const LevelSupported = api.LevelSupported
 
 // LevelOf is the level that the cluster must have reached before the command may be proposed. It is 1 for all that level 16 has,
 // because a leader raises the cluster to that level before it proposes anything else.
-func LevelOf(_ Origin, command Command) int {
+func LevelOf(command Command) int {
 	if needsLevel17(command) {
 		return 17
 	}

@@ -18,7 +18,7 @@ func TestLevelsOfCommands(t *testing.T) {
 	}
 	f := func(want int, command Command) {
 		t.Helper()
-		if got := LevelOf(By("test"), command); got != want {
+		if got := LevelOf(command); got != want {
 			t.Errorf("%T needs level %d, want %d", command, got, want)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
@@ -170,7 +169,7 @@ func recordReplicas(t testing.TB) *script {
 	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(5, 6))
 	settings := testSettings()
 	settings.State, settings.Replicas = api.StateManaged, 2
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.ReplicasLevel})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: 6}) // the first at which the number can change
 	for i := range 3 {
 		h.must(onDisk(fmt.Sprintf("n%d", i+1), i+1, 'a', 1))
 	}

@@ -94,7 +94,7 @@ func (DisableArchive) apply(t *Txn) *api.Problem {
 type ForgetArchive struct {
 	ID     string `json:"id"`
 	Result string `json:"result"` // for the history
-	// Stays only adds the entry to the history, because the bucket may keep what was deleted. It needs api.RecoveryLevel.
+	// Stays only adds the entry to the history, because the bucket may keep what was deleted.
 	Stays bool `json:"stays,omitempty"`
 }
 

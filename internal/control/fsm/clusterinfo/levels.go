@@ -10,27 +10,14 @@ const (
 	H2CLevel = 4
 	// AddKeysLevel is the level from which on key rules can be added after the others without force.
 	AddKeysLevel = 5
-	// ReplicasLevel is the level from which on the number of replicas can change.
-	ReplicasLevel = 6
 	// StopsLevel is the level from which on nodes that stop stay in sync, followers whose processes have ended
 	// leave in-sync sets at once, and overtaken changes are superseded.
 	StopsLevel = 7
 	// DirectLevel is the level from which on clients and nodes can exchange large bodies directly.
 	DirectLevel = 8
-	// DataLevel is the level from which on the history has what operators do to data, and a backup can rebuild a cluster.
-	DataLevel = 10
+	// KindLevel is the level from which on the cluster's kind of service can be set, and the state machine refuses other kinds.
+	KindLevel = 10
 	// SteadyLevel is the level from which on a node that was silent leads only when it is steady again, and a node that has missed
 	// a plan causes another one when it returns.
 	SteadyLevel = 14
-	// AttemptsLevel is the level from which on the cluster remembers for which life a request with an idempotency key was meant.
-	AttemptsLevel = 16
 )
-
-// KindLevel is the level from which on the cluster's kind of service can be set, and the state machine refuses other kinds.
-const KindLevel = 10
-
-// DamageLevel is the level from which on the state says which nodes have ended because of a damaged file.
-const DamageLevel = 10
-
-// FullDisksLevel is the level from which on the leader drains nodes whose disks are nearly full.
-const FullDisksLevel = 10

@@ -10,7 +10,7 @@ import (
 type Drain struct {
 	Node api.NodeID `json:"node"`
 	On   bool       `json:"on"`
-	// DiskFull says that the leader requests this because of the node's disks. It needs FullDisksLevel.
+	// DiskFull says that the leader requests this because of the node's disks.
 	DiskFull bool `json:"disk_full,omitempty"`
 }
 

@@ -21,8 +21,8 @@ type Transition struct {
 	Session api.SessionID  `json:"session"`
 	Status  api.NodeStatus `json:"status"`
 	Left    bool           `json:"left,omitempty"`   // the node announced that it stops
-	Ended   bool           `json:"ended,omitempty"`  // the node's process has ended; needs StopsLevel
-	Silent  bool           `json:"silent,omitempty"` // the node sends no beats, but its process may still run; needs SteadyLevel
+	Ended   bool           `json:"ended,omitempty"`  // the node's process has ended
+	Silent  bool           `json:"silent,omitempty"` // the node sends no beats, but its process may still run
 	Reason  string         `json:"reason,omitempty"`
 }
 
