@@ -215,7 +215,8 @@ func TestUnknownKeys(t *testing.T) {
 	h.must(history.RecordData{DataChange: api.DataChange{Change: deletion, Result: "deleted, with alarms: 0"}})
 	f := func(key string, isUnknown bool) {
 		t.Helper()
-		if erasure, _ := h.state.Tenants().Erasure(h.erase(key, false)); erasure.Unknown != isUnknown {
+		id := h.erase(key, false)
+		if erasure, _ := h.state.Tenants().Erasure(id); erasure.Unknown != isUnknown {
 			t.Errorf("%s: %+v", key, erasure)
 		}
 	}

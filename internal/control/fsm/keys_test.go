@@ -52,11 +52,13 @@ func TestStickyKeysAreGuarded(t *testing.T) {
 	if problem == nil || problem.Code != api.CodeSettingGuarded || problem.Field != "no_key" {
 		t.Errorf("got %v", problem)
 	}
-	change, problem := h.state.History().Change(h.must(ringstate.Settings{NoKey: api.NoKeyReject, Force: true}).Change)
+	forced := h.must(ringstate.Settings{NoKey: api.NoKeyReject, Force: true})
+	change, problem := h.state.History().Change(forced.Change)
 	if problem != nil || !change.Lossy {
 		t.Errorf("the change is %+v, %v", change, problem)
 	}
-	change, problem = h.state.History().Change(h.must(ringstate.Settings{NoKey: api.NoKeyAny}).Change)
+	harmless := h.must(ringstate.Settings{NoKey: api.NoKeyAny})
+	change, problem = h.state.History().Change(harmless.Change)
 	if problem != nil || change.Lossy {
 		t.Errorf("the change is %+v, %v", change, problem)
 	}
@@ -78,7 +80,8 @@ func TestKeysCanBeAdded(t *testing.T) {
 	h.must(Level{Level: clusterinfo.AddKeysLevel})
 	for _, force := range []bool{false, true} {
 		added.Keys, added.Force = append(added.Keys, "query:more"+strconv.FormatBool(force)), force
-		change, problem := h.state.History().Change(h.must(added).Change)
+		result := h.must(added)
+		change, problem := h.state.History().Change(result.Change)
 		if problem != nil || change.Lossy {
 			t.Errorf("the change is %+v, %v", change, problem)
 		}

@@ -75,7 +75,8 @@ func TestRecreateLost(t *testing.T) {
 	for port, id := range []string{"n1", "n2"} {
 		replacement := onDisk(id, port+1, 'b', 1)
 		replacement.Registration.Replace = true
-		h.must(h.state.Ring().ReportOfConfigs(api.NodeID(id), h.must(replacement).Node.Session, api.Version{}, nil))
+		session := h.must(replacement).Node.Session
+		h.must(h.state.Ring().ReportOfConfigs(api.NodeID(id), session, api.Version{}, nil))
 	}
 	h.reportConfigs("n3", 3, 2, last)
 	h.status("n3", api.NodeDown)

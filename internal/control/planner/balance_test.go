@@ -57,7 +57,8 @@ func TestRound(t *testing.T) {
 			t.Errorf("%s: %+v", node.ID, node.Load)
 		}
 	}
-	change, _ := w.state.History().Change(w.apply(round.Command).Change)
+	applied := w.apply(round.Command)
+	change, _ := w.state.History().Change(applied.Change)
 	if change.Kind != "balance" || !strings.HasPrefix(change.Detail, "the load of n1 is 4.00 times its fair load") {
 		t.Errorf("%+v", change.API())
 	}
