@@ -34,7 +34,7 @@ func (r importRule) forbids(path string) bool {
 }
 
 // sidecarPackages are those of a node that a service on the SDK does not get.
-var sidecarPackages = []string{"nodesvc/sidecar", "nodesvc/archiveexport", "nodesvc/internal/state", "nodesvc/internal/supervision", "nodesvc/internal/hosting"}
+var sidecarPackages = []string{"nodesvc/sidecar", "nodesvc/archiveexport", "nodesvc/internal/state", "nodesvc/internal/supervision", "nodesvc/internal/hosting", "nodesvc/internal/forward", "nodesvc/internal/localport"}
 
 var importRules = []importRule{
 	{from: "controlplane", to: "dataplane", reason: "control plane, proxy and nodes share only api: each can be replaced alone"},

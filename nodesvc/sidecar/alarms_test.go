@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/localport"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -94,7 +95,7 @@ func TestAlarms(t *testing.T) {
 			configure(&config)
 			sidecar := openSidecar(t, config)
 			defer closeSidecar(t, sidecar)
-			service.sidecar = strings.TrimPrefix(sidecar.environment()[0], localVariable+"=")
+			service.sidecar = strings.TrimPrefix(sidecar.environment()[0], localport.Variable+"=")
 			awaitStatus(t, sidecar, http.StatusNoContent)
 
 			want := fmt.Sprintf("DELETE /expire?seat=7 late acme %d seat%%207 1", control.View().Slot([]byte("acme")))

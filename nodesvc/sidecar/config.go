@@ -1,38 +1,32 @@
 package sidecar
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/tunnel"
-	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/node"
-	"github.com/stead-io/stead/nodesvc/internal/state/gate"
-	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
 // Defaults of Config.
 const (
-	ListenDefault         = "127.0.0.1:7500"
-	HealthPathDefault     = "/healthz"
-	HealthIntervalDefault = time.Second
-	HealthFailuresDefault = 3
-	StopTimeoutDefault    = 10 * time.Second
-	MoveGraceDefault      = 3 * time.Second
-	MovePauseMaxDefault   = 2 * time.Second
+	listenDefault         = "127.0.0.1:7500"
+	healthPathDefault     = "/healthz"
+	healthIntervalDefault = time.Second
+	healthFailuresDefault = 3
+	stopTimeoutDefault    = 10 * time.Second
+	moveGraceDefault      = 3 * time.Second
+	movePauseMaxDefault   = 2 * time.Second
+	stateListenDefault    = "127.0.0.1:0" // a free port of the loopback interface
 )
 
 // Limits of Config.MoveWhenIdle. The node looks once a second whether a slot has become idle.
 const (
-	MoveWhenIdleMin = time.Second
-	MoveWhenIdleMax = 24 * time.Hour
+	moveWhenIdleMin = time.Second
+	moveWhenIdleMax = 24 * time.Hour
 )
 
 // Config configures a Sidecar. NewConfig returns one with defaults.
@@ -118,133 +112,16 @@ type Config struct {
 func NewConfig() Config {
 	return Config{
 		Node:           nodesvc.NewConfig(),
-		Listen:         ListenDefault,
-		HealthPath:     HealthPathDefault,
-		HealthInterval: HealthIntervalDefault,
-		HealthFailures: HealthFailuresDefault,
-		StopTimeout:    StopTimeoutDefault,
-		MovePauseMax:   MovePauseMaxDefault,
-		MoveGrace:      MoveGraceDefault,
-		StateListen:    StateListenDefault,
+		Listen:         listenDefault,
+		HealthPath:     healthPathDefault,
+		HealthInterval: healthIntervalDefault,
+		HealthFailures: healthFailuresDefault,
+		StopTimeout:    stopTimeoutDefault,
+		MovePauseMax:   movePauseMaxDefault,
+		MoveGrace:      moveGraceDefault,
+		StateListen:    stateListenDefault,
 		TunnelIdle:     tunnel.IdleDefault,
 	}
-}
-
-// Validate returns an error for the first invalid field. Node.Advertise may be empty if proxies can reach the address Listen.
-func (c Config) Validate() error {
-	node := c.node()
-	if c.Hooks {
-		node.Service = &hooks{}
-	}
-	if c.movesWhenIdle() {
-		node.Service = &rooms{}
-	}
-	if c.replicates() {
-		node.Service = &keystate.Store{}
-	}
-	if err := node.ValidateAt(c.Listen); err != nil {
-		return err
-	}
-	if err := c.validateRooms(); err != nil {
-		return err
-	}
-	if err := c.validateService(); err != nil {
-		return err
-	}
-	if c.HealthPath != "" && (!strings.HasPrefix(c.HealthPath, "/") || strings.ContainsAny(c.HealthPath, "?# ")) {
-		return fmt.Errorf("health path %q is not a path such as %s", c.HealthPath, HealthPathDefault)
-	}
-	if c.HealthInterval < api.CheckIntervalMin {
-		return fmt.Errorf("health interval %v is below %v", c.HealthInterval, api.CheckIntervalMin)
-	}
-	if c.HealthFailures < 1 {
-		return fmt.Errorf("%d health failures: at least 1 is needed", c.HealthFailures)
-	}
-	if len(c.Command) > 0 && c.Command[0] == "" {
-		return errors.New("the command to start has no name")
-	}
-	if c.Hooks && c.replicates() {
-		return errors.New("a service with hooks keeps its state itself: its databases and memory are not replicated")
-	}
-	if c.SQLite == "" && len(c.Local) > 0 {
-		return errors.New("local files can be declared only beside SQLite databases (--sqlite)")
-	}
-	if c.SQLite == "" && c.Files != "" {
-		return errors.New("--files replicates files beside SQLite databases: it needs --sqlite. For a program of one tenant, use --per-key")
-	}
-	if c.SQLite != "" {
-		pattern, err := dbpath.ParsePattern(c.SQLite)
-		if err == nil {
-			_, err = dbpath.ParseLocal(pattern, c.Local)
-		}
-		if err == nil && c.Files != "" {
-			err = c.validateFiles(pattern)
-		}
-		if err != nil {
-			return err
-		}
-		if c.Node.DataDir == "" {
-			return errors.New("SQLite databases are replicated only with a data directory")
-		}
-	}
-	if c.keepsState() {
-		if err := cmp.Or(validateStateListen(c.StateListen), c.validateStateSecret()); err != nil {
-			return err
-		}
-	}
-	if c.cachesAll() && (c.SQLite == "" || len(c.Command) == 0) {
-		return errors.New("--caches restarts the service when its databases have changed: it needs --sqlite, and the service's command after --; " +
-			"for a cluster of HTTP caches, the flag is --cache of stead control")
-	}
-	if c.WarmReplicas && !c.MemoryState {
-		return errors.New("replicas can be kept warm only if the service returns the state of its memory (--memory-state)")
-	}
-	if c.MovePauseMax <= 0 {
-		return fmt.Errorf("longest pause of a move %v is not positive", c.MovePauseMax)
-	}
-	if c.MoveGrace < 0 || c.MoveGrace > gate.MoveGraceMax {
-		return fmt.Errorf("grace of a move %v is not between 0s and %v", c.MoveGrace, gate.MoveGraceMax)
-	}
-	if c.TunnelIdle <= 0 {
-		return fmt.Errorf("idle timeout of tunnels %v is not positive", c.TunnelIdle)
-	}
-	if c.StopTimeout <= 0 {
-		return fmt.Errorf("stop timeout %v is not positive", c.StopTimeout)
-	}
-	return nil
-}
-
-func (c Config) validateRooms() error {
-	switch {
-	case c.MoveWaitMax < 0:
-		return fmt.Errorf("--move-wait-max %v is negative", c.MoveWaitMax)
-	case !c.movesWhenIdle() && c.MoveWaitMax > 0:
-		return errors.New("--move-wait-max limits how long a slot waits to be idle: add --move-when-idle 2m, or leave it out")
-	case !c.movesWhenIdle():
-		return nil
-	case c.MoveWhenIdle < MoveWhenIdleMin || c.MoveWhenIdle > MoveWhenIdleMax:
-		return fmt.Errorf("--move-when-idle %v is not between %v and %v", c.MoveWhenIdle, MoveWhenIdleMin, MoveWhenIdleMax)
-	case c.Hooks || c.replicates():
-		return errors.New("--move-when-idle is for a server whose state cannot move: leave it out, or leave out --hooks, --sqlite, --memory-state and --per-key")
-	case c.MoveGrace != 0 && c.MoveGrace != MoveGraceDefault:
-		return errors.New("--move-when-idle takes the place of --move-grace: leave out --move-grace")
-	}
-	return nil
-}
-
-func (c Config) validateService() error {
-	switch {
-	case c.PerKey == nil:
-		if err := validateUpstream(c.Upstream); err != nil {
-			return fmt.Errorf("upstream %w", err)
-		}
-		return nil
-	case c.Hooks || c.SQLite != "" || c.MemoryState || c.Upstream != "":
-		return errors.New("--per-key replicates the whole directory of each key, and starts its program itself: leave out --sqlite, --memory-state, --hooks and --upstream")
-	case c.Node.DataDir == "", len(c.Command) == 0 && !c.PerKey.AllowDeploy:
-		return errors.New("--per-key needs --data-dir, and the command of the program after -- unless --allow-deploy brings releases")
-	}
-	return errors.Join(c.PerKey.Validate(), c.PerKey.CheckCommand(c.Command))
 }
 
 // kind returns the kind of service with which the node registers.

@@ -35,7 +35,7 @@ func TestReplacedDatabaseIsPutBack(t *testing.T) {
 	if now, err := os.ReadFile(path); err != nil || !bytes.Equal(now[4096:], content[4096:]) {
 		t.Errorf("the service finds another database: %v", err)
 	}
-	kept, _ := filepath.Glob(filepath.Join(sidecar.config.Node.DataDir, asideDir, "acme.db.*"))
+	kept, _ := filepath.Glob(filepath.Join(sidecar.env.config.Node.DataDir, asideDir, "acme.db.*"))
 	if len(kept) == 0 {
 		t.Fatal("the file was not kept")
 	}
@@ -94,7 +94,7 @@ func importNote(t *testing.T, sidecar *Sidecar, directory string) (path string, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := sidecar.databases.Import(context.Background(), []byte("acme"), "", whole, digest, false); err != nil {
+	if _, err := sidecar.databases().Import(context.Background(), []byte("acme"), "", whole, digest, false); err != nil {
 		t.Fatal(err)
 	}
 	return filepath.Join(directory, "acme.db"), content

@@ -115,7 +115,7 @@ func (f withFiles) awaitFile(name, want string) {
 
 // setAside returns the contents of the files that were set aside.
 func (f withFiles) setAside() (contents string) {
-	paths, _ := filepath.Glob(filepath.Join(f.sidecar.config.Node.DataDir, asideDir, "*"))
+	paths, _ := filepath.Glob(filepath.Join(f.sidecar.env.config.Node.DataDir, asideDir, "*"))
 	for _, path := range paths {
 		content, _ := os.ReadFile(path)
 		contents += string(content)
@@ -199,7 +199,7 @@ func TestFilesOfOtherNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	wait.For(t, "a warning", func() bool {
-		report := f.sidecar.warnings.Report()
+		report := f.sidecar.warnings().Report()
 		return report != nil && len(report.Examples) == 2
 	})
 	if _, err := os.Stat(log.Name()); err != nil || log.Close() != nil {
@@ -352,7 +352,7 @@ func TestFilesDirectoryRemovedWithoutRequest(t *testing.T) {
 	if kept := f.setAside(); kept != "a face" {
 		t.Errorf("%q is set aside", kept)
 	}
-	if f.sidecar.warnings.Report() == nil {
+	if f.sidecar.warnings().Report() == nil {
 		t.Error("the operator is not told")
 	}
 }

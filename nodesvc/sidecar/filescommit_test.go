@@ -50,7 +50,7 @@ func TestFilesCommitWithoutEvent(t *testing.T) {
 	}
 	defer func() { check(unix.Munmap(headers)) }()
 	version := func() uint64 {
-		version, err := f.sidecar.state.DirectoryVersion(f.slot("acme"), []byte("acme"))
+		version, err := f.sidecar.state().DirectoryVersion(f.slot("acme"), []byte("acme"))
 		check(err)
 		return version
 	}

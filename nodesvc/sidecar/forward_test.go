@@ -19,7 +19,7 @@ import (
 func openInFrontOf(t *testing.T, service http.HandlerFunc) *Sidecar {
 	t.Helper()
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != HealthPathDefault {
+		if r.URL.Path != healthPathDefault {
 			service(w, r)
 		}
 	}))
@@ -206,11 +206,4 @@ func TestExpectContinue(t *testing.T) {
 	if got, err := http.ReadResponse(reader, nil); err != nil || got.StatusCode != 401 {
 		t.Errorf("%v, %v, want 401 without a body", got, err)
 	}
-}
-
-// flushCounter counts how often a response is flushed.
-type flushCounter struct {
-	*httptest.ResponseRecorder
-	flushes int
-	flushed chan struct{} // closed by the first flush
 }

@@ -2,19 +2,14 @@ package sidecar
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/resolver"
-	"github.com/stead-io/stead/tests/wait"
 )
 
 // The client receives the response as the service has sent it, except for headers of Stead.
@@ -137,48 +132,4 @@ func TestResponseForms(t *testing.T) {
 	run("GET", "HTTP/1.1 204 No Content\r\nX-A: 1\r\n\r\n", 204, 0, "", "X-A: 1")
 	run("GET", "HTTP/1.1 304 Not Modified\r\nEtag: \"1\"\r\n\r\n", 304, 0, "", "Etag: \"1\"")
 	run("GET", "HTTP/1.1 200 OK\r\nConnection: X-Hop\r\nX-Hop: 1\r\nKeep-Alive: timeout=5\r\nContent-Length: 0\r\n\r\n", 200, 0, "", "X-Hop: ", "Keep-Alive: ")
-}
-
-func (c *flushCounter) Flush() {
-	if c.flushes++; c.flushes == 1 {
-		close(c.flushed)
-	}
-}
-
-// A response is flushed only where the client must get a part of it before the rest.
-func TestFlushes(t *testing.T) {
-	flushed := make(chan struct{})
-	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/long":
-			w.Header().Set("Content-Length", fmt.Sprint(10<<20))
-			_, _ = w.Write(make([]byte, 10<<20))
-		case "/pause":
-			w.Header().Set("Content-Length", "4")
-			_, _ = io.WriteString(w, "ab")
-			_ = http.NewResponseController(w).Flush()
-			select {
-			case <-flushed:
-			case <-time.After(wait.Limit):
-			}
-			_, _ = io.WriteString(w, "cd")
-		default:
-			_, _ = io.WriteString(w, "short")
-		}
-	}))
-	defer service.Close()
-	f := newForwarder(strings.TrimPrefix(service.URL, "http://"), resolver.New(nil))
-	defer f.close()
-	run := func(path string, pauses int, delay time.Duration) {
-		t.Helper()
-		f.flushDelay = delay
-		w := &flushCounter{ResponseRecorder: httptest.NewRecorder(), flushed: flushed}
-		f.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
-		if w.flushes != pauses {
-			t.Fatalf("%s: %d flushes, want %d", path, w.flushes, pauses)
-		}
-	}
-	run("/short", 0, time.Minute)
-	run("/long", 0, time.Minute)
-	run("/pause", 1, flushDelay)
 }

@@ -32,7 +32,7 @@ func onSmallDisk(t *testing.T) func(*Config) {
 }
 
 func (p perKey) enterReserve() {
-	fillUntil(p.t, filepath.Join(p.sidecar.config.Node.DataDir, "filler"), largeReserve*4/5)
+	fillUntil(p.t, filepath.Join(p.sidecar.env.config.Node.DataDir, "filler"), largeReserve*4/5)
 	wait.For(p.t, "the disk to count as full", func() bool { return p.sidecar.node.HasFullDisk(p.slot("acme")) })
 }
 
@@ -74,8 +74,8 @@ func TestDeletionsOnFullDisk(t *testing.T) {
 		t.Error("the write of the DELETE is not stored")
 	}
 
-	store, slot, key := p.sidecar.state, p.slot("lost"), []byte("lost")
-	dirs := localdirs.Set{Config: localdirs.Config{Root: filepath.Join(p.sidecar.config.Node.DataDir, localdirs.RootName), Store: store}}
+	store, slot, key := p.sidecar.state(), p.slot("lost"), []byte("lost")
+	dirs := localdirs.Set{Config: localdirs.Config{Root: filepath.Join(p.sidecar.env.config.Node.DataDir, localdirs.RootName), Store: store}}
 	if err := errors.Join(localdirs.MakeOwn(dirs.DataOf(slot, key)), store.NoteDamage(slot)); err != nil {
 		t.Fatal(err)
 	}

@@ -137,11 +137,11 @@ func (g *gated) insert(t *testing.T, key string) {
 func (g *gated) isReplicated(key string) bool {
 	_, is := g.sidecar.node.Epoch(g.slot(key))
 	if g.keepers.sqlite {
-		files, _ := g.sidecar.state.Files(g.slot(key), []byte(key))
+		files, _ := g.sidecar.state().Files(g.slot(key), []byte(key))
 		is = is && len(files) == 1
 	}
 	if g.keepers.memory {
-		value, _ := g.sidecar.state.Value(g.slot(key), []byte(key))
+		value, _ := g.sidecar.state().Value(g.slot(key), []byte(key))
 		is = is && string(value) == secret
 	}
 	return is

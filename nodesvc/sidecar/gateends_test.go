@@ -114,7 +114,7 @@ func TestStateWithoutKey(t *testing.T) {
 	t.Parallel()
 	g := openGated(t, keepers{memory: true})
 	g.serve("", func(conn net.Conn, _ *http.Request) { send(conn, plainOK+ack, "Stead-State-Length: 12\r\n") })
-	if got := get(t, g.sidecar.Addr(), HealthPathDefault, api.HeaderKey); got.status != 500 || !strings.Contains(got.body, "without a sharding key") {
+	if got := get(t, g.sidecar.Addr(), healthPathDefault, api.HeaderKey); got.status != 500 || !strings.Contains(got.body, "without a sharding key") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -127,7 +127,7 @@ func TestStateAtHealthPath(t *testing.T) {
 		g.insert(t, "acme")
 		send(conn, plainOK+ack, "Stead-State-Length: 12\r\n")
 	})
-	if got := get(t, g.sidecar.Addr(), HealthPathDefault); got.status != 200 || !g.isReplicated("acme") {
+	if got := get(t, g.sidecar.Addr(), healthPathDefault); got.status != 200 || !g.isReplicated("acme") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -21,15 +21,15 @@ import (
 
 // deleteKey deletes a key as the node does, and reports whether it had state.
 func (g *gated) deleteKey(ctx context.Context, key string) (existed bool, err error) {
-	err = g.sidecar.changes.around(ctx, []byte(key), true, func(held context.Context) error {
+	err = g.sidecar.changes().around(ctx, []byte(key), true, func(held context.Context) error {
 		existed = g.exists(key)
-		return g.sidecar.node.UpdateParts(held, []byte(key), g.sidecar.state.Install(g.slot(key), []byte(key), nil))
+		return g.sidecar.node.UpdateParts(held, []byte(key), g.sidecar.state().Install(g.slot(key), []byte(key), nil))
 	})
 	return existed, err
 }
 
 func (g *gated) exists(key string) bool {
-	_, err := g.sidecar.state.Key(g.slot(key), []byte(key))
+	_, err := g.sidecar.state().Key(g.slot(key), []byte(key))
 	return err == nil
 }
 
@@ -123,7 +123,7 @@ func TestPagesOfABrokenCopyAreDeleted(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	g := openGated(t, keepers{sqlite: true})
-	source, target, state := g.newKey(), g.newKey(), g.sidecar.state
+	source, target, state := g.newKey(), g.newKey(), g.sidecar.state()
 	g.insert(t, source)
 	awaitInService(t, "the source", func() bool { return g.exists(source) })
 	view, err := state.ViewKey(g.slot(source), []byte(source))
@@ -135,7 +135,7 @@ func TestPagesOfABrokenCopyAreDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	isStaged := func() bool { keys, _ := state.StagedKeys(g.slot(target)); return len(keys) > 0 }
-	err = g.sidecar.changes.around(t.Context(), []byte(target), false, func(held context.Context) error {
+	err = g.sidecar.changes().around(t.Context(), []byte(target), false, func(held context.Context) error {
 		for record := range state.Install(g.slot(target), []byte(target), &image) {
 			if _, err := g.sidecar.node.Update(held, []byte(target), func() ([]byte, error) { return record, nil }); err != nil || isStaged() {
 				return errors.Join(err, io.ErrClosedPipe)
@@ -147,7 +147,7 @@ func TestPagesOfABrokenCopyAreDeleted(t *testing.T) {
 		t.Fatalf("the copy was not broken off: %v", err)
 	}
 	awaitInService(t, "the pages to go", func() bool { return !isStaged() })
-	if err := g.sidecar.changes.around(t.Context(), []byte("a/b"), false, nil); api.CodeOf(err) != api.CodeBadKey {
+	if err := g.sidecar.changes().around(t.Context(), []byte("a/b"), false, nil); api.CodeOf(err) != api.CodeBadKey {
 		t.Errorf("a copy to a key that no file can have: %v", err)
 	}
 }

@@ -1,178 +1,173 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"io"
-	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/keychange"
-	"github.com/stead-io/stead/internal/keylist"
-	"github.com/stead-io/stead/internal/largekey"
-	"github.com/stead-io/stead/internal/lifecheck"
-	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/hosting/network/machines"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/node"
+	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
-// conditionsTimeout is how long a node waits until the replicas have confirmed the keys of a query. The member asks again for the rest.
-const conditionsTimeout = 2 * time.Second
+// releasesDir is the subdirectory of the data directory that has the files of releases.
+const releasesDir = "releases"
 
-// keyPrograms serves the requests about the programs of keys that members send for operators.
+// keyPrograms has the programs of keys and their releases, and answers the node's calls about them. It implements outside.
 type keyPrograms struct {
-	node     *node.Node
+	env      *environment
 	state    *keystate.Store
-	programs *perkey.Keeper
+	audits   fileAudits
 	releases *releases.Host
+
+	// open sets these.
+	node     *node.Node
+	keeper   *perkey.Keeper
+	reported atomic.Pointer[perkey.Keeper] // keeper, for the calls of a node that starts
 }
 
-func (p keyPrograms) addRoutes(mux *http.ServeMux) {
-	mux.Handle("POST "+api.NodeKeysPath+keylist.ConditionsName, p.node.API.KeyHandler(p.conditions))
-	mux.Handle("POST "+api.NodeKeysPath+keychange.RestartName, p.node.API.KeyHandler(p.restart))
-	mux.Handle("POST "+api.NodeKeysPath+keychange.VariablesName, p.node.API.KeyHandler(p.setVariables))
-	mux.Handle("POST "+api.NodeKeysPath+keychange.RemoveFilesName, p.node.API.KeyHandler(p.removeFiles))
-}
-
-// conditions describes those keys of a query that the node serves, as their replicas confirm. It wakes no key.
-func (p keyPrograms) conditions(w http.ResponseWriter, r *http.Request) error {
-	keys, err := readKeyRequest(w, r, new(api.KeyConditionQuery))
+func newKeyPrograms(env *environment, state *keystate.Store, audits fileAudits) (*keyPrograms, error) {
+	dir, err := filepath.Abs(filepath.Join(env.config.Node.DataDir, releasesDir))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), conditionsTimeout)
-	defer cancel()
-	described := make(chan api.KeyCondition, len(keys))
-	pace.ForEach(ctx, len(keys), keys, func(key []byte) {
-		var condition api.KeyCondition
-		read := func() error {
-			condition = p.conditionOf(key)
-			return nil
-		}
-		if p.node.Read(ctx, key, read) == nil {
-			described <- condition
-		}
+	p, settings := &keyPrograms{env: env, state: state, audits: audits}, env.config.PerKey
+	p.releases = releases.New(releases.Config{
+		IsAllowed: settings.AllowDeploy, Dir: dir, Store: state, Security: env.config.Node.Security, Logger: env.logger,
+		HasSandbox: settings.Sandbox, IsWritable: os.Geteuid() == 0 && !settings.Sandbox && !settings.Confine,
+		Reserve:    p.reserve,
+		CheckImage: func(release api.Release, layers []string) error { return p.keeper.CheckImage(release, layers) },
+		Damaged: func(path string) {
+			audits.auditor.ReportVanished(audit.Loser{Path: path, Name: filepath.Base(path)}, "this file of a release has changed, is gone, or cannot be read")
+		},
 	})
-	close(described)
-	var result api.KeyConditions
-	for condition := range described {
-		result.Keys = append(result.Keys, condition)
-	}
-	writeJSON(w, result)
-	return nil
+	return p, nil
 }
 
-func (p keyPrograms) conditionOf(key []byte) api.KeyCondition {
-	condition := api.KeyCondition{Key: api.EncodeKey(key), State: api.ProgramAbsent}
-	slot := p.node.View().Slot(key)
-	version, err := p.state.DirectoryVersion(slot, key)
-	var settings *api.KeySettings
-	if err == nil && version > 0 {
-		condition.State, condition.Reason = p.programs.Condition(key)
-		condition.Large = p.programs.TooLarge(key)
-		settings, err = p.releases.Describe(slot, key)
-	}
-	if err != nil {
-		condition.State, condition.Reason = api.ProgramUnknown, err.Error()
-	}
-	if condition.Large != nil {
-		condition.Remedy = largekey.Remedy(*condition.Large)
-	}
-	if settings != nil {
-		condition.Program, condition.Release = settings.Program, settings.Release
-		condition.Next, condition.Pinned = settings.Next, settings.Pinned
-	}
-	return condition
+func (p *keyPrograms) reserve(size uint64) uint64 {
+	return fulldisk.Reserve(p.env.config.Node.DiskReserve, size)
 }
 
-func (p keyPrograms) restart(w http.ResponseWriter, r *http.Request) error {
-	var asked api.KeyRestart
-	key, err := readKeyRequest(w, r, &asked)
-	if err != nil {
-		return err
-	}
-	ctx, err := p.forLife(r, key)
-	if err != nil {
-		return err
-	}
-	if err := p.programs.Restart(ctx, key); err != nil {
-		return err
-	}
-	writeJSON(w, api.ProgramChanged{Key: asked.Key})
-	return nil
-}
-
-func (p keyPrograms) setVariables(w http.ResponseWriter, r *http.Request) error {
-	var asked api.KeyVariables
-	key, err := readKeyRequest(w, r, &asked)
-	if err != nil {
-		return err
-	}
-	ctx, err := p.forLife(r, key)
-	if err != nil {
-		return err
-	}
-	if err := p.programs.Set(ctx, key, api.KeySettingsChange{VariableChange: asked.VariableChange}); err != nil {
-		return err
-	}
-	writeJSON(w, api.ProgramChanged{Key: asked.Key})
-	return nil
-}
-
-// forLife refuses a request that is meant for another life than the key's. Its context lets the change check that again.
-func (p keyPrograms) forLife(r *http.Request, key []byte) (context.Context, error) {
-	ctx, meant := r.Context(), api.Life(r.URL.Query().Get(keychange.LifeParameter))
-	view := p.node.View()
-	if meant == "" || view == nil { // without a ring, the change fails
-		return ctx, nil
-	}
-	check := func() error {
-		settings, _ := p.releases.Describe(view.Slot(key), key) // the change reports a key that is missing or damaged
-		if settings == nil {
-			return nil
-		}
-		if problem := lifecheck.Refuse(meant, settings.Life); problem != nil {
-			return problem
-		}
-		return nil
-	}
-	if check() != nil { // only a read proves that the state is current
-		if err := p.node.Read(ctx, key, check); err != nil {
-			return nil, err
+// attach adds the programs to the attachment of the store. The node also says whether it takes releases.
+func (p *keyPrograms) attach(a attachment) attachment {
+	a.hooks.Files, a.hooks.AuditFiles = p.audits.reporter(), p.auditFiles
+	a.hooks.Programs, a.hooks.CreateKey, a.hooks.CheckCopy = p.report, p.createKey, localdirs.CheckCopy
+	a.hooks.AroundRestore, a.hooks.BeforeRestore = p.aroundRestore, p.beforeRestore
+	a.hooks.KeySettings, a.hooks.LongPurgeDelay = releases.Settings{Host: p.releases}, longPurgeDelay(p.env.config.PerKey.KeepDeleted)
+	if p.releases.IsAllowed {
+		a.meta = map[string]string{api.MetaDeploy: "true"}
+		if p.env.config.PerKey.Sandbox {
+			a.meta[api.MetaImages], a.meta[api.MetaLikeDocker] = runtime.GOARCH, "true"
 		}
 	}
-	return keyops.WithLifeCheck(ctx, check), nil
+	return a
 }
 
-func (p keyPrograms) removeFiles(w http.ResponseWriter, r *http.Request) error {
-	var asked api.FileRemoval
-	key, err := readKeyRequest(w, r, &asked)
+// longPurgeDelay returns how long the purge of a file waits after the store has stopped keeping it.
+func longPurgeDelay(keepDeleted time.Duration) time.Duration {
+	const afterDeletion = 22 * time.Hour // of the promised day, an hour is for a late expiry, and one for the purge itself
+	if keepDeleted <= perkey.KeepDeletedMin {
+		return 0
+	}
+	return afterDeletion - keepDeleted
+}
+
+// open prepares to run a program for each key. The node is open.
+func (p *keyPrograms) open(node *node.Node, localPort string) error {
+	config := p.env.config
+	dataDir, err := filepath.Abs(config.Node.DataDir)
 	if err != nil {
 		return err
 	}
-	removed, err := p.programs.RemoveFiles(r.Context(), key, asked)
-	if err != nil {
+	settings := *config.PerKey
+	if err := settings.CheckIsolation(); err != nil {
 		return err
 	}
-	writeJSON(w, removed)
-	return nil
+	settings.KeepDeleted = cmp.Or(settings.KeepDeleted, perkey.KeepDeletedMin)
+	p.node = node
+	p.keeper, err = perkey.Open(perkey.Config{
+		Settings: settings, Command: config.Command, HealthPath: config.HealthPath,
+		StopTimeout: config.StopTimeout, MoveGrace: config.MoveGrace, Leaving: p.env.stopping,
+		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: node, Store: p.state, Releases: p.releases, LocalPort: localPort,
+		Auditor: p.audits.auditor, Warn: p.audits.warnings.Warn, Forget: p.env.forwarder.Forget, Logger: p.env.logger,
+		Machines: (&machines.Finder{Node: node}).List, Reserve: p.reserve,
+	})
+	p.reported.Store(p.keeper)
+	return err
 }
 
-// readKeyRequest reads a body in JSON into request, and returns the key or keys that it names.
-func readKeyRequest[Keys any](w http.ResponseWriter, r *http.Request, request interface{ Decode() (Keys, *api.Problem) }) (keys Keys, err error) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, settingsRequestMax))
-	if err != nil {
-		return keys, api.NewProblem(api.CodeTooLarge, "cannot read the request: %v", err)
+// report may be called before the programs are open.
+func (p *keyPrograms) report() api.ProgramReport {
+	if keeper := p.reported.Load(); keeper != nil {
+		return keeper.Report()
 	}
-	if problem := api.DecodeStrict(body, request); problem != nil {
-		return keys, problem
-	}
-	keys, problem := request.Decode()
-	if problem != nil {
-		return keys, problem
-	}
-	return keys, nil
+	return api.ProgramReport{}
 }
+
+// createKey may be called before the programs are open.
+func (p *keyPrograms) createKey(ctx context.Context, key []byte) error {
+	keeper, name := p.reported.Load(), keyops.ProgramOf(ctx)
+	switch {
+	case keeper == nil:
+		return api.NewProblem(api.CodeNoRing, "the node is starting")
+	case name != "":
+		return keeper.CreateWith(ctx, key, api.KeySettingsChange{Program: &name})
+	default:
+		return keeper.Create(ctx, key, false)
+	}
+}
+
+// createFor creates a key with the program of the key that asks.
+func (p *keyPrograms) createFor(ctx context.Context, asker, key []byte) error {
+	if view := p.node.View(); view != nil {
+		settings, err := p.releases.Describe(view.Slot(asker), asker)
+		if err != nil {
+			return err
+		}
+		if settings != nil {
+			ctx = keyops.WithProgram(ctx, settings.Program)
+		}
+	}
+	return p.node.Keys.Create(ctx, key)
+}
+
+func (p *keyPrograms) auditFiles(ctx context.Context, slot api.Slot) ([]string, error) {
+	differed, err := p.audits.auditor.Check(ctx, slot)
+	return append(differed, p.releases.Verify()...), err
+}
+
+// aroundRestore and the methods below it serve requests. The sidecar serves none before the programs are open.
+func (p *keyPrograms) aroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
+	return p.keeper.Restores.AroundRestore(ctx, slot, restore)
+}
+
+func (p *keyPrograms) beforeRestore(ctx context.Context, slot api.Slot, state io.Reader) error {
+	return p.keeper.Restores.BeforeRestore(ctx, slot, state)
+}
+
+func (p *keyPrograms) checkKey(_ api.Slot, key []byte) error { return p.keeper.CheckKey(key) }
+
+func (p *keyPrograms) aroundKeyChange(ctx context.Context, _ api.Slot, key []byte, isDeletion bool, replace func(context.Context) error) error {
+	return p.keeper.AroundKeyChange(ctx, key, isDeletion, replace)
+}
+
+func (*keyPrograms) pauseWrites(api.Slot, []byte) (resume func()) { return func() {} }
+
+func (p *keyPrograms) erase(ctx context.Context, slot api.Slot, key []byte) error {
+	return p.audits.erase(ctx, p.keeper, slot, key)
+}
+
+// purge does nothing. The directories of keys go by themselves, a minute after their slots at most.
+func (*keyPrograms) purge(context.Context) error { return nil }

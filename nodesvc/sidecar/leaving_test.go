@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/forward"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -14,8 +15,8 @@ import (
 func TestServiceEndsBeforeRequest(t *testing.T) {
 	sidecar := openInFrontOf(t, func(http.ResponseWriter, *http.Request) {})
 	for _, ends := range []bool{true, false} {
-		closed := newForwarder(cluster.FreeAddress(t), sidecar.names)
-		closed.ends = func() bool { return ends }
+		closed := forward.New(cluster.FreeAddress(t))
+		closed.Ends = func() bool { return ends }
 		request := httptest.NewRequest(http.MethodPost, "/", strings.NewReader("x"))
 		request.Header.Set(api.HeaderKey, "acme")
 		got := httptest.NewRecorder()
@@ -24,6 +25,6 @@ func TestServiceEndsBeforeRequest(t *testing.T) {
 		if epoch := got.Header().Get(api.HeaderEpoch); got.Code != want || epoch == "" {
 			t.Errorf("ends %v: %d with epoch %q, want %d", ends, got.Code, epoch, want)
 		}
-		closed.close()
+		closed.Close()
 	}
 }

@@ -72,7 +72,7 @@ func (c listingControl) Register(ctx context.Context, r api.Registration) (api.R
 
 // leaveRoom stands for the data of other tenants.
 func (p perKey) leaveRoom(bytes uint64) {
-	fillUntil(p.t, filepath.Join(p.sidecar.config.Node.DataDir, fmt.Sprint("filler", bytes)), marginReserve+bytes)
+	fillUntil(p.t, filepath.Join(p.sidecar.env.config.Node.DataDir, fmt.Sprint("filler", bytes)), marginReserve+bytes)
 }
 
 // get sends a request that is not meant to store anything. The test's program may write all the same.
@@ -93,7 +93,7 @@ func (p perKey) sendAs(method, key, path string, body io.Reader) response {
 func (p perKey) awaitLarge(state api.SizeState, cause api.SizeCause) (large *api.LargeKey) {
 	p.t.Helper()
 	wait.For(p.t, "the key to be "+string(state), func() bool {
-		large = p.sidecar.programs.TooLarge([]byte("acme"))
+		large = p.sidecar.programs().TooLarge([]byte("acme"))
 		return large != nil && large.State == state && large.Cause == cause
 	})
 	return large
@@ -115,13 +115,13 @@ func TestLargeKeyStopsFirst(t *testing.T) {
 	p.want(p.get("acme", "/read/page", nil), http.StatusOK, "text")
 	p.want(p.sendAs("PROPFIND", "acme", "/", nil), http.StatusOK, pid)
 	p.awaitLarge(api.SizeRefused, api.SizeCauseDisk)
-	if report := p.sidecar.programs.Report().Large; report.Count != 1 {
+	if report := p.sidecar.programs().Report().Large; report.Count != 1 {
 		t.Errorf("the node names %+v", report)
 	}
 
 	p.want(p.sendAs(http.MethodDelete, "acme", "/remove/video", nil), http.StatusOK, "")
 	p.succeed("acme", "/write/page", "other")
-	wait.For(t, "the key to be forgotten", func() bool { return p.sidecar.programs.Report().Large == nil })
+	wait.For(t, "the key to be forgotten", func() bool { return p.sidecar.programs().Report().Large == nil })
 }
 
 func TestMarginsThatDoNotHold(t *testing.T) {
@@ -181,7 +181,7 @@ func TestInodesHaveAMargin(t *testing.T) {
 	}
 	create(p.succeed("acme", "/env/DATA", ""), 1000)
 	p.succeed("acme", "/write/page", "text")
-	create(p.sidecar.config.Node.DataDir, 8100)
+	create(p.sidecar.env.config.Node.DataDir, 8100)
 	p.want(p.send("acme", "/write/page", "other"), http.StatusInsufficientStorage, string(api.CodeKeyFull))
 	p.succeed("small", "/write/page", "other")
 	if large := p.awaitLarge(api.SizeRefused, api.SizeCauseDisk); !strings.Contains(large.Reason, "inodes") {
@@ -201,7 +201,7 @@ func TestFullDiskSparesThePrograms(t *testing.T) {
 	}
 	p.want(p.sendAs(http.MethodDelete, "acme", "/remove/page", nil), http.StatusOK, "")
 
-	if err := os.Remove(filepath.Join(p.sidecar.config.Node.DataDir, "filler")); err != nil {
+	if err := os.Remove(filepath.Join(p.sidecar.env.config.Node.DataDir, "filler")); err != nil {
 		t.Fatal(err)
 	}
 	wait.For(t, "the disk to have room", func() bool { return !p.sidecar.node.HasFullDisk(p.slot("acme")) })
@@ -232,7 +232,7 @@ func TestDeletedFilesGoOnlyForALargeKey(t *testing.T) {
 		p.wantDeleted("small", "photo")
 		p.leaveRoom(room)
 		wait.For(t, "the photo to be freed", func() bool {
-			p.sidecar.programs.ExpireDeleted(time.Now())
+			p.sidecar.programs().ExpireDeleted(time.Now())
 			return p.deleted("small") == ""
 		})
 	})
@@ -243,7 +243,7 @@ func TestDeletedFilesGoOnlyForALargeKey(t *testing.T) {
 		p.leaveRoom(room)
 		p.wantKeyFull(fmt.Sprintf("Content-Length: %d\r\n\r\n", largeKeySize))
 		p.awaitLarge(api.SizeRefused, api.SizeCauseDisk)
-		p.sidecar.programs.ExpireDeleted(time.Now())
+		p.sidecar.programs().ExpireDeleted(time.Now())
 		p.wantDeleted("small", "photo")
 	})
 }

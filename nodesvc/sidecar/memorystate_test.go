@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/localport"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -139,15 +140,15 @@ func TestStateVariable(t *testing.T) {
 
 // localBase returns STEAD_SIDECAR without its scheme.
 func (s *Sidecar) localBase() string {
-	return strings.TrimPrefix(s.environment()[0], localVariable+"=http://")
+	return strings.TrimPrefix(s.environment()[0], localport.Variable+"=http://")
 }
 
 func TestLocalPortNeedsItsSecret(t *testing.T) {
 	t.Parallel()
 	sidecar := openWithMemory(t, func(http.ResponseWriter, *http.Request) {})
-	address := sidecar.local.listener.Addr().String()
-	for _, path := range []string{"/state", "/alarms", "/keys/acme", "/send/x", "//state", "/" + sidecar.local.secret + "x/state"} {
-		if got := get(t, address, path); got.status != http.StatusForbidden || strings.Contains(got.body, sidecar.local.secret) {
+	address, secret, _ := strings.Cut(sidecar.localBase(), "/")
+	for _, path := range []string{"/state", "/alarms", "/keys/acme", "/send/x", "//state", "/" + secret + "x/state"} {
+		if got := get(t, address, path); got.status != http.StatusForbidden || strings.Contains(got.body, secret) {
 			t.Errorf("%s: %+v", path, got)
 		}
 	}

@@ -25,14 +25,14 @@ func TestMemoryStateHasStamp(t *testing.T) {
 	f := func(key []byte, state string, wantStatus int, wantStamp bool) {
 		t.Helper()
 		got, err := try(http.MethodPost, sidecar.Addr(), "/", strings.NewReader(state), api.HeaderKey+": "+api.EncodeKey(key))
-		if _, stampErr := sidecar.state.Value(slot, stamp); err != nil || got.status != wantStatus || (stampErr == nil) != wantStamp {
+		if _, stampErr := sidecar.state().Value(slot, stamp); err != nil || got.status != wantStatus || (stampErr == nil) != wantStamp {
 			t.Fatalf("%q for %q: %+v, %v; the stamp: %v", state, key, got, err, stampErr)
 		}
 	}
 	f(key, "", http.StatusOK, false)
 	f(key, "one", http.StatusOK, true)
 	f(key, "one", http.StatusOK, true)
-	if state, err := sidecar.state.Key(slot, key); err != nil || state.Written.Before(begun) {
+	if state, err := sidecar.state().Key(slot, key); err != nil || state.Written.Before(begun) {
 		t.Errorf("got %+v, %v", state, err)
 	}
 	f(stamp, "12345678", http.StatusBadRequest, true)

@@ -18,7 +18,7 @@ import (
 // failures returns the lines about failed requests in a key's log.
 func (p perKey) failures(key string) (text string) {
 	p.t.Helper()
-	log, err := p.sidecar.programs.Logs.Lines(p.slot(key), []byte(key), time.Time{}, "", api.KeyLogLinesMax)
+	log, err := p.sidecar.programs().Logs.Lines(p.slot(key), []byte(key), time.Time{}, "", api.KeyLogLinesMax)
 	if err != nil {
 		p.t.Fatal(err)
 	}

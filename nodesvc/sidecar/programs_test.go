@@ -147,10 +147,10 @@ func TestProgramFails(t *testing.T) {
 		p.want(p.send("acme", "/", ""), http.StatusServiceUnavailable, string(api.CodeKeySuspended))
 	}
 	p.succeed("bob", "/", "")
-	if report := p.sidecar.programReport(); report.Crashes < 2 || report.Awake != 1 || p.sidecar.Ready() != nil {
+	if report := p.sidecar.programs().Report(); report.Crashes < 2 || report.Awake != 1 || p.sidecar.Ready() != nil {
 		t.Errorf("%+v, %v", report, p.sidecar.Ready())
 	}
-	if kept, _ := os.ReadDir(filepath.Join(p.sidecar.config.Node.DataDir, asideDir)); len(kept) > 0 {
+	if kept, _ := os.ReadDir(filepath.Join(p.sidecar.env.config.Node.DataDir, asideDir)); len(kept) > 0 {
 		t.Errorf("writes of requests that failed were set aside: %v", kept)
 	}
 }
@@ -165,13 +165,13 @@ func TestFailedStarts(t *testing.T) {
 	wait.For(t, "two failed starts, the first with its status", func() bool {
 		p.send("acme", "/", "")
 		p.send("bob", "/", "")
-		failed := p.sidecar.programReport().Failed
+		failed := p.sidecar.programs().Report().Failed
 		return failed != nil && failed.Count == 2 && failed.Examples[0].Key == "acme" && strings.Contains(failed.Examples[0].Reason, "returned 403")
 	})
 	p.want(p.operate("DELETE", KeyPath, "bob", ""), http.StatusOK, "deleted")
 	_ = os.Remove(refuses)
 	wait.For(t, "no failed start", func() bool {
-		return p.send("acme", "/", "").status == http.StatusOK && p.sidecar.programReport().Failed == nil
+		return p.send("acme", "/", "").status == http.StatusOK && p.sidecar.programs().Report().Failed == nil
 	})
 }
 
@@ -215,7 +215,7 @@ func TestAwakeMax(t *testing.T) {
 	p.takeAway(t, "bob")
 	_, _ = io.Copy(io.Discard, stream.Body)
 	// The sidecar notes this kill a moment after the process has ended, and Close would report it as its own.
-	wait.For(t, "the program of a key that has left to end", func() bool { return hasEnded(second) && p.sidecar.programReport().Awake == 0 })
+	wait.For(t, "the program of a key that has left to end", func() bool { return hasEnded(second) && p.sidecar.programs().Report().Awake == 0 })
 }
 
 // TestProgramActsForItsKey: an alarm wakes a key. No program can set one for another key, and a deleted key has none.

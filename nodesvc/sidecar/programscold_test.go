@@ -70,7 +70,7 @@ func (p perKey) putToSleep(key, page string, since time.Time) string {
 // checkSlot audits the key's slot, and returns when the audit has closed the key's directory.
 func (p perKey) checkSlot(key string) {
 	p.t.Helper()
-	if differed, err := p.sidecar.auditor.Check(p.t.Context(), p.slot(key)); len(differed) > 0 || err != nil {
+	if differed, err := p.sidecar.auditor().Check(p.t.Context(), p.slot(key)); len(differed) > 0 || err != nil {
 		p.t.Fatal(differed, err)
 	}
 	p.want(p.operate("POST", KeyRestartPath, key, ""), http.StatusOK, "restarted")
@@ -79,10 +79,10 @@ func (p perKey) checkSlot(key string) {
 // wantLeft looks for cold keys at a time, after which only some directories must be left.
 func (p perKey) wantLeft(now time.Time, want string) {
 	p.t.Helper()
-	p.sidecar.programs.EvictCold(now)
+	p.sidecar.programs().EvictCold(now)
 	var left []string
 	for _, key := range []string{"acme", "bob", "carl"} {
-		if found, _ := filepath.Glob(filepath.Join(p.sidecar.config.Node.DataDir, "keys/*", key)); len(found) > 0 {
+		if found, _ := filepath.Glob(filepath.Join(p.sidecar.env.config.Node.DataDir, "keys/*", key)); len(found) > 0 {
 			left = append(left, key)
 		}
 	}
@@ -93,8 +93,8 @@ func (p perKey) wantLeft(now time.Time, want string) {
 
 func (p perKey) wantNothingSetAside() {
 	p.t.Helper()
-	kept, _ := os.ReadDir(filepath.Join(p.sidecar.config.Node.DataDir, asideDir))
-	if report := p.sidecar.auditor.Report(); len(kept) > 0 || report.Differences > 0 {
+	kept, _ := os.ReadDir(filepath.Join(p.sidecar.env.config.Node.DataDir, asideDir))
+	if report := p.sidecar.auditor().Report(); len(kept) > 0 || report.Differences > 0 {
 		p.t.Errorf("set aside: %v; %+v", kept, report)
 	}
 }
@@ -102,7 +102,7 @@ func (p perKey) wantNothingSetAside() {
 // TestNewKeysLeaveNoAudits: otherwise they cost work while they sleep, and the writes of other keys wait behind them.
 func TestNewKeysLeaveNoAudits(t *testing.T) {
 	p := openPerKey(t, func(*Config) {}, "acme", "bob")
-	if report := p.sidecar.auditor.Report(); report != (api.AuditReport{}) {
+	if report := p.sidecar.auditor().Report(); report != (api.AuditReport{}) {
 		t.Errorf("%+v", report)
 	}
 }
@@ -121,10 +121,10 @@ func TestLongSleep(t *testing.T) {
 		t.Errorf("the export has %q", page)
 	}
 	p.wantLeft(now.Add(1000*day), "carl") // it is awake
-	if page, count := p.succeed("acme", "/read/page", ""), p.sidecar.programs.Evictions.Load(); page != "text" || count != 2 {
+	if page, count := p.succeed("acme", "/read/page", ""), p.sidecar.programs().Evictions.Load(); page != "text" || count != 2 {
 		t.Errorf("the page is %q after %d evictions", page, count)
 	}
-	if err := p.sidecar.programs.Erase(t.Context(), p.slot("bob"), []byte("bob")); err != nil {
+	if err := p.sidecar.programs().Erase(t.Context(), p.slot("bob"), []byte("bob")); err != nil {
 		t.Error(err)
 	}
 	p.want(p.operate("DELETE", KeyPath, "bob", ""), http.StatusOK, "deleted")
@@ -155,7 +155,7 @@ func TestColdDirectoryWithUnreplicatedBytesStays(t *testing.T) {
 // TestFullDiskEvicts: the longest sleepers go until there is room, but never a key that was just used.
 func TestFullDiskEvicts(t *testing.T) {
 	p, now := openOnSmallDisk(t, "acme", "bob", "carl"), time.Now()
-	dir, page := p.sidecar.config.Node.DataDir, "text"
+	dir, page := p.sidecar.env.config.Node.DataDir, "text"
 	p.putToSleep("acme", page, now.Add(-2*time.Hour))
 	if err := os.WriteFile(p.putToSleep("bob", page, now.Add(-4*time.Hour))+"/cache", make([]byte, 64<<20), 0o600); err != nil {
 		t.Fatal(err)
@@ -180,7 +180,7 @@ func TestFullDiskEvicts(t *testing.T) {
 func TestWakeLeavesReserve(t *testing.T) {
 	tier.Long(t)
 	p, page := openOnSmallDisk(t, "acme", "bob"), strings.Repeat("x", 16<<20)
-	dir := p.sidecar.config.Node.DataDir
+	dir := p.sidecar.env.config.Node.DataDir
 	p.putToSleep("acme", page, time.Now().Add(-8*day))
 	p.wantLeft(time.Now(), "bob")
 	wait.For(t, "the trash to be empty", func() bool { left, _ := filepath.Glob(dir + "/trash/*"); return len(left) == 0 })
@@ -200,7 +200,7 @@ func TestRequestsDuringEviction(t *testing.T) {
 	for round := range 10 {
 		p.putToSleep("acme", page, time.Now().Add(-8*day))
 		var evicting sync.WaitGroup
-		evicting.Go(func() { p.sidecar.programs.EvictCold(time.Now()) })
+		evicting.Go(func() { p.sidecar.programs().EvictCold(time.Now()) })
 		time.Sleep(time.Duration(round) * 300 * time.Microsecond) // any moment must be right
 		if round%2 == 0 {
 			p.checkSlot("acme")

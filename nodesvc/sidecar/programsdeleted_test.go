@@ -58,7 +58,7 @@ func (p perKey) writeAndDeletePhoto(key string) {
 
 func (p perKey) keyState(key string) nodesvc.KeyState {
 	p.t.Helper()
-	state, err := p.sidecar.state.Key(p.slot(key), []byte(key))
+	state, err := p.sidecar.state().Key(p.slot(key), []byte(key))
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -79,17 +79,17 @@ func TestDeletedFilesExpire(t *testing.T) {
 	pid := p.succeed("acme", "/", "")
 	p.putToSleep("bob", "text", time.Now())
 
-	p.sidecar.programs.ExpireDeleted(time.Now().Add(50 * time.Minute))
+	p.sidecar.programs().ExpireDeleted(time.Now().Add(50 * time.Minute))
 	before := make(map[string]nodesvc.KeyState)
 	for _, key := range keys {
 		p.wantDeleted(key, "photo")
 		before[key] = p.keyState(key)
 	}
 	wait.For(t, "the files to expire", func() bool { // a sweep leaves out a key that is being audited
-		p.sidecar.programs.ExpireDeleted(time.Now().Add(2 * time.Hour))
+		p.sidecar.programs().ExpireDeleted(time.Now().Add(2 * time.Hour))
 		return p.deleted("acme") == "" && p.deleted("bob") == ""
 	})
-	if report := p.sidecar.programReport(); report.Awake != 1 {
+	if report := p.sidecar.programs().Report(); report.Awake != 1 {
 		t.Errorf("%+v", report)
 	}
 	for key, was := range before {
@@ -196,7 +196,7 @@ func TestDeletedFilesGoWithTheirKey(t *testing.T) {
 	p.writeAndDeletePhoto("acme")
 	p.wantDeleted("acme", "photo")
 	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
-	if state, err := p.sidecar.state.Key(p.slot("acme"), []byte("acme")); !errors.Is(err, fs.ErrNotExist) {
+	if state, err := p.sidecar.state().Key(p.slot("acme"), []byte("acme")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the store has %+v, %v", state, err)
 	}
 	p.want(p.operate("PUT", KeyPath, "acme", ""), http.StatusOK, "created")

@@ -75,7 +75,7 @@ func TestHungProgramIsRestarted(t *testing.T) {
 	f := openFrozen(t, "/")
 	wait.For(t, "the program's end", func() bool {
 		f.timeOut("/")
-		return f.sidecar.programReport().Crashes > 0
+		return f.sidecar.programs().Report().Crashes > 0
 	})
 	wait.For(t, "the page", func() bool { return f.send("acme", "/read/page", "").body == "text" })
 	wait.For(t, "the reason in the key's log", func() bool {
@@ -89,12 +89,12 @@ func TestHungProgramWithoutHealthIsOnlyNamed(t *testing.T) {
 	wait.For(t, "the key's name", func() bool {
 		f.readClock()
 		f.timeOut("/")
-		keys := f.sidecar.programReport().Unresponsive
+		keys := f.sidecar.programs().Report().Unresponsive
 		return keys != nil && keys.Examples[0].Key == "acme"
 	})
 	f.signal(syscall.SIGCONT)
 	f.want(f.send("acme", "/", ""), http.StatusOK, strconv.Itoa(f.pid))
-	if keys := f.sidecar.programReport().Unresponsive; keys != nil {
+	if keys := f.sidecar.programs().Report().Unresponsive; keys != nil {
 		t.Errorf("the node still names %v", keys)
 	}
 }
@@ -112,7 +112,7 @@ func TestBurstStaysInTheSidecar(t *testing.T) {
 	wait.For(t, "later timeouts", func() bool { // by then the sidecar has seen the clients leave
 		f.readClock()
 		f.timeOut("/")
-		return f.sidecar.programReport().Unresponsive != nil
+		return f.sidecar.programs().Report().Unresponsive != nil
 	})
 	f.signal(syscall.SIGCONT)
 	f.succeed("acme", "/write/page", "")

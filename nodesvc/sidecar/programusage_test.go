@@ -93,7 +93,7 @@ func TestUsageCounts(t *testing.T) {
 		t.Errorf("the usage was %v before the crash, and is %v", before, after)
 	}
 	wait.For(t, "the crash in the log", func() bool {
-		log := p.sidecar.programs.Logs
+		log := p.sidecar.programs().Logs
 		got, _ := log.Lines(p.slot("acme"), []byte("acme"), time.Time{}, "", 1)
 		return got.Lines[0].Event == api.KeyLogCrashed && strings.Contains(got.Lines[0].Text, "exit status 2")
 	})

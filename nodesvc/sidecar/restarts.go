@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/restarts"
 )
 
@@ -15,17 +16,17 @@ import (
 const flushMax = 30 * time.Second
 
 // withRestarts wraps the keeper of the databases, so that the service is restarted when its memory may be outdated.
-func (s *Sidecar) withRestarts(databases gate.Keeper) gate.Keeper {
+func withRestarts(databases gate.Keeper, service restartedService, node *node.Node) *restarts.Restarter {
+	env := service.env
 	config := restarts.Config{
-		Keeper: databases, Files: s.databases, Slots: &servedSlots{node: s.node},
-		Caches: s.config.guardsCaches(), Grace: s.config.MoveGrace, Stopping: s.stopping, Logger: s.logger,
+		Keeper: databases, Files: service.databases, Slots: &servedSlots{node: node},
+		Caches: env.config.guardsCaches(), Grace: env.config.MoveGrace, Stopping: env.stopping, Logger: env.logger,
 	}
-	if len(s.config.Command) > 0 {
-		config.Service = restartedService{s}
-		s.followCaches()
+	if len(env.config.Command) > 0 {
+		config.Service = service
+		service.followCaches()
 	}
-	s.restarter = restarts.New(config)
-	return s.restarter
+	return restarts.New(config)
 }
 
 // guardsCaches reports whether the service is restarted before it gets a key of which it may have outdated rows.
@@ -34,40 +35,46 @@ func (c Config) guardsCaches() bool { return len(c.Command) > 0 && (c.Caches == 
 // cachesAll reports whether the service may also have rows of keys for which it has had no request.
 func (c Config) cachesAll() bool { return c.Caches != nil && *c.Caches }
 
+// restartedService implements restarts.Service.
+type restartedService struct {
+	env       *environment
+	service   *service
+	databases *sqlite.Replicator
+}
+
 // followCaches is called before a process starts. A service with caches may save them at any time, not only at its end.
-func (s *Sidecar) followCaches() {
-	s.databases.FollowProcess(s.config.cachesAll())
-	if s.config.guardsCaches() {
+func (s restartedService) followCaches() {
+	s.databases.FollowProcess(s.env.config.cachesAll())
+	if s.env.config.guardsCaches() {
 		s.databases.Fence()
 	}
 }
 
-// restartedService implements restarts.Service.
-type restartedService struct{ *Sidecar }
-
 // Stop implements restarts.Service.
 func (s restartedService) Stop(ctx context.Context) {
-	s.checker.pause()
+	s.env.checker.Pause()
 	s.databases.Fence()
-	if s.command.current.Terminate(ctx, s.config.StopTimeout); ctx.Err() != nil {
+	s.service.command.Terminate(ctx, s.env.config.StopTimeout)
+	if ctx.Err() != nil {
 		return // the command keeps its time: Close stops it
 	}
-	s.command.stop(ctx, 0)
-	if s.memory != nil {
-		s.memory.ServiceEnded()
-	}
+	s.service.command.Stop(ctx, 0)
+	s.service.onEnd()
 	ctx, cancel := context.WithTimeout(ctx, flushMax)
 	defer cancel()
 	if err := s.databases.Flush(ctx); err != nil {
-		s.logger.Warn("cannot settle what the service has saved at its end", "error", err)
+		s.env.logger.Warn("cannot settle what the service has saved at its end", "error", err)
 	}
 }
 
 // Start implements restarts.Service. If the command cannot start, the sidecar fails, as it does when the command ends.
 func (s restartedService) Start(ctx context.Context) {
 	s.followCaches()
-	if !s.command.hasEnded() && s.command.start() == nil {
-		s.checker.resume(ctx, s.command.failure.Failed())
+	if s.service.hasEnded() {
+		return
+	}
+	if err := s.service.command.Start(); err == nil {
+		s.env.checker.Resume(ctx, s.service.ended)
 	}
 }
 

@@ -35,12 +35,14 @@ func TestRestartKeepsTheNodeHealthy(t *testing.T) {
 	config.Command = append([]string{"sh", "-c", `sleep 1; exec "$@"`, "sh"}, serviceCommand(upstream)...) // ten checks fail
 	config.Stdout = io.Discard
 	sidecar := openSidecar(t, config)
-	<-sidecar.checker.passed
+	<-sidecar.env.checker.Passed()
+	mode := sidecar.mode.(*sqliteMode)
+	service := restartedService{sidecar.env, mode.replicated.service, mode.files.databases}
 	restarted := make(chan struct{})
 	go func() {
 		defer close(restarted)
-		restartedService{sidecar}.Stop(t.Context())
-		restartedService{sidecar}.Start(t.Context())
+		service.Stop(t.Context())
+		service.Start(t.Context())
 	}()
 	for done := false; !done; {
 		select {
@@ -48,7 +50,7 @@ func TestRestartKeepsTheNodeHealthy(t *testing.T) {
 			done = true
 		case <-time.After(10 * time.Millisecond):
 		}
-		if healthy, failed := sidecar.checker.healthy(t.Context()), sidecar.Err(); healthy != nil || failed != nil {
+		if healthy, failed := sidecar.env.checker.Healthy(t.Context()), sidecar.Err(); healthy != nil || failed != nil {
 			t.Errorf("health: %v, failure: %v", healthy, failed)
 		}
 	}

@@ -2,77 +2,73 @@ package sidecar
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"net"
-	"path/filepath"
-	"strings"
-	"syscall"
 	"time"
 
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/resolver"
-	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
+	"github.com/stead-io/stead/nodesvc/internal/node"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/watchdog"
 )
 
-// Limits of connections to the service. Responses have no deadline of the sidecar, only that of their request.
-const (
-	dialTimeout       = 3 * time.Second
-	backlogPause      = 5 * time.Millisecond
-	idleUpstreamMax   = 256       // connections
-	upstreamHeaderMax = 256 << 10 // bytes
-	// idleTimeout is less than that of common servers (Node.js and uvicorn 5 s, gunicorn 2 s). Otherwise the service could close a
-	// connection at the moment when a request is sent on it.
-	idleTimeout = time.Second
-)
+// endDelay is how long the end of a command may stay unnoticed after its port was closed.
+const endDelay = 200 * time.Millisecond
 
-// unixPrefix precedes the path of a Unix socket in the address of a service.
-const unixPrefix = "unix:"
+// service is the one service that has all keys. It owns the service's command, and the watch on its failures.
+type service struct {
+	env     *environment
+	command *watchdog.Command // nil: the service runs by itself
+	ended   <-chan struct{}   // closed when the command has ended for good; nil without one
+	watch   *watchdog.FailureWatch
+	onEnd   func() // is called after each end of the service's process
+}
 
-// validateUpstream returns an error unless address is host:port, or unix: with the absolute path of a socket.
-func validateUpstream(address string) error {
-	path, isUnix := strings.CutPrefix(address, unixPrefix)
-	switch {
-	case !isUnix:
-		return api.ValidateAddress(address)
-	case !filepath.IsAbs(path):
-		return fmt.Errorf("address %q is not unix: with the absolute path of a socket", address)
+func newService(env *environment) *service { return &service{env: env, onEnd: func() {}} }
+
+// start starts the command, if there is one, and has the requests to the service tracked.
+func (s *service) start(node *node.Node, variables []string) error {
+	if config := s.env.config; len(config.Command) > 0 {
+		launch := watchdog.Launch{Argv: config.Command, Environment: variables, Stdout: config.Stdout, Stderr: config.Stderr}
+		s.command = watchdog.NewCommand(launch, s.env.logger)
+		s.ended = s.command.Ended()
+		if err := s.command.Start(); err != nil {
+			return err
+		}
 	}
+	s.watch = watchdog.WatchFailures(node, s.env.checker, s.command, s.env.stopping)
+	s.env.forwarder.Tracker = s.watch.Tracker()
 	return nil
 }
 
-// serviceHost returns the host for requests that the sidecar itself sends to the service.
-func serviceHost(address string) string {
-	if strings.HasPrefix(address, unixPrefix) {
-		return "localhost"
-	}
-	return address
+// run starts the health checks. The forwarder, which they use, is complete.
+func (s *service) run(ctx context.Context) {
+	s.env.running.Go(func() { s.watch.Run(ctx) })
+	s.env.running.Go(func() { s.env.checker.Run(ctx) })
 }
 
-// dialService connects to the service.
-func dialService(ctx context.Context, names *resolver.Resolver, address string) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: dialTimeout}
-	if path, isUnix := strings.CutPrefix(address, unixPrefix); isUnix {
-		return awaitBacklog(ctx, func() (net.Conn, error) { return dialer.DialContext(ctx, "unix", path) })
-	}
-	return names.Dial(ctx, address, func(ctx context.Context, address string) (net.Conn, error) {
-		return dialer.DialContext(ctx, "tcp", address)
-	})
+func (s *service) failures() failures { return failures{commandEnded: s.ended, awaitExit: s.awaitExit} }
+
+func (s *service) awaitExit() error {
+	s.env.checker.SetProblem(s.command.Exit())
+	s.onEnd()
+	s.watch.Wait() // the next nodes learn of the suspects before they get the slots
+	return s.command.Exit()
 }
 
-// dialProgram connects to the program of a key.
-func dialProgram(ctx context.Context, names *resolver.Resolver, address string) (net.Conn, error) {
-	if path, isUnix := strings.CutPrefix(address, unixPrefix); isUnix {
-		return awaitBacklog(ctx, func() (net.Conn, error) { return process.DialSocket(ctx, path) })
+// hasEnded reports whether the command has ended for good.
+func (s *service) hasEnded() bool { return s.command != nil && s.command.Exit() != nil }
+
+// endsNow is hasEnded for a request that the command has not accepted: it may have ended just before.
+func (s *service) endsNow() bool {
+	if s.command == nil {
+		return false
 	}
-	return dialService(ctx, names, address)
+	select {
+	case <-s.ended:
+	case <-time.After(endDelay):
+	}
+	return s.hasEnded()
 }
 
-// awaitBacklog dials a Unix socket, which returns EAGAIN where TCP waits for room in the backlog.
-func awaitBacklog(ctx context.Context, dial func() (net.Conn, error)) (net.Conn, error) {
-	for {
-		if conn, err := dial(); !errors.Is(err, syscall.EAGAIN) || !passes(ctx, backlogPause, nil) {
-			return conn, err
-		}
+func (s *service) stop(ctx context.Context) {
+	if s.command != nil {
+		s.command.Stop(ctx, s.env.config.StopTimeout)
 	}
 }

@@ -122,7 +122,7 @@ func TestShellInLog(t *testing.T) {
 	f := func(script, end string) {
 		t.Helper()
 		p.shell(nil, script).await(`"status"`)
-		got, err := p.sidecar.programs.Logs.Lines(p.slot("acme"), []byte("acme"), time.Time{}, "", 2)
+		got, err := p.sidecar.programs().Logs.Lines(p.slot("acme"), []byte("acme"), time.Time{}, "", 2)
 		if err != nil || len(got.Lines) != 2 {
 			t.Fatal(got, err)
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -142,49 +141,6 @@ func TestHealthWithoutPath(t *testing.T) {
 	}
 }
 
-// After three failures in a row the service is unhealthy, after one success healthy again.
-func TestHealthFailures(t *testing.T) {
-	checker := newHealthChecker(NewConfig(), nil, nil, slog.New(slog.DiscardHandler))
-	run := func(results string, healthy bool) {
-		t.Helper()
-		checker.recordResult(nil, 0)
-		failed := 0
-		for _, result := range results {
-			if result == '+' {
-				failed = 0
-				checker.recordResult(nil, 0)
-				continue
-			}
-			failed++
-			checker.recordResult(io.EOF, failed)
-		}
-		if got := checker.healthy(t.Context()) == nil; got != healthy {
-			t.Errorf("after %s: healthy %t", results, got)
-		}
-	}
-	run("--", true)
-	run("---", false)
-	run("--+--", true)
-	run("-----+", true)
-}
-
-// A service without the path of the health check will never be healthy: the log says so at the first check, and what to do.
-func TestHealthPathIsMissing(t *testing.T) {
-	service := httptest.NewServer(http.NotFoundHandler())
-	defer service.Close()
-	var log strings.Builder
-	config := testConfig(newTestControl(), service.Listener.Addr().String())
-	config.HealthInterval = wait.Limit
-	checker := newHealthChecker(config, nil, http.DefaultTransport, slog.New(slog.NewTextHandler(&log, nil)))
-	checker.complete = func(*http.Request, []byte) {}
-	for range 3 {
-		checker.recordResult(checker.check(t.Context()), 0)
-	}
-	if strings.Count(log.String(), "set --health to one that it has") != 1 {
-		t.Errorf("the log has:\n%s", log.String())
-	}
-}
-
 // serviceCommand returns the command that runs the test binary as a service.
 func serviceCommand(address string) []string {
 	return []string{"env", role + "=service", "GORACE=atexit_sleep_ms=0", os.Args[0], address}
@@ -264,7 +220,7 @@ func TestCommandIsKilled(t *testing.T) {
 	control.await(t, "beat")
 	began := time.Now()
 	closeSidecar(t, sidecar)
-	if took := time.Since(began); took < config.StopTimeout || took >= StopTimeoutDefault {
+	if took := time.Since(began); took < config.StopTimeout || took >= stopTimeoutDefault {
 		t.Errorf("Close took %v", took)
 	}
 	output.expect(t, "service runs")

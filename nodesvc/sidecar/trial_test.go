@@ -15,7 +15,7 @@ import (
 
 func TestNodeServesAfterItsTrial(t *testing.T) {
 	p := openPerKey(t, func(c *Config) { c.PerKey.TryFirst = []string{"command"} }, "acme")
-	if report := p.sidecar.programReport(); report.Starts != 1 || report.Awake != 0 {
+	if report := p.sidecar.programs().Report(); report.Starts != 1 || report.Awake != 0 {
 		t.Errorf("after the trial: %+v", report)
 	}
 }

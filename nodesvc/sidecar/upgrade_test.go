@@ -70,7 +70,7 @@ func openInFrontOfRaw(t *testing.T, serve func(conn net.Conn, request *http.Requ
 				request, err := http.ReadRequest(reader)
 				switch {
 				case err != nil:
-				case request.URL.Path == HealthPathDefault && request.Header.Get("X-Raw") == "":
+				case request.URL.Path == healthPathDefault && request.Header.Get("X-Raw") == "":
 					_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
 				default:
 					serve(conn, request, reader)
@@ -129,7 +129,7 @@ func TestTunnel(t *testing.T) {
 	if got := <-received; got.RequestURI != "/a%2Fb?c" || got.Host != "h" || got.Header.Get("Upgrade") != "websocket" || got.Header.Get("User-Agent") != "" {
 		t.Errorf("the service received %+v", got)
 	}
-	if open := sidecar.tunnels.open.Load(); open != 1 {
+	if open, _ := sidecar.env.tunnels.Counts(); open != 1 {
 		t.Errorf("%d tunnels are open", open)
 	}
 	control.next <- control.movedRing(t)
@@ -206,8 +206,8 @@ func TestNoTunnel(t *testing.T) {
 	f("GET /"+upgradeHead+"\r\n", 403, "[websocket] [Upgrade]")
 	f("GET / HTTP/1.1\r\nHost: h\r\nStead-Key: acme\r\nConnection: Upgrade\r\nUpgrade: h2c, stead-mux/1\r\n\r\n", 403, "[] []")
 	f("GET / HTTP/1.1\r\nHost: h\r\nStead-Key: acme\r\nUpgrade: websocket\r\n\r\n", 403, "[] []")
-	f("GET "+HealthPathDefault+upgradeHead+"X-Raw: 1\r\n\r\n", 403, "[websocket] [Upgrade]")
-	f("GET "+HealthPathDefault+" HTTP/1.1\r\nHost: h\r\nX-Raw: 1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 200, "")
+	f("GET "+healthPathDefault+upgradeHead+"X-Raw: 1\r\n\r\n", 403, "[websocket] [Upgrade]")
+	f("GET "+healthPathDefault+" HTTP/1.1\r\nHost: h\r\nX-Raw: 1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 200, "")
 	f("POST /"+upgradeHead+"Content-Length: 2\r\n\r\nhi", 501, "upgrade_unsupported")
 	f("GET /other"+upgradeHead+"\r\n", 502, "owner_failed")
 }

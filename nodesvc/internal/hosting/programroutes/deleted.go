@@ -1,0 +1,56 @@
+package programroutes
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/state/stateroutes"
+)
+
+const (
+	// KeptDeleted is the version of the files at stateroutes.KeyDeletedPath. They are in the replicated store, and not in set-aside/.
+	KeptDeleted api.KeptVersion = "deleted"
+	// KeptReplaced is the version of those whose paths are taken by now. A directory that returns replaces all that is in the present one.
+	KeptReplaced api.KeptVersion = "replaced"
+
+	// undeleteRequestMax has room for the names of all paths that a key can have.
+	undeleteRequestMax = 8 << 20
+)
+
+// listDeleted responds with api.KeptFiles, the oldest first.
+func (s Routes) listDeleted(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	stored, err := s.Programs.Export(r.Context(), key)
+	if err != nil {
+		return "", err
+	}
+	defer stored.Close()
+	deleted, err := stored.Returnable()
+	if err != nil {
+		return "", err
+	}
+	files := make([]api.KeptFile, len(deleted))
+	for i, f := range deleted {
+		files[i] = f.Kept()
+		files[i].Node = s.Responder.Node.ID()
+		files[i].Version = KeptDeleted
+		if stored.IsTaken(f) {
+			files[i].Version = KeptReplaced
+		}
+	}
+	stateroutes.WriteJSON(w, files)
+	return "", nil
+}
+
+func (s Routes) undelete(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, undeleteRequestMax))
+	if err != nil {
+		return "", api.NewProblem(api.CodeTooLarge, "cannot read the request: %v", err)
+	}
+	var names []string
+	if err := json.Unmarshal(body, &names); err != nil || len(names) == 0 {
+		return "", api.NewProblem(api.CodeInvalid, "the body must be a JSON list with the names of deleted files")
+	}
+	return "put back", s.Programs.Undelete(r.Context(), key, names)
+}

@@ -1,0 +1,119 @@
+// Package dbkeeper is the gate's keeper of SQLite databases. Package sqlite replicates them. This package calls it at each step of a
+// request, and refuses a response if the service has written its database to the wrong place, or has failed on a full disk.
+package dbkeeper
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strconv"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
+)
+
+// Keeper is the gate's keeper of SQLite databases.
+type Keeper struct {
+	databases *sqlite.Replicator
+	pattern   *patternCheck
+}
+
+// New returns a Keeper of the databases that match a pattern.
+func New(databases *sqlite.Replicator, pattern dbpath.Pattern, logger *slog.Logger) Keeper {
+	return Keeper{databases: databases, pattern: &patternCheck{pattern: pattern, logger: logger}}
+}
+
+// Options implements gate.Keeper.
+func (Keeper) Options() gate.Options { return gate.Options{} }
+
+// Begin implements gate.Keeper.
+func (k Keeper) Begin(r *gate.Request) (gate.Visit, error) {
+	return &visit{keeper: k, request: r}, nil
+}
+
+// visit adapts a sqlite.Visit to the gate.
+type visit struct {
+	*sqlite.Visit // nil before Enter has succeeded
+	keeper        Keeper
+	request       *gate.Request
+	lasting       context.Context // of the hold; does not end with the request
+	status        int             // of the response
+}
+
+// Enter implements gate.Visit.
+func (v *visit) Enter(held context.Context) (err error) {
+	enter := v.keeper.databases.Enter
+	if v.request.IsSafe() && v.request.HTTP.Header.Get("Upgrade") == "" {
+		enter = v.keeper.databases.EnterToRead
+	}
+	if v.Visit, err = enter(held, v.request.Slot, v.request.Key); err != nil {
+		return err
+	}
+	v.lasting = v.keeper.databases.Lasting(held)
+	if v.request.IsSafe() {
+		v.MarkSafe()
+		if v.request.Hold != nil && v.request.HTTP.Header.Get(api.HeaderRead) != api.ReadLocal {
+			v.ConfirmBy(v.request.Hold.BeginRead())
+		}
+	}
+	if v.request.Key != nil {
+		v.request.HTTP.Header.Set(gate.HeaderState, strconv.FormatUint(v.State(), 10))
+	}
+	return nil
+}
+
+// Head implements gate.Visit.
+func (v *visit) Head(status int, _ http.Header) int {
+	v.status = status
+	return 0
+}
+
+// Settle implements gate.Visit.
+func (v *visit) Settle([]byte) error {
+	err := v.Visit.Settle(v.lasting)
+	if err != nil && api.CodeOf(err) != api.CodeStateUnusable && v.Replicated() && !v.request.IsSafe() {
+		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
+	}
+	if err == nil {
+		err = v.checkDisk()
+	}
+	if err == nil && v.request.Key != nil {
+		err = v.keeper.pattern.checkName(v.request.HTTP, v.route())
+	}
+	return err
+}
+
+// Leave implements gate.Visit.
+func (v *visit) Leave(outcome gate.Outcome) {
+	if v.Visit == nil {
+		return
+	}
+	if outcome != gate.NotSent && v.status == 0 {
+		v.MarkUnfinished()
+	}
+	v.Visit.Leave()
+	if outcome == gate.Responded && v.request.Key != nil {
+		v.keeper.pattern.responded(v.request.HTTP.Method, v.status, v.route())
+	}
+}
+
+func (v *visit) route() nodesvc.Route {
+	return nodesvc.Route{Key: v.request.Key, Slot: v.request.Slot}
+}
+
+// checkDisk returns storage_full if the service has failed while its disk was full, and the request has changed nothing. A service
+// reports a full disk as any other error of its database.
+func (v *visit) checkDisk() error {
+	if v.status != http.StatusInternalServerError || v.request.Key == nil || v.Replicated() {
+		return nil
+	}
+	if free, size, err := durable.DiskSpace(v.keeper.pattern.pattern.Root()); err != nil || !fulldisk.IsFull(free, size) {
+		return nil
+	}
+	return api.NewProblem(api.CodeStorageFull, "the service has failed, and the disk of its databases is full")
+}

@@ -1,0 +1,239 @@
+// Package hooks moves the slots of a service that keeps its state itself, and exports, imports and deletes slots over HTTP. It owns
+// those requests, and the file with the position of each restored slot. It replicates nothing.
+package hooks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc"
+)
+
+// slotsPath is the path at which a service exports, imports and deletes slots. The slot's number follows it.
+const slotsPath = "/.stead/slots/"
+
+// Files in the data directory.
+const (
+	appliedName   = "hooks.json"
+	importPattern = "import-*"
+)
+
+const (
+	// hookTimeout is how long an import or a deletion may take, and how much longer than Config.PauseMax an export.
+	hookTimeout = 30 * time.Second
+	// errorBodyMax is how many bytes of an error response are in the sidecar's error.
+	errorBodyMax = 200
+	// drainMax is how many bytes of a body are read so that its connection can be used again.
+	drainMax = 4 << 10
+)
+
+var (
+	errNoRecords = errors.New("a service with hooks has no records")
+	errNoLength  = errors.New("the export has neither Content-Length nor chunks: if it were cut off, nothing would show it")
+)
+
+// Service is the nodesvc.Service of a cluster of state hooks. It has the service export, import and delete slots over HTTP. There are
+// no records: the service changes its state when it handles requests. Service only stores the position in the log that a slot has
+// after an operator has restored it.
+type Service struct {
+	base     string // URL of slotsPath
+	client   *http.Client
+	pauseMax time.Duration
+	healthy  <-chan struct{} // closed when the service was healthy for the first time: before that it may not listen
+	closing  <-chan struct{}
+	dir      string // for temporary files of imports; empty: the system's directory
+
+	mu      sync.Mutex
+	applied *appliedFile
+}
+
+// Config configures a Service.
+type Config struct {
+	Host      string            // of the service
+	Transport http.RoundTripper // reaches the service
+	DataDir   string            // empty: nothing is stored
+	PauseMax  time.Duration     // how long exporting a slot may take
+	Healthy   <-chan struct{}   // closed when the service was healthy for the first time
+	Closing   <-chan struct{}   // closed when the sidecar begins to stop
+}
+
+// Open returns the Service. It deletes temporary files that were left by a crash.
+func Open(config Config) (*Service, error) {
+	dir, appliedPath := config.DataDir, ""
+	if dir != "" {
+		appliedPath = filepath.Join(dir, appliedName)
+		imports, _ := filepath.Glob(filepath.Join(dir, importPattern)) // the pattern is valid
+		for _, path := range imports {
+			if err := os.Remove(path); err != nil {
+				return nil, fmt.Errorf("cannot delete a temporary file: %w", err)
+			}
+		}
+	}
+	applied, err := openApplied(appliedPath)
+	if err != nil {
+		return nil, err
+	}
+	return &Service{
+		base: "http://" + config.Host + slotsPath, client: &http.Client{Transport: config.Transport},
+		pauseMax: config.PauseMax, healthy: config.Healthy, closing: config.Closing, dir: dir, applied: applied,
+	}, nil
+}
+
+// Apply fails: there are no records.
+func (h *Service) Apply(slot api.Slot, _ []byte) (any, error) {
+	return nil, fmt.Errorf("cannot apply to slot %d: %w: %w", slot, errNoRecords, nodesvc.ErrBroken)
+}
+
+// ApplyAt fails too.
+func (h *Service) ApplyAt(slot api.Slot, _ ownership.Seq, record []byte) (any, error) {
+	return h.Apply(slot, record)
+}
+
+// Snapshot has the service export the slot. It writes nothing for a slot without state.
+func (h *Service) Snapshot(slot api.Slot, w io.Writer) error {
+	_, err := h.export(slot, w, h.pauseMax+hookTimeout)
+	return err
+}
+
+// Rehearse exports the slot and discards the state. It returns an error if that takes longer than Config.PauseMax.
+func (h *Service) Rehearse(slot api.Slot) error {
+	began := time.Now()
+	size, err := h.export(slot, io.Discard, h.pauseMax)
+	switch took := time.Since(began); {
+	case took >= h.pauseMax:
+		return fmt.Errorf("the requests of slot %d would wait for too long: exporting it takes more than --move-pause-max %v, in which %d bytes arrived",
+			slot, h.pauseMax, size)
+	default:
+		return err
+	}
+}
+
+func (h *Service) export(slot api.Slot, w io.Writer, timeout time.Duration) (size int64, err error) {
+	err = h.callService(http.MethodGet, slot, nil, 0, timeout, func(response *http.Response) (err error) {
+		if response.StatusCode == http.StatusNoContent || response.StatusCode == http.StatusNotFound {
+			return nil
+		}
+		if response.ContentLength < 0 && len(response.TransferEncoding) == 0 {
+			return errNoLength
+		}
+		size, err = io.Copy(w, response.Body)
+		return err
+	})
+	return size, err
+}
+
+// Restore has the service import a state that Snapshot has written.
+func (h *Service) Restore(slot api.Slot, r io.Reader) error { return h.RestoreAt(slot, 0, r) }
+
+// RestoreAt first writes the state to a temporary file, to send it with its length. Not every server accepts a body without one.
+func (h *Service) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
+	file, err := os.CreateTemp(h.dir, importPattern)
+	if err != nil {
+		return fmt.Errorf("cannot import slot %d: %w", slot, err)
+	}
+	defer func() { _ = errors.Join(file.Close(), os.Remove(file.Name())) }()
+	length, err := io.Copy(file, r)
+	if err == nil {
+		_, err = file.Seek(0, io.SeekStart)
+	}
+	if err == nil {
+		err = h.importSlot(slot, file, length)
+	}
+	if err == nil {
+		return h.setApplied(slot, seq)
+	}
+	return errors.Join(fmt.Errorf("cannot import slot %d: %w", slot, err), h.Drop(slot))
+}
+
+func (h *Service) importSlot(slot api.Slot, state io.Reader, length int64) error {
+	if length == 0 {
+		return h.delete(slot)
+	}
+	return h.callService(http.MethodPut, slot, state, length, hookTimeout, nil)
+}
+
+// Drop has the service delete the slot.
+func (h *Service) Drop(slot api.Slot) error {
+	if err := h.delete(slot); err != nil {
+		return fmt.Errorf("cannot delete slot %d: %w", slot, err)
+	}
+	return h.setApplied(slot, 0)
+}
+
+func (h *Service) delete(slot api.Slot) error {
+	return h.callService(http.MethodDelete, slot, nil, 0, hookTimeout, nil)
+}
+
+// Applied implements nodesvc.Durable.
+func (h *Service) Applied(slot api.Slot) (ownership.Seq, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.applied.get(slot), nil
+}
+
+func (h *Service) setApplied(slot api.Slot, seq ownership.Seq) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.applied.set(slot, seq)
+}
+
+// Sync does nothing: a service responds to an import only after the state is on disk.
+func (h *Service) Sync() error { return nil }
+
+// awaitHealthy waits until the service has been healthy for the first time. It returns false if the sidecar is closed before that.
+func (h *Service) awaitHealthy() bool {
+	select {
+	case <-h.healthy:
+		return true
+	default:
+	}
+	select {
+	case <-h.healthy:
+		return true
+	case <-h.closing:
+		return false
+	}
+}
+
+// callService sends the service a request for a slot. read, if it is not nil, reads the response. It gets a 404 too, unless the
+// method is PUT.
+func (h *Service) callService(method string, slot api.Slot, body io.Reader, length int64, timeout time.Duration, read func(*http.Response) error) error {
+	if !h.awaitHealthy() {
+		return errors.New("the sidecar was closed before the service was healthy")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if body != nil {
+		body = io.NopCloser(body) // the caller closes it
+	}
+	request, err := http.NewRequestWithContext(ctx, method, fmt.Sprint(h.base, slot), body)
+	if err != nil {
+		return err
+	}
+	request.ContentLength = length
+	request.Header.Set(api.HeaderSlot, fmt.Sprint(slot))
+	response, err := h.client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	notFound := response.StatusCode == http.StatusNotFound && method != http.MethodPut
+	if response.StatusCode/100 != 2 && !notFound {
+		text, _ := io.ReadAll(io.LimitReader(response.Body, errorBodyMax))
+		return fmt.Errorf("%s %s%d returned %s: %s", method, slotsPath, slot, response.Status, text)
+	}
+	if read != nil {
+		return read(response)
+	}
+	_, _ = io.CopyN(io.Discard, response.Body, drainMax) // so that the connection can be used again
+	return nil
+}

@@ -1,0 +1,114 @@
+package stateroutes
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
+)
+
+// Paths for operators who move databases in or out. Clients cannot use them, see nodeapi.OperatorHandler.
+const (
+	DatabasesPath     = nodesvc.InternalPrefix + "databases"
+	DatabasePath      = nodesvc.InternalPrefix + "database"
+	DatabaseCheckPath = DatabasePath + "/check"
+)
+
+// databaseType is the media type of SQLite databases.
+const databaseType = "application/vnd.sqlite3"
+
+// Databases serves the paths for the SQLite databases of keys.
+type Databases struct {
+	Responder  Responder
+	Replicator *sqlite.Replicator
+	DataDir    string // of the node
+}
+
+// AddRoutes adds these paths:
+//
+//	GET  /.stead/databases?slot=N       the databases of a slot, from its primary
+//	GET  /.stead/database?key=K&file=F  a database; with HEAD, only its digest
+//	PUT  /.stead/database?key=K&file=F  replaces a database on all replicas; with If-None-Match: *, only if the key has none;
+//	                                    with put_back=true, in any case, and keeps the one that it replaces
+//	GET  /.stead/database/check?key=K&file=F  refuses the names that PUT refuses
+//	PUT  /.stead/offer?key=K&file=F     for other sidecars, see SendOffer
+func (s Databases) AddRoutes(mux *http.ServeMux) {
+	mux.Handle("GET "+DatabasesPath, nodeapi.OperatorHandler(s.listDatabases))
+	mux.Handle("GET "+DatabasePath, nodeapi.OperatorHandler(s.exportDatabase))
+	mux.Handle("PUT "+DatabasePath, nodeapi.OperatorHandler(s.importDatabase))
+	mux.Handle("GET "+DatabaseCheckPath, nodeapi.OperatorHandler(s.checkImport))
+	mux.HandleFunc("PUT "+offerPath, s.adoptDatabase)
+}
+
+// DatabaseList is the response to GET /.stead/databases.
+type DatabaseList struct {
+	Databases []DatabaseInfo `json:"databases"`
+}
+
+// DatabaseInfo describes a database.
+type DatabaseInfo struct {
+	KeyHex string `json:"key_hex"`
+	File   string `json:"file,omitempty"` // what stands for the * in the pattern
+	Bytes  int64  `json:"bytes"`
+}
+
+// findDatabase returns which database a request is for.
+func findDatabase(r *http.Request) (key []byte, file string, err error) {
+	query := r.URL.Query()
+	key, problem := api.LookupKey(query)
+	if problem != nil {
+		return nil, "", problem
+	}
+	return key, query.Get("file"), nil
+}
+
+func (s Databases) listDatabases(w http.ResponseWriter, r *http.Request) {
+	s.Responder.listSlot(w, r, func(slot api.Slot) (any, error) {
+		databases, err := s.Replicator.Databases(slot)
+		list := DatabaseList{Databases: make([]DatabaseInfo, len(databases))}
+		for i, d := range databases {
+			list.Databases[i] = DatabaseInfo{KeyHex: fmt.Sprintf("%x", d.Key), File: d.File, Bytes: d.Bytes}
+		}
+		return list, err
+	})
+}
+
+// exportDatabase streams a database. The digest follows as a trailer. If it fails after the header was sent it aborts the connection,
+// so that no client mistakes a part for the whole.
+func (s Databases) exportDatabase(w http.ResponseWriter, r *http.Request) {
+	key, file, err := findDatabase(r)
+	if err != nil {
+		s.Responder.Refuse(w, r, err)
+		return
+	}
+	database, err := s.Replicator.Export(r.Context(), key, file)
+	if err != nil {
+		s.Responder.Refuse(w, r, err)
+		return
+	}
+	defer database.Close()
+	w.Header().Set("Content-Type", databaseType)
+	if r.Method == http.MethodHead {
+		digest, err := dbformat.DigestOf(database, nil)
+		if err != nil {
+			s.Responder.Refuse(w, r, err)
+			return
+		}
+		w.Header().Set(HeaderDigest, digest.String())
+		return
+	}
+	w.Header().Set("Trailer", HeaderDigest)
+	digest, err := dbformat.DigestOf(database, func(page []byte) error {
+		_, err := w.Write(page)
+		return err
+	})
+	if err != nil {
+		s.Responder.Logger.Warn("a database was sent incompletely", "key", string(key), "error", err)
+		panic(http.ErrAbortHandler)
+	}
+	w.Header().Set(HeaderDigest, digest.String())
+}
