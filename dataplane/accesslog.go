@@ -2,29 +2,29 @@ package dataplane
 
 import (
 	"context"
-	"errors"
+	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
-	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/shardkey"
 )
 
 // record reports a request that has ended to metrics, traffic report, traces and access log.
 func (x *exchange) record() {
-	duration := time.Since(x.started)
-	x.proxy.metrics.seconds.Observe(duration.Seconds())
-	if x.nodeStats != nil && x.response.problem == "" {
-		x.nodeStats.observe(duration)
+	duration := time.Since(x.client.started)
+	x.handler.metrics.seconds.Observe(duration.Seconds())
+	if x.delivery.nodeStats != nil && x.response.problem == "" {
+		x.delivery.nodeStats.observe(duration)
 	}
 	x.countTraffic()
 	if x.trace.own.Sampled() {
 		x.exportSpans(duration)
 	}
-	log := x.proxy.access.Load()
+	log := x.handler.access.current.Load()
 	for log != nil && log.ShouldLog(x.response.status) && !x.log(log, duration) {
-		log = x.proxy.access.Load() // the log was replaced by a reload
+		log = x.handler.access.current.Load() // the log was replaced by a reload
 	}
 }
 
@@ -32,18 +32,18 @@ func (x *exchange) record() {
 // both of its formats.
 func (x *exchange) log(to *accesslog.Log, duration time.Duration) bool {
 	entry := accesslog.Entry{
-		Time: x.started, Duration: duration, Client: x.forwarding.peer.Addr,
+		Time: x.client.started, Duration: duration, Client: x.client.forwarding.peer.Addr,
 		Status: x.response.status, Problem: x.response.problem, Cut: x.response.cutShort, Fault: x.response.fault,
-		In: x.conn.Received(), Out: x.response.sent, BodyOut: max(0, x.response.sent-int64(x.response.headLength)),
-		Node: string(x.node.ID), HasKey: x.routeHeaders.Key != nil, Slot: uint16(x.routeHeaders.Slot), RequestID: x.forwarding.id,
-		Retries: x.retries + x.request.Retries, Misdirected: x.misdirected,
+		In: x.client.conn.Received(), Out: x.response.sent, BodyOut: max(0, x.response.sent-int64(x.response.headLength)),
+		Node: string(x.route.node.ID), HasKey: x.route.headers.Key != nil, Slot: uint16(x.route.headers.Slot), RequestID: x.client.forwarding.id,
+		Retries: x.delivery.retries + x.delivery.request.Retries, Misdirected: x.delivery.misdirected,
 	}
 	out := x.response.out[:0] // the response has been sent: its buffer is free
-	if x.hasHead() {
-		entry.Client = x.clientAddr()
-		entry.Method, entry.Minor, entry.HTTP2 = x.head.Method, x.head.Minor, x.conn.HTTP2()
-		entry.Referer, entry.UserAgent = otherField(&x.head.Head, "Referer"), otherField(&x.head.Head, "User-Agent")
-		out = x.appendTarget(out, to.Keys())
+	if x.client.hasHead() {
+		entry.Client = x.client.clientAddr()
+		entry.Method, entry.Minor, entry.HTTP2 = x.client.head.Method, x.client.head.Minor, x.client.conn.HTTP2()
+		entry.Referer, entry.UserAgent = otherField(&x.client.head.Head, "Referer"), otherField(&x.client.head.Head, "User-Agent")
+		out = x.route.appendTarget(out, to.Keys())
 		entry.Target = out
 	}
 	begin := len(out)
@@ -53,26 +53,20 @@ func (x *exchange) log(to *accesslog.Log, duration time.Duration) bool {
 	return added
 }
 
-// hasHead reports whether the request's head could be parsed.
-func (x *exchange) hasHead() bool {
-	fault := x.conn.Fault()
-	return fault == nil || errors.Is(fault, inbound.ErrBodyTooLarge) || x.ring != nil
-}
-
 // appendTarget appends the request's target, with the key masked unless keys is true. Without a ring it appends "-",
 // because the key rules are not known.
-func (x *exchange) appendTarget(dst []byte, keys bool) []byte {
-	ring := x.ring
+func (r *route) appendTarget(dst []byte, keys bool) []byte {
+	ring := r.ring
 	if ring == nil {
-		ring = x.proxy.routes.Ring()
+		ring = r.handler.routes.Ring()
 	}
 	switch {
 	case keys:
-		return append(dst, x.head.Target...)
+		return append(dst, r.client.head.Target...)
 	case ring == nil:
 		return append(dst, '-')
 	default:
-		return shardkey.AppendMasked(dst, x.head.Target, ring.Rules)
+		return shardkey.AppendMasked(dst, r.client.head.Target, ring.Rules)
 	}
 }
 
@@ -88,27 +82,32 @@ func otherField(head *wire.Head, name string) []byte {
 
 // ReopenLogs opens the log files again under their names, after they were moved away.
 func (p *Proxy) ReopenLogs() error {
-	log := p.access.Load()
+	log := p.access.current.Load()
 	if log == nil {
 		return nil
 	}
 	return log.Reopen()
 }
 
-// replaceLog opens a log with another configuration. The returned function puts it in place of the current one, whose last lines it
+// accessLog has the access log, which a reload may replace.
+type accessLog struct {
+	current atomic.Pointer[accesslog.Log] // nil: off
+	dropped atomic.Uint64                 // lines
+}
+
+// replace opens a log with another configuration. The returned function puts it in place of the current one, whose last lines it
 // writes. It is nil if nothing changes.
-func (p *Proxy) replaceLog(next accesslog.Config) (replace func(), err error) {
-	current := p.currentConfig().AccessLog
+func (a *accessLog) replace(current, next accesslog.Config, logger *slog.Logger) (replace func(), err error) {
 	if current.Format == next.Format && current.File == next.File && current.Sample == next.Sample && current.Keys == next.Keys {
 		return nil, nil
 	}
-	log, err := accesslog.OpenCounting(next, p.logger, &p.accessDropped)
+	log, err := accesslog.OpenCounting(next, logger, &a.dropped)
 	if err != nil {
 		return nil, err
 	}
 	return func() {
-		if err := closeLog(context.Background(), p.access.Swap(log)); err != nil {
-			p.logger.Warn("some lines of the access log may be lost", "error", err)
+		if err := closeLog(context.Background(), a.current.Swap(log)); err != nil {
+			logger.Warn("some lines of the access log may be lost", "error", err)
 		}
 	}, nil
 }

@@ -146,7 +146,7 @@ func TestAccessLogReload(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())))
 	dir := t.TempDir()
 	reload := func(format accesslog.Format, file string) error {
-		next := proxy.initialConfig
+		next := proxy.settings.initial
 		next.AccessLog = accesslog.Config{Format: format, Sample: 1}
 		if file != "" {
 			next.AccessLog.File = filepath.Join(dir, file)

@@ -8,10 +8,10 @@ import (
 
 // Admit decides whether a client that sent "Expect: 100-continue" should send its body: only if the request can be sent
 // to a node. If not, Admit responds to the request and returns false. Otherwise Serve follows, and admits it again.
-func (p *Proxy) Admit(conn *inbound.Conn) bool {
-	x := p.newExchange(conn)
+func (h *handler) Admit(conn *inbound.Conn) bool {
+	x := h.begin(conn)
 	defer x.end()
-	if p.isProbe(x.head) {
+	if h.isProbe(x.client.head) {
 		return true
 	}
 	if x.respondForHost() {
@@ -19,7 +19,7 @@ func (p *Proxy) Admit(conn *inbound.Conn) bool {
 	}
 	problem := x.admit()
 	if problem != nil {
-		x.respondWithProblem(problem)
+		x.response.respondWithProblem(problem)
 		x.record()
 	}
 	return problem == nil
@@ -27,24 +27,25 @@ func (p *Proxy) Admit(conn *inbound.Conn) bool {
 
 // admit checks the request's head and routes the request, unless its key is in the body.
 func (x *exchange) admit() *api.Problem {
-	if x.proxy.forwarding.isLoop(&x.head.Head) {
+	if x.handler.forwarding.isLoop(&x.client.head.Head) {
 		return api.NewProblem(api.CodeLoop, "the request has passed through this proxy before, according to its Via header")
 	}
-	if x.head.IsConnect() {
-		x.conn.DisableKeepAlive()
+	if x.client.head.IsConnect() {
+		x.client.conn.DisableKeepAlive()
 		return api.NewProblem(api.CodeConnect, "this proxy does not support CONNECT")
 	}
-	if problem := x.admitUpgrade(); problem != nil {
+	if problem := x.client.admitUpgrade(); problem != nil {
 		return problem
 	}
-	if x.head.Length > x.proxy.currentConfig().BodyMax {
-		return x.tooLarge()
+	if x.client.head.Length > x.handler.settings.current().BodyMax {
+		return x.client.tooLarge()
 	}
-	x.keyRequest.Target, x.keyRequest.Headers, x.keyRequest.Length = x.head.Target, x.head, x.head.Length
-	x.keyRequest.HostKey = x.host.Key()
-	problem := x.route()
+	head, keyRequest := x.client.head, &x.route.keyRequest
+	keyRequest.Target, keyRequest.Headers, keyRequest.Length = head.Target, head, head.Length
+	keyRequest.HostKey = x.host.match.Key()
+	problem := x.route.find()
 	if problem == shardkey.ErrNeedsBody {
-		x.keyInBody = true
+		x.route.keyInBody = true
 		return nil
 	}
 	return problem

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
@@ -24,55 +25,63 @@ const (
 )
 
 // isForAPI reports whether the request is for a host that leads to the control API. Such a request never reaches a node.
-func (x *exchange) isForAPI() bool { return x.host.Exact != nil && x.host.Exact.API }
+func (l *listedHost) isForAPI() bool { return l.match.Exact != nil && l.match.Exact.API }
 
 // respondForAPI passes a request on to the control API, or refuses it. It reports false for any other host.
-func (x *exchange) respondForAPI() bool {
-	if !x.isForAPI() {
+func (l *listedHost) respondForAPI() bool {
+	if !l.isForAPI() {
 		return false
 	}
-	response, problem := x.relayToAPI()
-	x.response.added = "Cache-Control: no-store\r\n"
+	response, problem := l.handler.api.relay(l.client)
+	l.response.added = "Cache-Control: no-store\r\n"
 	if problem != nil {
-		x.refuseForAPI(problem)
+		l.refuseForAPI(problem)
 		return true
 	}
 	if response.Replayed {
-		x.response.added += api.HeaderReplayed + ": true\r\n"
+		l.response.added += api.HeaderReplayed + ": true\r\n"
 	}
-	x.response.writeOwn(response.Status, api.TypeJSON, 0, response.Body)
-	x.proxy.metrics.countResponse(response.Status)
+	l.response.writeOwn(response.Status, api.TypeJSON, 0, response.Body)
+	l.handler.metrics.countResponse(response.Status)
 	return true
 }
 
-func (x *exchange) refuseForAPI(problem *api.Problem) {
+func (l *listedHost) refuseForAPI(problem *api.Problem) {
 	if problem.Code == api.CodeUnauthenticated {
-		x.response.added += "WWW-Authenticate: Bearer realm=\"stead\"\r\n"
+		l.response.added += "WWW-Authenticate: Bearer realm=\"stead\"\r\n"
 	}
 	problem.RetryAfter = api.NewProblem(problem.Code, "").RetryAfter // the client of the control API drops the header
-	x.response.writeProblem(problem)
-	x.proxy.metrics.countResponse(problem.Status)
+	l.response.writeProblem(problem)
+	l.handler.metrics.countResponse(problem.Status)
 }
 
-func (x *exchange) relayToAPI() (response client.RelayedResponse, problem *api.Problem) {
-	request, problem := x.admitForAPI()
+// apiRelay has the requests for the control API that a proxy passes on to the members.
+type apiRelay struct {
+	control  control
+	aborted  <-chan struct{}
+	requests atomic.Int32 // in progress
+}
+
+// relay passes a request on to the members.
+func (a *apiRelay) relay(from *clientRequest) (response client.RelayedResponse, problem *api.Problem) {
+	request, problem := from.admitForAPI()
 	if problem != nil {
 		return response, problem
 	}
-	key, problem := x.idempotencyKey()
+	key, problem := from.idempotencyKey()
 	if problem != nil {
 		return response, problem
 	}
-	if request.Body, problem = x.readForAPI(); problem != nil {
+	if request.Body, problem = from.readForAPI(); problem != nil {
 		return response, problem
 	}
-	defer x.proxy.apiRequests.Add(-1)
-	if x.proxy.apiRequests.Add(1) > apiRequestsMax {
+	defer a.requests.Add(-1)
+	if a.requests.Add(1) > apiRequestsMax {
 		return response, api.NewProblem(api.CodeOverloaded, "this proxy has %d requests for the control API in progress", apiRequestsMax)
 	}
-	ctx, stop := x.proxy.untilAborted()
+	ctx, stop := a.untilAborted()
 	defer stop()
-	response, err := x.proxy.control.Relay(client.WithIdempotencyKey(ctx, key), request)
+	response, err := a.control.Relay(client.WithIdempotencyKey(ctx, key), request)
 	if err == nil || errors.As(err, &problem) {
 		return response, problem
 	}
@@ -83,12 +92,12 @@ func (x *exchange) relayToAPI() (response client.RelayedResponse, problem *api.P
 }
 
 // untilAborted returns a context that ends when the proxy aborts its requests.
-func (p *Proxy) untilAborted() (ctx context.Context, stop func()) {
+func (a *apiRelay) untilAborted() (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		select {
-		case <-p.aborted:
+		case <-a.aborted:
 			cancel()
 		case <-ctx.Done():
 		}
@@ -100,12 +109,12 @@ func (p *Proxy) untilAborted() (ctx context.Context, stop func()) {
 }
 
 // admitForAPI returns the request without its body. A member would take a request without a token for one of the proxy itself.
-func (x *exchange) admitForAPI() (request client.RelayedRequest, problem *api.Problem) {
-	if !x.conn.IsTLS() && !forwarded.ClientUsesTLS(&x.head.Head, x.forwarding.peer) {
+func (c *clientRequest) admitForAPI() (request client.RelayedRequest, problem *api.Problem) {
+	if !c.conn.IsTLS() && !forwarded.ClientUsesTLS(&c.head.Head, c.forwarding.peer) {
 		return request, api.NewProblem(api.CodeForbidden, "this host serves only HTTPS").WithNext("if the request had a token, revoke it")
 	}
-	path, query, _ := strings.Cut(string(x.head.Target), "?")
-	request.Method, request.Path = string(x.head.Method), path
+	path, query, _ := strings.Cut(string(c.head.Target), "?")
+	request.Method, request.Path = string(c.head.Method), path
 	if !tokens.IsRoute(request.Method, path) {
 		return request, api.NewProblem(api.CodeNotFound, "this host serves only the routes of the role tenants")
 	}
@@ -113,7 +122,7 @@ func (x *exchange) admitForAPI() (request client.RelayedRequest, problem *api.Pr
 	if request.Query, err = url.ParseQuery(query); err != nil {
 		return request, api.NewProblem(api.CodeInvalid, "the query cannot be parsed: %v", err)
 	}
-	secret, isShown := tokens.FromHeader(strings.Join(x.fieldValues("Authorization"), ","))
+	secret, isShown := tokens.FromHeader(strings.Join(c.fieldValues("Authorization"), ","))
 	if !isShown {
 		return request, api.NewProblem(api.CodeUnauthenticated, "a token of stead tokens create is required").WithNext("send the header Authorization: Bearer TOKEN")
 	}
@@ -122,11 +131,11 @@ func (x *exchange) admitForAPI() (request client.RelayedRequest, problem *api.Pr
 }
 
 // idempotencyKey returns the request's key, or "". It refuses the conditions that the members would not get.
-func (x *exchange) idempotencyKey() (string, *api.Problem) {
-	if x.fieldValues("If-Match") != nil {
+func (c *clientRequest) idempotencyKey() (string, *api.Problem) {
+	if c.fieldValues("If-Match") != nil {
 		return "", api.NewProblem(api.CodeInvalid, "this host does not support it").InField("If-Match")
 	}
-	keys := x.fieldValues(api.HeaderIdempotencyKey)
+	keys := c.fieldValues(api.HeaderIdempotencyKey)
 	if keys == nil {
 		return "", nil
 	}
@@ -136,8 +145,8 @@ func (x *exchange) idempotencyKey() (string, *api.Problem) {
 	return keys[0], nil
 }
 
-func (x *exchange) fieldValues(name string) (values []string) {
-	for _, field := range x.head.Fields {
+func (c *clientRequest) fieldValues(name string) (values []string) {
+	for _, field := range c.head.Fields {
 		if wire.EqualFold(field.Name, name) {
 			values = append(values, string(field.Value))
 		}
@@ -145,14 +154,14 @@ func (x *exchange) fieldValues(name string) (values []string) {
 	return values
 }
 
-func (x *exchange) readForAPI() ([]byte, *api.Problem) {
-	reader := x.conn.Body()
+func (c *clientRequest) readForAPI() ([]byte, *api.Problem) {
+	reader := c.conn.Body()
 	if reader == nil {
 		return nil, nil
 	}
 	body, err := io.ReadAll(io.LimitReader(reader, apiBodyMax+1))
 	if err != nil {
-		return nil, x.unreadable(err)
+		return nil, c.unreadable(err)
 	}
 	if len(body) > apiBodyMax {
 		return nil, api.NewProblem(api.CodeTooLarge, "the body exceeds %d bytes", apiBodyMax)

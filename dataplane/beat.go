@@ -2,11 +2,15 @@ package dataplane
 
 import (
 	"context"
-	"net"
+	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/hosttable"
+	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -37,16 +41,39 @@ func (t *beatTimeout) adapt(took time.Duration) {
 	}
 }
 
-// beatLoop sends beats to the control plane until the context ends. They show that the proxy is running.
-func (p *Proxy) beatLoop(ctx context.Context) {
+// beats sends the proxy's beats, and passes on what the responses say.
+type beats struct {
+	id       api.ProxyID
+	control  control
+	describe func() api.ProxyBeat // returns a beat, except for its challenge and traffic
+	traffic  *traffic.Reporter
+	hosts    *hosttable.Follower
+	links    *linkChecks
+	logger   *slog.Logger
+
+	challenge     atomic.Uint64             // of the last response
+	ringConfirmed atomic.Pointer[time.Time] // when the last beat began whose response named the proxy's own ring
+
+	mu      sync.Mutex // held while a beat is sent, so that the one that says "leaving" arrives last
+	timeout beatTimeout
+}
+
+func newBeats(p *Proxy) *beats {
+	return &beats{
+		id: p.settings.initial.ID, control: p.control, describe: p.describe, traffic: p.traffic, hosts: p.hosts, links: p.links, logger: p.logger,
+	}
+}
+
+// run sends beats to the control plane until the context ends. They show that the proxy is running.
+func (b *beats) run(ctx context.Context) {
 	ticker := pace.NewTicker(api.ProxyBeatInterval)
 	defer ticker.Stop()
 	warned, received := false, time.Now()
 	for {
-		wasChallenged := p.challenge.Load() != 0
-		err := p.beatOnce(ctx)
-		if !wasChallenged && p.challenge.Load() != 0 { // the proxy stays out of DNS until it repeats the number
-			err = p.beatOnce(ctx)
+		wasChallenged := b.challenge.Load() != 0
+		err := b.send(ctx)
+		if !wasChallenged && b.challenge.Load() != 0 { // the proxy stays out of DNS until it repeats the number
+			err = b.send(ctx)
 		}
 		if ctx.Err() != nil {
 			return
@@ -55,15 +82,15 @@ func (p *Proxy) beatLoop(ctx context.Context) {
 		case err == nil:
 			if received = time.Now(); warned {
 				warned = false
-				p.logger.Info("the control plane receives beats")
+				b.logger.Info("the control plane receives beats")
 			}
 		case !warned && time.Since(received) >= silenceMax:
 			warned = true
-			p.logger.Warn("cannot send beats to the control plane", "error", err)
+			b.logger.Warn("cannot send beats to the control plane", "error", err)
 		}
 		select {
 		case <-ticker.C:
-		case <-p.hosts.Revised():
+		case <-b.hosts.Revised():
 		case <-ctx.Done():
 			return
 		}
@@ -72,65 +99,71 @@ func (p *Proxy) beatLoop(ctx context.Context) {
 
 // announceLeaving tells the control plane at once that the proxy stops, so that DNS sends it no more clients. If that
 // fails, the drain continues anyway.
-func (p *Proxy) announceLeaving(ctx context.Context) {
-	if err := p.beatOnce(ctx); err != nil {
-		p.logger.Warn("cannot tell the control plane that this proxy stops", "error", err)
+func (b *beats) announceLeaving(ctx context.Context) {
+	if err := b.send(ctx); err != nil {
+		b.logger.Warn("cannot tell the control plane that this proxy stops", "error", err)
 	}
 }
 
-func (p *Proxy) beatOnce(ctx context.Context) error {
-	p.beatMu.Lock()
-	defer p.beatMu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, p.beatTimeout.next())
+func (b *beats) send(ctx context.Context) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, b.timeout.next())
 	defer cancel()
-	p.breakers.sweep(time.Now())
-	beat := api.ProxyBeat{
-		Address:  p.advertised(),
-		Admin:    p.adminAdvertised(),
-		Nack:     p.routes.Nack(),
-		Leaving:  p.leaving.Load(),
-		Domains:  p.hosts.Report(),
-		Scheme:   p.clientScheme(),
-		Entrance: p.entrance(),
-		Troubles: p.nodeErrors.recent(time.Now(), p.breakers.openNodes()),
-		Checks:   p.links.results.Load(),
-
-		Challenge: new(p.challenge.Load()),
-		Level:     api.LevelSupported,
-	}
-	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {
-		beat.Version, beat.InFlight = ring.Version(), p.inFlightAtLeaving(ring)
-	}
-	if certificate := p.initialConfig.Security.TLS; certificate != nil {
-		beat.Certificate = api.CertificateValidity(certificate.Validity())
-	}
-	if certificate := p.initialConfig.SecurityClients.Certificate; certificate != nil {
-		names := certificate.Names("")
-		beat.CertifiedNames = names[:min(len(names), api.CertifiedNamesMax)]
-	}
-	p.floating.report(&beat)
+	beat := b.describe()
+	beat.Challenge = new(b.challenge.Load())
 	began := time.Now()
-	beat.Traffic = p.traffic.Next(began)
-	response, err := p.control.ProxyBeat(ctx, p.initialConfig.ID, beat)
+	beat.Traffic = b.traffic.Next(began)
+	response, err := b.control.ProxyBeat(ctx, b.id, beat)
 	if err == nil {
-		p.challenge.Store(response.Challenge)
-		p.hosts.Hear(response.Domains)
-		p.links.hear(response, time.Now())
+		b.challenge.Store(response.Challenge)
+		b.hosts.Hear(response.Domains)
+		b.links.hear(response, time.Now())
 	}
 	if err == nil && response.Version == beat.Version {
-		p.ringConfirmed.Store(&began)
+		b.ringConfirmed.Store(&began)
 	}
-	p.beatTimeout.adapt(time.Since(began))
+	b.timeout.adapt(time.Since(began))
 	if code := api.CodeOf(err); err == nil || code == api.CodeInvalid || code == api.CodeTooLarge { // a refused report must not stop later beats
-		p.traffic.Received()
+		b.traffic.Received()
 	}
 	return err
 }
 
 // isRingCurrent reports whether the leader has lately confirmed that there is no newer ring.
-func (p *Proxy) isRingCurrent() bool {
-	confirmed := p.ringConfirmed.Load()
+func (b *beats) isRingCurrent() bool {
+	confirmed := b.ringConfirmed.Load()
 	return confirmed != nil && time.Since(*confirmed) < silenceMax
+}
+
+// describe returns what the proxy says of itself in a beat.
+func (p *Proxy) describe() api.ProxyBeat {
+	config := p.settings.current()
+	p.health.breakers.sweep(time.Now())
+	beat := api.ProxyBeat{
+		Address:  p.ports.advertised(config),
+		Admin:    p.ports.adminAdvertised(config),
+		Nack:     p.routes.Nack(),
+		Leaving:  p.leaving.Load(),
+		Domains:  p.hosts.Report(),
+		Scheme:   p.ports.clientScheme(config),
+		Entrance: p.ports.entrance(config),
+		Troubles: p.health.errors.recent(time.Now(), p.health.breakers.openNodes()),
+		Checks:   p.links.results.Load(),
+		Level:    api.LevelSupported,
+	}
+	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {
+		beat.Version, beat.InFlight = ring.Version(), p.inFlightAtLeaving(ring)
+	}
+	if certificate := p.settings.initial.Security.TLS; certificate != nil {
+		beat.Certificate = api.CertificateValidity(certificate.Validity())
+	}
+	if certificate := p.settings.initial.SecurityClients.Certificate; certificate != nil {
+		names := certificate.Names("")
+		beat.CertifiedNames = names[:min(len(names), api.CertifiedNamesMax)]
+	}
+	p.floating.report(&beat)
+	return beat
 }
 
 // inFlightAtLeaving returns api.ProxyBeat.InFlight. A request that is not counted yet goes by this ring or a newer one. Nodes of other modes
@@ -148,34 +181,4 @@ func (p *Proxy) inFlightAtLeaving(current *routing.Ring) (requests map[api.NodeI
 		}
 	}
 	return requests
-}
-
-// clientScheme returns api.ProxyBeat.Scheme.
-func (p *Proxy) clientScheme() string {
-	if config := p.currentConfig(); p.ports.https != nil || config.SecurityClients.Encrypted() || len(config.SealKey) > 0 || len(config.Trail.TrustedProxies) > 0 {
-		return "https"
-	}
-	return "http"
-}
-
-// advertised returns the address at which clients reach the proxy. Its configuration may have an IPv4 address in brackets, so that
-// it can be written in one way for both kinds of addresses.
-func (p *Proxy) advertised() string {
-	if host, port, err := net.SplitHostPort(p.initialConfig.Advertise); err == nil {
-		return net.JoinHostPort(host, port)
-	}
-	return p.address
-}
-
-// adminAdvertised returns the address of the admin port. If that listens on all interfaces, the host is the one that
-// clients use.
-func (p *Proxy) adminAdvertised() string {
-	host, port, err := net.SplitHostPort(p.adminAddress)
-	if err != nil || !net.ParseIP(host).IsUnspecified() {
-		return p.adminAddress
-	}
-	if public, _, err := net.SplitHostPort(p.advertised()); err == nil {
-		host = public
-	}
-	return net.JoinHostPort(host, port)
 }

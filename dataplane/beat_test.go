@@ -23,7 +23,7 @@ func TestDistantBeats(t *testing.T) {
 			proxy.hosts = proxy.openHosts()
 			stopped := make(chan struct{})
 			ctx, cancel := context.WithCancel(t.Context())
-			go func() { defer close(stopped); proxy.beatLoop(ctx) }()
+			go func() { defer close(stopped); newBeats(proxy).run(ctx) }()
 			time.Sleep(time.Minute)
 			cancel()
 			<-stopped
@@ -46,7 +46,7 @@ func TestChallengeIsRepeatedAtOnce(t *testing.T) {
 		fake.orders.Challenge = 42
 		proxy := &Proxy{links: newLinkChecks(), control: fake, logger: discard, routes: &routing.Follower{RingHolder: new(routing.RingHolder)}}
 		proxy.hosts = proxy.openHosts()
-		go proxy.beatLoop(t.Context())
+		go newBeats(proxy).run(t.Context())
 		synctest.Wait()
 		beats := fake.received()
 		if len(beats) != 2 || *beats[0].Challenge != 0 || *beats[1].Challenge != 42 {

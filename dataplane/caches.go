@@ -32,78 +32,78 @@ type cacheRoute struct {
 	sends    int          // attempts that a node may have run
 }
 
-// routeToCache chooses the node for a request with a slot in x.routeHeaders, or without a key.
-func (x *exchange) routeToCache() *api.Problem {
-	c, key, slot, now := &x.cache, x.routeHeaders.Key, x.routeHeaders.Slot, x.started
-	c.tier = x.proxy.caches.Tier(x.ring.View)
+// chooseCache chooses the node for a request with a slot in r.headers, or without a key.
+func (r *route) chooseCache() *api.Problem {
+	c, key, slot, now := &r.cache, r.headers.Key, r.headers.Slot, r.client.started
+	c.tier = r.handler.caches.Tier(r.ring.View)
 	if key == nil {
-		slot = api.Slot(x.proxy.nextNode.Add(1) % uint64(x.ring.View.Table.Bits.Slots()))
+		slot = api.Slot(r.handler.nextNode.Add(1) % uint64(r.ring.View.Table.Bits.Slots()))
 	}
-	if c.copies == 0 && key != nil && x.isSpreadable() {
-		c.copies = c.tier.Copies(x.ring.View.Hash(key), now)
+	if c.copies == 0 && key != nil && r.isSpreadable() {
+		c.copies = c.tier.Copies(r.ring.View.Hash(key), now)
 	}
 	node := c.tier.Choose(slot, max(c.copies, 1), c.failed, now)
 	if node == nil {
-		return x.noCacheLeft(slot)
+		return r.noCacheLeft(slot)
 	}
-	x.goToCache(node)
+	r.goToCache(node)
 	return nil
 }
 
-func (x *exchange) goToCache(node *caches.Node) {
-	x.cache.node, x.node, x.routeHeaders.CacheEpoch = node, node.Node, node.Epoch
+func (r *route) goToCache(node *caches.Node) {
+	r.cache.node, r.node, r.headers.CacheEpoch = node, node.Node, node.Epoch
 }
 
-func (x *exchange) noCacheLeft(slot api.Slot) *api.Problem {
-	primary := x.cache.tier.Primary(slot)
+func (r *route) noCacheLeft(slot api.Slot) *api.Problem {
+	primary := r.cache.tier.Primary(slot)
 	if primary == nil {
-		return x.ring.Unassigned(slot)
+		return r.ring.Unassigned(slot)
 	}
-	x.node = primary.Node
-	return x.ownerDown()
+	r.node = primary.Node
+	return r.ownerDown()
 }
 
 // isSpreadable reports whether the request may go to any copy of a hot key. Sockets and streams of one key belong on one node.
-func (x *exchange) isSpreadable() bool {
-	isRead := string(x.head.Method) == "GET" || x.head.IsHead()
-	return isRead && !x.classify(x.proxy.currentConfig().LongRunningPaths).is
+func (r *route) isSpreadable() bool {
+	isRead := string(r.client.head.Method) == "GET" || r.client.head.IsHead()
+	return isRead && !r.client.classify(r.handler.settings.current().LongRunningPaths).is
 }
 
 // beginAtCache prepares an attempt, and counts it as load of its node, unless it only waits for news.
-func (x *exchange) beginAtCache(now time.Time) {
-	c := &x.cache
-	x.endAtCache()
-	x.request.SendOnce, x.request.DialTimeout = true, 0
-	x.request.Fresh = c.sends > 0 // the first attempt may have met a dead idle connection, and the last one must not
+func (d *delivery) beginAtCache(now time.Time) {
+	c := &d.route.cache
+	d.route.endAtCache()
+	d.request.SendOnce, d.request.DialTimeout = true, 0
+	d.request.Fresh = c.sends > 0 // the first attempt may have met a dead idle connection, and the last one must not
 	if len(c.failed) < min(cacheSendsMax, c.tier.Serving()-1) {
-		x.request.DialTimeout = cacheDialTimeout
+		d.request.DialTimeout = cacheDialTimeout
 	}
-	if !x.longRunning.is || !x.head.IsSafe() {
+	if !d.longRunning.is || !d.client.head.IsSafe() {
 		c.workedOn = c.node
 		c.workedOn.Begin(now)
 	}
 }
 
 // endAtCache ends the load of a request. That of a read ends with the head of its response, because the client sets the pace of the rest.
-func (x *exchange) endAtCache() {
-	if x.cache.workedOn != nil {
-		x.cache.workedOn.End()
-		x.cache.workedOn = nil
+func (r *route) endAtCache() {
+	if r.cache.workedOn != nil {
+		r.cache.workedOn.End()
+		r.cache.workedOn = nil
 	}
 }
 
 // retryNextCache routes a request to another node at once. If all have failed, it waits for one as in any cluster.
 func (s *retryState) retryNextCache() *api.Problem {
-	s.cache.failed = append(s.cache.failed, s.node.ID)
-	if s.bodyLost() || !time.Now().Before(s.deadline) {
-		return s.ownerDown()
+	s.route.cache.failed = append(s.route.cache.failed, s.route.node.ID)
+	if s.delivery.bodyLost() || !time.Now().Before(s.delivery.deadline) {
+		return s.route.ownerDown()
 	}
 	if s.reroute() == nil {
 		return nil
 	}
-	s.cache.failed = s.cache.failed[:0]
+	s.route.cache.failed = s.route.cache.failed[:0]
 	if !s.awaitNode() {
-		return s.ownerDown()
+		return s.route.ownerDown()
 	}
 	return s.reroute()
 }
@@ -112,15 +112,15 @@ func (s *retryState) retryNextCache() *api.Problem {
 func (s *retryState) leavesBrokenCache(failure *upstream.Failure) bool {
 	switch failure.Stage {
 	case upstream.BadResponse, upstream.NoResponse, upstream.NodeDown:
-		s.cache.sends++
-		return s.mayRepeat() && !errors.As(failure.Err, new(wire.SyntaxError)) && s.wait(cacheBreakDelay, nil)
+		s.route.cache.sends++
+		return s.delivery.mayRepeat() && !errors.As(failure.Err, new(wire.SyntaxError)) && s.wait(cacheBreakDelay, nil)
 	default:
 		return false
 	}
 }
 
 // checkSidecar turns the response of a sidecar whose cache has failed into the failure that the proxy would have seen without the sidecar.
-func (x *exchange) checkSidecar(response upstream.Response) (upstream.Response, error) {
+func (d *delivery) checkSidecar(response upstream.Response) (upstream.Response, error) {
 	failure := &upstream.Failure{Stage: upstream.NotConnected}
 	code := api.ParseRefusal(string(steadField(&response.Head().Head, api.HeaderRefusal)), "").Code
 	switch code {
@@ -130,7 +130,7 @@ func (x *exchange) checkSidecar(response upstream.Response) (upstream.Response, 
 	default:
 		return response, nil
 	}
-	x.closeRefused(response)
+	d.closeRefused(response)
 	failure.Err = fmt.Errorf("its sidecar responds with %s", code)
 	return nil, failure
 }

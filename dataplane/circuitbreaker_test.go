@@ -138,7 +138,7 @@ func TestFailsFast(t *testing.T) {
 	if took := time.Since(began); took > requests*dialTimeout/2 {
 		t.Errorf("%d requests were refused in %v", requests, took)
 	}
-	dials := proxy.h1.Stats.ConnectFailures.Load()
+	dials := proxy.transports.h1.Stats.ConnectFailures.Load()
 	if most := 4*dialsOf(dialTimeout) + uint64(time.Since(began)/probeInterval) + 1; dials > most || proxy.metrics.breakerOpen.Load() == 0 {
 		t.Errorf("%d dials, %d at most", dials, most)
 	}
@@ -173,9 +173,9 @@ func openBreaker(t *testing.T, proxy *Proxy, node ring.Node, lastFailure time.Ti
 	t.Helper()
 	to := upstream.Target{Node: node.ID, Address: node.Address}
 	for i := range breakerFailuresMin {
-		proxy.breakers.recordFailure(to, false, lastFailure.Add(-breakerTimeout+breakerTimeout*time.Duration(i)/(breakerFailuresMin-1)))
+		proxy.health.breakers.recordFailure(to, false, lastFailure.Add(-breakerTimeout+breakerTimeout*time.Duration(i)/(breakerFailuresMin-1)))
 	}
-	if len(proxy.breakers.openNodes()) == 0 {
+	if len(proxy.health.breakers.openNodes()) == 0 {
 		t.Fatal("the breaker is not open")
 	}
 }

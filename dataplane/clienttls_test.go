@@ -116,7 +116,7 @@ func TestClientTLSHandshakeTimeout(t *testing.T) {
 	}
 	_ = silent.Close()
 	wait.For(t, "the silent client to go", func() bool { return proxy.server.Clients() == 1 })
-	next := *proxy.currentConfig()
+	next := *proxy.settings.current()
 	next.HeadTimeout = 100 * time.Millisecond
 	if err := proxy.Reload(next); err != nil {
 		t.Fatal(err)

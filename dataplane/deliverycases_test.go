@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/testkit/delivery"
+	cases "github.com/stead-io/stead/internal/testkit/delivery"
 )
 
 func TestDeliveryCases(t *testing.T) {
 	t.Parallel()
-	delivery.Run(t, func(t *testing.T, view *ring.View) http.RoundTripper {
+	cases.Run(t, func(t *testing.T, view *ring.View) http.RoundTripper {
 		proxy, _ := start(t, view)
 		// With one connection, the proxy has put its own back into the pool before it reads the next request.
 		via := &http.Transport{MaxConnsPerHost: 1, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {

@@ -23,23 +23,23 @@ func (d *directTransfer) appendHeader(dst []byte) []byte {
 }
 
 // allowDirect decides whether the node may redirect the client. If direct transfers are off in the cluster, it does nothing.
-func (x *exchange) allowDirect() {
-	size := x.ring.View.Settings.Direct
-	if size == 0 || x.head.Minor == 0 || len(x.protocols) > 0 || x.longRunning.isCall || x.sticky.key != nil || x.returned != nil {
+func (d *delivery) allowDirect() {
+	head, size := d.client.head, d.route.ring.View.Settings.Direct
+	if size == 0 || head.Minor == 0 || len(d.client.protocols) > 0 || d.longRunning.isCall || d.route.sticky.key != nil || d.client.returned != nil {
 		return
 	}
-	if x.request.Owner != nil { // the login would not follow the client to another connection
+	if d.request.Owner != nil { // the login would not follow the client to another connection
 		return
 	}
-	client := readDirectClient(&x.head.Head)
-	isDownload := string(x.head.Method) == "GET" && x.head.Length == 0
-	isUpload := takesUploads(x.head.Method) && x.head.Length >= size && !x.keyInBody && client.awaitsUpload(x.head.Continue, x.conn.HTTP2())
+	client := readDirectClient(&head.Head)
+	isDownload := string(head.Method) == "GET" && head.Length == 0
+	isUpload := takesUploads(head.Method) && head.Length >= size && !d.route.keyInBody && client.awaitsUpload(head.Continue, d.client.conn.HTTP2())
 	if !isDownload && !isUpload || !client.followsRedirects() {
 		return
 	}
-	base := x.appendBase(x.direct.base[:0])
+	base := d.client.appendBase(d.direct.base[:0])
 	if len(base) > 0 && (client.origin == nil || bytes.EqualFold(client.origin, base)) {
-		x.direct = directTransfer{base: base, isUpload: isUpload}
+		d.direct = directTransfer{base: base, isUpload: isUpload}
 	}
 }
 
@@ -49,10 +49,10 @@ func takesUploads(method []byte) bool {
 
 // appendBase appends scheme and host of the client's request, in the form of an Origin header. It appends nothing if the
 // host is not known.
-func (x *exchange) appendBase(dst []byte) []byte {
-	host := forwarded.ClientHost(x.head, x.forwarding.peer)
+func (c *clientRequest) appendBase(dst []byte) []byte {
+	host := forwarded.ClientHost(c.head, c.forwarding.peer)
 	scheme, defaultPort := "http://", ":80"
-	if forwarded.ClientUsesTLS(&x.head.Head, x.forwarding.peer) {
+	if forwarded.ClientUsesTLS(&c.head.Head, c.forwarding.peer) {
 		scheme, defaultPort = "https://", ":443"
 	}
 	if host = bytes.TrimSuffix(host, []byte(defaultPort)); len(host) == 0 {

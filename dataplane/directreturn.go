@@ -21,20 +21,21 @@ type returnedRequest struct {
 }
 
 // recognizeReturn removes a return token from the request. If the token is for this request, it restores what the browser has left out.
-func (x *exchange) recognizeReturn() {
-	if !bytes.Contains(x.head.Target, []byte(linktoken.ReturnParameter)) {
-		return
+// It then returns the header lines that the response needs.
+func (c *clientRequest) recognizeReturn() (added string) {
+	if !bytes.Contains(c.head.Target, []byte(linktoken.ReturnParameter)) {
+		return ""
 	}
-	ring := x.proxy.routes.Ring()
+	ring := c.handler.routes.Ring()
 	if ring == nil {
-		return
+		return ""
 	}
-	token, target, found := linktoken.CutReturn(ring.View.Settings.HashKey, string(x.head.Target))
+	token, target, found := linktoken.CutReturn(ring.View.Settings.HashKey, string(c.head.Target))
 	if !found {
-		return
+		return ""
 	}
-	head := *x.head // the connection's head stays as it is: Admit and Serve both begin with it
-	head.Target, x.head = []byte(target), &head
+	head := *c.head // the connection's head stays as it is: Admit and Serve both begin with it
+	head.Target, c.head = []byte(target), &head
 	method, origin := string(head.Method), fieldValue(&head.Head, "Origin", ",")
 	wanted := fieldValue(&head.Head, "Access-Control-Request-Method", ",")
 	isPreflight := method == http.MethodOptions && wanted != ""
@@ -42,30 +43,30 @@ func (x *exchange) recognizeReturn() {
 		method = wanted
 	}
 	isPage := origin == "null" || strings.EqualFold(origin, token.Base)
-	if !isPage || !token.IsFor(method, target) || x.started.UnixMilli() > token.Expires || !x.isClientOf(token) {
-		return
+	if !isPage || !token.IsFor(method, target) || c.started.UnixMilli() > token.Expires || !c.isClientOf(token) {
+		return ""
 	}
-	x.returned = &returnedRequest{token: token, hashKey: ring.View.Settings.HashKey, isPreflight: isPreflight}
-	x.response.added = "Access-Control-Allow-Origin: " + origin + "\r\nAccess-Control-Allow-Credentials: true\r\n" +
+	c.returned = &returnedRequest{token: token, hashKey: ring.View.Settings.HashKey, isPreflight: isPreflight}
+	restorePageHeaders(&head.Head, token.Header)
+	return "Access-Control-Allow-Origin: " + origin + "\r\nAccess-Control-Allow-Credentials: true\r\n" +
 		"Access-Control-Expose-Headers: Retry-After, X-Request-Id\r\n" +
 		"Cache-Control: no-store\r\n" // a cache has not seen the credentials
-	restorePageHeaders(&head.Head, token.Header)
 }
 
 // isClientOf reports whether the request is from the client that has got the token. Any page can send "Origin: null", so a token must be
 // useless in the browser of another user.
-func (x *exchange) isClientOf(token linktoken.Request) bool {
-	cookies := fieldValue(&x.head.Head, "Cookie", "; ")
-	if cookies != "" && cookies != strings.Join(token.Header["Cookie"], "; ") || !strings.EqualFold(token.Base, string(x.appendBase(nil))) {
+func (c *clientRequest) isClientOf(token linktoken.Request) bool {
+	cookies := fieldValue(&c.head.Head, "Cookie", "; ")
+	if cookies != "" && cookies != strings.Join(token.Header["Cookie"], "; ") || !strings.EqualFold(token.Base, string(c.appendBase(nil))) {
 		return false
 	}
 	var first wire.Head
 	for _, name := range linktoken.AddressHeaders {
 		first.Fields = appendFields(first.Fields, name, token.Header[name])
 	}
-	policy := &x.proxy.forwarding
+	policy := &c.handler.forwarding
 	address := policy.fields.ClientAddr(&first, forwarded.Peer{Trusted: true}, policy.config.TrustedProxies)
-	return !address.IsValid() || address == x.clientAddr()
+	return !address.IsValid() || address == c.clientAddr()
 }
 
 // restorePageHeaders gives a request the fields that the browser has first sent. Credentials that it has already stay: a gateway may have
@@ -103,8 +104,8 @@ func fieldValue(head *wire.Head, name, separator string) string {
 
 // allowReturn responds to the preflight request of a page that returns.
 func (x *exchange) allowReturn() {
-	x.response.added += "Access-Control-Allow-Methods: " + x.returned.token.Method + "\r\n"
-	if names := fieldValue(&x.head.Head, "Access-Control-Request-Headers", ","); names != "" {
+	x.response.added += "Access-Control-Allow-Methods: " + x.client.returned.token.Method + "\r\n"
+	if names := fieldValue(&x.client.head.Head, "Access-Control-Request-Headers", ","); names != "" {
 		x.response.added += "Access-Control-Allow-Headers: " + names + "\r\n"
 	}
 	x.response.writeOwn(http.StatusOK, "text/plain", 0, nil)
@@ -112,8 +113,8 @@ func (x *exchange) allowReturn() {
 
 // appendForReturn appends the header lines with which a page that has returned can read a node's response, and follow it if it is another
 // redirect. It removes the fields that these replace.
-func (x *exchange) appendForReturn(dst []byte, head *wire.Response) []byte {
-	if x.returned == nil {
+func (c *clientRequest) appendForReturn(dst []byte, head *wire.Response) []byte {
+	if c.returned == nil {
 		return dst
 	}
 	for i := range head.Fields {
@@ -123,7 +124,7 @@ func (x *exchange) appendForReturn(dst []byte, head *wire.Response) []byte {
 			field.Kind = wire.Hop
 		case field.Is("Location"):
 			field.Kind = wire.Hop
-			location := linktoken.AddReturn(x.returned.hashKey, x.returned.token, head.Status, string(field.Value), time.Now())
+			location := linktoken.AddReturn(c.returned.hashKey, c.returned.token, head.Status, string(field.Value), time.Now())
 			dst = append(dst, "Location: "+location+"\r\nAccess-Control-Expose-Headers: Location\r\n"...)
 		default:
 			dst = append(dst, "Access-Control-Expose-Headers: "+string(field.Name)+"\r\n"...)

@@ -16,12 +16,12 @@ import (
 
 // openHosts gets the first table of hosts.
 func (p *Proxy) openHosts() *hosttable.Follower {
-	ctx, cancel := context.WithTimeout(context.Background(), p.initialConfig.FirstWait)
+	ctx, cancel := context.WithTimeout(context.Background(), p.settings.initial.FirstWait)
 	defer cancel()
 	return hosttable.Open(ctx, hosttable.Config{
-		Routes: p.routes, DataDir: p.initialConfig.DataDir, Seal: p.seal, HTTPS: p.ports.https != nil, Logger: p.logger,
+		Routes: p.routes, DataDir: p.settings.initial.DataDir, Seal: p.seal, HTTPS: p.ports.https != nil, Logger: p.logger,
 		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
-			return p.control.DomainUpdate(ctx, p.initialConfig.ID, has)
+			return p.control.DomainUpdate(ctx, p.settings.initial.ID, has)
 		},
 	})
 }
@@ -38,51 +38,66 @@ func (p *Proxy) certificateOf(name string) (*tls.Certificate, error) {
 
 // certifiedNames returns the names in the certificate that a client gets for a name.
 func (p *Proxy) certifiedNames(name string) []string {
-	return transport.CertificatesByName(p.certificateOf, p.initialConfig.SecurityClients.Certificate).Names(name)
+	return transport.CertificatesByName(p.certificateOf, p.settings.initial.SecurityClients.Certificate).Names(name)
 }
 
-// findHost looks up the request's host, once: all attempts of a request have the same key.
-func (x *exchange) findHost() {
-	if x.hosts = x.proxy.hosts.Table(); x.hosts != nil {
-		x.host = x.hosts.Find(x.head.Host)
+// listedHost is what the table of hosts says of a request's host. For some hosts, it responds in place of a node.
+type listedHost struct {
+	handler  *handler
+	client   *clientRequest
+	response *responseWriter
+
+	table *hosttable.Table // nil if the proxy has none yet
+	match hosttable.Match
+}
+
+// find looks up the request's host, once: all attempts of a request have the same key.
+func (l *listedHost) find() {
+	if l.table = l.handler.hosts.Table(); l.table != nil {
+		l.match = l.table.Find(l.client.head.Host)
 	}
 }
 
 // respondForHost reports whether the proxy itself has responded to a request for a listed host.
 func (x *exchange) respondForHost() bool {
-	if x.host == (hosttable.Match{}) {
+	if x.host.match == (hosttable.Match{}) {
 		return false
 	}
-	if !x.respondToChallenge() && !x.redirectToHTTPS() && !x.refuseOtherName() && !x.redirectToTarget() && !x.respondForAPI() {
+	if !x.host.respond() {
 		return false
 	}
 	x.record()
 	return true
 }
 
+// respond reports whether it has responded to the request.
+func (l *listedHost) respond() bool {
+	return l.respondToChallenge() || l.redirectToHTTPS() || l.refuseOtherName() || l.redirectToTarget() || l.respondForAPI()
+}
+
 // respondToChallenge proves to a CA that the cluster serves a host.
-func (x *exchange) respondToChallenge() bool {
-	token, isChallenge := bytes.CutPrefix(x.head.Target, []byte(domains.ChallengePath))
-	host := x.host.Exact
-	if !isChallenge || host == nil || !host.IsOrdered || x.proxy.seal == nil {
+func (l *listedHost) respondToChallenge() bool {
+	token, isChallenge := bytes.CutPrefix(l.client.head.Target, []byte(domains.ChallengePath))
+	host := l.match.Exact
+	if !isChallenge || host == nil || !host.IsOrdered || l.handler.seal == nil {
 		return false
 	}
-	if response := x.proxy.seal.ForAccount(x.hosts.Account).ChallengeResponse(string(token)); response != "" {
-		x.response.writeOwn(http.StatusOK, "application/octet-stream", 0, []byte(response))
+	if response := l.handler.seal.ForAccount(l.table.Account).ChallengeResponse(string(token)); response != "" {
+		l.response.writeOwn(http.StatusOK, "application/octet-stream", 0, []byte(response))
 	} else {
-		x.respondWithProblem(api.NewProblem(api.CodeNotFound, "this is not the token of a challenge"))
+		l.response.respondWithProblem(api.NewProblem(api.CodeNotFound, "this is not the token of a challenge"))
 	}
 	return true
 }
 
 // refuseOtherName refuses a request on a connection whose certificate does not cover the host. A browser then opens a new one. A trusted
 // gateway would not, and is exempt (RFC 9110, section 7.4).
-func (x *exchange) refuseOtherName() bool {
-	name := x.conn.ServerName()
-	if name == "" || x.forwarding.peer.Trusted || wire.EqualFold(hosttable.Name(x.head.Host), name) ||
-		x.host.Certified(x.started) == nil || hosttable.Covers(x.conn.CertifiedNames(), x.head.Host) {
+func (l *listedHost) refuseOtherName() bool {
+	name := l.client.conn.ServerName()
+	if name == "" || l.client.forwarding.peer.Trusted || wire.EqualFold(hosttable.Name(l.client.head.Host), name) ||
+		l.match.Certified(l.client.started) == nil || hosttable.Covers(l.client.conn.CertifiedNames(), l.client.head.Host) {
 		return false
 	}
-	x.respondWithProblem(api.NewProblem(api.CodeWrongHost, "this connection was opened for another host than the request names"))
+	l.response.respondWithProblem(api.NewProblem(api.CodeWrongHost, "this connection was opened for another host than the request names"))
 	return true
 }

@@ -2,15 +2,11 @@ package dataplane
 
 import (
 	"context"
-	"errors"
 	"io"
-	"net"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/http/upstream"
@@ -94,7 +90,7 @@ func (d *downNodes) watch(ctx context.Context) {
 func (d *downNodes) update(next *routing.Ring, now time.Time) {
 	previous := d.ring
 	d.ring = next
-	unreached := d.proxy.targetsOf(d.proxy.links.unreached())
+	unreached := targetsOf(d.proxy.routes.Ring(), d.proxy.links.unreached())
 	for to := range d.targets {
 		if isServing(next.View.Table, to) && !slices.Contains(unreached, to) {
 			delete(d.targets, to)
@@ -160,7 +156,7 @@ func (d *downNodes) check(at *placement, now time.Time, quietFor func() time.Dur
 	node.waiting = now
 	limit := downSilenceMax
 	if !at.isReplaced(d.ring) {
-		limit = max(d.proxy.currentConfig().Deadline, downSilenceMax)
+		limit = max(d.proxy.settings.current().Deadline, downSilenceMax)
 	}
 	quiet := quietFor()
 	if !node.silentSince.IsZero() && min(quiet, now.Sub(node.silentSince)) >= limit && abandon() {
@@ -172,7 +168,7 @@ func (d *downNodes) check(at *placement, now time.Time, quietFor func() time.Dur
 func (d *downNodes) ping(ctx context.Context, to upstream.Target, node *downNode, now time.Time) {
 	node.pinging, node.nextPing = true, now.Add(pingInterval)
 	d.pings.Go(func() {
-		result := pingResult{to: to, sent: now, responds: d.proxy.responds(to)}
+		result := pingResult{to: to, sent: now, responds: d.proxy.transports.responds(to)}
 		select {
 		case d.pinged <- result:
 		case <-ctx.Done():
@@ -191,24 +187,4 @@ func (d *downNodes) record(result pingResult) {
 		node.silentSince = result.sent
 	}
 	node.pinging = false
-}
-
-// responds reports whether a node responds to a request within downSilenceMax. If it accepts no connection, that counts as well,
-// provided that its machine says so: a node that shuts down still serves the requests that it has.
-func (p *Proxy) responds(to upstream.Target) bool {
-	response, err := p.transport(to).Send(to, &upstream.Request{
-		Head:     []byte("OPTIONS * HTTP/1.1\r\nHost: " + api.HostPort(to.Address) + "\r\n\r\n"),
-		Deadline: time.Now().Add(downSilenceMax), ResponseTimeout: downSilenceMax, StreamTimeout: downSilenceMax,
-	})
-	if err == nil {
-		response.Close()
-		return true
-	}
-	return failureStage(err) != upstream.TimedOut && !isUnreachable(err)
-}
-
-// isUnreachable reports whether connecting failed because nothing responded at the address.
-func isUnreachable(err error) bool {
-	var timeout net.Error
-	return errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
 }

@@ -53,7 +53,7 @@ func TestDownNodeConnecting(t *testing.T) {
 			if got, _ := listen(t, conn); !strings.HasPrefix(got, "HTTP/1.1 200 ") {
 				t.Errorf("got %q", got)
 			}
-			if took := time.Since(began); took > proxy.currentConfig().Deadline/2 {
+			if took := time.Since(began); took > proxy.settings.current().Deadline/2 {
 				t.Errorf("the response took %v", took)
 			}
 		})

@@ -134,7 +134,7 @@ func forEachProtocol(t *testing.T, test func(*testing.T, *downNodesTest), edit .
 			}
 			d.proxy, d.control = start(t, ringOf(t, 1, 1, up("n1", d.n1)), edits...)
 			t.Cleanup(d.finish)
-			if d.proxy.mux != nil {
+			if d.proxy.transports.mux != nil {
 				awaitMux(t, d.proxy)
 			}
 			for name, head := range waitingRequests {
@@ -195,7 +195,7 @@ func TestDownNode(t *testing.T) {
 		d.expect(t, "PUT", "504", `"code":"owner_timeout"`)
 		d.expect(t, "events", "200", "first ")
 		d.expect(t, "call", "200", "Grpc-Status: 14\r\n")
-		if took := time.Since(began); took > d.proxy.currentConfig().Deadline/2 {
+		if took := time.Since(began); took > d.proxy.settings.current().Deadline/2 {
 			t.Errorf("the last response took %v", took)
 		}
 	}, log.set)

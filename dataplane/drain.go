@@ -40,8 +40,8 @@ func (p *Proxy) close(ctx context.Context) error {
 	p.control.Close()
 	p.closeResolver()
 	p.closeTracer(ctx)
-	p.pipes.Close()
-	err = errors.Join(err, closeLog(ctx, p.access.Swap(nil)))
+	p.handler.pipes.Close()
+	err = errors.Join(err, closeLog(ctx, p.access.current.Swap(nil)))
 	if err != nil {
 		return fmt.Errorf("cannot close proxy: %w", err)
 	}
@@ -51,17 +51,17 @@ func (p *Proxy) close(ctx context.Context) error {
 func (p *Proxy) drain(ctx context.Context) error {
 	p.leaving.Store(true)
 	p.floating.close(ctx)
-	p.announceLeaving(ctx)
+	p.beats.announceLeaving(ctx)
 	p.delayDrain(ctx)
 	stop := context.AfterFunc(ctx, p.abort)
 	defer stop()
 	defer p.tunnels.closeBeforeDeadline(ctx)()
-	return p.server.DrainWithGrace(ctx, p.currentConfig().DrainDelay) // after a delay, new clients go to other proxies
+	return p.server.DrainWithGrace(ctx, p.settings.current().DrainDelay) // after a delay, new clients go to other proxies
 }
 
 // delayDrain waits for DrainDelay, because clients may still get the proxy's address from a DNS cache.
 func (p *Proxy) delayDrain(ctx context.Context) {
-	delay := p.currentConfig().DrainDelay
+	delay := p.settings.current().DrainDelay
 	if delay <= 0 || p.Err() != nil {
 		return
 	}
@@ -80,10 +80,6 @@ func (p *Proxy) abort() {
 	p.abortOnce.Do(func() {
 		close(p.aborted)
 		p.tunnels.closeAll()
-		if p.mux != nil {
-			p.mux.Close()
-		}
-		p.h2c.Close()
-		p.h1.Close()
+		p.transports.close()
 	})
 }

@@ -17,32 +17,33 @@ const ErrorPagesBuiltin = errorpages.Builtin
 const pageType = "text/html; charset=utf-8"
 
 // choosePage returns the page for a refusal, or "" if the client gets JSON. It adds the header lines that belong to that choice.
-func (x *exchange) choosePage(status int, refusal api.Refusal) string {
-	pages := x.proxy.currentConfig().pages
-	if pages == nil || !x.hasHead() {
+func (w *responseWriter) choosePage(status int, refusal api.Refusal) string {
+	pages := w.handler.settings.current().pages
+	if pages == nil || !w.client.hasHead() {
 		return ""
 	}
-	x.response.added += "Vary: Accept\r\n"
+	w.added += "Vary: Accept\r\n"
 	var accepted []string
-	for i := range x.head.Fields {
-		if field := &x.head.Fields[i]; wire.EqualFold(field.Name, "Accept") {
+	for i := range w.client.head.Fields {
+		if field := &w.client.head.Fields[i]; wire.EqualFold(field.Name, "Accept") {
 			accepted = append(accepted, string(field.Value))
 		}
 	}
 	if !errorpages.IsPreferred(strings.Join(accepted, ",")) {
 		return ""
 	}
-	visit := errorpages.Visit{Refusal: refusal, Status: status, RequestID: string(x.forwarding.id), IsGet: string(x.head.Method) == "GET" || x.head.IsHead()}
-	x.response.added += "Cache-Control: no-store\r\n"
+	isGet := string(w.client.head.Method) == "GET" || w.client.head.IsHead()
+	visit := errorpages.Visit{Refusal: refusal, Status: status, RequestID: string(w.requestID), IsGet: isGet}
+	w.added += "Cache-Control: no-store\r\n"
 	if after := visit.Reload(); after > 0 {
-		x.response.added += "Refresh: " + api.RetryAfterSeconds(after) + "\r\n"
+		w.added += "Refresh: " + api.RetryAfterSeconds(after) + "\r\n"
 	}
 	return pages.Render(visit)
 }
 
 // withPage gives a node's response a page as its body, if the node marks it as a refusal. A program cannot do that: a sidecar drops
 // Stead's headers from its responses.
-func (x *exchange) withPage(response upstream.Response) upstream.Response {
+func (w *responseWriter) withPage(response upstream.Response) upstream.Response {
 	head := response.Head()
 	if head.Status < 400 {
 		return response
@@ -51,7 +52,7 @@ func (x *exchange) withPage(response upstream.Response) upstream.Response {
 	if refusal == nil {
 		return response
 	}
-	page := x.choosePage(head.Status, api.ParseRefusal(string(refusal), string(otherField(&head.Head, "Retry-After"))))
+	page := w.choosePage(head.Status, api.ParseRefusal(string(refusal), string(otherField(&head.Head, "Retry-After"))))
 	if page == "" {
 		return response
 	}
@@ -65,7 +66,7 @@ func (x *exchange) withPage(response upstream.Response) upstream.Response {
 	}
 	replaced := &pageResponse{Response: response}
 	_ = replaced.head.Parse(append(text, "\r\n"...)) // each line has been parsed before
-	if !x.head.IsHead() {
+	if !w.client.head.IsHead() {
 		replaced.page = []byte(page)
 	}
 	return replaced

@@ -89,7 +89,7 @@ func TestOwnPagesAreReloaded(t *testing.T) {
 		}
 	}
 	f(string(api.CodeSlotUnassigned))
-	config := proxy.initialConfig
+	config := proxy.settings.initial
 	config.ErrorPages = t.TempDir()
 	for _, text := range []string{"first", "second", ""} {
 		if err := os.WriteFile(filepath.Join(config.ErrorPages, "503.html"), []byte(text), 0o600); err != nil {

@@ -17,19 +17,19 @@ func isEventStream(head *wire.Response) bool {
 
 // endWithSlot lets the stream that the request is about to relay end when its slot moves. The caller must call done afterwards.
 func (x *exchange) endWithSlot() (done func()) {
-	p, a := x.proxy, &x.response.attempt
-	if p.initialConfig.OnMove != OnMoveClose || string(x.head.Method) != "GET" || a.closer == nil {
+	h, a := x.handler, &x.response.attempt
+	if h.settings.initial.OnMove != OnMoveClose || string(x.client.head.Method) != "GET" || a.closer == nil {
 		return func() {}
 	}
-	p.eventStreams.Add(1)
+	h.eventStreams.Add(1)
 	a.state.CompareAndSwap(attemptResponded, attemptStreaming)
-	a.endIfMoved(p.routes.Ring()) // endMovedStreams may have seen this ring before the stream began
-	return func() { p.eventStreams.Add(-1) }
+	a.endIfMoved(h.routes.Ring()) // endMovedStreams may have seen this ring before the stream began
+	return func() { h.eventStreams.Add(-1) }
 }
 
 // endMovedStreams ends the event streams whose slots have moved.
 func (p *Proxy) endMovedStreams(ring *routing.Ring) {
-	if p.eventStreams.Load() == 0 {
+	if p.handler.eventStreams.Load() == 0 {
 		return
 	}
 	p.server.EachCloser(func(closer io.Closer) {

@@ -95,11 +95,11 @@ func (f *floatingAddresses) start(p *Proxy) {
 	if f == nil {
 		return
 	}
-	for _, warning := range floatingWarnings(p.address, p.adminAddress) {
-		p.logger.Warn(warning, "address", p.address, "admin", p.adminAddress)
+	for _, warning := range floatingWarnings(p.ports.address, p.ports.adminAddress) {
+		p.logger.Warn(warning, "address", p.ports.address, "admin", p.ports.adminAddress)
 	}
 	f.keeper = floating.New(floating.Config{
-		ID: f.config.ID, Admin: p.adminAdvertised(), Addresses: f.config.FloatingAddresses, Interface: f.device,
+		ID: f.config.ID, Admin: p.ports.adminAdvertised(f.config), Addresses: f.config.FloatingAddresses, Interface: f.device,
 		Members: client.SavedMembers(f.config.DataDir, f.config.Control), Connect: f.connect, Ask: f.ask, Logger: p.logger,
 		Ready: func() bool { return p.routes.Ring() != nil && !p.leaving.Load() && !p.links.yieldsFloating() },
 		Moved: func(address netip.Addr, held bool) {

@@ -80,13 +80,13 @@ type forwardingInfo struct {
 	fixed    int    // lines[:fixed] are the same in every attempt
 }
 
-func (x *exchange) initForwarding() {
-	f, config := &x.forwarding, &x.proxy.forwarding.config
+func (c *clientRequest) initForwarding() {
+	f, config := &c.forwarding, &c.handler.forwarding.config
 	f.lines, f.fixed = f.lines[:0], 0
-	f.peer = forwarded.Peer{Addr: addressOf(x.conn.RemoteAddr())}
+	f.peer = forwarded.Peer{Addr: addressOf(c.conn.RemoteAddr())}
 	f.peer.Trusted = config.TrustedProxies.Contain(f.peer.Addr)
-	f.peer.Secure = x.conn.IsTLS()
-	if f.id = nil; config.RequestID && !(f.peer.Trusted && x.conn.Fault() == nil && f.acceptID(&x.head.Head)) {
+	f.peer.Secure = c.conn.IsTLS()
+	if f.id = nil; config.RequestID && !(f.peer.Trusted && c.conn.Fault() == nil && f.acceptID(&c.head.Head)) {
 		f.generateID()
 	}
 }
@@ -100,28 +100,28 @@ func addressOf(addr net.Addr) netip.Addr {
 }
 
 // clientAddr returns the address of the client, according to the trusted proxies in front of this one.
-func (x *exchange) clientAddr() netip.Addr {
-	return x.proxy.forwarding.fields.ClientAddr(&x.head.Head, x.forwarding.peer, x.proxy.forwarding.config.TrustedProxies)
+func (c *clientRequest) clientAddr() netip.Addr {
+	return c.handler.forwarding.fields.ClientAddr(&c.head.Head, c.forwarding.peer, c.handler.forwarding.config.TrustedProxies)
 }
 
 // setForwardingHeaders sets the header lines about client, proxies and trace for the next attempt. Only those about the
 // trace differ between attempts.
-func (x *exchange) setForwardingHeaders() {
-	f, policy := &x.forwarding, &x.proxy.forwarding
+func (d *delivery) setForwardingHeaders() {
+	f, policy := &d.client.forwarding, &d.handler.forwarding
 	if len(f.lines) == 0 {
-		f.lines = policy.fields.Append(f.lines, x.head, f.peer)
-		f.lines = append(f.lines, policy.via[x.requestVersion()]...)
+		f.lines = policy.fields.Append(f.lines, d.client.head, f.peer)
+		f.lines = append(f.lines, policy.via[d.client.requestVersion()]...)
 		f.lines = appendRequestID(f.lines, f.id)
-		f.lines = x.direct.appendHeader(f.lines)
-		f.lines = x.appendVisitor(f.lines)
+		f.lines = d.direct.appendHeader(f.lines)
+		f.lines = d.route.appendVisitor(f.lines)
 		f.fixed = len(f.lines)
 	}
 	var replaced wire.Kinds
-	f.lines, replaced = x.trace.appendHeader(f.lines[:f.fixed])
+	f.lines, replaced = d.trace.appendHeader(f.lines[:f.fixed])
 	if f.peer.Trusted {
 		replaced |= policy.replaced[1]
 	} else {
 		replaced |= policy.replaced[0]
 	}
-	x.routeHeaders.Forwarding, x.routeHeaders.Replaced = f.lines, replaced
+	d.route.headers.Forwarding, d.route.headers.Replaced = f.lines, replaced
 }

@@ -96,7 +96,7 @@ func TestH2CNode(t *testing.T) {
 	if response, body := readResponse(t, reader); response.StatusCode != 200 || body != "ok" {
 		t.Errorf("got %v", response)
 	}
-	if got := proxy.h1.Stats.Connects.Load(); got != 1 {
+	if got := proxy.transports.h1.Stats.Connects.Load(); got != 1 {
 		t.Errorf("the proxy connected %d times", got)
 	}
 }
@@ -189,7 +189,7 @@ func TestH2CFailures(t *testing.T) {
 // setDeadline changes the deadline of a running proxy.
 func setDeadline(t *testing.T, proxy *Proxy, deadline time.Duration) {
 	t.Helper()
-	next := *proxy.currentConfig()
+	next := *proxy.settings.current()
 	next.Deadline = deadline
 	if err := proxy.Reload(next); err != nil {
 		t.Fatal(err)

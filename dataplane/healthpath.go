@@ -10,8 +10,8 @@ import (
 )
 
 // isProbe reports whether a request is for the HealthPath.
-func (p *Proxy) isProbe(head *wire.Request) bool {
-	path := p.currentConfig().HealthPath
+func (h *handler) isProbe(head *wire.Request) bool {
+	path := h.settings.current().HealthPath
 	if path == "" {
 		return false
 	}
@@ -21,7 +21,7 @@ func (p *Proxy) isProbe(head *wire.Request) bool {
 
 // respondToProbe says whether the proxy is ready. Probes are neither logged nor counted.
 func (x *exchange) respondToProbe() {
-	if problem := x.proxy.Ready(); problem != nil {
+	if problem := x.handler.ready(); problem != nil {
 		x.response.writeProblem(problem)
 		return
 	}

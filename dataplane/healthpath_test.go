@@ -40,7 +40,7 @@ func TestHealthPath(t *testing.T) {
 		return strings.Contains(metrics, `stead_proxy_requests_total{code="2xx",problem=""} 4`)
 	})
 
-	next := proxy.initialConfig
+	next := proxy.settings.initial
 	next.HealthPath = "no path"
 	if err := proxy.Reload(next); err == nil {
 		t.Error("an invalid path is accepted")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
+	"github.com/stead-io/stead/internal/routing"
 )
 
 // ordersLife is how long the response to a beat counts. Without a leader, the proxy checks nothing, and is not cut off.
@@ -75,37 +76,46 @@ func (c *linkChecks) yieldsFloating() bool {
 	return orders.cutOff != "" && !orders.keepsFloating
 }
 
-// checkLinks runs rounds of checks whenever the leader asks for them, until the context ends.
-func (p *Proxy) checkLinks(ctx context.Context) {
+// linkChecker runs the checks that linkChecks has orders for.
+type linkChecker struct {
+	links      *linkChecks
+	settings   *settings
+	routes     *routing.Follower
+	transports *transports
+	nodes      *nodeMetrics
+}
+
+// run runs rounds of checks whenever the leader asks for them, until the context ends.
+func (l *linkChecker) run(ctx context.Context) {
 	for {
 		select {
-		case <-p.links.asked:
+		case <-l.links.asked:
 		case <-ctx.Done():
 			return
 		}
-		p.runRounds(ctx)
+		l.runRounds(ctx)
 	}
 }
 
 // runRounds checks nodes for as long as the leader asks for that.
-func (p *Proxy) runRounds(ctx context.Context) {
+func (l *linkChecker) runRounds(ctx context.Context) {
 	var checks []*nodeCheck
 	for ctx.Err() == nil {
-		nodes := p.links.current(time.Now()).check
+		nodes := l.links.current(time.Now()).check
 		if len(nodes) == 0 {
 			break
 		}
-		checks = p.renewChecks(ctx, checks, p.targetsOf(nodes))
-		p.runRound(ctx, checks)
+		checks = l.renewChecks(ctx, checks, targetsOf(l.routes.Ring(), nodes))
+		l.runRound(ctx, checks)
 	}
-	p.links.results.Store(nil)
+	l.links.results.Store(nil)
 	for _, check := range checks {
 		check.end()
 	}
 }
 
 // renewChecks returns a check for each target. It keeps those that are running, and ends those that are no longer asked for.
-func (p *Proxy) renewChecks(ctx context.Context, running []*nodeCheck, targets []upstream.Target) (checks []*nodeCheck) {
+func (l *linkChecker) renewChecks(ctx context.Context, running []*nodeCheck, targets []upstream.Target) (checks []*nodeCheck) {
 	unwanted := make(map[upstream.Target]*nodeCheck, len(running))
 	for _, check := range running {
 		unwanted[check.to] = check
@@ -114,7 +124,7 @@ func (p *Proxy) renewChecks(ctx context.Context, running []*nodeCheck, targets [
 		check := unwanted[to]
 		delete(unwanted, to)
 		if check == nil {
-			check = p.newNodeCheck(ctx, to)
+			check = l.newNodeCheck(ctx, to)
 		}
 		checks = append(checks, check)
 	}
@@ -125,7 +135,7 @@ func (p *Proxy) renewChecks(ctx context.Context, running []*nodeCheck, targets [
 }
 
 // runRound checks each node once, and takes api.LinkCheckInterval.
-func (p *Proxy) runRound(ctx context.Context, checks []*nodeCheck) {
+func (l *linkChecker) runRound(ctx context.Context, checks []*nodeCheck) {
 	round, cancel := context.WithTimeout(ctx, api.LinkCheckInterval)
 	defer cancel()
 	found := make([]checkResult, len(checks))
@@ -147,13 +157,12 @@ func (p *Proxy) runRound(ctx context.Context, checks []*nodeCheck) {
 			results.Unreached = append(results.Unreached, check.to.Node)
 		}
 	}
-	p.links.results.Store(results)
+	l.links.results.Store(results)
 	<-round.Done()
 }
 
-// targetsOf returns those of the nodes that are in the proxy's ring.
-func (p *Proxy) targetsOf(nodes []api.NodeID) (targets []upstream.Target) {
-	current := p.routes.Ring()
+// targetsOf returns those of the nodes that are in a ring, which may be nil.
+func targetsOf(current *routing.Ring, nodes []api.NodeID) (targets []upstream.Target) {
 	if current == nil {
 		return nil
 	}

@@ -27,11 +27,11 @@ type longRunning struct {
 
 // classify finds out whether the request is long-running: a gRPC call, a request for an event stream, an upgrade, or one for
 // a path that the operator has listed.
-func (x *exchange) classify(paths []string) (found longRunning) {
-	found.is = len(x.protocols) > 0 || matchesPath(paths, x.head.Target)
+func (c *clientRequest) classify(paths []string) (found longRunning) {
+	found.is = len(c.protocols) > 0 || matchesPath(paths, c.head.Target)
 	var limit []byte
-	for i := range x.head.Fields {
-		field := &x.head.Fields[i]
+	for i := range c.head.Fields {
+		field := &c.head.Fields[i]
 		if field.Kind != wire.Other {
 			continue
 		}
@@ -120,12 +120,12 @@ func validateLongRunningPaths(paths []string) error {
 }
 
 // setDeadlines sets the time limits for the next attempts, which count from now on.
-func (x *exchange) setDeadlines(config *Config, from time.Time) {
-	r := &x.request
-	x.deadline = from.Add(config.Deadline)
+func (d *delivery) setDeadlines(config *Config, from time.Time) {
+	r := &d.request
+	d.deadline = from.Add(config.Deadline)
 	r.SendTimeout, r.ResponseTimeout = config.Deadline, config.Deadline
 	r.StreamTimeout, r.AckTimeout = config.StreamTimeout, config.StreamTimeout
-	if x.longRunning.is {
+	if d.longRunning.is {
 		r.ResponseTimeout = max(config.LongRunningTimeout, config.Deadline)
 		r.StreamTimeout = max(config.LongRunningTimeout, config.StreamTimeout)
 	}
@@ -136,23 +136,23 @@ func (x *exchange) setDeadlines(config *Config, from time.Time) {
 	if r.EndBy.Before(r.Deadline) {
 		r.Deadline = r.EndBy
 	}
-	if r.EndBy.Before(x.deadline) {
-		x.deadline = r.EndBy
+	if r.EndBy.Before(d.deadline) {
+		d.deadline = r.EndBy
 	}
 }
 
 // renewDeadlines lets the deadline begin again after an attempt that took longer than all of it. Such a request has waited in
 // its node, not for one, so that there must be time left to find its next node.
-func (x *exchange) renewDeadlines(attemptBegan time.Time) {
-	config, now := x.proxy.currentConfig(), time.Now()
+func (d *delivery) renewDeadlines(attemptBegan time.Time) {
+	config, now := d.handler.settings.current(), time.Now()
 	if now.Sub(attemptBegan) > config.Deadline {
-		x.setDeadlines(config, now)
+		d.setDeadlines(config, now)
 	}
 }
 
 // allowQuietEvents lets an event stream be quiet for long even if the request did not show that it asks for one.
-func (x *exchange) allowQuietEvents(response upstream.Response) {
-	if !x.longRunning.is && response.Uploaded() {
-		x.request.StreamTimeout = max(x.proxy.currentConfig().LongRunningTimeout, x.request.StreamTimeout)
+func (d *delivery) allowQuietEvents(response upstream.Response) {
+	if !d.longRunning.is && response.Uploaded() {
+		d.request.StreamTimeout = max(d.handler.settings.current().LongRunningTimeout, d.request.StreamTimeout)
 	}
 }

@@ -92,19 +92,21 @@ func (m *metrics) register(p *Proxy) {
 	m.registerCertificates(p)
 	m.registerRing(p.routes)
 	m.counter("stead_proxy_unnamed_connections_total", "Connections from trusted proxies closed because no PROXY header arrived in time.", &p.missingHeaders)
-	m.counter("stead_proxy_access_log_dropped_total", "Lines of the access log that were dropped because writing failed or did not keep up.", &p.accessDropped)
+	m.counter("stead_proxy_access_log_dropped_total", "Lines of the access log that were dropped because writing failed or did not keep up.", &p.access.dropped)
 	m.counter("stead_proxy_trace_spans_exported_total", "Spans that the collector accepted.", p.tracer.Exported())
 	m.counter("stead_proxy_trace_spans_dropped_total", "Spans that were dropped because too many waited or the collector did not accept them.", p.tracer.Dropped())
 	m.counter("stead_proxy_tunnels_total", "Connections that changed to another protocol, such as WebSocket.", &p.tunnels.total)
 	m.counter("stead_proxy_tunnels_moved_total", "Tunnels closed because their slot moved.", &p.tunnels.moved)
 	m.gauge("stead_proxy_tunnels", "Open tunnels: connections that changed to another protocol.", p.tunnels.count)
-	m.gauge("stead_proxy_bodies_held_bytes", "Bytes of long request bodies that are buffered for retries.", func() float64 { return float64(p.bodyBudget.Reserved()) })
+	m.gauge("stead_proxy_bodies_held_bytes", "Bytes of long request bodies that are buffered for retries.", func() float64 {
+		return float64(p.handler.bodyBudget.Reserved())
+	})
 	m.counter("stead_proxy_floating_addresses_gained_total", "How often this proxy has got a floating address.", &m.floatingGained)
 	m.gauge("stead_proxy_requests_in_flight", "Requests in flight.", func() float64 { return float64(m.inFlight.Load()) })
 }
 
 func (m *metrics) registerUpstream(p *Proxy) {
-	stats := &p.h1.Stats
+	stats := &p.transports.h1.Stats
 	m.counter("stead_proxy_upstream_connects_total", "Connections made to nodes.", &stats.Connects)
 	m.counter("stead_proxy_upstream_connect_failures_total", "Connections to nodes that failed.", &stats.ConnectFailures)
 	m.counter("stead_proxy_upstream_reuses_total", "Requests sent over a reused connection.", &stats.Reuses)
@@ -113,15 +115,15 @@ func (m *metrics) registerUpstream(p *Proxy) {
 	m.counter("stead_proxy_upstream_moved_total", "Responses 421 of nodes (misdirected): they do not hold the slot.", &m.misdirected)
 	m.counter("stead_proxy_upstream_given_up_requests_total", "Requests refused at once because their node is marked as failed.", &m.breakerOpen)
 	m.gauge("stead_proxy_upstream_given_up_nodes", "Nodes marked as failed because they accept no connections; one request at a time tries them.", func() float64 {
-		return float64(len(p.breakers.openNodes()))
+		return float64(len(p.health.breakers.openNodes()))
 	})
 }
 
 func (m *metrics) registerMux(p *Proxy) {
-	if p.mux == nil {
+	if p.transports.mux == nil {
 		return
 	}
-	stats := &p.mux.Stats
+	stats := &p.transports.mux.Stats
 	m.counter("stead_proxy_mux_requests_total", "Requests sent to nodes over shared connections.", &stats.Requests)
 	m.counter("stead_proxy_mux_repeats_total", "Requests sent again over HTTP/1.1 because a shared connection broke or the node refused them.", &stats.Retries)
 	m.counter("stead_proxy_mux_connects_total", "Shared connections made to nodes.", &stats.Connects)
@@ -132,19 +134,19 @@ func (m *metrics) registerMux(p *Proxy) {
 
 func (m *metrics) registerConfig(p *Proxy) {
 	m.gauge("stead_proxy_alarms_refused", "1 if the proxy refuses the requests of clients for alarms.", func() float64 {
-		return boolValue(p.currentConfig().RefuseAlarms)
+		return boolValue(p.settings.current().RefuseAlarms)
 	})
 	m.gauge("stead_proxy_config_loaded_timestamp_seconds", "When the current configuration was loaded.", func() float64 {
-		return float64(p.configStatus.show().Loaded.Unix())
+		return float64(p.settings.status.show().Loaded.Unix())
 	})
 	m.gauge("stead_proxy_config_reload_refused", "1 while the configuration that was read last is refused and the previous one is active.", func() float64 {
-		return boolValue(p.configStatus.show().Refused != "")
+		return boolValue(p.settings.status.show().Refused != "")
 	})
 }
 
 func (m *metrics) registerCertificates(p *Proxy) {
-	m.registry.MustRegister(processmetrics.Certificate(p.initialConfig.Security.TLS)...)
-	if certificate := p.initialConfig.SecurityClients.Certificate; certificate != nil {
+	m.registry.MustRegister(processmetrics.Certificate(p.settings.initial.Security.TLS)...)
+	if certificate := p.settings.initial.SecurityClients.Certificate; certificate != nil {
 		m.gauge("stead_proxy_client_certificate_expires_timestamp_seconds", "When the certificate for clients expires.", func() float64 {
 			return float64(certificate.Expires().Unix())
 		})

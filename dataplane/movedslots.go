@@ -15,8 +15,8 @@ type placement struct {
 	epoch api.Epoch // by which it was routed
 }
 
-func (x *exchange) placement(node upstream.Target) placement {
-	return placement{node: node, keyed: x.routeHeaders.Key != nil, slot: x.routeHeaders.Slot, epoch: x.routeHeaders.Epoch}
+func (r *route) placement(node upstream.Target) placement {
+	return placement{node: node, keyed: r.headers.Key != nil, slot: r.headers.Slot, epoch: r.headers.Epoch}
 }
 
 // primary returns the primary of the slot. It returns false if there is none, or if the ring is older than the placement.

@@ -18,16 +18,16 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 )
 
-// transports are two proxies for the same node, which uses the SDK: one sends requests over stead-mux, the other over
+// proxyPair has two proxies for the same node, which uses the SDK: one sends requests over stead-mux, the other over
 // HTTP/1.1.
-type transports struct {
+type proxyPair struct {
 	mux, http *Proxy
 	address   string      // of the node
 	seen      chan string // descriptions of the requests that the node's handler received, if it sends them
 }
 
 // startTransports starts two proxies and a node with a handler.
-func startTransports(t *testing.T, handler http.HandlerFunc, edit ...func(*Config)) *transports {
+func startTransports(t *testing.T, handler http.HandlerFunc, edit ...func(*Config)) *proxyPair {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -41,7 +41,7 @@ func startTransports(t *testing.T, handler http.HandlerFunc, edit ...func(*Confi
 		serving.Wait()
 	})
 	view := ringOf(t, 1, 1, up("n1", listener.Addr().String()))
-	both := &transports{address: listener.Addr().String()}
+	both := &proxyPair{address: listener.Addr().String()}
 	both.mux, _ = start(t, view, append(edit, auto)...)
 	both.http, _ = start(t, view, edit...)
 	awaitMux(t, both.mux)
@@ -49,11 +49,11 @@ func startTransports(t *testing.T, handler http.HandlerFunc, edit ...func(*Confi
 }
 
 // each runs a test with both proxies, and checks that the first uses stead-mux.
-func (w *transports) each(t *testing.T, test func(t *testing.T, proxy *Proxy)) {
+func (w *proxyPair) each(t *testing.T, test func(t *testing.T, proxy *Proxy)) {
 	t.Run("mux", func(t *testing.T) {
-		before := w.mux.mux.Stats.Requests.Load()
+		before := w.mux.transports.mux.Stats.Requests.Load()
 		test(t, w.mux)
-		if w.mux.mux.Stats.Requests.Load() == before {
+		if w.mux.transports.mux.Stats.Requests.Load() == before {
 			t.Error("no request was sent over stead-mux")
 		}
 	})
@@ -128,13 +128,13 @@ func describeRequest(r *http.Request) string {
 }
 
 // compare sends a request through both proxies, and compares what the client and the node's handler receive.
-func (w *transports) compare(t *testing.T, name string, parts ...string) {
+func (w *proxyPair) compare(t *testing.T, name string, parts ...string) {
 	t.Helper()
 	for len(w.seen) > 0 {
 		<-w.seen
 	}
 	method, _, _ := strings.Cut(parts[0], " ")
-	before := w.mux.mux.Stats.Requests.Load()
+	before := w.mux.transports.mux.Stats.Requests.Load()
 	var client, node [2]string
 	for i, proxy := range []*Proxy{w.http, w.mux} {
 		client[i] = describeResponses(exchangeParts(t, proxy, parts...), method)
@@ -143,7 +143,7 @@ func (w *transports) compare(t *testing.T, name string, parts ...string) {
 		}
 	}
 	exchangeParts(t, w.http, "") // replaces a connection that the node may have closed, on which an unsafe request would fail
-	if connects := w.http.h1.Stats.Connects.Load(); w.mux.mux.Stats.Requests.Load() == before || connects == 0 {
+	if connects := w.http.transports.h1.Stats.Connects.Load(); w.mux.transports.mux.Stats.Requests.Load() == before || connects == 0 {
 		t.Errorf("%s: it was not sent over both transports", name)
 	}
 	if client[0] != client[1] {

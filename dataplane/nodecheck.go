@@ -31,8 +31,8 @@ const (
 
 // nodeCheck checks one node, in each round for which the leader asks.
 type nodeCheck struct {
-	proxy *Proxy
-	to    upstream.Target
+	checker *linkChecker
+	to      upstream.Target
 	// mayQueue says that the node is any server, whose accept queue may be full. Stead's own nodes always accept connections.
 	mayQueue bool
 
@@ -46,10 +46,10 @@ type nodeCheck struct {
 	queued               atomic.Int32              // connections that its server has not taken yet
 }
 
-func (p *Proxy) newNodeCheck(ctx context.Context, to upstream.Target) *nodeCheck {
-	check := &nodeCheck{proxy: p, to: to, mayQueue: p.routes.Ring().View.Settings.State == api.StateNone}
+func (l *linkChecker) newNodeCheck(ctx context.Context, to upstream.Target) *nodeCheck {
+	check := &nodeCheck{checker: l, to: to, mayQueue: l.routes.Ring().View.Settings.State == api.StateNone}
 	check.ctx, check.cancel = context.WithCancel(ctx)
-	check.responses, check.successes = p.metrics.nodes.of(to.Node).responded()
+	check.responses, check.successes = l.nodes.of(to.Node).responded()
 	return check
 }
 
@@ -63,7 +63,7 @@ func (c *nodeCheck) end() {
 // new connection.
 func (c *nodeCheck) run(round context.Context) checkResult {
 	responses, successes := c.responses, c.successes
-	c.responses, c.successes = c.proxy.metrics.nodes.of(c.to.Node).responded()
+	c.responses, c.successes = c.checker.nodes.of(c.to.Node).responded()
 	if c.successes > successes {
 		c.servedAt.Store(new(time.Now()))
 	}
@@ -94,7 +94,7 @@ func (c *nodeCheck) connect(round context.Context) error {
 	dialed := make(chan error, 1)
 	c.attempts.Go(func() {
 		// The dial completes the TLS handshake if it can, because a node logs one that breaks off.
-		conn, err := c.proxy.dialNode(transport.OnAccepted(c.ctx, func() { c.isAccepted.Store(true) }), c.to)
+		conn, err := c.checker.transports.dialNode(transport.OnAccepted(c.ctx, func() { c.isAccepted.Store(true) }), c.to)
 		if err != nil {
 			dialed <- err
 			return
@@ -125,8 +125,8 @@ func (c *nodeCheck) isServing() bool {
 
 // hasAcknowledged reports whether the node's machine has acknowledged the last keepalive probe of any connection.
 func (c *nodeCheck) hasAcknowledged() bool {
-	between := socket.KeepAliveInterval(upstream.UserTimeout(c.proxy.currentConfig().Deadline))
-	return c.proxy.nodeConns.hasAcknowledged(c.to, between+ackDelayMax)
+	between := socket.KeepAliveInterval(upstream.UserTimeout(c.checker.settings.current().Deadline))
+	return c.checker.transports.conns.hasAcknowledged(c.to, between+ackDelayMax)
 }
 
 // isShortage reports whether connecting failed for a reason that has nothing to do with the node's address. EADDRNOTAVAIL has: the

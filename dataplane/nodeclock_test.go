@@ -43,7 +43,7 @@ func TestRequestExpires(t *testing.T) {
 	}
 	check := func(what string, got, now int) {
 		t.Helper()
-		deadline := int(proxy.currentConfig().Deadline.Milliseconds())
+		deadline := int(proxy.settings.current().Deadline.Milliseconds())
 		if got < now || got > now+deadline+int((10*time.Second).Milliseconds()) {
 			t.Errorf("%s expires %d ms after the node's clock, want %d", what, got-now, deadline)
 		}

@@ -164,19 +164,19 @@ func (s *nodeStats) collect(to chan<- prometheus.Metric, node string) {
 }
 
 // enterNode counts the request as in flight at its node, until the request is sent to another one or ends.
-func (x *exchange) enterNode() {
-	stats := x.proxy.metrics.nodes.of(x.node.ID)
-	if x.nodeStats != stats {
-		x.leaveNode()
-		x.nodeStats = stats
+func (d *delivery) enterNode() {
+	stats := d.handler.metrics.nodes.of(d.route.node.ID)
+	if d.nodeStats != stats {
+		d.leaveNode()
+		d.nodeStats = stats
 		stats.inFlight.Add(1)
 	}
-	x.request.Stats = &stats.transport
+	d.request.Stats = &stats.transport
 }
 
-func (x *exchange) leaveNode() {
-	if x.nodeStats != nil {
-		x.nodeStats.inFlight.Add(-1)
-		x.nodeStats = nil
+func (d *delivery) leaveNode() {
+	if d.nodeStats != nil {
+		d.nodeStats.inFlight.Add(-1)
+		d.nodeStats = nil
 	}
 }

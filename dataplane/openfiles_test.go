@@ -40,7 +40,7 @@ func TestOpenFilesWarning(t *testing.T) {
 	f(most, 0)
 	f(most+1, most+1)
 	proxy, log := f(math.MaxInt, math.MaxInt)
-	next := proxy.initialConfig
+	next := proxy.settings.initial
 	reload := func(connections, wantConnections int) {
 		t.Helper()
 		next.Connections = connections

@@ -15,11 +15,13 @@ import (
 type ports struct {
 	clients, admin net.Listener
 	https          net.Listener // nil without Config.HTTPSListen
+
+	address, adminAddress string // of clients and admin
 }
 
 // listen opens the ports, or uses those of the predecessor.
 func (p *Proxy) listen() (opened ports, err error) {
-	config := &p.initialConfig
+	config := &p.settings.initial
 	inherited := cmp.Or(config.Predecessor, new(Predecessor))
 	defer inherited.close()
 	wrappers, security := config.Trail.connWrappers(p), config.SecurityClients
@@ -42,6 +44,7 @@ func (p *Proxy) listen() (opened ports, err error) {
 	if err != nil {
 		return ports{}, errors.Join(err, opened.close())
 	}
+	opened.address, opened.adminAddress = opened.clients.Addr().String(), opened.admin.Addr().String()
 	return opened, nil
 }
 
@@ -52,11 +55,11 @@ func listenOn(security transport.Security, address string, inherited *os.File, c
 	return security.ListenFor(address, clients, wrappers...)
 }
 
-func (p ports) forClients() []net.Listener {
+func (p *ports) forClients() []net.Listener {
 	return slices.DeleteFunc([]net.Listener{p.clients, p.https}, func(l net.Listener) bool { return l == nil })
 }
 
-func (p ports) close() (err error) {
+func (p *ports) close() (err error) {
 	for _, listener := range []net.Listener{p.clients, p.https, p.admin} {
 		if listener != nil {
 			err = errors.Join(err, listener.Close())
@@ -66,9 +69,51 @@ func (p ports) close() (err error) {
 }
 
 // HTTPSAddr returns host:port of Config.HTTPSListen, or "".
-func (p *Proxy) HTTPSAddr() string {
-	if p.ports.https == nil {
+func (p *Proxy) HTTPSAddr() string { return p.ports.httpsAddr() }
+
+func (p *ports) httpsAddr() string {
+	if p.https == nil {
 		return ""
 	}
-	return p.ports.https.Addr().String()
+	return p.https.Addr().String()
+}
+
+// clientScheme returns api.ProxyBeat.Scheme.
+func (p *ports) clientScheme(config *Config) string {
+	if p.https != nil || config.SecurityClients.Encrypted() || len(config.SealKey) > 0 || len(config.Trail.TrustedProxies) > 0 {
+		return "https"
+	}
+	return "http"
+}
+
+// advertised returns the address at which clients reach the proxy. Its configuration may have an IPv4 address in brackets, so that
+// it can be written in one way for both kinds of addresses.
+func (p *ports) advertised(config *Config) string {
+	if host, port, err := net.SplitHostPort(config.Advertise); err == nil {
+		return net.JoinHostPort(host, port)
+	}
+	return p.address
+}
+
+// adminAdvertised returns the address of the admin port. If that listens on all interfaces, the host is the one that
+// clients use.
+func (p *ports) adminAdvertised(config *Config) string {
+	host, port, err := net.SplitHostPort(p.adminAddress)
+	if err != nil || !net.ParseIP(host).IsUnspecified() {
+		return p.adminAddress
+	}
+	if public, _, err := net.SplitHostPort(p.advertised(config)); err == nil {
+		host = public
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// entrance returns api.ProxyBeat.Entrance.
+func (p *ports) entrance(config *Config) string {
+	if config.IsBehindBalancer || len(config.Trail.TrustedProxies) > 0 {
+		return ""
+	}
+	host, plainPort, _ := net.SplitHostPort(p.advertised(config))
+	_, securePort, _ := net.SplitHostPort(p.httpsAddr()) // it stays empty without such a port
+	return net.JoinHostPort(host, cmp.Or(securePort, plainPort))
 }

@@ -1,13 +1,9 @@
 package dataplane
 
 import (
-	"errors"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/dataplane/internal/inbound"
-	"github.com/stead-io/stead/internal/http/upstream"
-	"github.com/stead-io/stead/internal/http/wire"
 )
 
 // upstreamRetryAfter is the Retry-After of responses about a node that may have run the request. Whether to send it again
@@ -25,13 +21,13 @@ func noHosts() *api.Problem {
 	return api.NewProblem(api.CodeNoRing, "this proxy has no table of hosts yet")
 }
 
-func (x *exchange) ownerDown() *api.Problem {
-	return api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", x.node.ID, x.node.Status, x.ring.Version()).
+func (r *route) ownerDown() *api.Problem {
+	return api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", r.node.ID, r.node.Status, r.ring.Version()).
 		WithNext(askDoctor)
 }
 
-func (x *exchange) slotMoving(reason string) *api.Problem {
-	return api.NewProblem(api.CodeSlotMoving, "slot %d is moving to another node: %s", x.routeHeaders.Slot, reason)
+func (r *route) slotMoving(reason string) *api.Problem {
+	return api.NewProblem(api.CodeSlotMoving, "slot %d is moving to another node: %s", r.headers.Slot, reason)
 }
 
 // upstreamError is a problem with a node that may have run the request.
@@ -41,46 +37,15 @@ func upstreamError(code api.Code, format string, args ...any) *api.Problem {
 	return problem
 }
 
-// clientFailed is the problem with a request whose body could not be read.
-func (x *exchange) clientFailed(err error) *api.Problem {
-	x.conn.DisableKeepAlive()
-	switch {
-	case errors.Is(err, upstream.ErrBodyTooLarge):
-		return x.tooLarge()
-	case x.clientAborted():
-		return x.clientGone("the client closed its side of the connection before it had sent the whole body")
+// respondWithProblem responds with a problem of the proxy instead of a node's response.
+func (w *responseWriter) respondWithProblem(problem *api.Problem) {
+	if w.callExpired() {
+		w.writeCallExpired(problem)
+	} else if page := w.choosePage(problem.Status, problem.Refusal()); page != "" {
+		w.problem = string(problem.Code)
+		w.writeOwn(problem.Status, pageType, problem.RetryAfter, []byte(page))
+	} else {
+		w.writeProblem(problem)
 	}
-	return x.unreadable(x.conn.Fault())
-}
-
-// clientAborted reports whether the client disconnected before it had sent the whole request.
-func (x *exchange) clientAborted() bool { return errors.Is(x.conn.Fault(), inbound.ErrTruncated) }
-
-// clientGone is the problem with a client that disconnected. Only a client that closed just its own side can read it.
-func (x *exchange) clientGone(detail string) *api.Problem {
-	x.conn.DisableKeepAlive()
-	return api.NewProblem(api.CodeClientGone, "%s", detail)
-}
-
-func (x *exchange) tooLarge() *api.Problem {
-	return api.NewProblem(api.CodeTooLarge, "the body is longer than %d bytes", x.proxy.currentConfig().BodyMax)
-}
-
-// unreadable is the problem with a request that could not be read from the client.
-func (x *exchange) unreadable(fault error) *api.Problem {
-	var syntax wire.SyntaxError
-	switch {
-	case errors.Is(fault, inbound.ErrBodyTooLarge):
-		return x.tooLarge()
-	case errors.Is(fault, inbound.ErrHeadTooLarge):
-		return api.NewProblem(api.CodeHeaderTooLarge, "%v", fault)
-	case errors.Is(fault, inbound.ErrSlow):
-		return api.NewProblem(api.CodeTooSlow, "%v", fault)
-	case errors.Is(fault, inbound.ErrTooManyFromAddress), errors.Is(fault, inbound.ErrTooManyClients):
-		return api.NewProblem(api.CodeTooManyConnections, "%v", fault)
-	case errors.As(fault, &syntax), errors.Is(fault, inbound.ErrTruncated):
-		return api.NewProblem(api.CodeBadRequest, "%v", fault)
-	default:
-		return api.NewProblem(api.CodeBadRequest, "the request cannot be read")
-	}
+	w.handler.metrics.countProblem(problem.Code)
 }

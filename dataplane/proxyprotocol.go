@@ -13,7 +13,7 @@ func (c ForwardingConfig) connWrappers(p *Proxy) []transport.ConnWrapper {
 	if !c.ProxyProtocol {
 		return nil
 	}
-	config := proxyproto.Config{Timeout: p.initialConfig.HeadTimeout, Failed: p.countMissingHeader}
+	config := proxyproto.Config{Timeout: p.settings.initial.HeadTimeout, Failed: p.countMissingHeader}
 	return []transport.ConnWrapper{func(socket net.Conn) net.Conn {
 		if !c.TrustedProxies.Contain(addressOf(socket.RemoteAddr())) {
 			return socket

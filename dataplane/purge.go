@@ -19,14 +19,20 @@ import (
 const purgeBodyMax = 64 << 10
 
 // isPurge reports whether the request goes to all nodes. Any of them may have a copy of any key.
-func (x *exchange) isPurge() bool {
-	return x.ring.View.Settings.Cache && api.IsPurge(string(x.head.Method))
+func (r *route) isPurge() bool {
+	return r.ring.View.Settings.Cache && api.IsPurge(string(r.client.head.Method))
 }
 
 // purge sends a request to one cache after another. It succeeds only if every node that is not down has taken it, and no node that is down
 // has a slot. So a node that misses a purge has another api.HeaderCacheEpoch before it gets requests again.
 type purge struct {
-	retryState
+	handler  *handler
+	client   *clientRequest
+	route    *route
+	delivery *delivery
+	relay    func(upstream.Response) // to the client
+
+	retry  retryState
 	visits map[purgeTarget]*purgeVisit
 }
 
@@ -45,15 +51,18 @@ type purgeVisit struct {
 
 // purgeAll responds to a purge, or returns why it has failed.
 func (x *exchange) purgeAll() *api.Problem {
-	if problem := x.preparePurge(); problem != nil {
+	if problem := x.delivery.preparePurge(); problem != nil {
 		return problem
 	}
-	p := purge{exchange: x, visits: make(map[purgeTarget]*purgeVisit)}
-	p.dialUntil, p.dialDelay = x.deadline, dialDelayMin // a node that has vanished takes seconds to be down
+	p := purge{
+		handler: x.handler, client: &x.client, route: &x.route, delivery: &x.delivery, relay: x.relay,
+		retry: x.newRetryState(), visits: make(map[purgeTarget]*purgeVisit),
+	}
+	p.retry.dialUntil, p.retry.dialDelay = x.delivery.deadline, dialDelayMin // a node that has vanished takes seconds to be down
 	for {
-		x.ring = x.proxy.routes.Ring()
-		x.cache.tier = x.proxy.caches.Tier(x.ring.View)
-		nodes := x.cache.tier.Nodes(x.routeHeaders.Slot)
+		x.route.ring = x.handler.routes.Ring()
+		x.route.cache.tier = x.handler.caches.Tier(x.route.ring.View)
+		nodes := x.route.cache.tier.Nodes(x.route.headers.Slot)
 		for _, node := range nodes {
 			if isOver, problem := p.visit(node); isOver {
 				return problem
@@ -61,31 +70,31 @@ func (x *exchange) purgeAll() *api.Problem {
 		}
 		result, missed, mayPass := p.sumUp(nodes)
 		switch {
-		case x.proxy.routes.Ring() != x.ring && time.Now().Before(p.dialUntil): // the new ring may name other nodes
+		case x.handler.routes.Ring() != x.route.ring && time.Now().Before(p.retry.dialUntil): // the new ring may name other nodes
 		case len(missed) == 0:
 			x.respondWithPurged(result)
 			return nil
-		case !mayPass || !p.awaitNode():
+		case !mayPass || !p.retry.awaitNode():
 			return upstreamError(api.CodeOwnerFailed, "%d of %d nodes have taken the purge; %s", len(result.Nodes), len(nodes), describeMissed(missed))
 		}
 	}
 }
 
 // preparePurge reads the whole body, which every node gets.
-func (x *exchange) preparePurge() *api.Problem {
-	if problem := x.prepareBody(); problem != nil {
+func (d *delivery) preparePurge() *api.Problem {
+	if problem := d.prepareBody(); problem != nil {
 		return problem
 	}
-	if x.request.Body == nil {
+	if d.request.Body == nil {
 		return nil
 	}
-	_, err := x.body.BufferAll(upstream.ShortBodyMax)
+	_, err := d.body.BufferAll(upstream.ShortBodyMax)
 	if errors.Is(err, upstream.ErrBodyTooLarge) {
-		x.conn.DisableKeepAlive()
+		d.client.conn.DisableKeepAlive()
 		return api.NewProblem(api.CodeTooLarge, "the body of a purge has at most %d bytes", upstream.ShortBodyMax)
 	}
 	if err != nil {
-		return x.clientFailed(err)
+		return d.client.failed(err)
 	}
 	return nil
 }
@@ -105,15 +114,15 @@ func (p *purge) visit(node *caches.Node) (isOver bool, _ *api.Problem) {
 	if node.Status == ring.StatusDown || visit.status != 0 || visit.sends >= cacheSendsMax {
 		return false, nil
 	}
-	p.goToCache(node)
-	p.setDeadlines(p.proxy.currentConfig(), time.Now())
-	response, err := p.attempt(targetOf(node.Node))
+	p.route.goToCache(node)
+	p.delivery.setDeadlines(p.handler.settings.current(), time.Now())
+	response, err := p.delivery.attempt(targetOf(node.Node))
 	if err != nil {
 		stage := failureStage(err)
 		visit.isUnreached = stage == upstream.NotConnected
 		switch stage {
 		case upstream.ClientGone, upstream.ClientFailed:
-			return true, p.clientGone("the client closed its side of the connection before the response")
+			return true, p.client.gone("the client closed its side of the connection before the response")
 		case upstream.TimedOut:
 			visit.sends = cacheSendsMax
 		case upstream.NotConnected:
@@ -156,7 +165,7 @@ func (p *purge) sumUp(nodes []*caches.Node) (result api.PurgeResult, missed []st
 		switch {
 		case isTaken(visit.status):
 			result.Nodes[node.ID] = visit.status
-		case isDown && node.Slots == 0 && !p.proxy.isRingCurrent():
+		case isDown && node.Slots == 0 && !p.handler.beats.isRingCurrent():
 			missed = append(missed, fmt.Sprintf("%s was down, and no leader confirms that it still is", node.ID))
 		case isDown && node.Slots == 0:
 			result.Down = append(result.Down, node.ID)
@@ -185,5 +194,5 @@ func describeMissed(missed []string) string {
 func (x *exchange) respondWithPurged(result api.PurgeResult) {
 	body, _ := json.Marshal(result) // no field can fail
 	x.response.writeOwn(200, api.TypeJSON, 0, append(body, '\n'))
-	x.proxy.metrics.countResponse(200)
+	x.handler.metrics.countResponse(200)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -62,13 +63,20 @@ func (c *configStatus) show() ConfigStatus {
 	return shown
 }
 
-// currentConfig returns the current configuration, which is immutable. A caller that needs values that belong together must
+// settings has the configuration of a running proxy.
+type settings struct {
+	initial  Config                 // for settings that Reload does not change
+	reloaded atomic.Pointer[Config] // nil before the first Reload; see current
+	status   configStatus
+}
+
+// current returns the current configuration, which is immutable. A caller that needs values that belong together must
 // call it only once.
-func (p *Proxy) currentConfig() *Config {
-	if reloaded := p.reloadedConfig.Load(); reloaded != nil {
+func (s *settings) current() *Config {
+	if reloaded := s.reloaded.Load(); reloaded != nil {
 		return reloaded
 	}
-	return &p.initialConfig
+	return &s.initial
 }
 
 // Reload applies the settings that can change while the proxy runs: Deadline, BodyMax, HeadMax, HeadTimeout,
@@ -76,8 +84,8 @@ func (p *Proxy) currentConfig() *Config {
 // ConnectionsPerAddress, DrainDelay and, if it has a format, AccessLog. All others are ignored. A request in flight may see a mix of old and new
 // values. Clients beyond a lower limit stay connected. If the configuration is invalid, nothing is applied.
 func (p *Proxy) Reload(config Config) error {
-	next := p.initialConfig
-	next.AccessLog = p.currentConfig().AccessLog
+	next := p.settings.initial
+	next.AccessLog = p.settings.current().AccessLog
 	if changed := config.AccessLog; changed.Format != "" {
 		next.AccessLog.Format, next.AccessLog.File = changed.Format, changed.File
 		next.AccessLog.Sample, next.AccessLog.Keys = changed.Sample, changed.Keys
@@ -92,12 +100,12 @@ func (p *Proxy) Reload(config Config) error {
 	if err := errors.Join(next.Validate(), next.readFiles()); err != nil {
 		return fmt.Errorf("cannot reload configuration: %w", err)
 	}
-	replaceLog, err := p.replaceLog(next.AccessLog)
+	replaceLog, err := p.access.replace(p.settings.current().AccessLog, next.AccessLog, p.logger)
 	if err != nil {
 		return fmt.Errorf("cannot reload configuration: %w", err)
 	}
-	previous := p.currentConfig().Connections
-	p.reloadedConfig.Store(&next)
+	previous := p.settings.current().Connections
+	p.settings.reloaded.Store(&next)
 	if replaceLog != nil {
 		replaceLog()
 	}
@@ -105,7 +113,7 @@ func (p *Proxy) Reload(config Config) error {
 		p.checkOpenFiles(next.Connections)
 	}
 	p.server.Reload(p.inbound(&next))
-	p.configStatus.setLoaded(config.Origin)
+	p.settings.status.setLoaded(config.Origin)
 	return nil
 }
 
@@ -120,9 +128,9 @@ func (p *Proxy) checkOpenFiles(connections int) {
 
 // RecordReloadError records that a configuration could not be loaded, for GET /v1/config and metrics.
 func (p *Proxy) RecordReloadError(why error) {
-	p.configStatus.mu.Lock()
-	defer p.configStatus.mu.Unlock()
-	p.configStatus.refused = why
+	p.settings.status.mu.Lock()
+	defer p.settings.status.mu.Unlock()
+	p.settings.status.refused = why
 }
 
 // inbound returns the settings of the server for clients.
@@ -131,7 +139,7 @@ func (p *Proxy) inbound(config *Config) inbound.Config {
 		HeadMax: config.HeadMax, BodyMax: config.BodyMax, HeadTimeout: config.HeadTimeout, IdleTimeout: config.IdleTimeout,
 		StreamTimeout: config.StreamTimeout, RateMin: config.RateMin, Connections: config.Connections,
 		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.allowedTrailer,
-		CertifiedNames: p.certifiedNames, Handler: p, Logger: p.logger,
+		CertifiedNames: p.certifiedNames, Handler: p.handler, Logger: p.logger,
 	}
 }
 

@@ -43,7 +43,7 @@ func TestReload(t *testing.T) {
 	}
 	const put = "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhello"
 	expectStatus(conn, put, 200)
-	next := proxy.initialConfig
+	next := proxy.settings.initial
 	next.Deadline, next.BodyMax, next.Connections, next.Listen = 2*time.Second, 4, 2, "127.0.0.1:1"
 	next.HeadMax = headMaxMin
 	next.Origin = Origin{File: "second", Waiting: []string{"listen"}}
@@ -51,12 +51,12 @@ func TestReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectStatus(conn, "GET /kv/slow HTTP/1.1\r\nHost: h\r\n\r\n", 504)
-	next.Deadline = proxy.initialConfig.Deadline
+	next.Deadline = proxy.settings.initial.Deadline
 	if err := proxy.Reload(next); err != nil {
 		t.Fatal(err)
 	}
 	expectLastStatus(put, 413)
-	if proxy.currentConfig().Listen != proxy.initialConfig.Listen || shownConfig(t, proxy).Waiting[0] != "listen" {
+	if proxy.settings.current().Listen != proxy.settings.initial.Listen || shownConfig(t, proxy).Waiting[0] != "listen" {
 		t.Error("the address changed")
 	}
 
@@ -86,7 +86,7 @@ func TestReloadConnectionsPerAddress(t *testing.T) {
 		}
 	}
 	expectStatus(first, "200 OK")
-	next := proxy.initialConfig
+	next := proxy.settings.initial
 	next.ConnectionsPerAddress = 1
 	if err := proxy.Reload(next); err != nil {
 		t.Fatal(err)
@@ -110,18 +110,18 @@ func TestReloadRefused(t *testing.T) {
 		t.Errorf("the configuration is %+v", before)
 	}
 	metric(t, proxy, "stead_proxy_config_reload_refused 0")
-	next := proxy.initialConfig
+	next := proxy.settings.initial
 	next.BodyMax, next.Deadline = 7, -1
 	err := proxy.Reload(next)
-	if err == nil || proxy.currentConfig() != &proxy.initialConfig {
-		t.Fatalf("got %v, and the settings are %+v", err, proxy.currentConfig())
+	if err == nil || proxy.settings.current() != &proxy.settings.initial {
+		t.Fatalf("got %v, and the settings are %+v", err, proxy.settings.current())
 	}
 	proxy.RecordReloadError(err)
 	if after := shownConfig(t, proxy); !strings.Contains(after.Refused, "deadline") || !after.Loaded.Equal(before.Loaded) {
 		t.Errorf("the configuration is %+v", after)
 	}
 	metric(t, proxy, "stead_proxy_config_reload_refused 1")
-	if err := proxy.Reload(proxy.initialConfig); err != nil {
+	if err := proxy.Reload(proxy.settings.initial); err != nil {
 		t.Fatal(err)
 	}
 	if after := shownConfig(t, proxy); after.Refused != "" || after.Loaded.Equal(before.Loaded) {

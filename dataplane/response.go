@@ -9,7 +9,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
-	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 )
@@ -17,9 +16,10 @@ import (
 // responseWriter writes the response to one request: a node's, or a problem of the proxy itself. It also implements
 // upstream.Client, through which a transport reaches the client while it waits for the node.
 type responseWriter struct {
+	handler   *handler
+	client    *clientRequest
 	conn      *inbound.Conn
 	request   *wire.Request
-	pipes     *socket.PipePool
 	replaced  wire.Kinds // fields of the node's response that the proxy replaces
 	requestID []byte     // nil: none
 	added     string     // header lines of every final response
@@ -44,9 +44,9 @@ type responseWriter struct {
 
 var _ upstream.Client = (*responseWriter)(nil)
 
-func (w *responseWriter) begin(conn *inbound.Conn, p *Proxy, requestID []byte) {
-	w.conn, w.request, w.pipes = conn, conn.Head(), p.pipes
-	w.replaced, w.requestID = p.forwarding.replacedInResponses, requestID
+func (w *responseWriter) begin(h *handler, client *clientRequest) {
+	w.handler, w.client, w.conn, w.request = h, client, client.conn, client.conn.Head()
+	w.replaced, w.requestID = h.forwarding.replacedInResponses, client.forwarding.id
 }
 
 // framing is how the end of a response's body is marked.

@@ -34,15 +34,22 @@ const (
 
 // retryState decides, for one request, whether and where it is sent again.
 type retryState struct {
-	*exchange
+	handler  *handler
+	client   *clientRequest
+	route    *route
+	delivery *delivery
+
 	redirects   int       // 421 responses followed since the ring changed
 	dialUntil   time.Time // zero before the first failed dial
 	dialDelay   time.Duration
 	expired     bool            // a node refused the request because of its deadline
 	failedDials int             // includes those that a circuit breaker prevented
 	target      upstream.Target // of the last attempt
-	began       time.Time       // of the last attempt
 	isProbe     bool            // the target's circuit breaker is open, and let this request through as its probe
+}
+
+func (x *exchange) newRetryState() retryState {
+	return retryState{handler: x.handler, client: &x.client, route: &x.route, delivery: &x.delivery}
 }
 
 // allowed reports whether the target's circuit breaker lets the request through. Once it has, it is not consulted again for
@@ -52,7 +59,7 @@ func (s *retryState) allowed(to upstream.Target) bool {
 		return true
 	}
 	var allowed bool
-	allowed, s.isProbe = s.proxy.breakers.allow(to)
+	allowed, s.isProbe = s.handler.health.breakers.allow(to)
 	if allowed {
 		s.target = to
 	}
@@ -60,34 +67,27 @@ func (s *retryState) allowed(to upstream.Target) bool {
 }
 
 // recordResult records the outcome of an attempt for circuit breaker and node errors.
-func (s *retryState) recordResult(to upstream.Target, err error) {
+func (d *delivery) recordResult(to upstream.Target, err error) {
 	stage := upstream.FailureStage(0)
 	if err != nil {
 		stage = failureStage(err)
-		s.proxy.recordNodeError(to.Node, stage, err)
+		d.handler.health.recordError(to.Node, stage, err)
 	}
 	if stage != upstream.NotConnected {
-		if s.proxy.breakers.recordSuccess(to) {
-			s.proxy.logger.Info("node accepts connections again", "node", to.Node, "address", to.Address)
+		if d.handler.health.breakers.recordSuccess(to) {
+			d.handler.logger.Info("node accepts connections again", "node", to.Node, "address", to.Address)
 		}
 		return
 	}
-	s.proxy.logWrongNode(to, err)
-	isCache := s.cache.tier != nil
-	if isLocalError(err) || !s.proxy.breakers.recordFailure(to, isCache, time.Now()) {
+	d.handler.health.logWrongNode(to, err)
+	isCache := d.route.cache.tier != nil
+	if isLocalError(err) || !d.handler.health.breakers.recordFailure(to, isCache, time.Now()) {
 		return
 	}
 	if isCache {
-		s.proxy.logger.Info("node accepts no connections; other caches get its requests", "node", to.Node, "address", to.Address, "error", err)
+		d.handler.logger.Info("node accepts no connections; other caches get its requests", "node", to.Node, "address", to.Address, "error", err)
 	} else {
-		s.proxy.logger.Warn("node accepts no connections; requests to it are refused, except for probes", "node", to.Node, "address", to.Address, "error", err)
-	}
-}
-
-// recordNodeError counts a failure, unless this machine is to blame.
-func (p *Proxy) recordNodeError(node api.NodeID, stage upstream.FailureStage, err error) {
-	if !isLocalError(err) {
-		p.nodeErrors.record(node, stage, errors.Is(err, syscall.ECONNREFUSED), time.Now())
+		d.handler.logger.Warn("node accepts no connections; requests to it are refused, except for probes", "node", to.Node, "address", to.Address, "error", err)
 	}
 }
 
@@ -107,15 +107,15 @@ func failureStage(err error) upstream.FailureStage {
 // retryBreakerOpen is called when the circuit breaker does not let the request through to its node. A request without a key
 // is routed to another node, and so is one for a cache. All others fail.
 func (s *retryState) retryBreakerOpen() *api.Problem {
-	if s.cache.tier != nil {
+	if s.route.cache.tier != nil {
 		return s.retryNextCache()
 	}
 	s.failedDials++
-	if s.routeHeaders.Key == nil && s.failedDials < len(s.ring.Up) {
+	if s.route.headers.Key == nil && s.failedDials < len(s.route.ring.Up) {
 		return s.reroute()
 	}
-	s.proxy.metrics.breakerOpen.Add(1)
-	return api.NewProblem(api.CodeOwnerDown, "node %s has accepted no connections recently; the proxy keeps trying it", s.node.ID)
+	s.handler.metrics.breakerOpen.Add(1)
+	return api.NewProblem(api.CodeOwnerDown, "node %s has accepted no connections recently; the proxy keeps trying it", s.route.node.ID)
 }
 
 // retryAfterError returns nil if a request that got no response may be sent again: only if nothing of it was sent, or if it
@@ -123,10 +123,10 @@ func (s *retryState) retryBreakerOpen() *api.Problem {
 func (s *retryState) retryAfterError(err error) *api.Problem {
 	var failure *upstream.Failure
 	if !errors.As(err, &failure) {
-		return upstreamError(api.CodeOwnerFailed, "node %s: %v", s.node.ID, err)
+		return upstreamError(api.CodeOwnerFailed, "node %s: %v", s.route.node.ID, err)
 	}
-	s.proxy.logCertificateError(s.node.ID, failure.Err)
-	if s.cache.tier != nil && s.leavesBrokenCache(failure) {
+	s.handler.health.logCertificateError(s.route.node.ID, failure.Err)
+	if s.route.cache.tier != nil && s.leavesBrokenCache(failure) {
 		return s.retryNextCache()
 	}
 	switch stage := failureStage(err); stage {
@@ -135,40 +135,40 @@ func (s *retryState) retryAfterError(err error) *api.Problem {
 	case upstream.NodeDown:
 		return s.retryElsewhere()
 	case upstream.TimedOut:
-		return upstreamError(api.CodeOwnerTimeout, "node %s did not respond in time", s.node.ID)
+		return upstreamError(api.CodeOwnerTimeout, "node %s did not respond in time", s.route.node.ID)
 	case upstream.ClientFailed:
-		return s.clientFailed(failure.Err)
+		return s.client.failed(failure.Err)
 	case upstream.ClientGone:
-		return s.clientGone("the client closed its side of the connection before the response")
+		return s.client.gone("the client closed its side of the connection before the response")
 	default:
-		if s.recordInvalidResponse(failure.Err) {
-			return upstreamError(api.CodeOwnerFailed, "node %s sent an invalid response: %s", s.node.ID, s.response.fault)
+		if s.delivery.recordInvalidResponse(failure.Err) {
+			return upstreamError(api.CodeOwnerFailed, "node %s sent an invalid response: %s", s.route.node.ID, s.delivery.response.fault)
 		}
-		s.proxy.logger.Debug("node sent no valid response", "node", s.node.ID, "error", failure.Err)
-		if stage == upstream.NoResponse && s.mayRepeat() && s.hasEnded(s.target) {
+		s.handler.logger.Debug("node sent no valid response", "node", s.route.node.ID, "error", failure.Err)
+		if stage == upstream.NoResponse && s.delivery.mayRepeat() && s.hasEnded(s.target) {
 			return s.retryConnect()
 		}
-		return upstreamError(api.CodeOwnerFailed, "node %s closed the connection before a complete response", s.node.ID)
+		return upstreamError(api.CodeOwnerFailed, "node %s closed the connection before a complete response", s.route.node.ID)
 	}
 }
 
 // mayRepeat reports whether a request that a node may have run can be sent again.
-func (x *exchange) mayRepeat() bool {
-	return x.request.Repeatable && !x.bodyLost() && x.cache.sends < cacheSendsMax
+func (d *delivery) mayRepeat() bool {
+	return d.request.Repeatable && !d.bodyLost() && d.route.cache.sends < cacheSendsMax
 }
 
 // retryConnect waits a moment and routes the request again, possibly by a newer ring.
 func (s *retryState) retryConnect() *api.Problem {
-	if s.cache.tier != nil {
+	if s.route.cache.tier != nil {
 		return s.retryNextCache()
 	}
-	if s.bodyLost() { // sent to a wrong node
-		return s.ownerDown()
+	if s.delivery.bodyLost() { // sent to a wrong node
+		return s.route.ownerDown()
 	}
 	s.failedDials++
-	otherNode := s.routeHeaders.Key == nil && s.failedDials < len(s.ring.Up)
+	otherNode := s.route.headers.Key == nil && s.failedDials < len(s.route.ring.Up)
 	if !otherNode && (s.isProbe || !s.awaitNode()) {
-		return s.ownerDown()
+		return s.route.ownerDown()
 	}
 	return s.reroute()
 }
@@ -187,13 +187,13 @@ func (s *retryState) awaitNode() bool {
 // hasEnded reports whether a node that broke the connection has ended: it refuses connections soon after. The first attempt is early,
 // because a supervisor may start the next process at once.
 func (s *retryState) hasEnded(to upstream.Target) bool {
-	ctx, cancel := context.WithDeadline(context.Background(), s.deadline)
+	ctx, cancel := context.WithDeadline(context.Background(), s.delivery.deadline)
 	defer cancel()
 	for _, delay := range [...]time.Duration{endingDelay / 10, endingDelay} {
 		if !s.wait(delay, nil) {
 			return false
 		}
-		if s.proxy.h1.IsRefused(ctx, to) {
+		if s.handler.transports.h1.IsRefused(ctx, to) {
 			return true
 		}
 	}
@@ -202,17 +202,17 @@ func (s *retryState) hasEnded(to upstream.Target) bool {
 
 // retryElsewhere routes a request again whose node is down. If it must not run twice, it fails: the node may have run it.
 func (s *retryState) retryElsewhere() *api.Problem {
-	if !s.mayRepeat() {
-		return upstreamError(api.CodeOwnerTimeout, "node %s is down and does not respond", s.node.ID)
+	if !s.delivery.mayRepeat() {
+		return upstreamError(api.CodeOwnerTimeout, "node %s is down and does not respond", s.route.node.ID)
 	}
 	return s.reroute()
 }
 
 // reroute routes the request by the current ring. That fails if new key rules need the body, which has been sent already.
 func (s *retryState) reroute() *api.Problem {
-	problem := s.route()
+	problem := s.route.find()
 	if problem == shardkey.ErrNeedsBody {
-		return s.slotMoving("the key rules changed while the request was being sent")
+		return s.route.slotMoving("the key rules changed while the request was being sent")
 	}
 	return problem
 }
@@ -220,31 +220,31 @@ func (s *retryState) reroute() *api.Problem {
 // retryMisdirected decides where to send a request whose node does not hold the slot: to the owner that the node names, if
 // the node knows a higher epoch than this proxy, and otherwise by a newer ring.
 func (s *retryState) retryMisdirected(response upstream.Response) *api.Problem {
-	s.proxy.metrics.misdirected.Add(1)
-	s.nodeStats.misdirected.Add(1)
-	s.misdirected++
+	s.handler.metrics.misdirected.Add(1)
+	s.delivery.nodeStats.misdirected.Add(1)
+	s.delivery.misdirected++
 	owner, redirected := s.redirectTarget(response.Head())
 	first := !s.expired && steadField(&response.Head().Head, api.HeaderClock) != nil
 	s.expired = s.expired || first
-	s.closeRefused(response)
+	s.delivery.closeRefused(response)
 	switch {
-	case s.bodyLost():
-		return s.slotMoving("its body is too long to be sent again, or the client waits for a response before it sends the rest")
-	case s.cache.tier != nil && s.cache.node != s.cache.tier.Primary(s.routeHeaders.Slot): // it serves only its own slots
-		s.cache.copies = 1
+	case s.delivery.bodyLost():
+		return s.route.slotMoving("its body is too long to be sent again, or the client waits for a response before it sends the rest")
+	case s.route.cache.tier != nil && s.route.cache.node != s.route.cache.tier.Primary(s.route.headers.Slot): // it serves only its own slots
+		s.route.cache.copies = 1
 		return s.retryNextCache()
 	case redirected:
-		s.node = owner
+		s.route.node = owner
 		return nil
 	case first: // the node's clock is known now
 		return nil
 	}
 	if !s.waitForRing(misdirectedDelay) {
-		return s.slotMoving("no newer ring arrived in time")
+		return s.route.slotMoving("no newer ring arrived in time")
 	}
-	previous := s.ring
+	previous := s.route.ring
 	problem := s.reroute()
-	if s.ring != previous {
+	if s.route.ring != previous {
 		s.redirects = 0
 	}
 	return problem
@@ -254,56 +254,56 @@ func (s *retryState) retryMisdirected(response upstream.Response) *api.Problem {
 // deadline can begin again. No attempt begins just before the last deadline: it could time out, as if it had been applied.
 func (s *retryState) retryStarting(response upstream.Response) *api.Problem {
 	milliseconds, _ := parseEpoch(steadField(&response.Head().Head, api.HeaderStarting)) // a number, like an epoch
-	s.closeRefused(response)
-	config, now := s.proxy.currentConfig(), time.Now()
-	waited := now.Sub(s.started)
+	s.delivery.closeRefused(response)
+	config, now := s.handler.settings.current(), time.Now()
+	waited := now.Sub(s.client.started)
 	isRenewed := waited.Milliseconds() < int64(milliseconds) && waited < config.LongRunningTimeout
 	if isRenewed {
-		s.setDeadlines(config, now)
+		s.delivery.setDeadlines(config, now)
 	}
-	if s.bodyLost() || !isRenewed && s.deadline.Sub(now) < config.Deadline/4 || !s.wait(time.Millisecond, nil) {
+	if s.delivery.bodyLost() || !isRenewed && s.delivery.deadline.Sub(now) < config.Deadline/4 || !s.wait(time.Millisecond, nil) {
 		return api.NewProblem(api.CodeSlotMoving, "the key's program is still starting; the request was not passed on")
 	}
 	return s.reroute()
 }
 
 // closeRefused ends a request that its node refused. If the client sends the rest of the body soon, it can be sent again.
-func (x *exchange) closeRefused(response upstream.Response) {
-	stopWaiting := x.request.AbandonBodyAfter(quietBodyMax)
+func (d *delivery) closeRefused(response upstream.Response) {
+	stopWaiting := d.request.AbandonBodyAfter(quietBodyMax)
 	response.Close()
 	stopWaiting()
 }
 
 // bodyLost reports whether the request cannot be sent again, because a part of its body is no longer buffered.
-func (x *exchange) bodyLost() bool { return x.request.Body != nil && !x.body.Replayable() }
+func (d *delivery) bodyLost() bool { return d.request.Body != nil && !d.body.Replayable() }
 
 // redirectTarget returns the owner that a 421 names, if its epoch is higher than the one the request was sent with; the
 // request then takes that epoch. Only nodes in this proxy's own ring are accepted.
 func (s *retryState) redirectTarget(head *wire.Response) (ring.Node, bool) {
 	epoch, ok := parseEpoch(steadField(&head.Head, api.HeaderEpoch))
 	owner := steadField(&head.Head, api.HeaderOwner)
-	if !ok || epoch <= s.routeHeaders.Epoch || len(owner) == 0 || s.redirects == redirectsMax {
+	if !ok || epoch <= s.route.headers.Epoch || len(owner) == 0 || s.redirects == redirectsMax {
 		return ring.Node{}, false
 	}
-	table := s.proxy.routes.Ring().View.Table
+	table := s.handler.routes.Ring().View.Table
 	node, listed := table.Node(table.IndexOf(api.NodeID(owner)))
 	if !listed || node.Status == ring.StatusDown {
 		return ring.Node{}, false
 	}
 	s.redirects++
-	s.routeHeaders.Epoch = epoch
+	s.route.headers.Epoch = epoch
 	return node, true
 }
 
 // waitForRing waits until there is a newer ring, but at most for delay. It returns false if the request's deadline has
 // passed or the proxy is being stopped.
 func (s *retryState) waitForRing(delay time.Duration) bool {
-	return s.wait(delay, s.ring.Superseded)
+	return s.wait(delay, s.route.ring.Superseded)
 }
 
 // wait waits for delay, or until event. It returns false if the request's deadline has passed or the proxy is being stopped.
 func (s *retryState) wait(delay time.Duration, event <-chan struct{}) bool {
-	left := time.Until(s.deadline)
+	left := time.Until(s.delivery.deadline)
 	if left <= 0 {
 		return false
 	}
@@ -311,10 +311,10 @@ func (s *retryState) wait(delay time.Duration, event <-chan struct{}) bool {
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-		return time.Now().Before(s.deadline)
+		return time.Now().Before(s.delivery.deadline)
 	case <-event:
 		return true
-	case <-s.proxy.aborted:
+	case <-s.handler.aborted:
 		return false
 	}
 }

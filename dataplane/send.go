@@ -10,35 +10,64 @@ import (
 	"github.com/stead-io/stead/internal/shardkey"
 )
 
+// delivery is a request on its way to nodes: its head and body as a node gets them, its time limits, and the count of its attempts.
+type delivery struct {
+	handler  *handler
+	client   *clientRequest
+	route    *route
+	response *responseWriter
+	trace    *trace
+
+	body        upstream.Body
+	request     upstream.Request // as it is sent to the node
+	deadline    time.Time        // for finding a node that serves the request
+	longRunning longRunning
+	direct      directTransfer
+
+	nodeStats   *nodeStats // of the node that the request was sent to last; nil before the first attempt
+	began       time.Time  // of the last attempt
+	retries     int        // how often the request was sent again
+	misdirected int        // how many of these retries followed a 421
+}
+
+// end clears the delivery for the next request.
+func (d *delivery) end() {
+	d.leaveNode()
+	d.body.Reset(nil, 0, 0)
+	d.request = upstream.Request{Head: reuseBuffer(d.request.Head)}
+	d.longRunning, d.direct = longRunning{}, directTransfer{base: d.direct.base[:0]}
+	d.retries, d.misdirected = 0, 0
+}
+
 // sendWithRetries sends the request to its node, and again wherever the slot has moved, until a response has been relayed.
 // Otherwise it returns the problem.
 func (x *exchange) sendWithRetries() *api.Problem {
-	if problem := x.prepareBody(); problem != nil {
+	if problem := x.delivery.prepareBody(); problem != nil {
 		return problem
 	}
-	state := retryState{exchange: x}
+	state := x.newRetryState()
 	for {
-		x.enterNode()
-		if x.ring != x.proxy.routes.Ring() && state.redirects == 0 { // the node may be drained by now, and the beats have not counted this request
+		x.delivery.enterNode()
+		if x.route.ring != x.handler.routes.Ring() && state.redirects == 0 { // the node may be drained by now, and the beats have not counted this request
 			if problem := state.reroute(); problem != nil {
 				return problem
 			}
 			continue
 		}
-		to := targetOf(x.node)
+		to := targetOf(x.route.node)
 		if !state.allowed(to) {
 			if problem := state.retryBreakerOpen(); problem != nil {
 				return problem
 			}
 			continue
 		}
-		response, err := state.attempt(to)
+		response, err := x.delivery.attempt(to)
 		var problem *api.Problem
 		switch {
 		case err != nil:
-			x.renewDeadlines(state.began)
+			x.delivery.renewDeadlines(x.delivery.began)
 			problem = state.retryAfterError(err)
-		case !x.isMisdirected(response.Head()):
+		case !x.route.isMisdirected(response.Head()):
 			x.relay(response)
 			return nil
 		case steadField(&response.Head().Head, api.HeaderStarting) != nil:
@@ -46,162 +75,138 @@ func (x *exchange) sendWithRetries() *api.Problem {
 				continue
 			}
 		default:
-			x.renewDeadlines(state.began)
+			x.delivery.renewDeadlines(x.delivery.began)
 			problem = state.retryMisdirected(response)
 		}
 		if problem != nil {
 			return problem
 		}
-		x.proxy.metrics.retries.Add(1)
-		x.nodeStats.retries.Add(1)
-		x.retries++
+		x.handler.metrics.retries.Add(1)
+		x.delivery.nodeStats.retries.Add(1)
+		x.delivery.retries++
 	}
 }
 
 // attempt sends the request to the node that it is routed to, and records the outcome.
-func (s *retryState) attempt(to upstream.Target) (upstream.Response, error) {
-	s.writeHead()
-	s.began = time.Now()
-	if s.cache.tier != nil {
-		s.beginAtCache(s.began)
+func (d *delivery) attempt(to upstream.Target) (upstream.Response, error) {
+	d.writeHead()
+	d.began = time.Now()
+	if d.route.cache.tier != nil {
+		d.beginAtCache(d.began)
 	}
-	response, err := s.checkNode(s.send(to))
-	s.recordResult(to, err)
+	response, err := d.checkNode(d.send(to))
+	d.recordResult(to, err)
 	status := 0
 	if err == nil {
 		status = response.Head().Status
-		s.nodeStats.clock.Learn(steadField(&response.Head().Head, api.HeaderClock), s.began)
+		d.nodeStats.clock.Learn(steadField(&response.Head().Head, api.HeaderClock), d.began)
 	} else {
-		s.countTimeout(err)
+		d.countTimeout(err)
 	}
-	s.nodeStats.countAttempt(status)
-	s.observeLatency(s.began, response, err)
-	s.trace.endAttempt(status, s.failureName(err), s.request.Retries)
+	d.nodeStats.countAttempt(status)
+	d.observeLatency(d.began, response, err)
+	d.trace.endAttempt(status, d.failureName(err), d.request.Retries)
 	return response, err
 }
 
 // send sends the request to a node and returns when the head of its response has arrived.
-func (x *exchange) send(to upstream.Target) (response upstream.Response, err error) {
-	x.response.attempt.begin(x.placement(to))
-	if len(x.protocols) > 0 && !x.overH2C() {
-		response, err = x.proxy.h1.Upgrade(to, &x.request, x.protocols)
+func (d *delivery) send(to upstream.Target) (response upstream.Response, err error) {
+	d.response.attempt.begin(d.route.placement(to))
+	if len(d.client.protocols) > 0 && !d.route.overH2C() {
+		response, err = d.handler.transports.h1.Upgrade(to, &d.request, d.client.protocols)
 	} else {
-		response, err = x.proxy.transport(to).Send(to, &x.request)
+		response, err = d.handler.transports.to(to).Send(to, &d.request)
 	}
-	if err == nil && !x.response.attempt.respond() {
+	if err == nil && !d.response.attempt.respond() {
 		response.Close()
 		return nil, &upstream.Failure{Stage: upstream.NodeDown, Err: upstream.ErrNodeDown}
 	}
 	return response, err
 }
 
-// transport chooses the transport by the node's address.
-func (p *Proxy) transport(to upstream.Target) upstream.Transport {
-	switch _, h2c := api.SplitH2C(to.Address); {
-	case h2c:
-		return p.h2c
-	case p.mux != nil:
-		return p.mux
-	default:
-		return p.h1
-	}
-}
-
-// overH2C reports whether the node speaks HTTP/2. Upgrades are not possible there, so that the client's offers are ignored.
-func (x *exchange) overH2C() bool {
-	_, h2c := api.SplitH2C(x.node.Address)
-	return h2c
-}
-
 // prepareBody reads a short body and prepares a longer one for streaming. The deadline for the response begins afterwards.
-func (x *exchange) prepareBody() *api.Problem {
-	config := x.proxy.currentConfig()
-	x.request.Body = nil
-	received := x.started
-	x.longRunning = x.classify(config.LongRunningPaths)
-	x.response.isCall = x.longRunning.isCall
-	if x.conn.HasLogin() {
-		x.request.Owner = x.conn.Owner(x.clientAddr())
+func (d *delivery) prepareBody() *api.Problem {
+	config := d.handler.settings.current()
+	d.request.Body = nil
+	received := d.client.started
+	d.longRunning = d.client.classify(config.LongRunningPaths)
+	d.response.isCall = d.longRunning.isCall
+	if d.client.conn.HasLogin() {
+		d.request.Owner = d.client.conn.Owner(d.client.clientAddr())
 	}
-	x.allowDirect()
-	if x.longRunning.is && x.head.Length == wire.Chunked {
-		x.conn.AllowQuietBody(config.LongRunningTimeout)
+	d.allowDirect()
+	if d.longRunning.is && d.client.head.Length == wire.Chunked {
+		d.client.conn.AllowQuietBody(config.LongRunningTimeout)
 	}
-	if source := x.conn.Body(); source != nil {
-		x.body.Reset(source, x.head.Length, config.BodyMax)
-		x.body.SetBudget(x.proxy.bodyBudget)
-		x.request.Body = &x.body
-		if problem := x.readBody(); problem != nil {
+	if source := d.client.conn.Body(); source != nil {
+		d.body.Reset(source, d.client.head.Length, config.BodyMax)
+		d.body.SetBudget(d.handler.bodyBudget)
+		d.request.Body = &d.body
+		if problem := d.readBody(); problem != nil {
 			return problem
 		}
 		received = time.Now()
 	}
-	if x.longRunning.limit > 0 {
-		x.response.callLimit = x.started.Add(x.longRunning.limit)
-		x.request.EndBy = x.response.callLimit.Add(callLimitGrace)
+	if d.longRunning.limit > 0 {
+		d.response.callLimit = d.client.started.Add(d.longRunning.limit)
+		d.request.EndBy = d.response.callLimit.Add(callLimitGrace)
 	}
-	x.setDeadlines(config, received)
-	x.request.HeadMax, x.request.HeadOnly = config.HeadMax, x.head.IsHead()
-	x.request.Repeatable = x.head.IsSafe() || len(otherField(&x.head.Head, api.HeaderIdempotencyKey)) > 0
-	x.request.ExpectContinue = x.head.Minor == 1 && x.head.Length > upstream.ReplayMax || x.direct.isUpload
-	x.request.Client = &x.response
+	d.setDeadlines(config, received)
+	d.request.HeadMax, d.request.HeadOnly = config.HeadMax, d.client.head.IsHead()
+	d.request.Repeatable = d.client.head.IsSafe() || len(otherField(&d.client.head.Head, api.HeaderIdempotencyKey)) > 0
+	d.request.ExpectContinue = d.client.head.Minor == 1 && d.client.head.Length > upstream.ReplayMax || d.direct.isUpload
+	d.request.Client = d.response
 	return nil
 }
 
 // readBody reads a short body, unless the node decides whether the client should send it here. If the key is in the body, it
 // reads the whole body and routes the request.
-func (x *exchange) readBody() *api.Problem {
-	if x.direct.isUpload {
+func (d *delivery) readBody() *api.Problem {
+	if d.direct.isUpload {
 		return nil
 	}
-	if !x.keyInBody {
-		if err := x.body.BufferShort(); err != nil {
-			return x.clientFailed(err)
+	if !d.route.keyInBody {
+		if err := d.body.BufferShort(); err != nil {
+			return d.client.failed(err)
 		}
 		return nil
 	}
-	body, err := x.body.BufferAll(shardkey.BodyMax)
-	if errors.Is(err, upstream.ErrBodyTooLarge) && x.proxy.currentConfig().BodyMax > shardkey.BodyMax {
-		x.conn.DisableKeepAlive()
+	body, err := d.body.BufferAll(shardkey.BodyMax)
+	if errors.Is(err, upstream.ErrBodyTooLarge) && d.handler.settings.current().BodyMax > shardkey.BodyMax {
+		d.client.conn.DisableKeepAlive()
 		return shardkey.BodyTooLong()
 	}
 	if errors.Is(err, upstream.ErrBudgetExceeded) {
-		x.conn.DisableKeepAlive()
-		return api.NewProblem(api.CodeOverloaded, "the key is in the body, and %d bytes of other long bodies are buffered already", x.proxy.bodyBudget.Reserved())
+		d.client.conn.DisableKeepAlive()
+		return api.NewProblem(api.CodeOverloaded, "the key is in the body, and %d bytes of other long bodies are buffered already", d.handler.bodyBudget.Reserved())
 	}
 	if err != nil {
-		return x.clientFailed(err)
+		return d.client.failed(err)
 	}
-	x.keyRequest.Body, x.keyRequest.Length = body, int64(len(body))
-	return x.route()
+	d.route.keyRequest.Body, d.route.keyRequest.Length = body, int64(len(body))
+	return d.route.find()
 }
 
 // writeHead begins an attempt: it composes the request's head for the current node.
-func (x *exchange) writeHead() {
-	x.enterNode()
-	x.trace.beginAttempt(x.traceRoute(), x.node.Address, x.proxy.initialConfig.Security.TLS != nil)
-	x.setForwardingHeaders()
-	x.routeHeaders.Cluster, x.routeHeaders.Node = x.ring.View.Table.Cluster, x.node.ID
-	x.routeHeaders.Expires = x.nodeStats.clock.At(x.attemptDeadline())
-	if len(x.protocols) > 0 && !x.overH2C() {
-		x.request.Head = upstream.AppendUpgrade(x.request.Head[:0], x.head, x.node.Address, x.routeHeaders, x.protocols)
+func (d *delivery) writeHead() {
+	d.enterNode()
+	d.trace.beginAttempt(d.route.forTrace(), d.route.node.Address, d.handler.settings.initial.Security.TLS != nil)
+	d.setForwardingHeaders()
+	d.route.headers.Cluster, d.route.headers.Node = d.route.ring.View.Table.Cluster, d.route.node.ID
+	d.route.headers.Expires = d.nodeStats.clock.At(d.attemptDeadline())
+	if len(d.client.protocols) > 0 && !d.route.overH2C() {
+		d.request.Head = upstream.AppendUpgrade(d.request.Head[:0], d.client.head, d.route.node.Address, d.route.headers, d.client.protocols)
 		return
 	}
-	address := api.HostPort(x.node.Address)
-	x.request.Head = upstream.AppendRequest(x.request.Head[:0], x.head, address, x.routeHeaders, x.request.ExpectContinue)
+	address := api.HostPort(d.route.node.Address)
+	d.request.Head = upstream.AppendRequest(d.request.Head[:0], d.client.head, address, d.route.headers, d.request.ExpectContinue)
 }
 
 // attemptDeadline returns when the node must have begun to process the request. A body that the client is still sending
 // may take longer than the deadline; its head does not.
-func (x *exchange) attemptDeadline() time.Time {
-	if x.request.Body != nil && !x.request.Body.AtEOF() {
-		return time.Now().Add(x.request.SendTimeout)
+func (d *delivery) attemptDeadline() time.Time {
+	if d.request.Body != nil && !d.request.Body.AtEOF() {
+		return time.Now().Add(d.request.SendTimeout)
 	}
-	return x.deadline
-}
-
-// isMisdirected reports whether the node refused the request because it does not hold the slot. A 421 without an epoch is
-// the service's own response.
-func (x *exchange) isMisdirected(head *wire.Response) bool {
-	return head.Status == 421 && x.routeHeaders.Key != nil && steadField(&head.Head, api.HeaderEpoch) != nil
+	return d.deadline
 }

@@ -30,11 +30,11 @@ func (w *responseWriter) splice(response upstream.Response) error {
 	if !ok || source.SpliceLeft() < spliceMin || !w.conn.IsPlainTCP() {
 		return nil
 	}
-	pipe := w.pipes.Get()
+	pipe := w.handler.pipes.Get()
 	if pipe == nil {
 		return nil
 	}
-	defer w.pipes.Put(pipe)
+	defer w.handler.pipes.Put(pipe)
 	for response.Ready() { // these bytes arrived together with the head
 		piece, err := response.Next()
 		if err != nil {

@@ -58,7 +58,9 @@ func TestStartingEndsBeforeDeadline(t *testing.T) {
 	if err := response.head.Parse([]byte("HTTP/1.1 421 Misdirected Request\r\nStead-Starting: 1000\r\nContent-Length: 0\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	state := retryState{exchange: &exchange{proxy: proxy, started: time.Now().Add(-time.Hour), deadline: time.Now().Add(time.Minute)}}
+	x := newExchange(proxy.handler)
+	x.client.started, x.delivery.deadline = time.Now().Add(-time.Hour), time.Now().Add(time.Minute)
+	state := x.newRetryState()
 	if problem := state.retryStarting(response); problem == nil || problem.Code != api.CodeSlotMoving {
 		t.Errorf("got %v", problem)
 	}

@@ -27,37 +27,37 @@ func (k *stickyKey) generate() {
 
 // stickyKey returns the key in the client's cookie, or else a new one. A request that is routed again keeps its key. If the
 // client has several keys, the response sets the one that counts, so that the cookies become equal.
-func (x *exchange) stickyKey() []byte {
-	if x.sticky.key != nil {
-		return x.sticky.key
+func (r *route) stickyKey() []byte {
+	if r.sticky.key != nil {
+		return r.sticky.key
 	}
-	key, differ := shardkey.StickyKey(x.proxy.sticky.name, x.head)
+	key, differ := shardkey.StickyKey(r.handler.sticky.name, r.client.head)
 	switch {
 	case key == nil:
-		x.sticky.generate()
-		return x.sticky.key
+		r.sticky.generate()
+		return r.sticky.key
 	case differ:
-		x.sticky.key = key
+		r.sticky.key = key
 	}
 	return key
 }
 
 // appendStickyCookie appends the header lines for the client's cookie, if it has to be set.
-func (x *exchange) appendStickyCookie(dst []byte) []byte {
-	if x.sticky.key == nil {
+func (r *route) appendStickyCookie(dst []byte) []byte {
+	if r.sticky.key == nil {
 		return dst
 	}
-	return x.proxy.sticky.appendCookie(dst, x.sticky.key, forwarded.ClientUsesTLS(&x.head.Head, x.forwarding.peer))
+	return r.handler.sticky.appendCookie(dst, r.sticky.key, forwarded.ClientUsesTLS(&r.client.head.Head, r.client.forwarding.peer))
 }
 
 // protectStickyCookie removes the service's own cookies of the same name from a response. It logs only the first one.
-func (x *exchange) protectStickyCookie(head *wire.Response) {
-	sticky := x.proxy.sticky
-	if x.ring.View.Settings.NoKey != api.NoKeySticky || !sticky.removeOthers(head) {
+func (r *route) protectStickyCookie(head *wire.Response) {
+	sticky := r.handler.sticky
+	if r.ring.View.Settings.NoKey != api.NoKeySticky || !sticky.removeOthers(head) {
 		return
 	}
 	sticky.warnShared.Do(func() {
-		x.proxy.logger.Warn("the service sets the cookie in which proxies store clients' keys; the proxy removes it from responses: "+
-			"rename it in the service, or with --sticky-cookie in all proxies", "cookie", sticky.name, "node", x.node.ID)
+		r.handler.logger.Warn("the service sets the cookie in which proxies store clients' keys; the proxy removes it from responses: "+
+			"rename it in the service, or with --sticky-cookie in all proxies", "cookie", sticky.name, "node", r.node.ID)
 	})
 }

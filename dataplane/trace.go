@@ -117,27 +117,27 @@ var failureNames = [...]string{
 }
 
 // failureName names a failed attempt in traces; it is empty if the attempt succeeded.
-func (x *exchange) failureName(err error) string {
+func (d *delivery) failureName(err error) string {
 	if err == nil {
 		return ""
 	}
 	stage := failureStage(err)
-	if stage == upstream.ClientFailed && x.clientAborted() {
+	if stage == upstream.ClientFailed && d.client.isAborted() {
 		stage = upstream.ClientGone
 	}
 	return failureNames[stage]
 }
 
-func (x *exchange) traceRoute() tracing.Route {
-	return tracing.Route{Node: x.node.ID, HasKey: x.routeHeaders.Key != nil, Slot: x.routeHeaders.Slot, Epoch: x.routeHeaders.Epoch}
+func (r *route) forTrace() tracing.Route {
+	return tracing.Route{Node: r.node.ID, HasKey: r.headers.Key != nil, Slot: r.headers.Slot, Epoch: r.headers.Epoch}
 }
 
 // exportSpans exports the spans of a request that has ended.
 func (x *exchange) exportSpans(duration time.Duration) {
 	r := &tracing.Request{
-		Parent: x.trace.parent, Own: x.trace.own, Began: x.started, Ended: x.started.Add(duration), ID: string(x.forwarding.id),
-		Secure: x.forwarding.peer.Secure, Client: x.forwarding.peer.Addr, Peer: peerAddr(x.conn.RemoteAddr()),
-		Status: x.response.status, Problem: x.response.problem, Cut: x.response.cutShort, At: x.traceRoute(), Attempts: slices.Clone(x.trace.attempts),
+		Parent: x.trace.parent, Own: x.trace.own, Began: x.client.started, Ended: x.client.started.Add(duration), ID: string(x.client.forwarding.id),
+		Secure: x.client.forwarding.peer.Secure, Client: x.client.forwarding.peer.Addr, Peer: peerAddr(x.client.conn.RemoteAddr()),
+		Status: x.response.status, Problem: x.response.problem, Cut: x.response.cutShort, At: x.route.forTrace(), Attempts: slices.Clone(x.trace.attempts),
 	}
 	if last := len(r.Attempts) - 1; last >= 0 && r.Problem == "" { // its response was relayed, at least in part
 		r.Attempts[last].Ended = r.Ended
@@ -145,32 +145,32 @@ func (x *exchange) exportSpans(duration time.Duration) {
 			r.Attempts[last].Fault = tracing.FaultCut
 		}
 	}
-	if x.hasHead() {
-		r.Client, r.Method, r.Minor = x.clientAddr(), tracing.ValidUTF8(x.head.Method), x.head.Minor
-		r.HTTP2 = x.conn.HTTP2()
-		r.UserAgent = tracing.ValidUTF8(otherField(&x.head.Head, "User-Agent"))
+	if x.client.hasHead() {
+		r.Client, r.Method, r.Minor = x.client.clientAddr(), tracing.ValidUTF8(x.client.head.Method), x.client.head.Minor
+		r.HTTP2 = x.client.conn.HTTP2()
+		r.UserAgent = tracing.ValidUTF8(otherField(&x.client.head.Head, "User-Agent"))
 		r.Host, r.Path = x.maskedURL()
 	}
-	x.proxy.tracer.Request(r)
+	x.handler.tracer.Request(r)
 }
 
 // maskedURL returns host and path for a span, without the key and without the query, which may be confidential. Both are
 // empty as long as no key rules are known.
 func (x *exchange) maskedURL() (host, path string) {
-	ring := x.ring
+	ring := x.route.ring
 	if ring == nil {
-		ring = x.proxy.routes.Ring()
+		ring = x.handler.routes.Ring()
 	}
 	if ring == nil {
 		return "", ""
 	}
-	out := x.appendTarget(x.response.out[:0], false) // the response has been sent: its buffer is free
+	out := x.route.appendTarget(x.response.out[:0], false) // the response has been sent: its buffer is free
 	x.response.out = out[:0]
 	if masked, _, _ := bytes.Cut(out, []byte{'?'}); len(masked) > 0 && (masked[0] == '/' || masked[0] == '*') {
 		path = tracing.ValidUTF8(masked)
 	}
 	if !slices.ContainsFunc(ring.Rules, func(rule api.KeyRule) bool { return rule.Source == api.KeyFromHost }) {
-		host = tracing.ValidUTF8(x.head.Host)
+		host = tracing.ValidUTF8(x.client.head.Host)
 	}
 	return host, path
 }

@@ -11,35 +11,35 @@ import (
 
 // countTraffic counts a request that has ended, for the reports to the control plane.
 func (x *exchange) countTraffic() {
-	reporter := x.proxy.traffic
+	reporter := x.handler.traffic
 	counters := &reporter.Elsewhere
 	switch {
-	case x.nodeStats != nil:
-		counters = &x.nodeStats.traffic
-	case x.node.ID != "": // it was not tried, because it is down
-		counters = &x.proxy.metrics.nodes.of(x.node.ID).traffic
+	case x.delivery.nodeStats != nil:
+		counters = &x.delivery.nodeStats.traffic
+	case x.route.node.ID != "": // it was not tried, because it is down
+		counters = &x.handler.metrics.nodes.of(x.route.node.ID).traffic
 	}
-	counters.Count(x.outcome())
-	if key := x.routeHeaders.Key; key != nil {
-		reporter.Busiest.Count(x.routeHeaders.Slot, key)
+	counters.Count(x.response.outcome())
+	if key := x.route.headers.Key; key != nil {
+		reporter.Busiest.Count(x.route.headers.Slot, key)
 	}
 }
 
-func (x *exchange) outcome() traffic.Outcome {
-	if x.response.problem == "" {
+func (w *responseWriter) outcome() traffic.Outcome {
+	if w.problem == "" {
 		switch {
-		case x.response.bodyError != nil:
+		case w.bodyError != nil:
 			return traffic.Failed
-		case x.response.isSuspended:
+		case w.isSuspended:
 			return traffic.Served
-		case x.response.status >= 500:
+		case w.status >= 500:
 			return traffic.NodeError
-		case x.response.status >= 400:
+		case w.status >= 400:
 			return traffic.Rejected
 		}
 		return traffic.Served
 	}
-	switch api.Codes[api.Code(x.response.problem)].Status { // gRPC calls have the status 200
+	switch api.Codes[api.Code(w.problem)].Status { // gRPC calls have the status 200
 	case 502, 503, 504:
 		return traffic.Failed
 	default:
@@ -49,24 +49,24 @@ func (x *exchange) outcome() traffic.Outcome {
 
 // countTimeout counts an attempt that has failed, if it has timed out. The limit of a gRPC call is its client's choice, and may be too
 // short for any node.
-func (x *exchange) countTimeout(err error) {
-	if failureStage(err) == upstream.TimedOut && !x.response.callExpired() {
-		x.nodeStats.traffic.CountTimeout()
+func (d *delivery) countTimeout(err error) {
+	if failureStage(err) == upstream.TimedOut && !d.response.callExpired() {
+		d.nodeStats.traffic.CountTimeout()
 	}
 }
 
 // observeLatency records how long a node took until its response began, or until the proxy stopped waiting for it. It leaves out
 // attempts whose time says nothing about the node: long-running ones, and those that the node did not process.
-func (x *exchange) observeLatency(began time.Time, response upstream.Response, err error) {
+func (d *delivery) observeLatency(began time.Time, response upstream.Response, err error) {
 	switch {
-	case !x.longRunning.isCall && (x.longRunning.is || x.streamsBody()):
+	case !d.longRunning.isCall && (d.longRunning.is || d.streamsBody()):
 		return
-	case err == nil && (x.isMisdirected(response.Head()) || isSuspended(response.Head())):
+	case err == nil && (d.route.isMisdirected(response.Head()) || isSuspended(response.Head())):
 		return
 	case err != nil && failureStage(err) != upstream.TimedOut && failureStage(err) != upstream.NodeDown:
 		return
 	}
-	x.nodeStats.traffic.Observe(time.Since(began))
+	d.nodeStats.traffic.Observe(time.Since(began))
 }
 
 // isSuspended reports whether a node has refused a request because its key is suspended or exceeds a limit. Every other node would do the same.
@@ -75,8 +75,8 @@ func isSuspended(head *wire.Response) bool {
 }
 
 // streamsBody reports whether the node may have had to wait for the client to send the body.
-func (x *exchange) streamsBody() bool {
-	return x.request.Body != nil && (x.body.Length == wire.Chunked || x.body.Length > upstream.ShortBodyMax)
+func (d *delivery) streamsBody() bool {
+	return d.request.Body != nil && (d.body.Length == wire.Chunked || d.body.Length > upstream.ShortBodyMax)
 }
 
 // traffic iterates over the nodes' counters for the reports.

@@ -13,19 +13,19 @@ import (
 // admitUpgrade reads which protocols the client offers to upgrade to. Protocols that are not forwarded are ignored, and so
 // are those of an HTTP/1.0 client (RFC 9110, section 7.8). An upgrade with a body is refused, because servers disagree
 // about which protocol the body belongs to.
-func (x *exchange) admitUpgrade() *api.Problem {
-	if len(x.head.Upgrade) == 0 || x.head.Minor == 0 {
+func (c *clientRequest) admitUpgrade() *api.Problem {
+	if len(c.head.Upgrade) == 0 || c.head.Minor == 0 {
 		return nil
 	}
 	var values []string
-	for i := range x.head.Fields {
-		if field := &x.head.Fields[i]; field.Kind == wire.Upgrade {
+	for i := range c.head.Fields {
+		if field := &c.head.Fields[i]; field.Kind == wire.Upgrade {
 			values = append(values, string(field.Value))
 		}
 	}
-	x.protocols = tunnel.RequestedProtocols(values...)
-	if len(x.protocols) > 0 && x.head.Length != 0 {
-		return api.NewProblem(api.CodeUpgrade, "a request with a body cannot upgrade to %q", api.Truncate(strings.Join(x.protocols, ", ")))
+	c.protocols = tunnel.RequestedProtocols(values...)
+	if len(c.protocols) > 0 && c.head.Length != 0 {
+		return api.NewProblem(api.CodeUpgrade, "a request with a body cannot upgrade to %q", api.Truncate(strings.Join(c.protocols, ", ")))
 	}
 	return nil
 }
@@ -39,14 +39,14 @@ func (x *exchange) upgrade(response upstream.Response, via string) bool {
 		_ = node.Close()
 		return false
 	}
-	client, clientEarly := x.conn.Hijack()
+	client, clientEarly := x.client.conn.Hijack()
 	x.upgraded = &upgradedConn{
 		Tunnel: tunnel.New(tunnel.Config{
 			Client: tunnel.Endpoint{Conn: client, Early: clientEarly}, Node: tunnel.Endpoint{Conn: node, Early: nodeEarly},
-			Protocol: protocol, Idle: x.proxy.initialConfig.TunnelIdle,
+			Protocol: protocol, Idle: x.handler.settings.initial.TunnelIdle,
 		}),
 		placement: x.response.attempt.placement,
-		span:      x.trace.beginTunnel(x.traceRoute(), protocol, x.forwarding.id),
+		span:      x.trace.beginTunnel(x.route.forTrace(), protocol, x.client.forwarding.id),
 	}
 	return true
 }

@@ -21,8 +21,8 @@ func TestUserTimeout(t *testing.T) {
 	defer func() { _ = listener.Close() }()
 	f := func(deadline, want time.Duration, scheme string) {
 		t.Helper()
-		proxy := &Proxy{initialConfig: Config{Deadline: deadline}}
-		conn, err := proxy.dialNode(context.Background(), upstream.Target{Node: "n1", Address: scheme + listener.Addr().String()})
+		nodes := &transports{settings: &settings{initial: Config{Deadline: deadline}}}
+		conn, err := nodes.dialNode(context.Background(), upstream.Target{Node: "n1", Address: scheme + listener.Addr().String()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -40,16 +40,16 @@ func (p *forwardingPolicy) isLoop(head *wire.Head) bool {
 }
 
 // requestVersion returns the index of the client's version of HTTP in lines for Via.
-func (x *exchange) requestVersion() int {
-	if x.conn.HTTP2() {
+func (c *clientRequest) requestVersion() int {
+	if c.conn.HTTP2() {
 		return viaHTTP2
 	}
-	return x.head.Minor
+	return c.head.Minor
 }
 
 // responseVersion returns the index of the node's version of HTTP in lines for Via.
-func (x *exchange) responseVersion(head *wire.Response) int {
-	if x.overH2C() {
+func (r *route) responseVersion(head *wire.Response) int {
+	if r.overH2C() {
 		return viaHTTP2
 	}
 	return head.Minor

@@ -1,9 +1,7 @@
 package dataplane
 
 import (
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
@@ -21,9 +19,9 @@ func (e *wrongNodeError) Error() string {
 
 // checkNode is called with the result of an attempt. If the request reached another node than the one it was for, the result
 // is that of an attempt that could not connect.
-func (x *exchange) checkNode(response upstream.Response, err error) (upstream.Response, error) {
-	if err == nil && x.cache.tier != nil && response.Head().Status >= 500 {
-		return x.checkSidecar(response)
+func (d *delivery) checkNode(response upstream.Response, err error) (upstream.Response, error) {
+	if err == nil && d.route.cache.tier != nil && response.Head().Status >= 500 {
+		return d.checkSidecar(response)
 	}
 	if err != nil || response.Head().Status != 421 {
 		return response, err
@@ -37,19 +35,6 @@ func (x *exchange) checkNode(response upstream.Response, err error) (upstream.Re
 		node:    api.NodeID(api.Truncate(string(node))),
 		cluster: api.ClusterID(api.Truncate(string(steadField(head, api.HeaderCluster)))),
 	}
-	x.closeRefused(response)
+	d.closeRefused(response)
 	return nil, &upstream.Failure{Stage: upstream.NotConnected, Err: wrong}
-}
-
-// logWrongNode logs that a node's address is used by another node, if that is why an attempt failed.
-func (p *Proxy) logWrongNode(to upstream.Target, err error) {
-	var wrong *wrongNodeError
-	if !errors.As(err, &wrong) || !p.nodeFaults.shouldLog(nodeFault{to.Node, wrong.Error()}, time.Now()) {
-		return
-	}
-	text := "a node's address is used by another node"
-	if ring := p.routes.Ring(); ring != nil && wrong.cluster != ring.View.Table.Cluster {
-		text = "a node's address is used by a node of another cluster"
-	}
-	p.logger.Warn(text, "node", to.Node, "address", to.Address, "used_by", wrong.node, "its_cluster", wrong.cluster)
 }

@@ -20,12 +20,12 @@ func (r *bodyRate) tooSlow(rate int, grace time.Duration) bool {
 
 // readMeasured reads bytes of a body, or returns ErrSlow if the body is too slow. Once the response has begun there is
 // no minimum rate, because client and node may be exchanging messages. AllowQuietBody removes it, too.
-func (c *Conn) readMeasured(p []byte) (int, error) {
+func (b *body) readMeasured(p []byte) (int, error) {
 	began := time.Now()
-	n, err := c.Conn.Read(p)
-	c.rate.waited += time.Since(began)
-	c.rate.size += int64(n)
-	if config := c.server.currentConfig(); c.quietBody == 0 && !c.responded.Load() && c.rate.tooSlow(config.RateMin, bodyGrace*config.StreamTimeout) {
+	n, err := b.conn.Conn.Read(p)
+	b.rate.waited += time.Since(began)
+	b.rate.size += int64(n)
+	if config := b.conn.server.currentConfig(); b.quiet == 0 && !b.conn.responded.Load() && b.rate.tooSlow(config.RateMin, bodyGrace*config.StreamTimeout) {
 		return 0, ErrSlow
 	}
 	return n, err

@@ -34,20 +34,6 @@ var (
 	ErrTooManyClients = errors.New("this proxy has too many clients")
 )
 
-// Sizes of a connection's buffer, in bytes.
-const (
-	// HeadLimit is the highest value of Config.HeadMax.
-	HeadLimit = 256 << 10
-	// headBuffer is the part for the head. The buffer grows only while a head is longer.
-	headBuffer = 16 << 10
-	// bodyBuffer is the part for chunked bodies, after the head.
-	bodyBuffer = 4 << 10
-)
-
-func newBufferPool() *socket.BufferPool {
-	return socket.NewGrowingBufferPool(headBuffer+bodyBuffer, HeadLimit+bodyBuffer)
-}
-
 // Conn is a client's connection, with its current request. In HTTP/1.1 it is a whole connection. In HTTP/2 there is one
 // Conn for each stream, with isStream set, and one for the connection that carries the streams.
 //
@@ -60,21 +46,13 @@ type Conn struct {
 	serverName string   // see ServerName
 	certified  []string // see CertifiedNames
 
-	head       *wire.Request // nil between requests; see Head
-	buffer     *[]byte       // nil if there is no unread data and no request
-	start, end int           // of the unread data in buffer
-	headEnd    int           // of the current request, in buffer
-	fault      error         // why no more requests are read
-
-	received int64 // bytes of the request so far
-
-	left           int64 // bytes of the body to come, or wire.Chunked
-	chunks         wire.Chunks
-	headReceived   bool          // what is read now belongs to the body
-	awaitsContinue bool          // the client waits for 100 (Continue)
-	closing        bool          // the connection closes after this response
-	rate           bodyRate      // of the body
-	quietBody      time.Duration // see AllowQuietBody
+	in           readBuffer
+	head         *wire.Request // nil between requests; see Head
+	body         body
+	received     int64 // bytes of the request so far
+	fault        error // why no more requests are read
+	headReceived bool  // what is read now belongs to the body
+	closing      bool  // the connection closes after this response
 
 	readDeadline, writeDeadline deadline
 	writeMu                     sync.Mutex  // held while data is written to the client
@@ -114,12 +92,12 @@ func (c *Conn) Body() io.Reader {
 	if c.head.Length == 0 {
 		return nil
 	}
-	return (*body)(c)
+	return &c.body
 }
 
 // AllowQuietBody allows the client to be silent for longer than StreamTimeout within the body of this request, and to send it
 // at any rate. Call it before the body is read.
-func (c *Conn) AllowQuietBody(timeout time.Duration) { c.quietBody = timeout }
+func (c *Conn) AllowQuietBody(timeout time.Duration) { c.body.quiet = timeout }
 
 // Received returns how many bytes of the request have arrived, including framing.
 func (c *Conn) Received() int64 { return c.received }
@@ -136,7 +114,7 @@ func (c *Conn) next() error {
 	}
 	for searched := 0; ; { // bytes of the head in which its end cannot begin
 		c.skipEmptyLines()
-		unread, headMax := c.buffered(), c.server.currentConfig().HeadMax
+		unread, headMax := c.in.buffered(), c.server.currentConfig().HeadMax
 		if length := wire.HeadLength(unread[searched:]); 0 < length && searched+length <= headMax {
 			return c.parseHead(searched + length)
 		}
@@ -159,7 +137,7 @@ func (c *Conn) readHead(begun bool) error {
 	if c.busy.CompareAndSwap(false, true) {
 		c.readDeadline.set(c.Conn.SetReadDeadline, c.server.currentConfig().HeadTimeout)
 	}
-	c.reserve(c.end - c.start + bodyBuffer)
+	c.in.reserve(c.server.buffers, c.in.end-c.in.start+bodyBuffer)
 	if n, err := c.fill(); n == 0 {
 		return c.fail(readError(err))
 	}
@@ -169,11 +147,11 @@ func (c *Conn) readHead(begun bool) error {
 // awaitRequest waits for the first bytes of a request. It returns at once if there are some, or if the connection has a
 // fault. The wait may be shorter than the timeout by the tolerance. Empty lines do not prolong it.
 func (c *Conn) awaitRequest(timeout, tolerance time.Duration) error {
-	if c.skipEmptyLines(); c.start < c.end || c.fault != nil {
+	if c.skipEmptyLines(); c.in.start < c.in.end || c.fault != nil {
 		return nil
 	}
 	c.readDeadline.extendRoughly(c.Conn.SetReadDeadline, timeout, tolerance)
-	for c.start == c.end {
+	for c.in.start == c.in.end {
 		if n, err := c.fill(); n == 0 {
 			return err
 		}
@@ -185,11 +163,11 @@ func (c *Conn) awaitRequest(timeout, tolerance time.Duration) error {
 // skipEmptyLines skips empty lines before a request line (RFC 9112, section 2.2). Some clients send one after a body.
 func (c *Conn) skipEmptyLines() {
 	skipped := false
-	for unread := c.buffered(); len(unread) >= 2 && unread[0] == '\r' && unread[1] == '\n'; unread = unread[2:] {
-		c.start += 2
+	for unread := c.in.buffered(); len(unread) >= 2 && unread[0] == '\r' && unread[1] == '\n'; unread = unread[2:] {
+		c.in.start += 2
 		skipped = true
 	}
-	if skipped && c.start == c.end { // the connection is idle
+	if skipped && c.in.start == c.in.end { // the connection is idle
 		c.release()
 		c.busy.Store(false)
 	}
@@ -197,16 +175,16 @@ func (c *Conn) skipEmptyLines() {
 
 func (c *Conn) parseHead(length int) error {
 	c.busy.Store(true)
-	c.headReceived, c.chunks, c.rate, c.quietBody = true, wire.Chunks{}, bodyRate{}, 0
+	c.headReceived, c.body = true, body{conn: c}
 	c.responded.Store(false)
 	if !c.isStream { // for a stream, its context reports that the client has gone
 		c.disconnect.request.Add(1)
 		c.server.disconnects.wake()
 	}
-	c.reserve(length + bodyBuffer)
-	head := c.buffered()[:length]
-	c.start += length
-	c.headEnd, c.received = c.start, int64(length)
+	c.in.reserve(c.server.buffers, length+bodyBuffer)
+	head := c.in.buffered()[:length]
+	c.in.start += length
+	c.in.headEnd, c.received = c.in.start, int64(length)
 	if c.head == nil {
 		c.head = heads.Get().(*wire.Request)
 	}
@@ -219,59 +197,34 @@ func (c *Conn) parseHead(length int) error {
 	if c.head.Length > c.server.currentConfig().BodyMax {
 		return c.fail(ErrBodyTooLarge)
 	}
-	c.left = c.head.Length
-	c.awaitsContinue = c.head.Continue && c.start == c.end
+	c.body.left = c.head.Length
+	c.body.awaitsContinue = c.head.Continue && c.in.start == c.in.end
 	return nil
-}
-
-// buffered returns the unread data.
-func (c *Conn) buffered() []byte {
-	if c.buffer == nil {
-		return nil
-	}
-	return (*c.buffer)[c.start:c.end]
 }
 
 // fill waits for more data and appends it to the buffer. It does not move the head of the current request.
 func (c *Conn) fill() (int, error) {
-	if c.buffer == nil {
-		c.start, c.end, c.headEnd = 0, 0, 0
+	if c.in.data == nil {
+		c.in.start, c.in.end, c.in.headEnd = 0, 0, 0
 		if c.plain != nil {
 			buffer, n, err := c.plain.Receive(c.server.buffers)
-			c.buffer, c.end = buffer, n
+			c.in.data, c.in.end = buffer, n
 			return n, err
 		}
-		c.buffer = c.server.buffers.Get()
+		c.in.data = c.server.buffers.Get()
 	}
-	if c.start > c.headEnd {
-		c.moveBuffered(c.headEnd)
+	if c.in.start > c.in.headEnd {
+		c.in.moveBuffered(c.in.headEnd)
 	}
 	var n int
 	var err error
-	if free := (*c.buffer)[c.end:]; c.headReceived {
-		n, err = c.readMeasured(free)
+	if free := (*c.in.data)[c.in.end:]; c.headReceived {
+		n, err = c.body.readMeasured(free)
 	} else {
 		n, err = c.Conn.Read(free)
 	}
-	c.end += n
+	c.in.end += n
 	return n, err
-}
-
-// reserve makes the buffer at least size bytes long from the start of the unread data on. There must be no current request.
-func (c *Conn) reserve(size int) {
-	if len(*c.buffer)-c.start >= size {
-		return
-	}
-	c.moveBuffered(0)
-	if len(*c.buffer) < size {
-		c.buffer = c.server.buffers.Grow(c.buffer, size)
-	}
-}
-
-// moveBuffered moves the unread data to another position in the buffer, to make space after it.
-func (c *Conn) moveBuffered(start int) {
-	c.end = start + copy((*c.buffer)[start:], c.buffered())
-	c.start = start
 }
 
 // release returns the head and the buffer to their pools. It keeps the buffer if that has data of the next request.
@@ -280,9 +233,9 @@ func (c *Conn) release() {
 		heads.Put(c.head)
 		c.head = nil
 	}
-	if c.headEnd = 0; c.buffer != nil && c.start == c.end {
-		c.server.buffers.Put(c.buffer)
-		c.buffer = nil
+	if c.in.headEnd = 0; c.in.data != nil && c.in.start == c.in.end {
+		c.server.buffers.Put(c.in.data)
+		c.in.data = nil
 	}
 }
 

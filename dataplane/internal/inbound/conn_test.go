@@ -49,12 +49,12 @@ func readAllInto(text string, piece, headMax int, buffer func(request int) int) 
 		if err := conn.next(); err != nil {
 			return requests, err
 		}
-		begin := peer.read - len(conn.buffered()) - (conn.headEnd - headStart(conn))
-		for p := make([]byte, buffer(len(requests))); err == nil && conn.left != 0; {
-			_, err = (*body)(conn).Read(p)
+		begin := peer.read - len(conn.in.buffered()) - (conn.in.headEnd - headStart(conn))
+		for p := make([]byte, buffer(len(requests))); err == nil && conn.body.left != 0; {
+			_, err = conn.body.Read(p)
 		}
-		requests = append(requests, text[begin:peer.read-len(conn.buffered())])
-		if conn.left != 0 {
+		requests = append(requests, text[begin:peer.read-len(conn.in.buffered())])
+		if conn.body.left != 0 {
 			return requests, err
 		}
 		err = nil
@@ -65,7 +65,7 @@ func readAllInto(text string, piece, headMax int, buffer func(request int) int) 
 }
 
 // headStart returns the position of the current head in the buffer, of which it is a slice.
-func headStart(c *Conn) int { return cap(*c.buffer) - cap(c.head.Method) }
+func headStart(c *Conn) int { return cap(*c.in.data) - cap(c.head.Method) }
 
 func TestConnReadsRequests(t *testing.T) {
 	put := "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhello"
@@ -111,10 +111,10 @@ func TestLongHeadBuffer(t *testing.T) {
 		if err := conn.next(); err != nil || len(conn.head.Fields[1].Value) != length {
 			t.Fatalf("%d bytes: %v", length, err)
 		}
-		if size := len(*conn.buffer); length < headBuffer && size != headBuffer+bodyBuffer || size < length+bodyBuffer || size > 2*(length+bodyBuffer)+headBuffer+bodyBuffer {
+		if size := len(*conn.in.data); length < headBuffer && size != headBuffer+bodyBuffer || size < length+bodyBuffer || size > 2*(length+bodyBuffer)+headBuffer+bodyBuffer {
 			t.Errorf("the buffer for a head of %d bytes has %d", length, size)
 		}
-		if conn.release(); conn.buffer != nil {
+		if conn.release(); conn.in.data != nil {
 			t.Error("the idle connection has a buffer")
 		}
 	}

@@ -48,25 +48,25 @@ func (s *Server) EachCloser(do func(io.Closer)) {
 	conns = slices.AppendSeq(conns, maps.Keys(s.http2.streams))
 	s.mu.Unlock()
 	for _, conn := range conns {
-		conn.eachCloser(do)
+		conn.disconnect.eachCloser(do)
 	}
 }
 
-func (c *Conn) eachCloser(do func(io.Closer)) {
-	c.disconnect.mu.Lock()
-	defer c.disconnect.mu.Unlock()
-	if c.disconnect.closer != nil {
-		do(c.disconnect.closer)
+func (d *disconnectState) eachCloser(do func(io.Closer)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closer != nil {
+		do(d.closer)
 	}
 }
 
 // clientGone cancels the request of a client that has disconnected.
-func (c *Conn) clientGone() {
-	c.disconnect.mu.Lock()
-	defer c.disconnect.mu.Unlock()
-	c.disconnect.gone = true
-	if c.disconnect.closer != nil {
-		_ = c.disconnect.closer.Close()
+func (d *disconnectState) clientGone() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.gone = true
+	if d.closer != nil {
+		_ = d.closer.Close()
 	}
 }
 
@@ -74,6 +74,6 @@ func (c *Conn) clientGone() {
 func (c *Conn) peerClosed() {
 	c.disconnect.hungUp.Store(true)
 	if c.busy.Load() && c.disconnect.watched.Load() == c.disconnect.request.Load() {
-		c.clientGone()
+		c.disconnect.clientGone()
 	}
 }

@@ -116,6 +116,6 @@ func (w *disconnectWatcher) watchConn(conn *Conn) {
 		w.hangups.add(conn)
 	}
 	if conn.disconnect.hungUp.Load() && conn.disconnect.request.Load() == request {
-		conn.clientGone()
+		conn.disconnect.clientGone()
 	}
 }

@@ -71,7 +71,7 @@ func (s *Server) serveStream(conn *Conn, stream *h2.Stream) {
 	if c.fault == nil {
 		c.fault = stream.Fault()
 	}
-	stop := context.AfterFunc(stream.Context(), c.clientGone)
+	stop := context.AfterFunc(stream.Context(), c.disconnect.clientGone)
 	defer stop()
 	if c.next() != nil {
 		s.refuse(c)

@@ -3,7 +3,6 @@ package inbound
 import (
 	"bytes"
 	"errors"
-	"io"
 	"net"
 	"os"
 	"time"
@@ -112,8 +111,8 @@ func (c *Conn) write(p []byte) error {
 // may use it until the request's handler returns; then the server closes it.
 func (c *Conn) Hijack() (socket net.Conn, early []byte) {
 	c.closing = true
-	early = bytes.Clone(c.buffered())
-	c.start = c.end
+	early = bytes.Clone(c.in.buffered())
+	c.in.start = c.in.end
 	_ = c.Conn.SetDeadline(time.Time{})
 	return c.Conn, early
 }
@@ -130,10 +129,10 @@ func (c *Conn) ShouldKeepAlive() bool {
 // canKeepAlive does not consider whether the server drains. If the response did not say that the connection closes, the
 // client may have sent its next request.
 func (c *Conn) canKeepAlive() bool {
-	if c.closing || c.fault != nil || !c.head.ShouldKeepAlive() || c.awaitsContinue {
+	if c.closing || c.fault != nil || !c.head.ShouldKeepAlive() || c.body.awaitsContinue {
 		return false
 	}
-	return 0 <= c.left && c.left <= discardMax
+	return 0 <= c.body.left && c.body.left <= discardMax
 }
 
 // DisableKeepAlive makes the server close the connection after this response.
@@ -172,8 +171,8 @@ func (c *Conn) InterruptRead() {
 
 // finish ends a request after its response. It reports whether the connection can be reused.
 func (c *Conn) finish() bool {
-	if !c.canKeepAlive() || !c.discardBody() {
-		if c.left != 0 || c.fault != nil || c.start < c.end {
+	if !c.canKeepAlive() || !c.body.discard() {
+		if c.body.left != 0 || c.fault != nil || c.in.start < c.in.end {
 			c.linger()
 		}
 		return false
@@ -184,27 +183,17 @@ func (c *Conn) finish() bool {
 	return true
 }
 
-// discardBody reads the rest of the body.
-func (c *Conn) discardBody() bool {
-	if c.left != 0 {
-		if _, err := io.Copy(io.Discard, (*body)(c)); err != nil {
-			return false
-		}
-	}
-	return c.left == 0
-}
-
 // close closes the connection and returns its buffers.
 func (c *Conn) close() {
 	_ = c.Conn.Close()
-	c.start, c.end = 0, 0
+	c.in.start, c.in.end = 0, 0
 	c.release()
 }
 
 // linger closes the sending side and discards what the client still sends, within limits.
 func (c *Conn) linger() {
 	half, ok := c.Conn.(interface{ CloseWrite() error })
-	if !ok || c.isStream && c.awaitsContinue || half.CloseWrite() != nil {
+	if !ok || c.isStream && c.body.awaitsContinue || half.CloseWrite() != nil {
 		return
 	}
 	timeout, silence := lingerTimeout, min(lingerSilence, c.server.currentConfig().StreamTimeout)

@@ -143,7 +143,7 @@ func (s *Server) open(c *Conn) bool {
 
 // serveRequest responds to a request and reports whether the connection can be reused.
 func (s *Server) serveRequest(c *Conn) bool {
-	if c.awaitsContinue {
+	if c.body.awaitsContinue {
 		admitted := false
 		s.recoverPanic(c, func() { admitted = s.initialConfig.Handler.Admit(c) })
 		if !admitted {

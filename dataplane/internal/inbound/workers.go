@@ -27,17 +27,17 @@ func (s *Server) newWorkers() *fasthttp.Server {
 		Logger:      slog.NewLogLogger(s.initialConfig.Logger.Handler(), slog.LevelDebug),
 	}
 	workers.NextProto("", func(conn net.Conn) error {
-		s.serve(conn.(client).Conn)
+		s.serve((*Conn)(conn.(*client)))
 		return nil
 	})
 	return workers
 }
 
-// client is a Conn as fasthttp sees it.
-type client struct{ *Conn }
+// client is a Conn as fasthttp sees it: only a net.Conn.
+type client Conn
 
 // Close does nothing. fasthttp calls it when s.serve returns, but an idle connection remains open.
-func (client) Close() error { return nil }
+func (*client) Close() error { return nil }
 
 // clientListener is the listener that fasthttp accepts from. It registers each connection, and rejects those over the
 // limit.
@@ -54,7 +54,7 @@ func (l clientListener) Accept() (net.Conn, error) {
 		}
 		if c := l.server.addConn(conn); c != nil {
 			l.server.clients.Add(1)
-			return client{c}, nil
+			return (*client)(c), nil
 		}
 		l.server.TurnedAway.Add(1)
 		rejectConn(conn)
@@ -81,7 +81,7 @@ func (s *Server) waitIdle(c *Conn) {
 			s.end(c)
 			return
 		}
-		_ = s.workers.ServeConn(client{c})
+		_ = s.workers.ServeConn((*client)(c))
 	}
 }
 
