@@ -20,24 +20,24 @@ import (
 
 // Defaults of Config.
 const (
-	ListenDefault             = "127.0.0.1:8080"
-	AdminListenDefault        = "127.0.0.1:8081"
-	ControlDefault            = "127.0.0.1:7400"
-	DeadlineDefault           = 10 * time.Second
+	listenDefault             = "127.0.0.1:8080"
+	adminListenDefault        = "127.0.0.1:8081"
+	controlDefault            = "127.0.0.1:7400"
+	deadlineDefault           = 10 * time.Second
 	BodyMaxDefault            = 1 << 30
-	BodiesHeldDefault         = 256 << 20
-	HeadTimeoutDefault        = 10 * time.Second
-	IdleTimeoutDefault        = 75 * time.Second
-	StreamTimeoutDefault      = time.Minute
-	LongRunningTimeoutDefault = time.Hour
-	ConnectionsDefault        = 64 << 10
-	RateMinDefault            = 240
-	// UpstreamIdleDefault is below the 5 s after which Node.js and uvicorn close idle connections.
-	UpstreamIdleDefault    = 4 * time.Second
-	UpstreamIdleMaxDefault = 1024
-	TunnelIdleDefault      = tunnel.IdleDefault
-	FirstWaitDefault       = 2 * time.Second
-	MuxDefault             = MuxAuto
+	bodiesHeldDefault         = 256 << 20
+	headTimeoutDefault        = 10 * time.Second
+	idleTimeoutDefault        = 75 * time.Second
+	streamTimeoutDefault      = time.Minute
+	longRunningTimeoutDefault = time.Hour
+	connectionsDefault        = 64 << 10
+	rateMinDefault            = 240
+	// upstreamIdleDefault is below the 5 s after which Node.js and uvicorn close idle connections.
+	upstreamIdleDefault    = 4 * time.Second
+	upstreamIdleMaxDefault = 1024
+	tunnelIdleDefault      = tunnel.IdleDefault
+	firstWaitDefault       = 2 * time.Second
+	muxDefault             = MuxAuto
 )
 
 // Values of Config.Mux.
@@ -180,29 +180,29 @@ type Config struct {
 // NewConfig returns the defaults.
 func NewConfig() Config {
 	return Config{
-		Listen:             ListenDefault,
-		AdminListen:        AdminListenDefault,
-		Control:            []string{ControlDefault},
-		Deadline:           DeadlineDefault,
+		Listen:             listenDefault,
+		AdminListen:        adminListenDefault,
+		Control:            []string{controlDefault},
+		Deadline:           deadlineDefault,
 		BodyMax:            BodyMaxDefault,
-		BodiesHeld:         BodiesHeldDefault,
+		BodiesHeld:         bodiesHeldDefault,
 		HeadMax:            headMaxDefault,
-		HeadTimeout:        HeadTimeoutDefault,
-		IdleTimeout:        IdleTimeoutDefault,
-		StreamTimeout:      StreamTimeoutDefault,
-		LongRunningTimeout: LongRunningTimeoutDefault,
-		RateMin:            RateMinDefault,
-		Connections:        ConnectionsDefault,
-		UpstreamIdle:       UpstreamIdleDefault,
-		UpstreamIdleMax:    UpstreamIdleMaxDefault,
+		HeadTimeout:        headTimeoutDefault,
+		IdleTimeout:        idleTimeoutDefault,
+		StreamTimeout:      streamTimeoutDefault,
+		LongRunningTimeout: longRunningTimeoutDefault,
+		RateMin:            rateMinDefault,
+		Connections:        connectionsDefault,
+		UpstreamIdle:       upstreamIdleDefault,
+		UpstreamIdleMax:    upstreamIdleMaxDefault,
 		OnMove:             OnMoveClose,
-		TunnelIdle:         TunnelIdleDefault,
-		FirstWait:          FirstWaitDefault,
+		TunnelIdle:         tunnelIdleDefault,
+		FirstWait:          firstWaitDefault,
 		Trail:              newForwardingConfig(),
 		StickyCookie:       newStickyCookie(),
 		AccessLog:          accesslog.Config{Format: accesslog.Off, Sample: 1},
 		Tracing:            tracing.Config{Sample: tracing.SampleDefault},
-		Mux:                MuxDefault,
+		Mux:                muxDefault,
 		MuxConnections:     runtime.GOMAXPROCS(0),
 	}
 }

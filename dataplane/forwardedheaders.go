@@ -31,7 +31,7 @@ type ForwardingConfig struct {
 }
 
 func newForwardingConfig() ForwardingConfig {
-	return ForwardingConfig{XForwarded: true, RequestID: true, Via: ViaDefault}
+	return ForwardingConfig{XForwarded: true, RequestID: true, Via: viaDefault}
 }
 
 func (c ForwardingConfig) validate() error {

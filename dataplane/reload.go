@@ -30,8 +30,8 @@ type Setting struct {
 	Source string `json:"source"` // flag, environment, file or default
 }
 
-// ConfigStatus is the response to GET /v1/config of the admin port: the current configuration.
-type ConfigStatus struct {
+// configReport is the response to GET /v1/config of the admin port: the current configuration.
+type configReport struct {
 	Origin
 	PID    int       `json:"pid"` // of this process
 	Loaded time.Time `json:"loaded"`
@@ -53,10 +53,10 @@ func (c *configStatus) setLoaded(origin Origin) {
 	c.origin, c.loaded, c.refused = origin, time.Now(), nil
 }
 
-func (c *configStatus) show() ConfigStatus {
+func (c *configStatus) show() configReport {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	shown := ConfigStatus{Origin: c.origin, PID: os.Getpid(), Loaded: c.loaded.UTC()}
+	shown := configReport{Origin: c.origin, PID: os.Getpid(), Loaded: c.loaded.UTC()}
 	if c.refused != nil {
 		shown.Refused = c.refused.Error()
 	}

@@ -131,7 +131,7 @@ func TestReloadRefused(t *testing.T) {
 }
 
 // shownConfig returns the response to GET /v1/config.
-func shownConfig(t *testing.T, proxy *Proxy) (shown ConfigStatus) {
+func shownConfig(t *testing.T, proxy *Proxy) (shown configReport) {
 	t.Helper()
 	status, body := get(t, proxy, "/v1/config")
 	if err := json.Unmarshal([]byte(body), &shown); err != nil || status != 200 {

@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-// ViaDefault is the default name of a proxy in Via. To clients, all proxies of a fleet have the same name.
-const ViaDefault = "stead"
+// viaDefault is the default name of a proxy in Via. To clients, all proxies of a fleet have the same name.
+const viaDefault = "stead"
 
 // viaHTTP2 is the index of HTTP/2 in lines for Via. HTTP/1.x has index x.
 const viaHTTP2 = 2
