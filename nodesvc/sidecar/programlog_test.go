@@ -31,7 +31,7 @@ func (p perKey) failures(key string) (text string) {
 }
 
 func TestFailedRequestsInLog(t *testing.T) {
-	p := openPerKey(t, func(c *Config) { c.Node.ControlPlane = annexControl{c.Node.ControlPlane.(*takingControl)} }, "acme")
+	p := openPerKey(t, func(*Config) {}, "acme")
 	p.send("acme", "/write/fails", "", "X-Request-Id: sound")
 	p.send("acme", "/crash/page?token=private", "", "X-Request-Id: first")
 	for range 20 {

@@ -34,7 +34,6 @@ func openFrozen(t *testing.T, health string) frozen {
 	perkey.HangTimeMin = 0
 	f := frozen{perKey: openPerKey(t, func(c *Config) {
 		c.HealthPath, c.PerKey.StartTimeout, c.PerKey.Idle = health, 2*time.Second, time.Hour
-		c.Node.ControlPlane = annexControl{c.Node.ControlPlane.(*takingControl)}
 	}, "acme")}
 	wait.For(t, "a start", func() bool { return f.send("acme", "/write/page", "text").status == http.StatusOK })
 	f.pid, _ = strconv.Atoi(f.succeed("acme", "/", ""))

@@ -4,7 +4,6 @@ package sidecar
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -36,21 +35,6 @@ func (p perKey) used(key string) (sum [4]float64) {
 	return sum
 }
 
-// annexControl has the level at which usage and logs are stored.
-type annexControl struct{ *takingControl }
-
-func (c annexControl) Register(ctx context.Context, r api.Registration) (api.RegisterResponse, error) {
-	response, err := c.takingControl.Register(ctx, r)
-	response.Level = api.AnnexLevel
-	return response, err
-}
-
-func (c annexControl) Beat(ctx context.Context, id api.NodeID, beat api.Beat) (api.BeatResponse, error) {
-	response, err := c.takingControl.Beat(ctx, id, beat)
-	response.Level = api.AnnexLevel
-	return response, err
-}
-
 // TestUsageCounts: a direct transfer counts once, a socket with its bytes, a child that has ended with its CPU time, and a crash not at all.
 func TestUsageCounts(t *testing.T) {
 	p := openPerKey(t, func(c *Config) {
@@ -59,7 +43,7 @@ func TestUsageCounts(t *testing.T) {
 		settings.Direct, c.Node.PublicListen = api.DirectMin, "127.0.0.1:0"
 		view, _ := ring.NewView(settings, control.View().Table)
 		control.SetView(view)
-		c.Node.ControlPlane = annexControl{control}
+		c.Node.ControlPlane = control
 	}, "acme")
 	f := func(requests, in, out float64) {
 		t.Helper()

@@ -117,7 +117,7 @@ func TestShellKeepsAllOrNothing(t *testing.T) {
 // TestShellInLog: a key's log explains why its program has not run, and has neither arguments nor output of the command.
 func TestShellInLog(t *testing.T) {
 	p := openPerKey(t, func(c *Config) {
-		c.PerKey.AllowExec, c.Node.ControlPlane = true, annexControl{c.Node.ControlPlane.(*takingControl)}
+		c.PerKey.AllowExec = true
 	}, "acme")
 	f := func(script, end string) {
 		t.Helper()
