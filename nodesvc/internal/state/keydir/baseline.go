@@ -18,8 +18,9 @@ const versionPending = math.MaxUint64
 
 // baseline is what the last cut has left for the next one: what the store has of a directory, and what cuts have learned about its files.
 type baseline struct {
-	host *Host
-	tree *tree
+	host   *Host
+	tree   *tree
+	events *events
 
 	index     *dirstore.Index
 	stamps    *filestat.Stamps
@@ -34,18 +35,17 @@ type baseline struct {
 	hasSoughtAttributes bool // see markUnstoredAttributes
 
 	// Any goroutine reads these.
-	restores    uint64        // of the slot, before the directory was placed
-	version     atomic.Uint64 // of the index in the store
-	isUnaudited atomic.Bool   // a round has not ended
+	restores    uint64      // of the slot, before the directory was placed
+	isUnaudited atomic.Bool // a round has not ended
 }
 
 func (b *baseline) check() error {
-	before := b.version.Load()
+	before := b.events.storedVersion()
 	version, err := b.host.Local.Config.Store.DirectoryVersion(b.tree.slot, b.tree.key)
 	if err != nil {
 		return err
 	}
-	isOwn := before == versionPending || before != b.version.Load() || before == version
+	isOwn := before == versionPending || before != b.events.storedVersion() || before == version
 	if !isOwn || b.host.restoresOf(b.tree.slot) != b.restores {
 		return localdirs.ErrOutdated
 	}

@@ -148,8 +148,8 @@ func (c *committer) send(draft *dirstore.Draft) error {
 	if err != nil {
 		return err
 	}
-	c.baseline.version.Store(versionPending)
-	defer func() { c.baseline.version.Store(c.baseline.index.Version) }()
+	c.events.setVersion(versionPending)
+	defer func() { c.events.setVersion(c.baseline.index.Version) }()
 	if err := c.how.Replicate(append(c.staged, record)); err != nil {
 		return err
 	}

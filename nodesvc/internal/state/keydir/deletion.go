@@ -129,7 +129,7 @@ func (d *Directory) Expire(expiry dirstore.Expiry, replicate dirstore.Replicate)
 		return false, err
 	}
 	defer stored.Close()
-	d.baseline.version.Store(versionPending)
-	defer func() { d.baseline.version.Store(d.baseline.index.Version) }()
+	d.events.setVersion(versionPending)
+	defer func() { d.events.setVersion(d.baseline.index.Version) }()
 	return stored.Expire(expiry, replicate)
 }

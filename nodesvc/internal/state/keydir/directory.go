@@ -79,16 +79,15 @@ func (h *Host) newDirectory(slot api.Slot, key []byte, placed *place.Placed) *Di
 		slot: slot, key: key, path: h.Local.DataOf(slot, key), guard: placed.Guard, watches: make(map[string]*dirwatch.Watch),
 	}
 	d.events = events{
-		host: h, databases: &d.databases, index: placed.Index,
+		host: h, databases: &d.databases, index: placed.Index, version: placed.Index.Version,
 		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark), unlinked: make(map[string]*database),
 	}
 	d.databases = databaseSet{host: h, tree: &d.tree, events: &d.events, byName: make(map[string]*database)}
 	d.baseline = baseline{
-		host: h, tree: &d.tree,
+		host: h, tree: &d.tree, events: &d.events,
 		index: placed.Index, stamps: placed.Stamps, hashes: make(map[keystate.FileID][]uint64), writers: make(map[string]*writer),
 		notes: make(fileNotes, len(placed.Unverified)),
 	}
-	d.baseline.version.Store(placed.Index.Version)
 	for name := range placed.Unverified {
 		d.baseline.notes[name] = fileNote{isUnverified: true}
 	}

@@ -23,6 +23,7 @@ type events struct {
 	mu         sync.Mutex
 	marks      map[string]mark
 	unlinked   map[string]*database // those that were deleted since the last request has left
+	version    uint64               // of the index in the store
 	requests   int                  // that wait for their responses
 	unanswered string               // the last path that has changed while there were none
 	changedAt  time.Time
@@ -190,4 +191,16 @@ func (e *events) swapUnanswered(is string) (was string) {
 	was = e.unanswered
 	e.unanswered = is
 	return was
+}
+
+func (e *events) storedVersion() uint64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.version
+}
+
+func (e *events) setVersion(version uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.version = version
 }
