@@ -87,7 +87,7 @@ func TestFirstFromOutside(t *testing.T) {
 			wait.For(t, "state "+step.state, func() bool { return fieldOf(readProc(pid, "status"), "State")[0] == step.state })
 		}
 	}
-	p.signalFirst(syscall.SIGKILL)
+	p.first.signal(syscall.SIGKILL)
 	p.AwaitAll(t.Context())
 	wantExit(t, p.Exit(), syscall.WaitStatus(syscall.SIGKILL))
 }
@@ -180,7 +180,7 @@ func TestFirstIsNotIdleDuringCut(t *testing.T) {
 	p, _ := startFirst(t, scriptInImage("echo ready; while :; do :; done"), firstOf(t, []string{"sh"}))
 	p.Signal(syscall.SIGSTOP)
 	wait.For(t, "the pause", func() bool { return !p.IsWorking() })
-	if p.isIdleAlone() {
+	if p.first.isIdleAlone() {
 		t.Error("a busy script counts as idle")
 	}
 }

@@ -65,7 +65,10 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 	}
 	p := &Process{pid: t.group, members: t, ended: make(chan struct{})}
 	if isolation.Root != nil {
-		p.stopSignal, p.isFirst = cmp.Or(isolation.Root.StopSignal, syscall.SIGTERM), isolation.Root.IsFirst
+		p.stopSignal = cmp.Or(isolation.Root.StopSignal, syscall.SIGTERM)
+		if isolation.Root.IsFirst {
+			p.first = &firstProcess{process: p}
+		}
 	}
 	go func() {
 		defer close(t.gone)
