@@ -19,16 +19,16 @@ import (
 )
 
 // Settings is a Host as keyops.Settings, for copies, deletions, restores and rollbacks.
-type Settings struct{ *Host }
+type Settings struct{ Host *Host }
 
 // Of implements keyops.Settings.
-func (h Settings) Of(slot api.Slot, key []byte) (keysettings.Settings, error) {
-	return h.load(slot, key)
+func (s Settings) Of(slot api.Slot, key []byte) (keysettings.Settings, error) {
+	return s.Host.load(slot, key)
 }
 
 // Each implements keyops.Settings.
-func (h Settings) Each(slot api.Slot, do func([]byte, keysettings.Settings)) error {
-	return h.each(slot, do)
+func (s Settings) Each(slot api.Slot, do func([]byte, keysettings.Settings)) error {
+	return s.Host.each(slot, do)
 }
 
 // NewLife implements keyops.Settings.
@@ -38,17 +38,18 @@ func (Settings) NewLife() api.Life { return api.NewLife(time.Now()) }
 func (Settings) ValueOfImage(image io.Reader) ([]byte, error) { return keystate.ValueOfImage(image) }
 
 // ViewKeyWith implements keyops.Settings.
-func (h Settings) ViewKeyWith(slot api.Slot, key, value []byte) (nodesvc.View, error) {
-	return h.Store.ViewKeyWith(slot, key, value)
+func (s Settings) ViewKeyWith(slot api.Slot, key, value []byte) (nodesvc.View, error) {
+	return s.Host.Store.ViewKeyWith(slot, key, value)
 }
 
 // InstallEdited implements keyops.Settings.
-func (h Settings) InstallEdited(slot api.Slot, key []byte, image io.Reader, edit func([]byte) ([]byte, error)) iter.Seq2[[]byte, error] {
-	return h.Store.InstallEdited(slot, key, image, edit)
+func (s Settings) InstallEdited(slot api.Slot, key []byte, image io.Reader, edit func([]byte) ([]byte, error)) iter.Seq2[[]byte, error] {
+	return s.Host.Store.InstallEdited(slot, key, image, edit)
 }
 
 // AwaitRollback implements keyops.Settings.
-func (h Settings) AwaitRollback(ctx context.Context, rollback api.Rollback) error {
+func (s Settings) AwaitRollback(ctx context.Context, rollback api.Rollback) error {
+	h := s.Host
 	if !h.IsAllowed {
 		return api.NewProblem(api.CodeUnsupported, "the node takes no releases")
 	}
