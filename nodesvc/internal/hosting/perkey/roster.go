@@ -12,7 +12,8 @@ import (
 
 // roster knows the activations of all keys, their visits and programs, and which keys back off. It begins each activation.
 //
-// One lock guards all keys, and only the roster's methods take it. A cut takes it too (isUnwanted), so the roster never waits for a cut.
+// One lock guards all keys, and only the methods of the roster and its backoffs take it. A cut takes it too (isUnwanted), so the roster
+// never waits for a cut.
 type roster struct {
 	config  *Config
 	life    *lifetime
@@ -25,7 +26,7 @@ type roster struct {
 	activations map[string]*activation // by key
 	tokens      map[string]*activation // by the token of their program or command
 	awaited     map[string]int         // how many jobs of operators wait for a key
-	backoffs    map[string]backoff
+	backoffs    backoffs
 	memoryOfAll uint64 // bytes
 }
 
@@ -45,11 +46,13 @@ type entry struct {
 }
 
 func newRoster(config *Config, life *lifetime) *roster {
-	return &roster{
+	r := &roster{
 		config: config, life: life, measuring: make(chan struct{}, 1),
 		activations: make(map[string]*activation), tokens: make(map[string]*activation),
-		awaited: make(map[string]int), backoffs: make(map[string]backoff),
+		awaited: make(map[string]int),
 	}
+	r.backoffs = backoffs{config: config, mu: &r.mu, byKey: make(map[string]backoff)}
+	return r
 }
 
 // close has all activations stop. None begins afterwards.

@@ -15,7 +15,7 @@ const (
 
 func (r *run) serve() state {
 	r.watch()
-	r.files.noteRead()
+	r.files.saves.noteRead()
 	return stateDraining
 }
 
