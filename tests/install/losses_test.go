@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/internal/hosts"
 )
@@ -162,20 +162,56 @@ func TestSetupLosesItsOnlyMember(t *testing.T) {
 // TestSetupUpgrade goes from the last release's package and its own stead setup to today's, back, and forward again, all under load.
 func TestSetupUpgrade(t *testing.T) {
 	const lastRelease = "f6cd4ee"
-	testSetupUpgrade(t, lastRelease, 16)
+	l := setUpRelease(t, lastRelease)
+	if l == nil {
+		return
+	}
+	first := startWriting(t, askAnyProxy, 1, 2, 3)
+	goBack := l.edit(t, earlierPackage, todaysPackage)
+	l.apply(t, "upgrading")
+	load := startWriters(t, 1, 2, 3)
+	goBack()
+	l.refuses(t, "stead setup apply", "package for amd64: changes; UNDOES")
+	l.apply(t, "going back", "--yes")
+	l.machines[0].run(t, "cmp /proc/$(systemctl show --value -p MainPID stead-program@m1)/exe /usr/bin/stead && dpkg-query --show stead | grep 0.0.9")
+	l.run(t, fmt.Sprintf("stead cluster show | grep -E '^level +%d'", api.LevelOldest))
+	l.edit(t, earlierPackage, todaysPackage)
+	l.apply(t, "upgrading again", "--yes")
+	l.run(t, fmt.Sprint("stead cluster set level=", api.LevelSupported))
+	load.stop()
+	first.stop()
+	load.check(t, 1)
+	first.check(t, 1)
 }
 
-// TestSetupUpgradeFromLevel15 does the same with the release before it.
-func TestSetupUpgradeFromLevel15(t *testing.T) { testSetupUpgrade(t, "6d4476a", 15) }
+// TestSetupUpgradeFromLevel15 goes from the release before the last one to today's. That needs all processes to stop.
+func TestSetupUpgradeFromLevel15(t *testing.T) { testUpgradeWithStop(t, "6d4476a") }
 
 // TestSetupUpgradeFromLevel13 does the same with the first release that has blobs.
-func TestSetupUpgradeFromLevel13(t *testing.T) { testSetupUpgrade(t, "88799e3", 13) }
+func TestSetupUpgradeFromLevel13(t *testing.T) { testUpgradeWithStop(t, "88799e3") }
 
-// TestSetupUpgradeFromLevel12 does the same with a release whose cluster must keep a lower level until the end.
-func TestSetupUpgradeFromLevel12(t *testing.T) { testSetupUpgrade(t, "7ad4e89", 12) }
+// TestSetupUpgradeFromLevel12 does the same with the first release that has stead setup.
+func TestSetupUpgradeFromLevel12(t *testing.T) { testUpgradeWithStop(t, "7ad4e89") }
 
-func testSetupUpgrade(t *testing.T, release string, level int) {
-	const todaysLevel = fsm.LevelSupported
+func testUpgradeWithStop(t *testing.T, release string) {
+	l := setUpRelease(t, release)
+	if l == nil {
+		return
+	}
+	before := startWriters(t, 1, 2, 3)
+	l.edit(t, earlierPackage, todaysPackage)
+	l.refuses(t, "stead setup apply", "older than the release f6cd4ee1", "systemctl stop 'stead-*.service'")
+	before.stop()
+	for _, m := range l.machines {
+		m.run(t, "systemctl stop 'stead-*.service'")
+	}
+	l.apply(t, "upgrading")
+	l.run(t, fmt.Sprintf("stead cluster show | grep -E '^level +%d'", api.LevelOldest))
+	before.check(t, 1)
+}
+
+// setUpRelease installs a release on three machines with its own stead setup. It returns nil outside of the test's namespaces.
+func setUpRelease(t *testing.T, release string) *laptop {
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
 		packages := t.TempDir()
@@ -185,7 +221,7 @@ func testSetupUpgrade(t *testing.T, release string, level int) {
 		t.Setenv(packagesVariable, packages)
 	}
 	if !hosts.IsolateTest(t) {
-		return
+		return nil
 	}
 	l := startMachines(t, debian)
 	allowOnlySSHAndWeb(t)
@@ -197,31 +233,10 @@ func testSetupUpgrade(t *testing.T, release string, level int) {
 	}
 	l.run(t, `chmod +x earlier && ./earlier setup init --machines root@10.0.0.1,root@10.0.0.2,root@10.0.0.3 --package `+earlierPackage+` `+startBucket(t)+` \
 		--slots 256 --keys header:Tenant --per-key --create-on-request -- `+notesCommand+` && ./earlier setup apply`)
-	first := startWriting(t, askAnyProxy, 1, 2, 3)
-	goBack := l.edit(t, earlierPackage, todaysPackage)
-	if level < todaysLevel {
-		l.apply(t, "upgrading")
-	} else { // the release was built without its commit's time, so only a level could prove that today's build is newer
-		l.refuses(t, "stead setup apply", "NOT NEWER")
-		l.apply(t, "upgrading", "--yes")
-	}
-	load := startWriters(t, 1, 2, 3)
-	goBack()
-	l.refuses(t, "stead setup apply", "package for amd64: changes; UNDOES")
-	l.apply(t, "going back", "--yes")
-	l.machines[0].run(t, "cmp /proc/$(systemctl show --value -p MainPID stead-program@m1)/exe /usr/bin/stead && dpkg-query --show stead | grep 0.0.9")
-	l.run(t, fmt.Sprintf("stead cluster show | grep -E '^level +%d'", level))
-	l.edit(t, earlierPackage, todaysPackage)
-	l.apply(t, "upgrading again", "--yes")
-	l.run(t, fmt.Sprint("stead cluster set level=", todaysLevel))
-	load.stop()
-	first.stop()
-	load.check(t, 1)
-	first.check(t, 1)
+	return l
 }
 
-// askAnyProxy turns to the next machine if one refuses the connection, as clients do with the addresses of a name. An upgrade from 7ad4e89
-// restarts each proxy, because it gets another group.
+// askAnyProxy turns to the next machine if one refuses the connection, as clients do with the addresses of a name.
 func askAnyProxy(machine int, tenant, query string) (got string, err error) {
 	if got, err = askNotes(machine, tenant, query); errors.Is(err, syscall.ECONNREFUSED) {
 		return askNotes((machine+1)%machinesCount+1, tenant, query)
