@@ -186,8 +186,6 @@ func TestDataHistory(t *testing.T) {
 	f("", "", 0, exit.CodeDone, "--key", "acme")
 	f(api.CodeInternal, "", 0, exit.CodeFailed, "delete", "acme")
 	f(api.CodeInternal, "", 1, exit.CodeDone, "pause", "acme")
-	f(api.CodeUnsupported, "", 2, exit.CodeDone, "delete", "acme")
-	f(api.CodeMethodNotAllowed, "", 2, exit.CodeDone, "delete", "acme")
 }
 
 // TestAlarmsPauseAll: slots that move in the meantime are paused later.

@@ -188,11 +188,11 @@ func fakeStatus() api.Cluster {
 	member := func(name string, leader, alive bool) api.Member {
 		return api.Member{
 			ID: api.MemberID(name + "-5eed"), Name: name, API: "http://127.0.0.1:7400", Raft: "127.0.0.1:7401",
-			Voter: true, Leader: leader, Alive: alive, Applied: 99, Level: 1,
+			Voter: true, Leader: leader, Alive: alive, Applied: 99, Level: 16,
 		}
 	}
 	return api.Cluster{
-		Cluster: Cluster, Settings: Settings, Version: Version, Change: 12, Level: 1, Leader: "c1-5eed", Term: 7,
+		Cluster: Cluster, Settings: Settings, Version: Version, Change: 12, Level: 16, Leader: "c1-5eed", Term: 7,
 		Members: []api.Member{member("c1", true, true), member("c2", false, true), member("c3", false, false)},
 		Nodes:   api.NodeCount{Up: 2, Down: 1, Draining: 1}, Unassigned: 1,
 		Alarms: []string{"evictions are held: n2"}, Time: Moment,

@@ -37,19 +37,15 @@ type Record struct {
 	IsOptional bool
 }
 
-// begin puts the command into the history, once. If it returns an error, the command must change nothing. A cluster that
-// does not support such entries yet only causes a warning, so that commands work during an upgrade.
+// begin puts the command into the history, once. If it returns an error, the command must change nothing.
 func (r *Record) begin() error {
 	r.once.Do(func() {
 		begun, err := r.write(api.DataChange{Cause: historyText(cmp.Or(r.Cause, commandWords(r.command)))})
-		switch code := api.CodeOf(err); {
-		case code == api.CodeUnsupported, code == api.CodeMethodNotAllowed:
-			r.out.Say("the history will not show this command: finish the upgrade of the members, and raise the cluster's level")
-		case err != nil && r.IsOptional && code != api.CodeForbidden:
+		if err != nil && r.IsOptional && api.CodeOf(err) != api.CodeForbidden {
 			r.out.Say("the history will not show this command: %v", err)
-		default:
-			r.change, r.err = begun.Change, err
+			return
 		}
+		r.change, r.err = begun.Change, err
 	})
 	return r.err
 }

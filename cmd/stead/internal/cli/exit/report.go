@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 // advice says what to do about a problem, if the response does not.
@@ -49,9 +48,6 @@ func NextStep(err error) string {
 	var problem *api.Problem
 	if errors.As(err, &problem) && problem.Next != "" {
 		return problem.Next
-	}
-	if noroute.Is(err) {
-		return "this command needs members of a later version: finish the upgrade"
 	}
 	return advice[api.CodeOf(err)]
 }

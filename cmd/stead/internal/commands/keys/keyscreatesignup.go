@@ -18,7 +18,7 @@ import (
 )
 
 // needsSignUp reports whether only the members can create the keys. Otherwise the command asks the nodes, which take more settings and any
-// name, also in a cluster below api.KeyCreationLevel.
+// name.
 func needsSignUp(o *connection.Flags, s *connection.Session) (bool, error) {
 	isGiven := s.Command.Flags().Changed
 	if isGiven("host") || slices.ContainsFunc(limitNames, isGiven) {

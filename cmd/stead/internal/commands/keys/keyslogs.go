@@ -2,7 +2,6 @@ package keys
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -40,7 +39,7 @@ func keysLogsCommand(o *connection.Flags) *cobra.Command {
 			return exit.Usage("--limit is from 1 to %d, not %d", api.KeyLogLinesMax, *limit)
 		}
 		var from time.Time
-		hasSince := since.Text != "" // released: an empty --since counts as none
+		hasSince := since.Text != "" // an empty --since counts as none
 		if hasSince {
 			from, err = since.Read(time.Now())
 			if err != nil {
@@ -65,7 +64,6 @@ func keysLogsCommand(o *connection.Flags) *cobra.Command {
 				return nil
 			}
 			last, *limit = log, 0
-			log.Lines = slices.DeleteFunc(log.Lines, func(line api.KeyLogLine) bool { return line.Time.Before(from) }) // of an earlier version
 			return printKeyLog(s.Out, log, hasSince)
 		})
 	})

@@ -12,7 +12,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/commands/cluster/ring"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/explain"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 // explainFlags describe a request.
@@ -92,13 +91,10 @@ func keyOfHost(s *connection.Session, host string) (string, error) {
 		return "", nil
 	}
 	list, err := s.Client.Domains(s.Context(), host)
-	switch {
-	case api.CodeOf(err) == api.CodeForbidden:
+	if api.CodeOf(err) == api.CodeForbidden {
 		if status, err := s.Client.DomainStatus(s.Context()); err != nil || len(status.States) > 0 {
 			s.Out.Say("a listed host would decide before the rules; only operators see those")
 		}
-		return "", nil
-	case noroute.Is(err): // the members run an earlier version
 		return "", nil
 	}
 	if err != nil || len(list.Domains) == 0 {

@@ -64,7 +64,6 @@ func TestStopNode(t *testing.T) {
 		does("GET /v1/nodes", "", api.NodeList{})
 		does("GET /v1/proxies", "", api.ProxyList{})
 		does("GET /v1/cluster", "wait", api.Cluster{Slots: map[api.SlotHealth]int{api.SlotSettled: 256}})
-		does("GET /v1/slots/0", "", api.SlotConfig{})
 		does("GET /v1/slots", "", feed)
 		server := httptest.NewServer(mux)
 		defer server.Close()

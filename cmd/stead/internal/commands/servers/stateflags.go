@@ -81,8 +81,7 @@ func (f *StateFlags) Kind() (state api.State, replicas int) {
 	return state, int(f.replicas)
 }
 
-// apply sets the settings. It omits --min-in-sync and --on-last-copy if they have their defaults, because clusters of earlier
-// versions do not support them.
+// apply sets the settings. The defaults of --min-in-sync and --on-last-copy are stored as zero values.
 func (f *StateFlags) apply(settings *api.Settings) {
 	state, replicas := f.Kind()
 	settings.State, settings.Replicas, settings.AutoReplicas = state, replicas, replicas == 0

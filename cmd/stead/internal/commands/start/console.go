@@ -16,7 +16,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/console"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 func consoleCommand() *cobra.Command {
@@ -56,9 +55,6 @@ func serveConsole(o *connection.Flags, s *connection.Session, listen string, ope
 	}
 	defer listener.Close()
 	caller, err := s.Client.Whoami(s.Context())
-	if noroute.Is(err) {
-		return exit.WithAdvice(errors.New("the members run an earlier version, without the console"), "upgrade them")
-	}
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ func nodeProblem(node api.Node) string {
 	return cmp.Or(node.FailedCheck, node.Unhealthy, node.CutOff, broken)
 }
 
-// nodeBytes returns the size of a node's state. A node of an earlier version says only how much of its disks it uses.
+// nodeBytes returns the size of a node's state. It is not known if the node says only how much of its disks it uses.
 func nodeBytes(node api.Node) string {
 	if node.Load == nil || node.Load.Bytes == 0 && (node.Store == nil || node.Store.Used > 0) {
 		return "-"

@@ -17,7 +17,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/internal/doctor"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 // drainInterval is the time between two requests for the progress of a drain.
@@ -53,10 +52,6 @@ A node with on_down reset only lends its slots: stead nodes undrain returns them
 
 // AwaitDrained shows the progress of a drain until the node holds no slots.
 func AwaitDrained(s *connection.Session, id api.NodeID, changed api.ChangeResponse) error {
-	if _, err := s.Client.Slot(s.Context(), 0); noroute.Is(err) {
-		s.Out.Say("not waiting: this control plane is an earlier version and does not report slots")
-		return nil
-	}
 	ctx, stop := context.WithCancel(s.Context())
 	d := &drainProgress{members: s.Client, out: s.Out, node: id, change: changed.Change, since: changed.Version, line: s.Out.Progress()}
 	feeds := make(chan api.SlotFeed)

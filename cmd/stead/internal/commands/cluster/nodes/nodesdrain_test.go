@@ -26,7 +26,6 @@ func TestDrainWaits(t *testing.T) {
 		ctx, interrupt := context.WithTimeout(t.Context(), wait.Limit)
 		defer interrupt()
 		mux := http.NewServeMux()
-		mux.HandleFunc("GET /v1/slots/0", func(w http.ResponseWriter, _ *http.Request) { fakecontrol.Respond(w, fakecontrol.Feed(34).Slots[0]) })
 		mux.HandleFunc("GET /v1/nodes/n2", func(w http.ResponseWriter, _ *http.Request) { fakecontrol.Respond(w, node) })
 		mux.HandleFunc("GET /v1/slots", func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Has("after") {

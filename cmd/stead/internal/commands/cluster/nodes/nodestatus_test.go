@@ -32,7 +32,7 @@ func TestNodeSpace(t *testing.T) {
 	f(nil, nil, "- | -")
 	f(&api.Load{}, nil, "- | -")
 	f(&api.Load{}, &api.StoreReport{Room: 2e9}, "0 B | 2.0 GB")
-	f(&api.Load{}, &api.StoreReport{Used: 5}, "- | 0 B") // an earlier version
+	f(&api.Load{}, &api.StoreReport{Used: 5}, "- | 0 B") // only the disks are measured
 	f(&api.Load{Bytes: 1500}, new(api.StoreReport{Room: 1 << 63}.Limited()), "1.5 kB | -")
 	f(nil, &api.StoreReport{Damaged: "a file"}, "- | -")
 	if output.CompareCells("900 B", "1.5 kB") >= 0 || output.CompareCells("1.0 GB", "999.0 MB") <= 0 {

@@ -29,7 +29,7 @@ func changeName(id api.ChangeID) string {
 func causeOfMove(move api.KeyMove) string {
 	switch {
 	case move.Change == 0:
-		return fmt.Sprintf("not recorded below level %d", api.HistoryLevel)
+		return "not recorded by the release of that time"
 	case move.Cause == "":
 		return "no longer kept"
 	case move.Lossy:

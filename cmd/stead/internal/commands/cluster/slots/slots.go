@@ -130,8 +130,7 @@ func explainStranded(out *output.Printer, feed api.SlotFeed) {
 	}
 }
 
-// explainDegraded prints how many copies the degraded slots have, and when they get new ones. Control planes of earlier
-// versions do not say so.
+// explainDegraded prints how many copies the degraded slots have, and when they get new ones.
 func explainDegraded(s *connection.Session) {
 	if cluster, err := s.Client.Cluster(s.Context()); err == nil && cluster.Degraded != nil {
 		fmt.Fprintf(s.Out.Stdout(), "\n%s\n", cluster.Degraded.Summary)

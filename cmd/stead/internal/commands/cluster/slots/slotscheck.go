@@ -151,9 +151,6 @@ func printCheck(out *output.Printer, report slotcheck.Report) error {
 		addNodeResults(t, report.Nodes)
 		t.Add("same", output.Plural(report.Same, "slot"), "all replicas have the same state")
 		addSlotResults(t, "repaired", report.Repaired)
-		if report.Unaudited > 0 {
-			t.Add("not audited", output.Plural(report.Unaudited, "slot"), "their primaries run a version that does not audit a service's files")
-		}
 		for _, path := range report.Differed {
 			t.Add("audited", path, "it differed from the replicated state; stead doctor says what was kept")
 		}

@@ -10,12 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/backup"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 func BackupCommand() *cobra.Command {
@@ -62,12 +60,12 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
 	return command
 }
 
-// recordBackup lets stead doctor know of a backup. Members of earlier versions or levels cannot record it.
+// recordBackup lets stead doctor know of a backup.
 func recordBackup(s *connection.Session) {
 	ctx, cancel := context.WithTimeout(context.Background(), connection.RecordTimeout)
 	defer cancel()
 	err := s.Client.RecordBackup(ctx)
-	if err != nil && api.CodeOf(err) != api.CodeUnsupported && !noroute.Is(err) {
+	if err != nil {
 		s.Out.Say("stead doctor will not know of this backup: %v", err)
 	}
 }

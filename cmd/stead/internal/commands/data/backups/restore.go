@@ -16,7 +16,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/lives"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 const restoreLong = `Restore the state of all slots from a backup. The command only reads the backup. It checks all files, and has the nodes
@@ -112,9 +111,6 @@ func describeSuccessor(s *connection.Session) error {
 	if err == nil && status.Settings == nil && len(status.Former) > 0 {
 		s.Out.Say("the archive is off; to begin a new one that continues the last: stead archive enable %s", status.Former[len(status.Former)-1].URL)
 	}
-	if noroute.Is(err) { // the members are of an earlier version
-		return nil
-	}
 	return err
 }
 
@@ -142,7 +138,7 @@ func (f *restoreFlags) confirm(s *connection.Session, path string) error {
 		s.Out.Say("warning: erased after the backup, but there again: %s, such as %s. The restore erases them once more, with their new history; "+
 			"later backups then cannot bring them into this cluster. Export what you need first.", output.Plural(len(again), "key"), output.PrintableKey(again[0].Key))
 	}
-	if !f.options.NewCluster && lives.AreFollowed(s) {
+	if !f.options.NewCluster && lives.HasProgramPerKey(s) {
 		s.Out.Say("keys that were created after the backup lose their hosts and limits; deleted keys get theirs back")
 	}
 	if f.options.Over || f.options.NewCluster {

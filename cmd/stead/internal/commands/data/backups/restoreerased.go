@@ -13,7 +13,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/more/alarms"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 // eraseAgain erases the keys that a backup has brought back, and reports whether a node or the archive has yet to confirm one. kept are the
@@ -46,9 +45,6 @@ func erasedAfter(s *connection.Session, path string) (map[string]api.ErasedKey, 
 		return nil, err
 	}
 	list, err := s.Client.ErasedKeys(s.Context(), nil)
-	if noroute.Is(err) { // the members are of an earlier version, and keep no records
-		return nil, nil
-	}
 	erased := make(map[string]api.ErasedKey)
 	for _, record := range list.Keys {
 		if int(record.Slot) >= len(manifest.Slots) {

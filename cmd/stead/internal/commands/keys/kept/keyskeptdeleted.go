@@ -26,7 +26,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
-const keepsNoDeleted = "it keeps deleted files only with --per-key, and not in an earlier version"
+const keepsNoDeleted = "it keeps deleted files only with --per-key"
 
 var errNoDeleted = errors.New("the key has no deleted files")
 

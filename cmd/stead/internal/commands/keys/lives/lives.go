@@ -47,21 +47,16 @@ func Present(s *connection.Session, key []byte) api.Life {
 	return life
 }
 
-// HasProgramPerKey reports whether the nodes are sidecars with --per-key. After an error, the caller's next request fails too.
+// HasProgramPerKey reports whether the nodes are sidecars with --per-key. Only then does the restore of a slot end and begin the
+// lives of its keys. After an error, the caller's next request fails too.
 func HasProgramPerKey(s *connection.Session) bool {
 	list, _ := s.Client.Nodes(s.Context())
 	return slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Kind().RunsPrograms() })
 }
 
-// AreFollowed reports whether the restore of a slot ends and begins the lives of its keys.
-func AreFollowed(s *connection.Session) bool {
-	cluster, _ := s.Client.Cluster(s.Context()) // as in HasProgramPerKey
-	return cluster.Level >= api.EveryLifeLevel && HasProgramPerKey(s)
-}
-
 // UnfollowedHosts returns the hosts whose keys are not known to have ids of their lives. Restores leave those hosts alone.
 func UnfollowedHosts(s *connection.Session, hosts []api.Domain) []api.Domain {
-	if !AreFollowed(s) {
+	if !HasProgramPerKey(s) {
 		return hosts
 	}
 	var followed sync.Map

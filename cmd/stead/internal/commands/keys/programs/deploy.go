@@ -142,9 +142,6 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 	if err = f.checkWords(finder); err != nil {
 		return release, err
 	}
-	if err = f.checkLikeDocker(r); err != nil {
-		return release, err
-	}
 	switch {
 	case f.image.Name != "":
 		layers, err := f.packImage(r, finder)
@@ -161,9 +158,7 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 		defer bundle.Close()
 		f.asked.Pieces = bundle.Pieces
 		if !r.session.Command.Flags().Changed("message") {
-			if cluster, err := r.session.Client.Cluster(ctx); err == nil && cluster.Level >= api.PipelineLevel {
-				f.asked.Message = deploy.LastCommit(ctx, f.dir)
-			}
+			f.asked.Message = deploy.LastCommit(ctx, f.dir)
 		}
 		return f.stageWith(r, func(api.Release) error { return r.nodes.Upload(ctx, bundle) })
 	default:

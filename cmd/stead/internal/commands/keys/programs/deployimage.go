@@ -25,9 +25,6 @@ func (f *deployFlags) packImage(r *rollout, finder *secrets.Finder) (*deploy.Lay
 		return nil, explainImage(f.image.Name, err)
 	}
 	defer source.Close()
-	if err := r.fitHealthCheck(&source.Image); err != nil {
-		return nil, err
-	}
 	f.asked.Image = &source.Image
 	if err := f.checkImage(r, source, finder); err != nil {
 		return nil, err
@@ -52,13 +49,6 @@ func (f *deployFlags) packImage(r *rollout, finder *secrets.Finder) (*deploy.Lay
 
 // architecture returns that of the nodes, if the cluster can run images.
 func (r *rollout) architecture() (string, error) {
-	cluster, err := r.session.Client.Cluster(r.session.Context())
-	if err != nil {
-		return "", err
-	} else if cluster.Level < api.ImageLevel {
-		err = fmt.Errorf("images need level %d, and the cluster is at level %d", api.ImageLevel, cluster.Level)
-		return "", exit.WithAdvice(err, "upgrade all members and nodes, and raise the level; see docs/operating/upgrades.md")
-	}
 	list, err := r.session.Client.Nodes(r.session.Context())
 	if err != nil {
 		return "", err

@@ -1,45 +1,6 @@
 package programs
 
-import (
-	"fmt"
-
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-)
-
-// checkLikeDocker refuses the flag below its level, before any layer is read.
-func (f *deployFlags) checkLikeDocker(r *rollout) error {
-	if f.asked.LikeDocker == nil {
-		return nil
-	}
-	isKnown, err := r.knowsLikeDocker()
-	if err != nil || isKnown {
-		return err
-	}
-	if !*f.asked.LikeDocker { // no release has it
-		f.asked.LikeDocker = nil
-		return nil
-	}
-	err = fmt.Errorf("--like-docker needs level %d", api.LikeDockerLevel)
-	return exit.WithAdvice(err, "upgrade all members and nodes, and raise the level; see docs/operating/upgrades.md")
-}
-
-// fitHealthCheck leaves out the check of an image if the cluster cannot store it.
-func (r *rollout) fitHealthCheck(image *api.Image) error {
-	isKnown, err := r.knowsLikeDocker()
-	if !isKnown {
-		image.HealthCheck, image.HealthCheckTimeout = nil, 0
-	}
-	return err
-}
-
-func (r *rollout) knowsLikeDocker() (bool, error) {
-	cluster, err := r.session.Client.Cluster(r.session.Context())
-	if err != nil {
-		return false, err
-	}
-	return cluster.Level >= api.LikeDockerLevel, nil
-}
+import "github.com/stead-io/stead/api"
 
 // likeDockerNotices says what a release changes for its program because of --like-docker, and what it does not. base is the release from
 // which it has taken its settings.

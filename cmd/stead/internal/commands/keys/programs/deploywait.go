@@ -50,7 +50,7 @@ func (r *rollout) try(release api.Release) error {
 	if err := r.read(); err != nil {
 		return fmt.Errorf("cannot tell whether the release has started: %w", err)
 	}
-	if len(upgraded) == 0 { // nodes of earlier versions only count these keys
+	if len(upgraded) == 0 { // the census counts suspended keys, but does not name them
 		tried.started += before.Keys
 	}
 	tried.failed = max(tried.failed, len(r.program.Release(number).Failures))

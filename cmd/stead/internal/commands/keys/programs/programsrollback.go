@@ -70,7 +70,7 @@ func (f *rollbackFlags) run(r *rollout, _ []string) error {
 	case !f.undo && f.release == 0 && r.program.Release(release.Number+1).Status == api.ReleaseStaged:
 		return exit.WithAdvice(fmt.Errorf("the last deploy of %s has not finished, so no key has its release; nothing was rolled back", r.name),
 			fmt.Sprintf("to roll back the deploy before it, add --release %d", release.Number))
-	case f.undo && len(release.Jobs) > 0: // below api.LivesLevel, each job of the rollback needs one that undoes it
+	case f.undo && len(release.Jobs) > 0: // a rollback that an earlier release has stored may need an undo for each job
 		for left := len(release.Jobs) + 1; err == nil && len(release.Jobs) > 0 && len(release.Jobs) < left; release = r.program.Release(release.Number) {
 			left, err = len(release.Jobs), f.restore(r, asked)
 		}
@@ -196,7 +196,7 @@ func (f *rollbackFlags) restore(r *rollout, rollback api.Rollback) error {
 func (r *rollout) planJob(asked api.NewJob) (api.JobPlan, error) {
 	plan, err := r.session.Client.PlanRestoreJob(r.session.Context(), asked, r.line.ShowKey)
 	r.line.End()
-	plan.Details = cmp.Or(plan.Details, new(api.RollbackDetails)) // earlier versions send none
+	plan.Details = cmp.Or(plan.Details, new(api.RollbackDetails)) // the response may have none
 	return plan, err
 }
 

@@ -22,7 +22,7 @@ type codePlan struct {
 	Details api.RollbackDetails `json:"details"`
 }
 
-// drawCodePlan counts by the decisions, unless they name only some of the keys, or earlier nodes have sent none.
+// drawCodePlan counts by the decisions, unless they name only some of the keys.
 func drawCodePlan(t *output.Table, program api.Program, release int, count releasecall.Count, details api.RollbackDetails) {
 	before, fallback := program.Before(release).Number, program.Fallback(release).Number
 	if t.Add("rolls back", fmt.Sprintf("release %d of %s, in favor of release %d", release, program.Name, before)); fallback != before {

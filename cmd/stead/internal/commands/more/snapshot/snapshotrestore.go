@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/changes"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
@@ -41,8 +40,8 @@ func restoreSnapshot(s *connection.Session, path string, force, yes bool) error 
 		return err
 	}
 	s.Out.Say(restoreWarning, facts.Version, output.Time(facts.Time), facts.Cluster)
-	s.Out.Say(`With --per-key from level %d on, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
-check those of the keys that were deleted and created again since then.`, api.EveryLifeLevel)
+	s.Out.Say(`With --per-key, hosts, limits and suspensions stay with a key's life. Otherwise they return by name:
+check those of the keys that were deleted and created again since then.`)
 	backups.WarnOfSlotCount(s, "snapshot", facts.Settings.SlotBits)
 	if err := cli.Confirm(s.Command, "Restore it?", yes); err != nil {
 		return err
