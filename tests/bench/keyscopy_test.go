@@ -41,7 +41,7 @@ func measureCopy(t *testing.T) {
 	}
 	export := func(key, as string) (dir string, seconds float64) {
 		dir = t.TempDir()
-		seconds = run(binary, "export", "--key", key, "--sqlite", dir+"/{key}.db")
+		seconds = run(binary, "export", key, "--sqlite", dir+"/{key}.db")
 		if err := os.Rename(filepath.Join(dir, key+".db"), filepath.Join(dir, as+".db")); err != nil {
 			t.Fatal(err)
 		}

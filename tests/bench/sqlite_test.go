@@ -156,7 +156,7 @@ func startLitestream(t *testing.T, litestream string, databases []string) *clust
 
 // visitsReplicated runs the service on as many nodes as there are replicas.
 func visitsReplicated(t *testing.T, name, binary string, replicas int) *sqliteService {
-	command := exec.Command(binary, "dev", "--ports=free", "--json", "--members=1", "--proxies=1", fmt.Sprint("--nodes=", replicas),
+	command := exec.Command(binary, "dev", "--ports=free", "--output=json", "--members=1", "--proxies=1", fmt.Sprint("--nodes=", replicas),
 		fmt.Sprint("--replicas=", replicas), "--keys=path:/visits/{key}", "--sqlite={key}.db", "--", "python3", "testdata/visits.py", "{port}", "{data}")
 	stdout, err := command.StdoutPipe()
 	if err != nil {

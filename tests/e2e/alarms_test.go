@@ -67,7 +67,7 @@ func TestReservations(t *testing.T) {
 		if took := time.Since(begun); took < seconds*time.Second {
 			t.Errorf("the reservation has ended after %v", took)
 		}
-	}, "--json", "--memory-state", "--keys", "path:/{key}/", "--", "env", "PYTHONPATH="+packages,
+	}, "--output=json", "--memory-state", "--keys", "path:/{key}/", "--", "env", "PYTHONPATH="+packages,
 		"python3", "../../examples/reservations-python/app.py", "{port}", fmt.Sprint(seconds))
 }
 

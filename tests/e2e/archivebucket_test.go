@@ -25,7 +25,7 @@ func TestArchiveOfDev(t *testing.T) {
 	t.Parallel()
 	dir, id := filepath.Join(t.TempDir(), "a 100% odd name"), ""
 	own := url.URL{Scheme: "file", Path: filepath.Join(dir, "archive")}
-	args := []string{"--json", "--data-dir", dir, "--members=1", "--proxies=1", "--nodes=2", "--slots=256"}
+	args := []string{"--output=json", "--data-dir", dir, "--members=1", "--proxies=1", "--nodes=2", "--slots=256"}
 	for start, flag := range []string{"--archive", "--archive", "--archive=false"} {
 		dev(t, func(stdout *bufio.Reader, _ string) {
 			summary := readSummary(t, stdout)

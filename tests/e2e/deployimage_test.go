@@ -300,7 +300,7 @@ func TestDevImage(t *testing.T) {
 			if got.status != http.StatusOK || string(got.body) != want {
 				t.Errorf("%d %s, want %s", got.status, got.body, want)
 			}
-		}, append([]string{"--image", image, "--keys", "path:/{key}/", "--create-on-request", "--json", "--data-dir", dir,
+		}, append([]string{"--image", image, "--keys", "path:/{key}/", "--create-on-request", "--output=json", "--data-dir", dir,
 			"--members", "1", "--nodes", "1", "--replicas", "1", "--proxies", "1", "--slots", "256"}, flags...)...)
 	}
 	f("a", "1|a|a|pro|80", "--env", "PLAN=pro", "--", "{port}")

@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-// devSummary is what `stead dev --json` prints.
+// devSummary is what `stead dev -o json` prints.
 type devSummary struct {
 	Control []struct {
 		ID, API, DNS string
@@ -133,7 +133,7 @@ func TestDevDirectory(t *testing.T) {
 				t.Fatalf("PUT: %d %s", got.status, got.body)
 			}
 		}
-	}, "--json", "--data-dir", dir)
+	}, "--output=json", "--data-dir", dir)
 	var summary devSummary
 	dev(t, func(stdout *bufio.Reader, _ string) {
 		summary = readSummary(t, stdout)
@@ -151,7 +151,7 @@ func TestDevDirectory(t *testing.T) {
 				t.Fatalf("with a member dead: %d %s", got.status, got.body)
 			}
 		}
-	}, "--json", "--data-dir", dir)
+	}, "--output=json", "--data-dir", dir)
 	for _, node := range summary.Nodes {
 		if conn, err := net.DialTimeout("tcp", node.Address, time.Second); err == nil {
 			_ = conn.Close()

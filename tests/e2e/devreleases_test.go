@@ -28,5 +28,5 @@ func TestDevWithoutCommand(t *testing.T) {
 		if got.status != http.StatusOK || !strings.HasPrefix(string(got.body), "1|1|word|") {
 			t.Errorf("%d %s", got.status, got.body)
 		}
-	}, "--json", "--nodes", "1", "--keys", "path:/{key}/", "--per-key", "--allow-deploy")
+	}, "--output=json", "--nodes", "1", "--keys", "path:/{key}/", "--per-key", "--allow-deploy")
 }

@@ -66,7 +66,7 @@ func TestDevService(t *testing.T) {
 			}
 			return nil
 		})
-	}, "--json", "--data-dir", dir, "--keys", "path:/names/{key}", "--", "python3", "testdata/names.py")
+	}, "--output=json", "--data-dir", dir, "--keys", "path:/names/{key}", "--", "python3", "testdata/names.py")
 }
 
 // awaitLine waits until a file has a line, and returns the first group of the pattern.
@@ -152,5 +152,5 @@ func TestDevSQLite(t *testing.T) {
 		logTime(t, "a note for each tenant, with a node that leaves", time.Since(start))
 		awaitLine(t, logs, `(?m)^to restart it: (cd .* --sqlite .*)$`)
 		note(2)
-	}, "--json", "--keys", "path:/notes/{key}", "--sqlite", "{key}.db", "--", "python3", "../../examples/notes-python/app.py", "{port}", "{data}")
+	}, "--output=json", "--keys", "path:/notes/{key}", "--sqlite", "{key}.db", "--", "python3", "../../examples/notes-python/app.py", "{port}", "{data}")
 }

@@ -99,7 +99,7 @@ func TestKeysAreListedOnce(t *testing.T) {
 	}
 	checkReadersSeeNoKeys(t, c)
 	wantRefusal(t, c, "belongs to no key", "keys", "logs", "acme")
-	wantRefusal(t, c, "no databases or directories", "export", "--key", "acme")
+	wantRefusal(t, c, "no databases or directories", "export", "acme")
 
 	if _, err := c.Client.Drain(t.Context(), "n3"); err != nil {
 		t.Fatal(err)
@@ -153,8 +153,8 @@ func TestKeyWithDatabaseIsShown(t *testing.T) {
 	wantRefusal(t, c, "key_unknown", "keys", "show", "initech")
 
 	out := t.TempDir()
-	wantRefusal(t, c, `key "initech"`, "export", "--key", "acme", "--key", "initech", "--sqlite", out+"/{key}.db")
-	stead(t, c, "export", "--key", "acme", "--sqlite", out+"/plain.db")
+	wantRefusal(t, c, `key "initech"`, "export", "acme", "initech", "--sqlite", out+"/{key}.db")
+	stead(t, c, "export", "acme", "--sqlite", out+"/plain.db")
 	if files, _ := filepath.Glob(out + "/*"); !slices.Equal(files, []string{out + "/acme.db", out + "/plain.db"}) {
 		t.Errorf("exported %v", files)
 	}
@@ -200,7 +200,7 @@ func TestKeyWithProgramIsShown(t *testing.T) {
 	}
 
 	out := t.TempDir()
-	export := exec.Command(cluster.Binary(t), "export", "--key", "acme")
+	export := exec.Command(cluster.Binary(t), "export", "acme")
 	export.Dir, export.Env = out, append(os.Environ(), c.Environment()...)
 	output, err := export.CombinedOutput()
 	if note, _ := os.ReadFile(filepath.Join(out, "acme", "note")); err != nil || string(note) != "milk\n" {

@@ -58,5 +58,5 @@ func TestNotesExample(t *testing.T) {
 		if next := post("call Bob", "['buy milk', 'call Bob']"); next == owner {
 			t.Errorf("%s still serves ann", owner)
 		}
-	}, append([]string{"--json"}, arguments...)...)
+	}, append([]string{"--output=json"}, arguments...)...)
 }

@@ -45,7 +45,7 @@ func readmeSessions(t *testing.T) (sessions [][]block) {
 // devArguments returns the arguments for dev, if a block starts stead dev. `make run` starts it without any.
 func devArguments(b block) (arguments []string, found bool) {
 	if strings.HasPrefix(b.script, "make run ") {
-		return []string{"--json"}, true
+		return []string{"--output=json"}, true
 	}
 	rest, found := strings.CutPrefix(b.script, "bin/stead dev ")
 	return strings.Fields("--json " + strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(rest)), found

@@ -154,8 +154,8 @@ func (c habitsCluster) carryLinks(a *lostArchive) {
 	out := c.t.TempDir()
 	c.run("keys copy ann copy")
 	c.wantFiles("copy")
-	c.run("export --key ann --directories " + out + "/live/{key}/")
-	c.run("export --key ann --directories " + out + "/live/{key}/")
+	c.run("export ann --directories " + out + "/live/{key}/")
+	c.run("export ann --directories " + out + "/live/{key}/")
 	a.awaitUploads(c.t, c.Cluster)
 	c.run("archive export ann --out " + out + "/archived --from " + a.URL + " --archive-key-file " + a.keyFile)
 	for name, want := range map[string]string{"themes": "/usr/share/themes", "current": "../../usr/share/themes", "other": "/data/page"} {

@@ -35,7 +35,7 @@ func AddAlias(flags *pflag.FlagSet, name, alias string) {
 	})
 }
 
-// OmitVariable is for a flag that a released command has gained. Scripts may have set its variable for another command.
+// OmitVariable is for a flag whose variable scripts may have set for another command.
 func OmitVariable(flags *pflag.FlagSet, name string) { Note(flags.Lookup(name), NoVariableNote, "yes") }
 
 // OmitVariables is OmitVariable for all flags so far. The variables of a sidecar or a program, such as STEAD_ENV and STEAD_RELEASE, must not

@@ -54,14 +54,7 @@ type keySelection struct {
 func (k *keySelection) addTo(command *cobra.Command) {
 	command.Args, command.ValidArgsFunction = cobra.ArbitraryArgs, cobra.NoFileCompletions
 	flags := command.Flags()
-	command.PreRun = func(_ *cobra.Command, args []string) {
-		if len(args) > 0 && cli.SourceOf(flags.Lookup("key")) == cli.SourceEnvironment {
-			k.keys = nil
-		}
-		k.keys = append(k.keys, args...)
-	}
-	flags.StringArrayVar(&k.keys, "key", nil, "the earlier way to name a `key`")
-	flags.Lookup("key").Hidden = true
+	command.PreRun = func(_ *cobra.Command, args []string) { k.keys = args }
 	flags.StringVar(&k.out, "out", "", "`directory` for the files, instead of a pattern")
 	cli.OmitVariable(flags, "out")
 	flags.BoolVar(&k.isHex, "hex", false, "the keys are in hex")

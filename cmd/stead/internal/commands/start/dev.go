@@ -60,7 +60,6 @@ type devFlags struct {
 	state     servers.StateFlags
 	ports     string
 	output    string
-	json      bool
 	perKey    servers.PerKeyFlags
 	slots     cli.SlotsFlag
 	image     programs.ImageFlags
@@ -113,8 +112,6 @@ func devCommand() *cobra.Command {
 	set.BoolVar(&flags.config.Verbose, "verbose", false, "print the logs of all processes on stderr, too")
 	set.StringVarP(&flags.output, "output", "o", output.AsTable, "table, or json: one line on stdout when the cluster is ready, and nothing else there")
 	cli.OmitVariable(set, "output")
-	set.BoolVar(&flags.json, "json", false, "the earlier name of --output json")
-	set.Lookup("json").Hidden = true
 	cli.CompleteWords(command, "output", output.AsTable, output.AsJSON)
 	cli.CompleteWords(command, "ports", portsDefault, portsFree)
 	cli.CompleteWords(command, "log-level", "debug", "info", "warn", "error")
@@ -139,7 +136,7 @@ func runDev(command *cobra.Command, flags devFlags) error {
 	}
 	fmt.Fprintf(stderr, "data and logs are in %s\n\n", cluster.DataDir())
 	if err = flags.deployToDev(command, cluster.Summary()); err == nil {
-		err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings(), flags.json || flags.output == output.AsJSON, os.Args[0])
+		err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings(), flags.output == output.AsJSON, os.Args[0])
 	}
 	if err == nil {
 		<-command.Context().Done()
