@@ -61,7 +61,7 @@ func parse(text string, now time.Time) (time.Time, error) {
 	if parts := absolute.FindStringSubmatch(withNumericDate(text)); parts != nil {
 		return parseAbsolute(parts)
 	}
-	if ago, isDuration := parseDuration(lower); isDuration {
+	if ago, isDuration := ParseDuration(lower); isDuration {
 		return now.Add(-ago), nil
 	}
 	var err error
@@ -86,8 +86,8 @@ func parse(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, err
 }
 
-// parseDuration reads a duration without "ago". It also takes Go's own spellings, such as .5h, which stead keys kept has released.
-func parseDuration(text string) (span time.Duration, isDuration bool) {
+// ParseDuration reads a duration without "ago". It also takes Go's own spellings, such as .5h, which stead keys kept has released.
+func ParseDuration(text string) (span time.Duration, isDuration bool) {
 	span, err := parseSpan(text)
 	if err == nil {
 		return span, true

@@ -1,7 +1,6 @@
 package keys
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -23,6 +22,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/programs"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/textfile"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
@@ -77,8 +77,8 @@ func (f *keySettingFlags) readFile() error {
 	}
 	defer file.Close()
 	var read api.KeySettingsChange
-	content, err := io.ReadAll(io.LimitReader(file, keySettingsFileMax))
-	if err != nil || !utf8.Valid(content) || api.DecodeStrict(bytes.TrimPrefix(content, []byte("\ufeff")), &read) != nil || read.Program == nil {
+	content, err := io.ReadAll(io.LimitReader(textfile.NewReader(file), keySettingsFileMax))
+	if err != nil || !utf8.Valid(content) || api.DecodeStrict(content, &read) != nil || read.Program == nil {
 		return exit.Usage("%s is not the output of stead keys settings: JSON in UTF-8, with program and no unknown field", f.file)
 	} else if problem := read.Validate(); problem != nil {
 		return exit.Usage("%s: %v", f.file, problem)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
 )
 
 const archiveEnableLong = `Begin to upload every change to a bucket (s3://BUCKET/PATH), or to a directory that all nodes share (file:///PATH). All nodes
@@ -175,18 +175,10 @@ func (v DaysValue) String() string {
 }
 
 func (v *DaysValue) Set(text string) error {
-	const daysMax = 100_000 // far from an overflow
-	count, rest, hasDays := strings.Cut(text, "d")
-	if !hasDays {
-		count, rest = "0", text
-	} else if rest == "" {
-		rest = "0"
-	}
-	days, daysErr := strconv.ParseFloat(count, 64)
-	length, err := time.ParseDuration(rest)
-	if daysErr != nil || err != nil || !(days >= 0 && days <= daysMax) || length < 0 {
+	length, isDuration := moment.ParseDuration(text)
+	if !isDuration {
 		return errors.New("it is not a duration such as 30d, 1d12h or 90m")
 	}
-	*v = DaysValue(time.Duration(days*float64(day)) + length)
+	*v = DaysValue(length)
 	return nil
 }
