@@ -21,7 +21,7 @@ import (
 // TestCommandsAreRegular walks all commands. A new one fails here if it lists things without "list", reads a time in its own way, or
 // changes something without saying what.
 func TestCommandsAreRegular(t *testing.T) {
-	sources, err := os.OpenRoot("internal/commands")
+	sources, err := os.OpenRoot("internal")
 	if err != nil {
 		t.Fatal(err)
 	}

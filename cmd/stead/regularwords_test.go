@@ -63,26 +63,26 @@ var wordsOfCommands = map[string][]wordsCase{
 }
 
 // wordsInSource has the commands that need real nodes, members or machines, which tests/e2e and tests/install have. Here their words are
-// only looked up in a file below internal/commands.
+// only looked up in a file below internal.
 var wordsInSource = map[string]struct{ file, words string }{
-	"archive rebuild":   {"data/archive/archiverebuild.go", `"rebuilt"`},
-	"archive restore":   {"data/archive/archiverestoreoutput.go", `"restored"`},
-	"archive rotate":    {"data/archive/archiverotate.go", "have key %s"},
-	"backup":            {"data/backups/backup.go", `"backed up"`},
-	"control recover":   {"servers/controlrecover.go", "recovered cluster %s"},
-	"deploy":            {"keys/programs/programsrollout.go", "release %d of %s: %s"},
-	"import":            {"data/import.go", `"imported"`},
-	"keys put-back":     {"keys/kept/keysputback.go", `"put back "`},
-	"programs default":  {"keys/programs/programs.go", `"new keys get "`},
-	"programs promote":  {"keys/programs/programsrollout.go", "release %d of %s: %s"},
-	"programs prune":    {"keys/programs/programsprune.go", `"removed "`},
-	"programs rollback": {"keys/programs/programsrollout.go", `"rolled back"`},
-	"restore":           {"data/backups/restore.go", `"restored"`},
-	"setup apply":       {"internal/setup/steps.go", "[%d/%d] %s"},
-	"setup files":       {"start/setup.go", "wrote the files of %s"},
-	"setup init":        {"start/setupinit.go", "wrote %s and %s"},
-	"slots check":       {"cluster/slots/slotscheck.go", "all replicas have the same state"},
-	"snapshot restore":  {"more/snapshot/snapshotrestore.go", "replaced the control plane's state"},
+	"archive rebuild":   {"commands/data/archive/archiverebuild.go", `"rebuilt"`},
+	"archive restore":   {"commands/data/archive/archiverestoreoutput.go", `"restored"`},
+	"archive rotate":    {"commands/data/archive/archiverotate.go", "have key %s"},
+	"backup":            {"commands/data/backups/backup.go", `"backed up"`},
+	"control recover":   {"commands/servers/controlrecover.go", "recovered cluster %s"},
+	"deploy":            {"commands/keys/programs/programsrollout.go", "release %d of %s: %s"},
+	"import":            {"commands/data/import.go", `"imported"`},
+	"keys put-back":     {"commands/keys/kept/keysputback.go", `"put back "`},
+	"programs default":  {"commands/keys/programs/programs.go", `"new keys get "`},
+	"programs promote":  {"commands/keys/programs/programsrollout.go", "release %d of %s: %s"},
+	"programs prune":    {"commands/keys/programs/programsprune.go", `"removed "`},
+	"programs rollback": {"commands/keys/programs/programsrollout.go", `"rolled back"`},
+	"restore":           {"commands/data/backups/restore.go", `"restored"`},
+	"setup apply":       {"setup/steps.go", "[%d/%d] %s"},
+	"setup files":       {"commands/start/setup.go", "wrote the files of %s"},
+	"setup init":        {"commands/start/setupinit.go", "wrote %s and %s"},
+	"slots check":       {"commands/cluster/slots/slotscheck.go", "all replicas have the same state"},
+	"snapshot restore":  {"commands/more/snapshot/snapshotrestore.go", "replaced the control plane's state"},
 }
 
 // withoutWords says why the other commands have no words, although they are no connection.ReadingCommands.

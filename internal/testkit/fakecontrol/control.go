@@ -195,6 +195,7 @@ func fakeStatus() api.Cluster {
 		Cluster: Cluster, Settings: Settings, Version: Version, Change: 12, Level: 16, Leader: "c1-5eed", Term: 7,
 		Members: []api.Member{member("c1", true, true), member("c2", false, true), member("c3", false, false)},
 		Nodes:   api.NodeCount{Up: 2, Down: 1, Draining: 1}, Unassigned: 1,
+		Slots:  map[api.SlotHealth]int{api.SlotSettled: 4, api.SlotMoving: 2, api.SlotStranded: 1, api.SlotUnassigned: 1},
 		Alarms: []string{"evictions are held: n2"}, Time: Moment,
 	}
 }
