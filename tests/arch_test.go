@@ -81,6 +81,7 @@ var importRules = []importRule{
 	{from: "nodesvc/sidecar", to: "nodesvc/internal/replication", direct: true, reason: "the sidecar uses only the SDK, like any other service"},
 	{from: "examples", to: "nodesvc/internal/replication", direct: true, reason: "examples show what a service imports: only the SDK"},
 	{from: "", except: []string{"cmd", "tests"}, to: "github.com/spf13/", direct: true, reason: "only cmd reads flags and environment variables; packages get a Config"},
+	{from: "cmd/stead/internal", except: []string{"cmd/stead/internal/commands"}, to: "cmd/stead/internal/commands", reason: "imports run one way: main, commands, then cli and the packages that do the work"},
 	{from: "", to: "github.com/dgryski/", reason: "other hash rings are only for the comparison in tests/bench"},
 	{from: "", to: "github.com/serialx/", reason: "other hash rings are only for the comparison in tests/bench"},
 	{from: "", to: "github.com/stathat/", reason: "other hash rings are only for the comparison in tests/bench"},

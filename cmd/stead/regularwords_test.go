@@ -65,7 +65,7 @@ var wordsOfCommands = map[string][]wordsCase{
 // wordsInSource has the commands that need real nodes, members or machines, which tests/e2e and tests/install have. Here their words are
 // only looked up in a file below internal.
 var wordsInSource = map[string]struct{ file, words string }{
-	"archive rebuild":   {"commands/data/archive/archiverebuild.go", `"rebuilt"`},
+	"archive rebuild":   {"commands/data/archive/archiverebuildoutput.go", `"rebuilt"`},
 	"archive restore":   {"commands/data/archive/archiverestoreoutput.go", `"restored"`},
 	"archive rotate":    {"commands/data/archive/archiverotate.go", "have key %s"},
 	"backup":            {"commands/data/backups/backup.go", `"backed up"`},

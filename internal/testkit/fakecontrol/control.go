@@ -75,6 +75,7 @@ func Handler() http.Handler {
 	return mux
 }
 
+// Respond writes a value as JSON.
 func Respond(w http.ResponseWriter, value any) {
 	w.Header().Set("Content-Type", api.TypeJSON)
 	_ = json.NewEncoder(w).Encode(value)
@@ -155,6 +156,7 @@ func Ring(number uint64) *ring.View {
 	return view
 }
 
+// Nodes returns the three nodes.
 func Nodes() api.NodeList {
 	node := func(id api.NodeID, address string, status api.NodeStatus) api.Node {
 		registration := api.Registration{ID: id, Address: address}.WithDefaults()
@@ -209,6 +211,7 @@ func listFakeChanges(w http.ResponseWriter, r *http.Request) {
 	Respond(w, Changes())
 }
 
+// Changes returns the history.
 func Changes() api.ChangeList {
 	at := func(number uint64) api.Version { return api.Version{Generation: 1, Number: number} }
 	return api.ChangeList{
@@ -247,6 +250,7 @@ func fakeDiff() api.RingDiff {
 	}
 }
 
+// Traffic returns the figures for stead top.
 func Traffic() api.Traffic {
 	rates := func(rate float64) api.TrafficRates {
 		return api.TrafficRates{Rate: rate, Errors: rate / 100, P50: .9, P99: 14.2}

@@ -59,6 +59,7 @@ func rollBack(w http.ResponseWriter, r *http.Request) {
 	Respond(w, plan)
 }
 
+// Plan returns a plan of the ring.
 func Plan() api.RingPlan {
 	modulo := 0.8
 	return api.RingPlan{

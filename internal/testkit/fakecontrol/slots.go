@@ -40,6 +40,7 @@ func addFakeSlots(mux *http.ServeMux) {
 	mux.HandleFunc("GET /v1/nodes/n2", func(w http.ResponseWriter, _ *http.Request) { Respond(w, Nodes().Nodes[1]) })
 }
 
+// ServeSlots responds to GET /v1/slots.
 func ServeSlots(w http.ResponseWriter, r *http.Request) {
 	var index uint64 = 34
 	if after, err := api.ParseSlotCursor(r.URL.Query().Get("after")); err == nil {

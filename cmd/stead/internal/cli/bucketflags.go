@@ -23,6 +23,7 @@ func AddArchiveSecretFlags(flags *pflag.FlagSet, config *nodesvc.ArchiveConfig) 
 		"ask the cloud's metadata service for the bucket's credentials: the role of the machine, task or pod")
 }
 
+// BucketOptions returns where the credentials of a bucket come from.
 func BucketOptions(config nodesvc.ArchiveConfig) bucket.Options {
 	return bucket.Options{CredentialsFile: config.CredentialsFile, UsesMetadata: config.UsesMetadata}
 }
@@ -60,6 +61,7 @@ type BucketFlags struct {
 	Secrets nodesvc.ArchiveConfig
 }
 
+// AddBucketFlags adds the flags for a bucket's location, its credentials and the archive's key.
 func AddBucketFlags(flags *pflag.FlagSet) *BucketFlags {
 	f := &BucketFlags{LocationFlags: AddLocationFlags(flags)}
 	AddArchiveSecretFlags(flags, &f.Secrets)

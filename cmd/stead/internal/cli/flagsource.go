@@ -17,6 +17,7 @@ const (
 // SourceNote is the annotation of a flag that says where its value comes from, if not from the command line.
 const SourceNote = "source"
 
+// Note gives a flag an annotation.
 func Note(flag *pflag.Flag, name, value string) {
 	if flag.Annotations == nil {
 		flag.Annotations = make(map[string][]string)
@@ -24,6 +25,7 @@ func Note(flag *pflag.Flag, name, value string) {
 	flag.Annotations[name] = []string{value}
 }
 
+// SetSource records where the value of a flag comes from.
 func SetSource(flag *pflag.Flag, source string) { Note(flag, SourceNote, source) }
 
 // SourceOf returns the source of a flag's value.
@@ -38,6 +40,7 @@ func SourceOf(flag *pflag.Flag) string {
 	}
 }
 
+// ValuesOf returns the elements of a list, or the only value of another flag.
 func ValuesOf(flag *pflag.Flag) []string {
 	if list, ok := flag.Value.(pflag.SliceValue); ok {
 		return slices.Clone(list.GetSlice())

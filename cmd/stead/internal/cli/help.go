@@ -117,6 +117,7 @@ func printFlags(command *cobra.Command, group FlagGroup) {
 	}
 }
 
+// PrintCommands prints a section of the help that lists commands.
 func PrintCommands(parent *cobra.Command, title string, commands []*cobra.Command) {
 	parent.Printf("\n%s:\n", title)
 	for _, command := range commands {

@@ -25,6 +25,7 @@ func ReadKeyMaterial(path string) (string, error) {
 	return string(text), nil
 }
 
+// OpenOrStdin opens a file, or returns stdin for the path "-".
 func OpenOrStdin(path string, stdin io.Reader) (io.ReadCloser, error) {
 	if path == "-" {
 		return io.NopCloser(stdin), nil
@@ -32,6 +33,7 @@ func OpenOrStdin(path string, stdin io.Reader) (io.ReadCloser, error) {
 	return os.Open(path)
 }
 
+// IsFile reports whether a path leads to a regular file.
 func IsFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()

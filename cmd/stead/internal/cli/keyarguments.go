@@ -44,6 +44,7 @@ func EncodeKeyArguments(args []string, isHex bool) (keys []string, err error) {
 	return keys, nil
 }
 
+// CheckKeys returns a usage error if a key is empty or too long.
 func CheckKeys(keys ...string) error {
 	if slices.ContainsFunc(keys, func(key string) bool { return key == "" || len(key) > api.KeyLengthMax }) {
 		return exit.Usage("a key has 1 to %d bytes", api.KeyLengthMax)

@@ -12,8 +12,10 @@ import (
 // SlotsFlag is a flag for a number of slots, 2^bits.
 type SlotsFlag struct{ Bits int }
 
+// String implements pflag.Value.
 func (s *SlotsFlag) String() string { return fmt.Sprint(1 << s.Bits) }
 
+// Type implements pflag.Value.
 func (s *SlotsFlag) Type() string { return "number" }
 
 // Set implements pflag.Value. The text must be a power of two.
@@ -42,6 +44,7 @@ const Auto = "auto"
 const CacheFlagsDiffer = "--cache of stead control and stead dev makes a cluster of HTTP caches; " +
 	"--caches is for a sidecar whose service keeps some of its SQLite databases in memory"
 
+// FormatAuto returns a number of replicas, and says if it follows the nodes.
 func FormatAuto(number int, isAuto bool) string {
 	if isAuto {
 		return fmt.Sprintf("%d (%s)", number, Auto)

@@ -35,9 +35,13 @@ func AddHistoryTimeFlag(flags *pflag.FlagSet, name, help string) *TimeFlag {
 	return f
 }
 
+// String implements pflag.Value.
 func (f *TimeFlag) String() string { return f.Text }
-func (*TimeFlag) Type() string     { return "time" }
 
+// Type implements pflag.Value.
+func (*TimeFlag) Type() string { return "time" }
+
+// Set implements pflag.Value.
 func (f *TimeFlag) Set(text string) error {
 	f.Text, f.IsSet = text, true
 	return nil

@@ -21,6 +21,7 @@ type TLSFlags struct {
 	Dir   string // has the files as `stead pki issue` names them; used if files is empty
 }
 
+// Add adds the flags to a set.
 func (f *TLSFlags) Add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Files.Cert, "tls-cert", "", "PEM `file` with the certificate of this process; the files are reloaded when they change")
 	flags.StringVar(&f.Files.Key, "tls-key", "", "PEM `file` with the key of --tls-cert")

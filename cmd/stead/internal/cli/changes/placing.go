@@ -18,6 +18,7 @@ type PlacingFlags struct {
 	IsAlone, IsHex, IsDryRun bool
 }
 
+// AddTo adds --dry-run to a command, and --node and --hex if it has a node and keys.
 func (f *PlacingFlags) AddTo(command *cobra.Command, hasNode, hasKeys bool) *cobra.Command {
 	if hasNode {
 		command.Flags().StringVar(&f.Node, "node", "", "`id` of the node")

@@ -108,6 +108,7 @@ func DescribeRoom(room api.Room) string {
 	return fmt.Sprintf("%s in slot %d", api.Truncate(room.Key), room.Slot)
 }
 
+// WaitingSlots returns "1 slot waits" or "2 slots wait".
 func WaitingSlots(count int) string {
 	if count == 1 {
 		return "1 slot waits"
@@ -115,6 +116,7 @@ func WaitingSlots(count int) string {
 	return fmt.Sprintf("%d slots wait", count)
 }
 
+// FormatProgress returns "3 of 8", or "8" at the end.
 func FormatProgress(progress api.Progress) string {
 	if progress.Done == progress.Total {
 		return fmt.Sprint(progress.Done)

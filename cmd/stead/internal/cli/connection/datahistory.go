@@ -22,7 +22,7 @@ import (
 const RecordTimeout = 15 * time.Second
 
 // Record is a command's entry in the history, if the command changes data on the nodes. A command needs no code for it: the
-// client of NodesConfig calls begin before its first write, and Flags.run calls end.
+// client of NodesConfig calls begin before its first write, and Flags.Run calls end.
 type Record struct {
 	members *client.Client
 	command *cobra.Command

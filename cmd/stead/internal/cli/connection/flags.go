@@ -52,7 +52,7 @@ func AddFlags(command *cobra.Command) *Flags {
 	flags.StringVar(&o.consistency, "consistency", "default", "how fresh reads are: stale, default or linearizable")
 	flags.StringVar(&o.key, "idempotency-key", "", "`key` of this write; if you repeat it with the same key, it is applied only once")
 	flags.Uint64Var(&o.CheckChange, "check-change", 0, "write only if this `change` is still the newest one; 0: always")
-	flags.Lookup("idempotency-key").Hidden, flags.Lookup("check-change").Hidden = true, true // see showConditions
+	flags.Lookup("idempotency-key").Hidden, flags.Lookup("check-change").Hidden = true, true // showConditions in package main reveals them
 	flags.StringVarP(&o.Output, "output", "o", output.AsTable, "table or json")
 	o.outputFlag = flags.Lookup("output")
 	o.TLS.Add(flags)
@@ -62,6 +62,7 @@ func AddFlags(command *cobra.Command) *Flags {
 	return o
 }
 
+// AddControlFlag adds --control.
 func AddControlFlag(flags *pflag.FlagSet, control *[]string) {
 	flags.StringSliceVar(control, "control", []string{defaultControl}, "`addresses` of control-plane members, separated by commas")
 }
@@ -164,8 +165,10 @@ func (o *Flags) Security(logger *slog.Logger) (security transport.Security, err 
 	return security, err
 }
 
+// ActorName returns the name under which the history shows the command's changes.
 func (o *Flags) ActorName() string { return cmp.Or(o.actor, DefaultActor()) }
 
+// WarningsOf returns a logger that prints warnings and errors on a command's stderr.
 func WarningsOf(command *cobra.Command) *slog.Logger {
 	return slog.New(slog.NewTextHandler(command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 }

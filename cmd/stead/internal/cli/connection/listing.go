@@ -38,7 +38,7 @@ func (o *Flags) List(command *cobra.Command, columns []string, show func(*Sessio
 	})
 }
 
-// ListsKeys gives a command -o keys. Its tables get their keys through table.key.
+// ListsKeys gives a command -o keys. Its tables get their keys through Table.Key.
 func (o *Flags) ListsKeys(command *cobra.Command) *cobra.Command {
 	if command.Flag("hex") == nil {
 		command.Flags().Bool("hex", false, "with -o keys: print the keys in hex")

@@ -43,6 +43,7 @@ func KeyOfURL(text []byte) []byte {
 	return key
 }
 
+// HasURLRule reports whether a cluster takes the URLs of requests for their keys.
 func HasURLRule(settings api.Settings) bool {
 	return slices.Contains(settings.Keys, string(api.KeyFromURL))
 }

@@ -40,7 +40,7 @@ func (e UsageError) Unwrap() error { return e.error }
 // Result is an exit code that reports a result, not a failure. Nothing is printed for it.
 type Result int
 
-func (o Result) Error() string { return fmt.Sprintf("exit code %d", int(o)) }
+func (r Result) Error() string { return fmt.Sprintf("exit code %d", int(r)) }
 
 // detailedError is a failure of a command that uses exit code 1 for a result. Its exit code is 2.
 type detailedError struct{ error }
@@ -70,7 +70,7 @@ type advisedError struct {
 	next string
 }
 
-// WithAdvice adds to an error what to do about it. report prints that after "next:".
+// WithAdvice adds to an error what to do about it. Report prints that after "next:".
 func WithAdvice(err error, next string) error { return advisedError{err, next} }
 
 func (e advisedError) Unwrap() error { return e.error }

@@ -41,6 +41,7 @@ func Report(stderr io.Writer, command *cobra.Command, err error, adapt func(comm
 	return CodeOf(err)
 }
 
+// NextStep returns what to do about an error, or "".
 func NextStep(err error) string {
 	if advised, ok := errors.AsType[advisedError](err); ok {
 		return advised.next

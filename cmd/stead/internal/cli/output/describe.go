@@ -20,6 +20,7 @@ func PrintableRequests(ids []string) string {
 	return strings.Join(words, " ")
 }
 
+// DescribeMoment says to which moment a restore returns.
 func DescribeMoment(moment api.RestoreMoment) string {
 	switch {
 	case moment.Undo:
@@ -33,6 +34,7 @@ func DescribeMoment(moment api.RestoreMoment) string {
 	}
 }
 
+// DescribeFinding returns a finding of the doctor, with what to do about it.
 func DescribeFinding(finding doctor.Finding) string {
 	if finding.Do == "" {
 		return finding.What

@@ -86,6 +86,7 @@ func Size(size int64) string {
 	return strconv.FormatInt(size, 10) + "B"
 }
 
+// YesNo returns "yes" or "no".
 func YesNo(yes bool) string {
 	if yes {
 		return "yes"
@@ -93,6 +94,7 @@ func YesNo(yes bool) string {
 	return "no"
 }
 
+// OrDash returns "-" for an empty text.
 func OrDash(text string) string {
 	if text == "" {
 		return "-"
@@ -100,8 +102,10 @@ func OrDash(text string) string {
 	return text
 }
 
+// Load returns a load or a rate with one decimal.
 func Load(load float64) string { return fmt.Sprintf("%.1f", load) }
 
+// NodeNames returns the ids of nodes, separated by spaces.
 func NodeNames(ids []api.NodeID) string {
 	names := make([]string, len(ids))
 	for i, id := range ids {

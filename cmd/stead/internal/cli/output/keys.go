@@ -79,6 +79,7 @@ func KeyArgument(encoded string) string {
 	return fmt.Sprintf("--hex %x", key)
 }
 
+// QuotedKey returns the key of a location in Go's quotes.
 func QuotedKey(location api.Location) string {
 	key, _ := hex.DecodeString(location.KeyHex)
 	return fmt.Sprintf("%q", key)

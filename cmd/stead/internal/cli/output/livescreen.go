@@ -15,6 +15,7 @@ type liveScreen struct {
 	Size func() (width, height int) // of the terminal, in characters; 0 if there is none
 }
 
+// NewLiveScreen returns a screen that is not open yet.
 func NewLiveScreen(to io.Writer) *liveScreen {
 	return &liveScreen{to: terminal.Raw(to), Size: func() (width, height int) { return terminal.Size(to) }}
 }

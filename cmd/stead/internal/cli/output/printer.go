@@ -14,7 +14,7 @@ type Printer struct {
 	command  *cobra.Command
 	JSON     bool
 	OnlyKeys bool   // see AsKeys
-	Sort     string // the column by which tables are sorted; see table.sort
+	Sort     string // the column by which tables are sorted; see Table.Sort
 }
 
 // NewPrinter returns a printer for a value of --output.

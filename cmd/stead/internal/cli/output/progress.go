@@ -28,6 +28,7 @@ type ProgressLine struct {
 	isComplete bool // the last plain line has said so
 }
 
+// NewProgressLine returns a line that has shown nothing yet.
 func NewProgressLine(to io.Writer) *ProgressLine {
 	return &ProgressLine{to: to, Width: func() int {
 		width, _ := terminal.Size(to)

@@ -28,7 +28,7 @@ const (
 type Table struct {
 	Header []string
 	Rows   [][]string
-	keys   []string // that the rows list, see table.key
+	keys   []string // that the rows list, see Table.Key
 }
 
 // LeaveOut removes columns, by their names.

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/sql"
 )
 
+// Command returns stead keys.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use: "keys", Short: "List keys; show, query, copy, limit, pin or delete one", Args: cobra.NoArgs,

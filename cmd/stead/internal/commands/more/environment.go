@@ -2,6 +2,7 @@ package more
 
 import "github.com/spf13/cobra"
 
+// EnvironmentLong is the text of stead help environment.
 const EnvironmentLong = `Each flag --foo-bar can also be set as STEAD_FOO_BAR in the environment; the flag takes precedence.
 These flags have another variable, or none:
 

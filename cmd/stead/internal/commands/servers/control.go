@@ -42,6 +42,7 @@ var controlFlagGroups = []cli.FlagGroup{
 	{Title: "Flags for the Raft log", Names: "raft-snapshot-interval raft-snapshot-threshold raft-trailing-logs"},
 }
 
+// ControlCommand returns stead control.
 func ControlCommand() *cobra.Command {
 	f := controlFlags{config: controlplane.NewConfig()}
 	f.slots.Bits = f.config.Settings.SlotBits

@@ -135,6 +135,7 @@ var nodeFlagGroups = []cli.FlagGroup{
 	directFlagGroup,
 }
 
+// NodeCommand returns stead node.
 func NodeCommand() *cobra.Command {
 	f := nodeFlags{config: kv.NewConfig()}
 	f.membership.config = f.config.Node

@@ -26,6 +26,7 @@ type PerKeyFlags struct {
 	own       *pflag.FlagSet // all but --per-key itself
 }
 
+// Add adds the flags to a set.
 func (f *PerKeyFlags) Add(flags *pflag.FlagSet) {
 	f.settings, f.own = sidecar.NewPerKey(), pflag.NewFlagSet("", pflag.ContinueOnError)
 	s, own := &f.settings, f.own

@@ -13,6 +13,7 @@ const (
 	MoveWaitMaxUsage  = "with --move-when-idle, time after which a slot moves although it is in use, which ends its rooms; by default there is no limit"
 )
 
+// RoomsFlagGroup is the section of the help with these flags.
 var RoomsFlagGroup = cli.FlagGroup{Title: "Flags for rooms that cannot move", Names: "move-when-idle move-wait-max"}
 
 // CheckRoomsFlags returns the error with which a sidecar would end because of these flags. It is for commands that start sidecars later.

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 )
 
+// ControlSection checks [control] in stead.toml with the flags of stead control.
 func ControlSection() spec.Command {
 	f, command := controlFlags{config: controlplane.NewConfig()}, &cobra.Command{}
 	f.add(command)
@@ -31,6 +32,7 @@ func ControlSection() spec.Command {
 	}}
 }
 
+// ProxySection checks [proxy] in stead.toml with the flags of stead proxy.
 func ProxySection() spec.Command {
 	f, command := proxyFlags{config: dataplane.NewConfig()}, &cobra.Command{}
 	f.add(command)
@@ -63,11 +65,13 @@ func checkAPIHost(text string) error {
 	return nil
 }
 
+// NodeSection checks [node] in stead.toml with the flags of stead node.
 func NodeSection() spec.Command {
 	flags := NodeCommand().Flags()
 	return spec.Command{Name: "without a command, stead node", Flags: flags, Validate: func() error { return checkLogLevel(flags) }}
 }
 
+// SidecarSection checks [node] in stead.toml with the flags of stead sidecar.
 func SidecarSection() spec.Command {
 	var perKey PerKeyFlags
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)

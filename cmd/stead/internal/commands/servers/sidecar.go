@@ -20,6 +20,7 @@ type sidecarFlags struct {
 	caches     bool
 }
 
+// AllowKeysUsage is the help of --allow-keys, which stead dev has too.
 const AllowKeysUsage = "let the service create, copy and delete any key, and send requests to any key, at STEAD_SIDECAR; on by default, except with --per-key"
 
 var sidecarFlagGroups = []cli.FlagGroup{
@@ -36,9 +37,11 @@ var sidecarFlagGroups = []cli.FlagGroup{
 	directFlagGroup,
 }
 
+// CachesUsage is the help of --caches, which stead dev has too.
 const CachesUsage = "with --sqlite and a command, the server is restarted before it gets a key of which it has served an older state. " +
 	"--caches=false turns that off; --caches also covers databases that it has read without a request"
 
+// SidecarCommand returns stead sidecar.
 func SidecarCommand() *cobra.Command {
 	f := sidecarFlags{config: sidecar.NewConfig()}
 	f.membership.config = f.config.Node
@@ -127,7 +130,8 @@ func (f *sidecarFlags) readPerKey(command *cobra.Command, config *sidecar.Config
 	if !command.Flags().Changed("health") {
 		config.HealthPath = ""
 	}
-	secrets := []string{"/etc/stead", f.membership.server.tokenFile, f.membership.server.tls.Dir, f.membership.server.tls.Files.Key, config.Node.Archive.KeyFile, config.Node.Archive.CredentialsFile}
+	server := &f.membership.server
+	secrets := []string{"/etc/stead", server.tokenFile, server.tls.Dir, server.tls.Files.Key, config.Node.Archive.KeyFile, config.Node.Archive.CredentialsFile}
 	config.PerKey.Hidden = slices.DeleteFunc(secrets, func(path string) bool { return path == "" })
 	return nil
 }

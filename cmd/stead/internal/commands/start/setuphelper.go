@@ -88,7 +88,8 @@ func recoverNodes(o *connection.Flags, s *connection.Session, args []string) err
 	} else if err != nil || filled.Slots == 0 {
 		return err
 	}
-	s.Out.Say("filled %s with %s; at worst: %s", output.Plural(filled.Slots, "slot"), output.Plural(int(filled.Keys), "key"), archive.DescribeWorst(filled.Until, filled.LastChange))
+	s.Out.Say("filled %s with %s; at worst: %s",
+		output.Plural(filled.Slots, "slot"), output.Plural(int(filled.Keys), "key"), archive.DescribeWorst(filled.Until, filled.LastChange))
 	for _, loss := range filled.Losses[:min(len(filled.Losses), archive.LossesShown)] {
 		s.Out.Say("lacking: %s %s", loss.Key, output.EscapeControls(loss.Reason))
 	}

@@ -78,9 +78,13 @@ func setupInitCommand() *cobra.Command {
 	for name := range strings.FieldsSeq(strings.Join(slices.Concat(initSections[spec.Control], initSections[spec.Node], initSections[spec.Image]), " ")) {
 		flags.AddFlag(cmp.Or(control.Flag(name), dev.Flag(name), node.Flag(name)))
 	}
-	cli.GroupFlags(command, cli.FlagGroup{Title: "Usual flags", Names: "machines keys package"}, cli.FlagGroup{Title: "Flags for the certificates of domains", Names: initACMEFlags},
-		cli.FlagGroup{Title: "Flags for the archive", Names: "archive endpoint region " + initBucketFlags}, programs.ImageFlagGroup, servers.PerKeyFlagGroup, servers.IsolationFlagGroup,
-		servers.SqliteFlagGroup, cli.FlagGroup{Title: "Flags for the cluster", Names: initClusterFlags})
+	cli.GroupFlags(command,
+		cli.FlagGroup{Title: "Usual flags", Names: "machines keys package"},
+		cli.FlagGroup{Title: "Flags for the certificates of domains", Names: initACMEFlags},
+		cli.FlagGroup{Title: "Flags for the archive", Names: "archive endpoint region " + initBucketFlags},
+		programs.ImageFlagGroup, servers.PerKeyFlagGroup, servers.IsolationFlagGroup,
+		servers.SqliteFlagGroup,
+		cli.FlagGroup{Title: "Flags for the cluster", Names: initClusterFlags})
 	return command
 }
 

@@ -24,6 +24,7 @@ const (
 	memberPoll        = 300 * time.Millisecond
 )
 
+// Command returns stead members.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "members",

@@ -24,6 +24,7 @@ type beatLog struct {
 	Alive map[api.NodeID]bool
 }
 
+// NewBeatLog returns a log that counts the heartbeats after a time.
 func NewBeatLog(since time.Time) *beatLog {
 	return &beatLog{since: since, first: map[api.NodeID]time.Time{}, Alive: map[api.NodeID]bool{}}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
 
+// Command returns stead nodes.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "nodes",

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
 
+// Command returns stead ring.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "ring",

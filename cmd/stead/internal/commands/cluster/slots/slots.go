@@ -23,6 +23,7 @@ import (
 // slotRowsMax is the maximum number of slots that are listed individually.
 const slotRowsMax = 20
 
+// Command returns stead slots.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "slots",

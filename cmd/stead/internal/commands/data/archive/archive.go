@@ -3,6 +3,7 @@ package archive
 
 import "github.com/spf13/cobra"
 
+// Command returns stead archive.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "archive",

@@ -40,6 +40,7 @@ type archiveEnableFlags struct {
 	yes, noWait bool
 }
 
+// EnableCommand returns stead archive enable.
 func EnableCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use: "enable URL", Short: "Begin to archive every change, or change the archive's settings", Long: archiveEnableLong,
@@ -165,8 +166,10 @@ func describeArchiveSettings(s api.ArchiveSettings) string {
 // DaysValue is a flag for a duration that may begin with days: 30d, 1d12h, 90m.
 type DaysValue time.Duration
 
+// Type implements pflag.Value.
 func (*DaysValue) Type() string { return "duration" }
 
+// String implements pflag.Value.
 func (v DaysValue) String() string {
 	if length := time.Duration(v); length > 0 && length%day == 0 {
 		return fmt.Sprintf("%dd", length/day)
@@ -174,6 +177,7 @@ func (v DaysValue) String() string {
 	return time.Duration(v).String()
 }
 
+// Set implements pflag.Value.
 func (v *DaysValue) Set(text string) error {
 	length, isDuration := moment.ParseDuration(text)
 	if !isDuration {

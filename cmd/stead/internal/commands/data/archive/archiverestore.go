@@ -49,6 +49,7 @@ type keyRestore struct {
 	Problem  *api.Problem     `json:"problem,omitempty"`
 }
 
+// MomentFlagGroup has the flags that say to which moment keys return.
 var MomentFlagGroup = cli.FlagGroup{Title: "Flags for the moment", Names: "at before change undo"}
 
 var archiveRestoreFlagGroups = []cli.FlagGroup{

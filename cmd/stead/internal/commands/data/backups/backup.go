@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
 
+// BackupCommand returns stead backup.
 func BackupCommand() *cobra.Command {
 	var out string
 	var parallel int

@@ -41,6 +41,7 @@ type restoreFlags struct {
 	parallel   int
 }
 
+// RestoreCommand returns stead restore.
 func RestoreCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "restore DIRECTORY",

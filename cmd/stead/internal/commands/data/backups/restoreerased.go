@@ -34,7 +34,8 @@ func (f *restoreFlags) eraseAgain(s *connection.Session, path string, kept []api
 	if err != nil {
 		return false, err
 	}
-	s.Out.Say("erased again: %s that the backup has from before an erasure, such as %s; see stead ring history", output.Plural(len(encoded), "key"), output.PrintableKey(encoded[0]))
+	s.Out.Say("erased again: %s that the backup has from before an erasure, such as %s; see stead ring history",
+		output.Plural(len(encoded), "key"), output.PrintableKey(encoded[0]))
 	return slices.ContainsFunc(erasures, func(e api.Erasure) bool { return e.Status == api.ErasureWaiting }), nil
 }
 

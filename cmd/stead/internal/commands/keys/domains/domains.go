@@ -23,6 +23,7 @@ const domainsLong = `List the hosts that belong to keys or have certificates. Th
 
 var domainColumns = []string{"HOST", "KEY", "STATE", "SOURCE", "EXPIRES", "PROBLEM"}
 
+// Command returns stead domains.
 func Command() *cobra.Command {
 	command := &cobra.Command{Use: "domains", Short: "List, add and remove customers' hosts, with certificates", Long: domainsLong, Args: cobra.NoArgs}
 	o := connection.AddFlags(command)
@@ -40,6 +41,7 @@ func Command() *cobra.Command {
 	return command
 }
 
+// Table returns a table with a row for each host.
 func Table(hosts ...api.Domain) output.Table {
 	t := output.Table{Header: domainColumns}
 	for _, host := range hosts {

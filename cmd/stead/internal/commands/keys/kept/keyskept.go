@@ -30,6 +30,7 @@ exit code is 1.
 With --deleted, it lists instead what was deleted in the directory of a key's program. The replicas keep those files for the time of the
 sidecars' --keep-deleted. Their version is "deleted", or "replaced" if another file has the path by now.`
 
+// Command returns stead keys kept.
 func Command(o *connection.Flags) *cobra.Command {
 	var isHex bool
 	var deleted deletedFlags

@@ -39,6 +39,7 @@ const keptGapMax = 30 * time.Second
 // putBackFlags are the flags of stead keys put-back for both kinds of files.
 type putBackFlags struct{ yes, isPartial bool }
 
+// PutBackCommand returns stead keys put-back.
 func PutBackCommand(o *connection.Flags) *cobra.Command {
 	var isHex bool
 	var how putBackFlags

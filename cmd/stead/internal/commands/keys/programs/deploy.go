@@ -46,6 +46,7 @@ type deployFlags struct {
 	isForNewKeys bool
 }
 
+// DeployCommand returns stead deploy.
 func DeployCommand() *cobra.Command { return newDeployCommand(new(deployFlags)) }
 
 func newDeployCommand(f *deployFlags) *cobra.Command {
@@ -68,7 +69,9 @@ func newDeployCommand(f *deployFlags) *cobra.Command {
 	f.variables.Add(flags, &f.asked.VariableChange, true)
 	addCanaryFlag(flags, &f.asked.Share)
 	cli.OmitVariables(flags)
-	cli.GroupFlags(command, cli.FlagGroup{Title: "Usual flags", Names: "wait canary message health env env-file unset force"}, cli.FlagGroup{Title: "Flags for files", Names: "dir own"},
+	cli.GroupFlags(command,
+		cli.FlagGroup{Title: "Usual flags", Names: "wait canary message health env env-file unset force"},
+		cli.FlagGroup{Title: "Flags for files", Names: "dir own"},
 		cli.FlagGroup{Title: ImageFlagGroup.Title, Names: ImageFlagNames + " reset"})
 	command.RunE = withRollout(connection.AddFlags(command), f.run)
 	return command

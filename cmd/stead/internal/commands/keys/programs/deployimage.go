@@ -20,7 +20,8 @@ func (f *deployFlags) packImage(r *rollout, finder *secrets.Finder) (*deploy.Lay
 	if err != nil {
 		return nil, err
 	}
-	source, err := image.Open(ctx, image.Locate(f.image.Name, f.relativeTo), architecture, r.session.Command.InOrStdin(), func(bytes int64) { r.line.Draw(0, 1, output.Bytes(uint64(bytes))+" read") })
+	source, err := image.Open(ctx, image.Locate(f.image.Name, f.relativeTo), architecture, r.session.Command.InOrStdin(),
+		func(bytes int64) { r.line.Draw(0, 1, output.Bytes(uint64(bytes))+" read") })
 	if err != nil {
 		return nil, explainImage(f.image.Name, err)
 	}
@@ -131,6 +132,7 @@ func (r *rollout) uploadLayers(layers *deploy.Layers, release api.Release) error
 	if len(settings.Volumes) > 0 {
 		kept = "replicates " + strings.Join(settings.Volumes, ", ")
 	}
-	r.session.Out.Say("%s: port %d; %s; sent %d of %s, %s", layers.Image.Name, settings.Port, kept, layers.New, output.Plural(len(layers.Image.Layers), "layer"), output.Bytes(uint64(sent)))
+	r.session.Out.Say("%s: port %d; %s; sent %d of %s, %s",
+		layers.Image.Name, settings.Port, kept, layers.New, output.Plural(len(layers.Image.Layers), "layer"), output.Bytes(uint64(sent)))
 	return nil
 }

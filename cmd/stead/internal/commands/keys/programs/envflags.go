@@ -33,6 +33,7 @@ type VariableFlags struct {
 	isOfRelease bool // ${data} is no placeholder
 }
 
+// Add adds the flags to a set. They fill in change.
 func (f *VariableFlags) Add(flags *pflag.FlagSet, change *api.VariableChange, canUnset bool) {
 	f.change = change
 	flags.Var((*variablesValue)(&change.Env), "env", "a `variable` of the program: NAME=VALUE, or the NAME of one in your environment; can be repeated")

@@ -16,6 +16,7 @@ import (
 // ImageFlagNames are those of ImageFlags.
 const ImageFlagNames = "image port volume user workdir entrypoint stop-signal like-docker"
 
+// ImageFlagGroup is the section of the help with ImageFlags.
 var ImageFlagGroup = cli.FlagGroup{Title: "Flags for a container image", Names: ImageFlagNames}
 
 // ImageFlags name a container image, and override its settings. stead deploy, stead dev and stead setup init have them.
@@ -29,6 +30,7 @@ type ImageFlags struct {
 	own                               *pflag.FlagSet
 }
 
+// Add adds the flags to a set.
 func (f *ImageFlags) Add(flags *pflag.FlagSet) {
 	own := pflag.NewFlagSet("", pflag.ContinueOnError)
 	own.StringVar(&f.Name, "image", "", "container `image`: a reference to a registry, an archive of docker save or OCI, or - for an archive on stdin")

@@ -34,6 +34,7 @@ again. A copy gets the program of its source, and a key that a program creates g
 
 var programColumns = []string{"PROGRAM", "RELEASE", "STATUS", "KEYS", "PINNED", "DUE", "FAILED", "REQUESTS", "ERRORS", "CREATED", "COMMAND"}
 
+// Command returns stead programs.
 func Command() *cobra.Command {
 	command := &cobra.Command{Use: "programs", Short: "List releases and their keys; promote one, or roll it back", Long: programsLong, Args: cobra.NoArgs}
 	o := connection.AddFlags(command)

@@ -159,7 +159,8 @@ func (f *rollbackFlags) changeOwnCode(r *rollout, asked api.Rollback) error {
 		return cmp.Or(err, errors.New("the key has changed since the plan; nothing was rolled back"))
 	}
 	change := api.KeySettingsChange{Rollback: &api.KeyRollback{Release: asked.Release, Undo: f.undo}}
-	return changes.ApplyToKeys(r.session, keyclient.Client{Nodes: r.nodes.Client}, slotclient.Request{Method: http.MethodPatch, Target: sidecar.KeySettingsPath, Body: change}, []string{f.key})
+	request := slotclient.Request{Method: http.MethodPatch, Target: sidecar.KeySettingsPath, Body: change}
+	return changes.ApplyToKeys(r.session, keyclient.Client{Nodes: r.nodes.Client}, request, []string{f.key})
 }
 
 // restore plans the job of a rollback with data, or the one that undoes it, asks, and waits for it.
@@ -235,7 +236,8 @@ func (r *rollout) checkRolledBack(release int) error {
 		return exit.WithAdvice(fmt.Errorf("the rollback may not be complete: %w", err), "run the command again")
 	}
 	if count.Keys > 0 {
-		r.session.Out.Say("release %d keeps %s with a pin, or without earlier data; the same command with --dry-run names them, and says what to do", release, output.Plural(count.Keys, "key"))
+		r.session.Out.Say("release %d keeps %s with a pin, or without earlier data; the same command with --dry-run names them, and says what to do",
+			release, output.Plural(count.Keys, "key"))
 	}
 	r.session.Out.Say("to undo the rollback: stead programs rollback %s --release %d --undo", r.name, release)
 	return nil

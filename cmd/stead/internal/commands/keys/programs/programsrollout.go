@@ -71,7 +71,8 @@ func (r *rollout) release(number int) (api.Release, error) {
 }
 
 func (r *rollout) change(do api.ReleaseAction, release api.Release) error {
-	_, err := r.session.Client.ChangeRelease(r.session.Context(), api.ReleaseChange{Program: r.name, Release: release.Number, Change: release.Change, Do: do, Share: release.Share})
+	asked := api.ReleaseChange{Program: r.name, Release: release.Number, Change: release.Change, Do: do, Share: release.Share}
+	_, err := r.session.Client.ChangeRelease(r.session.Context(), asked)
 	return err
 }
 

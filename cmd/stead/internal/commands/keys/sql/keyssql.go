@@ -40,6 +40,7 @@ type sqlFlags struct {
 	timeout                  time.Duration
 }
 
+// Command returns stead keys sql.
 func Command(o *connection.Flags) *cobra.Command {
 	var f sqlFlags
 	command := &cobra.Command{

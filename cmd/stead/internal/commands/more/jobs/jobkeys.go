@@ -29,6 +29,7 @@ type KeyList struct {
 	Keys   []keyfile.Listed
 }
 
+// ReadKeyList reads the keys of a file, or of stdin for the path "-". It refuses an empty list.
 func ReadKeyList(s *connection.Session, path string, isHex bool) (KeyList, error) {
 	list := KeyList{Source: path}
 	if path == "-" {

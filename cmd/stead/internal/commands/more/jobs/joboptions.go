@@ -17,6 +17,7 @@ type OptionFlags struct {
 	maxFailures int64
 }
 
+// Add adds the flags to a set, with a default for --max-failures.
 func (f *OptionFlags) Add(flags *pflag.FlagSet, maxFailures int64) {
 	flags.StringVar(&f.rate, "rate", "", "at most this many `requests` in the whole cluster, such as 50/s, 600/m or 1000/h; none: no limit")
 	flags.Int64Var(&f.maxFailures, "max-failures", maxFailures,

@@ -30,6 +30,7 @@ Only operators see requests, keys and responses.`
 
 var jobColumns = []string{"ID", "STATUS", "SUCCEEDED", "FAILED", "REMAINING", "CREATED", "ACTOR", "REQUEST", "DETAIL"}
 
+// Command returns stead jobs.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use: "jobs", Short: "List, pause, resume and cancel jobs, which send a request to each key", Long: jobsLong, Args: cobra.NoArgs,

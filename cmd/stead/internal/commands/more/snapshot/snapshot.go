@@ -18,6 +18,7 @@ import (
 // snapshotSizeMax is the maximum size of a snapshot in bytes. It is verified in memory.
 const snapshotSizeMax = 256 << 20
 
+// Command returns stead snapshot.
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "snapshot",

@@ -56,6 +56,7 @@ func saveSnapshot(s *connection.Session, path string, replace bool) error {
 	})
 }
 
+// Fetch returns a snapshot of the control plane, after it has verified all of it.
 func Fetch(s *connection.Session) (content []byte, facts api.SnapshotInfo, err error) {
 	body, err := s.Client.Snapshot(s.Context())
 	if err != nil {
