@@ -19,9 +19,9 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/archiving/replay"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/kv"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // scratchOf returns the function that opens scratch instances of a kind of service.
@@ -188,7 +188,7 @@ func (f *keyFiles) writeDirectory(store *keystate.Store) error {
 		return err
 	}
 	f.bytes += state.Bytes + state.FreeBytes
-	return piped(func(w io.Writer) error { return sidecar.WriteDirectory(w, store, f.slot, f.key) },
+	return piped(func(w io.Writer) error { return writeDirectory(w, store, f.slot, f.key) },
 		func(r io.Reader) error { return dirtar.ExtractWithTextLinks(r, f.base) })
 }
 
@@ -252,4 +252,14 @@ func (f *keyFiles) writeAlarms(r io.Reader) error {
 		list.Alarms = append(list.Alarms, alarm)
 	}
 	return f.createJSON(f.base+suffixAlarms, list)
+}
+
+// writeDirectory writes the directory that a store has of a key, as the tar archive that a GET of sidecar.KeyFilesPath returns.
+func writeDirectory(w io.Writer, store *keystate.Store, slot api.Slot, key []byte) error {
+	stored, err := dirstore.Open(store, slot, key)
+	if err != nil {
+		return err
+	}
+	defer stored.Close()
+	return stored.WriteArchive(w)
 }
