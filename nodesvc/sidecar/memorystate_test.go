@@ -5,11 +5,14 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/localport"
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -127,10 +130,16 @@ func TestStateListenIsLocal(t *testing.T) {
 
 // The command finds the address in its environment.
 func TestStateVariable(t *testing.T) {
-	t.Parallel()
-	s := &Sidecar{}
-	if s.environment() != nil {
-		t.Error("a service without replicated state gets an address")
+	config, seen := testConfig(newTestControl(), cluster.FreeAddress(t)), filepath.Join(t.TempDir(), "seen")
+	config.Command = []string{"sh", "-c", `echo "[$STEAD_SIDECAR]" >"$0"; exec sleep 60`, seen}
+	openSidecar(t, config)
+	var variable []byte
+	wait.For(t, "the command", func() bool {
+		variable, _ = os.ReadFile(seen)
+		return len(variable) > 0
+	})
+	if string(variable) != "[]\n" {
+		t.Errorf("a service without replicated state gets the address %s", variable)
 	}
 	sidecar := openWithMemory(t, func(http.ResponseWriter, *http.Request) {})
 	if got, want := fmt.Sprint(sidecar.environment()), "[STEAD_SIDECAR=http://127.0.0.1:"; !strings.HasPrefix(got, want) {

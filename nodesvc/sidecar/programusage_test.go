@@ -43,7 +43,6 @@ func TestUsageCounts(t *testing.T) {
 		settings.Direct, c.Node.PublicListen = api.DirectMin, "127.0.0.1:0"
 		view, _ := ring.NewView(settings, control.View().Table)
 		control.SetView(view)
-		c.Node.ControlPlane = control
 	}, "acme")
 	f := func(requests, in, out float64) {
 		t.Helper()
