@@ -23,7 +23,7 @@ const (
 	standbyPageMin = standbySizeMin / keystate.PageSizeMax
 )
 
-// standby is that file of one database.
+// standby keeps the standby of one database current, checks it, and moves it into place.
 type standby struct {
 	db      *database
 	stamp   dbfile.Stamp // as the sidecar has left it; zero: there is none, or it is from before this process. It needs the key's turn
