@@ -1,20 +1,26 @@
-// Package nodesvc is the SDK for stateful services on Stead. It makes a process a node of the cluster, sends it only
-// the requests whose state it holds, and replicates that state to other nodes.
+// Package nodesvc is the SDK for stateful services on Stead: it makes a process a node of the cluster, and replicates its state.
 //
-// A service implements the four methods of [Service], which change, save, restore and delete state. Its HTTP handlers
-// change state with [Node.Update] and read it with [Node.Read]:
-//
-//	func (c *counters) Visit(w http.ResponseWriter, r *http.Request) {
+//	config := nodesvc.NewConfig()
+//	config.ID, config.Advertise, config.Control = "n1", listener.Addr().String(), []string{"10.0.0.1:7400"}
+//	config.Service = counters // has the methods Apply, Snapshot, Restore and Drop
+//	node, err := nodesvc.Open(config)
+//	if err != nil {
+//		return err
+//	}
+//	visit := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 //		key := nodesvc.KeyOf(r.Context())
-//		count, err := c.node.Update(r.Context(), key, func() ([]byte, error) { return key, nil })
+//		count, err := node.Update(r.Context(), key, func() ([]byte, error) { return key, nil })
 //		if err != nil {
 //			nodesvc.WriteError(w, r, err)
 //			return
 //		}
 //		fmt.Fprintln(w, count)
-//	}
+//	})
+//	return nodesvc.NewServer(node.Guard(visit), logger).Serve(listener)
 //
-// The example of this package is the whole service.
+// A service implements the four methods of [Service], which change, save, restore and delete state. Its HTTP handlers get
+// only the requests whose state the node holds. They change state with [Node.Update] and read it with [Node.Read]. The
+// example of this package is the whole service.
 //
 // # How state is kept
 //

@@ -1,4 +1,11 @@
-// Package archiveexport writes the keys of an archive as plain files. It needs the bucket and the key, and no cluster.
+// Package archiveexport writes the keys of an archive as plain files, for stead archive export.
+//
+//	result, err := archiveexport.Run(ctx, archiveexport.Config{
+//		Bucket: objects, ArchiveKey: key, Dir: "export", Output: output,
+//		Progress: func(p archiveexport.Progress) { fmt.Println(p.Keys, "keys") },
+//	})
+//
+// It needs the bucket and the key, and no cluster.
 //
 // The invariants:
 //

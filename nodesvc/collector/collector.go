@@ -1,5 +1,10 @@
-// Package collector exports the metrics of a node to Prometheus. It owns their names. Package nodesvc counts, and does not import
-// Prometheus, so services that use other metrics do not either.
+// Package collector exports the metrics of a node to Prometheus.
+//
+//	registry := collector.Registry(node) // a *nodesvc.Node
+//	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+//
+// It owns the names of the metrics. Package nodesvc counts, and does not import Prometheus, so services that use other metrics do not
+// either.
 package collector
 
 import (

@@ -1,5 +1,9 @@
-// Package fulldisk lets writes wait while a disk is full. A failed write would end the process: a node that needs its disk cannot
-// continue after one. It also says how large the reserve of a disk is, and which updates may use it.
+// Package fulldisk lets a service delete state while the disks of its replicas are nearly full, and other updates fail.
+//
+//	_, err := node.Update(fulldisk.Freeing(r.Context()), key, func() ([]byte, error) { return deletion, nil })
+//
+// It says how large the reserve of a disk is, and which updates may use it. It also lets writes wait while a disk is full. A failed write
+// would end the process: a node that needs its disk cannot continue after one.
 package fulldisk
 
 import (

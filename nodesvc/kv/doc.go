@@ -1,5 +1,15 @@
-// Package kv is Stead's reference service: a key-value store over HTTP, on disk or in memory. It uses package nodesvc as any other
-// service does.
+// Package kv is Stead's reference service: a key-value store over HTTP, on disk or in memory.
+//
+//	config := kv.NewConfig()
+//	config.Node.ID, config.Node.Control, config.Node.DataDir = "n1", []string{"127.0.0.1:7400"}, "/var/lib/stead/n1"
+//	server, err := kv.Open(config)
+//	if err != nil {
+//		return err
+//	}
+//	defer server.Close(context.Background())
+//	<-ctx.Done()
+//
+// The server has these paths:
 //
 //	PUT    /kv/{name}    stores the body; 201 if the entry is new, 204 if it was replaced
 //	GET    /kv/{name}    returns the value, with its Content-Type and ETag; HEAD likewise

@@ -8,12 +8,14 @@ import (
 	"github.com/stead-io/stead/api/ring"
 )
 
+// The ids of two clusters.
 const (
 	Cluster      = api.ClusterID("00112233445566778899aabbccddeeff")
 	OtherCluster = api.ClusterID("ffeeddccbbaa99887766554433221100")
 	testHashKey  = "000102030405060708090a0b0c0d0e0f"
 )
 
+// Settings returns those of a small cluster of state none.
 func Settings() api.Settings {
 	return api.Settings{
 		Service: "kv", State: api.StateNone, Keys: []string{"header:X-Shard-Key"}, NoKey: api.NoKeyReject,
@@ -27,6 +29,7 @@ func View(t testing.TB, version uint64, epoch api.Epoch, owner api.NodeID) *ring
 	return ViewOf(t, Settings(), Cluster, version, epoch, owner)
 }
 
+// ViewOf is View for other settings, or another cluster.
 func ViewOf(t testing.TB, settings api.Settings, cluster api.ClusterID, version uint64, epoch api.Epoch, owner api.NodeID) *ring.View {
 	t.Helper()
 	table := ring.NewTable(cluster, ring.Bits(settings.SlotBits), settings.Replicas)

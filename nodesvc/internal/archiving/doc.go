@@ -1,7 +1,7 @@
 // Package archiving is a node's side of the archive: it uploads changes, merges them, and gives keys and slots an earlier state. What a
 // bucket holds, and how it is read, belongs to internal/archive. Services need not import this package: they set nodesvc.Config.Archive.
 //
-// An [Agent] attaches to the node in nodesvc/archive.go. Each heartbeat carries its report, and each response the control plane's order,
+// An [Agent] attaches to the node in node/archive.go. Each heartbeat carries its report, and each response the control plane's order,
 // which names the bucket, the committed catalog and the archiver (agent.go, buckets.go).
 //
 // Every service in Go compiles this package, and so the S3 client. A service that only sets nodesvc.ArchiveConfig.KeyFile must upload as
@@ -9,7 +9,7 @@
 //
 // # A write's way to the bucket
 //
-//  1. The primary wraps the write's record in an envelope with its time, its key and the ids of its requests (nodesvc/origins.go,
+//  1. The primary wraps the write's record in an envelope with its time, its key and the ids of its requests (guard/origins.go,
 //     nodesvc/internal/replication/envelope.go). The record is committed, and the client gets its response without waiting for the archive.
 //  2. Every replica keeps the record until a committed catalog has it (nodesvc/internal/replication/archivehold.go).
 //  3. At the order's interval, the primary uploads its new records as a bundle (shipping.go, shipper/records.go). It uploads images of keys

@@ -206,8 +206,10 @@ func (d *Dir) LoadRing() (*ring.View, error) {
 	return view, nil
 }
 
+// File returns the path of a name in the directory.
 func (d *Dir) File(name string) string { return filepath.Join(d.Path, name) }
 
+// Close unlocks the directory.
 func (d *Dir) Close() {
 	if d.lock != nil {
 		_ = d.lock.Unlock()

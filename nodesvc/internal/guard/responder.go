@@ -34,6 +34,7 @@ func (s *Responder) Redirect(w http.ResponseWriter, r *http.Request, status repl
 	writeRefusal(w, problem)
 }
 
+// Refuse responds with a problem of Stead, and counts that.
 func (s *Responder) Refuse(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
 	s.Stats.Refused.Add(1)
 	endpoint.RespondBeforeBody(w, r)
@@ -56,6 +57,7 @@ func writeProblem(w http.ResponseWriter, problem *api.Problem) {
 	}
 }
 
+// FormatEpoch returns the value of the header Stead-Epoch.
 func FormatEpoch(epoch api.Epoch) string { return strconv.FormatUint(uint64(epoch), 10) }
 
 // Counters count what the guard has done with requests.

@@ -73,6 +73,7 @@ type Holder struct {
 	publish sync.Mutex // held while current is replaced; readers take no lock
 }
 
+// NewHolder returns the Holder of a node that has no ring yet.
 func NewHolder(id api.NodeID) *Holder {
 	r := &Holder{id: id}
 	r.Current.Store(&Ring{self: ring.NoNode, superseded: make(chan struct{})})

@@ -14,6 +14,7 @@ type Lifecycle struct {
 	Failure  *sticky.Error
 }
 
+// New returns the Lifecycle of a node that serves.
 func New() *Lifecycle {
 	return &Lifecycle{Draining: make(chan struct{}), Failure: sticky.New()}
 }

@@ -52,6 +52,7 @@ func ParkedCost(r *http.Request) int64 {
 	return ParkedCostMin + body
 }
 
+// TooManyParked is the response to a request that finds no room to wait.
 func TooManyParked() *api.Problem {
 	return api.NewProblem(api.CodeSlotMoving, "the slot is being handed over, and too many requests are waiting already")
 }

@@ -93,7 +93,7 @@ func (r *Repairs) removeKept() (err error) {
 	return err
 }
 
-// Erasing returns a Config.EraseFiles that also removes all damaged files: any of them may have bytes of the key.
+// Erasing returns a node.Hooks.EraseFiles that also removes all damaged files: any of them may have bytes of the key.
 func (r *Repairs) Erasing(files func(context.Context, api.Slot, []byte) error) func(context.Context, api.Slot, []byte) error {
 	return func(ctx context.Context, slot api.Slot, key []byte) error {
 		if err := r.removeKept(); err != nil || files == nil {

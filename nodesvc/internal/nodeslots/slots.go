@@ -26,6 +26,7 @@ type Slots struct {
 	Ready  chan struct{}          // closed once opened is set
 }
 
+// New returns slots that are not open yet. service may be nil.
 func New(ring *knownring.Holder, service replication.Service, parking *parking) *Slots {
 	return &Slots{Ring: ring, Service: service, Parking: parking, Ready: make(chan struct{})}
 }
@@ -41,8 +42,10 @@ func (s *Slots) Status(slot api.Slot) replication.SlotStatus {
 	return s.Ring.Current.Load().SlotState(slot)
 }
 
+// Serves reports whether the node serves the slot, as far as it knows.
 func (s *Slots) Serves(slot api.Slot) bool { return s.Status(slot).State == replication.Serving }
 
+// IsOpen reports whether the node has opened its slots.
 func (s *Slots) IsOpen() bool { return s.Opened.Load() != nil }
 
 // IsOpening reports whether the node has a Service, and its slots are not open yet.

@@ -72,7 +72,7 @@ func (h *Hold) Release() {
 // HandoverDelayMax is how long a handover waits for delays after their notice. A node that stops may wait less.
 const HandoverDelayMax = replication.HandoverDelayMax
 
-// HandoverDelay keeps the handover of a slot from beginning. It is for something that needs longer to end than Config.DrainTimeout.
+// HandoverDelay keeps the handover of a slot from beginning. It is for something that needs longer to end than the drain timeout.
 // Unlike a handover that waits for holds, one that waits for delays lets requests pass.
 type HandoverDelay struct{ delay *replication.HandoverDelay }
 

@@ -25,7 +25,8 @@ func ProgramOf(ctx context.Context) string {
 	return name
 }
 
-// Create has the node that serves a key call its Config.CreateKey, see nodesvc.Node.CreateKey.
+// Create has the node that serves a key call its Config.CreateKey. Errors are *api.Problem: precondition_failed if the key exists,
+// and outcome_unknown if it may have been created.
 func (o *Operations) Create(ctx context.Context, key []byte) error {
 	if o.CreateKey == nil {
 		return errNoCreation

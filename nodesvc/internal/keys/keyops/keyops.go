@@ -76,12 +76,12 @@ type Config struct {
 	UpdateAlarms func(ctx context.Context, key, record []byte) (result any, err error)
 	// ChangeLife tells the control plane of a deletion, a creation or a restore. Of an operator's deletion, the leader knows already.
 	ChangeLife func(ctx context.Context, key []byte, ended, begun api.Life) error
-	// ChangeLives is nodesvc.Node.ChangeLives.
+	// ChangeLives is controlclient.Cluster.ChangeLives.
 	ChangeLives func(ctx context.Context, changes []api.LifeChange) error
 	// Deleted is called after a deletion, so that other parts of the node forget the key.
 	Deleted func(key []byte)
 
-	// These are the fields of nodesvc.Config with the same names. They may be nil.
+	// These are the fields of node.Hooks with the same names. They may be nil.
 	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
 	CheckCopy       func(image io.Reader, key []byte) error
 	CreateKey       func(ctx context.Context, key []byte) error

@@ -42,7 +42,7 @@ type Slots interface {
 	Served() int
 	// AwaitMove waits until the slot of a request has moved, or the node has stopped. It returns the error for the request.
 	AwaitMove(*gate.Request) error
-	// Patience returns a context that ends when a request that waits has to be sent again, see nodesvc.Node.Patience.
+	// Patience returns a context that ends when a request that waits has to be sent again, see guard.Guard.Patience.
 	Patience(*gate.Request) (context.Context, context.CancelFunc)
 }
 

@@ -50,7 +50,7 @@ type Config struct {
 	Archive Archive
 	Slots   int // of the ring
 
-	// Delay is how soon after a deletion a purge begins. PurgeFiles and EraseFiles are those of nodesvc.Config, and may be nil.
+	// Delay is how soon after a deletion a purge begins. PurgeFiles and EraseFiles are those of node.Hooks, and may be nil.
 	Delay      time.Duration
 	PurgeFiles func(context.Context) error
 	EraseFiles func(context.Context, api.Slot, []byte) error
