@@ -226,9 +226,9 @@ func (f *keyFiles) writeDatabase(store *keystate.Store, file string) error {
 // writeEntries writes the value of each entry, and the content types by the names of those files.
 func (f *keyFiles) writeEntries(store *kv.Scratch) error {
 	types := make(map[string]string)
-	err := store.EachEntry(f.slot, f.key, func(name []byte, entry kv.Entry) error {
-		types[entryName(name)] = entry.ContentType
-		return f.createWith(filepath.Join(f.base, entryName(name)), entry.Value)
+	err := store.EachEntry(f.slot, f.key, func(name []byte, contentType string, value []byte) error {
+		types[entryName(name)] = contentType
+		return f.createWith(filepath.Join(f.base, entryName(name)), value)
 	})
 	if err != nil || len(types) == 0 {
 		return err

@@ -34,11 +34,11 @@ const (
 
 var format = slotstore.Format{
 	Layout:     "2",
-	Refused:    map[string]error{"1": ErrNotReplicated},
+	Refused:    map[string]error{"1": errNotReplicated},
 	Snapshot:   "stead-kv\x02",
 	HeaderSize: headerSize,
-	KeyMax:     1 + 8 + 2 + KeyLengthMax + NameLengthMax,
-	ValueMax:   entryHeadSize + ContentTypeLengthMax + ValueSizeMax,
+	KeyMax:     1 + 8 + 2 + keyLengthMax + nameLengthMax,
+	ValueMax:   entryHeadSize + contentTypeLengthMax + valueSizeMax,
 	Valid:      isValid,
 
 	Owner:       ownerOf,
@@ -64,10 +64,10 @@ func isValid(key, value []byte) bool {
 
 // Limits of an entry.
 const (
-	KeyLengthMax         = 1024     // bytes
-	NameLengthMax        = 1024     // bytes
-	ContentTypeLengthMax = 255      // bytes
-	ValueSizeMax         = 16 << 20 // bytes
+	keyLengthMax         = 1024     // bytes
+	nameLengthMax        = 1024     // bytes
+	contentTypeLengthMax = 255      // bytes
+	valueSizeMax         = 16 << 20 // bytes
 )
 
 var (
@@ -75,25 +75,25 @@ var (
 	errResult = errors.New("malformed result of a write")
 )
 
-// Place identifies an entry by its sharding key and its name.
-type Place struct {
+// entryPlace identifies an entry by its sharding key and its name.
+type entryPlace struct {
 	Slot api.Slot
 	Hash uint64 // of Key
 	Key  []byte // 1 to 1024 bytes
 	Name []byte // 1 to 1024 bytes
 }
 
-// Entry is a stored value.
-type Entry struct {
-	Version     Version
+// storedEntry is a stored value.
+type storedEntry struct {
+	Version     entryVersion
 	ContentType string // at most 255 bytes
 	Value       []byte
 }
 
-func entryKey(at Place) []byte { return keyIn(partEntries, at, at.Name) }
+func entryKey(at entryPlace) []byte { return keyIn(partEntries, at, at.Name) }
 
 // keyIn returns the key of an entry or result: name is that of the entry, or the idempotency key.
-func keyIn(part byte, at Place, name []byte) []byte {
+func keyIn(part byte, at entryPlace, name []byte) []byte {
 	dst := append(make([]byte, 0, 1+8+2+len(at.Key)+len(name)), part)
 	dst = binary.BigEndian.AppendUint64(dst, at.Hash)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(at.Key)))
@@ -101,7 +101,7 @@ func keyIn(part byte, at Place, name []byte) []byte {
 }
 
 // rangeIn returns the range of all that a part has of a sharding key: from from up to, not including, to.
-func rangeIn(part byte, at Place) (from, to []byte) {
+func rangeIn(part byte, at entryPlace) (from, to []byte) {
 	from = keyIn(part, at, nil)
 	to = bytes.Clone(from)
 	for to[len(to)-1] == 0xff {
@@ -116,7 +116,7 @@ func expiryKey(number uint64) []byte {
 }
 
 // entryHead encodes an entry without its value, which follows.
-func entryHead(entry Entry) []byte {
+func entryHead(entry storedEntry) []byte {
 	dst := make([]byte, 0, entryHeadSize+len(entry.ContentType))
 	dst = appendVersion(append(dst, recordForm), entry.Version)
 	dst = append(dst, byte(len(entry.ContentType)))
@@ -124,25 +124,25 @@ func entryHead(entry Entry) []byte {
 }
 
 // readEntry decodes an entry. Its value shares the memory of raw.
-func readEntry(raw []byte) (Entry, error) {
+func readEntry(raw []byte) (storedEntry, error) {
 	if len(raw) < entryHeadSize || raw[0] != recordForm {
-		return Entry{}, errEntry
+		return storedEntry{}, errEntry
 	}
-	entry := Entry{Version: readVersion(raw[1:])}
+	entry := storedEntry{Version: readVersion(raw[1:])}
 	end := entryHeadSize + int(raw[entryHeadSize-1])
 	if len(raw) < end {
-		return Entry{}, errEntry
+		return storedEntry{}, errEntry
 	}
 	entry.ContentType = string(raw[entryHeadSize:end])
 	entry.Value = raw[end:]
 	return entry, nil
 }
 
-func appendVersion(dst []byte, version Version) []byte {
+func appendVersion(dst []byte, version entryVersion) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, version.Writer)
 	return binary.BigEndian.AppendUint64(dst, version.Number)
 }
 
-func readVersion(raw []byte) Version {
-	return Version{Writer: binary.BigEndian.Uint64(raw), Number: binary.BigEndian.Uint64(raw[8:])}
+func readVersion(raw []byte) entryVersion {
+	return entryVersion{Writer: binary.BigEndian.Uint64(raw), Number: binary.BigEndian.Uint64(raw[8:])}
 }

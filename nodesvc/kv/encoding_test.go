@@ -15,7 +15,7 @@ func TestLayout(t *testing.T) {
 			t.Errorf("%s is %s, want %s: existing stores or logs would be unreadable", what, got, want)
 		}
 	}
-	at := Place{Slot: 0x0a0b, Hash: 0x0102030405060708, Key: []byte("acme"), Name: []byte{0, 0xff}}
+	at := entryPlace{Slot: 0x0a0b, Hash: 0x0102030405060708, Key: []byte("acme"), Name: []byte{0, 0xff}}
 	hash := fingerprint{0: 0xaa, 15: 0xbb}
 	run("an entry's key", entryKey(at), "01"+"0102030405060708"+"0004"+"61636d65"+"00ff")
 	run("a result's key", resultKey(at, "i"), "02"+"0102030405060708"+"0004"+"61636d65"+"69")
@@ -23,12 +23,12 @@ func TestLayout(t *testing.T) {
 	header := make([]byte, headerSize)
 	slotHeader{clock: 2, first: 3, next: 4}.put(header)
 	run("a header", header, "0000000000000002"+"0000000000000003"+"0000000000000004")
-	run("an entry", append(entryHead(Entry{Version: Version{Writer: 1, Number: 2}, ContentType: "a/b"}), "value"...),
+	run("an entry", append(entryHead(storedEntry{Version: entryVersion{Writer: 1, Number: 2}, ContentType: "a/b"}), "value"...),
 		"01"+"0000000000000001"+"0000000000000002"+"03"+"612f62"+"76616c7565")
-	run("a result", storedResult{number: 3, fingerprint: hash, writeResult: writeResult{deleted, Version{1, 2}}}.append(nil),
+	run("a result", storedResult{number: 3, fingerprint: hash, writeResult: writeResult{deleted, entryVersion{1, 2}}}.append(nil),
 		"01"+"0000000000000003"+"aa0000000000000000000000000000bb"+"03"+"0000000000000001"+"0000000000000002")
 	run("a record", record{outcome: replaced, at: at, time: 5, idempotency: "i", fingerprint: hash,
-		entry: Entry{Version: Version{Writer: 1, Number: 2}, ContentType: "a/b", Value: []byte("value")}}.append(),
+		entry: storedEntry{Version: entryVersion{Writer: 1, Number: 2}, ContentType: "a/b", Value: []byte("value")}}.append(),
 		"01"+"02"+"0102030405060708"+"0000000000000005"+"0000000000000001"+"0000000000000002"+"0004"+"61636d65"+"0002"+"00ff"+
 			"01"+"69"+"aa0000000000000000000000000000bb"+"03"+"612f62"+"76616c7565")
 }
@@ -48,8 +48,8 @@ func FuzzRecord(f *testing.F) {
 
 // So does every stored value.
 func FuzzStored(f *testing.F) {
-	f.Add(storedResult{number: 3, writeResult: writeResult{deleted, Version{1, 2}}}.append(nil))
-	f.Add(append(entryHead(Entry{ContentType: "text/plain"}), "value"...))
+	f.Add(storedResult{number: 3, writeResult: writeResult{deleted, entryVersion{1, 2}}}.append(nil))
+	f.Add(append(entryHead(storedEntry{ContentType: "text/plain"}), "value"...))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if a, err := decodeResult(raw); err == nil && !bytes.Equal(a.append(nil), raw) {
 			t.Fatalf("%x was read as %+v", raw, a)

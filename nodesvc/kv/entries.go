@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
 // contentTypeDefault is the type of values that were stored without one.
@@ -38,7 +39,7 @@ func (s *Server) entry(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	at := Place{Slot: route.Slot, Hash: route.Hash, Key: route.Key, Name: name}
+	at := entryPlace{Slot: route.Slot, Hash: route.Hash, Key: route.Key, Name: name}
 	switch r.Method {
 	case http.MethodPut:
 		return s.put(w, r, write{method: r.Method, at: at, conditions: conditions})
@@ -49,8 +50,8 @@ func (s *Server) entry(w http.ResponseWriter, r *http.Request) error {
 	}
 }
 
-func (s *Server) get(w http.ResponseWriter, r *http.Request, at Place, conditions conditions) error {
-	var entry Entry
+func (s *Server) get(w http.ResponseWriter, r *http.Request, at entryPlace, conditions conditions) error {
+	var entry storedEntry
 	err := s.node.Read(r.Context(), at.Key, func() (err error) {
 		entry, err = s.store.Get(at)
 		return err
@@ -87,7 +88,7 @@ func (s *Server) put(w http.ResponseWriter, r *http.Request, request write) erro
 	if problem != nil {
 		return problem
 	}
-	request.entry = Entry{ContentType: contentType, Value: value}
+	request.entry = storedEntry{ContentType: contentType, Value: value}
 	return s.write(w, r, request)
 }
 
@@ -140,7 +141,7 @@ func (s *Server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 			w.Header().Set("ETag", conflict.tag)
 		}
 		err = preconditionFailed()
-	case errors.Is(err, ErrAbsent):
+	case errors.Is(err, slotstore.ErrAbsent):
 		err = api.NewProblem(api.CodeNotFound, "there is no such entry")
 	case errors.Is(err, nodesvc.ErrBroken):
 		s.logger.Error("the store has failed", "error", err)
@@ -161,8 +162,8 @@ func readContentType(header http.Header) (string, *api.Problem) {
 		}
 	}
 	contentType := header.Get("Content-Type")
-	if len(contentType) > ContentTypeLengthMax {
-		return "", api.NewProblem(api.CodeInvalid, "it is longer than %d bytes", ContentTypeLengthMax).InField("Content-Type")
+	if len(contentType) > contentTypeLengthMax {
+		return "", api.NewProblem(api.CodeInvalid, "it is longer than %d bytes", contentTypeLengthMax).InField("Content-Type")
 	}
 	if contentType == "" {
 		contentType = contentTypeDefault
@@ -171,5 +172,5 @@ func readContentType(header http.Header) (string, *api.Problem) {
 }
 
 func valueTooLarge(what string) *api.Problem {
-	return api.NewProblem(api.CodeValueTooLarge, "%s: a value is at most %d bytes", what, ValueSizeMax)
+	return api.NewProblem(api.CodeValueTooLarge, "%s: a value is at most %d bytes", what, valueSizeMax)
 }

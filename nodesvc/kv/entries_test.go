@@ -104,8 +104,8 @@ func escapeAll(name string) string {
 func TestInvalidRequests(t *testing.T) {
 	server := openServer(t, "")
 	expect(t, "no name", do(t, server, "PUT", "/kv/", "x"), 400, api.CodeInvalid)
-	expect(t, "long name", do(t, server, "PUT", "/kv/"+strings.Repeat("n", NameLengthMax+1), "x"), 400, api.CodeInvalid)
-	expect(t, "longest name", do(t, server, "PUT", "/kv/"+strings.Repeat("%FF", NameLengthMax), "x"), 201, "")
+	expect(t, "long name", do(t, server, "PUT", "/kv/"+strings.Repeat("n", nameLengthMax+1), "x"), 400, api.CodeInvalid)
+	expect(t, "longest name", do(t, server, "PUT", "/kv/"+strings.Repeat("%FF", nameLengthMax), "x"), 201, "")
 	expect(t, "two segments", do(t, server, "PUT", "/kv/a/b", "x"), 404, api.CodeNotFound)
 	expect(t, "path without a name", do(t, server, "GET", "/kv", ""), 404, api.CodeNotFound)
 	expect(t, "root", do(t, server, "GET", "/", ""), 404, api.CodeNotFound)
@@ -201,12 +201,12 @@ func TestIncompleteBody(t *testing.T) {
 	})
 }
 
-// Values may have up to ValueSizeMax bytes, with or without a Content-Length.
+// Values may have up to valueSizeMax bytes, with or without a Content-Length.
 func TestLargeValues(t *testing.T) {
 	tier.Long(t)
 	onBothStores(t, func(t *testing.T, server *Server) {
 		isOnDisk := strings.HasSuffix(t.Name(), "/disk")
-		value := make([]byte, ValueSizeMax+1)
+		value := make([]byte, valueSizeMax+1)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 		put := func(size int, chunked bool) (response, error) {
 			var body io.Reader = bytes.NewReader(value[:size])
@@ -215,9 +215,9 @@ func TestLargeValues(t *testing.T) {
 			}
 			return try(server, "PUT", "/kv/big", body, "Stead-Key: acme", "Expect: 100-continue")
 		}
-		for _, size := range []int{1 << 20, ValueSizeMax} {
+		for _, size := range []int{1 << 20, valueSizeMax} {
 			for _, chunked := range []bool{false, true} {
-				if size == ValueSizeMax && chunked == isOnDisk {
+				if size == valueSizeMax && chunked == isOnDisk {
 					continue // each store and each framing gets the largest value once
 				}
 				if got, err := put(size, chunked); err != nil || got.status/100 != 2 {
@@ -229,13 +229,13 @@ func TestLargeValues(t *testing.T) {
 			}
 		}
 		for _, chunked := range []bool{false, true} {
-			got, err := put(ValueSizeMax+1, chunked)
+			got, err := put(valueSizeMax+1, chunked)
 			if err != nil {
 				t.Fatal(err)
 			}
 			expect(t, "one byte too many", got, 413, api.CodeValueTooLarge)
 		}
-		if got := do(t, server, "GET", "/kv/big", ""); len(got.body) != ValueSizeMax {
+		if got := do(t, server, "GET", "/kv/big", ""); len(got.body) != valueSizeMax {
 			t.Errorf("after a refused write the value has %d bytes", len(got.body))
 		}
 	})
@@ -351,7 +351,7 @@ func FuzzName(f *testing.F) {
 	f.Add("/kv/%2e%2E", []byte{0, 0xff})
 	f.Add("/kv/a+b", []byte(".."))
 	f.Fuzz(func(t *testing.T, path string, name []byte) {
-		if len(name) > 0 && len(name) <= NameLengthMax {
+		if len(name) > 0 && len(name) <= nameLengthMax {
 			got, problem := readName(rawPath("/kv/" + url.PathEscape(string(name)) + "?x=/"))
 			if problem != nil || !bytes.Equal(got, name) {
 				t.Fatalf("%q was read as %q, %v", name, got, problem)
@@ -367,7 +367,7 @@ func FuzzName(f *testing.F) {
 			}
 			return
 		}
-		if len(got) == 0 || len(got) > NameLengthMax {
+		if len(got) == 0 || len(got) > nameLengthMax {
 			t.Fatalf("%q: a name of %d bytes", path, len(got))
 		}
 	})

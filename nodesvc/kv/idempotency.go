@@ -51,8 +51,8 @@ func readIdempotencyKey(header http.Header) (string, *api.Problem) {
 		return "", nil
 	}
 	invisible := func(c rune) bool { return c <= ' ' || c > '~' }
-	if len(values) > 1 || values[0] == "" || len(values[0]) > IdempotencyKeyLengthMax || strings.ContainsFunc(values[0], invisible) {
-		return "", api.NewProblem(api.CodeInvalid, "it is not one word of 1 to %d visible ASCII characters", IdempotencyKeyLengthMax).
+	if len(values) > 1 || values[0] == "" || len(values[0]) > idempotencyKeyLengthMax || strings.ContainsFunc(values[0], invisible) {
+		return "", api.NewProblem(api.CodeInvalid, "it is not one word of 1 to %d visible ASCII characters", idempotencyKeyLengthMax).
 			InField(api.HeaderIdempotencyKey)
 	}
 	return values[0], nil
@@ -71,7 +71,7 @@ const (
 // writeResult is what the response to a write depends on.
 type writeResult struct {
 	outcome outcome
-	version Version // of the new entry; zero for a deletion
+	version entryVersion // of the new entry; zero for a deletion
 }
 
 // storedResult is the result of a write with an Idempotency-Key, as it is stored.
@@ -98,7 +98,7 @@ func decodeResult(raw []byte) (a storedResult, err error) {
 	return a, nil
 }
 
-func resultKey(at Place, idempotency string) []byte {
+func resultKey(at entryPlace, idempotency string) []byte {
 	return keyIn(partResults, at, []byte(idempotency))
 }
 
@@ -155,7 +155,7 @@ func (s *store) deleteResult(batch *slotstore.Batch, slot api.Slot, key []byte, 
 }
 
 // deleteResults deletes all results of a sharding key. Their numbers stay in use until they expire.
-func (s *store) deleteResults(batch *slotstore.Batch, at Place) error {
+func (s *store) deleteResults(batch *slotstore.Batch, at entryPlace) error {
 	from, to := rangeIn(partResults, at)
 	batch.DeleteRange(from, to)
 	for expiry, err := range s.Slot(at.Slot).Range([]byte{partExpiry}, []byte{partExpiry + 1}) {
@@ -170,9 +170,9 @@ func (s *store) deleteResults(batch *slotstore.Batch, at Place) error {
 }
 
 // storedResult returns the result that is stored for an Idempotency-Key.
-func (s *store) storedResult(at Place, idempotency string) (stored storedResult, found bool, err error) {
+func (s *store) storedResult(at entryPlace, idempotency string) (stored storedResult, found bool, err error) {
 	raw, err := s.Slot(at.Slot).Get(resultKey(at, idempotency))
-	if errors.Is(err, ErrAbsent) {
+	if errors.Is(err, slotstore.ErrAbsent) {
 		return stored, false, nil
 	}
 	if err == nil {

@@ -27,7 +27,7 @@ var errImage = errors.New("malformed image of a key")
 // keyView is a key at one moment.
 type keyView struct {
 	*slotstore.View
-	at      Place
+	at      entryPlace
 	ownName []byte // of the entry that has none in the image; nil: all keep their names
 }
 
@@ -41,7 +41,7 @@ func (s *store) ViewKey(slot api.Slot, key []byte) (nodesvc.View, error) {
 	if err != nil {
 		return nil, err
 	}
-	view := &keyView{View: state, at: Place{Slot: slot, Hash: cluster.Hash(key), Key: bytes.Clone(key)}}
+	view := &keyView{View: state, at: entryPlace{Slot: slot, Hash: cluster.Hash(key), Key: bytes.Clone(key)}}
 	rules, _ := cluster.Settings.KeyRules() // the control plane has checked them
 	if slices.ContainsFunc(rules, func(rule api.KeyRule) bool { return rule.Prefix == entryPrefix }) {
 		view.ownName = view.at.Key
@@ -62,7 +62,7 @@ func (v *keyView) WriteTo(w io.Writer) (int64, error) {
 	out.write([]byte(imageMagic))
 	if v.ownName != nil {
 		err := v.Read(keyIn(partEntries, v.at, v.ownName), func(stored []byte) error { return out.add(nil, stored) })
-		if err != nil && !errors.Is(err, ErrAbsent) {
+		if err != nil && !errors.Is(err, slotstore.ErrAbsent) {
 			return out.size, err
 		}
 	}
@@ -120,13 +120,13 @@ func newImageReader(image io.Reader) *imageReader {
 }
 
 // next returns the next entry, without a version, or io.EOF.
-func (r *imageReader) next() (name []byte, entry Entry, err error) {
+func (r *imageReader) next() (name []byte, entry storedEntry, err error) {
 	if r.err == nil {
 		_, r.err = r.from.Peek(1)
 	}
-	name = r.field(2, NameLengthMax)
-	entry.ContentType = string(r.field(1, ContentTypeLengthMax))
-	entry.Value = r.field(4, ValueSizeMax)
+	name = r.field(2, nameLengthMax)
+	entry.ContentType = string(r.field(1, contentTypeLengthMax))
+	entry.Value = r.field(4, valueSizeMax)
 	return name, entry, r.err
 }
 

@@ -31,7 +31,7 @@ const (
 	copySizeMax = 512 << 20
 )
 
-func newKeyRecord(flags byte, at Place) []byte {
+func newKeyRecord(flags byte, at entryPlace) []byte {
 	return append([]byte{keyRecordForm}, keyIn(flags, at, nil)...)
 }
 
@@ -59,7 +59,7 @@ func (s *store) Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]
 }
 
 // splitImage passes the records of a copy to stage until that returns false, except for the last one, which it returns.
-func (s *store) splitImage(at Place, image *imageReader, stage func([]byte) bool) ([]byte, error) {
+func (s *store) splitImage(at entryPlace, image *imageReader, stage func([]byte) bool) ([]byte, error) {
 	part := newKeyRecord(flagFirst, at)
 	emptySize, total, hasOwnName := len(part), 0, false
 	for {
@@ -96,23 +96,23 @@ func (s *store) splitImage(at Place, image *imageReader, stage func([]byte) bool
 // keyRecord is a decoded key record.
 type keyRecord struct {
 	flags   byte
-	at      Place
+	at      entryPlace
 	entries []slotstore.Entry // by name
 }
 
 func readKeyRecord(slot api.Slot, raw []byte) (keyRecord, error) {
 	in := decoder{rest: raw[1:]}
-	r := keyRecord{flags: in.byte(), at: Place{Slot: slot, Hash: in.number()}}
+	r := keyRecord{flags: in.byte(), at: entryPlace{Slot: slot, Hash: in.number()}}
 	r.at.Key = in.bytes(in.length())
 	for len(in.rest) > 0 && !in.short {
 		name := in.bytes(in.length())
 		stored := in.bytes(int(min(binary.BigEndian.Uint32(in.bytes(4)), uint32(len(in.rest)+1))))
-		if _, err := readEntry(stored); err != nil || len(name) == 0 || len(name) > NameLengthMax {
+		if _, err := readEntry(stored); err != nil || len(name) == 0 || len(name) > nameLengthMax {
 			return r, errRecord
 		}
 		r.entries = append(r.entries, slotstore.Entry{Key: name, Value: stored})
 	}
-	if in.short || r.flags&^(flagFirst|flagLast|flagResults) != 0 || len(r.at.Key) == 0 || len(r.at.Key) > KeyLengthMax {
+	if in.short || r.flags&^(flagFirst|flagLast|flagResults) != 0 || len(r.at.Key) == 0 || len(r.at.Key) > keyLengthMax {
 		return r, errRecord
 	}
 	return r, nil
@@ -148,7 +148,7 @@ func (s *store) applyKeyRecord(slot api.Slot, seq ownership.Seq, raw []byte) err
 }
 
 // unstage makes entries of what is staged for a key.
-func (s *store) unstage(batch *slotstore.Batch, at Place) error {
+func (s *store) unstage(batch *slotstore.Batch, at entryPlace) error {
 	for staged, err := range s.Slot(at.Slot).Range(rangeIn(partStaged, at)) {
 		if err != nil {
 			return err

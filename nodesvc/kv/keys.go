@@ -34,12 +34,12 @@ func (s *store) view() (*ring.View, error) {
 }
 
 // placeOf returns the place of a sharding key, without a name.
-func (s *store) placeOf(slot api.Slot, key []byte) (Place, error) {
+func (s *store) placeOf(slot api.Slot, key []byte) (entryPlace, error) {
 	view, err := s.view()
 	if err != nil {
-		return Place{}, err
+		return entryPlace{}, err
 	}
-	return Place{Slot: slot, Hash: view.Hash(key), Key: key}, nil
+	return entryPlace{Slot: slot, Hash: view.Hash(key), Key: key}, nil
 }
 
 // Keys implements nodesvc.Keyed. A key has as many bytes as its values with their content types, and was written when its newest entry was.
@@ -75,7 +75,7 @@ func (s *store) keysIn(slot api.Slot, from, to []byte) iter.Seq2[nodesvc.KeyStat
 				return
 			}
 		}
-		if !errors.Is(err, ErrAbsent) {
+		if !errors.Is(err, slotstore.ErrAbsent) {
 			yield(nodesvc.KeyState{}, err)
 		}
 	}
@@ -87,12 +87,12 @@ type keyReader struct {
 	largeLeft int // see largeReadMax
 }
 
-// next describes the key at which the cursor stands, and moves the cursor past it. After the last key it returns ErrAbsent.
+// next describes the key at which the cursor stands, and moves the cursor past it. After the last key it returns slotstore.ErrAbsent.
 func (k *keyReader) next() (state nodesvc.KeyState, err error) {
 	const keyAt = 1 + 8 + 2
 	at, size, more := k.cursor.Peek()
 	if !more {
-		return state, ErrAbsent
+		return state, slotstore.ErrAbsent
 	}
 	if len(at) < keyAt || len(at) < keyAt+int(binary.BigEndian.Uint16(at[keyAt-2:])) {
 		return state, errEntry

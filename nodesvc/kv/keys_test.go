@@ -44,7 +44,7 @@ func newKeyStore(t *testing.T) keyStore {
 	return keyStore{s, t}
 }
 
-func (s keyStore) place(key, name string) Place {
+func (s keyStore) place(key, name string) entryPlace {
 	at, _ := s.placeOf(7, []byte(key))
 	at.Name = []byte(name)
 	return at
@@ -53,7 +53,7 @@ func (s keyStore) place(key, name string) Place {
 func (s keyStore) put(key, name, value, idempotency string) {
 	mustApply(s.t, s.store, 7, record{
 		outcome: created, at: s.place(key, name), time: 1, idempotency: idempotency,
-		entry: Entry{Version: s.versions.next(), ContentType: "a/b", Value: []byte(value)},
+		entry: storedEntry{Version: s.versions.next(), ContentType: "a/b", Value: []byte(value)},
 	})
 }
 
@@ -89,7 +89,7 @@ func TestKeysOfASlot(t *testing.T) {
 	s.put("a", "1", "12345", "")
 	s.put("a", "2", "", "k")
 	s.put("a\xff", "1", strings.Repeat("v", 2*largeReadMax), "")
-	mustApply(t, s.store, 7, record{outcome: created, at: s.place("old", "1"), entry: Entry{Version: Version{Writer: 1, Number: 99}}})
+	mustApply(t, s.store, 7, record{outcome: created, at: s.place("old", "1"), entry: storedEntry{Version: entryVersion{Writer: 1, Number: 99}}})
 	got := make(map[string]string)
 	for state, err := range s.Keys(7) {
 		if one, errOne := s.Key(7, state.Key); err != nil || errOne != nil || one.Bytes != state.Bytes {

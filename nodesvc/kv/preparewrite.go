@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
 // write is a PUT or DELETE request.
 type write struct {
 	method      string
-	at          Place
+	at          entryPlace
 	conditions  conditions
 	idempotency string // the Idempotency-Key; empty: none
 	fingerprint fingerprint
-	entry       Entry // of a PUT
+	entry       storedEntry // of a PUT
 }
 
 // writeDecision is the outcome of a write that is carried out. A write that was carried out before has no record.
@@ -57,14 +58,14 @@ func (s *store) prepareWrite(request write, now time.Time) (writeDecision, error
 	return writeDecision{record: r.append(), result: writeResult{outcome: outcome, version: r.entry.Version}}, nil
 }
 
-// outcomeOf returns what a write will do. It returns ErrAbsent or a *conflict if the write changes nothing.
+// outcomeOf returns what a write will do. It returns slotstore.ErrAbsent or a *conflict if the write changes nothing.
 func (s *store) outcomeOf(request write) (outcome, error) {
 	tag := ""
 	entry, err := s.Get(request.at)
 	switch {
 	case err == nil:
 		tag = entry.Version.ETag()
-	case !errors.Is(err, ErrAbsent):
+	case !errors.Is(err, slotstore.ErrAbsent):
 		return 0, err
 	}
 	switch {
@@ -75,7 +76,7 @@ func (s *store) outcomeOf(request write) (outcome, error) {
 	case request.method == http.MethodPut:
 		return replaced, nil
 	case tag == "":
-		return 0, ErrAbsent
+		return 0, slotstore.ErrAbsent
 	default:
 		return deleted, nil
 	}

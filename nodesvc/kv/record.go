@@ -13,15 +13,15 @@ import (
 //	length u8 | idempotency key | fingerprint 16, if there is a key | length u8 | content type | value
 type record struct {
 	outcome     outcome
-	at          Place  // without the slot, which the log has
-	time        uint64 // in ms since 1970, by the primary's clock
-	entry       Entry  // of a PUT
-	idempotency string // the Idempotency-Key; empty: none
+	at          entryPlace  // without the slot, which the log has
+	time        uint64      // in ms since 1970, by the primary's clock
+	entry       storedEntry // of a PUT
+	idempotency string      // the Idempotency-Key; empty: none
 	fingerprint fingerprint
 }
 
-// IdempotencyKeyLengthMax is the largest length of an Idempotency-Key, in bytes.
-const IdempotencyKeyLengthMax = 255
+// idempotencyKeyLengthMax is the largest length of an Idempotency-Key, in bytes.
+const idempotencyKeyLengthMax = 255
 
 var errRecord = errors.New("malformed record, or one of another version")
 
@@ -50,7 +50,7 @@ func readRecord(raw []byte) (record, error) {
 	r := record{outcome: outcome(in.byte())}
 	r.at.Hash = in.number()
 	r.time = in.number()
-	r.entry.Version = Version{Writer: in.number(), Number: in.number()}
+	r.entry.Version = entryVersion{Writer: in.number(), Number: in.number()}
 	r.at.Key = in.bytes(in.length())
 	r.at.Name = in.bytes(in.length())
 	r.idempotency = string(in.bytes(int(in.byte())))
@@ -66,14 +66,14 @@ func readRecord(raw []byte) (record, error) {
 }
 
 func (r record) isValid() bool {
-	if len(r.at.Key) == 0 || len(r.at.Key) > KeyLengthMax || len(r.at.Name) == 0 || len(r.at.Name) > NameLengthMax {
+	if len(r.at.Key) == 0 || len(r.at.Key) > keyLengthMax || len(r.at.Name) == 0 || len(r.at.Name) > nameLengthMax {
 		return false
 	}
 	switch r.outcome {
 	case created, replaced:
-		return len(r.entry.Value) <= ValueSizeMax
+		return len(r.entry.Value) <= valueSizeMax
 	case deleted:
-		return r.entry.Version == Version{} && r.entry.ContentType == "" && len(r.entry.Value) == 0
+		return r.entry.Version == entryVersion{} && r.entry.ContentType == "" && len(r.entry.Value) == 0
 	default:
 		return false
 	}

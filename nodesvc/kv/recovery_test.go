@@ -153,9 +153,9 @@ func TestUnknownLayout(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	run(func(db *pebble.DB) error { return db.Set(layoutKey, []byte("1"), pebble.Sync) }, ErrNotReplicated)
-	run(func(db *pebble.DB) error { return db.Set(layoutKey, []byte("3"), pebble.Sync) }, ErrLayout)
+	run(func(db *pebble.DB) error { return db.Set(layoutKey, []byte("1"), pebble.Sync) }, errNotReplicated)
+	run(func(db *pebble.DB) error { return db.Set(layoutKey, []byte("3"), pebble.Sync) }, slotstore.ErrLayout)
 	run(func(db *pebble.DB) error {
 		return errors.Join(db.Set([]byte{2, 3}, nil, pebble.Sync), db.Delete(layoutKey, pebble.Sync))
-	}, ErrLayout)
+	}, slotstore.ErrLayout)
 }

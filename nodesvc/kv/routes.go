@@ -59,15 +59,15 @@ func allow(w http.ResponseWriter, r *http.Request, methods ...string) bool {
 	return false
 }
 
-// Holding is the response to GET /v1/slots: the slots of which the node is primary in its version of the ring.
-type Holding struct {
+// slotsResponse is the response to GET /v1/slots: the slots of which the node is primary in its version of the ring.
+type slotsResponse struct {
 	Node    api.NodeID         `json:"node"`
 	Version api.Version        `json:"version"`
 	Slots   []nodesvc.SlotInfo `json:"slots"` // ascending
 }
 
 func (s *Server) serveSlots(w http.ResponseWriter, _ *http.Request) {
-	holding := Holding{Node: s.node.ID(), Slots: s.node.Slots()}
+	holding := slotsResponse{Node: s.node.ID(), Slots: s.node.Slots()}
 	if view := s.node.View(); view != nil {
 		holding.Version = view.Table.Version
 	}

@@ -36,15 +36,15 @@ func OpenScratch(dir string, view *ring.View) (*Scratch, error) {
 }
 
 // EachEntry calls do for the entries of a key, in the order of their names. Its arguments are valid until it returns.
-func (s *Scratch) EachEntry(slot api.Slot, key []byte, do func(name []byte, entry Entry) error) error {
-	from, to := rangeIn(partEntries, Place{Hash: s.fixedView.Hash(key), Key: key})
+func (s *Scratch) EachEntry(slot api.Slot, key []byte, do func(name []byte, contentType string, value []byte) error) error {
+	from, to := rangeIn(partEntries, entryPlace{Hash: s.fixedView.Hash(key), Key: key})
 	for stored, err := range s.Slot(slot).Range(from, to) {
-		var entry Entry
+		var entry storedEntry
 		if err == nil {
 			entry, err = readEntry(stored.Value)
 		}
 		if err == nil {
-			err = do(stored.Key[len(from):], entry)
+			err = do(stored.Key[len(from):], entry.ContentType, entry.Value)
 		}
 		if err != nil {
 			return err

@@ -13,15 +13,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 )
 
-var (
-	// ErrAbsent says that there is no entry at a place.
-	ErrAbsent = slotstore.ErrAbsent
-	// ErrLayout says that another version of Stead has written the store, in a layout that this one cannot read.
-	ErrLayout = slotstore.ErrLayout
-	// ErrNotReplicated says that a version of Stead without replicated slots has written the store.
-	ErrNotReplicated = errors.New("the directory holds values from before slots were replicated, which this version of Stead cannot read; " +
-		"run the version that wrote it to copy the values out, and start this one with an empty --data-dir")
-)
+// errNotReplicated says that a version of Stead without replicated slots has written the store.
+var errNotReplicated = errors.New("the directory holds values from before slots were replicated, which this version of Stead cannot read; " +
+	"run the version that wrote it to copy the values out, and start this one with an empty --data-dir")
 
 // store keeps the entries of all slots, and the results of writes with an Idempotency-Key. It is the Service that package nodesvc
 // replicates: ApplyAt applies writes in order, while requests read.
@@ -57,8 +51,8 @@ func (mender) Recall([]byte, int) []byte { return nil }
 // Lose implements slotstore.Mender. Nothing depends on an entry.
 func (mender) Lose(*slotstore.Batch, [][]byte) error { return nil }
 
-// Get returns an entry, or ErrAbsent. The caller may change it.
-func (s *store) Get(at Place) (entry Entry, err error) {
+// Get returns an entry, or slotstore.ErrAbsent. The caller may change it.
+func (s *store) Get(at entryPlace) (entry storedEntry, err error) {
 	raw, err := s.Slot(at.Slot).Get(entryKey(at))
 	if err != nil {
 		return entry, err

@@ -67,14 +67,14 @@ func onStores(t *testing.T, test func(t *testing.T, s *store)) {
 	})
 }
 
-func placeOf(name string) Place {
-	return Place{Slot: 7, Hash: 7 << 48, Key: []byte("acme"), Name: []byte(name)}
+func placeOf(name string) entryPlace {
+	return entryPlace{Slot: 7, Hash: 7 << 48, Key: []byte("acme"), Name: []byte(name)}
 }
 
 func putRecord(number uint64, name, value string) record {
 	return record{
 		outcome: created, at: placeOf(name), time: number,
-		entry: Entry{Version: Version{Writer: 1, Number: number}, ContentType: "text/plain", Value: []byte(value)},
+		entry: storedEntry{Version: entryVersion{Writer: 1, Number: number}, ContentType: "text/plain", Value: []byte(value)},
 	}
 }
 
@@ -111,7 +111,7 @@ func randomRecords(seed uint64, count int) []record {
 		r.time = uint64(random.IntN(1000)) + uint64(i)*uint64(resultAgeMax.Milliseconds())/100
 		switch random.IntN(4) {
 		case 0:
-			r.outcome, r.entry = deleted, Entry{}
+			r.outcome, r.entry = deleted, storedEntry{}
 		case 1:
 			r.outcome = replaced
 			r.entry.Value = make([]byte, 20<<10)
@@ -128,15 +128,15 @@ func randomRecords(seed uint64, count int) []record {
 // Records create and delete entries of their slot.
 func TestApply(t *testing.T) {
 	onStores(t, func(t *testing.T, s *store) {
-		if _, err := s.Get(placeOf("a")); !errors.Is(err, ErrAbsent) {
+		if _, err := s.Get(placeOf("a")); !errors.Is(err, slotstore.ErrAbsent) {
 			t.Errorf("Get from an empty store: %v", err)
 		}
 		got, err := s.ApplyAt(7, 41, putRecord(1, "a", "one").append())
-		if err != nil || got != (writeResult{created, Version{1, 1}}) {
+		if err != nil || got != (writeResult{created, entryVersion{1, 1}}) {
 			t.Errorf("%+v, %v", got, err)
 		}
 		entry, err := s.Get(placeOf("a"))
-		if err != nil || entry.Version != (Version{1, 1}) || entry.ContentType != "text/plain" || string(entry.Value) != "one" {
+		if err != nil || entry.Version != (entryVersion{1, 1}) || entry.ContentType != "text/plain" || string(entry.Value) != "one" {
 			t.Errorf("%+v, %v", entry, err)
 		}
 		if seq, err := s.Applied(7); seq != 41 || err != nil {
@@ -145,11 +145,11 @@ func TestApply(t *testing.T) {
 		if seq, err := s.Applied(8); seq != 0 || err != nil {
 			t.Errorf("applied %d in another slot, %v", seq, err)
 		}
-		if _, err := s.Get(Place{Slot: 8, Hash: 7 << 48, Key: []byte("acme"), Name: []byte("a")}); !errors.Is(err, ErrAbsent) {
+		if _, err := s.Get(entryPlace{Slot: 8, Hash: 7 << 48, Key: []byte("acme"), Name: []byte("a")}); !errors.Is(err, slotstore.ErrAbsent) {
 			t.Errorf("Get from another slot: %v", err)
 		}
 		mustApply(t, s, 7, record{outcome: deleted, at: placeOf("a")})
-		if _, err := s.Get(placeOf("a")); !errors.Is(err, ErrAbsent) {
+		if _, err := s.Get(placeOf("a")); !errors.Is(err, slotstore.ErrAbsent) {
 			t.Errorf("Get after the deletion: %v", err)
 		}
 		if err := errors.Join(s.Drop(7), s.Drop(9), s.Sync()); err != nil {
@@ -180,7 +180,7 @@ func TestResultsExpire(t *testing.T) {
 		mustApply(t, s, 7, write(1000, "a"), write(10, "b"), write(1000+day-1, "c"))
 		expectStored("a", true)
 		stored, _, _ := s.storedResult(placeOf("a"), "a")
-		if stored.writeResult != (writeResult{created, Version{1, 1000}}) {
+		if stored.writeResult != (writeResult{created, entryVersion{1, 1000}}) {
 			t.Errorf("the result is %+v", stored)
 		}
 		mustApply(t, s, 7, write(1000+day, "d"))

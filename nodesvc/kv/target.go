@@ -35,8 +35,8 @@ func readName(path string) ([]byte, *api.Problem) {
 	if err != nil {
 		return nil, badName("it is not percent-encoded")
 	}
-	if name == "" || len(name) > NameLengthMax {
-		return nil, badName("it is not 1 to %d bytes", NameLengthMax)
+	if name == "" || len(name) > nameLengthMax {
+		return nil, badName("it is not 1 to %d bytes", nameLengthMax)
 	}
 	return []byte(name), nil
 }

@@ -28,11 +28,11 @@ type valueReader struct{ large chan struct{} }
 
 func newValueReader() *valueReader { return &valueReader{large: make(chan struct{}, largeMax)} }
 
-// read reads a whole body, of at most ValueSizeMax. The caller must call release when it no longer needs the value, also after an
+// read reads a whole body, of at most valueSizeMax. The caller must call release when it no longer needs the value, also after an
 // error.
 func (v *valueReader) read(w http.ResponseWriter, r *http.Request) (value []byte, release func(), problem *api.Problem) {
 	release = func() {}
-	if r.ContentLength > ValueSizeMax {
+	if r.ContentLength > valueSizeMax {
 		return nil, release, valueTooLarge("the body")
 	}
 	if 0 <= r.ContentLength && r.ContentLength <= shortSize {
@@ -73,10 +73,10 @@ func (v *valueReader) acquire(ctx context.Context) bool {
 func readLarge(buffer *bytes.Buffer, w http.ResponseWriter, body io.Reader) *api.Problem {
 	connection := http.NewResponseController(w)
 	defer func() { _ = connection.SetReadDeadline(time.Time{}) }()
-	for buffer.Len() <= ValueSizeMax {
+	for buffer.Len() <= valueSizeMax {
 		_ = connection.SetReadDeadline(time.Now().Add(readStepTimeout))
 		complete, problem := readUpTo(buffer, body, readStep)
-		if complete && buffer.Len() <= ValueSizeMax || problem != nil {
+		if complete && buffer.Len() <= valueSizeMax || problem != nil {
 			return problem
 		}
 	}

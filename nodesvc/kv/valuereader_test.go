@@ -21,7 +21,7 @@ func readValue(v *valueReader, size int) (length int, release func(), code api.C
 	return len(value), release, code
 }
 
-// Values of all sizes are read, up to ValueSizeMax.
+// Values of all sizes are read, up to valueSizeMax.
 func TestReadValue(t *testing.T) {
 	v := newValueReader()
 	f := func(size int, want api.Code) {
@@ -34,10 +34,10 @@ func TestReadValue(t *testing.T) {
 			t.Error("the place was not released")
 		}
 	}
-	for _, size := range []int{0, 1, largeSize - 1, largeSize, largeSize + 1, largeSize + readStep, ValueSizeMax - 1, ValueSizeMax} {
+	for _, size := range []int{0, 1, largeSize - 1, largeSize, largeSize + 1, largeSize + readStep, valueSizeMax - 1, valueSizeMax} {
 		f(size, "")
 	}
-	f(ValueSizeMax+1, api.CodeValueTooLarge)
+	f(valueSizeMax+1, api.CodeValueTooLarge)
 }
 
 // Large values wait while largeMax others are in memory, at most for largeWaitTimeout. Small ones do not wait.
