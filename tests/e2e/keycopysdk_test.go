@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -31,6 +30,7 @@ type textService struct {
 	node          *nodesvc.Node
 
 	afterChange atomic.Pointer[func()] // runs after the next change, whose outcome then gets lost
+	isLosing    atomic.Bool            // that change has begun
 	onAlarm     atomic.Pointer[http.HandlerFunc]
 }
 
@@ -70,6 +70,7 @@ func (s *textService) ViewKey(_ api.Slot, key []byte) (nodesvc.View, error) {
 
 func (s *textService) Install(_ api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
+		s.isLosing.Store(s.afterChange.Load() != nil)
 		if image == nil {
 			image = http.NoBody
 		}
@@ -89,15 +90,32 @@ func (s *textService) write(t *testing.T, key, text string) {
 func (s *textService) losingResponses(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isChange := r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, api.NodeKeysPath)
-		if !isChange || s.afterChange.Load() == nil {
+		if !isChange {
 			next.ServeHTTP(w, r)
 			return
 		}
-		next.ServeHTTP(httptest.NewRecorder(), r)
-		(*s.afterChange.Swap(nil))()
-		panic(http.ErrAbortHandler)
+		next.ServeHTTP(losingWriter{w, &s.isLosing}, r)
+		if s.isLosing.Swap(false) {
+			(*s.afterChange.Swap(nil))()
+			panic(http.ErrAbortHandler)
+		}
 	})
 }
+
+// losingWriter drops what is written while isLosing is set.
+type losingWriter struct {
+	http.ResponseWriter
+	isLosing *atomic.Bool
+}
+
+func (w losingWriter) Write(part []byte) (int, error) {
+	if w.isLosing.Load() {
+		return len(part), nil
+	}
+	return w.ResponseWriter.Write(part)
+}
+
+func (w losingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func startTextService(t *testing.T) (*cluster.Cluster, *textService) {
 	c := cluster.Start(t, cluster.Options{Members: 1, State: api.StateManaged, ControlArgs: append([]string{"--slots", "256"}, planAtOnce...)})
