@@ -14,9 +14,6 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-// AlarmsLevel is the cluster level that alarms need: nodes of earlier versions cannot read a log that has them.
-const AlarmsLevel = 9
-
 // AlarmsPath is the path of the alarms of the key that a request has. The name of an alarm may follow it.
 const AlarmsPath = ReservedPrefix + "alarms"
 

@@ -2,13 +2,6 @@ package api
 
 import "time"
 
-// ArchiveLevel is the level from which on a cluster can have an archive.
-const ArchiveLevel = 11
-
-// RecoveryLevel is the level from which on a cluster keeps records of erasures, restores many keys as a job, pauses single alarms, and
-// rotates the archive's key.
-const RecoveryLevel = 12
-
 // Defaults of ArchiveSettings.
 const (
 	ArchiveKeepDefault  = 30 * 24 * time.Hour

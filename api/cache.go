@@ -1,8 +1,5 @@
 package api
 
-// CacheLevel is the level from which on a cluster of mode none lends slots, can be one of caches, and knows the key rule url.
-const CacheLevel = 17
-
 // DefaultOnDown returns what holds for a node whose registration does not say what happens to its slots.
 func (s Settings) DefaultOnDown() OnDown {
 	if s.Cache {

@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// CutsLevel is the cluster level from which on the leader marks nodes as cut off.
-const CutsLevel = 16
-
 // Kinds of changes that begin and end the time in which a node or a proxy is cut off. The change of a proxy has no Node.
 const (
 	ChangeKindCutOff    = "cutoff"

@@ -1,6 +1,11 @@
-// Package api defines the messages that the parts of a Stead cluster exchange: identifiers, request and response
-// bodies, header names and error codes. Clients of the control API use the same types; package client sends and
-// receives them.
+// Package api defines the messages that the parts of a Stead cluster exchange, such as the registration of a server:
+//
+//	registered, err := control.Register(ctx, api.Registration{ID: "s1", Address: "10.0.0.7:8000", Lease: api.LeaseNone})
+//	if api.CodeOf(err) == api.CodeAddressInUse {
+//		// another node has the address
+//	}
+//
+// It has identifiers, request and response bodies, header names and error codes. Package client sends and receives them.
 //
 // The types validate themselves but do nothing else: the package opens no sockets, reads no clock and logs nothing.
 //

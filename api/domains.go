@@ -2,12 +2,6 @@ package api
 
 import "time"
 
-// DomainsLevel is the cluster level from which on hosts can be listed.
-const DomainsLevel = 12
-
-// OrdersLevel is the cluster level from which on a new leader resumes an order, and the ACME account can be replaced.
-const OrdersLevel = 13
-
 // ChangeKindDomain is the kind of a change that adds or removes hosts.
 const ChangeKindDomain = "domain"
 

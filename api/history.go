@@ -8,10 +8,6 @@ import (
 	"time"
 )
 
-// HistoryLevel is the cluster level from which on every move of a primary belongs to a change, and the history outlasts the newest
-// 1,000 changes.
-const HistoryLevel = 16
-
 // Kinds of changes that exist only to give a cause to moves of primaries. They never make a request with If-Match fail.
 const (
 	// ChangeKindHandover is for primaries that a node has handed over by itself, as before it stops.
@@ -112,7 +108,7 @@ type KeyMove struct {
 	Version Version   `json:"version"`
 	From    NodeID    `json:"from,omitempty"` // left out if no node served the slot before
 	To      NodeID    `json:"to,omitempty"`   // left out if no node served the slot afterwards
-	// Change has caused the move. It is left out if none is known, which happens only for moves below level 16.
+	// Change has caused the move. It is left out if none is known, which happens only for moves that a release before f6cd4ee1 has made.
 	Change ChangeID `json:"change,omitempty"`
 	// Kind, Cause, Actor and Lossy are those of the change. They are left out if the change is no longer kept.
 	Kind  string `json:"kind,omitempty"`

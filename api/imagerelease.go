@@ -6,11 +6,6 @@ import (
 	"strings"
 )
 
-// UsesImages reports whether the request needs ImageLevel.
-func (n NewRelease) UsesImages() bool {
-	return n.Image != nil || !n.Overrides.IsZero() || n.Reset || n.Force
-}
-
 // ImageAfter returns Release.Image and Release.Overrides of the new release, which keeps what it leaves out of an earlier one. That one
 // is zero for a new program. It does not look at the layers, so a client can call it before it has them.
 func (n NewRelease) ImageAfter(base Release) (image *Image, overrides ImageSettings, problem *Problem) {

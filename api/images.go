@@ -8,9 +8,6 @@ import (
 	"strings"
 )
 
-// ImageLevel is the cluster level from which on a release can be a container image.
-const ImageLevel = 15
-
 // MetaImages is the entry of Registration.Meta by which a node says that it runs images. The value is its architecture, such as amd64.
 const MetaImages = "stead.images"
 
@@ -37,7 +34,7 @@ type Image struct {
 	Exposed      []int         `json:"exposed,omitempty"` // the first TCP ports that it names
 	Settings     ImageSettings `json:"settings"`          // as it declares them
 	// HealthCheck is the command of its HEALTHCHECK, which has no placeholders. An empty list says that it has none. It is left out if the
-	// image was deployed below LikeDockerLevel.
+	// image was deployed by a release before f6cd4ee1.
 	HealthCheck []string `json:"health_check,omitzero"`
 	// HealthCheckTimeout is how long one run of HealthCheck may take; by default 30 s, as in Docker.
 	HealthCheckTimeout Duration `json:"health_check_timeout,omitempty"`

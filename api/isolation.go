@@ -6,9 +6,6 @@ import "slices"
 // value names the sidecar's isolation, for operators. The nodes of a cluster from before IsolationLevel never get the entry.
 const MetaIsolation = "stead.isolation"
 
-// IsolationLevel is the level from which on a cluster without nodes isolates its future programs by default.
-const IsolationLevel = 17
-
 // IsolatesPrograms reports whether the nodes show that their cluster isolates programs by default.
 func (l NodeList) IsolatesPrograms() bool {
 	return slices.ContainsFunc(l.Nodes, func(node Node) bool { return node.Meta[MetaIsolation] != "" })

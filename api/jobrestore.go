@@ -29,8 +29,8 @@ type JobRestore struct {
 	Ended time.Time `json:"ended,omitzero"`
 	// Rollback takes the place of a moment: the job withdraws a release, and restores its keys. With Undo, it undoes that.
 	Rollback *Rollback `json:"rollback,omitempty"`
-	// Planned is when the plan was made. The job fails for a key that was created since, and a Rollback for one that has changed at all. It
-	// needs LivesLevel. Without it, the job fails for a key that had another life at the moment.
+	// Planned is when the plan was made. The job fails for a key that was created since, and a Rollback for one that has changed at all.
+	// Without it, the job fails for a key that had another life at the moment.
 	Planned time.Time `json:"planned,omitzero"`
 }
 

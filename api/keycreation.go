@@ -2,9 +2,6 @@ package api
 
 import "cmp"
 
-// KeyCreationLevel is the cluster level from which on the control API creates keys.
-const KeyCreationLevel = 15
-
 // KeyCreationHostsMax is how many hosts a key can get when it is created.
 const KeyCreationHostsMax = 16
 

@@ -1,8 +1,5 @@
 package api
 
-// KeyOperationsLevel is the cluster level from which on keys can be copied, deleted and limited, jobs run, and alarms repeat.
-const KeyOperationsLevel = 11
-
 // NodeKeysPath is the prefix of the paths at which members and other nodes ask a node about keys. The control API has the same
 // operations for users, below /v1/keys.
 const NodeKeysPath = ReservedPrefix + "keys/"

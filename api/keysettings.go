@@ -76,7 +76,7 @@ type KeySettingsChange struct {
 	AlwaysAwake *bool   `json:"always_awake,omitempty"`
 	// Secret is what {secret} stands for, as GET /.stead/key/settings has returned it from another cluster.
 	Secret string `json:"secret,omitempty"`
-	// Rollback needs LivesLevel.
+	// Rollback returns the key to an earlier release.
 	Rollback *KeyRollback `json:"rollback,omitempty"`
 	// Force allows another program, or an older release, than has written the key's data, and another secret. For a new key it allows any
 	// template.

@@ -6,12 +6,6 @@ import (
 	"time"
 )
 
-// AnnexLevel is the cluster level from which nodes store the usage and the logs of keys.
-const AnnexLevel = 13
-
-// TallyLevel is the cluster level from which on each write of a key carries the number of its requests.
-const TallyLevel = 17
-
 // Limits of usage. It is kept for UsageMonths before the present month, and one query covers UsageDaysMax.
 const (
 	UsageMonths  = 13

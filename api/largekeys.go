@@ -1,8 +1,5 @@
 package api
 
-// MarginLevel is the cluster level from which on Settings.DiskMargin can be set, and the history names the keys that are too large.
-const MarginLevel = 16
-
 // SizeState says what the size of a key has led to.
 type SizeState string
 

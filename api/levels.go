@@ -10,6 +10,20 @@ const (
 	LevelSupported = CacheLevel
 )
 
+// What level 17 adds. Only the state machine knows the lower levels.
+const (
+	// AttributesLevel is the cluster level from which on the files of keys keep their extended attributes.
+	AttributesLevel = 17
+	// AutoReplicasLevel is the cluster level from which on the numbers of replicas can follow the nodes.
+	AutoReplicasLevel = 17
+	// CacheLevel is the level from which on a cluster of mode none lends slots, can be one of caches, and knows the key rule url.
+	CacheLevel = 17
+	// IsolationLevel is the level from which on a cluster without nodes isolates its future programs by default.
+	IsolationLevel = 17
+	// TallyLevel is the cluster level from which on each write of a key carries the number of its requests.
+	TallyLevel = 17
+)
+
 // NextLevel says when a cluster gets a higher level by itself.
 type NextLevel struct {
 	Level int `json:"level"` // the highest that the leader supports

@@ -2,9 +2,6 @@ package api
 
 import "slices"
 
-// LikeDockerLevel is the cluster level from which on a release can have Release.LikeDocker, and an image a health check.
-const LikeDockerLevel = 16
-
 // MetaLikeDocker is the entry of Registration.Meta by which a node says that it knows Release.LikeDocker.
 const MetaLikeDocker = "stead.like-docker"
 
@@ -13,11 +10,6 @@ const (
 	ImageGateway      = "192.0.0.2"
 	LikeDockerGateway = "172.29.255.254" // with Release.LikeDocker; it is private, like Docker's gateway, and seldom in use
 )
-
-// UsesLikeDocker reports whether the request needs LikeDockerLevel.
-func (n NewRelease) UsesLikeDocker() bool {
-	return n.LikeDocker != nil || n.Image != nil && n.Image.HealthCheck != nil
-}
 
 // HealthCheck returns the command that says when the release's program is ready, or nil.
 func (r Release) HealthCheck() []string {

@@ -124,7 +124,7 @@ type LimitChange struct {
 	Rate        *Rate  `json:"rate,omitempty"`
 	Concurrency *int64 `json:"concurrency,omitempty"`
 	Bytes       *int64 `json:"bytes,omitempty"`
-	Memory      *int64 `json:"memory,omitempty"` // this and the next need ProgramsLevel
+	Memory      *int64 `json:"memory,omitempty"`
 	Processes   *int64 `json:"processes,omitempty"`
 	// Life is the one that the key must have. The request is refused with other_life if another key has the name.
 	Life *Life `json:"life,omitempty"`
@@ -169,7 +169,7 @@ func ClearLimits(key []byte) LimitChange {
 	return LimitChange{Key: EncodeKey(key), Rate: new(Rate), Concurrency: new(int64), Bytes: new(int64)}
 }
 
-// Clear returns the change that removes the limits of a key that has these. It needs ProgramsLevel only if they do.
+// Clear returns the change that removes the limits of a key that has these.
 func (l Limits) Clear(key []byte) LimitChange {
 	change := ClearLimits(key)
 	if l.Memory != 0 || l.Processes != 0 {

@@ -2,13 +2,6 @@ package api
 
 import "time"
 
-// LivesLevel is the cluster level from which on keys have ids of their lives, and the cluster remembers what deleted keys had.
-const LivesLevel = 13
-
-// EveryLifeLevel is the cluster level from which on every new key of --per-key gets an id of its life, also without releases. Usage is
-// stored by life from then on, and the restore of a slot follows lives.
-const EveryLifeLevel = 15
-
 // Life identifies a key from its creation to its deletion. Another key with the same name has another one. Later lives sort last.
 type Life string
 
@@ -64,6 +57,6 @@ const LifeChangesMax = 100
 // LifeChanges is the body of POST /v1/nodes/{id}/lives.
 type LifeChanges struct {
 	LifeChange
-	// More has the changes of further keys, when a slot is restored. It needs EveryLifeLevel.
+	// More has the changes of further keys, when a slot is restored.
 	More []LifeChange `json:"more,omitempty"`
 }

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// BalanceLevel is the level from which on slots can be placed by load, moved by hand, and pinned.
-const BalanceLevel = 11
-
 // Balance says what the nodes get equal shares of.
 type Balance string
 

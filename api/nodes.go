@@ -296,7 +296,7 @@ type Beat struct {
 	Restrictions *uint64 `json:"restrictions,omitempty"`
 	// Hosts is the revision of the listed hosts that the node has. Without it, the node gets none.
 	Hosts *Version `json:"hosts,omitempty"`
-	// Enforces says which limits of keys the node enforces. Earlier versions leave it out, and enforce none.
+	// Enforces says which limits of keys the node enforces. Without it, the node enforces none.
 	Enforces Enforcement `json:"enforces,omitempty"`
 	// Links is about the connections with other nodes.
 	Links *Links `json:"links,omitempty"`
@@ -359,7 +359,7 @@ type BeatResponse struct {
 	Version Version    `json:"version"`
 	Status  NodeStatus `json:"status"`
 	Level   int        `json:"level,omitempty"` // of the cluster
-	// KeyRecords says that nodes may write the records that need KeyOperationsLevel.
+	// KeyRecords tells nodes of f6cd4ee1 that they may copy and delete keys without asking first.
 	KeyRecords bool `json:"key_records,omitempty"`
 	// Domains says that hosts are listed, so that the deletion of a key needs the control plane.
 	Domains bool `json:"domains,omitempty"`

@@ -1,15 +1,5 @@
 package api
 
-// OlderDisksLevel is the cluster level from which on the control plane recognizes a node that returns with an older disk.
-const OlderDisksLevel = 10
-
-// DiskFaultsLevel is the cluster level from which on a slot remembers each replica that leaves its in-sync set, until another has joined,
-// and a node can report the slots that damaged files have cost it.
-const DiskFaultsLevel = 13
-
-// BlobsLevel is the cluster level from which on nodes keep large contents in files of their own, which earlier versions cannot read.
-const BlobsLevel = 13
-
 // MarkMax is the highest mark of a store, see [Registration].
 const MarkMax = 1<<53 - 1
 
@@ -32,7 +22,6 @@ type LogEnd struct {
 	Epoch    Epoch  `json:"epoch"`    // in which that record was appended
 	Followed Epoch  `json:"followed"` // the last epoch whose primary the log has agreed with
 	// Damaged says that the store has lost the log because of damaged files. Seq is the last record that it knows to have been committed.
-	// It needs DiskFaultsLevel.
 	Damaged bool `json:"damaged,omitempty"`
 }
 

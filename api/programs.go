@@ -2,12 +2,6 @@ package api
 
 import "time"
 
-// ProgramsLevel is the cluster level from which on the programs of keys can have sandboxes, releases, and limits of memory and processes.
-const ProgramsLevel = 12
-
-// AttributesLevel is the cluster level from which on the files of keys keep their extended attributes.
-const AttributesLevel = 17
-
 // ProgramReport is what a sidecar that runs a program for each key says about these programs.
 type ProgramReport struct {
 	Awake       int    `json:"awake"`        // keys whose programs run

@@ -24,7 +24,7 @@ type ProxyBeat struct {
 	InFlight map[NodeID]int64 `json:"in_flight,omitempty"`
 	// Traffic is in one beat every TrafficInterval.
 	Traffic *TrafficReport `json:"traffic,omitempty"`
-	// Domains is missing from proxies of earlier versions, which ignore listed hosts.
+	// Domains says which listed hosts the proxy routes by.
 	Domains *ProxyDomains `json:"domains,omitempty"`
 	// Scheme is https if clients can use TLS, to the proxy or to a trusted one in front of it, and otherwise http.
 	Scheme string `json:"scheme,omitempty"`
@@ -32,7 +32,7 @@ type ProxyBeat struct {
 	Entrance string `json:"entrance,omitempty"`
 	// CertifiedNames are the DNS names in the proxy's own certificate for clients, at most 100.
 	CertifiedNames []string `json:"certified_names,omitempty"`
-	// Certificate is missing without TLS, and from proxies of earlier versions.
+	// Certificate is missing without TLS.
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 	// Challenge is as in the beat of a node.
 	Challenge *uint64 `json:"challenge,omitempty"`

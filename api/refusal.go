@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// VisitorsLevel is the cluster level from which on a suspension can have a message, and a host can redirect.
-const VisitorsLevel = 13
-
 // Refusal is what a visitor may learn of a [Problem]. A node sends it in [HeaderRefusal].
 type Refusal struct {
 	Code       Code

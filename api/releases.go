@@ -21,9 +21,6 @@ const (
 	ProgramListMax     = 1 << 20   // bytes of all releases of a cluster as JSON, without their files
 )
 
-// PipelineLevel is the cluster level from which on releases have messages, and a program can be that of new keys.
-const PipelineLevel = 13
-
 // MetaDeploy is the entry of Registration.Meta by which a node says that it takes releases and settings of keys.
 const MetaDeploy = "stead.deploy"
 
@@ -69,7 +66,7 @@ type Release struct {
 	// Was is its status before its rollback, and Jobs are those that have restored its keys.
 	Was  ReleaseStatus `json:"was,omitempty"`
 	Jobs []JobID       `json:"jobs,omitempty"`
-	// Former was its Program.Fallback when it was rolled back. Its jobs ran from Began to Ended. Below LivesLevel, all are zero.
+	// Former was its Program.Fallback when it was rolled back. Its jobs ran from Began to Ended. Releases before 88799e3f have left all zero.
 	Former int       `json:"former,omitempty"`
 	Began  time.Time `json:"began,omitzero"`
 	Ended  time.Time `json:"ended,omitzero"`
@@ -163,11 +160,10 @@ type NewRelease struct {
 	Command []string `json:"command,omitempty"`
 	Health  *string  `json:"health,omitempty"`
 	Pieces  []string `json:"pieces,omitempty"`
-	Message string   `json:"message,omitempty"` // is not taken from an earlier release; it needs PipelineLevel
-	// Own replaces Release.Own unless it is nil. It needs PipelineLevel.
+	Message string   `json:"message,omitempty"` // is not taken from an earlier release
+	// Own replaces Release.Own unless it is nil.
 	Own *[]string `json:"own,omitempty"`
 	// Image says that Pieces are the layers of a container image. Command then replaces only the words after its entrypoint.
-	// It needs ImageLevel, like the next three fields.
 	Image *Image `json:"image,omitempty"`
 	// Overrides are added to Release.Overrides.
 	Overrides ImageSettings `json:"overrides,omitzero"`
@@ -176,7 +172,7 @@ type NewRelease struct {
 	// Force allows a release that no longer shows the keys some of their data, as when it lacks a volume of the earlier one.
 	Force bool `json:"force,omitempty"`
 	// LikeDocker replaces Release.LikeDocker unless it is nil; Reset does not. A program's first image has it by default if the cluster
-	// was founded at LikeDockerLevel or later. It needs that level.
+	// was founded by f6cd4ee1 or later.
 	LikeDocker *bool `json:"like_docker,omitempty"`
 	VariableChange
 }
@@ -238,7 +234,7 @@ const (
 	RevertRelease    ReleaseAction = "revert"    // rolls it back without data
 	ReinstateRelease ReleaseAction = "reinstate" // undoes that
 	RemoveRelease    ReleaseAction = "remove"
-	SetDefault       ReleaseAction = "set-default" // new keys get its program; it needs PipelineLevel
+	SetDefault       ReleaseAction = "set-default" // new keys get its program
 	UnsetDefault     ReleaseAction = "unset-default"
 )
 

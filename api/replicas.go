@@ -1,8 +1,5 @@
 package api
 
-// AutoReplicasLevel is the cluster level from which on the numbers of replicas can follow the nodes.
-const AutoReplicasLevel = 17
-
 // InSyncSafe is the MinInSync with which no acknowledged write is on one disk alone.
 const InSyncSafe = 2
 

@@ -13,7 +13,7 @@ const RollbackKeysMax = 1000
 type Rollback struct {
 	Program string `json:"program"`
 	Release int    `json:"release"`
-	// Key is the only one that leaves the release, as EncodeKey returns it. It needs LivesLevel. Empty: the release is withdrawn.
+	// Key is the only one that leaves the release, as EncodeKey returns it. Empty: the release is withdrawn.
 	Key string `json:"key,omitempty"`
 	// Revision is that of the ProgramList in which the release is withdrawn. The cluster sets it.
 	Revision uint64 `json:"revision,omitempty"`

@@ -109,7 +109,7 @@ type SlotNode struct {
 	Store   StoreID    `json:"store,omitempty"`
 	Status  NodeStatus `json:"status"`
 	Left    bool       `json:"left,omitempty"` // it was stopped as intended
-	// Unsteady is as in [Node]. It is also set with CutOff, which nodes of earlier versions ignore.
+	// Unsteady is as in [Node]. It is also set with CutOff.
 	Unsteady bool `json:"unsteady,omitempty"`
 	// CutOff says that no primary may hand a slot to the node. See [Node].
 	CutOff bool `json:"cut_off,omitempty"`

@@ -12,7 +12,7 @@ type StoreReport struct {
 	// Room is how many bytes the node can store before a disk is nearly full. Used is about how many its slots take.
 	Room uint64 `json:"room"`
 	Used uint64 `json:"used"`
-	// Size is that of the disk with the node's data directory. Nodes of earlier versions leave it out.
+	// Size is that of the disk with the node's data directory.
 	Size uint64 `json:"size,omitempty"`
 	// Damaged says which file is damaged. The node has ended because of it.
 	Damaged string `json:"damaged,omitempty"`
@@ -82,7 +82,7 @@ type SlotCheck struct {
 	Detail   string          `json:"detail,omitempty"`   // why it is incomplete
 	Seq      uint64          `json:"seq,omitempty"`      // the record after which the states were compared
 	Replicas []ReplicaDigest `json:"replicas,omitempty"` // ordered by node
-	// Audited says that the service's files were audited, if it has any. Nodes of earlier versions do not do that.
+	// Audited says that the service's files were audited, if it has any.
 	Audited bool `json:"audited,omitempty"`
 	// Differed has the paths of the service's files that an audit has found to differ from the replicated state. Both are equal now.
 	Differed []string `json:"differed,omitempty"`

@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// SuspectsLevel is the cluster level from which on the control plane records suspects and suspends keys.
-const SuspectsLevel = 10
-
 // Limits of suspects and suspended keys.
 const (
 	SuspectsMax     = 256  // keys in a SuspectReport

@@ -2,9 +2,6 @@ package api
 
 import "time"
 
-// TokensLevel is the cluster level from which on the cluster keeps tokens, and a host can lead to the control API.
-const TokensLevel = 15
-
 // ChangeKindToken is the kind of a change that creates or revokes a token.
 const ChangeKindToken = "token"
 

@@ -32,7 +32,7 @@ type RequestCounts struct {
 	Errors uint64 `json:"errors,omitempty"`
 	// NodeErrors counts responses of nodes with a status of 500 or higher.
 	NodeErrors uint64 `json:"node_errors,omitempty"`
-	// Rejected counts responses of nodes with a status of 4xx. Proxies of earlier versions leave it out.
+	// Rejected counts responses of nodes with a status of 4xx.
 	Rejected uint64 `json:"rejected,omitempty"`
 }
 
@@ -44,7 +44,7 @@ type NodeRequests struct {
 	// body was still being received, are left out.
 	Latencies Latencies `json:"latencies,omitempty"`
 	// Timeouts counts the attempts to which the node did not respond within the proxy's time limits. Abandoned counts the requests that
-	// ended without a response because of their clients. Proxies of earlier versions leave both out.
+	// ended without a response because of their clients.
 	Timeouts  uint64 `json:"timeouts,omitempty"`
 	Abandoned uint64 `json:"abandoned,omitempty"`
 }

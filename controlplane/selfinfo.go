@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // selfInfo is what this member tells the others about itself. The part that changes while it runs comes from describe.
@@ -17,7 +16,7 @@ func (m *Member) selfInfo(hasState bool) api.PeerInfo {
 		API:      m.config.Security.Scheme() + "://" + m.config.advertised(m.APIAddr()),
 		Raft:     firstNonEmpty(m.config.RaftAdvertise, m.RaftAddr()),
 		DNS:      m.nameserver,
-		HasState: hasState, Expect: m.config.Expect, Level: fsm.LevelSupported,
+		HasState: hasState, Expect: m.config.Expect, Level: api.LevelSupported,
 		Bootstrap: settingsDigest(m.config.Settings),
 	}
 }

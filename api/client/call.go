@@ -53,10 +53,6 @@ func (c *Client) do(ctx context.Context, req request, accept func(resp) error) (
 	req.conditions = conditionsOf(ctx, req)
 	for round := 0; ; round++ {
 		answered, err := c.tryMembers(ctx, req, round == 0, accept, tries)
-		if answered && req.conditions.keysUnsupported(err) {
-			req.conditions = conditions{match: req.conditions.match}
-			answered, err = c.tryMembers(ctx, req, round == 0, accept, tries)
-		}
 		if answered {
 			return tries.repeated, wrap(req.aim, err)
 		}

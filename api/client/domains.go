@@ -31,15 +31,7 @@ func (c *Client) RemoveDomain(ctx context.Context, host string) (api.DomainChang
 	return call[api.DomainChanged](ctx, c, post("remove the host", "/v1/domains/remove", api.DomainRemove{Host: host}))
 }
 
-// RemoveDomainsOf removes the hosts of a key that a node's service has deleted. It tries each member once.
-func (c *Client) RemoveDomainsOf(ctx context.Context, id api.NodeID, key []byte) error {
-	req := post("remove the key's hosts", nodePath(id)+"/domains/remove", api.KeyDelete{Key: api.EncodeKey(key)})
-	req.once = true
-	_, err := call[api.ChangeResponse](ctx, c, req)
-	return err
-}
-
-// ChangeLife says that a node has deleted, created or restored a key. It needs api.LivesLevel, and tries each member once.
+// ChangeLife says that a node has deleted, created or restored a key. It tries each member once.
 func (c *Client) ChangeLife(ctx context.Context, id api.NodeID, change api.LifeChange) error {
 	req := post("change the key's hosts and limits", nodePath(id)+"/lives", change)
 	req.once = true
@@ -47,7 +39,7 @@ func (c *Client) ChangeLife(ctx context.Context, id api.NodeID, change api.LifeC
 	return err
 }
 
-// ChangeLives is ChangeLife for 1 to api.LifeChangesMax keys. It needs api.EveryLifeLevel.
+// ChangeLives is ChangeLife for 1 to api.LifeChangesMax keys.
 func (c *Client) ChangeLives(ctx context.Context, id api.NodeID, changes api.LifeChanges) error {
 	req := post("change the hosts and limits of keys", nodePath(id)+"/lives", changes)
 	req.once = true

@@ -10,21 +10,13 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// FindChanges is Changes with a filter. It fails if the member has ignored the filter.
-func (c *Client) FindChanges(ctx context.Context, filter api.ChangeFilter, before api.ChangeID, limit int) (api.ChangeList, error) {
-	list, err := c.filteredChanges(ctx, filter, before, limit)
-	if err == nil && !list.Filter.Equal(filter) {
-		return api.ChangeList{}, ignoredQuestion("filters of the history")
-	}
-	return list, err
-}
-
-// RingChanges returns the newest changes of the ring, so that sign-ups do not hide them. An older member also returns changes of data.
+// RingChanges returns the newest changes of the ring, so that sign-ups do not hide them.
 func (c *Client) RingChanges(ctx context.Context, limit int) (api.ChangeList, error) {
-	return c.filteredChanges(ctx, api.ChangeFilter{NoData: true}, 0, limit)
+	return c.FindChanges(ctx, api.ChangeFilter{NoData: true}, 0, limit)
 }
 
-func (c *Client) filteredChanges(ctx context.Context, filter api.ChangeFilter, before api.ChangeID, limit int) (api.ChangeList, error) {
+// FindChanges is Changes with a filter.
+func (c *Client) FindChanges(ctx context.Context, filter api.ChangeFilter, before api.ChangeID, limit int) (api.ChangeList, error) {
 	query := page(uint64(before), limit)
 	maps.Copy(query, filter.Query())
 	return call[api.ChangeList](ctx, c, get("list the changes", "/v1/ring/changes", query))
@@ -39,14 +31,10 @@ func (c *Client) PrimariesAt(ctx context.Context, at api.RingPoint) (api.RingPri
 	return call[api.RingPrimaries](ctx, c, get("show the earlier ring", "/v1/ring/primaries", query))
 }
 
-// LocateAt is Locate at a point of the history. It fails if the member has answered for the present.
+// LocateAt is Locate at a point of the history.
 func (c *Client) LocateAt(ctx context.Context, key []byte, at api.RingPoint) (api.Location, error) {
 	query := url.Values{"key_hex": {hex.EncodeToString(key)}, "at": {string(at)}}
-	location, err := call[api.Location](ctx, c, get("locate the key", "/v1/ring/locate", query))
-	if err == nil && (location.Past == nil || location.Past.At != at) {
-		return api.Location{}, ignoredQuestion("questions about the past")
-	}
-	return location, err
+	return call[api.Location](ctx, c, get("locate the key", "/v1/ring/locate", query))
 }
 
 // KeyMoves returns the moves of a key to other primaries, the newest first. before and limit are as for Versions.
@@ -61,10 +49,4 @@ func (c *Client) KeyMoves(ctx context.Context, key []byte, before uint64, limit 
 func (c *Client) Timeline(ctx context.Context, since, until time.Time) (api.RingTimeline, error) {
 	query := api.ChangeFilter{Since: since, Until: until}.Query()
 	return call[api.RingTimeline](ctx, c, get("show the timeline", "/v1/ring/timeline", query))
-}
-
-// ignoredQuestion is the error for a response that does not repeat its question. Older members ignore unknown parameters.
-func ignoredQuestion(what string) error {
-	return api.NewProblem(api.CodeUnsupported, "the member that has responded runs a version without %s", what).
-		WithNext("upgrade all members; stead doctor lists their builds")
 }

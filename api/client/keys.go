@@ -21,9 +21,3 @@ func (c *Client) Restrictions(ctx context.Context) (api.Restrictions, error) {
 func (c *Client) ResumeKeys(ctx context.Context, resume api.KeyResume) (api.ChangeResponse, error) {
 	return call[api.ChangeResponse](ctx, c, post("resume keys", "/v1/keys/resume", resume))
 }
-
-// AllowKeyRecords lets a node write the records that need api.KeyOperationsLevel. From then on, the cluster refuses nodes of earlier versions.
-func (c *Client) AllowKeyRecords(ctx context.Context, id api.NodeID) error {
-	_, err := call[api.ChangeResponse](ctx, c, post("allow records of keys", nodePath(id)+"/key-records", struct{}{}))
-	return err
-}

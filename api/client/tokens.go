@@ -16,7 +16,7 @@ func (c *Client) Tokens(ctx context.Context) (api.TokenList, error) {
 	return call[api.TokenList](ctx, c, get("list the tokens", "/v1/tokens", nil))
 }
 
-// CreateToken makes the cluster accept a token. It needs api.TokensLevel.
+// CreateToken makes the cluster accept a token.
 func (c *Client) CreateToken(ctx context.Context, creation api.TokenCreation) (api.ChangeResponse, error) {
 	return call[api.ChangeResponse](ctx, c, post("create the token", "/v1/tokens", creation))
 }

@@ -53,7 +53,7 @@ func (w *slotWatcher) poll(ctx context.Context, member int) error {
 	return w.accept(feed)
 }
 
-// slotTypes are the forms in which slots are read. Older members know only JSON.
+// slotTypes are the forms in which slots are read.
 const slotTypes = api.TypeSlots + ", " + api.TypeJSON
 
 func slotFeedOf(got resp) (feed api.SlotFeed, err error) {

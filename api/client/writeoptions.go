@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"net/http"
 	"strconv"
 
@@ -17,7 +16,7 @@ type (
 
 // WithIdempotencyKey sets the Idempotency-Key of a write with the returned context. Writes with the same key, even of
 // different clients, are applied once and get the same response. Without it the client generates a key for each write by
-// an operator, so that it can retry the write. Clusters at level 1 reject writes with a key that was set.
+// an operator, so that it can retry the write.
 func WithIdempotencyKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, idempotencyKey{}, key)
 }
@@ -29,9 +28,8 @@ func WithIfMatch(ctx context.Context, newest api.ChangeID) context.Context {
 
 // conditions are the headers that make a write conditional.
 type conditions struct {
-	key       string // Idempotency-Key; empty: none
-	generated bool   // by this client, which can omit the key
-	match     api.ChangeID
+	key   string // Idempotency-Key; empty: none
+	match api.ChangeID
 }
 
 // conditionsOf returns the conditions of a request, from its context. Beats and reads have none.
@@ -42,15 +40,9 @@ func conditionsOf(ctx context.Context, req request) conditions {
 	var c conditions
 	c.match, _ = ctx.Value(ifMatchKey{}).(api.ChangeID)
 	if c.key, _ = ctx.Value(idempotencyKey{}).(string); c.key == "" && req.keyed {
-		c.key, c.generated = rand.Text(), true
+		c.key = rand.Text()
 	}
 	return c
-}
-
-// keysUnsupported reports whether the cluster rejected a write only because of a generated key.
-func (c conditions) keysUnsupported(err error) bool {
-	var problem *api.Problem
-	return c.generated && errors.As(err, &problem) && problem.Code == api.CodeUnsupported && problem.Field == api.HeaderIdempotencyKey
 }
 
 func (c conditions) writeTo(header http.Header) {

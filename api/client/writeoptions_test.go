@@ -42,28 +42,6 @@ func TestRetriesKeepTheIdempotencyKey(t *testing.T) {
 	})
 }
 
-func TestClusterWithoutIdempotencyKeys(t *testing.T) {
-	var seen keysSeen
-	handler := seen.by(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(api.HeaderIdempotencyKey) != "" {
-			api.NewProblem(api.CodeUnsupported, "level 1").InField(api.HeaderIdempotencyKey).WriteTo(w)
-			return
-		}
-		respond(api.ChangeResponse{Change: 7})(w, r)
-	})
-	client := open(t, inMemory{"a": handler})
-	if changed, err := client.Drain(WithIfMatch(t.Context(), 6), "n1"); err != nil || changed.Change != 7 {
-		t.Fatalf("got %+v, %v", changed, err)
-	}
-	if len(seen.keys) != 2 || seen.keys[0] == "" || seen.keys[1] != "" || seen.matches[1] != `"6"` {
-		t.Errorf("sent keys %q and If-Match %q", seen.keys, seen.matches)
-	}
-	_, err := client.Drain(WithIdempotencyKey(t.Context(), "mine"), "n1")
-	if api.CodeOf(err) != api.CodeUnsupported || seen.keys[2] != "mine" {
-		t.Errorf("a key that was given was dropped: %v, keys %q", err, seen.keys)
-	}
-}
-
 func TestBeatsAndReadsHaveNoConditions(t *testing.T) {
 	var seen keysSeen
 	client := open(t, inMemory{"a": seen.by(respond(struct{}{}))})

@@ -1,4 +1,9 @@
-// Package ownership implements the rules of the slot protocol: which configurations of a slot the control plane accepts, and
+// Package ownership implements the rules of the slot protocol. A service that keeps its state on disk needs only [Seq], the number of a
+// record in a slot's log:
+//
+//	func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, record []byte) (any, error) // stores seq with the change
+//
+// The rules say which configurations of a slot the control plane accepts, and
 // what a store may do in each configuration. The protocol is PacificA (Lin et al., 2008). The control plane is its
 // configuration manager, and changes configurations by compare-and-set.
 //

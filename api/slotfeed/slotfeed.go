@@ -1,5 +1,9 @@
-// Package slotfeed encodes an [api.SlotFeed] in binary form, for nodes: one with 4,096 slots has a tenth of the size that it has as
-// JSON, and takes a twentieth of the time to read. All nodes read every change of a slot.
+// Package slotfeed encodes an [api.SlotFeed] in binary form, for nodes:
+//
+//	feed, err := slotfeed.Decode(body) // of GET /v1/slots, with api.TypeSlots in Accept
+//
+// A feed with 4,096 slots has a tenth of the size that it has as JSON, and takes a twentieth of the time to read. All nodes read every
+// change of a slot. This is the format:
 //
 //	magic  "SSF1"
 //	head   length, then the feed without its slots as JSON

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/stead-io/stead/api"
 )
 
 const (
@@ -123,9 +121,6 @@ func (g *gatherer) commitAt(ctx context.Context, base string) (isProven bool, er
 		return false, nil
 	}
 	err = committer.CheckCommit(ctx)
-	if code := api.CodeOf(err); code == api.CodeNotFound || code == api.CodeUnsupported {
-		return false, nil // the member is of an earlier version
-	}
 	return err == nil, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
@@ -44,7 +45,7 @@ func newCluster() *cluster {
 	node := api.Registration{ID: "n1", Address: "127.0.0.1:1", Weight: 1, Service: "s", State: api.StateManaged, StoreID: id, Boot: 1, Nonce: "n"}.WithKind(api.KindPerKey)
 	node.Meta[api.MetaDeploy] = "true"
 	archive := api.ArchiveSettings{URL: "s3://b/p", ID: id[:16], KeyID: id[:16], Keep: api.Duration(time.Hour), Every: api.Duration(time.Second)}
-	state, problem := apply(fsm.New(), fsm.Bootstrap{Cluster: id, Settings: settings, Level: api.LivesLevel}, ringstate.Register{Registration: node}, archives.EnableArchive{Settings: archive})
+	state, problem := apply(fsm.New(), fsm.Bootstrap{Cluster: id, Settings: settings, Level: clusterinfo.LivesLevel}, ringstate.Register{Registration: node}, archives.EnableArchive{Settings: archive})
 	if problem != nil {
 		panic(problem)
 	}

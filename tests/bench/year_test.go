@@ -61,11 +61,12 @@ func TestYear(t *testing.T) {
 	}
 }
 
-// releaseWithYear returns the source of the release, with today's program except its questions.
+// releaseWithYear returns the source of the release, with the program as f6cd4ee1 had it, except its questions. Today's
+// program does the same, but imports other packages.
 func releaseWithYear(t *testing.T) string {
 	source := cluster.SourceOf(t, *yearRelease)
 	program := filepath.Join(source, "tests", "bench", "year")
-	if err := os.CopyFS(program, os.DirFS("year")); err != nil {
+	if err := os.CopyFS(program, os.DirFS(filepath.Join(cluster.SourceOf(t, "f6cd4ee", "tests/bench/year"), "tests/bench/year"))); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Remove(filepath.Join(program, "questions.go")); err != nil {

@@ -1,5 +1,9 @@
-// Package solo is the control plane of a cluster of one node, for tests of services. The node holds every slot, and
-// the ring never changes.
+// Package solo is the control plane of a cluster of one node, for tests of services:
+//
+//	control, err := solo.New("path:/rooms/{key}/")
+//	config.ID, config.ControlPlane = solo.Node, control // of a nodesvc.Config
+//
+// The node holds every slot, and the ring never changes.
 package solo
 
 import (

@@ -1,5 +1,8 @@
-// Package wait is how tests wait for a condition that no channel announces. It polls, and so also works in a bubble of
-// testing/synctest.
+// Package wait is how tests wait for a condition that no channel announces:
+//
+//	wait.For(t, "the node to serve", func() bool { return node.Ready() == nil })
+//
+// It polls, and so also works in a bubble of testing/synctest.
 package wait
 
 import (

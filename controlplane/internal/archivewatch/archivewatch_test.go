@@ -27,7 +27,7 @@ type leader struct {
 
 func newLeader(t *testing.T) *leader {
 	l := &leader{t: t, state: fsm.New(), now: time.Unix(1_700_000_000, 0)}
-	l.apply(fsm.Bootstrap{Cluster: api.ClusterID(strings.Repeat("c", 32)), Level: fsm.LevelSupported, Settings: api.Settings{
+	l.apply(fsm.Bootstrap{Cluster: api.ClusterID(strings.Repeat("c", 32)), Level: api.LevelSupported, Settings: api.Settings{
 		Service: "kv", State: api.StateManaged, Keys: []string{"header:K"}, NoKey: api.NoKeyAny, SlotBits: api.SlotBitsMin, Replicas: 1,
 		Hash: api.HashSipHash24, HashKey: strings.Repeat("0", 32),
 	}})

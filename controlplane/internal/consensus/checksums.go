@@ -10,7 +10,7 @@ import (
 )
 
 // checksumStore stores each log entry with a checksum, in the field Extensions. HasState compares the checksums at the next
-// start. Members of earlier versions ignore the field, and their entries have none.
+// start. Entries that earlier versions have stored have none.
 type checksumStore struct{ *boltdb.BoltStore }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

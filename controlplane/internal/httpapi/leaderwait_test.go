@@ -70,7 +70,7 @@ func TestRequestsWaitForALeader(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newFakeControl(t, fsm.LevelSupported)
+				p := newFakeControl(t, api.LevelSupported)
 				p.register("n1", 7001)
 				p.cutOff.Store(c.cutOff)
 				began := time.Now()

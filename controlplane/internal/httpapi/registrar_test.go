@@ -43,7 +43,7 @@ func (l *slowLeader) Linearize(ctx context.Context) error {
 // withSlowLeader runs a test in synthetic time.
 func withSlowLeader(t *testing.T, commitTime time.Duration, test func(*testing.T, *slowLeader, *registrar)) {
 	synctest.Test(t, func(t *testing.T) {
-		leader := &slowLeader{fakeControl: newFakeControl(t, fsm.LevelSupported), commitTime: commitTime}
+		leader := &slowLeader{fakeControl: newFakeControl(t, api.LevelSupported), commitTime: commitTime}
 		test(t, leader, newRegistrar(leader, leader))
 	})
 }

@@ -133,8 +133,8 @@ func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request)
 		return api.NewProblem(api.CodeTooLarge, "the snapshot exceeds %d bytes", tooLarge.Limit)
 	case err != nil:
 		return api.NewProblem(api.CodeSnapshotDamaged, "%v", err).WithNext("check it with: stead snapshot inspect FILE")
-	case state.Level > fsm.LevelSupported:
-		return api.NewProblem(api.CodeUnsupported, "the snapshot is of level %d, this version supports %d", state.Level, fsm.LevelSupported)
+	case state.Level > api.LevelSupported:
+		return api.NewProblem(api.CodeUnsupported, "the snapshot is of level %d, this version supports %d", state.Level, api.LevelSupported)
 	case force == "new-cluster":
 		return g.rebuild(w, r, state)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // unconfirmed is the client of a request with a token of the cluster, until the leader has confirmed the token. Every member can refuse
-// it the routes that its role lacks. A leader of an earlier version refuses it in Stead-Caller, instead of taking it for a member.
+// it the routes that its role lacks.
 var unconfirmed = transport.Identity{Role: transport.RoleTenants, Name: "token"}
 
 // keptTokenOf returns the secret of a request, if that has the form of the tokens that the cluster keeps.

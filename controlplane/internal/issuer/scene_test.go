@@ -46,7 +46,7 @@ func newScene(t *testing.T) *scene {
 		}
 	}))
 	t.Cleanup(proxy.Close)
-	s.port, s.state.Level = netip.MustParseAddrPort(proxy.Listener.Addr().String()).Port(), api.OrdersLevel
+	s.port, s.state.Level = netip.MustParseAddrPort(proxy.Listener.Addr().String()).Port(), api.LevelOldest
 	s.state.Cluster, s.state.Settings = "c", api.Settings{Keys: []string{"header:Key"}, NoKey: api.NoKeyReject}
 	s.CA = acme.Start(t, cluster.FreeAddress(t), int(s.port))
 	s.config = Config{Seal: seal, URL: s.URL, Email: "ops@acme.test", Roots: s.Server}

@@ -49,7 +49,7 @@ func newScene(t *testing.T, fault string) *scene {
 		Service: "kv", State: api.StateNone, Keys: []string{"header:X-Key"}, NoKey: api.NoKeyReject, SlotBits: 8, Replicas: 1,
 		Hash: api.HashSipHash24, HashKey: fmt.Sprintf("%032x", 1),
 	}
-	s.must(fsm.Bootstrap{Cluster: api.ClusterID(settings.HashKey), Settings: settings, Level: fsm.LevelSupported})
+	s.must(fsm.Bootstrap{Cluster: api.ClusterID(settings.HashKey), Settings: settings, Level: api.LevelSupported})
 	s.must(ringstate.Register{Registration: api.Registration{ID: "n1", Address: node.Listener.Addr().String(), Weight: 1}})
 	s.must(ringstate.Want{PlanBase: s.state.Ring().PlanBase(), Want: wanttable.Pack(make([]ring.NodeIndex, 256))})
 	s.client = nodeclient.New(s, transport.Security{}, nil)

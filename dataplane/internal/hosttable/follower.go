@@ -133,7 +133,6 @@ func (f *Follower) fetch(ctx context.Context, leaders api.Version) error {
 	update, err := f.config.Fetch(ctx, table.revision)
 	isRestored := update.Revision == leaders && leaders.Generation != 0 && leaders.Generation != table.revision.Generation
 	switch {
-	case api.CodeOf(err) == api.CodeNotFound: // members of earlier versions have no table
 	case err != nil:
 		return err
 	case update.Cluster != cluster:

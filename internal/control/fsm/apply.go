@@ -34,7 +34,7 @@ func Apply(before *State, index uint64, entry []byte) (*State, Result, error) {
 	if err != nil {
 		return nil, Result{}, err
 	}
-	if level := levelSetBy(command); level > LevelSupported {
+	if level := levelSetBy(command); level > api.LevelSupported {
 		return nil, Result{}, fmt.Errorf("cannot raise the level to %d: %w", level, ErrUnknownCommand)
 	}
 	t := newTxn(before, index, header)

@@ -31,7 +31,7 @@ func newArchiving(t *testing.T, cluster api.ClusterID) *archiving {
 	settings := testSettings()
 	settings.State = api.StateManaged
 	a := &archiving{t, New()}
-	a.do(Bootstrap{Cluster: cluster, Settings: settings, Level: LevelSupported}, "")
+	a.do(Bootstrap{Cluster: cluster, Settings: settings, Level: api.LevelSupported}, "")
 	return a
 }
 

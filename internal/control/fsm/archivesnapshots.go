@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
 // An archive has a snapshot of the state, from which a cluster can be rebuilt.
@@ -31,7 +32,7 @@ func (t *txn) needsArchiving() bool {
 	was, next := t.before, &t.state
 	hasChanged := was.tenants.Suspects.Revision != next.tenants.Suspects.Revision || was.Nodes.ChosenKind() != next.Nodes.ChosenKind() ||
 		was.Level != next.Level || !reflect.DeepEqual(was.Settings, next.Settings)
-	if hasChanged || next.Level < api.RecoveryLevel {
+	if hasChanged || next.Level < clusterinfo.RecoveryLevel {
 		return hasChanged
 	}
 	return t.tenants.NeedsArchiving() || next.Archives.NeedsArchiving(&was.Archives) || next.Placement.NeedsArchiving(&was.Placement)

@@ -15,7 +15,7 @@ func largeCluster(b *testing.B, nodes int) *script {
 	settings := testSettings()
 	settings.State, settings.Replicas, settings.SlotBits = api.StateManaged, 3, 12
 	h := &script{t: b, state: New()}
-	h.run(Bootstrap{Cluster: testCluster, Settings: settings, Level: LevelSupported})
+	h.run(Bootstrap{Cluster: testCluster, Settings: settings, Level: api.LevelSupported})
 	for i := range nodes {
 		h.run(ringstate.Register{Registration: numbered(i, 1)})
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
@@ -16,7 +17,7 @@ func (h *script) cutOff(id api.NodeID) {
 
 func cutCluster(t *testing.T) *script {
 	h := threeNodes(t, 2)
-	h.state.Level = api.CutsLevel
+	h.state.Level = clusterinfo.CutsLevel
 	return h
 }
 
@@ -120,6 +121,6 @@ func TestDroppedAsSilent(t *testing.T) {
 	f("n1", 1, false)
 	f("n1", 7, true)
 	f("n3", 1, true)
-	h.state.Level = api.CutsLevel - 1
+	h.state.Level = clusterinfo.CutsLevel - 1
 	f("n1", 1, true)
 }

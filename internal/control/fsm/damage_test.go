@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
@@ -15,7 +16,7 @@ func damagedAt(seq uint64) api.LogEnd {
 
 func TestDamagedReplicaLeavesOneSlot(t *testing.T) {
 	h := marked(t)
-	h.state.Level = api.DiskFaultsLevel
+	h.state.Level = clusterinfo.DiskFaultsLevel
 	h.restart("n1", 50)
 	other := h.state.Slots.At(2).Epoch
 	h.proposeLog("n3", 0, "dispute", damagedAt(5)) // it may be joining
@@ -31,7 +32,7 @@ func TestDamagedReplicaWasAloneInSync(t *testing.T) {
 	f := func(damaged, sound api.LogEnd) *script {
 		t.Helper()
 		h := marked(t)
-		h.state.Level = api.DiskFaultsLevel
+		h.state.Level = clusterinfo.DiskFaultsLevel
 		h.end("n2")
 		h.restart("n1", 50)
 		h.proposeLog("n1", 0, "dispute", damaged)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm/archives"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
@@ -97,7 +98,7 @@ func fieldsOf(s *State) map[string]string {
 // usedCluster has something in each part that an operator sets.
 func usedCluster(t *testing.T) *script {
 	h := managed(t, 2)
-	h.must(Level{Level: LevelSupported})
+	h.must(Level{Level: api.LevelSupported})
 	for i, id := range []string{"n1", "n2"} {
 		r := onDisk(id, i+1, 'a', 1).Registration.WithKind("kv")
 		r.Meta[api.MetaDeploy] = "true"
@@ -242,12 +243,12 @@ func TestKnowledgeOfALaterArchive(t *testing.T) {
 
 func TestRaisingTheLevelRecordsErasures(t *testing.T) {
 	h := threeNodes(t, 2)
-	h.state.Level = api.ArchiveLevel
+	h.state.Level = clusterinfo.ArchiveLevel
 	h.erase("acme", true)
 	if len(h.state.tenants.Erasures.Records) > 0 {
 		t.Fatal("members of level 11 would have another state")
 	}
-	if h.must(Level{Level: api.RecoveryLevel}); len(h.state.tenants.Erasures.Records) != 1 {
+	if h.must(Level{Level: clusterinfo.RecoveryLevel}); len(h.state.tenants.Erasures.Records) != 1 {
 		t.Errorf("the records: %v", h.state.tenants.Erasures.Records)
 	}
 }

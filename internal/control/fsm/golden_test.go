@@ -192,8 +192,8 @@ func FuzzApply(f *testing.F) {
 		f.Add(entry)
 	}
 	m := threeNodes(f, 2)
-	restored := h.state.WithNewGeneration(h.state, GenerationStart{Kind: "restore", Level: LevelSupported})
-	reborn := m.state.WithNewGeneration(m.state, GenerationStart{Kind: "restore", Level: LevelSupported})
+	restored := h.state.WithNewGeneration(h.state, GenerationStart{Kind: "restore", Level: api.LevelSupported})
+	reborn := m.state.WithNewGeneration(m.state, GenerationStart{Kind: "restore", Level: api.LevelSupported})
 	f.Fuzz(func(t *testing.T, entry []byte) {
 		for _, state := range []*State{h.state, restored, m.state, reborn} {
 			next, _, err := Apply(state, state.Index+1, entry)
@@ -230,7 +230,7 @@ func FuzzDecodeState(f *testing.F) {
 		}
 		// If the state can be restored and encoded, decoding it must not panic.
 		var restored bytes.Buffer
-		if h.state.WithNewGeneration(state, GenerationStart{Kind: "restore", Level: LevelSupported}).Encode(&restored) == nil {
+		if h.state.WithNewGeneration(state, GenerationStart{Kind: "restore", Level: api.LevelSupported}).Encode(&restored) == nil {
 			_, _ = DecodeState(&restored)
 		}
 	})

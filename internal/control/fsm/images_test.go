@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
@@ -100,7 +101,7 @@ func foundedAt(t *testing.T, level int) *script {
 	settings := testSettings()
 	settings.State = api.StateManaged
 	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: level})
-	h.must(Level{Level: LevelSupported})
+	h.must(Level{Level: api.LevelSupported})
 	h.must(nodeFor("arm64", 1))
 	return h
 }
@@ -110,7 +111,7 @@ func servingImage() api.NewRelease {
 }
 
 func TestLikeDockerIsTheDefaultOfNewClusters(t *testing.T) {
-	for level, byDefault := range map[int]bool{api.ImageLevel: false, api.LikeDockerLevel: true} {
+	for level, byDefault := range map[int]bool{clusterinfo.ImageLevel: false, clusterinfo.LikeDockerLevel: true} {
 		h := foundedAt(t, level)
 		f := func(program string, given *bool, want bool) {
 			t.Helper()
@@ -142,7 +143,7 @@ func TestLikeDockerNeedsItsNodesAndLevel(t *testing.T) {
 		delete(r.Registration.Meta, api.MetaLikeDocker)
 		return r
 	}
-	h := foundedAt(t, api.LikeDockerLevel)
+	h := foundedAt(t, clusterinfo.LikeDockerLevel)
 	h.must(older(2))
 	h.refuse(api.CodeUnsupported, tenants.StageRelease{NewRelease: servingImage()})
 	h.must(nodeFor("arm64", 3))

@@ -10,7 +10,7 @@ import (
 
 func creatingCluster(t *testing.T) *script {
 	h := managed(t, 2)
-	h.must(Level{Level: LevelSupported})
+	h.must(Level{Level: api.LevelSupported})
 	return h
 }
 

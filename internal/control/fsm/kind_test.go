@@ -42,7 +42,7 @@ func TestFromSidecarToSDK(t *testing.T) {
 		t.Helper()
 		h, settings := &script{t: t, state: New()}, testSettings()
 		settings.State = state
-		h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: LevelSupported})
+		h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: api.LevelSupported})
 		register := func(kind api.Kind, id string) ringstate.Register {
 			command := ofKind(kind, id, 1)
 			command.Registration.State = state

@@ -7,15 +7,6 @@ import (
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
-// LevelSupported is the highest level that this program supports.
-//
-// The FSM level is a number in the state that all members support. A member proposes a command, or a command with
-// certain fields, only if the cluster has reached the level that it needs: members of earlier versions would ignore
-// what they do not know, and reach another state.
-//
-// Levels up to 16 are released, and never change. A new command, field or stored format needs level 17.
-const LevelSupported = api.LevelSupported
-
 // LevelOf is the level that the cluster must have reached before the command may be proposed. It is 1 for all that level 16 has,
 // because a leader raises the cluster to that level before it proposes anything else.
 func LevelOf(command Command) int {

@@ -51,7 +51,7 @@ func TestLevelsOfOrigins(t *testing.T) {
 	if change, _ := h.state.History().Change(h.state.History().NewestChange()); change.Updated != h.state.Index {
 		t.Errorf("a change at level 2 has update index %d, the log is at %d", change.Updated, h.state.Index)
 	}
-	entry, err := Encode(At(time.UnixMilli(h.clock), By("test")), Level{Level: LevelSupported + 1})
+	entry, err := Encode(At(time.UnixMilli(h.clock), By("test")), Level{Level: api.LevelSupported + 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func managed(t testing.TB, replicas int) *script {
 	h := &script{t: t, state: New()}
 	settings := testSettings()
 	settings.State, settings.Replicas = api.StateManaged, replicas
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: LevelSupported})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: api.LevelSupported})
 	return h
 }
 

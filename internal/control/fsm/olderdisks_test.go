@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
@@ -148,8 +149,8 @@ func TestFormerReplicaOutlivesSurplus(t *testing.T) {
 		}
 	}
 	for _, leave := range []func(*script){fails, handsOver, isRestored} {
-		f(api.DiskFaultsLevel, leave, "n1", "n2", "n3")
-		f(api.DiskFaultsLevel-1, leave, "n2", "n3")
+		f(clusterinfo.DiskFaultsLevel, leave, "n1", "n2", "n3")
+		f(clusterinfo.DiskFaultsLevel-1, leave, "n2", "n3")
 	}
 }
 
@@ -236,6 +237,6 @@ func TestStaleBootNamesTheLaterStart(t *testing.T) {
 			t.Errorf("at level %d: %+v", level, problem)
 		}
 	}
-	f(api.OlderDisksLevel, 2)
-	f(api.OlderDisksLevel-1, 0)
+	f(clusterinfo.OlderDisksLevel, 2)
+	f(clusterinfo.OlderDisksLevel-1, 0)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
@@ -62,7 +63,7 @@ func (h *script) restoreOwners(from *State) {
 // freshWith returns new members that have restored a snapshot.
 func freshWith(t *testing.T, from *State) *script {
 	h := &script{t: t, state: New()}
-	h.must(Bootstrap{Cluster: "ffffffffffffffffffffffffffffffff", Settings: from.Settings, Level: LevelSupported})
+	h.must(Bootstrap{Cluster: "ffffffffffffffffffffffffffffffff", Settings: from.Settings, Level: api.LevelSupported})
 	h.restoreOwners(from)
 	return h
 }
@@ -230,12 +231,12 @@ func TestRunningClusterKeepsItsPins(t *testing.T) {
 
 func TestUpgradedClusterKeepsItsLimits(t *testing.T) {
 	h := &script{t: t, state: New()}
-	h.must(Bootstrap{Cluster: testCluster, Settings: hostingCluster(t).state.Settings, Level: api.LivesLevel})
+	h.must(Bootstrap{Cluster: testCluster, Settings: hostingCluster(t).state.Settings, Level: clusterinfo.LivesLevel})
 	h.must(ringstate.SetKind{Kind: api.KindPerKey})
 	h.must(tenants.ChangeLimits{LimitChange: api.Limits{Rate: "5/s"}.Set("acme")})
 	snapshot := h.state
 	h.must(tenants.ChangeLife{Key: "acme", Ended: "1"})
-	h.must(Level{Level: api.EveryLifeLevel})
+	h.must(Level{Level: clusterinfo.EveryLifeLevel})
 	h.restoreOwners(snapshot)
 	h.wantOfAcme(0, "")
 }

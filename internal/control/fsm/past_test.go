@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
@@ -110,7 +111,7 @@ func TestMovesBelowTheLevelGetTheirPlans(t *testing.T) {
 	h := &script{t: t, state: New()}
 	settings := testSettings()
 	settings.State, settings.Replicas = api.StateManaged, 2
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: api.HistoryLevel - 1})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: clusterinfo.HistoryLevel - 1})
 	h.must(onDisk("n1", 1, 'a', 1))
 	h.must(onDisk("n2", 2, 'a', 1))
 	h.want(h.rows("n1 n2"))
@@ -121,7 +122,7 @@ func TestMovesBelowTheLevelGetTheirPlans(t *testing.T) {
 	want := []string{">n1 register n2 by test", "n1>n2 drain n1 by ann", "n2>n1  by "}
 	h.expectBlame(0, want...)
 	saved := h.state
-	h.must(Level{Level: api.HistoryLevel})
+	h.must(Level{Level: clusterinfo.HistoryLevel})
 	h.expectBlame(0, want...)
 
 	fresh := managed(t, 2)
@@ -132,7 +133,7 @@ func TestMovesBelowTheLevelGetTheirPlans(t *testing.T) {
 func TestNothingCrowdsOutAChangeOfPeople(t *testing.T) {
 	lowerLedgerLimits(t)
 	h := newHistory(t)
-	h.must(Level{Level: api.HistoryLevel})
+	h.must(Level{Level: clusterinfo.HistoryLevel})
 	h.must(ringstate.Register{Registration: node("n1", 1)})
 	h.must(ringstate.Register{Registration: node("n2", 2)})
 	plan := func(origin Origin, rows ...string) api.ChangeID {
@@ -293,7 +294,7 @@ func TestChangeFilters(t *testing.T) {
 
 func TestChangesPlannedTogetherGetTheirOwnMoves(t *testing.T) {
 	h := newHistory(t)
-	h.must(Level{Level: api.HistoryLevel})
+	h.must(Level{Level: clusterinfo.HistoryLevel})
 	for i := range 4 {
 		r := node(fmt.Sprint("n", i), 1+i)
 		r.OnDown = api.OnDownReset

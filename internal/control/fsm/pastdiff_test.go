@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
@@ -39,6 +39,6 @@ func TestFirstChangeKeepsItsDifference(t *testing.T) {
 	upgraded := twoNodes(t)
 	upgraded.state = withoutVersions(upgraded.state)
 	f("below the level of the ledger", upgraded.state)
-	upgraded.must(Level{Level: api.HistoryLevel})
+	upgraded.must(Level{Level: clusterinfo.HistoryLevel})
 	f("when the ledger began later", upgraded.state)
 }

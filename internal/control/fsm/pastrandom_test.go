@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/wanttable"
@@ -32,7 +33,7 @@ func TestHistoryAgreesWithEveryRing(t *testing.T) {
 			for i := range commands {
 				if isUpgraded && i == 60 {
 					w.checkAnswers(w.state)
-					w.apply("ann", Level{Level: api.HistoryLevel})
+					w.apply("ann", Level{Level: clusterinfo.HistoryLevel})
 					w.upgraded = w.state
 				}
 				w.step()
@@ -74,7 +75,7 @@ type witness struct {
 	state    *State
 	twin     *State // of a member that restarts now and then
 	saved    *State // for the next restore
-	upgraded *State // the first state at api.HistoryLevel
+	upgraded *State // the first state at clusterinfo.HistoryLevel
 	notes    []ringNote
 }
 
@@ -94,7 +95,7 @@ func (n ringNote) primary(slot ring.Slot) api.NodeID {
 
 func newWitness(t *testing.T, seed uint64, isManaged, isUpgraded bool) *witness {
 	w := &witness{T: t, random: rand.New(rand.NewPCG(seed, 16)), clock: 1e12, state: New(), twin: New()}
-	founding := Bootstrap{Cluster: testCluster, Settings: testSettings(), Level: api.HistoryLevel}
+	founding := Bootstrap{Cluster: testCluster, Settings: testSettings(), Level: clusterinfo.HistoryLevel}
 	if isManaged {
 		founding.Settings.State, founding.Settings.Replicas = api.StateManaged, 2+int(seed/4%2)
 	}
@@ -102,7 +103,7 @@ func newWitness(t *testing.T, seed uint64, isManaged, isUpgraded bool) *witness 
 		founding.Level = api.CacheLevel
 	}
 	if isUpgraded {
-		founding.Level = api.HistoryLevel - 1
+		founding.Level = clusterinfo.HistoryLevel - 1
 	}
 	w.apply("ann", founding)
 	w.saved, w.upgraded = w.state, w.state
@@ -114,13 +115,13 @@ func (w *witness) step() {
 	switch dice := w.random.IntN(400); {
 	case dice < 4:
 		w.saved = w.state
-	case dice < 6 && w.state.Level >= api.HistoryLevel:
+	case dice < 6 && w.state.Level >= clusterinfo.HistoryLevel:
 		restore, err := NewRestore(w.saved, false)
 		if err != nil {
 			w.Fatal(err)
 		}
 		w.apply(actor, restore)
-	case dice < 7 && w.state.Level >= api.HistoryLevel:
+	case dice < 7 && w.state.Level >= clusterinfo.HistoryLevel:
 		for range history.ChangesMax / 2 {
 			w.apply(actor, history.RecordKeyChange{Cause: "keys delete", Keys: "acme"})
 		}
@@ -324,7 +325,7 @@ func (w *witness) checkMoves(past *history.Past, key []byte) {
 }
 
 func (w *witness) checkCause(past *history.Past, move api.KeyMove) {
-	if w.state.Level < api.HistoryLevel || move.Version.Number <= w.upgraded.Number {
+	if w.state.Level < clusterinfo.HistoryLevel || move.Version.Number <= w.upgraded.Number {
 		return
 	}
 	change, problem := past.Change(move.Change)

@@ -16,7 +16,7 @@ func newSite(t *testing.T) *script {
 	h := &script{t: t, state: New()}
 	settings := testSettings()
 	settings.State, settings.SlotBits, settings.HashKey = api.StateManaged, 9, strings.Repeat("77", 16)
-	h.must(Bootstrap{Cluster: api.ClusterID(strings.Repeat("88", 16)), Settings: settings, Level: LevelSupported})
+	h.must(Bootstrap{Cluster: api.ClusterID(strings.Repeat("88", 16)), Settings: settings, Level: api.LevelSupported})
 	for i, id := range []string{"m1", "m2"} {
 		r := onDisk(id, i+1, 'b', 1)
 		r.Registration.Meta = map[string]string{api.MetaDeploy: "true"}

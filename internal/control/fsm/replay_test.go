@@ -176,7 +176,7 @@ func recordManaged(t testing.TB) *script {
 	h, random := &script{t: t, state: New(), recording: true}, rand.New(rand.NewPCG(3, 4))
 	settings := testSettings()
 	settings.State, settings.Replicas = api.StateManaged, 2
-	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: LevelSupported})
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: api.LevelSupported})
 	h.recordMembers()
 	lost := threeNodes(t, 2)
 	h.restore(lost.state)

@@ -21,7 +21,7 @@ type Restore struct {
 }
 
 // NewRestore returns the command that restores a state. It omits what a restore does not use: ring versions, and what
-// belongs to the control plane itself. A state from below api.HistoryLevel gets a ledger in place of its versions.
+// belongs to the control plane itself. A state from below clusterinfo.HistoryLevel gets a ledger in place of its versions.
 func NewRestore(from *State, force bool) (Restore, error) {
 	lean := *from
 	lean.history = from.History().ForRestore(from.Ring().Table)

@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 func TestJoinOfCutOffNodeWaits(t *testing.T) {
 	w := newWorld(t)
-	w.state.Level = api.CutsLevel
+	w.state.Level = clusterinfo.CutsLevel
 	w.register("n1", api.OnDownReset)
 	w.register("n2", api.OnDownReset)
 	w.apply(ringstate.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no proxy reaches it"}})
@@ -43,7 +44,7 @@ func TestJoinsWaitForAnUncheckedNode(t *testing.T) {
 
 func TestDrainNamesTheCutOffNodeThatItWaitsFor(t *testing.T) {
 	w := newManaged(t, 2, 4)
-	w.state.Level = api.CutsLevel
+	w.state.Level = clusterinfo.CutsLevel
 	w.apply(ringstate.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
 	w.apply(ringstate.Drain{Node: "n1", On: true})
 	drain := w.state.History().Pending()[0].ID

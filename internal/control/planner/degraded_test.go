@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
@@ -42,7 +43,7 @@ func TestDegraded(t *testing.T) {
 		t.Errorf("with a broken link: %q, warn %v", found.Summary, warn)
 	}
 	level := w.state.Level
-	w.state.Level = api.CutsLevel
+	w.state.Level = clusterinfo.CutsLevel
 	w.apply(ringstate.MarkCutOff{CutOff: map[api.NodeID]string{"n2": "no node reaches it"}})
 	f(w, "128 slots have 1 copy, instead of 2; not all copies can be made: n2 is cut off", true)
 	w.apply(ringstate.MarkCutOff{Reconnected: []api.NodeID{"n2"}})

@@ -19,7 +19,7 @@ func TestPlansDoNotMoveSlotsInRecovery(t *testing.T) {
 	if moved := w.settle(); moved != 256 {
 		t.Fatalf("%d slots were assigned", moved)
 	}
-	w.state = w.state.WithNewGeneration(w.state, fsm.GenerationStart{Kind: "restore", Time: w.now, Level: fsm.LevelSupported})
+	w.state = w.state.WithNewGeneration(w.state, fsm.GenerationStart{Kind: "restore", Time: w.now, Level: api.LevelSupported})
 	waiting := w.state.Slots.Recovering()
 	if waiting == 0 || waiting == 256 || !w.state.Nodes.MayReport() {
 		t.Fatalf("%d slots recover", waiting)
@@ -50,7 +50,7 @@ func TestPlansDoNotAddAnAwaitedNode(t *testing.T) {
 	w.register("n1", api.OnDownWait)
 	w.now = w.now.Add(time.Minute)
 	w.settle()
-	w.state = w.state.WithNewGeneration(w.state, fsm.GenerationStart{Kind: "restore", Time: w.now, Level: fsm.LevelSupported})
+	w.state = w.state.WithNewGeneration(w.state, fsm.GenerationStart{Kind: "restore", Time: w.now, Level: api.LevelSupported})
 	w.apply(ringstate.Register{Registration: api.Registration{ID: "n1", Address: "127.0.0.1:2000", Reports: true}})
 	slot0OnN2 := []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0}
 	w.apply(ringstate.Report{Node: "n1", Session: w.state.Nodes.Get("n1").Session, Owners: []api.NodeID{"n2"}, Rows: slot0OnN2})

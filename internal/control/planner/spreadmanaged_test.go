@@ -16,7 +16,7 @@ import (
 // newManaged returns a managed cluster with nodes n1 to nN, whose slots are planned.
 func newManaged(t *testing.T, replicas, nodes int, zones ...string) *world {
 	w := &world{t: t, state: fsm.New(), now: time.UnixMilli(1_000_000), seen: map[api.ChangeID]time.Time{}}
-	w.apply(fsm.Bootstrap{Cluster: noStore, Level: fsm.LevelSupported, Settings: api.Settings{
+	w.apply(fsm.Bootstrap{Cluster: noStore, Level: api.LevelSupported, Settings: api.Settings{
 		Service: "kv", State: api.StateManaged, Keys: []string{"query:k"}, NoKey: api.NoKeyReject,
 		SlotBits: 8, Replicas: replicas, Hash: api.HashSipHash24, HashKey: noStore,
 	}})

@@ -95,7 +95,7 @@ func (c *cluster) foundCluster() {
 		Service: "entries", State: api.StateManaged, Keys: []string{"header:X-Shard-Key"}, NoKey: api.NoKeyReject,
 		SlotBits: slotBits, Replicas: c.scenario.Replicas, Hash: api.HashSipHash24, HashKey: strings.Repeat("5a", 16),
 	}
-	c.mustPropose(fsm.Bootstrap{Cluster: clusterID, Level: fsm.LevelSupported, Settings: settings})
+	c.mustPropose(fsm.Bootstrap{Cluster: clusterID, Level: api.LevelSupported, Settings: settings})
 }
 
 // proposeAsOperator has the leader carry out an operator's command.

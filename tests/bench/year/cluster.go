@@ -49,7 +49,7 @@ type notedRing struct {
 func newCluster() *cluster {
 	c := &cluster{state: fsm.New(), clock: newYear.UnixMilli(), spent: make(map[string]*cost)}
 	secret := strings.Repeat("5a", 16)
-	c.apply("", person, fsm.Bootstrap{Cluster: api.ClusterID(secret), Level: fsm.LevelSupported, Settings: api.Settings{
+	c.apply("", person, fsm.Bootstrap{Cluster: api.ClusterID(secret), Level: api.LevelSupported, Settings: api.Settings{
 		Service: "kv", State: api.StateManaged, Keys: []string{"header:X-Shard-Key"}, NoKey: api.NoKeyReject,
 		SlotBits: 12, Replicas: 3, Hash: api.HashSipHash24, HashKey: secret,
 	}})

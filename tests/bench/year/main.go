@@ -1,7 +1,6 @@
 //go:build bench
 
-// Command year feeds the state machine of the control plane a simulated year, and prints figures as JSON. TestYear runs it. Without
-// questions.go, it also compiles with the source of 6d4476ac.
+// Command year feeds the state machine of the control plane a simulated year, and prints figures as JSON. TestYear runs it.
 //
 //	year make FILE    lives through the year, and writes a snapshot
 //	year week FILE    starts from that snapshot, and lives through one more week

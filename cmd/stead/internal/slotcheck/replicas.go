@@ -93,9 +93,6 @@ func incomplete(slot api.Slot, err error) api.SlotCheck {
 
 func (c *Check) add(s *openSlot) {
 	c.report.Differed = append(c.report.Differed, s.differed...)
-	if s.last.Outcome == api.CheckSame && !s.last.Audited {
-		c.report.Unaudited++
-	}
 	switch {
 	case s.last.Outcome == api.CheckSame && s.repair != nil:
 		c.report.Repaired = append(c.report.Repaired, *s.repair)

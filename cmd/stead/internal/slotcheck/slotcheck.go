@@ -39,8 +39,6 @@ type Config struct {
 type Report struct {
 	Nodes []NodeResult `json:"nodes"`
 	Same  int          `json:"same"` // slots whose replicas were the same
-	// Unaudited is how many slots with equal replicas have a primary of a version without audits.
-	Unaudited int `json:"unaudited,omitempty"`
 	// Repaired has the slots whose replicas differed and are the same now, each with the comparison that has shown the difference.
 	Repaired []api.SlotCheck `json:"repaired"`
 	// Differed has the files of services in which an audit has found something else than the replicas had.

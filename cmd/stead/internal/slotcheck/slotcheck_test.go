@@ -64,16 +64,6 @@ func TestReplicas(t *testing.T) {
 	f(time.Hour, `false 0 same 0 repaired ["keep=n1"] invalidincomplete`, api.NewProblem(api.CodeInvalid, ""))
 }
 
-// TestUnaudited: the report counts a slot whose primary does not say that it has audited.
-func TestUnaudited(t *testing.T) {
-	for isAudited, want := range map[bool]int{true: 0, false: 1} {
-		c, _, _ := newCheck(t, 0, api.SlotCheck{Outcome: api.CheckSame, Audited: isAudited})
-		if err := c.Replicas(t.Context(), []api.Slot{0}, ""); err != nil || c.Report().Unaudited != want {
-			t.Errorf("audited %v: got %+v, %v", isAudited, c.Report(), err)
-		}
-	}
-}
-
 func TestFiles(t *testing.T) {
 	f := func(want NodeResult, requests int, results ...any) {
 		t.Helper()

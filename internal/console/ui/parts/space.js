@@ -8,7 +8,7 @@ import { mark } from './mark.js'
 /** The room of a node without a disk. */
 const unlimited = 2 ** 53
 
-/** A node of an earlier version says only how much of its disks it uses. @param {Node} node */
+/** A beat leaves out a size of 0. @param {Node} node */
 const bytesOf = ({ load, store }) => load?.bytes ?? (load && store?.used === 0 ? 0 : undefined)
 
 /** @param {Node} node */

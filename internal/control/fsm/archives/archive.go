@@ -75,7 +75,7 @@ func (t *Txn) Restore(from *State, was api.ClusterID, members any) {
 func (t *Txn) Rebuild(lost *State) {
 	all := t.state
 	all.disable(t)
-	if t.info.Level >= api.RecoveryLevel {
+	if t.info.Level >= clusterinfo.RecoveryLevel {
 		all.inherit(t, lost)
 		all.Backup = lost.Backup
 	}
@@ -142,9 +142,9 @@ func CheckCluster(info *clusterinfo.Info) *api.Problem {
 	if info.Settings.State != api.StateManaged {
 		return api.NewProblem(api.CodeUnsupported, "an archive needs state managed; with state %s, Stead does not see the changes", info.Settings.State)
 	}
-	if info.Level < api.ArchiveLevel {
-		return api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, an archive needs level %d", info.Level, api.ArchiveLevel).
-			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ArchiveLevel)
+	if info.Level < clusterinfo.ArchiveLevel {
+		return api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, an archive needs level %d", info.Level, clusterinfo.ArchiveLevel).
+			WithNext("when all members and nodes run this version: stead cluster set level=%d", clusterinfo.ArchiveLevel)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
 // formerArchivesMax is how many former archives a cluster may have when an operator begins another one.
@@ -46,7 +47,7 @@ func (c EnableArchive) apply(t *Txn) *api.Problem {
 	all.retire(t, all.Current, c.Contested)
 	for _, ancestor := range c.Ancestors {
 		all.retire(t, &Archive{ArchiveSettings: ancestor}, true)
-		if t.info.Level >= api.RecoveryLevel { // a lost cluster may have reached it at another address
+		if t.info.Level >= clusterinfo.RecoveryLevel { // a lost cluster may have reached it at another address
 			all.Former = slices.Clone(all.Former)
 			all.Former[slices.IndexFunc(all.Former, func(f api.FormerArchive) bool { return f.ID == ancestor.ID })].ArchiveLocation = ancestor.ArchiveLocation
 		}

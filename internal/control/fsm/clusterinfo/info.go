@@ -38,5 +38,5 @@ func (i *Info) Lends() bool { return i.Level >= api.CacheLevel && !i.HandsOver()
 
 // ChecksDisks reports whether the cluster recognizes older disks. It needs logs for that.
 func (i *Info) ChecksDisks() bool {
-	return i.Level >= api.OlderDisksLevel && i.Settings.State == api.StateManaged
+	return i.Level >= OlderDisksLevel && i.Settings.State == api.StateManaged
 }

@@ -6,9 +6,10 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
-// Limits on the list of changes. From api.HistoryLevel on, older ones are in the ledger.
+// Limits on the list of changes. From clusterinfo.HistoryLevel on, older ones are in the ledger.
 const (
 	ChangesMax            = 1000
 	changesMaxWithPending = 100_000 // if pending changes keep older ones from being dropped
@@ -113,7 +114,7 @@ func (v View) Change(id api.ChangeID) (*Change, *api.Problem) {
 		return nil, api.NewProblem(api.CodeChangeUnknown, "there is no change %d; the newest is %d", id, v.changes.lastID)
 	case change == nil:
 		problem := api.NewProblem(api.CodeChangeGone, "change %d is no longer kept; the oldest is %d", id, v.OldestChange())
-		if v.info.Level >= api.HistoryLevel {
+		if v.info.Level >= clusterinfo.HistoryLevel {
 			problem.Detail = fmt.Sprintf("change %d has ended, and is not among the newest %d", id, ChangesMax)
 		}
 		problem.Oldest = fmt.Sprint(v.OldestChange())
@@ -163,7 +164,7 @@ func (v View) HeldChanges() []*Change {
 
 // trim drops the oldest changes from a list that no other state has. It returns those that the ledger gets.
 func (l *changeLog) trim(level int) (dropped []*Change) {
-	if level < api.HistoryLevel {
+	if level < clusterinfo.HistoryLevel {
 		l.trimFront(level)
 		return nil
 	}
@@ -189,7 +190,7 @@ func (l *changeLog) trim(level int) (dropped []*Change) {
 	return dropped
 }
 
-// trimFront is trim below api.HistoryLevel. From level 2 on it keeps changes that wait for a plan, and all later ones: if
+// trimFront is trim below clusterinfo.HistoryLevel. From level 2 on it keeps changes that wait for a plan, and all later ones: if
 // thousands of nodes fail at once, the eviction governor must see all of them.
 func (l *changeLog) trimFront(level int) {
 	excess := len(l.list) - ChangesMax
@@ -208,7 +209,7 @@ func (v View) checkChanges() error {
 	l := v.changes
 	next := l.lastID
 	for _, change := range slices.Backward(l.list) {
-		mayHaveGap := v.info.Level >= api.HistoryLevel && next != l.lastID
+		mayHaveGap := v.info.Level >= clusterinfo.HistoryLevel && next != l.lastID
 		followsGap := mayHaveGap && change.ID < next
 		if change.ID != next && !followsGap {
 			return fmt.Errorf("change %d is stored in the place of %d", change.ID, next)

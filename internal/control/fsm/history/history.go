@@ -36,7 +36,7 @@ func NewView(info *clusterinfo.Info, s *State) View {
 
 // Check returns an error for the first invariant that does not hold. present returns the ring's table.
 //
-//  1. Changes: IDs rise up to the newest, below api.HistoryLevel without gaps. Pending changes have that status.
+//  1. Changes: IDs rise up to the newest, below clusterinfo.HistoryLevel without gaps. Pending changes have that status.
 //  2. Versions: numbers have no gaps up to the present one. Each version that is kept can be rebuilt.
 //  3. The ledger can be read.
 func (v View) Check(present func() *ring.Table) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/ledger"
 )
 
@@ -20,7 +21,7 @@ var LedgerLimits = struct {
 	Shelves: [classCount]int{classData: 1 << 20, classAutomatic: 3 << 20, classPeople: 2 << 20},
 }
 
-// Ledger is the long history. It is empty below api.HistoryLevel. See decision 75.
+// Ledger is the long history. It is empty below clusterinfo.HistoryLevel. See decision 75.
 type Ledger struct {
 	// Moves has the primaries and the nodes of every version that has changed one of them.
 	Moves ledger.Track `json:"moves"`
@@ -64,7 +65,7 @@ type Ring interface {
 // WriteLedger adds to the ledger what the command has done. It is the last step of the command. It reports whether it has recorded the
 // ring of a restore or a rebuild.
 func (r *Recorder) WriteLedger(before, after Ring, hasSetSlots bool) (beginsGeneration bool) {
-	if r.info.Level < api.HistoryLevel {
+	if r.info.Level < clusterinfo.HistoryLevel {
 		return false
 	}
 	l := r.state.ledger

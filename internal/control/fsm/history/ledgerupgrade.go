@@ -9,7 +9,7 @@ import (
 )
 
 // ledgerOfVersions returns a ledger with what the ring versions of the state say. A cluster begins with it when it reaches
-// api.HistoryLevel. Below that level, it answers the questions about the past.
+// clusterinfo.HistoryLevel. Below that level, it answers the questions about the past.
 func (v View) ledgerOfVersions(present *ring.Table) Ledger {
 	built := Ledger{CausesAfter: v.changes.lastID}
 	for class := range built.Shelves {
@@ -53,7 +53,7 @@ func (r *versionRecord) stepTo(table *ring.Table, point ledger.Point) ledger.Ste
 	return step
 }
 
-// plansOfVersions finds the causes of moves that were made below api.HistoryLevel, where the version of a handover names no change.
+// plansOfVersions finds the causes of moves that were made below clusterinfo.HistoryLevel, where the version of a handover names no change.
 type plansOfVersions struct {
 	later   []*Change // planned changes that begin after the last step
 	running []*Change // those that ran at that step

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/ledger"
 )
 
@@ -25,7 +26,7 @@ func NewPast(of Source, erasures []*ErasureRecord) *Past {
 	return &Past{state: of.History, table: of.Table, erasures: erasures}
 }
 
-// ledger returns the ledger, which a state below api.HistoryLevel has to build first.
+// ledger returns the ledger, which a state below clusterinfo.HistoryLevel has to build first.
 func (p *Past) ledger() *Ledger {
 	if p.built == nil {
 		p.built = new(p.state.ledgerOrVersions(p.table))
@@ -33,7 +34,7 @@ func (p *Past) ledger() *Ledger {
 	return p.built
 }
 
-// shelves are empty below api.HistoryLevel.
+// shelves are empty below clusterinfo.HistoryLevel.
 func (p *Past) shelves() *[classCount]ledger.Shelf { return &p.state.ledger.Shelves }
 
 // Change returns a change, also one that has left the list. The problem says whether it never existed or is no longer kept.
@@ -190,7 +191,7 @@ func (p *Past) CompleteSince(asked api.ChangeFilter, now time.Time) (time.Time, 
 
 // droppedUntil returns when the newest change of a class began that may have been dropped, 0 if none was.
 func (p *Past) droppedUntil(class changeClass) int64 {
-	if p.state.info.Level < api.HistoryLevel {
+	if p.state.info.Level < clusterinfo.HistoryLevel {
 		return p.state.changes.completeSince()
 	}
 	return p.shelves()[class].DroppedUntil

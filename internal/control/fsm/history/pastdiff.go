@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/ledger"
 )
 
@@ -49,7 +50,7 @@ func (p *Past) DiffChange(text string) (api.RingDiff, *api.Problem) {
 		return api.RingDiff{}, problem
 	}
 	diff, problem := Diff(before, after)
-	hasCauses := p.state.info.Level >= api.HistoryLevel && change.ID > p.state.ledger.CausesAfter
+	hasCauses := p.state.info.Level >= clusterinfo.HistoryLevel && change.ID > p.state.ledger.CausesAfter
 	if problem == nil && hasCauses {
 		p.withoutOthers(&diff, change, after.Table.Bits.Slots())
 	}

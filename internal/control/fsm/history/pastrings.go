@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/ledger"
 )
 
@@ -120,8 +121,8 @@ func (p *Past) gone(what string) *api.Problem {
 	problem := api.NewProblem(api.CodeVersionGone, "%s is before the history, which begins with version %s at %s",
 		what, first.Version, formatMillis(first.Time))
 	problem.Oldest = first.Version.String()
-	if p.state.info.Level < api.HistoryLevel {
-		return problem.WithNext("from level %d on, the history keeps much more: stead cluster set level=%d", api.HistoryLevel, api.HistoryLevel)
+	if p.state.info.Level < clusterinfo.HistoryLevel {
+		return problem.WithNext("from level %d on, the history keeps much more: stead cluster set level=%d", clusterinfo.HistoryLevel, clusterinfo.HistoryLevel)
 	}
 	return problem.WithNext("ask for that time, or a later one")
 }

@@ -187,7 +187,7 @@ func (r *Recorder) AddVersion(reverse ring.Delta, settings *api.Settings) {
 		Number: r.info.Number, Time: r.info.Clock, Cause: r.Cause, Before: reverse, Settings: settings,
 		Change: r.changeOfVersion(),
 	})
-	if r.info.Level >= api.HistoryLevel { // a change that has ended in this command has not seen this version
+	if r.info.Level >= clusterinfo.HistoryLevel { // a change that has ended in this command has not seen this version
 		r.EditQuietly(r.Result, func(change *Change) { change.Last = r.info.Version() })
 	}
 }

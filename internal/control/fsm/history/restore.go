@@ -5,11 +5,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 	"github.com/stead-io/stead/internal/control/ledger"
 )
 
-// ForRestore returns what a restore uses of a history. One from below api.HistoryLevel gets a ledger in place of its versions.
+// ForRestore returns what a restore uses of a history. One from below clusterinfo.HistoryLevel gets a ledger in place of its versions.
 func (v View) ForRestore(present func() *ring.Table) State {
 	lean := State{changes: *v.changes, ledger: *v.ledger}
 	if v.info.Cluster != "" {
@@ -34,7 +35,7 @@ func (r *Recorder) Restore(own, from Source, isSameShape, hasRunSince bool) {
 	r.state.changes.adopt(r, from.History, isSameShape)
 	r.ownChanges = true
 	switch {
-	case r.info.Level < api.HistoryLevel:
+	case r.info.Level < clusterinfo.HistoryLevel:
 	case keepsOwnHistory(own.History, from.History) && hasRunSince:
 		*r.state.ledger = own.endedLedger()
 	default:
@@ -47,7 +48,7 @@ func (r *Recorder) Rebuild(lost Source) {
 	*r.state.versions = versionLog{}
 	r.state.changes.prepend(*lost.History.changes, r.state)
 	r.ownChanges = true
-	if r.info.Level >= api.HistoryLevel {
+	if r.info.Level >= clusterinfo.HistoryLevel {
 		r.adoptLedger(lost)
 	}
 }
@@ -97,7 +98,7 @@ func (l *changeLog) prepend(lost changeLog, rebuilt View) {
 			if change.With != 0 {
 				edited.Detail = "" // it names the other change by its earlier ID
 			}
-			if rebuilt.info.Level >= api.HistoryLevel {
+			if rebuilt.info.Level >= clusterinfo.HistoryLevel {
 				edited.First, edited.Last = rebuilt.info.Version(), rebuilt.info.Version() // the ledger has the lost cluster's versions
 			}
 		}

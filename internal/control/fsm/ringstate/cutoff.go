@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
@@ -100,7 +101,7 @@ func (e *slotEditor) avoidCutOff(slot Slot, up, stopped func(Replica) bool) (may
 // DroppedAsSilent returns the followers that a primary's proposals would remove as silent. It returns none if they could not take over
 // from a primary that is cut off anyway.
 func (v View) DroppedAsSilent(primary api.NodeID, proposals []api.SlotProposal) (followers []api.NodeID) {
-	if v.info.Level < api.CutsLevel || v.info.Settings.State != api.StateManaged {
+	if v.info.Level < clusterinfo.CutsLevel || v.info.Settings.State != api.StateManaged {
 		return nil
 	}
 	for _, proposal := range proposals {

@@ -6,6 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
 // trackHistory completes a slot that gets a new epoch by what a comparison needs to know of the earlier ones.
@@ -22,9 +23,9 @@ func (e *slotEditor) trackHistory(was, next Slot) Slot {
 		next.Former, next.GivenUp = e.formerAfterRestore(was, next), next.Epoch
 	case next.Kind == SlotKind(ownership.Force) || next.Kind == KindAssign || next.Kind == KindVacate:
 		next.GivenUp = next.Epoch
-	case e.state.info.Level >= api.DiskFaultsLevel:
+	case e.state.info.Level >= clusterinfo.DiskFaultsLevel:
 		next.Former = e.former(was, next)
-	case len(next.ISR) < e.state.info.Settings.Replicas || e.state.info.Level >= api.RecoveryLevel && len(next.ISR) == 1 && next.Proposer == "":
+	case len(next.ISR) < e.state.info.Settings.Replicas || e.state.info.Level >= clusterinfo.RecoveryLevel && len(next.ISR) == 1 && next.Proposer == "":
 		for _, index := range e.state.Nodes.pastHolders(was) { // earlier levels remember less
 			if _, holds := next.holds(index); !holds {
 				next.Former = append(next.Former, e.state.Nodes.byIndex[index].Registration.ID)
@@ -53,7 +54,7 @@ func (e *slotEditor) former(was, next Slot) []api.NodeID {
 
 // formerAfterRestore is former during the recovery from a restore of the control plane, in which earlier levels remember no replica.
 func (e *slotEditor) formerAfterRestore(was, next Slot) []api.NodeID {
-	if e.state.info.Level < api.DiskFaultsLevel {
+	if e.state.info.Level < clusterinfo.DiskFaultsLevel {
 		return nil
 	}
 	return e.former(was, next)

@@ -9,10 +9,11 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
-// From api.HistoryLevel on, every move of a primary belongs to a change. That change is never older than the one of the slot's previous
+// From clusterinfo.HistoryLevel on, every move of a primary belongs to a change. That change is never older than the one of the slot's previous
 // move, so the changes add up: applied in the order of their IDs, they give the present primaries. If no change fits, the move gets an
 // incidental one, which If-Match ignores.
 
@@ -33,7 +34,7 @@ func (m move) allows(change *history.Change) bool {
 
 // creditMoves finds the cause of each move of the command, and extends that change to the version that the command makes.
 func (t *Txn) creditMoves() {
-	if t.before.info.Level < api.HistoryLevel || t.info.Generation != t.before.info.Generation || len(t.slots.old) == 0 {
+	if t.before.info.Level < clusterinfo.HistoryLevel || t.info.Generation != t.before.info.Generation || len(t.slots.old) == 0 {
 		return
 	}
 	causes := newMoveCauses(t)

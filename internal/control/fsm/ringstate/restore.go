@@ -3,6 +3,7 @@ package ringstate
 import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
 
@@ -23,7 +24,7 @@ func (t *Txn) Restore(from View, keepsPins bool) {
 // the pins, because new nodes may have the old names. Homes have the indexes of nodes that are gone.
 func (t *Txn) Rebuild(lost View) {
 	kind := t.state.Nodes.kind
-	if t.info.Level >= api.RecoveryLevel {
+	if t.info.Level >= clusterinfo.RecoveryLevel {
 		kind = lost.Nodes.kind
 	}
 	*t.state.Nodes = Nodes{kind: kind}
@@ -73,7 +74,7 @@ func (e *slotEditor) adopt(from View) {
 		slot.Known = known
 		slot.Epoch, slot.Kind, slot.Proposer, slot.Proposal = floor+1, KindReport, "", 0
 		slot.WantedBy, slot.Reports = 0, nil
-		if s.info.Level < api.DiskFaultsLevel {
+		if s.info.Level < clusterinfo.DiskFaultsLevel {
 			slot.Former = nil
 		}
 		if s.info.HandsOver() {

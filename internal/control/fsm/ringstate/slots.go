@@ -54,7 +54,7 @@ type Slot struct {
 	Awaits api.NodeID `json:"awaits,omitempty"`
 	// Known is the highest epoch of an earlier generation that the configuration is based on.
 	Known ring.Epoch `json:"known,omitempty"`
-	// MovedBy is the change that last gave the slot another primary, from api.HistoryLevel on.
+	// MovedBy is the change that last gave the slot another primary, from clusterinfo.HistoryLevel on.
 	MovedBy api.ChangeID `json:"moved_by,omitempty"`
 	// Lenders are the nodes that are away and get the slot back: first its own node, then each stand-in that has lent it on. See lending.go.
 	Lenders []api.NodeID `json:"lenders,omitempty"`

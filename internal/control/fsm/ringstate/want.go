@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
@@ -117,7 +118,7 @@ func (t *Txn) finishPlanned(ids []api.ChangeID, rows []ring.NodeIndex, flipped f
 		t.changes.Edit(id, func(change *history.Change) {
 			change.Status, change.Finished, change.Last = api.ChangeDone, t.info.Clock, version
 			change.WantTable = planned
-			if !last && t.info.Level >= api.HistoryLevel {
+			if !last && t.info.Level >= clusterinfo.HistoryLevel {
 				change.With = ids[len(ids)-1]
 			}
 			if !last {

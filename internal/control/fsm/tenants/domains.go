@@ -44,7 +44,7 @@ type DomainOrder struct {
 	DNS       string `json:"dns,omitempty"`       // what is wrong with the host's DNS
 	Failure   string `json:"failure,omitempty"`   // why the last attempt has failed
 	Challenge string `json:"challenge,omitempty"` // the TXT record that the CA expects now
-	// Placed is empty below api.OrdersLevel.
+	// Placed is empty below clusterinfo.OrdersLevel.
 	Placed PlacedOrder `json:"placed,omitzero"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
@@ -26,7 +27,7 @@ func (e *erasure) erasedKey(s View, encoded string) api.ErasedKey {
 // setResult puts the result of an erasure into the history, and into its record.
 func (all *Erasures) setResult(t *Txn, e erasure, result string) {
 	t.changes.Edit(e.ID, func(change *history.Change) { change.Detail = result })
-	if t.info.Level < api.RecoveryLevel {
+	if t.info.Level < clusterinfo.RecoveryLevel {
 		return
 	}
 	record := &history.ErasureRecord{ErasedKey: e.erasedKey(t.state, e.Key), ID: e.ID, Actor: t.changes.Actor, Result: result, Unknown: e.Unknown}
@@ -53,9 +54,9 @@ func (all *Erasures) keepRecords(records []*history.ErasureRecord) {
 	all.Records = records[max(0, len(records)-api.ErasureRecordsMax):]
 }
 
-// adoptRecords adds the records of another state. One below api.RecoveryLevel has only the erasures whose keys are still in its history.
+// adoptRecords adds the records of another state. One below clusterinfo.RecoveryLevel has only the erasures whose keys are still in its history.
 func (all *Erasures) adoptRecords(t *Txn, from View) {
-	if t.info.Level < api.RecoveryLevel {
+	if t.info.Level < clusterinfo.RecoveryLevel {
 		return
 	}
 	records := slices.Concat(all.Records, from.parts.Erasures.Records)

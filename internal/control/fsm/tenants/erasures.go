@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/sharedlist"
 )
@@ -147,7 +148,7 @@ func (c StartErasure) apply(t *Txn) *api.Problem {
 				e.ask(node.Registration.ID, t.info.Index)
 			}
 		}
-		e.Unknown = t.info.Level >= api.RecoveryLevel && !e.Found && !e.isKeyKnownTo(t.before)
+		e.Unknown = t.info.Level >= clusterinfo.RecoveryLevel && !e.Found && !e.isKeyKnownTo(t.before)
 		t.changes.Edit(e.ID, func(change *history.Change) { change.Finished = t.info.Clock })
 		all.setResult(t, *e, erasingResult)
 	}

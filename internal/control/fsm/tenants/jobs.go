@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
 // LostJobsMax is how many jobs a lost cluster may have begun after its snapshot. Its archive has their writes under their numbers.
@@ -48,7 +49,7 @@ func (l *Jobs) restore(t *Txn, from View, hasNewMembers bool) {
 
 // rebuild makes sure that no new job gets the number of one that the lost cluster has run.
 func (l *Jobs) rebuild(t *Txn, lost View) {
-	if t.info.Level >= api.RecoveryLevel {
+	if t.info.Level >= clusterinfo.RecoveryLevel {
 		newest := max(l.Newest, lost.parts.Jobs.Newest)
 		l.Newest = (newest + 2*LostJobsMax - 1) / LostJobsMax * LostJobsMax
 	}

@@ -11,7 +11,7 @@ func (h *HasKeyRecords) rebuild(_ *Txn, lost View)         { *h = *h || lost.par
 func (*HasKeyRecords) redact()                             {}
 func (*HasKeyRecords) needsArchiving(View) bool            { return false }
 
-// AllowKeyRecords lets nodes write the records that need api.KeyOperationsLevel. Nodes of earlier versions would stop at such a record, or
+// AllowKeyRecords lets nodes write the records that need clusterinfo.KeyOperationsLevel. Nodes of earlier versions would stop at such a record, or
 // misread it. So the command is refused while one is registered, and none can register afterwards. Until a node needs such a record, a
 // cluster of any level accepts them.
 type AllowKeyRecords struct{}

@@ -57,7 +57,7 @@ func (t *Txn) Commit() {
 	}
 }
 
-// rebuild takes the limits of the snapshot. It changes nothing if neither state has any, as before api.KeyOperationsLevel.
+// rebuild takes the limits of the snapshot. It changes nothing if neither state has any, as before clusterinfo.KeyOperationsLevel.
 func (l *Limits) rebuild(t *Txn, lost View) {
 	theirs := lost.parts.Limits
 	if l.Default != theirs.Default || !slices.Equal(l.Keys, theirs.Keys) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
 // OwnersMax is how many keys one ConfirmOwners has at most.
@@ -66,7 +67,7 @@ func (*Owners) needsArchiving(View) bool { return false }
 
 // HasLives reports whether the cluster's keys have lives that their nodes can name.
 func (v View) HasLives() bool {
-	return v.info.Level >= api.EveryLifeLevel && slices.ContainsFunc(v.ring.Nodes.Kinds(), api.Kind.RunsPrograms)
+	return v.info.Level >= clusterinfo.EveryLifeLevel && slices.ContainsFunc(v.ring.Nodes.Kinds(), api.Kind.RunsPrograms)
 }
 
 // knowsKeysAsWellAs reports whether a snapshot is of this cluster, and has no later hosts or limits.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
@@ -174,7 +175,7 @@ func (c StageRelease) complete(program api.Program, level int) (r api.Release, p
 	isBaseCurrent := base.IsForAll() && base.Number == program.Newest
 	r.Env, problem = c.Apply(base.Env)
 	words := strings.Join(slices.Concat(r.Command, r.Env), " ")
-	if level >= api.PipelineLevel {
+	if level >= clusterinfo.PipelineLevel {
 		words = strings.ReplaceAll(words, "{{release}}", "")
 	}
 	switch {

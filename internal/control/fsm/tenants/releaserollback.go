@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 )
 
 func rollBack(t *Txn, program api.Program, r *api.Release, status api.ReleaseStatus) *api.Problem {
 	if !r.CanRun() {
 		return wrongStatus(*r)
 	}
-	if r.Status, r.Was = status, cmp.Or(r.Was, r.Status); t.info.Level >= api.LivesLevel {
+	if r.Status, r.Was = status, cmp.Or(r.Was, r.Status); t.info.Level >= clusterinfo.LivesLevel {
 		r.Former = program.Fallback(r.Number).Number
 	}
 	return cmp.Or(checkLatest(program, *r), checkHasFormer(program, *r))
@@ -23,10 +24,10 @@ func reinstate(r *api.Release) {
 }
 
 // beginRollback withdraws the release whose keys a new job restores, and returns the job's work. With Undo, the job undoes all such jobs of
-// the release, which stays withdrawn until that has succeeded. Below api.LivesLevel, it undoes only the last one, and does not wait.
+// the release, which stays withdrawn until that has succeeded. Below clusterinfo.LivesLevel, it undoes only the last one, and does not wait.
 func (p *Programs) beginRollback(t *Txn, job *Job, asked api.JobRestore) (work api.JobRestore, _ *api.Problem) {
 	program, r, problem := p.find(asked.Rollback.Program, asked.Rollback.Release)
-	verb, hasLives := "withdraw", t.info.Level >= api.LivesLevel
+	verb, hasLives := "withdraw", t.info.Level >= clusterinfo.LivesLevel
 	work = api.JobRestore{Rollback: new(*asked.Rollback), Planned: asked.Planned}
 	switch last := len(r.Jobs) - 1; {
 	case problem != nil:
@@ -59,7 +60,7 @@ func (p *Programs) beginRollback(t *Txn, job *Job, asked api.JobRestore) (work a
 
 // endRollback follows each change of a job. It notes the end of a rollback, and reinstates the release of an undo that has succeeded.
 func (p *Programs) endRollback(t *Txn, job Job) {
-	if job.Active || !job.Status.HasEnded() || job.Restore == nil || job.Restore.Rollback == nil || t.info.Level < api.LivesLevel {
+	if job.Active || !job.Status.HasEnded() || job.Restore == nil || job.Restore.Rollback == nil || t.info.Level < clusterinfo.LivesLevel {
 		return
 	}
 	program, r, _ := p.find(job.Restore.Rollback.Program, job.Restore.Rollback.Release)

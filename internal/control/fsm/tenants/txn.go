@@ -70,11 +70,13 @@ func (t *Txn) Apply(command Command) *api.Problem {
 }
 
 // Found sets what only the founding of a cluster decides. level is the one that all founding members support.
-func (t *Txn) Found(level int) { t.state.parts.Programs.LikeDocker = level >= api.LikeDockerLevel }
+func (t *Txn) Found(level int) {
+	t.state.parts.Programs.LikeDocker = level >= clusterinfo.LikeDockerLevel
+}
 
 // LevelRaised is called after a command has set the cluster's level.
 func (t *Txn) LevelRaised() {
-	if t.before.info.Level < api.RecoveryLevel {
+	if t.before.info.Level < clusterinfo.RecoveryLevel {
 		t.state.parts.Erasures.adoptRecords(t, t.before)
 	}
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/internal/build"
-	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // setupHelperCommands run as root on the machines of stead setup. Later versions call them, so their arguments must stay.
@@ -49,7 +48,7 @@ func setupHelperCommands() []*cobra.Command {
 	return []*cobra.Command{setupProbeCommand(), describe, try, working, tunnel, snapshot, recovery}
 }
 
-func thisBuild() plan.Build { return plan.Build{Info: build.This(), Level: fsm.LevelSupported} }
+func thisBuild() plan.Build { return plan.Build{Info: build.This(), Level: api.LevelSupported} }
 
 func keepSnapshot(s *connection.Session, _ []string) error {
 	machine, err := setup.ThisMachine()

@@ -26,9 +26,9 @@ const usualEntrySize = 64
 // Forms of an index. They differ only in who may use the directory.
 const (
 	FormPlain     = 1
-	FormSandboxed = 2 // its files may name localdirs.Config.Alias. Nodes below api.ProgramsLevel refuse it
+	FormSandboxed = 2 // its files may name localdirs.Config.Alias
 	// FormImage is FormSandboxed for the volumes of an image. Its links may lead into the image, so they are text that Stead never follows or
-	// changes. Nodes below api.ImageLevel refuse it.
+	// changes.
 	FormImage = 3
 )
 

@@ -53,7 +53,7 @@ func warnOfRemoval(s *connection.Session, leaving string) error {
 	if more := len(list.NotFollowing) - shown; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	s.Out.Say("warning: these processes are of an earlier version, and know only the members in their --control: %s", names)
+	s.Out.Say("warning: these processes do not follow the members, and know only those that they were started with: %s", names)
 	s.Out.Say("next:  if that names %s, restart them with the remaining members in --control", leaving)
 	return nil
 }
