@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/leases"
+	"github.com/stead-io/stead/internal/control/leases"
 )
 
 // addressPromises has the promises of this member about floating addresses, and wakes the claims that wait for another one.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 	"github.com/stead-io/stead/nodesvc/internal/node"
+	"github.com/stead-io/stead/nodesvc/internal/node/controlclient"
 )
 
 // Config configures a node. Start from NewConfig, which sets all defaults. ID, Advertise and Control are required.

@@ -1,8 +1,8 @@
 package nodesvc
 
 import (
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/node"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"

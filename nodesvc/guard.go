@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
-	"github.com/stead-io/stead/nodesvc/internal/public"
+	"github.com/stead-io/stead/nodesvc/internal/direct/public"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 )
 
 // InternalPrefix is the prefix of the paths that a node with a Service keeps for other nodes and for operators.

@@ -3,7 +3,7 @@ package nodesvc
 import (
 	"context"
 
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 )
 
 // HoldSlot runs during for something that lasts longer than a request, such as a WebSocket connection. The slot of the

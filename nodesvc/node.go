@@ -6,7 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/internal/node"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 )
 
 // Node makes this process a node of the cluster. Its methods are safe for concurrent use.

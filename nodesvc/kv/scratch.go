@@ -8,7 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 var _ nodesvc.Replayer = (*store)(nil)

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/internal/node"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // errNotReplicated says that a version of Stead without replicated slots has written the store.

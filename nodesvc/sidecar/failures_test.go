@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/controlclient"
+	"github.com/stead-io/stead/nodesvc/internal/node/controlclient"
 	"github.com/stead-io/stead/tests/wait"
 )
 

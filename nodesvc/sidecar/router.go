@@ -7,8 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/node"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 )
 
 // router has the checks of a request on the sidecar's port. Each mode chains those that it needs.

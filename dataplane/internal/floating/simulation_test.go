@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/leases"
+	"github.com/stead-io/stead/internal/control/leases"
 	"github.com/stead-io/stead/tests/tier"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // entry is an alarm as it is stored.

@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // The layout of a slot. Numbers are big-endian, times in milliseconds since 1970. A name follows a key, which has its length before it.

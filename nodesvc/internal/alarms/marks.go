@@ -8,7 +8,7 @@ import (
 	"iter"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // Job identifies a job in marks and records.

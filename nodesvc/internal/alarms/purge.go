@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // Purge returns when the files no longer have a byte of what was deleted from a slot, see slotstore.Store.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // InstallPaused is Install, but pauses each alarm of the image by itself, so that the key's later alarms are sent.

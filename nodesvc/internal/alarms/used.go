@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
+	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
 // A slot whose alarms are lost looks like one that never had any. So each slot that has some on disk also has an empty file in a directory

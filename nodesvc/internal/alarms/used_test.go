@@ -10,8 +10,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // TestLossOfAlarmsAfterPowerCut: the power fails just after a slot's first alarm, and the database is lost. The slot counts as damaged.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // alarmsName is the directory with the alarms, in that of the log.

@@ -10,10 +10,10 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/archiving"
 	"github.com/stead-io/stead/nodesvc/internal/archiving/replay"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
-	"github.com/stead-io/stead/nodesvc/internal/lifecycle"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/lifecycle"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 

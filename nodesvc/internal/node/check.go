@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/checker"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/checker"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 )
 
 // The default of Config.CheckEvery, and its limits unless it is 0.

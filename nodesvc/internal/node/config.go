@@ -11,8 +11,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/nodesvc/internal/controlclient"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/controlclient"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/transfer"
 )

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/controlclient"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
-	"github.com/stead-io/stead/nodesvc/internal/membership"
+	"github.com/stead-io/stead/nodesvc/internal/node/controlclient"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
 )
 
 // Custom is how a cluster runs programs. A sidecar must know it before it opens its node.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
-	"github.com/stead-io/stead/nodesvc/internal/membership"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/linktoken"
 	"github.com/stead-io/stead/internal/testkit/testring"
-	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
-	"github.com/stead-io/stead/nodesvc/internal/public"
+	"github.com/stead-io/stead/nodesvc/internal/direct/public"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 	"github.com/stead-io/stead/tests/wait"
 )
 

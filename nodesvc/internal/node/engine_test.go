@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/internal/testkit/testring"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 )

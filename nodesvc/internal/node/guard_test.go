@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/testkit/testring"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/tests/wait"
 )
 

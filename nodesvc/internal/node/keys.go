@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops/purge"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 )
 

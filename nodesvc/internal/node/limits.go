@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 )
 
 // newLimits creates the parts that know and enforce the limits of keys.

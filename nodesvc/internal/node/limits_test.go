@@ -13,9 +13,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/testkit/testring"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keytable"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 )
 
 // limitedNode is a node in a synctest bubble whose keys have default limits.

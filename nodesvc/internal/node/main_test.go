@@ -14,7 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/internal/controlclient"
+	"github.com/stead-io/stead/nodesvc/internal/node/controlclient"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/testkit/testring"
-	"github.com/stead-io/stead/nodesvc/internal/knownring"
+	"github.com/stead-io/stead/nodesvc/internal/node/knownring"
 )
 
 // serving sends a request through the guard. It returns "served" or the code of the problem.

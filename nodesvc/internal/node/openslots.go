@@ -11,14 +11,14 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
-	"github.com/stead-io/stead/nodesvc/internal/membership"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/storewatch"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
-	"github.com/stead-io/stead/nodesvc/internal/storewatch"
 )
 
 // runSlots opens the slots, keeps the engine informed about them, and fails the node when they can no longer be trusted.

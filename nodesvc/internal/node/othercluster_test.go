@@ -8,7 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/testkit/testring"
-	"github.com/stead-io/stead/nodesvc/internal/membership"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
 )
 
 // TestRegisteredNodeSurvivesAnotherCluster checks that a running node does not end when the addresses of the control plane

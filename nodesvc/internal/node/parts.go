@@ -5,16 +5,16 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/archiving"
-	"github.com/stead-io/stead/nodesvc/internal/controlclient"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/health"
-	"github.com/stead-io/stead/nodesvc/internal/knownring"
-	"github.com/stead-io/stead/nodesvc/internal/lifecycle"
-	"github.com/stead-io/stead/nodesvc/internal/membership"
-	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
+	"github.com/stead-io/stead/nodesvc/internal/node/controlclient"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/knownring"
+	"github.com/stead-io/stead/nodesvc/internal/node/lifecycle"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 )
 
 // newParts creates the parts of a node that has its data directory, and connects them.

@@ -5,9 +5,9 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/nodesvc/internal/direct/public"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
-	"github.com/stead-io/stead/nodesvc/internal/public"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 )
 
 // listenPublic listens for clients. It returns nil unless the configuration has an address for them.

@@ -10,8 +10,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 

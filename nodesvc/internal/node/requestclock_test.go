@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/testkit/testring"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 )
 
 // TestExpiredRequest checks that a request is refused after its deadline by the node's clock, and is otherwise served,

@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
 )
 
 // isDiskFull reports whether the disk of the data directory is in its reserve.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 )
 
 // The methods in this file are those that the packages around a node ask for in their interfaces.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/testkit/testring"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
-	"github.com/stead-io/stead/nodesvc/internal/membership"
-	"github.com/stead-io/stead/nodesvc/internal/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
+	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
 // unreadable is a service on disk that has slots up to a record, and cannot read one of them.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
+	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
 // loader creates the slots of which a store has anything when it starts, and finds out which of them are damaged; see damage.go.

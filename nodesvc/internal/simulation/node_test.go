@@ -23,7 +23,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 const (

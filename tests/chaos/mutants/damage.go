@@ -33,12 +33,12 @@ var damageMutants = []damageMutant{
 	{mutant{"keeps-nothing", "nodesvc/internal/state/audit/keep.go", "\ta := b.auditor\n", "\ta := b.auditor\n\tif true {\n\t\treturn\n\t}\n"},
 		"failed", "files/idle/plain/(truncate|older)"},
 	// A node leaves its write-ahead logs to Pebble, which takes a bad record for a torn tail.
-	{mutant{"takes-damage-for-a-tail", "nodesvc/internal/scrub/inspect.go", "if err == nil && !in.isCut {", "if false && err == nil && !in.isCut {"},
+	{mutant{"takes-damage-for-a-tail", "nodesvc/internal/store/scrub/inspect.go", "if err == nil && !in.isCut {", "if false && err == nil && !in.isCut {"},
 		"failed", "kv/power-cut/log-wal/flip"},
 	// A node leads without a comparison, although the end of its log is not whole.
-	{mutant{"leads-unsure", "nodesvc/internal/scrub/inspect.go", "in.isUnsure = !hasAllReceipts &&", "in.isUnsure = false && !hasAllReceipts &&"},
+	{mutant{"leads-unsure", "nodesvc/internal/store/scrub/inspect.go", "in.isUnsure = !hasAllReceipts &&", "in.isUnsure = false && !hasAllReceipts &&"},
 		"failed", "kv/power-cut/log-end/truncate"},
 	// Damage in some slots keeps the whole node down.
-	{mutant{"repairs-nothing", "nodesvc/internal/scrub/open.go", "if err := d.repair(in, options); err != nil {", "if err := d.repair(in, options); true || err != nil {"},
+	{mutant{"repairs-nothing", "nodesvc/internal/store/scrub/open.go", "if err := d.repair(in, options); err != nil {", "if err := d.repair(in, options); true || err != nil {"},
 		"reported", "kv/stopped/log-wal/flip"},
 }

@@ -38,9 +38,9 @@ var mutants = []mutant{
 	// A new primary serves at once: it may lack records of the others, and has not applied its log.
 	{"opens-at-once", "api/ownership/rules.go", "if durable < last || applied < last {\n\t\treturn false", "if durable < last || durable >= last {\n\t\treturn true"},
 	// A node serves requests that arrive after their deadline. Writes that timed out overwrite newer ones.
-	{"serves-late", "nodesvc/internal/guard/requestclock.go", "return expired", "return expired && false"},
+	{"serves-late", "nodesvc/internal/node/guard/requestclock.go", "return expired", "return expired && false"},
 	// A node serves requests for another node, or another cluster, that had its address before.
-	{"serves-foreign", "nodesvc/internal/guard/wrongnode.go", "len(nodes) == 0 && len(clusters) == 0", "len(nodes) >= 0 && len(clusters) >= 0"},
+	{"serves-foreign", "nodesvc/internal/node/guard/wrongnode.go", "len(nodes) == 0 && len(clusters) == 0", "len(nodes) >= 0 && len(clusters) >= 0"},
 	// A replica counts as complete before it has stored the copy. It may take over without the state.
 	{"joins-empty", "nodesvc/internal/replication/applier.go", "if err := a.slot.engine.states.replace(a.slot.number, at, digest, r, state); err != nil {", "if err := error(nil); err != nil {"},
 	// A new replica counts as in sync before it has acknowledged what was committed. It may take over without that.
@@ -50,7 +50,7 @@ var mutants = []mutant{
 	// Nodes send alarms a second before their time.
 	{"sends-early", "nodesvc/internal/alarms/runner.go", "config.Now = time.Now", "config.Now = func() time.Time { return time.Now().Add(time.Second) }"},
 	// Nodes report no marks, so the control plane trusts a disk that was restored. Its node serves outdated state.
-	{"trusts-old-disk", "nodesvc/internal/membership/olderdisk.go", "opened != nil && opened.State == api.StateManaged {", "opened != nil && opened.State == api.StateNone {"},
+	{"trusts-old-disk", "nodesvc/internal/node/membership/olderdisk.go", "opened != nil && opened.State == api.StateManaged {", "opened != nil && opened.State == api.StateNone {"},
 	// A leader confirms a read with responses to heartbeats that it has sent before the read began. After a pause, it serves outdated state.
 	{"reads-on-old-responses", "controlplane/internal/consensus/linearize.go", "r.awaitQuorum(ctx, term, r.latestServers, fresh); err != nil", "translate(r.calls.await(r.raft.VerifyLeader())); err != nil && fresh.request > 0"},
 	// A sidecar relays responses before the replicas have acknowledged what the service has written.

@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/margin"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/keys/limits"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
-	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
+	"github.com/stead-io/stead/nodesvc/internal/node/loadmeter"
 )
 
 const (

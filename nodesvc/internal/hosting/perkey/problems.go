@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )

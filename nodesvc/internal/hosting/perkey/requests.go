@@ -10,8 +10,8 @@ import (
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keylog"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 )

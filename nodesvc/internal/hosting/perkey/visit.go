@@ -9,9 +9,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
-	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keytable"
 	"github.com/stead-io/stead/nodesvc/internal/keys/turns"
-	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
+	"github.com/stead-io/stead/nodesvc/internal/node/loadmeter"
 )
 
 const (

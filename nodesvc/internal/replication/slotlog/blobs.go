@@ -14,7 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/blob"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
 )
 
 // turnSize is how many bytes a file may have that is written beside others.

@@ -14,7 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/blob"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
 	"github.com/stead-io/stead/tests/wait"
 )
 

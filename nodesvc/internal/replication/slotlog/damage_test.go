@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
+	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
 const (

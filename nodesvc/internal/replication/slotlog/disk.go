@@ -13,10 +13,10 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/blob"
-	"github.com/stead-io/stead/nodesvc/internal/reclaim"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
+	"github.com/stead-io/stead/nodesvc/internal/store/reclaim"
+	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
 // Subdirectories of a store.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/blob"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
 )
 
 // storeLayout is the version of the layout on disk. The name of a field ends with its size in bits. Numbers are big-endian.

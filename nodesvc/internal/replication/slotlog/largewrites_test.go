@@ -14,7 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/blob"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
 )
 
 // Writes of other slots overtake a large record, those of its own slot wait for it.

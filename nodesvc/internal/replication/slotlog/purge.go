@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
+	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
 // spoolPause is the time between two looks at the temporary files that a purge waits for.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
 )
 
 // Limits of the queue. All queued writes become one batch. Pebble would make a table of a batch that is larger than half a

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
+	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
 const logSize = 1 << 20

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/blob"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
 )
 
 // closeTimeout is how long Close waits for writeLoop after the store has failed: the write that failed may hang.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 )
 
 const (

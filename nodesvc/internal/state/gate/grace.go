@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 )
 
 // Many services save a room when its last socket closes, or a moment later. So each socket delays the handover of its slot: while it

@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 )
 
 // A Keeper keeps one kind of state of keys.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/guard"
-	"github.com/stead-io/stead/nodesvc/internal/slotaccess"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/slotaccess"
 )
 
 // passage is one attempt of a request to pass the gate.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/public"
+	"github.com/stead-io/stead/nodesvc/internal/direct/public"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // writeLittle changes a database as an insert with an index does: about 200 bytes in each of 3 pages.

@@ -7,8 +7,8 @@ import (
 	"iter"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/blob"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/blob"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // Changes is what has changed in a database.

@@ -9,7 +9,7 @@ import (
 	"iter"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 var errPage = errors.New("a stored page does not have the size that its database says")

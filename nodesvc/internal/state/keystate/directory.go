@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // The files of a key's directory are stored as databases are, under names that no database has: a zero byte, and a FileID.

@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 var _ nodesvc.Keyed = (*Store)(nil)

@@ -6,7 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // The layout of a slot in the store. Numbers are big-endian. Another layout needs another version in format.

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // WorkingFiles opens the file that the service uses for a database, or for a file of a directory. It is called while the store mends its

@@ -3,7 +3,7 @@ package keystate
 import (
 	"sync"
 
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // pageReader reads the pages of a database that does not change. Pages that are read in their order, forwards or backwards, take a

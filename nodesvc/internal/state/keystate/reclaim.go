@@ -1,6 +1,6 @@
 package keystate
 
-import "github.com/stead-io/stead/nodesvc/internal/slotstore"
+import "github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 
 // reclaimSizeMin is how many bytes of programs' files are deleted before the store is asked to free their space. Each time it writes a
 // tiny table, which it then merges with large ones, so a deleted session file would cost megabytes. Less waits for its slot's purge.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/slotstore"
+	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // laterWritesMax is for how many keys the exact time of the last write is remembered at least.

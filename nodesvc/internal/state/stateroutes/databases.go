@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
 )
 

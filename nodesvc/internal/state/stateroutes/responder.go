@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc/internal/node"
-	"github.com/stead-io/stead/nodesvc/internal/nodeapi"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 )
 
 // HeaderDigest has the digest of a database, see dbformat.Digest.

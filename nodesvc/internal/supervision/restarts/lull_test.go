@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/guard"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 

@@ -1,0 +1,81 @@
+package nodeslots
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/knownring"
+	"github.com/stead-io/stead/nodesvc/internal/node/lifecycle"
+)
+
+// ConfigFeeder passes the configurations of slots to the engine.
+type ConfigFeeder struct {
+	Engine Engine
+	Dir    *datadir.Dir
+	Life   *lifecycle.Lifecycle
+	Logger *slog.Logger
+}
+
+// ApplyFeed passes configurations from the control plane to the engine.
+func (f *ConfigFeeder) ApplyFeed(feed api.SlotFeed) {
+	layout, known := f.Dir.StoredLayout()
+	if known && feed.Cluster != layout.Cluster {
+		f.Logger.Error("ignoring slot configurations of another cluster", "cluster", feed.Cluster)
+		return
+	}
+	if f.Dir.IsRebuilt(feed.Cluster, feed.Settings) {
+		f.Life.Fail(datadir.ErrRebuilt)
+		return
+	}
+	f.Engine.ApplyConfigs(feed)
+}
+
+// ApplyRings derives the engine's slot configurations from each new ring: with state none there are no others.
+func (f *ConfigFeeder) ApplyRings(ctx context.Context, rings *knownring.Holder, self api.Replica) {
+	var applied *ring.View
+	for {
+		now := rings.WaitFor(ctx, func(s *knownring.Ring) bool { return s.View != nil && s.View != applied })
+		if ctx.Err() != nil {
+			return
+		}
+		f.Engine.ApplyConfigs(feedOf(applied, now.View, self))
+		applied = now.View
+	}
+}
+
+// feedOf returns the configurations of the slots that changed between two rings. It contains all slots if there was
+// no last ring, or one of another generation. The primary is the only in-sync replica of each slot. The feed lists no
+// nodes, because the node needs no connections to them.
+func feedOf(last, next *ring.View, self api.Replica) api.SlotFeed {
+	table := next.Table
+	feed := api.SlotFeed{
+		Cluster:  table.Cluster,
+		Version:  table.Version,
+		Cursor:   api.SlotCursor{Generation: table.Version.Generation, Index: table.Version.Number},
+		Full:     last == nil || last.Table.Version.Generation != table.Version.Generation,
+		Settings: next.Settings,
+	}
+	for slot := range table.Epochs {
+		if feed.Full || last.Table.Epochs[slot] != table.Epochs[slot] {
+			feed.Slots = append(feed.Slots, configOf(table, api.Slot(slot), self))
+		}
+	}
+	return feed
+}
+
+// configOf returns the configuration that a ring implies for a slot.
+func configOf(table *ring.Table, slot api.Slot, self api.Replica) api.SlotConfig {
+	config := api.SlotConfig{Slot: slot, Epoch: table.Epochs[slot]}
+	if primary, held := table.Node(table.Primary(slot)); held {
+		config.Primary = primary.ID
+		config.Want = []api.NodeID{primary.ID}
+		config.ISR = []api.Replica{{Node: primary.ID}}
+		if primary.ID == self.Node {
+			config.ISR = []api.Replica{self}
+		}
+	}
+	return config
+}
