@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A cluster's level says which commands and stored formats its processes may use. It only rises.
 const (
@@ -44,8 +47,15 @@ type AwaitedProcess struct {
 type RosterUpgrade struct {
 	// FitSince is when all processes had reported builds that support the next level, by the clock of the leader at that time.
 	FitSince time.Time `json:"fit_since,omitzero"`
+	// FitFor is how long that was ago, in whole minutes.
+	FitFor Duration `json:"fit_for,omitempty"`
 	// Awaited are the proxies that have not, also those that have been silent for too long to be listed.
 	Awaited []RosterEntry `json:"awaited,omitempty"`
+}
+
+// Equal reports whether both say the same.
+func (u RosterUpgrade) Equal(other RosterUpgrade) bool {
+	return u.FitSince.Equal(other.FitSince) && u.FitFor == other.FitFor && slices.Equal(u.Awaited, other.Awaited)
 }
 
 // TooOld is the refusal of a process of a release before f6cd4ee1, such as "node n1".

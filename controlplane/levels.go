@@ -22,19 +22,29 @@ type buildWatch struct {
 	watch    *upgrade.Watch // nil if the cluster has the highest level
 	next     *api.NextLevel
 	looked   time.Time
-	oldNodes map[api.NodeID]string // the nonce of each process that is too old
+	oldNodes map[api.NodeID]oldNode
+}
+
+// oldNode is a process that is too old for the cluster.
+type oldNode struct {
+	nonce   string
+	refusal *api.Problem
 }
 
 // recordNode takes the build from a node's beat, and refuses a node that is too old. That node registers again, and checkNode ends it.
-func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat) *api.Problem {
+func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat, level int) *api.Problem {
 	registration := node.Registration
 	if nodeadvice.IsByHand(registration) || beat.Load == nil { // only a regular beat has the level
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if upgrade.IsOldNode(registration, beat) {
-		w.oldNodes[registration.ID] = registration.Nonce
+	switch {
+	case upgrade.IsOldNode(registration, beat):
+		w.oldNodes[registration.ID] = oldNode{registration.Nonce, api.TooOld("node " + string(registration.ID))}
+	case upgrade.MisreadsFiles(registration, beat.Level, level):
+		refusal := api.NewProblem(api.CodeUnsupported, "the build of node %s cannot read the files of keys at level %d", registration.ID, level)
+		w.oldNodes[registration.ID] = oldNode{registration.Nonce, refusal.WithNext("replace its binary, and keep its data directory")}
 	}
 	if problem := w.refusal(registration); problem != nil {
 		return api.NewProblem(api.CodeUnknownSession, "%s", problem.Detail).WithNext("%s", problem.Next)
@@ -53,8 +63,8 @@ func (w *buildWatch) checkNode(registration api.Registration) *api.Problem {
 }
 
 func (w *buildWatch) refusal(registration api.Registration) *api.Problem {
-	if nonce, isKnown := w.oldNodes[registration.ID]; isKnown && nonce == registration.Nonce {
-		return api.TooOld("node " + string(registration.ID))
+	if old, isKnown := w.oldNodes[registration.ID]; isKnown && old.nonce == registration.Nonce {
+		return old.refusal
 	}
 	return nil
 }
@@ -67,13 +77,13 @@ func (w *buildWatch) recordProxy(id api.ProxyID, beat api.ProxyBeat) {
 	}
 }
 
-func (w *buildWatch) forSuccessor() api.RosterUpgrade {
+func (w *buildWatch) forSuccessor(now time.Time) api.RosterUpgrade {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.watch == nil {
 		return api.RosterUpgrade{}
 	}
-	return w.watch.ForSuccessor()
+	return w.watch.ForSuccessor(now)
 }
 
 // NextLevel says when the cluster gets a higher level. It is nil if there is none, and on other members than the leader.
@@ -89,10 +99,10 @@ func (b *beats) NextLevel() *api.NextLevel {
 
 // watchBuilds continues the wait of the previous leader.
 func (l *leader) watchBuilds() {
-	l.builds.oldNodes = make(map[api.NodeID]string)
+	l.builds.oldNodes = make(map[api.NodeID]oldNode)
 	if l.local.State().Level < api.LevelSupported {
-		known, learned := l.roster.upgrade()
-		l.builds.watch = upgrade.NewWatch(api.LevelSupported, known, learned)
+		known, began := l.roster.upgrade()
+		l.builds.watch = upgrade.NewWatch(api.LevelSupported, known, began)
 	}
 }
 

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
@@ -97,6 +98,18 @@ func TestElectionDoesNotBeginTheDayAgain(t *testing.T) {
 	if due := shown.NextLevel.Due; shown.Level != api.LevelOldest || due.After(elected.Add(24*time.Hour)) || due.Before(elected.Add(23*time.Hour)) {
 		t.Errorf("level %d, and the next one at %v; the election was at %v", shown.Level, due, elected)
 	}
+}
+
+func TestRaiseEndsTheHold(t *testing.T) {
+	t.Parallel()
+	c := clusterAt(t, api.LevelOldest, 0, true)
+	f := func(level int, isHeld bool) {
+		t.Helper()
+		c.setLevel(api.SettingsPatch{Level: &level})
+		c.awaitCluster(fmt.Sprint("level ", level), func(shown api.Cluster) bool { return shown.Level == level && shown.LevelHeld == isHeld })
+	}
+	f(api.LevelOldest, true)
+	f(api.LevelSupported, false)
 }
 
 func TestOldNodeIsRefused(t *testing.T) {

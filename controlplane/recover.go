@@ -84,7 +84,7 @@ func Recover(config RecoverConfig) (done Recovered, err error) {
 
 func recoverAlone(config RecoverConfig, identity *peers.Identity, done *Recovered) error {
 	machine := &recoveryMachine{stateMachine: newMachine(func(error) {}), start: fsm.GenerationStart{
-		Kind: "recover", Actor: config.Actor, Time: done.Time, Level: api.LevelSupported,
+		Kind: "recover", Actor: config.Actor, Time: done.Time, Level: api.LevelOldest,
 		Detail:  fmt.Sprintf("member %s continues alone from log index %d of term %d", config.Name, done.LastIndex, done.LastTerm),
 		Members: []fsm.Member{{ID: identity.ID(), Name: config.Name}},
 	}}

@@ -1,7 +1,6 @@
 package controlplane
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,9 +14,9 @@ import (
 type rosterHolder struct {
 	current atomic.Pointer[api.Roster] // nil until one is known
 
-	mu      sync.Mutex
-	changed chan struct{}
-	learned time.Time // when the roster got its Upgrade.FitSince
+	mu       sync.Mutex
+	changed  chan struct{}
+	fitSince time.Time // the roster's Upgrade.FitSince, by this member's clock
 }
 
 func newRosterHolder() *rosterHolder { return &rosterHolder{changed: make(chan struct{})} }
@@ -41,21 +40,20 @@ func (h *rosterHolder) UpdateRoster(roster api.Roster) {
 		return
 	}
 	if known == nil || !known.Upgrade.FitSince.Equal(roster.Upgrade.FitSince) {
-		h.learned = time.Now()
+		h.fitSince = time.Now().Add(-time.Duration(roster.Upgrade.FitFor))
 	}
 	h.current.Store(&roster)
 	h.wakeLocked()
 }
 
-// upgrade returns what the last leader knew of an upgrade, and since when this member knows its FitSince. Clocks differ between members,
-// so only the second time counts.
-func (h *rosterHolder) upgrade() (known api.RosterUpgrade, learned time.Time) {
+// upgrade returns what the last leader knew of an upgrade, and its FitSince by this member's clock, because clocks differ.
+func (h *rosterHolder) upgrade() (known api.RosterUpgrade, fitSince time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if roster := h.current.Load(); roster != nil {
 		known = roster.Upgrade
 	}
-	return known, h.learned
+	return known, h.fitSince
 }
 
 // wake makes goroutines that wait for a change check again: this member may no longer be the leader.
@@ -85,9 +83,8 @@ func (l *leader) publishRoster(now time.Time) {
 	if known == nil && l.trackers.leadingFor(now) < liveness.RosterRipeAfter {
 		return
 	}
-	next := api.Roster{Mark: api.RosterVersion{Term: l.term, Number: 1}, Upgrade: l.builds.forSuccessor()}
-	changed := known == nil || known.Mark.Term != l.term ||
-		!known.Upgrade.FitSince.Equal(next.Upgrade.FitSince) || !slices.Equal(known.Upgrade.Awaited, next.Upgrade.Awaited)
+	next := api.Roster{Mark: api.RosterVersion{Term: l.term, Number: 1}, Upgrade: l.builds.forSuccessor(now)}
+	changed := known == nil || known.Mark.Term != l.term || !known.Upgrade.Equal(next.Upgrade)
 	l.trackers.use(func(_ *liveness.Tracker, proxies *liveness.Fleet) {
 		if changed = proxies.RosterChanged(now) || changed; changed {
 			next.Proxies = proxies.Roster(now)

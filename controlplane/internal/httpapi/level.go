@@ -1,26 +1,48 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/internal/upgrade"
 	"github.com/stead-io/stead/internal/control/fsm"
 )
 
-// setLevel answers a PATCH /v1/cluster with level.
+// setLevel answers a PATCH /v1/cluster with level. A raise ends a hold.
 func (g *clusterRoutes) setLevel(w http.ResponseWriter, r *http.Request, level int) error {
+	before := g.replica.State()
+	if problem := g.checkLevel(before, level); problem != nil {
+		return problem
+	}
+	result, err := g.commands.propose(w, r, fsm.Level{Level: level})
+	if err == nil && level > before.Level && fsm.IsLevelHeld(before) {
+		_, err = g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.HoldLevel(g.replica.State(), false))
+	}
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: result.Version, Note: result.Note})
+}
+
+// checkLevel refuses a level that would stop a member, or a node that runs.
+func (g *clusterRoutes) checkLevel(state *fsm.State, level int) *api.Problem {
 	for _, member := range g.members.Members() {
 		if member.Level < level {
 			return api.NewProblem(api.CodeUnsupported, "member %s supports levels up to %d", member.Name, member.Level).InField("level").
 				WithNext("upgrade that member first")
 		}
 	}
-	result, err := g.commands.propose(w, r, fsm.Level{Level: level})
-	if err != nil {
-		return err
+	for _, awaited := range cmp.Or(g.beats.NextLevel(), new(api.NextLevel)).Awaited {
+		node := state.Nodes.Get(api.NodeID(awaited.Name))
+		isBehind := awaited.Role == "node" && !awaited.Silent && node != nil
+		if isBehind && upgrade.MisreadsFiles(node.Registration, api.LevelOldest, level) {
+			return api.NewProblem(api.CodeUnsupported, "the build of node %s cannot read the files of keys at level %d", awaited.Name, level).
+				InField("level").WithNext("upgrade all nodes first")
+		}
 	}
-	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: result.Version, Note: result.Note})
+	return nil
 }
 
 // holdLevel answers a PATCH /v1/cluster with hold_level.
@@ -32,7 +54,7 @@ func (g *clusterRoutes) holdLevel(w http.ResponseWriter, r *http.Request, hold b
 	state := g.replica.State()
 	note := "the level rises by itself, a day after all processes have reported a build that supports a higher one"
 	if fsm.IsLevelHeld(state) {
-		note = fmt.Sprintf("the cluster stays at level %d until you set a level, or level=auto", state.Level)
+		note = fmt.Sprintf("the cluster stays at level %d until you raise it, or set level=auto", state.Level)
 	}
 	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: result.Version, Note: note})
 }

@@ -31,3 +31,11 @@ func IsOldProxy(beat api.ProxyBeat) bool {
 	}
 	return !beat.Domains.API
 }
+
+// MisreadsFiles reports whether a node whose build supports only some level would misread the directories of keys in a cluster at another.
+// Other kinds of nodes, such as services on an earlier SDK, can run at any level.
+func MisreadsFiles(registration api.Registration, supported, level int) bool {
+	kind := registration.Kind()
+	hasDirectories := kind.RunsPrograms() || kind == api.KindSQLiteFiles || kind == api.KindSQLiteFilesMemory
+	return hasDirectories && level >= api.AttributesLevel && supported < api.AttributesLevel
+}

@@ -92,7 +92,7 @@ func TestForgottenProxyHoldsTheLevelUp(t *testing.T) {
 		s := newScene(t)
 		s.RecordProxy("p2", api.ProxyBeat{Address: "b:1"})
 		s.after(7*day, "p2 silent")
-		s.Watch = NewWatch(17, s.ForSuccessor(), s.now)
+		s.Watch = NewWatch(17, s.ForSuccessor(s.now), s.now)
 		s.report()
 		s.after(day, "p2 silent")
 		end(s)
@@ -106,12 +106,40 @@ func TestForgottenProxyHoldsTheLevelUp(t *testing.T) {
 func TestNewLeaderContinuesByItsOwnClock(t *testing.T) {
 	s := newScene(t)
 	s.after(0, "24h0m0s")
-	known := s.ForSuccessor()
+	known := s.ForSuccessor(s.now)
 	s.now = s.now.Add(30 * day) // the next leader's clock is ahead
 	s.Watch = NewWatch(17, known, s.now)
 	s.after(10*time.Hour, "p1 silent, n1 silent")
 	s.report()
 	s.after(0, "14h0m0s")
+	if got := s.ForSuccessor(s.now.Add(time.Second)).FitFor; got != api.Duration(10*time.Hour) {
+		t.Errorf("the next leader learns of %v", got)
+	}
+}
+
+// TestFittingProxyMayVanish: a machine dies with the leader and a proxy, whose successor has another id and address.
+func TestFittingProxyMayVanish(t *testing.T) {
+	s := newScene(t)
+	s.after(0, "24h0m0s")
+	s.Watch = NewWatch(17, s.ForSuccessor(s.now), s.now)
+	s.RecordNode("n1", "1", 17)
+	s.after(time.Hour, "p1 silent")
+	s.all.Proxies = nil
+	s.after(time.Hour, "22h0m0s")
+}
+
+func TestMisreadsFiles(t *testing.T) {
+	f := func(kind api.Kind, supported, level int, want bool) {
+		t.Helper()
+		if got := MisreadsFiles(api.Registration{Meta: map[string]string{api.MetaKind: string(kind)}}, supported, level); got != want {
+			t.Errorf("%s of level %d at level %d: got %v", kind, supported, level, got)
+		}
+	}
+	f(api.KindPerKey, 0, 17, true)
+	f(api.KindSQLiteFiles, 0, 17, true)
+	f(api.KindPerKey, 0, 16, false)
+	f(api.KindPerKey, 17, 17, false)
+	f(api.KindGo, 0, 17, false)
 }
 
 func TestOldNodes(t *testing.T) {

@@ -40,8 +40,8 @@ type Watch struct {
 	proxies map[api.ProxyID]int // the level in each one's last beat
 	// awaited are the proxies that have not reported the level. The leader forgets a silent proxy, but it may still serve.
 	awaited map[api.ProxyID]api.RosterEntry
-	// fitSince names the moment from which no process has reported an earlier build; zero while one has. began is that moment, or
-	// when this member has learned of it, by this member's clock.
+	// fitSince names the moment from which no process has reported an earlier build; zero while one has. began is that moment by
+	// this member's clock.
 	fitSince, began time.Time
 }
 
@@ -50,10 +50,10 @@ type nodeReport struct {
 	level   int
 }
 
-// NewWatch returns a Watch that waits for a level. known is from the last roster; this member has had its FitSince since learned.
-func NewWatch(level int, known api.RosterUpgrade, learned time.Time) *Watch {
+// NewWatch returns a Watch that waits for a level. known is from the last roster; began is its FitSince by this member's clock.
+func NewWatch(level int, known api.RosterUpgrade, began time.Time) *Watch {
 	w := &Watch{
-		level: level, fitSince: known.FitSince, began: learned,
+		level: level, fitSince: known.FitSince, began: began,
 		nodes: make(map[api.NodeID]nodeReport), proxies: make(map[api.ProxyID]int), awaited: make(map[api.ProxyID]api.RosterEntry),
 	}
 	for _, proxy := range known.Awaited {
@@ -119,7 +119,7 @@ func (w *Watch) awaitedProxies(listed []api.RosterEntry) (awaited []api.AwaitedP
 		level, hasReported := w.proxies[proxy.ID]
 		if hasReported {
 			levels[proxy.ID] = level
-		} else if proxy.Status != api.ProxyDraining {
+		} else if proxy.Status != api.ProxyDraining && w.fitSince.IsZero() { // otherwise an earlier leader has had its report
 			w.await(proxy.ID, proxy.Address)
 		}
 		isHeard[proxy.ID] = hasReported && proxy.Status != api.ProxyDown
@@ -155,7 +155,11 @@ func (w *Watch) awaitedNodes(nodes []Node) (awaited []api.AwaitedProcess) {
 }
 
 // ForSuccessor returns what the next leader passes to NewWatch.
-func (w *Watch) ForSuccessor() api.RosterUpgrade {
+func (w *Watch) ForSuccessor(now time.Time) api.RosterUpgrade {
 	byID := func(a, b api.RosterEntry) int { return cmp.Compare(a.ID, b.ID) }
-	return api.RosterUpgrade{FitSince: w.fitSince, Awaited: slices.SortedFunc(maps.Values(w.awaited), byID)}
+	known := api.RosterUpgrade{FitSince: w.fitSince, Awaited: slices.SortedFunc(maps.Values(w.awaited), byID)}
+	if !w.fitSince.IsZero() {
+		known.FitFor = api.Duration(now.Sub(w.began).Truncate(time.Minute))
+	}
+	return known
 }

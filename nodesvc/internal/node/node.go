@@ -140,10 +140,10 @@ func (c Config) connect(logger *slog.Logger) (controlclient.Plane, func(), error
 // Members returns the addresses with which another client of the node's control plane should begin. Those in Config.Control may have
 // been replaced.
 func (n *Node) Members() []string {
-	if n.config.ControlPlane != nil {
-		return n.config.Control
+	if addresses := n.control.Addresses(); len(addresses) > 0 {
+		return addresses
 	}
-	return n.control.Addresses()
+	return n.config.Control
 }
 
 // openDir opens the data directory, if it is one for this node.

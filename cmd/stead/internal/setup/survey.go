@@ -183,6 +183,9 @@ func (s *surveyor) makePlan(ctx context.Context) (_ plan.Plan, err error) {
 	if s.input.Cluster, err = s.askCluster(ctx); err != nil {
 		return plan.Plan{}, err
 	}
+	if err := s.input.CheckLevel(); err != nil {
+		return plan.Plan{}, err
+	}
 	s.input.Applied, s.input.FormerMembers = s.dir.record.Settings, s.dir.record.Members
 	return plan.Make(s.input)
 }

@@ -12,7 +12,7 @@ import (
 // Opener opens a database's file with a suffix, such as "-wal", for reading.
 type Opener func(suffix string) (*os.File, error)
 
-// Database is a database as a connection would find it now. It implements dbfile.Content. It is read by https://sqlite.org/fileformat2.html
+// Database is a database as a connection would find it now. It implements dbformat.Content. It is read by https://sqlite.org/fileformat2.html
 // and https://sqlite.org/walformat.html, on purpose without package dbfile: a fault there must not hide itself.
 type Database struct {
 	file      *os.File
@@ -189,13 +189,13 @@ func (d *Database) readJournal(open Opener) error {
 	return nil
 }
 
-// PageSize implements dbfile.Content.
+// PageSize implements dbformat.Content.
 func (d *Database) PageSize() int { return d.pageSize }
 
-// PageCount implements dbfile.Content.
+// PageCount implements dbformat.Content.
 func (d *Database) PageCount() uint32 { return d.pageCount }
 
-// ReadPage implements dbfile.Content.
+// ReadPage implements dbformat.Content.
 func (d *Database) ReadPage(number uint32, dst []byte) error {
 	from, at := d.file, int64(number-1)*int64(d.pageSize)
 	if place, isBeside := d.places[number]; isBeside {

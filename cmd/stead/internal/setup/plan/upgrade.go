@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/stead-io/stead/api"
 )
 
 // The oldest release whose processes can run beside those of this one.
 const (
 	oldestRelease = "f6cd4ee1"
-	oldestLevel   = 16                     // the highest that it supports
+	oldestLevel   = api.LevelOldest        // the highest that it supports
 	oldestTime    = "2027-01-05T13:57:49Z" // of its commit
 )
 
@@ -44,6 +46,18 @@ func (in *Input) CheckReleases() error {
 		"go by way of %[2]s: apply with that release as the package, and then with this one\n"+
 		"or stop all processes first, and apply again; on every machine, run: systemctl stop 'stead-*.service'",
 		strings.Join(old, ", "), oldestRelease)
+}
+
+// CheckLevel refuses a package whose processes cannot run at the cluster's level. It needs Input.Cluster.
+func (in *Input) CheckLevel() error {
+	for _, m := range in.Machines {
+		wanted := in.wantedBuild(m.Name)
+		if in.Cluster != nil && wanted.Level > 0 && wanted.Level < in.Cluster.Cluster.Level {
+			return fmt.Errorf("%s supports levels up to %d, and the cluster has risen to level %d: there is no way back to it",
+				in.Packages[m.Name].Name, wanted.Level, in.Cluster.Cluster.Level)
+		}
+	}
+	return nil
 }
 
 // wantedBuild returns the build of a machine's package. It is zero for a new machine.

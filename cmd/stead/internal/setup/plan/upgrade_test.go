@@ -91,3 +91,13 @@ func TestUpgradeOfStoppedMachines(t *testing.T) {
 		t.Errorf("the plan asks: %s", question)
 	}
 }
+
+func TestNoWayBackFromAHigherLevel(t *testing.T) {
+	in := upgrading(3, buildOfLevel17, oldestBuild)
+	for level, isRefused := range map[int]bool{16: false, 17: true} {
+		in.Cluster.Cluster.Level = level
+		if err := in.CheckLevel(); (err != nil) != isRefused {
+			t.Errorf("at level %d: %v", level, err)
+		}
+	}
+}
