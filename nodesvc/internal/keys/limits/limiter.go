@@ -8,7 +8,6 @@
 package limits
 
 import (
-	"context"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -20,12 +19,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/node/loadmeter"
 )
 
-const (
-	// TurnWaitMax is how long a request waits for its turn, unless its proxy stops waiting earlier.
-	TurnWaitMax = 30 * time.Second
-	// operatorRetryAfter is the Retry-After of a key that is full, or that an operator has suspended: neither ends by itself.
-	operatorRetryAfter = time.Minute
-)
+// operatorRetryAfter is the Retry-After of a key that is full, or that an operator has suspended: neither ends by itself.
+const operatorRetryAfter = time.Minute
 
 // Limiter counts the requests of each key, enforces its limits, and lets keys take turns.
 type Limiter struct {
@@ -99,21 +94,6 @@ func (l *Limiter) Admit(r *http.Request, slot api.Slot, key []byte, hash uint64,
 	}
 	ticket, mustWait := l.turns.Enter(hash, wire.IsSafeMethod(r.Method), now)
 	return Admission{limiter: l, pass: pass, ticket: ticket, MustWait: mustWait, slot: slot, began: now}, nil
-}
-
-// AwaitTurn waits for at most the given time. If it returns a problem, the admission has ended.
-func (a *Admission) AwaitTurn(ctx context.Context, wait time.Duration) *api.Problem {
-	bounded, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	if a.limiter.turns.Await(bounded, a.ticket) {
-		a.began = a.limiter.now()
-		return nil
-	}
-	if ctx.Err() == nil {
-		a.limiter.overWait.Add(1)
-	}
-	a.End(keytable.Refused, false)
-	return api.NewProblem(api.CodeKeyBusy, "the service is saturated, and the request has waited too long behind others of its key")
 }
 
 // End ends the admission, unless it has ended. isAnswered says that the response is the service's.
