@@ -66,7 +66,6 @@ func TestCommits(t *testing.T) {
 	late := api.NewProblem(api.CodeAmbiguous, "late")
 	f(nil, "", true)
 	f(nil, "c2", true, "warn log: the disk of c2 hangs")
-	f(map[string]error{"c1": api.NewProblem(api.CodeNotFound, "older")}, "", false)
 	f(map[string]error{"c1": api.NewProblem(api.CodeNoLeader, "resigned")}, "c1", true, "warn log: the disk of c1 hangs")
 	f(map[string]error{"c1": late, "c2": late, "c3": late}, "c1", false, "fail log: the control plane does not commit", "warn log: the disk of c1 hangs")
 }

@@ -10,7 +10,7 @@ var clusterOperations = []operation{
 		body:    api.ProxyBeat{}, open: true, responses: responses{200: jsonOf(api.ProxyBeatResponse{})}, codes: []api.Code{api.CodeOverloaded, api.CodeProxyIDInUse},
 		requests: []apiRequest{
 			{path: "/v1/proxies/p1/beat", status: 200,
-				body: `{"address":"127.0.0.1:8080","admin":"127.0.0.1:8081","version":{"generation":1,"number":1},"nack":"other key rules",` +
+				body: `{"address":"127.0.0.1:8080","admin":"127.0.0.1:8081","version":{"generation":1,"number":1},"nack":"other key rules","level":17,` +
 					`"traffic":{"period":"2s","nodes":[{"node":"n1","requests":100,"errors":1,"latencies":"79:90 80:9"}],"slots":[{"slot":17,"requests":60}],"keys":[{"key":"acme","slot":17,"requests":50}]}}`},
 			{path: "/v1/proxies/p1/beat", body: `{"address":"nowhere","version":{"generation":1,"number":1}}`, status: 400},
 		},

@@ -34,7 +34,6 @@ var copyOperations = []operation{
 		node: nodeResponses{keychange.DeleteName: map[string]any{"result": keychange.Deleted{Found: true, Alarms: 2}}},
 		requests: []apiRequest{
 			{body: `{"key": "acme"}`, status: 200}, {body: `{"key": ""}`, status: 400}, {body: `{"key": "acme", "life": ""}`, status: 400},
-			{body: `{"key": "acme", "life": "20270102T150405.000000Z"}`, status: 501}, // the node is of an earlier version
 		},
 	},
 }

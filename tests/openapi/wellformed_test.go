@@ -154,7 +154,7 @@ func TestEveryMessageIsDescribed(t *testing.T) {
 	doc := generate(t)
 	notMessages := []string{"KeyRule", "CodeInfo", "SnapshotInfo", "SnapshotSchedule", "Alarms", "Refusal", // of nodes, not of the control plane
 		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", "KeySettingsChange", "KeyRollback", "KeptFile", // the same
-		"Shell", "ShellInput", "WindowSize", "PurgeResult", // the same, and of proxies
+		"Shell", "ShellInput", "WindowSize", "AlarmAction", "PausedSlots", "PurgeResult", // the same, and of proxies
 		"RestoreMoment", "ArchiveHistoryQuery", // a part of RestoreRequest, and the parameters of a query
 		"HistoryReach", "ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "RestoreCounts", "ArchiveLocation", "SlotUse", "Token", "VariableChange"} // parts of others
 	for name, fields := range readSource(t, "../../api").fields {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/clusterinfo"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/testkit/acme"
@@ -46,7 +47,7 @@ func newScene(t *testing.T) *scene {
 		}
 	}))
 	t.Cleanup(proxy.Close)
-	s.port, s.state.Level = netip.MustParseAddrPort(proxy.Listener.Addr().String()).Port(), api.LevelOldest
+	s.port, s.state.Level = netip.MustParseAddrPort(proxy.Listener.Addr().String()).Port(), clusterinfo.HistoryLevel-1 // a ledger would need a ring
 	s.state.Cluster, s.state.Settings = "c", api.Settings{Keys: []string{"header:Key"}, NoKey: api.NoKeyReject}
 	s.CA = acme.Start(t, cluster.FreeAddress(t), int(s.port))
 	s.config = Config{Seal: seal, URL: s.URL, Email: "ops@acme.test", Roots: s.Server}

@@ -16,7 +16,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -72,9 +71,9 @@ func newHarness(t *testing.T, service http.HandlerFunc) *harness {
 		t.Fatal(err)
 	}
 	h := &harness{t: t, store: store}
-	config := nodesvc.NewConfig()
+	config := node.NewConfig()
 	config.ID, config.Advertise, config.ControlPlane, config.Service = solo.Node, "127.0.0.1:1", control, store
-	node, err := nodesvc.Open(config)
+	node, err := node.Open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
