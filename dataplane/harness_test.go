@@ -375,7 +375,10 @@ func unlessLate(t *testing.T, timer time.Duration, attempt func() error) {
 	})
 }
 
-// DomainUpdate responds as the members of an earlier version do.
-func (*fakeControl) DomainUpdate(context.Context, api.ProxyID, api.Version) (api.DomainUpdate, error) {
-	return api.DomainUpdate{}, api.NewProblem(api.CodeNotFound, "there is no such path")
+// DomainUpdate lists no hosts.
+func (c *fakeControl) DomainUpdate(context.Context, api.ProxyID, api.Version) (update api.DomainUpdate, _ error) {
+	if view, _ := c.current(); view != nil {
+		update.Cluster = view.Table.Cluster
+	}
+	return update, nil
 }
