@@ -48,7 +48,7 @@ func devArguments(b block) (arguments []string, found bool) {
 		return []string{"--output=json"}, true
 	}
 	rest, found := strings.CutPrefix(b.script, "bin/stead dev ")
-	return strings.Fields("--json " + strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(rest)), found
+	return strings.Fields("--output json " + strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(rest)), found
 }
 
 // devPorts returns pairs of an address that stead dev has by default, and the one that it has in this test.
