@@ -161,7 +161,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 		switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, member, proxy, nodes)
 	}
 	raiseLevel(t, control)
-	want.Entries = append(want.Entries, putLarge(t, proxy.address, "/kv/newest"))
+	want.Entries[len(want.Entries)-1] = putLarge(t, proxy.address, "/kv/large") // a write in another slot could end recorded results
 	sameEntries(t, proxy.address, want)
 }
 
