@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
@@ -39,7 +40,7 @@ var keptKinds = map[string][]string{
 	"hosts":                 {"part Domains", "part EndedLives", "part KeyCreations", "part Owners"},
 	"limits":                {"part Limits"},
 	"pin":                   {"part Placement"},
-	"suspension":            {"part Limits"},
+	"suspension":            {"part Limits", "part Suspects"},
 	"results of jobs":       {"part Jobs", "disk log"},
 	"history":               {"part Archives", "disk archive", "disk scratch"},
 	"name":                  {"part Erasures"},
@@ -47,7 +48,9 @@ var keptKinds = map[string][]string{
 
 // placesWithoutKeys have nothing that belongs to a key.
 var placesWithoutKeys = []string{
-	"part HasKeyRecords", "part Rebuild", "part Programs", "part Tokens", "part Ledger", "store stead-release", "disk releases",
+	"part HasKeyRecords", "part Programs", "part Tokens", "store stead-release", "disk releases",
+	"part Info", "part Nodes", "part Slots", "part history", "part Members", "part RequestedMembers", "part results", "part deliveries",
+	"part tenants", // its fields are listed one by one
 }
 
 // readers has the commands that show or hand out something of a key, with arguments for the key acme. {out} is an empty directory.
@@ -312,9 +315,10 @@ func (c *releaseCluster) wantUsage(want map[api.Life]int64) {
 func (c *releaseCluster) checkKindsKnown(backup string) {
 	c.t.Helper()
 	var places []string
-	parts, _ := reflect.TypeFor[fsm.State]().FieldByName("parts")
-	for _, field := range reflect.VisibleFields(parts.Type) {
-		places = append(places, "part "+field.Name)
+	for _, owner := range []reflect.Type{reflect.TypeFor[fsm.State](), reflect.TypeFor[tenants.Parts]()} {
+		for field := range owner.Fields() {
+			places = append(places, "part "+field.Name)
+		}
 	}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[keysettings.Settings]()) {
 		if !field.Anonymous {
