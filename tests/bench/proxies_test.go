@@ -18,7 +18,8 @@ var (
 	proxyTime        = flag.Duration("proxy-time", 400*time.Millisecond, "duration of each measurement")
 	proxyConnections = flag.String("proxy-connections", "16,64,256", "numbers of client connections")
 	proxySizes       = flag.String("proxy-sizes", "64,1024,65536", "sizes of response bodies, in bytes")
-	proxyKinds       = flag.String("proxy-kinds", "keep-alive,new", "keep-alive, or new connections for each request")
+	proxyKinds       = flag.String("proxy-kinds", "keep-alive,new,upload", "keep-alive, new connections for each request, or uploads over 16 connections")
+	proxyUploads     = flag.String("proxy-uploads", "262144,1048576", "sizes of request bodies, in bytes, for the kind upload")
 	proxyJSON        = flag.Bool("json", false, "print figures as JSON, one object per line")
 	halfRounds       = flag.Int("half-rounds", 9, "rounds at half of saturation")
 	idleConnections  = flag.Int("idle-connections", 8000, "idle connections; each proxy and the load generator need as many open files")
@@ -32,7 +33,7 @@ const (
 	turnWarm     = 100 * time.Millisecond // before a turn is measured
 )
 
-// loadCase is a load: a number of connections of one kind, and the size of the responses.
+// loadCase is a load: a number of connections of one kind, and the size of the responses or uploads.
 type loadCase struct {
 	Connections, Size int
 	Kind              string
@@ -105,8 +106,12 @@ func TestProxies(t *testing.T) {
 func selectedCases(t testing.TB) (cases []loadCase) {
 	t.Helper()
 	for kind := range strings.SplitSeq(*proxyKinds, ",") {
-		for _, connections := range numbers(t, *proxyConnections) {
-			for _, size := range numbers(t, *proxySizes) {
+		counts, sizes := *proxyConnections, *proxySizes
+		if kind == "upload" {
+			counts, sizes = "16", *proxyUploads
+		}
+		for _, connections := range numbers(t, counts) {
+			for _, size := range numbers(t, sizes) {
 				cases = append(cases, loadCase{connections, size, kind})
 			}
 		}
@@ -127,10 +132,14 @@ func numbers(t testing.TB, list string) (all []int) {
 }
 
 func (c loadCase) spec(proxy running) loadSpec {
-	return loadSpec{
+	spec := loadSpec{
 		Address: proxy.address, PIDs: proxy.pids(), Connections: c.Connections, Size: c.Size, New: c.Kind == "new",
 		Warm: turnWarm, Time: *proxyTime,
 	}
+	if c.Kind == "upload" {
+		spec.Size, spec.Upload = responseSizes[0], c.Size
+	}
+	return spec
 }
 
 func newResults(all []running, which loadCase) (results []*result) {

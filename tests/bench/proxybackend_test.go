@@ -5,6 +5,7 @@ package bench
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -64,7 +65,7 @@ func startBackends(t testing.TB, count int) (all backends) {
 }
 
 // backendMain responds to every request with as many bytes as its path says. It does as little as possible: it only
-// looks for the ends of heads, and supports no bodies.
+// looks for the ends of heads, and discards the body of a PUT.
 func backendMain() {
 	listener, err := net.Listen("tcp", os.Getenv(backendVariable))
 	if err != nil {
@@ -97,6 +98,7 @@ func serveMux(address string) {
 		bodies[fmt.Sprintf("/%d", size)] = bytes.Repeat([]byte("x"), size)
 	}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
 		body := bodies[r.URL.Path]
 		w.Header().Set("Content-Type", "application/octet-stream")
 		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
@@ -127,11 +129,25 @@ func serveBackend(conn net.Conn, responses map[string][]byte) {
 			if end < 0 {
 				break
 			}
-			path, _, _ := bytes.Cut(bytes.TrimPrefix(buffer[:end], []byte("GET /")), []byte(" "))
+			path, _, _ := bytes.Cut(buffer[len("GET /"):end], []byte(" "))
+			length := uploadLength(buffer[:end])
+			buffered := min(length, n-end-4)
+			if _, err := io.CopyN(io.Discard, conn, int64(length-buffered)); err != nil {
+				return
+			}
 			if _, err := conn.Write(responses[string(path)]); err != nil {
 				return
 			}
-			n = copy(buffer, buffer[end+4:n])
+			n = copy(buffer, buffer[end+4+buffered:n])
 		}
 	}
+}
+
+// uploadLength returns the Content-Length in the head of a PUT, and 0 for other requests.
+func uploadLength(head []byte) (length int) {
+	if bytes.HasPrefix(head, []byte("PUT")) {
+		_, rest, _ := bytes.Cut(bytes.ToLower(head), []byte("content-length:"))
+		_, _ = fmt.Sscan(string(rest), &length) // the load generator has written it
+	}
+	return length
 }

@@ -34,6 +34,7 @@ type loadSpec struct {
 	PIDs        []int // of the proxy, and of those between it and the back ends: their CPU is measured
 	Connections int
 	Size        int           // bytes of a response's body
+	Upload      int           // bytes of a request's body
 	New         bool          // a connection for each request
 	Rate        float64       // requests a second over all connections; 0: as fast as responses arrive
 	Warm, Time  time.Duration // before, and while it is measured
@@ -77,6 +78,7 @@ func runLoad(t testing.TB, spec loadSpec) loadFigures {
 type load struct {
 	spec     loadSpec
 	requests [benchKeys][]byte
+	upload   []byte
 	phase    atomic.Int32 // 0 warming up, 1 measuring, 2 over
 
 	errors  atomic.Int64
@@ -91,14 +93,17 @@ func loadMain() {
 	if err := json.Unmarshal([]byte(os.Getenv(loadVariable)), &spec); err != nil {
 		panic(err)
 	}
-	l := &load{spec: spec}
-	connection := ""
+	l := &load{spec: spec, upload: make([]byte, spec.Upload)}
+	method, fields := "GET", ""
 	if spec.New {
-		connection = "Connection: close\r\n"
+		fields = "Connection: close\r\n"
+	}
+	if spec.Upload > 0 {
+		method, fields = "PUT", fmt.Sprintf("%sContent-Length: %d\r\n", fields, spec.Upload)
 	}
 	for i := range l.requests {
-		l.requests[i] = fmt.Appendf(nil, "GET /%d HTTP/1.1\r\nHost: bench.example\r\nUser-Agent: bench/1.0\r\nAccept: */*\r\n%s: key-%04d\r\n%s\r\n",
-			spec.Size, benchKeyHeader, i, connection)
+		l.requests[i] = fmt.Appendf(nil, "%s /%d HTTP/1.1\r\nHost: bench.example\r\nUser-Agent: bench/1.0\r\nAccept: */*\r\n%s: key-%04d\r\n%s\r\n",
+			method, spec.Size, benchKeyHeader, i, fields)
 	}
 	work := l.run
 	if spec.Idle {
@@ -235,6 +240,11 @@ func (c *loadConn) try(request []byte) error {
 	}
 	if _, err := c.conn.Write(request); err != nil {
 		return err
+	}
+	if len(c.load.upload) > 0 {
+		if _, err := c.conn.Write(c.load.upload); err != nil {
+			return err
+		}
 	}
 	return c.readResponse()
 }

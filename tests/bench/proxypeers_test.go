@@ -142,6 +142,8 @@ error_log stderr crit;
 pid %[1]s/pid;
 events { worker_connections 8192; }
 http {
+	client_max_body_size 0;
+	proxy_request_buffering off;
   access_log off;
   keepalive_requests 1000000000;
   client_body_temp_path %[1]s/body;
@@ -197,6 +199,8 @@ http://:%s {
 	reverse_proxy %s {
 		lb_policy header ` + benchKeyHeader + `
 		transport http {
+	client_max_body_size 0;
+	proxy_request_buffering off;
 			keepalive_idle_conns_per_host %d
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-const uploadPieceMax = 32 << 10
+const uploadPieceMax = 128 << 10
 
 // upload sends a body while the response may already arrive.
 type upload struct {

@@ -16,6 +16,7 @@ const (
 	bufferMin     = 1 << 10
 	bufferKeepMax = ShortBodyMax // capacity that is kept for the next request
 	bufferAllRead = 16 << 10     // read at a time by BufferAll
+	readMin       = 32 << 10     // space for one read of a long body
 	streamBuffer  = 32 << 10     // for a body that is no longer buffered
 )
 
@@ -55,6 +56,7 @@ func (b *Body) Reset(source io.Reader, length, limit int64) {
 	b.releaseBudget()
 	buffer := b.buffered[:0]
 	if cap(buffer) > bufferKeepMax {
+		freeBuffer(buffer)
 		buffer = nil
 	}
 	*b = Body{Length: length, source: source, limit: limit, buffered: buffer}
@@ -148,14 +150,22 @@ func (b *Body) readMore(sizeMax int) ([]byte, error) {
 }
 
 // readBuffer returns the space to read into: after the buffered bytes or, if the body has spilled, over them.
+// The buffer grows only for readMin bytes, so a client that sends little takes little of the budget.
 func (b *Body) readBuffer(sizeMax int) []byte {
-	if !b.spilled && (len(b.buffered)+sizeMax > ReplayMax || !b.grow(len(b.buffered)+sizeMax)) {
+	if b.Length >= 0 {
+		sizeMax = int(min(int64(sizeMax), b.Length-b.total))
+	}
+	needed := len(b.buffered) + sizeMax
+	if b.Length < 0 || b.Length > ShortBodyMax {
+		needed = len(b.buffered) + min(sizeMax, readMin)
+	}
+	if !b.spilled && (needed > ReplayMax || !b.grow(needed)) {
 		b.stopBuffering()
 	}
 	if b.spilled {
 		return b.buffered[:min(sizeMax, cap(b.buffered))]
 	}
-	return b.buffered[len(b.buffered) : len(b.buffered)+sizeMax]
+	return b.buffered[len(b.buffered):min(len(b.buffered)+sizeMax, cap(b.buffered))]
 }
 
 // grow makes the buffer's capacity at least size bytes, or returns false if the budget does not allow it.
@@ -163,18 +173,19 @@ func (b *Body) grow(size int) bool {
 	if size <= cap(b.buffered) {
 		return true
 	}
-	capMax := ShortBodyMax
+	capacity := min(max(size, 2*cap(b.buffered), bufferMin), ShortBodyMax)
 	if size > ShortBodyMax {
-		capMax = ReplayMax
+		capacity = capacityFor(size)
 	}
-	capacity := min(max(size, 2*cap(b.buffered), bufferMin), capMax)
 	if capacity > ShortBodyMax && b.budget != nil {
 		if !b.budget.reserve(capacity - b.reserved) {
 			return false
 		}
 		b.reserved = capacity
 	}
-	b.buffered = append(make([]byte, 0, capacity), b.buffered...)
+	smaller := b.buffered
+	b.buffered = append(newBuffer(capacity), smaller...)
+	freeBuffer(smaller)
 	return true
 }
 
@@ -183,6 +194,7 @@ func (b *Body) stopBuffering() {
 	b.spilled = true
 	b.lost.Store(true)
 	if cap(b.buffered) > bufferKeepMax || cap(b.buffered) < streamBuffer {
+		freeBuffer(b.buffered)
 		b.buffered = make([]byte, 0, streamBuffer)
 	}
 	b.releaseBudget()
