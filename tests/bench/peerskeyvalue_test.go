@@ -65,7 +65,8 @@ func startSteadStore(t *testing.T, binary string) system {
 	}
 }
 
-func startEtcd(t *testing.T) (system, error) {
+// runEtcd starts three members. The addresses for clients are in the system's metrics.
+func runEtcd(t *testing.T) (system, error) {
 	path, err := findTool("etcd", "apt-get install etcd-server, or conda install -c conda-forge etcd")
 	if err != nil {
 		return system{}, err
@@ -84,23 +85,41 @@ func startEtcd(t *testing.T) (system, error) {
 			"--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peers[i],
 			"--initial-advertise-peer-urls", peers[i], "--initial-cluster", strings.Join(members, ",")))
 	}
-	conn, err := grpc.NewClient(etcdLeader(t, clients), grpc.WithTransportCredentials(insecure.NewCredentials()),
+	s.metrics = clients
+	return s, nil
+}
+
+func dialEtcd(t *testing.T, address string) *grpc.ClientConn {
+	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(encodedMessages{})))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// protoFields encodes a message whose fields are bytes, and are numbered from 1.
+func protoFields(fields ...[]byte) (message []byte) {
+	for i, field := range fields {
+		message = protowire.AppendBytes(protowire.AppendTag(message, protowire.Number(i+1), protowire.BytesType), field)
+	}
+	return message
+}
+
+func startEtcd(t *testing.T) (system, error) {
+	s, err := runEtcd(t)
+	if err != nil {
+		return s, err
+	}
+	conn := dialEtcd(t, etcdLeader(t, s.metrics))
 	call := func(method string, fields ...[]byte) (response []byte, err error) {
-		var request []byte
-		for i, field := range fields {
-			request = protowire.AppendBytes(protowire.AppendTag(request, protowire.Number(i+1), protowire.BytesType), field)
-		}
-		err = conn.Invoke(context.Background(), "/etcdserverpb.KV/"+method, request, &response)
+		err = conn.Invoke(context.Background(), "/etcdserverpb.KV/"+method, protoFields(fields...), &response)
 		return response, err
 	}
 	write := func(number int) error { _, err := call("Put", []byte(keyOf(number)), peersValue); return err }
 	read := func(number int) error { return expectValue(call("Range", []byte(keyOf(number)))) }
-	s.operations, s.metrics = []func(int) error{write, write, read}, clients
+	s.operations = []func(int) error{write, write, read}
 	return s, nil
 }
 

@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	// commitTimeout is how long the leader may wait before it sends a new commit index to the others.
+	// commitTimeout is how often Raft sends its commit index to the others. filteredPipeline sends it at once if the commit takes less time.
 	commitTimeout = 5 * time.Millisecond
 
 	transportTimeout   = 5 * time.Second
@@ -179,7 +179,7 @@ func (r *Replica) start(machine StateMachine, founders []api.MemberID) error {
 	}
 	var err error
 	transport := resigningTransport{r.transport, r.resignation}
-	adapter := &machineAdapter{machine, r.applied, r.setConfiguration}
+	adapter := &machineAdapter{machine, r.applied, r.transport.commits, r.setConfiguration}
 	r.raft, err = raft.NewRaft(r.conf, adapter, r.logs, r.store, r.snapshots, transport)
 	if err != nil {
 		return fmt.Errorf("cannot start Raft: %w", err)

@@ -17,6 +17,7 @@ type filteredTransport struct {
 	heartbeats *heartbeatGate
 	pipelines  *openPipelines
 	log        *logEnd
+	commits    *lastCommit
 
 	acknowledgements *acknowledgements
 }
@@ -28,6 +29,7 @@ func newFilteredTransport(network *raft.NetworkTransport) filteredTransport {
 		heartbeats:       new(heartbeatGate),
 		pipelines:        newOpenPipelines(),
 		log:              newLogEnd(),
+		commits:          newLastCommit(),
 		acknowledgements: newAcknowledgements(),
 	}
 }
@@ -65,16 +67,17 @@ func (t filteredTransport) AppendEntriesPipeline(id raft.ServerID, target raft.S
 	}
 	pipeline = endAfterFailure(pipeline, func(request *raft.AppendEntriesRequest) { t.acknowledgements.record(id, request, 0) })
 	t.pipelines.add(pipeline)
-	return &filteredPipeline{AppendPipeline: pipeline, open: t.pipelines, log: t.log}, nil
+	return &filteredPipeline{AppendPipeline: pipeline, open: t.pipelines, log: t.log, commits: t.commits}, nil
 }
 
 // filteredPipeline is used by one goroutine, as every pipeline is.
 type filteredPipeline struct {
 	raft.AppendPipeline
-	open   *openPipelines
-	log    *logEnd
-	commit uint64 // the last commit index sent
-	sent   time.Time
+	open    *openPipelines
+	log     *logEnd
+	commits *lastCommit
+	commit  uint64 // the last commit index sent
+	sent    time.Time
 	// hadNews says that the last request sent had news. The member may still be storing entries. A transfer of leadership to it calls
 	// AppendEntries until it has responded, and refuses proposals meanwhile, so that call must not wait.
 	hadNews bool
@@ -93,7 +96,44 @@ func (p *filteredPipeline) AppendEntries(request *raft.AppendEntriesRequest, res
 		return nil, nil
 	}
 	p.commit, p.sent, p.hadNews = request.LeaderCommitIndex, now, hasNews
-	return p.AppendPipeline.AppendEntries(request, response)
+	future, err := p.AppendPipeline.AppendEntries(request, response)
+	if err == nil && len(request.Entries) > 0 {
+		err = p.announceCommit(request)
+	}
+	return future, err
+}
+
+// announceCommit tells the member as soon as the entries of a request are committed, so that its watchers learn of them. Raft would do so
+// only after commitTimeout, or with the next entries.
+func (p *filteredPipeline) announceCommit(request *raft.AppendEntriesRequest) error {
+	last := request.Entries[len(request.Entries)-1]
+	if last.Index <= p.commit || !p.awaitCommit(last.Index, request.Term) {
+		return nil
+	}
+	news := *request
+	news.PrevLogEntry, news.PrevLogTerm, news.Entries, news.LeaderCommitIndex = last.Index, last.Term, nil, last.Index
+	p.commit, p.sent = last.Index, time.Now()
+	_, err := p.AppendPipeline.AppendEntries(&news, new(raft.AppendEntriesResponse))
+	return err
+}
+
+// awaitCommit returns false once there are further entries to send, or after commitTimeout.
+func (p *filteredPipeline) awaitCommit(index, term uint64) bool {
+	limit := time.NewTimer(commitTimeout)
+	defer limit.Stop()
+	for {
+		hasMore, stored := p.log.isAfter(index)
+		isCommitted, committed := p.commits.covers(index, term)
+		if hasMore || isCommitted {
+			return !hasMore
+		}
+		select {
+		case <-stored:
+		case <-committed:
+		case <-limit.C:
+			return false
+		}
+	}
 }
 
 // Close implements raft.AppendPipeline.

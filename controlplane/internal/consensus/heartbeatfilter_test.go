@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -24,13 +25,14 @@ func (r *recorder) AppendEntries(request *raft.AppendEntriesRequest, _ *raft.App
 func TestPipelineDropsRequestsWithoutNews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sent := &recorder{}
-		pipeline := &filteredPipeline{AppendPipeline: sent}
+		pipeline := &filteredPipeline{AppendPipeline: sent, log: newLogEnd(), commits: newLastCommit()}
 		send := func(commit uint64, entries ...*raft.Log) {
 			if _, err := pipeline.AppendEntries(&raft.AppendEntriesRequest{LeaderCommitIndex: commit, Entries: entries}, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 		entry := &raft.Log{Index: 8}
+		pipeline.log.set(8)
 		send(7) // the first one says what is committed
 		send(7)
 		send(7, entry)
@@ -90,4 +92,31 @@ func TestPipelineDoesNotWaitAfterNews(t *testing.T) {
 		f(0) // sent without news
 		f(emptyInterval)
 	})
+}
+
+// TestPipelineAnnouncesCommit: the member learns of a commit at once, but never of one that may be of another leader's entry.
+func TestPipelineAnnouncesCommit(t *testing.T) {
+	f := func(happens func(*filteredPipeline), isAnnounced bool, want time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			sent := &recorder{}
+			pipeline := &filteredPipeline{AppendPipeline: sent, log: newLogEnd(), commits: newLastCommit()}
+			pipeline.log.set(8)
+			time.AfterFunc(time.Millisecond, func() { happens(pipeline) })
+			began := time.Now()
+			request := raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 7, PrevLogTerm: 2, LeaderCommitIndex: 7, Entries: []*raft.Log{{Index: 8, Term: 3}}}
+			_, err := pipeline.AppendEntries(&request, nil)
+			wanted := []raft.AppendEntriesRequest{request}
+			if isAnnounced {
+				wanted = append(wanted, raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, PrevLogTerm: 3, LeaderCommitIndex: 8})
+			}
+			if took := time.Since(began); err != nil || took != want || !reflect.DeepEqual(sent.sent, wanted) {
+				t.Errorf("took %v, %v, and sent %+v", took, err, sent.sent)
+			}
+		})
+	}
+	f(func(p *filteredPipeline) { p.commits.set(8, 3) }, true, time.Millisecond)
+	f(func(p *filteredPipeline) { p.commits.set(7, 3) }, false, commitTimeout)
+	f(func(p *filteredPipeline) { p.commits.set(9, 4) }, false, commitTimeout)
+	f(func(p *filteredPipeline) { p.log.set(9) }, false, time.Millisecond)
 }

@@ -21,12 +21,17 @@ func (e *logEnd) set(index uint64) {
 	e.index, e.changed = index, make(chan struct{})
 }
 
+// isAfter reports whether an entry follows the one at index. If none does, the channel is closed when the log changes.
+func (e *logEnd) isAfter(index uint64) (bool, <-chan struct{}) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.index > index, e.changed
+}
+
 // awaitAfter returns once an entry follows the one at index, or after a time.
 func (e *logEnd) awaitAfter(index uint64, limit time.Duration) {
-	e.mu.Lock()
-	last, changed := e.index, e.changed
-	e.mu.Unlock()
-	if last > index {
+	hasMore, changed := e.isAfter(index)
+	if hasMore {
 		return
 	}
 	select {

@@ -101,7 +101,7 @@ func Recover(id api.MemberID, dataDir string, machine StateMachine, logger *slog
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.close()) }()
-	adapter := &machineAdapter{machine, newAppliedIndex(), func(uint64, raft.Configuration) {}}
+	adapter := &machineAdapter{machine, newAppliedIndex(), newLastCommit(), func(uint64, raft.Configuration) {}}
 	err = raft.RecoverCluster(dir.conf, adapter, dir.logs, dir.logs, dir.snapshots,
 		dir.transport, initialConfiguration([]api.MemberID{id}))
 	if err != nil {

@@ -10,11 +10,13 @@ import (
 type machineAdapter struct {
 	machine StateMachine
 	applied *appliedIndex
+	commits *lastCommit
 	// configured is called with each committed configuration.
 	configured func(index uint64, servers raft.Configuration)
 }
 
 func (a *machineAdapter) Apply(log *raft.Log) any {
+	a.commits.set(log.Index, log.Term)
 	result := a.machine.Apply(log.Index, log.Data)
 	a.applied.advance(log.Index)
 	return result
