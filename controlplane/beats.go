@@ -61,7 +61,7 @@ func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
 		}
 		switch {
 		case beat.Leaving:
-			nodes.RecordStop(id)
+			nodes.RecordStop(id, node.Session)
 		case beat.Unhealthy != "":
 			nodes.RecordUnhealthy(id, api.Truncate(beat.Unhealthy), now)
 		case nodes.Believes(liveness.Node{ID: id, Status: node.Status, TTL: ttl}, beat.Challenge, now):

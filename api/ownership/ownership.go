@@ -3,9 +3,9 @@
 //
 //	func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, record []byte) (any, error) // stores seq with the change
 //
-// The rules say which configurations of a slot the control plane accepts, and
-// what a store may do in each configuration. The protocol is PacificA (Lin et al., 2008). The control plane is its
-// configuration manager, and changes configurations by compare-and-set.
+// The rules say which configurations of a slot the control plane accepts, and what a store may do in each configuration. The
+// protocol is PacificA (Lin et al., 2008). The control plane is its configuration manager, and changes configurations by
+// compare-and-set.
 //
 // The package is pure, so the safety of the protocol does not depend on clocks, network or disk. The control plane's state
 // machine, the nodes, the model checker and the simulation all call these functions. The type parameter M is a replica: a

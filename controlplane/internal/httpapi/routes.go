@@ -49,7 +49,10 @@ func (s *Server) attachGroups(config Config) {
 	history := &historyRoutes{replica: control.Replica, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control.Replica, proposer: control.Proposer, beats: control.Beats, commands: commands}
 	proxies := &proxyRoutes{replica: control.Replica, beats: control.Beats, links: control.Links, addresses: control.Addresses, scheme: scheme, members: s.members}
-	cluster := &clusterRoutes{replica: control.Replica, links: control.Links, members: control.Members, health: control.Health, beats: control.Beats, commands: commands, plans: plans, replace: config.Replace}
+	cluster := &clusterRoutes{
+		replica: control.Replica, links: control.Links, members: control.Members, health: control.Health, beats: control.Beats,
+		commands: commands, plans: plans, replace: config.Replace,
+	}
 	owners := keyOwners{commands: commands, nodes: s.keyNodes}
 	hosts := &domainRoutes{replica: control.Replica, beats: control.Beats, roster: control.Roster, owners: owners, issuer: config.Issuer}
 	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}

@@ -51,7 +51,7 @@ func TestChallengeOfNode(t *testing.T) {
 	})
 	f("stopped", func(tracker *Tracker) time.Time {
 		tracker.RecordBeat("n1", beaten, nil)
-		tracker.RecordStop("n1")
+		tracker.RecordStop("n1", "")
 		return beaten
 	})
 }

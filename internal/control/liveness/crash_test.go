@@ -95,5 +95,5 @@ func TestEnded(t *testing.T) {
 	f("crashed", true, refuse, true)
 	f("crashed with the only copy of a slot", false, refuse, true)
 	f("silent", true, func(*Tracker) {}, false)
-	f("stopped", true, func(tracker *Tracker) { refuse(tracker); tracker.RecordStop("n1") }, false)
+	f("stopped", true, func(tracker *Tracker) { refuse(tracker); tracker.RecordStop("n1", "") }, false)
 }

@@ -57,16 +57,17 @@ type Tracker struct {
 }
 
 type nodeRecord struct {
-	session  api.SessionID // at the last call of Transitions
-	lastBeat time.Time     // or the last successful probe
-	stopping bool          // the node said that it will stop soon
-	stopped  bool          // the node said that it stops
-	probes   probeRecord
-	load     *api.Load
-	alarms   alarmsReport
-	files    filesReport
-	store    *Store // nil: the node has said nothing about it
-	crash    crashWatch
+	session   api.SessionID // at the last call of Transitions
+	lastBeat  time.Time     // or the last successful probe
+	stopping  bool          // the node said that it will stop soon
+	stopped   bool          // the node said that it stops
+	stoppedIn api.SessionID // the session in which it said so
+	probes    probeRecord
+	load      *api.Load
+	alarms    alarmsReport
+	files     filesReport
+	store     *Store // nil: the node has said nothing about it
+	crash     crashWatch
 
 	challenge challenge
 	// unhealthy is the reason in the latest heartbeat, if it said that the node cannot serve, and unhealthyBeat its time.
@@ -133,7 +134,10 @@ func (t *Tracker) Stopping(id api.NodeID) bool {
 }
 
 // RecordStop records that a node stops on purpose. It is down until its next heartbeat.
-func (t *Tracker) RecordStop(id api.NodeID) { t.record(id).stopped = true }
+func (t *Tracker) RecordStop(id api.NodeID, session api.SessionID) {
+	known := t.record(id)
+	known.stopped, known.stoppedIn = true, session
+}
 
 // Forget drops the nodes for which keep returns false.
 func (t *Tracker) Forget(keep func(api.NodeID) bool) {
@@ -193,14 +197,14 @@ func (t *Tracker) isUnexplained(node Node, now time.Time) bool {
 }
 
 // resetForNewSession restarts the timeout of a node that has registered since the last call. The state may contain the
-// registration before RecordBeat is called.
+// registration before RecordBeat is called, and the new session may have stopped already.
 func (t *Tracker) resetForNewSession(node Node, now time.Time) {
 	known := t.record(node.ID)
 	if known.session != node.Session {
 		known.crash.reset()
 	}
 	if t.checked && known.session != node.Session && node.Status != api.NodeDown && !node.Static {
-		known.lastBeat, known.stopped = now, false
+		known.lastBeat, known.stopped = now, known.stopped && known.stoppedIn == node.Session
 	}
 	known.session = node.Session
 }

@@ -31,7 +31,7 @@ func script(subject Node, lines string) string {
 		case "unhealthy":
 			tracker.RecordUnhealthy(subject.ID, "the disk hangs", now)
 		case "stop":
-			tracker.RecordStop(subject.ID)
+			tracker.RecordStop(subject.ID, subject.Session)
 		case "register": // the state changes before RecordBeat is called
 			subject.Session, subject.Status = api.SessionID(fmt.Sprint("1-", ms)), api.NodeUp
 		case "stall":
@@ -216,7 +216,7 @@ func TestSilent(t *testing.T) {
 	tracker.RecordBeat("n1", start.Add(2*time.Second), nil)
 	f(2999*time.Millisecond, false)
 	f(3*time.Second, true)
-	tracker.RecordStop("n1")
+	tracker.RecordStop("n1", "")
 	f(2*time.Second, true)
 }
 
@@ -249,4 +249,17 @@ func TestFleetListsFloatingAddresses(t *testing.T) {
 	}
 	f(0, "[10.0.0.100] [{10.0.0.101 no link}]")
 	f(2*api.ProxyDownAfter, "[] [{10.0.0.100 } {10.0.0.101 }]")
+}
+
+// TestStopRightAfterRegistration: a node may stop before the leader's first look at its session. An earlier session's stop does not count.
+func TestStopRightAfterRegistration(t *testing.T) {
+	for stoppedIn, isDown := range map[api.SessionID]bool{"1-1": false, "1-2": true} {
+		tracker := NewTracker(start)
+		tracker.Transitions(nil, start)
+		tracker.RecordStop("n1", stoppedIn)
+		due := tracker.Transitions([]Node{{ID: "n1", Session: "1-2", Status: api.NodeUp, TTL: time.Minute}}, start)
+		if isDown != (len(due) == 1 && due[0].Left) {
+			t.Errorf("after a stop of session %s: %+v", stoppedIn, due)
+		}
+	}
 }

@@ -21,7 +21,7 @@ func TestOnlyUnexplainedAbsenceIsSilent(t *testing.T) {
 		}
 	}
 	f(func(*Tracker) {}, true)
-	f(func(tracker *Tracker) { tracker.RecordStop("n1") }, false)
+	f(func(tracker *Tracker) { tracker.RecordStop("n1", "") }, false)
 	f(func(tracker *Tracker) { tracker.RecordConnect("n1", "1-1", true, now) }, false)
 	f(func(tracker *Tracker) { tracker.RecordUnhealthy("n1", "its service restarts", now) }, false)
 }

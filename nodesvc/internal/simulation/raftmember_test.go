@@ -215,7 +215,7 @@ func (m *raftMember) beat(id api.NodeID, beat api.Beat) error {
 	case beat.Session != node.Session:
 		return api.NewProblem(api.CodeUnknownSession, "node %s has registered again since", id)
 	case beat.Leaving:
-		m.tracker.RecordStop(id)
+		m.tracker.RecordStop(id, node.Session)
 	default:
 		m.tracker.RecordBeat(id, m.monotonicClock(), nil)
 		m.watch.RecordNode(id, beat, m.monotonicClock())
