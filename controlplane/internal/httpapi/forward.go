@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -102,12 +103,13 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 // errOtherCluster means that a member of another cluster is now at the leader's address.
 var errOtherCluster = errors.New("the leader's address is used by a member of another cluster")
 
-// do sends a request to the leader. It names the cluster, so that a member of another one refuses it.
+// do sends a request to the leader. It names the cluster, so that a member of another one refuses it. The
+// cluster that the client has named counts first.
 func (f *forwarder) do(via *http.Client, request *http.Request) (*http.Response, error) {
 	var own api.ClusterID
 	if f.replica.KnowsCluster() {
 		own = f.replica.State().Cluster
-		request.Header.Set(api.HeaderCluster, string(own))
+		request.Header.Set(api.HeaderCluster, cmp.Or(request.Header.Get(api.HeaderCluster), string(own)))
 	}
 	response, err := via.Do(request)
 	if err != nil {

@@ -3,11 +3,13 @@ package httpapi
 import (
 	"bufio"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -26,6 +28,25 @@ func TestRequestsForAnotherClusterAreRefused(t *testing.T) {
 		f("/v1/ring", "", 200)
 		f("/v1/ring", strings.Repeat("e", 32), 409)
 		f("/v1/ring?after=0", strings.Repeat("e", 32), 409)
+	})
+}
+
+// foundingLeader learns its cluster when it is elected.
+type foundingLeader struct{ *unstableLeader }
+
+func (l foundingLeader) KnowsCluster() bool { return l.IsLeader() }
+
+// TestWaitingRequestForAnotherCluster: a request that waits for the first leader of a new cluster is refused if it names another one.
+func TestWaitingRequestForAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := foundingLeader{&unstableLeader{fakeControl: newFakeControl(t, api.LevelSupported), leads: time.Now().Add(leaderWaitInterval)}}
+		s := New(Config{Control: controlOf(leader), Logger: slog.New(slog.DiscardHandler)})
+		request, got := httptest.NewRequest(http.MethodGet, "/v1/tokens?consistency=linearizable", nil), httptest.NewRecorder()
+		request.Header.Set(api.HeaderCluster, strings.Repeat("e", 32))
+		s.http.Handler.ServeHTTP(got, request)
+		if got.Code != http.StatusConflict {
+			t.Errorf("got %d %s", got.Code, got.Body)
+		}
 	})
 }
 

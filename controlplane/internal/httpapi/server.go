@@ -301,6 +301,9 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 	if !withoutCluster && (s.replica.State().Cluster == "" || consistency != "stale" && !s.replica.KnowsCluster()) {
 		return api.NewProblem(api.CodeNoLeader, "this member does not know the cluster yet: it is not founded, or the member has not caught up")
 	}
+	if problem := s.checkCluster(r); problem != nil { // this member may have learned its cluster since the request came
+		return problem
+	}
 	r, err := confirmToken(s.replica, s.zone, Endpoint{route.method, route.path}, r)
 	if err != nil {
 		return err
