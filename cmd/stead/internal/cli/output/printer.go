@@ -28,7 +28,8 @@ func (p *Printer) Print(value any, draw func(*Table)) error {
 		return WriteJSON(p.Stdout(), value)
 	}
 	var t Table
-	if draw(&t); p.OnlyKeys {
+	draw(&t)
+	if p.OnlyKeys {
 		return p.PrintKeys(t.keys)
 	}
 	if err := t.Sort(p.Sort); err != nil {

@@ -57,7 +57,8 @@ func databasesCommand(
 			config.Progress = showDatabases(line, noun)
 		}
 		result, err := move(command.Context(), *config)
-		if line.End(); err == nil && hasFilesBesideDatabases(s) {
+		line.End()
+		if err == nil && hasFilesBesideDatabases(s) {
 			s.Out.Say("keys of this cluster have databases and files: --sqlite copies only the first, --directories only the second")
 		}
 		return reportDatabases(s, result, verb, noun, err)

@@ -79,7 +79,8 @@ func (f *checkFlags) run(s *connection.Session, args []string) error {
 	check := slotcheck.New(slotcheck.Config{Nodes: nodes, Wait: f.wait, Progress: showChecked(s.Out, line)}, view)
 	defer check.Close()
 	err = f.check(s, check, slots, len(args) == 0)
-	if line.End(); err != nil {
+	line.End()
+	if err != nil {
 		return err
 	}
 	return printCheck(s.Out, check.Report())

@@ -83,7 +83,8 @@ func (f *archiveExportFlags) run(s *connection.Session, args []string) error {
 		}
 	}
 	result, err := archiveexport.Run(s.Context(), config)
-	if line.End(); errors.Is(err, archive.ErrNoCatalog) {
+	line.End()
+	if errors.Is(err, archive.ErrNoCatalog) {
 		return exit.WithAdvice(fmt.Errorf("cannot export from %s: %w", url, err), "give the URL of stead archive enable, with its whole path")
 	} else if err != nil {
 		return err
@@ -162,7 +163,8 @@ func (f *archiveExportFlags) print(s *connection.Session, result archiveexport.R
 		if result.Equal > 0 {
 			text += fmt.Sprintf(", of which %d were there already", result.Equal)
 		}
-		if t.Add(text); !result.At.IsZero() {
+		t.Add(text)
+		if !result.At.IsZero() {
 			t.Add("as of " + result.At.Format(time.RFC3339Nano))
 		} else if !result.Changed.IsZero() {
 			t.Add("the archive's last change is of " + result.Changed.UTC().Format(time.RFC3339Nano))

@@ -26,7 +26,8 @@ func (f *archiveRestoreFlags) restoreAll(s *connection.Session) error {
 	ctx, line := s.Context(), s.Out.Progress()
 	s.Command.SetContext(client.WithIfMatch(client.WithIdempotencyKey(ctx, ""), 0)) // they are for the job's creation
 	plan, err := s.Client.PlanRestoreJob(s.Context(), asked, line.ShowKey)
-	if line.End(); err != nil {
+	line.End()
+	if err != nil {
 		return err
 	}
 	if f.isDryRun || plan.Changed == 0 {

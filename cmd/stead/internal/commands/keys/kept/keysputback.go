@@ -96,7 +96,8 @@ func putBackFiles(s *connection.Session, keys keyclient.Client, key []byte, name
 	err = databases.PutBack(s.Context(), databases.Config{Nodes: keys.Nodes, Progress: func(p databases.Progress) {
 		line.Draw(p.Done, p.Total, fmt.Sprintf("%d of %s", p.Done, output.Plural(p.Total, "file")))
 	}}, key, files)
-	if line.End(); err != nil {
+	line.End()
+	if err != nil {
 		return err
 	}
 	return s.Out.Print(map[string]any{"files": files}, func(t *output.Table) { t.Add("put back " + what) })

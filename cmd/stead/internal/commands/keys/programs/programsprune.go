@@ -56,7 +56,8 @@ func (r *rollout) prune(all, yes bool) error {
 	if err = cmp.Or(err, r.read()); err == nil {
 		err = r.nodes.Delete(r.session.Context(), slices.DeleteFunc(pieces, func(piece string) bool { return releasecall.IsNeeded(r.list, piece) }))
 	}
-	if r.line.End(); err != nil {
+	r.line.End()
+	if err != nil {
 		return err
 	}
 	return r.session.Out.Print(map[string]any{"removed": removed}, func(t *output.Table) { t.Add("removed " + output.Plural(len(removed), "release")) })

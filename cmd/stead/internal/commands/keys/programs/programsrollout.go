@@ -114,7 +114,8 @@ func (r *rollout) awaitNodes() error {
 		r.nodes.Client.SetView(view)
 		down, err = r.nodes.Prepare(r.session.Context(), releasecall.Prepare{})
 	}
-	if r.line.End(); err != nil {
+	r.line.End()
+	if err != nil {
 		return exit.WithAdvice(fmt.Errorf("the change is made, but not all nodes have confirmed it: %w", err), "see: stead programs")
 	} else if len(down) > 0 {
 		r.session.Out.Say("these nodes are down, and get the change when they return: %s", strings.Join(down, ", "))

@@ -138,7 +138,8 @@ func Await(s *connection.Session, id api.JobID) error {
 			line.Draw(done, done+left, text+output.Remaining(time.Since(began), done-doneBefore, left))
 		}
 	})
-	if line.End(); err != nil {
+	line.End()
+	if err != nil {
 		return err
 	}
 	return errors.Join(printJob(s, job, failuresAtEnd), verdictOf(s.Out, job))
