@@ -5,11 +5,10 @@ package main
 import (
 	"os"
 	"runtime"
-	"syscall"
 
 	_ "golang.org/x/crypto/x509roots/fallback" // for webhooks and traces over TLS where the system has no certificates, as in the image
 
-	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/internal/hugepages"
 	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/nodesvc/sidecar"
@@ -25,9 +24,5 @@ func main() {
 		go hugepages.Keep()
 	}
 	runtime.UnlockOSThread()
-	code := run(os.Args[1:], os.Stdout, os.Stderr)
-	if path, err := os.Executable(); code == exit.CodeRepair && err == nil { // only a new process can open a database that has failed
-		_ = timerslack.WithOriginal(func() error { return syscall.Exec(path, os.Args, os.Environ()) })
-	}
-	os.Exit(code)
+	daemon.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 )
 
 // TestCommandsAreRegular walks all commands. A new one fails here if it lists things without "list", reads a time in its own way, or
@@ -146,7 +146,7 @@ var claimsArrival = regexp.MustCompile(`(?m)^moved |is done|holds no slots`)
 func checkWords(t *testing.T, command *cobra.Command, sources *os.Root) {
 	path := cli.PathOf(command)
 	isGroup := command.HasAvailableSubCommands()
-	if connection.OnlyReads(command) || servers.IsServer(command) || isGroup || withoutWords[path] != "" {
+	if connection.OnlyReads(command) || daemon.IsServer(command) || isGroup || withoutWords[path] != "" {
 		return
 	}
 	if want, needsCluster := wordsInSource[path]; needsCluster {

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/commands/more"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/start"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/internal/terminal"
 )
 
@@ -115,5 +116,5 @@ func rootCommand() (root *cobra.Command, started *bool) {
 func serves(args []string) bool {
 	root, _ := rootCommand()
 	command, _, err := root.Find(args)
-	return err == nil && servers.IsServer(command)
+	return err == nil && daemon.IsServer(command)
 }

@@ -22,9 +22,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
 
-// defaultControl is the default address of a control plane on this machine.
-const defaultControl = "127.0.0.1:7400"
-
 // consistencies are the values of --consistency.
 var consistencies = []string{"stale", "default", "linearizable"}
 
@@ -47,7 +44,7 @@ type Flags struct {
 func AddFlags(command *cobra.Command) *Flags {
 	o := &Flags{}
 	flags := command.PersistentFlags()
-	AddControlFlag(flags, &o.Control)
+	cli.AddControlFlag(flags, &o.Control)
 	flags.StringVar(&o.actor, "actor", "", "`name` under which the history shows your changes (default user@host)")
 	flags.StringVar(&o.consistency, "consistency", "default", "how fresh reads are: stale, default or linearizable")
 	flags.StringVar(&o.key, "idempotency-key", "", "`key` of this write; if you repeat it with the same key, it is applied only once")
@@ -60,11 +57,6 @@ func AddFlags(command *cobra.Command) *Flags {
 	cli.CompleteWords(command, "output", output.AsTable, output.AsJSON, output.AsKeys)
 	cli.CompleteWords(command, "consistency", consistencies...)
 	return o
-}
-
-// AddControlFlag adds --control.
-func AddControlFlag(flags *pflag.FlagSet, control *[]string) {
-	flags.StringSliceVar(control, "control", []string{defaultControl}, "`addresses` of control-plane members, separated by commas")
 }
 
 // DefaultActor returns user@host.

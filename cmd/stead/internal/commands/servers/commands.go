@@ -1,5 +1,5 @@
 // Package servers has the commands of "Run on your machines" in stead help: control, proxy, sidecar and node. It turns their flags into
-// the configuration of a plane, and owns the process around it: logs, probes, signals, the start on a full disk, and the exit code.
+// the configuration of a plane. Package daemon owns the process around it.
 package servers
 
 import "github.com/spf13/cobra"

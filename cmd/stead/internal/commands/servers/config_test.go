@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/dataplane"
 	"github.com/stead-io/stead/nodesvc"
@@ -127,11 +128,11 @@ func TestProxyConfig(t *testing.T) {
 }
 
 func TestNodeConfig(t *testing.T) {
-	f := membershipFlags{config: nodesvc.NewConfig()}
+	f := daemon.NodeFlags{Config: nodesvc.NewConfig()}
 	var listen string
 	command := parse(t, "--id n7 --listen h:1 --advertise h:2 --public-address h:3 --data-dir d --control a:1 --zone z --weight 5"+
-		" --on-down reset --ttl 5s --service kv --replace --insecure", func(command *cobra.Command) { f.add(command, &listen) })
-	c, err := f.complete(command)
+		" --on-down reset --ttl 5s --service kv --replace --insecure", func(command *cobra.Command) { f.Add(command, &listen) })
+	c, err := f.Complete(command)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,27 +195,4 @@ func TestStateFlags(t *testing.T) {
 	f("--state none", "none 1 0 ")
 	f("--state hooks", "hooks 1 0 ")
 	f("--state none --replicas 1", "none 1 0 ")
-}
-
-func TestNodeArchiveFlags(t *testing.T) {
-	f := func(args, want string) {
-		t.Helper()
-		var flags nodeArchiveFlags
-		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		flags.add(set)
-		err := set.Parse(strings.Fields(args))
-		if err == nil {
-			_, err = flags.read()
-		}
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", args, err, want)
-		}
-	}
-	f("", "")
-	f("--archive-key-file k --archive-hold 64KiB", "")
-	f("--archive-hold 4", "no size")
-	f("--archive-hold -1GiB", "no size")
-	f("--archive-credentials-file c", "need --archive-key-file")
-	f("--archive-key-file k --archive-credentials-file missing", "credentials in missing")
-	f("--archive-key-file k --archive-credentials-file c --archive-metadata-credentials", "not from both")
 }

@@ -218,6 +218,6 @@ func TestLogLevelChanges(t *testing.T) {
 		}
 	}
 	f(slog.LevelInfo, false)
-	a.flags.server.level.Set(slog.LevelDebug)
+	a.flags.server.Level.Set(slog.LevelDebug)
 	f(slog.LevelDebug, true)
 }

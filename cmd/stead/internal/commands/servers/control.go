@@ -13,12 +13,13 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/internal/access"
 )
 
 type controlFlags struct {
-	server    serverFlags
+	server    daemon.Flags
 	config    controlplane.Config
 	nodeCIDRs []string
 	state     StateFlags
@@ -33,7 +34,7 @@ type controlFlags struct {
 var controlFlagGroups = []cli.FlagGroup{
 	{Title: "Usual flags", Names: "name data-dir listen raft-listen join expect tls-dir"},
 	{Title: "Settings of a new cluster", Names: "keys no-key state cache replicas slots service min-in-sync on-last-copy"},
-	securityFlagGroup,
+	daemon.SecurityFlagGroup,
 	{Title: "Flags for the network", Names: "advertise raft-advertise node-cidr member-round-trip"},
 	{Title: "Flags for nodes and members that join or fail", Names: "plan-delay replace-after replace-last-after evict-share evict-window member-dead-after"},
 	{Title: "Flags for certificates of hosts", Names: "seal-key acme-email acme-url acme-ca acme-dns"},
@@ -64,7 +65,8 @@ The settings are for a new cluster; an existing one keeps its own. They are: --s
 			if err != nil {
 				return err
 			}
-			return serve(command, &f.server, config, controlplane.Open)
+			f.server.Final = controlplane.ErrRecovered
+			return daemon.Serve(command, &f.server, config, controlplane.Open)
 		},
 	}
 	f.add(command)
@@ -74,7 +76,7 @@ The settings are for a new cluster; an existing one keeps its own. They are: --s
 }
 
 func (f *controlFlags) add(command *cobra.Command) {
-	f.server.add(command)
+	f.server.Add(command)
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&config.Name, "name", config.Name, "name of the member")
 	flags.StringVar(&config.Listen, "listen", config.Listen, "`address` of the control API")
@@ -103,7 +105,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.StringArrayVar(&config.Webhooks, "webhook", nil, "`URL` to which changes are posted, up to 8; use the same ones on all members")
 	flags.StringVar(&f.hookKey, "webhook-key-file", "", "`file` with the key for signing webhook requests")
 	f.addMembership(command)
-	flags.StringVar(&f.server.tokenFile, "token-file", "", "`file` with the tokens that are accepted, one per line: ROLE NAME TOKEN")
+	flags.StringVar(&f.server.TokenFile, "token-file", "", "`file` with the tokens that are accepted, one per line: ROLE NAME TOKEN")
 	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
 }
 
@@ -149,7 +151,7 @@ func raftAdvertised(config controlplane.Config) string {
 // complete returns the configuration in the flags.
 func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Config, err error) {
 	config = f.config
-	f.server.dataDir = config.DataDir
+	f.server.DataDir = config.DataDir
 	config.RaftAdvertise = raftAdvertised(config)
 	if err := f.state.ReadCache(command, &config.Settings.Keys); err != nil {
 		return config, err
@@ -158,7 +160,7 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 	config.Settings.NoKey = api.NoKey(f.noKey)
 	config.Settings.SlotBits = f.slots.Bits
 	config.DNS.Mode = controlplane.DNSMode(f.dnsMode)
-	config.DNS.Security = transport.Security{Insecure: f.server.insecure || f.dnsOpen}
+	config.DNS.Security = transport.Security{Insecure: f.server.Insecure || f.dnsOpen}
 	for _, text := range f.nodeCIDRs {
 		network, err := netip.ParsePrefix(text)
 		if err != nil {
@@ -174,14 +176,14 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 			return config, exit.AsUsage(fmt.Errorf("invalid --webhook-key-file: %w", err))
 		}
 	}
-	if config.Logger, err = f.server.logger(command); err != nil {
+	if config.Logger, err = f.server.Logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.server.security(config.Logger, transport.Identity{Role: transport.RoleMember, Name: config.Name}, config.DataDir); err != nil {
+	if config.Security, err = f.server.Security(config.Logger, transport.Identity{Role: transport.RoleMember, Name: config.Name}, config.DataDir); err != nil {
 		return config, err
 	}
-	if f.server.tokenFile != "" {
-		if config.Tokens, err = access.LoadTokens(f.server.tokenFile, config.Logger); err != nil {
+	if f.server.TokenFile != "" {
+		if config.Tokens, err = access.LoadTokens(f.server.TokenFile, config.Logger); err != nil {
 			return config, exit.AsUsage(err)
 		}
 	}

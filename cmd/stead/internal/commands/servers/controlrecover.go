@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/controlplane"
 )
 
@@ -37,7 +38,7 @@ func recoverCommand() *cobra.Command {
 			if config.Name == "" || config.DataDir == "" {
 				return exit.Usage("--name and --data-dir are required")
 			}
-			if config.Logger, err = NewLogger(command.ErrOrStderr(), level, format); err != nil {
+			if config.Logger, err = daemon.NewLogger(command.ErrOrStderr(), level, format); err != nil {
 				return err
 			}
 			config.Actor = connection.DefaultActor()
@@ -52,7 +53,7 @@ func recoverCommand() *cobra.Command {
 	flags.StringVar(&config.DataDir, "data-dir", "", "`directory` of the member")
 	flags.BoolVar(&config.DryRun, "dry-run", false, "only show what the directory has")
 	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	addLogFlags(command, &level, &format)
+	daemon.AddLogFlags(command, &level, &format)
 	return command
 }
 

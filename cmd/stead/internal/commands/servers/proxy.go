@@ -10,13 +10,13 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
-	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/dataplane"
 )
 
 type proxyFlags struct {
-	server          serverFlags
+	server          daemon.Flags
 	config          dataplane.Config
 	id              string
 	onMove          string
@@ -38,7 +38,7 @@ var reloaded = []string{"log-level", "stop-timeout", "deadline", "stream-timeout
 var proxyFlagGroups = []cli.FlagGroup{
 	{Title: "Usual flags", Names: "id data-dir control listen admin-listen tls-dir config"},
 	{Title: "Flags for TLS to clients", Names: "https-listen seal-key client-tls-cert client-tls-key insecure-clients"},
-	securityFlagGroup,
+	daemon.SecurityFlagGroup,
 	{Title: "Flags for time limits", Names: "deadline stream-timeout long-running-paths long-running-timeout head-timeout idle-timeout tunnel-idle-timeout"},
 	{Title: "Flags for other limits", Names: "body-max head-max connections conns-per-ip rate-min"},
 	{Title: "Flags for forwarding", Names: "keys on-move error-pages refuse-alarms mux request-id x-forwarded forwarded via"},
@@ -72,8 +72,8 @@ is refused.`,
 }
 
 func (f *proxyFlags) add(command *cobra.Command) {
-	f.server.add(command)
-	f.server.addTokenFlag(command)
+	f.server.Add(command)
+	f.server.AddTokenFlag(command)
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&f.file, "config", "", "`file` with settings; SIGHUP reloads it")
 	flags.StringVar(&f.id, "id", string(config.ID), "id of the proxy; by default a random one")
@@ -81,7 +81,7 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	flags.StringVar(&config.Advertise, "advertise", config.Advertise, "`address` under which clients reach the proxy, if it is not --listen")
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` of the admin port: health, metrics, ring and configuration")
 	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the last ring, with which the proxy can start without the control plane")
-	connection.AddControlFlag(flags, &config.Control)
+	cli.AddControlFlag(flags, &config.Control)
 	flags.StringSliceVar(&config.KeyRules, "keys", nil, "key `rules` that the cluster must have; with others the proxy exits")
 	cli.NameSetting(flags, "keys", "key")
 	cli.AddAlias(flags, "keys", "key") // stored files of settings have it
@@ -130,11 +130,11 @@ func (f *proxyFlags) settings() dataplane.Config {
 
 // check returns an error if flags are invalid or contradict each other.
 func (f *proxyFlags) check() error {
-	if f.config.DrainDelay >= f.server.stopTimeout {
-		return exit.Usage("--drain-delay %v must be shorter than --stop-timeout %v, which includes it", f.config.DrainDelay, f.server.stopTimeout)
+	if f.config.DrainDelay >= f.server.StopTimeout {
+		return exit.Usage("--drain-delay %v must be shorter than --stop-timeout %v, which includes it", f.config.DrainDelay, f.server.StopTimeout)
 	}
-	if err := new(slog.Level).UnmarshalText([]byte(f.server.logLevel)); err != nil {
-		return exit.Usage(levelUsage, f.server.logLevel)
+	if err := new(slog.Level).UnmarshalText([]byte(f.server.LogLevel)); err != nil {
+		return exit.Usage(daemon.LevelUsage, f.server.LogLevel)
 	}
 	return f.clientTLS.check(f.insecureClients && f.config.HTTPSListen == "")
 }
@@ -147,13 +147,13 @@ func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, 
 	if config.FloatingAddresses, err = parseFloating(f.vips); err != nil {
 		return config, err
 	}
-	if config.Logger, err = f.server.logger(command); err != nil {
+	if config.Logger, err = f.server.Logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.server.security(config.Logger, transport.Identity{Role: transport.RoleProxy, Name: f.id}, config.DataDir); err != nil {
+	if config.Security, err = f.server.Security(config.Logger, transport.Identity{Role: transport.RoleProxy, Name: f.id}, config.DataDir); err != nil {
 		return config, err
 	}
-	f.server.renewal = newRenewal(config.Security, config.Control, config.DataDir)
+	f.server.KeepRenewed(config.Security, config.Control, config.DataDir)
 	if err = f.trail.complete(&config); err != nil {
 		return config, err
 	}
@@ -163,7 +163,7 @@ func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, 
 	if config.SealKey, err = f.seal.read(); err != nil {
 		return config, err
 	}
-	config.SecurityClients = transport.Security{Insecure: f.server.insecure || f.insecureClients, Certificate: f.clientTLS.loaded}
-	config.Token, err = cli.ReadToken(f.server.tokenFile, config.Logger)
+	config.SecurityClients = transport.Security{Insecure: f.server.Insecure || f.insecureClients, Certificate: f.clientTLS.loaded}
+	config.Token, err = cli.ReadToken(f.server.TokenFile, config.Logger)
 	return config, err
 }

@@ -31,7 +31,7 @@ func (a *proxyRunner) reload(proxy *dataplane.Proxy) {
 		logger.Error("the configuration is invalid; the previous one stays in use", "file", a.flags.file, "error", err)
 		return
 	}
-	_ = a.flags.server.level.UnmarshalText([]byte(a.flags.server.logLevel)) // check has validated it
+	_ = a.flags.server.Level.UnmarshalText([]byte(a.flags.server.LogLevel)) // check has validated it
 	logger.Info("configuration reloaded", "file", a.flags.file, "changed", changed)
 	if len(waiting) > 0 {
 		logger.Warn("some settings change only when the proxy is restarted", "file", a.flags.file, "settings", waiting)

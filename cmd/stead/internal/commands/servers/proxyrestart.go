@@ -16,7 +16,7 @@ func (a *proxyRunner) gracefulRestart(ctx context.Context, proxy *dataplane.Prox
 		logger.Info("starting a process to replace this one", "program", program)
 		var pid int
 		if pid, err = a.startSuccessor(ctx, proxy, program); err == nil {
-			a.flags.server.replaced = true
+			a.flags.server.IsReplaced = true
 			logger.Info("the new process is ready; this one finishes its requests", "pid", pid)
 			return true
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/cmd/stead/internal/restart"
 	"github.com/stead-io/stead/cmd/stead/internal/systemd"
 	"github.com/stead-io/stead/dataplane"
@@ -42,7 +43,7 @@ func (f *proxyFlags) run(command *cobra.Command) error {
 	}
 	if err = a.open(); err == nil {
 		a.config.IsBehindBalancer = os.Getenv("KUBERNETES_SERVICE_HOST") != "" // clients reach a pod through a Service
-		err = serveWhile(command, &f.server, a.config, dataplane.Open, a.handleSignals)
+		err = daemon.ServeWhile(command, &f.server, a.config, dataplane.Open, a.handleSignals)
 	}
 	if err != nil && a.inherited != nil {
 		a.inherited.Failed(err)
@@ -71,7 +72,7 @@ func (a *proxyRunner) open() (err error) {
 	if was := a.inherited.HTTPSListen; was != "" && was != a.config.HTTPSListen {
 		return fmt.Errorf("--https-listen must stay %s while the other proxy runs: stop it, and start this one", was)
 	}
-	a.flags.server.replaces = true
+	a.flags.server.Replaces = true
 	a.config.Predecessor = &dataplane.Predecessor{ID: api.ProxyID(a.inherited.ID), Clients: a.inherited.Clients, Admin: a.inherited.Admin, HTTPS: a.inherited.HTTPS}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 	"github.com/stead-io/stead/controlplane"
@@ -90,6 +91,6 @@ func SidecarSection() spec.Command {
 }
 
 func checkLogLevel(flags *pflag.FlagSet) error {
-	_, err := NewLogger(io.Discard, flags.Lookup("log-level").Value.String(), LogText)
+	_, err := daemon.NewLogger(io.Discard, flags.Lookup("log-level").Value.String(), daemon.LogText)
 	return err
 }

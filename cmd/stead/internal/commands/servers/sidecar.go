@@ -9,11 +9,12 @@ import (
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 type sidecarFlags struct {
-	membership membershipFlags
+	membership daemon.NodeFlags
 	config     sidecar.Config
 	perKey     PerKeyFlags
 	allowKeys  bool
@@ -31,10 +32,10 @@ var sidecarFlagGroups = []cli.FlagGroup{
 	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks move-pause-max"},
 	RoomsFlagGroup,
 	{Title: "Flags for the server", Names: "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen state-secret allow-keys try-first"},
-	placeFlagGroup,
-	securityFlagGroup,
-	archiveFlagGroup,
-	directFlagGroup,
+	daemon.PlaceFlagGroup,
+	daemon.SecurityFlagGroup,
+	daemon.ArchiveFlagGroup,
+	daemon.DirectFlagGroup,
 }
 
 // CachesUsage is the help of --caches, which stead dev has too.
@@ -44,7 +45,7 @@ const CachesUsage = "with --sqlite and a command, the server is restarted before
 // SidecarCommand returns stead sidecar.
 func SidecarCommand() *cobra.Command {
 	f := sidecarFlags{config: sidecar.NewConfig()}
-	f.membership.config = f.config.Node
+	f.membership.Config, f.membership.Server.Final = f.config.Node, sidecar.ErrTrial
 	command := &cobra.Command{
 		Use:   "sidecar [flags] [-- COMMAND...]",
 		Short: "Make any HTTP server a node",
@@ -61,7 +62,7 @@ replicated before each response.`,
 				return exit.Usage("the command to run must follow --, not %q", args[0])
 			}
 			config := f.config
-			if config.Node, err = f.membership.complete(command); err != nil {
+			if config.Node, err = f.membership.Complete(command); err != nil {
 				return err
 			}
 			if err := f.readPerKey(command, &config); err != nil {
@@ -75,10 +76,10 @@ replicated before each response.`,
 			}
 			config.Command, config.Logger = args, config.Node.Logger
 			open := func(config sidecar.Config) (*sidecar.Sidecar, error) { return f.open(command.Context(), config) }
-			return afterDamage(command.Context(), config.Node, serveNode(command, &f.membership.server, config, open))
+			return daemon.ServeNode(command, &f.membership, config.Node, config, open)
 		},
 	}
-	f.membership.add(command, &f.config.Listen)
+	f.membership.Add(command, &f.config.Listen)
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&config.Upstream, "upstream", config.Upstream, "`address` of the server: host:port, or unix: with the path of a socket")
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` for health and metrics; by default there is none")
@@ -114,7 +115,7 @@ func (f *sidecarFlags) open(ctx context.Context, config sidecar.Config) (*sideca
 	case err == nil:
 		return sidecar.Open(config)
 	case ctx.Err() != nil:
-		return nil, errStopped
+		return nil, daemon.ErrStopped
 	case errors.Is(err, sidecar.ErrNoIsolation):
 		return nil, exit.WithAdvice(err, "install bubblewrap, or use Linux 6.12; if all tenants may read and change each other's data, add --no-isolation")
 	default:
@@ -130,8 +131,8 @@ func (f *sidecarFlags) readPerKey(command *cobra.Command, config *sidecar.Config
 	if !command.Flags().Changed("health") {
 		config.HealthPath = ""
 	}
-	server := &f.membership.server
-	secrets := []string{"/etc/stead", server.tokenFile, server.tls.Dir, server.tls.Files.Key, config.Node.Archive.KeyFile, config.Node.Archive.CredentialsFile}
+	server := &f.membership.Server
+	secrets := []string{"/etc/stead", server.TokenFile, server.TLS.Dir, server.TLS.Files.Key, config.Node.Archive.KeyFile, config.Node.Archive.CredentialsFile}
 	config.PerKey.Hidden = slices.DeleteFunc(secrets, func(path string) bool { return path == "" })
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/programs"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
+	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/cmd/stead/internal/dev"
 	"github.com/stead-io/stead/controlplane"
 )
@@ -159,7 +160,7 @@ func devConfig(flags devFlags, stderr io.Writer) (dev.Config, error) {
 	}
 	config.Slots = 1 << flags.slots.Bits
 	config.FreePorts = flags.ports == portsFree
-	if _, err := servers.NewLogger(io.Discard, config.LogLevel, servers.LogText); err != nil {
+	if _, err := daemon.NewLogger(io.Discard, config.LogLevel, daemon.LogText); err != nil {
 		return config, err
 	}
 	if err := config.Validate(); err != nil {

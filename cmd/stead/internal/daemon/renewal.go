@@ -1,4 +1,4 @@
-package servers
+package daemon
 
 import (
 	"context"
@@ -18,9 +18,10 @@ type renewal struct {
 	members  []string
 }
 
-// newRenewal also uses the saved members: a process with an expired certificate cannot learn the present ones.
-func newRenewal(security transport.Security, control []string, dataDir string) renewal {
-	return renewal{security, client.SavedMembers(dataDir, control)}
+// KeepRenewed has Serve renew the certificate. It also uses the saved members: a process with an expired certificate cannot learn the
+// present ones.
+func (f *Flags) KeepRenewed(security transport.Security, control []string, dataDir string) {
+	f.renewal = renewal{security, client.SavedMembers(dataDir, control)}
 }
 
 // start renews the certificate until stop is called, also while the process hands over its work.

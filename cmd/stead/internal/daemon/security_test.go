@@ -1,4 +1,4 @@
-package servers
+package daemon
 
 import (
 	"log/slog"
@@ -10,13 +10,13 @@ import (
 
 // TestInsecureBeforeDirectory: a process with --insecure needs no files in --tls-dir, which its machine's settings may have.
 func TestInsecureBeforeDirectory(t *testing.T) {
-	f := serverFlags{insecure: true, tls: cli.TLSFlags{Dir: "nowhere"}}
+	f := Flags{Insecure: true, TLS: cli.TLSFlags{Dir: "nowhere"}}
 	node := transport.Identity{Role: transport.RoleNode, Name: "n1"}
-	if security, err := f.security(slog.New(slog.DiscardHandler), node, ""); err != nil || security.TLS != nil || !security.Insecure {
+	if security, err := f.Security(slog.New(slog.DiscardHandler), node, ""); err != nil || security.TLS != nil || !security.Insecure {
 		t.Errorf("got %v, %v", security, err)
 	}
-	f.insecure = false
-	if _, err := f.security(slog.New(slog.DiscardHandler), node, ""); err == nil {
+	f.Insecure = false
+	if _, err := f.Security(slog.New(slog.DiscardHandler), node, ""); err == nil {
 		t.Error("a process without its certificate starts")
 	}
 }

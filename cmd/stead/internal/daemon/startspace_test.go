@@ -1,4 +1,4 @@
-package servers
+package daemon
 
 import (
 	"context"
@@ -22,7 +22,7 @@ func TestOpenWithSpace(t *testing.T) {
 			defer cancel()
 			release := make(chan struct{})
 			defer close(release)
-			flags := &serverFlags{dataDir: dataDir, stopTimeout: 30 * time.Second, log: slog.New(slog.DiscardHandler)}
+			flags := &Flags{DataDir: dataDir, StopTimeout: 30 * time.Second, log: slog.New(slog.DiscardHandler)}
 			start := time.Now()
 			_, err := openWithSpace(ctx, flags, func() (*controlplane.Member, error) {
 				if len(results) == 0 {
@@ -44,6 +44,6 @@ func TestOpenWithSpace(t *testing.T) {
 	f("other errors", dir, []error{failed}, time.Hour, 0, failed)
 	f("tried again", dir, []error{syscall.ENOSPC, syscall.EDQUOT, nil}, time.Hour, 2*startRetryInterval, nil)
 	f("without a directory", "", []error{syscall.ENOSPC}, time.Hour, 0, syscall.ENOSPC)
-	f("stopped between attempts", dir, []error{syscall.ENOSPC}, time.Second, time.Second, errStopped)
-	f("stopped while it opens", dir, nil, time.Second, 31*time.Second, errStopped)
+	f("stopped between attempts", dir, []error{syscall.ENOSPC}, time.Second, time.Second, ErrStopped)
+	f("stopped while it opens", dir, nil, time.Second, 31*time.Second, ErrStopped)
 }

@@ -1,4 +1,4 @@
-package servers
+package daemon
 
 import (
 	"io"
@@ -17,20 +17,22 @@ const (
 	LogJSON = "json"
 )
 
-func addLogFlags(command *cobra.Command, level, format *string) {
+// AddLogFlags adds --log-level and --log-format.
+func AddLogFlags(command *cobra.Command, level, format *string) {
 	command.Flags().StringVar(level, "log-level", "info", "debug, info, warn or error")
 	command.Flags().StringVar(format, "log-format", LogText, "text or json")
 	cli.CompleteWords(command, "log-level", "debug", "info", "warn", "error")
 	cli.CompleteWords(command, "log-format", LogText, LogJSON)
 }
 
-const levelUsage = "--log-level is debug, info, warn or error, not %q"
+// LevelUsage is the format of the error for an unknown level.
+const LevelUsage = "--log-level is debug, info, warn or error, not %q"
 
 // NewLogger returns a logger that writes to stderr.
 func NewLogger(stderr io.Writer, level, format string) (*slog.Logger, error) {
 	var from slog.Level
 	if err := from.UnmarshalText([]byte(level)); err != nil {
-		return nil, exit.Usage(levelUsage, level)
+		return nil, exit.Usage(LevelUsage, level)
 	}
 	return newLoggerAt(stderr, from, format)
 }

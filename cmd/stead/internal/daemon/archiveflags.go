@@ -1,12 +1,13 @@
-package servers
+package daemon
 
 import (
+	"fmt"
+
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/nodesvc"
 )
 
@@ -21,7 +22,7 @@ type nodeArchiveFlags struct {
 
 func (f *nodeArchiveFlags) add(flags *pflag.FlagSet) {
 	cli.AddArchiveSecretFlags(flags, &f.config)
-	flags.StringVar(&f.hold, "archive-hold", output.Size(nodesvc.ArchiveHoldDefault),
+	flags.StringVar(&f.hold, "archive-hold", fmt.Sprintf("%dGiB", nodesvc.ArchiveHoldDefault/humanize.GiByte),
 		"`size` of the changes that the node keeps while the bucket lacks them; beyond that, the archive gets a gap")
 }
 

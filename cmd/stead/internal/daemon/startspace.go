@@ -1,4 +1,4 @@
-package servers
+package daemon
 
 import (
 	"context"
@@ -29,30 +29,31 @@ const (
 	stopWhileFull = time.Second
 )
 
-var errStopped = errors.New("the process was stopped before it had started")
+// ErrStopped ends a start without a failure.
+var ErrStopped = errors.New("the process was stopped before it had started")
 
 // openWithSpace opens a service once the disk of its data directory has space. If the disk is full, it waits: an exit would not make
-// space, and a supervisor would soon give up. It returns errStopped if ctx ends before.
-func openWithSpace[S service](ctx context.Context, f *serverFlags, open func() (S, error)) (running S, err error) {
+// space, and a supervisor would soon give up. It returns ErrStopped if ctx ends before.
+func openWithSpace[S service](ctx context.Context, f *Flags, open func() (S, error)) (running S, err error) {
 	for {
-		if err = awaitStartSpace(ctx, f.dataDir, f.log); err != nil {
+		if err = awaitStartSpace(ctx, f.DataDir, f.log); err != nil {
 			return running, err
 		}
 		running, err = openUntil(ctx, f, open)
-		if f.dataDir == "" || !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+		if f.DataDir == "" || !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 			return running, err
 		}
 		f.log.Error("the process cannot start without disk space; it tries again", "after", startRetryInterval.String(), "error", err)
 		select {
 		case <-ctx.Done():
-			return running, errStopped
+			return running, ErrStopped
 		case <-time.After(startRetryInterval):
 		}
 	}
 }
 
 // openUntil calls open. When ctx ends, open still gets the time for stopping: a store waits for as long as its disk is full.
-func openUntil[S service](ctx context.Context, f *serverFlags, open func() (S, error)) (running S, err error) {
+func openUntil[S service](ctx context.Context, f *Flags, open func() (S, error)) (running S, err error) {
 	type result struct {
 		running S
 		err     error
@@ -67,15 +68,15 @@ func openUntil[S service](ctx context.Context, f *serverFlags, open func() (S, e
 		return r.running, r.err
 	case <-ctx.Done():
 	}
-	patience := f.stopTimeout
-	if _, full := isDiskFull(f.dataDir); full {
+	patience := f.StopTimeout
+	if _, full := isDiskFull(f.DataDir); full {
 		patience = min(patience, stopWhileFull)
 	}
 	select {
 	case r := <-opened:
 		return r.running, r.err
 	case <-time.After(patience):
-		return running, errStopped
+		return running, ErrStopped
 	}
 }
 
@@ -95,7 +96,7 @@ func awaitStartSpace(ctx context.Context, dir string, logger *slog.Logger) error
 		}
 		select {
 		case <-ctx.Done():
-			return errStopped
+			return ErrStopped
 		case <-time.After(startSpaceInterval):
 		}
 	}

@@ -1,4 +1,4 @@
-package servers
+package daemon
 
 import (
 	"bytes"
@@ -50,7 +50,7 @@ func TestServe(t *testing.T) {
 		} else {
 			close(service.done)
 		}
-		err := serve(command, &serverFlags{stopTimeout: time.Minute}, service, func(s *fakeService) (*fakeService, error) { return s, s.broken })
+		err := Serve(command, &Flags{StopTimeout: time.Minute}, service, func(s *fakeService) (*fakeService, error) { return s, s.broken })
 		got := ""
 		if err != nil {
 			got = strings.ReplaceAll(err.Error(), "\n", "; ")
@@ -95,7 +95,7 @@ func TestFinalFailures(t *testing.T) {
 		command.SetContext(t.Context())
 		service := &fakeService{failure: failure, done: make(chan struct{})}
 		close(service.done)
-		err := serve(command, &serverFlags{stopTimeout: time.Minute}, service, func(s *fakeService) (*fakeService, error) { return s, nil })
+		err := Serve(command, &Flags{StopTimeout: time.Minute, Final: controlplane.ErrRecovered}, service, func(s *fakeService) (*fakeService, error) { return s, nil })
 		if got := exit.CodeOf(err); got != want {
 			t.Errorf("%v: exit code %d, want %d", failure, got, want)
 		}
