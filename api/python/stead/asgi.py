@@ -5,12 +5,12 @@ import asyncio
 import sys
 from typing import Any, Awaitable, Callable
 
-from .failures import undoing, watch_frameworks
-from .keystate import KeyState
+from . import frameworks
 from .records import Records
 from .replica import PATH, warm
 from .requests import aload
 from .response import Fields, Response
+from .visits import Visit, visiting
 
 Message = dict[str, Any]  # of ASGI
 Send = Callable[[Message], Awaitable[None]]
@@ -28,7 +28,6 @@ class ASGI:
 
     def __init__(self, app: Callable[..., Awaitable[None]], records: Records | None = None) -> None:
         self.app, self.records = app, records
-        watch_frameworks()
 
     async def __call__(self, scope: dict[str, Any], receive: Callable[[], Awaitable[Message]], send: Send) -> None:
         headers = {name.lower(): value for name, value in scope.get("headers", [])}
@@ -38,13 +37,14 @@ class ASGI:
             return await self.warm(headers, receive, send)
         state = await aload(headers[b"stead-key"].decode(), headers.get(b"stead-state", b"").decode(), self.records)
         scope = {**scope, "stead.state": state}
-        with undoing(state):
+        frameworks.watch()
+        with visiting(state) as visit:
             if scope["type"] != "http":
                 return await self.app(scope, receive, send)
-            response = ASGIResponse(state, scope["method"], send)
+            response = ASGIResponse(visit, scope["method"], send)
             await self.app(scope, receive, response.send)
             if not response.has_begun:
-                state.undo()  # the server responds with an error
+                visit.undo()  # the server responds with an error
 
     async def warm(self, headers: dict[bytes, bytes], receive: Callable[[], Awaitable[Message]], send: Send) -> None:
         body, more = bytearray(), True
@@ -61,8 +61,8 @@ class ASGI:
 class ASGIResponse(Response):
     """Puts a change of the state in front of the body."""
 
-    def __init__(self, state: KeyState, method: str, send: Send) -> None:
-        super().__init__(state, method)
+    def __init__(self, visit: Visit, method: str, send: Send) -> None:
+        super().__init__(visit, method)
         self.relay = send
         self.start: Message = {}  # held back until the body begins
         self.fields: Fields = []  # its headers
@@ -84,7 +84,7 @@ class ASGIResponse(Response):
     async def hold(self, start: Message) -> None:
         """Keeps the headers. Those of an event stream leave at once: its first event may come much later."""
         if start["status"] == 500 and sys.exc_info()[0]:
-            self.state.undo()  # Starlette sends its error page before it raises the exception again
+            self.visit.undo()  # Starlette sends its error page before it raises the exception again
         self.start = start
         self.fields = [(name.decode("latin-1"), value.decode("latin-1")) for name, value in start.get("headers", [])]
         self.measure(start["status"], self.fields)
@@ -95,8 +95,9 @@ class ASGIResponse(Response):
     async def begin(self, message: Message) -> None:
         """Sends the headers, and the first message after them with the change."""
         carries_change = self.has_body and message["type"] == BODY
+        self.conclude(self.start["status"])
         if not carries_change and not self.state.is_undone:
-            await self.state.asave()
+            await self.state.aflush()
         fields = self.announce(self.fields, carries_change)
         if self.reports_undo and self.start["status"] < 400:
             fields.append(("Stead-State", "0"))  # changes of this request are undone with those of another: the sidecar refuses it
@@ -116,4 +117,4 @@ class ASGIResponse(Response):
         is_awaited, is_first, self.is_early = self.missing > 0, self.is_early, False
         is_last = self.count(message.get("body", b"")) or not message.get("more_body")
         if (is_first or is_last) and self.has_late_change(is_awaited):
-            await self.state.asave()
+            await self.state.aflush()

@@ -10,6 +10,8 @@ from typing import Any, Protocol
 
 from .sidecar import Refused, call
 
+SIZE_MAX = 16 << 20  # bytes of a state that the sidecar accepts
+
 
 @dataclass
 class Change:
@@ -52,6 +54,8 @@ class KeyState:
         self.is_opened = False  # by a request
         self.is_loaded = False
         self.follows_undo = False  # the key's former state was undone
+        self.uses = 0  # how often the program has got a value that it may change unnoticed
+        self.compared_uses = 0  # uses at the last response or save that has looked for changes
         self._text = bytearray()  # the state as it is stored when all changes are
         self._kept = self._text, 0  # the text and its length without what undo gives up
         self._storing = threading.Lock()
@@ -61,6 +65,7 @@ class KeyState:
         self._next: Change | None = None  # what has changed since the last one was taken
         self._taken: Change | None = None  # the last one
         self._count = 0
+        self._is_dirty = False  # something has changed that no response or save has claimed
 
     def load(self) -> None:
         """Gets the value from the sidecar, unless that has been done."""
@@ -107,6 +112,7 @@ class KeyState:
         self._text = bytearray(text)
         with self._changing:
             self._next = Change(self._number(), False, bytearray(text))
+            self._is_dirty = True
 
     def _append(self, text: bytes) -> None:
         """Appends to the stored state with the next change."""
@@ -114,25 +120,23 @@ class KeyState:
         with self._changing:
             self._next = self._next or Change(self._number(), True, bytearray())
             self._next.text += text
+            self._is_dirty = True
 
     def _number(self) -> int:
         if not self._next:
             self._count += 1
         return self._count
 
-    def has_changed(self) -> bool:
-        """Reports whether anything has changed that was not taken."""
-        self._compare()
+    def has_changed(self, compares: bool = True) -> bool:
+        """Reports whether anything has changed that was not taken. Unless it compares, it knows only of changes that were found before."""
+        if compares:
+            self._compare()
         return self._next is not None
 
     def take(self) -> Change | None:
-        """Returns what has changed since the last call. The caller has it replicated."""
-        self._compare()
-        return self._take()
-
-    def _take(self) -> Change | None:
+        """Returns the changes that were found since the last call. The caller has them replicated."""
         with self._changing:
-            change, self._next = self._next, None
+            change, self._next, self._is_dirty = self._next, None, False
             self._taken = change or self._taken
             self._kept = self._text, len(self._text)
             return change
@@ -141,7 +145,7 @@ class KeyState:
         """Gives up what has changed since the last save or response. If there is any, the next request gets another object."""
         with self.lock:
             try:
-                is_clean = self.is_undone or not self.has_changed()
+                is_clean = self.is_undone or not self.has_changed() or not self._is_dirty
             except Exception:
                 is_clean = False
             if not is_clean:
@@ -159,12 +163,25 @@ class KeyState:
     def save(self) -> None:
         """Replicates what has changed. Returns when all replicas have it; raises Refused if they do not get it."""
         self._compare()
-        self._store(self._count)
+        self.flush()
 
     async def asave(self) -> None:
         """Does the same as save, without blocking the event loop."""
         self._compare()
-        await asyncio.to_thread(self._store, self._count)
+        await self.aflush()
+
+    def flush(self) -> None:
+        """Does the same as save, but only for the changes that were found before."""
+        self._store(self._claim())
+
+    async def aflush(self) -> None:
+        await asyncio.to_thread(self._store, self._claim())
+
+    def _claim(self) -> int:
+        """Returns the number of the last change. From here on, a request that fails without a change of its own does not undo that one."""
+        with self._changing:
+            self._is_dirty = False
+            return self._count
 
     def _store(self, number: int) -> None:
         with self._storing:
@@ -172,8 +189,11 @@ class KeyState:
                 raise Refused(f"an earlier change of the state was {'undone' if self.is_undone else 'refused'}")
             if self._stored >= number:
                 return
-            change = self._take() or self._taken  # a response may have taken it: the sidecar notices changes that it gets twice
+            change = self.take() or self._taken  # a response may have taken it: the sidecar notices changes that it gets twice
             assert change
+            if len(change.text) > SIZE_MAX:  # the sidecar would close the connection before the client has read its response
+                self.abandon()
+                raise Refused(f"the state has {len(change.text)} bytes, and the limit is {SIZE_MAX}; the change is undone")
             try:
                 call(change.method, self.key, f"{self.copy}.{change.number}", bytes(change.text))
             except Exception:

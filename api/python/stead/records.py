@@ -5,25 +5,32 @@ import inspect
 import json
 from typing import Any, Callable, Iterable, Mapping
 
-from .keystate import KeyState, dump
+from . import frameworks
+from .keystate import SIZE_MAX, KeyState, dump
+from .readonly import view
 from .replica import warm
 from .requests import Headers, find
 
 RECORDS_MIN = 64 << 10  # bytes of records that are kept however small the value is
-SIZE_MAX = 16 << 20  # bytes of a state that the sidecar accepts
 
 
 class Records:
     """The states of a service that change by records. For large states: only a record of each change is replicated.
 
     apply(value, record) changes the value. It also runs when another node reads the state, for every record that is stored: it must
-    depend only on its arguments. If it raises an exception, the record is not added.
+    depend only on its arguments. If it raises an exception, the record is not added, and the whole value is built again.
+
+    check(value, record) refuses a record without that cost, by raising an exception. It runs in add before apply, and not for stored
+    records. It gets read-only views: a Mapping for each dict, and a Sequence for each list.
     """
 
-    def __init__(self, apply: Callable[[Any, Any], object], initial: dict[str, Any] | list[Any] | None = None) -> None:
+    def __init__(self, apply: Callable[[Any, Any], object], initial: dict[str, Any] | list[Any] | None = None, *,
+                 check: Callable[[Any, Any], object] | None = None) -> None:
         if not callable(apply) or inspect.iscoroutinefunction(apply):
             raise TypeError("apply must be a function, and not async")
-        self.apply = apply
+        if check is not None and (not callable(check) or inspect.iscoroutinefunction(check)):
+            raise TypeError("check must be a function, and not async")
+        self.apply, self.check = apply, check
         self.initial = dump_value({} if initial is None else initial)
 
     def open(self, headers: Headers | Mapping[str, str]) -> RecordState:
@@ -57,6 +64,7 @@ class RecordState(KeyState):
     @value.setter
     def value(self, value: Any) -> None:
         text = dump_value(value)
+        frameworks.watch()
         with self.lock:
             self._replace_all(text)
             self._read()
@@ -64,9 +72,13 @@ class RecordState(KeyState):
     def add(self, record: Any) -> None:
         """Applies a record to the value, and has it replicated with the next save. If that fails here, the value remains as it was."""
         line = b"\n" + dump(record)
+        record = json.loads(line)  # what it is on other nodes
+        frameworks.watch()  # Django imports its views, and what they use, in the first request
         with self.lock:
+            if self.records.check and self.records.check(view(self._value), view(record)) is False:
+                raise TypeError("check has returned False: it must raise an exception to refuse a record")
             try:
-                self.records.apply(self._value, json.loads(line))  # what the record is on other nodes
+                self.records.apply(self._value, record)
                 if len(self._text) + len(line) > self._size_max:
                     self._replace_all(dump(self._value))
                 else:

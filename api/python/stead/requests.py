@@ -11,9 +11,9 @@ import weakref
 from contextlib import contextmanager
 from typing import Any, Callable, Iterator, Mapping, Protocol
 
-from .failures import undoing
 from .keystate import Factory, KeyState
 from .state import State
+from .visits import visiting
 
 IDLE_MAX = 600  # seconds; after that, a state that nothing refers to is forgotten
 
@@ -129,7 +129,7 @@ def stateful(function: Callable[..., Any]) -> Callable[..., Any]:
         @functools.wraps(function)
         async def awaiting(request: Any, *args: Any, **kwargs: Any) -> Any:
             state = await aload(request.headers.get("Stead-Key"), request.headers.get("Stead-State"))
-            with undoing(state):
+            with visiting(state):
                 response = await function(request, state.value, *args, **kwargs)
             await state.asave()
             return response
@@ -137,9 +137,9 @@ def stateful(function: Callable[..., Any]) -> Callable[..., Any]:
 
     @functools.wraps(function)
     def calling(request: Any, *args: Any, **kwargs: Any) -> Any:
-        with locked(request.headers.get("Stead-Key"), request.headers.get("Stead-State")) as state, undoing(state):
+        with locked(request.headers.get("Stead-Key"), request.headers.get("Stead-State")) as state, visiting(state):
             response = function(request, state.value, *args, **kwargs)
             state.has_changed()  # before another thread changes the value
-        state.save()
+        state.flush()
         return response
     return calling

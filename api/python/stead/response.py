@@ -5,7 +5,7 @@ import math
 import zlib
 from typing import Iterable
 
-from .keystate import KeyState
+from .visits import Visit
 
 Fields = list[tuple[str, str]]
 
@@ -13,8 +13,8 @@ Fields = list[tuple[str, str]]
 class Response:
     """The response to a request that has a state."""
 
-    def __init__(self, state: KeyState, method: str) -> None:
-        self.state, self.method = state, method
+    def __init__(self, visit: Visit, method: str) -> None:
+        self.visit, self.state, self.method = visit, visit.state, method
         self.has_body = True
         self.missing: float = math.inf  # bytes of the application's body, until the client has the whole response
         self.prefix = b""  # the change that precedes the body
@@ -25,6 +25,13 @@ class Response:
         self.has_body = self.method != "HEAD" and status >= 200 and status not in (204, 304)
         lengths = [int(value) for name, value in fields if name.lower() == "content-length"]
         self.missing = min(lengths, default=math.inf) if self.has_body else 0
+
+    def conclude(self, status: int) -> None:
+        """Finds what the request has changed, or undoes it. An exception that has become a redirect or a success is no failure."""
+        if self.visit.has_raised and status >= 400:
+            self.visit.undo()
+        elif not self.state.is_undone:
+            self.visit.has_changed()
 
     def announce(self, fields: Fields, carries_change: bool) -> Fields:
         """Returns the header for the sidecar, and sets prefix. Unless the response carries the change, the caller has saved it."""
@@ -47,4 +54,4 @@ class Response:
         """Reports whether the state must be saved. is_awaited says that the client does not have the whole response yet."""
         if self.state.is_undone:
             return is_awaited and not self.reports_undo  # saving fails then, and breaks the response off
-        return self.state.has_changed()
+        return self.visit.has_changed()

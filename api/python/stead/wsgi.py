@@ -5,12 +5,12 @@ from contextlib import ExitStack, closing
 from http import HTTPStatus
 from typing import Any, Callable, Iterable, Iterator
 
-from .failures import undoing, watch_frameworks
-from .keystate import KeyState
+from . import frameworks
 from .records import Records
 from .replica import PATH, warm
 from .requests import locked
 from .response import Fields, Response
+from .visits import Visit, visiting
 
 
 class WSGI:
@@ -22,18 +22,18 @@ class WSGI:
 
     def __init__(self, app: Callable[..., Iterable[bytes]], records: Records | None = None) -> None:
         self.app, self.records = app, records
-        watch_frameworks()
 
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
         if "HTTP_STEAD_KEY" not in environ:
             return self.app(environ, start_response)  # for example a health check
         if environ.get("PATH_INFO") == PATH:
             return self.warm(environ, start_response)
+        frameworks.watch()
         with closing(ExitStack()) as turn:
             state = turn.enter_context(locked(environ["HTTP_STEAD_KEY"], environ.get("HTTP_STEAD_STATE"), self.records))
             environ["stead.state"] = state
-            response = WSGIResponse(state, environ["REQUEST_METHOD"], start_response, turn.close)
-            with undoing(state):
+            with visiting(state) as visit:
+                response = WSGIResponse(visit, environ["REQUEST_METHOD"], start_response, turn.close)
                 body = self.app(environ, response.start)
                 try:
                     return response.wrap(body)
@@ -51,8 +51,8 @@ class WSGI:
 class WSGIResponse(Response):
     """Holds status and headers back until the application has made the first part of the body."""
 
-    def __init__(self, state: KeyState, method: str, start_response: Callable[..., Any], end_turn: Callable[[], None]) -> None:
-        super().__init__(state, method)
+    def __init__(self, visit: Visit, method: str, start_response: Callable[..., Any], end_turn: Callable[[], None]) -> None:
+        super().__init__(visit, method)
         self.start_response, self.end_turn = start_response, end_turn
         self.head: tuple[Any, ...] = ()  # the arguments of start, until the server gets them
         self.has_begun = False  # the server has got them
@@ -63,7 +63,7 @@ class WSGIResponse(Response):
     def start(self, status: str, headers: Fields, exc_info: Any = None) -> Callable[[bytes], None]:
         """Is the application's start_response."""
         if exc_info:
-            self.state.undo()
+            self.visit.undo()
             if self.has_output:
                 raise exc_info[1].with_traceback(exc_info[2])
         elif self.head or self.has_begun:
@@ -105,9 +105,9 @@ class WSGIResponse(Response):
             if self.kept or self.unsent:
                 yield self.next_part(b"")
             if self.has_late_change(self.missing > 0):
-                self.state.save()
+                self.state.flush()
         except Exception:
-            self.state.undo()
+            self.visit.undo()
             raise
 
     def next_part(self, chunk: bytes) -> bytes:
@@ -118,7 +118,7 @@ class WSGIResponse(Response):
             self.begin(self.has_body)
             part = self.prefix + part
         elif is_last and self.has_late_change(True):
-            self.state.save()
+            self.state.flush()
         part, self.unsent = self.unsent + part, b""
         self.has_output = self.has_output or bool(part)
         return part
@@ -128,8 +128,9 @@ class WSGIResponse(Response):
         if not self.head:
             raise AssertionError("the application has not called start_response")
         (status, headers, *exc_info), self.head = self.head, ()
+        self.conclude(int(status[:3]))
         if not carries_change and not self.state.is_undone:
-            self.state.save()
+            self.state.flush()
         headers = self.announce(headers, carries_change)
         try:
             self.server_write = self.start_response(status, headers, *exc_info)
