@@ -153,6 +153,8 @@ type Config struct {
 	Mux string
 	// MuxConnections is how many such connections are kept per node.
 	MuxConnections int
+	// NoIOUring makes the proxy read and write with one system call each, as it does where the kernel forbids io_uring.
+	NoIOUring bool
 	// FirstWait is how long Open waits for the control plane's ring at most.
 	FirstWait time.Duration
 	// DrainDelay is how long the proxy keeps accepting clients after it has announced that it stops. If clients find

@@ -41,6 +41,7 @@ func (p *Proxy) close(ctx context.Context) error {
 	p.closeResolver()
 	p.closeTracer(ctx)
 	p.handler.pipes.Close()
+	p.poller.Close()
 	err = errors.Join(err, closeLog(ctx, p.access.current.Swap(nil)))
 	if err != nil {
 		return fmt.Errorf("cannot close proxy: %w", err)

@@ -25,6 +25,7 @@ func (p *Proxy) listen() (opened ports, err error) {
 	inherited := cmp.Or(config.Predecessor, new(Predecessor))
 	defer inherited.close()
 	wrappers, security := config.Trail.connWrappers(p), config.SecurityClients
+	security.Acceptor = p.poller
 	if p.seal != nil {
 		security.Certificate = transport.CertificatesByName(p.certificateOf, security.Certificate)
 	}
@@ -32,7 +33,7 @@ func (p *Proxy) listen() (opened ports, err error) {
 		if opened.https, err = listenOn(security, config.HTTPSListen, inherited.HTTPS, transport.ClientPolicy{}, wrappers...); err != nil {
 			return ports{}, err
 		}
-		security = transport.Security{Insecure: true}
+		security = transport.Security{Insecure: true, Acceptor: p.poller}
 	}
 	opened.clients, err = listenOn(security, config.Listen, inherited.Clients, transport.ClientPolicy{}, wrappers...)
 	if errors.Is(err, transport.ErrExposed) {

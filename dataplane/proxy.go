@@ -38,6 +38,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/http/poller"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -60,6 +61,7 @@ type Proxy struct {
 	hosts    *hosttable.Follower
 	seal     *domains.Seal // nil without Config.SealKey
 
+	poller   *poller.Poller // of the connections of clients, and of those to nodes
 	ports    ports
 	server   *inbound.Server
 	handler  *handler
@@ -150,6 +152,14 @@ func (p *Proxy) start() (err error) {
 	if err = errors.Join(err, p.settings.initial.readFiles()); err != nil {
 		return err
 	}
+	if p.poller, err = poller.New(!p.settings.initial.NoIOUring); err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			p.poller.Close()
+		}
+	}()
 	if p.ports, err = p.listen(); err != nil {
 		return err
 	}
@@ -169,7 +179,7 @@ func (p *Proxy) start() (err error) {
 		p.routes.Close()
 		return errors.Join(err, p.ports.close())
 	}
-	p.transports = newTransports(&p.settings)
+	p.transports = newTransports(&p.settings, p.poller.Adopt)
 	p.health.logger, p.health.routes = p.logger, p.routes
 	p.metrics = newMetrics(p)
 	p.traffic = traffic.NewReporter(p.metrics.nodes.traffic, time.Now())
@@ -182,7 +192,7 @@ func (p *Proxy) start() (err error) {
 	p.floating.start(p)
 	p.admin = admin.Serve(p.ports.admin, p.adminConfig())
 	p.startTasks()
-	p.logger.Info("proxy is serving", "id", p.settings.initial.ID, "address", p.ports.address, "admin", p.ports.adminAddress)
+	p.logger.Info("proxy is serving", "id", p.settings.initial.ID, "address", p.ports.address, "admin", p.ports.adminAddress, "sockets", p.poller.Way())
 	if p.ports.https != nil {
 		p.logger.Info("proxy is serving HTTPS", "address", p.HTTPSAddr())
 	}

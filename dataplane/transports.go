@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -20,14 +21,18 @@ import (
 // transports owns the proxy's connections to nodes.
 type transports struct {
 	settings *settings
+	security transport.Security
 	h1       *h1.Transport
 	mux      *mux.Transport // nil with MuxOff
 	h2c      *h2c.Transport // to nodes whose address says that they speak HTTP/2
 	conns    nodeConns
 }
 
-func newTransports(settings *settings) *transports {
-	t, config := &transports{settings: settings}, &settings.initial
+// newTransports returns transports that pass each new connection to adopt.
+func newTransports(settings *settings, adopt transport.ConnWrapper) *transports {
+	config := &settings.initial
+	t := &transports{settings: settings, security: config.Security}
+	t.security.DialWrapper = cmp.Or(t.security.DialWrapper, &adopt)
 	t.h1 = h1.New(h1.Config{Dial: t.dialNode, IdleMax: config.UpstreamIdleMax, IdleTimeout: config.UpstreamIdle})
 	if config.Mux == MuxAuto {
 		t.mux = mux.New(mux.Config{Dial: t.dialNode, Connections: config.MuxConnections, Fallback: t.h1})
@@ -67,9 +72,9 @@ func (t *transports) dialNode(ctx context.Context, to upstream.Target) (net.Conn
 func (t *transports) dialTarget(ctx context.Context, to upstream.Target) (net.Conn, error) {
 	node := transport.Identity{Role: transport.RoleNode, Name: string(to.Node)}
 	if address, h2c := api.SplitH2C(to.Address); h2c {
-		return t.settings.initial.Security.Dial(ctx, address, node, transport.ProtocolH2)
+		return t.security.Dial(ctx, address, node, transport.ProtocolH2)
 	}
-	return t.settings.initial.Security.Dial(ctx, to.Address, node)
+	return t.security.Dial(ctx, to.Address, node)
 }
 
 // nodeTimeouts returns the limits for nodes that accept no data. One that only pauses has as long as for a part of a body.

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -59,12 +60,17 @@ func (s Security) ListenFile(socket *os.File, clients ClientPolicy, wrappers ...
 		_ = adopted.Close()
 		return nil, fmt.Errorf("cannot use the socket %s: %w", socket.Name(), err)
 	}
-	return s.wrapListener(tcp, clients, wrappers), nil
+	return s.wrapListener(tcp, clients, wrappers)
 }
 
-// wrapListener adds the wrappers and TLS to a TCP listener.
-func (s Security) wrapListener(socket *net.TCPListener, clients ClientPolicy, wrappers []ConnWrapper) net.Listener {
+// wrapListener adds the wrappers and TLS to a TCP listener. If that fails, it closes the listener.
+func (s Security) wrapListener(socket *net.TCPListener, clients ClientPolicy, wrappers []ConnWrapper) (_ net.Listener, err error) {
 	l := &listener{Listener: socket, tcp: socket}
+	if s.Acceptor != nil {
+		if l.Listener, err = s.Acceptor.Listen(socket); err != nil {
+			return nil, errors.Join(err, socket.Close())
+		}
+	}
 	for _, wrap := range wrappers {
 		l.Listener = wrapped{l.Listener, wrap}
 	}
@@ -74,5 +80,5 @@ func (s Security) wrapListener(socket *net.TCPListener, clients ClientPolicy, wr
 	case s.Certificate != nil:
 		l.Listener = s.Certificate.listen(l.Listener)
 	}
-	return l
+	return l, nil
 }

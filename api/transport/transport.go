@@ -52,6 +52,14 @@ type Security struct {
 	Dialer Dialer
 	// DialWrapper, if not nil, wraps the connections of Dial. It is a pointer so that a Security can be compared.
 	DialWrapper *ConnWrapper
+	// Acceptor, if not nil, accepts the connections of listeners, in place of package net.
+	Acceptor Acceptor
+}
+
+// Acceptor accepts TCP connections in a way of its own.
+type Acceptor interface {
+	// Listen returns a listener that accepts the connections of tcp, and closes tcp when it is closed.
+	Listen(tcp *net.TCPListener) (net.Listener, error)
 }
 
 // Dialer makes TCP connections. *net.Dialer implements it.
@@ -91,7 +99,7 @@ func (s Security) ListenFor(address string, clients ClientPolicy, wrappers ...Co
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s: %w", address, err)
 	}
-	return s.wrapListener(socket.(*net.TCPListener), clients, wrappers), nil
+	return s.wrapListener(socket.(*net.TCPListener), clients, wrappers)
 }
 
 // listener is a listener of this package, and the TCP listener below it.

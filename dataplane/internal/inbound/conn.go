@@ -41,7 +41,7 @@ var (
 type Conn struct {
 	net.Conn
 	server *Server
-	plain  *socket.Socket // nil unless Conn is plain TCP
+	plain  socket.Socket // nil unless Conn is plain TCP
 
 	serverName string   // see ServerName
 	certified  []string // see CertifiedNames
@@ -60,7 +60,7 @@ type Conn struct {
 	busy                        atomic.Bool // from the first byte of a request to the end of its response
 	interrupted                 atomic.Bool // see InterruptRead
 
-	parked     bool       // it was idle, and has its own goroutine; see waitIdle
+	parked     bool       // it was idle, and has given its worker back; see park
 	address    netip.Addr // as counted for Config.ConnectionsPerAddress; invalid if it was not
 	disconnect disconnectState
 
@@ -151,6 +151,11 @@ func (c *Conn) awaitRequest(timeout, tolerance time.Duration) error {
 		return nil
 	}
 	c.readDeadline.extendRoughly(c.Conn.SetReadDeadline, timeout, tolerance)
+	return c.awaitBytes()
+}
+
+// awaitBytes is awaitRequest within the deadline that is set.
+func (c *Conn) awaitBytes() error {
 	for c.in.start == c.in.end {
 		if n, err := c.fill(); n == 0 {
 			return err

@@ -43,6 +43,7 @@ func (s *Server) drain(ctx context.Context, grace time.Duration) error {
 	s.draining.Store(true)
 	s.http2.drain()
 	defer s.disconnects.close()
+	defer func() { _ = s.resumed.Close() }()
 	empty := s.noConns()
 	timer := time.NewTimer(grace)
 	defer timer.Stop()

@@ -28,7 +28,7 @@ type Handler interface {
 // Config of a Server. All fields must be set, unless their comment describes the zero value.
 type Config struct {
 	// HeadMax bounds request line and header fields, in bytes. It is at most HeadLimit. A connection has a buffer during a
-	// request, and with TLS all the time; only while a head is longer than headBuffer, the buffer is larger.
+	// request; only while a head is longer than headBuffer, the buffer is larger.
 	HeadMax int
 	// BodyMax is the longest body, in bytes, that a request may announce.
 	BodyMax int64
@@ -65,6 +65,7 @@ type Server struct {
 	reloadedConfig atomic.Pointer[Config] // nil before the first Reload; see currentConfig
 	listeners      []*accept.Listener
 	workers        *fasthttp.Server
+	resumed        resumedConns
 	buffers        *socket.BufferPool // for heads and chunked bodies
 	accepting      sync.WaitGroup     // the goroutines that accept connections
 	clients        sync.WaitGroup     // connections
@@ -93,6 +94,7 @@ func ServeAll(listeners []net.Listener, config Config) *Server {
 	}
 	s.disconnects.start(s)
 	s.workers = s.newWorkers()
+	s.resumed.start(s.workers.Serve)
 	for _, listener := range listeners {
 		retrying := accept.NewListener(listener, config.Logger)
 		s.listeners = append(s.listeners, retrying)

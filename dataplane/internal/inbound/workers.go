@@ -13,9 +13,8 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/accept"
 )
 
-// workerIdleMax is how long an idle connection keeps its worker: at most this time, and at least half of it. fasthttp's
-// part of a worker's stack is so large that Go does not shrink it, so that 10,000 idle connections would need 60 MB
-// more.
+// workerIdleMax is how long an idle connection keeps its worker: at most this time, and at least half of it. The stacks of
+// workers are so large that 10,000 idle connections would need 60 MB more.
 const workerIdleMax = 200 * time.Millisecond
 
 // newWorkers returns the fasthttp.Server that accepts connections and runs them on its pool of workers. It does not
@@ -61,42 +60,23 @@ func (l clientListener) Accept() (net.Conn, error) {
 	}
 }
 
-// serve is called by fasthttp. It returns when the connection has ended, or has been idle for workerIdleMax. After
-// that, the connection waits for its requests in its own goroutine, whose stack is small.
+// serve is called by fasthttp. It returns when the connection has ended, or has been idle for workerIdleMax.
 func (s *Server) serve(c *Conn) {
-	wasParked := c.parked
-	if !wasParked && !s.open(c) || !s.serveRequests(c) {
+	var isUsable bool
+	if c.parked {
+		isUsable = c.awaitBytes() == nil
+	} else {
+		isUsable = s.open(c)
+	}
+	if !isUsable || !s.serveRequests(c) {
 		s.end(c)
 		return
 	}
-	if c.parked = true; !wasParked {
-		go s.waitIdle(c)
-	}
-}
-
-// waitIdle waits for requests on an idle connection. fasthttp serves them in the same goroutine.
-func (s *Server) waitIdle(c *Conn) {
-	for c.parked {
-		if c.awaitRequest(s.parkedTimeout(), 0) != nil {
-			s.end(c)
-			return
-		}
-		_ = s.workers.ServeConn((*client)(c))
-	}
-}
-
-// parkedTimeout returns how long a client may stay silent after its connection has given its worker back. A drain's grace is whole,
-// because the drain may only just have begun.
-func (s *Server) parkedTimeout() time.Duration {
-	if s.draining.Load() {
-		return s.idleTimeout()
-	}
-	return s.idleTimeout() - workerIdleMax
+	s.park(c)
 }
 
 // end closes and removes a connection.
 func (s *Server) end(c *Conn) {
-	c.parked = false
 	c.close()
 	c.login.Load().end()
 	s.removeConn(c)

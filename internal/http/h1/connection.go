@@ -19,9 +19,9 @@ import (
 // one goroutine may use it, except for extend, which the upload calls too.
 type connection struct {
 	net.Conn
-	socket    net.Conn       // the TCP connection under Conn; Conn itself if that is not TLS
-	abort     io.Closer      // resets socket, so that nothing of an unfinished request arrives later
-	plain     *socket.Socket // nil if Conn is not plain TCP
+	socket    net.Conn      // the TCP connection under Conn; Conn itself if that is not TLS
+	abort     io.Closer     // resets socket, so that nothing of an unfinished request arrives later
+	plain     socket.Socket // nil if Conn is not plain TCP
 	pool      *pool
 	idleCheck *idleCheck
 	reused    bool // it has carried a request before

@@ -12,7 +12,9 @@ const keepAliveProbes = 6
 // the timeout. The timeout should be that of SetUserTimeout: with that option, one lost probe would close the connection if
 // the probes began later. The kernel counts in seconds.
 func SetKeepAlive(conn net.Conn, timeout time.Duration) {
-	if tcp, ok := Underlying(conn).(*net.TCPConn); ok {
+	if tcp, ok := Underlying(conn).(interface {
+		SetKeepAliveConfig(net.KeepAliveConfig) error
+	}); ok {
 		between := KeepAliveInterval(timeout)
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: between, Interval: between, Count: keepAliveProbes})
 	}

@@ -3,6 +3,7 @@
 package socket
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -134,13 +135,13 @@ func (p *Pipe) Held() int { return p.held }
 
 // Fill waits for data on a socket and moves at most limit bytes into the pipe, which must be empty. The errors are
 // those of net.Conn, and ErrSpliceUnsupported.
-func (p *Pipe) Fill(from *Socket, limit int64) (int, error) {
+func (p *Pipe) Fill(from Socket, limit int64) (int, error) {
 	p.left, p.err = int(min(limit, pipeSize)), nil
-	err := from.raw.Read(p.fill)
+	raw, err := from.SyscallConn()
 	if err == nil {
-		err = p.err
+		err = raw.Read(p.fill)
 	}
-	return p.held, err
+	return p.held, cmp.Or(err, p.err)
 }
 
 func (p *Pipe) tryFill(fd uintptr) bool {
@@ -161,13 +162,13 @@ func (p *Pipe) tryFill(fd uintptr) bool {
 }
 
 // Drain moves at most limit bytes from the pipe to a socket. The errors are those of net.Conn.
-func (p *Pipe) Drain(to *Socket, limit int) error {
+func (p *Pipe) Drain(to Socket, limit int) error {
 	p.left, p.err = min(limit, p.held), nil
-	err := to.raw.Write(p.drain)
+	raw, err := to.SyscallConn()
 	if err == nil {
-		err = p.err
+		err = raw.Write(p.drain)
 	}
-	return err
+	return cmp.Or(err, p.err)
 }
 
 func (p *Pipe) tryDrain(fd uintptr) bool {

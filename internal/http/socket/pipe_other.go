@@ -29,6 +29,6 @@ type Pipe struct{}
 
 func (*Pipe) Held() int { panic("no pipe was lent") }
 
-func (*Pipe) Fill(from *Socket, most int64) (int, error) { panic("no pipe was lent") }
+func (*Pipe) Fill(from Socket, most int64) (int, error) { panic("no pipe was lent") }
 
-func (*Pipe) Drain(to *Socket, most int) error { panic("no pipe was lent") }
+func (*Pipe) Drain(to Socket, most int) error { panic("no pipe was lent") }

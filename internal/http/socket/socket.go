@@ -1,4 +1,4 @@
-// Package socket reads and writes plain TCP connections with as few system calls as Go's poller allows.
+// Package socket reads and writes plain TCP connections with as few system calls as their poller allows: Go's, or package poller.
 //
 // net.Conn tries to read before it waits, and again after the wait; if no data has arrived yet, the first read is
 // wasted. It also needs a buffer during the wait. A Socket gets its buffer when there is data, and sends a request only
@@ -11,9 +11,33 @@
 package socket
 
 import (
+	"io"
 	"net"
 	"sync"
+	"syscall"
 )
+
+// Socket is a plain TCP connection, or one over a Unix socket. One goroutine may call Read, Receive or RoundTrip while another calls
+// Write or Send. The errors are those of net.Conn.
+type Socket interface {
+	io.ReadWriter
+	syscall.Conn
+	// Receive waits for data, and only then gets a buffer for it, which the caller must return to the pool.
+	Receive(buffers *BufferPool) (buffer *[]byte, n int, err error)
+	// RoundTrip sends a request and waits for the first bytes of the response, both within the read deadline. If the connection was used
+	// before, it first checks that there is no data on it, which would be mistaken for the response.
+	RoundTrip(request []byte, responses *BufferPool, used bool) (RoundTripResult, error)
+	// Send sends all of p.
+	Send(p []byte) error
+}
+
+// FromConn returns the Socket of a plain TCP connection or of a Unix socket, and nil for other connections.
+func FromConn(conn net.Conn) Socket {
+	if polled, ok := conn.(Socket); ok {
+		return polled
+	}
+	return newGoSocket(conn)
+}
 
 // BufferPool is a pool of buffers of one size, and of the larger ones that Grow returns.
 type BufferPool struct {
@@ -81,7 +105,7 @@ type RoundTripResult struct {
 // Quiet returns conn for one goroutine that reads and one that writes. For plain TCP, it does not announce their system calls to Go's
 // scheduler, which would wake a thread to watch them.
 func Quiet(conn net.Conn) net.Conn {
-	if plain := FromConn(conn); plain != nil {
+	if plain := newGoSocket(conn); plain != nil {
 		return quietConn{conn, plain}
 	}
 	return conn
@@ -89,7 +113,7 @@ func Quiet(conn net.Conn) net.Conn {
 
 type quietConn struct {
 	net.Conn
-	plain *Socket
+	plain Socket
 }
 
 func (c quietConn) Read(p []byte) (int, error)  { return c.plain.Read(p) }

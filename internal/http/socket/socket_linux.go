@@ -10,9 +10,8 @@ import (
 	"unsafe"
 )
 
-// Socket is a plain TCP connection, or one over a Unix socket. One goroutine may call Read, Receive or RoundTrip while another calls
-// Write or Send.
-type Socket struct {
+// goSocket is a Socket for which Go's poller waits.
+type goSocket struct {
 	raw syscall.RawConn
 
 	// Arguments and results of Receive and RoundTrip.
@@ -37,8 +36,8 @@ type Socket struct {
 	receive, fill, roundTrip, send func(fd uintptr) bool // created once, because method values allocate
 }
 
-// FromConn returns the Socket of a plain TCP connection or of a Unix socket, and nil for other connections.
-func FromConn(conn net.Conn) *Socket {
+// newGoSocket returns the Socket of a TCP or Unix connection of package net, and nil for other connections.
+func newGoSocket(conn net.Conn) Socket {
 	var raw syscall.RawConn
 	var err error
 	switch conn := conn.(type) {
@@ -50,14 +49,14 @@ func FromConn(conn net.Conn) *Socket {
 	if raw == nil || err != nil {
 		return nil
 	}
-	s := &Socket{raw: raw}
+	s := &goSocket{raw: raw}
 	s.receive, s.fill, s.roundTrip, s.send = s.tryReceive, s.tryRead, s.tryRoundTrip, s.trySend
 	return s
 }
 
-// Receive waits for data, and only then gets a buffer for it, which the caller must return to the pool. The errors are
-// those of net.Conn.
-func (s *Socket) Receive(buffers *BufferPool) (buffer *[]byte, n int, err error) {
+func (s *goSocket) SyscallConn() (syscall.RawConn, error) { return s.raw, nil }
+
+func (s *goSocket) Receive(buffers *BufferPool) (buffer *[]byte, n int, err error) {
 	s.buffers, s.result, s.err = buffers, RoundTripResult{}, nil
 	if err = s.raw.Read(s.receive); err == nil {
 		err = s.err
@@ -66,7 +65,7 @@ func (s *Socket) Receive(buffers *BufferPool) (buffer *[]byte, n int, err error)
 }
 
 // tryReceive reads into a buffer. It returns false if there is no data yet.
-func (s *Socket) tryReceive(fd uintptr) bool {
+func (s *goSocket) tryReceive(fd uintptr) bool {
 	buffer := s.buffers.Get()
 	n, done := s.read(fd, *buffer)
 	if n == 0 {
@@ -77,8 +76,7 @@ func (s *Socket) tryReceive(fd uintptr) bool {
 	return true
 }
 
-// Read is that of net.Conn.
-func (s *Socket) Read(p []byte) (int, error) {
+func (s *goSocket) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
@@ -88,21 +86,19 @@ func (s *Socket) Read(p []byte) (int, error) {
 	return s.filled, cmp.Or(err, s.err)
 }
 
-func (s *Socket) tryRead(fd uintptr) (done bool) {
+func (s *goSocket) tryRead(fd uintptr) (done bool) {
 	s.filled, done = s.read(fd, s.into)
 	return done
 }
 
-// Write is that of net.Conn. Like that, and unlike Send, it is counted in /proc/PID/io.
-func (s *Socket) Write(p []byte) (int, error) {
+// Write, like that of net.Conn and unlike Send, is counted in /proc/PID/io.
+func (s *goSocket) Write(p []byte) (int, error) {
 	err := s.sendBy(syscall.SYS_WRITE, p)
 	return s.written, err
 }
 
-// RoundTrip sends a request and waits for the first bytes of the response. If the connection was used before, it first
-// checks that there is no data on it, which would be mistaken for the response. The poller has begun to watch the
-// connection before that check, so no read is needed between the request and the wait.
-func (s *Socket) RoundTrip(request []byte, responses *BufferPool, used bool) (RoundTripResult, error) {
+// RoundTrip needs no read between the request and the wait, because the poller has begun to watch the connection before the check.
+func (s *goSocket) RoundTrip(request []byte, responses *BufferPool, used bool) (RoundTripResult, error) {
 	s.request, s.buffers, s.checked, s.isNew, s.result, s.err = request, responses, !used, !used, RoundTripResult{}, nil
 	err := s.raw.Read(s.roundTrip)
 	s.request = nil
@@ -112,7 +108,7 @@ func (s *Socket) RoundTrip(request []byte, responses *BufferPool, used bool) (Ro
 	return s.result, err
 }
 
-func (s *Socket) tryRoundTrip(fd uintptr) bool {
+func (s *goSocket) tryRoundTrip(fd uintptr) bool {
 	if !s.checked {
 		s.checked = true
 		if _, done := s.read(fd, s.probe[:]); done {
@@ -138,7 +134,7 @@ func (s *Socket) tryRoundTrip(fd uintptr) bool {
 }
 
 // read reads what is there. done is false if the caller must wait for data; otherwise there was data or an error.
-func (s *Socket) read(fd uintptr, p []byte) (n int, done bool) {
+func (s *goSocket) read(fd uintptr, p []byte) (n int, done bool) {
 	n, errno := rawIO(syscall.SYS_RECVFROM, fd, p, 0)
 	for errno == syscall.EINTR {
 		n, errno = rawIO(syscall.SYS_RECVFROM, fd, p, 0)
@@ -154,10 +150,9 @@ func (s *Socket) read(fd uintptr, p []byte) (n int, done bool) {
 	return n, true
 }
 
-// Send sends all of p. The errors are those of net.Conn.
-func (s *Socket) Send(p []byte) error { return s.sendBy(syscall.SYS_SENDTO, p) }
+func (s *goSocket) Send(p []byte) error { return s.sendBy(syscall.SYS_SENDTO, p) }
 
-func (s *Socket) sendBy(call uintptr, p []byte) error {
+func (s *goSocket) sendBy(call uintptr, p []byte) error {
 	s.call, s.data, s.written, s.sendErr = call, p, 0, nil
 	err := s.raw.Write(s.send)
 	s.data = nil
@@ -167,7 +162,7 @@ func (s *Socket) sendBy(call uintptr, p []byte) error {
 	return err
 }
 
-func (s *Socket) trySend(fd uintptr) bool {
+func (s *goSocket) trySend(fd uintptr) bool {
 	for s.written < len(s.data) {
 		n, errno := rawIO(s.call, fd, s.data[s.written:], syscall.MSG_NOSIGNAL)
 		switch {

@@ -16,7 +16,7 @@ import (
 )
 
 // connect returns the two ends of a connection, and a Socket for the first.
-func connect(t *testing.T) (*Socket, *net.TCPConn, *net.TCPConn) {
+func connect(t *testing.T) (*goSocket, *net.TCPConn, *net.TCPConn) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -35,7 +35,7 @@ func connect(t *testing.T) (*Socket, *net.TCPConn, *net.TCPConn) {
 		t.Cleanup(func() { _ = end.Close() })
 		_ = end.SetDeadline(time.Now().Add(wait.Limit))
 	}
-	return FromConn(conn), conn.(*net.TCPConn), peer.(*net.TCPConn)
+	return FromConn(conn).(*goSocket), conn.(*net.TCPConn), peer.(*net.TCPConn)
 }
 
 func write(t *testing.T, to net.Conn, text string) {
@@ -46,7 +46,7 @@ func write(t *testing.T, to net.Conn, text string) {
 }
 
 // awaitReadable waits until there is data to read, or the end of the connection.
-func awaitReadable(t *testing.T, s *Socket) {
+func awaitReadable(t *testing.T, s *goSocket) {
 	t.Helper()
 	err := s.raw.Read(func(fd uintptr) bool {
 		n, errno := rawIO(syscall.SYS_RECVFROM, fd, make([]byte, 1), syscall.MSG_PEEK)

@@ -73,7 +73,7 @@ func inCode(t testing.TB, root string) []string {
 		found = append(found, Member+" "+endpoint.Method+" "+endpoint.Path)
 	}
 	s := &scanner{t: t, root: root, packages: map[string]*sourcePackage{}}
-	for _, pattern := range slices.Concat(s.patternsBelow("nodesvc"), s.patternsIn("cmd/stead/internal/commands/servers", "healthport.go")) {
+	for _, pattern := range slices.Concat(s.patternsBelow("nodesvc"), s.patternsIn("cmd/stead/internal/daemon", "healthport.go")) {
 		found = append(found, Node+" "+pattern)
 	}
 	for _, pattern := range s.patternsBelow("dataplane") {

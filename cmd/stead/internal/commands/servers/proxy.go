@@ -41,7 +41,7 @@ var proxyFlagGroups = []cli.FlagGroup{
 	daemon.SecurityFlagGroup,
 	{Title: "Flags for time limits", Names: "deadline stream-timeout long-running-paths long-running-timeout head-timeout idle-timeout tunnel-idle-timeout"},
 	{Title: "Flags for other limits", Names: "body-max head-max connections conns-per-ip rate-min"},
-	{Title: "Flags for forwarding", Names: "keys on-move error-pages refuse-alarms mux request-id x-forwarded forwarded via"},
+	{Title: "Flags for forwarding", Names: "keys on-move error-pages refuse-alarms mux no-io-uring request-id x-forwarded forwarded via"},
 	{Title: "Flags for balancers and DNS in front", Names: "trusted-proxies proxy-protocol health-path advertise drain-delay"},
 	{Title: "Flags for floating addresses", Names: "vip vip-interface vip-command"},
 	{Title: "Flags for the sticky cookie", Names: "sticky-cookie sticky-domain sticky-max-age sticky-samesite sticky-secure"},
@@ -101,6 +101,7 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket is closed")
 	flags.DurationVar(&config.DrainDelay, "drain-delay", config.DrainDelay, "how long to accept connections after a stop has begun; with DNS, use twice the --dns-ttl")
 	flags.StringVar(&config.Mux, "mux", config.Mux, "auto: requests share connections to nodes that support stead-mux; off: never")
+	flags.BoolVar(&config.NoIOUring, "no-io-uring", config.NoIOUring, "make a system call for each read and write, as where the kernel forbids io_uring")
 	flags.Int64Var(&config.BodyMax, "body-max", config.BodyMax, "maximum length of a request body in bytes")
 	flags.IntVar(&config.HeadMax, "head-max", config.HeadMax, "maximum length of the headers of a request or response in bytes, with the first line")
 	flags.IntVar(&config.Connections, "connections", config.Connections, "maximum number of client connections")
