@@ -76,7 +76,7 @@ bench-peers: ## the key-value store beside etcd, and SQLite sidecars beside Post
 	../../bin/bench.test -test.run '^TestPeers$$' -test.timeout 2h $(PEERS_FLAGS) | grep --line-buffered -vx PASS
 
 # JSON=1 prints an object a line; PROXY_FLAGS are those of tests/bench/proxies_test.go. The last line sums up.
-bench-proxy: ## the proxy beside HAProxy, nginx and Caddy: CPU per request, about four minutes
+bench-proxy: ## the proxy beside HAProxy, nginx and the last release: CPU per request, about half an hour
 	@go test -c -tags $(TAGS),bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestProxies$$' -test.timeout 2h $(if $(JSON),-json) $(PROXY_FLAGS)
 

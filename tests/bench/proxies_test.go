@@ -3,28 +3,26 @@
 package bench
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
-	"strconv"
-	"strings"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/internal/testkit/authority"
 )
 
 var (
-	proxyRounds      = flag.Int("proxy-rounds", 5, "rounds; each measures every proxy with every load")
-	proxyTime        = flag.Duration("proxy-time", 400*time.Millisecond, "duration of each measurement")
-	proxyConnections = flag.String("proxy-connections", "16,64,256", "numbers of client connections")
-	proxySizes       = flag.String("proxy-sizes", "64,1024,65536", "sizes of response bodies, in bytes")
-	proxyKinds       = flag.String("proxy-kinds", "keep-alive,new,upload", "keep-alive, new connections for each request, or uploads over 16 connections")
-	proxyUploads     = flag.String("proxy-uploads", "262144,1048576", "sizes of request bodies, in bytes, for the kind upload")
-	proxyJSON        = flag.Bool("json", false, "print figures as JSON, one object per line")
-	halfRounds       = flag.Int("half-rounds", 9, "rounds at half of saturation")
-	idleConnections  = flag.Int("idle-connections", 8000, "idle connections; each proxy and the load generator need as many open files")
-	halfPart         = flag.Float64("half-part", .5, "the request rate, as a part of the saturation rate")
-	halfTime         = flag.Duration("half-time", 2*time.Second, "duration of each measurement at half of saturation")
+	proxyRounds     = flag.Int("proxy-rounds", 5, "rounds; each measures every proxy with every load")
+	proxyTime       = flag.Duration("proxy-time", 400*time.Millisecond, "duration of each measurement")
+	proxyJSON       = flag.Bool("json", false, "print figures as JSON, one object per line")
+	halfRounds      = flag.Int("half-rounds", 9, "rounds at half of saturation")
+	idleConnections = flag.Int("idle-connections", 8000, "idle connections; each proxy and the load generator need as many open files")
+	halfPart        = flag.Float64("half-part", .5, "the request rate, as a part of the saturation rate")
+	halfTime        = flag.Duration("half-time", 2*time.Second, "duration of each measurement at half of saturation")
 )
 
 const (
@@ -33,22 +31,9 @@ const (
 	turnWarm     = 100 * time.Millisecond // before a turn is measured
 )
 
-// loadCase is a load: a number of connections of one kind, and the size of the responses or uploads.
-type loadCase struct {
-	Connections, Size int
-	Kind              string
-}
-
-func (c loadCase) String() string {
-	return fmt.Sprintf("%d connections, %d bytes, %s", c.Connections, c.Size, c.Kind)
-}
-
-// headline is the case in the last line.
-var headline = loadCase{64, 64, "keep-alive"}
-
 // result has the figures of one proxy in one case, over all rounds.
 type result struct {
-	Proxy string
+	Proxy, Placement string
 	loadCase
 	RequestsPerSecond, CPUMicroseconds  float64 // medians; CPU is a request's
 	MegabytesPerCPUSecond               float64
@@ -62,84 +47,69 @@ type result struct {
 // TestProxies measures proxies in front of the same back ends, in turns within each round. CPU per request, measured
 // for the process of the proxy, is reliable on a busy machine; requests per second are not.
 //
-// Each proxy may use one core. All distribute 1,024 keys in a header by consistent hashing, and keep their connections to the back
-// ends. Otherwise they have their default settings, so HAProxy does not splice. Stead has a ring of 4,096 slots, and adds key, slot and
-// epoch to each request. Proxies that are not installed are skipped.
+// All distribute 1,024 keys in a header by consistent hashing, and keep their connections to the back ends. Otherwise they have their
+// default settings, so HAProxy does not splice. Stead has a ring of 4,096 slots, and adds key, slot and epoch to each request. Its nodes
+// speak stead-mux or HTTP/1.1; -single is without io_uring, and -before is the last release. Proxies that are not installed are skipped.
 //
 // CPU/haproxy is the median of the ratios in each round, which can differ from the ratio of the medians. MB/CPU s is the bytes of bodies
 // per second of CPU. Requests/s, p50 and p99 are measured at saturation, so they depend on queues more than on the proxy: see
 // TestProxiesAtHalf.
-//
-// The kernel copies bodies of 256 KiB and more from socket to socket if neither connection uses TLS and the node speaks HTTP/1.1. For
-// each connection that it accepts, Go makes four more system calls, and the goroutine's stack has to grow.
 func TestProxies(t *testing.T) {
-	cases := selectedCases(t)
+	for _, name := range commaList(*proxyPlacements) {
+		place, known := placements[name]
+		if !known {
+			t.Fatalf("no placement has the name %q", name)
+		}
+		results := make(map[loadCase][]*result)
+		for _, usesTLS := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/tls=%t", name, usesTLS), func(t *testing.T) { measureProxies(t, place, usesTLS, results) })
+		}
+		var table figures
+		table.add("connections", "bytes", "kind", "proxy", "requests/s", "CPU µs/request", "MB/CPU s", "p50 ms", "p99 ms", "errors", "CPU/haproxy")
+		for _, which := range selectedCases(t) {
+			for _, s := range summarize(results[which]) {
+				s.Placement = name
+				s.show(t, &table)
+			}
+		}
+		if !*proxyJSON {
+			table.print(fmt.Sprintf("proxies %s, medians of %d rounds of %v", place.title, *proxyRounds, *proxyTime))
+		}
+		lastLine = cmp.Or(lastLine, ratioLine(results[headline]))
+	}
+}
+
+// measureProxies adds the results of the selected cases with TLS, or of those without.
+func measureProxies(t *testing.T, place placement, usesTLS bool, results map[loadCase][]*result) {
+	cases := slices.DeleteFunc(selectedCases(t), func(c loadCase) bool { return c.spec(running{}).TLS != usesTLS })
+	if len(cases) == 0 {
+		return
+	}
+	f := front{cores: place.cores}
+	if usesTLS {
+		certificate, key := authority.SelfSigned(t, 24*time.Hour, "bench.example")
+		f.certificate = writeConfig(t, string(certificate)+string(key))
+	}
 	at := startBackends(t, backendCount)
-	all := startAll(t, at)
-	results := make(map[loadCase][]*result)
+	all := startAll(t, at, f)
+	place.pin(t, all, at)
 	for round := range *proxyRounds {
+		fmt.Fprintf(os.Stderr, "%s: round %d of %d\n", t.Name(), round+1, *proxyRounds)
 		for _, which := range cases {
-			fmt.Fprintf(os.Stderr, "round %d of %d: %s\n", round+1, *proxyRounds, which)
 			if results[which] == nil {
 				results[which] = newResults(all, which)
 			}
 			for turn := range all {
 				i := (turn + round) % len(all)
-				results[which][i].add(runLoad(t, which.spec(all[i])))
+				if all[i].name == "nginx" && which.Kind == "websocket" { // its configuration passes no upgrade
+					continue
+				}
+				spec := which.spec(all[i])
+				spec.Core = place.othersCore
+				results[which][i].add(runLoad(t, spec))
 			}
 		}
 	}
-	var table figures
-	table.add("connections", "bytes", "kind", "proxy", "requests/s", "CPU µs/request", "MB/CPU s", "p50 ms", "p99 ms", "errors", "CPU/haproxy")
-	for _, which := range cases {
-		for _, s := range summarize(results[which]) {
-			s.show(t, &table)
-		}
-	}
-	if !*proxyJSON {
-		table.print(fmt.Sprintf("proxies on one core's worth each, medians of %d rounds of %v", *proxyRounds, *proxyTime))
-	}
-	lastLine = ratioLine(results[headline])
-}
-
-// selectedCases returns the cases that the flags select.
-func selectedCases(t testing.TB) (cases []loadCase) {
-	t.Helper()
-	for kind := range strings.SplitSeq(*proxyKinds, ",") {
-		counts, sizes := *proxyConnections, *proxySizes
-		if kind == "upload" {
-			counts, sizes = "16", *proxyUploads
-		}
-		for _, connections := range numbers(t, counts) {
-			for _, size := range numbers(t, sizes) {
-				cases = append(cases, loadCase{connections, size, kind})
-			}
-		}
-	}
-	return cases
-}
-
-func numbers(t testing.TB, list string) (all []int) {
-	t.Helper()
-	for text := range strings.SplitSeq(list, ",") {
-		number, err := strconv.Atoi(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, number)
-	}
-	return all
-}
-
-func (c loadCase) spec(proxy running) loadSpec {
-	spec := loadSpec{
-		Address: proxy.address, PIDs: proxy.pids(), Connections: c.Connections, Size: c.Size, New: c.Kind == "new",
-		Warm: turnWarm, Time: *proxyTime,
-	}
-	if c.Kind == "upload" {
-		spec.Size, spec.Upload = responseSizes[0], c.Size
-	}
-	return spec
 }
 
 func newResults(all []running, which loadCase) (results []*result) {
@@ -163,6 +133,7 @@ func (s *result) add(f loadFigures) {
 
 // summarize computes the medians of all results.
 func summarize(results []*result) []*result {
+	results = slices.DeleteFunc(slices.Clone(results), func(s *result) bool { return len(s.cpus) == 0 })
 	var measure *result
 	for _, s := range results {
 		if s.Proxy == contenderHAProxy {
@@ -228,7 +199,7 @@ func ratioLine(results []*result) string {
 // small differences in CPU decide its length. So p99 differs more between runs than between proxies; -half-part 0.25 is more stable.
 func TestProxiesAtHalf(t *testing.T) {
 	at := startBackends(t, backendCount)
-	all := startAll(t, at)
+	all := startAll(t, at, plainOneCore)
 	rate := saturation(t, all) * *halfPart
 	results := newResults(all, headline)
 	for round := range *halfRounds {
@@ -249,16 +220,18 @@ func TestProxiesAtHalf(t *testing.T) {
 	table.print(fmt.Sprintf("proxies at %g of saturation, 64 connections, answers of 64 bytes, medians of %d rounds of %v", *halfPart, *halfRounds, *halfTime))
 }
 
-// TestProxiesIdle measures the memory of idle connections that each carried a request.
+// TestProxiesIdle measures the memory of idle connections that each carried a request. What each costs is measured for the second
+// half of them, so that it does not include the workers and buffers of the requests.
 func TestProxiesIdle(t *testing.T) {
 	at := startBackends(t, backendCount)
 	var table figures
-	table.add("proxy", "connections", "resident MiB", "errors")
-	for _, proxy := range startAll(t, at) {
+	table.add("proxy", "connections", "resident MiB", "KiB for each", "errors")
+	for _, proxy := range startAll(t, at, plainOneCore) {
 		before := residentOf(t, proxy.process.PID())
 		held := runLoad(t, loadSpec{Address: proxy.address, PIDs: proxy.pids(), Connections: *idleConnections, Size: 64, Idle: true, Time: idleFor})
-		table.add(proxy.name, 0, before, 0)
-		table.add(proxy.name, held.Requests, held.Resident>>20, held.Errors)
+		each := float64(held.Resident-held.ResidentAtHalf) / 1024 / float64(*idleConnections/2)
+		table.add(proxy.name, 0, before, "", 0)
+		table.add(proxy.name, held.Requests, held.Resident>>20, fmt.Sprintf("%.1f", each), held.Errors)
 	}
 	table.print("memory of idle connections")
 }

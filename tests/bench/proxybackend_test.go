@@ -50,6 +50,8 @@ var responseSizes = []int{64, 1 << 10, 64 << 10, 1 << 20, 16 << 20}
 type backends struct {
 	plain []string // speak HTTP/1.1
 	mux   []string // speak stead-mux too, as services on the SDK do
+
+	processes []*cluster.Process
 }
 
 // startBackends runs back ends, each in a process that may use one core.
@@ -57,9 +59,10 @@ func startBackends(t testing.TB, count int) (all backends) {
 	t.Helper()
 	for i := range count {
 		plain, mux := cluster.FreeAddress(t), cluster.FreeAddress(t)
-		cluster.Run(t, fmt.Sprintf("backend-%d", i+1), "env", "GOMAXPROCS=1", roleVariable+"="+roleBackend,
+		process := cluster.Run(t, fmt.Sprintf("backend-%d", i+1), "env", "GOMAXPROCS=1", roleVariable+"="+roleBackend,
 			backendVariable+"="+plain, muxVariable+"="+mux, os.Args[0])
 		all.plain, all.mux = append(all.plain, plain), append(all.mux, mux)
+		all.processes = append(all.processes, process)
 	}
 	return all
 }
@@ -98,6 +101,14 @@ func serveMux(address string) {
 		bodies[fmt.Sprintf("/%d", size)] = bytes.Repeat([]byte("x"), size)
 	}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == echoPath {
+			conn, _, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				panic(err)
+			}
+			echo(conn)
+			return
+		}
 		_, _ = io.Copy(io.Discard, r.Body)
 		body := bodies[r.URL.Path]
 		w.Header().Set("Content-Type", "application/octet-stream")
@@ -130,6 +141,10 @@ func serveBackend(conn net.Conn, responses map[string][]byte) {
 				break
 			}
 			path, _, _ := bytes.Cut(buffer[len("GET /"):end], []byte(" "))
+			if string(path) == echoPath[1:] {
+				echo(conn)
+				return
+			}
 			length := uploadLength(buffer[:end])
 			buffered := min(length, n-end-4)
 			if _, err := io.CopyN(io.Discard, conn, int64(length-buffered)); err != nil {
@@ -141,6 +156,17 @@ func serveBackend(conn net.Conn, responses map[string][]byte) {
 			n = copy(buffer, buffer[end+4+buffered:n])
 		}
 	}
+}
+
+// echoPath is where a back end accepts a WebSocket.
+const echoPath = "/echo"
+
+// echo accepts a WebSocket with the key of RFC 6455's example, and returns its bytes.
+func echo(conn net.Conn) {
+	defer func() { _ = conn.Close() }()
+	const accepted = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n"
+	_, _ = io.WriteString(conn, accepted)                                // the next read fails, too
+	_, _ = io.Copy(struct{ io.Writer }{conn}, struct{ io.Reader }{conn}) // the wrappers prevent splice, which is slow for messages
 }
 
 // uploadLength returns the Content-Length in the head of a PUT, and 0 for other requests.

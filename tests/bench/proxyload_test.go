@@ -3,11 +3,8 @@
 package bench
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -39,6 +36,10 @@ type loadSpec struct {
 	Rate        float64       // requests a second over all connections; 0: as fast as responses arrive
 	Warm, Time  time.Duration // before, and while it is measured
 	Idle        bool          // a request on each connection, and then nothing
+	TLS         bool
+	Streams     int    // requests at a time on each connection, in HTTP/2; 0: HTTP/1.1
+	WebSocket   bool   // a message and its echo count as a request
+	Core        string // on which the load generator runs; "": any
 }
 
 // loadFigures is the result of a load.
@@ -48,6 +49,7 @@ type loadFigures struct {
 	P50, P99         time.Duration
 	First            string // the first error
 	Resident         int64  // memory of the proxy with idle connections, in bytes
+	ResidentAtHalf   int64  // with half of them
 }
 
 func (f loadFigures) cpuEach() float64 {
@@ -62,6 +64,9 @@ func runLoad(t testing.TB, spec loadSpec) loadFigures {
 		t.Fatal(err)
 	}
 	command := exec.Command(os.Args[0])
+	if spec.Core != "" {
+		command = exec.Command("taskset", "--cpu-list", spec.Core, os.Args[0])
+	}
 	command.Env = append(os.Environ(), roleVariable+"="+roleLoad, loadVariable+"="+string(encoded))
 	output, err := command.Output()
 	if err != nil {
@@ -115,9 +120,13 @@ func loadMain() {
 }
 
 func (l *load) run() loadFigures {
+	work := l.work
+	if l.spec.Streams > 0 {
+		work = l.workHTTP2
+	}
 	var working sync.WaitGroup
 	for i := range l.spec.Connections {
-		working.Go(func() { l.work(rand.New(rand.NewPCG(uint64(i), 1))) })
+		working.Go(func() { work(rand.New(rand.NewPCG(uint64(i), 1))) })
 	}
 	time.Sleep(l.spec.Warm)
 	start, used := time.Now(), cpuNanoseconds(l.spec.PIDs)
@@ -136,7 +145,10 @@ func (l *load) run() loadFigures {
 func (l *load) idle() (figures loadFigures) {
 	held := make([]net.Conn, 0, l.spec.Connections) // without a reference they would be closed
 	c := &loadConn{load: l, buffer: make([]byte, 128<<10)}
-	for range l.spec.Connections {
+	for i := range l.spec.Connections {
+		if i == l.spec.Connections/2 {
+			figures.ResidentAtHalf = l.residentAtRest()
+		}
 		if err := c.ask(l.requests[0]); err != nil {
 			l.failed(err)
 			continue
@@ -145,6 +157,12 @@ func (l *load) idle() (figures loadFigures) {
 		held, c.conn = append(held, c.conn), nil
 	}
 	defer runtime.KeepAlive(held)
+	figures.Errors, figures.First, figures.Resident = l.errors.Load(), l.first, l.residentAtRest()
+	return figures
+}
+
+// residentAtRest waits, and returns the proxy's memory in bytes.
+func (l *load) residentAtRest() int64 {
 	time.Sleep(l.spec.Time)
 	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", l.spec.PIDs[0]))
 	if err != nil {
@@ -154,8 +172,7 @@ func (l *load) idle() (figures loadFigures) {
 	if _, err := fmt.Sscan(string(raw), &size, &resident); err != nil {
 		panic(err)
 	}
-	figures.Errors, figures.First, figures.Resident = l.errors.Load(), l.first, resident*int64(os.Getpagesize())
-	return figures
+	return resident * int64(os.Getpagesize())
 }
 
 // responseWait limits the wait for one response.
@@ -188,6 +205,10 @@ func (l *load) work(random *rand.Rand) {
 		}
 		samples = append(samples, time.Since(start))
 	}
+	l.addSamples(samples)
+}
+
+func (l *load) addSamples(samples []time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.samples = append(l.samples, samples...)
@@ -200,78 +221,6 @@ func (l *load) failed(err error) {
 	if l.first == "" {
 		l.first = err.Error()
 	}
-}
-
-// loadConn is the connection of a client, reopened when it was closed.
-type loadConn struct {
-	load     *load
-	conn     net.Conn
-	deadline time.Time
-	buffer   []byte
-}
-
-func (c *loadConn) close() {
-	if c.conn != nil {
-		_ = c.conn.Close()
-	}
-	c.conn = nil
-}
-
-// ask sends a request and reads the complete response.
-func (c *loadConn) ask(request []byte) error {
-	err := c.try(request)
-	if err != nil || c.load.spec.New {
-		c.close()
-	}
-	return err
-}
-
-func (c *loadConn) try(request []byte) error {
-	if c.conn == nil {
-		conn, err := net.DialTimeout("tcp", c.load.spec.Address, responseWait)
-		if err != nil {
-			return err
-		}
-		c.conn, c.deadline = conn, time.Time{}
-	}
-	if now := time.Now(); c.deadline.Sub(now) < responseWait/2 {
-		c.deadline = now.Add(responseWait)
-		_ = c.conn.SetDeadline(c.deadline)
-	}
-	if _, err := c.conn.Write(request); err != nil {
-		return err
-	}
-	if len(c.load.upload) > 0 {
-		if _, err := c.conn.Write(c.load.upload); err != nil {
-			return err
-		}
-	}
-	return c.readResponse()
-}
-
-func (c *loadConn) readResponse() error {
-	n, end := 0, -1
-	for end < 0 {
-		more, err := c.conn.Read(c.buffer[n:])
-		n += more
-		if end = bytes.Index(c.buffer[:n], []byte("\r\n\r\n")); end < 0 && err != nil {
-			return err
-		}
-	}
-	if head := string(c.buffer[:min(n, 12)]); head != "HTTP/1.1 200" {
-		return fmt.Errorf("an answer begins with %q", head)
-	}
-	want := end + len("\r\n\r\n") + c.load.spec.Size
-	for n < want {
-		more, err := c.conn.Read(c.buffer)
-		if n += more; err != nil && (n != want || !errors.Is(err, io.EOF)) {
-			return err
-		}
-	}
-	if n != want {
-		return fmt.Errorf("an answer of %d bytes, not %d", n, want)
-	}
-	return nil
 }
 
 // cpuNanoseconds returns the CPU time of the threads of some processes. The scheduler's figures are more precise than the

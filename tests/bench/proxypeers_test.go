@@ -10,11 +10,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,15 +24,20 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-var besideBuilds = flag.String("proxy-beside", "", "other builds of stead to measure, separated by commas")
+var (
+	proxyNames   = flag.String("proxy-names", "mux,http,mux-single,http-single,mux-before,http-before,haproxy,nginx", "the proxies to measure")
+	proxyBefore  = flag.String("proxy-before", "f6cd4ee", "the commit of the proxies whose names end in -before")
+	plainOneCore = front{cores: 1}
+)
 
-// contender is a proxy in the comparison, limited to one core.
-type contender struct {
-	name string
-	// start runs it in front of the back ends and returns where it listens. If it is not installed,
-	// the error is an errMissing.
-	start func(t testing.TB, at backends) (*cluster.Process, string, error)
+// front is how a proxy meets its clients.
+type front struct {
+	cores       int
+	certificate string // a PEM file with certificate and key; "": no TLS
 }
+
+// contender runs a proxy in front of the back ends and returns where it listens. If the proxy is not installed, the error is an errMissing.
+type contender func(t testing.TB, at backends, f front) (*cluster.Process, string, error)
 
 // Contenders in the last line, and the one they are compared with.
 const (
@@ -41,43 +46,54 @@ const (
 	contenderHAProxy = "haproxy"
 )
 
-// contenders lists the proxies, in the order in which they are measured.
-func contenders() []contender {
-	all := []contender{
-		{contenderMux, func(t testing.TB, at backends) (*cluster.Process, string, error) {
-			return startStead(t, cluster.Binary(t), at.mux)
-		}},
-		{contenderHTTP, func(t testing.TB, at backends) (*cluster.Process, string, error) {
-			return startStead(t, cluster.Binary(t), at.plain, "--mux", "off")
-		}},
-		{contenderHAProxy, startHAProxy},
-		{"nginx", startNginx},
-		{"caddy", startCaddy},
-	}
-	for _, build := range commaList(*besideBuilds) {
-		all = append(all, contender{filepath.Base(build), func(t testing.TB, at backends) (*cluster.Process, string, error) {
-			return startStead(t, build, at.plain)
-		}})
-	}
-	return all
+var contenders = map[string]contender{
+	contenderMux:     steadContender(cluster.Binary, true),
+	contenderHTTP:    steadContender(cluster.Binary, false),
+	"mux-single":     steadContender(cluster.Binary, true, "--no-io-uring"),
+	"http-single":    steadContender(cluster.Binary, false, "--no-io-uring"),
+	"mux-before":     steadContender(binaryBefore, true),
+	"http-before":    steadContender(binaryBefore, false),
+	contenderHAProxy: startHAProxy,
+	"nginx":          startNginx,
 }
 
-// errMissing means that a proxy is not installed. It has the command that installs it.
-type errMissing struct{ name, install string }
+func binaryBefore(t testing.TB) string { return cluster.BinaryOf(t, *proxyBefore) }
 
-func (e errMissing) Error() string { return fmt.Sprintf("%s is not installed: %s", e.name, e.install) }
+// steadContender is a build of Stead whose nodes speak stead-mux, or only HTTP/1.1.
+func steadContender(build func(testing.TB) string, usesMux bool, more ...string) contender {
+	return func(t testing.TB, at backends, f front) (*cluster.Process, string, error) {
+		nodes, flags := at.mux, slices.Clone(more)
+		if !usesMux {
+			nodes, flags = at.plain, append(flags, "--mux", "off")
+		}
+		if f.certificate != "" {
+			flags = append(flags, "--client-tls-cert", f.certificate, "--client-tls-key", f.certificate)
+		}
+		process, address := startSteadProxyOn(t, startRing(t, nodes), f.cores, build(t), flags...)
+		return process, address, nil
+	}
+}
+
+// errMissing means that a proxy is left out. It has the command that installs the proxy, or another reason.
+type errMissing struct{ name, reason string }
+
+func (e errMissing) Error() string { return fmt.Sprintf("%s is missing: %s", e.name, e.reason) }
 
 // upstreamIdle is how many idle connections each proxy may keep to a back end: one for each client.
 const upstreamIdle = 1024
 
 // startStead runs a proxy in a separate cluster whose nodes are the back ends.
 func startStead(t testing.TB, build string, nodes []string, more ...string) (*cluster.Process, string, error) {
+	process, address := startSteadProxy(t, startRing(t, nodes), build, more...)
+	return process, address, nil
+}
+
+func startRing(t testing.TB, nodes []string) *cluster.Cluster {
 	c := startControl(t)
 	for i, address := range nodes {
 		c.Static(fmt.Sprintf("b%d", i+1), address)
 	}
-	process, address := startSteadProxy(t, c, build, more...)
-	return process, address, nil
+	return c
 }
 
 // startControl runs the control plane for a proxy.
@@ -85,8 +101,12 @@ func startControl(t testing.TB) *cluster.Cluster {
 	return cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, ControlArgs: []string{"--plan-delay", "100ms", "--keys", "header:" + benchKeyHeader}})
 }
 
-// startSteadProxy runs a proxy once the nodes hold all slots.
+// startSteadProxy runs a proxy on one core, once the nodes hold all slots.
 func startSteadProxy(t testing.TB, c *cluster.Cluster, build string, more ...string) (*cluster.Process, string) {
+	return startSteadProxyOn(t, c, 1, build, more...)
+}
+
+func startSteadProxyOn(t testing.TB, c *cluster.Cluster, cores int, build string, more ...string) (*cluster.Process, string) {
 	c.Await("the back ends to hold all slots", func(ctx context.Context) bool {
 		state, err := c.Client.Cluster(ctx)
 		if err != nil || state.Unassigned > 0 {
@@ -96,13 +116,13 @@ func startSteadProxy(t testing.TB, c *cluster.Cluster, build string, more ...str
 		return err == nil && change.Status == api.ChangeDone
 	})
 	address := cluster.FreeAddress(t)
-	command := append([]string{"GOMAXPROCS=1", build, "proxy", "--listen", address, "--admin-listen", cluster.FreeAddress(t), "--control", c.APIs[0]}, more...)
+	command := append([]string{fmt.Sprint("GOMAXPROCS=", cores), build, "proxy", "--listen", address, "--admin-listen", cluster.FreeAddress(t), "--control", c.APIs[0]}, more...)
 	return cluster.Run(t, "stead", "env", command...), address
 }
 
 const haproxyConfig = `
 global
-  nbthread 1
+  nbthread %d
   maxconn 9900
 defaults
   mode http
@@ -119,7 +139,7 @@ backend nodes
   hash-type consistent
 %s`
 
-func startHAProxy(t testing.TB, at backends) (*cluster.Process, string, error) {
+func startHAProxy(t testing.TB, at backends, f front) (*cluster.Process, string, error) {
 	path, err := findTool("haproxy", "apt-get install haproxy")
 	if err != nil {
 		return nil, "", err
@@ -129,7 +149,11 @@ func startHAProxy(t testing.TB, at backends) (*cluster.Process, string, error) {
 		fmt.Fprintf(&servers, "  server b%d %s pool-max-conn %d\n", i+1, backend, upstreamIdle)
 	}
 	address := cluster.FreeAddress(t)
-	config := writeConfig(t, fmt.Sprintf(haproxyConfig, address, servers.String()))
+	bind := address
+	if f.certificate != "" {
+		bind += " ssl alpn h2,http/1.1 crt " + f.certificate
+	}
+	config := writeConfig(t, fmt.Sprintf(haproxyConfig, f.cores, bind, servers.String()))
 	return cluster.Run(t, contenderHAProxy, path, "-db", "-q", "-f", config), address, nil
 }
 
@@ -142,8 +166,8 @@ error_log stderr crit;
 pid %[1]s/pid;
 events { worker_connections 8192; }
 http {
-	client_max_body_size 0;
-	proxy_request_buffering off;
+  client_max_body_size 0;
+  proxy_request_buffering off;
   access_log off;
   keepalive_requests 1000000000;
   client_body_temp_path %[1]s/body;
@@ -164,7 +188,10 @@ http {
 }
 `
 
-func startNginx(t testing.TB, at backends) (*cluster.Process, string, error) {
+func startNginx(t testing.TB, at backends, f front) (*cluster.Process, string, error) {
+	if f != plainOneCore {
+		return nil, "", errMissing{"nginx", "it is measured only with one core and without TLS"}
+	}
 	lines := "hash $http_" + benchKeyVariable + " consistent;"
 	for _, backend := range at.plain {
 		lines += " server " + backend + ";"
@@ -185,40 +212,6 @@ func runNginx(t testing.TB, upstreams, target string) (*cluster.Process, string,
 	dir, address := t.TempDir(), cluster.FreeAddress(t)
 	config := writeConfig(t, fmt.Sprintf(nginxConfig, dir, address, upstreams, target))
 	return cluster.Run(t, "nginx", path, "-p", dir, "-c", config), address, nil
-}
-
-const caddyConfig = `{
-	admin off
-	auto_https off
-	log {
-		level ERROR
-	}
-}
-http://:%s {
-	bind %s
-	reverse_proxy %s {
-		lb_policy header ` + benchKeyHeader + `
-		transport http {
-	client_max_body_size 0;
-	proxy_request_buffering off;
-			keepalive_idle_conns_per_host %d
-		}
-	}
-}
-`
-
-func startCaddy(t testing.TB, at backends) (*cluster.Process, string, error) {
-	path, err := findTool("caddy", "go install github.com/caddyserver/caddy/v2/cmd/caddy@latest")
-	if err != nil {
-		return nil, "", err
-	}
-	address := cluster.FreeAddress(t)
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, "", err
-	}
-	config := writeConfig(t, fmt.Sprintf(caddyConfig, port, host, strings.Join(at.plain, " "), upstreamIdle))
-	return cluster.Run(t, "caddy", "env", "GOMAXPROCS=1", path, "run", "--adapter", "caddyfile", "--config", config), address, nil
 }
 
 // findTool looks for a program where root's shell would, and where go install puts programs.
@@ -261,11 +254,15 @@ func (r running) pids() []int {
 	return pids
 }
 
-// startAll runs all proxies that are installed until the end of the test, and prints how to install the others.
-func startAll(t testing.TB, at backends) (all []running) {
+// startAll runs the selected proxies until the end of the test, and prints which are missing.
+func startAll(t testing.TB, at backends, f front) (all []running) {
 	t.Helper()
-	for _, contender := range contenders() {
-		process, address, err := contender.start(t, at)
+	for _, name := range commaList(*proxyNames) {
+		start, known := contenders[name]
+		if !known {
+			t.Fatalf("no proxy has the name %q", name)
+		}
+		process, address, err := start(t, at, f)
 		if missing := (errMissing{}); errors.As(err, &missing) {
 			fmt.Fprintf(os.Stderr, "skipped: %v\n", missing)
 			continue
@@ -273,17 +270,19 @@ func startAll(t testing.TB, at backends) (all []running) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		awaitResponses(t, contender.name, address)
-		all = append(all, running{name: contender.name, process: process, address: address})
+		awaitResponsesOver(t, name, address, f.certificate != "")
+		all = append(all, running{name: name, process: process, address: address})
 	}
 	return all
 }
 
 // awaitResponses waits until a proxy forwards requests to a back end.
-func awaitResponses(t testing.TB, name, address string) {
+func awaitResponses(t testing.TB, name, address string) { awaitResponsesOver(t, name, address, false) }
+
+func awaitResponsesOver(t testing.TB, name, address string, usesTLS bool) {
 	t.Helper()
 	responses := func() bool {
-		conn, err := net.DialTimeout("tcp", address, time.Second)
+		conn, err := loadSpec{Address: address, TLS: usesTLS}.dial()
 		if err != nil {
 			return false
 		}

@@ -76,11 +76,11 @@ func startSidecar(t testing.TB, name, build, service string) running {
 // startHAProxyTwice runs an HAProxy in front of another one.
 func startHAProxyTwice(t testing.TB, at backends) (running, error) {
 	t.Helper()
-	behind, middle, err := startHAProxy(t, at)
+	behind, middle, err := startHAProxy(t, at, plainOneCore)
 	if err != nil {
 		return running{}, err
 	}
-	process, address, err := startHAProxy(t, backends{plain: []string{middle}})
+	process, address, err := startHAProxy(t, backends{plain: []string{middle}}, plainOneCore)
 	if err != nil {
 		return running{}, err
 	}
