@@ -5,10 +5,11 @@ CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 FUZZTIME ?= 60s
 MUTANT_TIME ?= 4m
 ORDINARY_TIME ?= 4m
+SOAK_TIME ?= 30m
 TWIN_TIME ?= 5m
 
 .PHONY: images undo debian-kernel bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
-.PHONY: twin-mutants audit-mutants damage damage-mutants fuzz
+.PHONY: twin-mutants audit-mutants damage damage-mutants fuzz soak
 
 # .ci/tools installs rclone there if Debian's is too old.
 ordinary images undo test-install: export PATH := $(CURDIR)/bin/rclone/only:$(PATH)
@@ -30,6 +31,9 @@ debian-kernel: e2e-binary ## the tests of images and of their networks on Debian
 	@tests/kernel/run 0 bin/e2e/stead tests/e2e bin/e2e/tests -test.v -test.run '^Test(OwnNetwork|VisitorsOfImageAreNotLocal|LikeDocker)$$'
 	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/supervision/process
 	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/supervision/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests|First'
+
+soak: ## proxies with slow, vanishing and half-closed clients, and nodes that die: SOAK_TIME (30m), on Linux
+	@go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 ./tests/soak -soak-time $(SOAK_TIME) $(SOAK_FLAGS)
 
 bad-days: ## a hung disk, a full disk, a greedy tenant, a pause, a lost machine and cuts in the network: about 20 minutes, root on Linux
 	@cd tests/baddays && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 2h $(BAD_DAYS_FLAGS)

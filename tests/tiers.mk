@@ -4,7 +4,7 @@ PYTHON ?= python3
 
 .PHONY: watchdog test-short test-bare test-race test-go test-packages test-js test-python test-long test-long-race e2e-binary e2e
 .PHONY: test-processes e2e-short e2e-long e2e-compat test-state test-release e2e-install e2e-kubernetes e2e-units test-programs
-.PHONY: test-images ordinary-sample test-ordinary test-bad-days damage-sample test-stress
+.PHONY: test-images ordinary-sample test-ordinary test-bad-days damage-sample soak-sample test-without-io-uring test-stress
 
 # Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
 REPORT = go run ./tests/internal/report $(if $(COMPLETE),-complete) $(if $(TIMES_FILE),-times '$(TIMES_FILE)')
@@ -164,11 +164,22 @@ test-bad-days: e2e-binary ## `make bad-days` without its table
 damage-sample: e2e-binary ## a sample of the matrix, about two minutes: DAMAGE_SEED (71)
 	@set -o pipefail; $(GO_E2E) ./tests/damage -damage-time 1m -damage-parallel 4 -damage-seed $(or $(DAMAGE_SEED),71) | $(REPORT)
 
+soak-sample: e2e-binary ## one minute of `make soak`
+	@set -o pipefail; $(GO_E2E) ./tests/soak | $(REPORT)
+
+test-without-io-uring: e2e-binary ## the proxy's tests with the race detector, and the clients' conformance, where the kernel refuses io_uring: root on Linux
+	@go build -o bin/noiouring ./tests/internal/noiouring
+	@set -o pipefail; { \
+		bin/noiouring env $(GO_TEST_RACE) $(WATCHED) ./dataplane/... ./internal/http/poller || failed=1; \
+		bin/noiouring env $(GO_E2E) -run '^TestConformance' ./tests/e2e || failed=1; \
+		exit $${failed:-0}; \
+	} | $(REPORT)
+
 # Stress
 
 STRESS_TIME ?= 10m
 # These need root or programs that others wrote, and the machine to themselves.
-UNSTRESSED := tests/install tests/kubernetes tests/units tests/programs tests/ordinary tests/baddays
+UNSTRESSED := tests/install tests/kubernetes tests/units tests/programs tests/ordinary tests/baddays tests/soak
 SINCE ?= $(shell git rev-parse --quiet --verify '@{upstream}' 2>/dev/null || echo HEAD)
 
 test-stress: e2e-binary
