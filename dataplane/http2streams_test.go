@@ -38,8 +38,8 @@ func TestHTTP2NoWindow(t *testing.T) {
 	}
 }
 
-// TestHTTP2InterimsOfResetStreams checks, with the race detector, that the header of an interim response is not changed
-// while net/http still writes it, even if the client resets the stream.
+// TestHTTP2InterimsOfResetStreams checks, with the race detector, that a client can reset a stream while its interim
+// responses are sent.
 func TestHTTP2InterimsOfResetStreams(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

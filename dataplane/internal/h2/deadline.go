@@ -6,80 +6,54 @@ import (
 	"time"
 )
 
-// callDeadline interrupts a call that is still running at the deadline. Like the deadlines of sockets, it has no effect
-// between calls. (net/http's own deadlines would reset the stream even then.)
-type callDeadline struct {
-	expire func() // makes the running call return
-
-	mu      sync.Mutex
-	at      time.Time // zero: no deadline
-	running bool      // a call is in progress
-	timer   *time.Timer
+// deadline limits how long the calls of one direction of a stream wait. It has a timer only while one waits. The lock of the
+// stream's condition guards it.
+type deadline struct {
+	at        time.Time // zero: none
+	isWaiting bool
+	timer     *time.Timer
 }
 
-// set sets the deadline, also for a call in progress.
-func (d *callDeadline) set(at time.Time) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.at = at; d.running {
-		d.arm()
+func (d *deadline) hasPassed() bool { return !d.at.IsZero() && time.Until(d.at) <= 0 }
+
+// set sets the deadline, also for a call that waits.
+func (d *deadline) set(at time.Time, changed *sync.Cond) {
+	d.at = at
+	if d.isWaiting {
+		changed.Broadcast()
 	}
 }
 
-// time returns the deadline; zero: none.
-func (d *callDeadline) time() time.Time {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.at
-}
-
-// postpone extends the deadline of a call in progress, if that has not expired.
-func (d *callDeadline) postpone(at time.Time) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.running && d.at.Before(at) && time.Now().Before(d.at) {
-		d.at = at
-		d.arm()
+// postpone extends the deadline of a call that waits, if that has not expired.
+func (d *deadline) postpone(at time.Time) {
+	if d.isWaiting && !d.at.IsZero() && d.at.Before(at) && !d.hasPassed() {
+		d.at = at // the call wakes at the earlier time, and waits again
 	}
 }
 
-// begin begins a call, unless the deadline has expired.
-func (d *callDeadline) begin() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.at.IsZero() && !time.Now().Before(d.at) {
+// wait waits for a change or for the deadline. It returns an error if the deadline has passed already.
+func (d *deadline) wait(changed *sync.Cond) error {
+	if d.hasPassed() {
 		return os.ErrDeadlineExceeded
 	}
-	d.running = true
-	d.arm()
+	if !d.at.IsZero() {
+		d.startTimer(changed)
+		defer d.timer.Stop()
+	}
+	d.isWaiting = true
+	changed.Wait()
+	d.isWaiting = false
 	return nil
 }
 
-func (d *callDeadline) end() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.running = false
+func (d *deadline) startTimer(changed *sync.Cond) {
 	if d.timer != nil {
-		d.timer.Stop()
-	}
-}
-
-func (d *callDeadline) arm() {
-	switch {
-	case d.at.IsZero() && d.timer != nil:
-		d.timer.Stop()
-	case d.at.IsZero():
-	case d.timer == nil:
-		d.timer = time.AfterFunc(time.Until(d.at), d.fire)
-	default:
 		d.timer.Reset(time.Until(d.at))
+		return
 	}
-}
-
-func (d *callDeadline) fire() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.running && !d.at.IsZero() && !time.Now().Before(d.at) {
-		d.expire()
-	}
+	d.timer = time.AfterFunc(time.Until(d.at), func() {
+		changed.L.Lock()
+		defer changed.L.Unlock()
+		changed.Broadcast()
+	})
 }

@@ -1,7 +1,12 @@
 // Package h2 serves clients that speak HTTP/2 (RFC 9113). It presents each stream as an HTTP/1.1 connection with one
 // request, so that the same code reads, limits, routes and answers the requests of both versions.
 //
-// It owns the translation of requests to HTTP/1.1 and of responses back, and the time limits of streams. Frames, flow
-// control and their limits are net/http's. Its invariants: a stream becomes at most one request, with exactly the
-// stream's method, target and fields; a response that was cut short ends with a reset of the stream.
+// It owns the states of connections and streams, flow control, the limits, and the translation of requests to HTTP/1.1 and of
+// responses back. x/net/http2 parses and composes the frames, and compresses the fields. Priorities are ignored.
+//
+// The goroutine that calls Serve reads the frames, and never waits for a stream or for a write. Workers serve the streams. They add
+// frames to the connection's queue, which one worker at a time writes. One lock guards a connection and all its streams.
+//
+// Its invariants: a stream becomes at most one request, with exactly the stream's method, target and fields; a request that was cut
+// short never looks complete; a response that was cut short ends with a reset of the stream.
 package h2

@@ -1,87 +1,211 @@
 package h2
 
 import (
-	"bufio"
 	"bytes"
-	"net/http"
+	"io"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/net/http2"
 
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-// FuzzHead checks that a stream becomes exactly one head. If the parser accepts it, it has the stream's method, target and
-// fields, and net/http accepts it, too.
-func FuzzHead(f *testing.F) {
-	f.Add("GET", "/kv/a?b", "h:80", "X-A", "b", "Cookie", "c=d", "", int64(0), "")
-	f.Add("POST", "/", "[::1]", "Te", "trailers", "Expect", "", "7", int64(7), "")
-	f.Add("PUT", "/a b\r\nHost: c\r\n\r\nGET /d", "h", "Connection", "close", "Host", "h", "", int64(-1), "X-Sum")
-	f.Add("OPTIONS", "*", "h", "Transfer_Encoding", "chunked", "Content_Length", "1", "+5", int64(5), "A, B")
-	f.Fuzz(func(t *testing.T, method, target, host, name1, value1, name2, value2, declared string, length int64, trailer string) {
-		r := &http.Request{Method: method, RequestURI: target, Host: host, ContentLength: length, Header: http.Header{}}
-		r.Header[name1] = append(r.Header[name1], value1)
-		r.Header[name2] = append(r.Header[name2], value2)
-		if declared != "" {
-			r.Header["Content-Length"] = []string{declared}
-		}
-		if trailer != "" {
-			r.Trailer = http.Header{trailer: nil}
-		}
-		head, err := appendHead(nil, r)
-		if err != nil {
-			return
-		}
-		if wire.HeadLength(head) != len(head) || bytes.HasPrefix(head, []byte("\r\n")) {
-			t.Fatalf("%q is not one head", head)
-		}
-		var parsed wire.Request
-		if parsed.Parse(head) != nil {
-			return
-		}
-		if string(parsed.Method) != method || string(parsed.Target) != target || string(parsed.Host) != host {
-			t.Fatalf("%q is %s %s of %s", head, parsed.Method, parsed.Target, parsed.Host)
-		}
-		if want := max(length, wire.Chunked); parsed.Length != want || len(parsed.Upgrade) > 0 {
-			t.Fatalf("%q has a body of %d, want %d", head, parsed.Length, want)
-		}
-		checkFields(t, r, &parsed)
-		if _, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(head))); err != nil && strings.Contains(err.Error(), "header") {
-			t.Fatalf("%q: %v", head, err)
-		}
+// Steps of FuzzFrames besides the types of frames.
+const (
+	stepFields = 0x20 + iota // HEADERS whose names and values the payload separates by commas
+	stepBody                 // DATA of as many KiB as the payload has bytes
+	stepSleep
+	stepDrain
+	stepRaw // bytes that need not be a frame
+)
+
+// step encodes a step of FuzzFrames.
+func step[T http2.FrameType | int](kind T, flags http2.Flags, stream byte, payload string) string {
+	return string([]byte{byte(kind), byte(flags), stream, byte(len(payload))}) + payload
+}
+
+// FuzzFrames sends any frames, with pauses and a drain between them. The server must keep the rules of HTTP/2, make at most one
+// request of each stream, lose no byte of its window, and end.
+func FuzzFrames(f *testing.F) {
+	const end, endHeaders = http2.FlagDataEndStream, http2.FlagHeadersEndHeaders
+	get, put := strings.Join(get, ","), strings.Join(put, ",")
+	for _, steps := range [][]string{
+		{step(stepFields, end, 1, get+",cookie,a,cookie,b,te,trailers"), step(stepFields, end, 3, get), step(http2.FrameWindowUpdate, 0, 0, "\x00\x01\x00\x00")},
+		{step(stepFields, 0, 1, put+",trailer,x"), step(stepBody, 0, 1, "many"), step(stepFields, end, 1, "x,y")},
+		{step(stepFields, 0, 5, put+",content-length,2"), step(http2.FrameData, end|http2.FlagDataPadded, 5, "\x01ab\x00")},
+		{step(stepFields, 0, 7, put+",host,h"), step(stepDrain, 0, 0, ""), step(http2.FramePing, 1, 0, string(drainPing[:])), step(stepFields, end, 9, get)},
+		{step(http2.FrameHeaders, end, 1, "\x82\x87"), step(http2.FrameContinuation, endHeaders, 1, "\x84\x41\x01h"), step(stepSleep, 200, 0, "")},
+		{step(http2.FrameSettings, 0, 0, "\x00\x04\x00\x00\x00\x01\x00\x01\x00\x00\x00\x00"), step(stepFields, 0, 3, put), step(http2.FrameRSTStream, 0, 3, "\x00\x00\x00\x08")},
+		{step(stepFields, end, 1, ":method,CONNECT,:authority,h:1"), step(http2.FrameGoAway, 0, 0, "\x00\x00\x00\x00\x00\x00\x00\x00"), step(stepRaw, 0, 0, "\x00\x00\x01")},
+	} {
+		f.Add([]byte(strings.Join(steps, "")))
+	}
+	f.Fuzz(func(t *testing.T, script []byte) {
+		synctest.Test(t, func(t *testing.T) {
+			var server atomic.Pointer[conn]
+			c := start(t.Context(), t, func(s *Stream) { server.Store(s.conn); serveChecked(t, s) })
+			rules := &rules{t: t, initial: windowInitial, windows: map[uint32]int64{}, ended: map[uint32]bool{}}
+			go c.listen(rules.check)
+			sent, tee := io.Pipe()
+			defer tee.Close()
+			go rules.follow(sent)
+			c.greet()
+			c.play(script, io.MultiWriter(tee, c.socket))
+			time.Sleep(time.Hour)
+			if !c.hasEnded() {
+				t.Error("the connection has not ended")
+			}
+			if c := server.Load(); c != nil && c.inflow.available >= 0 && c.inflow.available+c.inflow.freed != windowConnection {
+				t.Errorf("the window is %+v at the end", c.inflow)
+			}
+		})
 	})
 }
 
-// checkFields checks that the parsed request has the same fields as the stream, except for those that frame the body.
-func checkFields(t *testing.T, r *http.Request, parsed *wire.Request) {
-	t.Helper()
-	want := map[string][]string{}
-	for name, values := range r.Header {
-		for _, value := range values {
-			want[name] = append(want[name], strings.Trim(value, " \t"))
-		}
-	}
-	got := map[string][]string{}
-	for i := range parsed.Fields {
-		field := &parsed.Fields[i]
-		switch field.Kind {
-		case wire.Host, wire.Connection, wire.ContentLength, wire.TransferEncoding, wire.Trailer:
+// play sends the steps of FuzzFrames.
+func (c *client) play(script []byte, to io.Writer) {
+	p := &peer{Framer: http2.NewFramer(to, nil)}
+	p.AllowIllegalWrites = true
+	for len(script) >= 4 {
+		kind, flags, id := script[0], http2.Flags(script[1]), uint32(script[2])
+		payload := script[4:min(len(script), 4+int(script[3]))]
+		script = script[4+len(payload):]
+		switch kind {
+		case stepFields:
+			fields := strings.Split(string(payload), ",")
+			p.fragments(id, flags&1 != 0, c.encode(fields[:len(fields)&^1]), frameMax)
+		case stepBody:
+			p.data(id, len(payload)<<10)
+		case stepSleep:
+			time.Sleep(time.Duration(flags) * time.Second / 2)
+		case stepDrain:
+			c.drain()
+		case stepRaw:
+			_, _ = to.Write(payload)
 		default:
-			got[string(field.Name)] = append(got[string(field.Name)], string(field.Value))
+			_ = p.WriteRawFrame(http2.FrameType(kind), flags, id, payload)
 		}
 	}
-	for name, values := range want {
-		switch strings.ToLower(name) {
-		case "content-length", "trailer", "host", "te":
-			delete(got, "TE")
-			continue
+}
+
+// serveChecked responds in one of several ways, by the number of the stream.
+func serveChecked(t *testing.T, s *Stream) {
+	_ = s.SetDeadline(time.Now().Add(streamTimeout))
+	switch s.id / 2 % 4 {
+	case 0:
+		checkRequest(t, s)
+		respondWith("HTTP/1.1 103 Hints\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX: y\r\n\r\n")(s)
+	case 1:
+		var reading sync.WaitGroup
+		reading.Go(func() { checkRequest(t, s) })
+		respondWith(responseOf(100_000))(s)
+		reading.Wait()
+	case 2:
+		respondWith(okResponse)(s)
+		if s.CloseWrite() == nil {
+			_, _ = io.Copy(io.Discard, s)
 		}
-		if !slices.Equal(got[name], values) {
-			t.Fatalf("%s is %q, want %q", name, got[name], values)
-		}
-		delete(got, name)
+	default:
+		time.Sleep(time.Second)
 	}
-	if len(got) > 0 {
-		t.Fatalf("the stream does not have the fields %q", got)
+}
+
+// checkRequest checks that a stream is one request in HTTP/1.1, which is complete if the stream is.
+func checkRequest(t *testing.T, s *Stream) {
+	data, err := io.ReadAll(s)
+	length := wire.HeadLength(data)
+	var head wire.Request
+	if length == 0 || head.Parse(data[:length]) != nil {
+		return
+	}
+	rest, isComplete := data[length:], int64(len(data)-length) == head.Length
+	if head.Length == wire.Chunked {
+		var chunks wire.Chunks
+		for len(rest) > 0 && !chunks.Done() {
+			n, _, err := chunks.Next(rest)
+			if err != nil {
+				return // the trailers are too long
+			}
+			rest = rest[n:]
+		}
+		isComplete = chunks.Done()
+	} else {
+		rest = rest[min(int64(len(rest)), head.Length):]
+	}
+	if len(rest) > 0 || len(head.Upgrade) > 0 || err == nil && !isComplete {
+		t.Errorf("the stream is %.300q, %v", data, err)
+	}
+}
+
+// rules checks the frames of the server against those of the client.
+type rules struct {
+	t *testing.T
+
+	mu      sync.Mutex
+	initial int64            // the largest initial window that the client has set
+	windows map[uint32]int64 // what the client has added to each, less the bytes of the server
+	ended   map[uint32]bool
+	lastIDs []uint32 // of GOAWAY frames
+}
+
+// follow reads what the client sends. The server gets each byte only after it.
+func (r *rules) follow(sent io.Reader) {
+	for {
+		header, err := http2.ReadFrameHeader(sent)
+		if err != nil || header.Length > frameMax {
+			break
+		}
+		var payload bytes.Buffer
+		_, _ = io.CopyN(&payload, sent, int64(header.Length))
+		frame, _ := http2.NewFramer(nil, &payload).ReadFrameForHeader(header)
+		r.mu.Lock()
+		switch frame := frame.(type) {
+		case *http2.WindowUpdateFrame:
+			r.windows[frame.StreamID] += int64(frame.Increment)
+		case *http2.SettingsFrame:
+			for i := range frame.NumSettings() {
+				if setting := frame.Setting(i); setting.ID == http2.SettingInitialWindowSize {
+					r.initial = max(r.initial, int64(setting.Val))
+				}
+			}
+		}
+		r.mu.Unlock()
+	}
+	_, _ = io.Copy(io.Discard, sent)
+}
+
+func (r *rules) check(frame http2.Frame) {
+	time.Sleep(time.Nanosecond) // lets follow catch up
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	header := frame.Header()
+	id := header.StreamID
+	fail := func(why string) { r.t.Errorf("%s: %s", describe(frame), why) }
+	switch frame := frame.(type) {
+	case *http2.RSTStreamFrame:
+		r.ended[id] = r.ended[id] || frame.ErrCode != http2.ErrCodeProtocol // that one may concern an idle stream
+	case *http2.GoAwayFrame:
+		if len(r.lastIDs) > 0 && frame.LastStreamID > slices.Min(r.lastIDs) {
+			fail("the last stream has risen")
+		}
+		r.lastIDs = append(r.lastIDs, frame.LastStreamID)
+	case *http2.DataFrame, *http2.MetaHeadersFrame:
+		if r.ended[id] || len(r.lastIDs) > 0 && id > slices.Min(r.lastIDs) {
+			fail("the stream has ended")
+		}
+		r.ended[id] = header.Flags.Has(http2.FlagDataEndStream)
+		if header.Type == http2.FrameData {
+			r.windows[0] -= int64(header.Length)
+			r.windows[id] -= int64(header.Length)
+		}
+		if windowInitial+r.windows[0] < 0 || r.initial+r.windows[id] < 0 {
+			fail("a window is exceeded")
+		}
 	}
 }

@@ -3,6 +3,9 @@ package h2
 import (
 	"errors"
 	"net/http"
+	"sync"
+
+	"golang.org/x/net/http2/hpack"
 
 	"github.com/stead-io/stead/internal/http/wire"
 )
@@ -17,52 +20,44 @@ var (
 	errUntilClose  = errors.New("the response ends with its connection, which HTTP/2 does not support")
 )
 
-// responseTranslator translates a response from HTTP/1.1 to HTTP/2.
+// responseTranslator translates a response from HTTP/1.1 to the parts of a stream.
 type responseTranslator struct {
-	to       http.ResponseWriter
-	control  *http.ResponseController
+	to       interface{ respond(part) error }
 	headOnly bool // the request was HEAD
-	last     bool // the connection ends after the response
 
 	partial []byte // the beginning of an incomplete head
-	begun   bool   // the final head, not an interim one, was sent
-	parsed  wire.Response
-	left    int64 // bytes of the body to come, or wire.Chunked
+	status  int    // 0 until the final head, not an interim one, is translated
+	left    int64  // bytes of the body to come, or wire.Chunked
 	chunks  wire.Chunks
+
+	hasTrailers bool
 }
 
 // done reports whether the response is complete.
-func (t *responseTranslator) done() bool { return t.begun && t.left == 0 }
+func (t *responseTranslator) done() bool { return t.status != 0 && t.left == 0 }
 
-// hasTrailers reports whether a complete response ends with trailers.
-func (t *responseTranslator) hasTrailers() bool { return len(t.chunks.Trailers()) > 0 }
-
-// mayHoldBytes reports whether net/http may have buffered the end of a complete body until the client opens its window.
-func (t *responseTranslator) mayHoldBytes() bool { return t.parsed.Length > 0 }
-
-// write translates bytes and sends them at once, except for the end of the response.
-func (t *responseTranslator) write(p []byte) error {
-	for !t.begun && len(p) > 0 {
-		var err error
-		if p, err = t.parseHead(p); err != nil {
-			return err
+// write translates bytes.
+func (t *responseTranslator) write(p []byte) (err error) {
+	for len(p) > 0 && err == nil {
+		switch {
+		case t.status == 0:
+			p, err = t.writeHead(p)
+		case t.left > 0:
+			piece := p[:min(int64(len(p)), t.left)]
+			t.left -= int64(len(piece))
+			p, err = p[len(piece):], t.to.respond(part{data: piece, isLast: t.left == 0})
+		case t.left == wire.Chunked:
+			p, err = t.writeChunk(p)
+		default:
+			err = errExtraData
 		}
 	}
-	if !t.begun {
-		return nil
-	}
-	if err := t.parseBody(p); err != nil {
-		return err
-	}
-	if t.done() {
-		return nil
-	}
-	return t.control.Flush()
+	return err
 }
 
-// parseHead translates a head, interim or final, and returns the bytes after it. If the head is incomplete, it keeps
+// writeHead translates a head, interim or final, and returns the bytes after it. If the head is incomplete, it keeps
 // the bytes and returns none.
-func (t *responseTranslator) parseHead(p []byte) (rest []byte, err error) {
+func (t *responseTranslator) writeHead(p []byte) (rest []byte, err error) {
 	if len(t.partial) > 0 {
 		p = append(t.partial, p...)
 	}
@@ -75,112 +70,92 @@ func (t *responseTranslator) parseHead(p []byte) (rest []byte, err error) {
 		return nil, nil
 	}
 	t.partial = nil
-	if err := t.parsed.Parse(p[:length]); err != nil {
+	list := fieldLists.Get().(*fieldList)
+	defer list.release()
+	head := &list.head
+	if err := head.Parse(p[:length]); err != nil {
 		return nil, err
 	}
-	if t.parsed.Length == wire.UntilClose && !t.headOnly {
+	if t.headOnly {
+		head.SetNoBody()
+	}
+	if head.Length == wire.UntilClose {
 		return nil, errUntilClose
 	}
-	t.sendHead()
-	return p[length:], nil
+	if !head.IsInterim() {
+		t.status, t.left = head.Status, head.Length
+	}
+	list.addHead()
+	return p[length:], t.to.respond(part{fields: list.fields, isLast: t.done()})
 }
 
-func (t *responseTranslator) sendHead() {
-	header := t.to.Header()
-	for i := range t.parsed.Fields {
-		if field := &t.parsed.Fields[i]; t.allowedInH2(field.Kind) {
-			header.Add(string(field.Name), string(field.Value))
-		}
+// writeChunk translates the next piece of a chunked body, or its end, and returns the bytes after it.
+func (t *responseTranslator) writeChunk(p []byte) (rest []byte, err error) {
+	n, piece, err := t.chunks.Next(p)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(piece) > 0:
+		return p[n:], t.to.respond(part{data: piece})
+	case !t.chunks.Done():
+		return p[n:], nil
 	}
-	if t.parsed.IsInterim() {
-		// With this entry net/http copies the header, and then leaves the field out. Without a copy it could still read the
-		// header after WriteHeader has returned, if the stream ends at the same time.
-		header["Transfer-Encoding"] = nil
-	} else {
-		t.begun = true
-		if t.headOnly {
-			t.parsed.SetNoBody()
-		}
-		t.left = t.parsed.Length
-		if t.last {
-			header.Set("Connection", "close") // net/http sends GOAWAY instead
-		}
-		// A nil entry keeps net/http from adding the field.
-		for _, name := range []string{"Date", "Content-Type"} {
-			if len(header[name]) == 0 {
-				header[name] = nil
-			}
-		}
+	list := fieldLists.Get().(*fieldList)
+	defer list.release()
+	if err := wire.EachTrailer(t.chunks.Trailers(), list.add); err != nil {
+		return nil, err
 	}
-	t.to.WriteHeader(t.parsed.Status)
-	clear(header)
+	t.left, t.hasTrailers = 0, len(list.fields) > 0
+	return p[n:], t.to.respond(part{fields: list.fields, isLast: true})
 }
 
-// allowedInH2 reports whether a field is sent in HTTP/2. The Content-Length of a 304 is not, because net/http's clients
-// would wait for a body of that length.
-func (t *responseTranslator) allowedInH2(kind wire.FieldKind) bool {
+// fieldList has the fields of a response's head or trailers, as HPACK needs them.
+type fieldList struct {
+	head   wire.Response
+	fields []hpack.HeaderField
+	text   []byte // of the field that is being added
+}
+
+var fieldLists = sync.Pool{New: func() any { return new(fieldList) }}
+
+func (l *fieldList) release() {
+	l.fields = recycleFields(l.fields)
+	fieldLists.Put(l)
+}
+
+// addHead adds the status and the fields of the parsed head.
+func (l *fieldList) addHead() {
+	l.fields = append(l.fields, hpack.HeaderField{Name: ":status", Value: string(l.head.Reason[:len("200")])})
+	for i := range l.head.Fields {
+		if field := &l.head.Fields[i]; isSent(field.Kind, l.head.Status) {
+			l.add(field.Name, field.Value)
+		}
+	}
+}
+
+// add adds a field, with its name in lower case. Each field gets a string of its own, because the table of HPACK keeps some.
+func (l *fieldList) add(name, value []byte) {
+	l.text = l.text[:0]
+	for _, c := range name {
+		if 'A' <= c && c <= 'Z' {
+			c += 'a' - 'A'
+		}
+		l.text = append(l.text, c)
+	}
+	l.text = append(l.text, value...)
+	text := string(l.text)
+	l.fields = append(l.fields, hpack.HeaderField{Name: text[:len(name)], Value: text[len(name):]})
+}
+
+// isSent reports whether a field is sent in HTTP/2. The Content-Length of a 304 is not, because net/http's clients would wait
+// for a body of that length.
+func isSent(kind wire.FieldKind, status int) bool {
 	switch kind {
 	case wire.Hop, wire.Connection, wire.TransferEncoding, wire.Upgrade:
 		return false
 	case wire.ContentLength:
-		return t.parsed.Status != http.StatusNotModified
+		return status != http.StatusNotModified
 	default:
 		return true
 	}
-}
-
-// parseBody translates bytes of the body.
-func (t *responseTranslator) parseBody(p []byte) error {
-	for len(p) > 0 && t.left != 0 {
-		if t.left > 0 {
-			piece := p[:min(int64(len(p)), t.left)]
-			t.left -= int64(len(piece))
-			p = p[len(piece):]
-			if err := t.writePiece(piece); err != nil {
-				return err
-			}
-			continue
-		}
-		n, piece, err := t.chunks.Next(p)
-		if err == nil && len(piece) > 0 {
-			_, err = t.to.Write(piece)
-		}
-		if err != nil {
-			return err
-		}
-		if p = p[n:]; t.chunks.Done() {
-			t.left = 0
-			return t.setTrailers(p)
-		}
-	}
-	if len(p) > 0 {
-		return errExtraData
-	}
-	return nil
-}
-
-// writePiece writes bytes of a body of known length. The last byte is written separately, so that net/http keeps it until
-// the end of the stream; see Stream.CloseWrite.
-func (t *responseTranslator) writePiece(piece []byte) error {
-	if last := len(piece) - 1; t.left == 0 && last > 0 {
-		if _, err := t.to.Write(piece[:last]); err != nil {
-			return err
-		}
-		piece = piece[last:]
-	}
-	_, err := t.to.Write(piece)
-	return err
-}
-
-// setTrailers sets the trailers. It sends the head first, because net/http would add a Content-Length to a short response.
-func (t *responseTranslator) setTrailers(rest []byte) error {
-	if len(rest) > 0 {
-		return errExtraData
-	}
-	if err := t.control.Flush(); err != nil {
-		return err
-	}
-	return wire.EachTrailer(t.chunks.Trailers(), func(name, value []byte) {
-		t.to.Header().Add(http.TrailerPrefix+string(name), string(value))
-	})
 }

@@ -2,25 +2,14 @@ package h2
 
 import (
 	"context"
-	"crypto/tls"
+	"errors"
+	"io"
 	"log/slog"
 	"net"
-	"net/http"
+	"sync"
 	"time"
-)
 
-// Limits on one connection.
-const (
-	// streamsMax is how many requests may be in flight. net/http closes the connection of a client that resets requests
-	// faster than they end, once five times as many wait.
-	streamsMax = 100
-	// windowStream and windowConnection are how many bytes of request bodies are buffered before they are read, per request
-	// and in total.
-	windowStream     = 256 << 10
-	windowConnection = 1 << 20
-	// headSlack is how many times longer than Config.HeadMax a head may be for net/http, which counts 32 more bytes per
-	// field. Heads that are too long as HTTP/1.1 then get a response that says so.
-	headSlack = 2
+	"golang.org/x/net/http2"
 )
 
 // Config of a connection. All fields must be set.
@@ -29,58 +18,87 @@ type Config struct {
 	HeadMax int
 	// IdleTimeout is how long a connection may be without a request.
 	IdleTimeout time.Duration
-	// StreamTimeout is how long a client may accept no data while there is some to send.
+	// StreamTimeout is how long a client may take to accept one write to its connection.
 	StreamTimeout time.Duration
-	Logger        *slog.Logger
+	// Workers serve the streams. Connections share them.
+	Workers *Workers
+	Logger  *slog.Logger
 }
 
-// Serve serves a TLS connection on which HTTP/2 was negotiated, until it ends. It calls serve for each request, in a separate goroutine,
-// at most streamsMax at a time. The stream ends when serve returns.
+// conn is a client's connection.
+type conn struct {
+	socket net.Conn
+	config Config
+	serve  func(*Stream)
+	isLate bool           // the server was draining when the connection began
+	tasks  sync.WaitGroup // streams that are served, the writer, and calls for Stream.OnCancel
+
+	mu        sync.Mutex
+	phase     phase
+	timer     *time.Timer // ends the phase
+	timerAt   time.Time
+	idleSince time.Time // when the last open stream was closed
+
+	streams map[uint32]*Stream // the open ones
+	lastID  uint32             // of the last stream that the client has begun before the final GOAWAY
+	resets  []uint32           // the last streams that the server has reset
+	served  int                // streams that have a worker
+	waiting []*Stream          // streams that wait for one
+
+	inflow inflow
+	flood  floodMeter
+	out    output
+}
+
+// Serve serves a connection on which HTTP/2 was negotiated, and closes it. It calls serve for each request, in a separate
+// goroutine, at most streamsMax at a time. The stream ends when serve returns. Serve returns after all these calls.
 //
 // When open ends, the client is told to send no more requests (GOAWAY), and the connection ends with its last one. A client that
-// connects later is told so after its first requests.
-func Serve(open context.Context, conn *tls.Conn, config Config, serve func(*Stream)) {
-	closed := make(chan struct{})
-	server := &http.Server{
-		MaxHeaderBytes: headSlack * config.HeadMax, IdleTimeout: config.IdleTimeout,
-		MaxHeaderValueCount: config.HeadMax, // only the bytes are limited, as in HTTP/1.1
-		ErrorLog:            slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug),
-		HTTP2: &http.HTTP2Config{
-			MaxConcurrentStreams: streamsMax, MaxReceiveBufferPerStream: windowStream, MaxReceiveBufferPerConnection: windowConnection,
-			WriteByteTimeout: config.StreamTimeout,
-		},
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			stream := newStream(conn, w, r)
-			defer stream.end()
-			serve(stream)
-		}),
-		ConnState: func(_ net.Conn, state http.ConnState) {
-			if state == http.StateClosed {
-				close(closed)
-			}
-		},
+// connects later is told so after its first request.
+func Serve(open context.Context, socket net.Conn, config Config, serve func(*Stream)) {
+	c := &conn{
+		socket: socket, config: config, serve: serve, isLate: open.Err() != nil,
+		streams: make(map[uint32]*Stream), inflow: newInflow(windowConnection), flood: floodMeter{since: time.Now()},
 	}
-	isLate := open.Err() != nil
-	server.SetKeepAlivesEnabled(!isLate)
-	_ = server.Serve(&oneConn{conn}) // returns at once, and leaves the connection to a goroutine
-	if !isLate {
-		stop := context.AfterFunc(open, func() { _ = server.Shutdown(open) }) // with a context that has ended, it does not wait
-		defer stop()
+	c.out.init(c)
+	c.greet()
+	err := newReader(c).run(open)
+	if code, ok := errors.AsType[http2.ConnectionError](err); ok {
+		config.Logger.Debug("client broke the rules of HTTP/2", "client", socket.RemoteAddr(), "error", err)
+		c.fail(http2.ErrCode(code))
+		_, _ = io.Copy(io.Discard, socket) // unread data would make the kernel reset the connection, and the GOAWAY could be lost
 	}
-	<-closed
+	c.close()
 }
 
-// oneConn is a listener that is closed after it has given out one connection.
-type oneConn struct{ conn net.Conn }
-
-func (l *oneConn) Accept() (net.Conn, error) {
-	conn := l.conn
-	if conn == nil {
-		return nil, net.ErrClosed
-	}
-	l.conn = nil
-	return conn, nil
+// greet sends the server's settings.
+func (c *conn) greet() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_ = c.out.control().WriteSettings(
+		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: streamsMax},
+		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: uint32(headSlack * c.config.HeadMax)},
+		http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowStream},
+		http2.Setting{ID: http2.SettingNoRFC7540Priorities, Val: 1},
+	)
+	c.out.updateWindow(0, windowConnection-windowInitial)
+	c.out.flush()
+	c.enter(awaitingPreface, prefaceTimeout)
 }
 
-func (*oneConn) Close() error   { return nil }
-func (*oneConn) Addr() net.Addr { return &net.TCPAddr{} }
+// close cancels the streams, closes the connection, and waits for its tasks.
+func (c *conn) close() {
+	c.mu.Lock()
+	c.phase = closed
+	c.timer.Stop()
+	c.cancelStreams()
+	c.mu.Unlock()
+	_ = c.socket.Close()
+	c.tasks.Wait()
+}
+
+// start has a worker run a task, which must call c.tasks.Done.
+func (c *conn) start(t task) {
+	c.tasks.Add(1)
+	c.config.Workers.run(t)
+}

@@ -1,222 +1,162 @@
 package h2
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"sync/atomic"
+	"os"
+	"sync"
 	"time"
 )
 
 // Stream presents a request in HTTP/2 as an HTTP/1.1 connection: Read returns the request, and Write accepts the
 // response. One goroutine may read while another writes.
 type Stream struct {
-	conn    net.Conn
-	request *http.Request
-	control *http.ResponseController
+	conn  *conn
+	id    uint32
+	fault error
 
-	pending []byte // bytes that Read returns before more of the body
-	chunked bool
-	ended   bool // the body was read to its end
-	fault   error
-	body    bodyReader
-	reading callDeadline
+	// The connection's lock guards the rest.
+	changed  sync.Cond // wakes Read and Write
+	isServed bool      // the stream has a worker
+	isClosed bool      // by Close
+	err      error     // why the stream was reset
+	onCancel func()
+
+	request      request
+	inflow       inflow
+	reading      deadline
+	isDiscarding bool // see CloseWrite
 
 	response     responseTranslator
-	discarding   bool // see CloseWrite
-	writing      callDeadline
-	flushBy      time.Time     // deadline of the last Write; zero: none
-	flushTimeout time.Duration // for the end of the response, after the rest of the body was discarded
-
-	closed atomic.Bool
+	window       int64 // bytes of the body that the client accepts
+	part         part  // what is left to queue while isSending
+	isSending    bool
+	withheld     part // the end of an early response; see respond
+	hasResponded bool // the end of the stream is queued
+	writing      deadline
+	writeBy      time.Time     // deadline of the last Write; zero: none
+	endTimeout   time.Duration // for the withheld part, after the rest of the body was discarded
 }
 
-func newStream(conn net.Conn, w http.ResponseWriter, r *http.Request) *Stream {
-	s := &Stream{conn: conn, request: r, control: http.NewResponseController(w), chunked: r.ContentLength < 0}
-	s.pending, s.fault = appendHead(nil, r)
-	s.response = responseTranslator{to: w, control: s.control, headOnly: r.Method == http.MethodHead}
-	s.body = newBodyReader(r.Body)
-	s.reading.expire = s.body.interrupt
-	s.writing.expire = func() { _ = s.control.SetWriteDeadline(past) }
+// newStream returns the stream that a block begins.
+func newStream(c *conn, b *block) *Stream {
+	s := &Stream{conn: c, id: b.stream, inflow: newInflow(windowStream), window: c.out.windowInitial}
+	s.changed.L = &c.mu
+	s.response.to, s.response.headOnly = s, b.method == http.MethodHead
+	s.fault = s.request.translateHead(b, c.config.HeadMax)
 	return s
 }
 
-// past is a deadline that has expired.
-var past = time.Unix(1, 0)
-
-// Fault returns why the request is invalid, a wire.SyntaxError, or nil. After a fault Read returns no data.
+// Fault returns why the request is invalid, a wire.SyntaxError or ErrHeadTooLarge, or nil. After a fault Read returns no data.
 func (s *Stream) Fault() error { return s.fault }
 
-// EndConnection makes the response tell the client to send no more requests on this connection (GOAWAY), which ends after it.
-func (s *Stream) EndConnection() { s.response.last = true }
+// EndConnection tells the client to send no more requests on this connection (GOAWAY), which ends after its last response.
+func (s *Stream) EndConnection() {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	s.conn.finish()
+}
 
-// Context returns a context that ends when the client cancels the request or its connection ends.
-func (s *Stream) Context() context.Context { return s.request.Context() }
-
-// end ends the stream after it was served. It resets the stream if the response is incomplete. The client has until the
-// deadline of the last Write to receive the rest.
-func (s *Stream) end() {
-	s.closed.Store(true)
-	s.body.close(func() { _ = s.control.SetReadDeadline(past) })
-	if !s.response.done() {
-		panic(http.ErrAbortHandler) // makes net/http reset the stream
-	}
-	if s.response.mayHoldBytes() && !s.flushBy.IsZero() {
-		if s.discarding {
-			s.flushBy = time.Now().Add(s.flushTimeout)
-		}
-		_ = s.control.SetWriteDeadline(s.flushBy)
+// OnCancel sets a function that is called if the stream is reset or its connection ends. If that has happened, OnCancel calls it.
+func (s *Stream) OnCancel(cancel func()) {
+	s.conn.mu.Lock()
+	s.onCancel = cancel
+	isCancelled := s.err != nil
+	s.conn.mu.Unlock()
+	if isCancelled {
+		cancel()
 	}
 }
 
-// Read reads the request as HTTP/1.1.
+// Read reads the request as HTTP/1.1. It returns io.ErrUnexpectedEOF if the client has gone.
 func (s *Stream) Read(p []byte) (int, error) {
-	switch {
-	case s.closed.Load():
-		return 0, net.ErrClosed
-	case s.fault != nil && !s.discarding:
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	if s.fault != nil && !s.isDiscarding {
 		return 0, s.fault
-	case len(s.pending) > 0:
-		n := copy(p, s.pending)
-		s.pending = s.pending[n:]
-		return n, nil
-	case s.ended:
-		return 0, io.EOF
-	case len(p) == 0:
-		return 0, nil
 	}
-	s.body.prepare()
-	if err := s.reading.begin(); err != nil {
-		return 0, err
+	if s.reading.hasPassed() && !s.isClosed {
+		return 0, os.ErrDeadlineExceeded
 	}
-	defer s.reading.end()
-	if s.chunked {
-		return s.readChunk(p)
-	}
-	n, err := s.readBody(p)
-	s.ended = err == io.EOF
-	return n, err
-}
-
-// readBody reads bytes of the body, without framing. It returns io.ErrUnexpectedEOF if the client has gone.
-func (s *Stream) readBody(p []byte) (int, error) {
-	n, err := s.body.Read(p)
-	if isClientGone(err) {
-		err = io.ErrUnexpectedEOF
-	}
-	return n, err
-}
-
-// Sizes in chunks that readChunk writes.
-const (
-	chunkSizeLine = len("1fff\r\n")
-	chunkMax      = 0x1fff
-	chunkFraming  = chunkSizeLine + len("\r\n")
-)
-
-// readChunk reads bytes of the body as one chunk. If p is too short for that, the rest of the chunk becomes pending.
-func (s *Stream) readChunk(p []byte) (int, error) {
-	if len(p) <= chunkFraming {
-		chunk := make([]byte, 2*chunkFraming)
-		n, err := s.readChunk(chunk)
-		copied := copy(p, chunk[:n])
-		s.pending = append(chunk[copied:n:n], s.pending...)
-		return copied, err
-	}
-	end := min(len(p)-len("\r\n"), chunkSizeLine+chunkMax)
-	n, err := s.readBody(p[chunkSizeLine:end])
-	switch {
-	case n > 0:
-		copy(p, fmt.Sprintf("%04x\r\n", n))
-		copy(p[chunkSizeLine+n:], "\r\n")
-		if err == io.EOF {
-			s.endChunks()
+	for !s.isClosed {
+		n, ofBody := s.request.read(p)
+		if ofBody > 0 {
+			s.free(ofBody)
+			s.conn.out.flush()
 		}
-		return chunkFraming + n, nil
-	case err == io.EOF:
-		s.endChunks()
-		n = copy(p, s.pending)
-		s.pending = s.pending[n:]
-		return n, nil
-	default:
-		return 0, err
+		if n > 0 || len(p) == 0 {
+			return n, nil
+		}
+		if s.err != nil {
+			return 0, s.err
+		}
+		if err := s.request.endError(); err != nil {
+			return 0, err
+		}
+		if err := s.reading.wait(&s.changed); err != nil {
+			return 0, err
+		}
+	}
+	return 0, net.ErrClosed
+}
+
+// free returns bytes of the body to the windows.
+func (s *Stream) free(n int) {
+	s.conn.free(n)
+	if !s.request.hasEnded {
+		s.conn.out.updateWindow(s.id, s.inflow.free(n))
 	}
 }
 
-// endChunks makes the last chunk pending, with the trailers that were announced.
-func (s *Stream) endChunks() {
-	s.ended = true
-	s.pending = append(appendTrailers([]byte("0\r\n"), s.request.Trailer), "\r\n"...)
-}
-
-// Write writes bytes of the response, as HTTP/1.1. When it returns, they have been written to the client's connection,
-// except for the end of the response, which is sent with the end of the stream.
+// Write writes bytes of the response, as HTTP/1.1. When it returns, they are on their way to the client, except for the end of
+// the response, which is sent when the stream ends.
 func (s *Stream) Write(p []byte) (int, error) {
-	if s.closed.Load() {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	if s.isClosed {
 		return 0, net.ErrClosed
 	}
-	if err := s.writing.begin(); err != nil {
+	err := s.response.write(p)
+	if !s.hasResponded {
+		s.conn.out.flush()
+	}
+	if err != nil {
 		return 0, err
 	}
-	defer s.writing.end()
-	if err := s.response.write(p); err != nil {
-		return 0, err
-	}
-	s.flushBy = s.writing.time()
-	s.reading.postpone(s.flushBy)
+	s.writeBy = s.writing.at
+	s.reading.postpone(s.writeBy)
 	return len(p), nil
-}
-
-// errNoHalfClose means that CloseWrite cannot help the client: it needs the end of the stream next.
-var errNoHalfClose = errors.New("the response must end with its stream")
-
-// CloseWrite prepares for the rest of the body to be read after a complete response. From then on Read returns it also
-// after a Fault, so that the caller can discard it.
-//
-// net/http cannot end a response before the request: it resets the stream at the same time, with NO_ERROR, and some
-// clients that are still sending lose the response then. So the end of the stream has to wait. Clients stop sending after
-// a status from 300 on, so CloseWrite sends that response now, without its end. After another status they send on, and
-// curl reads no more once it has as many bytes as Content-Length says: the last ones wait for the end of the stream.
-//
-// CloseWrite returns an error if the response is incomplete or has trailers, and if the client accepts trailers, as gRPC
-// does: such clients wait for the end of the stream, and know what the reset means.
-func (s *Stream) CloseWrite() error {
-	if !s.response.done() || s.response.hasTrailers() || s.request.Header.Get("TE") != "" {
-		return errNoHalfClose
-	}
-	s.discarding, s.flushTimeout = true, time.Until(s.flushBy)
-	if s.response.parsed.Status < http.StatusMultipleChoices && s.response.parsed.Length >= 0 {
-		return nil
-	}
-	if err := s.writing.begin(); err != nil {
-		return err
-	}
-	defer s.writing.end()
-	return s.control.Flush()
 }
 
 // Close closes the stream and interrupts Read and Write.
 func (s *Stream) Close() error {
-	s.closed.Store(true)
-	return s.SetDeadline(past)
-}
-
-// LocalAddr and RemoteAddr return those of the client's connection.
-func (s *Stream) LocalAddr() net.Addr  { return s.conn.LocalAddr() }
-func (s *Stream) RemoteAddr() net.Addr { return s.conn.RemoteAddr() }
-
-// SetDeadline, SetReadDeadline and SetWriteDeadline are those of a net.Conn. After a timeout of Write the stream cannot be
-// used again.
-func (s *Stream) SetDeadline(at time.Time) error {
-	s.reading.set(at)
-	s.writing.set(at)
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	s.isClosed = true
+	s.reading.set(past, &s.changed)
+	s.writing.set(past, &s.changed)
 	return nil
 }
 
-func (s *Stream) SetReadDeadline(at time.Time) error  { s.reading.set(at); return nil }
-func (s *Stream) SetWriteDeadline(at time.Time) error { s.writing.set(at); return nil }
+// LocalAddr and RemoteAddr return those of the client's connection.
+func (s *Stream) LocalAddr() net.Addr  { return s.conn.socket.LocalAddr() }
+func (s *Stream) RemoteAddr() net.Addr { return s.conn.socket.RemoteAddr() }
+
+// SetDeadline, SetReadDeadline and SetWriteDeadline are those of a net.Conn. A Write that succeeds extends the deadline of a Read
+// that waits to its own. After a timeout of Write the stream is reset.
+func (s *Stream) SetDeadline(at time.Time) error {
+	_ = s.SetReadDeadline(at)
+	return s.SetWriteDeadline(at)
+}
+
+func (s *Stream) SetReadDeadline(at time.Time) error  { return s.setDeadline(&s.reading, at) }
+func (s *Stream) SetWriteDeadline(at time.Time) error { return s.setDeadline(&s.writing, at) }
+
+func (s *Stream) setDeadline(d *deadline, at time.Time) error {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	d.set(at, &s.changed)
+	return nil
+}
 
 var _ net.Conn = (*Stream)(nil)

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/dataplane/internal/h2"
 	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/http/wire"
 )
@@ -19,7 +20,7 @@ import (
 // Faults of a client. Malformed requests are wire.SyntaxErrors.
 var (
 	// ErrHeadTooLarge means that request line and header fields exceed the limit.
-	ErrHeadTooLarge = errors.New("the head of the request is longer than the limit")
+	ErrHeadTooLarge = h2.ErrHeadTooLarge
 	// ErrBodyTooLarge means that the request announces a body that exceeds the limit.
 	ErrBodyTooLarge = errors.New("the body announced is longer than the limit")
 	// ErrTruncated means that the client closed the connection, or it broke, in the middle of a request.
@@ -70,9 +71,8 @@ type Conn struct {
 	login atomic.Pointer[login] // nil unless the client has begun to log the connection in; see Owner
 
 	// For connections in HTTP/2, guarded by the server's lock.
-	streams     int           // requests in flight
-	hadStreams  bool          // there was a request
-	streamsDone chan struct{} // nil until the connection has ended; closed when its last request has ended, too
+	streams    int  // requests in flight
+	hadStreams bool // there was a request
 }
 
 // heads are reused, so that idle connections have none.

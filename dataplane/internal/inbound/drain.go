@@ -42,6 +42,7 @@ func (s *Server) drain(ctx context.Context, grace time.Duration) error {
 	s.grace = grace
 	s.draining.Store(true)
 	s.http2.drain()
+	defer s.http2.workers.Close()
 	defer s.disconnects.close()
 	defer func() { _ = s.resumed.Close() }()
 	empty := s.noConns()

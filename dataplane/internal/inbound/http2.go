@@ -3,7 +3,6 @@ package inbound
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
@@ -16,11 +15,12 @@ type http2State struct {
 	extraStreams int                // those of them that are not the first one on their connection
 	open         context.Context    // ends when the clients are to send no more requests
 	drain        context.CancelFunc
+	workers      *h2.Workers
 }
 
 func newHTTP2State() http2State {
 	open, drain := context.WithCancel(context.Background())
-	return http2State{streams: make(map[*Conn]struct{}), open: open, drain: drain}
+	return http2State{streams: make(map[*Conn]struct{}), open: open, drain: drain, workers: new(h2.Workers)}
 }
 
 // HTTP2 reports whether the client sent the request in HTTP/2. All other methods of Conn present it as HTTP/1.1.
@@ -31,39 +31,24 @@ func speaksH2(conn *tls.Conn) bool {
 	return conn.ConnectionState().NegotiatedProtocol == transport.ProtocolH2
 }
 
-// serveHTTP2 serves a connection in HTTP/2 until it ends. It keeps the settings with which it began.
+// serveHTTP2 serves a connection in HTTP/2 until it and its requests have ended. It keeps the settings with which it began.
 func (s *Server) serveHTTP2(c *Conn, conn *tls.Conn) {
 	settings := s.currentConfig()
 	config := h2.Config{
-		HeadMax: settings.HeadMax, IdleTimeout: settings.IdleTimeout, StreamTimeout: settings.StreamTimeout, Logger: s.initialConfig.Logger,
+		HeadMax: settings.HeadMax, IdleTimeout: settings.IdleTimeout, StreamTimeout: settings.StreamTimeout,
+		Workers: s.http2.workers, Logger: s.initialConfig.Logger,
 	}
 	if c.fault != nil { // the first request gets an error, and ends the connection
-		timer := time.AfterFunc(s.rejectedTimeout(), func() { _ = conn.SetReadDeadline(time.Now()) }) // net/http clears an earlier deadline
-		defer timer.Stop()
+		_ = conn.SetReadDeadline(time.Now().Add(s.rejectedTimeout()))
 	}
 	h2.Serve(s.http2.open, conn, config, func(stream *h2.Stream) { s.serveStream(c, stream) })
-	s.awaitStreams(c)
-}
-
-// awaitStreams waits until all requests of a closed connection have ended: they count for the limit, and Drain waits
-// for them.
-func (s *Server) awaitStreams(conn *Conn) {
-	s.mu.Lock()
-	conn.streamsDone = make(chan struct{})
-	if conn.streams == 0 {
-		close(conn.streamsDone)
-	}
-	s.mu.Unlock()
-	<-conn.streamsDone
 }
 
 // serveStream serves one request in HTTP/2. conn is the connection that carries the stream.
 func (s *Server) serveStream(conn *Conn, stream *h2.Stream) {
 	c := &Conn{Conn: stream, server: s, isStream: true, carrier: conn, serverName: conn.serverName, certified: conn.certified, closing: true}
 	defer c.close()
-	if c.fault = s.addStream(conn, c); c.fault == errConnEnded {
-		return
-	}
+	c.fault = s.addStream(conn, c)
 	defer s.removeStream(conn, c)
 	if conn.fault != nil {
 		stream.EndConnection()
@@ -71,8 +56,7 @@ func (s *Server) serveStream(conn *Conn, stream *h2.Stream) {
 	if c.fault == nil {
 		c.fault = stream.Fault()
 	}
-	stop := context.AfterFunc(stream.Context(), c.disconnect.clientGone)
-	defer stop()
+	stream.OnCancel(c.disconnect.clientGone)
 	if c.next() != nil {
 		s.refuse(c)
 		return
@@ -80,16 +64,10 @@ func (s *Server) serveStream(conn *Conn, stream *h2.Stream) {
 	s.serveRequest(c)
 }
 
-// errConnEnded means that the connection has ended before its request was counted.
-var errConnEnded = errors.New("the connection has ended")
-
 // addStream adds a request on a connection. If it returns an error, the request must be refused.
 func (s *Server) addStream(conn, stream *Conn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if conn.streamsDone != nil {
-		return errConnEnded
-	}
 	s.http2.streams[stream] = struct{}{}
 	conn.hadStreams = true
 	conn.streams++
@@ -115,7 +93,4 @@ func (s *Server) removeStream(conn, stream *Conn) {
 	}
 	conn.streams--
 	conn.busy.Store(conn.streams > 0)
-	if conn.streams == 0 && conn.streamsDone != nil {
-		close(conn.streamsDone)
-	}
 }

@@ -1,0 +1,108 @@
+package h2
+
+import "time"
+
+// Limits on the memory of one connection.
+const (
+	// streamsMax is how many streams may be open, and how many are served at a time. A stream that the client has reset is
+	// no longer open, but it is served until its request has ended.
+	streamsMax = 100
+	// waitingMax is how many streams may wait to be served. A client that resets streams faster than their requests end
+	// reaches it, and loses its connection.
+	waitingMax = 4 * streamsMax
+	// resetsKept is how many of the streams that the server has reset it remembers, to ignore the frames that were on their way.
+	resetsKept = 2 * streamsMax
+	// windowStream and windowConnection are how many bytes of request bodies are buffered before they are read, per request
+	// and in total.
+	windowStream     = 256 << 10
+	windowConnection = 1 << 20
+	// headSlack is how many times longer than Config.HeadMax the fields of a head may be for HTTP/2, which counts 32 more
+	// bytes per field.
+	headSlack = 2
+	// queueHigh is how many bytes may be queued for the client before responses wait.
+	queueHigh = 64 << 10
+	// controlsMax is how many frames besides those of responses may be queued. A client that provokes more, and does not
+	// read them, loses its connection.
+	controlsMax = 10_000
+	// settingsMax is how many settings a frame may have.
+	settingsMax = 100
+)
+
+// Limits on time.
+const (
+	// prefaceTimeout is how long a client may take to send its preface, and settingsTimeout its settings after that.
+	prefaceTimeout  = 10 * time.Second
+	settingsTimeout = 2 * time.Second
+	// goAwayTimeout is how long the server waits for the client after a GOAWAY: for its last requests after the first one,
+	// and for it to close the connection at the end.
+	goAwayTimeout = time.Second
+)
+
+// Values that RFC 9113 fixes, or that apply until a setting changes them.
+const (
+	frameMax      = 16 << 10 // bytes in the payload of a frame
+	tableSize     = 4 << 10  // bytes in a table of HPACK
+	windowInitial = 1<<16 - 1
+	windowMax     = 1<<31 - 1
+	streamIDMax   = 1<<31 - 1
+)
+
+// Limits on frames that serve no request, such as PING, SETTINGS, PRIORITY and empty frames.
+const (
+	// floodMax is how many of them a client may send within floodPeriod.
+	floodMax    = 10_000
+	floodPeriod = 10 * time.Second
+	// floodCredit is how many frames each request, each piece of its body and each frame of its response pay for. Clients
+	// respond to these with window updates, pings and resets.
+	floodCredit = 16
+)
+
+// floodMeter counts the frames of a client that no work pays for.
+type floodMeter struct {
+	frames int
+	since  time.Time // when the count began
+}
+
+// count counts a frame, and reports whether the client floods the connection.
+func (m *floodMeter) count() bool {
+	m.frames++
+	if m.frames <= floodMax {
+		return false
+	}
+	if time.Since(m.since) < floodPeriod {
+		return true
+	}
+	*m = floodMeter{since: time.Now()}
+	return false
+}
+
+// credit records work for a request.
+func (m *floodMeter) credit() { m.frames = max(0, m.frames-floodCredit) }
+
+// inflow is the window in which a client may send bodies.
+type inflow struct {
+	size      int
+	available int // bytes that the client may still send
+	freed     int // bytes that have left the buffers, of which the client does not know yet
+}
+
+func newInflow(size int) inflow { return inflow{size: size, available: size} }
+
+// take counts bytes that have arrived, and reports whether they fit the window.
+func (f *inflow) take(n int) bool {
+	f.available -= n
+	return f.available >= 0
+}
+
+// free counts bytes that have left the buffers, and returns the increment to send, or 0. It collects a quarter of the window,
+// unless the client has less than that left.
+func (f *inflow) free(n int) (increment uint32) {
+	f.freed += n
+	if f.freed < min(f.size/4, f.available) {
+		return 0
+	}
+	increment = uint32(f.freed)
+	f.available += f.freed
+	f.freed = 0
+	return increment
+}
