@@ -18,14 +18,11 @@ func (x *exchange) record() {
 	if x.delivery.nodeStats != nil && x.response.problem == "" {
 		x.delivery.nodeStats.observe(duration)
 	}
-	x.countTraffic()
+	x.route.countTraffic(x.delivery.nodeStats, x.response.outcome())
 	if x.trace.own.Sampled() {
 		x.exportSpans(duration)
 	}
-	log := x.handler.access.current.Load()
-	for log != nil && log.ShouldLog(x.response.status) && !x.log(log, duration) {
-		log = x.handler.access.current.Load() // the log was replaced by a reload
-	}
+	x.handler.access.write(x.response.status, func(to *accesslog.Log) bool { return x.log(to, duration) })
 }
 
 // log writes a line to the access log. It returns false if the log is closed. A new field needs a place in accesslog.Entry and in
@@ -93,6 +90,14 @@ func (p *Proxy) ReopenLogs() error {
 type accessLog struct {
 	current atomic.Pointer[accesslog.Log] // nil: off
 	dropped atomic.Uint64                 // lines
+}
+
+// write calls add with the current log, if that wants a line with this status. add returns false if the log is closed.
+func (a *accessLog) write(status int, add func(*accesslog.Log) bool) {
+	log := a.current.Load()
+	for log != nil && log.ShouldLog(status) && !add(log) {
+		log = a.current.Load() // the log was replaced by a reload
+	}
 }
 
 // replace opens a log with another configuration. The returned function puts it in place of the current one, whose last lines it

@@ -32,35 +32,35 @@ type cacheRoute struct {
 	sends    int          // attempts that a node may have run
 }
 
-// chooseCache chooses the node for a request with a slot in r.headers, or without a key.
-func (r *route) chooseCache() *api.Problem {
-	c, key, slot, now := &r.cache, r.headers.Key, r.headers.Slot, r.client.started
-	c.tier = r.handler.caches.Tier(r.ring.View)
+// chooseCache chooses the node for a request with a slot in d.headers, or without a key.
+func (d *destination) chooseCache(isSpreadable bool, now time.Time) *api.Problem {
+	c, key, slot := &d.cache, d.headers.Key, d.headers.Slot
+	c.tier = d.handler.caches.Tier(d.ring.View)
 	if key == nil {
-		slot = api.Slot(r.handler.nextNode.Add(1) % uint64(r.ring.View.Table.Bits.Slots()))
+		slot = api.Slot(d.handler.nextNode.Add(1) % uint64(d.ring.View.Table.Bits.Slots()))
 	}
-	if c.copies == 0 && key != nil && r.isSpreadable() {
-		c.copies = c.tier.Copies(r.ring.View.Hash(key), now)
+	if c.copies == 0 && key != nil && isSpreadable {
+		c.copies = c.tier.Copies(d.ring.View.Hash(key), now)
 	}
 	node := c.tier.Choose(slot, max(c.copies, 1), c.failed, now)
 	if node == nil {
-		return r.noCacheLeft(slot)
+		return d.noCacheLeft(slot)
 	}
-	r.goToCache(node)
+	d.goToCache(node)
 	return nil
 }
 
-func (r *route) goToCache(node *caches.Node) {
-	r.cache.node, r.node, r.headers.CacheEpoch = node, node.Node, node.Epoch
+func (d *destination) goToCache(node *caches.Node) {
+	d.cache.node, d.node, d.headers.CacheEpoch = node, node.Node, node.Epoch
 }
 
-func (r *route) noCacheLeft(slot api.Slot) *api.Problem {
-	primary := r.cache.tier.Primary(slot)
+func (d *destination) noCacheLeft(slot api.Slot) *api.Problem {
+	primary := d.cache.tier.Primary(slot)
 	if primary == nil {
-		return r.ring.Unassigned(slot)
+		return d.ring.Unassigned(slot)
 	}
-	r.node = primary.Node
-	return r.ownerDown()
+	d.node = primary.Node
+	return d.ownerDown()
 }
 
 // isSpreadable reports whether the request may go to any copy of a hot key. Sockets and streams of one key belong on one node.
@@ -73,15 +73,20 @@ func (r *route) isSpreadable() bool {
 func (d *delivery) beginAtCache(now time.Time) {
 	c := &d.route.cache
 	d.route.endAtCache()
-	d.request.SendOnce, d.request.DialTimeout = true, 0
+	d.request.SendOnce, d.request.DialTimeout = true, c.dialTimeout()
 	d.request.Fresh = c.sends > 0 // the first attempt may have met a dead idle connection, and the last one must not
-	if len(c.failed) < min(cacheSendsMax, c.tier.Serving()-1) {
-		d.request.DialTimeout = cacheDialTimeout
-	}
 	if !d.longRunning.is || !d.client.head.IsSafe() {
 		c.workedOn = c.node
 		c.workedOn.Begin(now)
 	}
+}
+
+// dialTimeout returns how long the next attempt waits for a connection, or 0 for the usual time.
+func (c *cacheRoute) dialTimeout() time.Duration {
+	if c.tier != nil && len(c.failed) < min(cacheSendsMax, c.tier.Serving()-1) {
+		return cacheDialTimeout
+	}
+	return 0
 }
 
 // endAtCache ends the load of a request. That of a read ends with the head of its response, because the client sets the pace of the rest.
@@ -93,19 +98,19 @@ func (r *route) endAtCache() {
 }
 
 // retryNextCache routes a request to another node at once. If all have failed, it waits for one as in any cluster.
-func (s *retryState) retryNextCache() *api.Problem {
-	s.route.cache.failed = append(s.route.cache.failed, s.route.node.ID)
-	if s.delivery.bodyLost() || !time.Now().Before(s.delivery.deadline) {
-		return s.route.ownerDown()
+func (r *redial) retryNextCache() *api.Problem {
+	r.to.cache.failed = append(r.to.cache.failed, r.to.node.ID)
+	if r.sender.bodyLost() || !time.Now().Before(*r.deadline) {
+		return r.to.ownerDown()
 	}
-	if s.reroute() == nil {
+	if r.sender.reroute() == nil {
 		return nil
 	}
-	s.route.cache.failed = s.route.cache.failed[:0]
-	if !s.awaitNode() {
-		return s.route.ownerDown()
+	r.to.cache.failed = r.to.cache.failed[:0]
+	if !r.awaitNode() {
+		return r.to.ownerDown()
 	}
-	return s.reroute()
+	return r.sender.reroute()
 }
 
 // leavesBrokenCache reports whether a request goes to another node after a failure at a cache that may have run it.

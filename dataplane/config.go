@@ -68,6 +68,8 @@ type Config struct {
 	// HTTPSListen is host:port for clients with TLS. Listen then has none: it responds to a CA's challenges, and redirects the hosts that
 	// have a certificate. Empty: there is only Listen.
 	HTTPSListen string
+	// TCP configures a port for clients of other protocols than HTTP.
+	TCP TCPConfig
 	// SealKey opens the certificates of listed hosts: 32 bytes, the same as the members have. Nil: the proxy serves none of them.
 	SealKey []byte
 	// Advertise is the host:port at which clients reach Listen. Empty: the address listened on.
@@ -184,6 +186,7 @@ func NewConfig() Config {
 	return Config{
 		Listen:             listenDefault,
 		AdminListen:        adminListenDefault,
+		TCP:                TCPConfig{ProxyProtocol: ProxyProtocolOff},
 		Control:            []string{controlDefault},
 		Deadline:           deadlineDefault,
 		BodyMax:            BodyMaxDefault,
@@ -236,7 +239,7 @@ func (c Config) Validate() error {
 			return problem
 		}
 	}
-	if err := errors.Join(c.Trail.validate(), c.StickyCookie.validate(), c.AccessLog.Validate(), c.Tracing.Validate(), validateLongRunningPaths(c.LongRunningPaths), validateHealthPath(c.HealthPath)); err != nil {
+	if err := errors.Join(c.TCP.validate(), c.Trail.validate(), c.StickyCookie.validate(), c.AccessLog.Validate(), c.Tracing.Validate(), validateLongRunningPaths(c.LongRunningPaths), validateHealthPath(c.HealthPath)); err != nil {
 		return err
 	}
 	if c.HeadMax < headMaxMin || c.HeadMax > headMaxMax {

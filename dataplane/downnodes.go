@@ -44,6 +44,7 @@ type downNodes struct {
 // downNode is a node that was in the ring and is now down, has another address, or is gone.
 type downNode struct {
 	waiting     time.Time // when requests or tunnels were last found
+	speaksHTTP  bool      // it had a request, or a connection that began with one
 	pinging     bool
 	nextPing    time.Time
 	silentSince time.Time // zero: it has responded to the last ping, or there was none
@@ -153,7 +154,7 @@ func (d *downNodes) check(at *placement, now time.Time, quietFor func() time.Dur
 	if node == nil {
 		return
 	}
-	node.waiting = now
+	node.waiting, node.speaksHTTP = now, node.speaksHTTP || !at.isTCP
 	limit := downSilenceMax
 	if !at.isReplaced(d.ring) {
 		limit = max(d.proxy.settings.current().Deadline, downSilenceMax)
@@ -167,8 +168,12 @@ func (d *downNodes) check(at *placement, now time.Time, quietFor func() time.Dur
 // ping sends a request to a node in a separate goroutine, to find out whether it responds.
 func (d *downNodes) ping(ctx context.Context, to upstream.Target, node *downNode, now time.Time) {
 	node.pinging, node.nextPing = true, now.Add(pingInterval)
+	responds := d.proxy.transports.respondsToTCP
+	if node.speaksHTTP {
+		responds = d.proxy.transports.responds
+	}
 	d.pings.Go(func() {
-		result := pingResult{to: to, sent: now, responds: d.proxy.transports.responds(to)}
+		result := pingResult{to: to, sent: now, responds: responds(to)}
 		select {
 		case d.pinged <- result:
 		case <-ctx.Done():

@@ -3,6 +3,7 @@ package dataplane
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
 	"sync"
 
@@ -19,14 +20,15 @@ type Predecessor struct {
 	ID api.ProxyID
 	// Clients and Admin are its listening sockets. Open closes the files.
 	Clients, Admin *os.File
-	// HTTPS is its socket for Config.HTTPSListen, or nil.
-	HTTPS *os.File
+	// HTTPS and TCP are its sockets for Config.HTTPSListen and Config.TCP, or nil.
+	HTTPS, TCP *os.File
 }
 
 func (p *Predecessor) close() {
 	_ = p.Clients.Close()
 	_ = p.Admin.Close()
 	_ = p.HTTPS.Close()
+	_ = p.TCP.Close()
 }
 
 // ListenerFiles returns copies of the listening sockets for a process that replaces this one, and stops writing the
@@ -45,11 +47,16 @@ func (p *Proxy) ListenerFiles() (clients, admin *os.File, err error) {
 }
 
 // HTTPSListenerFile returns a copy of the socket for Config.HTTPSListen, or nil if there is none.
-func (p *Proxy) HTTPSListenerFile() (*os.File, error) {
-	if p.ports.https == nil {
+func (p *Proxy) HTTPSListenerFile() (*os.File, error) { return listenerFile(p.ports.https) }
+
+// TCPListenerFile returns a copy of the socket for Config.TCP, or nil if there is none.
+func (p *Proxy) TCPListenerFile() (*os.File, error) { return listenerFile(p.ports.tcp) }
+
+func listenerFile(optional net.Listener) (*os.File, error) {
+	if optional == nil {
 		return nil, nil
 	}
-	return transport.ListenerFile(p.ports.https)
+	return transport.ListenerFile(optional)
 }
 
 // AbortRestart continues as before ListenerFiles, because the other process could not start.
@@ -59,11 +66,12 @@ func (p *Proxy) AbortRestart() {
 }
 
 // FinishRestart is called when the other process serves the copied sockets. This proxy stops its beats, which the other
-// one now sends with the same id. Close then accepts no more connections, and waits for those that it has.
+// one now sends with the same id. Close then accepts no more connections, and waits for those that it has. Its
+// tunnels still end when their slots move.
 func (p *Proxy) FinishRestart() {
 	p.replaced.Store(true)
 	p.floating.leave()
-	p.stopTasks()
+	p.stopReports()
 }
 
 // closeAfterRestart drains a proxy that was replaced. It closes the admin port at once, because the other process

@@ -182,7 +182,7 @@ func start(t testing.TB, view *ring.View, edit ...func(*Config)) (*Proxy, *fakeC
 }
 
 // startWith is start for a control plane that the test has prepared.
-func startWith(t testing.TB, fake *fakeControl, edit ...func(*Config)) *Proxy {
+func startWith(t testing.TB, fake control, edit ...func(*Config)) *Proxy {
 	t.Helper()
 	config := NewConfig()
 	config.ID, config.Listen, config.AdminListen = "p1", "127.0.0.1:0", "127.0.0.1:0"

@@ -22,7 +22,7 @@ func (l *listedHost) redirectToHTTPS() bool {
 	}
 	authority := string(hosttable.Name(l.client.head.Host))
 	if _, port, err := net.SplitHostPort(string(l.client.head.Host)); err == nil && port != "80" { // port 80 may be forwarded, and then 443 is too
-		_, port, _ = net.SplitHostPort(l.handler.ports.httpsAddr())
+		_, port, _ = net.SplitHostPort(listenerAddr(l.handler.ports.https))
 		authority += ":" + port
 	}
 	l.response.added = fmt.Sprintf("Location: https://%s%s\r\n", authority, l.client.head.Target)

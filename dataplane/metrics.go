@@ -95,9 +95,9 @@ func (m *metrics) register(p *Proxy) {
 	m.counter("stead_proxy_access_log_dropped_total", "Lines of the access log that were dropped because writing failed or did not keep up.", &p.access.dropped)
 	m.counter("stead_proxy_trace_spans_exported_total", "Spans that the collector accepted.", p.tracer.Exported())
 	m.counter("stead_proxy_trace_spans_dropped_total", "Spans that were dropped because too many waited or the collector did not accept them.", p.tracer.Dropped())
-	m.counter("stead_proxy_tunnels_total", "Connections that changed to another protocol, such as WebSocket.", &p.tunnels.total)
+	m.counter("stead_proxy_tunnels_total", "Connections that changed to another protocol, such as WebSocket, or reached a node from --tcp-listen.", &p.tunnels.total)
 	m.counter("stead_proxy_tunnels_moved_total", "Tunnels closed because their slot moved.", &p.tunnels.moved)
-	m.gauge("stead_proxy_tunnels", "Open tunnels: connections that changed to another protocol.", p.tunnels.count)
+	m.gauge("stead_proxy_tunnels", "Open tunnels: connections that changed to another protocol, and those of --tcp-listen.", p.tunnels.count)
 	m.gauge("stead_proxy_bodies_held_bytes", "Bytes of long request bodies that are buffered for retries.", func() float64 {
 		return float64(p.handler.bodyBudget.Reserved())
 	})

@@ -10,13 +10,14 @@ import (
 // placement is the node at which a request or tunnel is, and the slot that it belongs to.
 type placement struct {
 	node  upstream.Target
+	isTCP bool // the client came to the TCP port
 	keyed bool // it belongs to a slot
 	slot  api.Slot
 	epoch api.Epoch // by which it was routed
 }
 
-func (r *route) placement(node upstream.Target) placement {
-	return placement{node: node, keyed: r.headers.Key != nil, slot: r.headers.Slot, epoch: r.headers.Epoch}
+func (d *destination) placement(node upstream.Target) placement {
+	return placement{node: node, keyed: d.headers.Key != nil, slot: d.headers.Slot, epoch: d.headers.Epoch}
 }
 
 // primary returns the primary of the slot. It returns false if there is none, or if the ring is older than the placement.

@@ -15,6 +15,7 @@ import (
 type ports struct {
 	clients, admin net.Listener
 	https          net.Listener // nil without Config.HTTPSListen
+	tcp            net.Listener // nil without Config.TCP
 
 	address, adminAddress string // of clients and admin
 }
@@ -36,6 +37,11 @@ func (p *Proxy) listen() (opened ports, err error) {
 		security = transport.Security{Insecure: true, Acceptor: p.poller}
 	}
 	opened.clients, err = listenOn(security, config.Listen, inherited.Clients, transport.ClientPolicy{}, wrappers...)
+	if err == nil && config.TCP.Listen != "" {
+		mayBeExposed := config.SecurityClients.Insecure || config.TCP.Key == TCPKeyServerName // those clients use TLS
+		plain := transport.Security{Insecure: mayBeExposed, Acceptor: p.poller}
+		opened.tcp, err = listenOn(plain, config.TCP.Listen, inherited.TCP, transport.ClientPolicy{}, wrappers...)
+	}
 	if errors.Is(err, transport.ErrExposed) {
 		err = fmt.Errorf("%w; for the clients' port alone it is --insecure-clients", err)
 	}
@@ -61,7 +67,7 @@ func (p *ports) forClients() []net.Listener {
 }
 
 func (p *ports) close() (err error) {
-	for _, listener := range []net.Listener{p.clients, p.https, p.admin} {
+	for _, listener := range []net.Listener{p.clients, p.https, p.tcp, p.admin} {
 		if listener != nil {
 			err = errors.Join(err, listener.Close())
 		}
@@ -70,13 +76,16 @@ func (p *ports) close() (err error) {
 }
 
 // HTTPSAddr returns host:port of Config.HTTPSListen, or "".
-func (p *Proxy) HTTPSAddr() string { return p.ports.httpsAddr() }
+func (p *Proxy) HTTPSAddr() string { return listenerAddr(p.ports.https) }
 
-func (p *ports) httpsAddr() string {
-	if p.https == nil {
+// TCPAddr returns host:port of Config.TCP, or "".
+func (p *Proxy) TCPAddr() string { return listenerAddr(p.ports.tcp) }
+
+func listenerAddr(optional net.Listener) string {
+	if optional == nil {
 		return ""
 	}
-	return p.https.Addr().String()
+	return optional.Addr().String()
 }
 
 // clientScheme returns api.ProxyBeat.Scheme.
@@ -115,6 +124,6 @@ func (p *ports) entrance(config *Config) string {
 		return ""
 	}
 	host, plainPort, _ := net.SplitHostPort(p.advertised(config))
-	_, securePort, _ := net.SplitHostPort(p.httpsAddr()) // it stays empty without such a port
+	_, securePort, _ := net.SplitHostPort(listenerAddr(p.https)) // it stays empty without such a port
 	return net.JoinHostPort(host, cmp.Or(securePort, plainPort))
 }

@@ -21,8 +21,8 @@ func noHosts() *api.Problem {
 	return api.NewProblem(api.CodeNoRing, "this proxy has no table of hosts yet")
 }
 
-func (r *route) ownerDown() *api.Problem {
-	return api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", r.node.ID, r.node.Status, r.ring.Version()).
+func (d *destination) ownerDown() *api.Problem {
+	return api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", d.node.ID, d.node.Status, d.ring.Version()).
 		WithNext(askDoctor)
 }
 

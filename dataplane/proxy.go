@@ -81,15 +81,16 @@ type Proxy struct {
 	tracer         *tracing.Tracer // nil: off
 	missingHeaders atomic.Uint64   // connections closed because they had no PROXY header
 
-	tasks     sync.WaitGroup // see startTasks
-	stopTasks context.CancelFunc
-	leaving   atomic.Bool   // the proxy is stopping
-	replaced  atomic.Bool   // another process has taken over
-	aborted   chan struct{} // closed when requests in flight are aborted
-	abortOnce sync.Once
-	closeOnce sync.Once
-	closeErr  error
-	done      chan struct{}
+	tasks       sync.WaitGroup // see startTasks
+	stopTasks   context.CancelFunc
+	stopReports context.CancelFunc // stops only the tasks that a successor takes over
+	leaving     atomic.Bool        // the proxy is stopping
+	replaced    atomic.Bool        // another process has taken over
+	aborted     chan struct{}      // closed when requests in flight are aborted
+	abortOnce   sync.Once
+	closeOnce   sync.Once
+	closeErr    error
+	done        chan struct{}
 
 	failMu  sync.Mutex
 	failure error
@@ -175,7 +176,11 @@ func (p *Proxy) start() (err error) {
 		p.routes.Close()
 		return errors.Join(errNoRing, p.ports.close())
 	}
-	if p.floating, err = openFloating(&p.settings.initial); err != nil {
+	err = p.checkTCP()
+	if err == nil {
+		p.floating, err = openFloating(&p.settings.initial)
+	}
+	if err != nil {
 		p.routes.Close()
 		return errors.Join(err, p.ports.close())
 	}
@@ -189,6 +194,7 @@ func (p *Proxy) start() (err error) {
 	p.checkOpenFiles(p.settings.initial.Connections)
 	p.server = inbound.ServeAll(p.ports.forClients(), p.inbound(&p.settings.initial))
 	p.metrics.registerClients(p.server, p.settings.initial.SecurityClients.Encrypted() || p.ports.https != nil)
+	p.serveTCP()
 	p.floating.start(p)
 	p.admin = admin.Serve(p.ports.admin, p.adminConfig())
 	p.startTasks()
@@ -227,12 +233,13 @@ func (p *Proxy) adminConfig() admin.Config {
 
 func (p *Proxy) startTasks() {
 	ctx, cancel := context.WithCancel(context.Background())
-	p.stopTasks = cancel
-	p.tasks.Go(func() { p.beats.run(ctx) })
-	p.tasks.Go(func() { p.hosts.Run(ctx) })
-	p.tasks.Go(func() { p.watchRings(ctx, p.transports.prepareNames, p.tunnels.closeMoved, p.endMovedStreams) })
+	reports, stopReports := context.WithCancel(ctx)
+	p.stopTasks, p.stopReports = cancel, stopReports
+	p.tasks.Go(func() { p.beats.run(reports) })
+	p.tasks.Go(func() { p.hosts.Run(reports) })
 	checker := &linkChecker{links: p.links, settings: &p.settings, routes: p.routes, transports: p.transports, nodes: p.metrics.nodes}
-	p.tasks.Go(func() { checker.run(ctx) })
+	p.tasks.Go(func() { checker.run(reports) })
+	p.tasks.Go(func() { p.watchRings(ctx, p.transports.prepareNames, p.tunnels.closeMoved, p.endMovedStreams) })
 	p.tasks.Go(func() { newDownNodes(p).watch(ctx) })
 }
 

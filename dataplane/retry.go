@@ -17,11 +17,6 @@ import (
 const (
 	// redirectsMax is how many 421 responses in a row are followed without a newer ring.
 	redirectsMax = 3
-	// dialTimeout is how long the proxy keeps dialling a node that is up according to the ring, with growing delays. It is
-	// longer than it takes to promote a replica (about 2 s), so that requests that arrive in the meantime reach that one.
-	dialTimeout  = 3 * time.Second
-	dialDelayMin = 10 * time.Millisecond
-	dialDelayMax = 200 * time.Millisecond
 	// misdirectedDelay is how long to wait for a newer ring before retrying the same node: the node's ring may have been
 	// out of date, not the proxy's.
 	misdirectedDelay = 250 * time.Millisecond
@@ -34,60 +29,20 @@ const (
 
 // retryState decides, for one request, whether and where it is sent again.
 type retryState struct {
+	redial
 	handler  *handler
 	client   *clientRequest
 	route    *route
 	delivery *delivery
 
-	redirects   int       // 421 responses followed since the ring changed
-	dialUntil   time.Time // zero before the first failed dial
-	dialDelay   time.Duration
-	expired     bool            // a node refused the request because of its deadline
-	failedDials int             // includes those that a circuit breaker prevented
-	target      upstream.Target // of the last attempt
-	isProbe     bool            // the target's circuit breaker is open, and let this request through as its probe
+	redirects int  // 421 responses followed since the ring changed
+	expired   bool // a node refused the request because of its deadline
 }
 
 func (x *exchange) newRetryState() retryState {
-	return retryState{handler: x.handler, client: &x.client, route: &x.route, delivery: &x.delivery}
-}
-
-// allowed reports whether the target's circuit breaker lets the request through. Once it has, it is not consulted again for
-// the same target: other requests may have opened it in the meantime.
-func (s *retryState) allowed(to upstream.Target) bool {
-	if to == s.target {
-		return true
-	}
-	var allowed bool
-	allowed, s.isProbe = s.handler.health.breakers.allow(to)
-	if allowed {
-		s.target = to
-	}
-	return allowed
-}
-
-// recordResult records the outcome of an attempt for circuit breaker and node errors.
-func (d *delivery) recordResult(to upstream.Target, err error) {
-	stage := upstream.FailureStage(0)
-	if err != nil {
-		stage = failureStage(err)
-		d.handler.health.recordError(to.Node, stage, err)
-	}
-	if stage != upstream.NotConnected {
-		if d.handler.health.breakers.recordSuccess(to) {
-			d.handler.logger.Info("node accepts connections again", "node", to.Node, "address", to.Address)
-		}
-		return
-	}
-	d.handler.health.logWrongNode(to, err)
-	isCache := d.route.cache.tier != nil
-	if isLocalError(err) || !d.handler.health.breakers.recordFailure(to, isCache, time.Now()) {
-		return
-	}
-	if isCache {
-		d.handler.logger.Info("node accepts no connections; other caches get its requests", "node", to.Node, "address", to.Address, "error", err)
-	} else {
-		d.handler.logger.Warn("node accepts no connections; requests to it are refused, except for probes", "node", to.Node, "address", to.Address, "error", err)
+	return retryState{
+		redial:  redial{to: &x.route.destination, sender: &x.delivery, deadline: &x.delivery.deadline},
+		handler: x.handler, client: &x.client, route: &x.route, delivery: &x.delivery,
 	}
 }
 
@@ -102,20 +57,6 @@ func failureStage(err error) upstream.FailureStage {
 		return upstream.TimedOut
 	}
 	return failure.Stage
-}
-
-// retryBreakerOpen is called when the circuit breaker does not let the request through to its node. A request without a key
-// is routed to another node, and so is one for a cache. All others fail.
-func (s *retryState) retryBreakerOpen() *api.Problem {
-	if s.route.cache.tier != nil {
-		return s.retryNextCache()
-	}
-	s.failedDials++
-	if s.route.headers.Key == nil && s.failedDials < len(s.route.ring.Up) {
-		return s.reroute()
-	}
-	s.handler.metrics.breakerOpen.Add(1)
-	return api.NewProblem(api.CodeOwnerDown, "node %s has accepted no connections recently; the proxy keeps trying it", s.route.node.ID)
 }
 
 // retryAfterError returns nil if a request that got no response may be sent again: only if nothing of it was sent, or if it
@@ -157,33 +98,6 @@ func (d *delivery) mayRepeat() bool {
 	return d.request.Repeatable && !d.bodyLost() && d.route.cache.sends < cacheSendsMax
 }
 
-// retryConnect waits a moment and routes the request again, possibly by a newer ring.
-func (s *retryState) retryConnect() *api.Problem {
-	if s.route.cache.tier != nil {
-		return s.retryNextCache()
-	}
-	if s.delivery.bodyLost() { // sent to a wrong node
-		return s.route.ownerDown()
-	}
-	s.failedDials++
-	otherNode := s.route.headers.Key == nil && s.failedDials < len(s.route.ring.Up)
-	if !otherNode && (s.isProbe || !s.awaitNode()) {
-		return s.route.ownerDown()
-	}
-	return s.reroute()
-}
-
-// awaitNode waits a little longer each time, or until there is a newer ring. It returns false after dialTimeout.
-func (s *retryState) awaitNode() bool {
-	now := time.Now()
-	if s.dialUntil.IsZero() {
-		s.dialUntil, s.dialDelay = now.Add(dialTimeout), dialDelayMin
-	}
-	delay := s.dialDelay
-	s.dialDelay = min(2*delay, dialDelayMax)
-	return now.Add(delay).Before(s.dialUntil) && s.waitForRing(delay)
-}
-
 // hasEnded reports whether a node that broke the connection has ended: it refuses connections soon after. The first attempt is early,
 // because a supervisor may start the next process at once.
 func (s *retryState) hasEnded(to upstream.Target) bool {
@@ -205,14 +119,14 @@ func (s *retryState) retryElsewhere() *api.Problem {
 	if !s.delivery.mayRepeat() {
 		return upstreamError(api.CodeOwnerTimeout, "node %s is down and does not respond", s.route.node.ID)
 	}
-	return s.reroute()
+	return s.delivery.reroute()
 }
 
 // reroute routes the request by the current ring. That fails if new key rules need the body, which has been sent already.
-func (s *retryState) reroute() *api.Problem {
-	problem := s.route.find()
+func (d *delivery) reroute() *api.Problem {
+	problem := d.route.find()
 	if problem == shardkey.ErrNeedsBody {
-		return s.route.slotMoving("the key rules changed while the request was being sent")
+		return d.route.slotMoving("the key rules changed while the request was being sent")
 	}
 	return problem
 }
@@ -243,7 +157,7 @@ func (s *retryState) retryMisdirected(response upstream.Response) *api.Problem {
 		return s.route.slotMoving("no newer ring arrived in time")
 	}
 	previous := s.route.ring
-	problem := s.reroute()
+	problem := s.delivery.reroute()
 	if s.route.ring != previous {
 		s.redirects = 0
 	}
@@ -264,7 +178,7 @@ func (s *retryState) retryStarting(response upstream.Response) *api.Problem {
 	if s.delivery.bodyLost() || !isRenewed && s.delivery.deadline.Sub(now) < config.Deadline/4 || !s.wait(time.Millisecond, nil) {
 		return api.NewProblem(api.CodeSlotMoving, "the key's program is still starting; the request was not passed on")
 	}
-	return s.reroute()
+	return s.delivery.reroute()
 }
 
 // closeRefused ends a request that its node refused. If the client sends the rest of the body soon, it can be sent again.
@@ -293,30 +207,6 @@ func (s *retryState) redirectTarget(head *wire.Response) (ring.Node, bool) {
 	s.redirects++
 	s.route.headers.Epoch = epoch
 	return node, true
-}
-
-// waitForRing waits until there is a newer ring, but at most for delay. It returns false if the request's deadline has
-// passed or the proxy is being stopped.
-func (s *retryState) waitForRing(delay time.Duration) bool {
-	return s.wait(delay, s.route.ring.Superseded)
-}
-
-// wait waits for delay, or until event. It returns false if the request's deadline has passed or the proxy is being stopped.
-func (s *retryState) wait(delay time.Duration, event <-chan struct{}) bool {
-	left := time.Until(s.delivery.deadline)
-	if left <= 0 {
-		return false
-	}
-	timer := time.NewTimer(min(delay, left))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return time.Now().Before(s.delivery.deadline)
-	case <-event:
-		return true
-	case <-s.handler.aborted:
-		return false
-	}
 }
 
 // steadField returns the value of a Stead-* field, or nil.

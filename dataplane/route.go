@@ -8,35 +8,27 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
-	"github.com/stead-io/stead/internal/routing"
 	"github.com/stead-io/stead/internal/shardkey"
 )
 
 // route is where a request goes: its key, its slot and its node.
 type route struct {
-	handler *handler
-	client  *clientRequest
-	host    *listedHost
+	destination
+	client *clientRequest
+	host   *listedHost
 
-	ring       *routing.Ring    // by which the request was routed; nil before that
 	keyRequest shardkey.Request // what the key is read from; the key is in headers
 	keyInBody  bool             // the request can only be routed once its body has been read
 	sticky     stickyKey        // for a client that sent no key
-	headers    upstream.RouteHeaders
-	cache      cacheRoute
-	node       ring.Node // the request is routed to this node
 }
 
 // end clears the route for the next request.
 func (r *route) end() {
 	r.endAtCache()
-	r.cache = cacheRoute{}
+	r.destination = destination{handler: r.handler}
 	r.keyRequest.Target, r.keyRequest.Headers, r.keyRequest.Body = nil, nil, nil
-	r.ring, r.keyInBody, r.sticky.key = nil, false, nil
-	r.headers, r.node = upstream.RouteHeaders{}, ring.Node{}
+	r.keyInBody, r.sticky.key = false, nil
 }
 
 // find finds key, slot and node by the current ring.
@@ -56,26 +48,12 @@ func (r *route) find() *api.Problem {
 	if problem != nil {
 		return problem
 	}
-	if key == nil {
-		return r.chooseAny()
+	settings := &r.ring.View.Settings
+	// To a node with state, a request without a key for a reserved path would look like one of an operator.
+	if key == nil && settings.State != api.StateNone && isReserved(r.keyRequest.Target) {
+		return api.NewProblem(api.CodeForbidden, "paths below %s are for operators who connect to a node directly", api.ReservedPrefix)
 	}
-	slot, epoch, node, held := r.ring.View.Locate(key)
-	r.headers = upstream.RouteHeaders{Key: key, Slot: slot, Epoch: epoch}
-	if r.ring.View.Settings.Cache {
-		return r.chooseCache()
-	}
-	r.cache.tier = nil // the setting may have changed since the last attempt
-	if !held {
-		r.headers = upstream.RouteHeaders{}
-		return r.ring.Unassigned(slot)
-	}
-	r.node = node
-	if node.Status == ring.StatusDown {
-		// Its circuit breaker is not needed: from the ring, the proxy knows that the node is down, and when it is up again.
-		r.handler.health.breakers.forget(upstream.Target{Node: node.ID, Address: node.Address})
-		return r.ownerDown()
-	}
-	return nil
+	return r.locate(key, settings.Cache && r.isSpreadable(), r.client.started)
 }
 
 // findKey returns the key of the request, or nil if any node may get it.
@@ -118,24 +96,6 @@ func (r *route) appendVisitor(dst []byte) []byte {
 		return dst
 	}
 	return append(dst, api.HeaderVisitor+": 1\r\n"...)
-}
-
-// chooseAny chooses the next of the nodes that are up. To a node with state, a request without a key for a reserved path would look
-// like one of an operator.
-func (r *route) chooseAny() *api.Problem {
-	if r.ring.View.Settings.State != api.StateNone && isReserved(r.keyRequest.Target) {
-		return api.NewProblem(api.CodeForbidden, "paths below %s are for operators who connect to a node directly", api.ReservedPrefix)
-	}
-	r.headers, r.cache.tier = upstream.RouteHeaders{}, nil
-	if r.ring.View.Settings.Cache {
-		return r.chooseCache()
-	}
-	up := r.ring.Up
-	if len(up) == 0 {
-		return api.NewProblem(api.CodeOwnerDown, "no node is up in ring %s", r.ring.Version()).WithNext(askDoctor)
-	}
-	r.node = up[r.handler.nextNode.Add(1)%uint64(len(up))]
-	return nil
 }
 
 // appendExtra appends the header lines that the proxy adds for this client: its sticky key, and where the request went if

@@ -49,7 +49,7 @@ func (x *exchange) sendWithRetries() *api.Problem {
 	for {
 		x.delivery.enterNode()
 		if x.route.ring != x.handler.routes.Ring() && state.redirects == 0 { // the node may be drained by now, and the beats have not counted this request
-			if problem := state.reroute(); problem != nil {
+			if problem := x.delivery.reroute(); problem != nil {
 				return problem
 			}
 			continue
@@ -95,7 +95,7 @@ func (d *delivery) attempt(to upstream.Target) (upstream.Response, error) {
 		d.beginAtCache(d.began)
 	}
 	response, err := d.checkNode(d.send(to))
-	d.recordResult(to, err)
+	d.route.recordResult(to, err)
 	status := 0
 	if err == nil {
 		status = response.Head().Status

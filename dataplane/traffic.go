@@ -9,19 +9,19 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-// countTraffic counts a request that has ended, for the reports to the control plane.
-func (x *exchange) countTraffic() {
-	reporter := x.handler.traffic
+// countTraffic counts a request that has ended, for the reports to the control plane. tried is the node that it was sent to last, or nil.
+func (d *destination) countTraffic(tried *nodeStats, outcome traffic.Outcome) {
+	reporter := d.handler.traffic
 	counters := &reporter.Elsewhere
 	switch {
-	case x.delivery.nodeStats != nil:
-		counters = &x.delivery.nodeStats.traffic
-	case x.route.node.ID != "": // it was not tried, because it is down
-		counters = &x.handler.metrics.nodes.of(x.route.node.ID).traffic
+	case tried != nil:
+		counters = &tried.traffic
+	case d.node.ID != "": // such as a node that is down
+		counters = &d.handler.metrics.nodes.of(d.node.ID).traffic
 	}
-	counters.Count(x.response.outcome())
-	if key := x.route.headers.Key; key != nil {
-		reporter.Busiest.Count(x.route.headers.Slot, key)
+	counters.Count(outcome)
+	if key := d.headers.Key; key != nil {
+		reporter.Busiest.Count(d.headers.Slot, key)
 	}
 }
 
@@ -39,7 +39,12 @@ func (w *responseWriter) outcome() traffic.Outcome {
 		}
 		return traffic.Served
 	}
-	switch api.Codes[api.Code(w.problem)].Status { // gRPC calls have the status 200
+	return outcomeOf(api.Code(w.problem)) // gRPC calls have the status 200
+}
+
+// outcomeOf returns the outcome for a problem of the proxy itself.
+func outcomeOf(code api.Code) traffic.Outcome {
+	switch api.Codes[code].Status {
 	case 502, 503, 504:
 		return traffic.Failed
 	default:

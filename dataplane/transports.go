@@ -26,6 +26,9 @@ type transports struct {
 	mux      *mux.Transport // nil with MuxOff
 	h2c      *h2c.Transport // to nodes whose address says that they speak HTTP/2
 	conns    nodeConns
+
+	tcpDials    context.Context // for the clients of the TCP port; it ends with close
+	endTCPDials context.CancelFunc
 }
 
 // newTransports returns transports that pass each new connection to adopt.
@@ -33,6 +36,7 @@ func newTransports(settings *settings, adopt transport.ConnWrapper) *transports 
 	config := &settings.initial
 	t := &transports{settings: settings, security: config.Security}
 	t.security.DialWrapper = cmp.Or(t.security.DialWrapper, &adopt)
+	t.tcpDials, t.endTCPDials = context.WithCancel(context.Background())
 	t.h1 = h1.New(h1.Config{Dial: t.dialNode, IdleMax: config.UpstreamIdleMax, IdleTimeout: config.UpstreamIdle})
 	if config.Mux == MuxAuto {
 		t.mux = mux.New(mux.Config{Dial: t.dialNode, Connections: config.MuxConnections, Fallback: t.h1})
@@ -77,6 +81,16 @@ func (t *transports) dialTarget(ctx context.Context, to upstream.Target) (net.Co
 	return t.security.Dial(ctx, to.Address, node)
 }
 
+// dialTCP connects to a node for a client of the TCP port. It never uses the cluster's TLS: the node would take the client for a proxy.
+// The connection has no user timeout, because a server may stop reading for as long as it likes.
+func (t *transports) dialTCP(to upstream.Target, limit time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(t.tcpDials, limit)
+	defer cancel()
+	plain := t.security
+	plain.TLS = nil
+	return plain.Dial(ctx, api.HostPort(to.Address), transport.Identity{})
+}
+
 // nodeTimeouts returns the limits for nodes that accept no data. One that only pauses has as long as for a part of a body.
 func (t *transports) nodeTimeouts() h2c.Timeouts {
 	config := t.settings.current()
@@ -104,6 +118,15 @@ func (t *transports) responds(to upstream.Target) bool {
 	return failureStage(err) != upstream.TimedOut && !isUnreachable(err)
 }
 
+// respondsToTCP is responds for a node that may not speak HTTP. Only its machine is asked.
+func (t *transports) respondsToTCP(to upstream.Target) bool {
+	conn, err := t.dialTCP(to, downSilenceMax)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return !isUnreachable(err)
+}
+
 // isUnreachable reports whether connecting failed because nothing responded at the address.
 func isUnreachable(err error) bool {
 	var timeout net.Error
@@ -115,6 +138,7 @@ func (t *transports) close() {
 	if t.mux != nil {
 		t.mux.Close()
 	}
+	t.endTCPDials()
 	t.h2c.Close()
 	t.h1.Close()
 }

@@ -32,7 +32,7 @@ type upgradedConn struct {
 	span *tracing.Tunnel // nil: not traced
 }
 
-// tunnels are the connections that were upgraded to another protocol, such as WebSocket.
+// tunnels are the connections that were upgraded to another protocol, such as WebSocket, and those of the TCP port.
 type tunnels struct {
 	onMove       TunnelMovePolicy
 	total, moved atomic.Uint64
@@ -46,16 +46,18 @@ func newTunnels(onMove TunnelMovePolicy) *tunnels {
 	return &tunnels{onMove: onMove, open: make(map[*upgradedConn]struct{})}
 }
 
-// run runs a tunnel until it ends.
-func (t *tunnels) run(c *upgradedConn, routes *routing.RingHolder) {
+// run runs a tunnel until it ends, and returns why it has.
+func (t *tunnels) run(c *upgradedConn, routes *routing.RingHolder) tunnel.CloseReason {
 	t.total.Add(1)
 	if !t.add(c) {
 		c.End(tunnel.Leaving)
 	}
 	t.closeIfMoved(c, routes.Ring()) // closeMoved may have seen this ring before the tunnel was added
-	c.endSpan(c.Run())
+	reason := c.Run()
+	c.endSpan(reason)
 	t.remove(c)
 	c.LingerClose()
+	return reason
 }
 
 // add returns false if the tunnel must be closed.

@@ -43,7 +43,7 @@ func (x *exchange) upgrade(response upstream.Response, via string) bool {
 	x.upgraded = &upgradedConn{
 		Tunnel: tunnel.New(tunnel.Config{
 			Client: tunnel.Endpoint{Conn: client, Early: clientEarly}, Node: tunnel.Endpoint{Conn: node, Early: nodeEarly},
-			Protocol: protocol, Idle: x.handler.settings.initial.TunnelIdle,
+			Protocol: protocol, Idle: x.handler.settings.initial.TunnelIdle, Pipes: x.handler.pipes,
 		}),
 		placement: x.response.attempt.placement,
 		span:      x.trace.beginTunnel(x.route.forTrace(), protocol, x.client.forwarding.id),

@@ -4,7 +4,7 @@ BENCHTIME ?= 200ms
 BENCHCOUNT ?= 3
 
 .PHONY: bench bench-alarms bench-jobs bench-usage bench-restore bench-peers bench-proxy bench-proxy-latency bench-request
-.PHONY: bench-stream
+.PHONY: bench-stream bench-tcp
 
 bench: ## the benchmarks of the ring and the control plane, about four minutes; docs/benchmarks.md lists the others
 	@go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) -count $(BENCHCOUNT) ./api/ring
@@ -83,6 +83,10 @@ bench-proxy: ## the proxy beside HAProxy, nginx and the last release: CPU per re
 bench-proxy-latency: ## how long answers take at half the rate that saturates HAProxy
 	@go test -c -tags $(TAGS),bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestProxiesAtHalf$$' -test.timeout 2h $(PROXY_FLAGS)
+
+bench-tcp: ## the TCP port beside HAProxy in mode tcp: CPU for new connections, small messages and bulk data, about a minute
+	@go test -c -tags $(TAGS),bench -o bin/bench.test ./tests/bench && cd tests/bench && \
+	../../bin/bench.test -test.run '^TestTCP$$' -test.timeout 1h $(TCP_FLAGS)
 
 bench-request: ## one request through the proxy, to nodes of HTTP/1.1 and by stead-mux: time and allocations
 	@go test -run '^$$' -bench '^BenchmarkRequest$$' -benchmem -benchtime $(BENCHTIME) -count $(BENCHCOUNT) ./dataplane

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Entry describes a request. Unknown fields are empty.
+// Entry describes a request, or a TCP connection. Unknown fields are empty.
 type Entry struct {
 	Time     time.Time // when its head was received
 	Duration time.Duration
@@ -16,10 +16,12 @@ type Entry struct {
 	Target   []byte
 	Minor    int // version HTTP/1.Minor
 	HTTP2    bool
+	TCP      bool
 	Status   int // 0: there was no response
 	Problem  string
 	Cut      bool   // the response was cut short
 	Fault    string // why the node's response was refused or cut short
+	Ended    string // why the proxy ended a TCP connection
 
 	// In and Out are the bytes received and sent, including heads. BodyOut is the bytes sent after the head of the
 	// response.
@@ -35,8 +37,17 @@ type Entry struct {
 	Referer, UserAgent []byte
 }
 
-// protocolHTTP2 is how other servers' logs write HTTP/2.
-const protocolHTTP2 = "HTTP/2.0"
+// protocol returns the protocol as other servers' logs write it, or "" for HTTP/1.
+func (e *Entry) protocol() string {
+	switch {
+	case e.HTTP2:
+		return "HTTP/2.0"
+	case e.TCP:
+		return "TCP"
+	default:
+		return ""
+	}
+}
 
 // Formats of times.
 const (
@@ -54,9 +65,7 @@ func (e *Entry) appendJSON(dst []byte) []byte {
 	dst = append(dst, '"')
 	dst = appendText(dst, "method", e.Method)
 	dst = appendText(dst, "target", e.Target)
-	if e.HTTP2 {
-		dst = appendText(dst, "protocol", protocolHTTP2)
-	}
+	dst = appendText(dst, "protocol", e.protocol())
 	dst = appendNumber(dst, "status", int64(e.Status))
 	dst = appendText(dst, "problem", e.Problem)
 	dst = appendNumber(dst, "octets_in", e.In)
@@ -74,6 +83,7 @@ func (e *Entry) appendJSON(dst []byte) []byte {
 		dst = append(dst, `,"cut":true`...)
 	}
 	dst = appendText(dst, "fault", e.Fault)
+	dst = appendText(dst, "ended", e.Ended)
 	return append(dst, "}\n"...)
 }
 
@@ -107,8 +117,8 @@ func (e *Entry) appendCombined(dst []byte, keys bool) []byte {
 	} else {
 		dst = append(appendEscaped(dst, e.Method, `\x`), ' ')
 		dst = append(appendEscaped(dst, e.Target, `\x`), ' ')
-		if e.HTTP2 {
-			dst = append(dst, protocolHTTP2...)
+		if protocol := e.protocol(); protocol != "" {
+			dst = append(dst, protocol...)
 		} else {
 			dst = strconv.AppendInt(append(dst, "HTTP/1."...), int64(e.Minor), 10)
 		}

@@ -61,6 +61,9 @@ func (t *Table) Find(sent []byte) (match Match) {
 	return match
 }
 
+// IsEmpty reports whether no host is listed.
+func (t *Table) IsEmpty() bool { return len(t.hosts) == 0 }
+
 // Name returns a Host header without its port and its final dot.
 func Name(host []byte) []byte {
 	host, _, _ = bytes.Cut(host, []byte{':'})

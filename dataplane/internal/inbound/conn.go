@@ -65,6 +65,7 @@ type Conn struct {
 	address    netip.Addr // as counted for Config.ConnectionsPerAddress; invalid if it was not
 	disconnect disconnectState
 
+	isRaw    bool  // it does not speak HTTP; see ServeRaw
 	isStream bool  // the Conn is a stream of HTTP/2 and has a single request
 	carrier  *Conn // of a stream: its connection
 

@@ -57,7 +57,7 @@ func (s *Server) drain(ctx context.Context, grace time.Duration) error {
 			// A connection in HTTP/2 that had requests ends by itself, once the client has received all data. If the
 			// server closed it, unread data from the client would make the kernel reset it, and the client could lose a
 			// response.
-			s.closeConns(func(c *Conn) bool { return !c.busy.Load() && !c.hadStreams })
+			s.closeConns(func(c *Conn) bool { return !c.busy.Load() && !c.hadStreams && !c.isRaw })
 		case <-ctx.Done():
 			s.closeConns(func(*Conn) bool { return true })
 			<-empty

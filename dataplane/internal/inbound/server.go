@@ -93,7 +93,7 @@ func ServeAll(listeners []net.Listener, config Config) *Server {
 		http2: newHTTP2State(),
 	}
 	s.disconnects.start(s)
-	s.workers = s.newWorkers()
+	s.workers = s.newWorkers(s.serve)
 	s.resumed.start(s.workers.Serve)
 	for _, listener := range listeners {
 		retrying := accept.NewListener(listener, config.Logger)

@@ -19,14 +19,14 @@ const workerIdleMax = 200 * time.Millisecond
 
 // newWorkers returns the fasthttp.Server that accepts connections and runs them on its pool of workers. It does not
 // read requests: NextProto("") sets the handler for connections on which fasthttp has not negotiated a protocol. These
-// are all, and go to s.serve.
-func (s *Server) newWorkers() *fasthttp.Server {
+// are all, and go to serve.
+func (s *Server) newWorkers(serve func(*Conn)) *fasthttp.Server {
 	workers := &fasthttp.Server{
 		Concurrency: math.MaxInt32, // Config.Connections is the limit
 		Logger:      slog.NewLogLogger(s.initialConfig.Logger.Handler(), slog.LevelDebug),
 	}
 	workers.NextProto("", func(conn net.Conn) error {
-		s.serve((*Conn)(conn.(*client)))
+		serve((*Conn)(conn.(*client)))
 		return nil
 	})
 	return workers

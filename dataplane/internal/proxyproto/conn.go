@@ -1,4 +1,4 @@
-// Package proxyproto reads the PROXY protocol, versions 1 and 2: a header with which a proxy that forwards connections
+// Package proxyproto reads and writes the PROXY protocol, versions 1 and 2: a header with which a proxy that forwards connections
 // reports who opened each (https://www.haproxy.org/download/3.0/doc/proxy-protocol.txt).
 //
 // It owns the header, from the first byte of a connection to where TLS or HTTP begins, and the client address in it. It
@@ -35,6 +35,7 @@ type Conn struct {
 	net.Conn
 	config Config
 
+	header     Header
 	headerDone bool   // it was read, or fault is set
 	unread     []byte // before headerDone: the header so far; after it: data that arrived with the header
 	fault      error  // returned by all reads
@@ -73,6 +74,13 @@ func (c *Conn) Read(p []byte) (int, error) {
 	}
 }
 
+// Detach reads the header, and waits for nothing after it. It returns the bytes that arrived with the header; the caller reads further ones from
+// NetConn. It is called in place of the first Read.
+func (c *Conn) Detach() (header Header, early []byte, err error) {
+	err = c.readHeader()
+	return c.header, c.unread, err
+}
+
 // readHeader reads the rest of the header. If the caller's deadline expires before the header's, the next call continues.
 func (c *Conn) readHeader() error {
 	if c.unread == nil {
@@ -109,7 +117,7 @@ func (c *Conn) fail(err error) error {
 }
 
 func (c *Conn) setHeader(header Header, length int) {
-	c.headerDone, c.unread = true, append([]byte(nil), c.unread[length:]...)
+	c.header, c.headerDone, c.unread = header, true, append([]byte(nil), c.unread[length:]...)
 	if header.Source.IsValid() {
 		c.client.Store(net.TCPAddrFromAddrPort(header.Source))
 	}

@@ -17,7 +17,8 @@ func (t *Tunnel) drainNode() {
 	_ = t.node.Conn.SetReadDeadline(now.Add(endTimeout))
 	if t.frames == nil {
 		_ = t.client.Conn.SetWriteDeadline(now.Add(2 * endTimeout))
-		_, _ = io.Copy(t.client.Conn, t.node.Conn)
+		n, _ := io.Copy(t.client.Conn, t.node.Conn)
+		t.client.count(int(n))
 		return
 	}
 	if t.copyRemaining() {
@@ -47,7 +48,7 @@ func (t *Tunnel) copyRemaining() bool {
 // may have passed already.
 func (t *Tunnel) writeFinal(data []byte) error {
 	_ = t.client.Conn.SetWriteDeadline(time.Now().Add(endTimeout))
-	_, err := t.client.Conn.Write(data)
+	_, err := t.client.write(data)
 	return err
 }
 

@@ -4,18 +4,17 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/stead-io/stead/internal/http/socket"
 )
 
 const (
 	// IdleDefault is the usual value of Config.Idle.
 	IdleDefault = 10 * time.Minute
-
-	bufferMin = 4 << 10  // bytes: the first buffer of each direction
-	bufferMax = 32 << 10 // bytes: it grows up to this while reads fill it
 
 	// endTimeout is how long a tunnel that was ended waits for the node to close its side.
 	endTimeout = 200 * time.Millisecond
@@ -47,21 +46,28 @@ type Endpoint struct {
 	Conn net.Conn
 	// Early are bytes of the tunnel that were read from Conn already.
 	Early []byte
+	// Sent, if not nil, counts the bytes that the tunnel writes to Conn. Many tunnels can share it.
+	Sent *atomic.Uint64
 }
 
 // Config configures a Tunnel.
 type Config struct {
 	Client, Node Endpoint
-	// Protocol is the protocol to which the connection has switched.
+	// Protocol is the protocol to which the connection has switched, or TCP.
 	Protocol string
 	// Idle is how long no byte may arrive from either side before the tunnel ends.
 	Idle time.Duration
+	// Pipes, if not nil, lets the kernel move bulk data between plain TCP connections, except the frames of WebSocket to the client.
+	Pipes *socket.PipePool
 }
 
 // Tunnel copies bytes between two connections. Run is called once, End at any time.
 type Tunnel struct {
 	client, node stream
 	frames       *frameTracker // of what is sent to the client; nil: the protocol is not WebSocket
+	pipes        *socket.PipePool
+	passesResets bool
+	isBroken     atomic.Bool // a connection has failed, and the other one is reset
 
 	mu     sync.Mutex
 	idle   time.Duration
@@ -70,15 +76,12 @@ type Tunnel struct {
 	reason *CloseReason // nil: the tunnel has not ended
 }
 
-// stream is an Endpoint with its write deadline.
-type stream struct {
-	Endpoint
-	writeDeadline time.Time
-}
-
 // New returns a Tunnel. The caller closes the client's connection, Run closes the node's.
 func New(config Config) *Tunnel {
-	t := &Tunnel{client: stream{Endpoint: config.Client}, node: stream{Endpoint: config.Node}, idle: config.Idle, last: time.Now()}
+	t := &Tunnel{
+		client: newStream(config.Client), node: newStream(config.Node), pipes: config.Pipes, passesResets: config.Protocol == TCP,
+		idle: config.Idle, last: time.Now(),
+	}
 	t.heard = t.last
 	if strings.EqualFold(config.Protocol, WebSocket) {
 		t.frames = &frameTracker{}
@@ -109,6 +112,9 @@ func (t *Tunnel) LastFromNode() time.Time {
 	return t.heard
 }
 
+// Sent returns how many bytes the tunnel has written to each side. It is called after Run.
+func (t *Tunnel) Sent() (toClient, toNode int64) { return t.client.sent, t.node.sent }
+
 // Run copies bytes in both directions until the tunnel has ended. Then it closes the node's connection, and returns the reason.
 func (t *Tunnel) Run() CloseReason {
 	up := make(chan struct{})
@@ -118,6 +124,10 @@ func (t *Tunnel) Run() CloseReason {
 	}()
 	t.copyToClient()
 	<-up
+	if t.isBroken.Load() {
+		socket.ResetOnClose(t.client.Conn)
+		socket.ResetOnClose(t.node.Conn)
+	}
 	_ = t.node.Conn.Close()
 	reason, _ := t.ended()
 	return reason
@@ -144,7 +154,7 @@ func (t *Tunnel) copyToNode() {
 	case err != errEnded:
 		t.End(Closed)
 	}
-	if closeWrite(t.node.Conn) != nil {
+	if t.isBroken.Load() || closeWrite(t.node.Conn) != nil {
 		t.End(Closed)
 	}
 }
@@ -155,100 +165,13 @@ func (t *Tunnel) copyToClient() {
 	switch {
 	case err == io.EOF:
 		t.shortenIdle(&t.client)
-		if closeWrite(t.client.Conn) != nil {
+		if t.isBroken.Load() || closeWrite(t.client.Conn) != nil {
 			t.End(Closed)
 		}
 	case err == errEnded:
 		t.drainNode()
 	default:
 		t.End(Closed)
-	}
-}
-
-var (
-	errEnded = errors.New("the tunnel was ended")
-	errWrite = errors.New("cannot write")
-)
-
-// copy copies bytes from one side to the other. It returns io.EOF when from has closed its side, errEnded when the tunnel was
-// ended, errWrite when to has failed, and another error when from has.
-func (t *Tunnel) copy(to, from *stream, frames *frameTracker) error {
-	if err := t.writeAll(to, from.Early, frames); err != nil {
-		return err
-	}
-	from.Early = nil
-	err := t.setIdleDeadline(from)
-	for buffer := make([]byte, bufferMin); err == nil; {
-		var n int
-		n, err = from.Conn.Read(buffer)
-		if err := t.writeAll(to, buffer[:n], frames); err != nil {
-			return err
-		}
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			err = t.setIdleDeadline(from)
-		}
-		if n == len(buffer) && n < bufferMax {
-			buffer = make([]byte, 2*n)
-		}
-	}
-	if _, ended := t.ended(); ended {
-		return errEnded // the error of the read may be a consequence of End
-	}
-	return err
-}
-
-// setIdleDeadline sets the read deadline to the time at which the tunnel will have been idle for too long. If it is now, it ends
-// the tunnel and returns errEnded. It is called when the previous deadline has passed, not after each read, because that would cost
-// more.
-func (t *Tunnel) setIdleDeadline(from *stream) error {
-	t.mu.Lock()
-	idle := time.Since(t.last)
-	switch {
-	case t.reason != nil:
-		t.mu.Unlock()
-		return errEnded
-	case idle < t.idle:
-		defer t.mu.Unlock()
-		return from.Conn.SetReadDeadline(t.last.Add(t.idle))
-	}
-	t.mu.Unlock()
-	t.End(Idle)
-	return errEnded
-}
-
-// writeAll writes data. If that takes longer than the idle timeout, the tunnel ends.
-func (t *Tunnel) writeAll(to *stream, data []byte, frames *frameTracker) error {
-	if len(data) == 0 {
-		return nil
-	}
-	t.touch(to)
-	n, err := to.Conn.Write(data)
-	if _, ended := t.ended(); ended && n == 0 && to == &t.client && errors.Is(err, os.ErrDeadlineExceeded) {
-		err = t.writeFinal(data)
-	}
-	if err != nil {
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			t.End(Closed)
-		}
-		return errWrite
-	}
-	if frames != nil {
-		frames.advance(data)
-	}
-	return nil
-}
-
-// touch records that bytes have arrived, and extends the deadline for writing them to the other side.
-func (t *Tunnel) touch(to *stream) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.last = time.Now()
-	if to == &t.client {
-		t.heard = t.last
-	}
-	if t.reason == nil && to.writeDeadline.Sub(t.last) < t.idle/2 {
-		to.writeDeadline = t.last.Add(t.idle)
-		_ = to.Conn.SetWriteDeadline(to.writeDeadline)
 	}
 }
 

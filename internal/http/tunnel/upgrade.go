@@ -5,6 +5,10 @@ import "strings"
 // WebSocket is the only protocol whose frames a tunnel tracks (RFC 6455).
 const WebSocket = "websocket"
 
+// TCP is the protocol of a connection that was never HTTP. Its end may be the only sign that a message is complete. So if one side
+// resets the connection, the tunnel resets the other side too. No client can request this name.
+const TCP = "(tcp)"
+
 // disallowed are the prefixes of protocols that clients may not switch to. By another version of HTTP a client could send requests
 // whose keys no proxy checks. Stead's own protocols are for its processes.
 var disallowed = [...]string{"h2", "http", "tls", "stead-"}

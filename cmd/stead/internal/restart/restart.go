@@ -27,6 +27,7 @@ const (
 	fdAdmin
 	fdResult // a pipe to the old process
 	fdHTTPS  // only with Handoff.HTTPSListen
+	fdTCP    // only with Handoff.TCPListen
 )
 
 // ready is the result of a process that is ready. Any other result is an error message.
@@ -42,8 +43,9 @@ type Handoff struct {
 	Listen      string `json:"listen"` // as configured, not as resolved
 	AdminListen string `json:"admin_listen"`
 	HTTPSListen string `json:"https_listen,omitempty"`
+	TCPListen   string `json:"tcp_listen,omitempty"`
 
-	Clients, Admin, HTTPS *os.File `json:"-"`
+	Clients, Admin, HTTPS, TCP *os.File `json:"-"`
 }
 
 // Executable returns the path from which this process was started. The binary there may be a newer one now.
@@ -70,7 +72,7 @@ func Start(ctx context.Context, program string, handoff Handoff) (pid int, err e
 	command.Args[0] = os.Args[0]
 	command.Env = append(os.Environ(), mark+"="+string(content))
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
-	command.ExtraFiles = []*os.File{handoff.Clients, handoff.Admin, theirs, handoff.HTTPS} // from fdClients on
+	command.ExtraFiles = []*os.File{handoff.Clients, handoff.Admin, theirs, handoff.HTTPS, handoff.TCP} // from fdClients on
 	err = command.Start()
 	_ = theirs.Close()
 	if err != nil {
@@ -131,6 +133,10 @@ func FromParent() (*Child, error) {
 	if c.HTTPSListen != "" {
 		syscall.CloseOnExec(fdHTTPS)
 		c.HTTPS = os.NewFile(fdHTTPS, "https")
+	}
+	if c.TCPListen != "" {
+		syscall.CloseOnExec(fdTCP)
+		c.TCP = os.NewFile(fdTCP, "tcp")
 	}
 	return c, nil
 }

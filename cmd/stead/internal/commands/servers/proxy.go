@@ -39,6 +39,7 @@ var proxyFlagGroups = []cli.FlagGroup{
 	{Title: "Usual flags", Names: "id data-dir control listen admin-listen tls-dir config"},
 	{Title: "Flags for TLS to clients", Names: "https-listen seal-key client-tls-cert client-tls-key insecure-clients"},
 	daemon.SecurityFlagGroup,
+	{Title: "Flags for other protocols than HTTP", Names: "tcp-listen tcp-key tcp-proxy-protocol"},
 	{Title: "Flags for time limits", Names: "deadline stream-timeout long-running-paths long-running-timeout head-timeout idle-timeout tunnel-idle-timeout"},
 	{Title: "Flags for other limits", Names: "body-max head-max connections conns-per-ip rate-min"},
 	{Title: "Flags for forwarding", Names: "keys on-move error-pages refuse-alarms mux no-io-uring request-id x-forwarded forwarded via"},
@@ -87,7 +88,7 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	cli.AddAlias(flags, "keys", "key") // stored files of settings have it
 	flags.BoolVar(&f.insecureClients, "insecure-clients", false, "listen for clients, but not on the admin port, on other addresses than loopback without TLS")
 	flags.DurationVar(&config.Deadline, "deadline", config.Deadline, "time limit for a node to begin its response")
-	flags.DurationVar(&config.HeadTimeout, "head-timeout", config.HeadTimeout, "time limit for a client to send the head of a request, from its first byte")
+	flags.DurationVar(&config.HeadTimeout, "head-timeout", config.HeadTimeout, "time limit for a client to send the head of a request, from its first byte, or a TLS hello")
 	flags.DurationVar(&config.StreamTimeout, "stream-timeout", config.StreamTimeout, "time without progress after which a body is aborted")
 	flags.DurationVar(&config.LongRunningTimeout, "long-running-timeout", config.LongRunningTimeout, "replaces --deadline and --stream-timeout for gRPC calls, event streams, upgrades and --long-running-paths")
 	flags.StringSliceVar(&config.LongRunningPaths, "long-running-paths", nil, "`paths` whose responses may be quiet for long, such as long polls; /users/*/events includes everything below it")
@@ -96,19 +97,20 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	f.refuseAlarms = flags.Lookup("refuse-alarms")
 	flags.StringVar(&config.ErrorPages, "error-pages", "", "`directory` with 404.html, 503.html and so on, for browsers whose request Stead refuses; builtin: only the built-in pages. By default all clients get JSON")
 	flags.DurationVar(&config.IdleTimeout, "idle-timeout", config.IdleTimeout, "time without a request after which a client's connection is closed")
-	flags.StringVar(&f.onMove, "on-move", string(config.OnMove), "what to do with WebSockets and event streams whose slot moves: close or hold")
+	flags.StringVar(&f.onMove, "on-move", string(config.OnMove), "what to do with WebSockets, event streams and TCP connections whose slot moves: close or hold")
 	cli.CompleteWords(command, "on-move", string(dataplane.OnMoveClose), string(dataplane.OnMoveHold))
-	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket is closed")
+	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket or TCP connection is closed")
 	flags.DurationVar(&config.DrainDelay, "drain-delay", config.DrainDelay, "how long to accept connections after a stop has begun; with DNS, use twice the --dns-ttl")
 	flags.StringVar(&config.Mux, "mux", config.Mux, "auto: requests share connections to nodes that support stead-mux; off: never")
 	flags.BoolVar(&config.NoIOUring, "no-io-uring", config.NoIOUring, "make a system call for each read and write, as where the kernel forbids io_uring")
 	flags.Int64Var(&config.BodyMax, "body-max", config.BodyMax, "maximum length of a request body in bytes")
-	flags.IntVar(&config.HeadMax, "head-max", config.HeadMax, "maximum length of the headers of a request or response in bytes, with the first line")
+	flags.IntVar(&config.HeadMax, "head-max", config.HeadMax, "maximum length of the headers of a request or response in bytes, with the first line; also of a TLS hello at --tcp-listen")
 	flags.IntVar(&config.Connections, "connections", config.Connections, "maximum number of client connections")
 	flags.StringSliceVar(&f.vips, "vip", nil, "floating `addresses` with the prefix length of their subnet, such as 10.0.0.100/24; one of the proxies with the same --vip has each")
 	flags.StringVar(&config.FloatingInterface, "vip-interface", "", "network `interface` for --vip, such as eth0")
 	flags.StringVar(&config.FloatingCommand, "vip-command", "", "`program` that tells a cloud where a floating address is; it is run as PROGRAM gained|lost ADDRESS INTERFACE")
 	flags.StringVar(&config.HTTPSListen, "https-listen", "", "`address` for clients with TLS; --listen then has plain HTTP, and redirects the hosts that have a certificate")
+	addTCPFlags(command, &config.TCP)
 	f.seal.add(flags)
 	f.clientTLS.add(command)
 	f.trail.add(command, config)
@@ -118,6 +120,15 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	for _, name := range reloaded {
 		cli.Note(flags.Lookup(name), reloadNote, "yes")
 	}
+}
+
+func addTCPFlags(command *cobra.Command, config *dataplane.TCPConfig) {
+	flags := command.Flags()
+	flags.StringVar(&config.Listen, "tcp-listen", "", "`address` whose connections go to nodes unchanged, whatever their protocol; it needs --tcp-key, and a cluster with --state none")
+	flags.StringVar(&config.Key, "tcp-key", "", "key of a connection at --tcp-listen. sni: the server name of TLS, by the cluster's rules for hosts; client-ip: the client's address")
+	cli.CompleteWords(command, "tcp-key", dataplane.TCPKeyServerName, dataplane.TCPKeyClientIP)
+	flags.StringVar(&config.ProxyProtocol, "tcp-proxy-protocol", config.ProxyProtocol, "PROXY header that tells a node who the client at --tcp-listen is: off, v1 or v2")
+	cli.CompleteWords(command, "tcp-proxy-protocol", dataplane.ProxyProtocolOff, dataplane.ProxyProtocolV1, dataplane.ProxyProtocolV2)
 }
 
 // settings returns the configuration in the flags, without the content of files that they name.

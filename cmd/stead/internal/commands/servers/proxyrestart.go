@@ -35,6 +35,11 @@ func (a *proxyRunner) startSuccessor(ctx context.Context, proxy *dataplane.Proxy
 		return 0, err
 	}
 	defer func() { _ = https.Close() }()
+	tcp, err := proxy.TCPListenerFile()
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = tcp.Close() }()
 	clients, admin, err := proxy.ListenerFiles()
 	if err != nil {
 		return 0, err
@@ -42,7 +47,7 @@ func (a *proxyRunner) startSuccessor(ctx context.Context, proxy *dataplane.Proxy
 	defer func() { _, _ = clients.Close(), admin.Close() }()
 	pid, err = restart.Start(ctx, program, restart.Handoff{
 		PID: os.Getpid(), ID: string(proxy.ID()), Listen: a.config.Listen, AdminListen: a.config.AdminListen,
-		HTTPSListen: a.config.HTTPSListen, Clients: clients, Admin: admin, HTTPS: https,
+		HTTPSListen: a.config.HTTPSListen, TCPListen: a.config.TCP.Listen, Clients: clients, Admin: admin, HTTPS: https, TCP: tcp,
 	})
 	if err != nil {
 		proxy.AbortRestart()

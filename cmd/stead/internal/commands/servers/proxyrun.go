@@ -72,8 +72,13 @@ func (a *proxyRunner) open() (err error) {
 	if was := a.inherited.HTTPSListen; was != "" && was != a.config.HTTPSListen {
 		return fmt.Errorf("--https-listen must stay %s while the other proxy runs: stop it, and start this one", was)
 	}
+	if was := a.inherited.TCPListen; was != "" && was != a.config.TCP.Listen {
+		return fmt.Errorf("--tcp-listen must stay %s while the other proxy runs: stop it, and start this one", was)
+	}
 	a.flags.server.Replaces = true
-	a.config.Predecessor = &dataplane.Predecessor{ID: api.ProxyID(a.inherited.ID), Clients: a.inherited.Clients, Admin: a.inherited.Admin, HTTPS: a.inherited.HTTPS}
+	a.config.Predecessor = &dataplane.Predecessor{
+		ID: api.ProxyID(a.inherited.ID), Clients: a.inherited.Clients, Admin: a.inherited.Admin, HTTPS: a.inherited.HTTPS, TCP: a.inherited.TCP,
+	}
 	return nil
 }
 

@@ -1,0 +1,83 @@
+package dataplane
+
+import (
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/http/upstream"
+	"github.com/stead-io/stead/internal/routing"
+)
+
+// destination is the slot and the node to which a key leads. Requests and TCP connections differ only in how they find the key.
+type destination struct {
+	handler *handler
+
+	ring    *routing.Ring // by which the node was found; nil before that
+	headers upstream.RouteHeaders
+	cache   cacheRoute
+	node    ring.Node
+}
+
+// locate finds the slot and the node of a key in d.ring. With a nil key, any node will do. isSpreadable allows any copy of a hot key
+// in a cluster of caches.
+func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.Problem {
+	d.headers, d.cache.tier = upstream.RouteHeaders{}, nil // the setting may have changed since the last attempt
+	isCache := d.ring.View.Settings.Cache
+	if key == nil && isCache {
+		return d.chooseCache(false, now)
+	}
+	if key == nil {
+		return d.chooseAny()
+	}
+	slot, epoch, node, held := d.ring.View.Locate(key)
+	if !held && !isCache {
+		return d.ring.Unassigned(slot)
+	}
+	d.headers = upstream.RouteHeaders{Key: key, Slot: slot, Epoch: epoch}
+	if isCache {
+		return d.chooseCache(isSpreadable, now)
+	}
+	d.node = node
+	if node.Status == ring.StatusDown {
+		// Its circuit breaker is not needed: from the ring, the proxy knows that the node is down, and when it is up again.
+		d.handler.health.breakers.forget(targetOf(node))
+		return d.ownerDown()
+	}
+	return nil
+}
+
+// chooseAny chooses the next of the nodes that are up.
+func (d *destination) chooseAny() *api.Problem {
+	up := d.ring.Up
+	if len(up) == 0 {
+		return api.NewProblem(api.CodeOwnerDown, "no node is up in ring %s", d.ring.Version()).WithNext(askDoctor)
+	}
+	d.node = up[d.handler.nextNode.Add(1)%uint64(len(up))]
+	return nil
+}
+
+// recordResult records the outcome of an attempt for circuit breaker and node errors.
+func (d *destination) recordResult(to upstream.Target, err error) {
+	stage := upstream.FailureStage(0)
+	if err != nil {
+		stage = failureStage(err)
+		d.handler.health.recordError(to.Node, stage, err)
+	}
+	if stage != upstream.NotConnected {
+		if d.handler.health.breakers.recordSuccess(to) {
+			d.handler.logger.Info("node accepts connections again", "node", to.Node, "address", to.Address)
+		}
+		return
+	}
+	d.handler.health.logWrongNode(to, err)
+	isCache := d.cache.tier != nil
+	if isLocalError(err) || !d.handler.health.breakers.recordFailure(to, isCache, time.Now()) {
+		return
+	}
+	if isCache {
+		d.handler.logger.Info("node accepts no connections; other caches get its requests", "node", to.Node, "address", to.Address, "error", err)
+	} else {
+		d.handler.logger.Warn("node accepts no connections; requests to it are refused, except for probes", "node", to.Node, "address", to.Address, "error", err)
+	}
+}

@@ -1,0 +1,76 @@
+package dataplane
+
+import (
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/routing"
+)
+
+// tcpPort serves the connections of Config.TCP: it finds each one's key, connects to the node, and runs a tunnel between the two.
+type tcpPort struct {
+	handler *handler
+	config  TCPConfig
+	metrics *tcpMetrics
+}
+
+// serveTCP begins to serve Config.TCP, if there is such a port.
+func (p *Proxy) serveTCP() {
+	metrics := newTCPMetrics(p.metrics)
+	if p.ports.tcp == nil {
+		return
+	}
+	port := &tcpPort{handler: p.handler, config: p.settings.initial.TCP, metrics: metrics}
+	p.server.ServeRaw(p.ports.tcp, port.serve)
+	p.logger.Info("proxy is serving TCP", "address", p.TCPAddr(), "key", port.config.Key)
+	if port.config.Key == TCPKeyServerName && p.Ready() == nil && p.hosts.Table().IsEmpty() && !hasKeysForNames(p.routes.Ring()) {
+		p.logger.Warn("no server name has a key, so the proxy refuses all TCP connections: " +
+			"give the cluster a key rule such as host:{key}.example.com, or list hosts with stead domains add")
+	}
+}
+
+// hasKeysForNames reports whether a server name that is not a listed host can lead to a node.
+func hasKeysForNames(ring *routing.Ring) bool {
+	isOnHost := func(rule api.KeyRule) bool { return rule.Source == api.KeyFromHost }
+	return ring.View.Settings.NoKey != api.NoKeyReject || slices.ContainsFunc(ring.Rules, isOnHost)
+}
+
+// checkTCP returns an error if the proxy has a TCP port, and the ring is known not to allow one.
+func (p *Proxy) checkTCP() error {
+	ring := p.routes.Ring()
+	if p.ports.tcp == nil || ring == nil || allowsTCP(ring) {
+		return nil
+	}
+	return errors.New(tcpNeedsModeNone)
+}
+
+const tcpNeedsModeNone = "--tcp-listen needs a cluster with --state none: the nodes of other modes accept only HTTP"
+
+// allowsTCP also protects nodes with state. Over the TCP port, a client could send them the headers of a proxy.
+func allowsTCP(ring *routing.Ring) bool { return ring.View.Settings.State == api.StateNone }
+
+// serve implements inbound.RawHandler.
+func (p *tcpPort) serve(conn net.Conn, refusal error) {
+	c := &tcpConn{port: p, client: newTCPClient(conn), started: time.Now()}
+	c.to.handler = p.handler
+	if refusal == nil {
+		refusal = c.client.readOpening(p.config.Key == TCPKeyServerName, p.handler.settings.current())
+	}
+	if refusal == io.EOF {
+		return // a balancer has checked that the port is open
+	}
+	if refusal != nil {
+		c.refuse(openingProblem(refusal))
+		return
+	}
+	node, problem := c.connect()
+	if problem != nil {
+		c.refuse(problem)
+		return
+	}
+	c.runTunnel(node)
+}
