@@ -49,6 +49,12 @@ func ValidateAddress(address string) error {
 	return nil
 }
 
+// IsLoopback reports whether an address, which is host:port, leads each machine to itself.
+func IsLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(HostPort(address))
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
 func validIP(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return err == nil && ip.Zone() == "" && !ip.IsUnspecified() && !ip.Is4In6()

@@ -14,10 +14,10 @@ const (
 )
 
 // RosterMax is the maximum size of an encoded [Roster] in bytes. The longest possible one fits.
-const RosterMax = 8 << 20
+const RosterMax = 12 << 20
 
 // Roster lists the proxies with their addresses and status. The leader creates it, and the other members get it with GET
-// /v1/roster, so that each can answer DNS queries, even without a leader. A new version follows when a proxy is added or
+// /v1/roster, so that each can answer DNS queries and list targets, even without a leader. A new version follows when a proxy is added or
 // removed, or changes its address or status.
 type Roster struct {
 	Mark    RosterVersion `json:"mark"`
@@ -29,8 +29,9 @@ type Roster struct {
 // RosterEntry is a proxy in a roster.
 type RosterEntry struct {
 	ID      ProxyID `json:"id"`
-	Address string  `json:"address"` // host:port for clients
-	Status  string  `json:"status"`  // ProxyUp, ProxyDown or ProxyDraining
+	Address string  `json:"address"`         // host:port for clients
+	Admin   string  `json:"admin,omitempty"` // host:port of the admin port
+	Status  string  `json:"status"`          // ProxyUp, ProxyDown or ProxyDraining
 	// CutOff is as in [Proxy].
 	CutOff string `json:"cut_off,omitempty"`
 }

@@ -1,5 +1,5 @@
 # Alert rules for Stead. Severity page: requests fail, or will after one more failure. Severity ticket: act this week.
-# Alerts name the process: by its id, or by the address at which Prometheus collects its metrics (label instance).
+# Alerts name the process: by the label id, or by the label instance, in which GET /v1/targets has the id.
 # If one Prometheus has several clusters, give their scrape jobs a label "cluster": the rules keep them apart by it.
 groups:
   - name: stead-control
@@ -342,12 +342,12 @@ groups:
           summary: "For 30 minutes, the archive has had {{ $value }} problems."
           description: "`stead archive status` says what to do."
       - alert: SteadNotScraped
-        expr: up == 0 and on (cluster, job, instance) last_over_time(stead_build_info[1d])
+        expr: up == 0 and on (cluster, job, instance, stead_role) last_over_time(stead_build_info[1d])
         for: 15m
         labels: {severity: ticket}
         annotations:
           summary: Prometheus cannot collect the metrics of {{ $labels.instance }}.
-          description: Alerts about its disk and certificate are silent until it can. Remove processes that no longer exist from the configuration of Prometheus.
+          description: Alerts about its disk and certificate are silent until it can. If the process no longer exists, remove it from the cluster. If it was a member, also remove it from the configuration of Prometheus.
       - alert: SteadBuildsDiffer
         expr: count by (cluster) (count by (cluster, version, revision) (stead_build_info)) > 1
         for: 1d

@@ -352,13 +352,7 @@ func (g *gatherer) askProxies(ctx context.Context, facts *Facts) {
 // adminShared says whether other machines can reach a proxy's admin port. By default it is open to programs on the proxy's machine
 // only: at 127.0.0.1, where other machines find a port of their own, or none.
 func adminShared(proxy *api.Proxy) bool {
-	return proxy.Admin != "" && (!onLoopback(proxy.Admin) || onLoopback(proxy.Address))
-}
-
-func onLoopback(address string) bool {
-	host, _, _ := net.SplitHostPort(api.HostPort(address))
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return proxy.Admin != "" && (!api.IsLoopback(proxy.Admin) || api.IsLoopback(proxy.Address))
 }
 
 // forEach calls do for each item, some at the same time, and waits until all have returned.

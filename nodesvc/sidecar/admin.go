@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 
@@ -27,6 +28,21 @@ func listenAdmin(security transport.Security, address string) (*adminPort, error
 		return nil, err
 	}
 	return &adminPort{listener: listener}, nil
+}
+
+// withMetricsURL returns the entries of a registration with api.MetaMetrics, for an admin port at an address. The operator's entries
+// take precedence, and one entry stays free for the node's kind.
+func withMetricsURL(meta map[string]string, scheme, address string) map[string]string {
+	if len(meta)+2 > api.MetaEntriesMax {
+		return meta
+	}
+	host, port, _ := net.SplitHostPort(address) // a listener's address is valid
+	if net.ParseIP(host).IsUnspecified() {
+		address = ":" + port
+	}
+	all := map[string]string{api.MetaMetrics: scheme + "://" + address + "/metrics"}
+	maps.Copy(all, meta)
+	return all
 }
 
 // serve starts the server. ready is Sidecar.Ready.

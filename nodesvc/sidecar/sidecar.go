@@ -77,7 +77,11 @@ func (s *Sidecar) start() (_ http.Handler, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.node, err = node.Open(nodeConfig(s.env, s.Addr(), s.mode.attachment()))
+	config := nodeConfig(s.env, s.Addr(), s.mode.attachment())
+	if s.admin != nil {
+		config.Meta = withMetricsURL(config.Meta, config.Security.Scheme(), s.AdminAddr())
+	}
+	s.node, err = node.Open(config)
 	if err != nil {
 		return nil, errors.Join(err, s.mode.close(true))
 	}

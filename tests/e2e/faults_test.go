@@ -31,12 +31,14 @@ func TestFaultsAreNamed(t *testing.T) {
 		return
 	}
 	c := startFaultsCluster(t)
-	prometheus := startPrometheus(t, c)
+	c.issue(transport.RoleReader, "prometheus", "")
+	prometheus := startPrometheus(t, prometheusAccess{members: strings.Split(c.members(), ","), certificates: c.pki()})
 	table := &strings.Builder{}
 	columns := tabwriter.NewWriter(table, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(columns, "FAULT\tPROCESS\tALERT\tDOCTOR\tLOG")
 	for _, fault := range faults {
 		c.awaitHealthy()
+		prometheus.awaitTargets(faultTargets()...)
 		prometheus.awaitSilence()
 		for _, found := range c.cause(fault, prometheus) {
 			fmt.Fprintf(columns, "%s\t%s\t%s\t%s\t%s\n", fault.name, found.what, cmp.Or(found.alert, "-"), cmp.Or(found.doctor, "-"), cmp.Or(found.log, "-"))
@@ -44,6 +46,16 @@ func TestFaultsAreNamed(t *testing.T) {
 	}
 	_ = columns.Flush()
 	t.Logf("\n%s", table)
+}
+
+// faultTargets returns the targets of Prometheus while all processes run.
+func faultTargets() (targets []string) {
+	for role, names := range map[string][]string{"member": faultMembers, "proxy": faultProxies, "node": slices.Concat(faultNodes, faultSidecars)} {
+		for _, name := range names {
+			targets = append(targets, role+" "+name+" up")
+		}
+	}
+	return targets
 }
 
 // fault is a way in which a process can fail.

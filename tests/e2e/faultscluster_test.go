@@ -26,7 +26,6 @@ type faultsCluster struct {
 	dir       string
 	processes map[string]*cluster.Process
 	client    *client.Client
-	scraped   map[string][]string // names of processes by the port of their metrics
 }
 
 // stoppedProxy is stopped as intended while others fail.
@@ -51,8 +50,7 @@ func startFaultsCluster(t *testing.T) *faultsCluster {
 	if err != nil {
 		t.Skip(err)
 	}
-	c := &faultsCluster{T: t, network: network, dir: t.TempDir(), processes: make(map[string]*cluster.Process),
-		scraped: map[string][]string{"7400": faultMembers, "7500": faultNodes, "7501": faultSidecars, "8081": faultProxies}}
+	c := &faultsCluster{T: t, network: network, dir: t.TempDir(), processes: make(map[string]*cluster.Process)}
 	if err := pki.Init(c.pki(), "test", 60, time.Now()); err != nil {
 		t.Fatal(err)
 	}
@@ -65,11 +63,11 @@ func startFaultsCluster(t *testing.T) *faultsCluster {
 		c.processes[name] = cluster.Run(t, name, path, args...)
 	}
 	for i, name := range faultSidecars {
-		c.start(name, transport.RoleNode, "sidecar", "--id", name, "--listen", c.at(name, 7500), "--admin-listen", c.at(name, 7501), "--control", c.members(),
+		c.start(name, transport.RoleNode, "sidecar", "--id", name, "--listen", c.at(name, 7500), "--admin-listen", "0.0.0.0:7501", "--control", c.members(),
 			"--upstream", c.at(faultServices[i], 8000), "--health", "/")
 	}
 	for _, name := range faultProxies {
-		c.start(name, transport.RoleProxy, "proxy", "--id", name, "--listen", c.at(name, 8080), "--admin-listen", c.at(name, 8081), "--control", c.members(), "--insecure-clients")
+		c.start(name, transport.RoleProxy, "proxy", "--id", name, "--listen", c.at(name, 8080), "--admin-listen", ":8081", "--control", c.members(), "--insecure-clients")
 	}
 	files := c.issue(transport.RoleOperator, faultsOperator, "")
 	security, err := transport.LoadTLS(files, nil)

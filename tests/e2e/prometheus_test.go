@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -25,50 +24,62 @@ import (
 type prometheusServer struct {
 	t       *testing.T
 	address string
-	targets int
 }
 
 // prometheusDir is where the configuration in the docs has its files.
 const prometheusDir = "/etc/prometheus/stead"
 
-// What the test changes in the configuration and the rules: the processes, and times, so that alerts fire within seconds.
+// What the test changes in the configuration and the rules: the members, and times, so that alerts fire within seconds.
 var (
-	documentedConfig = regexp.MustCompile("(?s)```yaml\n(global:.*?)```")
-	documentedTarget = regexp.MustCompile(`(?m)^( *- \{targets: \[")[^:]+:(\d+)("\], labels: \{cluster: shop, instance: )\w+(\}\}).*\n`)
-	alertFor         = regexp.MustCompile(`(?m)^( +for:) .*$`)
-	alertRange       = regexp.MustCompile(`\[[1-9]m\]`)
+	documentedConfig  = regexp.MustCompile("(?s)```yaml\n(global:.*?)```")
+	documentedMembers = regexp.MustCompile(`(?m)(?:^( *- \{url: "https://)[^/]+(/.*)\}\n)+`)
+	documentedTLS     = regexp.MustCompile(`tls_config: &reader\n(?: +\w+_file: .*\n)+`)
+	alertFor          = regexp.MustCompile(`(?m)^( +for:) .*$`)
+	alertRange        = regexp.MustCompile(`\[[1-9]m\]`)
 )
 
+// prometheusAccess says how Prometheus reaches a cluster.
+type prometheusAccess struct {
+	members      []string // host:port
+	certificates string   // the directory with the CA's certificate and the reader's; empty without TLS
+	tokenFile    string   // without TLS
+}
+
 // startPrometheus runs Prometheus with the configuration in docs/operating/monitoring.md and the alerts in docs/prometheus.
-func startPrometheus(t *testing.T, c *faultsCluster) *prometheusServer {
+func startPrometheus(t *testing.T, access prometheusAccess) *prometheusServer {
 	t.Helper()
 	path, err := exec.LookPath("prometheus")
 	if err != nil {
 		t.Skip("Prometheus is not installed")
 	}
-	p := &prometheusServer{t: t, address: "127.0.0.1:9090"}
-	c.issue(transport.RoleReader, "prometheus", "")
+	p, dir := &prometheusServer{t: t, address: cluster.FreeAddress(t)}, t.TempDir()
 	rules := p.read("../../docs/prometheus/alerts.yml")
 	rules = alertRange.ReplaceAllString(alertFor.ReplaceAllString(rules, "$1 2s"), "[5s]")
-	p.write(filepath.Join(c.pki(), "alerts.yml"), rules)
-
-	found := documentedConfig.FindStringSubmatch(p.read("../../docs/operating/monitoring.md"))
-	if found == nil {
-		t.Fatal("the docs have no configuration of Prometheus")
-	}
-	config := documentedTarget.ReplaceAllStringFunc(found[1], func(line string) (lines string) {
-		parts := documentedTarget.FindStringSubmatch(line)
-		for _, name := range c.scraped[parts[2]] {
-			p.targets++
-			lines += parts[1] + c.network.Address(name) + ":" + parts[2] + parts[3] + name + parts[4] + "\n"
-		}
-		return lines
-	})
-	config = strings.ReplaceAll(strings.ReplaceAll(config, prometheusDir, c.pki()), " 15s", " 1s")
-	file := filepath.Join(c.dir, "prometheus.yml")
-	p.write(file, config)
-	cluster.Run(t, "prometheus", path, "--config.file", file, "--storage.tsdb.path", filepath.Join(c.dir, "tsdb"), "--web.listen-address", p.address)
+	p.write(filepath.Join(dir, "alerts.yml"), rules)
+	file := filepath.Join(dir, "prometheus.yml")
+	p.write(file, p.config(access))
+	cluster.Run(t, "prometheus", path, "--config.file", file, "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", p.address)
 	return p
+}
+
+// config changes the configuration of the docs as they say.
+func (p *prometheusServer) config(access prometheusAccess) string {
+	p.t.Helper()
+	found := documentedConfig.FindStringSubmatch(p.read("../../docs/operating/monitoring.md"))
+	if found == nil || !documentedMembers.MatchString(found[1]) {
+		p.t.Fatal("the docs have no configuration of Prometheus that names members")
+	}
+	lines := ""
+	for _, member := range access.members {
+		lines += "${1}" + member + "${2}, refresh_interval: 1s}\n"
+	}
+	config := documentedMembers.ReplaceAllString(found[1], lines)
+	if access.certificates == "" {
+		authorization := "authorization: {type: Bearer, credentials_file: " + access.tokenFile + "}"
+		config = documentedTLS.ReplaceAllLiteralString(config, authorization+"\n")
+		config = strings.NewReplacer("tls_config: *reader", authorization, "https:", "http:").Replace(config)
+	}
+	return strings.NewReplacer(prometheusDir+"/alerts.yml", "alerts.yml", prometheusDir, access.certificates, " 15s", " 1s").Replace(config)
 }
 
 func (p *prometheusServer) read(path string) string {
@@ -125,32 +136,47 @@ func (p *prometheusServer) alerts() (lines []string) {
 	return lines
 }
 
-// scrapes returns how many processes Prometheus can scrape, and why it cannot scrape others.
-func (p *prometheusServer) scrapes() (up int, failures []string) {
+// scrapes returns a sorted line for each target, such as "node n1 a up", and why Prometheus cannot scrape some.
+func (p *prometheusServer) scrapes() (lines, failures []string) {
 	p.t.Helper()
 	var list struct {
 		Data struct {
-			ActiveTargets []struct{ Health, LastError string }
+			ActiveTargets []struct {
+				Labels            map[string]string
+				Health, LastError string
+			}
 		}
 	}
 	p.get("/api/v1/targets", &list)
 	for _, target := range list.Data.ActiveTargets {
-		if target.Health == "up" {
-			up++
-		} else {
+		words := []string{target.Labels["stead_role"], target.Labels["instance"], target.Labels["stead_zone"], target.Health}
+		lines = append(lines, strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " "))
+		if target.LastError != "" {
 			failures = append(failures, target.LastError)
 		}
 	}
-	return up, failures
+	slices.Sort(lines)
+	return lines, failures
 }
 
-// awaitSilence waits until Prometheus scrapes all processes, and no alert fires.
+// awaitTargets waits until Prometheus has exactly these targets, as scrapes names them.
+func (p *prometheusServer) awaitTargets(want ...string) {
+	p.t.Helper()
+	wait.NoError(p.t, func() error {
+		got, failures := p.scrapes()
+		if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+			return fmt.Errorf("the targets are %q (%q), want %q", got, failures, want)
+		}
+		return nil
+	})
+}
+
+// awaitSilence waits until no alert fires.
 func (p *prometheusServer) awaitSilence() {
 	p.t.Helper()
 	wait.NoError(p.t, func() error {
-		up, failures := p.scrapes()
-		if firing := p.alerts(); up != p.targets || len(firing) > 0 {
-			return fmt.Errorf("%d of %d processes are scraped (%v), and alerts fire: %v", up, p.targets, failures, firing)
+		if firing := p.alerts(); len(firing) > 0 {
+			return fmt.Errorf("alerts fire: %v", firing)
 		}
 		return nil
 	})

@@ -52,6 +52,12 @@ var clusterOperations = []operation{
 		requests:  []apiRequest{{status: 200}, {path: "/v1/roster?after=0-1", status: 200}, {path: "/v1/roster?after=x", status: 400}},
 	},
 	{
+		endpoint: "GET /v1/targets", id: "listTargets", tag: clusterTag,
+		summary:   "List the processes that serve metrics, for Prometheus's http_sd. Any member responds, also without a leader.",
+		responses: responses{200: jsonOf([]api.TargetGroup{})},
+		requests:  []apiRequest{{status: 200}},
+	},
+	{
 		endpoint: "GET /v1/overview", id: "showOverview", tag: clusterTag, query: []string{"consistency"},
 		summary:   "Show whether all is well, and if not, what to do. As text/event-stream: an event named overview when something has changed, at most once a second. data is an Overview.",
 		responses: responses{200: {api.TypeJSON: api.Overview{}, api.TypeEvents: api.Overview{}}}, codes: []api.Code{api.CodeOverloaded},

@@ -73,6 +73,9 @@ func (g *nodeRoutes) readRegistration(r *http.Request) (asked, given api.Registr
 	if problem := asked.Validate(); problem != nil {
 		return asked, given, problem
 	}
+	if _, err := asked.MetricsURL(); err != nil { // not in Validate: members of all versions must apply the log alike
+		return asked, given, api.NewProblem(api.CodeInvalid, "%v", err).InField("meta")
+	}
 	if problem := checkSelf(r, transport.RoleNode, string(asked.ID)); problem != nil {
 		return asked, given, problem
 	}

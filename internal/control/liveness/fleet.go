@@ -20,7 +20,7 @@ const (
 // Fleet stores the last heartbeat of each proxy. It is not safe for concurrent use.
 type Fleet struct {
 	proxies map[api.ProxyID]*proxyRecord
-	// changed: a proxy was added or removed, or changed its address, since the last call of RosterChanged.
+	// changed: a proxy was added or removed, or changed an address, since the last call of RosterChanged.
 	changed bool
 }
 
@@ -52,7 +52,7 @@ func (f *Fleet) RecordBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *a
 		record = &proxyRecord{}
 		f.proxies[id] = record
 	}
-	f.changed = f.changed || record.beat.Address != beat.Address
+	f.changed = f.changed || record.beat.Address != beat.Address || record.beat.Admin != beat.Admin
 	record.beat, record.lastBeat, record.inherited = beat, now, false
 	record.challenge = challenge{}
 	record.beat.Traffic = nil // package traffic keeps it

@@ -17,7 +17,7 @@ const RosterRipeAfter = 2 * api.ProxyDownAfter
 func (f *Fleet) Inherit(known []api.RosterEntry, now time.Time) {
 	for _, item := range known[:min(len(known), ProxiesMax)] {
 		record := &proxyRecord{
-			beat:     api.ProxyBeat{Address: item.Address, Leaving: item.Status == api.ProxyDraining},
+			beat:     api.ProxyBeat{Address: item.Address, Admin: item.Admin, Leaving: item.Status == api.ProxyDraining},
 			lastBeat: now.Add(RosterRipeAfter - api.ProxyDownAfter), inherited: true, cutOff: item.CutOff,
 		}
 		if item.Status == api.ProxyDown {
@@ -53,7 +53,7 @@ func (f *Fleet) RosterChanged(now time.Time) bool {
 func (f *Fleet) Roster(now time.Time) []api.RosterEntry {
 	roster := make([]api.RosterEntry, 0, len(f.proxies))
 	for id, proxy := range f.expected(now) {
-		roster = append(roster, api.RosterEntry{ID: id, Address: proxy.beat.Address, Status: proxy.status(now), CutOff: proxy.cutOff})
+		roster = append(roster, api.RosterEntry{ID: id, Address: proxy.beat.Address, Admin: proxy.beat.Admin, Status: proxy.status(now), CutOff: proxy.cutOff})
 	}
 	slices.SortFunc(roster, func(a, b api.RosterEntry) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	return roster
