@@ -22,6 +22,10 @@ func (c ForwardingConfig) connWrappers(p *Proxy) []transport.ConnWrapper {
 	}}
 }
 
+// SkipProxyHeaders returns a listener whose connections may begin with a PROXY header, which they drop. Some balancers send one with
+// their health checks, to any port.
+func SkipProxyHeaders(listener net.Listener) net.Listener { return proxyproto.Skip(listener) }
+
 // countMissingHeader counts a connection that was closed because it did not begin with a PROXY header.
 func (p *Proxy) countMissingHeader(conn *proxyproto.Conn, err error) {
 	p.missingHeaders.Add(1)

@@ -121,7 +121,7 @@ func checkTimes(t *testing.T, command *cobra.Command) {
 		for _, text := range []string{"2h", "120 minutes", "2 hours ago", "2027-01-15T10:00:00Z", "2027-01-15 11:00 Europe/Berlin"} {
 			_ = value.Set(text) // read reports mistakes
 			at, err := value.Read(now)
-			if err != nil || !at.Equal(now.Add(-2*time.Hour)) {
+			if err != nil || !at.Truncate(time.Second).Equal(now.Add(-2*time.Hour)) { // --until includes the whole second
 				t.Errorf("--%s %q is %v, %v", name, text, at, err)
 			}
 		}

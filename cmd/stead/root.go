@@ -109,6 +109,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	addListCommands(root)
 	showConditions(root)
 	addSuggestions(root)
+	cli.TrimAllLists(root)
 	return root, started
 }
 

@@ -20,9 +20,14 @@ func NewReader(file io.Reader) io.Reader {
 	return transform.NewReader(transform.NewReader(file, unicode.BOMOverride(transform.Nop)), lineEnds{})
 }
 
-// Decode returns the text of a file as NewReader does.
+// Decode returns the text of a file as NewReader does. It needs no buffers, so it suits the small bodies of requests too.
 func Decode(content []byte) ([]byte, error) {
-	return io.ReadAll(NewReader(bytes.NewReader(content)))
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	if err != nil {
+		return nil, err
+	}
+	text, _, err = transform.Bytes(lineEnds{}, text)
+	return text, err
 }
 
 // lineEnds replaces CR LF and CR by LF, and refuses zero bytes.

@@ -16,8 +16,8 @@ func (s *Server) routes() http.Handler {
 	entries := s.node.Guard(http.HandlerFunc(s.serveEntry))
 	fixed := map[string]http.Handler{
 		"/v1/slots": readOnly(s.serveSlots),
-		"/livez":    readOnly(serveLive),
-		"/readyz":   readOnly(s.serveReady),
+		"/livez":    probe(serveLive),
+		"/readyz":   probe(s.serveReady),
 		"/metrics":  s.metrics.handler(),
 	}
 	forClients := s.node.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fixed[rawPath(r.RequestURI)].ServeHTTP(w, r) }))
@@ -44,6 +44,15 @@ func (s *Server) routes() http.Handler {
 func readOnly(handler http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if allow(w, r, http.MethodGet, http.MethodHead) {
+			handler(w, r)
+		}
+	})
+}
+
+// probe serves a balancer's check. HAProxy checks with OPTIONS.
+func probe(handler http.HandlerFunc) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if allow(w, r, http.MethodGet, http.MethodHead, http.MethodOptions) {
 			handler(w, r)
 		}
 	})

@@ -48,8 +48,9 @@ func withMetricsURL(meta map[string]string, scheme, address string) map[string]s
 // serve starts the server. ready is Sidecar.Ready.
 func (a *adminPort) serve(env *environment, ready func() *api.Problem, registry *prometheus.Registry) {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "alive\n") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+	// Probes may have any method: HAProxy checks with OPTIONS.
+	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "alive\n") })
+	mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if problem := ready(); problem != nil {
 			problem.WriteTo(w)
 			return

@@ -141,7 +141,11 @@ func TestTypesTravelAsDescribed(t *testing.T) {
 		if message == nil || message == any(struct{}{}) {
 			continue
 		}
-		name, decoded := schemaName(reflect.TypeOf(message).Name()), reflect.New(reflect.TypeOf(message)).Interface()
+		described := reflect.TypeOf(message)
+		if described.Kind() == reflect.Slice {
+			described = described.Elem()
+		}
+		name, decoded := schemaName(described.Name()), reflect.New(described).Interface()
 		if err := json.Unmarshal(encode(t, doc.sample(doc.Components.Schemas[name], true)), decoded); err != nil {
 			t.Errorf("%s does not take what the document allows: %v", name, err)
 		} else if err := checker.CheckSchema(name, encode(t, decoded)); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/terminal"
+	"github.com/stead-io/stead/internal/textfile"
 )
 
 // decodeStrict reads a JSON body into target as api.DecodeStrict does.
@@ -21,11 +22,24 @@ func decodeLenient(r *http.Request, target any) *api.Problem {
 }
 
 func decode(r *http.Request, target any, decode func([]byte, any) *api.Problem) *api.Problem {
-	body, problem := wholeBody(r)
+	body, problem := textBody(r)
 	if problem != nil {
 		return problem
 	}
 	return decode(body, target)
+}
+
+// textBody reads a body that may come from a file, as with curl --data-binary.
+func textBody(r *http.Request) ([]byte, *api.Problem) {
+	body, problem := wholeBody(r)
+	if problem != nil {
+		return nil, problem
+	}
+	text, err := textfile.Decode(body)
+	if err != nil {
+		return nil, api.NewProblem(api.CodeInvalid, "the body is not JSON: %v", err)
+	}
+	return text, nil
 }
 
 // writeJSON responds with a value as JSON.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/commalist"
 	"github.com/stead-io/stead/internal/control/fsm/history"
 )
 
@@ -156,7 +157,7 @@ func flagParameter(query url.Values, name string) (bool, *api.Problem) {
 func changeFilterOf(query url.Values) (api.ChangeFilter, *api.Problem) {
 	filter := api.ChangeFilter{Node: api.NodeID(query.Get("node")), Actor: query.Get("actor")}
 	if kinds := query.Get("kind"); kinds != "" {
-		filter.Kinds = strings.Split(kinds, ",")
+		filter.Kinds = commalist.Split(kinds)
 	}
 	if len(filter.Kinds) > filterKindsMax {
 		return filter, api.NewProblem(api.CodeInvalid, "a filter has at most %d kinds", filterKindsMax).InField("kind")

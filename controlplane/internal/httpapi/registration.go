@@ -60,7 +60,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 func (g *nodeRoutes) readRegistration(r *http.Request) (asked, given api.Registration, _ *api.Problem) {
 	state := g.replica.State()
 	asked = state.Admission().WithDefaults(asked) // set before decoding, so that an explicit zero stays a zero
-	body, problem := wholeBody(r)
+	body, problem := textBody(r)
 	if problem != nil {
 		return asked, given, problem
 	}

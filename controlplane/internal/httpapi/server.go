@@ -147,8 +147,8 @@ func (s *Server) handler() http.Handler {
 	for path, methods := range byPath {
 		mux.Handle(path, methodSwitch(methods))
 	}
-	mux.Handle("/livez", methodSwitch(map[string]http.Handler{"GET": http.HandlerFunc(livez)}))
-	mux.Handle("/readyz", methodSwitch(map[string]http.Handler{"GET": http.HandlerFunc(s.readyz)}))
+	mux.Handle("/livez", probe(livez))
+	mux.Handle("/readyz", probe(s.readyz))
 	mux.Handle("/metrics", methodSwitch(map[string]http.Handler{
 		"GET": s.auth.wrap("/metrics", promhttp.HandlerFor(s.metrics.registry, promhttp.HandlerOpts{})),
 	}))
@@ -167,6 +167,11 @@ func (s *Server) handler() http.Handler {
 // startsConsole reports whether a request is that of a person who has typed this member's address into a browser.
 func startsConsole(r *http.Request) bool {
 	return r.URL.Path == "/" && r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html")
+}
+
+// probe serves a balancer's check. HAProxy checks with OPTIONS.
+func probe(handler http.HandlerFunc) http.Handler {
+	return methodSwitch(map[string]http.Handler{"GET": handler, "OPTIONS": handler})
 }
 
 // methodSwitch calls the handler of a request's method, and responds with 405 to other methods.

@@ -50,13 +50,13 @@ func allowAny(*tokenScope, *http.Request) *api.Problem { return nil }
 // checkBody decodes the body as the route's handler does, and leaves it for the handler.
 func checkBody[Body any](check func(*tokenScope, Body) *api.Problem) tokenCheck {
 	return func(s *tokenScope, r *http.Request) *api.Problem {
-		content, problem := wholeBody(r)
+		content, problem := textBody(r)
 		if problem != nil {
 			return problem
 		}
 		r.Body = io.NopCloser(bytes.NewReader(content))
 		var body Body
-		if problem := api.DecodeStrict(content, &body); problem != nil {
+		if problem := api.DecodeStrict(content, &body); problem != nil { // valid JSON is the same when the handler decodes the text again
 			return problem
 		}
 		return check(s, body)

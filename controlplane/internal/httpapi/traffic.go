@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/commalist"
 	"github.com/stead-io/stead/internal/control/fsm"
 )
 
@@ -33,7 +34,7 @@ func (g *proxyRoutes) showTraffic(w http.ResponseWriter, r *http.Request) error 
 	}
 	shown := *traffic // it is shared, and so are its slices
 	if text := query.Get("nodes"); text != "" {
-		shown.Nodes = trafficOf(shown.Nodes, strings.Split(text, ","))
+		shown.Nodes = trafficOf(shown.Nodes, commalist.Split(text))
 	}
 	if busiest > 0 {
 		shown = busiestTraffic(shown, busiest)

@@ -55,8 +55,11 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		s.serveConsent(ctx)
 		return
 	}
-	route, known := s.routes[string(ctx.Path())]
-	if !known || !ctx.IsGet() && !ctx.IsHead() {
+	path := string(ctx.Path())
+	route, known := s.routes[path]
+	isProbe := path == "/readyz" || path == "/livez" // HAProxy checks with OPTIONS
+	isRead := ctx.IsGet() || ctx.IsHead() || ctx.IsOptions() && isProbe
+	if !known || !isRead {
 		writeProblem(ctx, api.NewProblem(api.CodeNotFound, "%s %s is not served here", ctx.Method(), api.Truncate(string(ctx.Path()))))
 		return
 	}

@@ -48,6 +48,7 @@ func (f *TimeFlag) Set(text string) error {
 }
 
 // Read returns the time, or zero if the flag is not set. A duration counts back from now, so --watch moves it along.
+// The time of --until is the last one that has the given digits, so that it includes the row of a table that shows them.
 func (f *TimeFlag) Read(now time.Time) (time.Time, error) {
 	if !f.IsSet {
 		return time.Time{}, nil
@@ -58,6 +59,9 @@ func (f *TimeFlag) Read(now time.Time) (time.Time, error) {
 	}
 	if at.IsZero() && f.name != "since" { // it would mean the present
 		return at, exit.Usage("--%s: cannot use the time %q: it is before any history", f.name, f.Text)
+	}
+	if f.name == "until" {
+		at = at.Add(moment.Resolution(f.Text) - time.Nanosecond)
 	}
 	return at, nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane"
 )
 
 const (
@@ -21,7 +22,8 @@ const (
 	healthRetry = 100 * time.Millisecond
 )
 
-// healthPort says whether the process is ready, in plain HTTP: most probes have no certificate.
+// healthPort says whether the process is ready, in plain HTTP: most probes have no certificate. It takes any method, because
+// HAProxy checks with OPTIONS.
 type healthPort struct {
 	http    *http.Server
 	logger  *slog.Logger
@@ -35,8 +37,8 @@ func openHealthPort(address string, replaces bool, logger *slog.Logger) (*health
 	p := &healthPort{logger: logger}
 	p.stopped, p.stop = context.WithCancel(context.Background())
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
-	mux.HandleFunc("GET /readyz", p.serveReady)
+	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
+	mux.HandleFunc("/readyz", p.serveReady)
 	p.http = &http.Server{Handler: mux, ReadTimeout: healthTimeout, WriteTimeout: healthTimeout, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
 	if address == "" {
 		return p, nil
@@ -59,7 +61,7 @@ func (p *healthPort) serve(listener net.Listener, address string) {
 		}
 		listener, _ = net.Listen("tcp", address) // nil if it fails
 	}
-	if err := p.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+	if err := p.http.Serve(dataplane.SkipProxyHeaders(listener)); !errors.Is(err, http.ErrServerClosed) {
 		p.logger.Error("probes get no response any more", "address", address, "error", err)
 	}
 }

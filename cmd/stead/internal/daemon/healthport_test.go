@@ -37,6 +37,14 @@ func TestHealthPort(t *testing.T) {
 	ready := func() *api.Problem { return problem }
 	port.ready.Store(&ready)
 	f("/readyz", 200, "ok")
+	for _, check := range []string{
+		"OPTIONS /readyz HTTP/1.0\r\n\r\n", "HEAD /livez HTTP/1.0\r\n\r\n",
+		"PROXY TCP4 10.0.0.1 10.0.0.2 1 2\r\nGET /readyz HTTP/1.0\r\n\r\n", "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00GET /readyz HTTP/1.0\r\n\r\n",
+	} {
+		if got := responseTo(t, address, check); !strings.HasPrefix(got, "HTTP/1.0 200") {
+			t.Errorf("%q: %q", check, got)
+		}
+	}
 	problem = api.NewProblem(api.CodeNoRing, "no ring yet")
 	f("/readyz", 503, "no ring yet")
 	f("/metrics", 404, "")
@@ -59,4 +67,17 @@ func TestHealthPort(t *testing.T) {
 		return conn.Close()
 	})
 	f("/livez", 200, "ok")
+}
+
+// responseTo returns all that a server sends after a request.
+func responseTo(t *testing.T, address, request string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_, _ = io.WriteString(conn, request) // a failure shows in the response
+	response, _ := io.ReadAll(conn)
+	return string(response)
 }

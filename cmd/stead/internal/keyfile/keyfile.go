@@ -21,6 +21,8 @@ type Line struct {
 	Text   []byte // without white space around it
 	Key    []byte
 	Number int // from 1
+	// Doubt says why the line may not be meant as this key; empty: it is. Only NextCell sets it.
+	Doubt string
 }
 
 // LineError says why a line has no valid key.

@@ -24,30 +24,43 @@ type Listed struct {
 	Doubt string
 }
 
-// ReadList returns the distinct keys of a file that an editor or a spreadsheet has saved, at most limit. Unlike a Reader, it takes a line
-// for a row with one cell, which may be in quotes. It stops at the first line that has no key.
+// NextCell is Next for a file that a spreadsheet may have saved. It takes a line for a row with one cell, which may be in quotes, and
+// skips empty rows.
+func (r *Reader) NextCell() (Line, error) {
+	for {
+		line, err := r.Next()
+		if err != nil || r.hex {
+			return line, err
+		}
+		cell := Listed{Key: line.Key, Line: line.Number}
+		if err := cell.readCell(); err != nil {
+			return Line{}, err
+		}
+		if len(cell.Key) > 0 {
+			line.Key, line.Doubt = cell.Key, cell.Doubt
+			return line, nil
+		}
+	}
+}
+
+// ReadList returns the distinct keys of a file, at most limit, as NextCell reads them. It stops at the first line that has no key.
 func ReadList(file io.Reader, isHex bool, limit int) ([]Listed, error) {
 	var list []Listed
 	lines, seen := NewReader(file, isHex), make(map[string]bool)
 	for {
-		line, err := lines.Next()
-		if errors.Is(err, io.EOF) {
-			return list, nil
-		}
-		listed := Listed{Key: line.Key, Line: lines.number}
-		if err == nil && !isHex {
-			err = listed.readCell()
-		}
+		line, err := lines.NextCell()
 		switch {
+		case errors.Is(err, io.EOF):
+			return list, nil
 		case err != nil:
 			return nil, err
-		case len(listed.Key) == 0 || seen[string(listed.Key)]:
+		case seen[string(line.Key)]:
 			continue
 		case len(list) == limit:
 			return nil, fmt.Errorf("it has more than %d keys", limit)
 		}
-		listed.Key, seen[string(listed.Key)] = bytes.Clone(listed.Key), true
-		list = append(list, listed)
+		seen[string(line.Key)] = true
+		list = append(list, Listed{Key: bytes.Clone(line.Key), Line: line.Number, Doubt: line.Doubt})
 	}
 }
 

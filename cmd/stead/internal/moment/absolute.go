@@ -13,46 +13,65 @@ import (
 )
 
 var (
-	// absolute matches date, hour, minute, second, fraction and zone.
-	absolute = regexp.MustCompile(`^(\d{4}[-/]\d\d[-/]\d\d)[Tt ](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?([^\d:.,].*)?$`)
+	// absolute matches date, hour, minute, second, fraction, AM or PM, and zone.
+	absolute = regexp.MustCompile(weekday + `(\d{4}[-/]\d\d[-/]\d\d)[Tt ](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:((?i)[ap]m)(?: |$))?([^\d:.,].*)?$`)
+	// unixTime matches seconds since 1970 and their fraction, as the command date takes them.
+	unixTime = regexp.MustCompile(`^@(\d{1,11})([.,]\d+)?$`)
 	// offset matches sign, hours and minutes. Go prints the abbreviation of the zone after them.
 	offset = regexp.MustCompile(`^(?i:UTC|GMT)?([+-])(?:(\d\d):?(\d\d)|(\d\d?))(?: [A-Z]{3,5})?$`)
 )
 
 // weekday is ignored: the date says it.
-const weekday = `^(?i:(?:mon|tue|wed|thu|fri|sat|sun),? )?`
+const weekday = `^(?i:(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,? )?`
 
-// namedMonths match the forms of HTTP and access logs, and that of the command date.
+// namedMonths match the forms of HTTP and access logs, and those of the command date in English locales.
 var namedMonths = []*regexp.Regexp{
-	regexp.MustCompile(weekday + `(?P<day>\d\d?)[ /](?P<month>[A-Za-z]{3})[ /](?P<year>\d{4})[ :](?P<clock>\d.*)$`),
-	regexp.MustCompile(weekday + `(?P<month>[A-Za-z]{3}) (?P<day>\d\d?) (?P<clock>\d\d?:.*) (?P<year>\d{4})$`),
+	regexp.MustCompile(weekday + `(?P<day>\d\d?)[ /](?P<month>[A-Za-z]{3,9})[ /](?P<year>\d{4})[ :](?P<clock>\d.*)$`),
+	regexp.MustCompile(weekday + `(?P<month>[A-Za-z]{3,9}) (?P<day>\d\d?) (?P<clock>\d\d?:.*) (?P<year>\d{4})$`),
+	regexp.MustCompile(weekday + `(?P<day>\d\d?) (?P<month>[A-Za-z]{3,9}) (?P<clock>\d\d?:.*) (?P<year>\d{4})$`),
 }
 
-// withNumericDate rewrites a time with the name of a month for absolute. Other texts stay as they are.
+// absoluteParts returns the parts of a date with a time of day, or nil for any other text.
+func absoluteParts(text string) []string { return absolute.FindStringSubmatch(withNumericDate(text)) }
+
+// withNumericDate rewrites a time with the name of a month, or in seconds since 1970, for absolute. Other texts stay as they are.
 func withNumericDate(text string) string {
+	if parts := unixTime.FindStringSubmatch(text); parts != nil {
+		seconds, _ := strconv.ParseInt(parts[1], 10, 64) // the pattern has checked it
+		return time.Unix(seconds, 0).UTC().Format(time.DateTime) + parts[2] + "Z"
+	}
 	for _, form := range namedMonths {
 		parts := form.FindStringSubmatch(text)
 		if parts == nil {
 			continue
 		}
 		part := func(name string) string { return parts[form.SubexpIndex(name)] }
-		if month, err := time.Parse("Jan", part("month")); err == nil {
-			return fmt.Sprintf("%s-%02d-%02s %s", part("year"), month.Month(), part("day"), part("clock"))
+		for _, layout := range []string{"Jan", "January"} {
+			if month, err := time.Parse(layout, part("month")); err == nil {
+				return fmt.Sprintf("%s-%02d-%02s %s", part("year"), month.Month(), part("day"), part("clock"))
+			}
 		}
 	}
 	return text
 }
 
-const localLayout = "2006-01-02T15:04:05.999999999"
+const (
+	localLayout      = "2006-01-02T15:04:05.999999999"
+	twelveHourLayout = "2006-01-02T03:04:05.999999999PM"
+)
 
 // parseAbsolute reads the parts that absolute has matched.
 func parseAbsolute(parts []string) (time.Time, error) {
 	clock := fmt.Sprintf("%sT%02s:%s:%s.%s", strings.ReplaceAll(parts[1], "/", "-"), parts[2], parts[3], cmp.Or(parts[4], "00"), cmp.Or(parts[5], "0"))
-	wall, err := time.Parse(localLayout, clock)
+	layout := localLayout
+	if parts[6] != "" {
+		layout, clock = twelveHourLayout, clock+strings.ToUpper(parts[6])
+	}
+	wall, err := time.Parse(layout, clock)
 	if err != nil {
 		return wall, errors.New("there is no such date or time of day; write year, month and day, as in 2026-12-26T14:03:00Z")
 	}
-	zone, local := parts[6], wall.Format(localLayout)
+	zone, local := parts[7], wall.Format(localLayout)
 	remedy := fmt.Sprintf(`write %sZ for UTC, %s+01:00, or "%s Europe/Berlin"`, local, local, local)
 	switch shift := offset.FindStringSubmatch(zone); {
 	case zone == "":
@@ -70,8 +89,6 @@ func parseAbsolute(parts []string) (time.Time, error) {
 			ahead = -ahead
 		}
 		return wall.Add(-ahead), nil
-	case strings.HasPrefix(strings.ToLower(zone), "am") && !strings.Contains(strings.Fields(zone)[0], "/"), strings.HasPrefix(strings.ToLower(zone), "pm"):
-		return wall, errors.New("it needs the 24-hour clock; " + examples)
 	case !strings.Contains(zone, "/"):
 		return wall, fmt.Errorf("%q is ambiguous: an abbreviation may stand for several zones, or lack daylight saving; %s", zone, remedy)
 	}

@@ -30,7 +30,7 @@ func parseEnd(text string, now time.Time) (time.Time, error) {
 	if day, err := time.Parse(time.DateOnly, text); err == nil {
 		return day.AddDate(0, 0, 1), nil
 	}
-	if parts := absolute.FindStringSubmatch(withNumericDate(text)); parts != nil {
+	if parts := absoluteParts(text); parts != nil {
 		return parseAbsolute(parts)
 	}
 	if span, err := parseSpan(strings.ToLower(text)); err == nil {

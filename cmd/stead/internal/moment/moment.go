@@ -22,7 +22,8 @@ const (
 //
 //	2026-12-26T14:03:00.25+01:00      RFC 3339; also with a space, in lower case, with a comma, and with +0100 or +01
 //	2026-12-26 14:03 Europe/Berlin    a local time with its zone, or with UTC or Z
-//	Sat, 26 Dec 2026 13:03:00 GMT     a Date header; also as access logs and the command date print it
+//	Sat, 26 Dec 2026 13:03:00 GMT     a Date header; also as access logs, date and systemctl print it
+//	@1798290180                       seconds since 1970
 //	11 minutes ago, 1h30m ago, now    a day has 24 hours
 //	2h, 7d, 90 minutes                that long ago
 func Parse(text string, now time.Time) (time.Time, error) {
@@ -46,6 +47,19 @@ func ParseAny(text string, now time.Time) (time.Time, error) {
 	return at.UTC(), nil
 }
 
+// Resolution returns how long a clock shows the time that a text names: a second, or less if the text has a fraction. Tables cut off
+// further digits. For a text without a time of day, it is a nanosecond.
+func Resolution(text string) time.Duration {
+	parts := absoluteParts(strings.Join(strings.Fields(text), " "))
+	if parts == nil {
+		return time.Nanosecond
+	}
+	return time.Duration(math.Pow10(max(9-len(parts[5]), 0)))
+}
+
+// Exact returns a text for a time whose Resolution is a nanosecond.
+func Exact(at time.Time) string { return at.UTC().Format("2006-01-02T15:04:05.000000000Z") }
+
 var (
 	dateAlone = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?: ?[A-Za-z][A-Za-z/_+-]*)?$`)
 	timeAlone = regexp.MustCompile(`^\d\d?:\d\d`)
@@ -58,7 +72,7 @@ func parse(text string, now time.Time) (time.Time, error) {
 		ago, err := parseSpan(span)
 		return now.Add(-ago), err
 	}
-	if parts := absolute.FindStringSubmatch(withNumericDate(text)); parts != nil {
+	if parts := absoluteParts(text); parts != nil {
 		return parseAbsolute(parts)
 	}
 	if ago, isDuration := ParseDuration(lower); isDuration {

@@ -23,6 +23,11 @@ func TestParse(t *testing.T) {
 	f("2026-12-26T13:03:00.25Z", "2026-12-26T13:03:00.250Z", "2026-12-26 13:03:00,25Z", "2026-12-26T13:03:00.250000000001Z")
 	f("2026-12-06T13:03:00Z", "Sun, 06 Dec 2026 13:03:00 GMT", "Sun, 6 Dec 2026 14:03:00 +0100", "06/Dec/2026:08:03:00 -0500",
 		"Sun Dec  6 13:03:00 UTC 2026", "Sun Dec 6 14:03:00 +01 2026", "6 dec 2026 14:03 Europe/Berlin")
+	f("2026-12-06T13:03:00Z", "Sun Dec  6 01:03:00 PM UTC 2026", "Sun 06 Dec 2026 01:03:00 PM UTC", "Sun  6 Dec 13:03:00 UTC 2026",
+		"Sunday 06 December 2026 01:03:00 PM UTC", "Sun 2026-12-06 13:03:00 UTC", "2026-12-06 8:03am America/New_York", "@1796562180")
+	f("2026-12-06T00:03:00Z", "Sun Dec  6 12:03:00 AM UTC 2026")
+	f("2026-12-06T12:03:00Z", "Sun Dec  6 12:03:00 PM UTC 2026")
+	f("2026-12-06T13:03:00.25Z", "@1796562180.25")
 	f("2026-10-25T02:00:00Z", "2026-10-25 03:00 Europe/Berlin")
 	f("2026-03-29T01:00:00Z", "2026-03-29 03:00 Europe/Berlin")
 	f("2026-12-26T20:00:00Z", "now", "NOW", "0s ago")
@@ -30,6 +35,21 @@ func TestParse(t *testing.T) {
 	f("2026-12-26T18:30:00Z", "1h30m ago", "1.5 hours ago", "1 hour and 30 minutes ago", "an hour, 30 minutes ago")
 	f("2026-12-26T19:30:00Z", "30m", "30 minutes", "0.5H", ".5h", "+30m", "1800000000000ns")
 	f("2026-12-24T20:00:00Z", "2 days ago", "1d24h ago")
+}
+
+func TestResolution(t *testing.T) {
+	f := func(want time.Duration, texts ...string) {
+		t.Helper()
+		for _, text := range texts {
+			if got := Resolution(text); got != want {
+				t.Errorf("%q: got %v, want %v", text, got, want)
+			}
+		}
+	}
+	f(time.Second, "2026-12-26T13:03:00Z", "2026-12-26 13:03 UTC", "Sun Dec  6 01:03:00 PM UTC 2026", "@1796562180")
+	f(time.Millisecond, "2026-12-26T13:03:00.250Z")
+	f(time.Microsecond, "2026-12-26T13:03:00.250000Z")
+	f(time.Nanosecond, Exact(now), "2026-12-26T13:03:00.250000000001Z", "now", "2h")
 }
 
 func TestRefusalsGiveTheReason(t *testing.T) {
@@ -41,7 +61,7 @@ func TestRefusalsGiveTheReason(t *testing.T) {
 			}
 		}
 	}
-	f("no zone; write 2026-12-26T14:03:00Z", "2026-12-26 14:03", "2026-12-26T14:03:00", "Sat Dec 26 14:03:00 2026")
+	f("no zone; write 2026-12-26T14:03:00Z", "2026-12-26 14:03", "2026-12-26T14:03:00", "Sat Dec 26 14:03:00 2026", "2026-12-26 2:03 PM")
 	f("a date alone", "2026-12-26", "2026-12-26 UTC")
 	f("no date", "14:03", "14:03:00.250 UTC")
 	f("abbreviation", "2026-12-26 14:03 CST", "2026-12-26 14:03 IST", "2026-07-01 14:03 CET", "2026-12-26 14:03 Local",
@@ -52,10 +72,9 @@ func TestRefusalsGiveTheReason(t *testing.T) {
 	f("differ in length", "1 month ago", "2 years ago")
 	f("future", "2026-12-26T20:00:00.001Z", "in 5 minutes")
 	f(`write "11m ago"`, "-11m")
-	f("no such date", "2026-02-30T10:00:00Z", "2026-12-26T24:00:00Z")
+	f("no such date", "2026-02-30T10:00:00Z", "2026-12-26T24:00:00Z", "2026-12-26 14:03 PM UTC")
 	f("no offset", "2026-12-26T10:00:00+25:00")
 	f("no zone \"", "2026-12-26 14:03 Europe/Atlantis", "2026-12-26 14:03 ../../etc/passwd")
-	f("24-hour", "2026-12-26 2:03 PM UTC", "Sat 26 Dec 2026 02:03:00 PM UTC", "Sat Dec 26 02:03:00 PM UTC 2026")
 	f("numbers with units", "-5 minutes ago", "5 ago")
 	f("hundred years", "99999999999 days ago")
 	f("no known form", "", "0", "7", "soon", "1798315200")

@@ -28,14 +28,14 @@ func GeneratedKeys(config Config) Source {
 	}
 }
 
-// KeysFromLines returns a Source that reads one key per line. It skips empty lines, and white space around keys.
+// KeysFromLines returns a Source that reads one key per line. It reads them as keyfile.Reader.NextCell does.
 func KeysFromLines(config Config, file io.Reader) Source {
 	hasher := config.hasher()
 	lines := keyfile.NewReader(file, false)
 	keys := 0
 	return func(hashes []uint64) (count int, err error) {
 		for ; count < len(hashes); count++ {
-			line, err := lines.Next()
+			line, err := lines.NextCell()
 			if errors.Is(err, io.EOF) {
 				break
 			}

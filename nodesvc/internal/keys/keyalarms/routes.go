@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/textfile"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
@@ -85,7 +86,9 @@ func (a *Alarms) servePut(w http.ResponseWriter, r *http.Request, key []byte, by
 		return api.NewProblem(api.CodeTooLarge, "the body of an alarm has at most %d bytes", api.AlarmBodyMax)
 	case err != nil:
 		return api.NewProblem(api.CodeInvalid, "the body ended early")
-	case !utf8.Valid(body): // JSON would replace the other bytes
+	}
+	body, err = textfile.Decode(body)
+	if err != nil || !utf8.Valid(body) { // JSON would replace the other bytes
 		return api.NewProblem(api.CodeInvalid, "the alarm has text that is not UTF-8; send such a body as data, in base64")
 	}
 	if problem := api.DecodeStrict(body, &alarm); problem != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/cluster/ring"
+	"github.com/stead-io/stead/internal/commalist"
 )
 
 func clusterSetCommand(o *connection.Flags) *cobra.Command {
@@ -127,7 +128,7 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 	case "state":
 		patch.State = (*api.State)(&value)
 	case "keys":
-		patch.Keys = strings.Split(value, ",")
+		patch.Keys = commalist.Split(value)
 		if _, problem := api.ParseKeyRules(patch.Keys); problem != nil {
 			return exit.AsUsage(problem)
 		}

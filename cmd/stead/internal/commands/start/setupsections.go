@@ -20,7 +20,11 @@ func CheckSpec(s *spec.Spec) error {
 	if !s.HasSidecar() {
 		sections[spec.Node] = servers.NodeSection
 	}
-	return s.Check(func(name string) spec.Command { return sections[name]() })
+	return s.Check(func(name string) spec.Command {
+		command := sections[name]()
+		cli.TrimLists(command.Flags)
+		return command
+	})
 }
 
 func imageSection() spec.Command {

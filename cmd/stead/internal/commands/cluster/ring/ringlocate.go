@@ -25,7 +25,11 @@ moves before and after that point, with their causes. In a cluster with the key 
 
 With --file, there is a line for each key: the key as it is in the file, its slot, its node, and all replicas, separated
 by tabs. With -o json it is what "stead ring locate KEY -o json" prints. All keys are looked up in the same version of the
-ring. Lines without a valid key are reported on stderr, and the exit code is 1 at the end.`
+ring. A key may be in quotes, as a spreadsheet saves it. Lines without a valid key are reported on stderr, and the exit
+code is 1 at the end.`
+
+// doubtsShownMax limits the warnings about lines of a file that may have been misread.
+const doubtsShownMax = 3
 
 func locateCommand(o *connection.Flags) *cobra.Command {
 	var (
@@ -141,13 +145,16 @@ func locateFile(s *connection.Session, path string, isHex bool) error {
 	}
 	keys := keyfile.NewReader(flushingReader{s.Context(), file, buffered}, isHex)
 	areURLs := !isHex && connection.HasURLRule(view.Settings)
-	invalid := 0
+	invalid, doubtful := 0, 0
 	for {
-		line, err := keys.Next()
+		line, err := keys.NextCell()
 		var lineError *keyfile.LineError
 		switch {
 		case errors.Is(err, io.EOF):
 			err = buffered.Flush()
+			if doubtful > doubtsShownMax {
+				s.Out.Say("stead: %s: %d lines in all may not be meant as their keys", source, doubtful)
+			}
 			if err == nil && invalid > 0 {
 				err = fmt.Errorf("%s of %s without a valid key", output.Plural(invalid, "line"), source)
 			}
@@ -158,6 +165,12 @@ func locateFile(s *connection.Session, path string, isHex bool) error {
 			continue
 		case err != nil:
 			return errors.Join(fmt.Errorf("cannot read keys from %s: %w", source, err), buffered.Flush())
+		}
+		if line.Doubt != "" {
+			doubtful++
+			if doubtful <= doubtsShownMax {
+				s.Out.Say("stead: %s: line %d %s; it is located as the key %q", source, line.Number, line.Doubt, api.Truncate(string(line.Key)))
+			}
 		}
 		if areURLs {
 			line.Key = connection.KeyOfURL(line.Key)

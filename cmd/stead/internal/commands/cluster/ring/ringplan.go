@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/internal/commalist"
 )
 
 type planFlags struct {
@@ -159,7 +160,7 @@ func parseAdd(text string) (add api.PlanAdd, err error) {
 		return add, nil
 	}
 	seen := make(map[string]bool)
-	for option := range strings.SplitSeq(options, ",") {
+	for _, option := range commalist.Split(options) {
 		name, value, found := strings.Cut(option, "=")
 		if seen[name] || found && value == "" {
 			return add, exit.Usage("--add %s: %s= is there twice, or has no value", id, name)

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
@@ -72,7 +73,7 @@ func checkRemade(chosen []api.KeptFile) error {
 				fmt.Errorf("the files are from different deletions: %s was deleted at %s and made again, and then %s was deleted; nothing was changed",
 					keptFileName(directory), output.Time(directory.Time), keptFileName(file)),
 				fmt.Sprintf("for the earlier directory, add --since %s --until %s; for the files of the present one, --since %s",
-					byTime[0].Time.Format(time.RFC3339Nano), file.Time.Add(-1).Format(time.RFC3339Nano), file.Time.Format(time.RFC3339Nano)),
+					byTime[0].Time.Format(time.RFC3339Nano), moment.Exact(file.Time.Add(-1)), file.Time.Format(time.RFC3339Nano)),
 			)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
 )
 
 // togetherMax is the longest time between two deleted files that count as those of one deletion. The replicas learn of a slow rm in steps.
@@ -57,7 +58,7 @@ func checkOneDeletion(deleted, chosen []api.KeptFile, wanted []string) error {
 			fmt.Errorf("the files are from different deletions: %s was deleted with others at %s, and again at %s; nothing was changed",
 				keptFileName(file), output.Time(other.Time), output.Time(file.Time)),
 			fmt.Sprintf("for the largest deletion (%s), add --since %s --until %s; or, if the files do not depend on each other, --partial",
-				output.Plural(len(largest), "file"), largest[0].Time.Format(time.RFC3339Nano), largest[len(largest)-1].Time.Format(time.RFC3339Nano)),
+				output.Plural(len(largest), "file"), largest[0].Time.Format(time.RFC3339Nano), moment.Exact(largest[len(largest)-1].Time)),
 		)
 	}
 	return nil

@@ -2,6 +2,7 @@ package kept
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -36,7 +37,8 @@ func TestCheckOneDeletion(t *testing.T) {
 		}
 		err = checkOneDeletion(deleted, chosen, wanted)
 		since, until, isRefused := strings.Cut(wantWindow, " ")
-		want := fmt.Sprintf("--since 1970-01-01T00:00:%sZ --until 1970-01-01T00:00:%sZ", since, until)
+		seconds, _ := strconv.ParseFloat(until, 64) // 0 if nothing is refused
+		want := fmt.Sprintf("--since 1970-01-01T00:00:%sZ --until 1970-01-01T00:00:%012.9fZ", since, seconds)
 		advice := exit.NextStep(err)
 		if (err != nil) != isRefused || isRefused != strings.Contains(advice, want) {
 			t.Errorf("%s: got %v and %q, want %q", list, err, advice, wantWindow)
