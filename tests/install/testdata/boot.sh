@@ -18,7 +18,7 @@ mount -t tmpfs -o mode=755 tmpfs run
 mount -t tmpfs tmpfs tmp
 mount -t tmpfs -o mode=755 tmpfs dev
 mkdir dev/pts dev/shm
-. "${0%/*}/../../hosts/devices.sh"
+. "${0%/*}/../../internal/hosts/devices.sh"
 mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
 
 mkdir -p .machine

@@ -17,7 +17,7 @@ mkdir -p bin run/lock run/systemd/system tmp var/lib var/log var/tmp dev/pts dev
 chmod 1777 tmp var/tmp dev/shm
 ln -s /run var/run
 cp "$stead" "$test" bin/
-. "${0%/*}/../../hosts/devices.sh"
+. "${0%/*}/../../internal/hosts/devices.sh"
 
 cp -a /etc .
 rm -rf etc/systemd && mkdir -p etc/systemd/system etc/stead
