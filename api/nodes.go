@@ -242,6 +242,9 @@ type Node struct {
 	Store *StoreReport `json:"store,omitempty"`
 	// DiskFull says that the node is draining because a disk was nearly full. It gets slots again when it has room.
 	DiskFull bool `json:"disk_full,omitempty"`
+	// GoneSince is when stead nodes sync has drained the node, because its source no longer lists it. An operator's drain or undrain
+	// removes the field.
+	GoneSince time.Time `json:"gone_since,omitzero"`
 	// Unsteady says that the node was silent a short time ago. It follows its slots, and becomes the primary only of those that need it.
 	Unsteady bool `json:"unsteady,omitempty"`
 	// CutOff says why the node counts as cut off: it sends beats, but most of the other nodes or of the proxies have no connection with it.

@@ -43,6 +43,13 @@ func (c *Client) Drain(ctx context.Context, id api.NodeID) (api.ChangeResponse, 
 	return call[api.ChangeResponse](ctx, c, post(fmt.Sprintf("drain node %s", id), nodePath(id)+"/drain", nil))
 }
 
+// DrainGone drains a node that is missing from its source, and sets its GoneSince. A node that drains already does not change.
+func (c *Client) DrainGone(ctx context.Context, id api.NodeID) (api.ChangeResponse, error) {
+	req := post(fmt.Sprintf("drain node %s", id), nodePath(id)+"/drain", nil)
+	req.query = url.Values{"reason": {api.ReasonGone}}
+	return call[api.ChangeResponse](ctx, c, req)
+}
+
 // Undrain allows a drained node to hold slots again.
 func (c *Client) Undrain(ctx context.Context, id api.NodeID) (api.ChangeResponse, error) {
 	return call[api.ChangeResponse](ctx, c, post(fmt.Sprintf("undrain node %s", id), nodePath(id)+"/undrain", nil))

@@ -62,11 +62,14 @@ var nodeOperations = []operation{
 		},
 	},
 	{
-		endpoint: "POST /v1/nodes/{id}/drain", id: "drainNode", tag: nodesTag, write: true,
+		endpoint: "POST /v1/nodes/{id}/drain", id: "drainNode", tag: nodesTag, query: []string{"reason"}, write: true,
 		summary: "Move a node's slots to other nodes, so that it can be stopped.",
 		body:    struct{}{}, responses: responses{200: jsonOf(api.ChangeResponse{})},
-		codes:    []api.Code{api.CodeNodeUnknown, api.CodeLastNode},
-		requests: []apiRequest{{path: "/v1/nodes/n2/drain", status: 200}, {path: "/v1/nodes/n1/drain", status: 409}},
+		codes: []api.Code{api.CodeNodeUnknown, api.CodeLastNode, api.CodeConflict},
+		requests: []apiRequest{
+			{path: "/v1/nodes/n2/drain", status: 200}, {path: "/v1/nodes/n1/drain", status: 409},
+			{path: "/v1/nodes/n2/drain?reason=gone", status: 409}, {path: "/v1/nodes/n2/drain?reason=other", status: 400},
+		},
 	},
 	{
 		endpoint: "POST /v1/nodes/{id}/undrain", id: "undrainNode", tag: nodesTag, write: true,

@@ -14,11 +14,15 @@ import (
 
 func (g *nodeRoutes) drainNode(w http.ResponseWriter, r *http.Request) error {
 	id := api.NodeID(r.PathValue("id"))
+	reason := r.URL.Query().Get("reason")
+	if reason != "" && reason != api.ReasonGone {
+		return api.NewProblem(api.CodeInvalid, "%q is not %s", api.Truncate(reason), api.ReasonGone).InField("reason")
+	}
 	loads, _ := g.beats.Loads(time.Now()) // only a leader has them, and only a leader's command is applied
 	if problem := planner.CheckDrain(g.replica.State(), id, loads); problem != nil {
 		return problem
 	}
-	return g.commands.changeRing(w, r, ringstate.Drain{Node: id, On: true}, nil)
+	return g.commands.changeRing(w, r, ringstate.Drain{Node: id, On: true, Gone: reason == api.ReasonGone}, nil)
 }
 
 func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {

@@ -66,6 +66,9 @@ func (g *nodeRoutes) show(node *ringstate.Node, shares slotShares, seesKeys bool
 		until := time.UnixMilli(node.Maintenance).UTC()
 		shown.Maintenance = &until
 	}
+	if node.GoneSince != 0 {
+		shown.GoneSince = time.UnixMilli(node.GoneSince).UTC()
+	}
 	if ago, load, known := g.beats.LastHeard(node.Registration.ID, time.Now()); known {
 		rounded := api.Duration(ago.Round(time.Millisecond))
 		shown.LastBeat, shown.Load = &rounded, load

@@ -69,7 +69,8 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 	state, anyDown := c.control.Replica.State(), false
 	for _, node := range state.Nodes.List() {
 		anyDown = anyDown || node.Status == api.NodeDown
-		hasLeftRing := node.Left && node.Away && state.Ring().CanLend(node)
+		isPlanned := node.Left || node.GoneSince != 0
+		hasLeftRing := isPlanned && node.Away && state.Ring().CanLend(node)
 		if node.Maintained(now) || hasLeftRing {
 			continue
 		}

@@ -26,6 +26,8 @@ func needsLevel17(command Command) bool {
 		return keysNeedLevel17(c.Keys, c.NoKey) || c.Cache != nil || c.AutoReplicas || c.AutoMinInSync
 	case ringstate.Register:
 		return checkNeedsLevel17(c.Registration)
+	case ringstate.Drain:
+		return c.Gone
 	case ringstate.ApplyPlan:
 		return slices.ContainsFunc(c.Edits.Add, checkNeedsLevel17)
 	case ringstate.Want:

@@ -54,7 +54,7 @@ func (a Admission) Check(r api.Registration) *api.Problem {
 		if other == nil || other.Registration.ID == r.ID || other.Status == api.NodeDown || other.notSeenSinceRestore() {
 			continue
 		}
-		if api.HostPort(other.Registration.Address) == api.HostPort(r.Address) {
+		if api.HostPort(other.Registration.Address) == api.HostPort(r.Address) && !a.yieldsTo(other, r) {
 			return api.NewProblem(api.CodeAddressInUse, "node %s is registered at %s", other.Registration.ID, r.Address).InField("address").
 				WithNext("use another address; or, if that node is gone: stead nodes remove %s", other.Registration.ID)
 		}

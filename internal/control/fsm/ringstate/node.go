@@ -28,6 +28,8 @@ type Node struct {
 	Damaged string `json:",omitempty"`
 	// DiskFull: the leader has drained the node because a disk was nearly full, and ends the drain when there is room.
 	DiskFull bool `json:",omitempty"`
+	// GoneSince is when the node was drained because it is missing from its source, in milliseconds. 0: it has no such drain.
+	GoneSince int64 `json:",omitempty"`
 	// Unsteady: the node's process was silent, and has not been up for long since. See MarkSteady.
 	Unsteady bool `json:",omitempty"`
 	// CutOff says why the node counts as cut off; empty if it does not. See MarkCutOff.

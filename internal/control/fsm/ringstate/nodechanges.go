@@ -12,6 +12,8 @@ type Drain struct {
 	On   bool       `json:"on"`
 	// DiskFull says that the leader requests this because of the node's disks.
 	DiskFull bool `json:"disk_full,omitempty"`
+	// Gone says that the node is to be drained because it is missing from its source.
+	Gone bool `json:"gone,omitempty"`
 }
 
 func (c Drain) apply(t *Txn) *api.Problem {
@@ -21,6 +23,14 @@ func (c Drain) apply(t *Txn) *api.Problem {
 	}
 	if c.DiskFull {
 		return c.applyForDisk(t, known)
+	}
+	if c.Gone {
+		return c.applyForSource(t, known)
+	}
+	if c.On && known.GoneSince != 0 {
+		t.nodes.setGoneSince(known, 0)
+		t.changes.Add("drain", c.Node, api.ChangeDone).Detail = "it stays drained if its source lists it again"
+		return nil
 	}
 	if known.Draining == c.On {
 		t.nodes.setDiskFull(known, false) // from now on, the drain is the operator's
@@ -47,7 +57,7 @@ func (e *nodeEditor) setDraining(known *Node, on bool) *api.Problem {
 	}
 	e.supersedeExpiries(known)
 	node := *known
-	node.Draining, node.DiskFull = on, false
+	node.Draining, node.DiskFull, node.GoneSince = on, false, 0
 	e.set(node.Index, &node)
 	return nil
 }

@@ -113,6 +113,7 @@ func (Edits) setDraining(t *Txn, id api.NodeID, on bool) *api.Problem {
 		return api.NewProblem(api.CodeConflict, "node %s is also to be removed", id)
 	}
 	if known.Draining == on {
+		t.nodes.setGoneSince(known, 0)
 		return nil
 	}
 	return t.nodes.setDraining(known, on)

@@ -27,6 +27,9 @@ func (c Register) apply(t *Txn) *api.Problem {
 	if problem := t.admission().Check(c.Registration); problem != nil {
 		return problem
 	}
+	if c.Registration.Source() != "" {
+		t.displace(c.Registration)
+	}
 	if known := t.state.Nodes.Get(c.Registration.ID); known != nil {
 		if problem := checkReregister(known, c.Registration); problem != nil {
 			if problem.Code == api.CodeStaleBoot && c.Registration.Mark != 0 {
@@ -137,6 +140,8 @@ func (c Register) renew(t *Txn, known *Node) {
 		t.changes.Add("register", is.ID, api.ChangeDone).Detail = "moved to " + is.Address
 	case was.OnDown != is.OnDown && t.info.Lends():
 		t.changes.Add("register", is.ID, api.ChangeDone).Detail = "with on_down " + string(is.OnDown)
+	case was.Source() != is.Source() && t.info.Level >= api.SourceLevel:
+		t.changes.Add("register", is.ID, api.ChangeDone).Detail = fmt.Sprintf("with source %q", is.Source())
 	default:
 		t.changes.Cause = "register " + string(is.ID)
 	}
