@@ -73,6 +73,7 @@ var wordsInSource = map[string]struct{ file, words string }{
 	"deploy":            {"commands/keys/programs/programsrollout.go", "release %d of %s: %s"},
 	"import":            {"commands/data/import.go", `"imported"`},
 	"keys put-back":     {"commands/keys/kept/keysputback.go", `"put back "`},
+	"nodes sync":        {"commands/cluster/nodes/nodessync.go", `"added"`},
 	"programs default":  {"commands/keys/programs/programs.go", `"new keys get "`},
 	"programs promote":  {"commands/keys/programs/programsrollout.go", "release %d of %s: %s"},
 	"programs prune":    {"commands/keys/programs/programsprune.go", `"removed "`},

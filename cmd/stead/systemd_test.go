@@ -27,7 +27,7 @@ type unit map[string][]string
 func readUnits(t *testing.T) map[string]unit {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(unitDir, "*.service"))
-	if err != nil || len(paths) != 5 {
+	if err != nil || len(paths) != 6 {
 		t.Fatalf("found %v, %v", paths, err)
 	}
 	units := map[string]unit{}
@@ -72,6 +72,10 @@ func TestUnits(t *testing.T) {
 		if err := command.ParseFlags(flags); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+		checkVariables(t, command, unit)
+		if name == "stead-sync.service" {
+			continue // it is a client: it has no state, and stops at once
+		}
 		stop, err := command.Flags().GetDuration("stop-timeout")
 		limit, errLimit := time.ParseDuration(unit["TimeoutStopSec"][0] + "s")
 		if err != nil || errLimit != nil || limit <= stop {
@@ -83,7 +87,6 @@ func TestUnits(t *testing.T) {
 			}
 		}
 		checkRestarts(t, name, unit)
-		checkVariables(t, command, unit)
 	}
 }
 

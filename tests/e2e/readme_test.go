@@ -26,6 +26,7 @@ var notRunFirstPages = map[string][]string{
 	"docs/services/own-server.md": slices.Repeat([]string{"TestOwnServer runs it"}, 6),
 	"docs/services/caches.md":     slices.Repeat([]string{"TestCachePage runs it"}, 5),
 	"docs/services/tcp.md":        slices.Repeat([]string{"TestTCPPage runs it"}, 3),
+	"docs/services/discovery.md":  slices.Repeat([]string{"TestSyncPage runs it"}, 3),
 	"docs/three-machines.md":      slices.Repeat([]string{"TestTutorial runs it"}, 12),
 }
 

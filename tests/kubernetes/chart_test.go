@@ -54,6 +54,9 @@ func TestChart(t *testing.T) {
 	f(ownService+",cluster.state=hooks,nodes.args={--move-when-idle=2m}", all...)
 	f("proxies.replicas=null,proxies.tlsSecret=shop,proxies.errorPages=pages,proxies.service.type=LoadBalancer,proxies.service.annotations.a=b", all...)
 	f("cluster.service=shop,cluster.keys={header:X-Tenant,path:/a},nodes.storageClass=fast,control.storageClass=slow,nodes.pod.nodeSelector.disk=ssd", all...)
+	f("sync.service=web:http,cluster.state=none,tls.enabled=false,sync.args={--check=/healthz}", "stead-control", "stead-proxy", "stead-sync")
+	f("sync.service=web,cluster.state=none,tls.issuer.name=ca", "stead-control", "stead-proxy", "stead-sync")
+	f("sync=null", all...)
 
 	refused := func(values, want string) {
 		t.Helper()
@@ -62,6 +65,8 @@ func TestChart(t *testing.T) {
 		}
 	}
 	refused("nodes.replica=3", "replica")
+	refused("sync.service=web,tls.enabled=false", "needs cluster.state none")
+	refused("sync.service=web,cluster.state=none", "needs tls.enabled false")
 	refused("cluster.slots=5000", "65536")
 	refused("control.replicas=2", "/control/replicas")
 	refused("service.image=example.com/notes:1,service.sqlite=/data/{key}.db", "service.command is needed")

@@ -168,6 +168,10 @@ func (p *pod) address() string { return p.cluster.segment.Address(p.host) }
 // probe asks the container again and again whether it is ready, until it ends.
 func (p *pod) probe(spec corev1.Container) {
 	probe := spec.ReadinessProbe
+	if probe == nil {
+		p.ready.Store(true)
+		return
+	}
 	client := http.Client{Timeout: time.Duration(probe.TimeoutSeconds) * time.Second}
 	defer client.CloseIdleConnections()
 	url := "http://" + p.address() + ":" + portOf(spec, probe.HTTPGet.Port.StrVal) + probe.HTTPGet.Path

@@ -13,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	strictjson "sigs.k8s.io/json"
@@ -35,6 +36,7 @@ type rendered struct {
 	budgets      map[string]*policyv1.PodDisruptionBudget
 	roles        map[string]*rbacv1.Role
 	bindings     map[string]*rbacv1.RoleBinding
+	policies     map[string]*networkingv1.NetworkPolicy
 }
 
 // needHelm skips a test if Helm is not installed.
@@ -101,6 +103,8 @@ func decode(documents []byte) (*rendered, error) {
 			err = add(&r.roles, content)
 		case "rbac.authorization.k8s.io/v1 RoleBinding":
 			err = add(&r.bindings, content)
+		case "networking.k8s.io/v1 NetworkPolicy":
+			err = add(&r.policies, content)
 		default:
 			err = errors.New("the test does not know this kind")
 		}

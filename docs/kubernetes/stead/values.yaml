@@ -44,6 +44,14 @@ service:
   env: []
   securityContext: {}     # replaces parts of the container's own, such as {runAsUser: 1000}
 
+# Or an existing Service in this namespace, whose pods become the nodes. It needs cluster.state none; the values of nodes are not used.
+sync:
+  service: ""             # its name, or NAME:PORT if it has several ports
+  replicas: 2
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+  args: []                # more flags of `stead nodes sync`, such as --check=/healthz
+
 proxies:
   replicas: 2             # null if a HorizontalPodAutoscaler sets it
   stopTimeout: 40         # seconds for the requests of a proxy that ends

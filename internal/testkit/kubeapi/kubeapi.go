@@ -1,4 +1,4 @@
-// Package kubeapi is a Kubernetes API for tests. It has StatefulSets, of which only the number of replicas counts, and Secrets.
+// Package kubeapi is a Kubernetes API for tests. It has StatefulSets, of which only the number of replicas counts, Secrets and EndpointSlices.
 package kubeapi
 
 import (
@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	discovery "k8s.io/api/discovery/v1"
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/pki"
@@ -31,6 +33,9 @@ type Server struct {
 	mu      sync.Mutex
 	sets    map[string]int
 	secrets map[string]map[string][]byte
+	slices  map[string][]discovery.EndpointSlice // by Service
+
+	failsLists bool
 }
 
 // Start starts a server at an address, host:port, that runs until the test ends. allow may be nil.
@@ -41,6 +46,7 @@ func Start(t testing.TB, address string, allow func(account, verb, resource, nam
 		t.Fatal(err)
 	}
 	s := &Server{Address: listener.Addr().String(), Allow: allow, sets: make(map[string]int), secrets: make(map[string]map[string][]byte)}
+	s.slices = make(map[string][]discovery.EndpointSlice)
 	server := &http.Server{Handler: s.routes(), TLSConfig: &tls.Config{Certificates: []tls.Certificate{s.certificate(t)}}}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.ServeTLS(listener, "", "") })
@@ -94,6 +100,20 @@ func (s *Server) Scale(set string, replicas int) {
 	s.sets[set] = replicas
 }
 
+// SetEndpoints sets the EndpointSlices of a Service.
+func (s *Server) SetEndpoints(service string, slices []discovery.EndpointSlice) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.slices[service] = slices
+}
+
+// FailLists sets whether lists of EndpointSlices fail with status 500.
+func (s *Server) FailLists(fails bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failsLists = fails
+}
+
 // Secret returns the files in a Secret, nil if it does not exist.
 func (s *Server) Secret(name string) map[string][]byte {
 	s.mu.Lock()
@@ -120,6 +140,7 @@ func (s *Server) routes() http.Handler {
 		replicas, found := s.sets[r.PathValue("name")]
 		return status(found), map[string]any{"spec": map[string]int{"replicas": replicas}}
 	})
+	handle("GET", "apis/discovery.k8s.io/v1/NS/endpointslices", "list", "endpointslices", s.listEndpoints)
 	handle("GET", "api/v1/NS/secrets/{name}", "get", "secrets", func(r *http.Request) (int, any) {
 		files, found := s.secrets[r.PathValue("name")]
 		return status(found), secret{Data: files}
@@ -147,6 +168,17 @@ func (s *Server) routes() http.Handler {
 		return status(found), secret{Data: files}
 	})
 	return mux
+}
+
+func (s *Server) listEndpoints(r *http.Request) (int, any) {
+	service, isSelected := strings.CutPrefix(r.URL.Query().Get("labelSelector"), discovery.LabelServiceName+"=")
+	switch {
+	case !isSelected:
+		return http.StatusBadRequest, nil
+	case s.failsLists:
+		return http.StatusInternalServerError, map[string]string{"message": "etcdserver: request timed out"}
+	}
+	return http.StatusOK, discovery.EndpointSliceList{Items: s.slices[service]}
 }
 
 func status(found bool) int {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/internal/site"
 )
 
@@ -21,5 +22,5 @@ func CurlLine(rule api.KeyRule, base, key string, options ...string) string {
 	if body != nil {
 		words = append(words, "-d", string(body))
 	}
-	return shellLine(append(words, base+target))
+	return output.ShellLine(append(words, base+target))
 }

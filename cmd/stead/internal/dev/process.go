@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
 
 // outputWait is how long the output of a process that has ended is still read: a process that it started may keep
@@ -137,16 +139,16 @@ func (p *process) quoteLog(lines []string) string {
 // restartLine returns a command for a shell that starts the process again. A service needs its variables, and the directory in which
 // it was started.
 func (p *process) restartLine() string {
-	line := shellLine(p.command.Args)
+	line := output.ShellLine(p.command.Args)
 	if len(p.spec.env) == 0 {
 		return line
 	}
 	for _, variable := range slices.Backward(p.spec.env) {
 		name, value, _ := strings.Cut(variable, "=")
-		line = name + "=" + shellLine([]string{value}) + " " + line
+		line = name + "=" + output.ShellLine([]string{value}) + " " + line
 	}
 	dir, _ := os.Getwd()
-	return "cd " + shellLine([]string{dir}) + " && " + line
+	return "cd " + output.ShellLine([]string{dir}) + " && " + line
 }
 
 // killService kills what a sidecar has left if it was killed: the kernel ends only the process that it started, and others, such as

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
 
 func TestServiceArguments(t *testing.T) {
 	node := processSpec{id: "n2", service: "127.0.0.1:8002", data: "/d/n2-data"}
 	f := func(service Service, want string) {
 		t.Helper()
-		if got := shellLine(service.arguments(node, []string{"--id", "n2"})); got != want {
+		if got := output.ShellLine(service.arguments(node, []string{"--id", "n2"})); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

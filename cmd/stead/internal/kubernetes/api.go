@@ -1,5 +1,5 @@
 // Package kubernetes sends requests to the API of the Kubernetes cluster in which the process runs: the few that the chart in
-// docs/kubernetes needs. It reads StatefulSets, and stores certificates in Secrets.
+// docs/kubernetes needs. It reads StatefulSets and EndpointSlices, and stores certificates in Secrets.
 //
 // A pod's service account decides what is allowed.
 package kubernetes
@@ -39,9 +39,15 @@ var (
 
 // API is the API of the Kubernetes cluster in which the process runs. All requests are about the pod's namespace.
 type API struct {
+	Namespace string
 	url       string
 	tokenPath string // the file changes while the pod runs
 	http      *http.Client
+}
+
+// OpenInPod returns the API of the Kubernetes cluster in which the process runs.
+func OpenInPod() (*API, error) {
+	return Open(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"), AccountDir)
 }
 
 // Open returns the API at an address, host and port, with the service account in a directory.
@@ -62,6 +68,7 @@ func Open(host, port, accountDir string) (*API, error) {
 		return nil, errors.New("the pod's service account has no certificate of the Kubernetes API")
 	}
 	return &API{
+		Namespace: strings.TrimSpace(string(namespace)),
 		url:       "https://" + net.JoinHostPort(host, port) + "/%s/namespaces/" + strings.TrimSpace(string(namespace)) + "/%s",
 		tokenPath: filepath.Join(accountDir, "token"),
 		http: &http.Client{

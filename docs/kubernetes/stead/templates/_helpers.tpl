@@ -45,7 +45,14 @@ Without access to the cluster, as in helm template, every upgrade looks like an 
 {{- end }}
 
 {{- define "stead.refuseAlarms" -}}
+{{- if not (include "stead.syncedService" .) -}}
 {{ include "stead.foundingFlag" (list . "refuse-alarms" "true") }}
+{{- end -}}
+{{- end }}
+
+{{/* The existing Service whose pods are the nodes; empty if the chart runs the nodes. helm upgrade --reuse-values can leave sync out. */}}
+{{- define "stead.syncedService" -}}
+{{ (.Values.sync | default dict).service | default "" }}
 {{- end }}
 
 {{- define "stead.image" -}}

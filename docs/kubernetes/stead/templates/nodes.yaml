@@ -1,3 +1,4 @@
+{{- if not (include "stead.syncedService" .) -}}
 {{- $name := printf "%s-node" (include "stead.name" .) -}}
 {{- $own := not (empty .Values.service.image) -}}
 {{- if and $own (not .Values.service.command) -}}
@@ -294,3 +295,4 @@ spec:
         resources:
           requests:
             storage: {{ .Values.nodes.storage }}
+{{- end }}

@@ -27,11 +27,6 @@ func kubernetesCommand() *cobra.Command {
 	return command
 }
 
-// openKubernetes returns the API of the Kubernetes cluster in which the process runs.
-func openKubernetes() (*kubernetes.API, error) {
-	return kubernetes.Open(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"), kubernetes.AccountDir)
-}
-
 func certificatesCommand() *cobra.Command {
 	var release kubernetes.Release
 	command := &cobra.Command{
@@ -39,7 +34,7 @@ func certificatesCommand() *cobra.Command {
 		Short: "Create the CA and the certificates of a release as Secrets, and renew those that expire",
 		Args:  cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
-			cluster, err := openKubernetes()
+			cluster, err := kubernetes.OpenInPod()
 			if err != nil {
 				return err
 			}

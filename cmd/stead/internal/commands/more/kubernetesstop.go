@@ -45,7 +45,7 @@ risk, like stead nodes wait. Otherwise move all slots to other nodes, and remove
 			defer log.Close()
 			command.SetErr(log)
 		}
-		cluster, err := openKubernetes()
+		cluster, err := kubernetes.OpenInPod()
 		if err != nil {
 			return err
 		}

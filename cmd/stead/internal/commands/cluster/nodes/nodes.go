@@ -23,7 +23,7 @@ import (
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "nodes",
-		Short: "List the nodes; drain, evict or remove one, change its weight, or wait for it",
+		Short: "List the nodes; drain, evict, remove or wait for one; sync them with a list of servers",
 		Args:  cobra.NoArgs,
 	}
 	o := connection.AddFlags(command)
@@ -36,6 +36,7 @@ func Command() *cobra.Command {
 		evictCommand(o),
 		removeCommand(o),
 		nodesWaitCommand(o),
+		syncCommand(o),
 	)
 	return command
 }
@@ -119,6 +120,9 @@ func nodeStatus(node api.Node) string {
 	}
 	if node.Draining {
 		status += ", draining"
+	}
+	if !node.GoneSince.IsZero() {
+		status += ", gone from its source"
 	}
 	if node.Lent > 0 {
 		status += fmt.Sprintf(", %d slots lent", node.Lent)

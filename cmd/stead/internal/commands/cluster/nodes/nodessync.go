@@ -1,0 +1,156 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/nodesync"
+	"github.com/stead-io/stead/cmd/stead/internal/nodesync/decide"
+)
+
+func syncCommand(o *connection.Flags) *cobra.Command {
+	var f syncFlags
+	command := &cobra.Command{
+		Use:   "sync",
+		Short: "Keep the static nodes equal to the servers in DNS, Kubernetes or a file",
+		Long: `Keep the static nodes equal to the servers in DNS, Kubernetes or a file. The cluster needs --state none or --cache.
+Only nodes that were made from the same source change. Several copies of this command can run at once.
+
+A server with a name keeps its id and its slots when its address changes. If a server is gone, a node with on_down
+reset is drained, and removed after --remove-after. If the server returns before that, it gets its slots back.
+A node with on_down wait is never drained, and an operator's drain is never undone.
+
+If the source fails or lists no server, no node changes. If more than half of the nodes are gone, none is drained or
+removed until you run the command with --confirm-loss.`,
+		Example: `  stead nodes sync --file servers.txt --dry-run
+  stead nodes sync --dns _http._tcp.web.example.com --on-down reset --watch
+  stead nodes sync --dns web.example.com:8080 --check /healthz --watch
+  stead nodes sync --kubernetes web:http --watch`,
+		Args: cobra.NoArgs,
+		RunE: o.Run(func(s *connection.Session, _ []string) error {
+			if s.HasIdempotencyKey || o.CheckChange != 0 {
+				return exit.Usage("--idempotency-key and --check-change are for a single write")
+			}
+			rules, err := f.rules()
+			if err != nil {
+				return exit.AsUsage(err)
+			}
+			source, closeSource, err := f.openSource()
+			if err != nil {
+				return err
+			}
+			defer closeSource()
+			syncer := nodesync.Syncer{Source: source, Members: nodesync.ClientMembers{Client: s.Client}, Rules: rules}
+			run := syncRun{out: s.Out, flags: &f, round: syncer.Round}
+			if f.dryRun {
+				run.round = syncer.Plan
+			}
+			if f.watch {
+				return output.Repeat(s.Context(), f.interval, 0, func() error { return run.again(s.Context()) })
+			}
+			return run.once(s.Context(), source.Name())
+		}),
+	}
+	f.add(command)
+	return command
+}
+
+// syncRun runs rounds, and prints their results.
+type syncRun struct {
+	out   *output.Printer
+	flags *syncFlags
+	round func(context.Context) (decide.Plan, error)
+	last  decide.Plan // of the round before
+}
+
+// once runs a round. It fails if the nodes still differ from the source, for another reason than that an operator must take one out.
+func (r *syncRun) once(ctx context.Context, source string) error {
+	plan, err := r.round(ctx)
+	if failed := r.print(plan); failed != nil {
+		return failed
+	}
+	switch {
+	case err != nil:
+		return err
+	case plan.NeedsConfirmation:
+		return exit.WithAdvice(errors.New(strings.Join(plan.Problems, "\n")), r.flags.confirmation())
+	case len(plan.Problems) > 0:
+		return errors.New(strings.Join(plan.Problems, "\n"))
+	case len(plan.Steps)+len(plan.Notes) == 0:
+		r.out.Tell("the nodes match %s", source)
+	}
+	return nil
+}
+
+// again runs a round of --watch, and prints what is new. A failure does not end the command: the next round may succeed.
+func (r *syncRun) again(ctx context.Context) error {
+	plan, err := r.round(ctx)
+	if err != nil && ctx.Err() == nil {
+		plan.Problems = append(plan.Problems, strings.TrimSuffix(fmt.Sprintf("%v; %s", err, exit.NextStep(err)), "; "))
+	}
+	news := decide.Plan{Steps: plan.Steps, Notes: without(plan.Notes, r.last.Notes), Problems: without(plan.Problems, r.last.Problems)}
+	news.NeedsConfirmation = plan.NeedsConfirmation
+	if r.flags.dryRun {
+		news.Steps = slices.DeleteFunc(slices.Clone(plan.Steps), r.hasShown)
+	}
+	hasRecovered := len(r.last.Problems) > 0 && len(plan.Problems) == 0 && ctx.Err() == nil
+	r.last = plan
+	if len(news.Steps)+len(news.Notes)+len(news.Problems) == 0 && !hasRecovered {
+		return nil
+	}
+	err = r.print(news)
+	for _, problem := range news.Problems {
+		r.out.Tell("%s", problem)
+	}
+	if plan.NeedsConfirmation && len(news.Problems) > 0 {
+		r.out.Tell("%s", r.flags.confirmation())
+	}
+	if hasRecovered {
+		r.out.Tell("no problem is left")
+	}
+	return err
+}
+
+func (r *syncRun) hasShown(step decide.Step) bool {
+	return slices.ContainsFunc(r.last.Steps, func(old decide.Step) bool {
+		return old.Action == step.Action && old.Node == step.Node && old.Address == step.Address
+	})
+}
+
+func without(lines, known []string) []string {
+	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(known, line) })
+}
+
+var stepWords = map[decide.Action]struct{ done, rest string }{
+	decide.Add: {"added", "at"}, decide.Move: {"moved", "to"}, decide.Update: {"updated", "at"},
+	decide.Drain: {"drained", "at"}, decide.Undrain: {"undrained", "at"}, decide.Remove: {"removed", "at"},
+}
+
+// print prints the steps and the notes.
+func (r *syncRun) print(plan decide.Plan) error {
+	if r.out.JSON {
+		plan.Steps = append([]decide.Step{}, plan.Steps...) // not null
+		return output.WriteJSON(r.out.Stdout(), plan)
+	}
+	for _, step := range plan.Steps {
+		words := stepWords[step.Action]
+		if r.flags.dryRun {
+			words.done = "would " + string(step.Action)
+		}
+		if _, err := fmt.Fprintln(r.out.Stdout(), words.done, step.Node, words.rest, step.Address); err != nil {
+			return err
+		}
+	}
+	for _, note := range plan.Notes {
+		r.out.Tell("%s", note)
+	}
+	return nil
+}

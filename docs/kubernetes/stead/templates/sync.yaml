@@ -1,0 +1,113 @@
+{{- $service := include "stead.syncedService" . -}}
+{{- if $service -}}
+{{- $name := printf "%s-sync" (include "stead.name" .) -}}
+{{- if or (ne .Values.cluster.state "none") .Values.service.image -}}
+{{- fail "sync.service needs cluster.state none, and takes the place of service.image: Stead cannot move the state of pods that it does not run" -}}
+{{- end -}}
+{{- if and .Values.tls.enabled (not .Values.tls.issuer) -}}
+{{- fail "sync.service needs tls.enabled false, or a tls.issuer that also gives the Service's pods the certificates of nodes" -}}
+{{- end -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "stead.labels" (list . "sync") | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "stead.labels" (list . "sync") | nindent 4 }}
+rules:
+  # Kubernetes makes up the names of EndpointSlices, so a rule cannot name those of one Service.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "stead.labels" (list . "sync") | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ $name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $name }}
+    namespace: {{ .Release.Namespace }}
+{{- if not .Values.tls.enabled }}
+---
+# Without certificates, whoever reaches a member is an operator.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "stead.name" . }}-control
+  labels:
+    {{- include "stead.labels" (list . "control") | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "stead.selector" (list . "control") | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: stead
+              app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "stead.labels" (list . "sync") | nindent 4 }}
+spec:
+  replicas: {{ .Values.sync.replicas | default 2 }}
+  selector:
+    matchLabels:
+      {{- include "stead.selector" (list . "sync") | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "stead.selector" (list . "sync") | nindent 8 }}
+    spec:
+      {{- include "stead.pod" (list . "sync") | nindent 6 }}
+      {{- with .Values.control.pod }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
+      serviceAccountName: {{ $name }}
+      terminationGracePeriodSeconds: 10
+      containers:
+        - name: stead
+          image: {{ include "stead.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [/usr/bin/stead]
+          args:
+            - nodes
+            - sync
+            - {{ printf "--kubernetes=%s" $service | quote }}
+            - --watch
+            {{- range .Values.sync.args }}
+            - {{ . | quote }}
+            {{- end }}
+          env:
+            - {name: STEAD_CONTROL, value: "{{ include "stead.control" . }}"}
+            {{- include "stead.tlsVariables" (list . "operator-sync" "/etc/stead/tls") | nindent 12 }}
+          resources:
+            {{- toYaml .Values.sync.resources | nindent 12 }}
+          securityContext:
+            {{- include "stead.containerSecurity" . | nindent 12 }}
+      {{- if .Values.tls.enabled }}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/stead/tls, readOnly: true}
+      volumes:
+        {{- include "stead.tlsVolume" (list . "tls" "operator" "sync" "sync") | nindent 8 }}
+      {{- end }}
+{{- end }}
