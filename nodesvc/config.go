@@ -116,6 +116,12 @@ func NewConfig() Config { return Config(node.NewConfig().Settings) }
 // Validate returns an error that describes the first invalid field.
 func (c Config) Validate() error { return c.internal().Validate() }
 
+// ValidateAt is Validate for the arguments of [Start]. Service may be missing, and so may Advertise if proxies can reach the address listen.
+func (c Config) ValidateAt(listen string) error {
+	c.Service = struct{ Service }{}
+	return c.internal().ValidateAt(listen)
+}
+
 func (c Config) internal() node.Config { return node.Config{Settings: node.Settings(c)} }
 
 // ArchiveHoldDefault is the default of ArchiveConfig.Hold.

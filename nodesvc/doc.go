@@ -1,22 +1,18 @@
 // Package nodesvc is the SDK for stateful services on Stead: it makes a process a node of the cluster, and replicates its state.
 //
-//	config := nodesvc.NewConfig()
-//	config.ID, config.Advertise, config.Control = "n1", listener.Addr().String(), []string{"10.0.0.1:7400"}
-//	config.Service = counters // has the methods Apply, Snapshot, Restore and Drop
-//	node, err := nodesvc.Open(config)
-//	if err != nil {
-//		return err
+//	func main() { nodemain.Run(openCounters, routes) }
+//
+//	func routes(node *nodesvc.Node, _ *counters) http.Handler {
+//		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+//			key := nodesvc.KeyOf(r.Context())
+//			count, err := node.Update(r.Context(), key, func() ([]byte, error) { return key, nil })
+//			if err != nil {
+//				nodesvc.WriteError(w, r, err)
+//				return
+//			}
+//			fmt.Fprintln(w, count)
+//		})
 //	}
-//	visit := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-//		key := nodesvc.KeyOf(r.Context())
-//		count, err := node.Update(r.Context(), key, func() ([]byte, error) { return key, nil })
-//		if err != nil {
-//			nodesvc.WriteError(w, r, err)
-//			return
-//		}
-//		fmt.Fprintln(w, count)
-//	})
-//	return nodesvc.NewServer(node.Guard(visit), logger).Serve(listener)
 //
 // A service implements the four methods of [Service], which change, save, restore and delete state. Its HTTP handlers get
 // only the requests whose state the node holds. They change state with [Node.Update] and read it with [Node.Read]. The
@@ -46,7 +42,12 @@
 //
 // # Starting and stopping
 //
+// [github.com/stead-io/stead/cmd/stead/nodemain.Run] is a whole main function. A program with flags and signals of its own calls [Start].
+// One that also has a server of its own takes these steps:
+//
+//	config := nodesvc.NewConfig()
 //	listener, err := config.Security.Listen(address) // with TLS, if Security has certificates
+//	config.ID, config.Advertise, config.Control = "n1", listener.Addr().String(), []string{"10.0.0.1:7400"}
 //	config.Service = service
 //	node, err := nodesvc.Open(config)
 //	server := nodesvc.NewServer(node.Guard(handler), logger)
@@ -56,13 +57,13 @@
 //	err = server.Shutdown(ctx) // finishes the requests in progress
 //	err = node.Close(ctx)      // after this, the node no longer calls the service
 //
-// A service must also watch [Node.Done] and exit when it is closed.
+// It must also watch [Node.Done], and exit with [Node.Err] when that is closed.
 //
 // # Errors
 //
 // Update and Read return problems of the cluster as *api.Problem; [WriteError] turns every error into the right
 // response. If a problem is retryable, nothing was written. After the problem outcome_unknown, the record may still
-// be applied, so neither the proxy nor the node repeats the request.
+// be applied, so neither the proxy nor the node repeats the request. [Errorf] makes an error with a status for the client.
 //
 // # Without a Service
 //

@@ -1,12 +1,30 @@
 package nodesvc
 
 import (
+	"fmt"
+
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
+	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
 )
+
+// Errorf returns an error for the service's client. The functions of Update and Read may return it, and so may Service.Apply. [WriteError]
+// responds with the status, and with the message as plain text.
+//
+// The status is from 400 to 599, except 421; with any other, the client gets 500. If the message wraps an *api.Problem with %w, the client
+// gets that problem.
+func Errorf(status int, format string, args ...any) error {
+	return &StatusError{Status: status, Err: fmt.Errorf(format, args...)}
+}
+
+// StatusError is the error that [Errorf] returns. A handler can find it with errors.As, and respond in a format of its own. Its fields are:
+//
+//	Status int   // of the response
+//	Err    error // the message; not nil
+type StatusError = guard.StatusError
 
 // ErrBroken is wrapped by an error of a [Service] whose state can no longer be trusted, for example because its disk
 // has failed. The node then stops, and recovers from its disk when the process is started again.

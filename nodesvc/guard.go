@@ -61,7 +61,8 @@ func SlotOf(ctx context.Context) (slot api.Slot, ok bool) { return guard.SlotOf(
 //     outcome_unknown). No proxy repeats the request, so a handler that calls Update twice never has its first update
 //     applied again.
 //   - Other problems are written as they are.
-//   - Any error that wraps no *api.Problem is a fault of the service. It is logged, and the client gets 500.
+//   - An error of [Errorf] becomes a response with its status and its text.
+//   - Any other error is a fault of the service. It is logged, and the client gets 500.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) { guard.WriteError(w, r, err) }
 
 // AllowRepeat says that a guarded request may be repeated although updates were made with its context so far: they were not its own, or

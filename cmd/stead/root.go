@@ -3,9 +3,6 @@ package main
 import (
 	"context"
 	"io"
-	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -54,9 +51,8 @@ func run(args []string, rawStdout, rawStderr io.Writer) int {
 	stdout, stderr := terminal.NewWriter(rawStdout), terminal.NewWriter(rawStderr)
 	defer stdout.Flush()
 	defer stderr.Flush()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := cli.UntilSignal(context.Background())
 	defer stop()
-	context.AfterFunc(ctx, stop)
 
 	root, started := rootCommand()
 	root.SetArgs(args)
@@ -80,10 +76,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(command *cobra.Command, args []string) error {
-			if err := cli.BindEnvironment(command.Flags(), os.Getenv); err != nil {
-				return err
-			}
-			if err := cli.RefuseURLs(command, args); err != nil {
+			if err := cli.CompleteFlags(command, args); err != nil {
 				return err
 			}
 			*started = true

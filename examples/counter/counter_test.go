@@ -16,6 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/duo"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -23,6 +24,15 @@ import (
 var _ nodesvc.Checker = (*rooms)(nil)
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestSumMoves(t *testing.T) {
+	c := duo.Start(t, "path:/rooms/{key}/", openRooms, routes)
+	c.Send("POST", "/rooms/blue/add", "5")
+	c.Move("blue")
+	if status, got := c.Send("POST", "/rooms/blue/add", "2"); status != 200 || got != "7\n" {
+		t.Errorf("%d %s, want 7", status, got)
+	}
+}
 
 // openNode runs the service as the only node of a cluster. Without a data directory it keeps its state in memory.
 func openNode(t *testing.T, dataDir string) (url string, stop func()) {

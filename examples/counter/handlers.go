@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 )
 
@@ -25,9 +24,9 @@ func routes(node *nodesvc.Node, rooms *rooms) http.Handler {
 		writeSum(w, r, sum, err)
 	})
 	mux.HandleFunc("POST /rooms/{room}/add", func(w http.ResponseWriter, r *http.Request) {
-		number, problem := readNumber(r)
-		if problem != nil {
-			problem.WriteTo(w)
+		number, err := readNumber(r)
+		if err != nil {
+			nodesvc.WriteError(w, r, err)
 			return
 		}
 		room := nodesvc.KeyOf(r.Context())
@@ -43,11 +42,11 @@ func routes(node *nodesvc.Node, rooms *rooms) http.Handler {
 }
 
 // readNumber reads the number in the body. It runs before Update, so a bad request changes nothing.
-func readNumber(r *http.Request) (int64, *api.Problem) {
+func readNumber(r *http.Request) (int64, error) {
 	text, err := io.ReadAll(io.LimitReader(r.Body, 32))
 	number, errNumber := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	if err != nil || errNumber != nil {
-		return 0, api.NewProblem(api.CodeInvalid, "the body is not a whole number")
+		return 0, nodesvc.Errorf(http.StatusBadRequest, "the body is not a whole number")
 	}
 	return number, nil
 }

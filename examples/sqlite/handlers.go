@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 )
 
@@ -35,7 +34,7 @@ func routes(node *nodesvc.Node, store *store) http.Handler {
 	mux.HandleFunc("POST /notes/{key}", func(w http.ResponseWriter, r *http.Request) {
 		text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, textMax))
 		if err != nil {
-			api.NewProblem(api.CodeInvalid, "the body is not a note of at most %d bytes", textMax).WriteTo(w)
+			nodesvc.WriteError(w, r, nodesvc.Errorf(http.StatusBadRequest, "the body is not a note of at most %d bytes", textMax))
 			return
 		}
 		key := nodesvc.KeyOf(r.Context())

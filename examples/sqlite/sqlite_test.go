@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/duo"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -28,6 +29,17 @@ var (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestNotesMove(t *testing.T) {
+	c := duo.Start(t, "path:/notes/{key}", openNotes, routes)
+	for _, text := range []string{"first", "second"} {
+		c.Send("POST", "/notes/acme", text)
+		c.Move("acme")
+	}
+	if status, got := c.Send("GET", "/notes/acme", ""); status != 200 || !regexp.MustCompile(`^\S+ first\n\S+ second\n$`).MatchString(got) {
+		t.Errorf("%d %q", status, got)
+	}
+}
 
 func check(t *testing.T, errs ...error) {
 	t.Helper()

@@ -27,6 +27,7 @@ var notRunFirstPages = map[string][]string{
 	"docs/services/caches.md":     slices.Repeat([]string{"TestCachePage runs it"}, 5),
 	"docs/services/tcp.md":        slices.Repeat([]string{"TestTCPPage runs it"}, 3),
 	"docs/services/discovery.md":  slices.Repeat([]string{"TestSyncPage runs it"}, 3),
+	"docs/services/go.md":         slices.Repeat([]string{"TestGoPage runs it"}, 2),
 	"docs/three-machines.md":      slices.Repeat([]string{"TestTutorial runs it"}, 12),
 }
 

@@ -2,8 +2,10 @@ package cli
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -16,6 +18,14 @@ var notFromEnvironment = map[string]bool{"help": true, "version": true}
 // VariableOf returns the name of a flag's variable: STEAD_FOO_BAR for --foo-bar.
 func VariableOf(flag string) string {
 	return EnvironmentPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// CompleteFlags sets a command's flags from the environment of the process, and checks the paths in them.
+func CompleteFlags(command *cobra.Command, args []string) error {
+	if err := BindEnvironment(command.Flags(), os.Getenv); err != nil {
+		return err
+	}
+	return RefuseURLs(command, args)
 }
 
 // BindEnvironment sets flags from their variables, except those that the command line has set. Empty variables are ignored.

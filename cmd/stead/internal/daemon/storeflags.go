@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/kv"
 )
@@ -40,9 +41,16 @@ func (f *StoreFlags) Add(command *cobra.Command) {
 // works for both stores.
 func (f *StoreFlags) Complete(command *cobra.Command) (nodesvc.Config, error) {
 	config, err := f.NodeFlags.Complete(command)
-	if err == nil && f.Store == kv.StoreMemory && config.DataDir != "" {
+	switch {
+	case err != nil:
+		return config, err
+	case f.Store != kv.StoreDisk && f.Store != kv.StoreMemory:
+		return config, exit.Usage("store %q is neither disk nor memory", f.Store)
+	case f.Store == kv.StoreDisk && config.DataDir == "":
+		return config, exit.WithAdvice(exit.Usage("a store on disk needs a data directory"), "add --data-dir; with --store memory, the state ends with its last replica")
+	case f.Store == kv.StoreMemory && config.DataDir != "":
 		config.Logger.Warn("--data-dir is not used with --store=memory: the values are lost when the process ends", "data_dir", config.DataDir)
 		config.DataDir, f.Server.DataDir = "", ""
 	}
-	return config, err
+	return config, nil
 }

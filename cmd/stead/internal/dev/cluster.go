@@ -35,8 +35,10 @@ type Config struct {
 	NoKey    api.NoKey
 	// Cache makes a new cluster one of caches.
 	Cache bool
-	// Service runs on the nodes. Without one, they are key-value nodes.
+	// Service runs on the nodes, behind sidecars. Without it and Program, they are key-value nodes.
 	Service Service
+	// Program is the command of a service on the Go SDK, which calls nodemain.Run. It takes the place of the key-value nodes.
+	Program []string
 	// Archive enables an archive in DataDir, unless the cluster has one.
 	Archive bool
 	// FreePorts selects free ports even if the default ones are free.
@@ -79,12 +81,14 @@ func (c Config) Validate() error {
 		return fmt.Errorf("proxies: %d is not between 0 and %d", c.Proxies, eachRoleMax)
 	case c.Nodes < 0 || c.Nodes > eachRoleMax:
 		return fmt.Errorf("nodes: %d is not between 0 and %d", c.Nodes, eachRoleMax)
+	case c.Program != nil && c.State != api.StateManaged && c.State != api.StateNone:
+		return fmt.Errorf("state: with --sdk it is managed or none, not %q", c.State)
 	case !c.Service.exists() && c.State != api.StateManaged && c.State != api.StateNone && (c.State != api.StateHooks || c.Nodes > 0):
 		return fmt.Errorf("state: the key-value nodes support managed and none, not %q; run your own service with --hooks -- COMMAND, or start its nodes yourself: --nodes 0", c.State)
 	case c.Replicas < 0 || c.Replicas > api.ReplicasMax || c.Replicas > 1 && c.State != api.StateManaged:
 		return fmt.Errorf("replicas: %d is not between 1 and %d; only state managed has more than 1", c.Replicas, api.ReplicasMax)
 	case c.Archive && (c.State != api.StateManaged || c.Nodes == 0):
-		return errors.New("archive: it needs nodes with state managed: key-value nodes, --sqlite, --per-key or --memory-state")
+		return errors.New("archive: it needs nodes with state managed: key-value nodes, --sdk, --sqlite, --per-key or --memory-state")
 	case c.Service.exists():
 		return c.Service.validate(c.State, c.Nodes)
 	default:

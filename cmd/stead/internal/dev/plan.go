@@ -37,11 +37,12 @@ const proxyHosts = 11
 type processSpec struct {
 	role    role
 	id      string
-	address string // host:port for clients
-	admin   string // host:port of a proxy's admin port, or of a member's Raft port
-	dns     string // host:port of a member's DNS
-	service string // host:port of the service behind a node's sidecar
-	data    string // directory of that service
+	address string   // host:port for clients
+	admin   string   // host:port of a proxy's admin port, or of a member's Raft port
+	dns     string   // host:port of a member's DNS
+	service string   // host:port of the service behind a node's sidecar
+	data    string   // directory of that service
+	command []string // of a node on the Go SDK; nil: the process is stead with args
 	args    []string
 	env     []string
 }
@@ -67,6 +68,9 @@ func plan(config Config, ports *ports) ([]processSpec, error) {
 	members := strings.Join(controls, ",")
 	for i := range specs {
 		specs[i].args = arguments(config, specs[i], members)
+		if specs[i].role == roleNode && config.Program != nil {
+			specs[i] = specs[i].asProgram(config.Program)
+		}
 	}
 	return specs, nil
 }

@@ -57,7 +57,7 @@ type process struct {
 	command *exec.Cmd
 	log     *logFile
 
-	servicePID atomic.Int64 // of the service that this sidecar has started; 0: unknown
+	servicePID atomic.Int64 // of the service that this sidecar has started, or that this process is; 0: unknown
 
 	ended chan struct{} // closed when the process has ended; the fields below are set then
 
@@ -71,9 +71,10 @@ func (c *Cluster) launch(spec processSpec) (*process, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the log of %s: %w", spec.id, err)
 	}
+	words := spec.commandLine(c.config.Executable)
 	p := &process{
 		spec:    spec,
-		command: exec.Command(c.config.Executable, spec.args...),
+		command: exec.Command(words[0], words[1:]...),
 		log:     log,
 		ended:   make(chan struct{}),
 	}
@@ -88,6 +89,9 @@ func (c *Cluster) launch(spec processSpec) (*process, error) {
 	if err := c.spawner.start(p.command); err != nil {
 		_ = log.Close()
 		return nil, fmt.Errorf("cannot start %s: %w", spec.id, err)
+	}
+	if spec.command != nil {
+		p.servicePID.Store(int64(p.pid()))
 	}
 	go func() {
 		defer close(p.ended)
@@ -151,7 +155,7 @@ func (p *process) restartLine() string {
 	return "cd " + output.ShellLine([]string{dir}) + " && " + line
 }
 
-// killService kills what a sidecar has left if it was killed: the kernel ends only the process that it started, and others, such as
+// killService kills what a node has left if it was killed: the kernel ends only the process that it started, and others, such as
 // the server that a shell or npm started, would keep the port.
 func (p *process) killService() {
 	if pid := int(p.servicePID.Load()); pid != 0 {
@@ -159,9 +163,9 @@ func (p *process) killService() {
 	}
 }
 
-// stop sends SIGTERM, and SIGKILL if the context ends before the process does.
+// stop asks the process to stop, and sends SIGKILL if the context ends before the process does.
 func (p *process) stop(ctx context.Context) {
-	_ = p.command.Process.Signal(syscall.SIGTERM) // fails only if the process has ended
+	p.askToStop()
 	select {
 	case <-p.ended:
 	case <-ctx.Done():

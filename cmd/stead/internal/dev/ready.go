@@ -75,7 +75,7 @@ func (c *Cluster) awaitReady(ctx context.Context) error {
 
 // readyTimeout returns how long the cluster may take to start.
 func (c *Cluster) readyTimeout() time.Duration {
-	if c.config.Service.exists() {
+	if c.config.Service.exists() || c.config.Program != nil {
 		return readyTimeout + serviceStartTimeout
 	}
 	return readyTimeout
@@ -115,7 +115,7 @@ func (c *Cluster) await(ctx context.Context, missing func(context.Context) strin
 		}
 		for _, p := range c.processes {
 			if p.hasEnded() {
-				return fmt.Errorf("cannot start the cluster: %s%s", p.unexpectedEnd(), c.config.Service.portHint())
+				return fmt.Errorf("cannot start the cluster: %s%s", p.unexpectedEnd(), c.config.Service.portHint()+c.config.programHint())
 			}
 		}
 		select {
@@ -189,7 +189,11 @@ func (r readiness) nodeNotReady(ctx context.Context) string {
 			up[string(node.ID)] = node.Address
 		}
 	}
-	return r.firstWithout(roleNode, func(s processSpec) bool { return up[s.id] == s.address })
+	missing := r.firstWithout(roleNode, func(s processSpec) bool { return up[s.id] == s.address })
+	if missing == "" {
+		return ""
+	}
+	return missing + r.config.programHint()
 }
 
 func (r readiness) slotsNotReady(ctx context.Context) string {

@@ -215,7 +215,7 @@ func (s Service) portHint() string {
 	if !s.exists() || s.mentions("{port}") || s.PerKey != nil {
 		return ""
 	}
-	return "\nthe command has no {port}, so the service must listen on the port in the variable PORT"
+	return "\nthe command has no {port}, so the service must listen on the port in the variable PORT; a Go program that calls nodemain.Run needs --sdk"
 }
 
 // dataHint does the same for the directory, if Stead needs to know it.

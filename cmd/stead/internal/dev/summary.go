@@ -7,6 +7,8 @@ type Summary struct {
 	Nodes   []Node   `json:"nodes"`
 	// IsPerKey says that each key gets a program of its own, so that nodes have no Service.
 	IsPerKey bool `json:"per_key,omitempty"`
+	// IsSDK says that the nodes are a service on the Go SDK, so that they have no Service.
+	IsSDK bool `json:"sdk,omitempty"`
 	// Archive is nil if the cluster has none.
 	Archive *Archive `json:"archive,omitempty"`
 }
@@ -46,6 +48,7 @@ type ServiceProcess struct {
 // Summary returns the processes of the cluster.
 func (c *Cluster) Summary() Summary {
 	summary := Summary{Control: []Member{}, Proxies: []Proxy{}, Nodes: []Node{}, IsPerKey: c.config.Service.PerKey != nil, Archive: c.archive}
+	summary.IsSDK = c.config.Program != nil
 	for _, p := range c.processes {
 		switch s := p.spec; s.role {
 		case roleControl:

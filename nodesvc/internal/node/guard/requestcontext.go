@@ -95,6 +95,9 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 		starting.respond(w, r)
 		return
 	}
+	if writeStatusError(w, err) {
+		return
+	}
 	c := refusedContext(r)
 	switch code := api.CodeOf(err); {
 	case code == "":

@@ -31,7 +31,7 @@ func Report(stderr io.Writer, command *cobra.Command, err error, adapt func(comm
 	if err == nil || errors.As(err, new(Result)) {
 		return CodeOf(err)
 	}
-	fmt.Fprintf(stderr, "stead: %v\n", err)
+	fmt.Fprintf(stderr, "%s: %v\n", command.Root().Name(), err)
 	if next := adapt(command, err.Error(), NextStep(err)); next != "" {
 		fmt.Fprintf(stderr, "next:  %s\n", next)
 	}

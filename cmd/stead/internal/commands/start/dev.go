@@ -44,6 +44,8 @@ SQLite databases of your service; with --memory-state, the state that it returns
 moves with its slots. With --move-when-idle, a slot moves only when its rooms have ended. Without any of them, the state
 stays where it is. --state follows from these flags.
 
+With --sdk, the command is a Go program that calls nodemain.Run. It is the node itself, and needs no sidecar.
+
 To register servers by hand, as they are, use --state none --nodes 0, or --cache if they are caches. The cluster then
 prints the request for that.
 
@@ -58,6 +60,7 @@ type devFlags struct {
 	moveGrace time.Duration
 	allowKeys bool
 	caches    bool
+	isSDK     bool
 	state     servers.StateFlags
 	ports     string
 	output    string
@@ -68,7 +71,7 @@ type devFlags struct {
 }
 
 var devFlagGroups = []cli.FlagGroup{
-	{Title: "Usual flags", Names: "keys data-dir archive health verbose"},
+	{Title: "Usual flags", Names: "keys data-dir archive health sdk verbose"},
 	programs.ImageFlagGroup,
 	servers.PerKeyFlagGroup,
 	servers.IsolationFlagGroup,
@@ -88,6 +91,7 @@ func devCommand() *cobra.Command {
   stead dev --image notes.tar --keys 'host:{key}.localhost'
   stead dev --per-key --keys 'host:{key}.localhost' -- pocketbase serve --http 127.0.0.1:{port} --dir {data}
   stead dev --keys 'path:/notes/{key}' --sqlite '{key}.db' -- python3 app.py {port} {data}
+  stead dev --sdk --keys 'path:/rooms/{key}/' -- ./counter
   stead dev --state none --nodes 0 --keys 'path:/rooms/{key}/'
   stead dev --cache`,
 		Args: cobra.ArbitraryArgs,

@@ -20,7 +20,7 @@ func devHints(summary dev.Summary, settings api.Settings, program string) string
 	switch proxies := summary.Proxies; {
 	case len(proxies) == 0 || len(keys) == 0 || len(summary.Nodes) == 0:
 	case summary.IsPerKey:
-	case len(summary.Nodes) > 0 && summary.Nodes[0].Service != nil:
+	case summary.IsSDK || summary.Nodes[0].Service != nil:
 		hints.WriteString(requestHints(proxies, keys))
 	default:
 		fmt.Fprintf(&hints, "curl -X PUT -d hello %s/kv/greeting\n", proxies[0].URL)

@@ -33,6 +33,7 @@ func (f *devFlags) addService(command *cobra.Command) {
 	set.DurationVar(&service.MoveWhenIdle, "move-when-idle", 0, servers.MoveWhenIdleUsage)
 	set.DurationVar(&service.MoveWaitMax, "move-wait-max", 0, servers.MoveWaitMaxUsage)
 	set.BoolVar(&f.allowKeys, "allow-keys", false, servers.AllowKeysUsage)
+	set.BoolVar(&f.isSDK, "sdk", false, "the command is a Go program that calls nodemain.Run: it runs as each node, without a sidecar")
 	f.perKey.Add(set)
 	f.image.Add(set)
 	cli.CompleteWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
@@ -41,6 +42,9 @@ func (f *devFlags) addService(command *cobra.Command) {
 // readService reads the command of the service, and what state the cluster has.
 func (f *devFlags) readService(command *cobra.Command, args []string) error {
 	config, set := &f.config, command.Flags()
+	if f.isSDK {
+		return f.readProgram(command, args)
+	}
 	if err := f.readImage(command, args); err != nil {
 		return err
 	}
@@ -148,6 +152,13 @@ func (f *devFlags) readWithoutService(command *cobra.Command) error {
 			return exit.Usage("--%s needs the command of a service after --, or --nodes 0", name)
 		}
 	}
+	return f.readCluster(command)
+}
+
+// readCluster reads the key rules and the state of a cluster without sidecars.
+func (f *devFlags) readCluster(command *cobra.Command) error {
+	config := &f.config
+	isGiven := func(name string) bool { return cli.SourceOf(command.Flags().Lookup(name)) == cli.SourceFlag }
 	if !isGiven("keys") {
 		config.Keys = nil
 	}
