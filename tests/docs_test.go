@@ -39,7 +39,8 @@ func TestDocsNameExistingTests(t *testing.T) {
 	}
 	for _, page := range find(t, "..", ".md") {
 		for _, name := range testName.FindAllString(read(t, page), -1) {
-			if !defined[name] {
+			isExample := strings.Contains(read(t, page), "\nfunc "+name+"(")
+			if !defined[name] && !isExample {
 				t.Errorf("%s names %s, which does not exist", page, name)
 			}
 		}
