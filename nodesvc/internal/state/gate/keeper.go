@@ -102,10 +102,11 @@ const (
 	HeaderStateLength  = "Stead-State-Length"
 	HeaderRecordLength = "Stead-Record-Length"
 	HeaderChecksum     = "Stead-State-Checksum"
+	HeaderUndone       = "Stead-Undone"
 )
 
 // StateFields are the names of these fields.
-var StateFields = []string{HeaderState, HeaderStateLength, HeaderRecordLength, HeaderChecksum}
+var StateFields = []string{HeaderState, HeaderStateLength, HeaderRecordLength, HeaderChecksum, HeaderUndone}
 
 // Repeatable is an error of Settle after which the request may succeed at once. The gate sends a safe request without a body to the
 // service again. Other clients get the problem.

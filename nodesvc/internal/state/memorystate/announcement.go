@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
@@ -15,6 +16,7 @@ type announcement struct {
 	position  string // see parsePosition; empty: the service does not say
 	hasChange bool   // a state or record precedes the body
 	isRecord  bool
+	isUndone  bool   // the service has given up what the request has changed
 	length    int    // of the state or record, in bytes
 	checksum  string // their CRC-32, in decimal; empty: the service does not say
 	err       error  // why the header cannot be used
@@ -34,7 +36,7 @@ func announcementIn(header http.Header) announcement {
 		name, text = HeaderRecordLength, record
 	}
 	if text == "" {
-		return announcement{position: header.Get(HeaderState)}
+		return announcement{position: header.Get(HeaderState), isUndone: header.Get(headerUndone) != ""}
 	}
 	length, err := strconv.ParseUint(text, 10, 63)
 	switch {
@@ -64,5 +66,8 @@ func (a announcement) check(change []byte) error {
 
 // changes reports whether the service has changed the state, or may have.
 func (a announcement) changes() bool { return a.hasChange || a.err != nil }
+
+// isCounted reports whether the response names a change, which the service may be sending on another connection.
+func (a announcement) isCounted() bool { return strings.Contains(a.position, ".") }
 
 func unusable(format string, args ...any) error { return unusableError(fmt.Sprintf(format, args...)) }

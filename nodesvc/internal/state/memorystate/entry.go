@@ -50,6 +50,7 @@ type entry struct {
 	changed chan struct{} // closed when version or change have changed
 	written time.Time     // when a state was last replicated
 
+	refusal     refusal       // the last one
 	interrupted bool          // the service may have a change of a request that the gate has ended
 	replaced    chan struct{} // see whenReplaced; nil: nothing waits for it
 	holding     list.List     // of *visit: requests and sockets that hold the slot, the oldest first
@@ -88,11 +89,11 @@ func (e *entry) counts() counts {
 func (e *entry) await(ctx context.Context, seen position) error {
 	for {
 		e.mu.Lock()
-		version, change, changed := e.version, e.change, e.changed
+		version, change, changed, refusal := e.version, e.change, e.changed, e.refusal
 		e.mu.Unlock()
 		switch {
 		case version != seen.version:
-			return errOutdated
+			return refusal.explain(seen)
 		case !seen.counted || seen.change <= change:
 			return nil
 		}

@@ -114,6 +114,9 @@ func (s *States) put(ctx context.Context, c *call) (err error) {
 	defer func() { writing.end(err == nil) }()
 	data, problem := readBody(c.w, c.r)
 	if problem != nil {
+		if c.hasVersion && problem.Code == api.CodeTooLarge { // the service may send an incomplete state again, but not this one
+			s.refuse(c.entry, c.from, unusableError(problem.Detail))
+		}
 		return problem
 	}
 	from := c.from
@@ -140,7 +143,7 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, *api.Problem) {
 		return nil, nil
 	}
 	if r.ContentLength > SizeMax {
-		return nil, api.NewProblem(api.CodeTooLarge, "a state has at most %d bytes", SizeMax)
+		return nil, api.NewProblem(api.CodeTooLarge, "a state has at most %d bytes, not %d", SizeMax, r.ContentLength)
 	}
 	state, err := io.ReadAll(http.MaxBytesReader(w, r.Body, SizeMax))
 	var tooLong *http.MaxBytesError

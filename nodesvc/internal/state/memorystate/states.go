@@ -25,8 +25,9 @@ const (
 	HeaderStateLength = gate.HeaderStateLength
 	// HeaderRecordLength is how many of a response's first bytes are a record, which is appended to the state of the key.
 	HeaderRecordLength = gate.HeaderRecordLength
-	// headerUndone says that the service gets the state again because it has given up a change.
-	headerUndone = "Stead-Undone"
+	// headerUndone says that the service has given up a change: in the response to the request that has failed, and when the service
+	// gets the state again.
+	headerUndone = gate.HeaderUndone
 )
 
 // SizeMax is the limit of a state with its records, in bytes.

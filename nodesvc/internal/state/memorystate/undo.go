@@ -20,6 +20,38 @@ func (s *States) undo(e *entry, version uint64, cause error) error {
 	return cause
 }
 
+// giveUp outdates a version that the service has given up itself, unless it has a later one. It returns how often something was undone.
+func (s *States) giveUp(e *entry, version uint64) uint64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.version == version {
+		s.outdate(e, version)
+	}
+	return e.undone
+}
+
+// refuse undoes a change that cannot be stored. Responses that wait for the change fail with cause.
+func (s *States) refuse(e *entry, change position, cause error) {
+	e.mu.Lock()
+	e.refusal = refusal{change, cause}
+	e.mu.Unlock()
+	_ = s.undo(e, change.version, cause)
+}
+
+// refusal is a change that the service has sent outside of a response, and why it was not stored.
+type refusal struct {
+	position
+	cause error
+}
+
+// explain returns the error for a response that has seen an outdated version.
+func (r refusal) explain(seen position) error {
+	if r.cause != nil && seen == r.position {
+		return r.cause
+	}
+	return errOutdated
+}
+
 // forget outdates a version that the service has. The entry must be locked.
 func (s *States) forget(e *entry, version uint64) {
 	s.count.undone.Add(1)

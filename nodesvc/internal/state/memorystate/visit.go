@@ -112,9 +112,14 @@ func (v *visit) Head(status int, header http.Header) int {
 	v.phase, v.response = announced, announcementIn(header)
 	v.isEndless = status == http.StatusSwitchingProtocols || gate.IsEventStream(header)
 	v.hasLength = header["Content-Length"] != nil && !v.isEndless
-	if v.response.changes() {
+	if v.response.isUndone {
+		v.sent.undone = v.states.giveUp(v.entry, v.sent.version)
+	}
+	switch {
+	case v.response.changes():
 		v.changing = v.entry.beginActivity(true)
-	} else {
+	case v.response.isCounted() && !v.request.IsSafe(): // it runs until its change has arrived, and is replicated
+	default:
 		v.running.end(true)
 	}
 	if v.replaced == nil && !v.hasLength {
