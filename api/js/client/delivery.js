@@ -177,7 +177,10 @@ class Delivery {
     const { headers } = response
     response.resume() // so that the connection can be used again
     const moving = (/** @type {string} */ why) => new Problem('slot_moving', `slot ${this.#slot} is moving to another node: ${why}`)
-    if (!this.#hasBody) throw moving("the request's body is too long to be sent again")
+    if (!this.#hasBody) {
+      this.router.follower.hurry() // for the caller's next attempt
+      throw moving("the request's body is too long to be sent again")
+    }
     if (headers['stead-node']) return this.#reconnect() // another node is at the address
     if (headers['stead-clock'] && !this.#knowsClock) { // the node has refused a write because it could be late; now its clock is known
       this.#knowsClock = true

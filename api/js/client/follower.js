@@ -12,7 +12,8 @@ const { warn } = require('./warnings')
 const firstWait = 2000
 const retryDelayMin = 50
 const retryDelayMax = 2000
-const pollPause = 50 // after a new ring, unless requests wait for one: while slots move, there are many rings a second
+const pollPauseMin = 50
+const pollPausePerSlot = 1 / 128
 const checkInterval = 1000 // between two questions to other members, while requests wait for a newer ring
 
 /** Follows the ring. It emits ring when there is a new one. */
@@ -26,6 +27,8 @@ class Follower extends EventEmitter {
   #isChecking = false
   #waiting = 0 // requests that wait for a newer ring
   #poll = new AbortController()
+  /** @type {AbortController | undefined} ends the pause between two polls */
+  #pause
   /** @type {Promise<void> | undefined} */
   #watching
 
@@ -63,6 +66,7 @@ class Follower extends EventEmitter {
   async close() {
     this.#closed.abort()
     this.#poll.abort()
+    this.hurry()
     await this.#watching
     await this.file?.close()
     await this.members.list.close()
@@ -85,7 +89,7 @@ class Follower extends EventEmitter {
         isFirst = false
         failures = 0
         onContact()
-        if (!this.#waiting) await sleep(pollPause, undefined, { ref: false, signal })
+        if (!this.#waiting && !signal.aborted) await this.#pauseAfter(ring)
       } catch (error) {
         if (signal.aborted) return
         this.failure = `member ${this.members.current}: ${/** @type {Error} */ (error).message}`
@@ -99,6 +103,21 @@ class Follower extends EventEmitter {
       }
     }
   }
+
+  /**
+   * Waits before the next poll. While slots move there are many rings a second, and the digest of each costs as much as its table is
+   * large. Meanwhile, nodes redirect the requests for slots that have moved.
+   * @param {Ring | undefined} ring undefined: the poll has ended without a new one
+   */
+  async #pauseAfter(ring) {
+    const slots = ring ? 2 ** ring.settings.slot_bits : 0
+    const pause = Math.max(pollPauseMin, slots * pollPausePerSlot)
+    this.#pause = new AbortController()
+    await sleep(pause, undefined, { ref: false, signal: this.#pause.signal }).catch(() => {})
+  }
+
+  /** Polls at once, because a request has failed by the current ring. */
+  hurry() { this.#pause?.abort() }
 
   /**
    * Uses a ring if it is newer and of the same cluster.
@@ -148,6 +167,7 @@ class Follower extends EventEmitter {
   newer(ring, limit, signal) {
     return new Promise((resolve, reject) => {
       this.#waiting++
+      this.hurry()
       const done = () => {
         this.#waiting--
         clearTimeout(timer)

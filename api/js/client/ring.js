@@ -70,7 +70,7 @@ class Ring {
   get version() { return `${this.table.version.generation}-${this.table.version.number}` }
 
   /** The digest of the table, in hexadecimal digits. */
-  get digest() { return sha256(encodeTable(this.table, this.settings)).toString('hex') }
+  get digest() { return sha256(...encodeTable(this.table, this.settings)).toString('hex') }
 
   /** No node has ever had a slot. */
   get isEmpty() {
@@ -115,7 +115,7 @@ class Ring {
     const settings = Buffer.from(JSON.stringify(this.settings))
     const length = Buffer.alloc(4)
     length.writeUInt32BE(settings.length)
-    const frame = Buffer.concat([Buffer.from(frameMagic), length, settings, encodeTable(this.table, this.settings)])
+    const frame = Buffer.concat([Buffer.from(frameMagic), length, settings, ...encodeTable(this.table, this.settings)])
     return Buffer.concat([frame, sha256(frame)])
   }
 
@@ -144,8 +144,8 @@ class Ring {
 /** @param {Version} version */
 const versionText = ({ generation, number }) => `${generation}-${number}`
 
-/** @param {Buffer} data */
-const sha256 = (data) => createHash('sha256').update(data).digest()
+/** @param {Buffer[]} parts */
+const sha256 = (...parts) => parts.reduce((hash, part) => hash.update(part), createHash('sha256')).digest()
 
 /**
  * Decodes the binary form of a ring.
@@ -188,6 +188,7 @@ function decodeTable(data) {
 }
 
 /**
+ * Returns the binary form in two parts, so that the slots are not copied.
  * @param {Table} table
  * @param {Settings} settings
  */
@@ -206,7 +207,7 @@ function encodeTable(table, settings) {
     parts.push(Buffer.from([index >> 8, index & 0xff, id.length]), id, Buffer.from([address.length]), address, Buffer.from([statuses.indexOf(node.status)]))
     head.writeUInt16BE(head.readUInt16BE(47) + 1, 47)
   })
-  return Buffer.concat([...parts, table.slots])
+  return [Buffer.concat(parts), table.slots]
 }
 
 /**

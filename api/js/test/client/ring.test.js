@@ -55,6 +55,19 @@ test('requests follow the ring, also by deltas', async (t) => {
   assert.equal(member.fetches, fetches)
 })
 
+test('polls for a large ring are far apart', async (t) => {
+  const member = new Member(ringOf({ bits: 16 }))
+  const polls = /** @type {number[]} */ ([])
+  const address = await serve(t, (request, response) => {
+    if (request.url?.startsWith('/v1/ring')) member.set(ringOf({ bits: 16, number: polls.push(performance.now()) + 1 }))
+    member.handler(request, response)
+  })
+  const fetch = await createFetch({ members: [address] })
+  t.after(() => fetch.close())
+  await until(() => polls.length > 2)
+  assert.ok(polls[2] - polls[1] > 400)
+})
+
 test('another member is asked when one fails', async (t) => {
   const nodes = { n1: await serve(t, echo('n1')), n2: await serve(t, echo('n2')) }
   const member = new Member(ringOf({ nodes }))
