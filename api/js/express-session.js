@@ -2,7 +2,7 @@
 // A session store for Express: app.use(session({ store: new SessionStore(), … }))
 const { Store } = require('express-session')
 const { open, keyOf, requests } = require('./requests')
-const { responses } = require('./responses')
+const { replyTo } = require('./responses')
 const { own, owns, requestsFor, watchRequests } = require('./sessionrequests')
 require('./replica')
 
@@ -113,7 +113,7 @@ function report(done, callback) { done.then(() => callback?.(), callback ?? ((er
  * @param {(sessions: Sessions) => void} use
  */
 async function change(request, use) {
-  const response = request && responses.get(request)
+  const response = request && replyTo(request)?.response
   response?.cork()
   try {
     await run(request, use)

@@ -15,7 +15,22 @@ export interface State<T = any> {
 /** Returns the state of a request's sharding key. */
 export function open<T = any>(request: IncomingMessage): Promise<State<T>>
 
-/** Middleware for Express: request.state is the value of the state. */
+/** A value of which nothing can be changed. */
+export type Frozen<T> = 0 extends 1 & T ? any : { readonly [K in keyof T]: Frozen<T[K]> }
+
+/**
+ * Returns the value of a request's state as a frozen copy, as it is after a failover: a Date is a string.
+ *
+ * If the request uses neither open nor request.state, its cost does not depend on the size of the state. The copy is made once after each
+ * change.
+ */
+export function read<T = any>(request: IncomingMessage): Promise<Frozen<T>>
+
+/**
+ * Middleware for Express: request.state is the value of the state. In a request without a key, using it throws.
+ *
+ * import 'stead/express' declares request.state.
+ */
 export function middleware(request: IncomingMessage, response: ServerResponse, next: (error?: unknown) => void): void
 
 /** The state of one sharding key, which changes by records. All requests of the key share it. */
@@ -39,13 +54,21 @@ export interface Records<T, R = any> {
   open(request: IncomingMessage): Promise<RecordState<T, R>>
 }
 
+/** What else the states of records do. */
+export interface RecordOptions<T, R = any> {
+  /** Refuses a record by throwing. It runs in add before apply, and not for stored records. It gets a Proxy that refuses changes. */
+  check?: (value: Frozen<T>, record: R) => void
+}
+
 /**
  * For large states: only a record of each change is replicated.
  *
  * apply changes the value. It also runs when another node reads the state, for every record that is stored: it must depend only on
- * its arguments. If it throws, the record is not added.
+ * its arguments. If it throws, the record is not added, and the value is built again from what is stored: prefer check.
  */
-export function records<T extends object, R = any>(apply: (value: T, record: R) => void, initial?: T): Records<T, R>
+export function records<T extends object, R = any>(
+  apply: (value: T, record: R) => void, initial?: T, options?: RecordOptions<T, R>,
+): Records<T, R>
 
 /** A request with a sharding key: one that the service handles, or its headers. */
 export interface Keyed {

@@ -1,20 +1,23 @@
 'use strict'
 // States that change by records. Stored are a line of JSON for the value, and one for each record since.
 const { types } = require('node:util')
-const { KeyState } = require('./keystate')
+const { stringify } = require('./json')
+const { KeyState, sizeMax } = require('./keystate')
+const { readOnly } = require('./readonly')
 const { addType } = require('./replica')
 const { open } = require('./requests')
 
 const recordsMin = 64 * 1024 // bytes of records that are kept however small the value is
-const sizeMax = 16 * 1024 * 1024 // bytes of a state that the sidecar accepts
 
 /**
  * Returns the states of a service that change by records.
  * @param {(value: any, record: any) => void} apply
  * @param {object} [initial]
+ * @param {{check?: (value: any, record: any) => void}} [options]
  */
-function records(apply, initial = {}) {
-  if (typeof apply !== 'function' || types.isAsyncFunction(apply)) throw new TypeError('apply must be a function, and not async')
+function records(apply, initial = {}, { check } = {}) {
+  checkFunction('apply', apply)
+  if (check !== undefined) checkFunction('check', check)
   const initialText = valueToJSON(initial)
 
   /** A state to which records are added. */
@@ -36,14 +39,29 @@ function records(apply, initial = {}) {
      */
     add(record) {
       const line = `\n${toJSON(record)}`
+      check?.(readOnly(this.#value), JSON.parse(line))
       try {
         apply(this.#value, JSON.parse(line)) // what the record is on other nodes
         this.#size += Buffer.byteLength(line)
-        if (this.#size > this.#sizeMax) this.#replace(toJSON(this.#value))
+        if (this.#size > this.#sizeMax) this.#compact(line)
         else this.append(line)
       } catch (error) {
         this.read()
         throw error
+      }
+    }
+
+    /**
+     * Replaces the records by the value. While JSON cannot express the value, the records still can, up to the limit of a state.
+     * @param {string} line the last record, which the text lacks
+     */
+    #compact(line) {
+      try {
+        this.#replace(toJSON(this.#value))
+      } catch (error) {
+        if (this.#size > sizeMax) throw error
+        this.#sizeMax = Math.min(2 * this.#size, sizeMax)
+        this.append(line)
       }
     }
 
@@ -87,6 +105,14 @@ function records(apply, initial = {}) {
   }
 }
 
+/**
+ * @param {string} name
+ * @param {unknown} given
+ */
+function checkFunction(name, given) {
+  if (typeof given !== 'function' || types.isAsyncFunction(given)) throw new TypeError(`${name} must be a function, and not async`)
+}
+
 /** @param {object} value */
 function valueToJSON(value) {
   if (typeof value !== 'object' || !value) throw new TypeError('the value must be an object or an array, so that apply can change it')
@@ -95,7 +121,7 @@ function valueToJSON(value) {
 
 /** @param {any} record */
 function toJSON(record) {
-  const text = JSON.stringify(record)
+  const text = stringify(record)
   if (text === undefined) throw new TypeError(`JSON cannot express ${typeof record === 'function' ? 'a function' : record}`)
   return text
 }

@@ -3,7 +3,7 @@
 const { AsyncLocalStorage } = require('node:async_hooks')
 const { subscribe } = require('node:diagnostics_channel')
 const { watchErrors } = require('./errors')
-const { fail, opened, watch } = require('./responses')
+const { replyTo, watch } = require('./responses')
 const { State } = require('./state')
 
 /** @typedef {import('node:http').IncomingMessage} Request */
@@ -27,8 +27,65 @@ const requests = new AsyncLocalStorage()
  * @returns {Promise<T>}
  */
 async function open(request, Type = /** @type {any} */ (State)) {
-  const key = keyOf(request)
-  if (key === undefined) throw new Error('the request has no sharding key: no key rule of the cluster applies to it')
+  const reply = replyTo(request)
+  if (reply) reply.hasValue = true
+  return load(request, Type)
+}
+
+/**
+ * Returns the value of a request's state as a frozen copy. The response need not look for changes then.
+ * @param {Request} request
+ */
+async function read(request) {
+  const reply = replyTo(request)
+  if (reply) reply.hasRead = true
+  const state = await load(request, State)
+  if (reply?.hasValue) {
+    state.compare() // for the request's own changes
+    return state.frozen(state.text)
+  }
+  if (reply?.isSafe) await state.writing // a long poll runs beside the write that has woken it
+  const value = state.frozen(state.kept)
+  if (!reply || reply.response.headersSent) await state.sending // no head can tell the sidecar to wait for it
+  return value
+}
+
+/**
+ * Middleware for Express: request.state is the value of the state.
+ * @param {Request} request
+ * @param {Response} _response
+ * @param {(error?: unknown) => void} next
+ */
+function middleware(request, _response, next) {
+  if (keyOf(request) === undefined) { // for example a health check
+    Object.defineProperty(request, 'state', { configurable: true, get: refuseKeyless, set: refuseKeyless })
+    return next()
+  }
+  const reply = replyTo(request)
+  load(request, State).then((state) => {
+    const use = () => {
+      if (reply) reply.hasValue = true
+      return state
+    }
+    Object.defineProperty(request, 'state', {
+      configurable: true, enumerable: true, get: () => use().value, set: (value) => { use().value = value },
+    })
+    next()
+  }).catch(next)
+}
+
+/** @returns {never} */
+function refuseKeyless() { throw new Error('the request has no sharding key: no key rule of the cluster applies to it') }
+
+/**
+ * Finds or gets the state of a request's key, and has the response name it.
+ * @template {KeyState} T
+ * @param {Request} request
+ * @param {new (...args: ConstructorParameters<typeof import('./keystate').KeyState>) => T} Type
+ * @returns {Promise<T>}
+ */
+async function load(request, Type) {
+  const key = keyOf(request) ?? refuseKeyless()
   const copy = Number(request.headers['stead-state'] ?? 0)
   let state = known.get(key)?.deref()
   if (state?.isUnusable) state.undo()
@@ -37,8 +94,8 @@ async function open(request, Type = /** @type {any} */ (State)) {
   if (!(state instanceof Type)) throw new Error('the state of the key is in use in another way: use either open or the same records for all of it')
   state.isOpened = true
   keep(state)
-  opened.set(request, state)
-  watchErrors(request, fail)
+  replyTo(request)?.attach(state)
+  watchErrors(request, (failed) => replyTo(failed)?.fail())
   try {
     await state.ready
   } catch (error) {
@@ -85,7 +142,7 @@ setInterval(() => {
 subscribe('http.server.request.start', (message) => {
   const { request, response } = /** @type {{request: Request, response: Response}} */ (message)
   requests.enterWith(request)
-  watch(request, response)
+  watch(response, true)
 })
 
-module.exports = { open, keep, forget, keyOf, known, requests }
+module.exports = { open, read, middleware, keep, forget, keyOf, known, requests }

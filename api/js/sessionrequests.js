@@ -2,7 +2,7 @@
 // Which request a session belongs to. express-session tells its store only the session's id, and the asynchronous context is that of
 // another request in the callbacks of a shared connection. So this module watches the two properties that express-session gives a request.
 const { IncomingMessage } = require('node:http')
-const { responses } = require('./responses')
+const { replyTo } = require('./responses')
 
 /** @type {Map<string, Set<IncomingMessage>>} the requests in progress, by the id of their session, the latest last */
 const inProgress = new Map()
@@ -70,7 +70,7 @@ function bind(store, request) {
  */
 function track(request, id) {
   own(request, id)
-  const connection = responses.get(request) ?? request.socket
+  const connection = replyTo(request)?.response ?? request.socket
   const requests = inProgress.get(id) ?? new Set()
   if (!connection || connection.destroyed || requests.has(request)) return
   inProgress.set(id, requests.add(request))

@@ -22,6 +22,10 @@ var libraryServices = map[string]func(*testing.T) []string{
 	"Django":  pythonService("withdjango.py"),
 	"ASGI":    pythonService("withasgi.py"),
 	"FastAPI": pythonService("withfastapi.py"),
+
+	"node:http":                nodeService("withhttp.mjs"),
+	"Express":                  nodeService("withexpress.mjs"),
+	"Express with compression": nodeService("withexpress.mjs", "compression"),
 }
 
 // packagesPython returns the interpreter that has the frameworks.
@@ -30,6 +34,13 @@ func packagesPython() string { return cmp.Or(os.Getenv("PYTHON"), "python3") }
 func pythonService(file string) func(*testing.T) []string {
 	return func(*testing.T) []string {
 		return []string{"env", "PYTHONPATH=../../api/python", packagesPython(), "-B", "testdata/libraries/" + file}
+	}
+}
+
+func nodeService(file string, args ...string) func(*testing.T) []string {
+	return func(t *testing.T) []string {
+		nodeModules(t)
+		return append([]string{"node", "testdata/libraries/" + file}, args...)
 	}
 }
 

@@ -22,6 +22,9 @@ const failing = {
   rejects: async () => { throw new Error('halfway') },
   passes: (_request, _response, next) => setImmediate(next, new Error('halfway')),
   bigint: (request, response) => { response.json(Object.assign(request.state, { n: 1n }).a) },
+  infinite: (request, response) => { response.json(Object.assign(request.state, { n: [{ least: Infinity }] }).a) },
+  large: (request, response) => { response.json(Object.assign(request.state, { n: 'é'.repeat(9e6) }).a) },
+  head: (_request, response) => { response.writeHead(200, { 'X-Own': '\n' }).end() },
   cycle: (request, response) => { response.writeHead(200, 'Fine', { 'X-Own': (request.state.all = request.state).a }).end() },
 }
 
@@ -31,29 +34,36 @@ for (const setup of ['alone', 'with an error handler', 'with sessions']) {
     const app = express().set('env', 'test').use(middleware)
     if (setup === 'with sessions') app.use(session({ store: new SessionStore(), secret: 'test', resave: false, saveUninitialized: true }))
     app.get('/', (/** @type {any} */ request, response) => { response.json(request.state.a) })
-    app.use('/fail', express.Router().get('/:how', (/** @type {any} */ request, response, next) => {
+    app.use('/fail', express.Router().all('/:how', (/** @type {any} */ request, response, next) => {
       request.state.a -= 30
       return failing[request.params.how](request, response, next)
     }))
     if (setup === 'with an error handler') app.use(handleError)
     const send = await serve(t, sidecar, app)
     for (const how of Object.keys(failing)) {
-      assert.equal((await send(`/fail/${how}`)).status, 500, how)
+      for (const method of ['GET', 'POST']) assert.equal((await send(`/fail/${how}`, method)).status, 500, how)
       assert.equal((await send()).text, '100', how)
       assert.equal(JSON.parse(sidecar.text).a, 100, how)
     }
   })
 }
 
-test('Express: a refusal, and an error status without an error, keep the change', async (t) => {
+test('Express: an error is undone whatever its status, unless the response acknowledges the request', async (t) => {
   const sidecar = await withAccount()
-  const app = express().set('env', 'test').use(middleware).use((/** @type {any} */ request, response, next) => {
+  const app = express().set('env', 'test').use(middleware).use((request, response, next) => {
     request.state.a++
-    if (request.url === '/refuse') next(Object.assign(new Error('wrong password'), { status: 401 }))
-    else response.sendStatus(500)
+    if (request.url === '/returned') response.sendStatus(500)
+    else next(Object.assign(new Error('wrong password'), { status: 401 }))
   })
+  app.use('/recovered', /** @type {import('express').ErrorRequestHandler} */ ((error, _request, response, next) => error ? response.redirect('/') : next()))
   const send = await serve(t, sidecar, app)
-  assert.deepEqual([(await send('/refuse')).status, (await send()).status, sidecar.text], [401, 500, '{"a":102}'])
+  const f = async (/** @type {string} */ path, /** @type {unknown[]} */ ...want) => {
+    const { status, headers } = await send(path, 'POST')
+    assert.deepEqual([status, headers.get('stead-undone'), sidecar.text], want)
+  }
+  await f('/refused', 401, 'yes', '{"a":100}')
+  await f('/returned', 500, null, '{"a":101}')
+  await f('/recovered', 302, null, '{"a":102}')
 })
 
 test('a value without a JSON form fails only its own request', async (t) => {
@@ -78,11 +88,12 @@ test('a request whose changes another one has undone reports no success', async 
   const send = await serve(t, sidecar, async (request, response) => {
     const state = await log.open(request)
     if (request.url !== '/') state.add(request.url)
-    if (request.url === '/first') await send('/second')
+    if (request.url?.startsWith('/first')) await send('/second')
+    if (request.url === '/first/again') await log.open(request)
     if (request.url === '/second') state.undo()
     response.writeHead(request.url === '/second' ? 400 : 200).end(JSON.stringify(state.value))
   })
-  assert.equal((await send('/first')).headers.get('stead-state'), '0')
+  for (const path of ['/first', '/first/again']) assert.equal((await send(path)).headers.get('stead-state'), '0', path)
   assert.equal((await send()).text, '[]')
 })
 

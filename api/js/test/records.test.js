@@ -101,11 +101,58 @@ test('a record that cannot be added changes nothing', async (t) => {
   const send = await start(t, sidecar, async (room, message) => {
     say(room, message)
     assert.throws(() => room.add('bad'), /no such message/)
-    for (const record of [undefined, () => {}, circular, 1n]) assert.throws(() => room.add(/** @type {any} */ (record)), TypeError)
+    for (const record of [undefined, () => {}, circular, 1n, [NaN]]) assert.throws(() => room.add(/** @type {any} */ (record)), TypeError)
   })
   assert.equal(await send('a'), '["a"]')
   assert.equal(await send('b'), '["a","b"]')
   assert.equal(sidecar.text, '\n"a"\n"b"')
+})
+
+test('check refuses a record before apply gets it, and does not see stored records', async (t) => {
+  const sidecar = Object.assign(await new Sidecar().listen(), { text: '\n5\n-20' })
+  const applied = /** @type {number[]} */ ([])
+  const accounts = records((account, /** @type {number} */ amount) => {
+    applied.push(amount)
+    account.cash += amount
+  }, { cash: 0 }, { check(account, amount) { if (account.cash + amount < 0) throw new Error('not enough cash') } })
+  const send = await serve(t, sidecar, async (request, response) => {
+    const account = await accounts.open(request)
+    assert.throws(() => account.add(1), /not enough cash/)
+    account.add(15)
+    response.end(String(account.value.cash))
+  })
+  assert.equal((await send('/', 'POST')).text, '0')
+  assert.deepEqual([applied, sidecar.text], [[5, -20, 15], '\n5\n-20\n15'])
+})
+
+test('check can read all of the value, and change nothing', async (t) => {
+  const sidecar = Object.assign(await new Sidecar().listen(), { text: '{"items":[{"n":1}]}\n0' })
+  const lists = records((/** @type {any} */ list) => { Object.assign(list, { at: new Date(0), fixed: Object.freeze([{}]) }) }, {}, {
+    check(list) {
+      assert.deepEqual([list.items.indexOf(list.items[0]), list.at.getTime(), list.fixed[0]], [0, 0, {}])
+      for (const change of [() => list.items.pop(), () => list.items[0].n++, () => delete list.at]) assert.throws(change, /must not change/)
+    },
+  })
+  const send = await serve(t, sidecar, async (request, response) => {
+    const list = await lists.open(request)
+    list.add(1)
+    response.end(JSON.stringify(list.value.items))
+  })
+  assert.equal((await send()).text, '[{"n":1}]')
+})
+
+test('records stay while JSON cannot express the value, and one above the limit is refused', async (t) => {
+  const sidecar = await new Sidecar().listen()
+  const last = records((/** @type {{least?: number, text?: string}} */ value, /** @type {string} */ text) => { Object.assign(value, { least: Infinity, text }) })
+  const send = await serve(t, sidecar, async (request, response) => {
+    const state = await last.open(request)
+    if (request.method === 'POST') state.add('x'.repeat(100_000))
+    assert.throws(() => state.add('x'.repeat(17e6)))
+    response.end(`${state.value.least} ${state.value.text?.length}`)
+  })
+  await send('/', 'POST')
+  sidecar.undo()
+  assert.equal((await send()).text, 'Infinity 100000')
 })
 
 test('apply gets what other nodes get', async (t) => {
@@ -190,5 +237,6 @@ test('the state of a key is used in one way', async (t) => {
 test('records need a function, and a value that it can change', () => {
   assert.throws(() => records(/** @type {any} */ (undefined)), /apply must be a function/)
   assert.throws(() => records(async () => {}), /not async/)
+  assert.throws(() => records(() => {}, {}, { check: async () => {} }), /check must be a function, and not async/)
   for (const initial of [0, 'text', null]) assert.throws(() => records(() => {}, /** @type {any} */ (initial)), /an object or an array/)
 })

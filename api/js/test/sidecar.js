@@ -1,6 +1,8 @@
 'use strict'
 // What the tests need of the sidecar: its local address, and the headers that it adds to requests.
+const assert = require('node:assert/strict')
 const http = require('node:http')
+const { crc32 } = require('node:zlib')
 
 let copies = 0
 
@@ -12,6 +14,7 @@ class Sidecar {
   text = ''
   writes = 0
   reads = 0
+  calls = 0 // requests of the service with a change
   /** @type {(() => Promise<number | void> | number | void) | undefined} called before a write; a number is the status of a refusal */
   beforeWrite
   /** @type {Record<string, any>} by key and path */
@@ -79,18 +82,44 @@ class Sidecar {
       if (status !== 409) this.undo()
       return response.writeHead(status).end(JSON.stringify({ code: status === 409 ? 'conflict' : 'outcome_unknown', detail: 'refused' }))
     }
-    const isRecord = request.method === 'POST'
-    while (isRecord && change > this.change + 1) await new Promise(setImmediate) // for the earlier changes
-    if (change > this.change) {
-      this.change = change
-      this.text = isRecord ? this.text + text : text
-      this.writes++
-    }
+    this.calls++
+    await this.#store(change, text, request.method === 'POST')
     if (this.losesResponse) {
       this.losesResponse = false
       return request.socket.destroy()
     }
     response.writeHead(204).end()
+  }
+
+  /**
+   * @param {number} change
+   * @param {string} text
+   * @param {boolean} isRecord
+   */
+  async #store(change, text, isRecord) {
+    while (isRecord && change > this.change + 1) await new Promise(setImmediate) // for the earlier changes
+    if (change <= this.change) return
+    this.change = change
+    this.text = isRecord ? this.text + text : text
+    this.writes++
+  }
+
+  /**
+   * Stores the change in front of a response's body, and waits for the change that the response names. Returns the rest of the body.
+   * @param {Response} response
+   */
+  async settle(response) {
+    const { headers } = response
+    const body = Buffer.from(await response.arrayBuffer())
+    const [copy, change] = (headers.get('stead-state') ?? '').split('.').map(Number)
+    const length = headers.get('stead-state-length') ?? headers.get('stead-record-length')
+    const prefix = body.subarray(0, Number(length))
+    if (length && copy === this.copy) {
+      assert.equal(headers.get('stead-state-checksum'), String(crc32(prefix)))
+      await this.#store(change, String(prefix), headers.has('stead-record-length'))
+    }
+    while (copy === this.copy && this.change < change) await new Promise(setImmediate)
+    return body.subarray(prefix.length)
   }
 
   /**
@@ -135,9 +164,7 @@ async function serve(t, sidecar, handler) {
       method, body, redirect: 'manual', signal: AbortSignal.timeout(10000), headers: { ...sidecar.headers(), ...headers },
     })
     const writesAtHead = sidecar.writes
-    const text = await response.text()
-    const [copy, change] = (response.headers.get('stead-state') ?? '').split('.').map(Number)
-    while (copy === sidecar.copy && sidecar.change < change) await new Promise(setImmediate) // the sidecar holds the response back until then
+    const text = String(await sidecar.settle(response))
     return { status: response.status, headers: response.headers, text, writesAtHead }
   }
 }

@@ -101,3 +101,14 @@ test('a request without a key has no state', async (t) => {
   const send = await serve(t, sidecar, (request, response) => { open(request).catch((error) => response.end(error.message)) })
   assert.match((await send()).text, /no sharding key/)
 })
+
+test('Express: a request without a key reaches its handler', async (t) => {
+  const sidecar = await new Sidecar().listen()
+  sidecar.headers = () => ({})
+  const send = await serve(t, sidecar, express().use(middleware).use((request, response) => {
+    assert.throws(() => request.state, /no sharding key/)
+    assert.throws(() => { request.state = {} }, /no sharding key/)
+    response.end('healthy')
+  }))
+  assert.equal((await send()).text, 'healthy')
+})
