@@ -173,7 +173,7 @@ class Library(unittest.TestCase):
         self.assertEqual(self.n1.connections, 2)
 
     def module(self) -> Any:
-        return importlib.import_module("stead.client.requestsadapter" if self.name == "requests" else "stead.client.httpxtransport")
+        return importlib.import_module("stead.client.requestspools" if self.name == "requests" else "stead.client.httpxtransport")
 
     def limits(self) -> Any:
         return None if self.name == "requests" else self.errors.Limits(keepalive_expiry=0.05)
@@ -266,7 +266,7 @@ class TestRequests(Library):
         self.adapter = stead.client.RequestsAdapter(members, **options)
         self.session = requests.Session()
         self.session.trust_env = False
-        self.session.mount("http://shop", self.adapter)
+        self.session.mount("http://shop.example/", self.adapter)
         self.addCleanup(self.session.close)
 
     def stop(self) -> None:

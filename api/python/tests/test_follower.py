@@ -61,6 +61,29 @@ class TestFollower(unittest.TestCase):
         self.assertEqual(followed.ring.encode(), ring.encode())
         self.assertEqual(sum(path == "/v1/ring" for path in member.requests), 1)
 
+    @mock.patch.multiple(follower, REST_FACTOR=1e9, REST_MAX=10 * LIMIT)
+    def test_rest_while_slots_move(self) -> None:
+        """The follower skips versions, unless a request waits or a node has changed."""
+        member = self.member(make_ring(NODES))
+        followed = self.follow(member)
+
+        def publish(ring: Ring) -> None:
+            member.publish(ring)
+            wait_for(lambda: followed.ring and followed.ring.version == ring.version)
+
+        publish(make_ring(NODES, primary=1, version=2))
+        resting, polls = followed.ring, len(member.requests)
+        down = [NODES[0]._replace(status="down"), NODES[1]]
+        for version in range(3, 9):
+            member.publish(make_ring(down, primary=1, version=version))
+        self.assertEqual(len(member.requests), polls)
+        followed.wait(resting, LIMIT)
+        assert followed.ring
+        self.assertEqual(followed.ring.version.number, 8)
+        wait_for(lambda: len(member.requests) == polls + 2)
+        publish(make_ring(down, primary=1, version=9))
+        publish(make_ring(down, primary=1, version=10))
+
     def test_saved_members(self) -> None:
         """They are used if they are of the same cluster, and for the same given ones."""
         old, fresh = self.member(make_ring(NODES)), self.member(make_ring(NODES, version=2))

@@ -1,7 +1,7 @@
 """Sends requests to the nodes of a cluster, without a proxy: transports for requests and httpx.
 
     session = requests.Session()
-    session.mount("http://shop", stead.client.RequestsAdapter(["10.0.0.1:7400"]))
+    session.mount("http://shop/", stead.client.RequestsAdapter(["10.0.0.1:7400"]))
 
     httpx.Client(mounts={"http://shop": stead.client.HTTPXTransport(["10.0.0.1:7400"])})
     httpx.AsyncClient(mounts={"http://shop": stead.client.AsyncHTTPXTransport(["10.0.0.1:7400"])})

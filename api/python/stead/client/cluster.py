@@ -92,7 +92,7 @@ class Cluster:
             self.watch.lose(address)
 
     def clock(self, node: Node) -> NodeClock:
-        return self._clocks.setdefault(node.id, NodeClock())
+        return self._clocks.get(node.id) or self._clocks.setdefault(node.id, NodeClock())
 
 
 def read_proxy(text: str) -> str:

@@ -6,6 +6,7 @@ import re
 import time
 from dataclasses import dataclass
 from typing import Any, Generator, Mapping, NamedTuple, NoReturn, Sequence, Union
+from urllib.parse import quote_from_bytes
 
 from .body import Body
 from .cluster import Cluster
@@ -24,6 +25,8 @@ DEADLINE_MAX = 60.0  # a node may begin with a request for that long if the clie
 
 REPEATABLE = ("GET", "HEAD", "OPTIONS", "TRACE")
 OWN = re.compile("stead[^a-z0-9]", re.IGNORECASE)  # how the headers between proxies and nodes begin
+
+Fields = list[tuple[bytes, bytes]]
 
 
 class Unanswered(Exception):
@@ -73,7 +76,7 @@ class Send(NamedTuple):
 @dataclass
 class Response:
     status: int
-    headers: Mapping[str, str]  # names are not case-sensitive
+    headers: Mapping[str, str]  # at least those between nodes and proxies, with names such as Stead-Epoch
 
 
 Steps = Generator[Union[Read, Wait, Send], Union[Response, None], Union[Problem, None]]
@@ -290,11 +293,24 @@ class Delivery:
         return problem
 
 
-def replace_own(headers: Any, own: Mapping[str, str]) -> None:
-    """Replaces the headers between proxies and nodes, of a request or response of any library."""
-    for name in [name for name in headers if OWN.match(name)]:
-        del headers[name]
-    headers.update(own)
+def replace_own(headers: Any, own: Mapping[str, str]) -> dict[str, str]:
+    """Replaces the headers between proxies and nodes, in a mapping of requests or urllib3. Returns the former ones."""
+    former = {name.title(): headers.pop(name) for name in [*filter(OWN.match, headers)]}
+    for name, value in own.items():
+        headers[name] = value
+    return former
+
+
+def replace_own_fields(fields: Fields, own: Mapping[str, str]) -> tuple[Fields, dict[str, str]]:
+    """Does the same for a list. Returns the new list, and the former headers."""
+    kept, former = [], {}
+    for field in fields:
+        name = field[0].decode("latin-1")
+        if OWN.match(name):
+            former[name.title()] = field[1].decode("latin-1")
+        else:
+            kept.append(field)
+    return kept + [(name.encode(), value.encode()) for name, value in own.items()], former
 
 
 def root(error: BaseException) -> BaseException:
@@ -304,9 +320,6 @@ def root(error: BaseException) -> BaseException:
     return error
 
 
-UNRESERVED = frozenset(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
-
-
 def encode_key(key: bytes) -> str:
     """Percent-encodes a key. Each key has exactly one encoding."""
-    return "".join(chr(byte) if byte in UNRESERVED else f"%{byte:02X}" for byte in key)
+    return quote_from_bytes(key, safe="")

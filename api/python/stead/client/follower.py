@@ -18,6 +18,8 @@ FETCH_TIMEOUT = 5.0  # seconds for a full ring
 POLL_WAIT, POLL_SPREAD = 45.0, 2.8  # seconds that a member waits for a newer version; the second is random, to spread the polls
 POLL_GRACE = 5.0  # seconds added for the network
 SAVE_INTERVAL = 1.0  # seconds between two writes to disk at least: while slots move there are many rings per second
+# A delta costs as much as the whole ring, and a drain makes many. So the thread rests after each, and the next one has all changes since.
+REST_FACTOR, REST_MAX = 100, 1.0  # times the CPU that the last poll took; seconds
 CLOSE_TIMEOUT = 2.0  # seconds that the thread may take to end: it may be connecting
 DELAY_MIN, DELAY_MAX = 0.05, 2.0  # seconds after the first failure, and after many
 
@@ -59,6 +61,7 @@ class Follower:
         self._starting = threading.Lock()
         self._thread: threading.Thread | None = None
         self._closed = threading.Event()
+        self._hurry = threading.Event()  # the thread is not to rest
         self.members._connection = None  # the parent uses it
 
     def _load(self) -> None:
@@ -99,13 +102,19 @@ class Follower:
     def close(self) -> None:
         """Stops the thread. The ring remains."""
         self._closed.set()
+        self.hurry()
         until = time.monotonic() + CLOSE_TIMEOUT
         while self._thread and self._thread.is_alive() and time.monotonic() < until:
             self.members.interrupt()
             self._thread.join(0.01)
 
+    def hurry(self) -> None:
+        """Says that a request waits for a newer ring."""
+        self._hurry.set()
+
     def wait(self, ring: Ring | None, seconds: float) -> None:
         """Waits until there is a newer ring than the given one, at most for a time."""
+        self.hurry()
         with self._changed:
             self._changed.wait_for(lambda: self.ring is not ring, seconds)
 
@@ -114,8 +123,12 @@ class Follower:
         while not closed.is_set():
             self._save()
             try:
+                former, began = self._known, time.thread_time()
                 self._poll()
                 failures = 0
+                if only_slots_moved(former, self._known) and not closed.is_set():
+                    self._hurry.wait(min((time.thread_time() - began) * REST_FACTOR, REST_MAX))
+                self._hurry.clear()
             except MemberError as error:
                 if closed.is_set():
                     break
@@ -194,6 +207,14 @@ class Follower:
             self.file.save(ring)
         except OSError as error:
             logger.error("cannot save the ring: %s", error)
+
+
+def only_slots_moved(former: Ring | None, ring: Ring | None) -> bool:
+    """Whether slots have moved between nodes that work. Requests can then do with an older ring: a former owner names the new one."""
+    if former is None or ring is None or ring is former:
+        return False
+    is_healthy = all(node.status in ("up", "draining") for node in ring.nodes.values())
+    return is_healthy and ring.nodes == former.nodes and ring.settings == former.settings
 
 
 def read_ring(response: Response) -> Ring:

@@ -10,7 +10,7 @@ import anyio
 import httpx
 
 from .body import AsyncBody
-from .delivery import CONNECT_TIMEOUT, Delivery, Disconnected, Read, Response, Send, Unreachable, Wait, replace_own
+from .delivery import CONNECT_TIMEOUT, Delivery, Disconnected, Read, Response, Send, Unreachable, Wait, replace_own_fields
 from .problem import Problem
 from .transport import CONNECTIONS_MAX, IDLE_MAX, Transport, arun, run
 
@@ -74,7 +74,26 @@ def has_tls_proxy(transport: Transport) -> bool:
     return any(proxy.startswith("https:") for proxy in transport.cluster.proxies)
 
 
-parse_base = functools.lru_cache(1024)(httpx.URL)  # of nodes and proxies
+@functools.lru_cache(1024)
+def parse_base(text: str) -> tuple[bytes, bytes, int | None]:
+    """Returns the scheme, host and port of a node or proxy."""
+    base = httpx.URL(text)
+    return base.raw_scheme, base.raw_host, base.port
+
+
+class Address(httpx.URL):
+    """A request's URL at a node or proxy. httpx takes long to make a URL, and sends a request by four of its parts."""
+
+    raw_scheme = raw_host = raw_path = b""
+    port: int | None = None
+
+    def __init__(self, base: str, target: bytes) -> None:
+        self._base, self.raw_path = base, target
+        self.raw_scheme, self.raw_host, self.port = parse_base(base)
+
+    def __getattr__(self, name: str) -> Any:
+        """Makes the whole URL for whoever needs more of it, such as a tracer."""
+        return getattr(httpx.URL(object.__getattribute__(self, "_base") + self.raw_path.decode()), name)
 
 
 class BaseAttempts:
@@ -84,23 +103,23 @@ class BaseAttempts:
         self.transport, self.request = transport, request
         self.timeout = request.extensions.get("timeout", {})
         self.body = body_of(request)
+        self.fields, self.target = request.headers.raw, request.url.raw_path
         self.response: httpx.Response | None = None
 
     def steps(self) -> Any:
-        request = self.request
-        headers = [(name, value.strip(b" \t")) for name, value in request.headers.raw]
-        return Delivery(self.transport.cluster, request.method, request.url.raw_path, headers, self.body, self.timeout.get("read")).steps()
+        headers = [(name, value.strip(b" \t")) for name, value in self.fields]
+        return Delivery(self.transport.cluster, self.request.method, self.target, headers, self.body, self.timeout.get("read")).steps()
 
     def prepare(self, step: Send) -> tuple[Any, httpx.Request]:
         """Returns the pool of connections to use, and the request to send."""
-        base, headers, timeout = parse_base(step.base), self.request.headers.copy(), self.timeout
+        fields, timeout = self.fields, self.timeout
         if step.headers is not None:
-            replace_own(headers, step.headers)
+            fields, _ = replace_own_fields(fields, step.headers)
             timeout = {**timeout, "connect": min(timeout.get("connect") or CONNECT_TIMEOUT, CONNECT_TIMEOUT)}
-        url = self.request.url.copy_with(scheme=base.scheme, host=base.host, port=base.port)
         stream = Stream(self.body) if self.body.content is None else httpx.ByteStream(self.body.content)
-        extensions = {**self.request.extensions, "timeout": timeout, "trace": self.trace(f"{base.netloc.decode()}")}
-        request = httpx.Request(self.request.method, url, headers=headers, stream=stream, extensions=extensions)
+        extensions = {**self.request.extensions, "timeout": timeout, "trace": self.trace(step.base.partition("://")[2])}
+        request = httpx.Request(self.request.method, self.request.url, headers=fields, stream=stream, extensions=extensions)
+        request.url = Address(step.base, self.target)
         return self.transport._proxies if step.headers is None else self.transport._nodes, request
 
     def trace(self, address: str) -> Any:
@@ -120,10 +139,11 @@ class BaseAttempts:
 
     def accept(self, step: Send, response: httpx.Response) -> Response:
         self.response = response
-        answer = Response(response.status_code, response.headers.copy())
-        if step.headers is not None:
-            replace_own(response.headers, step.response_headers)
-        return answer
+        if step.headers is None:
+            return Response(response.status_code, {})
+        fields, own = replace_own_fields(response.headers.raw, step.response_headers)
+        response.headers = httpx.Headers(fields)
+        return Response(response.status_code, own)
 
     def result(self, problem: Problem | None) -> httpx.Response:
         if problem:
@@ -186,6 +206,7 @@ class AsyncAttempts(BaseAttempts):
         await self.discard()
         if isinstance(step, Wait):
             until = time.monotonic() + step.seconds
+            self.transport.cluster.follower.hurry()
             while self.transport.cluster.ring is step.ring and time.monotonic() < until:
                 await anyio.sleep(min(RING_INTERVAL, step.seconds))
             return None

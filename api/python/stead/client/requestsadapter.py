@@ -1,9 +1,7 @@
 """The transport for requests."""
 from __future__ import annotations
 
-import copy
 import io
-import time
 from http import HTTPStatus
 from typing import Any, Iterator, Mapping
 from urllib.parse import urlsplit
@@ -12,16 +10,13 @@ import requests
 import urllib3
 from requests.adapters import BaseAdapter, HTTPAdapter
 from requests.structures import CaseInsensitiveDict
-from urllib3.connection import HTTPConnection, HTTPSConnection
-from urllib3.exceptions import ConnectTimeoutError, HTTPError, MaxRetryError, NewConnectionError, ProtocolError
+from urllib3.exceptions import ConnectTimeoutError, HTTPError, MaxRetryError, ProtocolError
 
 from .body import Body
 from .delivery import CONNECT_TIMEOUT, Delivery, Disconnected, Read, Response, Send, Unreachable, Wait, replace_own
-from .nodewatch import Connections
-from .security import Security
-from .transport import CONNECTIONS_MAX, IDLE_MAX, Transport, run
+from .requestspools import Nodes
+from .transport import CONNECTIONS_MAX, Transport, run
 
-POOLS_MAX = 1024  # nodes to which connections are kept
 FILE_PART = 64 << 10  # bytes that are read of a file at a time
 
 
@@ -42,21 +37,16 @@ class RequestsAdapter(Transport, BaseAdapter):
              proxies: Any = None) -> requests.Response:
         """Sends a request. verify, cert and proxies are for a request that goes to one of the cluster's proxies."""
         self.cluster.run()
-        headers = CaseInsensitiveDict(request.headers)
-        headers.setdefault("Host", urlsplit(request.url or "").netloc.rpartition("@")[2])
-        if "Content-Length" in headers:
-            headers.pop("Transfer-Encoding", None)  # requests also sets it for every generator, but sends no chunks then
-        attempts = Attempts(self, request, headers, timeout, {"verify": verify, "cert": cert, "proxies": proxies})
-        fields = [(encode(name), encode(value).strip(b" \t")) for name, value in headers.items()]
-        target = self._nodes.request_url(request, {})
-        delivery = Delivery(self.cluster, request.method or "GET", encode(target), fields, attempts.body, attempts.read_timeout)
+        attempts = Attempts(self, request, timeout, {"verify": verify, "cert": cert, "proxies": proxies})
+        fields = [(encode(name), encode(value).strip(b" \t")) for name, value in attempts.headers.items()]
+        delivery = Delivery(self.cluster, request.method or "GET", encode(attempts.target), fields, attempts.body, attempts.read_timeout)
         problem = run(delivery.steps(), attempts.carry_out)
         if problem:
             attempts.discard()
             attempts.response = urllib3.HTTPResponse(
                 io.BytesIO(b"" if request.method == "HEAD" else problem.body()), problem.headers(), problem.status,
                 reason=HTTPStatus(problem.status).phrase, preload_content=False, request_method=request.method)
-        response: requests.Response = self._nodes.build_response(request, attempts.response)
+        response: requests.Response = self._proxies.build_response(request, attempts.response)
         response.connection = self  # type: ignore[attr-defined]  # authentication sends further requests by it
         return response
 
@@ -68,9 +58,10 @@ def encode(text: str | bytes) -> bytes:
 class Attempts:
     """Carries out the steps of one request's delivery."""
 
-    def __init__(self, adapter: RequestsAdapter, request: requests.PreparedRequest, headers: CaseInsensitiveDict[Any], timeout: Any,
-                 options: Mapping[str, Any]) -> None:
-        self.adapter, self.request, self.headers, self.options = adapter, request, headers, options
+    def __init__(self, adapter: RequestsAdapter, request: requests.PreparedRequest, timeout: Any, options: Mapping[str, Any]) -> None:
+        self.adapter, self.request, self.options = adapter, request, options
+        self.target = request.path_url
+        self.headers = headers_of(request)
         self.response: Any = None  # the last one, of urllib3
         self.connect_timeout, self.read_timeout = split_timeout(timeout)
         self.body = body_of(request)
@@ -87,14 +78,13 @@ class Attempts:
 
     def exchange(self, step: Send) -> Response:
         self.discard()
-        request = copy.copy(self.request)
-        request.headers = self.headers.copy()
+        request = requests.PreparedRequest()
+        request.method, request.url, request.headers = self.request.method, step.base + self.target, CaseInsensitiveDict(self.headers)
         if self.request.body is not None:
             request.body = self.body_to_send()
-        request.url = step.base + (self.request.path_url)
         try:
             if step.headers is None:
-                response = self.adapter._proxies.send(request, True, (self.connect_timeout, self.read_timeout), **self.options)
+                response = self.adapter._proxies.send(request, True, (self.connect_timeout, self.read_timeout), **self.options).raw
             else:
                 replace_own(request.headers, step.headers)
                 connect_timeout = min(self.connect_timeout or CONNECT_TIMEOUT, CONNECT_TIMEOUT)
@@ -105,11 +95,8 @@ class Attempts:
             if failure:
                 raise failure from None
             raise
-        self.response = response.raw
-        answer = Response(response.status_code, response.headers)
-        if step.headers is not None:
-            replace_own(self.response.headers, step.response_headers)
-        return answer
+        self.response = response
+        return Response(response.status, {} if step.headers is None else replace_own(response.headers, step.response_headers))
 
     def body_to_send(self) -> Any:
         body = self.body
@@ -126,6 +113,16 @@ class Attempts:
             except HTTPError:
                 pass
             response.close()
+
+
+def headers_of(request: requests.PreparedRequest) -> dict[str, Any]:
+    """Returns the headers that a node or proxy gets."""
+    headers = dict(request.headers.items())
+    if "Host" not in request.headers:
+        headers["Host"] = urlsplit(request.url or "").netloc.rpartition("@")[2]
+    if "Content-Length" in request.headers:  # requests also sets Transfer-Encoding for every generator, but sends no chunks then
+        return {name: value for name, value in headers.items() if name.lower() != "transfer-encoding"}
+    return headers
 
 
 def split_timeout(timeout: Any) -> Any:
@@ -174,58 +171,3 @@ def read_file(file: Any) -> Iterator[bytes]:
 
 def encode_text(text: str | bytes | bytearray) -> bytes:
     return text.encode() if isinstance(text, str) else bytes(text)
-
-
-class Nodes(HTTPAdapter):
-    """Connections to nodes."""
-
-    def __init__(self, security: Security | None, connections: Connections) -> None:
-        self.security, self.connections = security, connections
-        super().__init__(POOLS_MAX, CONNECTIONS_MAX)
-
-    def init_poolmanager(self, connections: int, maxsize: int, block: bool = False, **options: Any) -> None:
-        if self.security:
-            options.update(ssl_context=self.security.nodes, assert_hostname=False)
-        super().init_poolmanager(connections, maxsize, block, **options)
-        self.poolmanager.pool_classes_by_scheme = {
-            "http": pool_class(urllib3.HTTPConnectionPool, HTTPConnection, self.connections),
-            "https": pool_class(urllib3.HTTPSConnectionPool, HTTPSConnection, self.connections)}
-
-    def build_connection_pool_key_attributes(self, request: Any, verify: Any, cert: Any = None) -> Any:
-        url = urlsplit(request.url)
-        return {"scheme": url.scheme, "host": url.hostname, "port": url.port}, {}
-
-    def cert_verify(self, conn: Any, url: Any, verify: Any, cert: Any) -> None:
-        """The ssl_context does that."""
-
-
-def pool_class(pool: Any, connection: Any, connections: Connections) -> Any:
-    """Returns a class like a pool of urllib3, for connections to nodes."""
-    class Connection(connection):  # type: ignore[misc]
-        def connect(self) -> None:
-            """Records the connection. Reports every failure before the request is sent in the same way."""
-            try:
-                super().connect()
-            except ConnectTimeoutError:
-                raise
-            except (OSError, HTTPError) as error:
-                raise NewConnectionError(self, str(error)) from error
-            connections.add(f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}", self.sock)
-
-    class Pool(pool):  # type: ignore[misc]
-        """Closes connections that were idle for long: the node may be closing them, too."""
-
-        ConnectionCls = Connection
-
-        def _get_conn(self, timeout: float | None = None) -> Any:
-            connection = super()._get_conn(timeout)
-            if time.monotonic() - getattr(connection, "idle_since", time.monotonic()) > IDLE_MAX:
-                connection.close()
-            return connection
-
-        def _put_conn(self, connection: Any) -> None:
-            if connection:
-                connection.idle_since = time.monotonic()
-            super()._put_conn(connection)
-
-    return Pool

@@ -1,11 +1,14 @@
 """SipHash-2-4 with 64 bits of output (Aumasson and Bernstein, 2012)."""
 from __future__ import annotations
 
+import functools
 import struct
 
 MASK = (1 << 64) - 1
+REMEMBERED_MAX = 4096  # hashes; a key has at most 1 KiB
 
 
+@functools.lru_cache(REMEMBERED_MAX)
 def siphash(key: bytes, message: bytes) -> int:
     """Returns the hash of a message. The key has 16 bytes."""
     k0, k1 = struct.unpack("<QQ", key)
