@@ -100,7 +100,7 @@ class ASGIResponse(Response):
             await self.state.aflush()
         fields = self.announce(self.fields, carries_change)
         if self.reports_undo and self.start["status"] < 400:
-            fields.append(("Stead-State", "0"))  # changes of this request are undone with those of another: the sidecar refuses it
+            fields = [*self.fields, ("Stead-State", "0")]  # its changes are undone with another request's: the sidecar refuses it
         headers = [((name.lower() if name.startswith("Stead-") else name).encode("latin-1"), value.encode("latin-1"))
                    for name, value in fields]
         try:

@@ -94,7 +94,11 @@ def _watch_starlette(exceptions: Any) -> None:
         if not isinstance(self._exception_handlers, _ErrorHandlers):
             self._status_handlers = _ErrorHandlers(self._status_handlers)
             self._exception_handlers = _ErrorHandlers(self._exception_handlers)
-        await call(self, scope, receive, send)
+        try:
+            await call(self, scope, receive, send)
+        except Exception:
+            _note()  # a middleware may turn it into a response, or end a stream as if that were complete
+            raise
     exceptions.ExceptionMiddleware.__call__ = noting
 
 

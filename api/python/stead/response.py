@@ -9,6 +9,8 @@ from .visits import Visit
 
 Fields = list[tuple[str, str]]
 
+UNDONE = "Stead-Undone", "yes"  # has the sidecar end the key's sockets and streams before they show the change
+
 
 class Response:
     """The response to a request that has a state."""
@@ -28,7 +30,8 @@ class Response:
 
     def conclude(self, status: int) -> None:
         """Finds what the request has changed, or undoes it. An exception that has become a redirect or a success is no failure."""
-        if self.visit.has_raised and status >= 400:
+        has_raised, self.visit.has_raised = self.visit.has_raised, False
+        if has_raised and status >= 400:
             self.visit.undo()
         elif not self.state.is_undone:
             self.visit.has_changed()
@@ -37,7 +40,7 @@ class Response:
         """Returns the header for the sidecar, and sets prefix. Unless the response carries the change, the caller has saved it."""
         self.reports_undo = self.state.is_undone
         if self.reports_undo:
-            return list(fields)
+            return [*fields, UNDONE]
         change = self.state.take() if carries_change else None
         if change:
             self.prefix = bytes(change.text)
@@ -52,6 +55,8 @@ class Response:
 
     def has_late_change(self, is_awaited: bool) -> bool:
         """Reports whether the state must be saved. is_awaited says that the client does not have the whole response yet."""
+        if self.visit.has_raised:
+            self.visit.undo()
         if self.state.is_undone:
             return is_awaited and not self.reports_undo  # saving fails then, and breaks the response off
         return self.visit.has_changed()

@@ -149,14 +149,34 @@ class TestFailures(Test):
             self.assertRaises(RuntimeError, self.wsgi, wsgi_app(transfer))
             self.assert_unchanged()
 
-    def check_framework(self, app: Any) -> None:
+    def test_failure_without_a_change_leaves_another_save_alone(self) -> None:
+        async def save_beside_a_failure() -> None:
+            state = stead.open(self.sidecar.headers())
+            state.value["b"] = 1
+            with state._storing:  # as if an earlier change were being replicated
+                saving = asyncio.ensure_future(state.asave())
+                await asyncio.sleep(0)
+                state.undo()
+            await saving
+
+        asyncio.run(save_beside_a_failure())
+        self.assertEqual(self.sidecar.text, '{"a":100,"b":1}')
+
+    def test_save_names_the_size(self) -> None:
+        state = stead.open(self.sidecar.headers())
+        state.value = "x" * 17_000_000
+        self.assertRaisesRegex(stead.Refused, "17000002 bytes", state.save)
+        self.assert_unchanged()
+
+    def check_framework(self, app: Any, status: str = "500", path: str = "/") -> None:
         def complete(environ: Any, start_response: Any) -> Any:
+            environ["PATH_INFO"] = path
             setup_testing_defaults(environ)
             return stead.WSGI(app)(environ, start_response)
 
         logging.disable()
         self.addCleanup(logging.disable, logging.NOTSET)
-        self.assertEqual(self.wsgi(complete)[0][:3], "500")
+        self.assertEqual(self.wsgi(complete)[0][:3], status)
         self.assert_unchanged()
 
     @unittest.skipUnless(importlib.util.find_spec("flask"), "Flask is not installed")
@@ -166,12 +186,30 @@ class TestFailures(Test):
         app.add_url_rule("/", "transfer", lambda: transfer(flask.request.environ["stead.state"].value))
         self.check_framework(app.wsgi_app)
 
-    @unittest.skipUnless(importlib.util.find_spec("django"), "Django is not installed")
+        app = flask.Flask(__name__)
+        app.before_request(lambda: transfer(flask.request.environ["stead.state"].value))
+        vars(app)["handle_user_exception"] = lambda _error: ("", 400)  # as extensions do
+        self.check_framework(app.wsgi_app, "400")
+
+    @unittest.skipUnless(importlib.util.find_spec("rest_framework"), "Django REST framework is not installed")
     def test_django(self) -> None:
         from django.conf import settings
         from django.core.wsgi import get_wsgi_application
         from django.urls import path
+
+        def rest(request: Any) -> Any:
+            from rest_framework.decorators import api_view  # a project imports it with its views, in the first request
+            from rest_framework.exceptions import ValidationError
+
+            @api_view()
+            def refuse(request: Any) -> None:
+                request.META["stead.state"].value["a"] -= 30
+                raise ValidationError()
+            return refuse(request)
+
         urls: Any = types.ModuleType("urls")
-        urls.urlpatterns = [path("", lambda request: transfer(request.META["stead.state"].value))]
-        settings.configure(ROOT_URLCONF=urls, ALLOWED_HOSTS=["*"], SECRET_KEY="test")
+        urls.urlpatterns = [path("", lambda request: transfer(request.META["stead.state"].value)), path("rest", rest)]
+        settings.configure(ROOT_URLCONF=urls, ALLOWED_HOSTS=["*"], SECRET_KEY="test",
+                           INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes"])
         self.check_framework(get_wsgi_application())
+        self.check_framework(get_wsgi_application(), "400", "/rest")

@@ -43,5 +43,6 @@ def handle(request: Any, _path: str) -> Any:
 
 
 urlpatterns = [path("", lambda _request: HttpResponse("no key")), path("<path:_path>", handle)]
-settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], SECRET_KEY="test", MIDDLEWARE=[__name__ + ".Errors"])
+settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], SECRET_KEY="test", MIDDLEWARE=[__name__ + ".Errors"],
+                   LOGGING_CONFIG=None)
 serve_wsgi(get_wsgi_application())
