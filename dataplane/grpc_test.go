@@ -23,7 +23,7 @@ import (
 // message is the message of the tests' services. It has one text field.
 type message = healthpb.HealthCheckRequest
 
-// startGRPC starts a gRPC server with the health service, and one with bidirectional streams. cancelled gets a token
+// startGRPC starts a gRPC server with the health service, and one with streams of each kind. cancelled gets a token
 // for each call of Wait that its client cancels.
 func startGRPC(t *testing.T) (address string, cancelled <-chan struct{}) {
 	t.Helper()
@@ -38,6 +38,8 @@ func startGRPC(t *testing.T) (address string, cancelled <-chan struct{}) {
 		ServiceName: "tests.Talk", HandlerType: (*any)(nil),
 		Streams: []grpc.StreamDesc{
 			{StreamName: "Echo", ServerStreams: true, ClientStreams: true, Handler: func(_ any, stream grpc.ServerStream) error { return echo(stream) }},
+			{StreamName: "Join", ClientStreams: true, Handler: func(_ any, stream grpc.ServerStream) error { return joinWords(stream) }},
+			{StreamName: "Split", ServerStreams: true, Handler: func(_ any, stream grpc.ServerStream) error { return splitWords(stream) }},
 			{StreamName: "Wait", ServerStreams: true, ClientStreams: true, Handler: func(_ any, stream grpc.ServerStream) error {
 				_ = stream.SendHeader(nil)
 				<-stream.Context().Done()
@@ -72,6 +74,69 @@ func echo(stream grpc.ServerStream) error {
 	}
 }
 
+// joinWords responds to a stream of words with one text.
+func joinWords(stream grpc.ServerStream) error {
+	var text strings.Builder
+	for {
+		var word message
+		err := stream.RecvMsg(&word)
+		if err == io.EOF {
+			return stream.SendMsg(&message{Service: text.String()})
+		}
+		if err != nil {
+			return err
+		}
+		text.WriteString(word.Service + " ")
+	}
+}
+
+// splitWords responds to a text with a stream of its words.
+func splitWords(stream grpc.ServerStream) error {
+	var text message
+	if err := stream.RecvMsg(&text); err != nil {
+		return err
+	}
+	for word := range strings.FieldsSeq(text.Service) {
+		if err := stream.SendMsg(&message{Service: word}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkOneWayStreams checks a stream from the client and one from the server. Each is longer than the windows of HTTP/2.
+func checkOneWayStreams(ctx context.Context, t *testing.T, client *grpc.ClientConn) {
+	t.Helper()
+	const words = 2_000
+	word := strings.Repeat("x", 1_000)
+	joining, err := client.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, "/tests.Talk/Join")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range words {
+		_ = joining.SendMsg(&message{Service: word}) // RecvMsg returns the error
+	}
+	_ = joining.CloseSend()
+	var text message
+	if err := joining.RecvMsg(&text); err != nil || text.Service != strings.Repeat(word+" ", words) {
+		t.Fatalf("the text has %d bytes, %v", len(text.Service), err)
+	}
+	splitting, err := client.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/tests.Talk/Split")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = splitting.SendMsg(&text)
+	for i := range words {
+		var received message
+		if err := splitting.RecvMsg(&received); err != nil || received.Service != word {
+			t.Fatalf("word %d is %.20q, %v", i, received.Service, err)
+		}
+	}
+	if err := splitting.RecvMsg(new(message)); err != io.EOF {
+		t.Errorf("the words end with %v", err)
+	}
+}
+
 // TestGRPC checks unary and streaming calls from a client with TLS to a node that speaks HTTP/2.
 func TestGRPC(t *testing.T) {
 	t.Parallel()
@@ -98,6 +163,7 @@ func TestGRPC(t *testing.T) {
 		t.Errorf("a call without a key fails with %v", err) // gRPC's code for status 400
 	}
 
+	checkOneWayStreams(ctx, t, client)
 	stream, err := client.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/tests.Talk/Echo")
 	if err != nil {
 		t.Fatal(err)

@@ -103,10 +103,11 @@ func (r *reader) next() error {
 	c := r.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	isFlood := c.flood.count()
 	switch {
 	case c.phase == awaitingSettings && header.Type != http2.FrameSettings:
 		return errProtocol
-	case c.flood.count() || c.out.controls >= controlsMax:
+	case isFlood || c.out.controls >= controlsMax:
 		return errFlood
 	case err == nil:
 		err = r.apply(frame)

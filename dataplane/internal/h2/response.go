@@ -127,9 +127,13 @@ func (l *fieldList) release() {
 func (l *fieldList) addHead() {
 	l.fields = append(l.fields, hpack.HeaderField{Name: ":status", Value: string(l.head.Reason[:len("200")])})
 	for i := range l.head.Fields {
-		if field := &l.head.Fields[i]; isSent(field.Kind, l.head.Status) {
-			l.add(field.Name, field.Value)
+		field := &l.head.Fields[i]
+		if !isSent(field.Kind, l.head.Status) {
+			continue
 		}
+		l.add(field.Name, field.Value)
+		// An id never repeats. In the table of HPACK it would only push out the fields that do.
+		l.fields[len(l.fields)-1].Sensitive = field.Kind == wire.RequestID
 	}
 }
 

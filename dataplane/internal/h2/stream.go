@@ -109,7 +109,7 @@ func (s *Stream) free(n int) {
 }
 
 // Write writes bytes of the response, as HTTP/1.1. When it returns, they are on their way to the client, except for the end of
-// the response, which is sent when the stream ends.
+// the response, which may wait until the stream ends.
 func (s *Stream) Write(p []byte) (int, error) {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()

@@ -5,7 +5,8 @@ import "golang.org/x/net/http2"
 // onFragment decodes a part of a head or of trailers. It does so also for streams that are ignored, because all streams share
 // the table of HPACK.
 func (r *reader) onFragment(fragment []byte, isLast bool) error {
-	if err := r.block.decode(fragment, isLast); err != nil || !isLast {
+	err := r.block.decode(fragment, isLast)
+	if err != nil || !isLast {
 		return err
 	}
 	defer r.block.release()
@@ -48,11 +49,13 @@ func (r *reader) onTrailers(s *Stream) error {
 
 func (r *reader) onData(frame *http2.DataFrame) error {
 	c, id, size := r.conn, frame.StreamID, int(frame.Length)
-	if !c.inflow.take(size) {
+	fits := c.inflow.take(size)
+	if !fits {
 		return errFlowControl
 	}
 	s := c.streams[id]
-	if err := r.checkData(s, frame); s == nil || err != nil {
+	err := r.checkData(s, frame)
+	if s == nil || err != nil {
 		c.free(size)
 		return err
 	}
@@ -83,7 +86,8 @@ func (r *reader) checkData(s *Stream, frame *http2.DataFrame) error {
 	case !s.request.accepts(len(frame.Data())):
 		return streamError(id, http2.ErrCodeProtocol)
 	}
-	if fits := s.inflow.take(int(frame.Length)); !fits {
+	fits := s.inflow.take(int(frame.Length))
+	if !fits {
 		return streamError(id, http2.ErrCodeFlowControl)
 	}
 	return nil

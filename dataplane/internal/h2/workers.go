@@ -47,7 +47,8 @@ func (w *Workers) work(t task) {
 	next := make(chan task, 1)
 	for ; t != nil; t = <-next {
 		t.run()
-		if isKept := w.keep(next); !isKept {
+		isKept := w.keep(next)
+		if !isKept {
 			return
 		}
 	}
