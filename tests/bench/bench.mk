@@ -56,6 +56,8 @@ bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: sm
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute
 bench-domains: TEST := TestDomains ## a proxy with 10,000 hosts: its start, its memory, and CPU per request beside an earlier build
 bench-client: TEST := TestClient ## a Go program that sends requests to the nodes itself, beside net/http and a proxy, about half a minute
+bench-libraries: TEST := TestLibraries ## each feature of the libraries for Go, Node.js and Python, beside the same program without Stead and the last release, about three minutes
+bench-libraries-drain: TEST := TestLibrariesDrain ## the CPU that each direct client spends on a drain in a ring of 65,536 slots, beside the last release
 bench-direct: TEST := TestDirect ## 1 GB down and up, directly between client and node and through the proxy
 
 bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; the cost of 10 million waiting ones: about ten minutes
