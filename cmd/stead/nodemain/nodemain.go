@@ -68,6 +68,7 @@ func run(start func(settings) (*nodesvc.Instance, error)) int {
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return exit.AsUsage(err) })
 	flags.Add(command)
+	cli.TrimAllLists(command)
 	err := addOwnFlags(command)
 	if err == nil {
 		err = command.ExecuteContext(ctx)
