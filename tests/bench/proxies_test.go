@@ -101,10 +101,10 @@ func measureProxies(t *testing.T, place placement, usesTLS bool, results map[loa
 			}
 			for turn := range all {
 				i := (turn + round) % len(all)
-				if all[i].name == "nginx" && which.Kind == "websocket" { // its configuration passes no upgrade
+				spec := which.spec(all[i])
+				if !canServe(all[i].name, spec) {
 					continue
 				}
-				spec := which.spec(all[i])
 				spec.Core = place.othersCore
 				results[which][i].add(runLoad(t, spec))
 			}

@@ -57,6 +57,13 @@ var contenders = map[string]contender{
 	"nginx":          startNginx,
 }
 
+// canServe is false for nginx with WebSockets, because its configuration passes no upgrade, and for f6cd4ee with HTTP/2, which that release
+// cannot serve if Go 1.27 builds it.
+func canServe(name string, spec loadSpec) bool {
+	isRelease := strings.HasSuffix(name, "-before") && *proxyBefore == "f6cd4ee"
+	return !(name == "nginx" && spec.WebSocket) && !(isRelease && spec.Streams > 0)
+}
+
 func binaryBefore(t testing.TB) string { return cluster.BinaryOf(t, *proxyBefore) }
 
 // steadContender is a build of Stead whose nodes speak stead-mux, or only HTTP/1.1.

@@ -11,7 +11,11 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-const uploadPieceMax = 128 << 10
+const (
+	uploadPieceMax = 128 << 10
+	// joinedChunkMax is the longest chunk that is copied behind its size. Only package net's own connections send three parts in one call.
+	joinedChunkMax = bufferSize - 32
+)
 
 // upload sends a body while the response may already arrive.
 type upload struct {
@@ -93,6 +97,11 @@ func (u *upload) write(piece []byte) bool {
 		return u.flush(piece)
 	}
 	size := append(strconv.AppendInt(u.chunkSize[:0], int64(len(piece)), 16), '\r', '\n')
+	if len(piece) <= joinedChunkMax {
+		joined := responseBuffers.Get()
+		defer responseBuffers.Put(joined)
+		return u.flush(append(append(append((*joined)[:0], size...), piece...), '\r', '\n'))
+	}
 	u.chunk = [3][]byte{size, piece, []byte("\r\n")}
 	u.extend()
 	buffers := net.Buffers(u.chunk[:])

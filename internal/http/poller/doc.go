@@ -2,9 +2,9 @@
 // itself. But each write wakes a peer, and the kernel often switches to that peer when the call returns.
 //
 // A loop asks epoll which sockets have data, and reads for all goroutines that wait for one of them. A goroutine that writes first lets
-// the others run, and then writes for all that have joined it. Both go through io_uring. Where that is off or forbidden, each goroutine
-// makes its own calls, but none that epoll knows to be in vain. Nothing waits for a batch to fill, and writers stop yielding while nobody
-// joins them. On other systems than Linux on amd64 and arm64, connections stay with Go's poller.
+// the others run, and then writes for all that have joined it. Both go through io_uring. Where that is off or forbidden, a batch is a
+// row of single calls. Nothing waits for a batch to fill, and writers stop yielding while nobody joins them. On other systems than Linux on
+// amd64 and arm64, connections stay with Go's poller.
 //
 // The package has no buffers: the kernel reads into the caller's, and writes from the caller's, while the caller waits. No operation
 // remains in the kernel after its system call. So back pressure is that of TCP, and these invariants hold:

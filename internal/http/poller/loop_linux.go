@@ -35,7 +35,7 @@ type loop struct {
 	mu      sync.Mutex
 	conns   map[int32]*Conn // by descriptor. An event of an earlier socket with that number only causes a read in vain
 	closed  bool
-	ring    *ring // for reads; nil: readers make their own calls
+	reads   batch
 	events  [batchMax]unix.EpollEvent
 	readers []*side // of the batch in progress
 }
@@ -60,7 +60,7 @@ func (l *loop) openRings() error {
 		reads.close()
 		return err
 	}
-	l.ring, l.writes.ring = reads, writes
+	l.reads.ring, l.writes.batch.ring = reads, writes
 	return nil
 }
 
@@ -129,15 +129,18 @@ func (l *loop) handle(c *Conn, events uint32) {
 		c.out.notify()
 		c.out.mu.Unlock()
 	}
-	if events&eventsIn == 0 || slices.Contains(l.readers, &c.in) { // the second event is that of an earlier socket
+	if events&eventsIn == 0 {
 		return
 	}
 	in := &c.in
+	if slices.Contains(l.readers, in) { // one of the two events is that of an earlier socket
+		l.readBatch()
+	}
 	in.mu.Lock()
 	in.isReady = true
 	in.isFinal = in.isFinal || events&eventsFinal != 0
-	if in.isOffered && l.ring != nil {
-		l.ring.add(opReceive, c.fd, in.readTarget())
+	if in.isOffered {
+		l.reads.add(opReceive, c.fd, in.readTarget())
 		l.readers = append(l.readers, in)
 		return
 	}
@@ -149,7 +152,7 @@ func (l *loop) readBatch() {
 	if len(l.readers) == 0 {
 		return
 	}
-	for i, result := range l.ring.run() {
+	for i, result := range l.reads.run() {
 		in := l.readers[i]
 		in.finishRead(result)
 		if in.isDone {
@@ -171,8 +174,8 @@ func (l *loop) close() {
 	}
 	_ = l.file.Close()
 	l.running.Wait()
-	if l.ring != nil {
-		l.ring.close()
-		l.writes.ring.close()
+	if l.reads.ring != nil {
+		l.reads.ring.close()
+		l.writes.batch.ring.close()
 	}
 }

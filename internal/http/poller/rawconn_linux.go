@@ -40,6 +40,7 @@ func (c *Conn) retry(s *side, try func(fd uintptr) (done bool)) error {
 		done := false
 		s.isReady = false // before the call, so that no event during it is lost
 		s.mu.Unlock()
+		sometimesWakeMonitor()
 		err = c.withDescriptor(func(fd uintptr) { done = try(fd) })
 		s.mu.Lock()
 		if done || err != nil {

@@ -11,10 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// batchMax is how many operations one system call performs at most. It bounds how long others wait for the connections of a batch, and
-// the time between the check of an idle connection and its request. It must be a power of two.
-const batchMax = 64
-
 // Constants of linux/io_uring.h.
 const (
 	opSend    = 26
@@ -25,45 +21,16 @@ const (
 	offsetSubmissions = 0x10000000
 )
 
-// callFlags make an operation fail if it would have to wait, and keep it from raising SIGPIPE.
-const callFlags = unix.MSG_DONTWAIT | unix.MSG_NOSIGNAL
-
-// result is that of a system call: a count of bytes, or a negative error number.
-type result int32
-
-func (r result) errno() syscall.Errno { return syscall.Errno(max(0, -r)) }
-
-// call performs one operation without a ring. Because it never blocks, it need not be announced to Go's scheduler.
-func call(op uint8, fd int32, p []byte, flags uintptr) result {
-	number := uintptr(unix.SYS_RECVFROM)
-	if op == opSend {
-		number = unix.SYS_SENDTO
-	}
-	n, _, errno := syscall.RawSyscall6(number, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), flags|callFlags, 0, 0)
-	if errno != 0 {
-		return -result(errno)
-	}
-	return result(n) // the kernel moves less than 2 GiB at once
-}
-
 // ring performs several reads or writes in one system call, by io_uring(7). Go's libraries for that are built around operations that stay
 // in the kernel; here none does. One goroutine may use a ring at a time.
 type ring struct {
-	fd      int
-	mapped  [2][]byte
-	waiting []ringOperation
-	results [batchMax]result
+	fd     int
+	mapped [2][]byte
 
 	submissions                  *[batchMax]submission
 	completions                  *[2 * batchMax]completion
 	submittedTail                *uint32
 	completedHead, completedTail *uint32
-}
-
-type ringOperation struct {
-	op   uint8
-	fd   int32
-	data []byte // on the heap, so it does not move
 }
 
 // submission is struct io_uring_sqe.
@@ -125,40 +92,25 @@ func newRing() (*ring, error) {
 	return r, nil
 }
 
-// add adds an operation to the next run, which has at most batchMax.
-func (r *ring) add(op uint8, fd int32, data []byte) {
-	r.waiting = append(r.waiting, ringOperation{op, fd, data})
+// run performs the first operations, stores their results, and returns how many these are. They are fewer than all if the kernel lacks memory,
+// or has forbidden io_uring meanwhile.
+func (r *ring) run(calls []socketCall, results []result) int {
+	taken := r.submit(calls)
+	r.collect(results[:taken])
+	return taken
 }
 
-// run performs each operation that was added exactly once. The results are in the same order, and valid until the next run.
-func (r *ring) run() []result {
-	taken := 0
-	if len(r.waiting) > 1 {
-		taken = r.submit()
-		r.collect(taken)
-	}
-	for i := taken; i < len(r.waiting); i++ {
-		o := &r.waiting[i]
-		r.results[i] = call(o.op, o.fd, o.data, 0)
-	}
-	results := r.results[:len(r.waiting)]
-	clear(r.waiting)
-	r.waiting = r.waiting[:0]
-	return results
-}
-
-// submit returns how many operations the kernel has taken, and takes the others back. The kernel takes fewer if it lacks memory, or if
-// io_uring has been forbidden meanwhile.
-func (r *ring) submit() int {
+// submit returns how many operations the kernel has taken, and takes the others back.
+func (r *ring) submit(calls []socketCall) int {
 	tail := *r.submittedTail
-	for i, o := range r.waiting {
+	for i, o := range calls {
 		r.submissions[(tail+uint32(i))%batchMax] = submission{
 			op: o.op, fd: o.fd, address: uint64(uintptr(unsafe.Pointer(unsafe.SliceData(o.data)))), length: uint32(min(len(o.data), 1<<30)),
 			flags: callFlags, index: uint64(i),
 		}
 	}
-	atomic.StoreUint32(r.submittedTail, tail+uint32(len(r.waiting)))
-	taken, _, errno := syscall.RawSyscall6(unix.SYS_IO_URING_ENTER, uintptr(r.fd), uintptr(len(r.waiting)), 0, 0, 0, 0)
+	atomic.StoreUint32(r.submittedTail, tail+uint32(len(calls)))
+	taken, _, errno := syscall.RawSyscall6(unix.SYS_IO_URING_ENTER, uintptr(r.fd), uintptr(len(calls)), 0, 0, 0, 0)
 	if errno != 0 {
 		taken = 0
 	}
@@ -166,15 +118,15 @@ func (r *ring) submit() int {
 	return int(taken)
 }
 
-// collect stores the results of count operations. With callFlags, all have ended when submit returns; but the kernel does not promise that.
-func (r *ring) collect(count int) {
-	head := *r.completedHead
+// collect stores the results. With callFlags, all operations have ended when submit returns; but the kernel does not promise that.
+func (r *ring) collect(results []result) {
+	head, count := *r.completedHead, len(results)
 	for atomic.LoadUint32(r.completedTail)-head < uint32(count) {
 		_, _, _ = unix.Syscall6(unix.SYS_IO_URING_ENTER, uintptr(r.fd), 0, uintptr(count), enterGetEvents, 0, 0)
 	}
 	for i := range uint32(count) {
 		done := &r.completions[(head+i)%uint32(len(r.completions))]
-		r.results[done.index] = done.result
+		results[done.index] = done.result
 	}
 	atomic.StoreUint32(r.completedHead, head+uint32(count))
 }

@@ -24,16 +24,17 @@ func TestRingPerformsEachOperationOnce(t *testing.T) {
 	r, allowed := newRig(t, false, "127.0.0.1:0"), ring.fd
 	conn, peer := r.connect(t)
 	empty, _ := r.connect(t)
+	b := batch{ring: ring}
 	for round, fd := range []int{allowed, -1, allowed, allowed, -1, allowed} { // together they go round the queues more than once
 		ring.fd = fd
 		before, want := *ring.completedHead, ""
 		for i := range batchMax - 2 {
 			piece := strconv.Itoa(100*round+i+1000) + " "
-			ring.add(opSend, conn.fd, []byte(piece))
+			b.add(opSend, conn.fd, []byte(piece))
 			want += piece
 		}
-		ring.add(opReceive, empty.fd, make([]byte, 1))
-		results := ring.run()
+		b.add(opReceive, empty.fd, make([]byte, 1))
+		results := b.run()
 		if results[0] != result(len("1000 ")) || results[batchMax-2].errno() != unix.EAGAIN {
 			t.Errorf("round %d: the results are %v", round, results)
 		}

@@ -26,14 +26,14 @@ type writeQueue struct {
 	queued []*Conn
 
 	flushing sync.Mutex
-	ring     *ring // nil: all writes are made alone
-	batch    []*Conn
-	pause    int32 // what skips was set to last; 0: the last batch had several writes
+	batch    batch
+	taken    []*Conn // from queued
+	pause    int32   // what skips was set to last; 0: the last batch had several writes
 }
 
 // wants reports whether a write should join a batch.
 func (q *writeQueue) wants(p []byte) bool {
-	if q.ring == nil || len(p) > batchedSizeMax {
+	if len(p) > batchedSizeMax {
 		return false
 	}
 	return q.skips.Load() <= 0 || q.skips.Add(-1) < 0
@@ -52,45 +52,46 @@ func (q *writeQueue) write(c *Conn) {
 }
 
 func (q *writeQueue) flush(l *loop) {
+	sometimesWakeMonitor()
 	q.flushing.Lock()
 	defer q.flushing.Unlock()
 	q.mu.Lock()
-	q.batch, q.queued = q.queued, q.batch[:0]
+	q.taken, q.queued = q.queued, q.taken[:0]
 	q.mu.Unlock()
-	if len(q.batch) == 1 {
+	if len(q.taken) == 1 {
 		q.pause = min(2*q.pause+1, pauseMax)
 		q.skips.Store(q.pause - 1)
 	} else {
 		q.pause = 0
 	}
-	for batch := range slices.Chunk(q.batch, batchMax) {
-		checkRequests(l, batch)
-		q.writeBatch(batch)
+	for conns := range slices.Chunk(q.taken, batchMax) {
+		checkRequests(l, conns)
+		q.writeBatch(conns)
 	}
-	clear(q.batch)
+	clear(q.taken)
 }
 
 // checkRequests is Conn.checkRequest for a batch. One poll shows of all its connections whether they are idle.
-func checkRequests(l *loop, batch []*Conn) {
-	needsPoll := slices.ContainsFunc(batch, func(c *Conn) bool { return c.out.kind == laterRequest })
+func checkRequests(l *loop, conns []*Conn) {
+	needsPoll := slices.ContainsFunc(conns, func(c *Conn) bool { return c.out.kind == laterRequest })
 	if needsPoll {
 		l.poll()
 	}
-	for _, c := range batch {
+	for _, c := range conns {
 		c.checkRequest(true)
 	}
 }
 
 // writeBatch makes the writes, and wakes their goroutines. It does not use the ring if all connections are closed, as the loop may then be.
-func (q *writeQueue) writeBatch(batch []*Conn) {
-	for _, c := range batch {
+func (q *writeQueue) writeBatch(conns []*Conn) {
+	for _, c := range conns {
 		c.out.mu.Lock()
 		if c.out.mayWrite() {
-			q.ring.add(opSend, c.fd, c.out.data)
+			q.batch.add(opSend, c.fd, c.out.data)
 		}
 	}
-	results := q.ring.run()
-	for _, c := range batch {
+	results := q.batch.run()
+	for _, c := range conns {
 		if c.out.err == nil {
 			c.out.finishWrite(results[0])
 			results = results[1:]
