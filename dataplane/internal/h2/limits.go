@@ -1,6 +1,10 @@
 package h2
 
-import "time"
+import (
+	"time"
+
+	"golang.org/x/net/http2"
+)
 
 // Limits on the memory of one connection.
 const (
@@ -24,6 +28,8 @@ const (
 	// controlsMax is how many frames besides those of responses may be queued. A client that provokes more, and does not
 	// read them, loses its connection.
 	controlsMax = 10_000
+	// farewellMax is more than the bytes of the frames that end a connection. If more is undelivered, a response is among it.
+	farewellMax = 512
 	// settingsMax is how many settings a frame may have.
 	settingsMax = 100
 )
@@ -36,6 +42,8 @@ const (
 	// goAwayTimeout is how long the server waits for the client after a GOAWAY: for its last requests after the first one,
 	// and for it to close the connection at the end.
 	goAwayTimeout = time.Second
+	// deliveryInterval is how often the server asks the kernel whether the last responses have arrived.
+	deliveryInterval = 250 * time.Millisecond
 )
 
 // Values that RFC 9113 fixes, or that apply until a setting changes them.
@@ -55,16 +63,23 @@ const (
 	// floodCredit is how many frames each request, each piece of its body and each frame of its response pay for. Clients
 	// respond to these with window updates, pings and resets.
 	floodCredit = 16
+	// bytesPerUpdate is how many bytes of a response pay for one window update, however much later the client reads them.
+	bytesPerUpdate = 128
 )
 
 // floodMeter counts the frames of a client that no work pays for.
 type floodMeter struct {
-	frames int
-	since  time.Time // when the count began
+	frames      int
+	since       time.Time // when the count began
+	updatesPaid int       // window updates that responses have paid for in advance
 }
 
 // count counts a frame, and reports whether the client floods the connection.
-func (m *floodMeter) count() bool {
+func (m *floodMeter) count(kind http2.FrameType) bool {
+	if kind == http2.FrameWindowUpdate && m.updatesPaid > 0 {
+		m.updatesPaid--
+		return false
+	}
 	m.frames++
 	if m.frames <= floodMax {
 		return false
@@ -72,7 +87,7 @@ func (m *floodMeter) count() bool {
 	if time.Since(m.since) < floodPeriod {
 		return true
 	}
-	*m = floodMeter{since: time.Now()}
+	m.frames, m.since = 0, time.Now()
 	return false
 }
 

@@ -67,6 +67,21 @@ func TestNoFlood(t *testing.T) {
 	})
 }
 
+// TestLateWindowUpdates checks that a client may buffer a long response, and return its window in small steps afterwards, as Go's does.
+func TestLateWindowUpdates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, step = 4 << 20, 512
+		c := connect(t, respondWith(responseOf(size)), initialWindow(size))
+		_ = c.WriteWindowUpdate(0, size)
+		c.head(1, true, get)
+		c.take()
+		for range 2 * size / step {
+			_ = c.WriteWindowUpdate(0, step/2)
+		}
+		c.expect()
+	})
+}
+
 // TestResets checks that streams which the server or the client resets do not raise the number of requests that are served at a
 // time, and that a flood of them ends the connection.
 func TestResets(t *testing.T) {

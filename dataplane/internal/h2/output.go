@@ -126,6 +126,7 @@ func (o *output) queueFrame(s *Stream) {
 	s.part.data = s.part.data[size:]
 	s.window -= size
 	o.window -= size
+	o.conn.flood.updatesPaid += int(size) / bytesPerUpdate
 	_ = o.batch().framer.WriteData(s.id, s.part.isLast && len(s.part.data) == 0, data)
 }
 

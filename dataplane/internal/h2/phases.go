@@ -4,6 +4,9 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/http/socket"
 )
 
 // phase is the state of a connection. It only advances, and may skip phases.
@@ -13,9 +16,10 @@ const (
 	awaitingPreface phase = iota
 	awaitingSettings
 	serving
-	draining  // the first GOAWAY is sent; the server accepts the requests that are on their way
-	finishing // the final GOAWAY is sent; the server ignores new streams, and completes the open ones
-	closing   // nothing is left to do; the server waits for the client to close the connection
+	draining   // the first GOAWAY is sent; the server accepts the requests that are on their way
+	finishing  // the final GOAWAY is sent; the server ignores new streams, and completes the open ones
+	delivering // all is written; the server waits until the kernel has delivered it
+	closing    // nothing is left to do; the server waits for the client to close the connection
 	closed
 )
 
@@ -48,6 +52,8 @@ func (c *conn) onTimer() {
 		c.checkIdle()
 	case draining:
 		c.finish()
+	case delivering:
+		c.checkDelivered()
 	case finishing, closed:
 	}
 }
@@ -86,11 +92,25 @@ func (c *conn) finish() {
 	c.phase = finishing
 }
 
-// closeIfFinished begins the last phase, once the last response after the final GOAWAY is written.
+// closeIfFinished begins the last phases, once the last response after the final GOAWAY is written.
 func (c *conn) closeIfFinished() {
 	if c.phase == finishing && len(c.streams) == 0 && c.out.isIdle() {
-		c.enter(closing, goAwayTimeout)
+		c.checkDelivered()
 	}
+}
+
+// checkDelivered keeps the connection open while a slow client still receives responses. After Close, its next frame would make the kernel
+// reset the connection and drop them. The client must make progress within StreamTimeout.
+func (c *conn) checkDelivered() {
+	left := socket.Undelivered(transport.RawConn(c.socket))
+	if left != c.undelivered {
+		c.undelivered, c.idleSince = left, time.Now()
+	}
+	if left > farewellMax && time.Since(c.idleSince) < c.config.StreamTimeout {
+		c.enter(delivering, deliveryInterval)
+		return
+	}
+	c.enter(closing, goAwayTimeout)
 }
 
 // fail ends the connection after an error of the client.

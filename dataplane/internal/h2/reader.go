@@ -103,7 +103,7 @@ func (r *reader) next() error {
 	c := r.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	isFlood := c.flood.count()
+	isFlood := c.flood.count(header.Type)
 	switch {
 	case c.phase == awaitingSettings && header.Type != http2.FrameSettings:
 		return errProtocol

@@ -33,11 +33,12 @@ type conn struct {
 	isLate bool           // the server was draining when the connection began
 	tasks  sync.WaitGroup // streams that are served, the writer, and calls for Stream.OnCancel
 
-	mu        sync.Mutex
-	phase     phase
-	timer     *time.Timer // ends the phase
-	timerAt   time.Time
-	idleSince time.Time // when the last open stream was closed
+	mu          sync.Mutex
+	phase       phase
+	timer       *time.Timer // ends the phase
+	timerAt     time.Time
+	idleSince   time.Time // when the last open stream was closed, or undelivered has changed
+	undelivered int       // bytes in the kernel at the last check
 
 	streams map[uint32]*Stream // the open ones
 	lastID  uint32             // of the last stream that the client has begun before the final GOAWAY
