@@ -100,6 +100,14 @@ type LocationAt struct {
 	Until *KeyMove `json:"until,omitempty"`
 	// Gaps are between these two moves. The key may have been elsewhere then.
 	Gaps []HistoryGap `json:"gaps,omitempty"`
+	// Absence is set if the changes of data show that the key did not exist at that point. Only operators get it.
+	Absence *KeyAbsence `json:"absence,omitempty"`
+}
+
+// KeyAbsence has the changes around a point at which a key did not exist. A request that creates a key leaves no change.
+type KeyAbsence struct {
+	Deleted time.Time `json:"deleted,omitzero"` // before the point
+	Created time.Time `json:"created,omitzero"` // after the point
 }
 
 // KeyMove says that the slot of a key has got another primary.
@@ -125,6 +133,7 @@ type KeyMoveList struct {
 	Primary NodeID    `json:"primary,omitempty"` // at present
 	Moves   []KeyMove `json:"moves"`
 	Next    uint64    `json:"next,omitempty"` // ?before= for the next page; 0 on the last page
+	Hint    *KeyHint  `json:"hint,omitempty"` // as in a Location
 	HistoryReach
 }
 

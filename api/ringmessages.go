@@ -186,6 +186,14 @@ type Location struct {
 	Replicas []LocationNode `json:"replicas"` // primary first
 	// Past is set if the question was about a point of the history.
 	Past *LocationAt `json:"past,omitempty"`
+	// Hint is set if the question was probably about another key.
+	Hint *KeyHint `json:"hint,omitempty"`
+}
+
+// KeyHint says that the key rules make another key more likely than the one in a question.
+type KeyHint struct {
+	Reason string `json:"reason"`           // for people
+	Likely string `json:"likely,omitempty"` // percent-encoded; missing if no key is likely
 }
 
 // LocationNode is a node that holds a replica.

@@ -21,8 +21,9 @@ func TestMoments(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
 		got := runScript(t, `import { boundOf, pointOf, typed } from './ui/lib/moments.js'
-			const point = pointOf(process.argv[1], new Date('2027-01-10T12:00:00Z'))
-			console.log([point, typed(point), boundOf(process.argv[1])].join(' | '))`, text)
+			const now = new Date('2027-01-10T12:00:00Z')
+			const point = pointOf(process.argv[1], now)
+			console.log([point, typed(point), boundOf(process.argv[1], now)].join(' | '))`, text)
 		if got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
@@ -31,7 +32,13 @@ func TestMoments(t *testing.T) {
 	f("2027-01-02", "2027-01-01T23:00:00.000Z | 2027-01-02 00:00:00 | 2027-01-01T23:00:00.000Z")
 	f("2027-01-02T15:04:05.25Z", "2027-01-02T15:04:05.250Z | 2027-01-02 16:04:05.250 | 2027-01-02T15:04:05.250Z")
 	f("1d1h30m", "2027-01-09T10:30:00.000Z | 2027-01-09 11:30:00 | 1d1h30m")
-	for _, other := range []string{"7", "1-7", "c12", "2027-02-30", "2027-13-01", "soon"} {
+	f("2027-01-02 15:04 UTC", "2027-01-02T15:04:00.000Z | 2027-01-02 16:04:00 | 2027-01-02T15:04:00.000Z")
+	f("now", "2027-01-10T12:00:00.000Z | 2027-01-10 13:00:00 | now")
+	f("1 h 30 min ago", "2027-01-10T10:30:00.000Z | 2027-01-10 11:30:00 | 1 h 30 min ago")
+	f("09:04:05.250", "2027-01-10T08:04:05.250Z | 2027-01-10 09:04:05.250 | 2027-01-10T08:04:05.250Z")
+	f("yesterday, 23:30:00", "2027-01-09T22:30:00.000Z | 2027-01-09 23:30:00 | 2027-01-09T22:30:00.000Z")
+	f("3 Sept 2026, 12:00:00", "2026-09-03T10:00:00.000Z | 2026-09-03 12:00:00 | 2026-09-03T10:00:00.000Z")
+	for _, other := range []string{"25:00", "3 Foo 2026, 12:00:00", "1 month ago", "7", "1-7", "c12", "2027-02-30", "2027-13-01", "soon"} {
 		f(other, other+" | "+other+" | "+other)
 	}
 }

@@ -46,8 +46,8 @@ func TestArchiveInConsole(t *testing.T) {
 	page.Await("This deletes the key's state")
 	confirm("")
 
-	page.Type("Time or request id", "2026-01-01 10:00")
-	page.Await("A time needs its seconds and its zone.")
+	page.Type("Time or request id", "2026-02-30 10:00")
+	page.Await("There is no such time.")
 	page.Click("Change nothing")
 	page.Type("Time or request id", "mistyped")
 	page.Await("no change of the key by request")

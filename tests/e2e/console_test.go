@@ -151,7 +151,13 @@ func TestConsoleOfReader(t *testing.T) {
 // consoleOf runs `stead console` and returns the address that it prints.
 func consoleOf(t *testing.T, c *cluster.Cluster, flags ...string) string {
 	t.Helper()
-	console := cluster.Run(t, "console", cluster.Binary(t), append([]string{"console", "--control", strings.Join(c.APIs, ",")}, flags...)...)
+	return consoleAt(t, c, strings.Join(c.APIs, ","), flags...)
+}
+
+// consoleAt is consoleOf with only some members.
+func consoleAt(t *testing.T, c *cluster.Cluster, members string, flags ...string) string {
+	t.Helper()
+	console := cluster.Run(t, "console", cluster.Binary(t), append([]string{"console", "--control", members}, flags...)...)
 	address := regexp.MustCompile(`http://127\.0\.0\.1:\S+`)
 	c.Await("the address of the console", func(context.Context) bool { return address.MatchString(console.Output()) })
 	return address.FindString(console.Output())

@@ -8,9 +8,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
-	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/explain"
+	"github.com/stead-io/stead/internal/shardkey"
 )
 
 // locateRoutes say where a key or a request goes.
@@ -37,18 +37,20 @@ func (g *locateRoutes) locateKey(w http.ResponseWriter, r *http.Request) error {
 	}
 	state := g.replica.State()
 	if point != "" {
-		return locateEarlier(w, state.Past(), key, point, field)
+		return locateEarlier(w, r, state, key, point, field)
 	}
 	view, err := ring.NewView(state.Settings, state.Ring().Table())
 	if err != nil {
 		return err
 	}
 	location := view.Location(key)
+	location.Hint = hintFor(state, key)
 	addPublicAddresses(&location, state)
 	return writeJSON(w, http.StatusOK, location)
 }
 
-func locateEarlier(w http.ResponseWriter, past *history.Past, key []byte, point api.RingPoint, field string) error {
+func locateEarlier(w http.ResponseWriter, r *http.Request, state *fsm.State, key []byte, point api.RingPoint, field string) error {
+	past := state.Past()
 	then, problem := past.Ring(point, time.Now())
 	if problem != nil {
 		return inField(problem, field)
@@ -57,8 +59,16 @@ func locateEarlier(w http.ResponseWriter, past *history.Past, key []byte, point 
 	if err != nil {
 		return err
 	}
-	location.Past.At = point
+	location.Past.At, location.Hint = point, hintFor(state, key)
+	if seesKeys(r) {
+		location.Past.Absence = past.Absence(api.EncodeKey(key), point)
+	}
 	return writeJSON(w, http.StatusOK, location)
+}
+
+func hintFor(state *fsm.State, key []byte) *api.KeyHint {
+	rules, _ := api.ParseKeyRules(state.Settings.Keys) // the cluster has accepted them
+	return shardkey.Hint(rules, key)
 }
 
 // explainRequest answers POST /v1/ring/explain. It changes nothing, but requests are too long for a query.

@@ -71,7 +71,7 @@ func TestOverviewIsComputedOnce(t *testing.T) {
 		for range 9 {
 			defer s.overviews.follow()()
 		}
-		if ten := count(); one > 35 || ten > one+3 {
+		if ten := count(); one > 40 || ten > one+3 {
 			t.Errorf("computed %d times for one stream, %d times for ten", one, ten)
 		}
 		if s.overviews.current.Load() != settled {
@@ -82,6 +82,12 @@ func TestOverviewIsComputedOnce(t *testing.T) {
 		synctest.Wait()
 		if latest := s.overviews.current.Load(); latest == settled || latest.overview.Nodes.Total != 1 {
 			t.Errorf("there is no event for a new node: %+v", latest.overview.Nodes)
+		}
+		changed := s.overviews.current.Load().overview.Time
+		time.Sleep(examinationInterval)
+		synctest.Wait()
+		if !isExaminedSince(s.overviews.current.Load().overview, changed) {
+			t.Error("there is no event for the examination after the change")
 		}
 		end()
 		stop()

@@ -43,6 +43,7 @@ type overviewFeed struct {
 // overviewEvent is the newest overview.
 type overviewEvent struct {
 	overview api.Overview
+	changed  time.Time     // when more than the times last changed
 	text     []byte        // as an event; nil if the overview is not known
 	stopped  bool          // there are no more events: this member is stopping
 	next     chan struct{} // closed when there is a newer one
@@ -60,6 +61,7 @@ func (f *overviewFeed) run(ctx context.Context) {
 	examining.Go(func() {
 		f.whileFollowed(ctx, func() time.Duration {
 			f.builder.examination.renew(ctx)
+			f.publish(time.Now()) // a page may be waiting for the findings
 			return examinationInterval
 		})
 	})
@@ -114,7 +116,8 @@ func (f *overviewFeed) follow() (end func()) {
 	}
 }
 
-// publish computes the overview, and replaces the last one if more than the time has changed.
+// publish computes the overview, and replaces the last one if more than the times have changed. It also sends the first
+// examination after a change: without it, a page could not tell that the findings still hold.
 func (f *overviewFeed) publish(now time.Time) {
 	f.publishing.Lock()
 	defer f.publishing.Unlock()
@@ -128,9 +131,16 @@ func (f *overviewFeed) publish(now time.Time) {
 	if same.Examined != nil && last.overview.Examined != nil {
 		same.Examined = last.overview.Examined
 	}
-	if !bytes.Equal(f.encode(same), last.text) {
-		f.replace(&overviewEvent{overview: next, text: f.encode(next)})
+	switch {
+	case !bytes.Equal(f.encode(same), last.text):
+		f.replace(&overviewEvent{overview: next, changed: now, text: f.encode(next)})
+	case isExaminedSince(next, last.changed) && !isExaminedSince(last.overview, last.changed):
+		f.replace(&overviewEvent{overview: next, changed: last.changed, text: f.encode(next)})
 	}
+}
+
+func isExaminedSince(overview api.Overview, since time.Time) bool {
+	return overview.Examined != nil && !overview.Examined.Before(since)
 }
 
 // replace replaces the current event. The caller holds publishing.

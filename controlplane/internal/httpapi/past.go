@@ -66,7 +66,7 @@ func (g *pastRoutes) listMoves(w http.ResponseWriter, r *http.Request) error {
 	}
 	past, now := state.Past(), view.Location(key)
 	moves, more := past.Moves(key, before, limit)
-	list := api.KeyMoveList{Key: now.Key, KeyHex: now.KeyHex, Slot: now.Slot, Moves: moves, HistoryReach: past.Reach()}
+	list := api.KeyMoveList{Key: now.Key, KeyHex: now.KeyHex, Slot: now.Slot, Moves: moves, Hint: hintFor(state, key), HistoryReach: past.Reach()}
 	if len(now.Replicas) > 0 {
 		list.Primary = now.Replicas[0].ID
 	}

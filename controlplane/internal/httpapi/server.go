@@ -159,7 +159,11 @@ func (s *Server) handler() http.Handler {
 			w.WriteHeader(http.StatusSeeOther)
 			return
 		}
-		noroute.Path(r.URL.Path).WriteTo(w)
+		problem := noroute.Path(r.URL.Path)
+		if r.URL.Path == "/" {
+			problem = problem.WithNext("the console is at %s, and the API below /v1/, as in /v1/cluster", console.Path)
+		}
+		problem.WriteTo(w)
 	})
 	return s.setHeaders(refuseOtherPages(s.pages.wrap(mux)))
 }

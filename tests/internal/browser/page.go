@@ -122,13 +122,35 @@ func (p *Page) Click(name string) {
 		if found.Problem != "" {
 			return false
 		}
-		for _, event := range []string{"mousePressed", "mouseReleased"} {
-			p.call("Input.dispatchMouseEvent", map[string]any{"type": event, "x": found.X, "y": found.Y, "button": "left", "clickCount": 1}, nil)
-		}
+		p.clickAt(found.X, found.Y)
 		missed := false
 		p.evaluate("document.guardClick?.abort(), document.missedClick === true", &missed)
 		return !missed
 	})
+}
+
+// TapEarly taps where a button is, as the second tap of a double tap does: open makes the button appear, and no time passes for the
+// page's animations until the tap.
+func (p *Page) TapEarly(open func(), name string) {
+	p.t.Helper()
+	p.call("Animation.setPlaybackRate", map[string]any{"playbackRate": 0}, nil)
+	defer p.call("Animation.setPlaybackRate", map[string]any{"playbackRate": 1}, nil)
+	open()
+	var found struct{ X, Y float64 }
+	quoted, _ := json.Marshal(name)
+	wait.For(p.t, name, func() bool {
+		p.evaluate("("+find+")("+string(quoted)+")", &found)
+		return found.X > 0
+	})
+	p.evaluate("document.guardClick.abort(), true", new(bool))
+	p.clickAt(found.X, found.Y)
+}
+
+func (p *Page) clickAt(x, y float64) {
+	p.t.Helper()
+	for _, event := range []string{"mousePressed", "mouseReleased"} {
+		p.call("Input.dispatchMouseEvent", map[string]any{"type": event, "x": x, "y": y, "button": "left", "clickCount": 1}, nil)
+	}
 }
 
 // Type types text into a field, instead of what it has, and presses Enter.

@@ -168,6 +168,7 @@ func TestOtherMembers(t *testing.T) {
 func TestNoMember(t *testing.T) {
 	b := open(t)
 	b.console.api.bases = []string{"http://127.0.0.1:1"}
+	b.console.api.know(nil)
 	if response, body := b.send("GET", b.console.prefix+"/v1/cluster", ""); response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(body, "no member of the control plane responds") {
 		t.Errorf("got %d %q", response.StatusCode, body)
 	}

@@ -44,7 +44,8 @@ var responseHeaders = []string{
 
 // members sends requests to control-plane members: to the one that responded last, and to the others if that fails.
 type members struct {
-	bases         []string
+	bases         []string                 // as the person has given them
+	known         atomic.Pointer[[]member] // bases, and then those that a member has listed
 	preferred     atomic.Int64
 	http          *http.Client
 	closeResolver func()
@@ -56,10 +57,12 @@ func newMembers(config Config) *members {
 	security, closeResolver := config.Security.WithResolver()
 	via := security.Transport(transport.Identity{Role: transport.RoleMember})
 	via.DisableCompression = true // the browser decompresses responses
-	return &members{
+	m := &members{
 		bases: config.Members, http: &http.Client{Transport: via, CheckRedirect: transport.NoRedirect}, closeResolver: closeResolver,
 		token: config.Token, actor: config.Actor,
 	}
+	m.know(nil)
+	return m
 }
 
 func (m *members) close() {
@@ -74,17 +77,17 @@ func (m *members) forward(w http.ResponseWriter, r *http.Request, path string) {
 		api.NewProblem(api.CodeTooLarge, "the body exceeds %d bytes, or has ended early", bodyMax).WriteTo(w)
 		return
 	}
-	first := int(m.preferred.Load())
+	known, first := *m.known.Load(), int(m.preferred.Load())
 	var failure error
-	for i := range m.bases {
-		member := (first + i) % len(m.bases)
-		response, next, err := m.try(r, m.bases[member], path, body)
+	for i := range known {
+		index := (first + i) % len(known)
+		response, next, err := m.try(r, known[index], path, body)
 		if err != nil {
 			failure = err
-			m.preferred.CompareAndSwap(int64(member), int64((member+1)%len(m.bases)))
+			m.preferred.CompareAndSwap(int64(index), int64((index+1)%len(known)))
 		}
-		if response != nil && (!next || i == len(m.bases)-1) {
-			m.preferred.Store(int64(member))
+		if response != nil && (!next || i == len(known)-1) {
+			m.preferred.Store(int64(index))
 			relay(w, response)
 			return
 		}
@@ -92,7 +95,7 @@ func (m *members) forward(w http.ResponseWriter, r *http.Request, path string) {
 			response.close()
 		}
 		if !next {
-			api.NewProblem(api.CodeAmbiguous, "the connection to %s was lost before it responded", m.bases[member]).WriteTo(w)
+			api.NewProblem(api.CodeAmbiguous, "the connection to %s was lost before it responded", known[index].base).WriteTo(w)
 			return
 		}
 	}
@@ -116,24 +119,32 @@ func (r *response) close() {
 
 // try sends a request to one member. next reports whether another member may get the request: it had no effect, and another one may
 // respond with something better.
-func (m *members) try(r *http.Request, base, path string, body []byte) (got *response, next bool, err error) {
+func (m *members) try(r *http.Request, to member, path string, body []byte) (got *response, next bool, err error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	silence := time.AfterFunc(timeout(r, path), cancel)
 	abandon := func() { silence.Stop(); cancel() }
-	request, err := http.NewRequestWithContext(ctx, r.Method, base+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, r.Method, to.base+path, bytes.NewReader(body))
 	if err != nil {
 		abandon()
 		return nil, true, err
 	}
 	request.URL.RawQuery = r.URL.RawQuery
 	m.setHeaders(request.Header, r.Header)
+	if to.cluster != "" {
+		request.Header.Set(api.HeaderCluster, string(to.cluster))
+	}
 	answer, err := m.http.Do(request)
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if err != nil {
 		abandon()
 		var operation *net.OpError
 		unsent := errors.As(err, &operation) && operation.Op == "dial" || transport.IsCertificateRejected(err)
-		return nil, reads || unsent, fmt.Errorf("%s: %w", base, err)
+		return nil, reads || unsent, fmt.Errorf("%s: %w", to.base, err)
+	}
+	if found := api.ClusterID(answer.Header.Get(api.HeaderCluster)); to.cluster != "" && found != "" && found != to.cluster {
+		_ = answer.Body.Close()
+		abandon()
+		return nil, true, fmt.Errorf("%s is a member of another cluster", to.base)
 	}
 	got = &response{Response: answer, body: answer.Body, silence: silence, silenceMax: silenceMax, cancel: cancel}
 	if path == overviewPath {

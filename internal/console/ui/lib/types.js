@@ -18,7 +18,7 @@
  *   version: Version, change: number, level: number, leader?: string, members: Member[], slots?: Record<string, number>, copies?: number, degraded?: { summary: string },
  *   nodes: { up: number, suspect: number, down: number, draining: number }, alarms?: string[], time: string }} Cluster
  *
- * @typedef {{ total: number, up: number, down: number, names: { down: string[] }, cut_off?: string[] }} Count
+ * @typedef {{ total: number, up: number, down: number, names: { down: string[], suspect?: string[], draining?: string[] }, cut_off?: string[] }} Count
  * @typedef {{ running: number, done: number, total: number, rate: number, bytes_left: number, left_seconds?: number | null, waits?: number }} MovesSum
  * @typedef {{ time: string, cluster: Cluster, findings: Finding[] | null, examined: string | null, nodes: Count, proxies: Count,
  *   moves: MovesSum | null, traffic?: Traffic | null }} Overview

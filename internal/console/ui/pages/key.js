@@ -5,6 +5,7 @@ import { keyOf, keyQuery } from '../lib/keys.js'
 import { h } from '../lib/view.js'
 import { facts } from '../parts/facts.js'
 import { keyForm } from '../parts/keyform.js'
+import { keyHint } from '../parts/keyhint.js'
 import { keyMoves } from '../parts/keymoves.js'
 import { listed, nodeLink, slotLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
@@ -12,7 +13,8 @@ import { keyName } from '../parts/usertext.js'
 import { pastKey } from './pastkey.js'
 
 /** @typedef {{ id: string, address: string, public_address?: string, status: string }} Replica */
-/** @typedef {{ key?: string, key_hex: string, hash: string, slot: number, epoch: number, replicas: Replica[] }} Location */
+/** @typedef {import('../lib/historytypes.js').KeyHint} KeyHint */
+/** @typedef {{ key?: string, key_hex: string, hash: string, slot: number, epoch: number, replicas: Replica[], hint?: KeyHint }} Location */
 /** @typedef {Location & { rule: string, why: string }} Explanation */
 
 const processName = /^[A-Za-z0-9][\w.-]{0,63}$/
@@ -43,6 +45,7 @@ export function key(app, name, query) {
       !asked && !hex && !target && about(),
       h('details', { open: Boolean(target) }, h('summary', null, 'Or find the node of a request'), requestForm(query)),
       isNode && h('p', { class: 'note' }, 'There is also a node with this name: ', nodeLink(asked), '.'),
+      keyHint(found?.hint),
       found && answer(found),
       moves?.view(),
     ],

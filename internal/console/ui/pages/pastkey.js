@@ -7,6 +7,7 @@ import { readLocation } from '../lib/past.js'
 import { h } from '../lib/view.js'
 import { facts } from '../parts/facts.js'
 import { keyForm } from '../parts/keyform.js'
+import { keyHint } from '../parts/keyhint.js'
 import { causeOf, keyMoves, primary } from '../parts/keymoves.js'
 import { listed, nodeLink, pastRingLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
@@ -27,14 +28,15 @@ export function pastKey(app, _, query) {
       moves.refresh()
       found = await readLocation(key, at)
     },
-    view: () => [h('h1', { tabindex: -1 }, 'Where was a key?'), keyForm(app, query), found && describe(found), moves.view()],
+    view: () => [h('h1', { tabindex: -1 }, 'Where was a key?'), keyForm(app, query), keyHint(found?.hint, at), found && describe(found), moves.view()],
   }
 
   /** @param {PastLocation} location */
-  function describe({ slot, version: ring, replicas: [served, ...copies], past: { since, until, primary_only: isPrimaryOnly } }) {
+  function describe({ slot, version: ring, replicas: [served, ...copies], past: { since, until, primary_only: isPrimaryOnly, absence } }) {
     return h('section', { key: 'location' },
       pastNote(`#/key?${keyQuery(key)}`, `The ring was at version ${version(ring)}.`),
-      h('p', { class: 'lead', role: 'status' }, h('b', null, keyName(key)), served ? [' was on ', nodeLink(served.id)] : ' had no node', ` ${pointName(at)}. `,
+      h('p', { class: 'lead', role: 'status' }, h('b', null, keyName(key)), absence && describeAbsence(absence),
+        served ? [' was on ', nodeLink(served.id)] : ' had no node', ` ${pointName(at)}. `,
         served?.status === 'down' && mark('bad', 'This node was down.')),
       facts([
         ['Since', since ? describeMove(since, ['from ', primary(since.from)]) : 'before the history begins'],
@@ -42,6 +44,13 @@ export function pastKey(app, _, query) {
         ['Copies', isPrimaryOnly ? 'no longer known' : copies.length > 0 && listed(copies.map(({ id }) => nodeLink(id)))],
         ['Slot', pastRingLink(at, String(slot), slot)],
       ]))
+  }
+
+  /** What follows the key's name, up to the subject of the next sentence. @param {import('../lib/historytypes.js').KeyAbsence} absence */
+  function describeAbsence({ deleted, created }) {
+    const when = (/** @type {string} */ time) => clock(new Date(time), app.live.now())
+    if (!created) return ` had been deleted (${when(deleted ?? '')}). Unless it was written again, it did not exist then. Its slot`
+    return ` did not exist then: it was ${deleted ? `deleted (${when(deleted)}), and ` : ''}created later (${when(created)}). Its slot`
   }
 
   /**

@@ -10,6 +10,7 @@ import { field } from '../parts/fields.js'
 import { listed, nodeLink, slotLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
 import { slotMap, slotSign } from '../parts/slotmap.js'
+import { nodeState } from '../parts/state.js'
 import { byID } from '../parts/traffic.js'
 import { momentForm, pastRing } from './pastring.js'
 
@@ -33,12 +34,15 @@ export function ring(app, name, query) {
   let chosen = query.has('slot') ? Number(query.get('slot')) : -1
   /** @type {Map<string, number>} weights of the nodes that take slots, if there are not too many */
   let weights = new Map()
+  /** @type {Map<string, import('../lib/types.js').Node>} */
+  let known = new Map()
   return {
     title: 'Ring',
     async refresh() {
       const [list] = await Promise.all([get('nodes', { limit: nodesRead }), slots.refresh()])
       /** @type {import('../lib/types.js').Node[]} */
       const nodes = list.total > nodesRead ? [] : list.nodes
+      known = new Map(nodes.map(node => [node.id, node]))
       weights = new Map(nodes.filter(node => node.slots || !node.draining && node.status !== 'down').map(({ id, weight = 1 }) => [id, weight]))
     },
     view() {
@@ -48,7 +52,7 @@ export function ring(app, name, query) {
       const shown = groups.filter(({ id }) => id.includes(match))
       return [
         heading,
-        evenness(groups),
+        failure(groups) || evenness(groups),
         legend(groups),
         h('div', { key: 'ring filter', class: 'filter' },
           field('Only nodes with', match, text => { match = text; app.update() }, { placeholder: 'name' }),
@@ -87,6 +91,12 @@ export function ring(app, name, query) {
     }
     const sorted = [...groups.values()].toSorted((a, b) => Number(a.settled) - Number(b.settled) || names.compare(a.id, b.id))
     return unassigned.squares.length ? [unassigned, ...sorted] : sorted
+  }
+
+  /** Says for how many slots requests fail. Beside that, an even spread is no good news. @param {Group[]} groups */
+  function failure(groups) {
+    const failing = groups.flatMap(({ squares }) => squares).filter(({ condition }) => rank(condition) < rank('degraded')).length
+    return failing > 0 && h('p', null, mark('bad', `Requests fail for ${count(failing)} of ${counted(slots.all.length, 'slot')}`), '.')
   }
 
   /** Says how evenly the slots are spread. @param {Group[]} groups */
@@ -129,10 +139,12 @@ export function ring(app, name, query) {
   function section({ id, squares, share }) {
     const states = Object.keys(conditions).map(condition => ({ condition, slots: squares.filter(square => square.condition === condition).length }))
     const label = states.filter(state => state.slots).map(state => `${count(state.slots)} ${state.condition}`).join(', ')
+    const node = known.get(id)
     const down = slots.nodes.get(id)?.status === 'down'
     return h('section', { key: id, class: 'group' },
       h('h2', null, id ? nodeLink(id) : 'No node', h('small', null, counted(squares.length, 'slot')),
-        share !== undefined && squares.length > 0 && Math.abs(share - 1) >= 0.05 && h('small', null, `${share.toFixed(2)} × its share`), down && mark('bad', 'down')),
+        share !== undefined && squares.length > 0 && Math.abs(share - 1) >= 0.05 && h('small', null, `${share.toFixed(2)} × its share`),
+        node?.draining && !(down && squares.length) ? mark(...nodeState(node)) : down && mark('bad', 'down')),
       squares.length > 0 && slotMap({ slots: squares, chosen, label, choose }))
   }
 

@@ -1,6 +1,6 @@
 // The filter of the page History. It lives in the address, with the names of the flags of `stead ring history`.
 
-import { apiTime, boundOf, typed } from '../lib/moments.js'
+import { apiTime, boundOf, endOf, typed } from '../lib/moments.js'
 import { changeKinds } from '../lib/past.js'
 import { h } from '../lib/view.js'
 import { formField } from './fields.js'
@@ -39,15 +39,28 @@ function addressOf(values) {
  */
 export function filterForm(app, question) {
   const { node, kind, by, since, until, people, data } = question
+  /**
+   * Applies all that the form shows, also what was typed and not submitted.
+   * @param {HTMLFormElement} form
+   */
+  const apply = form => {
+    const values = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]))
+    const now = app.live.now()
+    app.revise(addressOf({ ...values, kind: values.kind.replaceAll(' ', ''), since: boundOf(values.since, now), until: endOf(values.until, now) }))
+  }
   const submit = (/** @type {SubmitEvent} */ event) => {
     event.preventDefault()
-    const fields = new FormData(/** @type {HTMLFormElement} */ (event.target))
-    const values = Object.fromEntries([...fields].map(([name, value]) => [name, String(value).trim()]))
-    app.revise(addressOf({ ...values, kind: values.kind.replaceAll(' ', ''), since: boundOf(values.since), until: boundOf(values.until) }))
+    apply(/** @type {HTMLFormElement} */ (event.target))
   }
-  const period = (/** @type {string[]} */ [age, text]) => h('button', {
-    type: 'button', 'aria-pressed': String(age === since && !until), onclick: () => app.revise(question.address({ since: age, until: '' })),
-  }, text)
+  const period = (/** @type {string[]} */ [age, text]) => {
+    const choose = (/** @type {Event} */ event) => {
+      const form = /** @type {HTMLFormElement} */ (/** @type {HTMLButtonElement} */ (event.target).form)
+      form.since.value = age // the page sets a field only when its value changes, so a typed time would stay
+      form.until.value = ''
+      apply(form)
+    }
+    return h('button', { type: 'button', 'aria-pressed': String(age === since && !until), onclick: choose }, text)
+  }
   return h('form', { key: 'history filter', class: 'question', onsubmit: submit },
     h('div', { class: 'terms' },
       formField('Node', 'node', node),

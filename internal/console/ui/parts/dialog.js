@@ -75,6 +75,7 @@ export function dialog(app) {
     work(app, current, async () => { current.done = await proposal.apply(progressed) })
   }
   return h('dialog', { 'aria-labelledby': 'dialog-title', onclose: close, drawn: (/** @type {HTMLDialogElement} */ element) => show(element, busy) },
+    h('div', { key: plan ? 'planned' : 'opened', class: 'shield' }),
     h('h2', { id: 'dialog-title' }, proposal.title),
     h('form', { onsubmit: apply },
       h('div', null, problem && h('p', { class: 'note bad', role: 'alert' }, explain(problem, app.live.overview),

@@ -3,12 +3,13 @@
 import { ask, get } from '../lib/api.js'
 import { clock, size } from '../lib/format.js'
 import { keyQuery } from '../lib/keys.js'
+import { timeOf } from '../lib/moments.js'
 import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
 import { gapText } from './archive.js'
 import { propose } from './dialog.js'
 import { field } from './fields.js'
-import { exactClock, requestList, restore } from './keyrestore.js'
+import { exactClock, requestList, restore, timeWithZone } from './keyrestore.js'
 import { section } from './keysections.js'
 import { problemNote } from './problem.js'
 import { table } from './table.js'
@@ -65,7 +66,9 @@ export function keyHistory(app, key) {
   function offerTyped(event) {
     event.preventDefault()
     const text = typed.trim()
-    if (text) offer(/^\d{4}-\d\d-\d\d[T ]\d/.test(text) ? { at: text } : { before: text })
+    const time = timeWithZone.test(text) ? null : timeOf(text, app.live.now()) // a Date would cut off microseconds
+    if (time) offer({ at: time.toISOString() })
+    else if (text) offer(/^\d{4}-\d\d-\d\d[T ]\d/.test(text) ? { at: text } : { before: text })
   }
 
   /** @param {KeyHistory} history */
@@ -73,7 +76,7 @@ export function keyHistory(app, key) {
     const now = app.live.now()
     return h('div', { key: 'changes' },
       h('form', { class: 'filter', onsubmit: offerTyped },
-        field('Time or request id', typed, text => { typed = text }, { type: 'text', required: true, placeholder: '2026-12-31T14:03:00Z' }),
+        field('Time or request id', typed, text => { typed = text }, { type: 'text', required: true, placeholder: '2026-12-31 14:03, 2h' }),
         h('button', null, 'Restore …'),
         changes.some(({ kind }) => kind === 'restore') &&
           h('button', { type: 'button', onclick: () => offer({ undo: true }) }, 'Undo the last restore …')),

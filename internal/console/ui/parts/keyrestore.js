@@ -12,7 +12,7 @@ import { keyName, userText } from './usertext.js'
 /** @typedef {import('../lib/archivetypes.js').Moment} Moment */
 /** @typedef {import('../lib/archivetypes.js').RestorePlan} RestorePlan */
 
-const timeWithZone = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/
+export const timeWithZone = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/
 
 /**
  * @param {import('../app.js').App} app
@@ -29,7 +29,7 @@ export function restore(app, key, moment, tried) {
     get button() { return planned?.other_life ? 'Replace it by the other key' : 'Restore the key' },
     async plan() {
       if (moment.at && !timeWithZone.test(moment.at)) {
-        throw new Problem('invalid', 'A time needs its seconds and its zone.', 'write it as 2026-12-31T14:03:00Z, or as 2026-12-31T15:03:00+01:00')
+        throw new Problem('invalid', 'There is no such time.', 'write it as 2026-12-31 15:03, or with its zone as 2026-12-31T14:03:00Z')
       }
       const { plans: [plan] } = await sendLong('archive/plans', { keys: [key], ...moment }, () => {})
       if (plan.problem) throw new Problem(plan.problem.code, plan.problem.detail, plan.problem.next)

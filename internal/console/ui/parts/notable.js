@@ -1,4 +1,5 @@
-// The few nodes or proxies that one should know of: those that are down or cut off, then the failing and the slow ones, then the busiest.
+// The few nodes or proxies that one should know of: those that are down or cut off, then the silent, failing, slow and drained ones,
+// then the busiest.
 
 import { count } from '../lib/format.js'
 import { h } from '../lib/view.js'
@@ -21,11 +22,11 @@ const names = new Intl.Collator('en', { numeric: true })
  * @param {boolean} heard  there is a leader, which hears from them
  */
 export function notable(title, path, counts, traffic = [], idle, heard) {
-  const { total, up, names: { down }, cut_off: cutOff = [] } = counts
+  const { total, up, names: { down, suspect = [], draining = [] }, cut_off: cutOff = [] } = counts
   const isDown = new Set(down)
   const figures = byID(traffic.filter(({ id }) => !isDown.has(id)))
   const failingOrSlow = [...figures.values()].filter(row => row.failing || row.slow).map(({ id }) => id)
-  const troubled = [...new Set([...cutOff, ...failingOrSlow])].filter(id => !isDown.has(id))
+  const troubled = [...new Set([...cutOff, ...suspect, ...failingOrSlow, ...draining])].filter(id => !isDown.has(id))
   const busiest = [...figures.values()].toSorted((a, b) => b.rate - a.rate).map(({ id }) => id)
   const rest = new Set([...busiest, ...idle].filter(id => !troubled.includes(id) && !isDown.has(id)))
   const first = [...down, ...troubled].slice(0, notableMax)

@@ -12,7 +12,8 @@ import { linked } from './mentions.js'
  */
 export function explain({ code, message, next }, overview) {
   if (code === 'plan_stale') return 'The cluster has changed since. Here is what would happen now.'
-  if (code === 'no_leader') return 'The control plane has no leader now, so nothing can change. The members usually elect one within seconds.'
+  const isUnreached = message.startsWith('no member of the control plane responds') // says `stead console`, which cannot know of a leader
+  if (code === 'no_leader' && !isUnreached) return 'The control plane has no leader now, so nothing can change. The members usually elect one within seconds.'
   return [linked(message, overview), !message.endsWith('.') && '.', next && ` What to do: ${next}.`]
 }
 

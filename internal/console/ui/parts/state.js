@@ -33,7 +33,9 @@ export function nodeState(node, traffic) {
 export function briefState(id, counts, traffic) {
   if (counts?.names.down.includes(id)) return ['bad', 'down']
   if (counts?.cut_off?.includes(id)) return ['bad', 'cut off']
+  if (counts?.names.suspect?.includes(id)) return ['warn', 'silent']
   if (traffic?.failing) return ['bad', 'failing']
+  if (counts?.names.draining?.includes(id)) return ['off', 'draining or drained']
   return traffic?.slow ? ['warn', 'slow'] : ['good', 'up']
 }
 

@@ -64,6 +64,9 @@ func serveConsole(o *connection.Flags, s *connection.Session, listen string, ope
 	}
 	served := console.New(config)
 	defer served.Close()
+	following, stop := context.WithCancel(s.Context())
+	defer served.Follow(following)()
+	defer stop()
 	address := consoleAddress{served.URL(listener.Addr())}
 	if err := s.Out.Print(address, func(t *output.Table) { t.Add(address.URL) }); err != nil {
 		return err

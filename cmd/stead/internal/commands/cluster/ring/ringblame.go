@@ -45,6 +45,7 @@ func blame(s *connection.Session, key []byte, before uint64, limit int) error {
 	if err != nil {
 		return err
 	}
+	defer sayHint(s.Out, list.Hint)
 	defer sayReach(s.Out, list)
 	return s.Out.Print(list, func(t *output.Table) {
 		t.Header = moveColumns

@@ -82,7 +82,9 @@ func locate(s *connection.Session, key []byte, at api.RingPoint) (err error) {
 	if err != nil {
 		return err
 	}
+	defer sayHint(s.Out, location.Hint)
 	if at != "" {
+		defer sayAbsence(s.Out, location.Past.Absence)
 		defer sayGaps(s.Out, location.Past.Gaps)
 	}
 	return s.Out.Print(location, func(t *output.Table) {
