@@ -19,14 +19,14 @@ import (
 // tcpClient is a client of the TCP port, and what it has sent before the proxy has chosen its node.
 type tcpClient struct {
 	conn       net.Conn
-	ends       proxyproto.Header // the client's address and the one it connected to, according to a trusted balancer if there is one
+	ends       proxyproto.Header // a trusted balancer's, or else only the client's address
 	received   []byte            // for the node
 	serverName []byte
 	speaksTLS  bool
 }
 
 func newTCPClient(conn net.Conn) tcpClient {
-	return tcpClient{conn: conn, ends: proxyproto.Header{Source: addrPortOf(conn.RemoteAddr()), Destination: addrPortOf(conn.LocalAddr())}}
+	return tcpClient{conn: conn, ends: proxyproto.Header{Source: addrPortOf(conn.RemoteAddr())}}
 }
 
 func addrPortOf(addr net.Addr) netip.AddrPort {
@@ -57,6 +57,7 @@ func (c *tcpClient) readHello(config *Config) (err error) {
 	_ = c.conn.SetReadDeadline(time.Now().Add(config.HeadTimeout)) // the tunnel sets the next one
 	early := bytes.NewBuffer(c.received)
 	c.serverName, c.received, err = tlshello.Read(io.MultiReader(early, c.conn), config.HeadMax)
+	c.serverName = bytes.Clone(c.serverName) // it outlasts the hello
 	c.received = append(c.received, early.Bytes()...)
 	if len(c.received) == 0 && errors.Is(err, syscall.ECONNRESET) {
 		return io.EOF // so end the checks of HAProxy
@@ -94,14 +95,24 @@ func (c *tcpClient) tell(problem *api.Problem) {
 	_, _ = c.conn.Write(alert.Record())
 }
 
-// forNode returns the first bytes that the node gets.
-func (c *tcpClient) forNode(proxyProtocol string) []byte {
+// takeForNode returns the first bytes that the node gets, and does not keep them.
+func (c *tcpClient) takeForNode(proxyProtocol string) []byte {
+	received := c.received
+	c.received = nil
 	switch proxyProtocol {
 	case ProxyProtocolV1:
-		return append(c.ends.AppendV1(nil), c.received...)
+		return append(c.header().AppendV1(nil), received...)
 	case ProxyProtocolV2:
-		return append(c.ends.AppendV2(nil), c.received...)
+		return append(c.header().AppendV2(nil), received...)
 	default:
-		return c.received
+		return received
 	}
+}
+
+// header asks for the proxy's own address only now, because that takes a system call.
+func (c *tcpClient) header() proxyproto.Header {
+	if !c.ends.Destination.IsValid() {
+		c.ends.Destination = addrPortOf(c.conn.LocalAddr())
+	}
+	return c.ends
 }

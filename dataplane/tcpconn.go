@@ -121,7 +121,7 @@ func (c *tcpConn) runTunnel(node net.Conn) {
 	c.count(nil)
 	passing := &upgradedConn{
 		Tunnel: tunnel.New(tunnel.Config{
-			Client:   tunnel.Endpoint{Conn: c.client.conn, Early: c.client.forNode(c.port.config.ProxyProtocol), Sent: &metrics.toClients},
+			Client:   tunnel.Endpoint{Conn: c.client.conn, Early: c.client.takeForNode(c.port.config.ProxyProtocol), Sent: &metrics.toClients},
 			Node:     tunnel.Endpoint{Conn: node, Sent: &metrics.toNodes},
 			Protocol: tunnel.TCP, Idle: h.settings.initial.TunnelIdle, Pipes: h.pipes,
 		}),

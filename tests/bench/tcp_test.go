@@ -55,14 +55,14 @@ var tcpLoads = []tcpLoad{
 // TestTCP measures the CPU time of proxies that route by the server name in a TLS hello, in turns within each round. Each may use one core.
 // The clients send real hellos with 256 names, and the servers send back whatever they get. So no process spends time on TLS.
 //
-// HAProxy runs twice: with its defaults, and with splice. The ratio is to the one that takes less in each round.
+// HAProxy runs twice: with its defaults, and with splice and pipes of Stead's size. The ratio is to the one that takes less in each round.
 func TestTCP(t *testing.T) {
 	var servers []string
 	for i := range backendCount {
 		servers = append(servers, cluster.FreeAddress(t))
 		cluster.Run(t, fmt.Sprint("echo-", i+1), "env", "GOMAXPROCS=1", roleVariable+"="+roleEcho, backendVariable+"="+servers[i], os.Args[0])
 	}
-	all := []running{startTCPHAProxy(t, "haproxy", "", servers), startTCPHAProxy(t, "haproxy, splice", "option splice-auto", servers)}
+	all := []running{startTCPHAProxy(t, "haproxy", "", servers), startTCPHAProxy(t, "haproxy, splice", "option splice-request\n  option splice-response", servers)}
 	all = append(all, startTCPStead(t, servers)...)
 	hellos := recordHellos(256)
 	for _, proxy := range all {
@@ -223,6 +223,7 @@ const tcpHAProxyConfig = `
 global
   nbthread 1
   maxconn 2000
+  tune.pipesize 262144
 defaults
   mode tcp
   timeout connect 5s
