@@ -4,7 +4,7 @@ import (
 	"net"
 
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/dataplane/internal/proxyproto"
+	"github.com/stead-io/stead/internal/proxyproto"
 )
 
 // connWrappers returns wrappers for accepted connections. If the PROXY protocol is configured, connections from trusted
@@ -21,10 +21,6 @@ func (c ForwardingConfig) connWrappers(p *Proxy) []transport.ConnWrapper {
 		return proxyproto.New(socket, config)
 	}}
 }
-
-// SkipProxyHeaders returns a listener whose connections may begin with a PROXY header, which they drop. Some balancers send one with
-// their health checks, to any port.
-func SkipProxyHeaders(listener net.Listener) net.Listener { return proxyproto.Skip(listener) }
 
 // countMissingHeader counts a connection that was closed because it did not begin with a PROXY header.
 func (p *Proxy) countMissingHeader(conn *proxyproto.Conn, err error) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
-	"github.com/stead-io/stead/dataplane/internal/proxyproto"
 	"github.com/stead-io/stead/dataplane/internal/tlshello"
+	"github.com/stead-io/stead/internal/proxyproto"
 )
 
 // tcpClient is a client of the TCP port, and what it has sent before the proxy has chosen its node.

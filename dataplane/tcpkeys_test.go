@@ -11,8 +11,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
-	"github.com/stead-io/stead/dataplane/internal/proxyproto"
 	"github.com/stead-io/stead/dataplane/internal/tlshello"
+	"github.com/stead-io/stead/internal/proxyproto"
 )
 
 const unrecognizedName = "remote error: tls: unrecognized name"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/dataplane"
+	"github.com/stead-io/stead/internal/proxyproto"
 )
 
 const (
@@ -61,7 +61,7 @@ func (p *healthPort) serve(listener net.Listener, address string) {
 		}
 		listener, _ = net.Listen("tcp", address) // nil if it fails
 	}
-	if err := p.http.Serve(dataplane.SkipProxyHeaders(listener)); !errors.Is(err, http.ErrServerClosed) {
+	if err := p.http.Serve(proxyproto.Skip(listener)); !errors.Is(err, http.ErrServerClosed) {
 		p.logger.Error("probes get no response any more", "address", address, "error", err)
 	}
 }
