@@ -26,7 +26,7 @@ func (p *Proxy) listen() (opened ports, err error) {
 	inherited := cmp.Or(config.Predecessor, new(Predecessor))
 	defer inherited.close()
 	wrappers, security := config.Trail.connWrappers(p), config.SecurityClients
-	security.Acceptor = p.poller
+	security.Poller = p.poller
 	if p.seal != nil {
 		security.Certificate = transport.CertificatesByName(p.certificateOf, security.Certificate)
 	}
@@ -34,12 +34,12 @@ func (p *Proxy) listen() (opened ports, err error) {
 		if opened.https, err = listenOn(security, config.HTTPSListen, inherited.HTTPS, transport.ClientPolicy{}, wrappers...); err != nil {
 			return ports{}, err
 		}
-		security = transport.Security{Insecure: true, Acceptor: p.poller}
+		security = transport.Security{Insecure: true, Poller: p.poller}
 	}
 	opened.clients, err = listenOn(security, config.Listen, inherited.Clients, transport.ClientPolicy{}, wrappers...)
 	if err == nil && config.TCP.Listen != "" {
 		mayBeExposed := config.SecurityClients.Insecure || config.TCP.Key == TCPKeyServerName // those clients use TLS
-		plain := transport.Security{Insecure: mayBeExposed, Acceptor: p.poller}
+		plain := transport.Security{Insecure: mayBeExposed, Poller: p.poller}
 		opened.tcp, err = listenOn(plain, config.TCP.Listen, inherited.TCP, transport.ClientPolicy{}, wrappers...)
 	}
 	if errors.Is(err, transport.ErrExposed) {

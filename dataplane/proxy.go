@@ -184,7 +184,7 @@ func (p *Proxy) start() (err error) {
 		p.routes.Close()
 		return errors.Join(err, p.ports.close())
 	}
-	p.transports = newTransports(&p.settings, p.poller.Adopt)
+	p.transports = newTransports(&p.settings, p.poller)
 	p.health.logger, p.health.routes = p.logger, p.routes
 	p.metrics = newMetrics(p)
 	p.traffic = traffic.NewReporter(p.metrics.nodes.traffic, time.Now())

@@ -1,7 +1,6 @@
 package dataplane
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -31,11 +30,10 @@ type transports struct {
 	endTCPDials context.CancelFunc
 }
 
-// newTransports returns transports that pass each new connection to adopt.
-func newTransports(settings *settings, adopt transport.ConnWrapper) *transports {
+func newTransports(settings *settings, poller transport.Poller) *transports {
 	config := &settings.initial
 	t := &transports{settings: settings, security: config.Security}
-	t.security.DialWrapper = cmp.Or(t.security.DialWrapper, &adopt)
+	t.security.Poller = poller
 	t.tcpDials, t.endTCPDials = context.WithCancel(context.Background())
 	t.h1 = h1.New(h1.Config{Dial: t.dialNode, IdleMax: config.UpstreamIdleMax, IdleTimeout: config.UpstreamIdle})
 	if config.Mux == MuxAuto {

@@ -66,8 +66,8 @@ func (s Security) ListenFile(socket *os.File, clients ClientPolicy, wrappers ...
 // wrapListener adds the wrappers and TLS to a TCP listener. If that fails, it closes the listener.
 func (s Security) wrapListener(socket *net.TCPListener, clients ClientPolicy, wrappers []ConnWrapper) (_ net.Listener, err error) {
 	l := &listener{Listener: socket, tcp: socket}
-	if s.Acceptor != nil {
-		if l.Listener, err = s.Acceptor.Listen(socket); err != nil {
+	if s.Poller != nil {
+		if l.Listener, err = s.Poller.Listen(socket); err != nil {
 			return nil, errors.Join(err, socket.Close())
 		}
 	}

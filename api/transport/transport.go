@@ -52,12 +52,14 @@ type Security struct {
 	Dialer Dialer
 	// DialWrapper, if not nil, wraps the connections of Dial. It is a pointer so that a Security can be compared.
 	DialWrapper *ConnWrapper
-	// Acceptor, if not nil, accepts the connections of listeners, in place of package net.
-	Acceptor Acceptor
+	// Poller, if not nil, accepts and makes connections in place of package net. A Dialer comes first.
+	Poller Poller
 }
 
-// Acceptor accepts TCP connections in a way of its own.
-type Acceptor interface {
+// Poller serves TCP connections in a way of its own.
+type Poller interface {
+	// Dial connects to host:port within the timeout.
+	Dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error)
 	// Listen returns a listener that accepts the connections of tcp, and closes tcp when it is closed.
 	Listen(tcp *net.TCPListener) (net.Listener, error)
 }
@@ -199,9 +201,12 @@ func (s Security) dialName(ctx context.Context, address string, expected Identit
 }
 
 func (s Security) connect(ctx context.Context, address string, expected Identity, protocols []string) (conn net.Conn, err error) {
-	if s.Dialer != nil {
+	switch {
+	case s.Dialer != nil:
 		conn, err = s.Dialer.DialContext(ctx, "tcp", address)
-	} else {
+	case s.Poller != nil:
+		conn, err = s.Poller.Dial(ctx, address, DialTimeout)
+	default:
 		dialer := net.Dialer{Timeout: DialTimeout}
 		conn, err = dialer.DialContext(ctx, "tcp", address)
 	}

@@ -63,6 +63,12 @@ func (c *Conn) SetKeepAliveConfig(config net.KeepAliveConfig) error {
 	return c.control("setsockopt", func(fd int) error { return setKeepAlive(fd, config) })
 }
 
+// setDefaults sets the options that package net sets for each connection.
+func setDefaults(fd int) error {
+	keepAlive := net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 15 * time.Second, Count: 9}
+	return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1), setKeepAlive(fd, keepAlive))
+}
+
 func setKeepAlive(fd int, config net.KeepAliveConfig) error {
 	return errors.Join(
 		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1),

@@ -91,9 +91,8 @@ func TestBytesStayOnTheirConnection(t *testing.T) {
 				random := rand.New(rand.NewPCG(worker, 2))
 				for round := range 20 {
 					connecting.Lock()
-					conn, peer := r.connect(t)
+					conn, client := r.connectBoth(t)
 					connecting.Unlock()
-					client := r.Adopt(peer)
 					all.Go(func() { _, _ = io.Copy(conn, conn); _ = conn.Close() })
 					timer := time.AfterFunc(time.Duration(random.IntN(2000))*time.Microsecond, func() { _ = conn.Close() })
 					echoUntilError(t, client, fmt.Appendf(nil, "worker %d, round %d", worker, round))

@@ -3,21 +3,13 @@
 package poller
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"strconv"
-	"syscall"
-	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
-
-// keepAlive is what package net sets for each connection that it accepts.
-var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 15 * time.Second, Count: 9}
 
 // listener accepts from a second descriptor of a TCP listener's socket.
 type listener struct {
@@ -29,19 +21,32 @@ type listener struct {
 // Listen returns a listener that accepts the connections of tcp, and closes tcp when it is closed. Others may still set options of tcp and
 // pass its socket to another process.
 func (p *Poller) Listen(tcp *net.TCPListener) (net.Listener, error) {
-	socket, err := p.addDuplicate(tcp, tcp.Addr(), nil)
+	socket, err := p.addDuplicate(tcp)
 	if err != nil {
 		return nil, fmt.Errorf("cannot poll %s: %w", tcp.Addr(), err)
 	}
 	l := &listener{poller: p, tcp: tcp, socket: socket}
-	err = socket.control("setsockopt", func(fd int) error { // connections inherit these, which saves five calls for each
-		return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1), setKeepAlive(fd, keepAlive))
-	})
+	err = socket.control("setsockopt", setDefaults) // connections inherit them, which saves five calls for each
 	if err != nil {
 		l.stopAccepting()
 		return nil, fmt.Errorf("cannot poll %s: %w", tcp.Addr(), err)
 	}
 	return l, nil
+}
+
+// addDuplicate serves a second descriptor of a listener's socket.
+func (p *Poller) addDuplicate(tcp *net.TCPListener) (*Conn, error) {
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	var fd int
+	var dupErr error
+	err = raw.Control(func(original uintptr) { fd, dupErr = unix.FcntlInt(original, unix.F_DUPFD_CLOEXEC, 0) })
+	if err != nil || dupErr != nil {
+		return nil, errors.Join(err, os.NewSyscallError("fcntl", dupErr))
+	}
+	return p.add(fd, tcp.Addr(), nil)
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -79,37 +84,4 @@ func (l *listener) Close() error {
 func (l *listener) stopAccepting() {
 	_ = l.socket.withDescriptor(func(uintptr) { _ = l.socket.loop.watch(l.socket, unix.EPOLL_CTL_DEL, 0) })
 	_ = l.socket.Close()
-}
-
-// rawAddress is struct sockaddr_in or sockaddr_in6.
-type rawAddress struct {
-	family uint16
-	port   [2]byte
-	ipv4   [4]byte
-	ipv6   [16]byte
-	zone   uint32
-}
-
-// fill calls accept4 or getsockname, neither of which blocks.
-func (a *rawAddress) fill(call, fd, flags uintptr) result {
-	size := uint32(unsafe.Sizeof(*a))
-	n, _, errno := syscall.RawSyscall6(call, fd, uintptr(unsafe.Pointer(a)), uintptr(unsafe.Pointer(&size)), flags, 0, 0)
-	if errno != 0 {
-		return -result(errno)
-	}
-	return result(n)
-}
-
-func (a rawAddress) tcpAddr() *net.TCPAddr {
-	address := &net.TCPAddr{Port: int(binary.BigEndian.Uint16(a.port[:]))}
-	switch a.family {
-	case unix.AF_INET:
-		address.IP = a.ipv4[:]
-	case unix.AF_INET6:
-		address.IP = a.ipv6[:]
-	}
-	if a.zone != 0 {
-		address.Zone = strconv.Itoa(int(a.zone))
-	}
-	return address
 }

@@ -166,6 +166,10 @@ func (l *loop) readBatch() {
 
 func (l *loop) close() {
 	l.mu.Lock()
+	if l.closed {
+		l.mu.Unlock()
+		return
+	}
 	l.closed = true
 	left := slices.Collect(maps.Values(l.conns))
 	l.mu.Unlock()

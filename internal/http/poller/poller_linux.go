@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"runtime"
 	"sync/atomic"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -53,36 +51,6 @@ func (p *Poller) Way() string {
 		return fmt.Sprintf("single calls, without io_uring: %v", p.noRing)
 	}
 	return "batches, with io_uring"
-}
-
-// Adopt takes a TCP connection away from Go's poller. It returns conn itself if that is another kind of connection, or if the process has
-// no descriptor left. Deadlines are not carried over.
-func (p *Poller) Adopt(conn net.Conn) net.Conn {
-	tcp, isTCP := conn.(*net.TCPConn)
-	if !isTCP {
-		return conn
-	}
-	adopted, err := p.addDuplicate(tcp, tcp.LocalAddr(), tcp.RemoteAddr())
-	if err != nil {
-		return conn
-	}
-	_ = tcp.Close() // the duplicate keeps the connection open
-	return adopted
-}
-
-// addDuplicate serves a second descriptor of a socket.
-func (p *Poller) addDuplicate(socket syscall.Conn, local, remote net.Addr) (*Conn, error) {
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return nil, err
-	}
-	var fd int
-	var dupErr error
-	err = raw.Control(func(original uintptr) { fd, dupErr = unix.FcntlInt(original, unix.F_DUPFD_CLOEXEC, 0) })
-	if err != nil || dupErr != nil {
-		return nil, errors.Join(err, os.NewSyscallError("fcntl", dupErr))
-	}
-	return p.add(fd, local, remote)
 }
 
 // add serves a socket that does not block. If that fails, it closes the descriptor.

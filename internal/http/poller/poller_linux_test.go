@@ -3,6 +3,7 @@
 package poller
 
 import (
+	"io"
 	"net"
 	"testing"
 	"time"
@@ -65,34 +66,37 @@ func (r rig) connect(t testing.TB) (*Conn, *net.TCPConn) {
 	return conn.(*Conn), peer.(*net.TCPConn)
 }
 
+// connectBoth returns both ends of a connection in the poller.
+func (r rig) connectBoth(t testing.TB) (accepted, dialed net.Conn) {
+	t.Helper()
+	dialed, err := r.Dial(t.Context(), r.listener.Addr().String(), patience)
+	check(t, err)
+	accepted, err = r.listener.Accept()
+	check(t, err)
+	return accepted, dialed.(*Conn)
+}
+
 func TestContractOfNetConn(t *testing.T) {
 	inBothWays(t, func(t *testing.T, r rig) {
 		nettest.TestConn(t, func() (net.Conn, net.Conn, func(), error) {
-			accepted, peer := r.connect(t)
-			adopted := r.Adopt(peer).(*Conn)
-			return accepted, adopted, func() { _, _ = accepted.Close(), adopted.Close() }, accepted.SetDeadline(time.Time{})
+			accepted, dialed := r.connectBoth(t)
+			return accepted, dialed, func() { _, _ = accepted.Close(), dialed.Close() }, nil
 		})
 	})
 }
 
 func TestCloseOfPollerEndsWaits(t *testing.T) {
-	p, err := New(true)
-	check(t, err)
-	_, peer := newRig(t, false, "127.0.0.1:0").connect(t)
-	adopted := p.Adopt(peer)
+	r := newRig(t, true, "127.0.0.1:0")
+	accepted, _ := r.connectBoth(t)
 	failed := make(chan error)
 	go func() {
-		_, err := adopted.Read(make([]byte, 1))
+		_, err := accepted.Read(make([]byte, 1))
 		failed <- err
 	}()
-	p.Close()
-	wantError(t, <-failed, net.ErrClosed)
-
-	conn, late := newRig(t, false, "127.0.0.1:0").connect(t)
-	if p.Adopt(late) != net.Conn(late) {
-		t.Fatal("a closed poller has adopted a connection")
+	r.Close()
+	if err := <-failed; err != io.EOF { // that is the error if the other end is closed first
+		wantError(t, err, net.ErrClosed)
 	}
-	_, err = late.Write([]byte("x"))
-	check(t, err)
-	wantRead(t, conn, "x")
+	_, err := r.Dial(t.Context(), r.listener.Addr().String(), patience)
+	wantError(t, err, net.ErrClosed)
 }

@@ -2,7 +2,11 @@
 
 package poller
 
-import "net"
+import (
+	"context"
+	"net"
+	"time"
+)
 
 // Poller leaves connections with Go's poller on this system.
 type Poller struct{}
@@ -13,8 +17,10 @@ func New(useIOUring bool) (*Poller, error) { return new(Poller), nil }
 // Way says how connections are read and written.
 func (*Poller) Way() string { return "Go's poller" }
 
-// Adopt returns conn.
-func (*Poller) Adopt(conn net.Conn) net.Conn { return conn }
+// Dial is that of package net.
+func (*Poller) Dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+	return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address)
+}
 
 // Listen returns tcp.
 func (*Poller) Listen(tcp *net.TCPListener) (net.Listener, error) { return tcp, nil }
