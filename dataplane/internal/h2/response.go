@@ -114,6 +114,22 @@ type fieldList struct {
 	head   wire.Response
 	fields []hpack.HeaderField
 	text   []byte // of the field that is being added
+	recent recentFields
+}
+
+// recentFields has the last short field at each position of a list. Most responses repeat those of the one before.
+type recentFields [16]string
+
+// intern returns a field as a string, and allocates none if it is the last one at that position.
+func (r *recentFields) intern(position int, field []byte) string {
+	const lengthMax = 256
+	if position >= len(r) || len(field) > lengthMax {
+		return string(field)
+	}
+	if r[position] != string(field) {
+		r[position] = string(field)
+	}
+	return r[position]
 }
 
 var fieldLists = sync.Pool{New: func() any { return new(fieldList) }}
@@ -125,7 +141,7 @@ func (l *fieldList) release() {
 
 // addHead adds the status and the fields of the parsed head.
 func (l *fieldList) addHead() {
-	l.fields = append(l.fields, hpack.HeaderField{Name: ":status", Value: string(l.head.Reason[:len("200")])})
+	l.fields = append(l.fields, hpack.HeaderField{Name: ":status", Value: l.recent.intern(0, l.head.Reason[:len("200")])})
 	for i := range l.head.Fields {
 		field := &l.head.Fields[i]
 		if !isSent(field.Kind, l.head.Status) {
@@ -137,7 +153,7 @@ func (l *fieldList) addHead() {
 	}
 }
 
-// add adds a field, with its name in lower case. Each field gets a string of its own, because the table of HPACK keeps some.
+// add adds a field, with its name in lower case. It needs a string, because the table of HPACK keeps some.
 func (l *fieldList) add(name, value []byte) {
 	l.text = l.text[:0]
 	for _, c := range name {
@@ -147,7 +163,7 @@ func (l *fieldList) add(name, value []byte) {
 		l.text = append(l.text, c)
 	}
 	l.text = append(l.text, value...)
-	text := string(l.text)
+	text := l.recent.intern(len(l.fields), l.text)
 	l.fields = append(l.fields, hpack.HeaderField{Name: text[:len(name)], Value: text[len(name):]})
 }
 
