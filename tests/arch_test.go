@@ -65,7 +65,7 @@ var importRules = []importRule{
 	{from: "controlplane/internal/webhooks", to: "controlplane/internal/consensus", reason: "webhooks use a Log, so that they do not depend on Raft"},
 	{from: "controlplane/internal/webhooks", to: "controlplane/internal/httpapi", reason: "events have the form that api defines"},
 	{from: "", except: []string{"controlplane/internal/consensus"}, to: "github.com/hashicorp/", direct: true, reason: "only controlplane/internal/consensus imports Raft, so that it can be replaced"},
-	{from: "", except: []string{"controlplane/internal/dns", "internal/testkit/acme"}, to: "github.com/miekg/dns", direct: true, reason: "only controlplane/internal/dns handles DNS messages; other packages use rosters"},
+	{from: "", except: []string{"controlplane/internal/dns", "cmd/stead/internal/nodesync", "internal/testkit/acme"}, to: "github.com/miekg/dns", direct: true, reason: "only controlplane/internal/dns and nodesync handle DNS messages; other packages use rosters"},
 	{from: "", except: []string{"dataplane/internal/tracing"}, to: "go.opentelemetry.io/", direct: true, reason: "only dataplane/internal/tracing imports OpenTelemetry, in a goroutine that delays no request"},
 	{from: "", except: []string{"dataplane/internal/floating/netif"}, to: "github.com/vishvananda/", direct: true, reason: "only dataplane/internal/floating/netif changes the addresses of the host"},
 	{from: "", except: []string{"internal/archive/bucket"}, to: "github.com/minio/", direct: true, reason: "only internal/archive/bucket speaks S3; other packages use a Bucket"},

@@ -1,7 +1,7 @@
 // Package dns serves the DNS zone of the proxies: a query for the service's name returns the addresses of the proxies that are
 // alive.
 //
-// It owns the zone, the responses and the two sockets, and is the only package that imports miekg/dns. It does not decide which
+// It owns the zone, the responses and the two sockets. It does not decide which
 // proxies are alive: it uses the latest roster that the leader sent to every member, and continues with it if there is no leader.
 // It is an authoritative server for one small zone, without recursion, zone transfers or updates.
 //

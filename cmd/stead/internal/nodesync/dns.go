@@ -1,17 +1,18 @@
 package nodesync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/stead-io/stead/api"
@@ -21,20 +22,26 @@ import (
 const (
 	lookupTimeout = 15 * time.Second // of all look-ups for one answer
 	lookupsMax    = 32               // at the same time
+	// listNetwork is for the queries that list the servers. Over UDP, Consul sends a random part of a long list, and does not say so.
+	listNetwork = "tcp"
+)
+
+// Errors for a name of which the name server says that it has no such records.
+var (
+	errNoServices  = errors.New("the name has no SRV records; for its A and AAAA records, add a port")
+	errNoAddresses = errors.New("the name has neither A nor AAAA records")
 )
 
 // DNS is a source with the SRV records of a name, or with its A and AAAA records and a port.
 type DNS struct {
-	name     string
-	port     uint16 // 0: SRV
-	server   string // "": those of the system
-	resolver *net.Resolver
+	name   string
+	port   uint16 // 0: SRV
+	server string // "": those of the system
 }
 
 // NewDNS returns the source for NAME or NAME:PORT. server is the host:port of a name server, or empty.
 func NewDNS(name, server string) (DNS, error) {
-	// Without StrictErrors, a failure under one search domain would lead to the records under the next one.
-	d := DNS{name: strings.ToLower(name), server: server, resolver: &net.Resolver{PreferGo: true, StrictErrors: true, Dial: dialNameServer(server)}}
+	d := DNS{name: strings.ToLower(name), server: server}
 	host, port, hasPort := strings.Cut(d.name, ":")
 	number, err := strconv.ParseUint(port, 10, 16)
 	_, errAsIP := netip.ParseAddr(host)
@@ -46,7 +53,6 @@ func NewDNS(name, server string) (DNS, error) {
 	if server == "" {
 		return d, nil
 	}
-	d.name = strings.TrimSuffix(host, ".") + "." // the system's search domains are not for this server
 	return d, api.ValidateAddress(server)
 }
 
@@ -61,24 +67,40 @@ func (d DNS) Name() string {
 
 // Read implements Source.
 func (d DNS) Read(ctx context.Context) (decide.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	if d.port == 0 {
-		return d.readServices(ctx)
+	servers, err := openNameServers(d.server)
+	if err != nil {
+		return decide.Answer{}, err
 	}
-	return d.readAddresses(ctx)
+	return d.readFrom(ctx, servers)
 }
 
-// readAddresses makes a server of each address. It looks up each kind by itself: a look-up of both hides that one has failed.
-func (d DNS) readAddresses(ctx context.Context) (answer decide.Answer, err error) {
+// readFrom returns the records under the first search domain that has any. A failure ends the search: the next domain has other servers.
+func (d DNS) readFrom(ctx context.Context, servers nameServers) (answer decide.Answer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	read := d.readAddresses
+	if d.port == 0 {
+		read = readServices
+	}
+	for _, name := range servers.fullNames(d.name) {
+		answer, err = read(ctx, servers, name)
+		if err != errNoServices && err != errNoAddresses {
+			break
+		}
+	}
+	return answer, err
+}
+
+// readAddresses makes a server of each address.
+func (d DNS) readAddresses(ctx context.Context, servers nameServers, name string) (answer decide.Answer, err error) {
 	var v4, v6 []netip.Addr
 	var err4, err6 error
 	var both errgroup.Group
-	both.Go(func() error { v4, err4 = d.lookUp(ctx, "ip4", d.name); return err4 })
-	both.Go(func() error { v6, err6 = d.lookUp(ctx, "ip6", d.name); return err6 })
+	both.Go(func() error { v4, err4 = servers.addresses(ctx, listNetwork, name, dns.TypeA); return err4 })
+	both.Go(func() error { v6, err6 = servers.addresses(ctx, listNetwork, name, dns.TypeAAAA); return err6 })
 	err = both.Wait()
-	if err != nil && len(v4)+len(v6) == 0 {
-		return answer, err
+	if len(v4)+len(v6) == 0 {
+		return answer, cmp.Or(err, errNoAddresses)
 	}
 	if err != nil {
 		answer.LacksIPv4, answer.LacksIPv6 = err4 != nil, err6 != nil
@@ -92,16 +114,15 @@ func (d DNS) readAddresses(ctx context.Context) (answer decide.Answer, err error
 }
 
 // readServices makes a server of each SRV record, whatever its priority and weight.
-func (d DNS) readServices(ctx context.Context) (answer decide.Answer, err error) {
-	_, records, err := d.resolver.LookupSRV(ctx, "", "", d.name)
-	if isNotFound(err) {
-		return answer, errors.New("the name has no SRV records; for its A and AAAA records, add a port")
-	}
-	if err != nil { // also if only some records are invalid
-		return answer, d.describe(err)
+func readServices(ctx context.Context, servers nameServers, name string) (answer decide.Answer, err error) {
+	records, err := servers.ask(ctx, listNetwork, name, dns.TypeSRV)
+	records = slices.DeleteFunc(records, func(record dns.RR) bool { return record.Header().Rrtype != dns.TypeSRV })
+	if len(records) == 0 {
+		return answer, cmp.Or(err, errNoServices)
 	}
 	ports := make(map[string][]uint16)
 	for _, record := range records {
+		record := record.(*dns.SRV)
 		target := strings.ToLower(record.Target)
 		if target != "." && record.Port != 0 && !slices.Contains(ports[target], record.Port) {
 			ports[target] = append(ports[target], record.Port)
@@ -112,7 +133,7 @@ func (d DNS) readServices(ctx context.Context) (answer decide.Answer, err error)
 	var lookups errgroup.Group
 	lookups.SetLimit(lookupsMax)
 	for i, target := range targets {
-		lookups.Go(func() error { ips[i], failures[i] = d.addressOf(ctx, target); return nil })
+		lookups.Go(func() error { ips[i], failures[i] = servers.addressOf(ctx, target); return nil })
 	}
 	_ = lookups.Wait() // failures has the errors
 	for i, target := range targets {
@@ -137,54 +158,4 @@ func addTarget(answer *decide.Answer, name string, ports []uint16, ip netip.Addr
 			answer.Servers = append(answer.Servers, server)
 		}
 	}
-}
-
-// addressOf returns the lowest IPv4 address of a name. It returns one of IPv6 only if the name server says that there is none.
-func (d DNS) addressOf(ctx context.Context, name string) (netip.Addr, error) {
-	for _, network := range []string{"ip4", "ip6"} {
-		ips, err := d.lookUp(ctx, network, name)
-		if err != nil {
-			return netip.Addr{}, err
-		}
-		if len(ips) > 0 {
-			return ips[0], nil
-		}
-	}
-	return netip.Addr{}, errors.New("it has neither A nor AAAA records")
-}
-
-// lookUp returns the sorted addresses of one kind. If the name server says that there are none, that is no error.
-func (d DNS) lookUp(ctx context.Context, network, name string) ([]netip.Addr, error) {
-	ips, err := d.resolver.LookupNetIP(ctx, network, name)
-	if isNotFound(err) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, d.describe(err)
-	}
-	for i, ip := range ips {
-		ips[i] = ip.Unmap()
-	}
-	slices.SortFunc(ips, netip.Addr.Compare)
-	return slices.Compact(ips), nil
-}
-
-func isNotFound(err error) bool {
-	failure, isOfDNS := errors.AsType[*net.DNSError](err)
-	_, isOfOtherKind := errors.AsType[*net.AddrError](err) // /etc/hosts has the name
-	return isOfDNS && failure.IsNotFound || isOfOtherKind
-}
-
-// describe names the server that was asked, and leaves out the local port, so that the same failure has the same words in each round.
-func (d DNS) describe(err error) error {
-	failure, isOfDNS := errors.AsType[*net.DNSError](err)
-	if !isOfDNS {
-		return err
-	}
-	server := d.server
-	if server == "" {
-		server = failure.Server
-	}
-	reason := failure.Err[strings.LastIndex(failure.Err, ": ")+1:]
-	return fmt.Errorf("name server %s: %s", server, strings.TrimSpace(reason))
 }

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/stead-io/stead/cmd/stead/internal/kubernetes"
+	"github.com/stead-io/stead/cmd/stead/internal/nodesync/decide"
 	"github.com/stead-io/stead/internal/testkit/kubeapi"
 	"github.com/stead-io/stead/tests/cluster"
 )
@@ -92,7 +93,7 @@ func TestFileThatIsBeingWritten(t *testing.T) {
 	})
 }
 
-// serveZone serves records over UDP and TCP. A fault, such as "web.test. AAAA", has a code for the response, or truncatedAlways.
+// serveZone serves records over UDP and TCP. A fault, such as "web.test. AAAA", has a code for the response, or is one of the constants below.
 func serveZone(t *testing.T, zone string, faults map[string]int) (address string) {
 	var records []dns.RR
 	parser := dns.NewZoneParser(strings.NewReader("$TTL 1\n"+zone), "test.", "")
@@ -102,14 +103,15 @@ func serveZone(t *testing.T, zone string, faults map[string]int) (address string
 	handler := dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
 		response, asked := new(dns.Msg).SetReply(query), query.Question[0]
 		fault := faults[asked.Name+" "+dns.TypeToString[asked.Qtype]]
-		response.Authoritative, response.Rcode, response.Truncated = true, max(fault, 0), fault == truncatedAlways
+		response.Authoritative, response.Rcode, response.Truncated = fault != notItsZone, max(fault, 0), fault == truncatedAlways
 		for _, record := range records {
-			if header := record.Header(); header.Name == asked.Name && header.Rrtype == asked.Qtype && fault <= 0 {
+			if header := record.Header(); header.Name == asked.Name && header.Rrtype == asked.Qtype && fault <= 0 && fault != notItsZone {
 				response.Answer = append(response.Answer, record)
 			}
 		}
 		if w.LocalAddr().Network() == "udp" {
 			response.Truncate(dns.MinMsgSize)
+			response.Truncated = response.Truncated && fault != trimmedSilently
 		}
 		_ = w.WriteMsg(response)
 	})
@@ -126,7 +128,11 @@ func serveZone(t *testing.T, zone string, faults map[string]int) (address string
 	return address
 }
 
-const truncatedAlways = -1
+const (
+	truncatedAlways = -1
+	trimmedSilently = -2 // over UDP, as Consul does
+	notItsZone      = -3
+)
 
 func TestDNS(t *testing.T) {
 	f := func(name, zone string, faults map[string]int, want string) {
@@ -140,17 +146,19 @@ func TestDNS(t *testing.T) {
 	const web = "web A 10.0.0.2\nweb A 10.0.0.1\nweb AAAA fd00::1\n"
 	f("Web.test:80", web, nil, "10.0.0.1-80=10.0.0.1:80 10.0.0.2-80=10.0.0.2:80 ip6-fd00--1-80=[fd00::1]:80")
 	f("web.test:80", web, map[string]int{"web.test. A": dns.RcodeServerFailure}, "ip6-fd00--1-80=[fd00::1]:80 lacks4=true lacks6=false")
+	f("localhost:80", "localhost. A 10.0.0.1\n", nil, "10.0.0.1-80=10.0.0.1:80") // whatever /etc/hosts says
 	f("web.test:80", web, map[string]int{"web.test. AAAA": dns.RcodeRefused}, "10.0.0.1-80=10.0.0.1:80 10.0.0.2-80=10.0.0.2:80 lacks4=false lacks6=true")
 	f("web.test:80", "web A 10.0.0.1\n", map[string]int{"web.test. A": truncatedAlways}, "error: truncated")
-	f("other.test:80", web, nil, "")
+	f("web.test:80", "web A 10.0.0.1\n", map[string]int{"web.test. A": notItsZone}, "error: neither has the zone")
+	f("other.test:80", web, nil, "error: neither A nor AAAA")
 	f("web.test", web, nil, "error: add a port")
 
 	const services = "web SRV 0 0 80 A\nweb SRV 1 0 80 b\nweb SRV 0 0 81 b\nweb SRV 0 0 80 c\nweb SRV 0 0 80 .\n" +
 		"a A 10.0.0.9\na A 10.0.0.1\na AAAA fd00::1\nb AAAA fd00::2\n"
-	const others = "b.test-81=[fd00::2]:81 b.test-80=[fd00::2]:80"
+	const others = "b.test-80=[fd00::2]:80 b.test-81=[fd00::2]:81"
 	f("web.test", services, nil, "a.test=10.0.0.1:80 "+others+" c.test=? c.test-80=?")
 	f("web.test", services, map[string]int{"a.test. A": dns.RcodeServerFailure}, others+" a.test=? a.test-80=? c.test=? c.test-80=?")
-	f("web.test", services, map[string]int{"web.test. SRV": dns.RcodeServerFailure}, "error: server misbehaving")
+	f("web.test", services, map[string]int{"web.test. SRV": dns.RcodeServerFailure}, "error: SERVFAIL")
 	f("web.test", services, map[string]int{"web.test. SRV": truncatedAlways}, "error: truncated")
 
 	var many []string
@@ -158,12 +166,32 @@ func TestDNS(t *testing.T) {
 		many = append(many, fmt.Sprintf("10.0.0.%d-80=10.0.0.%[1]d:80", i+1))
 	}
 	f("web.test:80", "$GENERATE 1-100 web A 10.0.0.$\n", nil, strings.Join(many, " ")) // too many for UDP
+	f("web.test:80", "$GENERATE 1-100 web A 10.0.0.$\n", map[string]int{"web.test. A": trimmedSilently}, strings.Join(many, " "))
+	f("web.test", "web SRV 0 0 80 a\n$GENERATE 1-100 a A 10.0.0.$\n", nil, "a.test=10.0.0.1:80")
 
 	for _, name := range []string{"10.0.0.1:80", "web:http", "web:0", "http://web", "a b"} {
 		if _, err := NewDNS(name, ""); err == nil {
 			t.Errorf("%q is accepted", name)
 		}
 	}
+}
+
+// TestSearchDomains: all servers come from one name.
+func TestSearchDomains(t *testing.T) {
+	f := func(name string, faults map[string]int, want string) {
+		t.Helper()
+		servers, err := openNameServers(serveZone(t, "web.prod A 10.0.0.1\nweb AAAA fd00::2\ndb A 10.0.0.3\n", faults))
+		source, errOfName := NewDNS(name, "")
+		if err != nil || errOfName != nil {
+			t.Fatal(err, errOfName)
+		}
+		servers.Search, servers.Ndots = []string{".", "prod.test", "test"}, 1
+		expectRead(t, sourceFunc(func() (decide.Answer, error) { return source.readFrom(t.Context(), servers) }), want)
+	}
+	f("web:80", nil, "10.0.0.1-80=10.0.0.1:80")
+	f("db:80", nil, "10.0.0.3-80=10.0.0.3:80")
+	f("web.test.:80", nil, "ip6-fd00--2-80=[fd00::2]:80")
+	f("web:80", map[string]int{"web.prod.test. A": dns.RcodeRefused}, "error: REFUSED")
 }
 
 func TestService(t *testing.T) {
