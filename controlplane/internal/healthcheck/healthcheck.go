@@ -94,8 +94,11 @@ func (t target) isH2C() bool {
 	return h2c && t.address == api.HostPort(t.node.Address)
 }
 
+// checkTCP makes no TLS handshake. A server behind the proxies' TCP port has no certificate of the cluster.
 func (t target) checkTCP(ctx context.Context) (sent string, err error) {
-	conn, err := t.Security.Dial(ctx, t.address, t.identity())
+	plain := t.Security
+	plain.TLS = nil
+	conn, err := plain.Dial(ctx, t.address, transport.Identity{})
 	if err == nil {
 		_ = conn.Close() // nothing was sent
 	}

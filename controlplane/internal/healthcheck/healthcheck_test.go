@@ -15,7 +15,9 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/liveness"
+	"github.com/stead-io/stead/internal/testkit/authority"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -68,6 +70,20 @@ func TestHTTPAndTCP(t *testing.T) {
 	expect(t, "h2c://"+closed, api.Check{HTTP: "/", Port: portOf(open)}, passed)
 	expect(t, open, api.Check{HTTP: "/", Port: portOf(closed)}, liveness.Probe{Failure: "refused"}) // the proxies must not keep it up
 	expect(t, cluster.FreeAddress(t), api.Check{HTTP: "/", Port: portOf(closed)}, refused)
+}
+
+// TestTCPInAClusterWithTLS: Redis or an MQTT broker has no certificate of the cluster.
+func TestTCPInAClusterWithTLS(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	checker := Checker{Security: authority.New(t).Security(transport.RoleMember, "c1")}
+	check := &api.Check{TCP: true, Interval: api.Duration(wait.Limit)}
+	if got := checker.Run(t.Context(), api.Registration{ID: "n1", Address: listener.Addr().String(), Check: check}); got.Failure != "" {
+		t.Errorf("the check fails: %s", got.Failure)
+	}
 }
 
 func TestGRPC(t *testing.T) {
