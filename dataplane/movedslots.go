@@ -13,11 +13,12 @@ type placement struct {
 	isTCP bool // the client came to the TCP port
 	keyed bool // it belongs to a slot
 	slot  api.Slot
-	epoch api.Epoch // by which it was routed
+	epoch api.Epoch   // by which it was routed
+	ring  api.Version // by which it was routed
 }
 
 func (d *destination) placement(node upstream.Target) placement {
-	return placement{node: node, keyed: d.headers.Key != nil, slot: d.headers.Slot, epoch: d.headers.Epoch}
+	return placement{node: node, keyed: d.headers.Key != nil, slot: d.headers.Slot, epoch: d.headers.Epoch, ring: d.ring.Version()}
 }
 
 // primary returns the primary of the slot. It returns false if there is none, or if the ring is older than the placement.
@@ -29,21 +30,29 @@ func (p *placement) primary(in *routing.Ring) (ring.Node, bool) {
 	return table.Node(table.Primary(p.slot))
 }
 
-// hasMoved reports whether the slot is on another node according to the ring. A slot that no node holds has not moved: it
+// hasMoved reports whether the slot is on another node or address according to the ring. A slot that no node holds has not moved: it
 // may come back to the same node. What the proxy has sent to any node, or to a cache that is not the primary, moves when that node is drained.
 func (p *placement) hasMoved(in *routing.Ring) bool {
 	if !p.keyed {
 		return in.View.Settings.State == api.StateNone && p.isDrained(in)
 	}
 	owner, held := p.primary(in)
-	return held && owner.ID != p.node.Node && (in.View.Table.Epochs[p.slot] > p.epoch || p.isDrained(in))
+	if held && owner.ID == p.node.Node {
+		return p.hasOtherAddress(owner, in)
+	}
+	return held && (in.View.Table.Epochs[p.slot] > p.epoch || p.isDrained(in))
 }
 
-// isDrained reports whether the node is draining, or has left the ring.
+// hasOtherAddress reports whether the node has moved, with all its slots. The server at its former address may still run.
+func (p *placement) hasOtherAddress(node ring.Node, in *routing.Ring) bool {
+	return in.Version().Compare(p.ring) > 0 && api.HostPort(node.Address) != api.HostPort(p.node.Address)
+}
+
+// isDrained reports whether the node is draining, or has left the ring or its address.
 func (p *placement) isDrained(in *routing.Ring) bool {
 	table := in.View.Table
 	node, isListed := table.Node(table.IndexOf(p.node.Node))
-	return !isListed || node.Status == ring.StatusDraining
+	return !isListed || node.Status == ring.StatusDraining || p.hasOtherAddress(node, in)
 }
 
 // isReplaced reports whether another node, or the same one at another address, can serve the request.

@@ -49,6 +49,16 @@ func TestTCPOnMove(t *testing.T) {
 	}
 }
 
+// TestTCPNodeGetsAnotherAddress: the former server still runs, and must not go on serving the key beside the new one.
+func TestTCPNodeGetsAnotherAddress(t *testing.T) {
+	t.Parallel()
+	proxy, control := start(t, ringOf(t, 1, 1, startGreeter(t, "n1")), patient, byClientIP)
+	conn := openTCP(t, proxy, "n1")
+	control.publish(ringOf(t, 2, 1, up("n1", startGreeter(t, "n2").Address)))
+	expectEnd(t, conn)
+	expectEcho(t, openTCP(t, proxy, "n2"))
+}
+
 // TestTCPWaitsForItsNode: a client does not notice that its first node refuses connections, if another one gets the slot.
 func TestTCPWaitsForItsNode(t *testing.T) {
 	t.Parallel()
