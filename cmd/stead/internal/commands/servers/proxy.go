@@ -148,7 +148,8 @@ func (f *proxyFlags) check() error {
 	if err := new(slog.Level).UnmarshalText([]byte(f.server.LogLevel)); err != nil {
 		return exit.Usage(daemon.LevelUsage, f.server.LogLevel)
 	}
-	return f.clientTLS.check(f.insecureClients && f.config.HTTPSListen == "")
+	hasPortWithoutTLS := f.config.HTTPSListen != "" || f.config.TCP.Listen != ""
+	return f.clientTLS.check(f.insecureClients && !hasPortWithoutTLS)
 }
 
 func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, err error) {

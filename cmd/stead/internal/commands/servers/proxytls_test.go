@@ -31,6 +31,7 @@ func TestClientTLSFlags(t *testing.T) {
 	f("--client-tls-cert "+first.Cert, false)
 	f("--client-tls-key "+first.Key, false)
 	f(both+" --insecure-clients", false)
+	f(both+" --insecure-clients --tcp-listen 0.0.0.0:1 --tcp-key client-ip", true)
 	f(fmt.Sprintf("--client-tls-cert %s --client-tls-key %s", first.Cert, second.Key), false)
 
 	file := func(of transport.Files) string {
