@@ -39,7 +39,8 @@ function records(apply, initial = {}, { check } = {}) {
      */
     add(record) {
       const line = `\n${toJSON(record)}`
-      check?.(readOnly(this.#value), JSON.parse(line))
+      const verdict = /** @type {unknown} */ (check?.(readOnly(this.#value), JSON.parse(line)))
+      if (verdict === false) throw new TypeError('check has returned false: it must throw to refuse a record')
       try {
         apply(this.#value, JSON.parse(line)) // what the record is on other nodes
         this.#size += Buffer.byteLength(line)

@@ -125,6 +125,20 @@ test('check refuses a record before apply gets it, and does not see stored recor
   assert.deepEqual([applied, sidecar.text], [[5, -20, 15], '\n5\n-20\n15'])
 })
 
+test('a check that returns false does not let its record pass', async (t) => {
+  const sidecar = await new Sidecar().listen()
+  const accounts = records((account, /** @type {number} */ amount) => { account.cash += amount }, { cash: 0 }, {
+    check: (account, amount) => account.cash + amount >= 0,
+  })
+  const send = await serve(t, sidecar, async (request, response) => {
+    const account = await accounts.open(request)
+    account.add(5)
+    assert.throws(() => account.add(-6), /must throw to refuse/)
+    response.end(String(account.value.cash))
+  })
+  assert.deepEqual([(await send('/', 'POST')).text, sidecar.text], ['5', '\n5'])
+})
+
 test('check can read all of the value, and change nothing', async (t) => {
   const sidecar = Object.assign(await new Sidecar().listen(), { text: '{"items":[{"n":1}]}\n0' })
   const lists = records((/** @type {any} */ list) => { Object.assign(list, { at: new Date(0), fixed: Object.freeze([{}]) }) }, {}, {
