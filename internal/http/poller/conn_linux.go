@@ -22,6 +22,10 @@ type Conn struct {
 	local, remote net.Addr // local is nil if the connection was accepted
 	in, out       side
 
+	// hasWritten orders what a goroutine did before a write before what another one does after it has read the response. net/http's client
+	// relies on that, and the race detector grants it to package net.
+	hasWritten atomic.Bool
+
 	isClosing  atomic.Bool
 	descriptor sync.RWMutex // keeps fd open for the calls that hold neither side's lock
 	isClosed   bool

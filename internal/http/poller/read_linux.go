@@ -60,6 +60,7 @@ func (c *Conn) read(p []byte, pool *socket.BufferPool) (*[]byte, int, error) {
 	in.operation = operation{}
 	in.mu.Unlock()
 	in.turn.Unlock()
+	_ = c.hasWritten.Load()
 	return buffer, n, c.describe("read", err)
 }
 

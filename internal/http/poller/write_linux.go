@@ -63,6 +63,7 @@ func (c *Conn) RoundTrip(request []byte, responses *socket.BufferPool, used bool
 func (c *Conn) tryWrite(p []byte, kind writeKind) (int, error) {
 	out, queue := &c.out, &c.loop.writes
 	out.data, out.kind = p, kind
+	c.hasWritten.Store(true)
 	if queue.wants(p) {
 		queue.write(c)
 		out.mu.Lock()
