@@ -174,7 +174,7 @@ func checkExpression(t *testing.T, exported map[string]metric, where, expression
 		t.Errorf("%s: %s names no metric, or its parentheses do not match", where, expression)
 	}
 	for _, name := range names {
-		if _, known := find(exported, name); !known {
+		if _, known := find(exported, name); !known && !slices.Contains(targetLabels, name) {
 			t.Errorf("%s: no process exports %s", where, name)
 		}
 	}
@@ -188,10 +188,13 @@ func checkExpression(t *testing.T, exported map[string]metric, where, expression
 	}
 }
 
-// checkLabel checks that a metric of the expression has the label. Prometheus adds instance and job itself, and cluster by its configuration.
+// targetLabels are added by Prometheus: by itself, by its configuration, or from GET /v1/targets.
+var targetLabels = []string{"instance", "job", "cluster", "stead_role"}
+
+// checkLabel checks that a metric of the expression has the label.
 func checkLabel(t *testing.T, exported map[string]metric, where, expression, label string) {
 	t.Helper()
-	if label == "instance" || label == "job" || label == "cluster" {
+	if slices.Contains(targetLabels, label) {
 		return
 	}
 	for _, name := range metricName.FindAllString(expression, -1) {
