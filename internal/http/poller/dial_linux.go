@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/http/httptrace"
 	"net/netip"
 	"os"
 	"syscall"
@@ -14,13 +15,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Dial connects to host:port as net.Dialer does. A name or an address with a zone is left to that, and so to Go's poller.
+// Dial connects to host:port as net.Dialer does, and like that calls ConnectDone of the context's trace. A name or an address with a zone is
+// left to net.Dialer, and so to Go's poller.
 func (p *Poller) Dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil || to.Addr().Zone() != "" {
 		return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address)
 	}
 	c, err := p.dial(ctx, newRawAddress(to), timeout)
+	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.ConnectDone != nil {
+		trace.ConnectDone("tcp", address, err)
+	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: cmp.Or(ctx.Err(), err)}
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/api/transport"
 )
 
 func TestDialHasTheAddresses(t *testing.T) {
@@ -18,6 +20,22 @@ func TestDialHasTheAddresses(t *testing.T) {
 	if dialed.LocalAddr().String() != accepted.RemoteAddr().String() || dialed.RemoteAddr().String() != accepted.LocalAddr().String() {
 		t.Errorf("the connection from %v to %v is said to be from %v to %v", accepted.RemoteAddr(), accepted.LocalAddr(), dialed.LocalAddr(), dialed.RemoteAddr())
 	}
+}
+
+// A proxy learns in this way that it reaches a node that gets no requests.
+func TestDialReportsAnAcceptedConnection(t *testing.T) {
+	r := newRig(t, true, "127.0.0.1:0")
+	f := func(want bool) {
+		t.Helper()
+		got := false
+		_, err := transport.Security{Poller: r.Poller}.Dial(transport.OnAccepted(t.Context(), func() { got = true }), r.listener.Addr().String(), transport.Identity{})
+		if got != want {
+			t.Errorf("accepted: %t, want %t; %v", got, want, err)
+		}
+	}
+	f(true)
+	check(t, r.listener.Close())
+	f(false)
 }
 
 // A listener whose queue is full drops new handshakes, as a distant or lost host would.
