@@ -122,7 +122,7 @@ func (r request) bytes() []byte {
 	return written.Bytes()
 }
 
-// receive reads and checks a response in HTTP/1.1. Nobody checks writes, because this fails after them.
+// receive reads and checks a response in HTTP/1.1. The clients do not check writes, because this fails after them.
 func (c *client) receive(r request) bool {
 	response, err := http.ReadResponse(c.reader, r.Request)
 	return c.check(r, response, err)

@@ -19,7 +19,7 @@ class Visit:
 
     @property
     def is_unused(self) -> bool:
-        """Whether the value was compared before the request began, and nobody has got it since."""
+        """Whether the value was compared before the request began, and no code has got it since."""
         return self.state.uses == self.compared_uses
 
     @property

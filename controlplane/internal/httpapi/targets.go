@@ -49,7 +49,7 @@ type target struct {
 // is left out once a running process has its address or its name, because the two would share their metrics.
 func targetGroups(scheme string, members []api.Member, proxies []api.RosterEntry, nodes []*ringstate.Node) []api.TargetGroup {
 	all := memberTargets(members)
-	// If members have other addresses, a loopback address leads to the machine of whoever uses it.
+	// If members have other addresses, a loopback address leads to the scraper's own machine.
 	isOneMachine := !slices.ContainsFunc(all, func(member target) bool { return !api.IsLoopback(member.metrics.Host) })
 	all = slices.Concat(all, proxyTargets(scheme, proxies), nodeTargets(scheme, nodes))
 

@@ -37,7 +37,7 @@ func (b *batch) release() {
 // isIdle reports whether all frames are written.
 func (o *output) isIdle() bool { return o.queue == nil && !o.isWriting }
 
-// needsWriter reports whether frames are queued that nobody is about to write.
+// needsWriter reports whether frames are queued that no worker is about to write.
 func (o *output) needsWriter() bool { return o.queue != nil && !o.isWriting && o.conn.phase != closed }
 
 // flush has a worker write the queue. It does not wait, so that a client that does not read blocks no deadline and no reset.

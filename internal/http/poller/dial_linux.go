@@ -52,7 +52,7 @@ func (p *Poller) dial(ctx context.Context, to rawAddress, timeout time.Duration)
 		return nil, err
 	}
 	err = c.awaitConnected(ctx, to, timeout)
-	if err == nil && from == to { // nobody listens, and the kernel has chosen that very port for this end
+	if err == nil && from == to { // no server listens, and the kernel has chosen that very port for this end
 		err = os.NewSyscallError("connect", unix.ECONNREFUSED)
 	}
 	if err != nil {

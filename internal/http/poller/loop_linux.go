@@ -33,7 +33,7 @@ type loop struct {
 	writes  writeQueue
 
 	mu      sync.Mutex
-	conns   map[int32]*Conn // by descriptor. An event of an earlier socket with that number only causes a read in vain
+	conns   map[int32]*Conn // by descriptor. An event of an earlier socket with that number only causes an empty read
 	closed  bool
 	reads   batch
 	events  [batchMax]unix.EpollEvent

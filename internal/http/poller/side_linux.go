@@ -18,7 +18,7 @@ type side struct {
 	mu       sync.Mutex // also held during the system call, so that Close and a new deadline take effect before or after it
 	changed  sync.Cond
 	isClosed bool
-	isReady  bool   // a call may succeed; false: it is known to be in vain until epoll reports the socket
+	isReady  bool   // a call may succeed; false: it would get EAGAIN until epoll reports the socket
 	isFinal  bool   // isReady stays true after a short read; see eventsFinal
 	resume   func() // see Conn.WhenReadable
 
@@ -58,7 +58,7 @@ func (s *side) wait() {
 	s.changed.Wait()
 }
 
-// notify makes whoever waits look at the side again.
+// notify wakes the goroutine that waits, or calls resume.
 func (s *side) notify() {
 	s.isOffered = false
 	s.changed.Signal()

@@ -137,7 +137,7 @@ func (r *run) renameAll() {
 	}
 }
 
-// expectNoAlert checks that a node whose server has ended in a rollout pages nobody.
+// expectNoAlert checks that a node whose server has ended in a rollout raises no alert.
 func (r *run) expectNoAlert(name string) {
 	wait.For(r.t, name+" to be down", func() bool { return r.nodes()[name].Status == api.NodeDown })
 	metrics, err := r.load.getFrom(r.Member, "/metrics")

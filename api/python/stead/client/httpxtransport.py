@@ -92,7 +92,7 @@ class Address(httpx.URL):
         self.raw_scheme, self.raw_host, self.port = parse_base(base)
 
     def __getattr__(self, name: str) -> Any:
-        """Makes the whole URL for whoever needs more of it, such as a tracer."""
+        """Makes the whole URL for a caller that needs more of it, such as a tracer."""
         return getattr(httpx.URL(object.__getattribute__(self, "_base") + self.raw_path.decode()), name)
 
 

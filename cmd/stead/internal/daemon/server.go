@@ -141,7 +141,8 @@ func ServeWhile[C config, S service](command *cobra.Command, f *Flags, configura
 	ready := running.Ready
 	health.ready.Store(&ready)
 	attend(command.Context(), running)
-	if health.ready.Store(nil); f.IsReplaced {
+	health.ready.Store(nil)
+	if f.IsReplaced {
 		health.close() // probes ask the other process
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(command.Context()), f.StopTimeout)

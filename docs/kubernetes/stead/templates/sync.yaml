@@ -42,7 +42,7 @@ subjects:
     namespace: {{ .Release.Namespace }}
 {{- if not .Values.tls.enabled }}
 ---
-# Without certificates, whoever reaches a member is an operator.
+# Without certificates, any client that reaches a member is an operator.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
