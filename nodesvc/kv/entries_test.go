@@ -338,7 +338,7 @@ func TestFailedStoreFailsServer(t *testing.T) {
 	}
 	server := openServer(t, "")
 	cause := errors.New("cannot write store: the disk has failed")
-	server.store.Set(cause)
+	_ = server.store.Fail("write", cause)
 	<-server.Done()
 	if !errors.Is(server.Err(), cause) {
 		t.Errorf("the server has failed with %v", server.Err())

@@ -105,7 +105,7 @@ func resultKey(at entryPlace, idempotency string) []byte {
 }
 
 // storeResult stores the result of a write with an Idempotency-Key.
-func storeResult(batch *slotstore.Batch, h *slotHeader, r record, result writeResult) {
+func storeResult(batch slotstore.Batch, h *slotHeader, r record, result writeResult) {
 	key := resultKey(r.at, r.idempotency)
 	stored := storedResult{number: h.next, fingerprint: r.fingerprint, writeResult: result}
 	h.next++
@@ -114,7 +114,7 @@ func storeResult(batch *slotstore.Batch, h *slotHeader, r record, result writeRe
 }
 
 // expireResults deletes the oldest results: those older than resultAgeMax, and as many as are needed to store another one.
-func (s *store) expireResults(batch *slotstore.Batch, slot api.Slot, h *slotHeader) error {
+func (s *store) expireResults(batch slotstore.Batch, slot api.Slot, h *slotHeader) error {
 	for range expiriesMax {
 		if h.first == h.next {
 			return nil
@@ -141,7 +141,7 @@ func (s *store) expireResults(batch *slotstore.Batch, slot api.Slot, h *slotHead
 }
 
 // deleteResult deletes a result, unless a newer one is stored for the same Idempotency-Key.
-func (s *store) deleteResult(batch *slotstore.Batch, slot api.Slot, key []byte, number uint64) error {
+func (s *store) deleteResult(batch slotstore.Batch, slot api.Slot, key []byte, number uint64) error {
 	if len(key) == 1 { // deleteResults has deleted it
 		return nil
 	}
@@ -157,7 +157,7 @@ func (s *store) deleteResult(batch *slotstore.Batch, slot api.Slot, key []byte, 
 }
 
 // deleteResults deletes all results of a sharding key. Their numbers stay in use until they expire.
-func (s *store) deleteResults(batch *slotstore.Batch, at entryPlace) error {
+func (s *store) deleteResults(batch slotstore.Batch, at entryPlace) error {
 	from, to := rangeIn(partResults, at)
 	batch.DeleteRange(from, to)
 	for expiry, err := range s.Slot(at.Slot).Range([]byte{partExpiry}, []byte{partExpiry + 1}) {

@@ -26,7 +26,7 @@ var errImage = errors.New("malformed image of a key")
 
 // keyView is a key at one moment.
 type keyView struct {
-	*slotstore.View
+	slotstore.View
 	at      entryPlace
 	ownName []byte // of the entry that has none in the image; nil: all keep their names
 }

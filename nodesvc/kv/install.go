@@ -125,7 +125,7 @@ func (s *store) applyKeyRecord(slot api.Slot, seq ownership.Seq, raw []byte) err
 		return s.Fail(fmt.Sprintf("apply record %d of slot %d", seq, slot), err)
 	}
 	defer s.Reclaim()
-	return s.Update(slot, seq, func(batch *slotstore.Batch) error {
+	return s.Update(slot, seq, func(batch slotstore.Batch) error {
 		part := partStaged
 		if r.flags&(flagFirst|flagLast) != 0 {
 			batch.DeleteRange(rangeIn(partStaged, r.at))
@@ -149,7 +149,7 @@ func (s *store) applyKeyRecord(slot api.Slot, seq ownership.Seq, raw []byte) err
 }
 
 // unstage makes entries of what is staged for a key.
-func (s *store) unstage(batch *slotstore.Batch, at entryPlace) error {
+func (s *store) unstage(batch slotstore.Batch, at entryPlace) error {
 	for staged, err := range s.Slot(at.Slot).Range(rangeIn(partStaged, at)) {
 		if err != nil {
 			return err

@@ -83,7 +83,7 @@ func (s *store) keysIn(slot api.Slot, from, to []byte) iter.Seq2[nodesvc.KeyStat
 
 // keyReader adds up the entries of one key after another.
 type keyReader struct {
-	cursor    *slotstore.Cursor
+	cursor    slotstore.Cursor
 	largeLeft int // see largeReadMax
 }
 

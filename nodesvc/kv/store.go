@@ -20,7 +20,7 @@ var errNotReplicated = errors.New("the directory holds values from before slots 
 // store keeps the entries of all slots, and the results of writes with an Idempotency-Key. It is the Service that package nodesvc
 // replicates: ApplyAt applies writes in order, while requests read.
 type store struct {
-	*slotstore.Store
+	slotstore.Store
 	versions *versions
 	node     atomic.Pointer[node.Node] // has the ring, which hashes keys; nil until it is open
 
@@ -34,7 +34,7 @@ func openStore(config Config, logger *slog.Logger) (*store, error) {
 
 func newStore(config slotstore.Config) (*store, error) {
 	config.Format = format
-	config.NewMender = func(*slotstore.Store, api.Slot, [][]byte) (slotstore.Mender, error) { return mender{}, nil }
+	config.NewMender = func(slotstore.Store, api.Slot, [][]byte) (slotstore.Mender, error) { return mender{}, nil }
 	slots, err := slotstore.Open(config)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ type mender struct{}
 func (mender) Recall([]byte, int) []byte { return nil }
 
 // Lose implements slotstore.Mender. Nothing depends on an entry.
-func (mender) Lose(*slotstore.Batch, [][]byte) error { return nil }
+func (mender) Lose(slotstore.Batch, [][]byte) error { return nil }
 
 // Get returns an entry, or slotstore.ErrAbsent. The caller may change it.
 func (s *store) Get(at entryPlace) (entry storedEntry, err error) {
@@ -86,8 +86,8 @@ func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, erro
 		defer s.Reclaim()
 	}
 	result := writeResult{outcome: r.outcome, version: r.entry.Version}
-	return result, s.Update(slot, seq, func(batch *slotstore.Batch) error {
-		h := readHeader(batch.Header)
+	return result, s.Update(slot, seq, func(batch slotstore.Batch) error {
+		h := readHeader(batch.Header())
 		h.clock = max(h.clock, r.time)
 		if err := s.expireResults(batch, slot, &h); err != nil {
 			return err
@@ -96,13 +96,13 @@ func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, erro
 			storeResult(batch, &h, r, result)
 		}
 		applyToEntry(batch, r)
-		h.put(batch.Header)
+		h.put(batch.Header())
 		return nil
 	})
 }
 
 // applyToEntry stores or deletes the entry of a record.
-func applyToEntry(batch *slotstore.Batch, r record) {
+func applyToEntry(batch slotstore.Batch, r record) {
 	if r.outcome == deleted {
 		batch.Delete(entryKey(r.at))
 	} else {

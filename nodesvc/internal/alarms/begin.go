@@ -26,7 +26,7 @@ func (a *attempt) begin(ctx context.Context) error {
 	r := a.runner
 	r.setSent(busyKey{a.slot, string(a.key)}, sentAlarm{a.alarm.Name, a.alarm.Order})
 	err := r.config.Engine.Read(ctx, a.slot, func() error {
-		stored, err := readEntry(r.config.Store.slots.Load().Slot(a.slot), a.key, a.alarm.Name)
+		stored, err := readEntry(r.config.Store.slots().Slot(a.slot), a.key, a.alarm.Name)
 		if errors.Is(err, ErrAbsent) || err == nil && stored.Order != a.alarm.Order {
 			return errWithdrawn
 		}

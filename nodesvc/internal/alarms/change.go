@@ -30,7 +30,7 @@ type entry struct {
 // change is what a record changes in a slot. It must depend on nothing but the record and what is stored.
 type change struct {
 	stored slotstore.Reader
-	batch  *slotstore.Batch
+	batch  slotstore.Batch
 	totals totals
 	err    error // of the store
 

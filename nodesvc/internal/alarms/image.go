@@ -29,7 +29,7 @@ var errImage = errors.New("the image of the alarms is damaged, or one of another
 // KeysOf yields the keys of a slot that have alarms or are paused. The caller may keep them.
 func (s *Store) KeysOf(slot api.Slot) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		slots := s.slots.Load()
+		slots := s.slots()
 		if slots == nil {
 			return
 		}
@@ -48,7 +48,7 @@ func (s *Store) KeysOf(slot api.Slot) iter.Seq2[[]byte, error] {
 // ViewKey returns the alarms of a key as they are now. Its WriteTo writes an image, which has all that later records of the key depend
 // on. The error is fs.ErrNotExist if the key has no alarm and is not paused.
 func (s *Store) ViewKey(slot api.Slot, key []byte) (replication.View, error) {
-	slots := s.slots.Load()
+	slots := s.slots()
 	if slots == nil {
 		return nil, fs.ErrNotExist
 	}
@@ -56,7 +56,7 @@ func (s *Store) ViewKey(slot api.Slot, key []byte) (replication.View, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := readInfo(view.Reader, key)
+	info, err := readInfo(view, key)
 	if err == nil && info == (keyInfo{}) {
 		err = fs.ErrNotExist
 	}
@@ -69,7 +69,7 @@ func (s *Store) ViewKey(slot api.Slot, key []byte) (replication.View, error) {
 
 // keyView is the alarms of a key at one moment.
 type keyView struct {
-	*slotstore.View
+	slotstore.View
 	entries []byte // what their database keys begin with
 	info    keyInfo
 }

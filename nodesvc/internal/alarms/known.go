@@ -40,7 +40,7 @@ func (k *knownSlots) info(slot api.Slot) slotInfo {
 }
 
 // learnAll finds out when the next alarm of a slot is due, and updates what is known of the slot.
-func (k *knownSlots) learnAll(slots *slotstore.Store, slot api.Slot, header slotstore.Header) error {
+func (k *knownSlots) learnAll(slots slotstore.Store, slot api.Slot, header slotstore.Header) error {
 	first, err := firstFrom(slots.Slot(slot), []byte{firstPart})
 	if err == nil {
 		k.learn(slot, header, first)

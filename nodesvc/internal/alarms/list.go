@@ -62,7 +62,7 @@ func (s *Store) List(status api.AlarmStatus, from string, limit int, now time.Ti
 		if bytes.HasPrefix(at.key, prefix) {
 			start = at.key
 		}
-		for stored, err := range s.slots.Load().Slot(at.slot).Range(start, after(prefix)) {
+		for stored, err := range s.slots().Slot(at.slot).Range(start, after(prefix)) {
 			if err != nil {
 				return nil, "", err
 			}
@@ -119,7 +119,7 @@ func (s *Store) listed(slot api.Slot, status api.AlarmStatus, at, value []byte, 
 		}
 	case keyPart:
 		if key, _, err = cutKey(at[1:]); err == nil {
-			alarm, err = firstPaused(s.slots.Load().Slot(slot), key, value, s.IsSlotPaused(slot))
+			alarm, err = firstPaused(s.slots().Slot(slot), key, value, s.IsSlotPaused(slot))
 		}
 	case firstPart:
 		key = at[9:]

@@ -157,7 +157,7 @@ func (s *Store) Marks(slot api.Slot, job Job, afterKey []byte) iter.Seq2[KeyMark
 	if !s.known.info(slot).totals.hasMarks {
 		return func(func(KeyMark, error) bool) {}
 	}
-	return marksOf(s.slots.Load().Slot(slot), job, afterKey)
+	return marksOf(s.slots().Slot(slot), job, afterKey)
 }
 
 func marksOf(slot slotstore.Reader, job Job, afterKey []byte) iter.Seq2[KeyMark, error] {
@@ -179,14 +179,14 @@ func (s *Store) HasMark(slot api.Slot, job Job, key []byte) (bool, error) {
 	if !s.known.info(slot).totals.hasMarks {
 		return false, nil
 	}
-	c := change{stored: s.slots.Load().Slot(slot)}
+	c := change{stored: s.slots().Slot(slot)}
 	found := c.has(job.markKey(key))
 	return found, c.err
 }
 
 // MarkOf returns the mark that a job has for a key. It has no status if there is none.
 func (s *Store) MarkOf(slot api.Slot, job Job, key []byte) (mark Mark, err error) {
-	err = s.slots.Load().Slot(slot).Read(job.markKey(key), func(raw []byte) error { return json.Unmarshal(raw, &mark) })
+	err = s.slots().Slot(slot).Read(job.markKey(key), func(raw []byte) error { return json.Unmarshal(raw, &mark) })
 	if errors.Is(err, ErrAbsent) {
 		err = nil
 	}
@@ -198,7 +198,7 @@ func (s *Store) Jobs(slot api.Slot) ([]Job, error) {
 	if !s.known.info(slot).totals.hasMarks {
 		return nil, nil
 	}
-	return jobsOf(s.slots.Load().Slot(slot))
+	return jobsOf(s.slots().Slot(slot))
 }
 
 func jobsOf(slot slotstore.Reader) (jobs []Job, err error) {

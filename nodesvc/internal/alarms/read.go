@@ -11,7 +11,7 @@ import (
 
 // Get returns an alarm, or ErrAbsent.
 func (s *Store) Get(slot api.Slot, key []byte, name string, now time.Time) (api.Alarm, error) {
-	slots := s.slots.Load()
+	slots := s.slots()
 	if slots == nil {
 		return api.Alarm{}, ErrAbsent
 	}
@@ -46,7 +46,7 @@ func (e *entry) shown(paused bool, now time.Time) api.Alarm {
 
 // OfKey returns the alarms of a key in the order of their names, those after a name, at most limit.
 func (s *Store) OfKey(slot api.Slot, key []byte, afterName string, limit int, now time.Time) (found []api.Alarm, err error) {
-	slots := s.slots.Load()
+	slots := s.slots()
 	if slots == nil {
 		return nil, nil
 	}
@@ -75,7 +75,7 @@ func (s *Store) OfKey(slot api.Slot, key []byte, afterName string, limit int, no
 
 // BytesOf returns how many bytes the alarms of a key take. It stops counting when they are enough.
 func (s *Store) BytesOf(slot api.Slot, key []byte, enough int64) (size int64, err error) {
-	slots := s.slots.Load()
+	slots := s.slots()
 	if slots == nil {
 		return 0, nil
 	}
@@ -93,7 +93,7 @@ func (s *Store) IsSlotPaused(slot api.Slot) bool { return s.known.info(slot).tot
 
 // isPaused reports whether an operator has paused the key, or the slot.
 func (s *Store) isPaused(slot api.Slot, key []byte) (bool, error) {
-	info, err := readInfo(s.slots.Load().Slot(slot), key)
+	info, err := readInfo(s.slots().Slot(slot), key)
 	return info.paused || s.IsSlotPaused(slot), err
 }
 
@@ -111,7 +111,7 @@ func readInfo(from slotstore.Reader, key []byte) (keyInfo, error) {
 // due calls each with the keys of a slot that have an alarm due by now, the longest due first, until it returns false. It returns when
 // the next alarm of another key is due; 0: never.
 func (s *Store) due(slot api.Slot, now moment, each func(key []byte, at moment) bool) (next moment, err error) {
-	slots := s.slots.Load()
+	slots := s.slots()
 	info := s.known.info(slot)
 	if slots == nil || info.totals.paused || info.first == "" {
 		return 0, nil
@@ -133,7 +133,7 @@ func (s *Store) due(slot api.Slot, now moment, each func(key []byte, at moment) 
 
 // first returns the alarm of a key that is due by now, the longest due one; found is false if there is none.
 func (s *Store) first(slot api.Slot, key []byte, now moment) (e entry, found bool, err error) {
-	reader := s.slots.Load().Slot(slot)
+	reader := s.slots().Slot(slot)
 	info, err := readInfo(reader, key)
 	if err != nil || info.first == 0 || info.first > now || s.known.info(slot).totals.paused {
 		return e, false, err

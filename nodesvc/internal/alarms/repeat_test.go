@@ -230,7 +230,7 @@ func TestDeleteKey(t *testing.T) {
 		t.Errorf("the slot has %+v", got)
 	}
 	_, _ = l.apply(Delete([]byte("ab"), "stays"))
-	for left := range store.slots.Load().Slot(1).Range([]byte{entryPart}, []byte{troublePart + 1}) {
+	for left := range store.slots().Slot(1).Range([]byte{entryPart}, []byte{troublePart + 1}) {
 		t.Errorf("%q is left", left.Key)
 	}
 }

@@ -53,7 +53,7 @@ func (l *log) randomRecord(random *rand.Rand, key []byte) []byte {
 	name, at := fmt.Sprint(random.IntN(6)), start.Add(time.Duration(random.IntN(100))*time.Second)
 	var stored entry
 	if l.to.InUse() {
-		stored, _ = readEntry(l.to.slots.Load().Slot(l.slot), key, name)
+		stored, _ = readEntry(l.to.slots().Slot(l.slot), key, name)
 	}
 	alarm := alarmAt(name, at)
 	alarm.Every = float64(random.IntN(2) * 60)

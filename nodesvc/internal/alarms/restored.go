@@ -39,7 +39,7 @@ func (s *Store) ResumeRestored(slot api.Slot) iter.Seq2[[]byte, error] {
 		for key, err := range s.KeysOf(slot) {
 			var paused []*entry
 			if err == nil {
-				paused, err = pausedOf(s.slots.Load().Slot(slot), key)
+				paused, err = pausedOf(s.slots().Slot(slot), key)
 			}
 			if (err != nil || len(paused) > 0) && !yield(record{Do: opResumeRestored, Key: key}.encode(), err) {
 				return

@@ -32,7 +32,7 @@ type Store struct {
 	known  knownSlots
 
 	opening sync.Mutex
-	slots   atomic.Pointer[slotstore.Store] // nil: no slot has ever had an alarm
+	opened  atomic.Value // a slotstore.Store
 }
 
 // Open opens the alarms in the directory, if there are any.
@@ -57,14 +57,20 @@ func exists(config slotstore.Config) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+// slots returns the database, or nil if no slot has ever had an alarm.
+func (s *Store) slots() slotstore.Store {
+	slots, _ := s.opened.Load().(slotstore.Store)
+	return slots
+}
+
 // open returns the database, which it creates if need be.
-func (s *Store) open() (*slotstore.Store, error) {
-	if slots := s.slots.Load(); slots != nil {
+func (s *Store) open() (slotstore.Store, error) {
+	if slots := s.slots(); slots != nil {
 		return slots, nil
 	}
 	s.opening.Lock()
 	defer s.opening.Unlock()
-	if slots := s.slots.Load(); slots != nil {
+	if slots := s.slots(); slots != nil {
 		return slots, nil
 	}
 	config := s.config.Config
@@ -83,12 +89,12 @@ func (s *Store) open() (*slotstore.Store, error) {
 		return nil, errors.Join(err, slots.Close())
 	}
 	s.used.sync()
-	s.slots.Store(slots)
+	s.opened.Store(slots)
 	return slots, nil
 }
 
 // InUse reports whether any slot has ever had an alarm here.
-func (s *Store) InUse() bool { return s.slots.Load() != nil }
+func (s *Store) InUse() bool { return s.slots() != nil }
 
 // Position implements replication.Alarms.
 func (s *Store) Position(slot api.Slot) (replication.AlarmsPosition, error) {
@@ -110,10 +116,10 @@ func (s *Store) Apply(slot api.Slot, at replication.AlarmsPosition, raw []byte) 
 	}
 	var refused error
 	c := &change{stored: slots.Slot(slot)}
-	err = s.update(slots, slot, at, c, func(batch *slotstore.Batch) error {
-		c.batch, c.totals = batch, readTotals(batch.Header)
+	err = s.update(slots, slot, at, c, func(batch slotstore.Batch) error {
+		c.batch, c.totals = batch, readTotals(batch.Header())
 		result, refused = c.apply(r, uint64(at.Applied))
-		c.totals.put(batch.Header)
+		c.totals.put(batch.Header())
 		return c.err
 	})
 	if err != nil {
@@ -124,14 +130,14 @@ func (s *Store) Apply(slot api.Slot, at replication.AlarmsPosition, raw []byte) 
 
 // update changes the alarms of a slot, and stores their position.
 func (s *Store) update(
-	slots *slotstore.Store, slot api.Slot, at replication.AlarmsPosition, c *change, apply func(*slotstore.Batch) error,
+	slots slotstore.Store, slot api.Slot, at replication.AlarmsPosition, c *change, apply func(slotstore.Batch) error,
 ) error {
 	before := s.known.info(slot)
 	var header slotstore.Header
-	err := slots.Update(slot, at.Applied, func(batch *slotstore.Batch) error {
-		putPosition(batch.Local, at)
+	err := slots.Update(slot, at.Applied, func(batch slotstore.Batch) error {
+		putPosition(batch.Local(), at)
 		err := apply(batch)
-		header = slotstore.Header{Applied: at.Applied, Local: batch.Local, User: batch.Header}
+		header = slotstore.Header{Applied: at.Applied, Local: batch.Local(), User: batch.Header()}
 		return err
 	})
 	if err == nil && before.position == (replication.AlarmsPosition{}) {
@@ -162,7 +168,7 @@ func (s *Store) Advance(slot api.Slot, at replication.AlarmsPosition) error {
 	if before := s.known.info(slot).position; before == (replication.AlarmsPosition{}) || before == at {
 		return nil
 	}
-	return s.update(s.slots.Load(), slot, at, &change{}, func(*slotstore.Batch) error { return nil })
+	return s.update(s.slots(), slot, at, &change{}, func(slotstore.Batch) error { return nil })
 }
 
 // View implements replication.Alarms. A slot whose alarms are all gone is like one that never had any, so that replicas have the same
@@ -171,7 +177,7 @@ func (s *Store) View(slot api.Slot) (replication.View, error) {
 	if s.known.info(slot).totals == (totals{}) {
 		return nil, nil
 	}
-	return s.slots.Load().View(slot)
+	return s.slots().View(slot)
 }
 
 // Restore implements replication.Alarms.
@@ -199,7 +205,7 @@ func (s *Store) Drop(slot api.Slot) error {
 	if err := s.used.remove(slot); err != nil || s.known.info(slot).position == (replication.AlarmsPosition{}) {
 		return err
 	}
-	if err := s.slots.Load().Drop(slot); err != nil {
+	if err := s.slots().Drop(slot); err != nil {
 		return err
 	}
 	s.known.forget(slot)
@@ -231,12 +237,12 @@ func (s *Store) Size(slot api.Slot) uint64 {
 	if s.known.info(slot).totals == (totals{}) {
 		return 0
 	}
-	return s.slots.Load().Size(slot)
+	return s.slots().Size(slot)
 }
 
 // Sync implements replication.Alarms.
 func (s *Store) Sync() error {
-	if slots := s.slots.Load(); slots != nil {
+	if slots := s.slots(); slots != nil {
 		return slots.Sync()
 	}
 	return nil
@@ -247,7 +253,7 @@ func (s *Store) ServingChanged(slot api.Slot) { s.known.wakeForNext(slot) }
 
 // Close closes the database.
 func (s *Store) Close() error {
-	if slots := s.slots.Load(); slots != nil {
+	if slots := s.slots(); slots != nil {
 		return slots.Close()
 	}
 	return nil
@@ -255,7 +261,7 @@ func (s *Store) Close() error {
 
 // CloseFailed closes the database if it has failed, see slotstore.Store.
 func (s *Store) CloseFailed() error {
-	if slots := s.slots.Load(); slots != nil {
+	if slots := s.slots(); slots != nil {
 		return slots.CloseFailed()
 	}
 	return nil

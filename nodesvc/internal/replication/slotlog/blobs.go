@@ -133,7 +133,7 @@ func (d *disk) unusedBlobs() (unused []blob.Name, err error) {
 func (d *disk) startSweeps() error {
 	unused, err := d.unusedBlobs()
 	if err == nil {
-		err = d.blobs.Tidy(d.files, unused)
+		err = d.blobs.Tidy(d.files.Damage, unused)
 	}
 	if err == nil {
 		d.blobs.Start(d.Error, d.sweep)

@@ -202,7 +202,7 @@ func (d *disk) commit(writes []*write) (err error) {
 		}
 	}
 	d.files.Writing(d.unsynced)
-	if err := d.mark.commit(batch, writes, sync); err != nil {
+	if err := d.commitMarked(batch, writes, sync); err != nil {
 		return fmt.Errorf("cannot write log: %w", err)
 	}
 	if sync.Sync {

@@ -19,12 +19,19 @@ var markKey = append([]byte{ownKeys}, "mark"...)
 // Mark is a number in a store on disk that grows with every batch of records, and is written in the same batch. So an older copy of
 // the store has a lower one. Its methods are safe for concurrent use.
 type Mark struct {
-	disk    *disk
+	disk    markDisk
 	durable atomic.Uint64
 
 	mu       sync.Mutex // held while a batch is committed
 	advanced func()     // nil: the mark stays as it was loaded
 	missed   bool       // records were written while it did
+}
+
+// markDisk is the disk of a Mark. It is an interface so that importers cannot reach a type of Pebble, see package slotstore.
+type markDisk interface {
+	Err() error
+	recoverPanic(err *error)
+	writeMark(mark uint64)
 }
 
 // MarkOf returns the mark of a store that OpenDisk has returned, and nil for any other.
@@ -73,11 +80,16 @@ func (m *Mark) Continue(reported uint64, advanced func()) (err error) {
 		return nil
 	}
 	next := max(reported, m.Value()) + 1
-	if err := m.disk.db.Set(markKey, binary.BigEndian.AppendUint64(nil, next), pebble.Sync); err != nil {
-		m.disk.Set(fmt.Errorf("cannot write log: %w", err))
-	}
+	m.disk.writeMark(next)
 	m.missed = false
 	return m.written(next)
+}
+
+// writeMark writes a mark durably, or fails the store.
+func (d *disk) writeMark(mark uint64) {
+	if err := d.db.Set(markKey, binary.BigEndian.AppendUint64(nil, mark), pebble.Sync); err != nil {
+		d.Set(fmt.Errorf("cannot write log: %w", err))
+	}
 }
 
 // written makes a mark the one on disk, unless the store has failed: Pebble reports a failed write only to its logger.
@@ -89,8 +101,9 @@ func (m *Mark) written(mark uint64) error {
 	return err
 }
 
-// commit commits the batch of some writes, with the next mark if they add records or a copy of a state.
-func (m *Mark) commit(batch *pebble.Batch, writes []*write, sync *pebble.WriteOptions) error {
+// commitMarked commits the batch of some writes, with the next mark if they add records or a copy of a state.
+func (d *disk) commitMarked(batch *pebble.Batch, writes []*write, sync *pebble.WriteOptions) error {
+	m := d.mark
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	adds := slices.ContainsFunc(writes, func(w *write) bool { return len(w.entries) > 0 || w.restores })

@@ -18,7 +18,7 @@ const (
 // applier applies a record about a database.
 type applier struct {
 	machine *machine
-	store   *slotstore.Store
+	store   slotstore.Store
 	name    Name
 	seq     ownership.Seq
 	record  record
@@ -44,14 +44,14 @@ func (a *applier) apply() error {
 	a.hasChanged = r.kind != changePart
 	switch r.kind {
 	case databaseChanged:
-		return a.update(func(batch *slotstore.Batch) error { return a.change(batch, d) })
+		return a.update(func(batch slotstore.Batch) error { return a.change(batch, d) })
 	case changePart:
-		return a.update(func(batch *slotstore.Batch) error { return a.stage(batch, d) })
+		return a.update(func(batch slotstore.Batch) error { return a.stage(batch, d) })
 	case changeComplete:
 		return a.complete(d)
 	default:
 		defer a.reclaim(d.content.size() + d.staged.size())
-		return a.update(func(batch *slotstore.Batch) error {
+		return a.update(func(batch slotstore.Batch) error {
 			deletePages(batch, d.content)
 			deletePages(batch, d.staged.content)
 			batch.Delete(databaseKey(a.name))
@@ -71,15 +71,15 @@ func (s staged) continues(r record) bool {
 	return r.part == s.parts && r.pageSize == s.pageSize && r.pageCount == s.pageCount
 }
 
-func (a *applier) update(change func(*slotstore.Batch) error) error {
-	return a.store.Update(a.name.Slot, a.seq, func(batch *slotstore.Batch) error {
+func (a *applier) update(change func(slotstore.Batch) error) error {
+	return a.store.Update(a.name.Slot, a.seq, func(batch slotstore.Batch) error {
 		a.deferPurge(batch)
 		return change(batch)
 	})
 }
 
 // change applies a change that is in one record.
-func (a *applier) change(batch *slotstore.Batch, d database) error {
+func (a *applier) change(batch slotstore.Batch, d database) error {
 	number := nextNumber(batch)
 	deleteStaged(batch, d)
 	old := d.content
@@ -103,10 +103,10 @@ func (a *applier) change(batch *slotstore.Batch, d database) error {
 
 // stage applies a part of a large change: it stores the changed pages beside those of the database, and new ones after them. Nothing
 // reads them before the change is complete.
-func (a *applier) stage(batch *slotstore.Batch, d database) error {
+func (a *applier) stage(batch slotstore.Batch, d database) error {
 	if a.record.part == 0 {
 		if d.staged.parts > 0 {
-			err := batch.Ahead(func(ahead *slotstore.Batch) error {
+			err := batch.Ahead(func(ahead slotstore.Batch) error {
 				a.deferPurge(ahead)
 				deleteStaged(ahead, d)
 				return nil
@@ -122,7 +122,7 @@ func (a *applier) stage(batch *slotstore.Batch, d database) error {
 	if old.pageSize != a.record.pageSize {
 		old = content{}
 	}
-	if err := batch.AheadOf(a.record.raw, func(ahead *slotstore.Batch) error { return a.patch(ahead, old, d.staged.id) }); err != nil {
+	if err := batch.AheadOf(a.record.raw, func(ahead slotstore.Batch) error { return a.patch(ahead, old, d.staged.id) }); err != nil {
 		return err
 	}
 	batch.Set(databaseKey(a.name), d.append(nil))
@@ -130,7 +130,7 @@ func (a *applier) stage(batch *slotstore.Batch, d database) error {
 }
 
 // patch stores the pages that result from those of old and the record's patches: under id, or if old has pages, new ones after those.
-func (a *applier) patch(batch *slotstore.Batch, old content, id uint64) error {
+func (a *applier) patch(batch slotstore.Batch, old content, id uint64) error {
 	buffers := scratches.Get().(*scratch)
 	defer scratches.Put(buffers)
 	patches, err := a.record.patches.open(buffers, a.record.pageSize)
@@ -178,7 +178,7 @@ func (a *applier) patch(batch *slotstore.Batch, old content, id uint64) error {
 func (a *applier) complete(d database) error {
 	if d.content.pageSize != d.staged.pageSize {
 		defer a.reclaim(d.content.size())
-		return a.update(func(batch *slotstore.Batch) error {
+		return a.update(func(batch slotstore.Batch) error {
 			deletePages(batch, d.content)
 			d = database{version: nextNumber(batch), content: d.staged.content}
 			batch.Set(databaseKey(a.name), d.append(nil))
@@ -193,7 +193,7 @@ func (a *applier) complete(d database) error {
 		cutOff := max(0, d.content.size()-d.staged.size())
 		defer a.reclaim(int64(moved) + cutOff)
 	}
-	return a.update(func(batch *slotstore.Batch) error {
+	return a.update(func(batch slotstore.Batch) error {
 		batch.DeleteCopies(pageKey(d.staged.id, 1), pageKey(d.staged.id+1, 0))
 		deletePagesAfter(batch, d.content, d.staged.pageCount)
 		d.content.pageCount = d.staged.pageCount
@@ -212,7 +212,7 @@ func (a *applier) move(d database) (moved int, err error) {
 		return 0, err
 	}
 	d.staged.moving = true
-	set := func(batch *slotstore.Batch) error {
+	set := func(batch slotstore.Batch) error {
 		batch.Set(databaseKey(a.name), d.append(nil))
 		return nil
 	}
@@ -226,10 +226,10 @@ func (a *applier) move(d database) (moved int, err error) {
 	}
 	defer view.Close()
 	for next := uint32(1); next > 0; {
-		err := a.store.Update(slot, before, func(batch *slotstore.Batch) error {
-			return batch.Ahead(func(ahead *slotstore.Batch) error {
+		err := a.store.Update(slot, before, func(batch slotstore.Batch) error {
+			return batch.Ahead(func(ahead slotstore.Batch) error {
 				size := 0
-				size, next, err = a.moveSome(ahead, view.Reader, d, next)
+				size, next, err = a.moveSome(ahead, view, d, next)
 				moved += size
 				return err
 			})
@@ -255,7 +255,7 @@ func newNumbers(d database) []uint32 {
 }
 
 // moveSome copies staged pages from number from on. It returns how many bytes they have, and the number of the next one, or 0.
-func (a *applier) moveSome(batch *slotstore.Batch, pages slotstore.Reader, d database, from uint32) (size int, next uint32, err error) {
+func (a *applier) moveSome(batch slotstore.Batch, pages slotstore.Reader, d database, from uint32) (size int, next uint32, err error) {
 	for page, err := range pages.Range(pageKey(d.staged.id, from), pageKey(d.staged.id+1, 0)) {
 		if err != nil {
 			return 0, 0, err
@@ -274,16 +274,16 @@ func (a *applier) moveSome(batch *slotstore.Batch, pages slotstore.Reader, d dat
 }
 
 // nextNumber counts a change in the slot's header, and returns its number.
-func nextNumber(batch *slotstore.Batch) uint64 {
-	number := readNumber(batch.Header) + 1
-	putNumber(batch.Header, number)
+func nextNumber(batch slotstore.Batch) uint64 {
+	number := readNumber(batch.Header()) + 1
+	putNumber(batch.Header(), number)
 	return number
 }
 
-func deletePages(batch *slotstore.Batch, c content) { deletePagesAfter(batch, c, 0) }
+func deletePages(batch slotstore.Batch, c content) { deletePagesAfter(batch, c, 0) }
 
 // deleteStaged deletes the pages of a change that is not completed.
-func deleteStaged(batch *slotstore.Batch, d database) {
+func deleteStaged(batch slotstore.Batch, d database) {
 	if d.staged.parts == 0 {
 		return
 	}
@@ -294,7 +294,7 @@ func deleteStaged(batch *slotstore.Batch, d database) {
 }
 
 // deletePagesAfter deletes the pages with higher numbers than last.
-func deletePagesAfter(batch *slotstore.Batch, c content, last uint32) {
+func deletePagesAfter(batch slotstore.Batch, c content, last uint32) {
 	if c.id > 0 && c.pageCount > last {
 		batch.DeleteRange(pageKey(c.id, last+1), pageKey(c.id+1, 0))
 	}

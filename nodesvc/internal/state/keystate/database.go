@@ -163,7 +163,7 @@ func after(prefix []byte) []byte {
 
 // Database is a database at one moment. Later records do not change it. Its methods can be called from several goroutines.
 type Database struct {
-	view    *slotstore.View
+	view    slotstore.View
 	hasView bool // as its own, to be closed
 	database
 	pages pageReader
@@ -183,8 +183,8 @@ func (s *Store) Database(name Name) (*Database, error) {
 	return d, nil
 }
 
-func databaseIn(view *slotstore.View, name Name) (*Database, error) {
-	d, err := readDescription(view.Reader, name)
+func databaseIn(view slotstore.View, name Name) (*Database, error) {
+	d, err := readDescription(view, name)
 	if err != nil {
 		return nil, err
 	}
@@ -194,12 +194,12 @@ func databaseIn(view *slotstore.View, name Name) (*Database, error) {
 	return newDatabase(view, d), nil
 }
 
-func newDatabase(view *slotstore.View, d database) *Database {
+func newDatabase(view slotstore.View, d database) *Database {
 	content := d.content
 	if d.staged.moving {
 		content.pageCount = d.staged.pageCount // new pages are after the old ones
 	}
-	return &Database{view: view, database: d, pages: pageReader{from: view.Reader, content: content}}
+	return &Database{view: view, database: d, pages: pageReader{from: view, content: content}}
 }
 
 // Version returns the database's version, see Info.

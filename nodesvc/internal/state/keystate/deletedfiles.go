@@ -30,7 +30,7 @@ func (k *keyScan) usageOfFile(name string, d database) (usage, error) {
 
 // Bytes returns what a file adds to the bytes of its key.
 func (d *Directory) Bytes(id FileID) (int64, error) {
-	file, err := readDescription(d.view.Reader, fileName(d.slot, d.key, id))
+	file, err := readDescription(d.view, fileName(d.slot, d.key, id))
 	if err != nil {
 		return 0, err
 	}

@@ -57,7 +57,7 @@ func (s *Store) DirectoryKeys(slot api.Slot) (keys [][]byte, err error) {
 type Directory struct {
 	slot api.Slot
 	key  []byte
-	view *slotstore.View
+	view slotstore.View
 }
 
 // Directory returns the files of a key as they are now. The caller closes it.

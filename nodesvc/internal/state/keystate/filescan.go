@@ -12,7 +12,7 @@ import (
 // time may use it.
 type FileScan struct {
 	directory           *Directory
-	descriptions, pages *slotstore.Cursor
+	descriptions, pages slotstore.Cursor
 }
 
 // Scan returns a FileScan. The caller closes it before the Directory.
@@ -49,7 +49,7 @@ func (s *FileScan) Read(id FileID, dst []byte) ([]byte, error) {
 	return dst, err
 }
 
-func valueAt(cursor *slotstore.Cursor, key []byte) (value []byte, exists bool, err error) {
+func valueAt(cursor slotstore.Cursor, key []byte) (value []byte, exists bool, err error) {
 	if err := cursor.Seek(key); err != nil {
 		return nil, false, err
 	}

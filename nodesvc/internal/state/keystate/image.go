@@ -93,7 +93,7 @@ func readManifest(in *decoder) (m manifest, ok bool) {
 
 // keyView is the state of a key at one moment.
 type keyView struct {
-	view *slotstore.View
+	view slotstore.View
 	key  []byte
 	manifest
 }
@@ -143,7 +143,7 @@ func (s *Store) viewKey(slot api.Slot, key []byte, pause func(api.Slot, []byte) 
 	return v, nil
 }
 
-func (s *Store) viewBetweenWrites(slot api.Slot, key []byte, pause func(api.Slot, []byte) (resume func())) (*slotstore.View, error) {
+func (s *Store) viewBetweenWrites(slot api.Slot, key []byte, pause func(api.Slot, []byte) (resume func())) (slotstore.View, error) {
 	if pause != nil {
 		defer pause(slot, key)()
 	}
@@ -152,13 +152,13 @@ func (s *Store) viewBetweenWrites(slot api.Slot, key []byte, pause func(api.Slot
 }
 
 func (v *keyView) readFiles() error {
-	return eachDatabase(v.view.Reader, v.key, func(name Name, d database) error {
+	return eachDatabase(v.view, v.key, func(name Name, d database) error {
 		if d.version == 0 {
 			return nil
 		}
 		file := manifestFile{name: name.File, content: (&Database{database: d}).now()}
 		if !name.IsInDirectory() {
-			mode, err := valueIn(v.view.Reader, modeKey(name))
+			mode, err := valueIn(v.view, modeKey(name))
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
@@ -170,7 +170,7 @@ func (v *keyView) readFiles() error {
 }
 
 func (v *keyView) readValue() error {
-	value, err := valueIn(v.view.Reader, v.key)
+	value, err := valueIn(v.view, v.key)
 	if errors.Is(err, fs.ErrNotExist) || reservedPrefix(v.key) != "" {
 		return nil
 	}

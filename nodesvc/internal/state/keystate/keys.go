@@ -33,7 +33,7 @@ func reservedPrefix(key []byte) string {
 func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 	return func(yield func(nodesvc.KeyState, error) bool) {
 		err := s.withKeyScan(slot, s.commits.lockSlot(slot), func(scan *keyScan) error {
-			stamps, err := newStampScan(scan.view.Reader)
+			stamps, err := newStampScan(scan.view)
 			if err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err erro
 		if err == nil && pages.used == 0 && !hasValue {
 			return fs.ErrNotExist
 		}
-		stamp, stampErr := stampIn(scan.view.Reader, key)
+		stamp, stampErr := stampIn(scan.view, key)
 		state = nodesvc.KeyState{Key: key, Bytes: pages.used + value, FreeBytes: pages.free, Written: s.stamps.written(key, stamp)}
 		return errors.Join(err, stampErr)
 	})
@@ -82,8 +82,8 @@ func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err erro
 
 // keyScan reads which keys a slot has. It needs two cursors, since databases are ordered by the length of their key first, and values are not.
 type keyScan struct {
-	view              *slotstore.View
-	databases, values *slotstore.Cursor
+	view              slotstore.View
+	databases, values slotstore.Cursor
 	prefix            []byte // of the key whose databases were read last
 	free              *freeCounts
 	counts            slotCounts

@@ -39,7 +39,7 @@ type Name struct {
 
 // Store keeps the state of all slots. It implements nodesvc.Durable, Viewer, Checker, Sizer, Preparer and Replayer.
 type Store struct {
-	*slotstore.Store
+	slotstore.Store
 
 	machine machine
 	commits commitLocks
@@ -70,7 +70,7 @@ func open(config slotstore.Config) (*Store, error) {
 	return newStore(store), nil
 }
 
-func newStore(store *slotstore.Store) *Store {
+func newStore(store slotstore.Store) *Store {
 	s := &Store{Store: store}
 	s.machine = machine{store: store, commits: &s.commits, hooks: &s.hooks, totals: &s.totals}
 	return s

@@ -12,7 +12,7 @@ import (
 
 // machine is the state machine of a store: it applies records, and tells the hooks and the totals what they have changed.
 type machine struct {
-	store   *slotstore.Store
+	store   slotstore.Store
 	commits *commitLocks
 	hooks   *hooks
 	totals  *totals
@@ -57,5 +57,5 @@ func (m *machine) skip(slot api.Slot, seq ownership.Seq) error {
 	if m.isScratch {
 		return m.store.Fail("replay a record", errUnfit)
 	}
-	return errors.Join(ErrStale, m.store.Update(slot, seq, func(*slotstore.Batch) error { return nil }))
+	return errors.Join(ErrStale, m.store.Update(slot, seq, func(slotstore.Batch) error { return nil }))
 }

@@ -31,7 +31,7 @@ type described struct {
 }
 
 func newMender(working WorkingFiles, logger *slog.Logger) slotstore.NewMender {
-	return func(store *slotstore.Store, slot api.Slot, damaged [][]byte) (slotstore.Mender, error) {
+	return func(store slotstore.Store, slot api.Slot, damaged [][]byte) (slotstore.Mender, error) {
 		m := &mender{
 			store: newStore(store), slot: slot, working: working, logger: logger,
 			files: make(map[string][]described), owners: make(map[uint64]Name), lacksIndex: make(map[string]bool),
@@ -91,7 +91,7 @@ func (m *mender) Recall(page []byte, size int) []byte {
 }
 
 // Lose implements slotstore.Mender. The key's value stays, because it has the settings of its program.
-func (m *mender) Lose(batch *slotstore.Batch, pages [][]byte) error {
+func (m *mender) Lose(batch slotstore.Batch, pages [][]byte) error {
 	if err := m.list(); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (m *mender) Lose(batch *slotstore.Batch, pages [][]byte) error {
 	return nil
 }
 
-func (d described) delete(batch *slotstore.Batch) {
+func (d described) delete(batch slotstore.Batch) {
 	deletePages(batch, d.content)
 	deletePages(batch, d.staged.content)
 	batch.Delete(databaseKey(d.Name))

@@ -13,10 +13,10 @@ type pageReader struct {
 	content content
 
 	mu      sync.Mutex
-	last    uint32            // the page that was read last
-	step    int64             // from the page before it
-	cursor  *slotstore.Cursor // nil: pages were not read in their order yet
-	aligned bool              // the cursor has followed the last page
+	last    uint32           // the page that was read last
+	step    int64            // from the page before it
+	cursor  slotstore.Cursor // nil: pages were not read in their order yet
+	aligned bool             // the cursor has followed the last page
 }
 
 // read reads a page into dst.

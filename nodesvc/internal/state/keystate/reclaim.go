@@ -26,7 +26,7 @@ func (m *machine) isReclaimDue(name Name, bytes int64) bool {
 
 // deferPurge lets the purge wait for what a batch deletes of a directory's files. The deletion of the index ends the whole directory, and
 // has its slot purged soon.
-func (a *applier) deferPurge(batch *slotstore.Batch) {
+func (a *applier) deferPurge(batch slotstore.Batch) {
 	endsDirectory := a.name.isIndex() && a.record.kind == databaseDeleted
 	if a.name.IsInDirectory() && !endsDirectory {
 		batch.PurgeLater()

@@ -82,22 +82,22 @@ func (m *machine) applyStaged(slot api.Slot, seq ownership.Seq, r record) error 
 	if r.part == 0 && d.staged.parts > 0 {
 		defer m.store.Reclaim()
 	}
-	return m.store.Update(slot, seq, func(batch *slotstore.Batch) error {
+	return m.store.Update(slot, seq, func(batch slotstore.Batch) error {
 		if r.part == 0 {
 			if deleteImage(batch, d); r.pageCount == 0 {
 				batch.Delete(databaseKey(name))
 				return nil
 			}
 			d.staged = staged{id: nextNumber(batch), pageSize: PageSizeMin, pageCount: r.pageCount}
-			putNumber(batch.Header, d.staged.id+uint64(r.pageCount)-1)
+			putNumber(batch.Header(), d.staged.id+uint64(r.pageCount)-1)
 		}
 		d.staged.parts++
 		batch.Set(databaseKey(name), d.append(nil))
-		return batch.AheadOf(r.raw, func(ahead *slotstore.Batch) error { return stagePages(ahead, d.staged, r.patches) })
+		return batch.AheadOf(r.raw, func(ahead slotstore.Batch) error { return stagePages(ahead, d.staged, r.patches) })
 	})
 }
 
-func stagePages(batch *slotstore.Batch, image staged, block []byte) error {
+func stagePages(batch slotstore.Batch, image staged, block []byte) error {
 	return eachPage(block, func(index, number uint32, page []byte) error {
 		if index >= image.pageCount {
 			return errImage
@@ -110,7 +110,7 @@ func stagePages(batch *slotstore.Batch, image staged, block []byte) error {
 }
 
 // deleteImage deletes the pages that a description named stagedName stands for.
-func deleteImage(batch *slotstore.Batch, d database) {
+func deleteImage(batch slotstore.Batch, d database) {
 	if d.staged.parts > 0 {
 		batch.DeleteRange(pageKey(d.staged.id, 0), pageKey(d.staged.id+uint64(d.staged.pageCount), 0))
 	}
@@ -130,7 +130,7 @@ func (m *machine) applyReplacement(slot api.Slot, seq ownership.Seq, r record) e
 	hadValue := !errors.Is(err, fs.ErrNotExist)
 	changed, hadFiles := make(map[string]bool), false
 	replaced := m.totals.replacing(slot, r.key)
-	err = m.store.Update(slot, seq, func(batch *slotstore.Batch) error {
+	err = m.store.Update(slot, seq, func(batch slotstore.Batch) error {
 		if len(files) == 0 {
 			deleteImage(batch, image)
 		}
@@ -159,7 +159,7 @@ func (m *machine) applyReplacement(slot api.Slot, seq ownership.Seq, r record) e
 }
 
 // deleteKey deletes all that a key has, except the staged pages of an image. It adds the files that existed to changed.
-func deleteKey(batch *slotstore.Batch, stored slotstore.Reader, key []byte, changed map[string]bool) error {
+func deleteKey(batch slotstore.Batch, stored slotstore.Reader, key []byte, changed map[string]bool) error {
 	modes := valueKey(modeKey(Name{Key: key}))
 	batch.DeleteRange(modes, after(modes))
 	batch.Delete(valueKey(key))
@@ -176,7 +176,7 @@ func deleteKey(batch *slotstore.Batch, stored slotstore.Reader, key []byte, chan
 }
 
 // setKey gives a key the files whose pages are staged from firstID on, and adds them to changed.
-func setKey(batch *slotstore.Batch, key []byte, m manifest, firstID uint64, changed map[string]bool) {
+func setKey(batch slotstore.Batch, key []byte, m manifest, firstID uint64, changed map[string]bool) {
 	for i, file := range m.files {
 		name, d := Name{Key: key, File: file.name}, database{version: nextNumber(batch), content: file.content}
 		d.content.id = firstID + uint64(i)

@@ -55,7 +55,7 @@ func (s *stamps) written(key []byte, stamp int64) time.Time {
 
 // stampScan reads the stamps of a slot's keys. It is fastest if they come in their order.
 type stampScan struct {
-	cursor  *slotstore.Cursor
+	cursor  slotstore.Cursor
 	isEmpty bool
 }
 

@@ -164,7 +164,7 @@ func (t *total) update(scan *keyScan, key []byte, changed map[string]bool) (err 
 		return err
 	}
 	for file := range changed {
-		d, err := readDescription(scan.view.Reader, Name{Key: key, File: file})
+		d, err := readDescription(scan.view, Name{Key: key, File: file})
 		if err != nil {
 			return err
 		}

@@ -104,7 +104,7 @@ func TestTotalReadsOnlyChangedFiles(t *testing.T) {
 	s, random := openTest(t), rand.New(rand.NewPCG(1, 2))
 	manyFiles(t, s, random, totalFilesMin)
 	seq, _ := s.Applied(testSlot)
-	err := s.Update(testSlot, seq, func(batch *slotstore.Batch) error {
+	err := s.Update(testSlot, seq, func(batch slotstore.Batch) error {
 		batch.Set(databaseKey(fileName(testSlot, testName.Key, 7)), []byte("broken"))
 		return nil
 	})

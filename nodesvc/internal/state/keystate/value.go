@@ -226,7 +226,7 @@ func (m *machine) updateValue(slot api.Slot, seq ownership.Seq, r record) error 
 	if r.kind == valueDeleted {
 		defer m.store.Reclaim()
 	}
-	return m.store.Update(slot, seq, func(batch *slotstore.Batch) error {
+	return m.store.Update(slot, seq, func(batch slotstore.Batch) error {
 		switch r.kind {
 		case valueDeleted:
 			batch.Delete(valueKey(r.key))

@@ -168,8 +168,8 @@ func (d *Dir) Names() (names []Name, err error) {
 }
 
 // Tidy removes, at a start, the files to which the database does not point: a crash has left them. If the database was damaged, it may
-// have lost their pointers, so they go to its damaged files.
-func (d *Dir) Tidy(database *scrub.Database, unused []Name) error {
+// have lost their pointers, so they go to its damaged files. damageOf is the database's method Damage.
+func (d *Dir) Tidy(damageOf func() (kept string, cause error), unused []Name) error {
 	defer d.open.forgetAll()
 	all, _ := d.fs.List(d.path) // Names has returned the error
 	var err error
@@ -178,7 +178,7 @@ func (d *Dir) Tidy(database *scrub.Database, unused []Name) error {
 			err = errors.Join(err, d.fs.Remove(d.fs.PathJoin(d.path, name)))
 		}
 	}
-	kept, damage := database.Damage()
+	kept, damage := damageOf()
 	_, missing := d.fs.Stat(kept)
 	for _, name := range unused {
 		if path := d.Path(name); damage != nil || missing == nil {

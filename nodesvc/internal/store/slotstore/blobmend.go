@@ -17,15 +17,15 @@ type Mender interface {
 	// Recall returns what a value of some size may have been before any Append, or nil. The store compares it with its checksum.
 	Recall(key []byte, size int) []byte
 	// Lose deletes all that makes no sense without some values. Further records may have been applied since NewMender.
-	Lose(batch *Batch, keys [][]byte) error
+	Lose(batch Batch, keys [][]byte) error
 }
 
 // NewMender returns the Mender for a slot with damaged values. A read of one of these fails the store.
-type NewMender func(store *Store, slot api.Slot, damaged [][]byte) (Mender, error)
+type NewMender func(store Store, slot api.Slot, damaged [][]byte) (Mender, error)
 
 // repairs mends the damaged files of package blob, and knows which values that has cost.
 type repairs struct {
-	store     *Store
+	store     *pebbleStore
 	newMender NewMender // nil: the store has no such files, or a damaged one costs its slot
 	logger    *slog.Logger
 	areMended bool
@@ -39,9 +39,7 @@ type damagedBlob struct {
 	pointers []blob.Pointer
 }
 
-// MendFiles reads all files of package blob, and mends those that are damaged, unless Open has done so. A slot that loses values by that
-// is partial. The node calls it after damage anywhere, before it opens the log, which may share these files.
-func (s *Store) MendFiles() (err error) {
+func (s *pebbleStore) MendFiles() (err error) {
 	if s.repairs.newMender == nil || s.repairs.areMended {
 		return nil
 	}

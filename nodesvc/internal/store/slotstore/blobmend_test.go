@@ -19,7 +19,7 @@ func (m twinMender) Recall(key []byte, size int) []byte {
 	return append(value, make([]byte, size)...)[:size]
 }
 
-func (twinMender) Lose(batch *Batch, _ [][]byte) error {
+func (twinMender) Lose(batch Batch, _ [][]byte) error {
 	batch.DeleteRange(keyNamed("a"), keyNamed("b"))
 	return nil
 }
@@ -42,9 +42,9 @@ func TestMendedBlob(t *testing.T) {
 		}
 		config := testConfig(fs)
 		config.Format = s.format
-		config.NewMender = func(*Store, api.Slot, [][]byte) (Mender, error) { return twinMender{twin.Slot(recalled)}, nil }
+		config.NewMender = func(Store, api.Slot, [][]byte) (Mender, error) { return twinMender{twin.Slot(recalled)}, nil }
 		mustClose(t, s)
-		s, err := Open(config)
+		s, err := open(config)
 		if err != nil {
 			t.Fatal(name, err)
 		}
@@ -53,7 +53,7 @@ func TestMendedBlob(t *testing.T) {
 			t.Fatal(name, err)
 		}
 		if isLost {
-			_ = twin.Update(7, 1, func(b *Batch) error { return twinMender{}.Lose(b, nil) })
+			_ = twin.Update(7, 1, func(b Batch) error { return twinMender{}.Lose(b, nil) })
 		}
 		if isPartial, _ := s.IsPartial(7); isPartial != isLost {
 			t.Errorf("%s: the slot is partial: %t", name, isPartial)

@@ -86,9 +86,7 @@ type blobs struct {
 	bySlot map[api.Slot]map[string][]*blobFile // and by owner
 }
 
-// WriteBlobs lets the store keep large contents in files. ofRecord returns the log's file that ends with a record, or "". The node calls
-// WriteBlobs once it has opened the log.
-func (s *Store) WriteBlobs(ofRecord func(api.Slot, ownership.Seq) (path string, size int)) {
+func (s *pebbleStore) WriteBlobs(ofRecord func(api.Slot, ownership.Seq) (path string, size int)) {
 	if s.blobs != nil {
 		s.blobs.ofRecord.Store(&ofRecord)
 	}
@@ -192,7 +190,7 @@ func (b *blobs) checker(format Format) func(key, value []byte) error {
 }
 
 // loadBlobs finds the files of the store, and begins the sweeps. The first one looks at all files.
-func (s *Store) loadBlobs() error {
+func (s *pebbleStore) loadBlobs() error {
 	b := s.blobs
 	if b == nil {
 		return nil
@@ -224,7 +222,7 @@ func (s *Store) loadBlobs() error {
 			return s.db.failRead(cmp.Or(err, scrub.Classify(b.Path(name), fs.ErrNotExist)))
 		}
 	}
-	if err := b.Tidy(s.files, slices.DeleteFunc(names, func(name blob.Name) bool { return b.byName[name] != nil })); err != nil {
+	if err := b.Tidy(s.files.Damage, slices.DeleteFunc(names, func(name blob.Name) bool { return b.byName[name] != nil })); err != nil {
 		return fmt.Errorf("cannot remove unused files: %w", err)
 	}
 	if b.Start(s.Error, b.sweepTouched); len(b.byName) == 0 {

@@ -27,11 +27,11 @@ const (
 )
 
 // openWithBlobs opens a store in which the first letter of a name is its owner.
-func openWithBlobs(t *testing.T, fs vfs.FS, writesBlobs bool) *Store {
+func openWithBlobs(t *testing.T, fs vfs.FS, writesBlobs bool) *pebbleStore {
 	t.Helper()
 	config := testConfig(fs)
 	config.Format.Owner = func(key []byte) []byte { return key[:min(2, len(key))] }
-	s, err := Open(config)
+	s, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func openWithBlobs(t *testing.T, fs vfs.FS, writesBlobs bool) *Store {
 func pageName(owner string, number int) string { return fmt.Sprintf("%s%03d", owner, number) }
 
 // putRun stores values of which every other one can be compressed, and returns a marker of each.
-func putRun(t *testing.T, slot api.Slot, owner string, stores ...*Store) (markers [][]byte) {
+func putRun(t *testing.T, slot api.Slot, owner string, stores ...*pebbleStore) (markers [][]byte) {
 	t.Helper()
 	var values [][]byte
 	for i := range runLength {
@@ -53,7 +53,7 @@ func putRun(t *testing.T, slot api.Slot, owner string, stores ...*Store) (marker
 		values, markers = append(values, value), append(markers, marker)
 	}
 	for _, s := range stores {
-		err := s.Update(slot, 1, func(batch *Batch) error {
+		err := s.Update(slot, 1, func(batch Batch) error {
 			for i, value := range values {
 				batch.Set(keyNamed(pageName(owner, i)), value)
 			}
@@ -140,7 +140,7 @@ func TestBlobsAreInvisible(t *testing.T) {
 	mustClose(t, s)
 	mustClose(t, plain)
 	mustClose(t, mustOpen(t, plainFS))
-	if _, err := Open(testConfig(fs)); !errors.Is(err, ErrLayout) {
+	if _, err := open(testConfig(fs)); !errors.Is(err, ErrLayout) {
 		t.Errorf("without knowing of files: %v", err)
 	}
 }
@@ -173,7 +173,7 @@ func TestPurgeOfBlobs(t *testing.T) {
 	if path := blobWith(fs, kept[0]); blobWith(fs, changed[2])+blobWith(fs, changed[4]) != "" || blobsOn(fs)[path] != files[path] {
 		t.Error("deleted bytes are left, or another file has changed")
 	}
-	if err := s.Update(7, 9, func(batch *Batch) error { batch.DeleteRange(keyNamed("b"), keyNamed("c")); return nil }); err != nil {
+	if err := s.Update(7, 9, func(batch Batch) error { batch.DeleteRange(keyNamed("b"), keyNamed("c")); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	for i := range runLength * 3 / 4 {
@@ -199,9 +199,9 @@ func TestDamagedBlob(t *testing.T) {
 		"removed": func(fs vfs.FS, path, _ string) { _ = fs.Remove(path) },
 	}
 	for name, damage := range damages {
-		for finder, find := range map[string]func(*Store) error{
-			"a read":  func(s *Store) error { return s.Snapshot(7, io.Discard) },
-			"a check": func(s *Store) error { return verify(t, s, 3) },
+		for finder, find := range map[string]func(*pebbleStore) error{
+			"a read":  func(s *pebbleStore) error { return s.Snapshot(7, io.Discard) },
+			"a check": func(s *pebbleStore) error { return verify(t, s, 3) },
 			"a start": nil,
 		} {
 			if find == nil && name != "removed" {
@@ -241,7 +241,7 @@ func TestUnusedBlob(t *testing.T) {
 	if touched := s.blobs.touchedBy(7, batch); len(touched) != 2 || batch.Close() != nil {
 		t.Errorf("%d files are touched", len(touched))
 	}
-	err := s.Update(7, 9, func(batch *Batch) error { batch.DeleteRange(keyNamed("a"), keyNamed("ab")); return nil })
+	err := s.Update(7, 9, func(batch Batch) error { batch.DeleteRange(keyNamed("a"), keyNamed("ab")); return nil })
 	if mustClose(t, s); errors.Join(err, fs.Remove(path)) != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ const packGain = 8
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // commitSlot is commit for the batch of a slot.
-func (s *Store) commitSlot(b *Batch, options *pebble.WriteOptions) (err error) {
+func (s *pebbleStore) commitSlot(b *pebbleBatch, options *pebble.WriteOptions) (err error) {
 	if s.blobs == nil {
 		return s.db.commit(b.batch, options, nil)
 	}
@@ -164,7 +164,7 @@ func (w *blobWriter) point(name blob.Name, run []Entry, pointers []blob.Pointer)
 }
 
 // share adds the slices of a record to its batch: as pointers into the log's file if they are one run, and all that the record has.
-func (b *blobs) share(to *Batch) error {
+func (b *blobs) share(to *pebbleBatch) error {
 	name, run, start, isLinked := blob.NewName([]byte(blobMark)), to.slices, 0, false
 	if to.batch.Empty() && len(run) > 0 && b.mayWrite(len(to.record)) && b.isRun(run) {
 		if path, size := (*b.ofRecord.Load())(to.slot, to.seq); size >= len(to.record) {

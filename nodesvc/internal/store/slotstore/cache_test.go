@@ -22,7 +22,7 @@ var sharingSlots = []api.Slot{7, 7 + cacheShards}
 func TestCacheAgreesWithDatabase(t *testing.T) {
 	config := testConfig(vfs.NewMem())
 	config.TableSize = 4 * cachedValueMax
-	s, err := Open(config)
+	s, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,8 @@ func TestCacheAgreesWithDatabase(t *testing.T) {
 	const keys = 40
 	random := rand.New(rand.NewPCG(1, 2))
 	key := func(number int) []byte { return keyNamed(fmt.Sprintf("%02d", number)) }
-	change := func(b *Batch) error {
+	change := func(changes Batch) error {
+		b := changes.(*pebbleBatch)
 		for range 1 + random.IntN(6) {
 			at, value := random.IntN(keys), bytes.Repeat([]byte{byte(random.Uint32())}, random.IntN(cachedValueMax*5/4))
 			switch kind := random.IntN(10); kind {
@@ -67,7 +68,7 @@ func TestCacheAgreesWithDatabase(t *testing.T) {
 		view := s.db.pebble.NewSnapshot()
 		for number := range keys {
 			got, gotErr := s.Slot(slot).Get(key(number))
-			want, wantErr := Reader{store: s, slot: slot, from: view}.Get(key(number))
+			want, wantErr := pebbleReader{store: s, slot: slot, from: view}.Get(key(number))
 			if !bytes.Equal(got, want) || gotErr != wantErr {
 				t.Errorf("step %d, key %d: %d bytes, %v; the database has %d bytes, %v", step, number, len(got), gotErr, len(want), wantErr)
 			}
@@ -89,7 +90,7 @@ func TestCacheKeepsNoReplacedValue(t *testing.T) {
 		all.Go(func() {
 			defer written.Store(writes)
 			for count := uint64(1); count < writes; count++ {
-				err := s.Update(slot, 1, func(b *Batch) error {
+				err := s.Update(slot, 1, func(b Batch) error {
 					b.Delete(keyNamed("a")) // so that only readers fill the cache
 					b.Set(keyNamed("a"), binary.BigEndian.AppendUint64(nil, count))
 					return nil
@@ -135,7 +136,7 @@ func TestValueAddedTwice(t *testing.T) {
 	s := mustOpen(t, vfs.NewMem())
 	defer mustClose(t, s)
 	slot, key := sharingSlots[0], keyNamed("twice")
-	if err := s.Update(slot, 1, func(b *Batch) error { b.Set(key, []byte("old")); return nil }); err != nil {
+	if err := s.Update(slot, 1, func(b Batch) error { b.Set(key, []byte("old")); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	stored := keyOf(slot, key)
@@ -144,7 +145,7 @@ func TestValueAddedTwice(t *testing.T) {
 	shard.add(stored, []byte("old"), since)
 	shard.size = generationSize // other keys were read
 	shard.add(stored, []byte("old"), since)
-	if err := s.Update(slot, 2, func(b *Batch) error { b.Delete(key); return nil }); err != nil {
+	if err := s.Update(slot, 2, func(b Batch) error { b.Delete(key); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if value, err := s.Slot(slot).Get(key); !errors.Is(err, ErrAbsent) {

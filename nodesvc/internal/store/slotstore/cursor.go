@@ -9,15 +9,31 @@ import (
 )
 
 // Cursor reads values that follow each other, which is much less work than to look up each. One goroutine at a time may use it.
-type Cursor struct {
-	reader  Reader
+type Cursor interface {
+	// Seek goes to the first value whose key is at least key.
+	Seek(key []byte) error
+	// SeekBefore goes to the last value whose key is less than key.
+	SeekBefore(key []byte) error
+	// Next goes to the next value.
+	Next() error
+	// Previous goes to the previous value.
+	Previous() error
+	// Entry returns the value at which the cursor stands; ok is false if there is none. It is valid until the cursor moves.
+	Entry() (e Entry, ok bool, err error)
+	// Peek is Entry without reading the value, of which it returns the size in bytes.
+	Peek() (key []byte, size int, ok bool)
+	// Close releases the cursor.
+	Close() error
+}
+
+type pebbleCursor struct {
+	reader  pebbleReader
 	entries *pebble.Iterator
 	reading *blob.Reading
 	buffer  []byte
 }
 
-// Cursor returns a Cursor for the keys from from up to, not including, to. It stands at no value.
-func (r Reader) Cursor(from, to []byte) (_ *Cursor, err error) {
+func (r pebbleReader) Cursor(from, to []byte) (_ Cursor, err error) {
 	defer r.store.db.recoverPanic(&err)
 	if err := r.store.Err(); err != nil {
 		return nil, err
@@ -28,26 +44,22 @@ func (r Reader) Cursor(from, to []byte) (_ *Cursor, err error) {
 		reading.End()
 		return nil, r.store.db.failRead(err)
 	}
-	return &Cursor{reader: r, entries: entries, reading: reading}, nil
+	return &pebbleCursor{reader: r, entries: entries, reading: reading}, nil
 }
 
-// Seek goes to the first value whose key is at least key.
-func (c *Cursor) Seek(key []byte) error {
+func (c *pebbleCursor) Seek(key []byte) error {
 	return c.move(func() bool { return c.entries.SeekGE(keyOf(c.reader.slot, key)) })
 }
 
-// SeekBefore goes to the last value whose key is less than key.
-func (c *Cursor) SeekBefore(key []byte) error {
+func (c *pebbleCursor) SeekBefore(key []byte) error {
 	return c.move(func() bool { return c.entries.SeekLT(keyOf(c.reader.slot, key)) })
 }
 
-// Next goes to the next value.
-func (c *Cursor) Next() error { return c.move(c.entries.Next) }
+func (c *pebbleCursor) Next() error { return c.move(c.entries.Next) }
 
-// Previous goes to the previous value.
-func (c *Cursor) Previous() error { return c.move(c.entries.Prev) }
+func (c *pebbleCursor) Previous() error { return c.move(c.entries.Prev) }
 
-func (c *Cursor) move(step func() bool) (err error) {
+func (c *pebbleCursor) move(step func() bool) (err error) {
 	defer c.reader.store.db.recoverPanic(&err)
 	if err := c.reader.store.Err(); err != nil {
 		return err
@@ -60,8 +72,7 @@ func (c *Cursor) move(step func() bool) (err error) {
 	return nil
 }
 
-// Entry returns the value at which the cursor stands; ok is false if there is none. It is valid until the cursor moves.
-func (c *Cursor) Entry() (e Entry, ok bool, err error) {
+func (c *pebbleCursor) Entry() (e Entry, ok bool, err error) {
 	defer c.reader.store.db.recoverPanic(&err)
 	if !c.entries.Valid() {
 		return Entry{}, false, nil
@@ -70,8 +81,7 @@ func (c *Cursor) Entry() (e Entry, ok bool, err error) {
 	return e, err == nil, err
 }
 
-// Peek is Entry without reading the value, of which it returns the size in bytes.
-func (c *Cursor) Peek() (key []byte, size int, ok bool) {
+func (c *pebbleCursor) Peek() (key []byte, size int, ok bool) {
 	if !c.entries.Valid() {
 		return nil, 0, false
 	}
@@ -84,8 +94,7 @@ func (c *Cursor) Peek() (key []byte, size int, ok bool) {
 	return c.entries.Key()[slotPrefixSize:], size, true
 }
 
-// Close releases the cursor.
-func (c *Cursor) Close() error {
+func (c *pebbleCursor) Close() error {
 	c.reading.End()
 	c.reading = nil
 	return errors.Join(c.entries.Error(), c.entries.Close())

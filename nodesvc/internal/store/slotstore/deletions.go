@@ -105,8 +105,7 @@ func (l *deletions) store(d Deletion) error {
 	})
 }
 
-// Deletions returns the slots of which values were deleted, in any order. The node purges them after some time, and then calls Purged.
-func (s *Store) Deletions() []Deletion { return s.deletions.list() }
+func (s *pebbleStore) Deletions() []Deletion { return s.deletions.list() }
 
 func (l *deletions) list() []Deletion {
 	l.mu.Lock()
@@ -119,8 +118,7 @@ func (l *deletions) list() []Deletion {
 	return all
 }
 
-// Purged says that a slot was purged after Deletions returned it. If more was deleted meanwhile, the slot stays in the list.
-func (s *Store) Purged(purged Deletion) error { return s.deletions.purged(purged) }
+func (s *pebbleStore) Purged(purged Deletion) error { return s.deletions.purged(purged) }
 
 func (l *deletions) purged(purged Deletion) (err error) {
 	defer l.db.recoverPanic(&err)

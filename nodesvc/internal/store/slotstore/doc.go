@@ -9,6 +9,9 @@
 //   - After a failed write or sync every call fails: the kernel may have dropped the pages, so Pebble's memory may no longer match the
 //     disk. The process should end.
 //
+// Store and the types that it returns are interfaces, so that importers cannot reach a type of Pebble. Each package that can reach one, also
+// through unexported fields, compiles Pebble's generic code again.
+//
 // # A damaged blob is mended, or costs one key
 //
 // After damage, the store reads its blobs before the log opens (blobmend.go). It writes a bad page again if the service's working file has

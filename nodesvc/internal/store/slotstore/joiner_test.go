@@ -55,7 +55,7 @@ func TestAppendedValuesOnDisk(t *testing.T) {
 	for i := range 3000 {
 		name := string(rune('a' + random.IntN(20)))
 		part := bytes.Repeat([]byte{byte(i)}, random.IntN(50))
-		err := s.Update(7, 1, func(batch *Batch) error {
+		err := s.Update(7, 1, func(batch Batch) error {
 			if random.IntN(30) == 0 {
 				batch.Set(keyNamed(name), part)
 				want[name] = nil

@@ -92,7 +92,7 @@ func (f Format) emptyHeader() slotHeader {
 }
 
 // header returns the header of a slot. If the slot is empty, the numbers are 0.
-func (s *Store) header(slot api.Slot) (h slotHeader, err error) {
+func (s *pebbleStore) header(slot api.Slot) (h slotHeader, err error) {
 	h, found, err := s.storedHeader(slot)
 	if err == nil && !found {
 		h = s.format.emptyHeader()
@@ -101,7 +101,7 @@ func (s *Store) header(slot api.Slot) (h slotHeader, err error) {
 }
 
 // storedHeader returns the header of a slot; found is false if the slot is empty.
-func (s *Store) storedHeader(slot api.Slot) (h slotHeader, found bool, err error) {
+func (s *pebbleStore) storedHeader(slot api.Slot) (h slotHeader, found bool, err error) {
 	raw, err := s.Slot(slot).Get([]byte{partHeader})
 	if errors.Is(err, ErrAbsent) {
 		return h, false, nil
@@ -121,15 +121,13 @@ type Header struct {
 	Local, User []byte        // Batch.Local and Batch.Header
 }
 
-// Header returns the header of a slot; found is false if the slot is empty.
-func (s *Store) Header(slot api.Slot) (header Header, found bool, err error) {
+func (s *pebbleStore) Header(slot api.Slot) (header Header, found bool, err error) {
 	defer s.db.recoverPanic(&err)
 	h, found, err := s.storedHeader(slot)
 	return Header{h.applied, h.local, h.user}, found, err
 }
 
-// Headers returns the headers of all slots that are not empty.
-func (s *Store) Headers() (headers map[api.Slot]Header, err error) {
+func (s *pebbleStore) Headers() (headers map[api.Slot]Header, err error) {
 	defer s.db.recoverPanic(&err)
 	headers = make(map[api.Slot]Header)
 	err = s.eachHeader(func(slot api.Slot, h slotHeader) {

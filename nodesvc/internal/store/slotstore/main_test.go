@@ -15,9 +15,9 @@ import (
 )
 
 var (
-	_ replication.Viewer  = (*Store)(nil)
-	_ replication.Checker = (*Store)(nil)
-	_ replication.Sizer   = (*Store)(nil)
+	_ replication.Viewer  = (*pebbleStore)(nil)
+	_ replication.Checker = (*pebbleStore)(nil)
+	_ replication.Sizer   = (*pebbleStore)(nil)
 )
 
 // brokenStore is an environment variable. It is set for a test that breaks a Pebble database: that cannot be closed any more, so its
@@ -46,16 +46,16 @@ func testConfig(fs vfs.FS) Config {
 }
 
 // mustOpen opens a store. If fs is nil, it is in memory.
-func mustOpen(t testing.TB, fs vfs.FS) *Store {
+func mustOpen(t testing.TB, fs vfs.FS) *pebbleStore {
 	t.Helper()
-	s, err := Open(testConfig(fs))
+	s, err := open(testConfig(fs))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
-func mustClose(t testing.TB, s *Store) {
+func mustClose(t testing.TB, s *pebbleStore) {
 	t.Helper()
 	if err := s.Close(); err != nil {
 		t.Error(err)
@@ -64,22 +64,22 @@ func mustClose(t testing.TB, s *Store) {
 
 func keyNamed(name string) []byte { return append([]byte{1}, name...) }
 
-func put(s *Store, slot api.Slot, name string, value []byte) error {
+func put(s *pebbleStore, slot api.Slot, name string, value []byte) error {
 	seq, err := s.Applied(slot)
-	return errors.Join(err, s.Update(slot, seq+1, func(batch *Batch) error {
+	return errors.Join(err, s.Update(slot, seq+1, func(batch Batch) error {
 		batch.Set(keyNamed(name), value)
 		return nil
 	}))
 }
 
-func mustPut(t testing.TB, s *Store, slot api.Slot, name string, value []byte) {
+func mustPut(t testing.TB, s *pebbleStore, slot api.Slot, name string, value []byte) {
 	t.Helper()
 	if err := put(s, slot, name, value); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func stateOf(t testing.TB, s *Store, slot api.Slot) []byte {
+func stateOf(t testing.TB, s *pebbleStore, slot api.Slot) []byte {
 	t.Helper()
 	var state bytes.Buffer
 	if err := s.Snapshot(slot, &state); err != nil {

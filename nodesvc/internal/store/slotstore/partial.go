@@ -23,7 +23,7 @@ func (r *repairs) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
 	h.restoring = true
 	r.losses.Store(slot, lost)
 	for _, d := range damaged {
-		err := r.store.writeSlot(slot, r.store.db.durably, func(b *Batch) error {
+		err := r.store.writeSlot(slot, r.store.db.durably, func(b *pebbleBatch) error {
 			for i, key := range d.keys {
 				b.Set(key, make([]byte, d.pointers[i].Size))
 			}
@@ -36,8 +36,7 @@ func (r *repairs) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
 	return nil
 }
 
-// IsPartial reports whether damage has cost a slot some values. The slot must not be served before NoteDamage, Drop or RestoreAt.
-func (s *Store) IsPartial(slot api.Slot) (isPartial bool, err error) {
+func (s *pebbleStore) IsPartial(slot api.Slot) (isPartial bool, err error) {
 	if _, hasLoss := s.repairs.losses.Load(slot); !hasLoss {
 		return false, nil
 	}
@@ -46,8 +45,7 @@ func (s *Store) IsPartial(slot api.Slot) (isPartial bool, err error) {
 	return h.restoring, err
 }
 
-// NoteDamage says that the node's log durably counts a slot as damaged. The node calls it at each start, until the slot is whole.
-func (s *Store) NoteDamage(slot api.Slot) (err error) {
+func (s *pebbleStore) NoteDamage(slot api.Slot) (err error) {
 	if isPartial, err := s.IsPartial(slot); !isPartial {
 		return err
 	}
@@ -59,7 +57,7 @@ func (s *Store) NoteDamage(slot api.Slot) (err error) {
 	h.restoring = false
 	stored, _ := s.repairs.losses.LoadAndDelete(slot)
 	lost := stored.(loss)
-	return s.writeSlot(slot, s.db.durably, func(b *Batch) error {
+	return s.writeSlot(slot, s.db.durably, func(b *pebbleBatch) error {
 		for _, key := range lost.keys {
 			b.Delete(key)
 		}

@@ -57,7 +57,15 @@ var ErrLayout = errors.New("the store has a layout that this version of Stead do
 
 // Open opens a store, and creates it if need be. If its files are damaged it repairs them: each slot then has the state after one of its
 // records, or none, or is partial (see IsPartial). Damage says so.
-func Open(config Config) (*Store, error) {
+func Open(config Config) (Store, error) {
+	s, err := open(config)
+	if err != nil {
+		return nil, err // not a nil *pebbleStore
+	}
+	return s, nil
+}
+
+func open(config Config) (*pebbleStore, error) {
 	if config.Memory {
 		return openMemory(config)
 	}
@@ -71,7 +79,7 @@ func Open(config Config) (*Store, error) {
 	return s, err
 }
 
-func openOnDisk(config Config) (*Store, error) {
+func openOnDisk(config Config) (*pebbleStore, error) {
 	dir, fs, logger := config.Dir, config.FS, config.Logger
 	if fs == nil {
 		fs = vfs.OnDiskFull(vfs.Default, func() { fulldisk.AwaitSpace(dir, durable.DiskSpace, logger) })
@@ -100,9 +108,9 @@ func openOnDisk(config Config) (*Store, error) {
 	return s, nil
 }
 
-func newStore(config Config) *Store {
+func newStore(config Config) *pebbleStore {
 	failure := sticky.New()
-	s := &Store{
+	s := &pebbleStore{
 		Error: failure, format: config.Format, isScratch: config.Scratch, restoreBatch: cmp.Or(config.RestoreBatch, restoreBatchDefault),
 		db: database{failure: failure, durably: pebble.NoSync, cache: new(valueCache)},
 	}
@@ -110,7 +118,7 @@ func newStore(config Config) *Store {
 	return s
 }
 
-func openMemory(config Config) (*Store, error) {
+func openMemory(config Config) (*pebbleStore, error) {
 	s := newStore(config)
 	options := s.options(vfs.NewMem(), config.Logger)
 	options.DisableWAL, options.CacheSize = true, cacheSizeMemory
@@ -120,7 +128,7 @@ func openMemory(config Config) (*Store, error) {
 	return s, nil
 }
 
-func (s *Store) open(path string, options *pebble.Options) (err error) {
+func (s *pebbleStore) open(path string, options *pebble.Options) (err error) {
 	if s.db.lock == nil { // nothing outlives the process
 		s.db.pebble, err = scrub.OpenPebble(path, options)
 	} else {
@@ -159,7 +167,7 @@ func usageOf(db *pebble.DB) reclaim.Usage {
 	}
 }
 
-func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
+func (s *pebbleStore) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 	options := &pebble.Options{
 		FS:                          fs,
 		FormatMajorVersion:          pebble.FormatValueSeparation,
@@ -184,7 +192,7 @@ func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 }
 
 // checkLayout writes the layout to a new store, and refuses a store of another layout.
-func (s *Store) checkLayout() error {
+func (s *pebbleStore) checkLayout() error {
 	found, closer, err := s.db.pebble.Get(layoutKey)
 	if err == nil {
 		defer closer.Close()
@@ -219,7 +227,7 @@ func (d *database) isEmpty() (bool, error) {
 }
 
 // dropUnfinished drops the slots that were being restored when the last process ended.
-func (s *Store) dropUnfinished() error {
+func (s *pebbleStore) dropUnfinished() error {
 	var unfinished []api.Slot
 	err := s.eachHeader(func(slot api.Slot, h slotHeader) {
 		if _, isPartial := s.repairs.losses.Load(slot); h.restoring && !isPartial {
@@ -233,7 +241,7 @@ func (s *Store) dropUnfinished() error {
 }
 
 // eachHeader calls each with the header of every slot that has records.
-func (s *Store) eachHeader(each func(api.Slot, slotHeader)) error {
+func (s *pebbleStore) eachHeader(each func(api.Slot, slotHeader)) error {
 	records, err := s.db.pebble.NewIter(nil)
 	if err != nil {
 		return err

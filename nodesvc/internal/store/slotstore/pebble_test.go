@@ -46,14 +46,14 @@ func TestUnknownLayout(t *testing.T) {
 	run := func(change func(db *pebble.DB) error, want error) {
 		t.Helper()
 		s := mustOpen(t, fs)
-		if _, err := Open(testConfig(fs)); !errors.Is(err, durable.ErrLocked) {
+		if _, err := open(testConfig(fs)); !errors.Is(err, durable.ErrLocked) {
 			t.Errorf("a store in use: %v", err)
 		}
 		if err := change(s.db.pebble); err != nil {
 			t.Fatal(err)
 		}
 		mustClose(t, s)
-		if _, err := Open(testConfig(fs)); !errors.Is(err, want) {
+		if _, err := open(testConfig(fs)); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
 		if err := fs.RemoveAll("store"); err != nil {
@@ -111,7 +111,7 @@ func TestFailedSyncFailsStore(t *testing.T) {
 		}
 	}
 	store := mustOpen(t, nil)
-	err := store.Update(7, 1, func(*Batch) error { return errors.New("unknown record") })
+	err := store.Update(7, 1, func(Batch) error { return errors.New("unknown record") })
 	if !errors.Is(err, replication.ErrBroken) || store.Err() == nil {
 		t.Errorf("after a change that cannot be made, the store has not failed: %v", err)
 	}

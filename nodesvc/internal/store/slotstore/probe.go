@@ -60,8 +60,7 @@ func (p *probes) count() (isDue bool) {
 	return true
 }
 
-// Probe makes a small durable write, and returns its error.
-func (s *Store) Probe(context.Context) error { return s.db.probe() }
+func (s *pebbleStore) Probe(context.Context) error { return s.db.probe() }
 
 func (d *database) probe() (err error) {
 	defer d.recoverPanic(&err)
@@ -74,10 +73,7 @@ func (d *database) probe() (err error) {
 	return d.checkUnbroken()
 }
 
-// ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has few other writes,
-// most calls write nothing, and only report whether the store has failed.
-// A store whose writes wait for its own merges passes as long as those go on.
-func (s *Store) ProbeSparingly(context.Context) error {
+func (s *pebbleStore) ProbeSparingly(context.Context) error {
 	probe := s.db.probes.running.Load()
 	if probe == nil && s.db.probes.count() {
 		probe = s.db.startProbe()

@@ -8,11 +8,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
 )
 
-// Purge implements that method of nodesvc.Keyed. It rewrites the tables that have a part of the slot, and those files of large values
-// and of package blob that have a deleted one. It waits for the views and cursors that are open, of any slot. Concurrent calls share their work.
-//
-// The database's manifest may still name some deleted keys, without their values.
-func (s *Store) Purge(ctx context.Context, slot api.Slot) (err error) {
+func (s *pebbleStore) Purge(ctx context.Context, slot api.Slot) (err error) {
 	if s.files == nil {
 		return s.Err()
 	}

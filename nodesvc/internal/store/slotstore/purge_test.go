@@ -41,9 +41,9 @@ func filesWith(t *testing.T, fs vfs.FS, marker []byte) (found []string) {
 	return found
 }
 
-func mustDelete(t *testing.T, s *Store, slot api.Slot, name string) {
+func mustDelete(t *testing.T, s *pebbleStore, slot api.Slot, name string) {
 	t.Helper()
-	err := s.Update(slot, 1, func(batch *Batch) error {
+	err := s.Update(slot, 1, func(batch Batch) error {
 		batch.Delete(keyNamed(name))
 		return nil
 	})
@@ -54,10 +54,10 @@ func mustDelete(t *testing.T, s *Store, slot api.Slot, name string) {
 
 // Wherever Pebble has put a value, it is in no file after its deletion and a purge. The other values stay.
 func TestPurge(t *testing.T) {
-	flush := func(s *Store) error { return s.db.pebble.Flush() }
-	compact := func(s *Store) error { return s.db.pebble.Compact(t.Context(), []byte{0}, []byte{0xff}, false) }
-	deletion := func(s *Store) error { mustDelete(t, s, 7, "secret"); return nil }
-	f := func(name string, size int, steps ...func(*Store) error) {
+	flush := func(s *pebbleStore) error { return s.db.pebble.Flush() }
+	compact := func(s *pebbleStore) error { return s.db.pebble.Compact(t.Context(), []byte{0}, []byte{0xff}, false) }
+	deletion := func(s *pebbleStore) error { mustDelete(t, s, 7, "secret"); return nil }
+	f := func(name string, size int, steps ...func(*pebbleStore) error) {
 		t.Helper()
 		fs := vfs.NewMem()
 		s := mustOpen(t, fs)
@@ -67,7 +67,7 @@ func TestPurge(t *testing.T) {
 		mustPut(t, s, 6, "kept", kept)
 		mustPut(t, s, 8, "kept", kept)
 		mustPut(t, s, 7, "secret", value)
-		for _, step := range append(steps, (*Store).Sync) {
+		for _, step := range append(steps, (*pebbleStore).Sync) {
 			if err := step(s); err != nil {
 				t.Fatal(name, err)
 			}
@@ -90,20 +90,20 @@ func TestPurge(t *testing.T) {
 	f("in a log that waits to be used again", 100, deletion, flush)
 	f("in a log that is used again", 100, deletion, flush, flush)
 	f("in the last level", 100, compact, deletion)
-	f("overwritten", 100, compact, func(s *Store) error { return put(s, 7, "secret", nil) })
-	f("in the last level with its deletion", 100, func(s *Store) error {
+	f("overwritten", 100, compact, func(s *pebbleStore) error { return put(s, 7, "secret", nil) })
+	f("in the last level with its deletion", 100, func(s *pebbleStore) error {
 		defer s.db.pebble.NewSnapshot().Close()
 		return errors.Join(deletion(s), compact(s))
 	})
 	f("in a file of large values", 20<<10, compact, deletion)
 	f("in a file of large values that has lost the reference", 20<<10, flush, deletion, compact)
 	f("in an ingested table", 3<<20, deletion)
-	f("in a slot that was dropped", 20<<10, compact, func(s *Store) error { return s.Drop(7) })
+	f("in a slot that was dropped", 20<<10, compact, func(s *pebbleStore) error { return s.Drop(7) })
 }
 
 // A purge does not end while a reader can still see the value.
 func TestPurgeWaitsForReaders(t *testing.T) {
-	f := func(open func(*Store) (io.Closer, error)) {
+	f := func(open func(*pebbleStore) (io.Closer, error)) {
 		t.Helper()
 		fs := vfs.NewMem()
 		s := mustOpen(t, fs)
@@ -125,8 +125,8 @@ func TestPurgeWaitsForReaders(t *testing.T) {
 			t.Errorf("after the reader: %v, the value is in %v", err, filesWith(t, fs, marker))
 		}
 	}
-	f(func(s *Store) (io.Closer, error) { return s.OpenView(9) })
-	f(func(s *Store) (io.Closer, error) { return s.Slot(7).Cursor([]byte{1}, []byte{2}) })
+	f(func(s *pebbleStore) (io.Closer, error) { return s.OpenView(9) })
+	f(func(s *pebbleStore) (io.Closer, error) { return s.Slot(7).Cursor([]byte{1}, []byte{2}) })
 }
 
 // Purges of several slots end while the deleted keys are written again.
@@ -206,7 +206,7 @@ func TestDeletionsThatMayWait(t *testing.T) {
 		return got[0]
 	}
 	remove := func(mayWait bool) error {
-		return s.Update(7, 1, func(batch *Batch) error {
+		return s.Update(7, 1, func(batch Batch) error {
 			if mayWait {
 				batch.PurgeLater()
 			}

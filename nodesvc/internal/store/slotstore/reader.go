@@ -11,20 +11,32 @@ import (
 )
 
 // Reader reads the values of a slot.
-type Reader struct {
-	store *Store
+type Reader interface {
+	// Read calls use with a value, which is valid until use returns, and must not be changed. If there is none, it returns ErrAbsent.
+	Read(key []byte, use func(value []byte) error) error
+	// Get returns a value, or ErrAbsent. The caller may change it.
+	Get(key []byte) (value []byte, err error)
+	// Range yields the keys and values from from up to, not including, to. They are valid until the next one.
+	Range(from, to []byte) iter.Seq2[Entry, error]
+	// Cursor returns a Cursor for the keys from from up to, not including, to. It stands at no value.
+	Cursor(from, to []byte) (Cursor, error)
+	// Fail is Store.Fail, for a user that cannot decode what it has read.
+	Fail(doing string, err error) error
+}
+
+type pebbleReader struct {
+	store *pebbleStore
 	slot  api.Slot
 	from  pebble.Reader
 }
 
-// Slot returns a Reader of a slot as it is at each call.
-func (s *Store) Slot(slot api.Slot) Reader { return Reader{store: s, slot: slot, from: s.db.pebble} }
+func (s *pebbleStore) Slot(slot api.Slot) Reader {
+	return pebbleReader{store: s, slot: slot, from: s.db.pebble}
+}
 
-// Fail is Store.Fail, for a user that cannot decode what it has read.
-func (r Reader) Fail(doing string, err error) error { return r.store.Fail(doing, err) }
+func (r pebbleReader) Fail(doing string, err error) error { return r.store.Fail(doing, err) }
 
-// Read calls use with a value, which is valid until use returns, and must not be changed. If there is none, it returns ErrAbsent.
-func (r Reader) Read(key []byte, use func(value []byte) error) (err error) {
+func (r pebbleReader) Read(key []byte, use func(value []byte) error) (err error) {
 	defer r.store.db.recoverPanic(&err)
 	if err := r.store.Err(); err != nil {
 		return err
@@ -44,7 +56,7 @@ func (r Reader) Read(key []byte, use func(value []byte) error) (err error) {
 }
 
 // readStored is Read with a key of the database, without the cache.
-func (r Reader) readStored(key []byte, use func(value []byte) error) error {
+func (r pebbleReader) readStored(key []byte, use func(value []byte) error) error {
 	defer r.store.blobs.beginReading().End()
 	found, closer, err := r.from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -66,8 +78,7 @@ func (r Reader) readStored(key []byte, use func(value []byte) error) error {
 	return errors.Join(use(found), closer.Close())
 }
 
-// Get returns a value, or ErrAbsent. The caller may change it.
-func (r Reader) Get(key []byte) (value []byte, err error) {
+func (r pebbleReader) Get(key []byte) (value []byte, err error) {
 	err = r.Read(key, func(found []byte) error {
 		value = bytes.Clone(found)
 		return nil
@@ -75,8 +86,7 @@ func (r Reader) Get(key []byte) (value []byte, err error) {
 	return value, err
 }
 
-// Range yields the keys and values from from up to, not including, to. They are valid until the next one.
-func (r Reader) Range(from, to []byte) iter.Seq2[Entry, error] {
+func (r pebbleReader) Range(from, to []byte) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		more := true
 		err := r.scan(from, to, func(e Entry) bool {
@@ -92,7 +102,7 @@ func (r Reader) Range(from, to []byte) iter.Seq2[Entry, error] {
 // Entry is a key with its value.
 type Entry struct{ Key, Value []byte }
 
-func (r Reader) scan(from, to []byte, each func(Entry) bool) (err error) {
+func (r pebbleReader) scan(from, to []byte, each func(Entry) bool) (err error) {
 	if err := r.store.Err(); err != nil {
 		return err
 	}
@@ -116,7 +126,7 @@ func (r Reader) scan(from, to []byte, each func(Entry) bool) (err error) {
 }
 
 // entryAt returns the user's key and value at which an iterator stands. The value may be in the buffer.
-func (s *Store) entryAt(entries *pebble.Iterator, buffer *[]byte) (Entry, error) {
+func (s *pebbleStore) entryAt(entries *pebble.Iterator, buffer *[]byte) (Entry, error) {
 	value, err := entries.ValueAndErr()
 	if err == nil {
 		value, err = s.blobs.resolve(entries.Key(), value, buffer)

@@ -32,7 +32,7 @@ func TestDeletedValuesFreeDisk(t *testing.T) {
 			t.Fatalf("the values take %d bytes, %v", used(), err)
 		}
 		for i := range total / valueSize {
-			err := store.Update(7, 1, func(batch *Batch) error {
+			err := store.Update(7, 1, func(batch Batch) error {
 				batch.Delete(keyNamed(fmt.Sprint(i)))
 				return nil
 			})

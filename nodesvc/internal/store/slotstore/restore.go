@@ -20,13 +20,11 @@ const restoreBatchDefault = 1 << 20
 // ErrSnapshot says that data is not a whole snapshot of the store's format.
 var ErrSnapshot = errors.New("malformed or incomplete state of a slot")
 
-// Restore implements nodesvc.Service.
-func (s *Store) Restore(slot api.Slot, r io.Reader) error { return s.RestoreAt(slot, 0, r) }
+func (s *pebbleStore) Restore(slot api.Slot, r io.Reader) error { return s.RestoreAt(slot, 0, r) }
 
-// RestoreAt implements nodesvc.Durable. If it fails, or the process crashes before it returns, the slot is empty.
-func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) (err error) {
+func (s *pebbleStore) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) (err error) {
 	defer s.db.recoverPanic(&err)
-	err = s.writeSlot(slot, pebble.NoSync, func(b *Batch) error {
+	err = s.writeSlot(slot, pebble.NoSync, func(b *pebbleBatch) error {
 		restoring := s.format.emptyHeader()
 		restoring.restoring = true
 		return errors.Join(b.deleteAll(), b.batch.Set(headerKey(slot), restoring.append(nil), nil))
@@ -42,8 +40,7 @@ func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) (err er
 	return s.db.write(s.db.durably, func(batch *pebble.Batch) error { return batch.Set(headerKey(slot), h.append(nil), nil) })
 }
 
-// Check implements nodesvc.Checker.
-func (s *Store) Check(_ api.Slot, r io.Reader) error { return s.format.Check(r) }
+func (s *pebbleStore) Check(_ api.Slot, r io.Reader) error { return s.format.Check(r) }
 
 // Check returns an error unless r reads a whole snapshot of the format.
 func (f Format) Check(r io.Reader) error {
@@ -72,7 +69,7 @@ func (f Format) Scan(r io.Reader, do func(key, value []byte) bool) error {
 }
 
 // importState writes the records of a state to the store, in batches.
-func (s *Store) importState(slot api.Slot, in *bufio.Reader) (slotHeader, error) {
+func (s *pebbleStore) importState(slot api.Slot, in *bufio.Reader) (slotHeader, error) {
 	records, h, err := s.format.readState(in)
 	if err != nil {
 		return slotHeader{}, err
@@ -84,14 +81,14 @@ func (s *Store) importState(slot api.Slot, in *bufio.Reader) (slotHeader, error)
 			return slotHeader{}, errors.Join(err, batch.Close())
 		}
 		if key == nil {
-			return h, s.commitSlot(&Batch{slot: slot, batch: batch}, pebble.NoSync)
+			return h, s.commitSlot(&pebbleBatch{slot: slot, batch: batch}, pebble.NoSync)
 		}
 		if err := batch.Set(keyOf(slot, key), value, nil); err != nil {
 			return slotHeader{}, s.db.commit(batch, pebble.NoSync, err)
 		} else if batch.Len() < s.restoreBatch {
 			continue
 		}
-		if err := s.commitSlot(&Batch{slot: slot, batch: batch}, pebble.NoSync); err != nil {
+		if err := s.commitSlot(&pebbleBatch{slot: slot, batch: batch}, pebble.NoSync); err != nil {
 			return slotHeader{}, err
 		}
 		batch = s.db.pebble.NewBatch()

@@ -14,7 +14,7 @@ import (
 const scratchMemtableSize = 8 << 20
 
 // openScratch opens a store that has no write-ahead log, and syncs nothing. So a small state never reaches the disk.
-func openScratch(config Config) (*Store, error) {
+func openScratch(config Config) (*pebbleStore, error) {
 	full := func() { fulldisk.AwaitSpace(config.Dir, durable.DiskSpace, config.Logger) }
 	s := newStore(config)
 	options := s.options(unsyncedFS{cmp.Or(config.FS, vfs.OnDiskFull(vfs.Default, full))}, config.Logger)

@@ -12,9 +12,7 @@ const (
 	sizeBytes   = 256 << 10
 )
 
-// Size implements nodesvc.Sizer. It adds up the entries of a small slot without reading their values. For other slots it takes what
-// Pebble estimates. That is in blocks, which several small slots may share.
-func (s *Store) Size(slot api.Slot) uint64 {
+func (s *pebbleStore) Size(slot api.Slot) uint64 {
 	if s.Err() != nil {
 		return 0
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // storeOfSlots returns a store with some slots, which have count values of size bytes in files.
-func storeOfSlots(t testing.TB, slots, count, size int) *Store {
+func storeOfSlots(t testing.TB, slots, count, size int) *pebbleStore {
 	s := mustOpen(t, nil)
 	value := make([]byte, size)
 	for slot := range slots {

@@ -23,34 +23,35 @@ import (
 const snapshotEndSize = 4 + 8
 
 // View is the state of a slot at one moment. It implements replication.View.
-type View struct {
+type View interface {
 	Reader
+	// WriteTo writes the state. Further calls write the same bytes.
+	WriteTo(w io.Writer) (written int64, err error)
+	// Close releases the view.
+	Close() error
+}
+
+type pebbleView struct {
+	pebbleReader
 	state   *pebble.Snapshot
 	reading *blob.Reading
 }
 
-// View implements nodesvc.Viewer.
-func (s *Store) View(slot api.Slot) (replication.View, error) {
-	view, err := s.OpenView(slot)
-	if err != nil {
-		return nil, err // not a nil *View
-	}
-	return view, nil
+func (s *pebbleStore) View(slot api.Slot) (replication.View, error) {
+	return s.OpenView(slot)
 }
 
-// OpenView returns the state of a slot as it is now, with a Reader.
-func (s *Store) OpenView(slot api.Slot) (_ *View, err error) {
+func (s *pebbleStore) OpenView(slot api.Slot) (_ View, err error) {
 	defer s.db.recoverPanic(&err)
 	if err := s.Err(); err != nil {
 		return nil, err
 	}
 	reading := s.blobs.beginReading()
 	state := s.db.pebble.NewSnapshot()
-	return &View{store: s, slot: slot, from: state, state: state, reading: reading}, nil
+	return &pebbleView{store: s, slot: slot, from: state, state: state, reading: reading}, nil
 }
 
-// Snapshot implements nodesvc.Service.
-func (s *Store) Snapshot(slot api.Slot, w io.Writer) error {
+func (s *pebbleStore) Snapshot(slot api.Slot, w io.Writer) error {
 	now, err := s.View(slot)
 	if err != nil {
 		return err
@@ -59,15 +60,13 @@ func (s *Store) Snapshot(slot api.Slot, w io.Writer) error {
 	return errors.Join(err, now.Close())
 }
 
-// Close releases the view.
-func (v *View) Close() error {
+func (v *pebbleView) Close() error {
 	v.reading.End()
 	v.reading = nil
 	return v.state.Close()
 }
 
-// WriteTo writes the state. Further calls write the same bytes.
-func (v *View) WriteTo(w io.Writer) (written int64, err error) {
+func (v *pebbleView) WriteTo(w io.Writer) (written int64, err error) {
 	defer v.store.db.recoverPanic(&err)
 	from, to := slotRange(v.slot)
 	records, err := v.state.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
@@ -86,7 +85,7 @@ func (v *View) WriteTo(w io.Writer) (written int64, err error) {
 	return counter.size, err
 }
 
-func (v *View) write(out *bufio.Writer, records *pebble.Iterator) error {
+func (v *pebbleView) write(out *bufio.Writer, records *pebble.Iterator) error {
 	header := make([]byte, v.store.format.HeaderSize)
 	more := records.First()
 	if more && bytes.Equal(records.Key(), headerKey(v.slot)) {

@@ -34,7 +34,7 @@ func (f slowFile) Write(p []byte) (int, error) {
 }
 
 // stall writes and flushes until Pebble stalls writes. The writer ends when the stall does.
-func stall(t *testing.T, s *Store, writing *sync.WaitGroup) {
+func stall(t *testing.T, s *pebbleStore, writing *sync.WaitGroup) {
 	isEnough := make(chan struct{})
 	defer close(isEnough)
 	noise := rand.NewChaCha8([32]byte{})

@@ -1,17 +1,16 @@
 package slotstore
 
 import (
+	"context"
 	"errors"
+	"io"
 	"log/slog"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/internal/sticky"
-	"github.com/stead-io/stead/nodesvc/internal/store/reclaim"
-	"github.com/stead-io/stead/nodesvc/internal/store/scrub"
+	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // ErrAbsent says that there is no value for a key.
@@ -57,109 +56,84 @@ type Format struct {
 }
 
 // Store keeps the state of slots. Its methods can be called from several goroutines, but only one at a time may change a slot.
-type Store struct {
-	*sticky.Error
-	format Format
-	db     database
-	files  *scrub.Database // nil: the store is in memory
+type Store interface {
+	// Update stores what record seq changes in a slot, together with seq. It is not synced. If change returns an error, the store fails:
+	// the state would differ from that of other replicas.
+	Update(slot api.Slot, seq ownership.Seq, change func(Batch) error) error
+	// Applied implements nodesvc.Durable.
+	Applied(slot api.Slot) (seq ownership.Seq, err error)
+	// Drop implements nodesvc.Service. The deletion is durable when it returns.
+	Drop(slot api.Slot) error
+	// Sync implements nodesvc.Durable.
+	Sync() error
 
-	blobs        *blobs // may be nil
-	restoreBatch int    // bytes
-	reclaimer    *reclaim.Reclaimer
-	purger       *scrub.Purger
-	deletions    deletions
-	isScratch    bool
-	repairs      repairs
-}
+	// Slot returns a Reader of a slot as it is at each call.
+	Slot(slot api.Slot) Reader
+	// OpenView returns the state of a slot as it is now, with a Reader.
+	OpenView(slot api.Slot) (View, error)
+	// View implements nodesvc.Viewer.
+	View(slot api.Slot) (replication.View, error)
+	// Header returns the header of a slot; found is false if the slot is empty.
+	Header(slot api.Slot) (header Header, found bool, err error)
+	// Headers returns the headers of all slots that are not empty.
+	Headers() (headers map[api.Slot]Header, err error)
+	// Size implements nodesvc.Sizer. It adds up the entries of a small slot without reading their values. For other slots it takes what
+	// Pebble estimates. That is in blocks, which several small slots may share.
+	Size(slot api.Slot) uint64
 
-// Update stores what record seq changes in a slot, together with seq. It is not synced. If change returns an error, the store fails:
-// the state would differ from that of other replicas.
-func (s *Store) Update(slot api.Slot, seq ownership.Seq, change func(*Batch) error) (err error) {
-	defer s.db.recoverPanic(&err)
-	return s.writeSlot(slot, pebble.NoSync, func(b *Batch) error {
-		b.seq = seq
-		h, err := s.header(slot)
-		if err != nil {
-			return err
-		}
-		b.Header, b.Local = h.user, h.local
-		if err := change(b); err != nil {
-			return err
-		}
-		h.applied, h.local, h.user = seq, b.Local, b.Header
-		return b.batch.Set(headerKey(slot), h.append(nil), nil)
-	})
-}
+	// Snapshot implements nodesvc.Service.
+	Snapshot(slot api.Slot, w io.Writer) error
+	// Check implements nodesvc.Checker.
+	Check(slot api.Slot, r io.Reader) error
+	// Restore implements nodesvc.Service.
+	Restore(slot api.Slot, r io.Reader) error
+	// RestoreAt implements nodesvc.Durable. If it fails, or the process crashes before it returns, the slot is empty.
+	RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error
 
-// Applied implements nodesvc.Durable.
-func (s *Store) Applied(slot api.Slot) (seq ownership.Seq, err error) {
-	defer s.db.recoverPanic(&err)
-	h, err := s.header(slot)
-	return h.applied, err
-}
+	// Deletions returns the slots of which values were deleted, in any order. The node purges them after some time, and then calls Purged.
+	Deletions() []Deletion
+	// Purge implements that method of nodesvc.Keyed. It rewrites the tables that have a part of the slot, and those files of large values
+	// and of package blob that have a deleted one. It waits for the views and cursors that are open, of any slot. Concurrent calls share their work.
+	//
+	// The database's manifest may still name some deleted keys, without their values.
+	Purge(ctx context.Context, slot api.Slot) error
+	// Purged says that a slot was purged after Deletions returned it. If more was deleted meanwhile, the slot stays in the list.
+	Purged(purged Deletion) error
+	// Reclaim has the disk space of what was deleted freed within some time. Drop and RestoreAt call it themselves.
+	Reclaim()
+	// WriteBlobs lets the store keep large contents in files. ofRecord returns the log's file that ends with a record, or "". The node calls
+	// WriteBlobs once it has opened the log.
+	WriteBlobs(ofRecord func(api.Slot, ownership.Seq) (path string, size int))
 
-// Drop implements nodesvc.Service. The deletion is durable when it returns.
-func (s *Store) Drop(slot api.Slot) (err error) {
-	defer s.db.recoverPanic(&err)
-	defer s.reclaimer.Deleted()
-	return s.writeSlot(slot, s.db.durably, (*Batch).deleteAll)
-}
+	// Probe makes a small durable write, and returns its error.
+	Probe(context.Context) error
+	// ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has few other writes,
+	// most calls write nothing, and only report whether the store has failed.
+	// A store whose writes wait for its own merges passes as long as those go on.
+	ProbeSparingly(context.Context) error
+	// VerifyFiles implements nodesvc.Verifier. The store fails if a file is damaged.
+	VerifyFiles(ctx context.Context, part, parts int, pace func(bytes int) error) error
+	// Damage returns the directory in which repairs keep damaged files, which need not exist, and why Open has repaired or created the store,
+	// if it has. The node reports that, and removes the directory when it has all slots whole.
+	Damage() (kept string, cause error)
+	// MendFiles reads all files of package blob, and mends those that are damaged, unless Open has done so. A slot that loses values by that
+	// is partial. The node calls it after damage anywhere, before it opens the log, which may share these files.
+	MendFiles() error
+	// IsPartial reports whether damage has cost a slot some values. The slot must not be served before NoteDamage, Drop or RestoreAt.
+	IsPartial(slot api.Slot) (isPartial bool, err error)
+	// NoteDamage says that the node's log durably counts a slot as damaged. The node calls it at each start, until the slot is whole.
+	NoteDamage(slot api.Slot) error
 
-// Reclaim has the disk space of what was deleted freed within some time. Drop and RestoreAt call it themselves.
-func (s *Store) Reclaim() { s.reclaimer.Deleted() }
-
-// Sync implements nodesvc.Durable.
-func (s *Store) Sync() error { return s.db.sync() }
-
-// writeSlot is database.write for a batch that may delete values of a slot.
-func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func(*Batch) error) error {
-	if err := s.db.checkUnbroken(); err != nil {
-		return err
-	}
-	b := &Batch{store: s, slot: slot, batch: s.db.pebble.NewBatch()}
-	err := fill(b)
-	err = errors.Join(err, b.err)
-	switch {
-	case err != nil:
-		return s.db.commit(b.batch, options, err)
-	case b.batch.Empty():
-		return b.batch.Close()
-	case b.deletes:
-		return s.deletions.around(slot, b.mayPurgeLater, func() error { return s.commitSlot(b, options) })
-	default:
-		return s.commitSlot(b, options)
-	}
-}
-
-// Fail fails the store because its user cannot do something, such as decode a value. It returns an error that wraps
-// replication.ErrBroken.
-func (s *Store) Fail(doing string, err error) error { return s.db.fail(doing, err) }
-
-// Close closes the store. It does nothing if the store has failed: the next process that opens it recovers all durable writes.
-func (s *Store) Close() error {
-	s.stopWork()
-	if s.Err() != nil && !s.isScratch { // the process continues without a scratch store
-		return nil
-	}
-	if probe := s.db.probes.running.Load(); probe != nil {
-		<-probe.done
-	}
-	return s.db.close()
-}
-
-// stopWork ends what the store does in the background.
-func (s *Store) stopWork() {
-	s.reclaimer.Close()
-	if s.blobs != nil {
-		s.blobs.Close()
-	}
-}
-
-// CloseFailed closes a store that has failed, which Close does not. A process that continues without the store needs it to end the
-// database's goroutines. A node does not: it stops with its store.
-func (s *Store) CloseFailed() error {
-	if s.Err() == nil {
-		return nil
-	}
-	return s.db.close()
+	// Err, Failed and OnSet tell of the store's failure, as those of sticky.Error do.
+	Err() error
+	Failed() <-chan struct{}
+	OnSet(observe func(error))
+	// Fail fails the store because its user cannot do something, such as decode a value. It returns an error that wraps
+	// replication.ErrBroken.
+	Fail(doing string, err error) error
+	// Close closes the store. It does nothing if the store has failed: the next process that opens it recovers all durable writes.
+	Close() error
+	// CloseFailed closes a store that has failed, which Close does not. A process that continues without the store needs it to end the
+	// database's goroutines. A node does not: it stops with its store.
+	CloseFailed() error
 }

@@ -65,8 +65,8 @@ func TestUpdate(t *testing.T) {
 	}
 	defer view.Close()
 	before := stateOf(t, s, 7)
-	err = s.Update(7, 1000, func(batch *Batch) error {
-		batch.Header[0]++
+	err = s.Update(7, 1000, func(batch Batch) error {
+		batch.Header()[0]++
 		batch.DeleteRange(keyNamed("000"), keyNamed("150")) // by one deletion
 		batch.DeleteRange(keyNamed("198"), keyNamed("200")) // one by one
 		batch.Delete(keyNamed("197"))
@@ -94,7 +94,7 @@ func TestUpdate(t *testing.T) {
 	if got := keysIn(t, now, "196", "999"); !slices.Equal(got, []string{"196"}) {
 		t.Errorf("%q", got)
 	}
-	if got := keysIn(t, view.Reader, "000", "999"); len(got) != 200 {
+	if got := keysIn(t, view, "000", "999"); len(got) != 200 {
 		t.Errorf("a view has %d values", len(got))
 	}
 	var state bytes.Buffer
@@ -108,7 +108,7 @@ func TestLargeChange(t *testing.T) {
 	fs := vfs.NewMem()
 	config := testConfig(fs)
 	config.TableSize = 1000
-	s, err := Open(config)
+	s, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func TestLargeChange(t *testing.T) {
 	}
 	change := func(deletes bool) {
 		t.Helper()
-		err := s.Update(7, 1, func(batch *Batch) error {
+		err := s.Update(7, 1, func(batch Batch) error {
 			if deletes {
 				batch.DeleteRange(keyNamed("a"), keyNamed("b"))
 			}
@@ -146,7 +146,7 @@ func TestWriteAfterFailure(t *testing.T) {
 	s := mustOpen(t, nil)
 	defer func() { _, _ = s.Close(), s.CloseFailed() }()
 	s.Set(sticky.ErrDamaged)
-	if err := s.Update(7, 1, func(*Batch) error { return nil }); !errors.Is(err, replication.ErrBroken) || !errors.Is(err, sticky.ErrDamaged) {
+	if err := s.Update(7, 1, func(Batch) error { return nil }); !errors.Is(err, replication.ErrBroken) || !errors.Is(err, sticky.ErrDamaged) {
 		t.Error(err)
 	}
 }

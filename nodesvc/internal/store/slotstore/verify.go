@@ -2,8 +2,7 @@ package slotstore
 
 import "context"
 
-// VerifyFiles implements nodesvc.Verifier. The store fails if a file is damaged.
-func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(bytes int) error) (err error) {
+func (s *pebbleStore) VerifyFiles(ctx context.Context, part, parts int, pace func(bytes int) error) (err error) {
 	if s.files == nil {
 		return nil
 	}
@@ -14,9 +13,7 @@ func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(byte
 	return s.files.Verify(ctx, part, parts, pace)
 }
 
-// Damage returns the directory in which repairs keep damaged files, which need not exist, and why Open has repaired or created the store,
-// if it has. The node reports that, and removes the directory when it has all slots whole.
-func (s *Store) Damage() (kept string, cause error) {
+func (s *pebbleStore) Damage() (kept string, cause error) {
 	if s.files == nil {
 		return "", nil
 	}

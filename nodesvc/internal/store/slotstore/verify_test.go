@@ -17,11 +17,11 @@ import (
 )
 
 // openFilled returns a store on disk with tables and files of large values, written in each way that a store has, and its directory.
-func openFilled(t *testing.T) (*Store, string) {
+func openFilled(t *testing.T) (*pebbleStore, string) {
 	t.Helper()
 	config := testConfig(nil)
 	config.Memory, config.Dir = false, t.TempDir()
-	s, err := Open(config)
+	s, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func openFilled(t *testing.T) (*Store, string) {
 	return s, config.Dir
 }
 
-func verify(t *testing.T, s *Store, parts int) (err error) {
+func verify(t *testing.T, s *pebbleStore, parts int) (err error) {
 	for part := 0; part < parts && err == nil; part++ {
 		err = s.VerifyFiles(t.Context(), part, parts, func(int) error { return nil })
 	}
@@ -106,7 +106,7 @@ func TestDamagedLargeValue(t *testing.T) {
 func TestDamagedManifest(t *testing.T) {
 	config := testConfig(nil)
 	config.Memory, config.Dir = false, t.TempDir()
-	s, err := Open(config)
+	s, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func TestDamagedManifest(t *testing.T) {
 		t.Errorf("the check: %v", err)
 	}
 	_, _ = s.Close(), s.CloseFailed()
-	if s, err = Open(config); err != nil {
+	if s, err = open(config); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
@@ -151,7 +151,7 @@ func TestRepairKeepsSoundSlots(t *testing.T) {
 	if err := os.CopyFS(config.Dir, os.DirFS(dir)); err != nil { // the failed store has the lock
 		t.Fatal(err)
 	}
-	repaired, err := Open(config)
+	repaired, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +176,7 @@ func TestMissingLargeValues(t *testing.T) {
 			t.Errorf("got %d bytes and %v; the store has %v", len(value), err, s.Err())
 		}
 	}
-	repaired, err := Open(config)
+	repaired, err := open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
