@@ -35,6 +35,13 @@ func (r importRule) forbids(path string) bool {
 // sidecarPackages are those of a node that a service on the SDK does not get.
 var sidecarPackages = []string{"nodesvc/sidecar", "nodesvc/archiveexport", "nodesvc/internal/state", "nodesvc/internal/supervision", "nodesvc/internal/hosting", "nodesvc/internal/forward", "nodesvc/internal/localport"}
 
+// The packages of the command that run a plane, check its flags, or read its files.
+var (
+	withProxies = []string{"cmd/stead/internal/commands/servers", "cmd/stead/internal/commands/start"}
+	withMembers = slices.Concat(withProxies, []string{"cmd/stead/internal/dev", "cmd/stead/internal/commands/more"})
+	withNodes   = slices.Concat(withProxies, []string{"cmd/stead/internal/daemon", "cmd/stead/internal/commands/data"})
+)
+
 var importRules = []importRule{
 	{from: "controlplane", to: "dataplane", reason: "control plane, proxy and nodes share only api: each can be replaced alone"},
 	{from: "controlplane", to: "nodesvc", reason: "control plane, proxy and nodes share only api: each can be replaced alone"},
@@ -84,6 +91,9 @@ var importRules = []importRule{
 	{from: "cmd/stead/nodemain", to: "controlplane", reason: "services import nodemain; they must not get Raft with it"},
 	{from: "cmd/stead/nodemain", to: "dataplane", reason: "services import nodemain; they must not get the proxy with it"},
 	{from: "cmd/stead/nodemain", to: "nodesvc/sidecar", reason: "services import nodemain; they must not get hosting and SQLite with it"},
+	{from: "cmd/stead/internal", except: withNodes, to: "nodesvc", reason: "a command that only calls the API needs no code of a node; internal/nodecall has the paths and messages"},
+	{from: "cmd/stead/internal", except: withMembers, to: "controlplane", reason: "a command that only calls the API needs no code of a member"},
+	{from: "cmd/stead/internal", except: withProxies, to: "dataplane", reason: "a command that only calls the API needs no code of a proxy"},
 	{from: "cmd/stead/internal", except: []string{"cmd/stead/internal/commands"}, to: "cmd/stead/internal/commands", reason: "imports run one way: main, commands, then cli and the packages that do the work"},
 	{from: "", to: "github.com/dgryski/", reason: "other hash rings are only for the comparison in tests/bench"},
 	{from: "", to: "github.com/serialx/", reason: "other hash rings are only for the comparison in tests/bench"},

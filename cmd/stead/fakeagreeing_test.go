@@ -7,8 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/testkit/fakecontrol"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // startAgreeingCluster starts one server that plays the control plane and all nodes, and returns its URL. It agrees to every write, which
@@ -41,9 +41,9 @@ func startAgreeingCluster(t *testing.T) string {
 	says("POST /v1/domains/", map[string]string{"host": "acme.example"})
 	says("POST /v1/archive/enable", map[string]any{"url": "file:///archive", "id": "a1", "new": true})
 	says("POST /v1/archive/drop", api.ArchiveDropped{ID: "a1"})
-	says("PUT "+sidecar.KeyPath, api.KeyChange{Key: "list", Result: "created"})
-	says("POST "+sidecar.KeyRestartPath, api.KeyChange{Key: "list", Result: "restarted"})
-	says("PATCH "+sidecar.KeySettingsPath, api.KeyChange{Key: "list", Result: "set"})
+	says("PUT "+nodecall.KeyPath, api.KeyChange{Key: "list", Result: "created"})
+	says("POST "+nodecall.KeyRestartPath, api.KeyChange{Key: "list", Result: "restarted"})
+	says("PATCH "+nodecall.KeySettingsPath, api.KeyChange{Key: "list", Result: "set"})
 	mux.HandleFunc("/", agree)
 	mux.HandleFunc("GET /v1/ring", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", api.TypeRing)

@@ -12,9 +12,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/testkit/fakecontrol"
 	"github.com/stead-io/stead/internal/tokens"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // creatingCluster is a member and a node that create every key except "taken" and "stuck".
@@ -38,7 +38,7 @@ func (c *creatingCluster) start(t *testing.T) string {
 		w.Header().Set("Content-Type", api.TypeRing)
 		_, _ = w.Write(ringAt(server.Listener.Addr().String()).Encode())
 	})
-	mux.HandleFunc("PUT "+sidecar.KeyPath, func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("PUT "+nodecall.KeyPath, func(w http.ResponseWriter, r *http.Request) {
 		c.requests = append(c.requests, "node")
 		key, _ := api.LookupKey(r.URL.Query())
 		fakecontrol.Respond(w, api.KeyChange{Key: api.EncodeKey(key), Result: "created"})

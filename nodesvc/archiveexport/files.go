@@ -254,7 +254,7 @@ func (f *keyFiles) writeAlarms(r io.Reader) error {
 	return f.createJSON(f.base+suffixAlarms, list)
 }
 
-// writeDirectory writes the directory that a store has of a key, as the tar archive that a GET of sidecar.KeyFilesPath returns.
+// writeDirectory writes the directory that a store has of a key, as the tar archive that a GET of nodecall.KeyFilesPath returns.
 func writeDirectory(w io.Writer, store *keystate.Store, slot api.Slot, key []byte) error {
 	stored, err := dirstore.Open(store, slot, key)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
@@ -94,7 +95,7 @@ func (f *serviceFiles) addRoutes(mux *http.ServeMux, responder stateroutes.Respo
 		kept.Keepers = append(kept.Keepers, f.directories)
 	}
 	kept.AddRoutes(mux)
-	mux.Handle(KeyDeletedPath, responder.ForKey(stateroutes.RefuseDeleted))
+	mux.Handle(nodecall.KeyDeletedPath, responder.ForKey(stateroutes.RefuseDeleted))
 }
 
 func (f *serviceFiles) checkKey(slot api.Slot, key []byte) error {

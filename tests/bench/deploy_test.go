@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -55,11 +55,11 @@ func TestDeploy(t *testing.T) {
 func compareDeployed(t *testing.T) {
 	side := func(name string, r perKeyRun, key string) *perKeySide {
 		r.send(http.MethodPost, key)
-		return &perKeySide{name, r, r.urlOf(key), func() { r.change(http.MethodPost, sidecar.KeyRestartPath, key) }, func() { r.send(http.MethodGet, key) }}
+		return &perKeySide{name, r, r.urlOf(key), func() { r.change(http.MethodPost, nodecall.KeyRestartPath, key) }, func() { r.send(http.MethodGet, key) }}
 	}
 	before, today := startPerKey(t, &tenantsRun{}, cluster.BinaryOf(t, *deployBefore)), startDeployed(t, 0)
-	before.change(http.MethodPut, sidecar.KeyPath, "own")
-	today.change(http.MethodPut, sidecar.KeyPath, "own")
+	before.change(http.MethodPut, nodecall.KeyPath, "own")
+	today.change(http.MethodPut, nodecall.KeyPath, "own")
 	today.createDeployed("deployed")
 	table := perKeyTable{sides: []*perKeySide{side(*deployBefore, before, "own"), side("the sidecar's command", today, "own"), side("a release", today, "deployed")}}
 	table.addHead("p50 in ms")
@@ -88,7 +88,7 @@ var creatingClient = &http.Client{Timeout: wait.Limit, Transport: &http.Transpor
 
 func (r perKeyRun) createDeployed(key string) {
 	_, _, primary, _ := r.view.Locate([]byte(key))
-	request, _ := http.NewRequest(http.MethodPut, "http://"+primary.Address+sidecar.KeySettingsPath+"?key="+key, strings.NewReader(`{"program": "tenant"}`))
+	request, _ := http.NewRequest(http.MethodPut, "http://"+primary.Address+nodecall.KeySettingsPath+"?key="+key, strings.NewReader(`{"program": "tenant"}`))
 	request.Header.Set(api.HeaderActor, "benchmark")
 	response, err := creatingClient.Do(request)
 	if err != nil {

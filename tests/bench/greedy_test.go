@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -36,7 +36,7 @@ func TestGreedyTenant(t *testing.T) {
 	for number := 0; len(keys) < greedyNeighbours+2; number++ {
 		if _, _, primary, _ := r.view.Locate([]byte(tenantKey(number))); primary.ID == "n1" {
 			keys = append(keys, tenantKey(number))
-			r.change(http.MethodPut, sidecar.KeyPath, tenantKey(number))
+			r.change(http.MethodPut, nodecall.KeyPath, tenantKey(number))
 			r.send(http.MethodPost, tenantKey(number))
 		}
 	}
@@ -44,7 +44,7 @@ func TestGreedyTenant(t *testing.T) {
 	table.add("one tenant takes", "requests", "errors", "starts", "failed", "p50, ms", "p99, ms", "longest time between beats, ms", "it gets")
 	for _, shared := range sharedThings {
 		t.Run(shared.name, func(*testing.T) {
-			r.change(http.MethodPost, sidecar.KeyRestartPath, keys[0])
+			r.change(http.MethodPost, nodecall.KeyRestartPath, keys[0])
 			table.add(r.measureBeside(shared.name, keys[0], keys[1], keys[2:])...)
 		})
 	}
@@ -79,7 +79,7 @@ func (r perKeyRun) measureBeside(what, greedy, restarted string, neighbours []st
 		})
 	}
 	repeat(func() {
-		r.change(http.MethodPost, sidecar.KeyRestartPath, restarted)
+		r.change(http.MethodPost, nodecall.KeyRestartPath, restarted)
 		if starts[0]++; r.try(http.MethodPost, restarted) != nil {
 			starts[1]++
 		}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -37,7 +37,7 @@ func TestPerKeySleeping(t *testing.T) {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			r := startPerKey(t, &tenantsRun{table: table, perNode: size}, cluster.Binary(t))
 			began := time.Now()
-			r.forEachTenant("keys to create", func(key string) { r.change(http.MethodPut, sidecar.KeyPath, key) })
+			r.forEachTenant("keys to create", func(key string) { r.change(http.MethodPut, nodecall.KeyPath, key) })
 			r.noteOfDatabases("creation, keys/s", "%.0f", float64(r.tenants)/time.Since(began).Seconds())
 			r.awaitQuietStores()
 			r.measureIdle(&empty)

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -43,7 +43,7 @@ type perKeySide struct {
 // TestPerKey measures a program alone, behind the last release, and behind today's sidecars with each kind of isolation, in turns.
 func TestPerKey(t *testing.T) {
 	side := func(name string, r perKeyRun) *perKeySide {
-		r.change(http.MethodPut, sidecar.KeyPath, "acme")
+		r.change(http.MethodPut, nodecall.KeyPath, "acme")
 		return r.sideOf(name, "acme")
 	}
 	behind := func(name, binary string, flags ...string) *perKeySide {
@@ -74,7 +74,7 @@ func TestPerKeyDefaults(t *testing.T) {
 	var table perKeyTable
 	for i, binary := range []string{cluster.BinaryOf(t, *perKeyRelease), cluster.Binary(t)} {
 		run := startPerKeyOn(t, &tenantsRun{}, binary, []string{"n1", "n2", "n3"})
-		run.change(http.MethodPut, sidecar.KeyPath, "acme")
+		run.change(http.MethodPut, nodecall.KeyPath, "acme")
 		table.sides = append(table.sides, run.sideOf([]string{*perKeyRelease, "today"}[i], "acme"))
 	}
 	builds := table.sides
@@ -92,7 +92,7 @@ func (r perKeyRun) sideOf(name, key string) *perKeySide {
 		name:  name,
 		run:   r,
 		url:   r.urlOf(key),
-		sleep: func() { r.change(http.MethodPost, sidecar.KeyRestartPath, key) },
+		sleep: func() { r.change(http.MethodPost, nodecall.KeyRestartPath, key) },
 		wake:  func() { r.send(http.MethodGet, key) },
 	}
 }
@@ -110,7 +110,7 @@ func compareLargeFiles(sides []*perKeySide) {
 		return func(s *perKeySide) error { return s.run.request(method, s.run.urlOf(key)+"?do="+what) }
 	}
 	create := func(key string) func(*perKeySide) {
-		return func(s *perKeySide) { s.run.change(http.MethodPut, sidecar.KeyPath, key) }
+		return func(s *perKeySide) { s.run.change(http.MethodPut, nodecall.KeyPath, key) }
 	}
 	large.compare("write of 48 MiB, left open", 1, 1, create("open"), does("open", http.MethodPost, "open"))
 	large.compare("download of 16 MiB beside it", 3, 1, nil, does("open", http.MethodGet, "download"))
@@ -118,7 +118,7 @@ func compareLargeFiles(sides []*perKeySide) {
 		create("many")(side)
 	}
 	large.compare("write of 5,000 files", 10, 1, nil, does("many", http.MethodPost, "files"))
-	large.compare("start beside these 50,000", 3, 1, func(s *perKeySide) { s.run.change(http.MethodPost, sidecar.KeyRestartPath, "many") }, does("many", http.MethodGet, ""))
+	large.compare("start beside these 50,000", 3, 1, func(s *perKeySide) { s.run.change(http.MethodPost, nodecall.KeyRestartPath, "many") }, does("many", http.MethodGet, ""))
 	large.compare("small write beside them", 3, 20, nil, does("many", http.MethodPost, ""))
 	large.compare(fmt.Sprintf("upload of %d MB", *perKeyUpload/1e6), 1, 1, create("upload"), func(s *perKeySide) error {
 		response, err := http.Post(s.run.urlOf("upload")+"?do=upload", "", io.LimitReader(rand.NewChaCha8([32]byte{}), *perKeyUpload))
@@ -163,7 +163,7 @@ func (r perKeyRun) wakeHelpedKeys() int {
 	}
 	before, woken := kernelMemory(), 0
 	for ; r.nodes[0].metric(r.t, awakeMetric) < helpedKeys; woken++ {
-		r.change(http.MethodPut, sidecar.KeyPath, tenantKey(woken))
+		r.change(http.MethodPut, nodecall.KeyPath, tenantKey(woken))
 		r.send(http.MethodGet, tenantKey(woken))
 	}
 	return int(kernelMemory()-before) / woken

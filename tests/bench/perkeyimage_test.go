@@ -17,8 +17,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/testkit/tinyimage"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/internal/images"
 )
@@ -62,9 +62,9 @@ func TestPerKeyImage(t *testing.T) {
 	r := startPerKey(t, &tenantsRun{}, cluster.Binary(t), "--sandbox", "--allow-deploy")
 	r.timeCommand("deploy", "tenant", "--image", newTenantImage(t).save())
 	keys := r.keysOfOneNode(3)
-	r.change(http.MethodPut, sidecar.KeyPath, keys[0])
+	r.change(http.MethodPut, nodecall.KeyPath, keys[0])
 	r.createDeployed(keys[1])
-	r.change(http.MethodPut, sidecar.KeyPath, keys[2])
+	r.change(http.MethodPut, nodecall.KeyPath, keys[2])
 	r.awaitQuietStores()
 	table := perKeyTable{sides: []*perKeySide{r.sideOf("--sandbox", keys[0]), r.sideOf("an image", keys[1]), r.sideOf("--sandbox again", keys[2])}}
 	table.addHead("p50 in ms")
@@ -78,7 +78,7 @@ func TestPerKeyImageBuilds(t *testing.T) {
 	image := newTenantImage(t)
 	side := func(name, binary string, flags ...string) *perKeySide {
 		r := image.start(binary, flags...)
-		r.change(http.MethodPut, sidecar.KeyPath, "acme")
+		r.change(http.MethodPut, nodecall.KeyPath, "acme")
 		return r.sideOf(name, "acme")
 	}
 	table := perKeyTable{sides: []*perKeySide{
@@ -119,7 +119,7 @@ func TestPerKeyImageDeploys(t *testing.T) {
 	const changedBytes, copyMax = 1e6, 5e6
 	image := newTenantImage(t)
 	r := image.start(cluster.Binary(t))
-	r.change(http.MethodPut, sidecar.KeyPath, "acme")
+	r.change(http.MethodPut, nodecall.KeyPath, "acme")
 	large := randomLayer(t, 0, *perKeyImageBytes)
 	var table figures
 	table.add("", "ms", "read by a node, MB", "written by it, MB", "more on its disk, MB")

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -115,7 +115,7 @@ func (r perKeyRun) growTo(tenants int) {
 	existing := r.tenants
 	r.tenants = tenants
 	r.forEachTenantAfter(existing, "tenants to create", func(key string) {
-		r.change(http.MethodPut, sidecar.KeyPath, key)
+		r.change(http.MethodPut, nodecall.KeyPath, key)
 	})
 }
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -241,7 +241,7 @@ func placeAt(url, query string) uploadPlace {
 func uploadBehind(t *testing.T, client *http.Client, name, binary string) *uploadSide {
 	r := startPerKey(t, &tenantsRun{}, binary)
 	return &uploadSide{name: name, client: client, servers: []*cluster.Process{r.nodes[0].Process, r.nodes[1].Process}, place: func(key string) uploadPlace {
-		r.change(http.MethodPut, sidecar.KeyPath, key)
+		r.change(http.MethodPut, nodecall.KeyPath, key)
 		return placeAt(r.urlOf(key), "")
 	}}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // rebuiltFleet is the cluster that is rebuilt from the archive.
@@ -82,7 +82,7 @@ func (e *experiment) awaitExpiry(ctx context.Context, keys map[string]bool) erro
 	}
 	defer nodes.Close()
 	for key := range keys {
-		request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyDeletedPath, []byte(key))}
+		request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(nodecall.KeyDeletedPath, []byte(key))}
 		var why error
 		err := await(ctx, "the deleted files of "+key+" to expire", func(ctx context.Context) bool {
 			var deleted []api.KeptFile

@@ -11,21 +11,21 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/nodesvc"
 )
 
-// AddArchiveSecretFlags adds the flags for the archive's key and the bucket's credentials.
-func AddArchiveSecretFlags(flags *pflag.FlagSet, config *nodesvc.ArchiveConfig) {
-	flags.StringVar(&config.KeyFile, "archive-key-file", "", "`file` with the key that encrypts the archive, from stead archive keygen")
-	flags.StringVar(&config.CredentialsFile, "archive-credentials-file", "",
-		"`file` with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the bucket, which can be replaced at any time; by default they come from the environment")
-	flags.BoolVar(&config.UsesMetadata, "archive-metadata-credentials", false,
-		"ask the cloud's metadata service for the bucket's credentials: the role of the machine, task or pod")
+// ArchiveSecrets says where the archive's key and the bucket's credentials come from.
+type ArchiveSecrets struct {
+	KeyFile string
+	Bucket  bucket.Options
 }
 
-// BucketOptions returns where the credentials of a bucket come from.
-func BucketOptions(config nodesvc.ArchiveConfig) bucket.Options {
-	return bucket.Options{CredentialsFile: config.CredentialsFile, UsesMetadata: config.UsesMetadata}
+// Add adds the flags to a set.
+func (s *ArchiveSecrets) Add(flags *pflag.FlagSet) {
+	flags.StringVar(&s.KeyFile, "archive-key-file", "", "`file` with the key that encrypts the archive, from stead archive keygen")
+	flags.StringVar(&s.Bucket.CredentialsFile, "archive-credentials-file", "",
+		"`file` with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the bucket, which can be replaced at any time; by default they come from the environment")
+	flags.BoolVar(&s.Bucket.UsesMetadata, "archive-metadata-credentials", false,
+		"ask the cloud's metadata service for the bucket's credentials: the role of the machine, task or pod")
 }
 
 // LocationFlags complete the URL of a bucket.
@@ -58,13 +58,13 @@ func (f *LocationFlags) Location(url string) (api.ArchiveLocation, error) {
 // BucketFlags are the flags of commands that read a bucket without a cluster.
 type BucketFlags struct {
 	*LocationFlags
-	Secrets nodesvc.ArchiveConfig
+	Secrets ArchiveSecrets
 }
 
 // AddBucketFlags adds the flags for a bucket's location, its credentials and the archive's key.
 func AddBucketFlags(flags *pflag.FlagSet) *BucketFlags {
 	f := &BucketFlags{LocationFlags: AddLocationFlags(flags)}
-	AddArchiveSecretFlags(flags, &f.Secrets)
+	f.Secrets.Add(flags)
 	return f
 }
 
@@ -77,13 +77,12 @@ func (f *BucketFlags) Open(url string) (b bucket.Bucket, key archive.Key, releas
 	if f.Secrets.KeyFile == "" {
 		return nil, key, nil, exit.Usage("the archive is encrypted: name its key with --archive-key-file")
 	}
-	options := BucketOptions(f.Secrets)
-	if err := options.CheckCredentials(); err != nil {
+	if err := f.Secrets.Bucket.CheckCredentials(); err != nil {
 		return nil, key, nil, exit.AsUsage(err)
 	}
 	if key, err = archive.LoadKey(f.Secrets.KeyFile); err != nil {
 		return nil, key, nil, err
 	}
-	b, release, err = bucket.Open(location, options)
+	b, release, err = bucket.Open(location, f.Secrets.Bucket)
 	return b, key, release, err
 }

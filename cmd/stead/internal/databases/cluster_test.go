@@ -18,9 +18,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -68,7 +68,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	key := r.URL.Query().Get("key_hex")
 	stored, isStored := c.databases[key]
 	switch {
-	case r.URL.Path == sidecar.DatabasesPath:
+	case r.URL.Path == nodecall.DatabasesPath:
 		var list []map[string]string
 		for key := range c.databases {
 			if r.URL.Query().Get("slot") == "0" {
@@ -76,20 +76,20 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		_ = json.NewEncoder(w).Encode(map[string]any{"databases": list})
-	case r.URL.Path == sidecar.DatabaseCheckPath:
+	case r.URL.Path == nodecall.DatabaseCheckPath:
 		w.WriteHeader(http.StatusNoContent)
 	case r.Method == http.MethodPut:
 		content, _ := io.ReadAll(r.Body)
-		c.databases[key] = storedDatabase{content, r.Header.Get(sidecar.HeaderDigest)}
-		w.Header().Set(sidecar.HeaderDigest, c.databases[key].digest)
+		c.databases[key] = storedDatabase{content, r.Header.Get(nodecall.HeaderDigest)}
+		w.Header().Set(nodecall.HeaderDigest, c.databases[key].digest)
 	case !isStored:
 		w.WriteHeader(http.StatusNotFound)
 	case r.Method == http.MethodHead:
-		w.Header().Set(sidecar.HeaderDigest, stored.digest)
+		w.Header().Set(nodecall.HeaderDigest, stored.digest)
 	default:
-		w.Header().Set("Trailer", sidecar.HeaderDigest)
+		w.Header().Set("Trailer", nodecall.HeaderDigest)
 		_, _ = w.Write(stored.content)
-		w.Header().Set(sidecar.HeaderDigest, stored.digest)
+		w.Header().Set(nodecall.HeaderDigest, stored.digest)
 	}
 }
 

@@ -17,11 +17,11 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/integrity"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // ParallelDefault is how many databases are copied at once.
@@ -207,7 +207,7 @@ func (i item) request(method, path string) slotclient.Request {
 // storedDigest returns the digest of a database in the cluster. ok is false if there is none.
 func (r *run) storedDigest(ctx context.Context, i item) (digest dbformat.Digest, ok bool, err error) {
 	err = r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error {
-		response, err := r.Nodes.Open(ctx, node, i.request(http.MethodHead, sidecar.DatabasePath))
+		response, err := r.Nodes.Open(ctx, node, i.request(http.MethodHead, nodecall.DatabasePath))
 		switch status := slotclient.StatusOf(err); {
 		case status == http.StatusNotFound:
 			return nil
@@ -217,7 +217,7 @@ func (r *run) storedDigest(ctx context.Context, i item) (digest dbformat.Digest,
 			return err
 		}
 		defer response.Body.Close()
-		digest, err = dbformat.ParseDigest(response.Header.Get(sidecar.HeaderDigest))
+		digest, err = dbformat.ParseDigest(response.Header.Get(nodecall.HeaderDigest))
 		ok = err == nil
 		return err
 	})

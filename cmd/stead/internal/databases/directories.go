@@ -20,10 +20,10 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 var (
@@ -122,8 +122,8 @@ func (r *run) importDirectory(ctx context.Context, i item) (outcome, error) {
 
 func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, d directory, isDryRun bool, change *api.KeyChange) (err error) {
 	request := slotclient.Request{
-		Method: http.MethodPut, Header: http.Header{sidecar.HeaderDigest: {d.digest}}, IsWrite: !isDryRun,
-		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t&put_back=%t", slotclient.KeyTarget(sidecar.KeyFilesPath, i.key), r.Replace, isDryRun, r.isPutBack),
+		Method: http.MethodPut, Header: http.Header{nodecall.HeaderDigest: {d.digest}}, IsWrite: !isDryRun,
+		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t&put_back=%t", slotclient.KeyTarget(nodecall.KeyFilesPath, i.key), r.Replace, isDryRun, r.isPutBack),
 	}
 	if r.life != "" {
 		request.Target += "&life=" + url.QueryEscape(string(r.life))
@@ -235,7 +235,7 @@ func (r *run) downloadDirectory(ctx context.Context, node ring.Node, i item, dir
 	if err := errors.Join(safedir.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return "", err
 	}
-	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyFilesPath, i.key)}
+	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(nodecall.KeyFilesPath, i.key)}
 	response, err := keyclient.Client{Nodes: r.Nodes}.Open(ctx, node, request)
 	if err != nil {
 		return "", err
@@ -250,7 +250,7 @@ func (r *run) downloadDirectory(ctx context.Context, node ring.Node, i item, dir
 		return "", slotclient.CopyError("the directory", err)
 	}
 	digest := hex.EncodeToString(hash.Sum(nil))
-	if sent := response.Trailer.Get(sidecar.HeaderDigest); digest != sent {
+	if sent := response.Trailer.Get(nodecall.HeaderDigest); digest != sent {
 		return "", fmt.Errorf("%w: the directory was damaged on its way: its digest is %s, not %q", slotclient.ErrAgain, digest, sent)
 	}
 	return digest, nil

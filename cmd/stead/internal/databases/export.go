@@ -14,10 +14,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // Export copies the databases of all keys, or of the selected ones, to where the pattern says. The error says why it could not begin, or was interrupted;
@@ -53,8 +53,8 @@ func (r *run) listAll(ctx context.Context, list func(context.Context, api.Slot) 
 
 // list returns the databases of a slot.
 func (r *run) list(ctx context.Context, slot api.Slot) (items []item, err error) {
-	var list sidecar.DatabaseList
-	request := slotclient.Request{Method: http.MethodGet, Target: fmt.Sprintf("%s?slot=%d", sidecar.DatabasesPath, slot), Unsupported: unsupported}
+	var list nodecall.DatabaseList
+	request := slotclient.Request{Method: http.MethodGet, Target: fmt.Sprintf("%s?slot=%d", nodecall.DatabasesPath, slot), Unsupported: unsupported}
 	err = r.Nodes.Retry(ctx, slot, func(node ring.Node) error {
 		err := r.Nodes.Call(ctx, node, request, &list)
 		if slotclient.LacksPath(err) {
@@ -145,7 +145,7 @@ func (r *run) isEqual(ctx context.Context, i item, path string) (bool, error) {
 
 // download copies a database from a node to a file.
 func (r *run) download(ctx context.Context, node ring.Node, i item, path string) (err error) {
-	response, err := r.Nodes.Open(ctx, node, i.request(http.MethodGet, sidecar.DatabasePath))
+	response, err := r.Nodes.Open(ctx, node, i.request(http.MethodGet, nodecall.DatabasePath))
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (r *run) download(ctx context.Context, node ring.Node, i item, path string)
 	if _, err = io.Copy(file, body); err != nil {
 		err = slotclient.CopyError("the database", err)
 	} else {
-		err = finishExport(file, response.Trailer.Get(sidecar.HeaderDigest))
+		err = finishExport(file, response.Trailer.Get(nodecall.HeaderDigest))
 	}
 	return errors.Join(err, file.Close())
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/integrity"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // ErrNoFiles says that no file is where the pattern says.
@@ -104,7 +104,7 @@ func (r *run) send(ctx context.Context, i item, local *localCopy) error {
 
 // checkName asks a node whether a key can have a database.
 func (r *run) checkName(ctx context.Context, node ring.Node, i item) error {
-	request := i.request(http.MethodGet, sidecar.DatabaseCheckPath)
+	request := i.request(http.MethodGet, nodecall.DatabaseCheckPath)
 	request.Status = http.StatusNoContent
 	return r.Nodes.Call(ctx, node, request, nil)
 }
@@ -126,9 +126,9 @@ func (r *run) upload(ctx context.Context, node ring.Node, i item, local *localCo
 			r.advance(-body.read)
 		}
 	}()
-	request := i.request(http.MethodPut, sidecar.DatabasePath)
+	request := i.request(http.MethodPut, nodecall.DatabasePath)
 	request.Content, request.Size, request.IsWrite = body, local.Size(), true
-	request.Header = http.Header{sidecar.HeaderDigest: {local.digest.String()}}
+	request.Header = http.Header{nodecall.HeaderDigest: {local.digest.String()}}
 	if r.isPutBack {
 		request.Target += "&put_back=true"
 	}
@@ -142,7 +142,7 @@ func (r *run) upload(ctx context.Context, node ring.Node, i item, local *localCo
 		return err
 	}
 	defer response.Body.Close()
-	if stored := response.Header.Get(sidecar.HeaderDigest); stored != local.digest.String() {
+	if stored := response.Header.Get(nodecall.HeaderDigest); stored != local.digest.String() {
 		return fmt.Errorf("the cluster has something else than was sent: its digest is %q, not %s", stored, local.digest)
 	}
 	return nil

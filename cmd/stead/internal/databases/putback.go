@@ -16,10 +16,10 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/integrity"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const keepsNothing = "it keeps no files of keys"
@@ -27,7 +27,7 @@ const keepsNothing = "it keeps no files of keys"
 // Kept returns the files that the nodes have set aside from a key, the oldest first. The error names the nodes that have not responded.
 func Kept(ctx context.Context, nodes *slotclient.Client, key []byte) (all []api.KeptFile, failures error) {
 	var mu sync.Mutex
-	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeptPath, key), Unsupported: keepsNothing}
+	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(nodecall.KeptPath, key), Unsupported: keepsNothing}
 	pace.ForEach(ctx, 4*ParallelDefault, nodes.View().Table.Nodes, func(node ring.Node) {
 		if node.ID == "" { // a vacant place
 			return
@@ -132,7 +132,7 @@ func (r *run) fetchKept(ctx context.Context, file api.KeptFile, to string) error
 }
 
 func (r *run) fetch(ctx context.Context, node ring.Node, name, to string) error {
-	target := sidecar.KeptPath + "/file?name=" + url.QueryEscape(name)
+	target := nodecall.KeptFilePath + "?name=" + url.QueryEscape(name)
 	response, err := r.Nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: target, Unsupported: keepsNothing})
 	if err != nil {
 		return err

@@ -14,8 +14,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const unsupported = "it does not run a program for each key; start the nodes with stead sidecar --per-key, or with --files for import and export"
@@ -56,7 +56,7 @@ func (c Client) Change(ctx context.Context, request slotclient.Request, key []by
 // List returns the keys that a node lists for a query.
 func (c Client) List(ctx context.Context, node ring.Node, query string) (keys []string, err error) {
 	var list api.KeyList
-	if err := c.Call(ctx, node, slotclient.Request{Method: http.MethodGet, Target: sidecar.KeysPath + query}, &list); err != nil {
+	if err := c.Call(ctx, node, slotclient.Request{Method: http.MethodGet, Target: nodecall.KeysPath + query}, &list); err != nil {
 		return nil, err
 	}
 	for _, encoded := range list.Keys {
@@ -94,7 +94,7 @@ var errUnknown = errors.New("it is not known whether the command has run, and wh
 
 // Exec runs a command in a key's directory, and returns its exit status. It never runs the command twice.
 func (c Client) Exec(ctx context.Context, key []byte, command api.Exec, stdout, stderr io.Writer) (status int, err error) {
-	request := slotclient.Request{Method: http.MethodPost, Target: slotclient.KeyTarget(sidecar.KeyExecPath, key), Body: command, IsWrite: true}
+	request := slotclient.Request{Method: http.MethodPost, Target: slotclient.KeyTarget(nodecall.KeyExecPath, key), Body: command, IsWrite: true}
 	err = c.Nodes.Retry(ctx, c.Nodes.View().Slot(key), func(node ring.Node) error {
 		response, err := c.Open(ctx, node, request)
 		if errors.Is(err, slotclient.ErrAgain) && api.CodeOf(err) == "" {

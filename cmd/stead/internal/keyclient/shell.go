@@ -13,8 +13,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // silenceMax is how long a node may send nothing. The node waits as long for the client.
@@ -51,7 +51,7 @@ func (c Client) attach(ctx context.Context, node ring.Node, key []byte, shell Sh
 	silence := time.AfterFunc(silenceMax, func() { cancel(fmt.Errorf("node %s has sent nothing for %v", node.ID, silenceMax)) })
 	defer silence.Stop()
 	response, err := c.Nodes.Open(ctx, node, slotclient.Request{
-		Method: http.MethodPost, Target: slotclient.KeyTarget(sidecar.KeyShellPath, key), Content: body, IsWrite: true, Unsupported: unsupported,
+		Method: http.MethodPost, Target: slotclient.KeyTarget(nodecall.KeyShellPath, key), Content: body, IsWrite: true, Unsupported: unsupported,
 		Header: http.Header{"Connection": {"close"}}, // otherwise a node that refuses the request waits for the end of its body
 	})
 	switch {

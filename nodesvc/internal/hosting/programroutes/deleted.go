@@ -6,18 +6,12 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc/internal/state/stateroutes"
 )
 
-const (
-	// KeptDeleted is the version of the files at stateroutes.KeyDeletedPath. They are in the replicated store, and not in set-aside/.
-	KeptDeleted api.KeptVersion = "deleted"
-	// KeptReplaced is the version of those whose paths are taken by now. A directory that returns replaces all that is in the present one.
-	KeptReplaced api.KeptVersion = "replaced"
-
-	// undeleteRequestMax has room for the names of all paths that a key can have.
-	undeleteRequestMax = 8 << 20
-)
+// undeleteRequestMax has room for the names of all paths that a key can have.
+const undeleteRequestMax = 8 << 20
 
 // listDeleted responds with api.KeptFiles, the oldest first.
 func (s Routes) listDeleted(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
@@ -34,9 +28,9 @@ func (s Routes) listDeleted(w http.ResponseWriter, r *http.Request, key []byte) 
 	for i, f := range deleted {
 		files[i] = f.Kept()
 		files[i].Node = s.Responder.Node.ID()
-		files[i].Version = KeptDeleted
+		files[i].Version = nodecall.KeptDeleted
 		if stored.IsTaken(f) {
-			files[i].Version = KeptReplaced
+			files[i].Version = nodecall.KeptReplaced
 		}
 	}
 	stateroutes.WriteJSON(w, files)

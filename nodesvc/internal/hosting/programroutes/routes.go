@@ -10,20 +10,13 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/stateroutes"
-)
-
-// Paths for operators. Clients cannot use them, see nodeapi.OperatorHandler.
-const (
-	KeyRestartPath  = stateroutes.KeyPath + "/restart"
-	KeyExecPath     = stateroutes.KeyPath + "/exec"
-	KeyShellPath    = stateroutes.KeyPath + "/shell"
-	KeySettingsPath = stateroutes.KeyPath + "/settings"
 )
 
 // Routes serves the paths for the programs of keys.
@@ -44,16 +37,16 @@ type Routes struct {
 //	POST   /.stead/key/shell?key=K   does so with input while it runs, or with a terminal
 //	PUT    /.stead/key/settings?key=K creates it with settings; PATCH changes them; GET returns them, with the secret
 func (s Routes) AddRoutes(mux *http.ServeMux) {
-	mux.Handle("PUT "+stateroutes.KeyPath, s.Responder.ForKey(s.createKey))
-	mux.Handle("DELETE "+stateroutes.KeyPath, s.Responder.ForKey(s.deleteKey))
-	mux.Handle("GET "+stateroutes.KeyDeletedPath, s.Responder.ForKey(s.listDeleted))
-	mux.Handle("POST "+stateroutes.KeyDeletedPath, s.Responder.ForKey(s.undelete))
-	mux.Handle("POST "+KeyRestartPath, s.Responder.ForKey(s.restartKey))
-	mux.Handle("POST "+KeyExecPath, s.Responder.ForKey(s.execInKey))
-	mux.Handle("POST "+KeyShellPath, s.Responder.ForKey(s.shellInKey))
-	mux.Handle("GET "+KeySettingsPath, s.Responder.ForKey(s.revealKey))
-	mux.Handle("PUT "+KeySettingsPath, s.Responder.ForKey(s.setKey))
-	mux.Handle("PATCH "+KeySettingsPath, s.Responder.ForKey(s.setKey))
+	mux.Handle("PUT "+nodecall.KeyPath, s.Responder.ForKey(s.createKey))
+	mux.Handle("DELETE "+nodecall.KeyPath, s.Responder.ForKey(s.deleteKey))
+	mux.Handle("GET "+nodecall.KeyDeletedPath, s.Responder.ForKey(s.listDeleted))
+	mux.Handle("POST "+nodecall.KeyDeletedPath, s.Responder.ForKey(s.undelete))
+	mux.Handle("POST "+nodecall.KeyRestartPath, s.Responder.ForKey(s.restartKey))
+	mux.Handle("POST "+nodecall.KeyExecPath, s.Responder.ForKey(s.execInKey))
+	mux.Handle("POST "+nodecall.KeyShellPath, s.Responder.ForKey(s.shellInKey))
+	mux.Handle("GET "+nodecall.KeySettingsPath, s.Responder.ForKey(s.revealKey))
+	mux.Handle("PUT "+nodecall.KeySettingsPath, s.Responder.ForKey(s.setKey))
+	mux.Handle("PATCH "+nodecall.KeySettingsPath, s.Responder.ForKey(s.setKey))
 	mux.Handle("POST "+releasecall.StartPath, s.Responder.ForKey(s.startKey))
 	s.Releases.AddRoutes(mux)
 	s.addCreationRoutes(mux)

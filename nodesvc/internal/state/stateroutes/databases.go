@@ -5,17 +5,10 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
-)
-
-// Paths for operators who move databases in or out. Clients cannot use them, see nodeapi.OperatorHandler.
-const (
-	DatabasesPath     = nodesvc.InternalPrefix + "databases"
-	DatabasePath      = nodesvc.InternalPrefix + "database"
-	DatabaseCheckPath = DatabasePath + "/check"
 )
 
 // databaseType is the media type of SQLite databases.
@@ -38,26 +31,14 @@ type Databases struct {
 //	PUT  /.stead/offer?key=K&file=F     for other sidecars, see SendOffer
 //
 // Requests go to the slot's primary, and need the header Stead-Actor. They can have key_hex in place of key. F is the text that replaces the
-// * of the pattern. GET returns the database's [HeaderDigest] as a trailer, and PUT needs it as a header. With If-None-Match: *, PUT responds
+// * of the pattern. GET returns the database's [nodecall.HeaderDigest] as a trailer, and PUT needs it as a header. With If-None-Match: *, PUT responds
 // with 412 if the key has a database with other content.
 func (s Databases) AddRoutes(mux *http.ServeMux) {
-	mux.Handle("GET "+DatabasesPath, nodeapi.OperatorHandler(s.listDatabases))
-	mux.Handle("GET "+DatabasePath, nodeapi.OperatorHandler(s.exportDatabase))
-	mux.Handle("PUT "+DatabasePath, nodeapi.OperatorHandler(s.importDatabase))
-	mux.Handle("GET "+DatabaseCheckPath, nodeapi.OperatorHandler(s.checkImport))
+	mux.Handle("GET "+nodecall.DatabasesPath, nodeapi.OperatorHandler(s.listDatabases))
+	mux.Handle("GET "+nodecall.DatabasePath, nodeapi.OperatorHandler(s.exportDatabase))
+	mux.Handle("PUT "+nodecall.DatabasePath, nodeapi.OperatorHandler(s.importDatabase))
+	mux.Handle("GET "+nodecall.DatabaseCheckPath, nodeapi.OperatorHandler(s.checkImport))
 	mux.HandleFunc("PUT "+offerPath, s.adoptDatabase)
-}
-
-// DatabaseList is the response to GET /.stead/databases.
-type DatabaseList struct {
-	Databases []DatabaseInfo `json:"databases"`
-}
-
-// DatabaseInfo describes a database.
-type DatabaseInfo struct {
-	KeyHex string `json:"key_hex"`
-	File   string `json:"file,omitempty"` // what stands for the * in the pattern
-	Bytes  int64  `json:"bytes"`
 }
 
 // findDatabase returns which database a request is for.
@@ -73,9 +54,9 @@ func findDatabase(r *http.Request) (key []byte, file string, err error) {
 func (s Databases) listDatabases(w http.ResponseWriter, r *http.Request) {
 	s.Responder.listSlot(w, r, func(slot api.Slot) (any, error) {
 		databases, err := s.Replicator.Databases(slot)
-		list := DatabaseList{Databases: make([]DatabaseInfo, len(databases))}
+		list := nodecall.DatabaseList{Databases: make([]nodecall.DatabaseInfo, len(databases))}
 		for i, d := range databases {
-			list.Databases[i] = DatabaseInfo{KeyHex: fmt.Sprintf("%x", d.Key), File: d.File, Bytes: d.Bytes}
+			list.Databases[i] = nodecall.DatabaseInfo{KeyHex: fmt.Sprintf("%x", d.Key), File: d.File, Bytes: d.Bytes}
 		}
 		return list, err
 	})
@@ -102,10 +83,10 @@ func (s Databases) exportDatabase(w http.ResponseWriter, r *http.Request) {
 			s.Responder.Refuse(w, r, err)
 			return
 		}
-		w.Header().Set(HeaderDigest, digest.String())
+		w.Header().Set(nodecall.HeaderDigest, digest.String())
 		return
 	}
-	w.Header().Set("Trailer", HeaderDigest)
+	w.Header().Set("Trailer", nodecall.HeaderDigest)
 	digest, err := dbformat.DigestOf(database, func(page []byte) error {
 		_, err := w.Write(page)
 		return err
@@ -114,5 +95,5 @@ func (s Databases) exportDatabase(w http.ResponseWriter, r *http.Request) {
 		s.Responder.Logger.Warn("a database was sent incompletely", "key", string(key), "error", err)
 		panic(http.ErrAbortHandler)
 	}
-	w.Header().Set(HeaderDigest, digest.String())
+	w.Header().Set(nodecall.HeaderDigest, digest.String())
 }

@@ -9,19 +9,11 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-)
-
-// Paths for operators of a cluster whose keys have directories. Clients cannot use them, see nodeapi.OperatorHandler.
-const (
-	KeysPath       = nodesvc.InternalPrefix + "keys"
-	KeyPath        = nodesvc.InternalPrefix + "key"
-	KeyFilesPath   = KeyPath + "/files"
-	KeyDeletedPath = KeyPath + "/deleted"
 )
 
 // DirectoryKeeper keeps a directory for each key.
@@ -48,9 +40,9 @@ type Directories struct {
 //	PUT /.stead/key/files?key=K  creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks;
 //	                             with put_back=true, adds the files to it, and keeps those that they replace
 func (s Directories) AddRoutes(mux *http.ServeMux) {
-	mux.Handle("GET "+KeysPath, nodeapi.OperatorHandler(s.listKeys))
-	mux.Handle("GET "+KeyFilesPath, s.Responder.ForKey(s.exportKey))
-	mux.Handle("PUT "+KeyFilesPath, s.Responder.ForKey(s.importKey))
+	mux.Handle("GET "+nodecall.KeysPath, nodeapi.OperatorHandler(s.listKeys))
+	mux.Handle("GET "+nodecall.KeyFilesPath, s.Responder.ForKey(s.exportKey))
+	mux.Handle("PUT "+nodecall.KeyFilesPath, s.Responder.ForKey(s.importKey))
 }
 
 func (s Directories) listKeys(w http.ResponseWriter, r *http.Request) {
@@ -83,10 +75,10 @@ func (s Directories) importKey(_ http.ResponseWriter, r *http.Request, key []byt
 	if what.LinksAreText && !s.AllowsTextLinks {
 		return "", keydir.ErrTextLinks
 	}
-	if text := r.Header.Get(HeaderDigest); text != "" {
+	if text := r.Header.Get(nodecall.HeaderDigest); text != "" {
 		digest, err := hex.DecodeString(text)
 		if err != nil || len(digest) != sha256.Size {
-			return "", api.NewProblem(api.CodeInvalid, "%s is the SHA-256 of the archive, in hex", HeaderDigest)
+			return "", api.NewProblem(api.CodeInvalid, "%s is the SHA-256 of the archive, in hex", nodecall.HeaderDigest)
 		}
 		what.Digest = (*dirstore.Origin)(digest)
 	}
@@ -103,12 +95,12 @@ func (s Directories) exportKey(w http.ResponseWriter, r *http.Request, key []byt
 	}
 	defer stored.Close()
 	w.Header().Set("Content-Type", "application/x-tar")
-	w.Header().Set("Trailer", HeaderDigest)
+	w.Header().Set("Trailer", nodecall.HeaderDigest)
 	digest := sha256.New()
 	if err := stored.WriteArchive(io.MultiWriter(w, digest)); err != nil {
 		s.Responder.Logger.Warn("a directory was sent incompletely", "key", string(key), "error", err)
 		panic(http.ErrAbortHandler)
 	}
-	w.Header().Set(HeaderDigest, hex.EncodeToString(digest.Sum(nil)))
+	w.Header().Set(nodecall.HeaderDigest, hex.EncodeToString(digest.Sum(nil)))
 	return "", nil
 }

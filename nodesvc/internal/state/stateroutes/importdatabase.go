@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 )
 
@@ -27,7 +28,7 @@ func (s Databases) importDatabase(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.Responder.Logger.Info("a database was imported", "key", string(key), "file", file, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
-	w.Header().Set(HeaderDigest, digest.String())
+	w.Header().Set(nodecall.HeaderDigest, digest.String())
 	WriteJSON(w, struct{}{})
 }
 
@@ -46,9 +47,9 @@ func (s Databases) checkImport(w http.ResponseWriter, r *http.Request) {
 
 // receiveDatabase returns the digest of what the replicas have afterwards.
 func (s Databases) receiveDatabase(r *http.Request, key []byte, name string) (stored dbformat.Digest, err error) {
-	sent, err := dbformat.ParseDigest(r.Header.Get(HeaderDigest))
+	sent, err := dbformat.ParseDigest(r.Header.Get(nodecall.HeaderDigest))
 	if err != nil {
-		return stored, api.NewProblem(api.CodeInvalid, "%s: %v", HeaderDigest, err)
+		return stored, api.NewProblem(api.CodeInvalid, "%s: %v", nodecall.HeaderDigest, err)
 	}
 	condition := r.Header.Get("If-None-Match")
 	if condition != "" && condition != "*" {
@@ -61,7 +62,7 @@ func (s Databases) receiveDatabase(r *http.Request, key []byte, name string) (st
 	defer file.Close()
 	received, err := dbformat.DigestOf(content, nil)
 	if err == nil && received != sent {
-		err = api.NewProblem(api.CodeInvalid, "the database was damaged on its way: %s is %s, and %s was sent", HeaderDigest, received, sent)
+		err = api.NewProblem(api.CodeInvalid, "the database was damaged on its way: %s is %s, and %s was sent", nodecall.HeaderDigest, received, sent)
 	}
 	if err != nil {
 		return stored, err

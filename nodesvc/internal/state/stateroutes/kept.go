@@ -8,14 +8,11 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 	"github.com/stead-io/stead/nodesvc/internal/state/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
 )
-
-// KeptPath is the path at which operators get the files that this node has set aside.
-const KeptPath = nodesvc.InternalPrefix + "kept"
 
 // FileOwner is a keeper that sets files of keys aside.
 type FileOwner interface {
@@ -34,11 +31,11 @@ type Kept struct {
 //	GET /.stead/kept?key=K          the files that were set aside from a key
 //	GET /.stead/kept/file?name=N    one of them
 func (s Kept) AddRoutes(mux *http.ServeMux) {
-	mux.Handle("GET "+KeptPath, s.Responder.ForKey(s.listKept))
-	mux.Handle("GET "+KeptPath+"/file", nodeapi.OperatorHandler(s.serveKept))
+	mux.Handle("GET "+nodecall.KeptPath, s.Responder.ForKey(s.listKept))
+	mux.Handle("GET "+nodecall.KeptFilePath, nodeapi.OperatorHandler(s.serveKept))
 }
 
-// RefuseDeleted serves KeyDeletedPath on a sidecar that keeps no deleted files.
+// RefuseDeleted serves nodecall.KeyDeletedPath on a sidecar that keeps no deleted files.
 func RefuseDeleted(http.ResponseWriter, *http.Request, []byte) (string, error) {
 	return "", api.NewProblem(api.CodeInvalid, "only sidecars with --per-key keep deleted files").WithNext("take them from the archive or a backup")
 }

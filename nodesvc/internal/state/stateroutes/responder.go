@@ -18,9 +18,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeapi"
 )
 
-// HeaderDigest has the digest of a database, see dbformat.Digest.
-const HeaderDigest = "Stead-Digest"
-
 // Responder has what the handlers of these paths share.
 type Responder struct {
 	Node   *node.Node

@@ -11,9 +11,9 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const keysCreateLong = `Create keys in a cluster whose nodes run "stead sidecar --per-key". Each begins with the files of the sidecars' --template, or
@@ -61,7 +61,7 @@ func keysCreateCommand(o *connection.Flags) *cobra.Command {
 
 func (f *keysCreateFlags) createAtNodes(s *connection.Session, keys keyclient.Client, args []string) error {
 	warnOfUnreachable(s.Out, keys.Nodes.View().Settings, args)
-	request := slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}
+	request := slotclient.Request{Method: http.MethodPut, Target: nodecall.KeyPath}
 	switch hasSettings, err := f.settings.read(s.Command); {
 	case err != nil:
 		return err

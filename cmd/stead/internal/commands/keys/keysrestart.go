@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const keysRestartLong = `Stop the programs of keys, in a cluster whose nodes run "stead sidecar --per-key". The next request of each starts it again,
@@ -33,7 +33,7 @@ func keysRestartCommand(o *connection.Flags) *cobra.Command {
 		if len(args) == 0 {
 			s.Out.Tell("no key is awake, so no program was restarted")
 		}
-		return changes.ApplyToKeys(s, keys, slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyRestartPath}, args)
+		return changes.ApplyToKeys(s, keys, slotclient.Request{Method: http.MethodPost, Target: nodecall.KeyRestartPath}, args)
 	})
 	return restart
 }

@@ -21,9 +21,9 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/programs"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/textfile"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const keysSetLong = `Change the settings of keys, in a cluster whose sidecars have --per-key and --allow-deploy. A key's program is stopped between two
@@ -117,7 +117,7 @@ func (f *keySettingFlags) send(s *connection.Session, keys keyclient.Client, met
 	if err := f.check(s, args); err != nil {
 		return err
 	}
-	return changes.ApplyToKeys(s, keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
+	return changes.ApplyToKeys(s, keys, slotclient.Request{Method: method, Target: nodecall.KeySettingsPath, Body: f.asked}, args)
 }
 
 // check refuses settings that do not fit the keys, and warns of doubtful variables.

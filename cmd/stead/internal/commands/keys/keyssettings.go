@@ -11,8 +11,8 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const keysSettingsLong = `Print the settings of a key as JSON, with the values of its variables and its secret. "stead keys create --settings" gives them to a
@@ -33,7 +33,7 @@ func keysSettingsCommand(o *connection.Flags) *cobra.Command {
 			return err
 		}
 		var settings api.KeySettingsChange
-		ctx, request := s.Context(), slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeySettingsPath, []byte(args[0]))}
+		ctx, request := s.Context(), slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(nodecall.KeySettingsPath, []byte(args[0]))}
 		if err := keys.Nodes.Retry(ctx, keys.Nodes.View().Slot([]byte(args[0])), func(node ring.Node) error { return keys.Call(ctx, node, request, &settings) }); err != nil {
 			return err
 		}

@@ -95,7 +95,7 @@ func probeReplicas(ctx context.Context, s *connection.Session, replicas string) 
 
 // probeBucket prints the ids of the archives in a bucket.
 func probeBucket(ctx context.Context, f *cli.BucketFlags, url string, out io.Writer) error {
-	b, release, err := bucket.Open(api.ArchiveLocation{URL: url, Endpoint: f.Endpoint, Region: f.Region}, cli.BucketOptions(f.Secrets))
+	b, release, err := bucket.Open(api.ArchiveLocation{URL: url, Endpoint: f.Endpoint, Region: f.Region}, f.Secrets.Bucket)
 	if err != nil {
 		return err
 	}

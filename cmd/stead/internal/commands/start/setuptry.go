@@ -21,9 +21,9 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/deploy"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/trial"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const (
@@ -61,7 +61,7 @@ func scratchCommand(name string, run func(scratchKeys) error) *cobra.Command {
 
 // tryNew shows that a new tenant works.
 func (k scratchKeys) tryNew() error {
-	response, err := k.try(slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath})
+	response, err := k.try(slotclient.Request{Method: http.MethodPut, Target: nodecall.KeyPath})
 	if failed, isSilent := errors.AsType[noResponse](err); isSilent {
 		for _, line := range failed.lines {
 			k.session.Out.Say("the program says: %s", output.EscapeControls(line.Text))
@@ -124,10 +124,10 @@ func (k scratchKeys) choices(list api.ProgramList) []releasecall.Choice {
 // creationOf returns the request that creates a key with a program.
 func creationOf(choice releasecall.Choice, list api.ProgramList) slotclient.Request {
 	if len(list.Programs) == 0 { // the nodes may take no settings
-		return slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath + "?force=true"}
+		return slotclient.Request{Method: http.MethodPut, Target: nodecall.KeyPath + "?force=true"}
 	}
 	change := api.KeySettingsChange{Program: &choice.Program, Release: &choice.Release, Force: true}
-	return slotclient.Request{Method: http.MethodPut, Target: sidecar.KeySettingsPath, Body: change}
+	return slotclient.Request{Method: http.MethodPut, Target: nodecall.KeySettingsPath, Body: change}
 }
 
 // try sends a request for a new key, and deletes the key.

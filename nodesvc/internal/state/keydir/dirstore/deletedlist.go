@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -21,9 +22,6 @@ import (
 //
 // Times are nanoseconds since 1970. Earlier versions leave the list and these pages alone, and delete them with their key.
 const deletedNumbersSize = 4 * 8
-
-// DeletedPrefix begins the name of each DeletedFile.
-const DeletedPrefix = "deleted-"
 
 // DeletedFile is a file, directory or link that has left a key's directory, and can return.
 type DeletedFile struct {
@@ -38,7 +36,7 @@ type DeletedFile struct {
 }
 
 // Name returns what tells the file from others that had its path.
-func (f DeletedFile) Name() string { return fmt.Sprintf("%s%016x", DeletedPrefix, f.number) }
+func (f DeletedFile) Name() string { return fmt.Sprintf("%s%016x", nodecall.DeletedPrefix, f.number) }
 
 // Kept describes the file for an operator, without a node and a version. The path of a directory ends with a slash.
 func (f DeletedFile) Kept() api.KeptFile {

@@ -22,8 +22,8 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const keepsNoDeleted = "it keeps deleted files only with --per-key"
@@ -49,7 +49,7 @@ func (f *deletedFlags) add(command *cobra.Command) {
 // applies reads --since, and reports whether a command with some names is about deleted files.
 func (f *deletedFlags) applies(names []string) (_ bool, err error) {
 	isDeleted := func(name string) bool { // the name of a copy has a dot before its time
-		return strings.HasPrefix(name, sidecar.DeletedPrefix) && !strings.Contains(name, ".")
+		return strings.HasPrefix(name, nodecall.DeletedPrefix) && !strings.Contains(name, ".")
 	}
 	now := time.Now()
 	f.first, err = f.since.Read(now)
@@ -82,7 +82,7 @@ func (f *deletedFlags) list(ctx context.Context, keys keyclient.Client, key []by
 
 // listWithLater also returns those that were deleted after --until.
 func (f *deletedFlags) listWithLater(ctx context.Context, keys keyclient.Client, key []byte) (files, later []api.KeptFile, err error) {
-	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyDeletedPath, key), Unsupported: keepsNoDeleted}
+	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(nodecall.KeyDeletedPath, key), Unsupported: keepsNoDeleted}
 	err = keys.Nodes.CallSlot(ctx, keys.Nodes.View().Slot(key), request, &files)
 	isTooLate := func(file api.KeptFile) bool { return f.until.IsSet && file.Time.After(f.last) }
 	later = slices.DeleteFunc(slices.Clone(files), func(file api.KeptFile) bool { return !isTooLate(file) })
@@ -123,7 +123,7 @@ func (f *deletedFlags) putBack(s *connection.Session, keys keyclient.Client, key
 	for _, file := range files {
 		names = append(names, file.Name)
 	}
-	request := slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyDeletedPath, Body: names}
+	request := slotclient.Request{Method: http.MethodPost, Target: nodecall.KeyDeletedPath, Body: names}
 	if _, err := keys.Change(s.Context(), request, key); err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (f *deletedFlags) putBack(s *connection.Session, keys keyclient.Client, key
 
 // leavesOut reports whether a chosen file would have to replace another one, and may not.
 func (f *deletedFlags) leavesOut(file api.KeptFile, wanted []string) bool {
-	return file.Version == sidecar.KeptReplaced && !f.replaces && !slices.Contains(wanted, file.Name)
+	return file.Version == nodecall.KeptReplaced && !f.replaces && !slices.Contains(wanted, file.Name)
 }
 
 // checkFree returns an error unless all chosen files can return. A program that starts on a part of them may overwrite that part.

@@ -12,14 +12,14 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/moment"
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 )
 
 // A directory is remade if it was deleted, and another one with files has its path by now. The program may have begun a new database
 // there, and would ignore or spoil the files that return beside it. So the deleted directory replaces the present one as a whole.
 
 func isRemade(file api.KeptFile) bool {
-	return isDeletedDirectory(file) && file.Version == sidecar.KeptReplaced
+	return isDeletedDirectory(file) && file.Version == nodecall.KeptReplaced
 }
 
 // settleRemade returns the chosen files with just those remade directories that had one of them, or that the user has named. later are

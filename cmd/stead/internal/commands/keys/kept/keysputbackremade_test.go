@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 )
 
 // remadeAt is filesAt for a key in which all directories were made again.
@@ -14,7 +14,7 @@ func remadeAt(text string) []api.KeptFile {
 	files := filesAt(text)
 	for i, file := range files {
 		if isDeletedDirectory(file) {
-			files[i].Version = sidecar.KeptReplaced
+			files[i].Version = nodecall.KeptReplaced
 		}
 	}
 	return files

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/internal/nodecall"
 )
 
 // filesAt returns the files of a text such as "a@1 b@2", with their paths and seconds. A path that ends with ? has no whole copy.
@@ -60,7 +60,7 @@ func TestCheckOneDeletion(t *testing.T) {
 
 func TestCheckFree(t *testing.T) {
 	chosen := filesAt("log@1 table@1")
-	chosen[0].Version = sidecar.KeptReplaced
+	chosen[0].Version = nodecall.KeptReplaced
 	f := func(flags deletedFlags, wantRefusal bool, wanted ...string) {
 		t.Helper()
 		if err := flags.checkFree(chosen, wanted); (err != nil) != wantRefusal {

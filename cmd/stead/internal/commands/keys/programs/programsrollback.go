@@ -16,9 +16,9 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/more/jobs"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/slotclient"
-	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const programsRollbackLong = `Return the keys of a program's newest release to the release that each ran before. The command shows a plan, and asks. Keys
@@ -160,7 +160,7 @@ func (f *rollbackFlags) changeOwnCode(r *rollout, asked api.Rollback) error {
 		return cmp.Or(err, errors.New("the key has changed since the plan; nothing was rolled back"))
 	}
 	change := api.KeySettingsChange{Rollback: &api.KeyRollback{Release: asked.Release, Undo: f.undo}}
-	request := slotclient.Request{Method: http.MethodPatch, Target: sidecar.KeySettingsPath, Body: change}
+	request := slotclient.Request{Method: http.MethodPatch, Target: nodecall.KeySettingsPath, Body: change}
 	return changes.ApplyToKeys(r.session, keyclient.Client{Nodes: r.nodes.Client}, request, []string{f.key})
 }
 
