@@ -39,7 +39,7 @@ var sidecarPackages = []string{"nodesvc/sidecar", "nodesvc/archiveexport", "node
 var (
 	withProxies = []string{"cmd/stead/internal/commands/servers", "cmd/stead/internal/commands/start"}
 	withMembers = slices.Concat(withProxies, []string{"cmd/stead/internal/dev", "cmd/stead/internal/commands/more"})
-	withNodes   = slices.Concat(withProxies, []string{"cmd/stead/internal/daemon", "cmd/stead/internal/commands/data"})
+	withNodes   = slices.Concat(withProxies, []string{"cmd/stead/internal/daemon", "cmd/stead/internal/service", "cmd/stead/internal/commands/data"})
 )
 
 var importRules = []importRule{

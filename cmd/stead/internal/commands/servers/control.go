@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/daemon"
+	"github.com/stead-io/stead/cmd/stead/internal/service"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/internal/access"
 )
@@ -22,7 +23,7 @@ type controlFlags struct {
 	server    daemon.Flags
 	config    controlplane.Config
 	nodeCIDRs []string
-	state     StateFlags
+	state     service.StateFlags
 	noKey     string
 	dnsMode   string
 	dnsOpen   bool
@@ -87,7 +88,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.StringSliceVar(&config.Join, "join", config.Join, "control API `addresses` of all members")
 	flags.IntVar(&config.Expect, "expect", config.Expect, "number of members that a new cluster begins with; they wait for each other")
 	flags.StringVar(&config.Settings.Service, "service", config.Settings.Service, "name of the service")
-	f.state.add(command)
+	f.state.Add(command)
 	flags.StringSliceVar(&config.Settings.Keys, "keys", config.Settings.Keys, "key `rules`: where a request has its key, tried in order")
 	flags.StringVar(&f.noKey, "no-key", string(config.Settings.NoKey), "what to do with requests without a key: reject, any (send to any node) or sticky (generate a key and store it in a cookie)")
 	flags.Var(&f.slots, "slots", "number of slots, a power of two from 256 to 65536")
@@ -156,7 +157,7 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 	if err := f.state.ReadCache(command, &config.Settings.Keys); err != nil {
 		return config, err
 	}
-	f.state.apply(&config.Settings)
+	f.state.Apply(&config.Settings)
 	config.Settings.NoKey = api.NoKey(f.noKey)
 	config.Settings.SlotBits = f.slots.Bits
 	config.DNS.Mode = controlplane.DNSMode(f.dnsMode)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,12 +11,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/daemon"
+	"github.com/stead-io/stead/cmd/stead/internal/service"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/dataplane"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
+	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 // ControlSection checks [control] in stead.toml with the flags of stead control.
@@ -28,7 +29,7 @@ func ControlSection() spec.Command {
 		config := f.config
 		config.Name, config.DataDir, config.Settings.NoKey, config.DNS.Security.Insecure = "m1", "/", api.NoKey(f.noKey), true
 		config.SealKey, config.Webhooks = make([]byte, domains.SealKeyBytes), nil // their keys are files
-		f.state.apply(&config.Settings)
+		f.state.Apply(&config.Settings)
 		return cmp.Or(checkLogLevel(command.Flags()), config.Validate())
 	}}
 }
@@ -74,19 +75,15 @@ func NodeSection() spec.Command {
 
 // SidecarSection checks [node] in stead.toml with the flags of stead sidecar.
 func SidecarSection() spec.Command {
-	var perKey PerKeyFlags
-	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	perKey.Add(flags)
+	flags, config := pflag.NewFlagSet("", pflag.ContinueOnError), sidecar.NewConfig()
+	described := service.AddFlags(flags, &config)
 	flags.AddFlagSet(SidecarCommand().Flags())
 	return spec.Command{Name: "stead sidecar", Flags: flags, Validate: func() error {
-		here := perKey // without what only the machines have
-		here.settings.Env = slices.DeleteFunc(slices.Clone(here.settings.Env), func(variable string) bool { return !strings.Contains(variable, "=") })
-		here.settings.Template, here.settings.Shared = "", nil
-		_, err := here.Read()
-		if pattern, _ := flags.GetString("sqlite"); pattern != "" && err == nil {
+		err := described.PerKey.CheckElsewhere()
+		if pattern := config.SQLite; pattern != "" && err == nil {
 			_, err = dbpath.ParsePattern(strings.NewReplacer("{data}", "/data", "{id}", "m1").Replace(pattern))
 		}
-		return cmp.Or(err, CheckRoomsFlags(flags), checkLogLevel(flags))
+		return cmp.Or(err, described.CheckRooms(), checkLogLevel(flags))
 	}}
 }
 

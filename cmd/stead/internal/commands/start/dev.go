@@ -16,9 +16,9 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/programs"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
 	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/cmd/stead/internal/dev"
+	"github.com/stead-io/stead/cmd/stead/internal/service"
 	"github.com/stead-io/stead/controlplane"
 )
 
@@ -55,29 +55,26 @@ A process that ends is reported and not restarted, so you can try out failures w
 Each process logs to a file in the data directory. Warnings about files that are not replicated are also printed here.`
 
 type devFlags struct {
-	config    dev.Config
-	noKey     string
-	moveGrace time.Duration
-	allowKeys bool
-	caches    bool
-	isSDK     bool
-	state     servers.StateFlags
-	ports     string
-	output    string
-	perKey    servers.PerKeyFlags
-	slots     cli.SlotsFlag
-	image     programs.ImageFlags
-	deploy    []string // the flags of stead deploy; nil without an image
+	config  dev.Config
+	noKey   string
+	service *service.Flags
+	isSDK   bool
+	state   service.StateFlags
+	ports   string
+	output  string
+	slots   cli.SlotsFlag
+	image   programs.ImageFlags
+	deploy  []string // the flags of stead deploy; nil without an image
 }
 
 var devFlagGroups = []cli.FlagGroup{
 	{Title: "Usual flags", Names: "keys data-dir archive health sdk verbose"},
 	programs.ImageFlagGroup,
-	servers.PerKeyFlagGroup,
-	servers.IsolationFlagGroup,
-	servers.SqliteFlagGroup,
+	service.PerKeyFlagGroup,
+	service.IsolationFlagGroup,
+	service.SQLiteFlagGroup,
 	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks"},
-	servers.RoomsFlagGroup,
+	service.RoomsFlagGroup,
 	{Title: "Flags for the cluster", Names: "nodes proxies members replicas slots state cache no-key ports"},
 }
 

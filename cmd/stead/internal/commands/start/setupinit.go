@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/programs"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
+	"github.com/stead-io/stead/cmd/stead/internal/service"
 	"github.com/stead-io/stead/cmd/stead/internal/setup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
@@ -50,7 +51,7 @@ const (
 var initSections = map[string][]string{
 	spec.Control: {"keys", initClusterFlags, initACMEFlags},
 	spec.Image:   {programs.ImageFlagNames},
-	spec.Node:    {servers.PerKeyFlagGroup.Names, servers.IsolationFlagGroup.Names, servers.SqliteFlagGroup.Names, initServiceFlags, initBucketFlags},
+	spec.Node:    {service.PerKeyFlagGroup.Names, service.IsolationFlagGroup.Names, service.SQLiteFlagGroup.Names, initServiceFlags, initBucketFlags},
 }
 
 // initCopies are the names among the secrets of the files that flags name.
@@ -80,16 +81,18 @@ func setupInitCommand() *cobra.Command {
 	flags.StringVar(&f.spec.Package, "package", "", "`file` to install: a .deb or a binary for Linux; {arch} is amd64 or arm64. By default this binary")
 	flags.StringVar(&f.archive, "archive", "", "`URL` to which every change is archived: s3://BUCKET/PATH, or file:///PATH of a shared directory")
 	f.location = cli.AddLocationFlags(flags)
-	control, dev, node := servers.ControlCommand(), devCommand(), servers.NodeCommand()
+	control, node, described := servers.ControlCommand(), servers.NodeCommand(), pflag.NewFlagSet("", pflag.ContinueOnError)
+	service.AddClusterFlags(described)
+	new(programs.ImageFlags).Add(described)
 	for name := range strings.FieldsSeq(strings.Join(slices.Concat(initSections[spec.Control], initSections[spec.Node], initSections[spec.Image]), " ")) {
-		flags.AddFlag(cmp.Or(control.Flag(name), dev.Flag(name), node.Flag(name)))
+		flags.AddFlag(cmp.Or(control.Flag(name), described.Lookup(name), node.Flag(name)))
 	}
 	cli.GroupFlags(command,
 		cli.FlagGroup{Title: "Usual flags", Names: "machines keys package"},
 		cli.FlagGroup{Title: "Flags for the certificates of domains", Names: initACMEFlags},
 		cli.FlagGroup{Title: "Flags for the archive", Names: "archive endpoint region " + initBucketFlags},
-		programs.ImageFlagGroup, servers.PerKeyFlagGroup, servers.IsolationFlagGroup,
-		servers.SqliteFlagGroup,
+		programs.ImageFlagGroup, service.PerKeyFlagGroup, service.IsolationFlagGroup,
+		service.SQLiteFlagGroup,
 		cli.FlagGroup{Title: "Flags for the cluster", Names: initClusterFlags})
 	return command
 }
@@ -171,8 +174,8 @@ func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
 		f.readImage()
 	}
 	if f.spec.Sections[spec.Node].IsOn("per-key") {
-		f.setDefault(spec.Node, "keep-deleted", servers.KeepDeletedNew)
-		f.setDefault(spec.Node, "idle", servers.IdleNew)
+		f.setDefault(spec.Node, "keep-deleted", service.KeepDeletedNew)
+		f.setDefault(spec.Node, "idle", service.IdleNew)
 	}
 	return nil
 }

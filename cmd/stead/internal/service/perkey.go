@@ -1,7 +1,8 @@
-package servers
+package service
 
 import (
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -18,7 +19,7 @@ const KeepDeletedNew = "1h"
 // IdleNew is --idle in new clusters of stead setup. Real programs take seconds to start, which a visitor should seldom wait for.
 const IdleNew = "10m"
 
-// PerKeyFlags are the flags of `stead sidecar` and `stead dev` for a program that runs once for each key.
+// PerKeyFlags are the flags for a program that runs once for each key.
 type PerKeyFlags struct {
 	isOn      bool
 	settings  sidecar.PerKey
@@ -26,8 +27,7 @@ type PerKeyFlags struct {
 	own       *pflag.FlagSet // all but --per-key itself
 }
 
-// Add adds the flags to a set.
-func (f *PerKeyFlags) Add(flags *pflag.FlagSet) {
+func (f *PerKeyFlags) add(flags *pflag.FlagSet) {
 	f.settings, f.own = sidecar.NewPerKey(), pflag.NewFlagSet("", pflag.ContinueOnError)
 	s, own := &f.settings, f.own
 	flags.BoolVar(&f.isOn, "per-key", false, "run the command once for each key, with a directory of its own that is replicated; it can have {port} or {socket}, {data} and {key}")
@@ -55,6 +55,11 @@ func (f *PerKeyFlags) Add(flags *pflag.FlagSet) {
 	own.BoolVar(&s.OwnNetwork, "own-network", false, "with --sandbox, give each program a network of its own, as images have: it reaches only DNS, the sidecar and public addresses. A new cluster has it where it works")
 	own.StringArrayVar(&s.AllowNets, "allow-net", nil, "for images and with --own-network, a private `range` to which programs may connect, such as 10.0.0.5:5432 or 10.1.0.0/16; can be repeated")
 	flags.AddFlagSet(own)
+}
+
+// AddTryFirst adds the flag that only stead sidecar has.
+func (f *PerKeyFlags) AddTryFirst(flags *pflag.FlagSet) {
+	flags.StringSliceVar(&f.settings.TryFirst, "try-first", nil, "with --per-key, `programs` that must start for a temporary key before the node registers, such as command,notes:3 for the sidecar's command and release 3 of notes; if one fails, the exit code is 78")
 }
 
 // Read returns the settings, or nil without --per-key.
@@ -91,6 +96,15 @@ func (f *PerKeyFlags) Read() (_ *sidecar.PerKey, err error) {
 		return nil, exit.AsUsage(err)
 	}
 	return &settings, nil
+}
+
+// CheckElsewhere returns the error of Read for a sidecar on another machine, whose variables and files are not here.
+func (f *PerKeyFlags) CheckElsewhere() error {
+	here := *f
+	here.settings.Env = slices.DeleteFunc(slices.Clone(here.settings.Env), func(variable string) bool { return !strings.Contains(variable, "=") })
+	here.settings.Template, here.settings.Shared = "", nil
+	_, err := here.Read()
+	return err
 }
 
 // Declined returns the means of isolation that flags or variables have turned off.

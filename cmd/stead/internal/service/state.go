@@ -1,4 +1,4 @@
-package servers
+package service
 
 import (
 	"errors"
@@ -41,7 +41,8 @@ type StateFlags struct {
 	Cache      bool
 }
 
-func (f *StateFlags) add(command *cobra.Command) {
+// Add adds the flags of `stead control`.
+func (f *StateFlags) Add(command *cobra.Command) {
 	flags := command.Flags()
 	f.AddKind(command)
 	flags.Var(&f.minInSync, "min-in-sync", "in-sync replicas, including the primary, that a slot needs to accept writes; auto: 2 with three replicas, otherwise 1")
@@ -81,8 +82,8 @@ func (f *StateFlags) Kind() (state api.State, replicas int) {
 	return state, int(f.replicas)
 }
 
-// apply sets the settings. The defaults of --min-in-sync and --on-last-copy are stored as zero values.
-func (f *StateFlags) apply(settings *api.Settings) {
+// Apply sets the settings. The defaults of --min-in-sync and --on-last-copy are stored as zero values.
+func (f *StateFlags) Apply(settings *api.Settings) {
 	state, replicas := f.Kind()
 	settings.State, settings.Replicas, settings.AutoReplicas = state, replicas, replicas == 0
 	settings.MinInSync, settings.OnLastCopy, settings.Cache = 0, "", f.Cache
