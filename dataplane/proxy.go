@@ -140,9 +140,7 @@ func open(config Config, members control) (*Proxy, error) {
 	access, err := accesslog.OpenCounting(config.AccessLog, config.Logger, &p.access.dropped)
 	p.access.current.Store(access)
 	if err == nil {
-		p.tracer, err = tracing.Open(config.Tracing, string(config.ID), config.Logger)
-	}
-	if err == nil {
+		p.tracer = tracing.Open(config.Tracing, string(config.ID), config.Logger)
 		err = p.start()
 	}
 	if err != nil {

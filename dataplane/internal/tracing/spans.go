@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"go.opentelemetry.io/otel/attribute"
-	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
-	"go.opentelemetry.io/otel/trace"
+	common "go.opentelemetry.io/proto/slim/otlp/common/v1"
+	otlp "go.opentelemetry.io/proto/slim/otlp/trace/v1"
 
 	"github.com/stead-io/stead/api"
 )
@@ -93,41 +92,50 @@ func ValidUTF8(data []byte) string {
 
 // Attributes that OpenTelemetry does not define.
 const (
-	keyNode      = attribute.Key("stead.node")
-	keySlot      = attribute.Key("stead.slot")
-	keyEpoch     = attribute.Key("stead.epoch")
-	keyProblem   = attribute.Key("stead.problem")
-	keyRequestID = attribute.Key("stead.request_id")
-	keyRepeats   = attribute.Key("stead.repeats")
-	keyProtocol  = attribute.Key("stead.tunnel.protocol")
-	keyEnding    = attribute.Key("stead.tunnel.ending")
+	keyNode      = "stead.node"
+	keySlot      = "stead.slot"
+	keyEpoch     = "stead.epoch"
+	keyProblem   = "stead.problem"
+	keyRequestID = "stead.request_id"
+	keyRepeats   = "stead.repeats"
+	keyProtocol  = "stead.tunnel.protocol"
+	keyEnding    = "stead.tunnel.ending"
 )
 
 // FaultCut is the fault of an attempt whose response was cut short.
 const FaultCut = "cut"
 
 // attributes are a span's attributes. Its methods leave out unknown values.
-type attributes []attribute.KeyValue
+type attributes []*common.KeyValue
 
-func (a *attributes) add(pair attribute.KeyValue) { *a = append(*a, pair) }
-
-func (a *attributes) text(key attribute.Key, value string) {
+func (a *attributes) text(key, value string) {
 	if value != "" {
-		a.add(key.String(value))
+		a.anyText(key, value)
 	}
 }
 
-func (a *attributes) number(key attribute.Key, value int) {
+// anyText also adds an empty value. Protobuf cannot encode a text that is not UTF-8.
+func (a *attributes) anyText(key, value string) {
+	text := &common.AnyValue_StringValue{StringValue: strings.ToValidUTF8(value, "\uFFFD")}
+	*a = append(*a, &common.KeyValue{Key: key, Value: &common.AnyValue{Value: text}})
+}
+
+func (a *attributes) number(key string, value int) {
 	if value != 0 {
-		a.add(key.Int(value))
+		a.anyNumber(key, int64(value))
 	}
+}
+
+// anyNumber also adds 0.
+func (a *attributes) anyNumber(key string, value int64) {
+	*a = append(*a, &common.KeyValue{Key: key, Value: &common.AnyValue{Value: &common.AnyValue_IntValue{IntValue: value}}})
 }
 
 func (a *attributes) route(at Route) {
 	a.text(keyNode, string(at.Node))
 	if at.HasKey {
-		a.add(keySlot.Int(int(at.Slot)))
-		a.add(keyEpoch.Int64(int64(at.Epoch)))
+		a.anyNumber(keySlot, int64(at.Slot))
+		a.anyNumber(keyEpoch, int64(at.Epoch))
 	}
 }
 
@@ -140,9 +148,9 @@ func (a *attributes) server(authority string, secure bool) {
 			port = "443"
 		}
 	}
-	a.text(semconv.ServerAddressKey, host)
+	a.text("server.address", host)
 	if number, err := strconv.ParseUint(port, 10, 16); err == nil && host != "" {
-		a.number(semconv.ServerPortKey, int(number))
+		a.number("server.port", int(number))
 	}
 }
 
@@ -162,11 +170,11 @@ var methods = map[string]bool{
 // method adds the method and returns the span's name (Semantic conventions for HTTP spans, "Name").
 func (a *attributes) method(method string) (name string) {
 	if methods[method] {
-		a.add(semconv.HTTPRequestMethodKey.String(method))
+		a.text("http.request.method", method)
 		return method
 	}
-	a.add(semconv.HTTPRequestMethodOther)
-	a.text(semconv.HTTPRequestMethodOriginalKey, method)
+	a.text("http.request.method", "_OTHER")
+	a.text("http.request.method_original", method)
 	return "HTTP"
 }
 
@@ -175,31 +183,30 @@ func (r *Request) spans() int { return 1 + len(r.Attempts) }
 func (r *Request) write(e *exporter) {
 	all := make(attributes, 0, 20)
 	name := all.method(r.Method)
-	all.add(semconv.URLScheme(scheme(r.Secure)))
-	all.text(semconv.URLPathKey, r.Path)
+	all.text("url.scheme", scheme(r.Secure))
+	all.text("url.path", r.Path)
 	switch {
 	case r.HTTP2:
-		all.add(semconv.NetworkProtocolVersion("2"))
+		all.text("network.protocol.version", "2")
 	case r.Method != "":
-		all.add(semconv.NetworkProtocolVersion("1." + strconv.Itoa(r.Minor)))
+		all.text("network.protocol.version", "1."+strconv.Itoa(r.Minor))
 	}
 	if r.Host != "" {
 		all.server(r.Host, r.Secure)
 	}
 	if r.Client.IsValid() {
-		all.add(semconv.ClientAddress(r.Client.String()))
+		all.text("client.address", r.Client.String())
 	}
 	if r.Peer.IsValid() {
-		all.add(semconv.NetworkPeerAddress(r.Peer.Addr().String()))
-		all.number(semconv.NetworkPeerPortKey, int(r.Peer.Port()))
+		all.text("network.peer.address", r.Peer.Addr().String())
+		all.number("network.peer.port", int(r.Peer.Port()))
 	}
-	all.text(semconv.UserAgentOriginalKey, r.UserAgent)
-	all.number(semconv.HTTPResponseStatusCodeKey, r.Status)
+	all.text("user_agent.original", r.UserAgent)
+	all.number("http.response.status_code", r.Status)
 	all.text(keyProblem, r.Problem)
 	all.text(keyRequestID, r.ID)
 	all.route(r.At)
-	e.span(spanContext(r.Parent, true), r.Own, name, r.Began, r.Ended, r.fault(),
-		trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(all...))
+	e.add(newSpan(otlp.Span_SPAN_KIND_SERVER, name, r.Parent, r.Own, r.Began, r.Ended), r.fault(), all)
 	for i := range r.Attempts {
 		r.writeAttempt(e, i)
 	}
@@ -221,10 +228,10 @@ func (r *Request) writeAttempt(e *exporter, i int) {
 	t := &r.Attempts[i]
 	all := make(attributes, 0, 16)
 	name := all.method(r.Method)
-	all.add(semconv.URLFull(scheme(t.Secure) + "://" + t.Address + r.Path))
+	all.text("url.full", scheme(t.Secure)+"://"+t.Address+r.Path)
 	all.server(t.Address, t.Secure)
-	all.number(semconv.HTTPResponseStatusCodeKey, t.Status)
-	all.number(semconv.HTTPRequestResendCountKey, i)
+	all.number("http.response.status_code", t.Status)
+	all.number("http.request.resend_count", i)
 	all.number(keyRepeats, t.Repeats)
 	all.text(keyRequestID, r.ID)
 	all.route(t.At)
@@ -232,8 +239,7 @@ func (r *Request) writeAttempt(e *exporter, i int) {
 	if fault == "" && t.Status >= 400 {
 		fault = strconv.Itoa(t.Status)
 	}
-	e.span(spanContext(r.Own, false), r.Own.At(t.Span), name, t.Began, t.Ended, fault,
-		trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(all...))
+	e.add(newSpan(otlp.Span_SPAN_KIND_CLIENT, name, r.Own, r.Own.At(t.Span), t.Began, t.Ended), fault, all)
 }
 
 func (t *Tunnel) spans() int { return 1 }
@@ -244,5 +250,5 @@ func (t *Tunnel) write(e *exporter) {
 	all.text(keyEnding, t.Ending)
 	all.text(keyRequestID, t.ID)
 	all.route(t.At)
-	e.span(spanContext(t.Request, false), t.Own, "tunnel", t.Began, t.Ended, "", trace.WithAttributes(all...))
+	e.add(newSpan(otlp.Span_SPAN_KIND_INTERNAL, "tunnel", t.Request, t.Own, t.Began, t.Ended), "", all)
 }

@@ -4,6 +4,9 @@
 // and the collector: a handler never waits for the collector. It does not decide what a span may show of a request. Its
 // invariants: a span is either accepted by the collector or dropped and counted; no other package imports
 // OpenTelemetry, and here it runs in one goroutine that reads from the queue.
+//
+// The package uses OpenTelemetry's generated messages, and not its SDK: the ids and times of a span are known before the span is built, and
+// the SDK's exporter for HTTP imports gRPC.
 package tracing
 
 import (
@@ -75,20 +78,18 @@ type record interface {
 
 // Open starts a tracer, or returns nil if no collector is configured. The instance identifies the process in its spans. The
 // collector need not be running.
-func Open(config Config, instance string, logger *slog.Logger) (*Tracer, error) {
+func Open(config Config, instance string, logger *slog.Logger) *Tracer {
 	if config.Collector == "" {
-		return nil, nil
+		return nil
 	}
 	t := &Tracer{
 		logger: logger, sampleBelow: sampleThreshold(config.Sample), queue: make(chan record, queueMax),
 		stop: make(chan struct{}), stopped: make(chan struct{}),
-	}
-	if err := t.out.open(config.Collector, instance); err != nil {
-		return nil, fmt.Errorf("cannot send spans: %w", err)
+		out: exporter{collector: newCollector(config.Collector, instance, logger)},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.run()
-	return t, nil
+	return t
 }
 
 // sampleThreshold returns the number below which the given share of ids lies. Begin compares 63 bits of them.

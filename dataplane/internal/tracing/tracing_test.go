@@ -2,29 +2,28 @@ package tracing
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf8"
 
-	otlp "go.opentelemetry.io/proto/otlp/collector/trace/v1"
+	"github.com/cenkalti/backoff/v7"
+	otlp "go.opentelemetry.io/proto/slim/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/stead-io/stead/tests/wait"
 )
 
-func open(t *testing.T, collector string) *Tracer {
-	t.Helper()
-	tracer, err := Open(Config{Collector: collector, Sample: 1}, "p1", slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tracer
+func open(collector string) *Tracer {
+	return Open(Config{Collector: collector, Sample: 1}, "p1", slog.New(slog.DiscardHandler))
 }
 
 // newRequest returns a request with one attempt: two spans.
@@ -58,7 +57,7 @@ func TestCollectorResponses(t *testing.T) {
 			t.Parallel()
 			collector := httptest.NewServer(response)
 			defer collector.Close()
-			tracer := open(t, collector.URL+"/")
+			tracer := open(collector.URL + "/")
 			tracer.Request(newRequest(tracer))
 			tracer.Tunnel(&Tunnel{Own: tracer.Begin(Context{})})
 			closeWithin(t, tracer, wait.Limit)
@@ -92,6 +91,29 @@ func TestCollectorResponses(t *testing.T) {
 	})
 }
 
+func TestRetryAfter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := func(status int, header string, want time.Duration) {
+			t.Helper()
+			var got time.Duration
+			err := refusal(&http.Response{StatusCode: status, Header: http.Header{"Retry-After": {header}}}, nil)
+			if asked, isAsked := errors.AsType[*backoff.RetryAfterError](err); isAsked {
+				got = asked.Duration
+			}
+			if got != want {
+				t.Errorf("%d with Retry-After %q: the delay is %v, want %v", status, header, got, want)
+			}
+		}
+		f(429, "3", 3*time.Second)
+		f(503, time.Now().Add(time.Minute).UTC().Format(http.TimeFormat), time.Minute)
+		f(503, "99999999999999999999", math.MaxInt32*time.Second)
+		for _, usual := range []string{"", "0", "-1", "soon"} {
+			f(503, usual, 0)
+		}
+		f(400, "3", 0)
+	})
+}
+
 // partialSuccess responds that the collector rejected some of the spans.
 func partialSuccess(rejected int64) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
@@ -110,10 +132,7 @@ func TestPartialSuccess(t *testing.T) {
 		collector := httptest.NewServer(response)
 		defer collector.Close()
 		var logged strings.Builder
-		tracer, err := Open(Config{Collector: collector.URL, Sample: 1}, "p1", slog.New(slog.NewTextHandler(&logged, nil)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		tracer := Open(Config{Collector: collector.URL, Sample: 1}, "p1", slog.New(slog.NewTextHandler(&logged, nil)))
 		tracer.Request(newRequest(tracer)) // only one, because a second one could be in another batch
 		closeWithin(t, tracer, wait.Limit)
 		if got, lost := tracer.Exported().Load(), tracer.Dropped().Load(); got != 2-dropped || lost != dropped {
@@ -143,10 +162,7 @@ func TestLongError(t *testing.T) {
 	}))
 	defer collector.Close()
 	var logged strings.Builder
-	tracer, err := Open(Config{Collector: collector.URL, Sample: 1}, "p1", slog.New(slog.NewTextHandler(&logged, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	tracer := Open(Config{Collector: collector.URL, Sample: 1}, "p1", slog.New(slog.NewTextHandler(&logged, nil)))
 	tracer.Request(newRequest(tracer))
 	closeWithin(t, tracer, wait.Limit)
 	if got := logged.String(); !strings.Contains(got, "does not accept spans") || len(got) > 8<<10 || tracer.Dropped().Load() != 2 {
@@ -158,12 +174,14 @@ func TestLongError(t *testing.T) {
 func TestCollectorUnreachable(t *testing.T) {
 	collector := httptest.NewServer(http.NotFoundHandler())
 	collector.Close()
-	tracer := open(t, collector.URL)
-	tracer.Request(newRequest(tracer))
-	closeWithin(t, tracer, wait.Limit)
-	if tracer.Exported().Load() != 0 || tracer.Dropped().Load() != 2 {
-		t.Errorf("%d spans were dropped", tracer.Dropped().Load())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		tracer := open(collector.URL)
+		tracer.Request(newRequest(tracer))
+		closeWithin(t, tracer, wait.Limit)
+		if tracer.Exported().Load() != 0 || tracer.Dropped().Load() != 2 {
+			t.Errorf("%d spans were dropped", tracer.Dropped().Load())
+		}
+	})
 }
 
 // TestCollectorHangs checks that spans are dropped at once when the queue is full, and that Close drops the rest when its
@@ -179,7 +197,7 @@ func TestCollectorHangs(t *testing.T) {
 	}))
 	defer collector.Close()
 	defer close(release)
-	tracer := open(t, collector.URL)
+	tracer := open(collector.URL)
 	const count = 2*queueMax + batchMax
 	for range count {
 		tracer.Request(newRequest(tracer))
@@ -199,7 +217,7 @@ func TestBatchDelay(t *testing.T) {
 	received := make(chan struct{}, 1)
 	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { received <- struct{}{} }))
 	defer collector.Close()
-	tracer := open(t, collector.URL)
+	tracer := open(collector.URL)
 	defer closeWithin(t, tracer, wait.Limit)
 	tracer.Request(newRequest(tracer))
 	select {
@@ -233,8 +251,8 @@ func TestConfigValidate(t *testing.T) {
 	for _, bad := range []string{"127.0.0.1:4318", "localhost:4318", "grpc://h:4317", "http://", "http://:4318", "http://u:p@h", "http://h?x=1", "http://h#x", "http://h\n"} {
 		f(Config{Collector: bad}, false)
 	}
-	off, err := Open(Config{Sample: 1}, "p1", nil)
-	if off != nil || err != nil || off.Exported().Load() != 0 || off.Dropped().Load() != 0 {
-		t.Errorf("without a collector Open returned %v, %v", off, err)
+	off := Open(Config{Sample: 1}, "p1", nil)
+	if off != nil || off.Exported().Load() != 0 || off.Dropped().Load() != 0 {
+		t.Errorf("without a collector Open returned %v", off)
 	}
 }
