@@ -1,6 +1,8 @@
 package healthcheck
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -13,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
@@ -103,6 +106,67 @@ func TestGRPC(t *testing.T) {
 	expect(t, address, api.Check{GRPC: true, Service: "carts"}, liveness.Probe{Failure: "returned NOT_SERVING"})
 	expect(t, address, api.Check{GRPC: true, Service: "other"}, liveness.Probe{Failure: "NotFound"})
 	expect(t, cluster.FreeAddress(t), api.Check{GRPC: true}, liveness.Probe{Failure: "refused", Unreachable: true, Refused: true})
+}
+
+// TestGRPCOverTLS: the server gets the check's headers, and its Host as the authority.
+func TestGRPCOverTLS(t *testing.T) {
+	issuer := authority.New(t)
+	listener, err := issuer.Security(transport.RoleNode, "n1").Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	received := make(chan metadata.MD, 1)
+	record := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
+		fields, _ := metadata.FromIncomingContext(ctx)
+		received <- fields
+		return serve(ctx, request)
+	}
+	server := grpc.NewServer(grpc.UnaryInterceptor(record))
+	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
+	go func() { _ = server.Serve(listener) }()
+	defer server.Stop()
+
+	checker := Checker{Security: issuer.Security(transport.RoleMember, "c1")}
+	headers := map[string]string{"host": "shop.example", "Authorization": "secret", "Key-Bin": "a b"}
+	check := &api.Check{GRPC: true, Headers: headers, Interval: api.Duration(wait.Limit)}
+	if got := checker.Run(t.Context(), api.Registration{ID: "n1", Address: "h2c://" + listener.Addr().String(), Check: check}); got.Failure != "" {
+		t.Fatalf("the check fails: %s", got.Failure)
+	}
+	fields := <-received
+	got := fmt.Sprint(fields.Get(":authority"), fields.Get("authorization"), fields.Get("key-bin"), fields.Get(api.HeaderNode))
+	if got != "[shop.example] [secret] [a b] [n1]" {
+		t.Errorf("the server got %v", fields)
+	}
+}
+
+// TestMalformedGRPC: only the status OK with one message that says SERVING is healthy.
+func TestMalformedGRPC(t *testing.T) {
+	f := func(check api.Check, code int, body, status, want string) {
+		t.Helper()
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Trailer", "Grpc-Status")
+			w.WriteHeader(code)
+			_, _ = io.WriteString(w, body)
+			w.Header().Set("Grpc-Status", status)
+		}))
+		server.Config.Protocols = new(http.Protocols)
+		server.Config.Protocols.SetUnencryptedHTTP2(true)
+		server.Start()
+		defer server.Close()
+		expect(t, "h2c://"+server.Listener.Addr().String(), check, liveness.Probe{Failure: want})
+	}
+	const serving = "\x00\x00\x00\x00\x02\x08\x01"
+	check := api.Check{GRPC: true}
+	f(check, 200, serving, "0", "")
+	f(check, 200, serving, "", "no status of gRPC")
+	f(check, 200, serving, "14", "Unavailable")
+	f(check, 200, "\x00\x00\x00\x00\x00", "0", "returned UNKNOWN")
+	for _, body := range []string{"", serving[:6], serving + serving, "\x01" + serving[1:]} {
+		f(check, 200, body, "0", "not one uncompressed message")
+	}
+	f(check, 503, "", "", "HTTP status 503")
+	f(check, 404, "", "", "Unimplemented")
+	f(api.Check{HTTP: grpcHealthPath}, 404, "", "", "")
 }
 
 // TestPathOfAGRPCServer: the status 200 means nothing there, so its health service decides if it has one.

@@ -14,14 +14,11 @@ import (
 
 // checkHTTP sends a GET. It reads the body, because a server logs an error if its client leaves early; but only the status decides.
 func (t target) checkHTTP(ctx context.Context) (sent string, err error) {
-	origin := t.Security.Scheme() + "://" + t.address
-	sent = fmt.Sprintf("GET %s%.*s", origin, textMax, t.node.Check.HTTP)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, origin+t.node.Check.HTTP, nil)
+	sent = fmt.Sprintf("GET %s%.*s", t.origin(), textMax, t.node.Check.HTTP)
+	request, err := t.newRequest(ctx, http.MethodGet, t.node.Check.HTTP, nil)
 	if err != nil {
 		return sent, err
 	}
-	request.Header = t.headers()
-	request.Host = cmp.Or(request.Header.Get("Host"), request.Host)
 	new(site.Site).Complete(request, api.Settings{}, nil)
 
 	via := t.Security.Transport(t.identity())
@@ -47,13 +44,20 @@ func (t target) checkHTTP(ctx context.Context) (sent string, err error) {
 	return sent, nil
 }
 
-// headers returns those of the check, and the node's name: another node may have the address by now, which then refuses the request.
-func (t target) headers() http.Header {
-	header := make(http.Header)
-	for name, value := range t.node.Check.Headers {
-		header.Set(name, value)
+func (t target) origin() string { return t.Security.Scheme() + "://" + t.address }
+
+// newRequest returns a request with the check's headers and the node's name. Another node may have the address by now, which then refuses
+// the request.
+func (t target) newRequest(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, method, t.origin()+path, body)
+	if err != nil {
+		return nil, err
 	}
-	header.Set(api.HeaderCluster, string(t.Cluster))
-	header.Set(api.HeaderNode, string(t.node.ID))
-	return header
+	for name, value := range t.node.Check.Headers {
+		request.Header.Set(name, value)
+	}
+	request.Header.Set(api.HeaderCluster, string(t.Cluster))
+	request.Header.Set(api.HeaderNode, string(t.node.ID))
+	request.Host = cmp.Or(request.Header.Get("Host"), request.Host)
+	return request, nil
 }
