@@ -37,10 +37,17 @@ var sidecarPackages = []string{"nodesvc/sidecar", "nodesvc/archiveexport", "node
 
 // The packages of the command that run a plane, check its flags, or read its files.
 var (
-	withProxies = []string{"cmd/stead/internal/commands/servers", "cmd/stead/internal/commands/start"}
-	withMembers = slices.Concat(withProxies, []string{"cmd/stead/internal/dev", "cmd/stead/internal/commands/more"})
-	withNodes   = slices.Concat(withProxies, []string{"cmd/stead/internal/daemon", "cmd/stead/internal/service", "cmd/stead/internal/commands/data"})
+	withProxies = inCommand("commands/servers", "commands/setup")
+	withMembers = inCommand("commands/servers", "commands/setup", "commands/dev", "dev", "commands/snapshot")
+	withNodes   = inCommand("commands/servers", "commands/setup", "commands/dev", "service", "daemon", "commands/archiveexport")
 )
+
+func inCommand(names ...string) (packages []string) {
+	for _, name := range names {
+		packages = append(packages, "cmd/stead/internal/"+name)
+	}
+	return packages
+}
 
 var importRules = []importRule{
 	{from: "controlplane", to: "dataplane", reason: "control plane, proxy and nodes share only api: each can be replaced alone"},

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/start"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/setup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
@@ -51,7 +51,7 @@ func TestSetupInitWithImage(t *testing.T) {
 	const want = "[image]\nimage = \"notes.tar\"\nport = 80\nvolume = [\"\"]\ncommand = [\"serve\", \"--all\"]\n"
 	s, err := spec.Parse(written)
 	if err == nil {
-		err = start.CheckSpec(s)
+		err = setup.CheckSpec(s)
 	}
 	if err != nil || !strings.Contains(string(written), want) || len(s.Command) > 0 || s.Kind() != "per-key+sandbox" {
 		t.Errorf("%v:\n%s", err, written)

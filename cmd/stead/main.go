@@ -1,5 +1,5 @@
 // Command stead runs the processes of a Stead cluster, and shows and changes a running cluster. This package only wires the commands.
-// Each group of "stead help" has a package in internal/commands, and internal/cli has what all commands share.
+// Each noun, such as "stead nodes", has a package in internal/commands, and internal/cli has what all commands share.
 package main
 
 import (
@@ -9,7 +9,7 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // for webhooks and traces over TLS where the system has no certificates, as in the image
 
 	"github.com/stead-io/stead/cmd/stead/internal/daemon"
-	"github.com/stead-io/stead/internal/hugepages"
+	"github.com/stead-io/stead/cmd/stead/internal/hugepages"
 	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )

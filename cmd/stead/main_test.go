@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/more/topics"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/topics"
 	"github.com/stead-io/stead/internal/testkit/fakecontrol"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
-	"github.com/stead-io/stead/cmd/stead/internal/commands/more/topics"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/topics"
 	"github.com/stead-io/stead/internal/build"
 )
 

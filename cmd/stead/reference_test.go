@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/more/topics"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/topics"
 	"github.com/stead-io/stead/internal/testkit/reference"
 )
 

@@ -8,13 +8,34 @@ import (
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/alarms"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/archive"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/archiveexport"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/backups"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/cluster"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/data"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/console"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/dev"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/doctor"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/domains"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/explain"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/importexport"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/jobs"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/keys"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/more"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/more/topics"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/kubernetes"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/members"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/nodes"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/pki"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/programs"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/proxies"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/start"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/setup"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/simulate"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/slots"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/snapshot"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/tokens"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/topics"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/version"
 	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/internal/terminal"
 )
@@ -38,11 +59,26 @@ type commandGroup struct {
 // commandGroups returns the commands by what people want to do. Their help must fit a screen: see TestRootHelp.
 func commandGroups() []commandGroup {
 	return []commandGroup{
-		{"Start here", start.Commands()},
-		{"Work with keys", keys.Commands()},
-		{"Save and move data", data.Commands()},
-		{"Manage the cluster", cluster.Commands()},
-		{"Run on your machines", servers.Commands()},
+		{"Start here", []*cobra.Command{
+			dev.Command(), setup.Command(), console.Command(), doctor.Command(setup.AdviceInSetup), doctor.TopCommand(),
+		}},
+		{"Work with keys", []*cobra.Command{keys.Command(), programs.DeployCommand(), programs.Command(), domains.Command()}},
+		{"Save and move data", []*cobra.Command{
+			archive.Command(archiveexport.Command()), backups.BackupCommand(), backups.RestoreCommand(),
+			importexport.ImportCommand(), importexport.ExportCommand(),
+		}},
+		{"Manage the cluster", []*cobra.Command{nodes.Command(), cluster.Command(), ring.Command(), slots.Command(), members.Command()}},
+		{"Run on your machines", []*cobra.Command{
+			servers.ControlCommand(), servers.ProxyCommand(), servers.SidecarCommand(), servers.NodeCommand(),
+		}},
+	}
+}
+
+// moreCommands returns the commands that no group lists.
+func moreCommands() []*cobra.Command {
+	return []*cobra.Command{
+		tokens.Command(), jobs.Command(), alarms.Command(), proxies.Command(), explain.Command(), pki.Command(),
+		snapshot.Command(), simulate.Command(), version.Command(), kubernetes.Command(),
 	}
 }
 
@@ -63,7 +99,7 @@ func run(args []string, rawStdout, rawStderr io.Writer) int {
 	if err != nil && !*started {
 		err = exit.AsUsage(err)
 	}
-	return exit.Report(stderr, command, err, start.AdviceInSetup)
+	return exit.Report(stderr, command, err, setup.AdviceInSetup)
 }
 
 // rootCommand returns the command with all subcommands. If a command fails before started is true, its command line is
@@ -88,7 +124,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	for _, group := range groups {
 		root.AddCommand(group.commands...)
 	}
-	root.AddCommand(more.Commands()...)
+	root.AddCommand(moreCommands()...)
 	root.AddCommand(topics.Commands()...)
 	root.SetUsageFunc(func(command *cobra.Command) error {
 		if command != root {

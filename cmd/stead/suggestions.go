@@ -11,8 +11,8 @@ import (
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/data/archive"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/data/backups"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/archive"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/backups"
 )
 
 // suggestionDistance is how many letters may differ between a word and the one that was probably meant.

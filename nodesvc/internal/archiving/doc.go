@@ -20,7 +20,7 @@
 //
 // # A restore's way back
 //
-//  1. stead archive restore (cmd/stead/internal/commands/data/archive) asks a member for a plan (api/client/archiverestore.go). The member passes the
+//  1. stead archive restore (cmd/stead/internal/commands/archive) asks a member for a plan (api/client/archiverestore.go). The member passes the
 //     request to the key's primary (controlplane/internal/httpapi/archiverestore.go, internal/keychange/restore.go), where restorer.go has its route.
 //  2. The primary uploads the slot's last changes, and reads the key's history (restoreplan.go, restorechains.go). Package keypast chooses
 //     the point in it. A scratch instance of the service replays the key up to that point (restoreimages.go, package replay).

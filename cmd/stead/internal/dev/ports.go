@@ -6,8 +6,6 @@ import (
 	"io"
 	"net"
 	"strconv"
-
-	"github.com/stead-io/stead/cmd/stead/internal/freeport"
 )
 
 const loopback = "127.0.0.1"
@@ -53,7 +51,7 @@ func (p *ports) pickAll(hosts []string, preferred int, bind bind) (addresses []s
 		}
 	}
 	for range portTries {
-		if addresses, err = p.reserve(hosts, freeport.Propose(), bind); err == nil {
+		if addresses, err = p.reserve(hosts, proposePort(), bind); err == nil {
 			return addresses, nil
 		}
 	}

@@ -1,5 +1,7 @@
 package dev
 
+import "strings"
+
 // Summary is what `stead dev -o json` prints. Scripts read it, so fields must not change.
 type Summary struct {
 	Control []Member `json:"control"`
@@ -65,4 +67,13 @@ func (c *Cluster) Summary() Summary {
 		}
 	}
 	return summary
+}
+
+// Members returns the value of --control.
+func (s Summary) Members() string {
+	var members []string
+	for _, member := range s.Control {
+		members = append(members, strings.TrimPrefix(member.API, "http://"))
+	}
+	return strings.Join(members, ",")
 }

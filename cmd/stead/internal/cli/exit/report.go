@@ -26,8 +26,11 @@ var advice = map[api.Code]string{
 	api.CodeAmbiguous:      "see whether it was applied: stead ring history",
 }
 
-// Report prints an error with its advice, and returns the exit code. adapt may reword the advice for the error's message.
-func Report(stderr io.Writer, command *cobra.Command, err error, adapt func(command *cobra.Command, message, advice string) string) int {
+// AdaptAdvice may reword the advice that follows a message.
+type AdaptAdvice func(command *cobra.Command, message, advice string) string
+
+// Report prints an error with its advice, and returns the exit code.
+func Report(stderr io.Writer, command *cobra.Command, err error, adapt AdaptAdvice) int {
 	if err == nil || errors.As(err, new(Result)) {
 		return CodeOf(err)
 	}

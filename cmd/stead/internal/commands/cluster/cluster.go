@@ -1,3 +1,4 @@
+// Package cluster has stead cluster.
 package cluster
 
 import (
@@ -12,10 +13,11 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/cluster/members"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/members"
 )
 
-func clusterCommand() *cobra.Command {
+// Command returns stead cluster.
+func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "cluster",
 		Short: "Show the cluster, change its settings, transfer the leadership",

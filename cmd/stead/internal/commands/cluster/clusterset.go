@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/changes"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/cluster/ring"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/ring"
 	"github.com/stead-io/stead/internal/commalist"
 )
 

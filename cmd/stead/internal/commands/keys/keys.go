@@ -1,3 +1,4 @@
+// Package keys has stead keys. The subcommands sql, kept and put-back are in the packages below.
 package keys
 
 import (

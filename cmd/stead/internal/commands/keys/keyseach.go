@@ -16,7 +16,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/more/jobs"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/jobs"
 )
 
 const keysEachLong = `Have the cluster send a request to the service for each key that has state, for example to migrate its schema. {key} in the path

@@ -10,8 +10,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/keys/domains"
-	"github.com/stead-io/stead/cmd/stead/internal/commands/more/alarms"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/alarms"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/domains"
 )
 
 const keysShowLong = `Show a key: its size and last write, its replicas, its limits, its program, its hosts, files and alarms, and its requests in the last

@@ -164,7 +164,7 @@ func TestServersShareFlags(t *testing.T) {
 	}
 	shared := []string{"log-level", "log-format", "stop-timeout", "insecure", "listen", "advertise", "data-dir"}
 	f(ControlCommand(), append(shared, "join")...)
-	f(proxyCommand(), append(shared, "control")...)
+	f(ProxyCommand(), append(shared, "control")...)
 	f(NodeCommand(), append(shared, "control", "store")...)
 	f(SidecarCommand(), append(shared, "control", "upstream", "health")...)
 }

@@ -69,7 +69,8 @@ again, but for at least 250 ms and at most 5 s. A request fails if it arrives ju
 --vip gives several proxies a floating address: one of them has it at a time, and another takes it when that one fails. It
 needs --vip-interface, Linux, and the capabilities CAP_NET_ADMIN and CAP_NET_RAW. See stead help floating-addresses.`
 
-func proxyCommand() *cobra.Command {
+// ProxyCommand returns stead proxy.
+func ProxyCommand() *cobra.Command {
 	f := proxyFlags{config: dataplane.NewConfig()}
 	command := &cobra.Command{
 		Use:   "proxy",
