@@ -27,6 +27,9 @@ var (
 // Handler is a fake control plane with fixed responses: there are three nodes, n2 is down, and n3 sends no beats.
 func Handler() http.Handler {
 	mux := http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { // without a problem, a client would try again for 10 s
+		api.NewProblem(api.CodeNotFound, "there is no path %s", r.URL.Path).WriteTo(w)
+	})
 	says := func(pattern string, value any) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { Respond(w, value) })
 	}

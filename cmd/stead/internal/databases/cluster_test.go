@@ -139,7 +139,7 @@ db.close()
 func startService(t *testing.T, path, statements string) (end func(kill bool)) {
 	t.Helper()
 	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
-	command := exec.Command(cluster.Python(t), "-c", service, path, statements)
+	command := exec.Command(cluster.Python(t), "-I", "-S", "-c", service, path, statements) // without site packages, it starts faster
 	command.Stderr = os.Stderr
 	stdin, err := command.StdinPipe()
 	must(t, err)
