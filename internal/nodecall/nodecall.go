@@ -1,7 +1,8 @@
 // Package nodecall has the paths and messages of the routes that sidecars serve for operators. Clients cannot use these routes. The
 // commands and the sidecar both import this package, so a command needs none of a node's code.
 //
-// Packages stateroutes and programroutes of nodesvc describe and serve the routes. Package slotclient sends the requests.
+// Packages stateroutes and programroutes of nodesvc describe and serve the routes. Package slotclient sends the requests. The
+// packages below have the calls for jobs and for releases.
 package nodecall
 
 import "github.com/stead-io/stead/api"

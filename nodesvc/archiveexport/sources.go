@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 )
 
 // parentsMax is how many parents an export follows.

@@ -19,7 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/control/fsm"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/internal/browser"
 	"github.com/stead-io/stead/tests/tier"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/archiveprobe"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 )
 
 // probedNode responds like a node that can use any bucket.

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/jobdriver"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 )
 
 // planPatience is how long a plan waits for slots that refuse, as during a failover.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 )
 
 // jobCheckTimeout is how long a new job waits for a node to say that it cannot run it. Without a response, the job finds out later.

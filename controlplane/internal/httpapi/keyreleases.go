@@ -6,8 +6,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keylist"
-	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/internal/releasecall/census"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall/census"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 

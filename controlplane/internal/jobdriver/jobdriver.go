@@ -21,7 +21,7 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/nodeclient"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 )
 
 const (

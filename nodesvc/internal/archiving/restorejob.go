@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/archiving/keypast"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/archiving/keypast"
 )
 

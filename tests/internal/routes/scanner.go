@@ -152,7 +152,7 @@ func (s *scanner) keyRoutes(in expression, literal *ast.CompositeLit) (patterns 
 	if types.ExprString(fields["Name"]) != "string(verb)" {
 		return []string{prefix + s.text(in.with(fields["Name"]))}
 	}
-	for _, constant := range s.load("internal/jobcall").constants {
+	for _, constant := range s.load("internal/nodecall/jobcall").constants {
 		if constant.kind == "Verb" {
 			patterns = append(patterns, prefix+s.text(constant))
 		}

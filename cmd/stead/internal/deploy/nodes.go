@@ -16,8 +16,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/internal/releasecall/census"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall/census"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 

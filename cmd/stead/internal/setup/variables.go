@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 	"github.com/stead-io/stead/internal/assignments"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 )
 
 // warnOfVariables names the variables that may not do what their author means. It prints no value. The machines get the file as it is, so

@@ -13,8 +13,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )

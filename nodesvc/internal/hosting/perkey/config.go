@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network/reach"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"

@@ -3,7 +3,7 @@ package perkey
 import (
 	"context"
 
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/place"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/program"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )

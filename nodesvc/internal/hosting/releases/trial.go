@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 )
 
 // BeginTrial returns the run of a scratch key, of which only the exported fields may be used. It is nil if the release has been removed.

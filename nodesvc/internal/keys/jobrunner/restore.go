@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 )
 

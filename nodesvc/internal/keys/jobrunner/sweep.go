@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 )
 

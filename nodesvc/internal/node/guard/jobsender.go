@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/nodecall/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keys/jobrunner"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"

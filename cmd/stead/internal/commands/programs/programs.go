@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 )
 
 const programsLong = `List the releases that "stead deploy" has made, and why keys could not start them. It wakes no key.

@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 )
 
 const programsPruneLong = `Remove the releases of a program that no key runs, is fixed to, or would return to, and delete their files. The current release

@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/commands/jobs"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/internal/nodecall"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 

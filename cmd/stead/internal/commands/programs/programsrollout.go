@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/cmd/stead/internal/deploy"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/nodecall/releasecall"
 )
 
 // rollout is a running command about the releases of a program.
