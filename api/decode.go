@@ -2,11 +2,12 @@ package api
 
 import (
 	"bytes"
-	"encoding/json"
+	"cmp"
+	jsonv1 "encoding/json"
 	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -20,79 +21,65 @@ func DecodeStrict(body []byte, target any) *Problem { return decode(body, target
 // DecodeLenient is as DecodeStrict, but ignores unknown fields: newer programs may send them.
 func DecodeLenient(body []byte, target any) *Problem { return decode(body, target, false) }
 
+// requestOptions accept what encoding/json accepts, such as names in any case, and give errors that say where they are.
+var requestOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
+
 func decode(body []byte, target any, strict bool) *Problem {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	if strict {
-		decoder.DisallowUnknownFields()
+	// Unmarshal could look for repeated names too, but it would also refuse two that differ in case.
+	decoder := jsontext.NewDecoder(bytes.NewReader(body), requestOptions, jsontext.AllowDuplicateNames(!strict))
+	value, err := decoder.ReadValue()
+	if err == nil {
+		err = json.Unmarshal(value, target, requestOptions, json.RejectUnknownMembers(strict))
 	}
-	if err := decoder.Decode(target); err != nil {
-		problem := malformed(err)
-		if problem.Field == "" {
-			problem.Field = invalidField(body, target)
-		}
-		return problem
+	if err != nil {
+		return malformed(err)
 	}
-	if _, err := decoder.Token(); err != io.EOF {
+	if _, err := decoder.ReadToken(); err != io.EOF {
 		return NewProblem(CodeInvalid, "there is more data after the JSON value")
-	}
-	if strict {
-		if name, found := duplicateName(body); found {
-			return NewProblem(CodeInvalid, "it is given more than once").InField(Truncate(name))
-		}
 	}
 	return nil
 }
 
-// invalidField returns the field of a JSON object whose value does not fit into target. The errors of times and bytes do not say which
-// it is.
-func invalidField(body []byte, target any) string {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(body, &fields) != nil {
-		return ""
+// malformed turns a decoder's error into a problem.
+func malformed(err error) *Problem {
+	if wrong, isWrong := errors.AsType[*json.SemanticError](err); isWrong {
+		return wrongValue(wrong)
 	}
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		alone, _ := json.Marshal(map[string]json.RawMessage{name: fields[name]}) // no field can fail
-		if json.Unmarshal(alone, reflect.New(reflect.TypeOf(target).Elem()).Interface()) != nil {
-			return Truncate(name)
-		}
+	switch syntax, isSyntax := errors.AsType[*jsontext.SyntacticError](err); {
+	case !isSyntax, errors.Is(err, io.ErrUnexpectedEOF):
+		return NewProblem(CodeInvalid, "the JSON value is incomplete")
+	case errors.Is(err, jsontext.ErrDuplicateName):
+		return NewProblem(CodeInvalid, "it is given more than once").InField(Truncate(syntax.JSONPointer.LastToken()))
+	default:
+		return NewProblem(CodeInvalid, "not JSON: %v at byte %d", syntax.Err, syntax.ByteOffset+1)
 	}
-	return ""
 }
 
 // timeExample is a time as JSON has it.
 const timeExample = "2030-01-31T08:00:00Z"
 
-// duplicateName returns a name that occurs twice in one object of a JSON value. A decoder would use the last value.
-func duplicateName(body []byte) (name string, found bool) {
-	_, err := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowInvalidUTF8(true)).ReadValue()
-	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok && errors.Is(err, jsontext.ErrDuplicateName) {
-		return syntax.JSONPointer.LastToken(), true
-	}
-	return "", false
-}
+// kindNames are for the kinds that package jsontext names by a token.
+var kindNames = map[jsontext.Kind]string{'t': "bool", 'f': "bool", '[': "array", '{': "object"}
 
-// malformed turns a decoder's error into a problem that names the field.
-func malformed(err error) *Problem {
-	var wrongType *json.UnmarshalTypeError
-	var syntax *json.SyntaxError
-	var notTime *time.ParseError
-	switch {
-	case errors.As(err, &wrongType) && wrongType.Type == reflect.TypeFor[time.Time]():
-		return NewProblem(CodeInvalid, "a time is a text such as %q", timeExample)
-	case errors.As(err, &wrongType):
-		return NewProblem(CodeInvalid, "a JSON %s does not fit here", wrongType.Value).InField(Truncate(wrongType.Field))
-	case errors.As(err, &syntax):
-		return NewProblem(CodeInvalid, "not JSON: %v at byte %d", syntax, syntax.Offset)
-	case errors.As(err, &notTime):
-		return NewProblem(CodeInvalid, "%q is not a time such as %s%s", Truncate(notTime.Value), timeExample, notTime.Message)
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return NewProblem(CodeInvalid, "the JSON value is incomplete")
+// wrongValue returns the problem for valid JSON that does not fit its target. The problem names the field.
+func wrongValue(err *json.SemanticError) *Problem {
+	field := Truncate(strings.Join(slices.Collect(err.JSONPointer.Tokens()), "."))
+	if notTime, isText := errors.AsType[*time.ParseError](err); isText {
+		return NewProblem(CodeInvalid, "%q is not a time such as %s%s", Truncate(notTime.Value), timeExample, notTime.Message).InField(field)
 	}
-	if name, found := strings.CutPrefix(err.Error(), "json: unknown field "); found {
-		return NewProblem(CodeInvalid, "there is no such field").InField(strings.Trim(name, `"`))
+	value := strings.TrimSpace(cmp.Or(kindNames[err.JSONKind], err.JSONKind.String()) + " " + Truncate(string(err.JSONValue)))
+	switch described, isDescribed := errors.AsType[*jsonv1.UnmarshalTypeError](err); {
+	case errors.Is(err, json.ErrUnknownName):
+		return NewProblem(CodeInvalid, "there is no such field").InField(err.JSONPointer.LastToken())
+	case err.GoType == reflect.TypeFor[time.Time]():
+		return NewProblem(CodeInvalid, "a time is a text such as %q", timeExample).InField(field)
+	case isDescribed:
+		value = described.Value
+	case err.Err != nil && len(err.JSONValue) == 0:
+		return NewProblem(CodeInvalid, "%v", err.Err).InField(field)
 	}
-	return NewProblem(CodeInvalid, "%s", strings.TrimPrefix(err.Error(), "json: "))
+	return NewProblem(CodeInvalid, "a JSON %s does not fit here", value).InField(field)
 }

@@ -23,7 +23,7 @@ func (d *Duration) UnmarshalJSON(raw []byte) error {
 		parsed, err = time.ParseDuration(text)
 	}
 	if err != nil {
-		return &json.UnmarshalTypeError{ // encoding/json adds the name of the field
+		return &json.UnmarshalTypeError{ // DecodeStrict adds the name of the field
 			Value: "value " + Truncate(string(raw)) + `, which is not a duration such as "2s",`,
 			Type:  reflect.TypeFor[Duration](),
 		}
