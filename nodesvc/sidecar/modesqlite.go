@@ -10,7 +10,6 @@ import (
 	"github.com/stead-io/stead/internal/keysql"
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/node"
-	"github.com/stead-io/stead/nodesvc/internal/state/dbkeeper"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
@@ -68,8 +67,7 @@ func (m *sqliteMode) start(node *node.Node) (http.Handler, error) {
 	m.store.changes.node = node
 	m.audits.auditor.Start(node)
 	directories := m.files.start(node)
-	databases := dbkeeper.New(m.files.databases, m.files.pattern, m.env.logger)
-	m.restarter = withRestarts(databases, restartedService{m.env, m.replicated.service, m.files.databases}, node)
+	m.restarter = withRestarts(m.files.databases.Keeper(), restartedService{m.env, m.replicated.service, m.files.databases}, node)
 	keepers := append([]gate.Keeper{m.restarter}, directories...)
 	if err := m.replicated.start(node, keepers, m.files.holders()); err != nil {
 		return nil, err

@@ -145,7 +145,7 @@ func (a *asideCopy) keep(loss api.FileWarning, mayMove bool) (isMoved bool, err 
 		d.key.rounds.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
 	}
 	loss.KeptAt = a.kept.path
-	isMoved, err = r.aside.Keep(d.file, &loss, mayMove)
+	isMoved, err = r.aside.keep(d.file, &loss, mayMove)
 	if err != nil && !isMoved {
 		return false, err
 	}
@@ -157,7 +157,7 @@ func (a *asideCopy) keep(loss api.FileWarning, mayMove bool) (isMoved bool, err 
 // move renames the damaged files at a path without reading them, and tells the operator.
 func (a *asideCopy) move(path, reason string) error {
 	r, loss := a.db.replicator, a.loss(api.FileDamaged, reason, remedyDamage)
-	if err := r.aside.Move(path, loss); err != nil {
+	if err := r.aside.move(path, loss); err != nil {
 		return err
 	}
 	r.config.Warn(*loss)

@@ -51,7 +51,7 @@ func (b *backlog) startRounds(onlyFenced bool) (rounds []chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for k := range b.changed {
-		if onlyFenced && !r.caches.IsFenced(k.key) {
+		if onlyFenced && !r.caches.isFenced(k.key) {
 			continue
 		}
 		if k.rounds.running != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/cachedkeys"
 )
 
 // errFenced is why the writes of a process with an outdated cache are set aside.
@@ -16,7 +15,7 @@ var errFenced = errors.New("the key has changed since the service last used it, 
 func (r *Replicator) FollowProcess(readsAll bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.caches = cachedkeys.New(readsAll)
+	r.caches = newCachedKeys(readsAll)
 }
 
 // IsOutdated reports whether a request may meet rows in the process's memory that the key's databases no longer have. That is certain
@@ -24,17 +23,17 @@ func (r *Replicator) FollowProcess(readsAll bool) {
 func (r *Replicator) IsOutdated(key []byte) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.caches.HasOutdated() {
+	if !r.caches.hasOutdated {
 		return false
 	}
-	return key == nil || r.backlog.crossesKeys || r.caches.IsOutdated(key)
+	return key == nil || r.backlog.crossesKeys || r.caches.isOutdated(key)
 }
 
 // DueKeys returns how many outdated keys a job of the process may write to: those that have databases here, or that it has written to.
 func (r *Replicator) DueKeys() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.caches.DueKeys()
+	return r.caches.dueKeys
 }
 
 // Fence has the writes of the followed process set aside and undone, not replicated, if their key is outdated. It lasts until the next
@@ -42,7 +41,7 @@ func (r *Replicator) DueKeys() uint64 {
 func (r *Replicator) Fence() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.caches.Fence()
+	r.caches.hasFence = true
 }
 
 // Flush returns when every write so far has had a round, and the files of fenced keys are put back, or when ctx ends.
@@ -67,7 +66,7 @@ func (k *keyFiles) noteAway(hasWrites bool) {
 	entries := r.ledger.OfKey(k.slot.number, k.key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.caches.Left(k.key, entries, hasWrites)
+	r.caches.left(k.key, entries, hasWrites)
 }
 
 // forgetIfNew is called before a sign-up, an import or a copy replaces the key's databases. If it has none yet, an earlier request is no
@@ -77,5 +76,5 @@ func (k *keyFiles) forgetIfNew() {
 	entries := r.ledger.OfKey(k.slot.number, k.key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.caches.ForgetIfNew(k.key, entries)
+	r.caches.forgetIfNew(k.key, entries)
 }

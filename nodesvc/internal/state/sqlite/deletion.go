@@ -12,14 +12,13 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/orphan"
 )
 
 // deletions tells the service's own deletions of databases from the loss of its directory. The Replicator's lock guards it.
 type deletions struct {
 	replicator *Replicator
-	wave       *wave             // the last one
-	orphans    []orphan.Database // that have vanished, and that processes still have open
+	wave       *wave    // the last one
+	orphans    []orphan // that have vanished, and that processes still have open
 }
 
 // noteDeletion adds a database that the store has to the wave. The Replicator is locked.
@@ -151,7 +150,7 @@ func (t *tally) judgeDeletion() error {
 // from removing the directory: all are put back.
 func (ds *deletions) check(w *wave) {
 	r := ds.replicator
-	orphans := orphan.Find(r.config.Pattern, r.matcher, func(yield func(keystate.Name, ledger.Entry) bool) {
+	orphans := findOrphans(r.config.Pattern, r.matcher, func(yield func(keystate.Name, ledger.Entry) bool) {
 		for _, deleted := range w.deleted {
 			if e, isKnown := r.ledger.Get(deleted.name); isKnown && !yield(deleted.name, e) {
 				return
@@ -182,7 +181,7 @@ func (ds *deletions) rootLost() {
 	r.logger.Error("the directory of the databases was removed or replaced; they are put back. Restart the service if it keeps connections open",
 		"path", r.config.Pattern.Root())
 	r.warnLost(r.config.Pattern.Root(), "the directory of the databases has vanished, and they are put back")
-	orphans := orphan.Find(r.config.Pattern, r.matcher, r.ledger.All())
+	orphans := findOrphans(r.config.Pattern, r.matcher, r.ledger.All())
 	for name := range r.ledger.All() {
 		r.ledger.Remove(name)
 	}
@@ -200,10 +199,10 @@ func (k *keyFiles) checkOrphans() error {
 	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.deletions.orphans = slices.DeleteFunc(r.deletions.orphans, func(o orphan.Database) bool { return o.Key == string(k.key) && !o.IsOpen() })
-	if i := slices.IndexFunc(r.deletions.orphans, func(o orphan.Database) bool { return o.Key == string(k.key) }); i >= 0 {
+	r.deletions.orphans = slices.DeleteFunc(r.deletions.orphans, func(o orphan) bool { return o.key == string(k.key) && !o.isOpen() })
+	if i := slices.IndexFunc(r.deletions.orphans, func(o orphan) bool { return o.key == string(k.key) }); i >= 0 {
 		return api.NewProblem(api.CodeStateUnusable, "%s has vanished, and is still open as %s; restart the service",
-			r.deletions.orphans[i].Path, r.deletions.orphans[i].Descriptor)
+			r.deletions.orphans[i].path, r.deletions.orphans[i].descriptor)
 	}
 	return nil
 }

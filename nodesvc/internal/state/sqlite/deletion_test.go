@@ -16,7 +16,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/orphan"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -198,7 +197,7 @@ func TestInodeIsUsedAgain(t *testing.T) {
 	c.here.succeed("a", c.here.adding("a/data.db"))
 	check(t, os.Link(c.here.path("a/data.db"), c.here.path("b/data.db")))
 	holdOpen(t, c.here.path("b/data.db"))
-	if orphans := orphan.Find(c.here.config.Pattern, c.here.matcher, c.here.ledger.All()); len(orphans) > 0 {
+	if orphans := findOrphans(c.here.config.Pattern, c.here.matcher, c.here.ledger.All()); len(orphans) > 0 {
 		t.Errorf("%+v", orphans)
 	}
 }
@@ -223,7 +222,7 @@ func TestInodeIsUsedElsewhere(t *testing.T) {
 	for path, want := range map[string]int{moved: 1, backup: 0} {
 		holdOpen(t, path)
 		e.Mark.Inode = dbfile.InodeOf(path) // a test cannot choose the inode of a new file
-		orphans := orphan.Find(c.here.config.Pattern, c.here.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(name, e) })
+		orphans := findOrphans(c.here.config.Pattern, c.here.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(name, e) })
 		if len(orphans) != want {
 			t.Errorf("%s: %+v", path, orphans)
 		}
@@ -238,7 +237,7 @@ func TestOrphanAfterClockWentBack(t *testing.T) {
 	e.NotedAt -= int64(time.Hour)
 	holdOpen(t, c.here.path(keys[0]+".db"))
 	c.here.removeAll(keys)
-	if orphans := orphan.Find(c.here.config.Pattern, c.here.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(name, e) }); len(orphans) != 1 {
+	if orphans := findOrphans(c.here.config.Pattern, c.here.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(name, e) }); len(orphans) != 1 {
 		t.Errorf("%+v", orphans)
 	}
 }

@@ -48,7 +48,7 @@
 //	  backlog     the keys with events, and who waits for them            backlog.go
 //	  placer      which slots have their files here                       placer.go
 //	  stock       the files from before this process                      stock.go
-//	  deletions   the last wave, and deleted files that are still open    deletion.go, package orphan
+//	  deletions   the last wave, and deleted files that are still open    deletion.go, orphan.go
 //	  openFiles   how many databases are open, and which closes next      openfiles.go
 //	  unmatched   written files that are no databases                     unmatched.go
 //	keyFiles      one key: its phase, turn and visits                     keyfiles.go
@@ -59,7 +59,7 @@
 //	  placement   the pages in which the file may differ from the store   placement.go
 //	  verifier    whether the file was compared with the store            verify.go, audit.go
 //	  standby     the file that a replica keeps of a large database       standby.go
-//	  asideCopy   the copy of bytes that the replicas lack                aside.go, package aside
+//	  asideCopy   the copy of bytes that the replicas lack                aside.go, asidedir.go
 //	  offers      what was sent to the node that serves the key           adopt.go
 //
 // # Invariants

@@ -90,7 +90,7 @@ func (k *keyFiles) place(wait time.Duration) error {
 			if changed {
 				hasChanged = true
 				r.mu.Lock()
-				r.caches.Replaced(k.key)
+				r.caches.replaced(k.key)
 				r.mu.Unlock()
 			}
 			return err
@@ -122,7 +122,7 @@ func (k *keyFiles) placed(unplacings uint64, hasChanged bool) {
 	if k.unplacings == unplacings {
 		k.phase = keyPlaced
 	}
-	r.caches.Placed(k.key, entries)
+	r.caches.placed(k.key, entries)
 	state := uint64(0)
 	for _, e := range entries {
 		state = max(state, e.State)

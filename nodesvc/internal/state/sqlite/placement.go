@@ -17,7 +17,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/orphan"
 )
 
 // placement makes the file of one database equal to the store, and knows in which pages the two may differ. The Replicator's lock guards
@@ -242,7 +241,7 @@ func (p *placement) create(content *keystate.Database, wrong pageSet) error {
 func (p *placement) replaceUnreadable(content *keystate.Database, cause error) error {
 	d, r := p.db, p.db.replicator
 	e, _ := d.entry()
-	orphans := orphan.Find(r.config.Pattern, r.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(d.name, e) })
+	orphans := findOrphans(r.config.Pattern, r.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(d.name, e) })
 	if err := d.aside.move(d.path, cause.Error()); err != nil {
 		r.warner.inPlace(d.path, fmt.Sprintf("%v, and it cannot be set aside: %v", cause, err), "check the disk, and stop this node")
 		return cause

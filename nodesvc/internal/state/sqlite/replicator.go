@@ -18,8 +18,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/aside"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/cachedkeys"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
@@ -82,7 +80,7 @@ type Replicator struct {
 	matcher dbpath.Matcher
 	tree    *dirwatch.Tree
 	ledger  *ledger.Ledger
-	aside   aside.Directory
+	aside   asideDirectory
 	audits  *audit.Queue
 
 	usesLocks, hasSwitched atomic.Bool // see preferLog
@@ -99,7 +97,7 @@ type Replicator struct {
 	// is called with this one.
 	mu       sync.Mutex
 	isClosed bool
-	caches   cachedkeys.Keys
+	caches   cachedKeys
 
 	roster    roster
 	backlog   backlog
@@ -126,7 +124,7 @@ func New(config Config) (_ *Replicator, err error) {
 	r.deletions = deletions{replicator: r}
 	r.openFiles = openFiles{replicator: r, max: openMax()}
 	r.placer = placer{replicator: r, now: make(chan chan struct{})}
-	r.aside = aside.Directory{Path: config.Aside, Root: r.matcher.Root()}
+	r.aside = asideDirectory{path: config.Aside, root: r.matcher.Root()}
 	r.audits = config.Auditor.For(audited{r})
 	if r.ledger, err = ledger.Open(filepath.Join(config.DataDir, ledgerName)); err != nil {
 		return nil, fmt.Errorf("cannot read which databases the service's directory has: %w", err)

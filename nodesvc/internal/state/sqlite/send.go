@@ -23,8 +23,8 @@ func (sn *sender) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fil
 		return 0, false, err
 	}
 	r.mu.Lock()
-	if r.caches.IsFenced(d.name.Key) {
-		r.caches.MakeDue(d.name.Key)
+	if r.caches.isFenced(d.name.Key) {
+		r.caches.makeDue(d.name.Key)
 		r.mu.Unlock()
 		return 0, false, errFenced
 	}

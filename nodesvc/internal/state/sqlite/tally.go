@@ -59,7 +59,7 @@ func (t *tally) note(suffix string, op dirwatch.Op) {
 	}
 	// Other events may be those of the sidecar, which creates and removes files without requests.
 	if op == dirwatch.Written && effect == dbfile.Write {
-		d.replicator.caches.Used(k.key)
+		d.replicator.caches.used(k.key)
 		if len(d.replicator.backlog.visited) == 0 && k.slot.tenure.phase < phaseArrived {
 			k.rounds.lastJob = time.Now()
 		}

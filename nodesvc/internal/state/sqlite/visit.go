@@ -118,7 +118,7 @@ func (k *keyFiles) admit() *Visit {
 		k.visits = make(map[*Visit]struct{})
 	}
 	k.visits[v], r.backlog.visited[k] = struct{}{}, struct{}{}
-	r.caches.Used(k.key)
+	r.caches.used(k.key)
 	k.lastEntered = time.Now()
 	k.answering++
 	k.changing++

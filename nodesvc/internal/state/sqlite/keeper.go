@@ -1,52 +1,48 @@
-// Package dbkeeper is the gate's keeper of SQLite databases. Package sqlite replicates them. This package calls it at each step of a
-// request, and refuses a response if the service has written its database to the wrong place, or has failed on a full disk.
-package dbkeeper
+package sqlite
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"strconv"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
-	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
-	"github.com/stead-io/stead/nodesvc/internal/state/sqlite"
 )
 
-// Keeper is the gate's keeper of SQLite databases.
-type Keeper struct {
-	databases *sqlite.Replicator
+// keeper is the gate's keeper of SQLite databases. It calls the Replicator at each step of a request, and refuses a response if the service
+// has written its database to the wrong place, or has failed on a full disk.
+type keeper struct {
+	databases *Replicator
 	pattern   *patternCheck
 }
 
-// New returns a Keeper of the databases that match a pattern.
-func New(databases *sqlite.Replicator, pattern dbpath.Pattern, logger *slog.Logger) Keeper {
-	return Keeper{databases: databases, pattern: &patternCheck{pattern: pattern, logger: logger}}
+// Keeper returns the gate's keeper of the databases.
+func (r *Replicator) Keeper() gate.Keeper {
+	return keeper{databases: r, pattern: &patternCheck{pattern: r.config.Pattern, logger: r.logger}}
 }
 
 // Options implements gate.Keeper.
-func (Keeper) Options() gate.Options { return gate.Options{} }
+func (keeper) Options() gate.Options { return gate.Options{} }
 
 // Begin implements gate.Keeper.
-func (k Keeper) Begin(r *gate.Request) (gate.Visit, error) {
-	return &visit{keeper: k, request: r}, nil
+func (k keeper) Begin(r *gate.Request) (gate.Visit, error) {
+	return &gateVisit{keeper: k, request: r}, nil
 }
 
-// visit adapts a sqlite.Visit to the gate.
-type visit struct {
-	*sqlite.Visit // nil before Enter has succeeded
-	keeper        Keeper
-	request       *gate.Request
-	lasting       context.Context // of the hold; does not end with the request
-	status        int             // of the response
+// gateVisit adapts a Visit to the gate.
+type gateVisit struct {
+	*Visit  // nil before Enter has succeeded
+	keeper  keeper
+	request *gate.Request
+	lasting context.Context // of the hold; does not end with the request
+	status  int             // of the response
 }
 
 // Enter implements gate.Visit.
-func (v *visit) Enter(held context.Context) (err error) {
+func (v *gateVisit) Enter(held context.Context) (err error) {
 	enter := v.keeper.databases.Enter
 	if v.request.IsSafe() && v.request.HTTP.Header.Get("Upgrade") == "" {
 		enter = v.keeper.databases.EnterToRead
@@ -68,13 +64,13 @@ func (v *visit) Enter(held context.Context) (err error) {
 }
 
 // Head implements gate.Visit.
-func (v *visit) Head(status int, _ http.Header) int {
+func (v *gateVisit) Head(status int, _ http.Header) int {
 	v.status = status
 	return 0
 }
 
 // Settle implements gate.Visit.
-func (v *visit) Settle([]byte) error {
+func (v *gateVisit) Settle([]byte) error {
 	err := v.Visit.Settle(v.lasting)
 	if err != nil && api.CodeOf(err) != api.CodeStateUnusable && v.Replicated() && !v.request.IsSafe() {
 		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
@@ -89,7 +85,7 @@ func (v *visit) Settle([]byte) error {
 }
 
 // Leave implements gate.Visit.
-func (v *visit) Leave(outcome gate.Outcome) {
+func (v *gateVisit) Leave(outcome gate.Outcome) {
 	if v.Visit == nil {
 		return
 	}
@@ -102,13 +98,13 @@ func (v *visit) Leave(outcome gate.Outcome) {
 	}
 }
 
-func (v *visit) route() nodesvc.Route {
+func (v *gateVisit) route() nodesvc.Route {
 	return nodesvc.Route{Key: v.request.Key, Slot: v.request.Slot}
 }
 
 // checkDisk returns storage_full if the service has failed while its disk was full, and the request has changed nothing. A service
 // reports a full disk as any other error of its database.
-func (v *visit) checkDisk() error {
+func (v *gateVisit) checkDisk() error {
 	if v.status != http.StatusInternalServerError || v.request.Key == nil || v.Replicated() {
 		return nil
 	}

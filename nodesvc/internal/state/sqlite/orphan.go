@@ -1,5 +1,4 @@
-// Package orphan finds the databases that have left their paths while a process still has them open. It reads /proc.
-package orphan
+package sqlite
 
 import (
 	"iter"
@@ -14,26 +13,26 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
-// Database is a database that has vanished, and that a process still has open. In WAL mode SQLite goes on writing to
+// orphan is a database that has vanished, and that a process still has open. In WAL mode SQLite goes on writing to
 // it, and no event tells of that.
-type Database struct {
-	Key        string
-	Path       string // where it was
+type orphan struct {
+	key        string
+	path       string // where it was
 	inode      uint64
 	notedAt    int64  // see ledger.Entry
-	Descriptor string // below /proc
+	descriptor string // below /proc
 }
 
-// Find returns those of some databases of the ledger that other processes have open, as far as this one may look at them.
-func Find(pattern dbpath.Pattern, matcher dbpath.Matcher, databases iter.Seq2[keystate.Name, ledger.Entry]) (orphans []Database) {
+// findOrphans returns those of some databases of the ledger that other processes have open, as far as this one may look at them in /proc.
+func findOrphans(pattern dbpath.Pattern, matcher dbpath.Matcher, databases iter.Seq2[keystate.Name, ledger.Entry]) (orphans []orphan) {
 	type file struct {
 		name  string // another file system may have the same inode
 		inode uint64
 	}
-	known, names := make(map[file]Database), make(map[string]bool)
+	known, names := make(map[file]orphan), make(map[string]bool)
 	for name, e := range databases {
 		path := pattern.PathOf(name.Slot, name.Key, name.File)
-		known[file{filepath.Base(path), e.Mark.Inode}] = Database{Key: string(name.Key), Path: path, inode: e.Mark.Inode, notedAt: e.NotedAt}
+		known[file{filepath.Base(path), e.Mark.Inode}] = orphan{key: string(name.Key), path: path, inode: e.Mark.Inode, notedAt: e.NotedAt}
 		names[filepath.Base(path)] = true
 	}
 	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*")
@@ -55,13 +54,13 @@ func Find(pattern dbpath.Pattern, matcher dbpath.Matcher, databases iter.Seq2[ke
 		if !isDeleted && dbfile.BornAt(descriptor) > o.notedAt {
 			continue // a newer file, such as a backup, has got the inode
 		}
-		o.Descriptor = descriptor
+		o.descriptor = descriptor
 		orphans = append(orphans, o)
 	}
 	return orphans
 }
 
-// IsOpen reports whether the process still has the file open, and the file has not returned to its path.
-func (o Database) IsOpen() bool {
-	return dbfile.InodeOf(o.Descriptor) == o.inode && dbfile.InodeOf(o.Path) != o.inode
+// isOpen reports whether the process still has the file open, and the file has not returned to its path.
+func (o orphan) isOpen() bool {
+	return dbfile.InodeOf(o.descriptor) == o.inode && dbfile.InodeOf(o.path) != o.inode
 }

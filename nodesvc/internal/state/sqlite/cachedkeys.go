@@ -1,6 +1,4 @@
-// Package cachedkeys follows of which keys a service's process may have rows in memory, and which of those the sidecar has outdated by
-// changing the databases. It restarts no process.
-package cachedkeys
+package sqlite
 
 import (
 	"hash/maphash"
@@ -11,16 +9,16 @@ import (
 // cachedMax is how many keys are remembered for a process. Beyond that, it may have any key in memory.
 const cachedMax = 1 << 20
 
-// Keys says of which keys the service's process may have rows in memory, and whether those are outdated. The zero value follows
-// no process. The caller has a lock for it.
-type Keys struct {
+// cachedKeys says of which keys the service's process may have rows in memory, and whether those are outdated. The zero value follows
+// no process. The Replicator's lock guards it.
+type cachedKeys struct {
 	seed   maphash.Seed
 	keys   map[uint64]cached // by the hash of the key; nil: no process is followed
 	hasAll bool              // the other keys count as cacheCurrent
 
 	hasOutdated bool
-	dueKeys     uint64 // see DueKeys
-	isFenced    bool   // see Fence
+	dueKeys     uint64 // see Replicator.DueKeys
+	hasFence    bool   // see Replicator.Fence
 }
 
 // cached is what a process may have of a key.
@@ -36,30 +34,21 @@ const (
 	cacheCurrent                    // nothing else has changed the databases since
 	cacheAway                       // another node serves the key
 	cacheOutdated                   // the sidecar has changed the databases
-	cacheDue                        // and the key is counted in DueKeys
+	cacheDue                        // and the key is counted in dueKeys
 )
 
-// New returns the Keys of a process that is about to start. With readsAll, it may have any database in memory.
-func New(readsAll bool) Keys {
-	return Keys{seed: maphash.MakeSeed(), keys: make(map[uint64]cached), hasAll: readsAll}
+// newCachedKeys returns the cachedKeys of a process that is about to start. With readsAll, it may have any database in memory.
+func newCachedKeys(readsAll bool) cachedKeys {
+	return cachedKeys{seed: maphash.MakeSeed(), keys: make(map[uint64]cached), hasAll: readsAll}
 }
 
-// HasOutdated reports whether any key is outdated.
-func (c *Keys) HasOutdated() bool { return c.hasOutdated }
+// isOutdated reports whether the process may have rows of a key that its databases no longer have.
+func (c *cachedKeys) isOutdated(key []byte) bool { return c.of(key).phase >= cacheOutdated }
 
-// IsOutdated reports whether the process may have rows of a key that its databases no longer have.
-func (c *Keys) IsOutdated(key []byte) bool { return c.of(key).phase >= cacheOutdated }
+// isFenced reports whether the process's writes to a key must not be replicated.
+func (c *cachedKeys) isFenced(key []byte) bool { return c.hasFence && c.isOutdated(key) }
 
-// DueKeys returns how many outdated keys a job of the process may write to.
-func (c *Keys) DueKeys() uint64 { return c.dueKeys }
-
-// Fence has IsFenced report the outdated keys.
-func (c *Keys) Fence() { c.isFenced = true }
-
-// IsFenced reports whether the process's writes to a key must not be replicated.
-func (c *Keys) IsFenced(key []byte) bool { return c.isFenced && c.IsOutdated(key) }
-
-func (c *Keys) of(key []byte) cached {
+func (c *cachedKeys) of(key []byte) cached {
 	if c.keys == nil {
 		return cached{}
 	}
@@ -70,28 +59,28 @@ func (c *Keys) of(key []byte) cached {
 	return found
 }
 
-func (c *Keys) set(key []byte, to cached) {
+func (c *cachedKeys) set(key []byte, to cached) {
 	c.keys[maphash.Bytes(c.seed, key)] = to
 	c.hasOutdated = c.hasOutdated || to.phase >= cacheOutdated
 }
 
-// Used says that the process gets a request for a key, or has written to it.
-func (c *Keys) Used(key []byte) {
+// used says that the process gets a request for a key, or has written to it.
+func (c *cachedKeys) used(key []byte) {
 	if c.keys != nil && key != nil && c.of(key).phase == cacheNone {
 		c.set(key, cached{phase: cacheCurrent})
 		c.hasAll = len(c.keys) >= cachedMax
 	}
 }
 
-// Replaced says that the sidecar has changed one of a key's databases.
-func (c *Keys) Replaced(key []byte) {
+// replaced says that the sidecar has changed one of a key's databases.
+func (c *cachedKeys) replaced(key []byte) {
 	if c.of(key).phase == cacheCurrent {
 		c.set(key, cached{phase: cacheOutdated})
 	}
 }
 
-// Placed says that a key's databases are in place. A key that returns as it has left outdates nothing.
-func (c *Keys) Placed(key []byte, entries []ledger.Entry) {
+// placed says that a key's databases are in place. A key that returns as it has left outdates nothing.
+func (c *cachedKeys) placed(key []byte, entries []ledger.Entry) {
 	if was := c.of(key); was.phase == cacheAway {
 		now := cached{phase: cacheOutdated}
 		if was.sum != 0 && was.sum == c.sumOf(entries) {
@@ -100,21 +89,21 @@ func (c *Keys) Placed(key []byte, entries []ledger.Entry) {
 		c.set(key, now)
 	}
 	if ledger.HasStored(entries) {
-		c.MakeDue(key)
+		c.makeDue(key)
 	}
 }
 
-// MakeDue counts a key in DueKeys, if it is outdated.
-func (c *Keys) MakeDue(key []byte) {
+// makeDue counts a key in dueKeys, if it is outdated.
+func (c *cachedKeys) makeDue(key []byte) {
 	if c.of(key).phase == cacheOutdated {
 		c.set(key, cached{phase: cacheDue})
 		c.dueKeys++
 	}
 }
 
-// Left remembers what the process has left of a key that another node serves. If the files have writes that the replicas lack, no state
+// left remembers what the process has left of a key that another node serves. If the files have writes that the replicas lack, no state
 // that returns is the process's.
-func (c *Keys) Left(key []byte, entries []ledger.Entry, hasWrites bool) {
+func (c *cachedKeys) left(key []byte, entries []ledger.Entry, hasWrites bool) {
 	switch phase := c.of(key).phase; {
 	case hasWrites && (phase == cacheCurrent || phase == cacheAway):
 		c.set(key, cached{phase: cacheAway})
@@ -123,15 +112,15 @@ func (c *Keys) Left(key []byte, entries []ledger.Entry, hasWrites bool) {
 	}
 }
 
-// ForgetIfNew forgets a key that has no databases yet. A request for it has only found that the name is free.
-func (c *Keys) ForgetIfNew(key []byte, entries []ledger.Entry) {
+// forgetIfNew forgets a key that has no databases yet. A request for it has only found that the name is free.
+func (c *cachedKeys) forgetIfNew(key []byte, entries []ledger.Entry) {
 	if !ledger.HasStored(entries) && c.of(key).phase == cacheCurrent {
 		delete(c.keys, maphash.Bytes(c.seed, key))
 	}
 }
 
 // sumOf returns a hash of the names and contents of some databases, or 0 if one is not known.
-func (c *Keys) sumOf(entries []ledger.Entry) (sum uint64) {
+func (c *cachedKeys) sumOf(entries []ledger.Entry) (sum uint64) {
 	type content struct {
 		file string
 		sum  uint64

@@ -1,4 +1,4 @@
-package dbkeeper
+package sqlite
 
 import (
 	"log/slog"
