@@ -12,7 +12,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/hosting/network/machines"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/releases"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
@@ -102,7 +101,7 @@ func (p *keyPrograms) open(node *node.Node, localPort string) error {
 		StopTimeout: config.StopTimeout, MoveGrace: config.MoveGrace, Leaving: p.env.stopping,
 		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: node, Store: p.state, Releases: p.releases, LocalPort: localPort,
 		Auditor: p.audits.auditor, Warn: p.audits.warnings.Warn, Forget: p.env.forwarder.Forget, Logger: p.env.logger,
-		Machines: (&machines.Finder{Node: node}).List, Reserve: p.reserve,
+		Machines: (&machineFinder{node: node}).list, Reserve: p.reserve,
 	})
 	p.reported.Store(p.keeper)
 	return err

@@ -11,7 +11,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/localport"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
-	"github.com/stead-io/stead/nodesvc/internal/state/memorykeeper"
 	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/stateroutes"
 )
@@ -54,11 +53,11 @@ func (s *replicatedService) start(node *node.Node, keepers []gate.Keeper, holder
 }
 
 func (s *replicatedService) openMemory() {
-	config := memorykeeper.Config{Node: s.node, Store: s.store.state, HasDatabases: s.env.config.SQLite != "", Logger: s.env.logger}
+	config := memorystate.OpenConfig{Node: s.node, Store: s.store.state, HasDatabases: s.env.config.SQLite != "", Logger: s.env.logger}
 	if s.env.config.WarmReplicas {
-		config.Warm = memorykeeper.Warm(s.env.forwarder.Host(), s.env.forwarder, s.env.logger)
+		config.Warm = memorystate.WarmService(s.env.forwarder.Host(), s.env.forwarder, s.env.logger)
 	}
-	s.memory = memorykeeper.Open(config)
+	s.memory = memorystate.Open(config)
 }
 
 // internalRoutes returns the node's own paths, and the one that describes a key. databases is nil if the service has none.

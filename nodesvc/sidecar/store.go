@@ -10,7 +10,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/internal/state/workingfiles"
 )
 
 // stateDir is the subdirectory of the data directory that has the replicated state.
@@ -23,15 +22,25 @@ type store struct {
 	erasures erasures
 }
 
-// openStore opens the replicated state. Without a data directory it is in memory. See workingfiles.OpenStore for the arguments.
+// openStore opens the replicated state, and connects it with the working files, which may have what damage costs it. databases and
+// directories say where those are. Each is nil if the service has no such files. Without a data directory the state is in memory.
 func openStore(env *environment, databases *dbpath.Pattern, directories *localdirs.Config) (*store, error) {
 	dir := ""
 	if env.config.Node.DataDir != "" {
 		dir = filepath.Join(env.config.Node.DataDir, stateDir)
 	}
-	state, err := workingfiles.OpenStore(dir, databases, directories, env.logger)
+	working := workingFiles{databases: databases}
+	if directories != nil {
+		working.directories = &localdirs.Set{Config: *directories}
+	}
+	state, err := keystate.OpenWith(dir, working.open, env.logger)
 	if err != nil {
 		return nil, err
+	}
+	if working.directories != nil {
+		working.directories.Config.Store = state
+		working.directories.Config.Logger = env.logger
+		working.directories.ProtectLastCopies()
 	}
 	return &store{state: state}, nil
 }

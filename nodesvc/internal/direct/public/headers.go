@@ -8,7 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/wire"
-	"github.com/stead-io/stead/nodesvc/internal/direct/directlink"
+	"github.com/stead-io/stead/internal/linktoken"
 )
 
 // A request with a link has passed neither a gateway nor a proxy. So the service gets the header of the first request, which has passed
@@ -33,7 +33,7 @@ func linkedHeader(r *http.Request) http.Header {
 }
 
 // linkedRequest returns the request for the service: what the client has first sent to a proxy, with the body that it sends now.
-func linkedRequest(r *http.Request, link directlink.Request) (*http.Request, error) {
+func linkedRequest(r *http.Request, link linktoken.Request) (*http.Request, error) {
 	target, err := url.ParseRequestURI(link.Target)
 	if err != nil {
 		return nil, fmt.Errorf("cannot parse the target of a link: %w", err)

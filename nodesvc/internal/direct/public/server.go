@@ -1,5 +1,5 @@
 // Package public lets clients transfer large bodies directly with a node, past the proxies. The node redirects such a client to a link
-// (package directlink), and a Server at the node's public address passes the request with that link to the guard.
+// (link.go), and a Server at the node's public address passes the request with that link to the guard.
 //
 // The invariant: the server accepts only links that this process has made, and the service gets the header that has passed the proxy.
 //
@@ -25,7 +25,6 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/http/socket"
-	"github.com/stead-io/stead/nodesvc/internal/direct/directlink"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
@@ -46,7 +45,7 @@ type Server struct {
 
 	listener net.Listener
 	scheme   string
-	links    *directlink.Maker
+	links    *linkMaker
 	serving  atomic.Bool
 }
 
@@ -56,7 +55,7 @@ func Listen(config Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Config: config, listener: listener, scheme: "http", links: directlink.NewMaker()}
+	s := &Server{Config: config, listener: listener, scheme: "http", links: newLinkMaker()}
 	if config.Security.Certificate != nil {
 		s.scheme = "https"
 	}
@@ -119,8 +118,8 @@ func (h *linkHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if wanted := r.Header.Get("Access-Control-Request-Method"); r.Method == http.MethodOptions && wanted != "" {
 		method, isPreflight = wanted, true
 	}
-	link, err := h.server.links.Open(method, r.RequestURI)
-	hasExpired := errors.Is(err, directlink.ErrExpired)
+	link, err := h.server.links.open(method, r.RequestURI)
+	hasExpired := errors.Is(err, errLinkExpired)
 	if err != nil && !hasExpired {
 		endpoint.RespondBeforeBody(w, r)
 		api.NewProblem(api.CodeForbidden, "%v", err).WithNext("send the original request to a proxy again").WriteTo(w)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/direct/directlink"
+	"github.com/stead-io/stead/internal/linktoken"
 )
 
 const directBase = "http://shop.example"
@@ -20,8 +20,8 @@ const directBase = "http://shop.example"
 func TestDirectTransferWhileLeaving(t *testing.T) {
 	f := func(epoch string, want int) {
 		t.Helper()
-		links, isDraining := directlink.NewMaker(), new(atomic.Bool)
-		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/a", Base: directBase, Length: 1})
+		links, isDraining := newLinkMaker(), new(atomic.Bool)
+		target, err := links.seal(linktoken.Request{Method: "POST", Target: "/a", Base: directBase, Length: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,8 +47,8 @@ func TestDirectTransferWhileLeaving(t *testing.T) {
 func TestDirectLocation(t *testing.T) {
 	f := func(location, want string) {
 		t.Helper()
-		links := directlink.NewMaker()
-		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/albums/7/photos?x=1", Base: directBase, Length: 1})
+		links := newLinkMaker()
+		target, err := links.seal(linktoken.Request{Method: "POST", Target: "/albums/7/photos?x=1", Base: directBase, Length: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,8 +72,8 @@ func TestDirectLocation(t *testing.T) {
 
 // TestLinkResponse: Stead's fields reach no client, in any spelling, and a page can read a response without a body.
 func TestLinkResponse(t *testing.T) {
-	links := directlink.NewMaker()
-	target, err := links.Seal(directlink.Request{Method: "GET", Target: "/a", Base: directBase})
+	links := newLinkMaker()
+	target, err := links.seal(linktoken.Request{Method: "GET", Target: "/a", Base: directBase})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,12 +96,12 @@ func TestLinkResponse(t *testing.T) {
 // TestExpiredLink: a client that returns to a link later, such as a browser that resumes a download, is sent to the proxy.
 func TestExpiredLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		links := directlink.NewMaker()
-		target, err := links.Seal(directlink.Request{Method: "GET", Target: "/film?x=1", Base: directBase})
+		links := newLinkMaker()
+		target, err := links.seal(linktoken.Request{Method: "GET", Target: "/film?x=1", Base: directBase})
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(directlink.Lifetime + time.Second)
+		time.Sleep(linkLifetime + time.Second)
 		recorder := httptest.NewRecorder()
 		handler := linkHandler{server: &Server{links: links}, isDraining: new(atomic.Bool).Load}
 		handler.ServeHTTP(recorder, httptest.NewRequest("GET", target, nil))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/internal/direct/directlink"
+	"github.com/stead-io/stead/internal/linktoken"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
@@ -72,8 +72,8 @@ func (t *Transfer) isPlayed(header http.Header) bool {
 // Redirect sends the client to the node itself. It reports false if no link can be made; nothing is written then.
 func (t *Transfer) Redirect(w http.ResponseWriter) bool {
 	r := t.request
-	link := directlink.Request{Method: r.Method, Target: r.RequestURI, Base: t.base, Host: r.Host, Length: r.ContentLength, Header: t.header}
-	target, err := t.server.links.Seal(link)
+	link := linktoken.Request{Method: r.Method, Target: r.RequestURI, Base: t.base, Host: r.Host, Length: r.ContentLength, Header: t.header}
+	target, err := t.server.links.seal(link)
 	if err != nil {
 		return false
 	}

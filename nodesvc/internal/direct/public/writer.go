@@ -11,7 +11,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/linktoken"
-	"github.com/stead-io/stead/nodesvc/internal/direct/directlink"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
@@ -20,7 +19,7 @@ import (
 type clientWriter struct {
 	http.ResponseWriter
 	handler *linkHandler
-	link    directlink.Request
+	link    linktoken.Request
 	origin  string // of the request
 	mode    string // its Sec-Fetch-Mode
 	begun   bool

@@ -1,4 +1,4 @@
-package memorykeeper
+package memorystate
 
 import (
 	"bytes"
@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc/internal/forward"
-	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 )
 
 // A service that cannot apply a change says why. The log has that once.
@@ -24,9 +23,9 @@ func TestWarmServiceFails(t *testing.T) {
 	var log bytes.Buffer
 	forwarder := forward.New(address)
 	defer forwarder.Close()
-	warm := Warm(address, forwarder, slog.New(slog.NewTextHandler(&log, nil)))
+	warm := WarmService(address, forwarder, slog.New(slog.NewTextHandler(&log, nil)))
 	for range 2 {
-		if err := warm(t.Context(), memorystate.Change{Key: []byte("acme"), Copy: 7, Data: []byte("{}")}); err == nil {
+		if err := warm(t.Context(), Change{Key: []byte("acme"), Copy: 7, Data: []byte("{}")}); err == nil {
 			t.Error("the change is applied")
 		}
 	}

@@ -1,6 +1,4 @@
-// Package machines finds the addresses of the cluster's machines, from the members, the ring and the proxies. Package reach keeps programs
-// away from them.
-package machines
+package sidecar
 
 import (
 	"context"
@@ -19,17 +17,17 @@ import (
 // webPorts are open on the machines of proxies. A proxy reports only one port for clients, but may have one for HTTP and one for HTTPS.
 var webPorts = []uint16{80, 443}
 
-// Finder finds the addresses of the cluster's machines, which programs with a network of their own must not reach. It keeps what it
-// has learned while the control plane or a name server does not respond.
-type Finder struct {
-	Node *node.Node
+// machineFinder finds the addresses of the cluster's machines, from the members, the ring and the proxies. Programs with a network of their
+// own must not reach them. It keeps what it has learned while the control plane or a name server does not respond.
+type machineFinder struct {
+	node *node.Node
 
 	proxies []api.Proxy
 	byHost  map[string][]netip.Addr
 }
 
-// List returns the machines. It is not safe for concurrent use.
-func (m *Finder) List(ctx context.Context) (machines reach.Machines) {
+// list returns the machines. It is not safe for concurrent use.
+func (m *machineFinder) list(ctx context.Context) (machines reach.Machines) {
 	former := m.byHost
 	m.byHost = make(map[string][]netip.Addr)
 	add := func(address string) []netip.Addr {
@@ -46,15 +44,15 @@ func (m *Finder) List(ctx context.Context) (machines reach.Machines) {
 		}
 		return m.byHost[host]
 	}
-	for _, member := range m.Node.Members() {
+	for _, member := range m.node.Members() {
 		add(member)
 	}
-	if view := m.Node.View(); view != nil {
+	if view := m.node.View(); view != nil {
 		for _, node := range view.Table.Nodes {
 			add(node.Address)
 		}
 	}
-	if proxies, err := m.Node.Cluster.Proxies(ctx); err == nil {
+	if proxies, err := m.node.Cluster.Proxies(ctx); err == nil {
 		m.proxies = proxies
 	}
 	for _, proxy := range m.proxies {

@@ -1,4 +1,4 @@
-package memorykeeper
+package memorystate
 
 import (
 	"bytes"
@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 )
 
 // applyPath is where a service on a replica gets the changes that other nodes have replicated.
@@ -23,23 +22,23 @@ const (
 	drainMax     = 4 << 10
 )
 
-// Warm returns a function that passes a change on to the service at a host.
-func Warm(host string, transport http.RoundTripper, logger *slog.Logger) func(context.Context, memorystate.Change) error {
+// WarmService returns a function that passes a change on to the service at a host.
+func WarmService(host string, transport http.RoundTripper, logger *slog.Logger) func(context.Context, Change) error {
 	client := &http.Client{Transport: transport}
 	url := "http://" + host + applyPath
 	var warn sync.Once
-	return func(ctx context.Context, change memorystate.Change) error {
+	return func(ctx context.Context, change Change) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(change.Data))
 		if err != nil {
 			return err
 		}
-		length := memorystate.HeaderStateLength
+		length := HeaderStateLength
 		if change.IsRecord {
-			length = memorystate.HeaderRecordLength
+			length = HeaderRecordLength
 		}
 		request.Header.Set(length, strconv.Itoa(len(change.Data)))
 		request.Header.Set(api.HeaderKey, api.EncodeKey(change.Key))
-		request.Header.Set(memorystate.HeaderState, strconv.FormatUint(change.Copy, 10))
+		request.Header.Set(HeaderState, strconv.FormatUint(change.Copy, 10))
 		response, err := client.Do(request)
 		if err != nil {
 			return err

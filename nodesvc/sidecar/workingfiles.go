@@ -1,11 +1,8 @@
-// Package workingfiles opens a sidecar's replicated store so that it can mend damaged pages from the files on which the service works.
-// It only reads those files.
-package workingfiles
+package sidecar
 
 import (
 	"bytes"
 	"io/fs"
-	"log/slog"
 	"os"
 
 	"github.com/stead-io/stead/internal/safedir"
@@ -15,29 +12,14 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
-// workingFiles finds the service's files before their keepers are open, so that the store can mend its pages from them.
+// workingFiles finds the service's files before their keepers are open, so that the store can mend its pages from them. It only
+// reads them.
 type workingFiles struct {
 	databases   *dbpath.Pattern // nil: there are none
 	directories *localdirs.Set  // nil: there are none
 
 	key   []byte // whose index was read last
 	paths map[keystate.FileID]string
-}
-
-// OpenStore opens the store in a directory, and connects it with the working files, which may have what damage costs it. databases
-// and directories say where those are. Each is nil if the service has no such files.
-func OpenStore(dir string, databases *dbpath.Pattern, directories *localdirs.Config, logger *slog.Logger) (*keystate.Store, error) {
-	working := workingFiles{databases: databases}
-	if directories != nil {
-		working.directories = &localdirs.Set{Config: *directories}
-	}
-	store, err := keystate.OpenWith(dir, working.open, logger)
-	if err == nil && working.directories != nil {
-		working.directories.Config.Store = store
-		working.directories.Config.Logger = logger
-		working.directories.ProtectLastCopies()
-	}
-	return store, err
 }
 
 // open implements keystate.WorkingFiles.

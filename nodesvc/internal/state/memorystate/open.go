@@ -1,6 +1,4 @@
-// Package memorykeeper opens the gate's keeper of the state that a service has in memory (--memory-state). Package memorystate has the
-// protocol with the service. This package connects it with the replicated store, and with the services of replicas.
-package memorykeeper
+package memorystate
 
 import (
 	"context"
@@ -9,22 +7,21 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
-	"github.com/stead-io/stead/nodesvc/internal/state/memorystate"
 )
 
-// Config says where the states are stored.
-type Config struct {
+// OpenConfig says where the states are stored.
+type OpenConfig struct {
 	Node         *node.Node // is open
 	Store        *keystate.Store
-	HasDatabases bool                                            // the store also has the service's databases, whose modes are values
-	Warm         func(context.Context, memorystate.Change) error // see Warm; nil: the services of replicas get no changes
+	HasDatabases bool                                // the store also has the service's databases, whose modes are values
+	Warm         func(context.Context, Change) error // see WarmService; nil: the services of replicas get no changes
 	Logger       *slog.Logger
 }
 
-// Open begins to replicate what the service keeps in memory.
-func Open(config Config) *memorystate.States {
+// Open returns the States of a sidecar. It connects them with the node, the replicated store and the services of replicas.
+func Open(config OpenConfig) *States {
 	store := memoryStore{node: config.Node, state: config.Store}
-	states := memorystate.New(memorystate.Config{
+	states := New(Config{
 		Node: config.Node, Store: store, Update: store.update, Set: keystate.ValueRecord, Append: keystate.AppendRecord, Warm: config.Warm, Logger: config.Logger,
 		CheckFull: config.Node.Limiter.CheckFull,
 	})
@@ -47,7 +44,7 @@ type memoryStore struct {
 	state *keystate.Store
 }
 
-// Value implements memorystate.Store. Each request reads its key's state first, so no service or client gets at a stamp.
+// Value implements Store. Each request reads its key's state first, so no service or client gets at a stamp.
 func (m memoryStore) Value(slot api.Slot, key []byte) ([]byte, error) {
 	if keystate.IsStampKey(key) {
 		return nil, api.NewProblem(api.CodeBadKey, "the key is reserved")
