@@ -25,12 +25,12 @@ func (n *Node) newAlarms() *keyalarms.Alarms {
 	}
 }
 
-func (o slotsOpener) openAlarms(layout datadir.ClusterLayout) (*keyalarms.Slots, error) {
-	config := slotstore.Config{Memory: o.dir.Path == "", Logger: o.logger}
+func (n *Node) openAlarms(layout datadir.ClusterLayout) (*keyalarms.Slots, error) {
+	config := slotstore.Config{Memory: n.dir.Path == "", Logger: n.logger}
 	if !config.Memory {
-		config.Dir = filepath.Join(o.dir.File(datadir.LogName), alarmsName)
+		config.Dir = filepath.Join(n.dir.File(datadir.LogName), alarmsName)
 	}
-	if !config.Memory && !o.dir.HadLog {
+	if !config.Memory && !n.dir.HadLog {
 		if err := alarms.ForgetUsed(config.Dir); err != nil {
 			return nil, err
 		}

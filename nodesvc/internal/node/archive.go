@@ -44,18 +44,18 @@ func (n *Node) newArchiveAgent(buckets *archiving.Buckets) *archiving.Agent {
 }
 
 // archiveConfig returns what the engine needs for an archive, or nil if the cluster can have none.
-func (o slotsOpener) archiveConfig(state api.State) *replication.ArchiveConfig {
+func (n *Node) archiveConfig(state api.State) *replication.ArchiveConfig {
 	if state != api.StateManaged {
 		return nil
 	}
-	_, isByKey := o.config.Service.(nodeslots.Replayer)
+	_, isByKey := n.config.Service.(nodeslots.Replayer)
 	return &replication.ArchiveConfig{
-		HoldBytes: o.config.holdBytes(), KeyOfAlarms: alarms.KeyOfRecord,
+		HoldBytes: n.config.holdBytes(), KeyOfAlarms: alarms.KeyOfRecord,
 		Origin: func(ctx context.Context, slot api.Slot, key []byte) (replication.Origin, error) {
 			if isByKey && (len(key) == 0 || len(key) > api.KeyLengthMax) {
 				return replication.Origin{}, api.NewProblem(api.CodeBadKey, "an archived key has 1 to %d bytes, not %d", api.KeyLengthMax, len(key))
 			}
-			return o.origins.Of(ctx, slot, key), nil
+			return n.Origins.Of(ctx, slot, key), nil
 		},
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/node/checker"
 	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 )
@@ -21,17 +20,17 @@ const (
 const checkName = "check.json"
 
 // openChecks returns nil if the engine cannot be checked.
-func (o slotsOpener) openChecks(opened *nodeslots.Opened, layout datadir.ClusterLayout) *nodeslots.Checks {
+func (n *Node) openChecks(opened *nodeslots.Opened, layout datadir.ClusterLayout) *nodeslots.Checks {
 	slots, ok := opened.Engine.(nodeslots.CheckedEngine)
 	if !ok {
 		return nil
 	}
-	audit := o.config.AuditFiles
+	audit := n.config.AuditFiles
 	if audit == nil {
 		audit = func(context.Context, api.Slot) ([]string, error) { return nil, nil }
 	}
-	return &nodeslots.Checks{Engine: slots, Audit: audit, Checker: checker.New(checker.Config{
-		Engine: slots, Slots: 1 << layout.SlotBits, Every: o.config.CheckEvery, Compares: opened.State == api.StateManaged,
-		Path: o.dir.BesideLog(checkName), Logger: o.logger,
+	return &nodeslots.Checks{Engine: slots, Audit: audit, Checker: nodeslots.NewChecker(nodeslots.CheckerConfig{
+		Engine: slots, Slots: 1 << layout.SlotBits, Every: n.config.CheckEvery, Compares: opened.State == api.StateManaged,
+		Path: n.dir.BesideLog(checkName), Logger: n.logger,
 	})}
 }

@@ -50,8 +50,8 @@ func MayRepair(config Config, err error) bool {
 }
 
 // mendService has the service mend the files that it shares with the log, in case the log has found their damage first.
-func (o slotsOpener) mendService() error {
-	if service, ok := o.config.Service.(interface{ MendFiles() error }); ok && o.dir.IsSuspect() {
+func (n *Node) mendService() error {
+	if service, ok := n.config.Service.(interface{ MendFiles() error }); ok && n.dir.IsSuspect() {
 		return service.MendFiles()
 	}
 	return nil

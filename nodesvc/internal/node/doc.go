@@ -4,13 +4,12 @@
 //	datadir       the data directory and the identity of its store
 //	lifecycle     whether the node still serves
 //	knownring     the newest ring
-//	nodeslots     the slots, once they are open
+//	nodeslots     the slots, once they are open, and their background check
 //	guard         passes requests, alarms and jobs to the service
 //	slotaccess    the service's updates, reads and holds
 //	membership    registration, heartbeats and leaving
 //	controlclient the other calls to the control plane
 //	nodeapi       requests of operators and other nodes
-//	storewatch    free space, sizes and damage
 //
 // # What the node does for a service
 //

@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops/purge"
 	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
@@ -39,7 +38,7 @@ func (n *Node) startPurges(ctx context.Context, opened *nodeslots.Opened, layout
 		Delay: cmp.Or(n.config.PurgeDelay, PurgeDelayDefault), PurgeFiles: n.config.PurgeFiles,
 		LongDelay: n.config.LongPurgeDelay, IsDiskShort: n.config.isDiskShort, IsDiskFull: n.config.isDiskFull,
 		EraseFiles: opened.Repairs.Erasing(n.config.EraseFiles),
-		Self:       api.Replica{Node: n.config.ID, Store: n.registration.StoreID}, Wanted: n.Membership.Erasures, Logger: n.logger,
+		Self:       n.self(), Wanted: n.Membership.Erasures, Logger: n.logger,
 	}
 	if opened.Alarms != nil {
 		config.Alarms = opened.Alarms.Store

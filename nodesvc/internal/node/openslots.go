@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 
 	"github.com/stead-io/stead/api"
@@ -12,10 +11,8 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
-	"github.com/stead-io/stead/nodesvc/internal/node/guard"
 	"github.com/stead-io/stead/nodesvc/internal/node/membership"
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
-	"github.com/stead-io/stead/nodesvc/internal/node/storewatch"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/replication/peer"
 	"github.com/stead-io/stead/nodesvc/internal/replication/slotlog"
@@ -27,11 +24,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	if !known {
 		return
 	}
-	opener := slotsOpener{
-		config: n.config, registration: n.registration, dir: n.dir, membership: n.Membership, sender: n.AlarmSender, origins: n.Origins,
-		logger: n.logger,
-	}
-	opened, err := opener.open(layout)
+	opened, err := n.openSlots(layout)
 	if err != nil {
 		n.life.Fail(err)
 		return
@@ -44,12 +37,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	}
 	n.slots.Opened.Store(opened)
 	if opened.Checks != nil {
-		watch := &storewatch.Watch{
-			ServiceDir: n.config.ServiceDir, DiskReserve: n.config.DiskReserve, CheckEvery: n.config.CheckEvery,
-			Dir: n.dir, Slots: n.slots, Checks: opened.Checks, Report: &n.Membership.Store, Meter: n.Limiter.Meter,
-			Repairs: opened.Repairs, Life: n.life, Logger: n.logger,
-		}
-		n.running.Go(func() { watch.Run(ctx) })
+		n.running.Go(func() { n.watchStore(ctx, opened) })
 	}
 	n.startShipper(ctx, opened, layout)
 	close(n.slots.Ready)
@@ -60,7 +48,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	n.startPurges(ctx, opened, layout)
 	feeder := &nodeslots.ConfigFeeder{Engine: opened.Engine, Dir: n.dir, Life: n.life, Logger: n.logger}
 	if opened.State == api.StateNone {
-		n.running.Go(func() { feeder.ApplyRings(ctx, n.slots.Ring, opener.self()) })
+		n.running.Go(func() { feeder.ApplyRings(ctx, n.slots.Ring, n.self()) })
 	} else {
 		n.running.Go(func() { _ = n.control.WatchSlots(ctx, feeder.ApplyFeed) })
 	}
@@ -85,93 +73,82 @@ func (n *Node) startChecks(ctx context.Context, checks *nodeslots.Checks) error 
 	return nil
 }
 
-// slotsOpener opens the parts that keep the slots, and connects them.
-type slotsOpener struct {
-	config       Config
-	registration api.Registration
-	dir          *datadir.Dir
-	membership   *membership.Membership
-	sender       *guard.AlarmSender
-	origins      *guard.Origins
-	logger       *slog.Logger
+func (n *Node) self() api.Replica {
+	return api.Replica{Node: n.config.ID, Store: n.registration.StoreID}
 }
 
-func (o slotsOpener) self() api.Replica {
-	return api.Replica{Node: o.config.ID, Store: o.registration.StoreID}
-}
-
-func (o slotsOpener) open(layout datadir.ClusterLayout) (*nodeslots.Opened, error) {
-	opened := &nodeslots.Opened{State: o.config.stateIn(layout.State)}
-	if err := o.openParts(opened, layout); err != nil {
+func (n *Node) openSlots(layout datadir.ClusterLayout) (*nodeslots.Opened, error) {
+	opened := &nodeslots.Opened{State: n.config.stateIn(layout.State)}
+	if err := n.openParts(opened, layout); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot open slots: %w", err), opened.Close())
 	}
 	return opened, nil
 }
 
 // openParts opens the log, then the connections with other nodes, then the engine, which uses both.
-func (o slotsOpener) openParts(opened *nodeslots.Opened, layout datadir.ClusterLayout) (err error) {
-	config := o.engineConfig(layout)
+func (n *Node) openParts(opened *nodeslots.Opened, layout datadir.ClusterLayout) (err error) {
+	config := n.engineConfig(layout)
 	config.WithoutLog = opened.State == api.StateHooks
-	config.Archive = o.archiveConfig(opened.State)
-	if err := o.mendService(); err != nil {
+	config.Archive = n.archiveConfig(opened.State)
+	if err := n.mendService(); err != nil {
 		return err
 	}
-	if opened.Log, err = o.openLog(layout); err != nil {
+	if opened.Log, err = n.openLog(layout); err != nil {
 		return err
 	}
-	config.Log, config.Reserve = opened.Log, reserve(o.config.DiskReserve, opened.Log)
-	if service, ok := o.config.Service.(blobWriter); ok {
+	config.Log, config.Reserve = opened.Log, reserve(n.config.DiskReserve, opened.Log)
+	if service, ok := n.config.Service.(blobWriter); ok {
 		service.WriteBlobs(func(slot api.Slot, seq ownership.Seq) (string, int) { return slotlog.BlobOf(opened.Log, slot, seq) })
 	}
-	handler := o.membership.NewPeerHandler()
+	handler := n.Membership.NewPeerHandler()
 	if opened.State != api.StateNone {
-		if opened.Alarms, err = o.openAlarms(layout); err != nil {
+		if opened.Alarms, err = n.openAlarms(layout); err != nil {
 			return err
 		}
-		opened.Peers = o.openPeers(layout, opened.State, handler)
-		config.Network, config.Control = opened.Peers, o.membership
+		opened.Peers = n.openPeers(layout, opened.State, handler)
+		config.Network, config.Control = opened.Peers, n.Membership
 		config.Alarms = opened.Alarms.Store
 		config.ComparesLogs = true
 	}
-	if _, repairs := o.config.Service.(nodeslots.Repairer); !repairs {
-		config.ReadsStates = o.dir.IsSuspect()
+	if _, repairs := n.config.Service.(nodeslots.Repairer); !repairs {
+		config.ReadsStates = n.dir.IsSuspect()
 	}
-	if opened.Engine, err = o.config.openEngine(config); err != nil {
+	if opened.Engine, err = n.config.openEngine(config); err != nil {
 		return err
 	}
 	if opened.Alarms != nil {
-		opened.Alarms.Engine, opened.Alarms.Runner = opened.Engine, o.sender.NewRunner(opened)
+		opened.Alarms.Engine, opened.Alarms.Runner = opened.Engine, n.AlarmSender.NewRunner(opened)
 	}
-	handler.Handler, opened.Checks = opened.Engine, o.openChecks(opened, layout)
-	opened.Repairs, err = nodeslots.NoteRepairs(opened, o.config.Service, o.dir, o.logger)
+	handler.Handler, opened.Checks = opened.Engine, n.openChecks(opened, layout)
+	opened.Repairs, err = nodeslots.NoteRepairs(opened, n.config.Service, n.dir, n.logger)
 	return err
 }
 
 // engineConfig returns the engine's configuration without the parts that it uses.
-func (o slotsOpener) engineConfig(layout datadir.ClusterLayout) replication.Config {
+func (n *Node) engineConfig(layout datadir.ClusterLayout) replication.Config {
 	return replication.Config{
-		Self:         o.self(),
+		Self:         n.self(),
 		Bits:         layout.SlotBits,
-		Service:      o.config.Service,
-		Logger:       o.logger,
-		Volatile:     o.dir.Path == "",
-		LogBytes:     o.config.LogBytes,
-		AckTimeout:   o.config.AckTimeout,
-		DrainTimeout: o.config.DrainTimeout,
-		CopyOut:      o.config.CopyOut,
-		CopyIn:       o.config.CopyIn,
-		CopySlots:    o.config.CopySlots,
+		Service:      n.config.Service,
+		Logger:       n.logger,
+		Volatile:     n.dir.Path == "",
+		LogBytes:     n.config.LogBytes,
+		AckTimeout:   n.config.AckTimeout,
+		DrainTimeout: n.config.DrainTimeout,
+		CopyOut:      n.config.CopyOut,
+		CopyIn:       n.config.CopyIn,
+		CopySlots:    n.config.CopySlots,
 
-		IsServiceFull: o.config.isServiceFull,
+		IsServiceFull: n.config.isServiceFull,
 	}
 }
 
 // openLog opens the log in the data directory, or in memory if there is none.
-func (o slotsOpener) openLog(layout datadir.ClusterLayout) (slotlog.Store, error) {
-	if o.dir.Path == "" {
+func (n *Node) openLog(layout datadir.ClusterLayout) (slotlog.Store, error) {
+	if n.dir.Path == "" {
 		return slotlog.NewMemory(), nil
 	}
-	return slotlog.OpenDisk(o.dir.File(datadir.LogName), slotlog.DiskOptions{Logger: o.logger, Slots: 1 << layout.SlotBits, MustExist: o.dir.HadLog})
+	return slotlog.OpenDisk(n.dir.File(datadir.LogName), slotlog.DiskOptions{Logger: n.logger, Slots: 1 << layout.SlotBits, MustExist: n.dir.HadLog})
 }
 
 // blobWriter is a service that can keep large contents in files, as a slotstore.Store does.
@@ -186,19 +163,19 @@ func reserve(configured uint64, log slotlog.Store) uint64 {
 }
 
 // openPeers opens the manager of the connections with other nodes.
-func (o slotsOpener) openPeers(layout datadir.ClusterLayout, state api.State, handler *membership.PeerHandler) *peer.Manager {
+func (n *Node) openPeers(layout datadir.ClusterLayout, state api.State, handler *membership.PeerHandler) *peer.Manager {
 	return peer.Open(peer.Config{
 		Self: peer.Hello{
-			Cluster: layout.Cluster, Node: o.config.ID, Store: o.registration.StoreID, Nonce: o.registration.Nonce,
+			Cluster: layout.Cluster, Node: n.config.ID, Store: n.registration.StoreID, Nonce: n.registration.Nonce,
 			SlotBits: layout.SlotBits, State: state,
 		},
 		Handler: handler,
-		Dial:    peer.DialHTTP(o.dialPeer),
-		Logger:  o.logger,
+		Dial:    peer.DialHTTP(n.dialPeer),
+		Logger:  n.logger,
 	})
 }
 
 // dialPeer connects to another node. With TLS, that node has to prove its identity.
-func (o slotsOpener) dialPeer(ctx context.Context, node api.NodeID, address string) (net.Conn, error) {
-	return o.config.Security.Dial(ctx, address, transport.Identity{Role: transport.RoleNode, Name: string(node)})
+func (n *Node) dialPeer(ctx context.Context, node api.NodeID, address string) (net.Conn, error) {
+	return n.config.Security.Dial(ctx, address, transport.Identity{Role: transport.RoleNode, Name: string(node)})
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/node/lifecycle"
 	"github.com/stead-io/stead/nodesvc/internal/node/loadmeter"
 	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
-	"github.com/stead-io/stead/nodesvc/internal/node/storewatch"
 )
 
 // LeaveCallTimeout limits each call with which a node takes leave of the control plane: the node must stop in time
@@ -80,7 +79,7 @@ type Membership struct {
 	alarms     keyalarms.Report
 	files      filesReport
 	marks      markReport
-	Store      storewatch.Report
+	Store      StoreReport
 	older      controlWatch
 	challenge  uint64        // of the last response to a beat; only run uses it
 	wakeUps    chan struct{} // holds a token after wake
@@ -205,7 +204,7 @@ func (m *Membership) beat(ctx context.Context, session api.SessionID) error {
 		m.Site.Ask(&beat, view.Settings)
 	}
 	beat.Mark = m.marks.next(m.mark())
-	beat.Store = m.WithLostRing(m.Store.Next(time.Now()))
+	beat.Store = m.WithLostRing(m.Store.next(time.Now()))
 	beat.Restrictions, beat.Enforces = m.Limits.Restrictions.Revision(), m.Enforces
 	if reason := m.Unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)

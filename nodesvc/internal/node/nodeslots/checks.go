@@ -7,14 +7,13 @@ import (
 	"os"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/node/checker"
 	"github.com/stead-io/stead/nodesvc/internal/node/datadir"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
 // CheckedEngine is an engine that can be checked. *replication.Engine implements it.
 type CheckedEngine interface {
-	checker.Engine
+	comparingEngine
 	Differing() []api.Slot
 	DamagedSlots() []api.Slot
 	Sizes() []uint64
@@ -23,7 +22,7 @@ type CheckedEngine interface {
 
 // Checks are the checks of a node's files and replicas.
 type Checks struct {
-	*checker.Checker
+	*Checker
 	Engine CheckedEngine
 	Audit  func(context.Context, api.Slot) (differed []string, err error)
 }

@@ -1,5 +1,6 @@
 // Package nodeslots tells the parts of a node which slots it serves, and gives them the engine and the stores once these are open. It also
-// limits the requests that wait for a slot. Package node opens the slots, and package replication does the work.
+// limits the requests that wait for a slot, and runs the background check. Package node opens the slots, and package replication does
+// the work.
 package nodeslots
 
 import (

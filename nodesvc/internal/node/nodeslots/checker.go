@@ -1,9 +1,4 @@
-// Package checker runs the background check of a node: in each round it has all files read, and the replicas of the slots that the node
-// serves compared. It owns the schedule, and logs and counts the results. Package replication reads, compares and repairs.
-//
-// The schedule depends only on the clock: a round has one step for each slot, and all nodes take a slot's step at the same time. So a
-// slot is compared once in each round, also if it moves. A node that was stopped takes the steps that it has missed.
-package checker
+package nodeslots
 
 import (
 	"context"
@@ -22,6 +17,12 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 )
 
+// In each round, the background check of a node has all files read, and the replicas of the slots that the node serves compared. The
+// Checker owns the schedule, and logs and counts the results. Package replication reads, compares and repairs.
+//
+// The schedule depends only on the clock: a round has one step for each slot, and all nodes take a slot's step at the same time. So a
+// slot is compared once in each round, also if it moves. A node that was stopped takes the steps that it has missed.
+
 const (
 	// tickInterval is how often the checker looks for steps that are due.
 	tickInterval = 5 * time.Second
@@ -33,17 +34,17 @@ const (
 	retriesMax  = 4 // in a round
 )
 
-// Engine is the part of *replication.Engine that a Checker uses.
-type Engine interface {
+// comparingEngine is the part of *replication.Engine that a Checker uses.
+type comparingEngine interface {
 	VerifyFiles(ctx context.Context, part, parts int, pace replication.Pace) error
 	Compare(ctx context.Context, slot api.Slot, keep api.NodeID, pace replication.Pace) (api.SlotCheck, error)
 	Findings() replication.Findings
 	Remember(replication.Findings)
 }
 
-// Config configures a Checker.
-type Config struct {
-	Engine   Engine
+// CheckerConfig configures a Checker.
+type CheckerConfig struct {
+	Engine   comparingEngine
 	Slots    int           // of the ring
 	Every    time.Duration // how long a round takes; 0: there are none
 	Compares bool          // slots have replicas; otherwise only files are read
@@ -53,7 +54,7 @@ type Config struct {
 
 // Checker checks the slots of one node.
 type Checker struct {
-	config   Config
+	config   CheckerConfig
 	until    atomic.Int64 // the steps before this time are done, in nanoseconds since 1970
 	outcomes [len(api.CheckOutcomes)]atomic.Uint64
 
@@ -69,23 +70,23 @@ type retry struct {
 	count int
 }
 
-// progress is the content of the file.
-type progress struct {
+// checkProgress is the content of the file.
+type checkProgress struct {
 	Until time.Time `json:"until,omitzero"`
 	replication.Findings
 }
 
-// New returns a checker that continues where the last process has stopped.
-func New(config Config) *Checker {
+// NewChecker returns a checker that continues where the last process has stopped.
+func NewChecker(config CheckerConfig) *Checker {
 	c, now := &Checker{config: config, retries: make(map[api.Slot]retry)}, time.Now()
-	saved := progress{Until: now}
+	saved := checkProgress{Until: now}
 	raw, err := os.ReadFile(config.Path)
 	if err == nil {
 		err = json.Unmarshal(raw, &saved)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		config.Logger.Warn("cannot read how far the background check was; it continues with the present step", "error", err)
-		saved = progress{Until: now}
+		saved = checkProgress{Until: now}
 	}
 	c.until.Store(saved.Until.UnixNano())
 	config.Engine.Remember(saved.Findings)
@@ -205,7 +206,7 @@ func (c *Checker) Behind(now time.Time) time.Duration {
 
 // save writes the file if its content has changed. After an error, the next process repeats some steps.
 func (c *Checker) save() {
-	now := progress{Findings: c.config.Engine.Findings()}
+	now := checkProgress{Findings: c.config.Engine.Findings()}
 	if c.config.Every > 0 {
 		now.Until = time.Unix(0, c.until.Load()).UTC()
 	}

@@ -1,4 +1,4 @@
-package checker
+package nodeslots
 
 import (
 	"context"
@@ -43,7 +43,7 @@ func (e *fakeEngine) Findings() replication.Findings      { return e.findings }
 func (e *fakeEngine) Remember(found replication.Findings) { e.findings = found }
 
 func newChecker(e *fakeEngine, path string, every time.Duration) *Checker {
-	return New(Config{Engine: e, Slots: slots, Every: every, Compares: true, Path: path, Logger: slog.New(slog.DiscardHandler)})
+	return NewChecker(CheckerConfig{Engine: e, Slots: slots, Every: every, Compares: true, Path: path, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func runFor(t *testing.T, c *Checker, duration time.Duration) {
