@@ -49,9 +49,6 @@ func TextForm(text []byte) Form {
 	return Form{`"`, `"`, appendCharacters}
 }
 
-// AppendBlob appends a blob as JSON.
-func AppendBlob(dst, blob []byte) []byte { return BlobForm(blob).append(dst, blob) }
-
 // AppendText appends a text as JSON.
 func AppendText(dst, text []byte) []byte { return TextForm(text).append(dst, text) }
 

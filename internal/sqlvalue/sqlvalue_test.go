@@ -22,13 +22,14 @@ func TestForms(t *testing.T) {
 		}
 	}
 	text := func(s string) []byte { return AppendText(nil, []byte(s)) }
+	blob := func(b []byte) []byte { return BlobForm(b).append(nil, b) }
 	f([]byte("null"), `null`, `NULL`, ``)
 	f([]byte("-9223372036854775808"), `-9223372036854775808`, `-9223372036854775808`, `-9223372036854775808`)
 	f(AppendReal(nil, -2), `-2.0`, `-2.0`, `-2.0`)
 	f(AppendReal(nil, 1e300), `1e+300`, `1e+300`, `1e+300`)
 	f(AppendReal(nil, math.Inf(-1)), `{"real":"-Inf"}`, `-Inf`, `-Inf`)
-	f(AppendBlob(nil, nil), `{"blob_hex":""}`, `x''`, `x''`)
-	f(AppendBlob(nil, []byte{0, 255}), `{"blob_hex":"00ff"}`, `x'00ff'`, `x'00ff'`)
+	f(blob(nil), `{"blob_hex":""}`, `x''`, `x''`)
+	f(blob([]byte{0, 255}), `{"blob_hex":"00ff"}`, `x'00ff'`, `x'00ff'`)
 	f(text(""), `""`, `""`, `""`)
 	f(text("NULL"), `"NULL"`, `"NULL"`, `NULL`)
 	f(text("x'00'"), `"x'00'"`, `"x'00'"`, `"x'00'"`)
