@@ -12,7 +12,7 @@ var damageMutants = []damageMutant{
 	{mutant{"trusts-sleeping-files", "nodesvc/internal/state/keydir/place/examine.go", "before.IsExact && p.mayTrust(wanted, before)", "before.IsExact && (true || p.mayTrust(wanted, before))"},
 		"failed", "per-key/asleep/(plain|db-wal)-large/flip"},
 	// With --sqlite, a database that no program had open counts as verified.
-	{mutant{"trusts-closed-databases", "nodesvc/internal/state/sqlite/verify.go", "if isSmall && vf.compareAll() == nil {", "if true || isSmall && vf.compareAll() == nil {"},
+	{mutant{"trusts-closed-databases", "nodesvc/internal/state/sqlite/verify.go", "if isSmall && d.compareAll() == nil {", "if true || isSmall && d.compareAll() == nil {"},
 		"failed", "sqlite/asleep/db-wal-large/flip"},
 	// A follower does not compare its standby files with the store.
 	{mutant{"trusts-standbys", "nodesvc/internal/state/sqlite/standbycheck.go", "if changed.all {", "if true || changed.all {"},
@@ -27,7 +27,7 @@ var damageMutants = []damageMutant{
 	{mutant{"retains-no-files", "nodesvc/internal/state/keydir/verdict/verdict.go", "return Retain", "return Replicate"},
 		"failed", "per-key/(idle|busy)/plain-among-many/rm-rf"},
 	// The deletion of many databases is replicated while it goes on.
-	{mutant{"deletes-databases-at-once", "nodesvc/internal/state/sqlite/deletion.go", "func() *wave { return t.wave }", "func() *wave { return nil }"},
+	{mutant{"deletes-databases-at-once", "nodesvc/internal/state/sqlite/deletion.go", "func() *wave { return d.wave }", "func() *wave { return nil }"},
 		"failed", "sqlite/(idle|busy)/all-databases/rm-rf"},
 	// A node that cannot tell damage from a write does not keep what the replicas had.
 	{mutant{"keeps-nothing", "nodesvc/internal/state/audit/keep.go", "\ta := b.auditor\n", "\ta := b.auditor\n\tif true {\n\t\treturn\n\t}\n"},

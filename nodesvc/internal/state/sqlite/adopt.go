@@ -63,54 +63,48 @@ func (r *Replicator) Adopt(ctx context.Context, offer Offer) error {
 	return r.replace(ctx, with)
 }
 
-// offers sends a database that the service has created here to the node that serves its key. It needs the key's turn.
-type offers struct {
-	db          *database
-	unconfirmed []uint64 // the sums of what was sent to that node, which may have taken it
-}
-
 // mayBeOffered reports whether the service has created the file, and no other node's service has had it for long.
-func (o *offers) mayBeOffered() bool {
-	d := o.db
+func (d *database) mayBeOffered() bool {
 	e, isKnown := d.entry()
 	isYoung := time.Since(time.Unix(0, e.CreatedAt)) < youthMax && e.Mark.Sum != 0
 	return d.refusal == nil && (!isKnown || e.IsOffered || isYoung)
 }
 
-// offer sends a file that the service has created to the node that serves its key. If that node refuses it, it is set aside.
-func (o *offers) offer(ctx context.Context, c *change) error {
-	d, r := o.db, o.db.replicator
+// offer sends a file that the service has created to the node that serves its key. If that node refuses it, it is set aside. The caller
+// has the turn.
+func (d *database) offer(ctx context.Context, c *change) error {
+	r := d.replicator
 	for {
-		events := d.events.soFar()
-		err := o.offerOnce()
+		events := d.eventsSoFar()
+		err := d.offerOnce()
 		var problem *api.Problem
 		mayPass := errors.Is(err, dbformat.ErrChanged) || errors.As(err, &problem) && (problem.Retryable() || problem.Code == api.CodeOutcomeUnknown)
 		switch {
 		case err == nil:
-			d.events.cover(events)
+			d.cover(events)
 			return nil
 		case errors.Is(err, dbdisk.ErrBusy):
-			d.key.rounds.delayed(c, err)
+			d.key.delayed(c, err)
 			return err
 		case d.key.slot.isServed():
 			return errArrived
 		case !mayPass:
-			return o.dismissOffered(err)
+			return d.dismissOffered(err)
 		case ctx.Err() != nil || pace.Sleep(r.ctx, offerPause) != nil:
-			d.key.rounds.delayed(c, err)
+			d.key.delayed(c, err)
 			return err
 		}
 	}
 }
 
-func (o *offers) offerOnce() error {
-	d, r := o.db, o.db.replicator
+func (d *database) offerOnce() error {
+	r := d.replicator
 	e, _ := d.entry()
-	offer := Offer{Key: d.name.Key, File: d.name.File, Base: e.Mark.Sum, Unconfirmed: o.unconfirmed}
+	offer := Offer{Key: d.name.Key, File: d.name.File, Base: e.Mark.Sum, Unconfirmed: d.unconfirmedOffers}
 	changes, err := d.changes(backgroundWait, true)
 	isMissing := errors.Is(err, fs.ErrNotExist)
 	switch {
-	case isMissing && d.events.soFar().removals == d.events.covered.removals:
+	case isMissing && d.eventsSoFar().removals == d.covered.removals:
 		d.forget()
 		return nil
 	case isMissing || changes != nil && changes.PageCount() == 0:
@@ -125,15 +119,15 @@ func (o *offers) offerOnce() error {
 			return err
 		}
 	}
-	if offer.Content != nil || e.Mark.Sum != 0 || len(o.unconfirmed) > 0 {
+	if offer.Content != nil || e.Mark.Sum != 0 || len(d.unconfirmedOffers) > 0 {
 		if err := r.sendOffer(offer); err != nil {
-			if !slices.Contains(o.unconfirmed, offer.Sum) && len(o.unconfirmed) < unconfirmedMax {
-				o.unconfirmed = append(o.unconfirmed, offer.Sum)
+			if !slices.Contains(d.unconfirmedOffers, offer.Sum) && len(d.unconfirmedOffers) < unconfirmedMax {
+				d.unconfirmedOffers = append(d.unconfirmedOffers, offer.Sum)
 			}
 			return errors.Join(err, checkOf(changes))
 		}
 	}
-	if o.unconfirmed = nil; isMissing {
+	if d.unconfirmedOffers = nil; isMissing {
 		d.forget()
 		return nil
 	}
@@ -165,10 +159,10 @@ func checkOf(changes *dbfile.Changes) error {
 }
 
 // dismissOffered sets a file aside that its key's node has refused.
-func (o *offers) dismissOffered(cause error) error {
+func (d *database) dismissOffered(cause error) error {
 	reason := reasonElsewhere + " and has other content for it"
 	if api.CodeOf(cause) != api.CodePrecondition {
 		reason = reasonElsewhere + " and has not taken it: " + cause.Error()
 	}
-	return o.db.dismiss(dismissal{reason: reason})
+	return d.dismiss(dismissal{reason: reason})
 }

@@ -40,12 +40,6 @@ const crashTime = 2 * time.Second
 // errSetAside is the refusal of a file whose bytes need not be kept again.
 var errSetAside = errors.New("the file is being overwritten")
 
-// asideCopy decides whether a database's file has bytes that must not be lost, and sets them aside. It needs the key's turn.
-type asideCopy struct {
-	db   *database
-	kept keptCopy
-}
-
 // keptCopy is where the file is set aside that the service goes on writing to.
 type keptCopy struct {
 	path string // empty: nowhere
@@ -55,9 +49,8 @@ type keptCopy struct {
 // lossBy returns what the operator must be told before the locked file is overwritten or removed. That is nil if the file has nothing
 // but what was replicated, or what requests have written that have failed. content is what the store has, or nil. isWhole says that
 // no page of the file will stay as it is for a later audit.
-func (a *asideCopy) lossBy(content *keystate.Database, reason string, isWhole bool) (*api.FileWarning, error) {
-	d := a.db
-	if events := d.events.soFar(); d.refusal == errSetAside && events.unanswered == d.events.covered.unanswered && events.renames == d.events.covered.renames {
+func (d *database) lossBy(content *keystate.Database, reason string, isWhole bool) (*api.FileWarning, error) {
+	if events := d.eventsSoFar(); d.refusal == errSetAside && events.unanswered == d.covered.unanswered && events.renames == d.covered.renames {
 		return nil, nil
 	}
 	e, isKnown := d.entry()
@@ -69,22 +62,22 @@ func (a *asideCopy) lossBy(content *keystate.Database, reason string, isWhole bo
 	difference, hasDiffered := errors.AsType[*audit.Difference](d.refusal)
 	switch {
 	case hasDiffered && errors.Is(d.refusal, dbformat.ErrDamaged):
-		return a.loss(api.FileDamaged, difference.Error()+", and the sidecar has seen no write there", "check the disk; if that is sound, "+remedyMissed), nil
+		return d.newLoss(api.FileDamaged, difference.Error()+", and the sidecar has seen no write there", "check the disk; if that is sound, "+remedyMissed), nil
 	case errors.Is(d.refusal, dbfile.ErrOverwritten) && !e.Standing.MayRot():
-		return a.loss(api.FileSetAside, reasonOverwritten, remedyMissed), nil
+		return d.newLoss(api.FileSetAside, reasonOverwritten, remedyMissed), nil
 	case errors.Is(d.refusal, dbformat.ErrDamaged):
-		return a.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
+		return d.newLoss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
 	case errors.Is(err, dbformat.ErrDamaged) || errors.Is(err, dbformat.ErrUnsupported):
-		return a.loss(api.FileDamaged, err.Error(), remedyDamage), nil
+		return d.newLoss(api.FileDamaged, err.Error(), remedyDamage), nil
 	case e.Version == ledger.VersionLost:
-		return a.lossOfLastCopy(content, changes)
+		return d.lossOfLastCopy(content, changes)
 	case hasDiffered:
-		return a.loss(api.FileSetAside, d.refusal.Error(), remedyMissed), nil
+		return d.newLoss(api.FileSetAside, d.refusal.Error(), remedyMissed), nil
 	case err != nil || changes != nil && changes.PageCount() == 0:
 		return nil, err
 	}
-	if difference := d.verifier.auditBeforeLoss(content, changes, isAll || isWhole); difference != nil {
-		return a.loss(api.FileSetAside, difference.Error(), remedyMissed), nil
+	if difference := d.auditBeforeLoss(content, changes, isAll || isWhole); difference != nil {
+		return d.newLoss(api.FileSetAside, difference.Error(), remedyMissed), nil
 	} else if changes == nil || changes.IsSame() {
 		return nil, nil
 	}
@@ -96,67 +89,67 @@ func (a *asideCopy) lossBy(content *keystate.Database, reason string, isWhole bo
 	// Without a note of what a file had, an earlier state of the database looks the same as one with writes that the replicas lack.
 	isLeftOver := d.isForeign() && content != nil || d.refusal == errUnseen && e.Mark.Inode == 0
 	switch {
-	case isLeftOver && d.events.soFar().writes == 0:
-		return a.loss(api.FileSetAside, reasonLeftOver, remedyOlder), nil
+	case isLeftOver && d.eventsSoFar().writes == 0:
+		return d.newLoss(api.FileSetAside, reasonLeftOver, remedyOlder), nil
 	case isLeftOver:
-		return a.loss(api.FileSetAside, reason, remedyWrites), nil
+		return d.newLoss(api.FileSetAside, reason, remedyWrites), nil
 	case d.isForeign():
-		return a.loss(api.FileSetAside, reasonForeign, remedyImport), nil
-	case d.refusal == errUnseen && a.wasInterrupted(e):
+		return d.newLoss(api.FileSetAside, reasonForeign, remedyImport), nil
+	case d.refusal == errUnseen && d.wasInterrupted(e):
 		d.replicator.logger.Warn("a large database was in use when the last sidecar ended; writes of its last second that no response had confirmed are undone",
 			"path", d.path)
 		return nil, nil
 	case d.refusal == errUnseen:
-		return a.loss(api.FileSetAside, errUnseen.Error(), remedyUnseen), nil
-	case d.events.hasOnlyFailedWrites() && (isKnown && !e.IsOffered || isDiskFull(d.refusal)):
+		return d.newLoss(api.FileSetAside, errUnseen.Error(), remedyUnseen), nil
+	case d.hasOnlyFailedWrites() && (isKnown && !e.IsOffered || isDiskFull(d.refusal)):
 		if changes.MayBeOld() && e.Standing != audit.Audited {
-			return a.loss(api.FileSetAside, reasonUnnamed, remedyMissed), nil
+			return d.newLoss(api.FileSetAside, reasonUnnamed, remedyMissed), nil
 		}
 		return nil, nil
 	case d.refusal != nil:
-		return a.loss(api.FileSetAside, "its writes could not be replicated, and are undone: "+d.refusal.Error(), remedyCheck), nil
+		return d.newLoss(api.FileSetAside, "its writes could not be replicated, and are undone: "+d.refusal.Error(), remedyCheck), nil
 	default:
-		return a.loss(api.FileSetAside, reason, remedyWrites), nil
+		return d.newLoss(api.FileSetAside, reason, remedyWrites), nil
 	}
 }
 
-// giveUp says that what the locked file has now need not be kept any more, also if overwriting it fails halfway.
-func (a *asideCopy) giveUp() {
-	a.db.events.covered, a.kept, a.db.refusal = a.db.events.soFar(), keptCopy{}, errSetAside
+// giveUpContent says that what the locked file has now need not be kept any more, also if overwriting it fails halfway.
+func (d *database) giveUpContent() {
+	d.covered, d.kept, d.refusal = d.eventsSoFar(), keptCopy{}, errSetAside
 }
 
-func (a *asideCopy) loss(kind api.FileWarningKind, reason, remedy string) *api.FileWarning {
-	return &api.FileWarning{Kind: kind, Path: a.db.path, Reason: reason, Remedy: remedy, Time: time.Now()}
+func (d *database) newLoss(kind api.FileWarningKind, reason, remedy string) *api.FileWarning {
+	return &api.FileWarning{Kind: kind, Path: d.path, Reason: reason, Remedy: remedy, Time: time.Now()}
 }
 
 // wasInterrupted reports whether a large file was last written when the former process ended. To keep a copy after each crash could
 // fill the disk.
-func (a *asideCopy) wasInterrupted(e ledger.Entry) bool {
-	stamp, err := dbfile.StampOf(a.db.path)
+func (d *database) wasInterrupted(e ledger.Entry) bool {
+	stamp, err := dbfile.StampOf(d.path)
 	return err == nil && stamp.Size >= standbySizeMin && stamp.Inode == e.Mark.Inode && max(stamp.Written, stamp.LogWritten) < e.UsedAt+int64(crashTime)
 }
 
-// keep keeps all rows of the locked file, on the disk, and tells the operator and the requests that have written it. If mayMove is
+// setAside keeps all rows of the locked file, on the disk, and tells the operator and the requests that have written it. If mayMove is
 // set, it moves the file unless the service has it open.
-func (a *asideCopy) keep(loss api.FileWarning, mayMove bool) (isMoved bool, err error) {
-	d, r := a.db, a.db.replicator
+func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, err error) {
+	r := d.replicator
 	// First: the events of a move would look like writes of the requests that are in the service then. So may those of the key's other files.
-	if events := d.events.soFar(); events.writes+events.renames > 0 {
-		d.key.rounds.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
+	if events := d.eventsSoFar(); events.writes+events.renames > 0 {
+		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
 	}
-	loss.KeptAt = a.kept.path
+	loss.KeptAt = d.kept.path
 	isMoved, err = r.aside.keep(d.file, &loss, mayMove)
 	if err != nil && !isMoved {
 		return false, err
 	}
-	a.kept = keptCopy{loss.KeptAt, time.Now()}
+	d.kept = keptCopy{loss.KeptAt, time.Now()}
 	r.config.Warn(loss)
 	return isMoved, err
 }
 
-// move renames the damaged files at a path without reading them, and tells the operator.
-func (a *asideCopy) move(path, reason string) error {
-	r, loss := a.db.replicator, a.loss(api.FileDamaged, reason, remedyDamage)
+// moveAside renames the damaged files at a path without reading them, and tells the operator.
+func (d *database) moveAside(path, reason string) error {
+	r, loss := d.replicator, d.newLoss(api.FileDamaged, reason, remedyDamage)
 	if err := r.aside.move(path, loss); err != nil {
 		return err
 	}

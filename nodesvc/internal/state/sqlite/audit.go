@@ -20,40 +20,39 @@ import (
 )
 
 // audit takes a step, and reports whether it was the last one of its round. The caller has the turn, and holds the slot.
-func (vf *verifier) audit(held context.Context) (isDone bool, err error) {
-	d, r := vf.db, vf.db.replicator
+func (d *database) audit(held context.Context) (isDone bool, err error) {
+	r := d.replicator
 	isAudited, err := r.audits.Step(d.name, func(round *audit.Round) (bool, error) {
-		if vf.currentVerification() == verificationDue { // earlier steps were taken before the file has rested
+		if d.currentVerification() == verificationDue { // earlier steps were taken before the file has rested
 			round.Progress = nil
-			vf.setVerification(verificationBegun)
+			d.setVerification(verificationBegun)
 		}
 		if round.Progress == nil {
 			round.Progress = new(audit.Pages)
 		}
-		isDone, err = vf.compare(round.Progress.(*audit.Pages))
+		isDone, err = d.comparePages(round.Progress.(*audit.Pages))
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			round.Progress = nil
-			return false, vf.heal(held, round, difference)
+			return false, d.heal(held, round, difference)
 		} else if dbdisk.IsUnreadable(err, d.path) || errors.Is(err, dbformat.ErrDamaged) {
 			round.Progress = nil
-			return false, vf.refuse(held, err)
+			return false, d.refuse(held, err)
 		}
 		return isDone, err
 	})
 	if isDone {
-		vf.setVerification(verificationDone)
+		d.setVerification(verificationDone)
 	}
 	if isAudited {
-		vf.setStanding(audit.Audited)
+		d.setStanding(audit.Audited)
 	} else if isDone {
-		vf.setStanding(audit.Unaudited)
+		d.setStanding(audit.Unaudited)
 	}
 	return isDone, err
 }
 
-// compare compares the next pages with the store.
-func (vf *verifier) compare(pages *audit.Pages) (isDone bool, err error) {
-	d := vf.db
+// comparePages compares the next pages with the store.
+func (d *database) comparePages(pages *audit.Pages) (isDone bool, err error) {
 	e, _ := d.entry()
 	content, done, err := d.stored()
 	defer done()
@@ -66,12 +65,12 @@ func (vf *verifier) compare(pages *audit.Pages) (isDone bool, err error) {
 	case err != nil:
 		return false, err
 	case content != nil:
-		if isDone, err = pages.Step(vf.openForAudit, content, d.file); isDone {
+		if isDone, err = pages.Step(d.openForAudit, content, d.file); isDone {
 			err = d.file.CheckIndex()
 		}
 		return isDone && err == nil, err
 	}
-	file, err := audit.OpenDatabase(vf.openForAudit, d.file.IsIndexUsed())
+	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
 	if err != nil {
 		return false, err
 	}
@@ -82,8 +81,8 @@ func (vf *verifier) compare(pages *audit.Pages) (isDone bool, err error) {
 	return true, nil
 }
 
-func (vf *verifier) openForAudit(suffix string) (*os.File, error) {
-	path, err := dbdisk.Target(vf.db.path)
+func (d *database) openForAudit(suffix string) (*os.File, error) {
+	path, err := dbdisk.Target(d.path)
 	if err != nil {
 		return nil, err
 	}
@@ -91,14 +90,14 @@ func (vf *verifier) openForAudit(suffix string) (*os.File, error) {
 }
 
 // heal ends a difference. If the file wins, a new dbfile.File compares all of it with the store, and refuses it unless it is sound.
-func (vf *verifier) heal(held context.Context, round *audit.Round, difference *audit.Difference) error {
-	d, r := vf.db, vf.db.replicator
+func (d *database) heal(held context.Context, round *audit.Round, difference *audit.Difference) error {
+	r := d.replicator
 	e, _ := d.entry()
 	if !round.FileWins(d.path, e.Standing, difference) {
 		if (e.Standing.MayRot() || difference.IsOneBit) && !difference.IsInLog {
-			return vf.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbformat.ErrDamaged, difference))
+			return d.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbformat.ErrDamaged, difference))
 		}
-		return vf.refuse(held, difference)
+		return d.refuse(held, difference)
 	}
 	before, done, err := d.stored()
 	defer done()
@@ -107,11 +106,11 @@ func (vf *verifier) heal(held context.Context, round *audit.Round, difference *a
 	}
 	d.file.Distrust()
 	r.mu.Lock()
-	d.events.seen.unanswered++ // as for a job, no request can be told of an undo: the write waits for the replicas, or is set aside
-	d.events.seen.unvisited++
+	d.events.unanswered++ // as for a job, no request can be told of an undo: the write waits for the replicas, or is set aside
+	d.events.unvisited++
 	r.mu.Unlock()
-	if _, err = d.key.rounds.serve(r.Lasting(held), busyWait); d.refusal != nil {
-		_, err = d.key.rounds.serve(r.Lasting(held), backgroundWait) // it sets the file aside
+	if _, err = d.key.serve(r.Lasting(held), busyWait); d.refusal != nil {
+		_, err = d.key.serve(r.Lasting(held), backgroundWait) // it sets the file aside
 		return err
 	} else if err != nil && d.file != nil {
 		if _, unread := d.file.Changes(0); errors.Is(unread, dbformat.ErrDamaged) {
@@ -134,45 +133,44 @@ func (vf *verifier) heal(held context.Context, round *audit.Round, difference *a
 }
 
 // refuse sets the file aside, and puts the replicated state back.
-func (vf *verifier) refuse(held context.Context, refusal error) error {
-	d, r := vf.db, vf.db.replicator
+func (d *database) refuse(held context.Context, refusal error) error {
+	r := d.replicator
 	d.refusal = refusal
-	d.placement.setWrong()
+	d.setWrong()
 	r.mu.Lock()
 	d.key.invalidate(errUndone())
 	r.mu.Unlock()
-	_, err := d.key.rounds.serve(r.Lasting(held), backgroundWait)
+	_, err := d.key.serve(r.Lasting(held), backgroundWait)
 	return err
 }
 
 // noteWrites has the open file audited, if there were writes or its stamp says so. The node serves the key.
-func (vf *verifier) noteWrites(hadWrites bool) {
-	d := vf.db
+func (d *database) noteWrites(hadWrites bool) {
 	if d.file == nil {
 		return
 	}
 	stamp := d.file.Mark().Stamp
-	if !hadWrites && stamp == vf.noted {
+	if !hadWrites && stamp == d.notedStamp {
 		return
 	}
 	if e, isKnown := d.entry(); isKnown {
-		vf.noted = stamp
+		d.notedStamp = stamp
 		if d.replicator.audits.Written(d.name, e.Standing); e.Standing == audit.Audited {
-			vf.setStanding(audit.Unaudited)
+			d.setStanding(audit.Unaudited)
 		}
 	}
 }
 
 // notePut says that the sidecar has written the open file. isWhole says that it has compared all pages.
-func (vf *verifier) notePut(isWhole bool) {
-	d, r := vf.db, vf.db.replicator
+func (d *database) notePut(isWhole bool) {
+	r := d.replicator
 	e, _ := d.entry()
-	switch vf.noted = e.Mark.Stamp; {
+	switch d.notedStamp = e.Mark.Stamp; {
 	case isWhole:
 		r.audits.Forget(d.name)
-		vf.setStanding(audit.Audited)
+		d.setStanding(audit.Audited)
 	case e.Standing != audit.Audited:
-		if vf.setStanding(audit.Unaudited); d.key.slot.isServed() {
+		if d.setStanding(audit.Unaudited); d.key.slot.isServed() {
 			r.audits.Doubt(d.name)
 		}
 	}
@@ -180,14 +178,14 @@ func (vf *verifier) notePut(isWhole bool) {
 
 // auditBeforeLoss audits a locked file that is about to be removed or overwritten, unless that was done. Of a large one that requests wait
 // for it leaves that to a later round, unless all its pages are compared in any case. changes are those that the capture knows of.
-func (vf *verifier) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes, isAll bool) *audit.Difference {
-	d, r := vf.db, vf.db.replicator
+func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes, isAll bool) *audit.Difference {
+	r := d.replicator
 	e, isKnown := d.entry()
 	isSmall := d.file.Info().Size <= dbfile.SmallMax
-	if !isKnown || e.Standing == audit.Audited && d.file.Mark().Stamp == vf.noted && (changes == nil || isSmall) {
+	if !isKnown || e.Standing == audit.Audited && d.file.Mark().Stamp == d.notedStamp && (changes == nil || isSmall) {
 		return nil
 	}
-	if vf.setStanding(audit.Unaudited); !isSmall && !isAll && content != nil && d.key.slot.isServed() {
+	if d.setStanding(audit.Unaudited); !isSmall && !isAll && content != nil && d.key.slot.isServed() {
 		return nil
 	}
 	defer r.audits.Charge(time.Now())
@@ -195,19 +193,19 @@ func (vf *verifier) auditBeforeLoss(content *keystate.Database, changes *dbfile.
 	switch {
 	case content != nil && content.Version() == e.Version:
 		for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
-			isDone, err = pages.Step(vf.openForAudit, content, lockedCapture{d.file, changes})
+			isDone, err = pages.Step(d.openForAudit, content, lockedCapture{d.file, changes})
 		}
 	case changes == nil: // the store has gone on since, so the file is compared with the sum of what was captured
-		err = vf.compareSum(d.file.Mark().Sum)
+		err = d.compareSum(d.file.Mark().Sum)
 	default:
-		err = vf.compareSum(changes.Sum())
+		err = d.compareSum(changes.Sum())
 	}
 	difference, differs := errors.AsType[*audit.Difference](err)
 	if differs {
 		r.audits.Count(d.name.Key, d.path, difference)
 	} else if err == nil {
-		vf.noted = d.file.Mark().Stamp
-		vf.setStanding(audit.Audited)
+		d.notedStamp = d.file.Mark().Stamp
+		d.setStanding(audit.Audited)
 		r.audits.Forget(d.name)
 	}
 	return difference
@@ -230,11 +228,11 @@ func (c lockedCapture) Pending() (isNamed func(uint32) bool, isAll, isAny bool) 
 	}, false, c.changes != nil
 }
 
-func (vf *verifier) compareSum(captured uint64) error {
+func (d *database) compareSum(captured uint64) error {
 	if captured == 0 {
 		return errors.New("not all of its pages were ever read")
 	}
-	file, err := audit.OpenDatabase(vf.openForAudit, vf.db.file.IsIndexUsed())
+	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
 	if err != nil {
 		return err
 	}
@@ -245,12 +243,11 @@ func (vf *verifier) compareSum(captured uint64) error {
 	return &audit.Difference{What: "it differs from what this node has replicated"}
 }
 
-func (vf *verifier) standing() audit.Standing {
-	e, _ := vf.db.entry()
+func (d *database) standing() audit.Standing {
+	e, _ := d.entry()
 	return e.Standing
 }
 
-func (vf *verifier) setStanding(standing audit.Standing) {
-	d := vf.db
+func (d *database) setStanding(standing audit.Standing) {
 	d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.Standing = standing })
 }

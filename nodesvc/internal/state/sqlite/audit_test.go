@@ -19,7 +19,7 @@ import (
 // miss has the capture of ann.db read what write does, and send none of it.
 func (n *testNode) miss(write func()) {
 	n.t.Helper()
-	k := n.roster.use(n.view.Slot([]byte("ann")), []byte("ann"))
+	k := n.useKey(n.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	k.turn.take()
 	defer k.turn.end()
@@ -31,8 +31,8 @@ func (n *testNode) miss(write func()) {
 	d.file.Accept(changes)
 	e, _ := d.entry()
 	d.record(e.Version)
-	d.verifier.noteWrites(true)
-	d.events.cover(d.events.soFar())
+	d.noteWrites(true)
+	d.cover(d.eventsSoFar())
 }
 
 // checkAll is stead slots check for the slot of ann.
@@ -147,7 +147,7 @@ func TestFileIsAuditedBeforeItGoes(t *testing.T) {
 	c.here.miss(c.here.adding("ann.db"))
 	c.wantReplicated("ann", 1)
 	wait.For(t, "the file to go", func() bool {
-		k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+		k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 		defer k.release()
 		k.ifFree(func() { k.remove() })
 		_, err := os.Stat(c.here.path("ann.db"))
@@ -194,8 +194,8 @@ func TestEarlierStampCountsAsWritten(t *testing.T) {
 func TestFileIsAuditedBeforeItIsOverwritten(t *testing.T) {
 	c := newAnn(t, 5)
 	c.here.miss(c.here.adding("ann.db"))
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
-	k.list()[0].placement.setWrong()
+	k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
+	k.list()[0].setWrong()
 	c.here.Replicator.mu.Lock()
 	k.invalidate(errUndone())
 	c.here.Replicator.mu.Unlock()
@@ -219,7 +219,7 @@ func TestMissedWriteIsNoFailedOne(t *testing.T) {
 			_, err := file.WriteAt([]byte("balance=2000"), int64(bytes.Index(content, []byte("balance=1000"))))
 			check(t, err)
 		})
-		k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+		k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 		visit := c.here.enter("ann")
 		k.turn.take()
 		c.move("ann", true)

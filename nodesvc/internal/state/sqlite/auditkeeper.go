@@ -26,12 +26,12 @@ func (a audited) Files(slot api.Slot) (files []audit.File, _ error) {
 // Audit implements audit.Keeper. The files of a key that is not in use are closed afterwards.
 func (a audited) Audit(held context.Context, name keystate.Name) error {
 	r := a.replicator
-	k := r.roster.use(name.Slot, name.Key)
+	k := r.useKey(name.Slot, name.Key)
 	defer k.release()
 	k.turn.take()
 	defer k.turn.end()
 	if k.currentPhase() == keyUnplaced {
-		if _, err := k.rounds.serve(r.Lasting(held), backgroundWait); err != nil {
+		if _, err := k.serve(r.Lasting(held), backgroundWait); err != nil {
 			return err
 		}
 	}
@@ -42,12 +42,12 @@ func (a audited) Audit(held context.Context, name keystate.Name) error {
 		r.audits.Forget(name)
 		return nil
 	}
-	isDone, err := d.verifier.audit(held)
+	isDone, err := d.audit(held)
 	r.mu.Lock()
-	isRoundDue := k.rounds.change != nil
+	isRoundDue := k.change != nil
 	r.mu.Unlock()
 	if errors.Is(err, audit.ErrLater) && !isRoundDue { // as after a write without an event
-		_, _ = k.rounds.serve(r.Lasting(held), 0) // it tells those whom an error concerns
+		_, _ = k.serve(r.Lasting(held), 0) // it tells those whom an error concerns
 	} else if isDone && k.currentPhase() == keyPlaced {
 		k.rest()
 	}

@@ -26,7 +26,7 @@ func (r *Replicator) IsOutdated(key []byte) bool {
 	if !r.caches.hasOutdated {
 		return false
 	}
-	return key == nil || r.backlog.crossesKeys || r.caches.isOutdated(key)
+	return key == nil || r.crossesKeys || r.caches.isOutdated(key)
 }
 
 // DueKeys returns how many outdated keys a job of the process may write to: those that have databases here, or that it has written to.
@@ -47,7 +47,7 @@ func (r *Replicator) Fence() {
 // Flush returns when every write so far has had a round, and the files of fenced keys are put back, or when ctx ends.
 func (r *Replicator) Flush(ctx context.Context) error {
 	r.tree.Drain()
-	for rounds := r.backlog.startRounds(false); len(rounds) > 0; rounds = r.backlog.startRounds(true) {
+	for rounds := r.startRounds(false); len(rounds) > 0; rounds = r.startRounds(true) {
 		for _, done := range rounds {
 			select {
 			case <-done:

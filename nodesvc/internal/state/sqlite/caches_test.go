@@ -14,7 +14,7 @@ import (
 // leave moves a key to the second node, and has the first one remove its files.
 func (c *cluster) leave(key string) {
 	c.move(key, true)
-	k := c.here.roster.use(c.view.Slot([]byte(key)), []byte(key))
+	k := c.here.useKey(c.view.Slot([]byte(key)), []byte(key))
 	defer k.release()
 	wait.For(c.t, "the files to go", func() (isDone bool) {
 		k.ifFree(func() { isDone = k.remove() })

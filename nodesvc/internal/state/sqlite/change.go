@@ -19,17 +19,6 @@ const (
 	roundsMax = 32
 )
 
-// rounds works on the changes of one key, a round at a time, and tells the requests whose writes are not replicated. The Replicator's
-// lock guards the fields.
-type rounds struct {
-	key       *keyFiles
-	next      *round    // of the responses that wait for the next replication; nil: none does
-	change    *change   // that no round has taken yet
-	running   *change   // that a round works on
-	isStarted bool      // a round is about to run in the background
-	lastJob   time.Time // a write without any request in the service
-}
-
 // change stands for the events of a key's files since its last round.
 type change struct {
 	began     time.Time
@@ -50,35 +39,34 @@ type change struct {
 	authors []*keyFiles
 }
 
-// changed records an event. The Replicator is locked.
-func (rs *rounds) changed(isWrite bool) {
-	k, r := rs.key, rs.key.replicator
-	r.backlog.clock++
-	c := change{last: r.backlog.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0, isAwaited: k.changing == 0}
+// noteChange records an event. The Replicator is locked.
+func (k *keyFiles) noteChange(isWrite bool) {
+	r := k.replicator
+	r.clock++
+	c := change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0, isAwaited: k.changing == 0}
 	if isWrite {
-		c.lastWrite = r.backlog.clock
-		c.hadVisits, c.isAnonymous = len(r.backlog.visited) > 0, len(r.backlog.visited) != 1
+		c.lastWrite = r.clock
+		c.hadVisits, c.isAnonymous = len(r.visited) > 0, len(r.visited) != 1
 		c.isCrossing = c.hadVisits && len(k.visits) == 0
 	}
-	if isWrite && !c.isAnonymous && !rs.isWrittenByJob() {
-		c.authors = slices.Collect(maps.Keys(r.backlog.visited))
+	if isWrite && !c.isAnonymous && !k.isWrittenByJob() {
+		c.authors = slices.Collect(maps.Keys(r.visited))
 	}
-	rs.queue(&c)
+	k.queueChange(&c)
 }
 
 // isWrittenByJob reports whether something keeps writing to a key that another node serves, also without any request in the service.
 // The requests that happen to be there at its next write are not its authors. The Replicator is locked.
-func (rs *rounds) isWrittenByJob() bool {
-	return rs.key.slot.tenure.phase < phaseArrived && time.Since(rs.lastJob) < jobMemory
+func (k *keyFiles) isWrittenByJob() bool {
+	return k.slot.tenure.phase < phaseArrived && time.Since(k.lastJob) < jobMemory
 }
 
-// queue adds a change to those that the next round works on. The Replicator is locked.
-func (rs *rounds) queue(more *change) {
-	k := rs.key
-	c := rs.change
+// queueChange adds a change to those that the next round works on. The Replicator is locked.
+func (k *keyFiles) queueChange(more *change) {
+	c := k.change
 	if c == nil {
 		c = &change{began: time.Now(), done: make(chan struct{})}
-		rs.change, k.replicator.backlog.changed[k] = c, struct{}{}
+		k.change, k.replicator.changed[k] = c, struct{}{}
 	}
 	c.last, c.lastWrite, c.wasTried = max(c.last, more.last), max(c.lastWrite, more.lastWrite), false
 	c.hasWrites, c.isUnclaimed, c.hadVisits = c.hasWrites || more.hasWrites, c.isUnclaimed || more.isUnclaimed, c.hadVisits || more.hadVisits
@@ -91,70 +79,68 @@ func (rs *rounds) queue(more *change) {
 }
 
 // takeChange begins a round. The caller has the turn, and calls endChange.
-func (rs *rounds) takeChange() *change {
-	r := rs.key.replicator
+func (k *keyFiles) takeChange() *change {
+	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if rs.running, rs.change = rs.change, nil; rs.running == nil {
-		rs.running = &change{began: time.Now(), done: make(chan struct{})}
+	if k.runningChange, k.change = k.change, nil; k.runningChange == nil {
+		k.runningChange = &change{began: time.Now(), done: make(chan struct{})}
 	}
-	return rs.running
+	return k.runningChange
 }
 
 // endChange ends a round. If again is set, another one follows.
-func (rs *rounds) endChange(again bool) {
-	k, r := rs.key, rs.key.replicator
+func (k *keyFiles) endChange(again bool) {
+	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := rs.running
-	if rs.running = nil; again {
-		isAlone := rs.change == nil
-		rs.queue(c)
-		rs.change.wasTried, rs.change.began = isAlone, c.began
-	} else if rs.change == nil {
-		delete(r.backlog.changed, k)
+	c := k.runningChange
+	if k.runningChange = nil; again {
+		isAlone := k.change == nil
+		k.queueChange(c)
+		k.change.wasTried, k.change.began = isAlone, c.began
+	} else if k.change == nil {
+		delete(r.changed, k)
 	}
 	for _, done := range append(c.also, c.done) {
 		close(done)
 	}
 	if c.late != nil && again {
-		rs.change.also = append(rs.change.also, c.late)
-		rs.start()
+		k.change.also = append(k.change.also, c.late)
+		k.startRound()
 	} else if c.late != nil {
 		close(c.late)
 	}
 }
 
 // returnChange ends a round that has done nothing. Those who wait for it wait for the next one.
-func (rs *rounds) returnChange() {
-	k := rs.key
+func (k *keyFiles) returnChange() {
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
-	c := rs.running
-	rs.running = nil
-	rs.queue(c)
-	rs.change.also = append(append(rs.change.also, c.also...), c.done)
+	c := k.runningChange
+	k.runningChange = nil
+	k.queueChange(c)
+	k.change.also = append(append(k.change.also, c.also...), c.done)
 	if c.late != nil {
-		rs.change.also = append(rs.change.also, c.late)
+		k.change.also = append(k.change.also, c.late)
 	}
 }
 
 // lastEvent returns the clock of the key's last event, during a round. A round reads the files as they are, so it also meets the writes
 // that came after its beginning. The Replicator is locked.
-func (rs *rounds) lastEvent() uint64 {
-	if rs.change == nil {
-		return rs.running.last
+func (k *keyFiles) lastEvent() uint64 {
+	if k.change == nil {
+		return k.runningChange.last
 	}
-	return max(rs.running.last, rs.change.last)
+	return max(k.runningChange.last, k.change.last)
 }
 
 // blame fails the requests that must have made the key's last writes, if they are all for one key.
-func (rs *rounds) blame(problem *api.Problem) {
-	k := rs.key
+func (k *keyFiles) blame(problem *api.Problem) {
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
-	problem = k.replicator.backlog.unfinished.Blame(string(k.key), problem)
-	for _, c := range []*change{rs.running, rs.change} {
+	problem = k.replicator.unfinished.Blame(string(k.key), problem)
+	for _, c := range []*change{k.runningChange, k.change} {
 		for i := 0; c != nil && i < len(c.authors); i++ {
 			for v := range c.authors[i].visits {
 				if v.entered < c.last {
@@ -165,24 +151,24 @@ func (rs *rounds) blame(problem *api.Problem) {
 	}
 }
 
-// start has a round run in the background. The Replicator is locked.
-func (rs *rounds) start() {
-	k, r := rs.key, rs.key.replicator
-	if rs.isStarted || r.isClosed {
+// startRound has a round run in the background. The Replicator is locked.
+func (k *keyFiles) startRound() {
+	r := k.replicator
+	if k.isRoundStarted || r.isClosed {
 		return
 	}
-	rs.isStarted = true
+	k.isRoundStarted = true
 	k.users++
 	r.running.Go(func() {
-		r.backlog.running <- struct{}{}
-		defer func() { <-r.backlog.running }()
+		r.backgroundRounds <- struct{}{}
+		defer func() { <-r.backgroundRounds }()
 		defer k.release()
 		r.mu.Lock()
-		rs.isStarted = false
-		isNeeded := rs.change != nil && !r.isClosed
+		k.isRoundStarted = false
+		isNeeded := k.change != nil && !r.isClosed
 		r.mu.Unlock()
 		if isNeeded {
-			rs.work(r.ctx)
+			k.runRound(r.ctx)
 		}
 	})
 }

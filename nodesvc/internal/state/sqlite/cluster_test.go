@@ -282,12 +282,12 @@ func (n *testNode) placeAll() { check(n.t, n.AwaitPlaced(n.t.Context())) }
 // restAll closes all files, as after a minute without requests.
 func (n *testNode) restAll() {
 	wait.For(n.t, "the files to be closed", func() bool {
-		for _, k := range n.roster.keysInMemory() {
+		for _, k := range n.keysInMemory() {
 			k.ifFree(k.rest)
 		}
 		n.Replicator.mu.Lock()
 		defer n.Replicator.mu.Unlock()
-		return n.openFiles.recent.Len() == 0 && len(n.backlog.changed) == 0
+		return n.recent.Len() == 0 && len(n.changed) == 0
 	})
 }
 

@@ -74,7 +74,7 @@ func TestDamageDuringRound(t *testing.T) {
 	c := newCluster(t, "{key}/*.db")
 	c.here.succeed("ann", c.here.adding("ann/a.db"))
 	c.here.succeed("ann", c.here.adding("ann/b.db"))
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 
 	c.applied.Lock()
@@ -82,7 +82,7 @@ func TestDamageDuringRound(t *testing.T) {
 	wait.For(t, "the round of the job's write", func() bool {
 		c.here.Replicator.mu.Lock()
 		defer c.here.Replicator.mu.Unlock()
-		return k.databases[0].sender.isSending
+		return k.databases[0].isSending
 	})
 	visit := c.here.enter("ann")
 	defer visit.Leave()

@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
-// database is one of a key's databases, whether it exists or not. It owns the open file, on which its parts work.
+// database is one of a key's databases, whether it exists or not.
 type database struct {
 	replicator *Replicator
 	key        *keyFiles
@@ -25,22 +25,28 @@ type database struct {
 	activity   *dbfile.Activity
 
 	// Only the goroutine that has the turn of the key uses these.
-	file          *dbfile.File // nil: not open. It is set with the Replicator's lock
-	refusal       error        // why the file's changes must not be replicated; nil: they may
-	renamesAtOpen uint64
-	warned        warned
+	file              *dbfile.File // nil: not open. It is set with the Replicator's lock
+	refusal           error        // why the file's changes must not be replicated; nil: they may
+	renamesAtOpen     uint64
+	warned            warned
+	covered           eventCounts  // the events whose writes are replicated, undone or set aside
+	storedMode        fs.FileMode  // that the store has; 0: not known
+	notedStamp        dbfile.Stamp // of the file, when its writes were last noted for the audit
+	keptVersion       uint64       // see keepStored
+	standbyStamp      dbfile.Stamp // as the sidecar has left the standby; zero: there is none, or it is from before this process
+	kept              keptCopy
+	unconfirmedOffers []uint64 // the sums of what was sent to the key's node, which may have taken it
 
-	// isUnsettled says that the file has changes that wait for the slot, or that the ledger does not know all about it. The Replicator's
-	// lock guards it.
-	isUnsettled bool
-
-	events    tally
-	sender    sender
-	placement placement
-	verifier  verifier
-	standby   standby
-	aside     asideCopy
-	offers    offers
+	// The Replicator's lock guards these.
+	events       eventCounts
+	wave         *wave   // in which the file was last deleted
+	applies      int     // records that have changed the database in the store
+	isSending    bool    // records are being replicated that were made from the file
+	wrong        pageSet // in which the store may differ from what was last accepted from the file, or put into it or its standby
+	isOutdated   bool    // a record has changed the store that was not made from the file
+	isLarge      bool    // the database needs a standby
+	isUnsettled  bool    // the file has changes that wait for the slot, or the ledger does not know all about it
+	verification verification
 }
 
 // newDatabase returns a database whose file is as the ledger says. The Replicator is locked.
@@ -48,13 +54,11 @@ func newDatabase(k *keyFiles, file string) *database {
 	r := k.replicator
 	d := &database{
 		replicator: r, key: k, name: keystate.Name{Slot: k.slot.number, Key: k.key, File: file},
-		path: r.config.Pattern.PathOf(k.slot.number, k.key, file),
+		path: r.config.Pattern.PathOf(k.slot.number, k.key, file), wrong: pageSet{all: true},
 	}
-	d.events.db, d.sender.db, d.verifier.db, d.standby.db, d.aside.db, d.offers.db = d, d, d, d, d, d
-	d.placement = placement{db: d, wrong: pageSet{all: true}}
 	d.isLocal = r.config.Local.Has(d.path)
 	e, _ := d.entry()
-	d.activity, d.verifier.noted = dbfile.NewActivity(e.Mark.Stamp, r.tree.Drain), e.Mark.Stamp
+	d.activity, d.notedStamp = dbfile.NewActivity(e.Mark.Stamp, r.tree.Drain), e.Mark.Stamp
 	if e.IsUnseen {
 		d.refusal = errUnseen
 		d.activity.Lose()
@@ -66,13 +70,13 @@ func (d *database) entry() (ledger.Entry, bool) { return d.replicator.ledger.Get
 
 // applied records that a record has changed the database. The Replicator is locked.
 func (d *database) applied(numbers []uint32, isLarge bool) {
-	d.sender.applies++
-	d.placement.wrong.add(numbers)
-	if d.standby.isLarge = d.standby.isLarge || isLarge; d.standby.isLarge {
+	d.applies++
+	d.wrong.add(numbers)
+	if d.isLarge = d.isLarge || isLarge; d.isLarge {
 		d.key.slot.preparation.isBehind = true
 	}
-	if !d.sender.isSending {
-		d.placement.isOutdated = true
+	if !d.isSending {
+		d.isOutdated = true
 		d.key.invalidate(errUndone())
 	}
 }
@@ -87,23 +91,23 @@ func (d *database) isUntouched() bool {
 	if !isKnown {
 		return errors.Is(err, fs.ErrNotExist) && !isLink(d.path)
 	}
-	events := d.events.soFar()
-	return err == nil && stamp == e.Mark.Stamp && events.removals == d.events.covered.removals && (events.renames == d.events.covered.renames || !isLink(d.path))
+	events := d.eventsSoFar()
+	return err == nil && stamp == e.Mark.Stamp && events.removals == d.covered.removals && (events.renames == d.covered.renames || !isLink(d.path))
 }
 
 // open opens the file that is at the path now.
 func (d *database) open() error {
-	events := d.events.soFar()
+	events := d.eventsSoFar()
 	if d.file != nil && events.renames == d.renamesAtOpen && !d.file.Replaced() {
 		return nil
 	}
 	d.close()
 	r := d.replicator
-	if err := r.watcher.watchLink(d.path); err != nil {
+	if err := r.watchLink(d.path); err != nil {
 		return err
 	}
 	e, isKnown := d.entry()
-	if d.renamesAtOpen = events.renames; events.removals != d.events.covered.removals {
+	if d.renamesAtOpen = events.renames; events.removals != d.covered.removals {
 		e.Mark.Inode = 0 // a new file may have the inode of the deleted one, and the same file may have been written by another name
 	}
 	file, err := dbfile.Open(d.path, d.activity, e.Mark)
@@ -113,7 +117,7 @@ func (d *database) open() error {
 		}
 		return err
 	}
-	r.openFiles.count.Add(1)
+	r.openCount.Add(1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	d.file = file
@@ -127,12 +131,12 @@ func (d *database) close() {
 	}
 	_ = d.file.Close() // it has written nothing that must be durable
 	r := d.replicator
-	r.openFiles.count.Add(-1)
+	r.openCount.Add(-1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	d.file = nil
 	if k := d.key; !slices.ContainsFunc(k.databases, func(d *database) bool { return d.file != nil }) {
-		r.openFiles.recent.Remove(k.inRecent)
+		r.recent.Remove(k.inRecent)
 		k.inRecent = nil
 	}
 }
@@ -158,11 +162,11 @@ func (d *database) record(version uint64) {
 func (d *database) forget() {
 	d.close()
 	d.replicator.ledger.Remove(d.name)
-	d.replicator.stock.forgetForeign(d.name)
+	d.replicator.forgetForeign(d.name)
 	d.replicator.audits.Forget(d.name)
-	d.refusal, d.aside.kept, d.offers.unconfirmed = nil, keptCopy{}, nil
+	d.refusal, d.kept, d.unconfirmedOffers = nil, keptCopy{}, nil
 	d.activity.Forget()
-	d.verifier.setVerification(verificationNone)
+	d.setVerification(verificationNone)
 }
 
 // stored returns the database as the store has it, or nil. The caller calls done when it has read it.

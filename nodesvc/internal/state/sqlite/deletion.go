@@ -14,25 +14,17 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
-// deletions tells the service's own deletions of databases from the loss of its directory. The Replicator's lock guards it.
-type deletions struct {
-	replicator *Replicator
-	wave       *wave    // the last one
-	orphans    []orphan // that have vanished, and that processes still have open
-}
-
 // noteDeletion adds a database that the store has to the wave. The Replicator is locked.
-func (t *tally) noteDeletion() {
-	d := t.db
+func (d *database) noteDeletion() {
 	r, k, now := d.replicator, d.key, time.Now()
-	if !r.deletions.wave.isOpen() {
-		r.deletions.wave = &wave{began: now, deleted: make(map[string]deletion)}
+	if !r.wave.isOpen() {
+		r.wave = &wave{began: now, deleted: make(map[string]deletion)}
 	}
-	w := r.deletions.wave
+	w := r.wave
 	if k.changing > 0 && !w.strayedAt.IsZero() && now.Sub(w.began) > waveWait { // a job must not hold up the keys of others
 		w = &wave{began: now, strayedAt: now, deleted: make(map[string]deletion)}
 	}
-	t.wave, w.deleted[d.path] = w, deletion{d.name, k.answering > 0 && k.lastEntered.After(w.began)}
+	d.wave, w.deleted[d.path] = w, deletion{d.name, k.answering > 0 && k.lastEntered.After(w.began)}
 	if k.changing == 0 {
 		w.strayedAt = now
 	}
@@ -50,17 +42,16 @@ func (d *database) hasStrayDeletion() bool {
 
 // isStray is hasStrayDeletion with the Replicator locked. The caller has the turn.
 func (d *database) isStray() bool {
-	return d.events.seen.deletions != d.events.covered.deletions && d.events.wave != nil && !d.events.wave.strayedAt.IsZero()
+	return d.events.deletions != d.covered.deletions && d.wave != nil && !d.wave.strayedAt.IsZero()
 }
 
 // awaitWave returns the wave of the database's deletion when that is over, or nil if the sidecar has removed the file.
-func (t *tally) awaitWave() (*wave, error) {
-	return t.db.replicator.deletions.awaitEnd(context.Background(), func() *wave { return t.wave })
+func (d *database) awaitWave() (*wave, error) {
+	return d.replicator.awaitWaveEnd(context.Background(), func() *wave { return d.wave })
 }
 
-// awaitEnd returns a wave when it is over. It calls current, which may return nil, with the Replicator locked.
-func (ds *deletions) awaitEnd(ctx context.Context, current func() *wave) (*wave, error) {
-	r := ds.replicator
+// awaitWaveEnd returns a wave when it is over. It calls current, which may return nil, with the Replicator locked.
+func (r *Replicator) awaitWaveEnd(ctx context.Context, current func() *wave) (*wave, error) {
 	for {
 		r.tree.Verify()
 		r.mu.Lock()
@@ -84,17 +75,17 @@ func (ds *deletions) awaitEnd(ctx context.Context, current func() *wave) (*wave,
 }
 
 // awaitWaveIfLast keeps a request out of the service while a wave with strays has left only the databases of its key.
-// If the request replaced those during the wave, check would take the wave for rm.
+// If the request replaced those during the wave, checkWave would take the wave for rm.
 func (k *keyFiles) awaitWaveIfLast(held context.Context) error {
 	r := k.replicator
 	r.mu.Lock()
-	w := r.deletions.wave
+	w := r.wave
 	hasStrays := w.isOpen() && !w.strayedAt.IsZero()
 	r.mu.Unlock()
-	if !hasStrays || len(r.ledger.OfKey(k.slot.number, k.key)) == 0 || r.deletions.hasSurvivor(w, k.key) {
+	if !hasStrays || len(r.ledger.OfKey(k.slot.number, k.key)) == 0 || r.hasSurvivor(w, k.key) {
 		return nil
 	}
-	_, err := r.deletions.awaitEnd(held, func() *wave { return w })
+	_, err := r.awaitWaveEnd(held, func() *wave { return w })
 	if err == nil || errors.Is(err, errDeleting) { // a wave that goes on is no reason to refuse the request
 		return nil
 	}
@@ -103,8 +94,7 @@ func (k *keyFiles) awaitWaveIfLast(held context.Context) error {
 
 // hasSurvivor reports whether the node serves a database that the store has, and that a wave has not deleted.
 // The databases of exceptKey, which may be nil, do not count.
-func (ds *deletions) hasSurvivor(w *wave, exceptKey []byte) bool {
-	r := ds.replicator
+func (r *Replicator) hasSurvivor(w *wave, exceptKey []byte) bool {
 	for name, e := range r.ledger.All() {
 		_, isServed := r.node.Epoch(name.Slot)
 		if !isServed || e.Version == 0 || bytes.Equal(name.Key, exceptKey) {
@@ -122,15 +112,15 @@ func (ds *deletions) hasSurvivor(w *wave, exceptKey []byte) bool {
 
 // judgeDeletion decides about a database that has left its path, whether or not another file has taken its place. The error is
 // errVanished if it has to be put back. Otherwise the deletion is the service's own.
-func (t *tally) judgeDeletion() error {
-	d, r := t.db, t.db.replicator
-	w, err := t.awaitWave()
+func (d *database) judgeDeletion() error {
+	r := d.replicator
+	w, err := d.awaitWave()
 	if err != nil {
 		return err
 	}
 	isStray := w != nil && !w.strayedAt.IsZero()
 	if isStray {
-		w.checked.Do(func() { r.deletions.check(w) })
+		w.checked.Do(func() { r.checkWave(w) })
 	}
 	if d.key.currentPhase() == keyUnplaced {
 		return errVanished
@@ -146,10 +136,9 @@ func (t *tally) judgeDeletion() error {
 	return nil
 }
 
-// check looks at the directory after a wave with strays. If every database is gone and a request has made one again, that has kept rm
+// checkWave looks at the directory after a wave with strays. If every database is gone and a request has made one again, that has kept rm
 // from removing the directory: all are put back.
-func (ds *deletions) check(w *wave) {
-	r := ds.replicator
+func (r *Replicator) checkWave(w *wave) {
 	orphans := findOrphans(r.config.Pattern, r.matcher, func(yield func(keystate.Name, ledger.Entry) bool) {
 		for _, deleted := range w.deleted {
 			if e, isKnown := r.ledger.Get(deleted.name); isKnown && !yield(deleted.name, e) {
@@ -161,23 +150,22 @@ func (ds *deletions) check(w *wave) {
 		stamp, err := dbfile.StampOf(path)
 		return err == nil && (stamp.Size == 0 || w.deleted[path].isInUse)
 	})
-	isLoss = isLoss && !ds.hasSurvivor(w, nil)
+	isLoss = isLoss && !r.hasSurvivor(w, nil)
 	if isLoss {
-		ds.rootLost()
+		r.rootLost()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ds.orphans = append(ds.orphans, orphans...)
-	if isLoss && r.roster.keyless != nil { // rootLost fails the requests with keys
-		for v := range r.roster.keyless.visits {
+	r.orphans = append(r.orphans, orphans...)
+	if isLoss && r.keyless != nil { // rootLost fails the requests with keys
+		for v := range r.keyless.visits {
 			v.fail(api.NewProblem(api.CodeOutcomeUnknown, "all databases of this node were deleted while others used them, and are put back"))
 		}
 	}
 }
 
 // rootLost has all databases put back: the service has not deleted them.
-func (ds *deletions) rootLost() {
-	r := ds.replicator
+func (r *Replicator) rootLost() {
 	r.logger.Error("the directory of the databases was removed or replaced; they are put back. Restart the service if it keeps connections open",
 		"path", r.config.Pattern.Root())
 	r.warnLost(r.config.Pattern.Root(), "the directory of the databases has vanished, and they are put back")
@@ -187,9 +175,9 @@ func (ds *deletions) rootLost() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ds.orphans = append(ds.orphans, orphans...)
-	clear(r.stock.foreign)
-	for _, s := range r.roster.slots {
+	r.orphans = append(r.orphans, orphans...)
+	clear(r.foreign)
+	for _, s := range r.slots {
 		s.replaced()
 	}
 }
@@ -199,10 +187,10 @@ func (k *keyFiles) checkOrphans() error {
 	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.deletions.orphans = slices.DeleteFunc(r.deletions.orphans, func(o orphan) bool { return o.key == string(k.key) && !o.isOpen() })
-	if i := slices.IndexFunc(r.deletions.orphans, func(o orphan) bool { return o.key == string(k.key) }); i >= 0 {
+	r.orphans = slices.DeleteFunc(r.orphans, func(o orphan) bool { return o.key == string(k.key) && !o.isOpen() })
+	if i := slices.IndexFunc(r.orphans, func(o orphan) bool { return o.key == string(k.key) }); i >= 0 {
 		return api.NewProblem(api.CodeStateUnusable, "%s has vanished, and is still open as %s; restart the service",
-			r.deletions.orphans[i].path, r.deletions.orphans[i].descriptor)
+			r.orphans[i].path, r.orphans[i].descriptor)
 	}
 	return nil
 }

@@ -131,7 +131,7 @@ func TestWaitForWaveEndsWithHold(t *testing.T) {
 	c, keys := newTenants(t, 1)
 	later := time.Now().Add(time.Hour)
 	c.here.Replicator.mu.Lock()
-	c.here.deletions.wave = &wave{began: later, end: later, strayedAt: later}
+	c.here.wave = &wave{began: later, end: later, strayedAt: later}
 	c.here.Replicator.mu.Unlock()
 	held, endHold := context.WithCancel(t.Context())
 	endHold()
@@ -147,7 +147,7 @@ func TestDeletionInRequestHardlyWaits(t *testing.T) {
 	for i, key := range keys {
 		visit := c.here.enter(key)
 		c.here.removeAll(keys[i : i+1])
-		if w, err := visit.files.list()[0].events.awaitWave(); err != nil || w.end.Sub(w.began) > quietLone {
+		if w, err := visit.files.list()[0].awaitWave(); err != nil || w.end.Sub(w.began) > quietLone {
 			t.Fatal(w, err)
 		}
 		check(t, visit.Settle(c.here.Lasting(t.Context())))
@@ -182,7 +182,7 @@ func TestRemovalUnderRequests(t *testing.T) {
 	c.here.removeAll(keys)
 	c.here.tree.Drain()
 	c.here.Replicator.mu.Lock()
-	w := c.here.deletions.wave
+	w := c.here.wave
 	count, lasts := len(w.deleted), w.end.Sub(w.began)
 	c.here.Replicator.mu.Unlock()
 	if count != len(keys) || lasts < quietStray {

@@ -22,8 +22,8 @@ var errLater = errors.New("the file was set aside a moment ago")
 
 // divert runs a round for a key that this node does not serve. It reports whether another one must follow, and whether that is because
 // the slot has arrived. The caller has the turn.
-func (rs *rounds) divert(ctx context.Context, c *change) (again, hasArrived bool) {
-	k, r := rs.key, rs.key.replicator
+func (k *keyFiles) divert(ctx context.Context, c *change) (again, hasArrived bool) {
+	r := k.replicator
 	if k.slot.isServed() {
 		return true, true
 	}
@@ -34,21 +34,21 @@ func (rs *rounds) divert(ctx context.Context, c *change) (again, hasArrived bool
 	mayWait := k.slot.tenure.phase == phaseExpected && !c.hadVisits && !r.isClosed
 	r.mu.Unlock()
 	for _, d := range k.list() {
-		events := d.events.soFar()
-		if events.all == d.events.covered.all && d.refusal == nil && (d.file == nil || !d.file.IsWriting()) {
+		events := d.eventsSoFar()
+		if events.all == d.covered.all && d.refusal == nil && (d.file == nil || !d.file.IsWriting()) {
 			continue
 		}
 		var err error
 		switch {
 		case d.isUntouched():
-			d.events.cover(events)
+			d.cover(events)
 		case d.isForeign():
 			d.leaveForeign(c)
-		case d.offers.mayBeOffered() && events.unsafe != d.events.covered.unsafe: // a request for the key is told that it had no effect
+		case d.mayBeOffered() && events.unsafe != d.covered.unsafe: // a request for the key is told that it had no effect
 			d.refusal = errUndone()
 			err = d.dismiss(dismissal{reason: reasonElsewhere})
-		case d.offers.mayBeOffered():
-			err = d.offers.offer(ctx, c)
+		case d.mayBeOffered():
+			err = d.offer(ctx, c)
 		case mayWait:
 			d.setUnsettled(true) // if the slot returns unchanged, these are new commits like any others
 			d.close()
@@ -66,13 +66,13 @@ func (rs *rounds) divert(ctx context.Context, c *change) (again, hasArrived bool
 
 // leaveForeign tells of writes to a file from before the start, which stays where it is.
 func (d *database) leaveForeign(c *change) {
-	events := d.events.soFar()
-	if c.hasWrites && events.all != d.events.covered.all {
+	events := d.eventsSoFar()
+	if c.hasWrites && events.all != d.covered.all {
 		const reason = "it was there before the sidecar started, and another node serves its key"
 		d.replicator.warner.inPlace(d.path, reason, remedyImport)
-		d.key.rounds.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, reason))
+		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, reason))
 	}
-	d.events.covered = events
+	d.covered = events
 }
 
 // dismissal says why a file's writes are not replicated, and what becomes of the file.
@@ -85,12 +85,12 @@ type dismissal struct {
 // dismiss sets the writes in a file aside that the replicas do not have, and removes the file then. If it is to go and the service has
 // it open, the error is dbfile.ErrOpen.
 func (d *database) dismiss(how dismissal) error {
-	events := d.events.soFar()
+	events := d.eventsSoFar()
 	d.key.noteAway(d.refusal != nil)
 	err := d.dismissFile(how)
 	switch {
 	case err == nil || errors.Is(err, dbfile.ErrOpen):
-		d.events.cover(events)
+		d.cover(events)
 		d.setUnsettled(false)
 		if !how.removes {
 			return nil
@@ -100,8 +100,8 @@ func (d *database) dismiss(how dismissal) error {
 			"remove that cause, and keep this node running until this warning has ended")
 		fallthrough
 	case errors.Is(err, dbdisk.ErrBusy) || errors.Is(err, dbformat.ErrUnsupported):
-		if events.unanswered != d.events.covered.unanswered {
-			d.key.rounds.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, how.reason))
+		if events.unanswered != d.covered.unanswered {
+			d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, how.reason))
 		}
 	}
 	return err
@@ -111,10 +111,10 @@ func (d *database) dismissFile(how dismissal) error {
 	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
 		if _, isKnown := d.entry(); isKnown && !how.removes && !how.isLast {
 			d.replicator.logger.Warn("the service has deleted a database whose key another node serves; that node still has it", "path", d.path)
-			d.key.rounds.blame(api.NewProblem(api.CodeStateUnusable, "the deletion of %s is not replicated: another node serves its key", d.path))
+			d.key.blame(api.NewProblem(api.CodeStateUnusable, "the deletion of %s is not replicated: another node serves its key", d.path))
 		}
 		d.forget()
-		d.placement.setWrong()
+		d.setWrong()
 		return nil
 	} else if err != nil {
 		return err
@@ -141,33 +141,33 @@ func (d *database) dismissFile(how dismissal) error {
 
 func (how dismissal) wait() time.Duration {
 	if how.removes {
-		return 0 // the placer tries again
+		return 0 // slotFiles.remove tries again
 	}
 	return backgroundWait
 }
 
 func (d *database) dismissLocked(content *keystate.Database, how dismissal) (isGone bool, err error) {
-	loss, err := d.aside.lossBy(content, how.reason, true)
+	loss, err := d.lossBy(content, how.reason, true)
 	if err != nil {
 		return false, err
 	}
-	if loss != nil && time.Since(d.aside.kept.time) < copyInterval && !how.isLast {
-		d.key.rounds.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
+	if loss != nil && time.Since(d.kept.time) < copyInterval && !how.isLast {
+		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
 		return false, errLater
 	}
 	if loss != nil {
 		d.key.noteAway(true)
-		d.placement.setWrong()
-		if isGone, err = d.aside.keep(*loss, true); err != nil || isGone {
+		d.setWrong()
+		if isGone, err = d.setAside(*loss, true); err != nil || isGone {
 			return isGone, err
 		}
 	}
 	if loss == nil && content != nil && isLarge(content) && how.removes {
-		return d.standby.takeFile()
+		return d.turnIntoStandby()
 	}
 	if !isLink(d.path) && (loss != nil || d.refusal != nil || how.removes) { // a link stays, for the file to return to its disk
 		if err = d.file.Remove(); !errors.Is(err, dbfile.ErrOpen) {
-			d.placement.setWrong()
+			d.setWrong()
 			return err == nil, err
 		}
 	}
@@ -178,8 +178,8 @@ func (d *database) dismissLocked(content *keystate.Database, how dismissal) (isG
 func (d *database) keepStale(content *keystate.Database) error {
 	changes, err := d.file.Changes(backgroundWait)
 	if errors.Is(err, dbformat.ErrDamaged) || errors.Is(d.refusal, dbformat.ErrDamaged) {
-		d.aside.giveUp()
-		return d.placement.put(content, pageSet{all: true})
+		d.giveUpContent()
+		return d.put(content, pageSet{all: true})
 	}
 	if err != nil {
 		return err
@@ -192,7 +192,7 @@ func (d *database) keepStale(content *keystate.Database) error {
 	if changes != nil {
 		if !changes.IsSame() || !isKnown {
 			e.Version = ledger.VersionUnknown
-			d.placement.setWrong()
+			d.setWrong()
 		}
 		d.file.Accept(changes)
 	}

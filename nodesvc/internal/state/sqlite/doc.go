@@ -40,27 +40,31 @@
 //
 // # Owners
 //
-// The Replicator has the one lock that all parts share. A key's turn lets one goroutine at a time work on the key's files.
+// The Replicator has the one lock that slots, keys and databases share. A key's turn lets one goroutine at a time work on the key's files.
+// Each job of these types has a file:
 //
 //	Replicator
-//	  roster      the slots, keys and databases in memory                 roster.go
-//	  watcher     the events of the directory                             watcher.go
-//	  backlog     the keys with events, and who waits for them            backlog.go
-//	  placer      which slots have their files here                       placer.go
-//	  stock       the files from before this process                      stock.go
-//	  deletions   the last wave, and deleted files that are still open    deletion.go, orphan.go
-//	  openFiles   how many databases are open, and which closes next      openfiles.go
-//	  unmatched   written files that are no databases                     unmatched.go
-//	keyFiles      one key: its phase, turn and visits                     keyfiles.go
-//	  rounds      its changes, and the round that works on them           change.go, round.go
-//	database      one database: its open file                             database.go
-//	  tally       its events, and which of them are dealt with            tally.go
-//	  sender      the records that are on their way to the store          replicate.go, send.go
-//	  placement   the pages in which the file may differ from the store   placement.go
-//	  verifier    whether the file was compared with the store            verify.go, audit.go
-//	  standby     the file that a replica keeps of a large database       standby.go
-//	  asideCopy   the copy of bytes that the replicas lack                aside.go, asidedir.go
-//	  offers      what was sent to the node that serves the key           adopt.go
+//	  roster.go               the slots, keys and databases in memory
+//	  watcher.go              the events of the directory
+//	  backlog.go              the keys with events, and who waits for them
+//	  tenure.go               which slots have their files here
+//	  stock.go                the files from before this process
+//	  deletion.go, orphan.go  waves of deletions, and deleted files that are still open
+//	  openfiles.go            how many databases are open, and which closes next
+//	  unmatched.go            written files that are no databases
+//	  keeper.go               the steps of a request in the gate
+//	keyFiles
+//	  keyfiles.go, visit.go   one key: its phase, turn and visits
+//	  change.go, round.go     its changes, and the round that works on them
+//	database
+//	  database.go             one database: its open file
+//	  events.go               its events, and which of them are dealt with
+//	  replicate.go, send.go   the records that are on their way to the store
+//	  placement.go            the pages in which the file may differ from the store
+//	  verify.go, audit.go     whether the file was compared with the store
+//	  standby.go              the file that a replica keeps of a large database
+//	  aside.go, asidedir.go   the copy of bytes that the replicas lack
+//	  adopt.go                what was sent to the node that serves the key
 //
 // # Invariants
 //

@@ -29,14 +29,14 @@ func (r *Replicator) Erase(ctx context.Context, slot api.Slot, key []byte) error
 		}
 		var failure error
 		for _, d := range k.list() {
-			d.standby.setWrong(isServed)
-			failure = errors.Join(failure, d.erase(isServed), d.standby.remove())
+			d.outdateStandby(isServed)
+			failure = errors.Join(failure, d.erase(isServed), d.removeStandby())
 			if isServed && failure == nil {
 				failure = d.emptyLog()
 			}
 		}
 		standbys := filepath.Join(filepath.Dir(r.config.Pattern.PathOf(slot, key, "x")), dbpath.StandbyDir)
-		return errors.Join(failure, r.stock.removeTemporary(standbys), r.stock.removeTemporary(r.config.Aside),
+		return errors.Join(failure, r.removeTemporary(standbys), r.removeTemporary(r.config.Aside),
 			syncIfThere(standbys), syncIfThere(filepath.Dir(standbys)))
 	})
 }
@@ -58,7 +58,7 @@ func (r *Replicator) withTurn(ctx context.Context, slot api.Slot, key []byte, do
 	if r.config.Pattern.Check(slot, key, "x") != nil {
 		return nil // the key can have no databases
 	}
-	k := r.roster.use(slot, key)
+	k := r.useKey(slot, key)
 	defer k.release()
 	run := func(held context.Context) {
 		if !k.turn.await(ctx) {
@@ -67,7 +67,7 @@ func (r *Replicator) withTurn(ctx context.Context, slot api.Slot, key []byte, do
 		}
 		defer k.turn.end()
 		if r.tree.Drain(); held != nil {
-			_, err = k.rounds.serve(r.Lasting(held), backgroundWait)
+			_, err = k.serve(r.Lasting(held), backgroundWait)
 		} else if k.slot.isServed() {
 			err = errArrived
 		}
@@ -108,13 +108,12 @@ func (k *keyFiles) findAll() error {
 	return nil
 }
 
-// setWrong has a standby written again, if the key has a large database by now.
-func (sb *standby) setWrong(isServed bool) {
-	d := sb.db
+// outdateStandby has a standby written again, if the key has a large database by now.
+func (d *database) outdateStandby(isServed bool) {
 	if isServed {
 		return
 	}
-	d.placement.setWrong()
+	d.setWrong()
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
 	d.key.slot.preparation.isBehind = true
@@ -129,7 +128,7 @@ func (d *database) erase(isServed bool) error {
 	r, k := d.replicator, d.key
 	r.tree.Drain()
 	r.mu.Lock()
-	isUsed := len(k.visits) > 0 || k.rounds.change != nil
+	isUsed := len(k.visits) > 0 || k.change != nil
 	if !isUsed {
 		k.invalidate(errUndone()) // requests wait for the turn
 	}
@@ -138,8 +137,8 @@ func (d *database) erase(isServed bool) error {
 		return errKeyInUse
 	}
 	defer k.rest()
-	defer d.placement.setWrong()
-	if err := d.placement.restore(nil, pageSet{all: true}, backgroundWait); err != nil {
+	defer d.setWrong()
+	if err := d.restore(nil, pageSet{all: true}, backgroundWait); err != nil {
 		return fmt.Errorf("cannot erase %s: %w", d.path, err)
 	}
 	if _, err = os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
@@ -235,7 +234,7 @@ func (k *keyFiles) removeLeftovers(name keystate.Name, isServed bool) error {
 	e, isKnown := d.entry()
 	_, err := os.Lstat(d.path)
 	if errors.Is(err, fs.ErrNotExist) || isKnown && !e.IsOffered && (e.Version != 0 && !isServed || d.isEmptied()) {
-		return errors.Join(d.erase(isServed), d.standby.remove())
+		return errors.Join(d.erase(isServed), d.removeStandby())
 	}
-	return d.standby.remove()
+	return d.removeStandby()
 }

@@ -119,7 +119,7 @@ func (r *Replicator) replace(ctx context.Context, with replacement) (err error) 
 	if err := r.checkName(with.name); err != nil {
 		return err
 	}
-	k := r.roster.use(with.name.Slot, with.name.Key)
+	k := r.useKey(with.name.Slot, with.name.Key)
 	defer k.release()
 	holdErr := r.node.HoldSlot(ctx, k.key, func(held context.Context) {
 		if err = errImportMoving(); k.turn.await(held) {
@@ -134,10 +134,10 @@ func (k *keyFiles) replace(ctx context.Context, with replacement) error {
 	r := k.replicator
 	r.tree.Drain()
 	r.mu.Lock()
-	d, mayHaveWrites := k.add(with.name.File), k.rounds.change != nil || k.phase != keyUnplaced
+	d, mayHaveWrites := k.add(with.name.File), k.change != nil || k.phase != keyUnplaced
 	r.mu.Unlock()
 	if mayHaveWrites { // the replicas may lack what the service has just written
-		if _, err := k.rounds.serve(r.Lasting(ctx), busyWait); err != nil {
+		if _, err := k.serve(r.Lasting(ctx), busyWait); err != nil {
 			return err
 		}
 	}
@@ -154,7 +154,7 @@ func (k *keyFiles) replace(ctx context.Context, with replacement) error {
 		return err
 	}
 	r.mu.Lock()
-	delete(r.roster.refused, string(k.key))
+	delete(r.refused, string(k.key))
 	k.slot.watchHandover(k.key)
 	r.mu.Unlock()
 	if k.place(busyWait) == nil { // it logs errors, and the next request tries again

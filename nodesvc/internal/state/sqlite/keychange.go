@@ -16,15 +16,15 @@ func (r *Replicator) AroundKeyChange(held context.Context, slot api.Slot, key []
 	if r.config.Pattern.Check(slot, key, "x") != nil {
 		return replace() // the key has no databases
 	}
-	k := r.roster.use(slot, key)
+	k := r.useKey(slot, key)
 	defer k.release()
 	if !k.turn.await(held) {
 		return api.NewProblem(api.CodeSlotMoving, "the key's databases are in use; nothing was changed")
 	}
 	defer k.turn.end()
 	r.tree.Verify()
-	r.watcher.noteEarly()
-	if _, err := k.rounds.serve(r.Lasting(held), busyWait); api.CodeOf(err) == api.CodeStateUnusable {
+	r.noteEarly()
+	if _, err := k.serve(r.Lasting(held), busyWait); api.CodeOf(err) == api.CodeStateUnusable {
 		return err
 	} else if err != nil {
 		return api.NewProblem(api.CodeServiceUnhealthy, "nothing was changed, because the key's last writes are not replicated: %v", err)
@@ -33,7 +33,7 @@ func (r *Replicator) AroundKeyChange(held context.Context, slot api.Slot, key []
 	err := replace()
 	r.mu.Lock()
 	if err == nil { // the key gets a new state also if only its other files have changed
-		delete(r.roster.refused, string(key))
+		delete(r.refused, string(key))
 		k.invalidate(errUndone())
 	}
 	r.mu.Unlock()
@@ -47,7 +47,7 @@ func (r *Replicator) AroundKeyChange(held context.Context, slot api.Slot, key []
 func (k *keyFiles) placeAfterChange(held context.Context) {
 	r := k.replicator
 	r.tree.Drain()
-	if _, err := k.rounds.serve(r.Lasting(held), busyWait); err != nil {
+	if _, err := k.serve(r.Lasting(held), busyWait); err != nil {
 		return
 	}
 	k.rest()
@@ -83,7 +83,7 @@ func (k *keyFiles) removeEmptied() {
 	for _, d := range k.list() {
 		if isQuiet && d.isEmptied() && d.open() == nil && !d.file.IsOpenElsewhere() {
 			if changes, err := d.file.Changes(0); err == nil && (changes == nil || changes.IsSame()) {
-				_ = d.placement.restore(nil, pageSet{all: true}, 0) // the next request tries again
+				_ = d.restore(nil, pageSet{all: true}, 0) // the next request tries again
 			}
 		}
 	}

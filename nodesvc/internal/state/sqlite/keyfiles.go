@@ -32,7 +32,7 @@ type keyFiles struct {
 	phase       keyPhase
 	unplacings  uint64 // how often the key has become unplaced
 	state       uint64 // see Visit.State; 0: the key was not placed yet
-	users       int    // calls of use without release
+	users       int    // calls of useKey without release
 	visits      map[*Visit]struct{}
 	answering   int       // visits whose responses have not begun
 	changing    int       // those of them that are not safe
@@ -41,13 +41,17 @@ type keyFiles struct {
 	lastWrite   time.Time
 	lastUsed    time.Time
 	inRecent    *list.Element // nil: it has no open files
-	rounds      rounds
+
+	// It also guards these, for the key's rounds: see change.go.
+	change         *change   // that no round has taken yet
+	runningChange  *change   // that a round works on
+	nextRound      *round    // of the responses that wait for the next replication; nil: none does
+	isRoundStarted bool      // a round is about to run in the background
+	lastJob        time.Time // a write without any request in the service
 }
 
 func newKeyFiles(s *slotFiles, key []byte) *keyFiles {
-	k := &keyFiles{replicator: s.replicator, slot: s, key: key, turn: make(turn, 1)}
-	k.rounds.key = k
-	return k
+	return &keyFiles{replicator: s.replicator, slot: s, key: key, turn: make(turn, 1)}
 }
 
 // release ends a use of the key.
@@ -57,17 +61,17 @@ func (k *keyFiles) release() {
 	k.users--
 	k.forgetIfIdle()
 	r.mu.Unlock()
-	r.openFiles.closeSome()
+	r.closeSome()
 }
 
 // forgetIfIdle frees the memory of a key of which the ledger knows everything. The Replicator is locked.
 func (k *keyFiles) forgetIfIdle() {
-	isNeeded := func(d *database) bool { return d.standby.isLarge || d.isUnsettled || d.aside.kept.path != "" } // without users, none has the turn
-	if k.key == nil || k.users > 0 || k.rounds.change != nil || k.inRecent != nil || slices.ContainsFunc(k.databases, isNeeded) {
+	isNeeded := func(d *database) bool { return d.isLarge || d.isUnsettled || d.kept.path != "" } // without users, none has the turn
+	if k.key == nil || k.users > 0 || k.change != nil || k.inRecent != nil || slices.ContainsFunc(k.databases, isNeeded) {
 		return
 	}
 	for _, d := range k.databases {
-		delete(k.replicator.roster.paths, d.path)
+		delete(k.replicator.paths, d.path)
 	}
 	if delete(k.slot.keys, string(k.key)); len(k.slot.keys) == 0 {
 		k.slot.keys = nil // a map keeps its memory when it is emptied
@@ -79,7 +83,7 @@ func (k *keyFiles) add(file string) *database {
 	i, found := slices.BinarySearchFunc(k.databases, file, func(d *database, file string) int { return strings.Compare(d.name.File, file) })
 	if !found {
 		k.databases = slices.Insert(slices.Clone(k.databases), i, newDatabase(k, file)) // list has returned the former slice
-		k.replicator.roster.paths[k.databases[i].path] = k.databases[i]
+		k.replicator.paths[k.databases[i].path] = k.databases[i]
 	}
 	return k.databases[i]
 }
@@ -100,7 +104,7 @@ func (k *keyFiles) find() error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, file := range append(files, r.stock.foreign[string(k.key)]...) {
+	for _, file := range append(files, r.foreign[string(k.key)]...) {
 		k.add(file)
 	}
 	return nil

@@ -20,11 +20,11 @@ func (r *Replicator) markLastCopies(slot api.Slot) {
 }
 
 // lossOfLastCopy is lossBy for such a file. pages are all that it has, or nil if they cannot be read.
-func (a *asideCopy) lossOfLastCopy(content *keystate.Database, pages *dbfile.Changes) (*api.FileWarning, error) {
+func (d *database) lossOfLastCopy(content *keystate.Database, pages *dbfile.Changes) (*api.FileWarning, error) {
 	if content != nil && pages != nil {
 		if areIn, err := pages.AreIn(content); err != nil || areIn {
 			return nil, err
 		}
 	}
-	return a.loss(api.FileSetAside, reasonLost, remedyLost), nil
+	return d.newLoss(api.FileSetAside, reasonLost, remedyLost), nil
 }

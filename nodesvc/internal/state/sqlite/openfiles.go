@@ -1,10 +1,8 @@
 package sqlite
 
 import (
-	"container/list"
 	"errors"
 	"maps"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -24,16 +22,8 @@ const (
 	descriptorShare = 10
 )
 
-// openFiles closes the databases that are idle, and those that were used longest ago while too many are open.
-type openFiles struct {
-	replicator *Replicator
-	count      atomic.Int64
-	max        int64
-	recent     list.List // of the keys that have open files, the one that was used longest ago first. It needs the Replicator's lock
-}
-
-// areFarTooMany reports whether a key with very many databases has to close each one after its use.
-func (o *openFiles) areFarTooMany() bool { return o.count.Load() > 2*o.max }
+// hasFarTooManyOpen reports whether a key with very many databases has to close each one after its use.
+func (r *Replicator) hasFarTooManyOpen() bool { return r.openCount.Load() > 2*r.openMax }
 
 // openMax returns how many databases may stay open.
 func openMax() int64 {
@@ -46,7 +36,7 @@ func openMax() int64 {
 
 // touch says that a key with open files is in use. The Replicator is locked.
 func (k *keyFiles) touch() {
-	recent := &k.replicator.openFiles.recent
+	recent := &k.replicator.recent
 	if k.lastUsed = time.Now(); k.inRecent == nil {
 		k.inRecent = recent.PushBack(k)
 	} else {
@@ -54,14 +44,13 @@ func (k *keyFiles) touch() {
 	}
 }
 
-// upkeep closes idle files.
-func (o *openFiles) upkeep() {
-	r := o.replicator
+// upkeep closes idle files, and forgets the refusals that have ended.
+func (r *Replicator) upkeep() {
 	r.tree.Verify()
 	r.mu.Lock()
-	maps.DeleteFunc(r.roster.refused, func(_ string, refusal refusal) bool { return time.Now().After(refusal.until) })
+	maps.DeleteFunc(r.refused, func(_ string, refusal refusal) bool { return time.Now().After(refusal.until) })
 	var idle []*keyFiles
-	for e := o.recent.Front(); e != nil; e = e.Next() {
+	for e := r.recent.Front(); e != nil; e = e.Next() {
 		if k := e.Value.(*keyFiles); len(k.visits) == 0 && time.Since(k.lastUsed) > idleMax {
 			idle = append(idle, k)
 		}
@@ -73,16 +62,15 @@ func (o *openFiles) upkeep() {
 }
 
 // closeSome closes the files that were used longest ago, while too many are open.
-func (o *openFiles) closeSome() {
-	r := o.replicator
+func (r *Replicator) closeSome() {
 	for range roundsMax {
-		if o.count.Load() <= o.max {
+		if r.openCount.Load() <= r.openMax {
 			return
 		}
 		r.mu.Lock()
-		oldest := o.recent.Front()
+		oldest := r.recent.Front()
 		if oldest != nil {
-			o.recent.MoveToBack(oldest) // if it is busy, the next one is tried
+			r.recent.MoveToBack(oldest) // if it is busy, the next one is tried
 		}
 		r.mu.Unlock()
 		if oldest != nil {
@@ -118,12 +106,12 @@ func (k *keyFiles) rest() {
 		d.rest()
 	}
 	r.tree.Drain()
-	k.rounds.takeChange()
+	k.takeChange()
 	for _, d := range k.list() {
-		events := d.events.soFar()
-		if events.attributes == d.events.covered.attributes && d.isUntouched() {
-			d.events.covered = events
-		} else if events.all != d.events.covered.all || !d.isForeign() {
+		events := d.eventsSoFar()
+		if events.attributes == d.covered.attributes && d.isUntouched() {
+			d.covered = events
+		} else if events.all != d.covered.all || !d.isForeign() {
 			isSettled = isSettled && d.isWaiting()
 		}
 	}
@@ -133,9 +121,9 @@ func (k *keyFiles) rest() {
 	}
 	r.mu.Unlock()
 	if isSettled {
-		k.rounds.endChange(false)
+		k.endChange(false)
 	} else {
-		k.rounds.returnChange()
+		k.returnChange()
 	}
 }
 
@@ -158,8 +146,8 @@ func (d *database) rest() {
 		}
 	}
 	mark := d.file.Mark()
-	if isKnown && d.refusal == nil && mark.Stamp != d.verifier.noted && d.key.slot.isServed() { // such as by that checkpoint
-		d.verifier.noteWrites(true)
+	if isKnown && d.refusal == nil && mark.Stamp != d.notedStamp && d.key.slot.isServed() { // such as by that checkpoint
+		d.noteWrites(true)
 	}
 	d.close()
 	r.tree.Drain()

@@ -59,17 +59,17 @@ func TestEarlierWriteDelaysNoOtherKey(t *testing.T) {
 func TestResponseJoinsRound(t *testing.T) {
 	c := newAnn(t, 0)
 	r := c.here.Replicator
-	k := r.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := r.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	k.turn.take()
 	r.mu.Lock()
-	k.rounds.changed(true)
+	k.noteChange(true)
 	r.mu.Unlock()
-	k.rounds.takeChange()
+	k.takeChange()
 	r.mu.Lock()
-	awaited := r.backlog.changesSince(0, nil)
+	awaited := r.changesSince(0, nil)
 	r.mu.Unlock()
-	k.rounds.endChange(true)
+	k.endChange(true)
 	if len(awaited) == 0 || chans.IsClosed(awaited[0]) {
 		t.Error("the response leaves before the next round")
 	}
@@ -124,7 +124,7 @@ func TestOwnRemovalIsNoJob(t *testing.T) {
 	for range 3 { // more rows than the request adds: the key's node would accept a file that equals its own
 		c.there.succeed("ann", c.there.adding("ann.db"))
 	}
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	check(t, os.WriteFile(c.here.path("ann.db"), nil, 0o600), os.Remove(c.here.path("ann.db")))
 	if err := c.here.request("bob", func() { c.here.adding("ann.db")(); c.here.adding("ann.db")() }); api.CodeOf(err) != api.CodeStateUnusable {

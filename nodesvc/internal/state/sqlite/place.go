@@ -31,7 +31,7 @@ func (k *keyFiles) wake(held context.Context) error {
 		}
 	}
 	if slices.ContainsFunc(k.list(), (*database).hasStrayDeletion) { // first it is replicated, or the database is put back
-		if _, err := k.rounds.serve(r.Lasting(held), busyWait); err != nil && k.currentPhase() != keyUnplaced {
+		if _, err := k.serve(r.Lasting(held), busyWait); err != nil && k.currentPhase() != keyUnplaced {
 			return api.NewProblem(api.CodeServiceUnhealthy, "%v", err)
 		}
 	}
@@ -59,7 +59,7 @@ func (d *database) wake(held context.Context) error {
 	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
 		return nil // the next round finds out why
 	} else if dbdisk.IsUnreadable(err, d.path) {
-		return d.verifier.refuse(held, err)
+		return d.refuse(held, err)
 	} else if err != nil {
 		return err
 	}
@@ -67,8 +67,8 @@ func (d *database) wake(held context.Context) error {
 		d.preferLog()
 		d.file.Follow()
 	}
-	d.verifier.verifyAfterRest(held)
-	if r := d.replicator; r.openFiles.areFarTooMany() {
+	d.verifyAfterRest(held)
+	if r := d.replicator; r.hasFarTooManyOpen() {
 		d.rest()
 	}
 	return nil
@@ -85,8 +85,8 @@ func (k *keyFiles) place(wait time.Duration) error {
 	}
 	hasChanged, failure := false, error(nil)
 	for _, d := range k.list() {
-		err := d.placement.takeWrong(func(content *keystate.Database, wrong pageSet, isOutdated bool) error {
-			changed, err := d.placement.place(content, wrong, isOutdated, wait)
+		err := d.takeWrong(func(content *keystate.Database, wrong pageSet, isOutdated bool) error {
+			changed, err := d.place(content, wrong, isOutdated, wait)
 			if changed {
 				hasChanged = true
 				r.mu.Lock()
@@ -99,7 +99,7 @@ func (k *keyFiles) place(wait time.Duration) error {
 			if failure = cmp.Or(failure, err); d.warned.isFirst(err.Error()) {
 				r.logger.Error("cannot put a database in place", "path", d.path, "error", err)
 			}
-		} else if d.setUnsettled(false); r.openFiles.areFarTooMany() {
+		} else if d.setUnsettled(false); r.hasFarTooManyOpen() {
 			d.rest()
 		}
 	}

@@ -19,21 +19,12 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
-// placement makes the file of one database equal to the store, and knows in which pages the two may differ. The Replicator's lock guards
-// the fields.
-type placement struct {
-	db         *database
-	wrong      pageSet // in which the store may differ from what was last accepted from the file, or put into it or its standby
-	isOutdated bool    // a record has changed the store that was not made from the file
-}
-
 // takeWrong calls correct with the pages in which the file may be wrong, and with what the store has, or nil. The store is read second:
 // a record in between would otherwise count as corrected. After an error, any page may be wrong.
-func (p *placement) takeWrong(correct func(content *keystate.Database, wrong pageSet, isOutdated bool) error) error {
-	d := p.db
+func (d *database) takeWrong(correct func(content *keystate.Database, wrong pageSet, isOutdated bool) error) error {
 	d.replicator.mu.Lock()
-	wrong, isOutdated := p.wrong, p.isOutdated
-	p.wrong, p.isOutdated = pageSet{}, false
+	wrong, isOutdated := d.wrong, d.isOutdated
+	d.wrong, d.isOutdated = pageSet{}, false
 	d.replicator.mu.Unlock()
 	content, done, err := d.stored()
 	defer done()
@@ -41,33 +32,31 @@ func (p *placement) takeWrong(correct func(content *keystate.Database, wrong pag
 		err = correct(content, wrong, isOutdated)
 	}
 	if err != nil {
-		p.setWrong()
+		d.setWrong()
 	}
 	return err
 }
 
 // setWrong says that any page of the file may be wrong.
-func (p *placement) setWrong() {
-	d := p.db
+func (d *database) setWrong() {
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
-	p.wrong, p.isOutdated = pageSet{all: true}, true
+	d.wrong, d.isOutdated = pageSet{all: true}, true
 }
 
 // place makes the file equal to the replicated state, unless all that differs are new commits. It reports whether it has changed it.
-func (p *placement) place(content *keystate.Database, wrong pageSet, isOutdated bool, wait time.Duration) (hasChanged bool, err error) {
-	d := p.db
-	d.sender.mode = 0
-	d.verifier.setVerification(verificationNone)
-	d.standby.setLarge(content)
-	if isCurrent, err := p.isCurrent(content, isOutdated); err != nil {
+func (d *database) place(content *keystate.Database, wrong pageSet, isOutdated bool, wait time.Duration) (hasChanged bool, err error) {
+	d.storedMode = 0
+	d.setVerification(verificationNone)
+	d.setLarge(content)
+	if isCurrent, err := d.isCurrent(content, isOutdated); err != nil {
 		return false, err
 	} else if isCurrent {
-		return false, p.placeMode()
+		return false, d.placeMode()
 	}
 	for range attemptsMax {
-		if err = p.restore(content, wrong, wait); dbdisk.IsUnreadable(err, d.path) {
-			err = p.replaceUnreadable(content, err)
+		if err = d.restore(content, wrong, wait); dbdisk.IsUnreadable(err, d.path) {
+			err = d.replaceUnreadable(content, err)
 		}
 		if !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbformat.ErrChanged) {
 			break // otherwise the service has made another file meanwhile
@@ -78,10 +67,9 @@ func (p *placement) place(content *keystate.Database, wrong pageSet, isOutdated 
 
 // placeMode gives a file whose content is current the store's mode, unless the service has just set another one. A change of the mode
 // alone does not change the version.
-func (p *placement) placeMode() error {
-	d := p.db
+func (d *database) placeMode() error {
 	info, err := os.Stat(d.path)
-	if err != nil || d.events.soFar().attributes != d.events.covered.attributes {
+	if err != nil || d.eventsSoFar().attributes != d.covered.attributes {
 		return nil
 	}
 	mode, err := d.replicator.config.Store.Mode(d.name)
@@ -92,8 +80,7 @@ func (p *placement) placeMode() error {
 }
 
 // isCurrent reports whether the service's changes to the file, if there are any, were made to what the store has now.
-func (p *placement) isCurrent(content *keystate.Database, isOutdated bool) (bool, error) {
-	d := p.db
+func (d *database) isCurrent(content *keystate.Database, isOutdated bool) (bool, error) {
 	e, isKnown := d.entry()
 	switch {
 	case d.refusal != nil || d.isForeign():
@@ -102,7 +89,7 @@ func (p *placement) isCurrent(content *keystate.Database, isOutdated bool) (bool
 		return content == nil, nil
 	}
 	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) {
-		if d.replicator.tree.DrainRemoval(d.path); d.events.soFar().deletions == d.events.covered.deletions {
+		if d.replicator.tree.DrainRemoval(d.path); d.eventsSoFar().deletions == d.covered.deletions {
 			return false, nil
 		}
 	}
@@ -126,8 +113,7 @@ func (p *placement) isCurrent(content *keystate.Database, isOutdated bool) (bool
 }
 
 // restore makes the file equal to content, or removes it if that is nil. What the replicas lack is set aside before.
-func (p *placement) restore(content *keystate.Database, wrong pageSet, wait time.Duration) error {
-	d := p.db
+func (d *database) restore(content *keystate.Database, wrong pageSet, wait time.Duration) error {
 	if dbdisk.IsUnreadable(d.refusal, d.path) { // the pages that would be read below may be others
 		return d.refusal
 	}
@@ -136,35 +122,34 @@ func (p *placement) restore(content *keystate.Database, wrong pageSet, wait time
 		if isKnown {
 			wrong = pageSet{all: true} // those were of the file, not of a standby
 		}
-		return p.create(content, wrong)
+		return d.create(content, wrong)
 	} else if err != nil {
 		return err
 	}
 	if err := d.lock(wait); err != nil {
 		return err
 	}
-	isGone, err := p.overwrite(content, wrong, isKnown)
+	isGone, err := d.overwrite(content, wrong, isKnown)
 	if d.file.Unlock(); !isGone || err != nil {
 		return err
 	}
-	return p.create(content, pageSet{all: true})
+	return d.create(content, pageSet{all: true})
 }
 
 // overwrite writes content into the locked file. It removes the file instead if that is not to be overwritten and no connection has it
 // open. A connection would go on with the removed file, so for it the database is emptied.
-func (p *placement) overwrite(content *keystate.Database, wrong pageSet, isKnown bool) (isGone bool, err error) {
-	d := p.db
-	loss, err := d.aside.lossBy(content, reasonInTheWay, wrong.all)
+func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown bool) (isGone bool, err error) {
+	loss, err := d.lossBy(content, reasonInTheWay, wrong.all)
 	if err != nil {
 		return false, err
 	}
 	mayGo := content == nil || !isKnown && loss != nil
 	if loss != nil {
-		if isGone, err = d.aside.keep(*loss, mayGo); err != nil {
+		if isGone, err = d.setAside(*loss, mayGo); err != nil {
 			return false, err
 		}
 	}
-	d.aside.giveUp()
+	d.giveUpContent()
 	if mayGo && !isGone {
 		if err = d.file.Remove(); !errors.Is(err, dbfile.ErrOpen) {
 			return err == nil, err
@@ -177,12 +162,11 @@ func (p *placement) overwrite(content *keystate.Database, wrong pageSet, isKnown
 	if !isKnown || mayDifferAnywhere {
 		wrong = pageSet{all: true}
 	}
-	return false, p.put(content, wrong)
+	return false, d.put(content, wrong)
 }
 
 // put makes the locked file equal to content, or empties it.
-func (p *placement) put(content *keystate.Database, wrong pageSet) error {
-	d := p.db
+func (d *database) put(content *keystate.Database, wrong pageSet) error {
 	if content == nil {
 		if err := d.file.Put(btree.Empty(d.file.PageSize()), nil); err != nil {
 			return err
@@ -201,23 +185,23 @@ func (p *placement) put(content *keystate.Database, wrong pageSet) error {
 		}
 		d.record(content.Version())
 	}
-	d.verifier.notePut(content == nil || wrong.all || dbformat.SizeOf(content) <= dbfile.SmallMax)
-	d.replicator.stock.forgetForeign(d.name)
-	return d.standby.remove()
+	d.notePut(content == nil || wrong.all || dbformat.SizeOf(content) <= dbfile.SmallMax)
+	d.replicator.forgetForeign(d.name)
+	return d.removeStandby()
 }
 
 // create makes the file, which does not exist: from the standby of a large database, if there is one.
-func (p *placement) create(content *keystate.Database, wrong pageSet) error {
-	d, r := p.db, p.db.replicator
+func (d *database) create(content *keystate.Database, wrong pageSet) error {
+	r := d.replicator
 	if isLink(d.path) { // it leads nowhere
 		if err := os.Remove(d.path); err != nil {
 			return err
 		}
 	}
 	r.tree.Drain()
-	d.events.cover(d.events.soFar())
+	d.cover(d.eventsSoFar())
 	if d.forget(); content == nil {
-		return d.standby.remove()
+		return d.removeStandby()
 	}
 	mode, err := r.config.Store.Mode(d.name)
 	if err = errors.Join(err, makeDirectory(filepath.Dir(d.path))); err != nil {
@@ -226,28 +210,28 @@ func (p *placement) create(content *keystate.Database, wrong pageSet) error {
 	if err := d.key.checkWatched(); err != nil { // a new directory gets its watch before the service can delete the file
 		return err
 	}
-	mark, err := d.standby.moveIntoPlace(content, wrong, mode)
+	mark, err := d.placeStandby(content, wrong, mode)
 	if errors.Is(err, fs.ErrNotExist) {
 		mark, err = dbfile.Create(d.path, mode, content)
 	}
 	if err == nil {
 		r.ledger.Put(d.name, ledger.Entry{Mark: mark, Version: content.Version(), Standing: audit.Audited})
-		d.verifier.noted = mark.Stamp
+		d.notedStamp = mark.Stamp
 	}
 	return err
 }
 
 // replaceUnreadable sets a database aside that cannot be read, and so not be repaired in place, and writes another file.
-func (p *placement) replaceUnreadable(content *keystate.Database, cause error) error {
-	d, r := p.db, p.db.replicator
+func (d *database) replaceUnreadable(content *keystate.Database, cause error) error {
+	r := d.replicator
 	e, _ := d.entry()
 	orphans := findOrphans(r.config.Pattern, r.matcher, func(yield func(keystate.Name, ledger.Entry) bool) { yield(d.name, e) })
-	if err := d.aside.move(d.path, cause.Error()); err != nil {
+	if err := d.moveAside(d.path, cause.Error()); err != nil {
 		r.warner.inPlace(d.path, fmt.Sprintf("%v, and it cannot be set aside: %v", cause, err), "check the disk, and stop this node")
 		return cause
 	}
 	r.mu.Lock()
-	r.deletions.orphans = append(r.deletions.orphans, orphans...)
+	r.orphans = append(r.orphans, orphans...)
 	r.mu.Unlock()
-	return p.create(content, pageSet{all: true})
+	return d.create(content, pageSet{all: true})
 }

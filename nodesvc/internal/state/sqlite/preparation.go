@@ -19,10 +19,9 @@ type preparation struct {
 }
 
 // isPrepared reports whether a request for the slot would not have to wait until large files are written, see nodesvc.Preparer.
-func (ro *roster) isPrepared(number api.Slot) bool {
-	r := ro.replicator
+func (r *Replicator) isPrepared(number api.Slot) bool {
 	r.mu.Lock()
-	p := ro.slot(number).preparation
+	p := r.slot(number).preparation
 	r.mu.Unlock()
 	if p.covered > 0 || p.changes > 0 {
 		return p.covered == p.changes+1
@@ -32,8 +31,7 @@ func (ro *roster) isPrepared(number api.Slot) bool {
 
 // weigh reports whether a database is large after a change of these pages, as far as the change tells, and whether its standby has to be
 // compared or written as a whole. Other changes do not keep the node from serving the slot: they could follow each other all the time.
-func (ro *roster) weigh(name keystate.Name, numbers []uint32) (isLarge, isLargeChange bool) {
-	r := ro.replicator
+func (r *Replicator) weigh(name keystate.Name, numbers []uint32) (isLarge, isLargeChange bool) {
 	switch {
 	case name.Key == nil:
 		return false, r.config.Store.Size(name.Slot) >= standbySizeMin
@@ -49,11 +47,10 @@ func (ro *roster) weigh(name keystate.Name, numbers []uint32) (isLarge, isLargeC
 }
 
 // standBy brings the standbys up to date.
-func (ro *roster) standBy() {
-	r := ro.replicator
+func (r *Replicator) standBy() {
 	var behind []*slotFiles
 	r.mu.Lock()
-	for _, s := range ro.slots {
+	for _, s := range r.slots {
 		if p := s.preparation; !p.isScanned || p.isBehind || p.covered != p.changes+1 {
 			behind = append(behind, s)
 		}
@@ -78,7 +75,7 @@ func (s *slotFiles) standBy() {
 	r.mu.Lock()
 	keys := slices.Collect(maps.Values(s.keys))
 	keys = slices.DeleteFunc(keys, func(k *keyFiles) bool {
-		return !slices.ContainsFunc(k.databases, func(d *database) bool { return d.standby.isLarge })
+		return !slices.ContainsFunc(k.databases, func(d *database) bool { return d.isLarge })
 	})
 	r.mu.Unlock()
 	isDone := true
@@ -98,7 +95,7 @@ func (s *slotFiles) findLarge() {
 	for info, err := range r.config.Store.Infos(s.number) {
 		if hasReplica = true; err == nil && info.Size >= standbySizeMin {
 			r.mu.Lock()
-			s.key(info.Key).add(info.File).standby.isLarge = true
+			s.key(info.Key).add(info.File).isLarge = true
 			r.mu.Unlock()
 		}
 	}
@@ -113,7 +110,7 @@ func (k *keyFiles) standBy() {
 		return
 	}
 	for _, d := range k.list() {
-		if err := d.standby.keepCurrent(); err != nil { // the node may have to serve the database all the same
+		if err := d.keepStandbyCurrent(); err != nil { // the node may have to serve the database all the same
 			if d.warned.isFirst(err.Error()) {
 				k.replicator.logger.Warn("cannot keep a standby of a large database", "path", d.path, "error", err)
 			}

@@ -27,29 +27,18 @@ var (
 	errEmptied    = fmt.Errorf("%w: it was cut to 0 bytes; to empty a database, delete it", dbformat.ErrDamaged)
 )
 
-// sender replicates what the service has committed to one database, or its deletion.
-type sender struct {
-	db   *database
-	mode fs.FileMode // that the store has; 0: not known. It needs the key's turn
-
-	// The Replicator's lock guards these.
-	applies   int  // records that have changed the database in the store
-	isSending bool // records are being replicated that were made from the file
-}
-
 // replicate replicates what the service has committed, and reports whether there was anything.
-func (sn *sender) replicate(ctx context.Context, c *change, wait time.Duration) (replicated bool, err error) {
-	d := sn.db
+func (d *database) replicate(ctx context.Context, c *change, wait time.Duration) (replicated bool, err error) {
 	for range attemptsMax {
-		events := d.events.soFar()
-		if events.attributes == d.events.covered.attributes && d.isUntouched() {
-			d.events.cover(events)
+		events := d.eventsSoFar()
+		if events.attributes == d.covered.attributes && d.isUntouched() {
+			d.cover(events)
 			return false, nil
 		}
-		replicated, err = sn.replicateOnce(ctx, c, events, wait)
+		replicated, err = d.replicateOnce(ctx, c, events, wait)
 		if err == nil {
-			d.verifier.noteWrites(replicated || events.writes != d.events.covered.writes)
-			d.events.cover(events)
+			d.noteWrites(replicated || events.writes != d.covered.writes)
+			d.cover(events)
 		}
 		if !errors.Is(err, dbformat.ErrChanged) {
 			return replicated, err
@@ -58,22 +47,21 @@ func (sn *sender) replicate(ctx context.Context, c *change, wait time.Duration) 
 	return false, errUnfinished
 }
 
-func (sn *sender) replicateOnce(ctx context.Context, c *change, events eventCounts, wait time.Duration) (replicated bool, err error) {
-	d := sn.db
+func (d *database) replicateOnce(ctx context.Context, c *change, events eventCounts, wait time.Duration) (replicated bool, err error) {
 	e, isKnown := d.entry()
 	isStored := isKnown && e.Version != 0
-	deletions := d.events.soFar().deletions
-	if isStored && deletions != d.events.covered.deletions {
-		if err := d.events.judgeDeletion(); err != nil {
+	deletions := d.eventsSoFar().deletions
+	if isStored && deletions != d.covered.deletions {
+		if err := d.judgeDeletion(); err != nil {
 			return false, err
 		}
 	}
 	changes, err := d.changes(wait, !isStored)
 	if err == nil && isStored && changes != nil && changes.PageCount() > 0 {
-		err = d.verifier.judge(changes)
+		err = d.judgeChanges(changes)
 	}
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
-	case isStored && d.events.soFar().deletions != deletions: // it is not judged yet
+	case isStored && d.eventsSoFar().deletions != deletions: // it is not judged yet
 		return false, dbformat.ErrChanged
 	case err != nil && !isMissing:
 		return false, err
@@ -82,16 +70,16 @@ func (sn *sender) replicateOnce(ctx context.Context, c *change, events eventCoun
 		d.record(0)
 		return false, nil
 	case !isMissing && (changes == nil || changes.PageCount() > 0):
-		replicated, err = sn.replicateChanges(ctx, changes, e.Version, events.all != d.events.covered.all)
+		replicated, err = d.replicateChanges(ctx, changes, e.Version, events.all != d.covered.all)
 		if replicated && !isStored && c.isUnclaimed {
 			d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.CreatedAt = time.Now().UnixNano() })
 		}
 		return replicated, err
 	case !isStored:
-		sn.forgetEmpty(isMissing)
+		d.forgetEmpty(isMissing)
 		return false, nil
-	case deletions != d.events.covered.deletions:
-		return sn.replicateDeletion(ctx)
+	case deletions != d.covered.deletions:
+		return d.replicateDeletion(ctx)
 	case isMissing:
 		return false, errVanished
 	default:
@@ -112,7 +100,7 @@ func (d *database) changes(wait time.Duration, whole bool) (*dbfile.Changes, err
 			continue
 		}
 		e, _ := d.entry()
-		isEmptied := changes != nil && changes.PageCount() == 0 && e.Mark.Size > 0 && d.events.soFar().deletions == d.events.covered.deletions
+		isEmptied := changes != nil && changes.PageCount() == 0 && e.Mark.Size > 0 && d.eventsSoFar().deletions == d.covered.deletions
 		if !isEmptied && !errors.Is(err, dbformat.ErrDamaged) {
 			return changes, err
 		}
@@ -136,25 +124,24 @@ func (k *keyFiles) isAnswering() bool {
 }
 
 // replicateChanges replicates pages, which may be nil, and the mode of the file. version is the store's before.
-func (sn *sender) replicateChanges(ctx context.Context, changes *dbfile.Changes, version uint64, hadEvents bool) (replicated bool, err error) {
-	d := sn.db
+func (d *database) replicateChanges(ctx context.Context, changes *dbfile.Changes, version uint64, hadEvents bool) (replicated bool, err error) {
 	store, info := d.replicator.config.Store, d.file.Info()
 	if changes == nil && (!hadEvents || version == 0) {
 		return false, nil
 	}
-	if sn.mode == 0 {
-		if sn.mode, err = store.Mode(d.name); err != nil {
+	if d.storedMode == 0 {
+		if d.storedMode, err = store.Mode(d.name); err != nil {
 			return false, err
 		}
 	}
-	if changes != nil || info.Mode != sn.mode {
-		if version, replicated, err = sn.send(ctx, changes, info.Mode); err != nil {
+	if changes != nil || info.Mode != d.storedMode {
+		if version, replicated, err = d.send(ctx, changes, info.Mode); err != nil {
 			return false, err
 		}
 	}
 	if changes != nil {
 		d.file.Accept(changes)
-		sn.examine()
+		d.examineUse()
 	}
 	if changes != nil || info.Size >= standbySizeMin {
 		d.record(version)
@@ -162,9 +149,8 @@ func (sn *sender) replicateChanges(ctx context.Context, changes *dbfile.Changes,
 	return replicated, nil
 }
 
-// examine looks at how the service uses a database that it has written.
-func (sn *sender) examine() {
-	d := sn.db
+// examineUse looks at how the service uses a database that it has written.
+func (d *database) examineUse() {
 	d.preferLog()
 	if d.file.IsCompared() && d.warned.isFirst("compared") {
 		d.replicator.logger.Warn("a large database is read as a whole after each write; remove PRAGMA journal_mode from the service, or set it to WAL",
@@ -186,8 +172,7 @@ func (d *database) preferLog() {
 }
 
 // forgetEmpty handles a file that is missing or has 0 bytes, of a database that the store does not have either.
-func (sn *sender) forgetEmpty(isMissing bool) {
-	d := sn.db
+func (d *database) forgetEmpty(isMissing bool) {
 	if isMissing {
 		d.forget()
 		return
@@ -207,5 +192,5 @@ func (d *database) mayHaveWrites() bool {
 		return true
 	}
 	changes, err := d.file.Changes(0)
-	return err != nil || changes != nil || d.file.IsWriting() || d.events.soFar().all != d.events.covered.all
+	return err != nil || changes != nil || d.file.IsWriting() || d.eventsSoFar().all != d.covered.all
 }

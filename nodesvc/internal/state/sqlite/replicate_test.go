@@ -55,10 +55,10 @@ func TestRemovalBeforeItsEvent(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	c.here.tree.Stop() // only responses and upkeep read events
 	c.here.succeed("ann", c.here.adding("ann.db"))
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	check(t, os.Remove(c.here.path("ann.db")))
-	k.rounds.work(t.Context())
+	k.runRound(t.Context())
 	c.wantReplicated("ann", 0)
 }
 
@@ -166,7 +166,7 @@ func (lateFiles) Precede(context.Context, []byte) error {
 func TestRowsWaitForFiles(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	c.here.succeed("ann", c.here.adding("ann.db"))
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 	defer k.release()
 	setFiles := func(files Files) {
 		k.turn.take()
@@ -185,7 +185,7 @@ func TestRowsWaitForFiles(t *testing.T) {
 
 // betweenRounds makes several changes to a key's files one.
 func (n *testNode) betweenRounds(key string, change func()) {
-	k := n.roster.use(n.view.Slot([]byte(key)), []byte(key))
+	k := n.useKey(n.view.Slot([]byte(key)), []byte(key))
 	defer k.release()
 	k.turn.take()
 	defer k.turn.end()
@@ -263,7 +263,7 @@ func TestRestAfterWriteWithoutEvent(t *testing.T) {
 		addRow(t, c.here.path("ann.db"))
 		check(t, os.Link(c.here.path("ann.db"), other), os.Chtimes(other, time.Time{}, time.Now().Add(-time.Minute)))
 	})
-	k := c.here.roster.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k := c.here.useKey(c.view.Slot([]byte("ann")), []byte("ann"))
 	k.turn.take()
 	addRow(t, other)
 	k.rest()
@@ -302,7 +302,7 @@ func TestJobAfterUndo(t *testing.T) {
 	c.here.Replicator.mu.Lock()
 	visit.endAnswering()
 	c.here.Replicator.mu.Unlock()
-	if _, err := visit.files.rounds.serve(c.here.Lasting(t.Context()), busyWait); err == nil {
+	if _, err := visit.files.serve(c.here.Lasting(t.Context()), busyWait); err == nil {
 		t.Error("the write was not refused")
 	}
 	c.refuses.Store(nil)

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"container/list"
 	"context"
 	"fmt"
 	"iter"
@@ -17,6 +18,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
@@ -70,7 +72,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Replicator replicates the databases of a service. It connects the parts that the package's comment lists.
+// Replicator replicates the databases of a service.
 type Replicator struct {
 	config  Config
 	node    Node
@@ -93,20 +95,45 @@ type Replicator struct {
 	Abandon context.CancelFunc
 	running sync.WaitGroup
 
-	// mu also guards the fields of all parts that say so. Events are handled with the tree's lock, so no method of the tree or of a file
-	// is called with this one.
+	backgroundRounds chan struct{}      // has one for each round that runs in the background
+	unfinished       *gate.Unfinished   // requests that have ended without a response
+	placeNow         chan chan struct{} // see AwaitPlaced
+	ringKnownAt      time.Time          // when the node first knew the ring. Only runPlacing uses it
+	started          time.Time
+	listed           []dbpath.Found // the databases that were there at the start; nil afterwards
+	openCount        atomic.Int64   // of databases
+	openMax          int64
+
+	reporting sync.Mutex // of unmatched files. It is taken before mu, and a response waits for a report that is in progress
+
+	// mu guards all fields below, and those of slots, keys, databases and visits that say so. Events are handled with the tree's lock, so
+	// no method of the tree or of a file is called with this one.
 	mu       sync.Mutex
 	isClosed bool
 	caches   cachedKeys
 
-	roster    roster
-	backlog   backlog
-	watcher   watcher
-	stock     stock
-	unmatched unmatched
-	deletions deletions
-	openFiles openFiles
-	placer    placer
+	// What is in memory, see roster.go.
+	slots   map[api.Slot]*slotFiles
+	paths   map[string]*database
+	keyless *keyFiles          // stands for the requests without a key
+	recent  list.List          // of the keys that have open files, the one that was used longest ago first
+	refused map[string]refusal // by key
+	state   uint64             // the highest so far, see Visit.State
+
+	// Which keys have events, and which have requests, see backlog.go.
+	clock   uint64 // counts events
+	changed map[*keyFiles]struct{}
+	visited map[*keyFiles]struct{}
+	// crossesKeys says that the service has written to a key without a request for it, while there were requests for others.
+	crossesKeys bool
+
+	// What is known of the service's directory.
+	early     map[string]bool     // paths of databases that have changed before the node knew the slots of keys
+	logged    map[*database]bool  // whose logs or journals were written, and are not followed yet
+	unmatched map[string]bool     // written files that are no databases, and are not reported yet
+	foreign   map[string][]string // by key: files that are not in the ledger, and were there before this process
+	wave      *wave               // the last one
+	orphans   []orphan
 }
 
 // New returns a Replicator that learns what changes in the store and in the service's directory. The node is opened after that, and then
@@ -115,22 +142,24 @@ func New(config Config) (_ *Replicator, err error) {
 	if config.Files == nil {
 		config.Files = noFiles{}
 	}
-	r := &Replicator{config: config, logger: config.Logger, warner: config.Warn, matcher: dbpath.NewMatcher(config.Pattern)}
 	started := time.Now()
-	r.roster, r.backlog = newRoster(r, started), newBacklog(r)
-	r.watcher = watcher{replicator: r, early: make(map[string]bool), logged: make(map[*database]bool)}
-	r.stock = stock{replicator: r, started: started, foreign: make(map[string][]string)}
-	r.unmatched = unmatched{replicator: r, files: make(map[string]bool)}
-	r.deletions = deletions{replicator: r}
-	r.openFiles = openFiles{replicator: r, max: openMax()}
-	r.placer = placer{replicator: r, now: make(chan chan struct{})}
+	r := &Replicator{
+		config: config, logger: config.Logger, warner: config.Warn, matcher: dbpath.NewMatcher(config.Pattern),
+		backgroundRounds: make(chan struct{}, roundsMax), unfinished: new(gate.Unfinished), placeNow: make(chan chan struct{}),
+		started: started, openMax: openMax(),
+		slots: make(map[api.Slot]*slotFiles), paths: make(map[string]*database), refused: make(map[string]refusal),
+		state:   uint64(started.UnixMicro()), // higher than any of an earlier process
+		changed: make(map[*keyFiles]struct{}), visited: make(map[*keyFiles]struct{}),
+		early: make(map[string]bool), logged: make(map[*database]bool),
+		unmatched: make(map[string]bool), foreign: make(map[string][]string),
+	}
 	r.aside = asideDirectory{path: config.Aside, root: r.matcher.Root()}
 	r.audits = config.Auditor.For(audited{r})
 	if r.ledger, err = ledger.Open(filepath.Join(config.DataDir, ledgerName)); err != nil {
 		return nil, fmt.Errorf("cannot read which databases the service's directory has: %w", err)
 	}
 	r.tree, err = dirwatch.New(dirwatch.Config{
-		Root: config.Pattern.Root(), Handle: r.watcher.handle, Skips: r.watcher.skips, Follows: r.matcher.LeadsToDatabases,
+		Root: config.Pattern.Root(), Handle: r.handleEvent, Skips: r.skips, Follows: r.matcher.LeadsToDatabases,
 	})
 	if err != nil {
 		r.ledger.Close()
@@ -138,15 +167,15 @@ func New(config Config) (_ *Replicator, err error) {
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.waiting, r.Abandon = context.WithCancel(context.Background())
-	if err := r.stock.take(); err != nil {
+	if err := r.takeStock(); err != nil {
 		r.Close()
 		return nil, err
 	}
-	config.Store.OnApply(r.roster.applied)
+	config.Store.OnApply(r.applied)
 	config.Store.OnDamage(r.markLastCopies)
-	config.Store.OnMode(r.roster.modeApplied)
-	config.Store.PreparedBy(r.roster.isPrepared)
-	config.Store.VerifiedWith(r.roster.verifyStandbys)
+	config.Store.OnMode(r.modeApplied)
+	config.Store.PreparedBy(r.isPrepared)
+	config.Store.VerifiedWith(r.verifyStandbys)
 	config.Store.NamesCheckedBy(r.checkName)
 	return r, nil
 }
@@ -154,11 +183,11 @@ func New(config Config) (_ *Replicator, err error) {
 // Start begins to work in the background. The service gets no requests before it.
 func (r *Replicator) Start(node Node) {
 	r.node = node
-	r.running.Go(r.watcher.run)
-	r.running.Go(r.backlog.run)
-	r.running.Go(func() { r.every(upkeepInterval, r.openFiles.upkeep) })
-	r.running.Go(func() { r.every(placeInterval, r.roster.standBy) })
-	r.running.Go(r.placer.run)
+	r.running.Go(r.watch)
+	r.running.Go(r.runBacklog)
+	r.running.Go(func() { r.every(upkeepInterval, r.upkeep) })
+	r.running.Go(func() { r.every(placeInterval, r.standBy) })
+	r.running.Go(r.runPlacing)
 }
 
 // every calls do at intervals, until Close.

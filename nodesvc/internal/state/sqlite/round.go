@@ -30,9 +30,8 @@ type round struct {
 	err        error
 }
 
-// await returns the error of a round. The first response that gets the turn runs it for all.
-func (rs *rounds) await(ctx context.Context, own *round) error {
-	k := rs.key
+// awaitRound returns the error of a round. The first response that gets the turn runs it for all.
+func (k *keyFiles) awaitRound(ctx context.Context, own *round) error {
 	select {
 	case <-own.done:
 		return own.err
@@ -46,80 +45,80 @@ func (rs *rounds) await(ctx context.Context, own *round) error {
 	}
 	r := k.replicator
 	r.mu.Lock()
-	rs.next = nil
+	k.nextRound = nil
 	r.mu.Unlock()
 	defer close(own.done)
-	own.replicated, own.err = rs.serve(ctx, busyWait)
+	own.replicated, own.err = k.serve(ctx, busyWait)
 	return own.err
 }
 
-// work runs a round for which no request holds the slot.
-func (rs *rounds) work(ctx context.Context) {
+// runRound runs a round for which no request holds the slot.
+func (k *keyFiles) runRound(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, holdWait)
 	defer cancel()
-	for rs.tryWork(ctx) {
+	for k.tryRound(ctx) {
 	}
 }
 
-// tryWork is work. It returns true if the slot has arrived meanwhile, so that it has to be called again.
-func (rs *rounds) tryWork(ctx context.Context) (hasArrived bool) {
-	k, r := rs.key, rs.key.replicator
+// tryRound is runRound. It returns true if the slot has arrived meanwhile, so that it has to be called again.
+func (k *keyFiles) tryRound(ctx context.Context) (hasArrived bool) {
+	r := k.replicator
 	// Not with the turn: the slot may be about to be handed over, which waits for those who have it.
 	err := r.node.HoldSlot(ctx, k.key, func(held context.Context) {
 		k.turn.take()
 		defer k.turn.end()
-		_, _ = rs.serve(r.Lasting(held), backgroundWait) // it tells those whom an error concerns
+		_, _ = k.serve(r.Lasting(held), backgroundWait) // it tells those whom an error concerns
 	})
 	if err == nil {
 		return false
 	}
 	k.turn.take()
 	defer k.turn.end()
-	c := rs.takeChange()
+	c := k.takeChange()
 	again := true
 	if api.CodeOf(err) == api.CodeNotOwner {
-		if again, hasArrived = rs.divert(ctx, c); hasArrived && ctx.Err() == nil {
-			rs.returnChange()
+		if again, hasArrived = k.divert(ctx, c); hasArrived && ctx.Err() == nil {
+			k.returnChange()
 			return true
 		}
 	}
 	if hasArrived || api.CodeOf(err) != api.CodeNotOwner {
-		rs.delayed(c, err)
+		k.delayed(c, err)
 	}
-	rs.endChange(again)
+	k.endChange(again)
 	return false
 }
 
 // serve runs a round for a key whose slot is held: it replicates what the service has committed, and reports whether there was
 // anything. The caller has the turn.
-func (rs *rounds) serve(ctx context.Context, wait time.Duration) (replicated bool, err error) {
-	k, r := rs.key, rs.key.replicator
-	c, again := rs.takeChange(), false
-	defer func() { rs.endChange(again) }()
+func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bool, err error) {
+	r := k.replicator
+	c, again := k.takeChange(), false
+	defer func() { k.endChange(again) }()
 	if err := k.checkWatched(); err != nil {
 		return false, err
 	}
 	if k.currentPhase() == keyUnplaced {
-		if isLeftAlone, err := rs.leavesAlone(c); isLeftAlone || err != nil {
+		if isLeftAlone, err := k.leavesAlone(c); isLeftAlone || err != nil {
 			return false, err
 		}
 		if err := k.place(wait); err != nil {
 			again = true
-			rs.delayed(c, err)
+			k.delayed(c, err)
 			return false, err
 		}
 	}
 	for _, d := range k.list() {
-		changed, err := d.sender.replicate(ctx, c, wait)
+		changed, err := d.replicate(ctx, c, wait)
 		if changed {
 			replicated = true
-			rs.committed(c)
+			k.committed(c)
 		}
 		if err != nil {
 			again = true
-			return replicated, rs.failed(d, c, err)
+			return replicated, k.failed(d, c, err)
 		}
-		if again = again || d.file != nil && d.file.IsWriting(); r.openFiles.areFarTooMany() {
+		if again = again || d.file != nil && d.file.IsWriting(); r.hasFarTooManyOpen() {
 			d.rest() // the key has very many databases
 		}
 	}
@@ -131,20 +130,19 @@ func (rs *rounds) serve(ctx context.Context, wait time.Duration) (replicated boo
 
 // delayed tells of writes that are left to a later round: the requests that must have made them, and otherwise the operator. A file that
 // is still being written, or a job that no response may depend on, gets some time.
-func (rs *rounds) delayed(c *change, cause error) {
-	k := rs.key
+func (k *keyFiles) delayed(c *change, cause error) {
 	if !c.hasWrites {
 		return
 	}
 	isBusy := errors.Is(cause, dbdisk.ErrBusy)
 	if !isBusy || errors.Is(cause, errDeleting) {
-		rs.blame(k.errPending(cause))
+		k.blame(k.errPending(cause))
 	}
 	if isUrgent := !isBusy && c.hadVisits && c.isAnonymous; !c.isAwaited || !isUrgent && time.Since(c.began) < delayMax {
 		return
 	}
 	for _, d := range k.list() {
-		events, covered := d.events.soFar(), d.events.covered
+		events, covered := d.eventsSoFar(), d.covered
 		hasUnclaimed := events.unanswered != covered.unanswered || events.doubtful != covered.doubtful
 		if hasUnclaimed && d.warned.isFirst(warnedOfDelay) {
 			k.replicator.warner.inPlace(d.path, "it has writes that are not replicated yet: "+cause.Error(),
@@ -155,10 +153,10 @@ func (rs *rounds) delayed(c *change, cause error) {
 
 // leavesAlone reports whether all that the key has are files from before the start, which no request has asked for. They stay as they
 // are, for stead import.
-func (rs *rounds) leavesAlone(c *change) (bool, error) {
-	k, r := rs.key, rs.key.replicator
+func (k *keyFiles) leavesAlone(c *change) (bool, error) {
+	r := k.replicator
 	r.mu.Lock()
-	mayStay := len(r.stock.foreign[string(k.key)]) > 0 && len(k.visits) == 0
+	mayStay := len(r.foreign[string(k.key)]) > 0 && len(k.visits) == 0
 	r.mu.Unlock()
 	if !mayStay {
 		return false, nil
@@ -173,26 +171,26 @@ func (rs *rounds) leavesAlone(c *change) (bool, error) {
 	return true, nil
 }
 
-func (rs *rounds) committed(c *change) {
-	k, r := rs.key, rs.key.replicator
+func (k *keyFiles) committed(c *change) {
+	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k.commits++
 	k.lastWrite = time.Now()
-	r.backlog.crossesKeys = r.backlog.crossesKeys || c.isCrossing
+	r.crossesKeys = r.crossesKeys || c.isCrossing
 }
 
 // failed decides what becomes of changes that were not replicated, and returns the error for the requests that wait for them. Usually
 // they are undone. Those of a job, which could not be told, wait for the replicas instead, and so does a transaction that is still open.
-func (rs *rounds) failed(d *database, c *change, err error) error {
-	k, r := rs.key, rs.key.replicator
+func (k *keyFiles) failed(d *database, c *change, err error) error {
+	r := k.replicator
 	var problem *api.Problem
 	mayPass := errors.As(err, &problem) && problem.Retryable() && problem.Code != api.CodeWriteUndone && k.slot.isServed()
 	if errors.Is(err, dbdisk.ErrBusy) || mayPass && slices.ContainsFunc(k.list(), (*database).hasWritesOfJob) {
 		if errors.Is(err, dbdisk.ErrBusy) && d.file != nil && d.activity.Quiet() > busyWait {
 			err = cmp.Or(d.file.KeptLocked(), err)
 		}
-		rs.delayed(c, err)
+		k.delayed(c, err)
 		return k.errPending(err)
 	}
 	r.stats.undone.Add(1)
@@ -211,17 +209,17 @@ func (rs *rounds) failed(d *database, c *change, err error) error {
 			other.refusal = errUndone()
 		}
 	}
-	rs.undo(d, problem)
+	k.undo(d, problem)
 	return errUndone()
 }
 
 // undo fails the requests that may have written to the key, and has its files put back.
-func (rs *rounds) undo(d *database, problem *api.Problem) {
-	k, r := rs.key, rs.key.replicator
+func (k *keyFiles) undo(d *database, problem *api.Problem) {
+	r := k.replicator
 	e, _ := d.entry()
 	r.mu.Lock()
 	for v := range k.visits {
-		if v.entered < rs.lastEvent() || problem.Code != api.CodeStateUnusable { // the others have found damage, not caused it
+		if v.entered < k.lastEvent() || problem.Code != api.CodeStateUnusable { // the others have found damage, not caused it
 			v.fail(problem)
 		}
 	}
@@ -229,31 +227,31 @@ func (rs *rounds) undo(d *database, problem *api.Problem) {
 		k.commits++
 	}
 	if problem.Code == api.CodeStateUnusable && e.Version == 0 && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbformat.ErrEncrypted) {
-		_, isRepeated := r.roster.refused[string(k.key)]
-		r.roster.refused[string(k.key)] = refusal{problem, isRepeated, time.Now().Add(refusalTime)}
+		_, isRepeated := r.refused[string(k.key)]
+		r.refused[string(k.key)] = refusal{problem, isRepeated, time.Now().Add(refusalTime)}
 	}
 	k.invalidate(errUndone())
 	r.mu.Unlock()
 	if problem.Retryable() { // what the request has written to its own key is not undone
 		problem = api.NewProblem(api.CodeOutcomeUnknown, "what was written to %s could not be replicated: %s", d.path, problem.Detail)
 	}
-	rs.blame(problem)
+	k.blame(problem)
 }
 
 // finishKeys runs the last round of every key, and closes the files. Writes that remain are set aside.
 func (r *Replicator) finishKeys() {
 	r.tree.Drain()
-	r.watcher.noteEarly()
-	r.unmatched.report()
+	r.noteEarly()
+	r.reportUnmatched()
 	ctx, cancel := context.WithTimeout(r.waiting, holdWait)
 	defer cancel()
-	for _, k := range r.roster.keysInMemory() {
+	for _, k := range r.keysInMemory() {
 		r.mu.Lock()
 		k.users++
-		isChanged := k.rounds.change != nil
+		isChanged := k.change != nil
 		r.mu.Unlock()
 		if isChanged {
-			k.rounds.work(ctx)
+			k.runRound(ctx)
 		}
 		k.turn.take()
 		for _, d := range k.list() {
@@ -265,7 +263,7 @@ func (r *Replicator) finishKeys() {
 		}
 		k.turn.end()
 	}
-	for path := range r.watcher.early {
+	for path := range r.early {
 		r.warner.inPlace(path, "it was written, and the sidecar stopped before it knew the cluster", remedyImport)
 	}
 }

@@ -15,8 +15,8 @@ import (
 )
 
 // send replicates pages, which may be nil, and the mode of the file. With mode 0 it deletes the database. It returns the new version.
-func (sn *sender) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
-	d, r := sn.db, sn.db.replicator
+func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
+	r := d.replicator
 	if err := r.config.Files.Precede(ctx, d.name.Key); api.CodeOf(err) == api.CodeOutcomeUnknown {
 		return 0, false, lateError{err}
 	} else if err != nil {
@@ -28,34 +28,33 @@ func (sn *sender) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fil
 		r.mu.Unlock()
 		return 0, false, errFenced
 	}
-	sn.isSending = true
-	applies, isOutdated := sn.applies, d.placement.isOutdated
+	d.isSending = true
+	applies, isOutdated := d.applies, d.isOutdated
 	r.mu.Unlock()
-	ctx = sn.withReserve(ctx, changes, mode)
+	ctx = d.withReserve(ctx, changes, mode)
 	hasPages := false
 	if err = errUndone(); !isOutdated {
-		err = r.node.UpdateParts(ctx, d.name.Key, r.config.Store.Stamped(d.name.Slot, d.name.Key, r.stats.counted(sn.records(changes, mode, &hasPages), &sent)))
+		err = r.node.UpdateParts(ctx, d.name.Key, r.config.Store.Stamped(d.name.Slot, d.name.Key, r.stats.counted(d.records(changes, mode, &hasPages), &sent)))
 	}
 	info, infoErr := r.config.Store.Info(d.name)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	sn.isSending = false
+	d.isSending = false
 	if err == nil && hasPages {
 		applies++
 	}
-	if err = errors.Join(err, infoErr); sn.applies != applies { // the store has a change that is not known to be this one
-		d.placement.isOutdated = true
+	if err = errors.Join(err, infoErr); d.applies != applies { // the store has a change that is not known to be this one
+		d.isOutdated = true
 		return 0, false, errors.Join(ignoreChanged(err), errUndone())
 	}
 	if err == nil {
-		d.placement.wrong, sn.mode = pageSet{}, mode
+		d.wrong, d.storedMode = pageSet{}, mode
 	}
 	return info.Version, sent && err == nil, err
 }
 
 // withReserve lets a change go on while a disk is nearly full, if it deletes or shrinks the database. VACUUM needs room for its pages first.
-func (sn *sender) withReserve(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) context.Context {
-	d := sn.db
+func (d *database) withReserve(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) context.Context {
 	if mode == 0 {
 		return fulldisk.Freeing(ctx)
 	}
@@ -80,8 +79,7 @@ func ignoreChanged(err error) error {
 }
 
 // records yields the records of a change. hasPages is set if some of them are about the database itself.
-func (sn *sender) records(changes *dbfile.Changes, mode fs.FileMode, hasPages *bool) iter.Seq2[[]byte, error] {
-	d := sn.db
+func (d *database) records(changes *dbfile.Changes, mode fs.FileMode, hasPages *bool) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		if changes != nil || mode == 0 {
 			for record, err := range d.replicator.config.Store.Records(d.name, orNil(changes)) {
@@ -99,7 +97,7 @@ func (sn *sender) records(changes *dbfile.Changes, mode fs.FileMode, hasPages *b
 				return
 			}
 		}
-		if mode != sn.mode || mode == 0 && *hasPages {
+		if mode != d.storedMode || mode == 0 && *hasPages {
 			yield(keystate.ModeRecord(d.name, mode), nil)
 		}
 	}
@@ -114,12 +112,11 @@ func orNil(changes *dbfile.Changes) keystate.Changes {
 }
 
 // replicateDeletion deletes the database on all replicas, unless it has vanished with its directory.
-func (sn *sender) replicateDeletion(ctx context.Context) (replicated bool, err error) {
-	d := sn.db
+func (d *database) replicateDeletion(ctx context.Context) (replicated bool, err error) {
 	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp.Size > 0 {
 		return false, dbformat.ErrChanged // another file has taken its place
 	}
-	if _, replicated, err = sn.send(ctx, nil, 0); err == nil {
+	if _, replicated, err = d.send(ctx, nil, 0); err == nil {
 		d.forget()
 		dbfile.RemoveEmptyLog(d.path)
 	}

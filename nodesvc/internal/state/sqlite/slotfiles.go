@@ -48,8 +48,8 @@ func (s *slotFiles) key(key []byte) *keyFiles {
 // that a service has to drop its caches only once. The Replicator is locked.
 func (s *slotFiles) currentState() uint64 {
 	if s.isOutdated {
-		s.replicator.roster.state++
-		s.state, s.isOutdated = s.replicator.roster.state, false
+		s.replicator.state++
+		s.state, s.isOutdated = s.replicator.state, false
 	}
 	return s.state
 }
@@ -62,7 +62,7 @@ func (s *slotFiles) replaced() {
 	}
 	for _, k := range s.keys {
 		for _, d := range k.databases {
-			d.placement.wrong, d.placement.isOutdated = pageSet{all: true}, true
+			d.wrong, d.isOutdated = pageSet{all: true}, true
 		}
 		k.invalidate(errUndone())
 	}
@@ -98,7 +98,7 @@ func (s *slotFiles) replicateLast(ctx context.Context) {
 	r.mu.Lock()
 	var changed []*keyFiles
 	for _, k := range s.keys {
-		if k.rounds.change != nil || k.rounds.running != nil {
+		if k.change != nil || k.runningChange != nil {
 			k.users++
 			changed = append(changed, k)
 		}
@@ -106,7 +106,7 @@ func (s *slotFiles) replicateLast(ctx context.Context) {
 	r.mu.Unlock()
 	for _, k := range changed {
 		k.turn.take()
-		_, _ = k.rounds.serve(ctx, backgroundWait) // it tells those whom an error concerns
+		_, _ = k.serve(ctx, backgroundWait) // it tells those whom an error concerns
 		k.turn.end()
 		k.release()
 	}

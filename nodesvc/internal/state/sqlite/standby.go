@@ -24,76 +24,66 @@ const (
 	standbyPageMin = standbySizeMin / keystate.PageSizeMax
 )
 
-// standby keeps the standby of one database current, checks it, and moves it into place.
-type standby struct {
-	db      *database
-	stamp   dbfile.Stamp // as the sidecar has left it; zero: there is none, or it is from before this process. It needs the key's turn
-	isLarge bool         // the database needs one. It needs the Replicator's lock
-}
-
 func isLarge(content dbformat.Content) bool { return dbformat.SizeOf(content) >= standbySizeMin }
 
-func (sb *standby) keepCurrent() error {
-	d, r := sb.db, sb.db.replicator
+func (d *database) keepStandbyCurrent() error {
+	r := d.replicator
 	r.mu.Lock()
-	isNeeded := sb.isLarge && !d.placement.wrong.isEmpty() && d.key.rounds.change == nil && !d.isUnsettled
+	isNeeded := d.isLarge && !d.wrong.isEmpty() && d.key.change == nil && !d.isUnsettled
 	r.mu.Unlock()
-	if !isNeeded || d.aside.kept.path != "" || d.isForeign() {
+	if !isNeeded || d.kept.path != "" || d.isForeign() {
 		return nil
 	}
-	return d.placement.takeWrong(sb.update)
+	return d.takeWrong(d.updateStandby)
 }
 
-func (sb *standby) update(content *keystate.Database, wrong pageSet, isOutdated bool) error {
-	d := sb.db
+func (d *database) updateStandby(content *keystate.Database, wrong pageSet, isOutdated bool) error {
 	if content == nil || !isLarge(content) {
-		d.placement.setWrong()
-		defer sb.setLarge(content)
-		return sb.remove()
+		d.setWrong()
+		defer d.setLarge(content)
+		return d.removeStandby()
 	}
 	if e, isKnown := d.entry(); isKnown { // the file is still in its place
 		if e.IsOffered {
-			d.placement.setWrong()
+			d.setWrong()
 			return nil
 		}
-		if isCurrent, err := d.placement.isCurrent(content, isOutdated); err != nil || isCurrent {
+		if isCurrent, err := d.isCurrent(content, isOutdated); err != nil || isCurrent {
 			return err
 		}
-		return d.placement.restore(content, wrong, 0)
+		return d.restore(content, wrong, 0)
 	}
-	sb.checkStamp(content, wrong)
-	return sb.write(content, wrong, func(*dbfile.File) error { return nil })
+	d.checkStandbyStamp(content, wrong)
+	return d.writeStandby(content, wrong, func(*dbfile.File) error { return nil })
 }
 
-func (sb *standby) setLarge(content *keystate.Database) {
-	d := sb.db
+func (d *database) setLarge(content *keystate.Database) {
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
-	sb.isLarge = content != nil && isLarge(content)
+	d.isLarge = content != nil && isLarge(content)
 }
 
-func (sb *standby) path() string { return standbyOf(sb.db.path) }
+func (d *database) standbyPath() string { return standbyOf(d.path) }
 
 func standbyOf(path string) string {
 	return filepath.Join(filepath.Dir(path), dbpath.StandbyDir, filepath.Base(path))
 }
 
-func (sb *standby) remove() error {
-	d := sb.db
-	sb.stamp = dbfile.Stamp{}
-	err := dbdisk.Remove(sb.path(), 0)
+func (d *database) removeStandby() error {
+	d.standbyStamp = dbfile.Stamp{}
+	err := dbdisk.Remove(d.standbyPath(), 0)
 	if d.replicator.matcher.IsOfKey(d.path) {
-		_ = os.Remove(filepath.Dir(sb.path())) // if it is empty: the service may want to remove the key's directory
+		_ = os.Remove(filepath.Dir(d.standbyPath())) // if it is empty: the service may want to remove the key's directory
 	}
 	return err
 }
 
-// write makes the standby equal to content, and calls then with it, locked.
-func (sb *standby) write(content dbformat.Content, wrong pageSet, then func(*dbfile.File) error) (err error) {
-	path := sb.path()
+// writeStandby makes the standby equal to content, and calls then with it, locked.
+func (d *database) writeStandby(content dbformat.Content, wrong pageSet, then func(*dbfile.File) error) (err error) {
+	path := d.standbyPath()
 	defer func() {
-		if sb.stamp, _ = dbfile.StampOf(path); dbdisk.IsUnreadable(err, path) {
-			sb.discard(err)
+		if d.standbyStamp, _ = dbfile.StampOf(path); dbdisk.IsUnreadable(err, path) {
+			d.discardStandby(err)
 			err = errors.Join(err, fs.ErrNotExist)
 		}
 	}()
@@ -118,16 +108,15 @@ func (sb *standby) write(content dbformat.Content, wrong pageSet, then func(*dbf
 	return then(file)
 }
 
-// moveIntoPlace puts the standby in place. The error is fs.ErrNotExist if there is none.
-func (sb *standby) moveIntoPlace(content dbformat.Content, wrong pageSet, mode fs.FileMode) (mark dbfile.Mark, err error) {
-	d := sb.db
-	sb.checkStamp(content, wrong)
-	if _, err := os.Lstat(sb.path()); err != nil {
+// placeStandby puts the standby in place. The error is fs.ErrNotExist if there is none.
+func (d *database) placeStandby(content dbformat.Content, wrong pageSet, mode fs.FileMode) (mark dbfile.Mark, err error) {
+	d.checkStandbyStamp(content, wrong)
+	if _, err := os.Lstat(d.standbyPath()); err != nil {
 		return mark, err
 	}
-	err = sb.write(content, wrong, func(file *dbfile.File) error {
+	err = d.writeStandby(content, wrong, func(file *dbfile.File) error {
 		if mark = file.Mark(); mode != 0 {
-			_ = os.Chmod(sb.path(), mode) // only the file's owner may
+			_ = os.Chmod(d.standbyPath(), mode) // only the file's owner may
 		}
 		if err := file.Move(d.path); err != nil {
 			return err
@@ -136,29 +125,28 @@ func (sb *standby) moveIntoPlace(content dbformat.Content, wrong pageSet, mode f
 		return nil
 	})
 	if err == nil {
-		err = sb.remove()
+		err = d.removeStandby()
 	}
 	return mark, err
 }
 
-// takeFile makes the locked file the standby. It has nothing that the replicas lack.
-func (sb *standby) takeFile() (isGone bool, err error) {
-	d := sb.db
-	d.aside.giveUp()
-	err = d.placement.takeWrong(func(content *keystate.Database, wrong pageSet, _ bool) error {
-		sb.setLarge(content)
-		return d.placement.put(content, wrong)
+// turnIntoStandby makes the locked file the standby. It has nothing that the replicas lack.
+func (d *database) turnIntoStandby() (isGone bool, err error) {
+	d.giveUpContent()
+	err = d.takeWrong(func(content *keystate.Database, wrong pageSet, _ bool) error {
+		d.setLarge(content)
+		return d.put(content, wrong)
 	})
 	if err != nil || isLink(d.path) {
 		return false, err
 	}
-	if err := makeDirectory(filepath.Dir(sb.path())); err != nil {
+	if err := makeDirectory(filepath.Dir(d.standbyPath())); err != nil {
 		return false, err
 	}
-	if err = d.file.Move(sb.path()); errors.Is(err, errors.ErrUnsupported) { // it has another name
-		d.placement.setWrong()
+	if err = d.file.Move(d.standbyPath()); errors.Is(err, errors.ErrUnsupported) { // it has another name
+		d.setWrong()
 		err = d.file.Remove()
 	}
-	sb.stamp, _ = dbfile.StampOf(sb.path())
+	d.standbyStamp, _ = dbfile.StampOf(d.standbyPath())
 	return err == nil, err
 }

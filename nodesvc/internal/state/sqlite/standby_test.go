@@ -54,7 +54,7 @@ func TestStandbyIsNotComparedAtTakeover(t *testing.T) {
 		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
 	})
 	wait.For(t, "the second node to be prepared", func() bool { return c.there.store.IsPrepared(slot) })
-	k := c.there.roster.use(slot, []byte("acme"))
+	k := c.there.useKey(slot, []byte("acme"))
 	defer k.release()
 	k.turn.take()
 	defer k.turn.end()
@@ -75,7 +75,7 @@ func TestWriteWhileFileBecomesStandby(t *testing.T) {
 		defer db.Close()
 		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
 	})
-	k := c.here.roster.use(c.view.Slot([]byte("acme")), []byte("acme"))
+	k := c.here.useKey(c.view.Slot([]byte("acme")), []byte("acme"))
 	k.turn.take()
 	d := k.list()[0]
 	content, done, err := d.stored()
@@ -104,7 +104,7 @@ func TestModeChangesElsewhere(t *testing.T) {
 	check(t, open.Ping())
 	c.move("acme", true)
 	c.there.succeed("acme", func() { check(t, os.Chmod(c.there.path("acme.db"), 0o604)) })
-	k := c.here.roster.use(c.view.Slot([]byte("acme")), []byte("acme"))
+	k := c.here.useKey(c.view.Slot([]byte("acme")), []byte("acme"))
 	if k.currentPhase() != keyUnplaced {
 		t.Error("the key counts as placed")
 	}

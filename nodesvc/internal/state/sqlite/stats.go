@@ -23,7 +23,7 @@ type Stats struct {
 func (r *Replicator) Stats() Stats {
 	return Stats{
 		Records: r.stats.records.Load(), Bytes: r.stats.bytes.Load(), Undone: r.stats.undone.Load(), Placed: r.stats.placed.Load(),
-		Open: uint64(r.openFiles.count.Load()),
+		Open: uint64(r.openCount.Load()),
 	}
 }
 

@@ -139,7 +139,7 @@ func TestIdleKeys(t *testing.T) {
 		})
 	}
 	c.here.restAll()
-	wait.For(t, "the keys to be forgotten", func() bool { return len(c.here.roster.keysInMemory())+len(c.there.roster.keysInMemory()) == 0 })
+	wait.For(t, "the keys to be forgotten", func() bool { return len(c.here.keysInMemory())+len(c.there.keysInMemory()) == 0 })
 	if files, err := os.ReadDir(c.here.data); err != nil || len(files) != 50 || c.here.Stats().Open != 0 {
 		t.Errorf("%d files (%v), %+v", len(files), err, c.here.Stats())
 	}

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -19,41 +18,32 @@ const unmatchedMax = 10000
 // superJournal is the end of a file that SQLite keeps while it commits to several databases.
 var superJournal = regexp.MustCompile(`-mj[0-9A-F]{6}9[0-9A-F]{2}$`)
 
-// unmatched reports the files that the service writes although they are no databases of keys.
-type unmatched struct {
-	replicator *Replicator
-	reporting  sync.Mutex      // taken before the Replicator's lock; a response waits for a report that is in progress
-	files      map[string]bool // that were written, and are not reported yet. It needs the Replicator's lock
-}
-
-// note records that the service has written a file that is no database of a key.
-func (u *unmatched) note(file string) {
-	r := u.replicator
+// noteUnmatched records that the service has written a file that is no database of a key.
+func (r *Replicator) noteUnmatched(file string) {
 	path, _ := dbpath.Split(file)
 	if dbpath.IsReserved(filepath.Base(file)) || filepath.Dir(file) == r.config.DataDir || r.config.Local.Has(path) || r.config.Local.Has(file) {
 		return
 	}
 	r.mu.Lock()
-	u.files[file] = true
-	isFull := len(u.files) >= unmatchedMax
+	r.unmatched[file] = true
+	isFull := len(r.unmatched) >= unmatchedMax
 	r.mu.Unlock()
 	if isFull {
-		u.report()
+		r.reportUnmatched()
 	}
 }
 
-// report tells the operator of the files that were noted and still exist.
-func (u *unmatched) report() {
-	r := u.replicator
-	u.reporting.Lock()
-	defer u.reporting.Unlock()
+// reportUnmatched tells the operator of the files that were noted and still exist.
+func (r *Replicator) reportUnmatched() {
+	r.reporting.Lock()
+	defer r.reporting.Unlock()
 	r.mu.Lock()
-	if len(u.files) == 0 {
+	if len(r.unmatched) == 0 {
 		r.mu.Unlock()
 		return
 	}
-	files := slices.Sorted(maps.Keys(u.files))
-	clear(u.files)
+	files := slices.Sorted(maps.Keys(r.unmatched))
+	clear(r.unmatched)
 	r.mu.Unlock()
 	for _, file := range files {
 		if database, _ := dbpath.Split(file); isFile(database) {

@@ -13,6 +13,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
+// A database's file may differ from the store in a way that no commit explains. The sidecar looks for that after a rest, in suspect
+// changes, and by audits (audit.go).
+
 // verification says whether the disk may have changed a file while no program had it open.
 type verification uint8
 
@@ -23,40 +26,30 @@ const (
 	verificationDone
 )
 
-// verifier finds the differences between a database's file and the store that no commit explains: after a rest, in suspect changes, and
-// by audits (audit.go).
-type verifier struct {
-	db           *database
-	noted        dbfile.Stamp // of the file, when its writes were last noted for the audit. It needs the key's turn
-	keptVersion  uint64       // see keepStored. It needs the key's turn
-	verification verification // it needs the Replicator's lock
-}
-
 // verifyAfterRest checks that the disk has not changed the open file. If that is small, it does so before the service reads it.
-func (vf *verifier) verifyAfterRest(held context.Context) {
-	d := vf.db
+func (d *database) verifyAfterRest(held context.Context) {
 	r, isSmall := d.replicator, d.file.Info().Size <= dbfile.SmallMax
-	if isSmall && vf.compareAll() == nil { // without the cost of a round
+	if isSmall && d.compareAll() == nil { // without the cost of a round
 		r.audits.Forget(d.name)
-		vf.setStanding(audit.Audited)
-		vf.setVerification(verificationDone)
+		d.setStanding(audit.Audited)
+		d.setVerification(verificationDone)
 		return
 	}
-	if vf.standing() == audit.Audited {
-		vf.setStanding(audit.Rested)
+	if d.standing() == audit.Audited {
+		d.setStanding(audit.Rested)
 	}
-	if vf.currentVerification() != verificationDone || !d.file.IsOpenElsewhere() {
-		vf.setVerification(verificationDue)
+	if d.currentVerification() != verificationDone || !d.file.IsOpenElsewhere() {
+		d.setVerification(verificationDue)
 	}
-	r.audits.Found(d.name, vf.standing())
+	r.audits.Found(d.name, d.standing())
 	for isDone, err := !isSmall, error(nil); !isDone && err == nil && r.audits.Waits(d.name); {
-		isDone, err = vf.audit(held)
+		isDone, err = d.audit(held)
 	}
 }
 
-func (vf *verifier) compareAll() (err error) {
+func (d *database) compareAll() (err error) {
 	for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
-		isDone, err = vf.compare(pages)
+		isDone, err = d.comparePages(pages)
 	}
 	return err
 }
@@ -76,14 +69,14 @@ func (k *keyFiles) awaitVerified(held context.Context) error {
 			return api.NewProblem(api.CodeSlotMoving, "the key's databases are being compared with the replicated state")
 		}
 		d := databases[i]
-		r.audits.Found(d.name, d.verifier.standing())
+		r.audits.Found(d.name, d.standing())
 		switch err := (audited{r}).Audit(held, d.name); {
 		case err == nil:
 			advanced = time.Now()
 		case !errors.Is(err, audit.ErrLater):
 			return placeProblem(err)
 		case time.Since(advanced) > backgroundWait:
-			d.verifier.setVerification(verificationDone)
+			d.setVerification(verificationDone)
 		default:
 			time.Sleep(watchPause)
 		}
@@ -105,44 +98,41 @@ func (k *keyFiles) recheck(held context.Context) {
 		isDue = d.file != nil && d.file.Recheck() || isDue
 	}
 	if isDue {
-		_, _ = k.rounds.serve(r.Lasting(held), 0) // it tells those whom an error concerns
+		_, _ = k.serve(r.Lasting(held), 0) // it tells those whom an error concerns
 	}
 }
 
 // isUnverified needs the Replicator's lock.
 func (d *database) isUnverified() bool {
-	return d.verifier.verification == verificationDue || d.verifier.verification == verificationBegun
+	return d.verification == verificationDue || d.verification == verificationBegun
 }
 
-func (vf *verifier) currentVerification() verification {
-	d := vf.db
+func (d *database) currentVerification() verification {
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
-	return vf.verification
+	return d.verification
 }
 
-func (vf *verifier) setVerification(v verification) {
-	d := vf.db
+func (d *database) setVerification(v verification) {
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
-	vf.verification = v
+	d.verification = v
 }
 
-// judge returns an error if no write explains some changes. If one may, it keeps what the replicas have.
-func (vf *verifier) judge(changes *dbfile.Changes) error {
-	d := vf.db
+// judgeChanges returns an error if no write explains some changes. If one may, it keeps what the replicas have.
+func (d *database) judgeChanges(changes *dbfile.Changes) error {
 	if !changes.IsSuspect() {
 		return nil
 	}
-	events := d.events.soFar()
-	isRequested := events.unsafe != d.events.covered.unsafe
-	wasDeleted := events.deletions != d.events.covered.deletions
-	isRenamed := events.renames != d.events.covered.renames && changes.IsOtherFile() // no disk does that, so it is a write
+	events := d.eventsSoFar()
+	isRequested := events.unsafe != d.covered.unsafe
+	wasDeleted := events.deletions != d.covered.deletions
+	isRenamed := events.renames != d.covered.renames && changes.IsOtherFile() // no disk does that, so it is a write
 	switch {
 	case isRequested && wasDeleted: // the request has begun another database
 		return nil
 	case isRenamed && changes.IsCopy() && !isRequested: // a job restores a backup, or an operator has done so by mistake
-		return vf.keepStored(changes, dbfile.DoubtOlder)
+		return d.keepStored(changes, dbfile.DoubtOlder)
 	case isRenamed:
 		return nil
 	}
@@ -155,21 +145,20 @@ func (vf *verifier) judge(changes *dbfile.Changes) error {
 	if doubt == "" || wasDeleted { // what the replicas have is a database that the service has deleted
 		return err
 	}
-	return vf.keepStored(changes, doubt)
+	return d.keepStored(changes, doubt)
 }
 
 // keepStored keeps what the replicas have, once for each version, before they take changes that may be damage.
-func (vf *verifier) keepStored(changes *dbfile.Changes, reason string) error {
-	d := vf.db
+func (d *database) keepStored(changes *dbfile.Changes, reason string) error {
 	content, done, err := d.stored()
 	defer done()
-	if content == nil || content.Version() == vf.keptVersion {
+	if content == nil || content.Version() == d.keptVersion {
 		return err
 	}
 	r := d.replicator
 	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.Root()), Size: dbformat.SizeOf(content), Before: content}
 	loser.After = overlay{changes, content}
-	vf.keptVersion = content.Version()
+	d.keptVersion = content.Version()
 	r.audits.Keep(loser, reason+"; the replicas of key "+api.Truncate(string(d.name.Key))+" take that change", "find out what has done that")
 	return nil
 }

@@ -187,13 +187,13 @@ func (n *testNode) rot() {
 	n.betweenRounds("ann", func() {
 		flipInPlace(n.t, n.path("ann.db"))
 		n.tree.Drain()
-		k := n.roster.use(n.view.Slot([]byte("ann")), []byte("ann"))
+		k := n.useKey(n.view.Slot([]byte("ann")), []byte("ann"))
 		defer k.release()
 		d := k.list()[0]
 		d.close()
 		stamp, err := dbfile.StampOf(d.path)
 		n.Replicator.mu.Lock()
-		d.activity, d.events.covered = dbfile.NewActivity(stamp, n.tree.Drain), d.events.seen
+		d.activity, d.covered = dbfile.NewActivity(stamp, n.tree.Drain), d.events
 		n.Replicator.mu.Unlock()
 		check(n.t, err, d.open())
 	})

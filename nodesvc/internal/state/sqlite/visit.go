@@ -40,11 +40,11 @@ func (r *Replicator) EnterToRead(ctx context.Context, slot api.Slot, key []byte)
 
 func (r *Replicator) enter(ctx context.Context, slot api.Slot, key []byte, mayWrite bool) (*Visit, error) {
 	r.tree.Verify() // earlier writes are not those of this request
-	r.watcher.noteEarly()
+	r.noteEarly()
 	if key == nil {
 		return r.enterWithoutKey(), nil
 	}
-	k := r.roster.use(slot, key)
+	k := r.useKey(slot, key)
 	v, err := k.enter(ctx, mayWrite)
 	if err != nil {
 		k.release()
@@ -55,11 +55,11 @@ func (r *Replicator) enter(ctx context.Context, slot api.Slot, key []byte, mayWr
 func (r *Replicator) enterWithoutKey() *Visit {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.roster.keyless == nil {
-		r.roster.keyless = newKeyFiles(&slotFiles{replicator: r}, nil)
+	if r.keyless == nil {
+		r.keyless = newKeyFiles(&slotFiles{replicator: r}, nil)
 	}
-	r.roster.keyless.users++
-	return r.roster.keyless.admit()
+	r.keyless.users++
+	return r.keyless.admit()
 }
 
 func (k *keyFiles) enter(ctx context.Context, mayWrite bool) (*Visit, error) {
@@ -96,7 +96,7 @@ func (k *keyFiles) tryEnter(mayWrite bool) (*Visit, error) {
 	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if refusal := r.roster.refused[string(k.key)]; refusal.isRepeated {
+	if refusal := r.refused[string(k.key)]; refusal.isRepeated {
 		return nil, refusal.problem
 	}
 	if k.phase != keyAwake || mayWrite && slices.ContainsFunc(k.databases, (*database).isUnverified) {
@@ -110,14 +110,14 @@ func (k *keyFiles) tryEnter(mayWrite bool) (*Visit, error) {
 func (k *keyFiles) admit() *Visit {
 	r := k.replicator
 	v := &Visit{
-		files: k, state: k.state, commits: k.commits, entered: r.backlog.clock, settled: r.backlog.clock,
+		files: k, state: k.state, commits: k.commits, entered: r.clock, settled: r.clock,
 		undone: make(chan struct{}), isAnswering: true,
 	}
 	v.foundEmptied = k.hasEmptied.Load()
 	if k.visits == nil {
 		k.visits = make(map[*Visit]struct{})
 	}
-	k.visits[v], r.backlog.visited[k] = struct{}{}, struct{}{}
+	k.visits[v], r.visited[k] = struct{}{}, struct{}{}
 	r.caches.used(k.key)
 	k.lastEntered = time.Now()
 	k.answering++
@@ -145,23 +145,23 @@ func (v *Visit) Settle(ctx context.Context) (err error) {
 	r.tree.Verify()
 	r.mu.Lock()
 	v.endAnswering()
-	others := r.backlog.changesSince(v.settled, k)
-	v.settled = r.backlog.clock
-	if k.rounds.next == nil && k.key != nil {
-		k.rounds.next = &round{done: make(chan struct{})}
+	others := r.changesSince(v.settled, k)
+	v.settled = r.clock
+	if k.nextRound == nil && k.key != nil {
+		k.nextRound = &round{done: make(chan struct{})}
 	}
-	own := k.rounds.next
+	own := k.nextRound
 	r.mu.Unlock()
 	if own != nil {
 		confirm := v.confirm
 		v.confirm = nil
-		if err = k.rounds.await(ctx, own); err == nil && !own.replicated && confirm != nil {
+		if err = k.awaitRound(ctx, own); err == nil && !own.replicated && confirm != nil {
 			err = confirm(ctx)
 		} else if err == nil && !own.replicated {
 			err = r.node.Read(ctx, k.key, func() error { return nil })
 		}
 	}
-	r.unmatched.report()
+	r.reportUnmatched()
 	for _, done := range others {
 		select {
 		case <-done:
@@ -206,7 +206,7 @@ func (v *Visit) undo() {
 }
 
 // MarkUnfinished says that the request ends although the service has not responded. Call it before Leave.
-func (v *Visit) MarkUnfinished() { v.files.replicator.backlog.unfinished.Add(string(v.files.key)) }
+func (v *Visit) MarkUnfinished() { v.files.replicator.unfinished.Add(string(v.files.key)) }
 
 // Leave says that the service has responded.
 func (v *Visit) Leave() {
@@ -214,7 +214,7 @@ func (v *Visit) Leave() {
 	r.mu.Lock()
 	v.endAnswering()
 	if delete(k.visits, v); len(k.visits) == 0 {
-		delete(r.backlog.visited, k)
+		delete(r.visited, k)
 	}
 	if k.inRecent != nil {
 		k.touch()

@@ -24,28 +24,18 @@ const (
 	stampStep = 2 * time.Second
 )
 
-// watcher brings the events of the service's directory to the databases that they are about.
-type watcher struct {
-	replicator *Replicator
-
-	// The Replicator's lock guards these.
-	early  map[string]bool    // paths of databases that have changed before the node knew the slots of keys
-	logged map[*database]bool // whose logs or journals were written, and are not followed yet
-}
-
-// run handles events that no response has asked for, and follows logs before they are overwritten.
-func (w *watcher) run() {
-	r := w.replicator
+// watch handles events that no response has asked for, and follows logs before they are overwritten.
+func (r *Replicator) watch() {
 	for r.tree.Wait() {
 		r.tree.Drain()
 		r.mu.Lock()
 		var files []*dbfile.File
-		for d := range w.logged {
+		for d := range r.logged {
 			if d.file != nil {
 				files = append(files, d.file)
 			}
 		}
-		clear(w.logged)
+		clear(r.logged)
 		r.mu.Unlock()
 		pause := watchPause
 		for _, file := range files {
@@ -58,78 +48,74 @@ func (w *watcher) run() {
 }
 
 // skips reports whether a directory is not watched.
-func (w *watcher) skips(dir string) bool {
-	r := w.replicator
+func (r *Replicator) skips(dir string) bool {
 	name := filepath.Base(dir)
 	isOwn := dir == r.config.DataDir || filepath.Dir(dir) == r.config.DataDir && !r.matcher.LeadsToDatabases(dir)
 	return isOwn || name == dbpath.StandbyDir || name == "lost+found" && !r.matcher.LeadsToDatabases(dir) || r.config.Local.Has(dir) || r.config.Files.Has(dir)
 }
 
-// handle handles an event of the service's directory.
-func (w *watcher) handle(e dirwatch.Event) {
-	r := w.replicator
+// handleEvent handles an event of the service's directory.
+func (r *Replicator) handleEvent(e dirwatch.Event) {
 	switch e.Op {
 	case dirwatch.Overflow:
-		w.overflowed()
+		r.overflowed()
 	case dirwatch.RootLost:
-		r.deletions.rootLost()
+		r.rootLost()
 	case dirwatch.DirectoryMoved:
-		w.directoryMoved(e.Path)
+		r.directoryMoved(e.Path)
 	case dirwatch.Unwatched:
 		r.warner.unwatched(e.Path, e.Err)
 	case dirwatch.Found:
-		r.stock.found(e.Path)
+		r.foundFile(e.Path)
 	default:
 		path, suffix := dbpath.Split(e.Path)
-		if !w.note(path, suffix, e.Op) && !e.IsLinked && e.Op != dirwatch.Removed && e.Op != dirwatch.Attributes {
-			r.unmatched.note(e.Path)
+		if !r.noteEvent(path, suffix, e.Op) && !e.IsLinked && e.Op != dirwatch.Removed && e.Op != dirwatch.Attributes {
+			r.noteUnmatched(e.Path)
 		}
 	}
 }
 
-// note records an event of a database's files. It returns false if the path is not that of a database.
-func (w *watcher) note(path, suffix string, op dirwatch.Op) (isDatabase bool) {
-	r := w.replicator
+// noteEvent records an event of a database's files. It returns false if the path is not that of a database.
+func (r *Replicator) noteEvent(path, suffix string, op dirwatch.Op) (isDatabase bool) {
 	r.mu.Lock()
-	d := r.roster.paths[path]
+	d := r.paths[path]
 	isDeletion := suffix == "" && op == dirwatch.Removed
 	if d != nil && !isDeletion {
 		defer r.mu.Unlock()
-		d.events.note(suffix, op)
+		d.noteEvent(suffix, op)
 		return true
 	}
 	r.mu.Unlock()
-	name, isDatabase := w.nameOf(path)
+	name, isDatabase := r.nameOf(path)
 	if !isDatabase || name.Key == nil || op == dirwatch.Closed { // it matters only after a write, which has brought the key into memory
 		return isDatabase
 	}
 	e, isKnown := r.ledger.Get(name)
 	_, isServed := r.node.Epoch(name.Slot)
 	if isDeletion {
-		r.stock.forgetForeign(name)
+		r.forgetForeign(name)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if op == dirwatch.Removed && !isKnown && r.roster.paths[path] == nil {
+	if op == dirwatch.Removed && !isKnown && r.paths[path] == nil {
 		return true
 	}
-	d = r.roster.slot(name.Slot).key(name.Key).add(name.File)
+	d = r.slot(name.Slot).key(name.Key).add(name.File)
 	if isDeletion && (isServed || d.key.slot.tenure.phase >= phaseArrived) { // also during a handover
-		if d.events.seen.deletions++; e.Version != 0 && !d.activity.IsOwn() {
-			d.events.noteDeletion()
+		if d.events.deletions++; e.Version != 0 && !d.activity.IsOwn() {
+			d.noteDeletion()
 		} else {
-			d.events.wave = nil
+			d.wave = nil
 		}
 	}
-	d.events.note(suffix, op)
+	d.noteEvent(suffix, op)
 	d.key.forgetIfIdle()
 	return true
 }
 
 // nameOf returns the name of the database at a path. While the node does not know the slots of keys, the name has no key, and the path is
 // looked at later.
-func (w *watcher) nameOf(path string) (name keystate.Name, isDatabase bool) {
-	r := w.replicator
+func (r *Replicator) nameOf(path string) (name keystate.Name, isDatabase bool) {
 	found, isDatabase := r.matcher.Database(path)
 	if !isDatabase || dbpath.IsReserved(filepath.Base(path)) || r.config.Local.Has(path) {
 		return name, false
@@ -137,7 +123,7 @@ func (w *watcher) nameOf(path string) (name keystate.Name, isDatabase bool) {
 	if r.node == nil || r.node.View() == nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		w.early[path] = true
+		r.early[path] = true
 		return name, true
 	}
 	name = keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}
@@ -145,45 +131,42 @@ func (w *watcher) nameOf(path string) (name keystate.Name, isDatabase bool) {
 }
 
 // noteUnknown records that anything may have happened to a database.
-func (w *watcher) noteUnknown(path string) {
-	r := w.replicator
+func (r *Replicator) noteUnknown(path string) {
 	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
-		w.note(path, "", dirwatch.Removed)
+		r.noteEvent(path, "", dirwatch.Removed)
 		return
 	}
-	if !w.note(path, "", dirwatch.Created) {
-		r.unmatched.note(path)
+	if !r.noteEvent(path, "", dirwatch.Created) {
+		r.noteUnmatched(path)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if d := r.roster.paths[path]; d != nil {
+	if d := r.paths[path]; d != nil {
 		d.activity.Lose()
 	}
 }
 
 // noteEarly handles the events that came before the node knew the slots of keys.
-func (w *watcher) noteEarly() {
-	r := w.replicator
+func (r *Replicator) noteEarly() {
 	r.mu.Lock()
-	if len(w.early) == 0 || r.node.View() == nil {
+	if len(r.early) == 0 || r.node.View() == nil {
 		r.mu.Unlock()
 		return
 	}
-	paths := slices.Collect(maps.Keys(w.early))
+	paths := slices.Collect(maps.Keys(r.early))
 	r.mu.Unlock()
 	for _, path := range paths {
-		w.noteUnknown(path)
+		r.noteUnknown(path)
 		r.mu.Lock()
-		delete(w.early, path) // only now: a request that finds none of them relies on that they were handled
+		delete(r.early, path) // only now: a request that finds none of them relies on that they were handled
 		r.mu.Unlock()
 	}
 }
 
 // overflowed looks at all known databases after events were lost. The tree then reports every file as found.
-func (w *watcher) overflowed() {
-	r := w.replicator
+func (r *Replicator) overflowed() {
 	r.mu.Lock()
-	paths := slices.Collect(maps.Keys(r.roster.paths))
+	paths := slices.Collect(maps.Keys(r.paths))
 	r.mu.Unlock()
 	r.logger.Info("the service has written faster than its writes could be noted; all of its files are looked at")
 	recent := time.Now().Add(-stampStep).UnixNano()
@@ -194,13 +177,12 @@ func (w *watcher) overflowed() {
 		}
 	}
 	for _, path := range paths {
-		w.noteUnknown(path)
+		r.noteUnknown(path)
 	}
 }
 
 // directoryMoved handles the databases of a directory that the service has renamed as deleted.
-func (w *watcher) directoryMoved(dir string) {
-	r := w.replicator
+func (r *Replicator) directoryMoved(dir string) {
 	if !r.matcher.LeadsToDatabases(dir) {
 		return
 	}
@@ -211,7 +193,7 @@ func (w *watcher) directoryMoved(dir string) {
 		}
 	}
 	r.mu.Lock()
-	for path := range r.roster.paths { // a new database gets into the ledger only after its first write is replicated
+	for path := range r.paths { // a new database gets into the ledger only after its first write is replicated
 		add(path)
 	}
 	r.mu.Unlock()
@@ -219,12 +201,12 @@ func (w *watcher) directoryMoved(dir string) {
 		add(r.config.Pattern.PathOf(name.Slot, name.Key, name.File))
 	}
 	for path := range moved {
-		w.note(path, "", dirwatch.Removed)
+		r.noteEvent(path, "", dirwatch.Removed)
 	}
 }
 
 // watchLink has the writes reported to the file to which a symbolic link leads, if path is one.
-func (w *watcher) watchLink(path string) error {
+func (r *Replicator) watchLink(path string) error {
 	target, err := os.Readlink(path)
 	if err != nil {
 		return nil
@@ -234,7 +216,7 @@ func (w *watcher) watchLink(path string) error {
 	} else if !filepath.IsAbs(target) {
 		target = filepath.Dir(path) + "/" + target
 	}
-	if err := w.replicator.tree.Link(target, path, dbpath.Suffixes[:]); !errors.Is(err, os.ErrNotExist) {
+	if err := r.tree.Link(target, path, dbpath.Suffixes[:]); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil

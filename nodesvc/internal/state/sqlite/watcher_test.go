@@ -24,8 +24,8 @@ func TestDirectoryMovesDuringFirstWrite(t *testing.T) {
 	wait.For(t, "the write to be sent", func() bool {
 		c.here.Replicator.mu.Lock()
 		defer c.here.Replicator.mu.Unlock()
-		d := c.here.roster.paths[c.here.path("ann/b.db")]
-		return d != nil && d.sender.isSending
+		d := c.here.paths[c.here.path("ann/b.db")]
+		return d != nil && d.isSending
 	})
 	check(t, os.Rename(c.here.path("ann"), filepath.Join(t.TempDir(), "gone")))
 	c.here.tree.Drain()

@@ -11,6 +11,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
 
+// The service's directory has the databases of all slots that this node serves, and if possible no others. So the service can go through
+// the directory, and the first request after a move rarely waits.
+
 const (
 	// placeInterval is the time between two looks at which slots the node serves.
 	placeInterval = time.Second
@@ -47,19 +50,11 @@ func (t *tenure) hasFiles() {
 	}
 }
 
-// placer keeps the service's directory complete: it has the databases of all slots that this node serves, and if possible no others.
-// So the service can go through the directory, and the first request after a move rarely waits.
-type placer struct {
-	replicator *Replicator
-	now        chan chan struct{} // see AwaitPlaced
-	began      time.Time          // when the node first knew the ring
-}
-
 // AwaitPlaced returns when the files of all slots that the node serves are in place, or ctx has ended.
 func (r *Replicator) AwaitPlaced(ctx context.Context) error {
 	done := make(chan struct{})
 	select {
-	case r.placer.now <- done:
+	case r.placeNow <- done:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -71,32 +66,31 @@ func (r *Replicator) AwaitPlaced(ctx context.Context) error {
 	}
 }
 
-func (p *placer) run() {
-	r := p.replicator
+// runPlacing follows the slots that the node serves, until Close.
+func (r *Replicator) runPlacing() {
 	tick := pace.NewTicker(placeInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-r.ctx.Done():
 			return
-		case done := <-r.placer.now:
-			p.compare()
+		case done := <-r.placeNow:
+			r.followSlots()
 			close(done)
 		case <-tick.C:
-			p.compare()
+			r.followSlots()
 		}
 	}
 }
 
-// compare acts on the slots that the node has begun or stopped to serve.
-func (p *placer) compare() {
-	r := p.replicator
+// followSlots acts on the slots that the node has begun or stopped to serve.
+func (r *Replicator) followSlots() {
 	view := r.node.View()
 	if view == nil {
 		return
 	}
-	if r.watcher.noteEarly(); p.began.IsZero() {
-		p.began = time.Now()
+	if r.noteEarly(); r.ringKnownAt.IsZero() {
+		r.ringKnownAt = time.Now()
 	}
 	served := make([]bool, view.Table.Bits.Slots())
 	for _, slot := range r.node.Slots() {
@@ -105,8 +99,8 @@ func (p *placer) compare() {
 	var arrived, left []*slotFiles
 	r.mu.Lock()
 	for number, isServed := range served {
-		s := r.roster.slot(api.Slot(number))
-		if p.advance(s, isServed); s.tenure.phase == phaseArrived {
+		s := r.slot(api.Slot(number))
+		if r.advanceTenure(s, isServed); s.tenure.phase == phaseArrived {
 			arrived = append(arrived, s)
 		} else if s.tenure.phase == phaseLeft && time.Now().After(s.tenure.removeAt) {
 			left = append(left, s)
@@ -121,9 +115,9 @@ func (p *placer) compare() {
 	}
 }
 
-// advance changes the phase of a slot. The Replicator is locked.
-func (p *placer) advance(s *slotFiles, isServed bool) {
-	t, waited := &s.tenure, time.Since(p.began)
+// advanceTenure changes the phase of a slot. The Replicator is locked.
+func (r *Replicator) advanceTenure(s *slotFiles, isServed bool) {
+	t, waited := &s.tenure, time.Since(r.ringKnownAt)
 	switch {
 	case isServed:
 		t.phase = max(t.phase, phaseArrived)
@@ -194,7 +188,7 @@ func (s *slotFiles) placeKey(key []byte) error {
 	if r.config.Pattern.Check(s.number, key, "x") != nil || r.ctx.Err() != nil {
 		return r.ctx.Err() // requests for such a key are refused
 	}
-	k := r.roster.use(s.number, key)
+	k := r.useKey(s.number, key)
 	defer k.release()
 	return r.node.HoldSlot(r.ctx, key, func(held context.Context) {
 		k.turn.take()
@@ -202,7 +196,7 @@ func (s *slotFiles) placeKey(key []byte) error {
 		if k.currentPhase() != keyUnplaced {
 			return
 		}
-		if _, err := k.rounds.serve(r.Lasting(held), backgroundWait); err == nil && k.currentPhase() == keyPlaced {
+		if _, err := k.serve(r.Lasting(held), backgroundWait); err == nil && k.currentPhase() == keyPlaced {
 			k.rest()
 		}
 	})
@@ -226,7 +220,7 @@ func (s *slotFiles) remove() {
 		if r.ctx.Err() != nil {
 			return
 		}
-		k := r.roster.use(s.number, []byte(key))
+		k := r.useKey(s.number, []byte(key))
 		wasFree := k.ifFree(func() { isDone = k.remove() && isDone })
 		isDone = isDone && wasFree
 		k.release()
@@ -254,7 +248,7 @@ func (k *keyFiles) remove() (isDone bool) {
 	for _, e := range entries {
 		k.add(e.File)
 	}
-	isUsed := k.rounds.change != nil || slices.ContainsFunc(entries, func(e ledger.Entry) bool { return e.IsOffered }) && time.Since(k.lastUsed) < removeDelay
+	isUsed := k.change != nil || slices.ContainsFunc(entries, func(e ledger.Entry) bool { return e.IsOffered }) && time.Since(k.lastUsed) < removeDelay
 	if !isUsed && k.phase != keyUnplaced {
 		k.invalidate(errUndone())
 	}
