@@ -86,20 +86,20 @@ func (a audited) IgnoreOpen(name string, file *os.File) {
 }
 
 func (a audited) WithDatabase(name string, info fs.FileInfo, compare func(*dbfile.File) (bool, error)) (isDone bool, err error) {
-	db := a.dir.databases.at(name)
+	db := a.dir.events.databaseAt(name)
 	if db == nil || db.inode != filestat.StampOf(info).Inode {
 		return false, &audit.Difference{What: "it is another file than the replicas have"}
 	}
 	if db.file == nil {
-		if err := a.dir.databases.open(db, info); err != nil {
+		if err := a.dir.openDatabase(db, info); err != nil {
 			return false, err
 		}
 	}
 	isDone, err = compare(db.file)
 	if errors.Is(err, audit.ErrLater) {
 		a.dir.events.addMark(name, markPolled)
-	} else if isDone && len(a.dir.databases.opened()) > openDatabasesMax && !db.isWriting() {
-		a.dir.databases.close(db)
+	} else if isDone && len(a.dir.events.openedDatabases()) > openDatabasesMax && !db.isWriting() {
+		a.dir.closeDatabase(db)
 	}
 	return isDone, err
 }

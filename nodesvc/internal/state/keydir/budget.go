@@ -44,16 +44,16 @@ func (b *budget) checkWanted() error {
 }
 
 // checkPath ends a survey that has found more than a directory can have. All keys share the watches of the sidecar's user.
-func (s *survey) checkPath(name string, found sighting) error {
+func (c *cut) checkPath(name string, found sighting) error {
 	switch {
-	case len(s.seen) > 2*max(dirstore.FilesMax, len(s.baseline.index.Entries)): // a renamed file is seen twice
+	case len(c.survey.seen) > 2*max(dirstore.FilesMax, len(c.baseline.index.Entries)): // a renamed file is seen twice
 		return errTooMany()
-	case found.info != nil && found.info.IsDir() && s.tree.watches[name] == nil && s.baseline.index.Entries[name].Kind != dirstore.KindDirectory &&
-		s.host.watchesMax > 0 && len(s.tree.watches) >= s.host.watchesMax:
-		return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its key has %d directories, which take half of the inotify watches", len(s.tree.watches)),
+	case found.info != nil && found.info.IsDir() && c.tree.watches[name] == nil && c.baseline.index.Entries[name].Kind != dirstore.KindDirectory &&
+		c.host.watchesMax > 0 && len(c.tree.watches) >= c.host.watchesMax:
+		return &localdirs.Refusal{Path: name, Reason: fmt.Errorf("its key has %d directories, which take half of the inotify watches", len(c.tree.watches)),
 			Remedy: "keep fewer, or raise the sysctl fs.inotify.max_user_watches"}
 	}
-	return s.budget.checkWanted()
+	return c.budget.checkWanted()
 }
 
 func errTooMany() error {
@@ -73,7 +73,7 @@ func (f *findings) growthOf(seen map[string]sighting) (bytes int64) {
 		stored := f.baseline.index.Entries[name]
 		base, suffix := dirstore.SplitBeside(name)
 		switch {
-		case found.info == nil, !found.info.Mode().IsRegular(), suffix != "" && f.databases.at(base) != nil:
+		case found.info == nil, !found.info.Mode().IsRegular(), suffix != "" && f.events.databaseAt(base) != nil:
 			bytes -= stored.Size
 		case stored.Kind != dirstore.KindDatabase || found.info.Size() > stored.Size: // otherwise the rest is in its log
 			bytes += min(found.info.Size(), sizeMax) - stored.Size
@@ -83,11 +83,11 @@ func (f *findings) growthOf(seen map[string]sighting) (bytes int64) {
 }
 
 // addedFiles returns by how many files the directory has changed, as far as the survey has seen.
-func (s *survey) addedFiles() (files int64) {
-	for name, found := range s.seen {
-		_, isStored := s.baseline.index.Entries[name]
+func (c *cut) addedFiles() (files int64) {
+	for name, found := range c.survey.seen {
+		_, isStored := c.baseline.index.Entries[name]
 		base, suffix := dirstore.SplitBeside(name)
-		isBesideDatabase := suffix != "" && s.databases.at(base) != nil
+		isBesideDatabase := suffix != "" && c.events.databaseAt(base) != nil
 		switch {
 		case found.info == nil && isStored:
 			files--
@@ -98,15 +98,15 @@ func (s *survey) addedFiles() (files int64) {
 	return files
 }
 
-func (s *survey) checkGrowth() error {
-	s.budget.added = max(s.budget.added, s.addedFiles())
-	return s.budget.allow(s.findings.growthOf(s.seen))
+func (c *cut) checkGrowth() error {
+	c.budget.added = max(c.budget.added, c.addedFiles())
+	return c.budget.allow(c.findings.growthOf(c.survey.seen))
 }
 
 // checkSize is checkGrowth for a file that turns out to have another size than the survey has seen.
-func (s *survey) checkSize(name string, size int64) error {
-	if more := size - max(s.seen[name].info.Size(), s.baseline.index.Entries[name].Size); more > uncheckedMax {
-		return s.budget.allow(s.findings.growthOf(s.seen) + more)
+func (c *cut) checkSize(name string, size int64) error {
+	if more := size - max(c.survey.seen[name].info.Size(), c.baseline.index.Entries[name].Size); more > uncheckedMax {
+		return c.budget.allow(c.findings.growthOf(c.survey.seen) + more)
 	}
 	return nil
 }

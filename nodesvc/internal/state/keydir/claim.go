@@ -8,51 +8,51 @@ import (
 )
 
 // claim returns a new version of a file, with an id, and the stored entry that has this id, if there is one.
-func (s *survey) claim(name string, info fs.FileInfo) (v *version, base dirstore.Entry) {
+func (c *cut) claim(name string, info fs.FileInfo) (v *version, base dirstore.Entry) {
 	inode := filestat.StampOf(info).Inode
 	v = &version{Path: name, Mode: info.Mode().Perm(), Modified: info.ModTime().UnixNano()}
-	earlier := s.findings.next[name]
-	isClaimed := earlier != nil && earlier.stamp.Inode == inode && s.findings.claims[earlier.ID] == name
-	if isClaimed && !s.findings.isUnlinked(earlier.basePath) {
+	earlier := c.findings.next[name]
+	isClaimed := earlier != nil && earlier.stamp.Inode == inode && c.findings.claims[earlier.ID] == name
+	if isClaimed && !c.findings.isUnlinked(earlier.basePath) {
 		v.ID = earlier.ID
-		base = s.baseline.index.Entries[earlier.basePath].Entry
+		base = c.baseline.index.Entries[earlier.basePath].Entry
 	} else {
-		s.findings.release(name)
-		base = s.baseOf(name, inode)
+		c.findings.release(name)
+		base = c.baseOf(name, inode)
 		if base.Kind == dirstore.KindNone {
-			s.findings.lastID++
-			v.ID = s.findings.lastID
+			c.findings.lastID++
+			v.ID = c.findings.lastID
 		} else {
 			v.ID = base.ID
 		}
 	}
 	v.Tag = base.Tag
 	v.basePath = base.Path
-	v.Links = s.links[inode]
-	s.findings.claims[v.ID] = name
-	s.findings.taken[name] |= markPolled
-	s.findings.next[name] = &version{Path: name, ID: v.ID, basePath: base.Path, stamp: filestat.Stamp{Inode: inode}} // until it is read
+	v.Links = c.survey.links[inode]
+	c.findings.claims[v.ID] = name
+	c.findings.taken[name] |= markPolled
+	c.findings.next[name] = &version{Path: name, ID: v.ID, basePath: base.Path, stamp: filestat.Stamp{Inode: inode}} // until it is read
 	return v, base
 }
 
 // baseOf returns the stored entry whose pages a file gets, or none. A file keeps its pages when it is renamed, and otherwise gets those
 // of the file that it replaces, unless that one was renamed or deleted.
-func (s *survey) baseOf(name string, inode uint64) dirstore.Entry {
-	own := s.baseline.stamps.Files[name].Inode
+func (c *cut) baseOf(name string, inode uint64) dirstore.Entry {
+	own := c.baseline.stamps.Files[name].Inode
 	candidates := []string{name}
 	switch {
 	case own == inode:
-	case s.inodes[own] > 0:
-		candidates = []string{s.former[inode]}
+	case c.survey.inodes[own] > 0:
+		candidates = []string{c.survey.former[inode]}
 	default:
-		candidates = []string{s.former[inode], name}
+		candidates = []string{c.survey.former[inode], name}
 	}
 	for _, candidate := range candidates {
-		stored := s.baseline.index.Entries[candidate].Entry
-		if _, isClaimed := s.findings.claims[stored.ID]; isClaimed || !stored.Kind.HasContent() {
+		stored := c.baseline.index.Entries[candidate].Entry
+		if _, isClaimed := c.findings.claims[stored.ID]; isClaimed || !stored.Kind.HasContent() {
 			continue
 		}
-		if !s.findings.isUnlinked(candidate) && !s.hasReusedInode(name, candidate) {
+		if !c.findings.isUnlinked(candidate) && !c.hasReusedInode(name, candidate) {
 			return stored
 		}
 	}
@@ -61,10 +61,10 @@ func (s *survey) baseOf(name string, inode uint64) dirstore.Entry {
 
 // hasReusedInode reports whether a file was created after the last cut had seen its inode at another path. The plain file there was
 // deleted then, perhaps under a third name, for which no event names the stored path.
-func (s *survey) hasReusedInode(name, former string) bool {
-	known := s.baseline.stamps.Files[former]
-	if name == former || known.Changed == 0 || s.host.Local.IsShared() || filestat.StampOf(s.seen[name].info) == known.Stamp {
+func (c *cut) hasReusedInode(name, former string) bool {
+	known := c.baseline.stamps.Files[former]
+	if name == former || known.Changed == 0 || c.host.Local.IsShared() || filestat.StampOf(c.survey.seen[name].info) == known.Stamp {
 		return false
 	}
-	return filestat.BornAt(s.tree.root, name) > known.Changed
+	return filestat.BornAt(c.tree.root, name) > known.Changed
 }

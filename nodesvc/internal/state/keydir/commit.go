@@ -5,46 +5,31 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
-// committer turns the findings of a cut into records, replicates them, and makes the findings the new baseline.
-type committer struct {
-	how       *Cut
-	local     *localdirs.Set
-	tree      *tree
-	events    *events
-	databases *databaseSet
-	baseline  *baseline
-	budget    *budget
-	findings  *findings
-	judge     *judge
-
-	staged [][]byte
-	size   int // of these
-}
+// A cut turns its findings into records, replicates them, and makes the findings the new baseline.
 
 // stage sends records that have no effect without the last one.
-func (c *committer) stage(record []byte) error {
+func (c *cut) stage(record []byte) error {
 	c.staged = append(c.staged, record)
-	c.size += len(record)
-	if c.size < stagedMax {
+	c.stagedSize += len(record)
+	if c.stagedSize < stagedMax {
 		return c.budget.failed
 	}
 	return c.sendStaged()
 }
 
-func (c *committer) sendStaged() error {
+func (c *cut) sendStaged() error {
 	if len(c.staged) > 0 && c.budget.checkWanted() == nil {
 		c.budget.failed = c.how.Replicate(c.staged)
 		c.staged = nil
-		c.size = 0
+		c.stagedSize = 0
 	}
 	return c.budget.failed
 }
 
 // replicate replicates what the cut has found, if it differs from the store.
-func (c *committer) replicate() (isChanged bool, err error) {
+func (c *cut) replicate() (isChanged bool, err error) {
 	growth := c.findings.growthOf(nil)
 	if growth < 0 && c.how.Shrinks != nil {
 		c.how.Shrinks()
@@ -52,15 +37,15 @@ func (c *committer) replicate() (isChanged bool, err error) {
 	c.budget.spend(growth)
 	draft, err := c.draft()
 	if err == nil {
-		err = c.judge.keepDoubted()
+		err = c.keepDoubted()
 	}
 	if err != nil {
 		return false, err
 	}
-	if removed := c.judge.removedFiles(); len(removed) > 0 && c.how.Loses != nil {
+	if removed := c.removedFiles(); len(removed) > 0 && c.how.Loses != nil {
 		c.how.Loses(removed)
 	}
-	isNew := c.baseline.index.Version == 0 && !c.local.IsShared()
+	isNew := c.baseline.index.Version == 0 && !c.host.Local.IsShared()
 	isChanged = !draft.IsEmpty() || isNew || c.how.Origin != (dirstore.Origin{}) || c.how.Value != nil
 	if isChanged {
 		if err := c.send(draft); err != nil {
@@ -73,13 +58,13 @@ func (c *committer) replicate() (isChanged bool, err error) {
 }
 
 // accept notes that the store has what the cut has found, and has the directory audited if it was written.
-func (c *committer) accept(isWritten bool) {
+func (c *cut) accept(isWritten bool) {
 	for name, m := range c.findings.taken {
 		if name != "." && m&markChanged != 0 {
 			isWritten = true
 		}
 	}
-	c.judge.noteJobs()
+	c.noteJobs()
 	defer c.noteGrowing()
 	for name, v := range c.findings.next {
 		if v.accept != nil {
@@ -103,12 +88,12 @@ func (c *committer) accept(isWritten bool) {
 	}
 	c.closeSomeDatabases()
 	if c.how.Program != nil && !c.how.IsAwaited {
-		c.databases.awaitJournals()
+		c.events.awaitJournals()
 	}
 }
 
 // draft returns the change of the index.
-func (c *committer) draft() (*dirstore.Draft, error) {
+func (c *cut) draft() (*dirstore.Draft, error) {
 	c.noteParents()
 	change := c.baseline.index.NewDraft(c.findings.form(), c.findings.lastID, c.how.Origin)
 	change.HasAttributes = c.findings.keepsAttributes()
@@ -126,7 +111,7 @@ func (c *committer) draft() (*dirstore.Draft, error) {
 	return change, change.Check()
 }
 
-func (c *committer) send(draft *dirstore.Draft) error {
+func (c *cut) send(draft *dirstore.Draft) error {
 	for _, v := range c.findings.next {
 		if v.isOverwritten && c.how.Program != nil {
 			if !c.how.Program.WasTerminated() && c.how.Program.IsEnding() {
@@ -153,13 +138,13 @@ func (c *committer) send(draft *dirstore.Draft) error {
 	if err := c.how.Replicate(append(c.staged, record)); err != nil {
 		return err
 	}
-	version, _ := c.local.Config.Store.DirectoryVersion(c.tree.slot, c.tree.key) // after an error, Check fails
+	version, _ := c.host.Local.Config.Store.DirectoryVersion(c.tree.slot, c.tree.key) // after an error, Check fails
 	draft.Accept(version)
 	return nil
 }
 
 // noteParents adds the times of the directories whose entries the cut changes. These times have no events.
-func (c *committer) noteParents() {
+func (c *cut) noteParents() {
 	parents := make(map[string]bool)
 	for name, v := range c.findings.next {
 		if v.stamp.Inode != c.baseline.stamps.Files[name].Inode || v.Kind != c.baseline.index.Entries[name].Kind {
@@ -177,14 +162,14 @@ func (c *committer) noteParents() {
 }
 
 // closeSomeDatabases closes those that the cut has not changed, while too many are open.
-func (c *committer) closeSomeDatabases() {
-	open := c.databases.opened()
+func (c *cut) closeSomeDatabases() {
+	open := c.events.openedDatabases()
 	count := len(open)
 	for _, db := range open {
 		isChanged := c.findings.next[db.name] != nil && c.findings.next[db.name].database.changes != nil
 		mayClose := !isChanged || len(open) > 2*openDatabasesMax
 		if count > openDatabasesMax && mayClose && !db.isWriting() {
-			c.databases.close(db)
+			c.closeDatabase(db)
 			count--
 		}
 	}

@@ -43,87 +43,78 @@ func (v databaseVersion) is(of *database, changes *dbfile.Changes) bool {
 
 func (db *database) isWriting() bool { return db.file.IsWriting() }
 
-// databaseSet has the databases of a directory, and opens and closes their files.
-type databaseSet struct {
-	host   *Host
-	tree   *tree
-	events *events
-
-	byName map[string]*database // the lock of the events guards it
-}
-
-// add begins to follow a database. isStored says that the store has what it holds with this stamp.
-func (s *databaseSet) add(name string, now filestat.Stamp, isStored bool) *database {
-	db := &database{name: name, inode: now.Inode, activity: dbfile.NewActivity(now.OfDatabase(), s.host.watches.Drain)}
-	db.activity.Alias = dbfile.Alias{Dir: s.tree.path, Path: s.host.Local.Config.Alias}
-	db.activity.FollowsJournals = !s.host.Local.IsShared()
+// addDatabase begins to follow a database. isStored says that the store has what it holds with this stamp.
+func (d *Directory) addDatabase(name string, now filestat.Stamp, isStored bool) *database {
+	db := &database{name: name, inode: now.Inode, activity: dbfile.NewActivity(now.OfDatabase(), d.host.watches.Drain)}
+	db.activity.Alias = dbfile.Alias{Dir: d.tree.path, Path: d.host.Local.Config.Alias}
+	db.activity.FollowsJournals = !d.host.Local.IsShared()
 	if isStored {
 		db.known.Stamp = now.OfDatabase()
 	}
-	s.events.mu.Lock()
-	defer s.events.mu.Unlock()
-	s.byName[name] = db
+	d.events.mu.Lock()
+	defer d.events.mu.Unlock()
+	d.events.databases[name] = db
 	return db
 }
 
-// drop ends that, if the path is one. The files beside it are plain files from then on.
-func (s *databaseSet) drop(name string) {
-	if db := s.at(name); db != nil {
-		s.close(db)
-		s.events.mu.Lock()
-		delete(s.byName, name)
-		delete(s.events.unlinked, name)
-		s.events.mu.Unlock()
-		s.removeAwaitedJournal(db)
-		s.events.markBesides(name)
+// dropDatabase ends that, if the path is one. The files beside it are plain files from then on.
+func (d *Directory) dropDatabase(name string) {
+	if db := d.events.databaseAt(name); db != nil {
+		d.closeDatabase(db)
+		d.events.mu.Lock()
+		delete(d.events.databases, name)
+		delete(d.events.unlinked, name)
+		d.events.mu.Unlock()
+		d.removeAwaitedJournal(db)
+		d.events.markBesides(name)
 	}
 }
 
 // awaitJournals prepares the databases for commits, see dbfile.File.AwaitJournal. The program can see these journals. So they come when a
 // request enters or a job is at work, and not just after a response, when the program may be cleaning up.
-func (s *databaseSet) awaitJournals() {
+func (e *events) awaitJournals() {
 	var files []*dbfile.File
-	s.events.mu.Lock()
-	for _, db := range s.byName {
+	e.mu.Lock()
+	for _, db := range e.databases {
 		if db.file != nil {
 			files = append(files, db.file)
 		}
 	}
-	s.events.mu.Unlock()
+	e.mu.Unlock()
 	for _, file := range files {
 		file.AwaitJournal()
 	}
 }
 
 // removeAwaitedJournal removes the empty journal of a database that has gone. It would become a file of the key.
-func (s *databaseSet) removeAwaitedJournal(db *database) {
+func (d *Directory) removeAwaitedJournal(db *database) {
 	if !db.activity.HasAwaitedJournal() {
 		return
 	}
-	_, err := s.tree.root.Lstat(db.name)
+	_, err := d.tree.root.Lstat(db.name)
 	if errors.Is(err, fs.ErrNotExist) {
-		_ = s.tree.root.Remove(db.name + "-journal") // it may have gone with its directory
+		_ = d.tree.root.Remove(db.name + "-journal") // it may have gone with its directory
 	}
 }
 
-func (s *databaseSet) at(name string) *database {
-	s.events.mu.Lock()
-	defer s.events.mu.Unlock()
-	return s.byName[name]
+func (e *events) databaseAt(name string) *database {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.databases[name]
 }
 
-func (s *databaseSet) all() []*database {
-	s.events.mu.Lock()
-	defer s.events.mu.Unlock()
-	return slices.Collect(maps.Values(s.byName))
+func (e *events) allDatabases() []*database {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Collect(maps.Values(e.databases))
 }
 
-func (s *databaseSet) opened() []*database {
-	return slices.DeleteFunc(s.all(), func(db *database) bool { return db.file == nil })
+func (e *events) openedDatabases() []*database {
+	return slices.DeleteFunc(e.allDatabases(), func(db *database) bool { return db.file == nil })
 }
 
-func (s *databaseSet) open(db *database, seen fs.FileInfo) (err error) {
-	if db.dir, err = s.tree.root.Sub(path.Dir(db.name)); err != nil {
+func (d *Directory) openDatabase(db *database, seen fs.FileInfo) (err error) {
+	if db.dir, err = d.tree.root.Sub(path.Dir(db.name)); err != nil {
 		return err
 	}
 	file, err := dbfile.OpenExactly(db.pathInDir(), db.activity, db.known)
@@ -134,19 +125,19 @@ func (s *databaseSet) open(db *database, seen fs.FileInfo) (err error) {
 		db.dir.Close()
 		return err
 	}
-	s.events.mu.Lock()
-	defer s.events.mu.Unlock()
+	d.events.mu.Lock()
+	defer d.events.mu.Unlock()
 	db.file = file
 	return nil
 }
 
 func (db *database) pathInDir() string { return db.dir.Path(path.Base(db.name)) }
 
-func (s *databaseSet) close(db *database) {
-	s.events.mu.Lock()
+func (d *Directory) closeDatabase(db *database) {
+	d.events.mu.Lock()
 	file := db.file
 	db.file = nil
-	s.events.mu.Unlock()
+	d.events.mu.Unlock()
 	if file != nil {
 		db.known = file.Mark()
 		_ = file.Close() // nothing was written

@@ -17,9 +17,9 @@ func (f *findings) isUnlinked(name string) bool {
 }
 
 // deletionFacts returns the facts about a stored path that has gone.
-func (j *judge) deletionFacts(old dirstore.Entry, isOpen bool) verdict.Facts {
-	facts := verdict.Facts{Change: verdict.Deleted, IsShared: j.host.Local.IsShared(), Cause: j.how.traceOf(old.Path).Removal}
-	if j.findings.hasLeftUnrequested(old.Path) {
+func (c *cut) deletionFacts(old dirstore.Entry, isOpen bool) verdict.Facts {
+	facts := verdict.Facts{Change: verdict.Deleted, IsShared: c.host.Local.IsShared(), Cause: c.how.traceOf(old.Path).Removal}
+	if c.findings.hasLeftUnrequested(old.Path) {
 		facts.Cause = verdict.WhileIdle
 	}
 	if old.Kind == dirstore.KindDatabase {
@@ -52,24 +52,24 @@ func (f *findings) isDeleted(old dirstore.Entry) bool {
 }
 
 // judgeDeletion reports whether a deleted path is retained. The error is a localdirs.Refusal.
-func (j *judge) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
-	isMadeAgain := j.findings.kindAt(old.Path).HasContent()
-	wasOpen := j.findings.inUse[old.Path] || j.findings.taken[old.Path]&markLeftOpen != 0
-	facts := j.deletionFacts(old, wasOpen && !isMadeAgain)
-	if j.baseline.writers[old.Path+"-wal"] != nil && !isMadeAgain {
+func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
+	isMadeAgain := c.findings.kindAt(old.Path).HasContent()
+	wasOpen := c.findings.inUse[old.Path] || c.findings.taken[old.Path]&markLeftOpen != 0
+	facts := c.deletionFacts(old, wasOpen && !isMadeAgain)
+	if c.baseline.writers[old.Path+"-wal"] != nil && !isMadeAgain {
 		facts.Use = verdict.Logging
 	}
 	action := verdict.Decide(facts)
 	if action == verdict.StoreWins {
 		const reason = "it was deleted while the program had it open"
-		j.host.Local.ReportVanished(j.tree.path, old.Path, reason)
-		return false, j.refuseDamaged(old.Path, errors.New(reason))
+		c.host.Local.ReportVanished(c.tree.path, old.Path, reason)
+		return false, c.refuseDamaged(old.Path, errors.New(reason))
 	}
 	return action == verdict.Retain, nil
 }
 
 // dropPages deals with the pages that no path has after the cut. Those of deleted files are retained, and the others go.
-func (c *committer) dropPages(change *dirstore.Draft) (err error) {
+func (c *cut) dropPages(change *dirstore.Draft) (err error) {
 	var retained []dirstore.Entry
 	for name, v := range c.findings.next {
 		if !c.findings.differs(v) {
@@ -78,7 +78,7 @@ func (c *committer) dropPages(change *dirstore.Draft) (err error) {
 		old := c.baseline.index.Entries[name].Entry
 		isRetained := false
 		if c.findings.isDeleted(old) {
-			if isRetained, err = c.judge.judgeDeletion(old); err != nil {
+			if isRetained, err = c.judgeDeletion(old); err != nil {
 				return err
 			}
 		}
@@ -97,7 +97,7 @@ func (c *committer) dropPages(change *dirstore.Draft) (err error) {
 	return c.retain(change, retained)
 }
 
-func (c *committer) deleteUnclaimed(id keystate.FileID) error {
+func (c *cut) deleteUnclaimed(id keystate.FileID) error {
 	if _, isClaimed := c.findings.claims[id]; isClaimed || id == keystate.Index {
 		return nil
 	}
@@ -106,11 +106,11 @@ func (c *committer) deleteUnclaimed(id keystate.FileID) error {
 	return err
 }
 
-func (c *committer) retain(change *dirstore.Draft, deleted []dirstore.Entry) error {
+func (c *cut) retain(change *dirstore.Draft, deleted []dirstore.Entry) error {
 	if len(deleted) == 0 {
 		return nil
 	}
-	stored, err := dirstore.OpenWith(c.local.Config.Store, c.tree.slot, c.tree.key, c.baseline.index)
+	stored, err := dirstore.OpenWith(c.host.Local.Config.Store, c.tree.slot, c.tree.key, c.baseline.index)
 	if err != nil {
 		return err
 	}

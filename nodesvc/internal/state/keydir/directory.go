@@ -23,12 +23,11 @@ const remedyExclude = "change that, or leave it out with --exclude"
 // Directory is the directory of a key while a program may use it. Cut, Audit, Expire, Fill, MayChange, MayCommit, Recheck, Tidy and Close are
 // called one at a time; the other methods, at any time.
 type Directory struct {
-	host      *Host
-	tree      tree
-	events    events
-	databases databaseSet
-	baseline  baseline
-	outside   *outside.Files // nil: no image runs, or one without volumes
+	host     *Host
+	tree     tree
+	events   events
+	baseline baseline
+	outside  *outside.Files // nil: no image runs, or one without volumes
 }
 
 // Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
@@ -79,10 +78,10 @@ func (h *Host) newDirectory(slot api.Slot, key []byte, placed *place.Placed) *Di
 		slot: slot, key: key, path: h.Local.DataOf(slot, key), guard: placed.Guard, watches: make(map[string]*dirwatch.Watch),
 	}
 	d.events = events{
-		host: h, databases: &d.databases, index: placed.Index, version: placed.Index.Version,
-		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark), unlinked: make(map[string]*database),
+		host: h, index: placed.Index, version: placed.Index.Version,
+		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark),
+		databases: make(map[string]*database), unlinked: make(map[string]*database),
 	}
-	d.databases = databaseSet{host: h, tree: &d.tree, events: &d.events, byName: make(map[string]*database)}
 	d.baseline = baseline{
 		host: h, tree: &d.tree, events: &d.events,
 		index: placed.Index, stamps: placed.Stamps, hashes: make(map[keystate.FileID][]uint64), writers: make(map[string]*writer),
@@ -110,7 +109,7 @@ func (d *Directory) watchAll() (err error) {
 		switch kind := d.baseline.index.Entries[name].Kind; {
 		case kind == dirstore.KindDatabase:
 			isUnwritten := placed.Stamp == filestat.DatabaseStamp(d.tree.root, name)
-			if db := d.databases.add(name, placed.Stamp, isUnwritten && placed.IsExact); isUnwritten && marks[name].Stamp == placed.OfDatabase() {
+			if db := d.addDatabase(name, placed.Stamp, isUnwritten && placed.IsExact); isUnwritten && marks[name].Stamp == placed.OfDatabase() {
 				db.known = marks[name]
 			}
 		case kind == dirstore.KindDirectory || name == ".":
@@ -139,7 +138,7 @@ func (d *Directory) MayChange() bool {
 
 // MayCommit reports whether the last cut has found a transaction that can commit without another event.
 func (d *Directory) MayCommit() bool {
-	return slices.ContainsFunc(d.databases.opened(), (*database).isWriting)
+	return slices.ContainsFunc(d.events.openedDatabases(), (*database).isWriting)
 }
 
 func (d *Directory) unwatchAll() {
@@ -147,8 +146,8 @@ func (d *Directory) unwatchAll() {
 		d.host.watches.Remove(watch)
 	}
 	clear(d.tree.watches)
-	for _, db := range d.databases.all() {
-		d.databases.drop(db.name)
+	for _, db := range d.events.allDatabases() {
+		d.dropDatabase(db.name)
 	}
 }
 

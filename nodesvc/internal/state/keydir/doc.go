@@ -98,23 +98,22 @@
 //
 // # Owners
 //
-// A Directory has four parts, which last while its key is awake:
+// A Directory has three parts, which last while its key is awake:
 //
-//	tree            the directory on the disk, and its watches                  tree.go
-//	events          what has happened since the last cut, under one lock        events.go, marks.go
-//	databaseSet     the SQLite databases, and their open files                  database.go
-//	baseline        what the store has, and what earlier cuts have learned      baseline.go
+//	tree      the directory on the disk, and its watches                       tree.go
+//	events    what has happened since the last cut, and the SQLite databases   events.go, marks.go, database.go
+//	baseline  what the store has, and what earlier cuts have learned           baseline.go
 //
-// A cut (passes.go) has these, for one call of Directory.Cut:
+// A cut lasts for one call of Directory.Cut. Each of its jobs has a file:
 //
-//	budget          how long it may take, and how much it may add               budget.go
-//	progress        whether it needs another pass                               passes.go
-//	survey          what is at the marked paths                                 survey.go, claim.go
-//	plainReader     how much of a plain file is read, and when it is staged     plain.go
-//	databaseReader  which files are databases, and which one is read last       readdatabase.go
-//	findings        the versions that the passes have found, and their pages    findings.go
-//	judge           whether a change is damage                                  judge.go
-//	committer       the records on their way to the replicas                    commit.go
+//	passes.go            whether it needs another pass
+//	budget.go            how long it may take, and how much it may add
+//	survey.go, claim.go  what is at the marked paths
+//	plain.go             how much of a plain file is read, and when it is staged
+//	readdatabase.go      which files are databases, and which one is read last
+//	findings.go          the versions that the passes have found, and their pages
+//	judge.go             whether a change is damage
+//	commit.go            the records on their way to the replicas
 //
 // To read less, a cut knows of files that stay open (writer.go), uploads (upload.go, growing.go) and renamed directories
 // (moved.go). To write less, it lets the times wait that reads have renewed (touches.go). Entries also have extended attributes (attributes.go).

@@ -10,11 +10,10 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
 
-// events are what has happened in a directory since the last cut.
+// events are what has happened in a directory since the last cut, and the databases that they follow.
 type events struct {
-	host      *Host
-	databases *databaseSet
-	index     *dirstore.Index // for isMarked, which only cuts and audits call
+	host  *Host
+	index *dirstore.Index // for isMarked, which only cuts and audits call
 
 	changed, written chan struct{}
 
@@ -22,6 +21,7 @@ type events struct {
 	// that takes a lock. It also guards the fields of the databases that say so.
 	mu         sync.Mutex
 	marks      map[string]mark
+	databases  map[string]*database // by path
 	unlinked   map[string]*database // those that were deleted since the last request has left
 	version    uint64               // of the index in the store
 	requests   int                  // that wait for their responses
@@ -52,7 +52,7 @@ func (d *Directory) AddRequests(count int) { d.events.addRequests(count) }
 func (e *events) addRequests(count int) {
 	e.host.watches.Drain()
 	if count > 0 {
-		e.databases.awaitJournals()
+		e.awaitJournals()
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -112,8 +112,8 @@ func (e *events) note(dir, entry string, op dirwatch.Op) {
 		return
 	}
 	isChange := m&markChanged != 0
-	if e.databases.byName[base] != nil {
-		m, isChange = e.noteDatabase(e.databases.byName[base], suffix, op)
+	if e.databases[base] != nil {
+		m, isChange = e.noteDatabase(e.databases[base], suffix, op)
 		if m == 0 {
 			return
 		}
@@ -147,12 +147,12 @@ func (e *events) noteChange(name string) {
 // noteUnlinked records the deletion of a path, unless SQLite has only ended a log or journal. The events are locked.
 func (e *events) noteUnlinked(name string) {
 	base, suffix := dirstore.SplitBeside(name)
-	isOfDatabase := suffix != "" && e.databases.byName[base] != nil
+	isOfDatabase := suffix != "" && e.databases[base] != nil
 	if isOfDatabase || e.host.Local.IsShared() {
 		return
 	}
 	e.marks[name] |= markUnlinked | markNamed
-	if db := e.databases.byName[name]; db != nil && e.requests == 0 {
+	if db := e.databases[name]; db != nil && e.requests == 0 {
 		e.unlinked[name] = db
 	}
 }

@@ -34,13 +34,11 @@ type version struct {
 
 // findings are what the passes of a cut have found so far, above the baseline, and the ids and pages of these files.
 type findings struct {
-	how       *Cut
-	local     *localdirs.Set
-	tree      *tree
-	events    *events
-	databases *databaseSet
-	baseline  *baseline
-	progress  *progress
+	how      *Cut
+	local    *localdirs.Set
+	tree     *tree
+	events   *events
+	baseline *baseline
 
 	taken  map[string]mark     // all marks so far
 	next   map[string]*version // what the cut has found
@@ -104,12 +102,12 @@ func (f *findings) continues(v *version, base dirstore.Entry) bool {
 
 // set replaces what the cut has at a path. The pass counts as one that has found a change also if the path has only had events of one:
 // it may have changed and changed back.
-func (f *findings) set(v *version, before dirstore.Entry, m mark) {
+func (c *cut) set(v *version, before dirstore.Entry, m mark) {
 	exists := v.Kind != dirstore.KindNone || before.Kind != dirstore.KindNone
 	differs := exists && v.Entry != before
-	f.progress.isChanged = f.progress.isChanged || m&markChanged != 0 || differs
-	f.next[v.Path] = v
-	f.taken[v.Path] |= markPolled
+	c.progress.isChanged = c.progress.isChanged || m&markChanged != 0 || differs
+	c.findings.next[v.Path] = v
+	c.findings.taken[v.Path] |= markPolled
 }
 
 // release frees the id that a path has in the cut.

@@ -12,24 +12,24 @@ import (
 // find more of them, and stage all again.
 const lateSizeMin = 256 << 10
 
-// stage has the commit change the pages of a plain file, now or after the last pass.
-func (r *plainReader) stage(changes *plainChanges, earlier *version, base dirstore.Entry) error {
+// stagePlain has the commit change the pages of a plain file, now or after the last pass.
+func (c *cut) stagePlain(changes *plainChanges, earlier *version, base dirstore.Entry) error {
 	v := changes.version
 	switch {
-	case earlier != nil && v.repeats(earlier) && (earlier.stageLate == nil || !r.stagesAtOnce):
+	case earlier != nil && v.repeats(earlier) && (earlier.stageLate == nil || !c.stagesAtOnce):
 		v.Tag = earlier.Tag
 		if earlier.stageLate == nil {
 			return nil
 		}
-	case r.stagesAtOnce || r.how.Program == nil || r.baseline.writers[v.Path] == nil || v.isOverwritten || v.Size-base.Size < lateSizeMin:
-		return r.findings.setContent(v, base, changes)
+	case c.stagesAtOnce || c.how.Program == nil || c.baseline.writers[v.Path] == nil || v.isOverwritten || v.Size-base.Size < lateSizeMin:
+		return c.findings.setContent(v, base, changes)
 	default:
 		v.Tag = rand.Uint64()
 	}
 	seen, err := changes.File.Stat()
 	v.stageLate = func() (isSame bool) {
-		file, _, err := r.tree.open(v.Path, seen)
-		r.events.addMark(v.Path, markOpened) // open has cleared that
+		file, _, err := c.tree.open(v.Path, seen)
+		c.events.addMark(v.Path, markOpened) // open has cleared that
 		if err != nil {
 			return false
 		}
@@ -39,7 +39,7 @@ func (r *plainReader) stage(changes *plainChanges, earlier *version, base dirsto
 		if len(changes.Holes) > 0 {
 			filestat.StopReadahead(file)
 		}
-		if _, err := r.findings.commit.Set(v.ID, changes); err != nil {
+		if _, err := c.findings.commit.Set(v.ID, changes); err != nil {
 			return false
 		}
 		v.stageLate = nil
@@ -50,13 +50,13 @@ func (r *plainReader) stage(changes *plainChanges, earlier *version, base dirsto
 
 // stageGrown stages the pages that have waited for the last pass. It reports whether they are still those that the pass has seen. If not,
 // further passes stage at once, and meet the errors.
-func (r *plainReader) stageGrown() (isSame bool) {
+func (c *cut) stageGrown() (isSame bool) {
 	isSame = true
-	for name, v := range r.findings.next {
+	for name, v := range c.findings.next {
 		if v.stageLate != nil && !v.stageLate() {
-			r.events.addMark(name, markPolled)
+			c.events.addMark(name, markPolled)
 			v.restsAt = filestat.Stamp{}
-			r.stagesAtOnce = true
+			c.stagesAtOnce = true
 			isSame = false
 		}
 	}

@@ -12,13 +12,13 @@ import (
 )
 
 // seeLinks adds the other names of files that have hard links: an event has only the name by which a file was opened.
-func (s *survey) seeLinks() error {
+func (c *cut) seeLinks() error {
 	wanted := make(map[uint64]mark)
 	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
-	for name, found := range s.seen {
-		inode := s.findings.stampAt(name).Inode
+	for name, found := range c.survey.seen {
+		inode := c.findings.stampAt(name).Inode
 		hasLeft := found.info == nil || filestat.StampOf(found.info).Inode != inode
-		if hasLeft && s.findings.entryAt(name).Links != 0 {
+		if hasLeft && c.findings.entryAt(name).Links != 0 {
 			left[inode] |= found.mark | markPolled
 		}
 		if found.info != nil && found.info.Mode().IsRegular() && filestat.NamesOf(found.info) > 1 {
@@ -28,23 +28,23 @@ func (s *survey) seeLinks() error {
 	if len(wanted)+len(left) == 0 {
 		return nil
 	}
-	for _, name := range slices.Collect(s.findings.eachPath) {
-		inode := s.findings.stampAt(name).Inode
+	for _, name := range slices.Collect(c.findings.eachPath) {
+		inode := c.findings.stampAt(name).Inode
 		m, isWanted := wanted[inode]
 		if !isWanted && left[inode] == 0 {
 			continue
 		}
-		if err := s.see(name, (m|left[inode])&^markNamed); err != nil {
+		if err := c.see(name, (m|left[inode])&^markNamed); err != nil {
 			return err
 		}
-		info := s.seen[name].info
+		info := c.survey.seen[name].info
 		isStillLinked := info != nil && filestat.StampOf(info).Inode == inode && filestat.NamesOf(info) > 1
 		if isWanted || isStillLinked {
-			s.links[inode] = max(s.links[inode], s.findings.entryAt(name).Links)
+			c.survey.links[inode] = max(c.survey.links[inode], c.findings.entryAt(name).Links)
 		}
 	}
 	for inode := range wanted {
-		s.links[inode] = cmp.Or(s.links[inode], rand.Uint64())
+		c.survey.links[inode] = cmp.Or(c.survey.links[inode], rand.Uint64())
 	}
 	return nil
 }
@@ -58,6 +58,6 @@ func (c *cut) hasLinkOutside(name string, found sighting) (bool, error) {
 	case time.Since(time.Unix(0, now.Changed)).Abs() > patience:
 		return true, &localdirs.Refusal{Path: name, Reason: errors.New("it has a hard link outside of the key's directory"), Remedy: "copy files instead of linking them"}
 	}
-	c.progress.wait(name, found.mark)
+	c.wait(name, found.mark)
 	return true, nil
 }

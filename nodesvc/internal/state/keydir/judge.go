@@ -18,25 +18,14 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 )
 
-// judge finds the facts about a file that a cut has read or missed, and does what package verdict decides.
-type judge struct {
-	how      *Cut
-	host     *Host
-	tree     *tree
-	events   *events
-	baseline *baseline
-	progress *progress
-	findings *findings
-
-	damage error // the localdirs.Refusal of a file that no further pass can mend
-}
+// A cut finds the facts about a file that it has read or missed, and does what package verdict decides.
 
 // obey returns a localdirs.Refusal if the store wins. what describes the change for the operator.
-func (j *judge) obey(v *version, facts verdict.Facts, what error) error {
-	facts.IsShared = j.host.Local.IsShared()
+func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
+	facts.IsShared = c.host.Local.IsShared()
 	switch verdict.Decide(facts) {
 	case verdict.StoreWins:
-		return j.refuseDamaged(v.Path, what)
+		return c.refuseDamaged(v.Path, what)
 	case verdict.KeepCopy:
 		v.doubt = what.Error()
 	}
@@ -44,19 +33,19 @@ func (j *judge) obey(v *version, facts verdict.Facts, what error) error {
 }
 
 // refuseDamaged returns the localdirs.Refusal of a file with a difference that no write explains. The next placement sets the file aside.
-func (j *judge) refuseDamaged(name string, reason error) error {
-	j.baseline.stamps.Distrust(name)
-	j.events.swapUnanswered(name) // so that no undo discards it
-	j.damage = &localdirs.Refusal{Path: name, Reason: reason, Remedy: "check the disk and what else uses the directory; change a database only with SQLite"}
-	return j.damage
+func (c *cut) refuseDamaged(name string, reason error) error {
+	c.baseline.stamps.Distrust(name)
+	c.events.swapUnanswered(name) // so that no undo discards it
+	c.damage = &localdirs.Refusal{Path: name, Reason: reason, Remedy: "check the disk and what else uses the directory; change a database only with SQLite"}
+	return c.damage
 }
 
 // keepDoubted keeps what the replicas have of the files that the cut changes although that may be damage, and tells the operator.
-func (j *judge) keepDoubted() error {
+func (c *cut) keepDoubted() error {
 	doubts := make(map[dirstore.Entry]string)
-	for _, v := range j.findings.next {
-		base := j.baseline.index.Entries[v.basePath].Entry
-		isKept := j.baseline.notes[base.Path].keptTag == base.Tag
+	for _, v := range c.findings.next {
+		base := c.baseline.index.Entries[v.basePath].Entry
+		isKept := c.baseline.notes[base.Path].keptTag == base.Tag
 		if v.doubt != "" && base.Kind.HasContent() && v.Tag != base.Tag && !isKept {
 			doubts[base] = v.doubt
 		}
@@ -64,30 +53,30 @@ func (j *judge) keepDoubted() error {
 	if len(doubts) == 0 {
 		return nil
 	}
-	files, err := j.host.Local.Config.Store.Directory(j.tree.slot, j.tree.key)
+	files, err := c.host.Local.Config.Store.Directory(c.tree.slot, c.tree.key)
 	if err != nil {
 		return err
 	}
 	defer files.Close()
-	j.host.Local.Keep(j.tree.path, files, doubts)
+	c.host.Local.Keep(c.tree.path, files, doubts)
 	for e := range doubts {
-		j.baseline.notes.change(e.Path, func(n *fileNote) { n.keptTag = e.Tag })
+		c.baseline.notes.change(e.Path, func(n *fileNote) { n.keptTag = e.Tag })
 	}
 	return nil
 }
 
 // judgeSuspects judges a sound database that differs in pages which no log has named.
-func (j *judge) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.Changes) error {
+func (c *cut) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.Changes) error {
 	if !changes.IsSuspect() || base.Kind != dirstore.KindDatabase || base.Size == 0 {
 		return nil
 	}
-	cause := max(j.how.traceOf(v.Path).Write, j.how.traceOf(v.Path+"-wal").Write)
-	isReplaced := j.findings.taken[v.Path]&markNamed != 0 || j.baseline.stamps.Files[v.Path].Inode != j.findings.stampAt(v.Path).Inode
-	isCopiedOver := changes.IsForeign() && !j.host.Local.IsShared()
+	cause := max(c.how.traceOf(v.Path).Write, c.how.traceOf(v.Path+"-wal").Write)
+	isReplaced := c.findings.taken[v.Path]&markNamed != 0 || c.baseline.stamps.Files[v.Path].Inode != c.findings.stampAt(v.Path).Inode
+	isCopiedOver := changes.IsForeign() && !c.host.Local.IsShared()
 	if cause == verdict.InRequest && (isReplaced || isCopiedOver) {
 		return nil // a write explains every page
 	}
-	stored, done := j.host.Local.StoredPages(j.tree.slot, j.tree.key, base)
+	stored, done := c.host.Local.StoredPages(c.tree.slot, c.tree.key, base)
 	defer done()
 	if stored == nil {
 		return fmt.Errorf("cannot read the pages of %s", base.Path)
@@ -97,7 +86,7 @@ func (j *judge) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.C
 	switch {
 	case errors.Is(err, dbformat.ErrDamaged):
 		facts.Write = verdict.Unwritten
-		return j.obey(v, facts, err)
+		return c.obey(v, facts, err)
 	case err != nil:
 		return err
 	case doubt == dbfile.DoubtOlder:
@@ -105,36 +94,36 @@ func (j *judge) judgeSuspects(v *version, base dirstore.Entry, changes *dbfile.C
 	case doubt != "":
 		facts.Write = verdict.Missed
 	}
-	return j.obey(v, facts, errors.New(doubt))
+	return c.obey(v, facts, errors.New(doubt))
 }
 
 // judgeUnsound judges a file that cannot be read as a database. Unless the store wins, it is a plain file from now on.
-func (j *judge) judgeUnsound(db *database, found sighting, damage error) error {
-	facts := verdict.Facts{Cause: j.how.traceOf(db.name).Write}
-	if errors.Is(damage, dbformat.ErrDamaged) && j.baseline.index.Entries[db.name].Kind == dirstore.KindDatabase {
+func (c *cut) judgeUnsound(db *database, found sighting, damage error) error {
+	facts := verdict.Facts{Cause: c.how.traceOf(db.name).Write}
+	if errors.Is(damage, dbformat.ErrDamaged) && c.baseline.index.Entries[db.name].Kind == dirstore.KindDatabase {
 		facts.Content = verdict.Unsound
 	}
-	if j.baseline.stamps.Files[db.name].Inode != filestat.StampOf(found.info).Inode || j.findings.isUnlinked(db.name) {
+	if c.baseline.stamps.Files[db.name].Inode != filestat.StampOf(found.info).Inode || c.findings.isUnlinked(db.name) {
 		facts.Change = verdict.Replaced
 	}
 	what := errors.New(strings.ReplaceAll(damage.Error(), db.pathInDir(), db.name))
-	if err := j.obey(&version{Path: db.name}, facts, what); err != nil {
+	if err := c.obey(&version{Path: db.name}, facts, what); err != nil {
 		return err
 	}
-	j.baseline.notes.change(db.name, func(n *fileNote) { n.isOpaque = true })
+	c.baseline.notes.change(db.name, func(n *fileNote) { n.isOpaque = true })
 	return nil
 }
 
 // judgePlain judges a file that was read as a plain one.
-func (j *judge) judgePlain(changes *plainChanges, base dirstore.Entry, m mark) error {
+func (c *cut) judgePlain(changes *plainChanges, base dirstore.Entry, m mark) error {
 	v := changes.version
 	if base.Path != v.Path || !v.isOverwritten {
 		return nil // the file has all bytes that the store has at its path, or the store has none
 	}
-	m |= j.findings.taken[v.Path]
-	known := j.baseline.stamps.Files[v.Path]
+	m |= c.findings.taken[v.Path]
+	known := c.baseline.stamps.Files[v.Path]
 	isInPlace := known.Inode == v.stamp.Inode && m&markNamed == 0
-	facts := verdict.Facts{Cause: j.how.traceOf(v.Path).Write}
+	facts := verdict.Facts{Cause: c.how.traceOf(v.Path).Write}
 	if !isInPlace {
 		facts.Change = verdict.Replaced
 	} else if v.Size < base.Size {
@@ -142,25 +131,25 @@ func (j *judge) judgePlain(changes *plainChanges, base dirstore.Entry, m mark) e
 	}
 	var what string
 	switch {
-	case isInPlace && base.Kind == dirstore.KindDatabase && !j.baseline.notes[v.Path].isOpaque:
+	case isInPlace && base.Kind == dirstore.KindDatabase && !c.baseline.notes[v.Path].isOpaque:
 		what = "it is no database any more"
 		facts.Content = verdict.Emptied
 		if v.Size > 0 && v.stamp.Written == known.Written {
 			facts.Content = verdict.Unsound
 		}
-		facts.Use = useIf(j.findings.inUse[v.Path])
-	case isInPlace && j.isUnwritten(changes, known.Stamp, m):
+		facts.Use = useIf(c.findings.inUse[v.Path])
+	case isInPlace && c.isUnwritten(changes, known.Stamp, m):
 		what = "its bytes have changed, and nothing has written it"
 		facts.Write = verdict.Unwritten
-	case isInPlace && !j.host.isCopy(v.Path) && j.isBrokenDatabase(changes, base):
+	case isInPlace && !c.host.isCopy(v.Path) && c.isBrokenDatabase(changes, base):
 		what = "it is a database without a journal, and no longer sound"
 		facts.Content = verdict.UnsoundPlain
 		facts.Use = useIf(m&markMapped != 0)
 	default:
-		what = j.oddityOf(changes, base, isInPlace)
+		what = c.oddityOf(changes, base, isInPlace)
 		facts.IsOdd = what != ""
 	}
-	return j.obey(v, facts, errors.New(what))
+	return c.obey(v, facts, errors.New(what))
 }
 
 func useIf(isOpen bool) verdict.Use {
@@ -171,17 +160,17 @@ func useIf(isOpen bool) verdict.Use {
 }
 
 // isUnwritten reports whether no stamp, event or descriptor explains a difference in a file.
-func (j *judge) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark) bool {
+func (c *cut) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark) bool {
 	v := changes.version
 	if v.Size != known.Size || v.stamp.Written != known.Written {
 		return false
 	}
 	isOpen, _ := filestat.HasWriter(changes.File)
 	mayLackEvents := isOpen || m&(markMapped|markLost) != 0
-	if mayLackEvents || j.baseline.notes[v.Path].isAppended || j.events.isMarked(v.Path, markChanged|markClosed) {
+	if mayLackEvents || c.baseline.notes[v.Path].isAppended || c.events.isMarked(v.Path, markChanged|markClosed) {
 		return false
 	}
-	trace := j.how.traceOf(v.Path)
+	trace := c.how.traceOf(v.Path)
 	age := time.Since(time.Unix(0, known.Changed)) // a write in the tick of the clock that the stamp has leaves it as it is
 	switch {
 	case m&markChanged != 0:
@@ -189,7 +178,7 @@ func (j *judge) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark)
 	case m&markClosed != 0 && trace.Close == verdict.WhileIdle:
 		return age > restAfter
 	case m&markClosed != 0: // it may have been mapped
-		return age > patience && j.host.stampsMappings()
+		return age > patience && c.host.stampsMappings()
 	}
 	info, err := changes.File.Stat()
 	return err == nil && filestat.StampOf(info) == known
@@ -197,10 +186,10 @@ func (j *judge) isUnwritten(changes *plainChanges, known filestat.Stamp, m mark)
 
 // isBrokenDatabase reports whether a file that has shrunk, or has got a page of zeros, is a database that is not sound. SQLite writes
 // such a plain file if it is told to keep no journal.
-func (j *judge) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bool {
+func (c *cut) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bool {
 	v := changes.version
 	isZeroed := slices.ContainsFunc(changes.numbers, func(number uint32) bool {
-		return v.hashes[int(number)-1-changes.skipped] == j.host.zerosHash
+		return v.hashes[int(number)-1-changes.skipped] == c.host.zerosHash
 	})
 	if v.Size >= base.Size && !isZeroed {
 		return false
@@ -212,11 +201,11 @@ func (j *judge) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) boo
 	if _, err := dbformat.PageSizeOf(header); err != nil || filestat.IsLocked(changes.File) {
 		return false
 	}
-	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return j.tree.root.Open(v.Path + suffix) }, false)
+	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return c.tree.root.Open(v.Path + suffix) }, false)
 	if err != nil {
 		return false
 	}
 	defer database.Close()
 	isUnsound := errors.Is(btree.Check(database), dbformat.ErrDamaged)
-	return isUnsound && !filestat.IsLocked(changes.File) && !j.events.isMarked(v.Path, markChanged)
+	return isUnsound && !filestat.IsLocked(changes.File) && !c.events.isMarked(v.Path, markChanged)
 }

@@ -19,21 +19,21 @@ const (
 )
 
 // oddityOf says why a change that has overwritten stored bytes looks like damage, or returns "".
-func (j *judge) oddityOf(changes *plainChanges, base dirstore.Entry, isInPlace bool) string {
+func (c *cut) oddityOf(changes *plainChanges, base dirstore.Entry, isInPlace bool) string {
 	v := changes.version
-	trace := j.how.traceOf(v.Path)
+	trace := c.how.traceOf(v.Path)
 	isUnrequested := trace.Write != verdict.InRequest
 	isBuiltUpon := trace.Write == verdict.WhileIdle && trace.IsReused
 	switch {
-	case !j.host.Local.IsShared(), j.baseline.notes[v.Path].isOfJob:
+	case !c.host.Local.IsShared(), c.baseline.notes[v.Path].isOfJob:
 		return ""
-	case isUnrequested && v.Size < base.Size && (isBuiltUpon || j.isBeginning(changes, base)):
+	case isUnrequested && v.Size < base.Size && (isBuiltUpon || c.isBeginning(changes, base)):
 		return "it was cut short outside of a request, by the program or by something else"
 	case isUnrequested && v.Modified < base.Modified:
 		return "an older file was put in its place outside of a request"
-	case isInPlace && j.baseline.notes[v.Path].isUnverified:
+	case isInPlace && c.baseline.notes[v.Path].isUnverified:
 		return "it was overwritten before it was verified"
-	case isInPlace && v.Size > base.Size && j.hasRottenBeginning(changes, base):
+	case isInPlace && v.Size > base.Size && c.hasRottenBeginning(changes, base):
 		return "the program has appended to it, and one of its earlier bits or sectors has changed, too"
 	default:
 		return ""
@@ -41,23 +41,23 @@ func (j *judge) oddityOf(changes *plainChanges, base dirstore.Entry, isInPlace b
 }
 
 // isBeginning reports whether a file that has shrunk has only stored bytes.
-func (j *judge) isBeginning(changes *plainChanges, base dirstore.Entry) bool {
+func (c *cut) isBeginning(changes *plainChanges, base dirstore.Entry) bool {
 	if len(changes.numbers) != 1 {
 		return len(changes.numbers) == 0
 	}
-	is, was := j.bothPages(changes, base, changes.numbers[0])
+	is, was := c.bothPages(changes, base, changes.numbers[0])
 	return is != nil && bytes.Equal(is, was)
 }
 
 // hasRottenBeginning reports whether the stored part of a file that has grown differs as after a fault of a disk: in one bit, or by
 // zeros in place of whole sectors. Once a file was overwritten, that counts as its program's habit.
-func (j *judge) hasRottenBeginning(changes *plainChanges, base dirstore.Entry) bool {
-	habit := j.baseline.notes[base.Path].habit
+func (c *cut) hasRottenBeginning(changes *plainChanges, base dirstore.Entry) bool {
+	habit := c.baseline.notes[base.Path].habit
 	hasSeveralPages := len(changes.numbers) > 1 && int64(changes.numbers[1])*dirstore.PageSize <= base.Size
 	if habit == overwrites || hasSeveralPages {
 		return false
 	}
-	is, was := j.bothPages(changes, base, changes.numbers[0])
+	is, was := c.bothPages(changes, base, changes.numbers[0])
 	if audit.DiffersInOneBit(is, was) {
 		isInHead := changes.numbers[0] == 1 && !bytes.HasPrefix(is, was[:min(headSize, len(was))])
 		return habit == appends || !isInHead
@@ -72,8 +72,8 @@ func (j *judge) hasRottenBeginning(changes *plainChanges, base dirstore.Entry) b
 }
 
 // bothPages returns the part of a page that both the file and the store have, from each. They are nil after an error.
-func (j *judge) bothPages(changes *plainChanges, base dirstore.Entry, number uint32) (is, was []byte) {
-	stored, done := j.host.Local.StoredPages(j.tree.slot, j.tree.key, base)
+func (c *cut) bothPages(changes *plainChanges, base dirstore.Entry, number uint32) (is, was []byte) {
+	stored, done := c.host.Local.StoredPages(c.tree.slot, c.tree.key, base)
 	defer done()
 	is = make([]byte, dirstore.PageSize)
 	was = make([]byte, dirstore.PageSize)

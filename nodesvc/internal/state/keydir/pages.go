@@ -24,61 +24,61 @@ type plainChanges struct {
 	buffer []byte
 }
 
-// compare reads a file, and sets the hashes of its version.
-func (r *plainReader) compare(file *os.File, v *version, base dirstore.Entry, m mark) (*plainChanges, error) {
-	c := &plainChanges{File: file, version: v, seed: r.host.seed, numbers: []uint32{}}
-	isAppendOnly := r.host.Local.Config.AppendOnly.Have(v.Path) && r.findings.continues(v, base)
+// comparePlain reads a file, and sets the hashes of its version.
+func (c *cut) comparePlain(file *os.File, v *version, base dirstore.Entry, m mark) (*plainChanges, error) {
+	changes := &plainChanges{File: file, version: v, seed: c.host.seed, numbers: []uint32{}}
+	isAppendOnly := c.host.Local.Config.AppendOnly.Have(v.Path) && c.findings.continues(v, base)
 	var stored []uint64
 	var err error
-	if isAppendOnly && r.how.Program != nil {
-		c.skipped = int(base.Size / dirstore.PageSize)
-	} else if stored, err = r.baseline.hashesOf(base); err != nil {
+	if isAppendOnly && c.how.Program != nil {
+		changes.skipped = int(base.Size / dirstore.PageSize)
+	} else if stored, err = c.baseline.hashesOf(base); err != nil {
 		return nil, err
-	} else if r.mayLag(file, v, base, m) {
+	} else if c.mayLag(file, v, base, m) {
 		v.lags = true
 		v.hashes = slices.Clone(stored[:base.Size/dirstore.PageSize])
 	} else {
-		r.prepareRest(file, v, m)
+		c.prepareRest(file, v, m)
 	}
 	v.isOverwritten = v.Size < base.Size || base.Kind == dirstore.KindDatabase
-	if err := r.hashPages(c, stored, base.Size); err != nil {
+	if err := c.hashPages(changes, stored, base.Size); err != nil {
 		return nil, err
 	}
-	if isAppendOnly && v.isOverwritten && r.baseline.notes[v.Path].isAppended {
-		r.host.Local.Config.Warn(api.FileWarning{
-			Kind: api.FileUnwatched, Path: r.tree.path + "/" + v.Path, Remedy: "remove it from --append-only",
+	if isAppendOnly && v.isOverwritten && c.baseline.notes[v.Path].isAppended {
+		c.host.Local.Config.Warn(api.FileWarning{
+			Kind: api.FileUnwatched, Path: c.tree.path + "/" + v.Path, Remedy: "remove it from --append-only",
 			Reason: "it is declared as append-only, and was overwritten; such writes are replicated only when its program has stopped",
 		})
 	}
-	return c, nil
+	return changes, nil
 }
 
 // hashPages reads the pages that have no hashes yet, and compares them with those of a stored file.
-func (r *plainReader) hashPages(c *plainChanges, stored []uint64, storedSize int64) error {
-	v := c.version
+func (c *cut) hashPages(changes *plainChanges, stored []uint64, storedSize int64) error {
+	v := changes.version
 	buffer := filestat.Buffers.Get().(*[filestat.ReadSize]byte)
 	defer filestat.Buffers.Put(buffer)
-	at := int64(c.skipped+len(v.hashes)) * dirstore.PageSize
-	c.SparseFile = filestat.WithoutHoles(c.File, at, v.Size, v.Size)
+	at := int64(changes.skipped+len(v.hashes)) * dirstore.PageSize
+	changes.SparseFile = filestat.WithoutHoles(changes.File, at, v.Size, v.Size)
 	for at < v.Size {
 		chunk := buffer[:min(filestat.ReadSize, v.Size-at)]
-		if err := cmp.Or(r.budget.checkWanted(), filestat.ReadAt(c, chunk, at)); err != nil {
+		if err := cmp.Or(c.budget.checkWanted(), filestat.ReadAt(changes, chunk, at)); err != nil {
 			return err
 		}
-		isHole := len(chunk) == filestat.ReadSize && c.Holes.Cover(at, len(chunk))
+		isHole := len(chunk) == filestat.ReadSize && changes.Holes.Cover(at, len(chunk))
 		for page := range slices.Chunk(chunk, dirstore.PageSize) {
-			hash := r.host.zerosHash
+			hash := c.host.zerosHash
 			if !isHole {
-				hash = maphash.Bytes(c.seed, page)
+				hash = maphash.Bytes(changes.seed, page)
 			}
 			v.hashes = append(v.hashes, hash)
 			i := int(at / dirstore.PageSize)
 			if i >= len(stored) {
-				c.numbers = append(c.numbers, uint32(i+1))
+				changes.numbers = append(changes.numbers, uint32(i+1))
 			} else if stored[i] != hash {
-				c.numbers = append(c.numbers, uint32(i+1))
+				changes.numbers = append(changes.numbers, uint32(i+1))
 				formerPart := page[:min(int64(len(page)), storedSize-at)]
-				v.isOverwritten = v.isOverwritten || stored[i] != maphash.Bytes(c.seed, formerPart)
+				v.isOverwritten = v.isOverwritten || stored[i] != maphash.Bytes(changes.seed, formerPart)
 			}
 			at += int64(len(page))
 		}

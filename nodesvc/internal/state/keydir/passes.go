@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/outside"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 )
 
@@ -33,30 +32,27 @@ const (
 	stagedMax = 4 << 20
 )
 
-// cut is a Cut in progress. It makes passes until its findings are the directory at one moment, and has them committed.
+// cut is a Cut in progress. It makes passes until its findings are the directory at one moment, and commits them.
 type cut struct {
-	host      *Host
-	tree      *tree
-	events    *events
-	databases *databaseSet
-	baseline  *baseline
-	outside   *outside.Files // may be nil
+	*Directory
+	how Cut
 
-	how       Cut
-	budget    budget
-	progress  progress
-	findings  findings
-	survey    survey
-	plain     plainReader
-	sqlite    databaseReader
-	judge     judge
-	committer committer
+	budget   budget
+	progress progress
+	survey   survey
+	findings findings
+
+	anchor       string // the database that is to be read last, see pass
+	readLast     string // the path that was read last, if it is a database and that has succeeded
+	stagesAtOnce bool   // see stageGrown
+	damage       error  // the localdirs.Refusal of a file that no further pass can mend
+
+	staged     [][]byte // records that are not sent yet
+	stagedSize int
 }
 
 // progress says whether a cut needs another pass.
 type progress struct {
-	events *events
-
 	attempts map[string]int // that have failed
 
 	// Of the present pass.
@@ -66,39 +62,20 @@ type progress struct {
 }
 
 // wait has the next pass read a path again, after a pause.
-func (p *progress) wait(name string, m mark) {
-	p.events.addMark(name, m&^markClosed|markPolled)
-	p.isWaiting = true
+func (c *cut) wait(name string, m mark) {
+	c.events.addMark(name, m&^markClosed|markPolled)
+	c.progress.isWaiting = true
 }
 
-// newCut connects the parts of a cut, which take one allocation together.
 func (d *Directory) newCut(how Cut) *cut {
-	c := &cut{host: d.host, tree: &d.tree, events: &d.events, databases: &d.databases, baseline: &d.baseline, outside: d.outside, how: how}
-	c.budget = budget{how: &c.how, local: c.host.Local, tree: c.tree, baseline: c.baseline, began: time.Now()}
-	c.progress = progress{events: c.events, attempts: make(map[string]int)}
+	c := &cut{Directory: d, how: how, progress: progress{attempts: make(map[string]int)}}
+	c.budget = budget{how: &c.how, local: d.host.Local, tree: &d.tree, baseline: &d.baseline, began: time.Now()}
 	c.findings = findings{
-		how: &c.how, local: c.host.Local, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline, progress: &c.progress,
+		how: &c.how, local: d.host.Local, tree: &d.tree, events: &d.events, baseline: &d.baseline,
 		taken: make(map[string]mark), next: make(map[string]*version), inUse: make(map[string]bool),
-		claims: make(map[keystate.FileID]string), lastID: c.baseline.index.LastID,
+		claims: make(map[keystate.FileID]string), lastID: d.baseline.index.LastID,
+		commit: d.host.Local.Config.Store.NewCommit(d.tree.slot, d.tree.key, c.stage),
 	}
-	c.judge = judge{how: &c.how, host: c.host, tree: c.tree, events: c.events, baseline: c.baseline, progress: &c.progress, findings: &c.findings}
-	c.survey = survey{
-		how: &c.how, host: c.host, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
-		budget: &c.budget, progress: &c.progress, findings: &c.findings, judge: &c.judge,
-	}
-	c.plain = plainReader{
-		how: &c.how, host: c.host, tree: c.tree, events: c.events, baseline: c.baseline,
-		budget: &c.budget, progress: &c.progress, findings: &c.findings, survey: &c.survey, judge: &c.judge,
-	}
-	c.sqlite = databaseReader{
-		how: &c.how, host: c.host, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
-		budget: &c.budget, progress: &c.progress, findings: &c.findings, survey: &c.survey, judge: &c.judge,
-	}
-	c.committer = committer{
-		how: &c.how, local: c.host.Local, tree: c.tree, events: c.events, databases: c.databases, baseline: c.baseline,
-		budget: &c.budget, findings: &c.findings, judge: &c.judge,
-	}
-	c.findings.commit = c.host.Local.Config.Store.NewCommit(c.tree.slot, c.tree.key, c.committer.stage)
 	return c
 }
 
@@ -119,9 +96,9 @@ func (c *cut) run() (isChanged bool, err error) {
 	}
 	isDeferred := err == nil && mayDefer && c.deferTouches()
 	if isDeferred {
-		c.committer.accept(false)
+		c.accept(false)
 	} else if err == nil {
-		isChanged, err = c.committer.replicate()
+		isChanged, err = c.replicate()
 	}
 	if err != nil {
 		for name, m := range c.findings.taken {
@@ -162,8 +139,8 @@ func (c *cut) capture() error {
 		switch {
 		case c.budget.checkWanted() != nil:
 			return c.budget.failed
-		case !c.progress.isChanged && !c.progress.isWaiting && !c.plain.catchUp() && c.plain.stageGrown():
-			if !c.judge.isDeleting() {
+		case !c.progress.isChanged && !c.progress.isWaiting && !c.catchUp() && c.stageGrown():
+			if !c.isDeleting() {
 				return cmp.Or(c.tree.checkPlace(), c.checkLinks())
 			}
 			freeze(false)
@@ -202,22 +179,22 @@ func (c *cut) pass(isFirst bool) error {
 	for name, m := range marks {
 		c.findings.taken[name] |= m
 		marks[name] &^= markUnlinked | markUnrequested // they are about the stored file, so no pass may hand them on
-		if isFirst && c.databases.at(name) != nil {
-			c.sqlite.anchor = name
+		if isFirst && c.events.databaseAt(name) != nil {
+			c.anchor = name
 		}
 	}
 	for name := range c.baseline.writers {
 		marks[name] |= markPolled
 	}
-	for _, db := range c.databases.opened() {
+	for _, db := range c.events.openedDatabases() {
 		if isFirst || db.isWriting() {
 			marks[db.name] |= markPolled
 		}
 	}
-	anchor := c.sqlite.anchor
-	wasReadLast := c.sqlite.anchor == c.sqlite.readLast
+	anchor := c.anchor
+	wasReadLast := c.anchor == c.readLast
 	postponed := mark(0)
-	if marks[anchor]&markChanged == 0 && c.databases.at(anchor) != nil {
+	if marks[anchor]&markChanged == 0 && c.events.databaseAt(anchor) != nil {
 		postponed = marks[anchor]
 		delete(marks, anchor)
 	}
@@ -236,12 +213,12 @@ func (c *cut) read(marks map[string]mark) error {
 	if len(marks) == 0 {
 		return nil
 	}
-	if err := c.survey.seeAll(marks); err != nil {
+	if err := c.seeAll(marks); err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.survey.seen)) { // and each database before its log
-		c.sqlite.readLast = ""
-		if err := c.survey.retried(name, c.survey.seen[name].mark, c.readPath(name, c.survey.seen[name])); err != nil {
+		c.readLast = ""
+		if err := c.retried(name, c.survey.seen[name].mark, c.readPath(name, c.survey.seen[name])); err != nil {
 			return err
 		}
 	}

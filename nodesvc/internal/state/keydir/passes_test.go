@@ -24,7 +24,7 @@ func (p *pair) cutAround(between func(c *cut)) {
 		c.progress.isChanged, c.progress.isWaiting = false, false
 		check(p.t, c.pass(false))
 	}
-	_, err := c.committer.replicate()
+	_, err := c.replicate()
 	check(p.t, err)
 }
 
@@ -180,7 +180,7 @@ func TestMalformedIndexIsNotSent(t *testing.T) {
 	for _, e := range []dirstore.Entry{{Path: "dir"}, {Path: "dir/", Kind: dirstore.KindDirectory}, {Path: "none/dir", Kind: dirstore.KindDirectory}} {
 		c := p.newCut(Cut{Replicate: p.replicate})
 		c.findings.next[e.Path] = &version{Entry: e}
-		if _, err := c.committer.replicate(); !errors.Is(err, dirstore.ErrIndex) {
+		if _, err := c.replicate(); !errors.Is(err, dirstore.ErrIndex) {
 			t.Errorf("%+v: %v", e, err)
 		}
 	}

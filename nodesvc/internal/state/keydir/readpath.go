@@ -19,15 +19,15 @@ const patience = filestat.Patience
 // readPath adds to the cut what is at a path.
 func (c *cut) readPath(name string, found sighting) error {
 	base, suffix := dirstore.SplitBeside(name)
-	isBeside := suffix != "" && c.databases.at(base) != nil && found.info != nil && found.info.Mode().IsRegular()
+	isBeside := suffix != "" && c.events.databaseAt(base) != nil && found.info != nil && found.info.Mode().IsRegular()
 	v := &version{Path: name}
 	switch {
 	case name == ".":
 		return nil
 	case found.info != nil && slices.Contains(c.how.Unfinished, name):
 		return nil
-	case found.info == nil && c.sqlite.awaitsClose(name):
-		c.progress.wait(name, found.mark)
+	case found.info == nil && c.awaitsClose(name):
+		c.wait(name, found.mark)
 		return nil
 	case found.info == nil || isBeside || found.info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
 	case len(name) > dirstore.PathMax:
@@ -56,7 +56,7 @@ func (c *cut) readPath(name string, found sighting) error {
 	if v.Kind != dirstore.KindDirectory {
 		c.tree.unwatch(name)
 	}
-	c.sqlite.lose(name)
+	c.loseDatabase(name)
 	if c.baseline.writers[name] != nil { // its file may turn up at another path
 		c.findings.taken[name] |= markMapped
 	}
@@ -66,7 +66,7 @@ func (c *cut) readPath(name string, found sighting) error {
 		n.isOpaque = false
 	})
 	c.findings.release(name)
-	c.findings.set(v, c.findings.entryAt(name), found.mark)
+	c.set(v, c.findings.entryAt(name), found.mark)
 	return nil
 }
 
@@ -115,13 +115,13 @@ func (c *cut) readFile(name string, found sighting) error {
 	if isOutside, err := c.hasLinkOutside(name, found); isOutside || err != nil {
 		return err
 	}
-	isDatabase, err := c.sqlite.isDatabase(name, found)
+	isDatabase, err := c.isDatabase(name, found)
 	if err == nil && isDatabase {
-		isDatabase, err = c.sqlite.read(name, found)
+		isDatabase, err = c.readDatabase(name, found)
 	}
 	if err != nil || isDatabase {
 		return err
 	}
-	c.sqlite.lose(name)
-	return c.plain.read(name, found)
+	c.loseDatabase(name)
+	return c.readPlain(name, found)
 }

@@ -44,7 +44,7 @@ func (d *Directory) Recheck() (isDue bool) {
 		d.events.addMark(f.name, markOpened|markRead)
 		isDue = true
 	}
-	for _, db := range d.databases.opened() {
+	for _, db := range d.events.openedDatabases() {
 		if db.file.Recheck() {
 			isDue = true
 		}

@@ -25,16 +25,16 @@ func isFresh(stamp filestat.Stamp) bool {
 
 // postpones reports whether the cut ends because of an open file, for which it has no more patience. A file that has been quiet for that
 // long is whole if it has bytes, and the program can also read it: stores such as TinyDB keep their file open, and cut its end off.
-func (r *plainReader) postpones(v *version, w *writer) bool {
-	if r.how.OnlyWrites == nil || w.isLasting || !w.isRewriting() {
+func (c *cut) postpones(v *version, w *writer) bool {
+	if c.how.OnlyWrites == nil || w.isLasting || !w.isRewriting() {
 		return false
 	}
-	isWhole := v.Size > 0 && !isFresh(v.stamp) && !r.how.OnlyWrites(v.stamp.Inode)
+	isWhole := v.Size > 0 && !isFresh(v.stamp) && !c.how.OnlyWrites(v.stamp.Inode)
 	if isWhole {
 		return false
 	}
-	r.findings.taken[v.Path] &^= markNamed | markClosed // otherwise the next cut takes it for a new writer
-	r.progress.isPostponed = true
+	c.findings.taken[v.Path] &^= markNamed | markClosed // otherwise the next cut takes it for a new writer
+	c.progress.isPostponed = true
 	return true
 }
 

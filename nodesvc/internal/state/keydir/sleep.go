@@ -15,20 +15,20 @@ const forkWait = 250 * time.Millisecond
 // replicated the directory.
 func (d *Directory) Tidy() {
 	began := time.Now()
-	for _, db := range d.databases.all() {
+	for _, db := range d.events.allDatabases() {
 		known := d.baseline.stamps.Files[db.name]
 		info, err := d.tree.root.Lstat(db.name)
 		if err != nil || filestat.IsAlone(d.tree.root, db.name) || filestat.NamesOf(info) > 1 {
 			continue
 		}
-		if db.file == nil && d.databases.open(db, info) != nil {
+		if db.file == nil && d.openDatabase(db, info) != nil {
 			continue
 		}
 		hasLog := func() bool { return filestat.DatabaseStamp(d.tree.root, db.name).LogSize > 0 }
 		for db.file.Tidy() == nil && !d.host.Local.IsShared() && hasLog() && time.Since(began) < forkWait {
 			time.Sleep(forkWait / 100)
 		}
-		d.databases.close(db)
+		d.closeDatabase(db)
 		if db.activity.IsUnchanged() && filestat.StampOfDatabase(db.known.Stamp) != known.Stamp {
 			d.baseline.stamps.Set(db.name, filestat.Stamped{Stamp: filestat.StampOfDatabase(db.known.Stamp), Tag: known.Tag})
 			d.baseline.stamps.Flush()
@@ -40,7 +40,7 @@ func (d *Directory) Tidy() {
 // Sleep is Close for a directory whose program has ended, and that the last cut has replicated.
 func (d *Directory) Sleep() {
 	d.Tidy()
-	databases := d.databases.all()
+	databases := d.events.allDatabases()
 	marks := make(map[string]dbfile.Mark)
 	d.Close()
 	for name, known := range d.baseline.stamps.Files {

@@ -40,8 +40,8 @@ func (c *cut) markTouched() {
 
 // withWaitingTime gives an entry the time of a version, if an earlier cut has found that time and has left it. It is then no change that
 // calls for another pass.
-func (r *plainReader) withWaitingTime(before dirstore.Entry, v *version) dirstore.Entry {
-	if r.baseline.touched.names[v.Path] && v.stamp == r.baseline.stamps.Files[v.Path].Stamp {
+func (c *cut) withWaitingTime(before dirstore.Entry, v *version) dirstore.Entry {
+	if c.baseline.touched.names[v.Path] && v.stamp == c.baseline.stamps.Files[v.Path].Stamp {
 		before.Modified = v.Modified
 	}
 	return before

@@ -74,7 +74,7 @@ func (e *events) feed(part []byte) {
 }
 
 // noteGrowing notes, after a cut, which files the next one may let lag.
-func (c *committer) noteGrowing() {
+func (c *cut) noteGrowing() {
 	var growing []string
 	for name, w := range c.baseline.writers {
 		isUnconfirmed := !c.how.WritingSince.IsZero() && w.begunAt.After(c.how.WritingSince)
@@ -122,16 +122,16 @@ func (e *events) samples() [][]byte {
 }
 
 // isUpload reports whether only its upload can have overwritten a file that may lag.
-func (r *plainReader) isUpload(file *os.File, v *version, w *writer) bool {
-	if r.how.Program == nil || w.isShared || v.Links != 0 || w.accessed == 0 || w.accessed != v.accessed {
+func (c *cut) isUpload(file *os.File, v *version, w *writer) bool {
+	if c.how.Program == nil || w.isShared || v.Links != 0 || w.accessed == 0 || w.accessed != v.accessed {
 		return false
 	}
-	samples := r.events.samples()
+	samples := c.events.samples()
 	if !w.hasBody && len(samples) > 0 {
 		end := make([]byte, lagSizeMin)
 		isInEnd := func(sample []byte) bool { return bytes.Contains(end, sample) }
 		w.hasBody = filestat.ReadAt(file, end, v.Size-lagSizeMin) == nil && slices.ContainsFunc(samples, isInEnd) &&
-			!r.how.Program.MayMap(v.stamp.Inode, v.Path) // a later mapping changes its time of access
+			!c.how.Program.MayMap(v.stamp.Inode, v.Path) // a later mapping changes its time of access
 	}
 	return w.hasBody && len(samples) > 0
 }

@@ -89,15 +89,15 @@ func TestGrowingFileIsStagedOnce(t *testing.T) {
 		_, err := file.Write(content[i*lateSizeMin:][:lateSizeMin])
 		check(t, err, c.pass(i == 0))
 	}
-	if c.committer.size > 0 {
-		t.Errorf("%d bytes are staged before the last pass", c.committer.size)
+	if c.stagedSize > 0 {
+		t.Errorf("%d bytes are staged before the last pass", c.stagedSize)
 	}
 	_, err := file.WriteAt([]byte("late"), lateSizeMin)
-	if check(t, err); c.plain.stageGrown() {
+	if check(t, err); c.stageGrown() {
 		t.Error("the cut has not seen that it stages other bytes")
 	}
 	check(t, c.capture())
-	_, err = c.committer.replicate()
+	_, err = c.replicate()
 	there, readErr := os.ReadFile(p.elsewhere() + "/upload")
 	if copy(content[lateSizeMin:], "late"); !bytes.Equal(there, content) {
 		t.Error("the replicas have other bytes", err, readErr)

@@ -33,18 +33,18 @@ func (how *Cut) traceOf(name string) Trace {
 
 // removedFiles returns the stored files that a service has removed, also if another file has the path by now. It leaves out those that
 // the service has made while it was idle, such as the locks of its jobs.
-func (j *judge) removedFiles() (removed []dirstore.Entry) {
-	if j.how.Witness == nil {
+func (c *cut) removedFiles() (removed []dirstore.Entry) {
+	if c.how.Witness == nil {
 		return nil
 	}
-	for name, v := range j.findings.next {
-		old := j.baseline.index.Entries[name].Entry
-		if !old.Kind.HasContent() || j.baseline.notes[name].isOfJob {
+	for name, v := range c.findings.next {
+		old := c.baseline.index.Entries[name].Entry
+		if !old.Kind.HasContent() || c.baseline.notes[name].isOfJob {
 			continue
 		}
-		holder, isClaimed := j.findings.claims[old.ID]
-		isRenamed := isClaimed && holder != name && !j.findings.next[holder].isOverwritten // otherwise a new file may only have got its inode
-		isMadeAgain := v.Tag != old.Tag && j.how.traceOf(name).IsRemoved
+		holder, isClaimed := c.findings.claims[old.ID]
+		isRenamed := isClaimed && holder != name && !c.findings.next[holder].isOverwritten // otherwise a new file may only have got its inode
+		isMadeAgain := v.Tag != old.Tag && c.how.traceOf(name).IsRemoved
 		if !isRenamed && (isMadeAgain || !v.Kind.HasContent()) {
 			removed = append(removed, old)
 		}
@@ -53,29 +53,29 @@ func (j *judge) removedFiles() (removed []dirstore.Entry) {
 }
 
 // isDeleting asks the Witness. A file that a request has removed and made again does not count.
-func (j *judge) isDeleting() bool {
+func (c *cut) isDeleting() bool {
 	var names []string
-	for _, e := range j.removedFiles() {
-		if !j.findings.kindAt(e.Path).HasContent() || j.how.traceOf(e.Path).Removal != verdict.InRequest {
+	for _, e := range c.removedFiles() {
+		if !c.findings.kindAt(e.Path).HasContent() || c.how.traceOf(e.Path).Removal != verdict.InRequest {
 			names = append(names, e.Path)
 		}
 	}
-	return len(names) > 0 && j.tree.isInPlace() && j.how.Witness.IsDeleting(names)
+	return len(names) > 0 && c.tree.isInPlace() && c.how.Witness.IsDeleting(names)
 }
 
 // noteJobs notes which files a service has made while it was idle, before the stamps are those of the cut.
-func (j *judge) noteJobs() {
-	if j.how.Witness == nil {
+func (c *cut) noteJobs() {
+	if c.how.Witness == nil {
 		return
 	}
-	for name := range j.findings.next {
-		_, existed := j.baseline.stamps.Files[name]
-		trace := j.how.traceOf(name)
+	for name := range c.findings.next {
+		_, existed := c.baseline.stamps.Files[name]
+		trace := c.how.traceOf(name)
 		if trace.IsReused {
-			j.baseline.notes.change(name, func(n *fileNote) { n.isOfJob = false })
+			c.baseline.notes.change(name, func(n *fileNote) { n.isOfJob = false })
 		} else if !existed && trace.Write == verdict.WhileIdle {
-			j.baseline.notes.change(name, func(n *fileNote) { n.isOfJob = true })
+			c.baseline.notes.change(name, func(n *fileNote) { n.isOfJob = true })
 		}
 	}
-	j.how.Witness.Forget(j.progress.passBegan)
+	c.how.Witness.Forget(c.progress.passBegan)
 }

@@ -52,30 +52,30 @@ const (
 )
 
 // rests reports whether the cut has the content of a file that has a stamp.
-func (r *plainReader) rests(name string, now filestat.Stamp, m mark) bool {
-	at := r.baseline.notes[name].restsAt
-	if v := r.findings.next[name]; v != nil {
+func (c *cut) rests(name string, now filestat.Stamp, m mark) bool {
+	at := c.baseline.notes[name].restsAt
+	if v := c.findings.next[name]; v != nil {
 		at = v.restsAt
 	}
-	return at == now && m&markChanged == 0 && r.how.Program != nil
+	return at == now && m&markChanged == 0 && c.how.Program != nil
 }
 
 // followResting has passes look at a file that rests for as long as it is open.
-func (r *plainReader) followResting(name string, file *os.File) error {
+func (c *cut) followResting(name string, file *os.File) error {
 	isOpen, err := filestat.HasWriter(file)
 	if !isOpen {
-		delete(r.baseline.writers, name)
-	} else if r.baseline.writers[name] == nil {
-		r.baseline.writers[name] = &writer{}
+		delete(c.baseline.writers, name)
+	} else if c.baseline.writers[name] == nil {
+		c.baseline.writers[name] = &writer{}
 	}
 	return err
 }
 
 // prepareRest sets the stamp at which a file rests once it is read, unless the file was just written and closed.
-func (r *plainReader) prepareRest(file *os.File, v *version, m mark) {
-	w := r.baseline.writers[v.Path]
-	mayReturn := w != nil || r.how.IsFirst || m&markChanged == 0
-	if r.how.Program == nil || !mayReturn || v.Size < restSizeMin || !r.host.stampsMappings() {
+func (c *cut) prepareRest(file *os.File, v *version, m mark) {
+	w := c.baseline.writers[v.Path]
+	mayReturn := w != nil || c.how.IsFirst || m&markChanged == 0
+	if c.how.Program == nil || !mayReturn || v.Size < restSizeMin || !c.host.stampsMappings() {
 		return
 	}
 	isRecent := time.Since(time.Unix(0, v.stamp.Changed)) <= restAfter
@@ -85,42 +85,42 @@ func (r *plainReader) prepareRest(file *os.File, v *version, m mark) {
 			return
 		}
 		// A write to a mapping may have set the stamp, and reach its page only after the sync. No event would follow.
-		v.restsBriefly = r.how.Program.MayWriteMapped(v.stamp.Inode, v.Path)
+		v.restsBriefly = c.how.Program.MayWriteMapped(v.stamp.Inode, v.Path)
 	}
 	if filestat.SyncData(file) == nil {
 		v.restsAt = v.stamp
 	}
 }
 
-func (r *plainReader) mayLag(file *os.File, v *version, base dirstore.Entry, m mark) bool {
-	w := r.baseline.writers[v.Path]
+func (c *cut) mayLag(file *os.File, v *version, base dirstore.Entry, m mark) bool {
+	w := c.baseline.writers[v.Path]
 	if w != nil && m&(markShared|markRead) != 0 {
 		w.isShared = true
 	}
-	isUnconfirmed := w != nil && !r.how.WritingSince.IsZero() && w.begunAt.After(r.how.WritingSince)
+	isUnconfirmed := w != nil && !c.how.WritingSince.IsZero() && w.begunAt.After(c.how.WritingSince)
 	isUnread := w != nil && w.accessed != 0 && w.accessed == v.accessed
-	isUnseen := isUnconfirmed && (!r.how.IsAwaited || isUnread)
-	if !isUnseen || w.habit != appends || m&(markClosed|markLost) != 0 || base.Size < lagSizeMin || !r.findings.continues(v, base) {
+	isUnseen := isUnconfirmed && (!c.how.IsAwaited || isUnread)
+	if !isUnseen || w.habit != appends || m&(markClosed|markLost) != 0 || base.Size < lagSizeMin || !c.findings.continues(v, base) {
 		return false
 	}
-	v.isUpload = r.isUpload(file, v, w)
-	return v.isUpload || !r.how.IsForWrite
+	v.isUpload = c.isUpload(file, v, w)
+	return v.isUpload || !c.how.IsForWrite
 }
 
 // catchUp has the next pass read the files that lag as a whole, if the cut has other changes and they are no uploads. It reports whether
 // there are such files.
-func (r *plainReader) catchUp() (isNeeded bool) {
+func (c *cut) catchUp() (isNeeded bool) {
 	hasOthers := false
-	for _, v := range r.findings.next {
+	for _, v := range c.findings.next {
 		onlyGrows := v.lags && !v.isOverwritten
-		if r.findings.differs(v) && !onlyGrows {
+		if c.findings.differs(v) && !onlyGrows {
 			hasOthers = true
 		}
 	}
-	for name, v := range r.findings.next {
+	for name, v := range c.findings.next {
 		if v.lags && (!v.isUpload || v.isOverwritten) && hasOthers {
-			r.events.addMark(name, markPolled)
-			r.how.WritingSince = time.Time{}
+			c.events.addMark(name, markPolled)
+			c.how.WritingSince = time.Time{}
 			isNeeded = true
 		}
 	}
@@ -129,18 +129,18 @@ func (r *plainReader) catchUp() (isNeeded bool) {
 
 // isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
 // is still open. If it has no writer now, every write so far has its event.
-func (r *plainReader) isHalfWritten(changes *plainChanges, base dirstore.Entry, m mark) (bool, error) {
+func (c *cut) isHalfWritten(changes *plainChanges, base dirstore.Entry, m mark) (bool, error) {
 	v := changes.version
 	isOpen, err := filestat.HasWriter(changes.File)
 	if err != nil || !isOpen {
-		delete(r.baseline.writers, v.Path)
+		delete(c.baseline.writers, v.Path)
 		return false, err
 	}
-	w := r.baseline.writers[v.Path]
+	w := c.baseline.writers[v.Path]
 	isOpenedAgain := m&markClosed != 0 && v.Size < base.Size // otherwise a second descriptor may have been closed
 	if w == nil || m&markNamed != 0 || isOpenedAgain {
-		w = &writer{hasTruncated: v.isOverwritten && v.Size < base.Size && !r.how.IsFirst}
-		r.baseline.writers[v.Path] = w
+		w = &writer{hasTruncated: v.isOverwritten && v.Size < base.Size && !c.how.IsFirst}
+		c.baseline.writers[v.Path] = w
 		isAllNew := changes.skipped == 0 && len(changes.numbers) == len(v.hashes)
 		if isAllNew || v.Size < base.Size/2 {
 			w.begunAt = time.Now()
@@ -153,26 +153,26 @@ func (r *plainReader) isHalfWritten(changes *plainChanges, base dirstore.Entry, 
 		w.since = time.Now()
 	}
 	breaksHabit := v.isOverwritten && w.habit == appends
-	if r.how.IsFirst || breaksHabit {
+	if c.how.IsFirst || breaksHabit {
 		w.habit = overwrites
 	}
-	isOverdue := v.isOverwritten && time.Since(w.since) > patience && !r.postpones(v, w)
-	w.isLasting = w.isLasting || r.how.IsFirst || r.how.Program == nil || isOverdue
+	isOverdue := v.isOverwritten && time.Since(w.since) > patience && !c.postpones(v, w)
+	w.isLasting = w.isLasting || c.how.IsFirst || c.how.Program == nil || isOverdue
 	if v.isOverwritten && !w.isLasting {
-		r.progress.wait(v.Path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
+		c.wait(v.Path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
 		return true, nil
 	}
-	if int64(len(v.hashes))*dirstore.PageSize > slowSize && w.habit != unseen && w.isLasting && !v.lags && v.stamp != r.findings.stampAt(v.Path) {
-		r.logCost(v)
+	if int64(len(v.hashes))*dirstore.PageSize > slowSize && w.habit != unseen && w.isLasting && !v.lags && v.stamp != c.findings.stampAt(v.Path) {
+		c.logCost(v)
 	}
 	return false, nil
 }
 
-func (r *plainReader) logCost(v *version) {
-	if !r.baseline.notes[v.Path].isSlow {
-		r.baseline.notes.change(v.Path, func(n *fileNote) { n.isSlow = true })
-		r.host.Local.Config.Logger.Info("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
-			"key", string(r.tree.key), "path", r.tree.path+"/"+v.Path, "size", v.Size,
+func (c *cut) logCost(v *version) {
+	if !c.baseline.notes[v.Path].isSlow {
+		c.baseline.notes.change(v.Path, func(n *fileNote) { n.isSlow = true })
+		c.host.Local.Config.Logger.Info("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
+			"key", string(c.tree.key), "path", c.tree.path+"/"+v.Path, "size", v.Size,
 			"remedy", "keep the data in SQLite or in smaller files; with --per-key, name a file that only grows in --append-only")
 	}
 }
