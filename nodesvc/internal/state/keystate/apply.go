@@ -17,18 +17,17 @@ const (
 
 // applier applies a record about a database.
 type applier struct {
-	machine *machine
-	store   slotstore.Store
-	name    Name
-	seq     ownership.Seq
-	record  record
+	store  *Store
+	name   Name
+	seq    ownership.Seq
+	record record
 
 	hasChanged bool // the database
 	numbers    []uint32
 }
 
-func (m *machine) newApplier(slot api.Slot, seq ownership.Seq, r record) applier {
-	return applier{machine: m, store: m.store, name: Name{Slot: slot, Key: r.key, File: string(r.file)}, seq: seq, record: r}
+func (s *Store) newApplier(slot api.Slot, seq ownership.Seq, r record) applier {
+	return applier{store: s, name: Name{Slot: slot, Key: r.key, File: string(r.file)}, seq: seq, record: r}
 }
 
 func (a *applier) apply() error {
@@ -38,9 +37,9 @@ func (a *applier) apply() error {
 	}
 	r := a.record
 	if d.isStale(r) {
-		return a.machine.skip(a.name.Slot, a.seq)
+		return a.store.skip(a.name.Slot, a.seq)
 	}
-	defer a.machine.totals.note(a.name)
+	defer a.store.totals.note(a.name)
 	a.hasChanged = r.kind != changePart
 	switch r.kind {
 	case databaseChanged:

@@ -84,28 +84,28 @@ func (c *Commit) Finish(version uint64) ([]byte, error) {
 
 // applyCommit applies the last records of some files. The slot stays at the record before until the index, which comes last, has
 // changed. After a crash in between, the commit is applied again, and leaves out the files that have their change.
-func (m *machine) applyCommit(slot api.Slot, seq ownership.Seq, commit record) error {
-	defer m.commits.lockSlot(slot)()
-	defer m.commits.lockKey(commit.key)()
-	before, err := m.store.Applied(slot)
+func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, commit record) error {
+	defer s.commits.lockSlot(slot)()
+	defer s.commits.lockKey(commit.key)()
+	before, err := s.Applied(slot)
 	if err != nil {
 		return err
 	}
 	var due []applier
 	for i, r := range commit.files {
-		a := m.newApplier(slot, before, r)
-		d, err := readDescription(m.store.Slot(slot), a.name)
+		a := s.newApplier(slot, before, r)
+		d, err := readDescription(s.Slot(slot), a.name)
 		switch {
 		case err != nil:
 			return err
 		case !d.isStale(r):
 			due = append(due, a)
 		case r.base == d.version || i == len(commit.files)-1:
-			return m.skip(slot, seq)
+			return s.skip(slot, seq)
 		}
 	}
 	if commit.value != nil {
-		if err := m.applyValue(slot, before, record{kind: valueSet, key: commit.key, value: commit.value}); err != nil {
+		if err := s.applyValue(slot, before, record{kind: valueSet, key: commit.key, value: commit.value}); err != nil {
 			return err
 		}
 	}

@@ -161,7 +161,7 @@ func TestCommitAfterCrash(t *testing.T) {
 		applyRecords(t, s, append(earlier, staged...)...)
 		seq, _ := s.Applied(testSlot)
 		for _, r := range commit.files[:done] {
-			a := s.machine.newApplier(testSlot, seq, r)
+			a := s.newApplier(testSlot, seq, r)
 			if err := a.apply(); err != nil {
 				t.Fatal(err)
 			}

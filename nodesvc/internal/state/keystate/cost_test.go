@@ -18,7 +18,7 @@ func TestSmallDeletionsAddUp(t *testing.T) {
 	s := openTest(t)
 	f := func(name Name, bytes int64, want bool) {
 		t.Helper()
-		if got := s.machine.isReclaimDue(name, bytes); got != want {
+		if got := s.isReclaimDue(name, bytes); got != want {
 			t.Errorf("after %d bytes of %q, the store frees space: %v", bytes, name.File, got)
 		}
 	}

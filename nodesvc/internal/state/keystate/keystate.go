@@ -20,6 +20,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
@@ -41,13 +42,15 @@ type Name struct {
 type Store struct {
 	slotstore.Store
 
-	machine machine
 	commits commitLocks
 	hooks   hooks
 	stamps  stamps
 	free    freeCounts
 	totals  totals
 	damaged sync.Map // has the slots for which IsDamaged is true
+
+	isScratch   bool         // see OpenScratch
+	unreclaimed atomic.Int64 // deleted bytes, see isReclaimDue
 }
 
 // Open opens the store in a directory, and creates it if need be. With an empty dir the store is in memory.
@@ -67,13 +70,7 @@ func open(config slotstore.Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newStore(store), nil
-}
-
-func newStore(store slotstore.Store) *Store {
-	s := &Store{Store: store}
-	s.machine = machine{store: store, commits: &s.commits, hooks: &s.hooks, totals: &s.totals}
-	return s
+	return &Store{Store: store}, nil
 }
 
 // OnApply adds a function that is called after a database has changed by a record. numbers are the pages that may have changed; nil:
@@ -129,7 +126,7 @@ func (s *Store) Apply(slot api.Slot, record []byte) (any, error) {
 
 // ApplyAt implements nodesvc.Durable. The result is always nil, and the error may be ErrStale.
 func (s *Store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, error) {
-	return nil, s.machine.apply(slot, seq, raw)
+	return nil, s.applyRecord(slot, seq, raw)
 }
 
 // Restore implements nodesvc.Service.

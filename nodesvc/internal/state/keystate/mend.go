@@ -33,7 +33,7 @@ type described struct {
 func newMender(working WorkingFiles, logger *slog.Logger) slotstore.NewMender {
 	return func(store slotstore.Store, slot api.Slot, damaged [][]byte) (slotstore.Mender, error) {
 		m := &mender{
-			store: newStore(store), slot: slot, working: working, logger: logger,
+			store: &Store{Store: store}, slot: slot, working: working, logger: logger,
 			files: make(map[string][]described), owners: make(map[uint64]Name), lacksIndex: make(map[string]bool),
 		}
 		if err := m.list(); err != nil {

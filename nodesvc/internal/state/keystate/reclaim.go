@@ -8,19 +8,19 @@ const reclaimSizeMin = 4 << 20
 
 // reclaim has the disk space freed of so many bytes that the record has deleted.
 func (a *applier) reclaim(bytes int64) {
-	if a.machine.isReclaimDue(a.name, bytes) {
+	if a.store.isReclaimDue(a.name, bytes) {
 		a.store.Reclaim()
 	}
 }
 
 // isReclaimDue counts bytes that were deleted of a file. A database, and the index that goes with its key, do not wait for more.
-func (m *machine) isReclaimDue(name Name, bytes int64) bool {
+func (s *Store) isReclaimDue(name Name, bytes int64) bool {
 	mayWait := name.IsInDirectory() && !name.isIndex()
-	unreclaimed := m.unreclaimed.Add(bytes)
+	unreclaimed := s.unreclaimed.Add(bytes)
 	if mayWait && unreclaimed < reclaimSizeMin {
 		return false
 	}
-	m.unreclaimed.Store(0)
+	s.unreclaimed.Store(0)
 	return true
 }
 

@@ -70,19 +70,19 @@ func eachPage(block []byte, do func(index, number uint32, page []byte) error) er
 }
 
 // applyStaged applies a record of kind imageStaged. Its page count is the number of files.
-func (m *machine) applyStaged(slot api.Slot, seq ownership.Seq, r record) error {
+func (s *Store) applyStaged(slot api.Slot, seq ownership.Seq, r record) error {
 	name := Name{Slot: slot, Key: r.key, File: stagedName}
-	d, err := readDescription(m.store.Slot(slot), name)
+	d, err := readDescription(s.Slot(slot), name)
 	if err != nil {
 		return err
 	}
 	if r.part > 0 && (r.part != d.staged.parts || r.pageCount != d.staged.pageCount) {
-		return m.skip(slot, seq)
+		return s.skip(slot, seq)
 	}
 	if r.part == 0 && d.staged.parts > 0 {
-		defer m.store.Reclaim()
+		defer s.Reclaim()
 	}
-	return m.store.Update(slot, seq, func(batch slotstore.Batch) error {
+	return s.Update(slot, seq, func(batch slotstore.Batch) error {
 		if r.part == 0 {
 			if deleteImage(batch, d); r.pageCount == 0 {
 				batch.Delete(databaseKey(name))
@@ -117,24 +117,24 @@ func deleteImage(batch slotstore.Batch, d database) {
 }
 
 // applyReplacement applies a record of kind keyReplaced.
-func (m *machine) applyReplacement(slot api.Slot, seq ownership.Seq, r record) error {
-	image, err := readDescription(m.store.Slot(slot), Name{Key: r.key, File: stagedName})
+func (s *Store) applyReplacement(slot api.Slot, seq ownership.Seq, r record) error {
+	image, err := readDescription(s.Slot(slot), Name{Key: r.key, File: stagedName})
 	if err != nil {
 		return err
 	}
 	files := r.manifest.files
 	if len(files) > 0 && (r.part != image.staged.parts || len(files) != int(image.staged.pageCount)) {
-		return m.skip(slot, seq)
+		return s.skip(slot, seq)
 	}
-	_, err = valueIn(m.store.Slot(slot), r.key)
+	_, err = valueIn(s.Slot(slot), r.key)
 	hadValue := !errors.Is(err, fs.ErrNotExist)
 	changed, hadFiles := make(map[string]bool), false
-	replaced := m.totals.replacing(slot, r.key)
-	err = m.store.Update(slot, seq, func(batch slotstore.Batch) error {
+	replaced := s.totals.replacing(slot, r.key)
+	err = s.Update(slot, seq, func(batch slotstore.Batch) error {
 		if len(files) == 0 {
 			deleteImage(batch, image)
 		}
-		if err := deleteKey(batch, m.store.Slot(slot), r.key, changed); err != nil {
+		if err := deleteKey(batch, s.Slot(slot), r.key, changed); err != nil {
 			return err
 		}
 		hadFiles = len(changed) > 0
@@ -145,15 +145,15 @@ func (m *machine) applyReplacement(slot api.Slot, seq ownership.Seq, r record) e
 		return err
 	}
 	if hadValue || hadFiles || len(files) == 0 {
-		m.store.Reclaim()
+		s.Reclaim()
 	}
 	for file := range changed {
 		if name := (Name{Slot: slot, Key: r.key, File: file}); !name.IsInDirectory() {
-			m.hooks.changed(name, nil)
+			s.hooks.changed(name, nil)
 		}
 	}
 	if hadValue || r.manifest.value != nil {
-		m.hooks.valueChanged(ValueChange{Slot: slot, Key: r.key, part: r.manifest.value})
+		s.hooks.valueChanged(ValueChange{Slot: slot, Key: r.key, part: r.manifest.value})
 	}
 	return nil
 }

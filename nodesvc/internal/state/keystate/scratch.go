@@ -31,27 +31,27 @@ func (s *Store) OpenScratch(dir string) (nodesvc.Scratch, error) {
 func OpenScratch(dir string) (*Store, error) {
 	s, err := open(slotstore.Config{Dir: dir, Memory: dir == "", Scratch: true, Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
-		s.machine.isScratch = true
+		s.isScratch = true
 	}
 	return s, err
 }
 
 // rebase gives a record the versions of this store.
-func (m *machine) rebase(slot api.Slot, r *record) error {
+func (s *Store) rebase(slot api.Slot, r *record) error {
 	for i := range r.files {
-		if err := m.rebase(slot, &r.files[i]); err != nil {
+		if err := s.rebase(slot, &r.files[i]); err != nil {
 			return err
 		}
 	}
 	if !r.kind.hasBase() {
 		return nil
 	}
-	d, err := readDescription(m.store.Slot(slot), Name{Key: r.key, File: string(r.file)})
+	d, err := readDescription(s.Slot(slot), Name{Key: r.key, File: string(r.file)})
 	if err != nil {
 		return err
 	}
 	if (r.base == 0) != (d.version == 0) {
-		return m.store.Fail("replay a record", errUnfit)
+		return s.Fail("replay a record", errUnfit)
 	}
 	r.base = d.version
 	return nil

@@ -214,19 +214,19 @@ func (s *Store) OnValue(changed func(ValueChange)) {
 	s.hooks.valueObservers = append(s.hooks.valueObservers, changed)
 }
 
-func (m *machine) applyValue(slot api.Slot, seq ownership.Seq, r record) error {
-	if err := m.updateValue(slot, seq, r); err != nil {
+func (s *Store) applyValue(slot api.Slot, seq ownership.Seq, r record) error {
+	if err := s.updateValue(slot, seq, r); err != nil {
 		return err
 	}
-	m.hooks.valueChanged(ValueChange{slot, r.key, r.kind == valueAppended, r.value})
+	s.hooks.valueChanged(ValueChange{slot, r.key, r.kind == valueAppended, r.value})
 	return nil
 }
 
-func (m *machine) updateValue(slot api.Slot, seq ownership.Seq, r record) error {
+func (s *Store) updateValue(slot api.Slot, seq ownership.Seq, r record) error {
 	if r.kind == valueDeleted {
-		defer m.store.Reclaim()
+		defer s.Reclaim()
 	}
-	return m.store.Update(slot, seq, func(batch slotstore.Batch) error {
+	return s.Update(slot, seq, func(batch slotstore.Batch) error {
 		switch r.kind {
 		case valueDeleted:
 			batch.Delete(valueKey(r.key))
