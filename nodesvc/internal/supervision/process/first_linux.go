@@ -40,45 +40,45 @@ const (
 	caught
 )
 
-// terminate is Process.Terminate for process 1. If that has no use for its signal, the others get SIGTERM, and it is killed after their end.
-func (f *firstProcess) terminate(ctx context.Context, grace time.Duration) (haveEnded bool) {
+// terminateFirst is Terminate for process 1. If that has no use for its signal, the others get SIGTERM, and it is killed after their end.
+func (p *Process) terminateFirst(ctx context.Context, grace time.Duration) (haveEnded bool) {
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
-	isTaken := f.offer(ctx, f.process.stopSignal)
-	if !isTaken && f.process.stopSignal != syscall.SIGTERM {
-		isTaken = f.offer(ctx, syscall.SIGTERM)
+	isTaken := p.offerSignal(ctx, p.stopSignal)
+	if !isTaken && p.stopSignal != syscall.SIGTERM {
+		isTaken = p.offerSignal(ctx, syscall.SIGTERM)
 	}
 	if isTaken {
-		return f.process.AwaitAll(ctx)
+		return p.AwaitAll(ctx)
 	}
-	wantsItsTime := f.receptionOf(ctx, syscall.SIGTERM) == ignored
-	hadOthers := f.terminateOthers(ctx)
+	wantsItsTime := p.receptionOf(ctx, syscall.SIGTERM) == ignored
+	hadOthers := p.terminateOthers(ctx)
 	if wantsItsTime {
-		return f.process.AwaitAll(ctx)
+		return p.AwaitAll(ctx)
 	}
 	if hadOthers {
 		script, cancel := context.WithTimeout(ctx, scriptWait)
 		defer cancel()
-		f.lookUntil(script, f.isIdleAlone)
+		p.lookUntil(script, p.isFirstIdleAlone)
 	}
 	if ctx.Err() == nil {
-		f.signal(syscall.SIGKILL)
+		p.signalFirst(syscall.SIGKILL)
 	}
-	return f.process.AwaitAll(ctx)
+	return p.AwaitAll(ctx)
 }
 
 // terminateOthers gives the others SIGTERM, and waits for their end. Process 1 is paused meanwhile: a script may end with its quickest
 // child, and the kernel would then kill a server in the middle of saving.
-func (f *firstProcess) terminateOthers(ctx context.Context) (hadOthers bool) {
-	f.pause()
-	defer f.resume()
-	others := f.process.others()
+func (p *Process) terminateOthers(ctx context.Context) (hadOthers bool) {
+	p.pauseFirst()
+	defer p.resumeFirst()
+	others := p.others()
 	for _, pid := range others {
 		_ = syscall.Kill(pid, syscall.SIGTERM) // it may just have ended
 	}
 	for _, pid := range others {
 		for !endsWithin(pid, lookMax) && ctx.Err() == nil {
-			f.resumeMissed()
+			p.resumeMissed()
 		}
 	}
 	return len(others) > 0
@@ -100,57 +100,57 @@ func endsWithin(pid int, limit time.Duration) bool {
 	return events.Read(func(uintptr) bool { return !isAlive(pid) }) == nil
 }
 
-// isIdleAlone counts the others twice, because process 1 may start one and wait for it between two looks.
-func (f *firstProcess) isIdleAlone() bool {
-	return len(f.process.others()) == 0 && f.isIdle() && len(f.process.others()) == 0
+// isFirstIdleAlone counts the others twice, because process 1 may start one and wait for it between two looks.
+func (p *Process) isFirstIdleAlone() bool {
+	return len(p.others()) == 0 && p.isFirstIdle() && len(p.others()) == 0
 }
 
-// offer sends process 1 a signal. It returns false if the signal has had no effect.
-func (f *firstProcess) offer(ctx context.Context, signal syscall.Signal) (isTaken bool) {
-	before, writes := f.receptionOf(ctx, signal), f.writeCalls()
-	f.signal(signal)
-	isDropped := func() bool { return f.receptionOf(ctx, signal) == dropped }
+// offerSignal sends process 1 a signal. It returns false if the signal has had no effect.
+func (p *Process) offerSignal(ctx context.Context, signal syscall.Signal) (isTaken bool) {
+	before, writes := p.receptionOf(ctx, signal), p.writeCalls()
+	p.signalFirst(signal)
+	isDropped := func() bool { return p.receptionOf(ctx, signal) == dropped }
 	switch {
 	case before == blocked:
-		return !f.lookUntil(ctx, isDropped)
-	case before == caught && raisingRuntime.MatchString(executableOf(f.process.pid)):
-		return !f.lookUntil(ctx, isDropped) || writes == "" || f.writeCalls() != writes
+		return !p.lookUntil(ctx, isDropped)
+	case before == caught && raisingRuntime.MatchString(executableOf(p.pid)):
+		return !p.lookUntil(ctx, isDropped) || writes == "" || p.writeCalls() != writes
 	default:
 		return before == caught || before == awaited
 	}
 }
 
-func (f *firstProcess) signal(signal syscall.Signal) {
-	if f.process.pid != 0 && !f.process.HasEnded() {
-		_ = syscall.Kill(f.process.pid, signal) // it may just have ended
+func (p *Process) signalFirst(signal syscall.Signal) {
+	if p.pid != 0 && !p.HasEnded() {
+		_ = syscall.Kill(p.pid, signal) // it may just have ended
 	}
 }
 
 // receptionOf also looks at the system call of process 1, because sigwait unblocks its signals until the process runs again.
-func (f *firstProcess) receptionOf(ctx context.Context, signal syscall.Signal) (r reception) {
+func (p *Process) receptionOf(ctx context.Context, signal syscall.Signal) (r reception) {
 	ctx, cancel := context.WithTimeout(ctx, runningWait)
 	defer cancel()
-	f.lookUntil(ctx, func() bool {
-		r = f.maskedReception(signal)
+	p.lookUntil(ctx, func() bool {
+		r = p.maskedReception(signal)
 		if r != dropped {
 			return true
 		}
-		call, _, _ := strings.Cut(strings.TrimSpace(string(readProc(f.process.pid, "syscall"))), " ")
+		call, _, _ := strings.Cut(strings.TrimSpace(string(readProc(p.pid, "syscall"))), " ")
 		if call == strconv.Itoa(unix.SYS_RT_SIGTIMEDWAIT) {
 			r = awaited
 			return true
 		}
-		r = f.maskedReception(signal) // it may have left sigwait meanwhile
+		r = p.maskedReception(signal) // it may have left sigwait meanwhile
 		return r != dropped || call != "running"
 	})
 	return r
 }
 
-func (f *firstProcess) maskedReception(signal syscall.Signal) reception {
-	switch text := readProc(f.process.pid, "status"); {
+func (p *Process) maskedReception(signal syscall.Signal) reception {
+	switch text := readProc(p.pid, "status"); {
 	case hasSignal(text, "SigCgt", signal):
 		return caught
-	case hasSignal(text, "SigBlk", signal) && f.hasSignalDescriptor(signal):
+	case hasSignal(text, "SigBlk", signal) && p.hasSignalDescriptor(signal):
 		return awaited
 	case hasSignal(text, "SigBlk", signal):
 		return blocked
@@ -162,22 +162,22 @@ func (f *firstProcess) maskedReception(signal syscall.Signal) reception {
 }
 
 // hasSignalDescriptor reports whether process 1 has a signalfd for a signal.
-func (f *firstProcess) hasSignalDescriptor(signal syscall.Signal) bool {
-	descriptors, _ := namesIn("/proc/" + strconv.Itoa(f.process.pid) + "/fdinfo") // fails if the process has ended
-	return slices.ContainsFunc(descriptors, func(name string) bool { return hasSignal(readProc(f.process.pid, "fdinfo/"+name), "sigmask", signal) })
+func (p *Process) hasSignalDescriptor(signal syscall.Signal) bool {
+	descriptors, _ := namesIn("/proc/" + strconv.Itoa(p.pid) + "/fdinfo") // fails if the process has ended
+	return slices.ContainsFunc(descriptors, func(name string) bool { return hasSignal(readProc(p.pid, "fdinfo/"+name), "sigmask", signal) })
 }
 
 // writeCalls returns how often the first thread of the process has written, or "" if the kernel does not count that.
-func (f *firstProcess) writeCalls() string {
-	return strings.Join(fieldOf(readProc(f.process.pid, "task/"+strconv.Itoa(f.process.pid)+"/io"), "syscw"), "")
+func (p *Process) writeCalls() string {
+	return strings.Join(fieldOf(readProc(p.pid, "task/"+strconv.Itoa(p.pid)+"/io"), "syscw"), "")
 }
 
 // lookUntil reports whether a condition has become true before the end of the process, and of ctx.
-func (f *firstProcess) lookUntil(ctx context.Context, condition func() bool) bool {
+func (p *Process) lookUntil(ctx context.Context, condition func() bool) bool {
 	for delay := lookFirst; !condition(); delay = min(2*delay, lookMax) {
 		select {
 		case <-time.After(delay):
-		case <-f.process.ended:
+		case <-p.ended:
 			return false
 		case <-ctx.Done():
 			return false
@@ -199,7 +199,7 @@ func isAlive(pid int) bool {
 
 // Zombies returns how many members have ended, and wait for process 1 to collect them. It is 0 unless the command is process 1.
 func (p *Process) Zombies() (count int) {
-	if p.first == nil {
+	if !p.isFirst {
 		return 0
 	}
 	for _, pid := range p.members.list() {

@@ -89,7 +89,7 @@ func TestFirstFromOutside(t *testing.T) {
 			wait.For(t, "state "+step.state, func() bool { return fieldOf(readProc(pid, "status"), "State")[0] == step.state })
 		}
 	}
-	p.first.signal(syscall.SIGKILL)
+	p.signalFirst(syscall.SIGKILL)
 	p.AwaitAll(t.Context())
 	wantExit(t, p.Exit(), syscall.WaitStatus(syscall.SIGKILL))
 }
@@ -182,7 +182,7 @@ func TestFirstIsNotIdleDuringCut(t *testing.T) {
 	p, _ := startFirst(t, scriptInImage("echo ready; while :; do :; done"), firstOf(t, []string{"sh"}))
 	p.Signal(syscall.SIGSTOP)
 	wait.For(t, "the pause", func() bool { return !p.IsWorking() })
-	if p.first.isIdleAlone() {
+	if p.isFirstIdleAlone() {
 		t.Error("a busy script counts as idle")
 	}
 }

@@ -28,9 +28,9 @@ func (p *Process) IsEnding() bool { return p.HasEnded() }
 
 func (*Process) heeds(syscall.Signal) bool { return false }
 
-func (*firstProcess) terminate(context.Context, time.Duration) bool { return false }
+func (*Process) terminateFirst(context.Context, time.Duration) bool { return false }
 
-func (*firstProcess) pauseMembers(syscall.Signal) {}
+func (*Process) pauseMembers(syscall.Signal) {}
 
 // Zombies returns 0.
 func (*Process) Zombies() int { return 0 }

@@ -57,18 +57,13 @@ type Process struct {
 	err     error // of Wait; written before ended is closed
 	// stopSignal is that of an image. Unless the process ignores it, it gets it alone, and stops the others in its own order. 0: there is none.
 	stopSignal syscall.Signal
-	first      *firstProcess // nil, unless the command is process 1: see Root.IsFirst
+	isFirst    bool   // the command is process 1: see Root.IsFirst
+	pauses     pauses // if it is
 
 	terminated atomic.Bool // it was told to end
 	killed     atomic.Bool
 	cause      atomic.Pointer[error] // see Abort
 	measured   atomic.Pointer[measurement]
-}
-
-// firstProcess stops and pauses a command that is process 1, for which the kernel has its own rules about signals.
-type firstProcess struct {
-	process *Process
-	pauses  pauses
 }
 
 // pauses says which pauses are in effect.
@@ -140,8 +135,8 @@ func (p *Process) Terminate(ctx context.Context, grace time.Duration) (hasEnded 
 			return true
 		}
 		p.terminated.Store(true)
-		if p.first != nil {
-			return p.first.terminate(ctx, grace)
+		if p.isFirst {
+			return p.terminateFirst(ctx, grace)
 		}
 		if p.stopSignal != 0 && p.heeds(p.stopSignal) {
 			return p.terminateInOrder(ctx, grace)
@@ -220,8 +215,8 @@ func (p *Process) Signal(signal syscall.Signal) {
 		return
 	}
 	isOfPause := signal == syscall.SIGSTOP || signal == syscall.SIGCONT
-	if p.first != nil && isOfPause {
-		p.first.pauseMembers(signal)
+	if p.isFirst && isOfPause {
+		p.pauseMembers(signal)
 		return
 	}
 	p.members.signal(signal)

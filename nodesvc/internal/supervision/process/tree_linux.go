@@ -67,7 +67,7 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 	if isolation.Root != nil {
 		p.stopSignal = cmp.Or(isolation.Root.StopSignal, syscall.SIGTERM)
 		if isolation.Root.IsFirst {
-			p.first = &firstProcess{process: p}
+			p.isFirst = true
 		}
 	}
 	go func() {
