@@ -50,5 +50,5 @@ func (s *slot) restIfSettled() {
 func (s *slot) needsVisits() bool {
 	isMoving := s.primary != nil && !s.isAsWanted()
 	isReceiving := s.follower.incoming != nil || s.follower.preparing
-	return isMoving || isReceiving || s.staysInUse || s.borrowed > 0 || s.check.differs || s.archive.isHeld()
+	return isMoving || isReceiving || s.staysInUse || s.borrowed > 0 || s.check.differs || s.isHeld()
 }

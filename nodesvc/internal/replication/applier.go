@@ -15,7 +15,8 @@ const applyBatchMax = 256
 
 // applier applies the committed records of a slot to the service's state, in order.
 type applier struct {
-	slot *slot
+	slot   *slot
+	states *serviceStates
 
 	mu      sync.Mutex      // held while the state is changed, or read as a whole; taken before the slot's lock
 	tip     uint64          // digest of the log at applied
@@ -108,7 +109,7 @@ func (a *applier) applyNext() error {
 		a.tip = entry.Digest
 		a.finish(entry.Seq, result, err)
 	}
-	a.slot.archive.keepFresh(entries)
+	a.slot.keepFresh(entries)
 	if a.applied-a.stored < alarmsAdvanceMin {
 		return nil
 	}
@@ -120,7 +121,7 @@ func (a *applier) applyAlarms(entry slotlog.Entry) (any, error) {
 		return nil, nil
 	}
 	a.stored, a.alarms.Applied = entry.Seq, entry.Seq
-	return a.slot.engine.states.alarms.Apply(a.slot.number, a.alarms, entry.Record)
+	return a.states.alarms.Apply(a.slot.number, a.alarms, entry.Record)
 }
 
 // advanceAlarms stores with the alarms that they include all records that are applied.
@@ -129,7 +130,7 @@ func (a *applier) advanceAlarms() error {
 		return nil
 	}
 	a.stored, a.alarms.Applied = a.applied, a.applied
-	return a.slot.engine.states.alarms.Advance(a.slot.number, a.alarms)
+	return a.states.alarms.Advance(a.slot.number, a.alarms)
 }
 
 // next returns the records to apply next: from memory if they are there, otherwise from disk.
@@ -172,7 +173,7 @@ func (a *applier) applyOne(entry slotlog.Entry) (any, error) {
 	if entry.Seq <= a.ahead {
 		return nil, nil
 	}
-	return a.slot.engine.states.apply(a.slot.number, entry)
+	return a.states.apply(a.slot.number, entry)
 }
 
 // finish records that a record is applied, and returns the result to the update that waits for it, if any.
@@ -222,7 +223,7 @@ func (a *applier) coverOnDisk(service seq) (seq, error) {
 	if err := a.advanceAlarms(); err != nil {
 		return 0, err
 	}
-	alarms, err := a.slot.engine.states.alarms.Position(a.slot.number)
+	alarms, err := a.states.alarms.Position(a.slot.number)
 	if err != nil {
 		return 0, err
 	}
@@ -243,7 +244,7 @@ func (a *applier) save() (seq, error) {
 	if a.partial != nil && !a.slot.engine.options.Volatile {
 		return 0, nil // the records between the pieces of the restore would be applied to this state twice
 	}
-	return at, errors.Join(a.slot.engine.states.save(a.slot.number, at, a.tip), a.advanceAlarms())
+	return at, errors.Join(a.states.save(a.slot.number, at, a.tip), a.advanceAlarms())
 }
 
 // replace makes a copy the service's state: the one after record at, with which the log begins from then on. In the
@@ -259,7 +260,7 @@ func (a *applier) replace(at seq, digest uint64, history []ownership.EpochStart,
 		return err
 	}
 	defer r.Close()
-	if err := a.slot.engine.states.replace(a.slot.number, at, digest, r, state); err != nil {
+	if err := a.states.replace(a.slot.number, at, digest, r, state); err != nil {
 		return errors.Join(err, a.drop())
 	}
 	return a.reset(true, at, digest, history)
@@ -267,7 +268,7 @@ func (a *applier) replace(at seq, digest uint64, history []ownership.EpochStart,
 
 // drop deletes the service's state. If that fails, part of a state may be left, and the engine must fail.
 func (a *applier) drop() error {
-	if err := a.slot.engine.states.drop(a.slot.number); err != nil {
+	if err := a.states.drop(a.slot.number); err != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, err)
 	}
 	return nil
@@ -283,8 +284,8 @@ func (a *applier) reset(hasState bool, at seq, digest uint64, history []ownershi
 	s.mu.Lock()
 	a.applied, a.ahead, a.alarmsAhead, a.tip = at, 0, 0, digest // in one step with the log
 	a.alarms, a.stored = AlarmsPosition{Service: at}, at
-	s.check.stateReplaced()
-	s.archive.forgetLog()
+	s.forgetStanding()
+	s.forgetUploads()
 	s.log.reset(hasState, at, digest, history, func(err error) { done <- err })
 	s.mu.Unlock()
 	if err := <-done; err != nil {

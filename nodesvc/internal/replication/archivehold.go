@@ -29,36 +29,33 @@ const awaitsArchive = "it has earlier changes that it cannot upload to the archi
 var errCutHeld = errors.New("the archive has yet to merge the slot's changes; see stead archive status")
 
 // archivedUpTo returns the last record of the log that the archive does not need. It may be beyond the log's end.
-func (a *slotArchive) archivedUpTo() seq {
-	s := a.slot
+func (s *slot) archivedUpTo() seq {
 	for i, start := range s.log.meta.History {
 		switch rest := s.log.meta.History[i+1:]; {
-		case start.Epoch > a.epoch:
+		case start.Epoch > s.archive.epoch:
 			return start.Start - 1
-		case start.Epoch == a.epoch && len(rest) > 0:
-			return min(max(a.end, start.Start-1), rest[0].Start-1)
-		case start.Epoch == a.epoch:
-			return max(a.end, start.Start-1)
+		case start.Epoch == s.archive.epoch && len(rest) > 0:
+			return min(max(s.archive.end, start.Start-1), rest[0].Start-1)
+		case start.Epoch == s.archive.epoch:
+			return max(s.archive.end, start.Start-1)
 		}
 	}
 	return math.MaxUint64
 }
 
 // holdLimit returns the last record that this store may remove.
-func (a *slotArchive) holdLimit() seq {
-	s := a.slot
+func (s *slot) holdLimit() seq {
 	if s.engine.archiving.mode.Load() == archiveOff {
 		return math.MaxUint64
 	}
-	return max(a.archivedUpTo(), a.released)
+	return max(s.archivedUpTo(), s.archive.released)
 }
 
 // isHeld reports whether the store keeps records for the archive.
-func (a *slotArchive) isHeld() bool { return a.holdLimit() < a.slot.uploadLimit() }
+func (s *slot) isHeld() bool { return s.holdLimit() < s.uploadLimit() }
 
 // holdChanged has a locked slot do what may have waited for the archive.
-func (a *slotArchive) holdChanged() {
-	s := a.slot
+func (s *slot) holdChanged() {
 	if s.log.last > 0 {
 		s.engine.trimmer.add(s)
 	}
@@ -68,11 +65,10 @@ func (a *slotArchive) holdChanged() {
 }
 
 // isTrimHeld reports whether a trim would remove nothing, so that the state need not be saved for it.
-func (a *slotArchive) isTrimHeld() bool {
-	s := a.slot
+func (s *slot) isTrimHeld() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return a.holdLimit() <= max(a.trimmed, s.log.meta.Base) && a.isHeld()
+	return s.holdLimit() <= max(s.archive.trimmed, s.log.meta.Base) && s.isHeld()
 }
 
 // Holds reports whether CutLogs would wait for the archive at a position.
@@ -80,41 +76,38 @@ func (a *Archiving) Holds(number api.Slot, at api.LogPosition) bool {
 	s := a.engine.slots.get(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.archive.isCutHeld(seq(at.Seq))
+	return s.isCutHeld(seq(at.Seq))
 }
 
-func (a *slotArchive) isCutHeld(last seq) bool {
-	s := a.slot
-	return max(a.holdLimit(), s.log.meta.Base) < min(last, s.log.last)
+func (s *slot) isCutHeld(last seq) bool {
+	return max(s.holdLimit(), s.log.meta.Base) < min(last, s.log.last)
 }
 
 // HeldBytes returns about how many bytes of records are kept for the archive.
 func (a *Archiving) HeldBytes() int64 { return a.heldBytes.Load() }
 
 // refuseCopy returns why a copy may not replace the log yet, or "". The sender of the copy lacks the records of this log.
-func (a *slotArchive) refuseCopy(now time.Time) (refusal string) {
-	s := a.slot
-	if max(a.holdLimit(), a.uploaded, s.log.meta.Base) >= s.uploadLimit() || s.check.isUnsound {
-		a.copyRefused = time.Time{}
+func (s *slot) refuseCopy(now time.Time) (refusal string) {
+	if max(s.holdLimit(), s.archive.uploaded, s.log.meta.Base) >= s.uploadLimit() || s.check.isUnsound {
+		s.archive.copyRefused = time.Time{}
 		return ""
 	}
-	a.copyRefused = cmp.Or(a.copyRefused, now)
+	s.archive.copyRefused = cmp.Or(s.archive.copyRefused, now)
 	s.engine.archiving.noteChange(s)
-	switch waited := now.Sub(a.copyRefused); {
+	switch waited := now.Sub(s.archive.copyRefused); {
 	case waited < repairPatience:
 		return notNow
 	case waited < movePatience && (!s.isUnderReplicated() || s.engine.archiving.config.RepairsWait):
 		return awaitsArchive
 	}
-	a.released = s.uploadLimit()
+	s.archive.released = s.uploadLimit()
 	s.engine.logger.Warn("the hold gives way; the archive may get a gap", "slot", s.number, "reason", "a copy replaces the log")
 	return ""
 }
 
 // saveCommitForCopy returns once the disk knows that the applied records are committed. The receiver of a copy will not have them, and
 // this store may not learn of it again after a restart.
-func (a *slotArchive) saveCommitForCopy() error {
-	s := a.slot
+func (s *slot) saveCommitForCopy() error {
 	if s.engine.archiving.mode.Load() == archiveOff {
 		return nil
 	}
@@ -174,12 +167,12 @@ func (a *Archiving) heldLogs(withStates bool) (logs []heldLog, total int64) {
 	store := a.engine.options.Log
 	sizer, isExact := store.(interface{ SizeAfter(api.Slot, seq) int64 })
 	a.engine.slots.readActive(func(s *slot) {
-		if !s.archive.isHeld() {
+		if !s.isHeld() {
 			return
 		}
 		held := heldLog{slot: s, uploaded: s.archive.uploaded, committed: s.uploadLimit(), bytes: store.Size(s.number), isSpare: s.isSpare()}
 		if isExact {
-			held.bytes = sizer.SizeAfter(s.number, s.archive.holdLimit())
+			held.bytes = sizer.SizeAfter(s.number, s.holdLimit())
 		}
 		logs = append(logs, held)
 	})
@@ -198,6 +191,6 @@ func (h heldLog) release(upTo seq) {
 	defer s.mu.Unlock()
 	if upTo = min(upTo, s.uploadLimit()); upTo > s.archive.released {
 		s.archive.released = upTo
-		s.archive.holdChanged()
+		s.holdChanged()
 	}
 }

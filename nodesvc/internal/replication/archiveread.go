@@ -21,8 +21,7 @@ var (
 )
 
 // keepFresh notes that records were applied.
-func (a *slotArchive) keepFresh(entries []slotlog.Entry) {
-	s := a.slot
+func (s *slot) keepFresh(entries []slotlog.Entry) {
 	all := s.engine.archiving
 	if all.mode.Load() != archiveOn || len(entries) == 0 {
 		return
@@ -30,19 +29,18 @@ func (a *slotArchive) keepFresh(entries []slotlog.Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all.noteChange(s)
-	fresh, size := a.fresh, sizeOf(entries)
+	fresh, size := s.archive.fresh, sizeOf(entries)
 	follows := len(fresh) == 0 || fresh[len(fresh)-1].Seq+1 == entries[0].Seq
 	if s.primary != nil && follows && all.freshBytes.Load()+size <= freshBytesMax {
 		all.freshBytes.Add(size)
-		a.fresh = append(fresh, entries...)
+		s.archive.fresh = append(fresh, entries...)
 	}
 }
 
 // takeFresh removes the records that a locked slot has kept for their upload.
-func (a *slotArchive) takeFresh() []slotlog.Entry {
-	s := a.slot
-	fresh := a.fresh
-	a.fresh = nil
+func (s *slot) takeFresh() []slotlog.Entry {
+	fresh := s.archive.fresh
+	s.archive.fresh = nil
 	s.engine.archiving.freshBytes.Add(-sizeOf(fresh))
 	return fresh
 }
@@ -58,7 +56,7 @@ func sizeOf(entries []slotlog.Entry) (size int64) {
 func (a *Archiving) Records(number api.Slot, after record.Position, sizeMax int) ([]record.Record, error) {
 	s, from := a.engine.slots.get(number), seq(after.Seq)+1
 	s.mu.Lock()
-	entries, upTo, truncations := s.archive.takeFresh(), s.uploadLimit(), s.log.mark.truncationCount()
+	entries, upTo, truncations := s.takeFresh(), s.uploadLimit(), s.log.mark.truncationCount()
 	s.mu.Unlock()
 	if from > upTo {
 		return nil, nil

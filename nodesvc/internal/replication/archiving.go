@@ -45,10 +45,8 @@ type Archiving struct {
 	changed []api.Slot
 }
 
-// slotArchive keeps the records of one slot until the archive has them. The slot's lock guards it.
+// slotArchive says which records of a slot the archive has, and which the slot keeps for it. The slot's lock guards it.
 type slotArchive struct {
-	slot *slot
-
 	// The archive needs no record of an epoch before epoch, and none of that epoch up to end.
 	epoch api.Epoch
 	end   seq
@@ -92,21 +90,21 @@ func (a *Archiving) Enable(isOn bool) {
 
 // Forget forgets what the archive has, because there is another one or none.
 func (a *Archiving) Forget() {
-	a.engine.slots.lockEach(func(s *slot) { s.archive.forget() })
+	a.engine.slots.lockEach(func(s *slot) { s.forgetArchive() })
 }
 
-// forget forgets all but the slot's place in Archiving.changed.
-func (a *slotArchive) forget() {
-	a.forgetLog()
-	a.epoch, a.end = 0, 0
-	a.holdChanged()
+// forgetArchive forgets all but the slot's place in Archiving.changed.
+func (s *slot) forgetArchive() {
+	s.forgetUploads()
+	s.archive.epoch, s.archive.end = 0, 0
+	s.holdChanged()
 }
 
-// forgetLog forgets what is known about this store's log, but not what the archive has.
-func (a *slotArchive) forgetLog() {
-	a.takeFresh()
-	a.uploaded, a.released, a.trimmed = 0, 0, 0
-	a.copyRefused = time.Time{}
+// forgetUploads forgets what is known about this store's log, but not what the archive has.
+func (s *slot) forgetUploads() {
+	s.takeFresh()
+	s.archive.uploaded, s.archive.released, s.archive.trimmed = 0, 0, 0
+	s.archive.copyRefused = time.Time{}
 }
 
 // SetArchived says that a committed catalog needs no record of an epoch before this one, and none of this one up to end.
@@ -116,7 +114,7 @@ func (a *Archiving) SetArchived(number api.Slot, epoch api.Epoch, end ownership.
 	defer s.mu.Unlock()
 	if s.archive.epoch != epoch || s.archive.end != end {
 		s.archive.epoch, s.archive.end = epoch, end
-		s.archive.holdChanged()
+		s.holdChanged()
 	}
 }
 
@@ -180,7 +178,7 @@ func (a *Archiving) Status(number api.Slot) LogStatus {
 		IsPrimary: s.primary != nil, Epoch: s.settledEpoch(), IsLeaving: s.isSpare() || !s.archive.copyRefused.IsZero(),
 		Committed: s.uploadLimit(), Last: s.log.last, history: s.log.meta.History,
 	}
-	status.Archived = min(s.archive.archivedUpTo(), status.Committed)
+	status.Archived = min(s.archivedUpTo(), status.Committed)
 	return status
 }
 

@@ -27,7 +27,7 @@ var bulkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // bulkSender sends other nodes the records that may wait for the link: those that bring a replica up to date, and large ones.
 // All others are sent at once, by sendFromMemory.
 type bulkSender struct {
-	engine *Engine
+	copies *copyManager // runs its goroutines
 
 	mu    sync.Mutex
 	nodes map[api.NodeID]*bulkQueue // to which something is being sent
@@ -45,8 +45,8 @@ type bulkTask struct {
 	replica *progress
 }
 
-func newBulkSender(engine *Engine) *bulkSender {
-	return &bulkSender{engine: engine, nodes: make(map[api.NodeID]*bulkQueue)}
+func newBulkSender(copies *copyManager) *bulkSender {
+	return &bulkSender{copies: copies, nodes: make(map[api.NodeID]*bulkQueue)}
 }
 
 // add queues a replica. required says that commits wait for it.
@@ -57,7 +57,7 @@ func (b *bulkSender) add(task bulkTask, required bool) {
 	q := b.nodes[node]
 	if q == nil {
 		q = &bulkQueue{acked: make(chan struct{}, 1)}
-		if !b.engine.copies.start(func() { b.run(node, q) }) {
+		if !b.copies.start(func() { b.run(node, q) }) {
 			return // the engine is closing
 		}
 		b.nodes[node] = q
@@ -78,9 +78,9 @@ func (b *bulkSender) run(node api.NodeID, q *bulkQueue) {
 			return
 		}
 		if !required {
-			window.await(b.engine.copies.ctx, q.acked)
+			window.await(b.copies.ctx, q.acked)
 		}
-		if sent := task.send(b.engine.copies.ctx, required); !required {
+		if sent := task.send(b.copies.ctx, required); !required {
 			window.add(sent)
 		}
 	}
@@ -90,7 +90,7 @@ func (b *bulkSender) run(node api.NodeID, q *bulkQueue) {
 func (b *bulkSender) next(node api.NodeID, q *bulkQueue) (task bulkTask, required, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(q.required)+len(q.lagging) == 0 || b.engine.copies.ctx.Err() != nil {
+	if len(q.required)+len(q.lagging) == 0 || b.copies.ctx.Err() != nil {
 		delete(b.nodes, node)
 		return task, false, false
 	}

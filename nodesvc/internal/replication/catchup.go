@@ -9,7 +9,7 @@ import (
 
 // catchUp brings a replica up to date: with records if the log reaches back far enough, otherwise with a copy.
 func (managedMover) catchUp(p *primary, replica api.Replica, now time.Time) {
-	if !p.join.take(p.slot) {
+	if !p.takeJoinPlace() {
 		return
 	}
 	r := p.replicas.get(replica)
@@ -69,7 +69,7 @@ func (t bulkTask) send(ctx context.Context, required bool) (sent sentRecords) {
 	p := s.primary
 	r.sentUpTo(next.Entries[len(next.Entries)-1].Seq)
 	r.live = r.live || p.log.last-r.sent <= joinLagMax
-	e.commits.add(s) // the replica may have been told of a commit before it had the record
+	e.notifyCommit(s) // the replica may have been told of a commit before it had the record
 	e.reconciles.add(s)
 	return sentRecords{bulkTask: t, last: r.sent, size: len(body)}
 }

@@ -182,27 +182,23 @@ func (l *changeLimiter) wakeLater(now time.Time) {
 	})
 }
 
-// joinPlace is the place in changeLimits of a replica that a primary adds. The slot's lock guards it.
-type joinPlace struct {
-	release func() // nil: the slot has no place
-}
-
-// take takes a place for a replica that is to be added. It reports whether the slot has one.
-func (j *joinPlace) take(s *slot) bool {
-	if j.release == nil {
+// takeJoinPlace takes a place for a replica that is to be added. It reports whether the slot has one.
+func (p *primary) takeJoinPlace() bool {
+	s := p.slot
+	if p.releaseJoin == nil {
 		limiter := s.engine.limits.joins
 		if s.isUnderReplicated() {
 			limiter = s.engine.limits.repairs // does not wait for slots that only move
 		}
-		j.release = limiter.acquire(s)
+		p.releaseJoin = limiter.acquire(s)
 	}
-	return j.release != nil
+	return p.releaseJoin != nil
 }
 
-// giveBack gives back the place, if there is one.
-func (j *joinPlace) giveBack() {
-	if j.release != nil {
-		j.release()
-		j.release = nil
+// giveBackJoinPlace gives back the place, if there is one.
+func (p *primary) giveBackJoinPlace() {
+	if p.releaseJoin != nil {
+		p.releaseJoin()
+		p.releaseJoin = nil
 	}
 }

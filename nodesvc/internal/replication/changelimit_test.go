@@ -163,7 +163,7 @@ func (s *slot) proposesAtOnce(step ownership.Step[api.Replica]) bool {
 	defer s.mu.Unlock()
 	step.Action, step.ISR = ownership.Propose, s.config.ISR
 	s.primary.execute(step, time.Now())
-	return s.proposals.isInFlight
+	return s.isProposing
 }
 
 // Commits wait for a replica that is joining or silent. If it fails, removing it must not wait for changes of other slots.
@@ -184,7 +184,7 @@ func TestRepairDoesNotWaitForMoves(t *testing.T) {
 	for replicas, want := range map[int]bool{1: false, 2: true} {
 		s := slotWithoutPlaces(t, replicas)
 		s.mu.Lock()
-		if got := s.primary.join.take(s); got != want {
+		if got := s.primary.takeJoinPlace(); got != want {
 			t.Errorf("a slot with one replica of %d: a replica can be added at once: %v", replicas, got)
 		}
 		s.mu.Unlock()

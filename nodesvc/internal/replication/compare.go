@@ -42,7 +42,7 @@ type comparison struct {
 // is not the primary.
 func (e *Engine) Compare(ctx context.Context, number api.Slot, keep api.NodeID, pace Pace) (result api.SlotCheck, err error) {
 	err = e.copies.whileOpen(ctx, func(ctx context.Context) error {
-		c, err := e.slots.get(number).check.beginComparison(keep, pace)
+		c, err := e.slots.get(number).beginComparison(keep, pace)
 		if err != nil {
 			return err
 		}
@@ -62,20 +62,19 @@ func (e *Engine) Compare(ctx context.Context, number api.Slot, keep api.NodeID, 
 	return result, nil
 }
 
-func (k *slotCheck) beginComparison(keep api.NodeID, pace Pace) (*comparison, error) {
-	s := k.slot
+func (s *slot) beginComparison(keep api.NodeID, pace Pace) (*comparison, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := k.checkComparable(keep); err != nil {
+	if err := s.checkComparable(keep); err != nil {
 		return nil, err
 	}
 	p := s.primary
 	c := &comparison{
 		primary: p, request: Compare{SlotEpoch: p.slotEpoch(), ID: rand.Uint64(), Seq: s.log.last, Pace: pace},
-		own: k.requestCapture(s.log.last), followers: s.config.Others(),
+		own: s.requestCapture(s.log.last), followers: s.config.Others(),
 		answers: make(map[api.Replica]Compared), answered: make(chan struct{}, 1),
 	}
-	k.running = c
+	s.check.running = c
 	for _, replica := range c.followers {
 		s.engine.peers.send(replica.Node, c.request)
 	}
@@ -83,8 +82,7 @@ func (k *slotCheck) beginComparison(keep api.NodeID, pace Pace) (*comparison, er
 }
 
 // checkComparable returns why the replicas cannot be compared now, or nil.
-func (k *slotCheck) checkComparable(keep api.NodeID) error {
-	s := k.slot
+func (s *slot) checkComparable(keep api.NodeID) error {
 	switch {
 	case s.engine.options.WithoutLog:
 		return api.NewProblem(api.CodeUnsupported, "with state hooks, a slot has no replicas to compare")
@@ -92,7 +90,7 @@ func (k *slotCheck) checkComparable(keep api.NodeID) error {
 		return s.notOwner()
 	case s.primary.state() != primaryServing:
 		return errors.New("the slot is changing hands")
-	case k.running != nil:
+	case s.check.running != nil:
 		return errComparing
 	case keep != "" && !slices.ContainsFunc(s.config.ISR, func(r api.Replica) bool { return r.Node == keep }):
 		return api.NewProblem(api.CodeInvalid, "node %s has no replica in sync of slot %d", keep, s.number).InField("keep")
@@ -114,8 +112,8 @@ func (c *comparison) end() {
 }
 
 // onCompared handles a follower's digest.
-func (k *slotCheck) onCompared(from api.Replica, m Compared) {
-	if c := k.running; c != nil && c.request.ID == m.ID && slices.Contains(c.followers, from) {
+func (s *slot) onCompared(from api.Replica, m Compared) {
+	if c := s.check.running; c != nil && c.request.ID == m.ID && slices.Contains(c.followers, from) {
 		c.answers[from] = m
 		trySend(c.answered, struct{}{})
 	}
@@ -124,12 +122,12 @@ func (k *slotCheck) onCompared(from api.Replica, m Compared) {
 // collect returns when there is a digest of each replica.
 func (c *comparison) collect(ctx context.Context) error {
 	s, began := c.primary.slot, time.Now()
-	digest, err := s.check.digestOf(ctx, c.own, c.request.Pace)
+	digest, err := s.digestOf(ctx, c.own, c.request.Pace)
 	if err != nil {
 		return fmt.Errorf("node %s: %v", s.engine.options.Self.Node, err)
 	}
 	s.mu.Lock()
-	c.answers[s.engine.options.Self] = Compared{Digest: digest, Witness: s.check.isWitness()}
+	c.answers[s.engine.options.Self] = Compared{Digest: digest, Witness: s.isWitness()}
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout+answerFactor*time.Since(began))
 	defer cancel()

@@ -124,7 +124,7 @@ func TestUnsoundPrimaryGivesNoCopy(t *testing.T) {
 		_, nodes := startReplicas(t, 1)
 		s := nodes[0].slots.get(7)
 		s.mu.Lock()
-		s.check.accept(unsound)
+		s.acceptStanding(unsound)
 		s.mu.Unlock()
 		if err := (&outgoingCopy{slot: s}).captureState(); err != errUnsound {
 			t.Errorf("got %v", err)

@@ -16,11 +16,9 @@ const (
 	batchDelay         = 25 * time.Millisecond // how long proposals that are not urgent wait for others
 )
 
-// configProposer proposes configurations of slots to the control plane. It sends those of many slots in one call, because each
+// configProposer collects the configurations that slots propose to the control plane. Those of many slots go in one call, because each
 // call is an entry in the control plane's log, which is synced on three disks.
 type configProposer struct {
-	engine *Engine
-
 	mu       sync.Mutex
 	filled   *sync.Cond
 	queue    []proposal
@@ -33,8 +31,8 @@ type proposal struct {
 	api.SlotProposal
 }
 
-func newConfigProposer(engine *Engine) *configProposer {
-	p := &configProposer{engine: engine}
+func newConfigProposer() *configProposer {
+	p := new(configProposer)
 	p.filled = sync.NewCond(&p.mu)
 	return p
 }
@@ -87,79 +85,70 @@ func (p *configProposer) close() {
 	p.filled.Broadcast()
 }
 
-// run sends proposals until the engine closes.
-func (p *configProposer) run(ctx context.Context) {
-	for batch := p.nextBatch(); batch != nil; batch = p.nextBatch() {
-		p.send(ctx, batch)
+// runProposals sends proposals until the engine closes.
+func (e *Engine) runProposals(ctx context.Context) {
+	for batch := e.proposer.nextBatch(); batch != nil; batch = e.proposer.nextBatch() {
+		e.sendProposals(ctx, batch)
 	}
 }
 
-// send sends proposals in one call, and applies the configurations that the control plane returns.
-func (p *configProposer) send(ctx context.Context, batch []proposal) {
+// sendProposals sends proposals in one call, and applies the configurations that the control plane returns.
+func (e *Engine) sendProposals(ctx context.Context, batch []proposal) {
 	proposals := make([]api.SlotProposal, len(batch))
 	for i, one := range batch {
 		proposals[i] = one.SlotProposal
 	}
 	callCtx, cancel := context.WithTimeout(ctx, proposalTimeout)
-	verdicts, err := p.engine.options.Control.Propose(callCtx, proposals)
+	verdicts, err := e.options.Control.Propose(callCtx, proposals)
 	cancel()
-	p.engine.count.proposals.Add(uint64(len(batch)))
+	e.count.proposals.Add(uint64(len(batch)))
 	if err != nil || len(verdicts.Verdicts) != len(batch) {
-		p.engine.logger.Debug("cannot propose configurations", "count", len(batch), "error", err)
+		e.logger.Debug("cannot propose configurations", "count", len(batch), "error", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(proposalRetryDelay):
 		}
 		for _, one := range batch {
-			one.slot.proposals.done()
+			one.slot.endProposal()
 		}
 		return
 	}
 	for i, one := range batch {
 		verdict := verdicts.Verdicts[i]
 		if verdict.Refusal != "" {
-			p.engine.count.refused.Add(1)
-			p.engine.logger.Debug("proposal refused", "slot", one.Slot, "kind", one.Kind, "refusal", verdict.Refusal)
+			e.count.refused.Add(1)
+			e.logger.Debug("proposal refused", "slot", one.Slot, "kind", one.Kind, "refusal", verdict.Refusal)
 		}
 		if one.Log != nil {
 			one.slot.follower.logDecided(one.SlotProposal, ownership.Refusal(verdict.Refusal))
 		}
-		one.slot.proposals.done()
+		one.slot.endProposal()
 		one.slot.applyConfig(verdict.Config, positionOf(verdicts.Cursor))
 	}
 }
 
-// slotProposals lets a slot have one proposal in flight at a time. The slot's lock guards it.
-type slotProposals struct {
-	slot       *slot
-	isInFlight bool
-	release    func() // gives back the proposal's place in a changeLimiter; nil: it took none
-}
-
 // propose proposes the slot's next configuration, unless a proposal is in flight. It is urgent if requests or a node that
 // stops may wait for it.
-func (p *slotProposals) propose(kind ownership.ProposalKind, primary api.Replica, isr []api.Replica, silent bool) {
-	s := p.slot
-	if p.isInFlight || s.engine.options.Control == nil {
+func (s *slot) propose(kind ownership.ProposalKind, primary api.Replica, isr []api.Replica, silent bool) {
+	if s.isProposing || s.engine.options.Control == nil {
 		return
 	}
 	isHandingOver := s.primary != nil && s.primary.handover != nil
 	mayWait := (kind == ownership.Expand || kind == ownership.Shrink && !silent) && !isHandingOver && !s.engine.leaving.Load()
-	p.isInFlight = true
+	s.isProposing = true
 	s.engine.proposer.add(s, api.SlotProposal{
 		Slot: s.number, Base: s.config.Epoch, Kind: kind.String(), Primary: primary.Node, ISR: isr, Silent: silent,
 	}, !mayWait)
 }
 
-// done is called when the control plane has decided on a proposal, or did not answer in time.
-func (p *slotProposals) done() {
-	s := p.slot
+// endProposal is called when the control plane has decided on a proposal, or did not answer in time.
+func (s *slot) endProposal() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.isInFlight = false
-	if p.release != nil {
-		p.release()
-		p.release = nil
+	s.isProposing = false
+	if s.releaseProposal != nil {
+		s.releaseProposal()
+		s.releaseProposal = nil
 	}
 	s.engine.reconciles.add(s)
 }

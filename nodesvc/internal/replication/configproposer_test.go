@@ -10,7 +10,7 @@ import (
 
 // startProposer returns a configProposer, and a channel that receives the batches it would send to the control plane.
 func startProposer(t *testing.T) (*configProposer, <-chan []proposal) {
-	p, batches := newConfigProposer(nil), make(chan []proposal)
+	p, batches := newConfigProposer(), make(chan []proposal)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

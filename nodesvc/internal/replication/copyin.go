@@ -40,7 +40,7 @@ func (f *follower) onOffer(from api.Replica, offer Offer) (have transfer.Progres
 		in.lastSeen = time.Now()
 		return in.state.Resume(), ""
 	}
-	if refusal := s.archive.refuseCopy(time.Now()); refusal != "" {
+	if refusal := s.refuseCopy(time.Now()); refusal != "" {
 		return have, refusal
 	}
 	f.dropIncoming()

@@ -18,7 +18,6 @@ const (
 // copyManager runs the copies of slots' states to other stores and from them, and limits how many there are and how fast
 // they go.
 type copyManager struct {
-	engine       *Engine
 	captures     *transfer.Semaphore // copies to other stores, from the capture of the state until it is restored there
 	sends        *transfer.Semaphore // those of them that are being sent
 	replacements *transfer.Semaphore // states here that are being replaced by copies
@@ -36,18 +35,16 @@ type copyManager struct {
 	cancel  context.CancelFunc
 }
 
-func newCopyManager(engine *Engine) *copyManager {
+func newCopyManager(options Config, delayed *delayedAcks) *copyManager {
 	const waitersMax = 1 << api.SlotBitsMax
-	options := engine.options
 	ctx, cancel := context.WithCancel(context.Background())
 	return &copyManager{
-		engine:       engine,
 		captures:     transfer.NewSemaphore(max(capturesMax, options.CopySlots), waitersMax),
 		sends:        transfer.NewSemaphore(options.CopySlots, waitersMax),
 		replacements: transfer.NewSemaphore(replacementsMax, waitersMax),
 		sendRate:     transfer.NewRateLimiter(options.CopyOut),
 		receiveRate:  transfer.NewRateLimiter(options.CopyIn),
-		delayed:      &delayedAcks{engine: engine},
+		delayed:      delayed,
 		lastID:       rand.Uint64(), // a receiver must not continue the copy of an earlier process with one of this process
 		out:          make(map[uint64]*outgoingCopy),
 		ctx:          ctx,

@@ -87,7 +87,7 @@ func (out *outgoingCopy) run() error {
 	if err := out.captureState(); err != nil {
 		return err
 	}
-	if err := out.slot.archive.saveCommitForCopy(); err != nil {
+	if err := out.slot.saveCommitForCopy(); err != nil {
 		return err
 	}
 	for range copyAttemptsMax {

@@ -43,7 +43,7 @@ func (e *Engine) CutLogs(positions map[api.Slot]api.LogPosition) map[api.Slot]er
 	for number, at := range positions {
 		s := e.slots.get(number)
 		s.mu.Lock()
-		hasRecords, err := logCut{s, at}.check()
+		hasRecords, err := s.checkCut(at)
 		s.mu.Unlock()
 		if err != nil {
 			failures[number] = err
@@ -60,7 +60,7 @@ func (e *Engine) CutLogs(positions map[api.Slot]api.LogPosition) map[api.Slot]er
 		written[s.number] = make(chan error, 1)
 		if err != nil {
 			written[s.number] <- err
-		} else if refusal := (logCut{s, positions[s.number]}).queue(saved[s], written[s.number]); refusal != nil {
+		} else if refusal := s.queueCut(positions[s.number], saved[s], written[s.number]); refusal != nil {
 			written[s.number] <- refusal
 		}
 	}
@@ -72,15 +72,8 @@ func (e *Engine) CutLogs(positions map[api.Slot]api.LogPosition) map[api.Slot]er
 	return failures
 }
 
-// logCut removes the records of a slot up to a position.
-type logCut struct {
-	slot *slot
-	at   api.LogPosition
-}
-
-// check returns why the log cannot be cut now. hasRecords says that it may have records up to the position. The slot is locked.
-func (c logCut) check() (hasRecords bool, err error) {
-	s, at := c.slot, c.at
+// checkCut returns why the log cannot be cut at a position now. hasRecords says that it may have records up to there. The slot is locked.
+func (s *slot) checkCut(at api.LogPosition) (hasRecords bool, err error) {
 	f, history, last := s.follower, s.log.meta.History, seq(at.Seq)
 	if f.work != workNone {
 		return false, errCutBehind
@@ -112,7 +105,7 @@ func (c logCut) check() (hasRecords bool, err error) {
 	if s.primary != nil && s.primary.isSendingBefore(last) {
 		return false, errCutNeeded
 	}
-	if s.archive.isCutHeld(last) {
+	if s.isCutHeld(last) {
 		return false, errCutHeld
 	}
 	return s.log.meta.Base < last, nil
@@ -130,14 +123,13 @@ func (p *primary) isSendingBefore(last seq) bool {
 	return false
 }
 
-// queue queues the write that cuts the log, unless it returns an error. done gets the outcome of that write.
-func (c logCut) queue(saved savedState, done chan<- error) error {
-	s := c.slot
+// queueCut queues the write that cuts the log, unless it returns an error. done gets the outcome of that write.
+func (s *slot) queueCut(at api.LogPosition, saved savedState, done chan<- error) error {
 	log, isPurger := s.log.store.(slotlog.Purger)
 	if !isPurger {
 		return errors.ErrUnsupported
 	}
-	last := seq(c.at.Seq)
+	last := seq(at.Seq)
 	var entries []slotlog.Entry
 	if saved.upTo >= last && last > 0 {
 		var err error
@@ -147,7 +139,7 @@ func (c logCut) queue(saved savedState, done chan<- error) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	hasRecords, err := c.check()
+	hasRecords, err := s.checkCut(at)
 	switch {
 	case err != nil:
 		return err
@@ -158,7 +150,7 @@ func (c logCut) queue(saved savedState, done chan<- error) error {
 	}
 	var meta *slotlog.Meta
 	if hasRecords && len(entries) > 0 { // otherwise a trim has gone further
-		if s.check.isWitness() {
+		if s.isWitness() {
 			s.check.agreedBase = last
 		}
 		s.log.meta.Base, s.log.meta.Digest = last, entries[0].Digest
@@ -167,7 +159,7 @@ func (c logCut) queue(saved savedState, done chan<- error) error {
 	if stale := slices.IndexFunc(s.log.tail, func(e slotlog.Entry) bool { return e.Seq == last }); stale >= 0 {
 		s.log.tail = slices.Clone(s.log.tail[stale+1:])
 	}
-	s.archive.takeFresh()
+	s.takeFresh()
 	log.Cut(s.number, meta, func(err error) { done <- err })
 	return nil
 }

@@ -17,7 +17,7 @@ func (f *follower) mayDeleteState() bool {
 		s.config.Epoch >= f.log.meta.AdoptedEpoch && !s.isUnreported(s.config.Epoch)
 	_, hasPrimary := e.cluster.node(s.config.Primary.Node)
 	isSpare := !f.isDisputing() && (!hasPrimary || e.cluster.isUp(s.config.Primary)) && !e.cluster.nodesAhead.Load()
-	return hasState && isCurrent && isSpare && f.work == workNone && !s.archive.isHeld() &&
+	return hasState && isCurrent && isSpare && f.work == workNone && !s.isHeld() &&
 		ownership.MayDelete(s.config, e.options.Self, s.isWanted(e.options.Self.Node), f.log.meta.AckedEpoch)
 }
 

@@ -79,8 +79,8 @@ func (f *follower) reportLog() (again bool) {
 // proposeLog sends a proposal with the end of this store's log, unless one is in flight.
 func (f *follower) proposeLog(kind ownership.ProposalKind) {
 	s, self, end := f.slot, f.engine.options.Self, f.logEnd()
-	if !s.proposals.isInFlight {
-		s.proposals.isInFlight = true
+	if !s.isProposing {
+		s.isProposing = true
 		f.engine.proposer.add(s, api.SlotProposal{
 			Slot: s.number, Base: s.config.Epoch, Kind: kind.String(), Primary: self.Node, ISR: []api.Replica{self}, Log: &end,
 		}, false)

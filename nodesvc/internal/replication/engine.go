@@ -32,7 +32,7 @@ type Engine struct {
 	limits      changeLimits
 	confirms    *readConfirmer
 	stopping    *stoppingPeers
-	commits     *commitNotifier
+	committed   slotSet // in which records were committed since the last sendCommits
 	notifier    notifier
 	commitSaver commitSaver
 	trimmer     *logTrimmer
@@ -75,8 +75,9 @@ func Open(config Config) (*Engine, error) {
 	if config.Control != nil {
 		e.cluster.registeredAt.Store(unregistered)
 	}
-	e.proposer, e.confirms, e.commits = newConfigProposer(e), newReadConfirmer(e), newCommitNotifier(e)
-	e.trimmer, e.copies, e.limits, e.bulk = newLogTrimmer(e), newCopyManager(e), newChangeLimits(e), newBulkSender(e)
+	e.proposer, e.confirms, e.committed = newConfigProposer(), newReadConfirmer(&e.peers), newSlotSet(e.slots.count())
+	e.copies = newCopyManager(config, &delayedAcks{peers: &e.peers, notifier: &e.notifier})
+	e.trimmer, e.limits, e.bulk = newLogTrimmer(config), newChangeLimits(e), newBulkSender(e.copies)
 	e.archiving = newArchiving(e)
 	if err := e.load(); err != nil {
 		return nil, fmt.Errorf("cannot open the slots: %w", err)
@@ -108,7 +109,7 @@ func (e *Engine) start() {
 	e.running.Go(func() { e.reconciles.run(ctx, e.limits.wake) })
 	e.running.Go(func() {
 		e.notifier.run(ctx, func() {
-			e.commits.send()
+			e.sendCommits()
 			e.copies.delayed.send(time.Now())
 		})
 	})
@@ -118,7 +119,7 @@ func (e *Engine) start() {
 	e.running.Go(func() { e.commitSaver.run(ctx) })
 	if e.options.Control != nil {
 		for range proposalsInFlight {
-			e.running.Go(func() { e.proposer.run(ctx) })
+			e.running.Go(func() { e.runProposals(ctx) })
 		}
 	}
 }

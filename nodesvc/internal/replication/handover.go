@@ -87,7 +87,7 @@ func (p *primary) advanceHandover(now time.Time) {
 	s, h := p.slot, p.handover
 	if h.state == handoverSealed {
 		if now.Sub(h.sealedAt) > sealTimeout {
-			s.proposals.propose(ownership.Abort, s.config.Primary, s.config.ISR, false)
+			s.propose(ownership.Abort, s.config.Primary, s.config.ISR, false)
 		}
 		return
 	}

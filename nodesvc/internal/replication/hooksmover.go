@@ -30,13 +30,13 @@ func (hooksMover) mayServe(p *primary) bool { return len(p.slot.config.ISR) == 1
 
 func (hooksMover) advanceOpening(p *primary, _ time.Time) {
 	if config := p.slot.config; len(config.ISR) > 1 {
-		p.slot.proposals.propose(ownership.Shrink, config.Primary, []api.Replica{config.Primary}, true)
+		p.slot.propose(ownership.Shrink, config.Primary, []api.Replica{config.Primary}, true)
 	}
 }
 
 // start begins a handover, after a dry run that shows that the slot can be copied. The slot of an IdleMover must be idle.
 func (hooksMover) start(p *primary, to api.Replica, now time.Time) {
-	if p.idle.mustWait(p.slot, now) {
+	if p.awaitsIdle(now) {
 		return
 	}
 	r := p.replicas.get(to)
@@ -107,7 +107,7 @@ func (hooksMover) joinCopied(p *primary, r *progress, now time.Time) {
 		p.pending = append(p.pending, r.replica)
 	}
 	if ownership.MayExpand(r.replica, p.pending, p.log.commit, p.replicas.acked) {
-		s.proposals.propose(ownership.Expand, s.config.Primary, append(slices.Clone(s.config.ISR), r.replica), false)
+		s.propose(ownership.Expand, s.config.Primary, append(slices.Clone(s.config.ISR), r.replica), false)
 	}
 	if !r.started && now.Sub(r.startSentAt) > startTimeout {
 		p.sendStart(r)
@@ -121,7 +121,7 @@ func (hooksMover) abort(p *primary, r *progress, now time.Time) {
 	r.cancelCopy()
 	s.retry.backOff(now)
 	if len(p.pending) > 0 {
-		s.proposals.propose(ownership.Abort, s.config.Primary, s.config.ISR, false)
+		s.propose(ownership.Abort, s.config.Primary, s.config.ISR, false)
 		return
 	}
 	p.endHandover()

@@ -16,36 +16,34 @@ type IdleMover interface {
 	InUse(slot api.Slot, waited time.Duration) (use api.SlotsInUse, stays bool)
 }
 
-// idleMove is a primary's wait until the slot of an IdleMover is idle. The slot's lock guards it.
-type idleMove struct {
-	wantedAwaySince time.Time // when the slot was first to be handed over; zero: it is where it is wanted
-}
-
-// mustWait reports whether the slot's move must wait because the slot is in use. Such a slot takes no place among those that change,
+// awaitsIdle reports whether the slot's move must wait because the slot is in use. Such a slot takes no place among those that change,
 // and does not count as failed. It may wait for hours, so only maintenanceLoop has it reconciled again.
-func (m *idleMove) mustWait(s *slot, now time.Time) bool {
-	if m.wantedAwaySince.IsZero() {
-		m.wantedAwaySince = now
+func (p *primary) awaitsIdle(now time.Time) bool {
+	s := p.slot
+	if p.wantedAwaySince.IsZero() {
+		p.wantedAwaySince = now
 	}
-	_, s.staysInUse = m.use(s, now)
+	_, s.staysInUse = p.askUse(now)
 	return s.staysInUse
 }
 
-// use asks the service about a slot that is wanted elsewhere.
-func (m *idleMove) use(s *slot, now time.Time) (use api.SlotsInUse, stays bool) {
+// askUse asks the service about a slot that is wanted elsewhere.
+func (p *primary) askUse(now time.Time) (use api.SlotsInUse, stays bool) {
+	s := p.slot
 	service, ok := s.engine.options.Service.(IdleMover)
 	if !ok {
 		return use, false
 	}
-	return service.InUse(s.number, now.Sub(m.wantedAwaySince))
+	return service.InUse(s.number, now.Sub(p.wantedAwaySince))
 }
 
 // addUse counts the slot if its move waits because it is in use.
-func (m *idleMove) addUse(s *slot, moves *api.Moves, now time.Time) {
+func (p *primary) addUse(moves *api.Moves, now time.Time) {
+	s := p.slot
 	if !s.staysInUse {
 		return
 	}
-	use, stays := m.use(s, now)
+	use, stays := p.askUse(now)
 	if !stays {
 		return
 	}

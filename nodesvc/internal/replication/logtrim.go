@@ -23,7 +23,7 @@ const (
 //
 // The logs of quiet slots need not be larger than the state: most of what they have was replaced or deleted.
 type logTrimmer struct {
-	engine   *Engine
+	options  Config
 	trimming sync.Mutex // held from saving states until their records are removed
 
 	mu    sync.Mutex
@@ -31,8 +31,8 @@ type logTrimmer struct {
 	last  time.Time           // trim
 }
 
-func newLogTrimmer(engine *Engine) *logTrimmer {
-	return &logTrimmer{engine: engine, grown: make(map[*slot]time.Time)}
+func newLogTrimmer(options Config) *logTrimmer {
+	return &logTrimmer{options: options, grown: make(map[*slot]time.Time)}
 }
 
 // add makes the next trim check a slot, and another one when the slot is quiet.
@@ -54,15 +54,15 @@ func (t *logTrimmer) checkLater(s *slot) {
 // run trims the logs that are too large, if a trim is due.
 func (t *logTrimmer) run(now time.Time) error {
 	active, quiet := t.due(now)
-	large := t.largerThan(active, t.engine.options.LogBytes)
-	if sizer, ok := t.engine.options.Service.(Sizer); ok {
+	large := t.largerThan(active, t.options.LogBytes)
+	if sizer, ok := t.options.Service.(Sizer); ok {
 		for _, s := range t.largerThan(quiet, quietBytes) {
-			if uint64(t.engine.options.Log.Size(s.number)) > sizer.Size(s.number) {
+			if uint64(t.options.Log.Size(s.number)) > sizer.Size(s.number) {
 				large = append(large, s)
 			}
 		}
 	}
-	large = slices.DeleteFunc(large, func(s *slot) bool { return s.archive.isTrimHeld() })
+	large = slices.DeleteFunc(large, func(s *slot) bool { return s.isTrimHeld() })
 	if len(large) == 0 {
 		return nil
 	}
@@ -92,9 +92,9 @@ func (t *logTrimmer) due(now time.Time) (active, quiet []*slot) {
 
 // largerThan returns the slots whose logs are larger than their share of a number of bytes.
 func (t *logTrimmer) largerThan(slots []*slot, bytes uint64) (large []*slot) {
-	share := int64(bytes / uint64(t.engine.slots.count()))
+	share := int64(bytes >> t.options.Bits)
 	for _, s := range slots {
-		if t.engine.options.Log.Size(s.number) > share {
+		if t.options.Log.Size(s.number) > share {
 			large = append(large, s)
 		}
 	}
@@ -126,7 +126,7 @@ func (t *logTrimmer) save(slots []*slot) (map[*slot]savedState, error) {
 	for _, s := range slots {
 		states[s] = savedState{truncations: s.log.mark.truncationCount()}
 	}
-	if durable, ok := t.engine.options.Service.(Durable); ok {
+	if durable, ok := t.options.Service.(Durable); ok {
 		if err := t.syncService(durable, slots, saved); err != nil {
 			return nil, err
 		}
@@ -139,7 +139,7 @@ func (t *logTrimmer) save(slots []*slot) (map[*slot]savedState, error) {
 			saved[s] = at
 		}
 	}
-	if err := t.engine.options.Alarms.Sync(); err != nil {
+	if err := t.options.Alarms.Sync(); err != nil {
 		return nil, fmt.Errorf("cannot sync the alarms: %w", err)
 	}
 	for s, state := range states {
@@ -183,7 +183,7 @@ func (s *slot) trimLog(saved seq, truncations int) {
 		}
 		saved = limit
 	}
-	saved = min(saved, s.archive.holdLimit())
+	saved = min(saved, s.holdLimit())
 	if saved > s.log.meta.Base && s.follower.work != workDeleting && s.log.mark.truncationCount() == truncations {
 		s.log.store.Trim(s.number, saved)
 		s.archive.trimmed = saved

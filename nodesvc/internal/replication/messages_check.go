@@ -21,11 +21,11 @@ func (e *Engine) handleCheck(from api.Replica, kind uint8, body []byte) error {
 	case kindCompare:
 		return handleSlotMessage(e, body, func(s *slot, m Compare) { s.follower.onCompare(from, m) })
 	case kindCompared:
-		return handleReply(e, body, func(p *primary, m Compared) { p.slot.check.onCompared(from, m) })
+		return handleReply(e, body, func(p *primary, m Compared) { p.slot.onCompared(from, m) })
 	case kindVerdict:
 		return handleSlotMessage(e, body, func(s *slot, m Verdict) {
 			if s.follower.isFollowing(from, m.Epoch) {
-				s.check.accept(m.Standing)
+				s.acceptStanding(m.Standing)
 			}
 		})
 	case kindNoRoom:

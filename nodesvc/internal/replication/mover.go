@@ -53,7 +53,7 @@ func (managedMover) advanceOpening(p *primary, now time.Time) {
 		return replica != config.Primary && p.replicaStatus(replica, now).Silent
 	})
 	if len(keep) < len(config.ISR) {
-		p.slot.proposals.propose(ownership.Shrink, config.Primary, keep, true)
+		p.slot.propose(ownership.Shrink, config.Primary, keep, true)
 		return
 	}
 	p.retryStart(now)

@@ -112,7 +112,7 @@ func (s *slot) addMoves(moves *api.Moves, now time.Time) (left copyLeft) {
 		moves.Running++
 	} else {
 		moves.Waiting++
-		p.idle.addUse(s, moves, now)
+		p.addUse(moves, now)
 	}
 	return left
 }

@@ -38,7 +38,7 @@ func (p *primary) reconcile(now time.Time) (again bool) {
 		again = true
 	}
 	if p.slot.isAsWanted() {
-		p.idle = idleMove{}
+		p.wantedAwaySince = time.Time{}
 	}
 	p.retryStart(now)
 	p.restartSilent(now)
@@ -78,17 +78,17 @@ func (p *primary) waitsUntilSteady(replica api.Replica) bool {
 func (p *primary) execute(step ownership.Step[api.Replica], now time.Time) bool {
 	s := p.slot
 	if step.Action != ownership.Copy && step.Action != ownership.Join && len(p.pending) == 0 {
-		p.join.giveBack()
+		p.giveBackJoinPlace()
 	}
 	switch step.Action {
 	case ownership.Propose:
 		// Commits wait for a replica that is silent, so taking it out is not limited.
 		if step.Kind == ownership.Shrink && !step.Silent {
-			if s.proposals.release = p.engine.limits.removals.acquire(s); s.proposals.release == nil {
+			if s.releaseProposal = p.engine.limits.removals.acquire(s); s.releaseProposal == nil {
 				return true
 			}
 		}
-		s.proposals.propose(step.Kind, s.config.Primary, step.ISR, step.Silent)
+		s.propose(step.Kind, s.config.Primary, step.ISR, step.Silent)
 	case ownership.Handover:
 		if p.replicas.isReady(step.Member) {
 			p.startHandover(step.Member, now)

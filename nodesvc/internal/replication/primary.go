@@ -42,8 +42,9 @@ type primary struct {
 	delays        handoverDelays   // what must end before a handover begins
 	waiting       []*pendingUpdate // updates whose record is in the log and not applied, in order
 	handover      *handover        // nil: none is in progress
-	join          joinPlace
-	idle          idleMove
+
+	releaseJoin     func()    // gives back the place in changeLimits of a replica that it adds; nil: it has none
+	wantedAwaySince time.Time // when the slot of an IdleMover was first to be handed over; zero: it is where it is wanted
 }
 
 // beginEpoch starts the next epoch of this store as primary. Copies in progress continue, and so does a handover if the
@@ -55,7 +56,7 @@ func (p *primary) beginEpoch(next slotConfig) {
 	if p.handover != nil && !p.engine.mover.continues(p.handover, next) {
 		p.endHandover()
 	}
-	p.join.giveBack()
+	p.giveBackJoinPlace()
 	p.hasTooFew = p.hasTooFew && len(next.ISR) < p.engine.cluster.minInSync()
 	p.epoch, p.start, p.pending, p.abortedRestore = next.Epoch, p.log.last, nil, 0
 	p.replicas = make(replicas)
@@ -77,7 +78,7 @@ func (p *primary) close() {
 		p.engine.handoverTime.add(took)
 	}
 	p.endHandover()
-	p.join.giveBack()
+	p.giveBackJoinPlace()
 	for _, r := range p.replicas {
 		r.cancelCopy()
 	}
@@ -122,7 +123,7 @@ func (p *primary) updateCommit() {
 	if commit > p.log.commit {
 		p.failTooFew(commit)
 		p.log.commit = commit
-		p.engine.commits.add(p.slot)
+		p.engine.notifyCommit(p.slot)
 	}
 	if !p.open && p.engine.mover.mayServe(p) &&
 		ownership.MayOpen(p.slot.config, p.start, p.log.durable, p.slot.applier.applied, p.replicas.acked) {

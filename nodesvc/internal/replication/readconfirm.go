@@ -21,10 +21,10 @@ const (
 // readConfirmer asks other nodes whether they still are in the epochs on which reads here depend, many slots in one
 // request.
 type readConfirmer struct {
-	engine *Engine
+	peers *peers
 
 	mu     sync.Mutex
-	peers  map[api.NodeID]*peerRequests
+	nodes  map[api.NodeID]*peerRequests
 	lastID uint64
 }
 
@@ -83,21 +83,21 @@ func (a confirmation) await(ctx context.Context, closing <-chan struct{}) bool {
 	return a.batch.answered && !slices.Contains(a.batch.refused, uint16(a.position))
 }
 
-func newReadConfirmer(engine *Engine) *readConfirmer {
-	return &readConfirmer{engine: engine, peers: make(map[api.NodeID]*peerRequests)}
+func newReadConfirmer(peers *peers) *readConfirmer {
+	return &readConfirmer{peers: peers, nodes: make(map[api.NodeID]*peerRequests)}
 }
 
 // ask asks a replica whether it still is in an epoch of a slot.
 func (c *readConfirmer) ask(replica api.Replica, slot SlotEpoch) confirmation {
-	if hello, connected := c.engine.peers.hello(replica.Node); !connected || hello.Store != replica.Store {
+	if hello, connected := c.peers.hello(replica.Node); !connected || hello.Store != replica.Store {
 		return confirmation{replica: replica}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.peers[replica.Node]
+	p := c.nodes[replica.Node]
 	if p == nil {
 		p = &peerRequests{inFlight: make(map[uint64]*confirmBatch)}
-		c.peers[replica.Node] = p
+		c.nodes[replica.Node] = p
 	}
 	if p.next == nil {
 		p.next = newConfirmBatch()
@@ -129,7 +129,7 @@ func (c *readConfirmer) sendNext(to api.NodeID, p *peerRequests) {
 	c.lastID++
 	p.inFlight[c.lastID] = batch
 	batch.sentAt = time.Now()
-	if !c.engine.peers.send(to, Confirm{ID: c.lastID, Slots: batch.slots}) {
+	if !c.peers.send(to, Confirm{ID: c.lastID, Slots: batch.slots}) {
 		delete(p.inFlight, c.lastID)
 		batch.fail()
 	}
@@ -139,7 +139,7 @@ func (c *readConfirmer) sendNext(to api.NodeID, p *peerRequests) {
 func (c *readConfirmer) onConfirmed(from api.NodeID, m Confirmed) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.peers[from]
+	p := c.nodes[from]
 	if p == nil || p.inFlight[m.ID] == nil {
 		return
 	}
@@ -157,11 +157,11 @@ func (c *readConfirmer) onConfirmed(from api.NodeID, m Confirmed) {
 func (c *readConfirmer) failPeer(node api.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.peers[node]
+	p := c.nodes[node]
 	if p == nil {
 		return
 	}
-	delete(c.peers, node)
+	delete(c.nodes, node)
 	for _, batch := range p.inFlight {
 		batch.fail()
 	}
@@ -174,7 +174,7 @@ func (c *readConfirmer) failPeer(node api.NodeID) {
 func (c *readConfirmer) oldestPending(node api.NodeID) (sentAt time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.peers[node]
+	p := c.nodes[node]
 	if p == nil {
 		return sentAt
 	}
@@ -187,15 +187,15 @@ func (c *readConfirmer) oldestPending(node api.NodeID) (sentAt time.Time) {
 }
 
 // onConfirm answers whether this store still is in the epochs that a primary asks about.
-func (c *readConfirmer) onConfirm(from api.NodeID, m Confirm) {
+func (e *Engine) onConfirm(from api.NodeID, m Confirm) {
 	var refused []uint16
 	for i, asked := range m.Slots {
-		if !c.engine.slots.get(asked.Slot).isAtEpoch(asked.Epoch) {
+		if !e.slots.get(asked.Slot).isAtEpoch(asked.Epoch) {
 			refused = append(refused, uint16(i))
 		}
 	}
-	c.engine.count.epochsRefused.Add(uint64(len(refused)))
-	c.engine.peers.send(from, Confirmed{ID: m.ID, Refused: refused})
+	e.count.epochsRefused.Add(uint64(len(refused)))
+	e.peers.send(from, Confirmed{ID: m.ID, Refused: refused})
 }
 
 func (s *slot) isAtEpoch(epoch api.Epoch) bool {

@@ -30,7 +30,7 @@ func TestReadsShareConfirmations(t *testing.T) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			node, replica := &askedNode{}, api.Replica{Node: "b"}
-			c := newReadConfirmer(&Engine{peers: peers{network: node}})
+			c := newReadConfirmer(&peers{network: node})
 			answer := func() {
 				time.Sleep(roundTrip)
 				request := node.requests[0]

@@ -64,9 +64,9 @@ func (e *Engine) handle(from api.Replica, kind uint8, body []byte) error {
 	case kindPreparing:
 		return handleReply(e, body, func(p *primary, m Preparing) { p.onPreparing(from, m) })
 	case kindCommits:
-		return handleMessage(body, func(m Commits) { e.commits.onCommits(from, m) })
+		return handleMessage(body, func(m Commits) { e.onCommits(from, m) })
 	case kindConfirm:
-		return handleMessage(body, func(m Confirm) { e.confirms.onConfirm(from.Node, m) })
+		return handleMessage(body, func(m Confirm) { e.onConfirm(from.Node, m) })
 	case kindConfirmed:
 		return handleMessage(body, func(m Confirmed) { e.confirms.onConfirmed(from.Node, m) })
 	case kindOffer:

@@ -95,7 +95,7 @@ func (s *slot) reconcile(now time.Time) (again bool) {
 		return false
 	case s.primary == nil:
 		return s.follower.reconcile()
-	case s.proposals.isInFlight: // its end will schedule the slot
+	case s.isProposing: // its end will schedule the slot
 		return false
 	}
 	return s.primary.reconcile(now)

@@ -39,13 +39,13 @@ func (a *applier) applyPiece(entry slotlog.Entry) error {
 		spool, err := a.slot.log.store.Spool()
 		if err == nil {
 			a.partial = &partialRestore{spool}
-			err = a.slot.engine.states.beginRestore(a.slot.number, entry.Seq)
+			err = a.states.beginRestore(a.slot.number, entry.Seq)
 		}
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrBroken, err)
 		}
 		a.setPartialStart(entry.Seq)
-		if _, ok := a.slot.engine.states.service.(Durable); !ok {
+		if _, ok := a.states.service.(Durable); !ok {
 			a.alarms.Service = entry.Seq // so that after a crash, the state saved before it is not taken for one that has the pieces
 		}
 	}
@@ -81,7 +81,7 @@ func (a *applier) replaceByPieces(last slotlog.Entry) error {
 
 // replaceParts replaces the alarms and the service's state, but not those that included the last piece before the process started.
 func (a *applier) replaceParts(last slotlog.Entry, state io.Reader) (err error) {
-	states, number := a.slot.engine.states, a.slot.number
+	states, number := a.states, a.slot.number
 	if last.Seq > a.alarmsAhead {
 		if state, err = states.replaceAlarms(number, last.Seq, state); err != nil {
 			return err
@@ -117,7 +117,7 @@ func (a *applier) discardPartial(at seq) error {
 	}
 	_ = a.partial.spool.Close()
 	a.partial = nil
-	if err := a.slot.engine.states.endRestore(a.slot.number, at); err != nil {
+	if err := a.states.endRestore(a.slot.number, at); err != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, err)
 	}
 	a.setPartialStart(0)

@@ -38,9 +38,11 @@ type slot struct {
 	follower *follower
 	borrowed int64 // bytes of the reserve, since the disks last had room; see admit
 
-	check     slotCheck
-	archive   slotArchive
-	proposals slotProposals
+	check   slotCheck
+	archive slotArchive
+
+	isProposing     bool   // a slot has one proposal in flight at a time
+	releaseProposal func() // gives back its place in a changeLimiter; nil: it took none
 
 	awaitsPlace bool // the last step had no place in a changeLimiter, which reconciles the slot again
 	staysInUse  bool // the last step waited for the slot to be idle; see isUnfinished
@@ -54,9 +56,8 @@ func newSlot(engine *Engine, number api.Slot, found slotlog.LoadedSlot) *slot {
 	s := &slot{engine: engine, number: number, statusChanged: make(chan struct{})}
 	s.mu.active, s.mu.number = engine.slots.active, number
 	engine.slots.active.add(number)
-	s.log, s.applier = newReplicaLog(s, found), &applier{slot: s}
+	s.log, s.applier = newReplicaLog(s, found), &applier{slot: s, states: engine.states}
 	s.follower = &follower{slot: s, engine: engine, log: s.log}
-	s.check.slot, s.archive.slot, s.proposals.slot = s, s, s
 	return s
 }
 

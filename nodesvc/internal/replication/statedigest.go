@@ -28,9 +28,9 @@ type capture struct {
 
 // requestCapture asks for the state after a record, beyond which nothing is committed yet. It replaces an earlier request. The slot is
 // locked.
-func (k *slotCheck) requestCapture(at seq) *capture {
+func (s *slot) requestCapture(at seq) *capture {
 	c := &capture{at: at, done: make(chan struct{})}
-	if earlier := k.capture.Swap(c); earlier != nil {
+	if earlier := s.check.capture.Swap(c); earlier != nil {
 		earlier.err = errComparing
 		close(earlier.done)
 	}
@@ -53,13 +53,12 @@ func (a *applier) captureIfDue() {
 }
 
 // awaitCapture returns the state that was requested. The caller closes it.
-func (k *slotCheck) awaitCapture(ctx context.Context, c *capture) (View, error) {
-	s := k.slot
+func (s *slot) awaitCapture(ctx context.Context, c *capture) (View, error) {
 	s.applier.mu.Lock()
 	s.applier.captureIfDue()
 	s.applier.mu.Unlock()
 	_, _ = receiveWithin(ctx, c.done, captureTimeout)
-	if k.capture.CompareAndSwap(c, nil) {
+	if s.check.capture.CompareAndSwap(c, nil) {
 		return nil, errNotApplied
 	}
 	<-c.done
@@ -67,9 +66,8 @@ func (k *slotCheck) awaitCapture(ctx context.Context, c *capture) (View, error) 
 }
 
 // digestOf returns the digest of a state that was requested. If the state is damaged, the engine fails.
-func (k *slotCheck) digestOf(ctx context.Context, c *capture, pace Pace) (digest [sha256.Size]byte, err error) {
-	s := k.slot
-	view, err := k.awaitCapture(ctx, c)
+func (s *slot) digestOf(ctx context.Context, c *capture, pace Pace) (digest [sha256.Size]byte, err error) {
+	view, err := s.awaitCapture(ctx, c)
 	if err != nil {
 		return digest, s.engine.failIfDamaged(err)
 	}
@@ -95,7 +93,7 @@ func (h pacedHash) Write(data []byte) (int, error) {
 // onCompare has the digest of this store's state sent to the primary. It ends the work on an earlier request.
 func (f *follower) onCompare(from api.Replica, m Compare) {
 	s, e := f.slot, f.engine
-	answer := Compared{SlotEpoch: m.SlotEpoch, ID: m.ID, Witness: s.check.isWitness()}
+	answer := Compared{SlotEpoch: m.SlotEpoch, ID: m.ID, Witness: s.isWitness()}
 	if !f.isFollowing(from, m.Epoch) || f.work != workNone {
 		answer.Refusal = "it does not follow the primary now"
 		e.peers.send(from.Node, answer)
@@ -106,11 +104,11 @@ func (f *follower) onCompare(from api.Replica, m Compare) {
 	}
 	ctx, cancel := context.WithCancel(e.copies.ctx)
 	s.check.cancelAnswer = cancel
-	c := s.check.requestCapture(m.Seq)
+	c := s.requestCapture(m.Seq)
 	e.copies.start(func() {
 		defer cancel()
 		var err error
-		if answer.Digest, err = s.check.digestOf(ctx, c, m.Pace); err != nil {
+		if answer.Digest, err = s.digestOf(ctx, c, m.Pace); err != nil {
 			answer.Refusal = err.Error()
 		}
 		e.peers.send(from.Node, answer)

@@ -55,8 +55,8 @@ func (f *follower) takeOver() (again bool) {
 		return false
 	}
 	durable, _ := f.log.mark.load()
-	if !s.proposals.isInFlight && ownership.MayTransfer(adopted, f.seal.epoch, durable, f.seal.last) {
-		s.proposals.propose(ownership.Transfer, f.engine.options.Self, f.isrAfterTransfer(), false)
+	if !s.isProposing && ownership.MayTransfer(adopted, f.seal.epoch, durable, f.seal.last) {
+		s.propose(ownership.Transfer, f.engine.options.Self, f.isrAfterTransfer(), false)
 	}
 	return true
 }

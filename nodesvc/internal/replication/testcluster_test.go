@@ -280,7 +280,7 @@ func (s *slot) dump() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	text := fmt.Sprintf("config %d of %s adopted %d/%d acked %d last %d durable %d commit %d applied %d proposing %v follower %+v",
-		s.config.Epoch, s.config.Primary.Node, s.log.meta.AdoptedEpoch, s.log.durableEpoch, s.log.meta.AckedEpoch, s.log.last, s.log.durable, s.log.commit, s.applier.applied, s.proposals.isInFlight, *s.follower)
+		s.config.Epoch, s.config.Primary.Node, s.log.meta.AdoptedEpoch, s.log.durableEpoch, s.log.meta.AckedEpoch, s.log.last, s.log.durable, s.log.commit, s.applier.applied, s.isProposing, *s.follower)
 	if p := s.primary; p != nil {
 		text += fmt.Sprintf("\n    primary in %d open %v start %d pending %v handover %+v running %d failures %d", p.epoch, p.open, p.start, p.pending, p.handover, p.opsInProgress, s.retry.failures)
 		for replica, r := range p.replicas {

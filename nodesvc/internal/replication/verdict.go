@@ -21,10 +21,8 @@ const (
 	unsound  standing = 2 // replicas differ, and a copy of a sound one is to replace this one
 )
 
-// slotCheck takes part in the comparisons of one slot, and keeps what they have shown. The slot's lock guards it, except for capture.
+// slotCheck has a slot's comparison in progress, and what earlier ones have shown. The slot's lock guards it, except for capture.
 type slotCheck struct {
-	slot *slot
-
 	capture      atomic.Pointer[capture] // nil: no state is requested
 	running      *comparison             // of this store as primary; nil: none
 	cancelAnswer context.CancelFunc      // of this store as follower; nil: it was never asked
@@ -89,13 +87,13 @@ func soundDigest(answers map[api.Replica]Compared, keep api.NodeID) (digest [32]
 }
 
 // isWitness reports whether this store has built its state from records, since the beginning or since all replicas last agreed.
-func (k *slotCheck) isWitness() bool { return k.slot.log.meta.Base == k.agreedBase }
+func (s *slot) isWitness() bool { return s.log.meta.Base == s.check.agreedBase }
 
 // announce tells a replica its standing. An unsound follower answers the next Start with the need for a copy, and so leaves the in-sync set.
 func (c *comparison) announce(replica api.Replica, is standing) {
 	p := c.primary
 	if p.slot.isSelf(replica) {
-		p.slot.check.accept(is)
+		p.slot.acceptStanding(is)
 		return
 	}
 	p.engine.peers.send(replica.Node, Verdict{SlotEpoch: p.slotEpoch(), Standing: is})
@@ -104,18 +102,17 @@ func (c *comparison) announce(replica api.Replica, is standing) {
 	}
 }
 
-// accept records the standing of this store.
-func (k *slotCheck) accept(is standing) {
-	s := k.slot
-	k.differs, k.isUnsound = is != agreed, is == unsound
+// acceptStanding records the standing of this store.
+func (s *slot) acceptStanding(is standing) {
+	s.check.differs, s.check.isUnsound = is != agreed, is == unsound
 	if is == agreed {
-		k.agreedBase = s.log.meta.Base
+		s.check.agreedBase = s.log.meta.Base
 	}
 	s.engine.reconciles.add(s)
 }
 
-// stateReplaced forgets what is known about a state that was deleted, or replaced by a copy.
-func (k *slotCheck) stateReplaced() { k.isUnsound, k.agreedBase = false, 0 }
+// forgetStanding forgets what is known about a state that was deleted, or replaced by a copy.
+func (s *slot) forgetStanding() { s.check.isUnsound, s.check.agreedBase = false, 0 }
 
 // Findings are the results of comparisons that a node keeps for its next start.
 type Findings struct {

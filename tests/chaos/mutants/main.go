@@ -42,7 +42,7 @@ var mutants = []mutant{
 	// A node serves requests for another node, or another cluster, that had its address before.
 	{"serves-foreign", "nodesvc/internal/node/guard/wrongnode.go", "len(nodes) == 0 && len(clusters) == 0", "len(nodes) >= 0 && len(clusters) >= 0"},
 	// A replica counts as complete before it has stored the copy. It may take over without the state.
-	{"joins-empty", "nodesvc/internal/replication/applier.go", "if err := a.slot.engine.states.replace(a.slot.number, at, digest, r, state); err != nil {", "if err := error(nil); err != nil {"},
+	{"joins-empty", "nodesvc/internal/replication/applier.go", "if err := a.states.replace(a.slot.number, at, digest, r, state); err != nil {", "if err := error(nil); err != nil {"},
 	// A new replica counts as in sync before it has acknowledged what was committed. It may take over without that.
 	{"expands-unacked", "api/ownership/rules.go", "return slices.Contains(pending, m) && known && seq >= commit", "return slices.Contains(pending, m) && (known || !known) && (seq >= commit || seq < commit)"},
 	// Copies of slots lack their alarms. After a move or a fail-over, nothing sends them.
@@ -71,9 +71,9 @@ var twinMutants = []mutant{
 // simMutants break the hold of the archive. TestArchive of the simulation must fail with each.
 var simMutants = []mutant{
 	// Replicas trim records that the archive lacks.
-	{"trims-unarchived", "nodesvc/internal/replication/logtrim.go", "saved = min(saved, s.archive.holdLimit())", "saved = min(saved, s.log.last)"},
+	{"trims-unarchived", "nodesvc/internal/replication/logtrim.go", "saved = min(saved, s.holdLimit())", "saved = min(saved, s.log.last)"},
 	// A node deletes a slot that has moved, with records that its successor and the archive lack.
-	{"deletes-unarchived", "nodesvc/internal/replication/deletestate.go", "!s.archive.isHeld() &&", ""},
+	{"deletes-unarchived", "nodesvc/internal/replication/deletestate.go", "!s.isHeld() &&", ""},
 }
 
 // auditMutants break the capture of SQLite's writes. TestAuditHeals of tests/e2e must find what each has dropped, and no row may be lost.

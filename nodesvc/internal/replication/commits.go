@@ -9,26 +9,17 @@ import (
 // commitInterval is how long a replica may wait to learn of a commit that no further record follows.
 const commitInterval = 10 * time.Millisecond
 
-// commitNotifier sends replicas how far they may apply records, many slots in one message.
-type commitNotifier struct {
-	engine *Engine
-	slots  slotSet // in which records were committed since the last message
+// notifyCommit has the replicas of a slot told soon how far they may apply records.
+func (e *Engine) notifyCommit(s *slot) {
+	e.committed.add(s.number)
+	e.notifier.soon()
 }
 
-func newCommitNotifier(engine *Engine) *commitNotifier {
-	return &commitNotifier{engine: engine, slots: newSlotSet(engine.slots.count())}
-}
-
-func (c *commitNotifier) add(s *slot) {
-	c.slots.add(s.number)
-	c.engine.notifier.soon()
-}
-
-// send sends each replica one message.
-func (c *commitNotifier) send() {
+// sendCommits sends each replica one message, for all slots that have committed records.
+func (e *Engine) sendCommits() {
 	messages := make(map[api.Replica]*Commits)
-	c.slots.take(func(number api.Slot) {
-		s := c.engine.slots.get(number)
+	e.committed.take(func(number api.Slot) {
+		s := e.slots.get(number)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.primary != nil {
@@ -36,7 +27,7 @@ func (c *commitNotifier) send() {
 		}
 	})
 	for replica, message := range messages {
-		c.engine.peers.send(replica.Node, *message)
+		e.peers.send(replica.Node, *message)
 	}
 }
 
@@ -54,10 +45,10 @@ func (p *primary) collectCommits(messages map[api.Replica]*Commits) {
 }
 
 // onCommits handles the message of another node.
-func (c *commitNotifier) onCommits(from api.Replica, m Commits) {
+func (e *Engine) onCommits(from api.Replica, m Commits) {
 	for _, commit := range m.Slots {
-		if int(commit.Slot) < c.engine.slots.count() {
-			s := c.engine.slots.get(commit.Slot)
+		if int(commit.Slot) < e.slots.count() {
+			s := e.slots.get(commit.Slot)
 			s.mu.Lock()
 			s.follower.onCommit(from, commit)
 			s.mu.Unlock()
