@@ -8,64 +8,41 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 )
 
-// activity is what the service, its requests and the rounds are doing to a key. The roster's lock guards it.
-type activity struct {
-	shared  *shared
-	roster  *roster
-	name    string
-	witness *witness
-
-	users     int // calls of use without release
-	visits    map[*visit]bool
-	author    *visit // the last request for another key that must have changed the files
-	change    change
-	hasStray  bool // the change is of stray removals
-	isAwake   bool
-	isPlacing bool // events are those of the sidecar
-	isInRound bool
-	isQueued  bool   // for a round in the background
-	begun     uint64 // rounds
-	commits   uint64 // rounds that have replicated something, or may have
-	lastUsed  time.Time
-	lastWrite time.Time
-	nextRound time.Time // in the background, at the earliest
+func (k *key) pending() change {
+	k.keeper.mu.Lock()
+	defer k.keeper.mu.Unlock()
+	return k.change
 }
 
-func (a *activity) pending() change {
-	a.roster.mu.Lock()
-	defer a.roster.mu.Unlock()
-	return a.change
-}
-
-// note records an event of a path in the key's directory. The roster is locked.
-func (a *activity) note(path string, op dirwatch.Op) {
+// noteEvent records an event of a path in the key's directory. The Keeper is locked.
+func (k *key) noteEvent(path string, op dirwatch.Op) {
 	isRemoval := op == dirwatch.Removed || op == dirwatch.DirectoryMoved
-	if a.isPlacing && op != dirwatch.Closed { // a placement writes its files elsewhere, and renames them
-		a.change.add(change{since: time.Now()})
+	if k.isPlacing && op != dirwatch.Closed { // a placement writes its files elsewhere, and renames them
+		k.change.add(change{since: time.Now()})
 		return
 	}
-	a.witness.Note(cmp.Or(path, "."), op)
-	a.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(a.roster.answering) == 0})
-	isClaimed := a.isClaimed()
+	k.witness.Note(cmp.Or(path, "."), op)
+	k.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(k.keeper.answering) == 0})
+	isClaimed := k.isClaimed()
 	if !isRemoval {
-		a.hasStray = false
-	} else if !isClaimed && !a.change.hasWrites {
-		a.noteStray()
+		k.hasStray = false
+	} else if !isClaimed && !k.change.hasWrites {
+		k.noteStray()
 	}
-	if !isRemoval && !a.isAwake && len(a.change.paths) < pathsMax && path != "" && path != "." {
-		if a.change.paths == nil {
-			a.change.paths = make(map[string]bool)
+	if !isRemoval && !k.isAwake && len(k.change.paths) < pathsMax && path != "" && path != "." {
+		if k.change.paths == nil {
+			k.change.paths = make(map[string]bool)
 		}
-		a.change.paths[path] = true
+		k.change.paths[path] = true
 	}
 	if !isClaimed && op != dirwatch.Written { // the end of a write counts: a job may go on for long
-		a.noteForOthers()
+		k.noteForOthers()
 	}
 }
 
-// isClaimed reports whether a request of the key may be changing its files. The roster is locked.
-func (a *activity) isClaimed() bool {
-	for v := range a.visits {
+// isClaimed reports whether a request of the key may be changing its files. The Keeper is locked.
+func (k *key) isClaimed() bool {
+	for v := range k.visits {
 		if v.mayWrite() {
 			return true
 		}
@@ -74,10 +51,10 @@ func (a *activity) isClaimed() bool {
 }
 
 // checkWriters returns a problem if a request in the service may have lost files, to which its rows would refer.
-func (a *activity) checkWriters() error {
-	a.roster.mu.Lock()
-	defer a.roster.mu.Unlock()
-	for v := range a.visits {
+func (k *key) checkWriters() error {
+	k.keeper.mu.Lock()
+	defer k.keeper.mu.Unlock()
+	for v := range k.visits {
 		switch {
 		case v.failure == nil || !v.mayWrite():
 		case api.CodeOf(v.failure) == api.CodeStateUnusable:
@@ -89,26 +66,26 @@ func (a *activity) checkWriters() error {
 	return nil
 }
 
-// noteForOthers has the responses of other keys wait for the key's round. The roster is locked.
-func (a *activity) noteForOthers() {
-	hasAuthor := len(a.roster.answering) == 1 && time.Since(a.roster.jobs[a.name]) > jobMemory
-	for v := range a.roster.answering {
-		if v.isOf(a) {
+// noteForOthers has the responses of other keys wait for the key's round. The Keeper is locked.
+func (k *key) noteForOthers() {
+	hasAuthor := len(k.keeper.answering) == 1 && time.Since(k.keeper.jobs[k.name]) > jobMemory
+	for v := range k.keeper.answering {
+		if v.isOf(k) {
 			continue
 		}
 		if v.others == nil {
 			v.others = make(map[string]bool)
 		}
 		isAuthor := hasAuthor && v.mayWrite()
-		if v.others[a.name] = v.others[a.name] || isAuthor; isAuthor {
-			a.author = v
+		if v.others[k.name] = v.others[k.name] || isAuthor; isAuthor {
+			k.author = v
 		}
 	}
 }
 
-// failVisits fails the requests that are in the service. The roster is locked.
-func (a *activity) failVisits(problem error) {
-	for v := range a.visits {
+// failVisits fails the requests that are in the service. The Keeper is locked.
+func (k *key) failVisits(problem error) {
+	for v := range k.visits {
 		if v.failure == nil {
 			v.failure = problem
 			close(v.undone)
@@ -116,26 +93,26 @@ func (a *activity) failVisits(problem error) {
 	}
 }
 
-// queue reports whether the key is due for a round or a rest. The roster is locked.
-func (a *activity) queue() bool {
-	now, c := time.Now(), a.change
-	isDue := a.isAwake && len(a.visits) == 0 && now.Sub(a.lastUsed) > idleAfter
+// queue reports whether the key is due for a round or a rest. The Keeper is locked.
+func (k *key) queue() bool {
+	now, c := time.Now(), k.change
+	isDue := k.isAwake && len(k.visits) == 0 && now.Sub(k.lastUsed) > idleAfter
 	if c.exists() {
-		mayLoseRoot := a.hasStray && a.shared.config.RemovalClock().Sub(a.roster.lastRemoved) < removalQuiet && now.Sub(c.since) < removalWaitMax
-		isDue = now.After(a.nextRound) && !mayLoseRoot && !a.isAwaited()
+		mayLoseRoot := k.hasStray && k.keeper.config.RemovalClock().Sub(k.keeper.lastRemoved) < removalQuiet && now.Sub(c.since) < removalWaitMax
+		isDue = now.After(k.nextRound) && !mayLoseRoot && !k.isAwaited()
 	}
-	if a.isQueued || !isDue {
+	if k.isQueued || !isDue {
 		return false
 	}
-	a.isQueued = true
+	k.isQueued = true
 	return true
 }
 
-// isAwaited reports whether a response is about to run the key's round, and to get its result. The roster is locked.
-func (a *activity) isAwaited() bool {
+// isAwaited reports whether a response is about to run the key's round, and to get its result. The Keeper is locked.
+func (k *key) isAwaited() bool {
 	const answerWait = time.Second
-	for v := range a.roster.answering {
-		if _, isOther := v.others[a.name]; (isOther || v.isOf(a)) && time.Since(a.change.since) < answerWait {
+	for v := range k.keeper.answering {
+		if _, isOther := v.others[k.name]; (isOther || v.isOf(k)) && time.Since(k.change.since) < answerWait {
 			return true
 		}
 	}

@@ -10,13 +10,11 @@
 //
 // The owners:
 //
-//	Keeper     the goroutines in the background                                  keeper.go, upkeep.go
-//	roster     the keys in memory and the requests that wait, under one lock     roster.go, events.go
-//	activity   what is happening to one key, under that lock                     activity.go
-//	key        the turn of one key, and its rounds                               key.go, round.go
-//	directory  that key's open directory, under the turn                         directory.go
-//	visit      one request in the service                                        visit.go
-//	placer     which slots have their directories in place                       placer.go
+//	Keeper  the keys in memory and the requests that wait, under one lock    keeper.go, roster.go, events.go
+//	        the goroutines in the background                                 upkeep.go, placeslots.go
+//	key     what is happening to one key, under that lock                    activity.go
+//	        its turn, its rounds and its open directory                      key.go, round.go, directory.go
+//	visit   one request in the service                                       visit.go
 //
 // The invariants:
 //

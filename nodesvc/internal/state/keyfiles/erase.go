@@ -14,16 +14,16 @@ var errArrived = errors.New("the slot has just arrived")
 
 // Erase makes the directory of a key that was deleted equal to the store, or removes it if another node serves the key.
 func (k *Keeper) Erase(ctx context.Context, slot api.Slot, name []byte) (err error) {
-	if k.shared.config.Pattern.check(string(name)) != nil {
+	if k.config.Pattern.check(string(name)) != nil {
 		return nil // the key can have no files
 	}
-	defer k.shared.lastDeleted.forgetKey(name)
-	key := k.roster.use(string(name))
+	defer k.lastDeleted.forgetKey(name)
+	key := k.useKey(string(name))
 	defer key.release()
-	if _, err := os.Lstat(key.path); errors.Is(err, fs.ErrNotExist) || key.dir.isOtherFile() {
+	if _, err := os.Lstat(key.path); errors.Is(err, fs.ErrNotExist) || key.isOtherFile() {
 		return nil
 	}
-	refusal := k.shared.node.HoldSlot(ctx, name, func(held context.Context) {
+	refusal := k.node.HoldSlot(ctx, name, func(held context.Context) {
 		key.turn.Lock()
 		defer key.turn.Unlock()
 		if err = key.admit(held); err == nil {
@@ -35,17 +35,17 @@ func (k *Keeper) Erase(ctx context.Context, slot api.Slot, name []byte) (err err
 	}
 	key.turn.Lock()
 	defer key.turn.Unlock()
-	if k.shared.node.Owns(slot) {
+	if k.node.Owns(slot) {
 		return errArrived
 	}
-	key.dir.close()
-	return key.dir.place(func() error { return k.shared.dirs.Erase(slot, name) })
+	key.closeDir()
+	return key.place(func() error { return k.dirs.Erase(slot, name) })
 }
 
 // Owner says which of the files that were set aside are from a key's directory.
 func (k *Keeper) Owner(slot api.Slot, name []byte) filewarnings.Owner {
-	if k.shared.config.Pattern.check(string(name)) != nil {
+	if k.config.Pattern.check(string(name)) != nil {
 		return filewarnings.Owner{}
 	}
-	return k.shared.dirs.Local.Owner(slot, name)
+	return k.dirs.Local.Owner(slot, name)
 }

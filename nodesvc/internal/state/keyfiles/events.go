@@ -35,44 +35,44 @@ func (c *change) add(other change) {
 }
 
 func (k *Keeper) watch() {
-	for k.shared.tree.Wait() {
-		k.shared.tree.Drain()
+	for k.tree.Wait() {
+		k.tree.Drain()
 		time.Sleep(watchPause)
 	}
 }
 
 func (k *Keeper) skips(dir string) bool {
-	_, _, isMatch := k.shared.config.Pattern.match(dir)
-	return !isMatch || dir == k.shared.config.DataDir
+	_, _, isMatch := k.config.Pattern.match(dir)
+	return !isMatch || dir == k.config.DataDir
 }
 
-// handle handles an event below the root.
-func (r *roster) handle(e dirwatch.Event) {
-	name, path, isMatch := r.shared.config.Pattern.match(e.Path)
-	r.mu.Lock()
-	defer r.mu.Unlock()
+// handleEvent handles an event below the root.
+func (k *Keeper) handleEvent(e dirwatch.Event) {
+	name, path, isMatch := k.config.Pattern.match(e.Path)
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	switch {
 	case e.Op == dirwatch.RootLost:
-		r.shared.config.Logger.Error("the directory of the keys' files was removed or replaced; they are put back", "path", e.Path)
-		clear(r.placed)
-		r.rootsLost++
-		for _, key := range r.keys {
-			key.activity.failVisits(api.NewProblem(api.CodeOutcomeUnknown, "%s was removed or replaced while the request was in the service", e.Path))
+		k.config.Logger.Error("the directory of the keys' files was removed or replaced; they are put back", "path", e.Path)
+		clear(k.placed)
+		k.rootsLost++
+		for _, key := range k.keys {
+			key.failVisits(api.NewProblem(api.CodeOutcomeUnknown, "%s was removed or replaced while the request was in the service", e.Path))
 		}
 	case e.Op == dirwatch.Overflow:
-		for name := range r.placed {
-			r.add(name).activity.change.add(change{since: time.Now(), hasWrites: true})
-			r.keys[name].witness.Note(".", e.Op)
+		for name := range k.placed {
+			k.addKey(name).change.add(change{since: time.Now(), hasWrites: true})
+			k.keys[name].witness.Note(".", e.Op)
 		}
 	case e.Op == dirwatch.Unwatched:
-		r.shared.config.Warn(api.FileWarning{
+		k.config.Warn(api.FileWarning{
 			Kind: api.FileUnwatched, Path: e.Path, Reason: "writes to it cannot be seen: " + e.Err.Error(),
 			Remedy: "remove that cause; until then, requests for its key fail",
 		})
 	case !isMatch || path == "" && e.Op != dirwatch.DirectoryMoved: // a file cannot lead to a key's directory
 	case e.Op == dirwatch.Found:
-		r.found[name] = true
+		k.found[name] = true
 	default:
-		r.add(name).activity.note(path, e.Op)
+		k.addKey(name).noteEvent(path, e.Op)
 	}
 }

@@ -20,16 +20,16 @@ func (k *Keeper) Import(ctx context.Context, name []byte, what keydir.Import) (r
 	if result, err = k.checkImport(ctx, name, what); err != nil || result == keydir.Equal || what.DryRun {
 		return result, err
 	}
-	from := filepath.Join(k.shared.config.Pattern.scratch(), rand.Text())
+	from := filepath.Join(k.config.Pattern.scratch(), rand.Text())
 	defer safedir.RemoveAll(from)
 	_ = os.MkdirAll(filepath.Dir(from), 0o700) // otherwise the next call fails
 	origin, err := what.Unpack(from)
 	if err != nil {
 		return "", err
 	}
-	key := k.roster.use(string(name))
+	key := k.useKey(string(name))
 	defer key.release()
-	holdErr := k.shared.node.HoldSlot(ctx, name, func(held context.Context) {
+	holdErr := k.node.HoldSlot(ctx, name, func(held context.Context) {
 		key.turn.Lock()
 		defer key.turn.Unlock()
 		if err = key.admit(held); err == nil {
@@ -63,21 +63,21 @@ func (k *Keeper) checkImport(ctx context.Context, name []byte, what keydir.Impor
 }
 
 func (k *key) replaceFiles(held context.Context, from string, what keydir.Import, origin dirstore.Origin) error {
-	err := k.dir.place(func() error {
-		if k.dir.open == nil {
+	err := k.place(func() error {
+		if k.dir == nil {
 			return keydir.ErrReplaced
 		}
 		modeErr := os.Chmod(from, 0o755)
-		origin, err := what.Fill(k.dir.open, from, origin)
+		origin, err := what.Fill(k.dir, from, origin)
 		if err = errors.Join(modeErr, err); err != nil {
 			return err
 		}
 		return k.cut(held, origin)
 	})
 	if err != nil { // the next request puts back what the store has
-		k.dir.close()
-		err = errors.Join(err, k.dir.place(func() error {
-			return k.shared.dirs.Remove(k.dir.slot(), []byte(k.name), place.Leftovers{Discard: true})
+		k.closeDir()
+		err = errors.Join(err, k.place(func() error {
+			return k.keeper.dirs.Remove(k.slot(), []byte(k.name), place.Leftovers{Discard: true})
 		}))
 	}
 	return k.problemOf(err)
@@ -94,12 +94,12 @@ func (k *Keeper) Export(ctx context.Context, name []byte) (*dirstore.Stored, err
 }
 
 func (k *Keeper) confirmed(ctx context.Context, name []byte) (*dirstore.Stored, error) {
-	view := k.shared.node.View()
+	view := k.node.View()
 	if view == nil {
 		return nil, api.NewProblem(api.CodeNoRing, "the node has not received a ring yet")
 	}
-	if err := k.shared.config.Pattern.check(string(name)); err != nil {
+	if err := k.config.Pattern.check(string(name)); err != nil {
 		return nil, err
 	}
-	return k.shared.dirs.Local.Confirmed(ctx, k.shared.node, view.Slot(name), name)
+	return k.dirs.Local.Confirmed(ctx, k.node, view.Slot(name), name)
 }

@@ -48,30 +48,43 @@ type Config struct {
 	RemovalClock func() time.Time
 }
 
-// Keeper replicates the directories of a service's keys. It owns the goroutines that work in the background.
+// Keeper replicates the directories of a service's keys.
 type Keeper struct {
-	shared *shared
-	roster *roster
-	rounds chan struct{} // has one for each round in the background
-
-	open  context.Context // ends with Close
-	close context.CancelFunc
-	// Abandon ends everything that waits for replicas. Close would otherwise wait until they are back.
-	Abandon context.CancelFunc
-	running sync.WaitGroup
-	closed  sync.Once
-}
-
-// shared is what the work on every key uses.
-type shared struct {
 	config      Config
 	node        *node.Node // nil before Start
 	dirs        *keydir.Host
 	audits      *audit.Queue
 	tree        *dirwatch.Tree
-	patient     context.Context // ends with Keeper.Abandon
+	awakeMax    int
 	lastDeleted lastDeleted
 	unfinished  gate.Unfinished
+	rounds      chan struct{} // has one for each round in the background
+
+	open    context.Context // ends with Close
+	close   context.CancelFunc
+	patient context.Context // ends with Abandon
+	// Abandon ends everything that waits for replicas. Close would otherwise wait until they are back.
+	Abandon context.CancelFunc
+	running sync.WaitGroup
+	closed  sync.Once
+
+	// Only placeSlots uses these.
+	placedEpochs map[api.Slot]api.Epoch // in which slots were placed
+	placedRoots  uint64                 // rootsLost then
+
+	// mu also guards the fields of keys and visits that say so. Events are handled with the tree's lock, so no method of the tree is
+	// called with this one.
+	mu   sync.Mutex
+	keys map[string]*key // that are in use, changed or awake
+	// placed has the keys whose directories differ from a version in the store only by what the service has done under the watch.
+	placed    map[string]uint64
+	found     map[string]bool // keys that had files when the watch began, and were not looked at yet
+	answering map[*visit]bool // whose responses have not begun
+	awake     int             // keys whose directories are open
+	rootsLost uint64
+	jobs      map[string]time.Time // when a job has last written to a key of another node
+	// The times of the present series of stray removals, see removals.go.
+	firstRemoved, lastRemoved time.Time
 }
 
 // Open returns a Keeper that watches the directories. The node is opened after that, and then Start is called.
@@ -79,41 +92,43 @@ func Open(config Config) (_ *Keeper, err error) {
 	if config.RemovalClock == nil {
 		config.RemovalClock = time.Now
 	}
-	k := &Keeper{shared: &shared{config: config}, rounds: make(chan struct{}, roundsMax)}
-	k.roster = newRoster(k.shared)
+	k := &Keeper{
+		config: config, awakeMax: awakeLimit(), rounds: make(chan struct{}, roundsMax), placedEpochs: make(map[api.Slot]api.Epoch),
+		keys: make(map[string]*key), placed: make(map[string]uint64), found: make(map[string]bool), answering: make(map[*visit]bool),
+		jobs: make(map[string]time.Time),
+	}
 	if err := errors.Join(os.MkdirAll(config.Pattern.root, 0o755), os.MkdirAll(config.Pattern.scratch(), 0o700)); err != nil {
 		return nil, fmt.Errorf("cannot keep files in %s: %w", config.Pattern.root, err)
 	}
-	k.shared.audits = config.Auditor.For(audited{k.shared, k.roster})
+	k.audits = config.Auditor.For(audited{k})
 	paths := config.Pattern.Paths(config.DataDir)
-	k.shared.dirs, err = keydir.Open(localdirs.Config{
-		Root: paths.Root, Aside: config.Aside, Store: config.Store, Audits: k.shared.audits, Warn: config.Warn,
+	k.dirs, err = keydir.Open(localdirs.Config{
+		Root: paths.Root, Aside: config.Aside, Store: config.Store, Audits: k.audits, Warn: config.Warn,
 		Scratch: config.Pattern.scratch(), Locate: paths.Locate, Logger: config.Logger,
 	})
 	if err != nil {
 		return nil, err
 	}
-	k.shared.tree, err = dirwatch.New(dirwatch.Config{
-		Root: config.Pattern.root, Handle: k.roster.handle, Skips: k.skips, Follows: func(string) bool { return false },
+	k.tree, err = dirwatch.New(dirwatch.Config{
+		Root: config.Pattern.root, Handle: k.handleEvent, Skips: k.skips, Follows: func(string) bool { return false },
 	})
 	if err != nil {
-		k.shared.dirs.Close()
+		k.dirs.Close()
 		return nil, err
 	}
-	k.shared.tree.Drain()
-	k.shared.patient, k.Abandon = context.WithCancel(context.Background())
-	k.open, k.close = context.WithCancel(k.shared.patient)
+	k.tree.Drain()
+	k.patient, k.Abandon = context.WithCancel(context.Background())
+	k.open, k.close = context.WithCancel(k.patient)
 	return k, nil
 }
 
 // Start begins to work in the background. The service gets no requests before it.
 func (k *Keeper) Start(node *node.Node) {
-	k.shared.node = node
-	_ = safedir.RemoveAll(k.shared.config.Pattern.scratch()) // what a crash has left only takes room
+	k.node = node
+	_ = safedir.RemoveAll(k.config.Pattern.scratch()) // what a crash has left only takes room
 	k.running.Go(k.watch)
 	k.running.Go(func() { k.every(roundInterval, k.startRounds) })
-	placer := &placer{shared: k.shared, roster: k.roster, open: k.open, epochs: make(map[api.Slot]api.Epoch)}
-	k.running.Go(func() { k.every(placeInterval, placer.run) })
+	k.running.Go(func() { k.every(placeInterval, k.placeSlots) })
 	k.running.Go(func() { k.every(localdirs.SweepInterval, k.sweep) })
 }
 
@@ -134,45 +149,45 @@ func (k *Keeper) every(interval time.Duration, do func()) {
 func (k *Keeper) Close() {
 	k.closed.Do(func() {
 		k.close()
-		k.shared.tree.Stop()
+		k.tree.Stop()
 		k.running.Wait()
-		if k.shared.tree.Drain(); k.shared.node != nil {
-			for _, key := range k.roster.useAll(func(*key) bool { return true }) {
+		if k.tree.Drain(); k.node != nil {
+			for _, key := range k.useKeys(func(*key) bool { return true }) {
 				key.finish()
 				key.release()
 			}
 		}
 		k.Abandon()
-		_ = k.shared.tree.Close() // nothing is lost by an error
-		k.shared.dirs.Close()
+		_ = k.tree.Close() // nothing is lost by an error
+		k.dirs.Close()
 	})
 }
 
 // Has implements sqlite.Files.
 func (k *Keeper) Has(dir string) bool {
-	return k.shared.config.Pattern.Covers(dir) || dir == k.shared.config.Pattern.scratch()
+	return k.config.Pattern.Covers(dir) || dir == k.config.Pattern.scratch()
 }
 
 // Precede implements sqlite.Files. If files were only removed, they follow the rows, which may have referred to them.
 func (k *Keeper) Precede(held context.Context, name []byte) error {
-	k.shared.tree.Verify()
-	key := k.roster.use(string(name))
+	k.tree.Verify()
+	key := k.useKey(string(name))
 	defer key.release()
 	key.turn.Lock()
 	defer key.turn.Unlock()
-	if key.activity.pending().hasWrites {
+	if key.pending().hasWrites {
 		if err := key.serve(held); err != nil {
 			return err
 		}
 	}
-	return key.activity.checkWriters()
+	return key.checkWriters()
 }
 
 // Flush implements sqlite.Files.
 func (k *Keeper) Flush(held context.Context, slot api.Slot) {
-	k.shared.tree.Verify()
-	for _, key := range k.roster.useAll(func(key *key) bool {
-		return (key.activity.change.exists() || key.activity.isInRound) && key.dir.slot() == slot
+	k.tree.Verify()
+	for _, key := range k.useKeys(func(key *key) bool {
+		return (key.change.exists() || key.isInRound) && key.slot() == slot
 	}) {
 		key.turn.Lock()
 		_ = key.serve(held) // a later round sets aside what remains
@@ -182,9 +197,9 @@ func (k *Keeper) Flush(held context.Context, slot api.Slot) {
 }
 
 // lasting returns a context with the values of a hold's that only Abandon ends: writes count even if the slot is about to move.
-func (s *shared) lasting(held context.Context) (context.Context, context.CancelFunc) {
+func (k *Keeper) lasting(held context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(held))
-	stop := context.AfterFunc(s.patient, cancel)
+	stop := context.AfterFunc(k.patient, cancel)
 	return ctx, func() { stop(); cancel() }
 }
 

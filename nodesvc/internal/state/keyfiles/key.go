@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
@@ -14,39 +15,54 @@ import (
 
 // key is a key that is in use, changed or awake. It runs the key's rounds, one at a time.
 type key struct {
-	shared     *shared
-	roster     *roster
+	keeper     *Keeper
 	name, path string
 	witness    *witness
-	activity   activity // the roster's lock guards it
 
-	turn    sync.Mutex // for work on the directory
-	dir     directory
-	warning warning
-	served  error // the result of the last round
+	turn     sync.Mutex        // for work on the directory
+	dir      *keydir.Directory // nil: the key is asleep
+	root     uint64            // Keeper.rootsLost when it woke
+	isMade   bool              // the directory exists only because a request has come
+	placings uint64            // calls of place
+	warned   string            // the path of a warning that lasts
+	served   error             // the result of the last round
+
+	// The Keeper's lock guards these: what the service, its requests and the rounds are doing to the key.
+	users     int // calls of useKey without release
+	visits    map[*visit]bool
+	author    *visit // the last request for another key that must have changed the files
+	change    change
+	hasStray  bool // the change is of stray removals
+	isAwake   bool
+	isPlacing bool // events are those of the sidecar
+	isInRound bool
+	isQueued  bool   // for a round in the background
+	begun     uint64 // rounds
+	commits   uint64 // rounds that have replicated something, or may have
+	lastUsed  time.Time
+	lastWrite time.Time
+	nextRound time.Time // in the background, at the earliest
 }
 
-func newKey(name string, shared *shared, roster *roster) *key {
-	k := &key{shared: shared, roster: roster, name: name, path: shared.config.Pattern.path(name)}
-	k.witness = newWitness(func() { shared.tree.Drain() })
-	k.activity = activity{shared: shared, roster: roster, name: name, witness: k.witness, visits: make(map[*visit]bool)}
-	k.dir = directory{shared: shared, roster: roster, name: name, path: k.path, witness: k.witness, activity: &k.activity}
-	k.warning = warning{shared: shared, path: k.path}
-	return k
+func newKey(name string, keeper *Keeper) *key {
+	return &key{
+		keeper: keeper, name: name, path: keeper.config.Pattern.path(name),
+		witness: newWitness(func() { keeper.tree.Drain() }), visits: make(map[*visit]bool),
+	}
 }
 
 // release ends a use. The caller does not have the turn.
 func (k *key) release() {
-	k.roster.mu.Lock()
-	isInTheWay := k.activity.users == 1 && k.activity.isAwake && k.roster.awake > k.roster.awakeMax
-	k.roster.mu.Unlock()
+	k.keeper.mu.Lock()
+	isInTheWay := k.users == 1 && k.isAwake && k.keeper.awake > k.keeper.awakeMax
+	k.keeper.mu.Unlock()
 	if isInTheWay {
 		k.rest()
 	}
-	k.roster.mu.Lock()
-	defer k.roster.mu.Unlock()
-	if k.activity.users--; k.activity.users == 0 && !k.activity.isAwake && !k.activity.change.exists() {
-		delete(k.roster.keys, k.name)
+	k.keeper.mu.Lock()
+	defer k.keeper.mu.Unlock()
+	if k.users--; k.users == 0 && !k.isAwake && !k.change.exists() {
+		delete(k.keeper.keys, k.name)
 	}
 }
 
@@ -56,49 +72,49 @@ func (k *key) rest() {
 		return
 	}
 	defer k.turn.Unlock()
-	k.shared.tree.Drain()
-	k.roster.mu.Lock()
-	isIdle := k.activity.isAwake && len(k.activity.visits) == 0 && !k.activity.change.exists()
+	k.keeper.tree.Drain()
+	k.keeper.mu.Lock()
+	isIdle := k.isAwake && len(k.visits) == 0 && !k.change.exists()
 	if isIdle { // from now on, events record their paths
-		k.activity.isAwake = false
-		k.roster.awake--
+		k.isAwake = false
+		k.keeper.awake--
 	}
-	k.roster.mu.Unlock()
+	k.keeper.mu.Unlock()
 	if !isIdle {
 		return
 	}
-	dir := k.dir.open
-	if k.dir.open = nil; dir.Version() != 0 {
+	dir := k.dir
+	if k.dir = nil; dir.Version() != 0 {
 		dir.Sleep()
 		return
 	}
 	dir.Close()
-	for path := k.path; k.dir.isMade && path != k.shared.config.Pattern.root && os.Remove(path) == nil; {
+	for path := k.path; k.isMade && path != k.keeper.config.Pattern.root && os.Remove(path) == nil; {
 		path = filepath.Dir(path)
 	}
-	k.roster.mu.Lock()
-	delete(k.roster.placed, k.name)
-	k.roster.mu.Unlock()
-	_ = k.shared.dirs.Placer.Forget(k.dir.slot(), []byte(k.name)) // the stamps of no files do no harm
+	k.keeper.mu.Lock()
+	delete(k.keeper.placed, k.name)
+	k.keeper.mu.Unlock()
+	_ = k.keeper.dirs.Placer.Forget(k.slot(), []byte(k.name)) // the stamps of no files do no harm
 }
 
 // admit has the directory in place for a request. The caller has the turn.
 func (k *key) admit(held context.Context) error {
-	err := k.dir.wake(k.replicateFunc(held), true)
+	err := k.wake(k.replicateFunc(held), true)
 	if errors.Is(err, localdirs.ErrOutdated) {
-		err = k.dir.wake(k.replicateFunc(held), true)
+		err = k.wake(k.replicateFunc(held), true)
 	}
 	_, isRefusal := errors.AsType[*localdirs.Refusal](err)
 	switch {
 	case err == nil:
-		if err := k.shared.tree.Check(k.path + "/x"); err != nil {
+		if err := k.keeper.tree.Check(k.path + "/x"); err != nil {
 			return api.NewProblem(api.CodeStateUnusable, "%v", err)
 		}
 		return nil
 	case keydir.IsFull(err):
 		return keydir.ErrFull
 	case isRefusal:
-		k.warning.ofDelay(change{}, err)
+		k.warnOfDelay(change{}, err)
 		return k.problemOf(err)
 	default:
 		return api.NewProblem(api.CodeServiceUnhealthy, "cannot put the key's files in place: %v", err)
@@ -109,7 +125,7 @@ func (k *key) admit(held context.Context) error {
 func (k *key) settle(held context.Context, begun uint64) error {
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if k.activity.begun > begun { // it changes only with the turn
+	if k.begun > begun { // it changes only with the turn
 		return k.served
 	}
 	return k.serve(held)
@@ -117,13 +133,13 @@ func (k *key) settle(held context.Context, begun uint64) error {
 
 // finish is the last round.
 func (k *key) finish() {
-	if k.activity.pending().exists() && k.work() != nil && k.activity.pending().hasWrites {
+	if k.pending().exists() && k.work() != nil && k.pending().hasWrites {
 		k.turn.Lock()
-		k.warning.raise(k.path, "it has writes that were not replicated when the sidecar stopped", "they are set aside when the sidecar starts")
+		k.warn(k.path, "it has writes that were not replicated when the sidecar stopped", "they are set aside when the sidecar starts")
 		k.turn.Unlock()
 	}
 	k.rest()
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	k.dir.close()
+	k.closeDir()
 }

@@ -68,8 +68,8 @@ func (l *lastDeleted) forgetKey(key []byte) {
 }
 
 // remember is called before the replicas lose some of the key's files.
-func (d *directory) remember(removed []dirstore.Entry) {
-	stored, err := d.shared.config.Store.Directory(d.slot(), []byte(d.name))
+func (k *key) remember(removed []dirstore.Entry) {
+	stored, err := k.keeper.config.Store.Directory(k.slot(), []byte(k.name))
 	if err != nil {
 		return // the deletion fails too
 	}
@@ -79,24 +79,24 @@ func (d *directory) remember(removed []dirstore.Entry) {
 		if !e.Kind.HasContent() {
 			continue
 		}
-		f := deletedFile{key: d.name, path: e.Path, size: e.Size, at: time.Now()}
+		f := deletedFile{key: k.name, path: e.Path, size: e.Size, at: time.Now()}
 		var content bytes.Buffer
 		if e.Size <= min(room, rememberedSizeMax) && dirstore.WriteContent(&content, stored, e) == nil {
 			f.content = content.Bytes()
 			room -= e.Size
 		}
-		d.shared.lastDeleted.add(f)
+		k.keeper.lastDeleted.add(f)
 	}
 }
 
 // keepLastDeleted sets the first version of each remembered file aside. An empty file stands for one that did not fit.
-func (p *placer) keepLastDeleted() {
+func (k *Keeper) keepLastDeleted() {
 	const reason = "it was deleted just before the directory of all keys vanished"
-	batch := p.shared.audits.NewBatch()
+	batch := k.audits.NewBatch()
 	defer batch.Flush()
 	isKept := make(map[string]bool)
-	for _, f := range p.shared.lastDeleted.forget(func(deletedFile) bool { return true }) {
-		loser := p.shared.dirs.Local.LoserAt(p.shared.config.Pattern.path(f.key), f.path, f.size)
+	for _, f := range k.lastDeleted.forget(func(deletedFile) bool { return true }) {
+		loser := k.dirs.Local.LoserAt(k.config.Pattern.path(f.key), f.path, f.size)
 		switch {
 		case isKept[loser.Path]:
 		case int64(len(f.content)) < f.size:

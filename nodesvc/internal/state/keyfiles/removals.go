@@ -20,23 +20,23 @@ const (
 	ownWaitMax    = 5 * time.Second
 )
 
-// noteStray records a stray removal. The roster is locked.
-func (a *activity) noteStray() {
-	now := a.shared.config.RemovalClock()
-	if now.Sub(a.roster.lastRemoved) > responseQuiet {
-		a.roster.firstRemoved = now
+// noteStray records a stray removal. The Keeper is locked.
+func (k *key) noteStray() {
+	now := k.keeper.config.RemovalClock()
+	if now.Sub(k.keeper.lastRemoved) > responseQuiet {
+		k.keeper.firstRemoved = now
 	}
-	a.hasStray, a.roster.lastRemoved = true, now
+	k.hasStray, k.keeper.lastRemoved = true, now
 }
 
 // awaitQuiet waits until the key's stray removals may be replicated. It returns false if their series has lasted for longer than limit.
-func (a *activity) awaitQuiet(limit time.Duration) bool {
+func (k *key) awaitQuiet(limit time.Duration) bool {
 	for {
-		a.shared.tree.Verify()
-		a.roster.mu.Lock()
-		now := a.shared.config.RemovalClock()
-		hasStray, rest, age := a.hasStray, responseQuiet-now.Sub(a.roster.lastRemoved), now.Sub(a.roster.firstRemoved)
-		a.roster.mu.Unlock()
+		k.keeper.tree.Verify()
+		k.keeper.mu.Lock()
+		now := k.keeper.config.RemovalClock()
+		hasStray, rest, age := k.hasStray, responseQuiet-now.Sub(k.keeper.lastRemoved), now.Sub(k.keeper.firstRemoved)
+		k.keeper.mu.Unlock()
 		if !hasStray || rest <= 0 {
 			return true
 		} else if age > limit {
@@ -48,16 +48,16 @@ func (a *activity) awaitQuiet(limit time.Duration) bool {
 
 // keepUnrequested keeps the stored files of a directory that is gone, and tells the operator, unless a request for the key explains the
 // removal. A job of the service may have meant it, so the store cannot win. But a mistaken rm -r looks the same, and takes all of the key's files.
-func (d *directory) keepUnrequested(stored *dirstore.Stored) {
+func (k *key) keepUnrequested(stored *dirstore.Stored) {
 	reasons := make(map[dirstore.Entry]string)
 	isExplained := true
 	for _, e := range stored.Index.Entries {
 		if e.Kind.HasContent() {
 			reasons[e.Entry] = "its key's whole directory was removed, and no request for the key explains that"
-			isExplained = isExplained && d.witness.TraceOf(e.Path).Removal != verdict.WhileIdle
+			isExplained = isExplained && k.witness.TraceOf(e.Path).Removal != verdict.WhileIdle
 		}
 	}
 	if !isExplained {
-		d.shared.dirs.Local.Keep(d.path, stored.Files, reasons)
+		k.keeper.dirs.Local.Keep(k.path, stored.Files, reasons)
 	}
 }

@@ -1,68 +1,40 @@
 package keyfiles
 
-import (
-	"sync"
-	"syscall"
-	"time"
-)
+import "syscall"
 
-// roster has the keys that are in memory and the requests that wait for responses, and tells them of events.
-type roster struct {
-	shared   *shared
-	awakeMax int
-
-	// mu also guards the activity of each key, and the fields of visits that say so. Events are handled with the tree's lock, so no
-	// method of the tree is called with this one.
-	mu   sync.Mutex
-	keys map[string]*key // that are in use, changed or awake
-	// placed has the keys whose directories differ from a version in the store only by what the service has done under the watch.
-	placed    map[string]uint64
-	found     map[string]bool // keys that had files when the watch began, and were not looked at yet
-	answering map[*visit]bool // whose responses have not begun
-	awake     int             // keys whose directories are open
-	rootsLost uint64
-	jobs      map[string]time.Time // when a job has last written to a key of another node
-	// The times of the present series of stray removals, see removals.go.
-	firstRemoved, lastRemoved time.Time
-}
-
-func newRoster(shared *shared) *roster {
-	r := &roster{
-		shared: shared, awakeMax: awakeMax,
-		keys: make(map[string]*key), placed: make(map[string]uint64), found: make(map[string]bool), answering: make(map[*visit]bool),
-		jobs: make(map[string]time.Time),
-	}
+// awakeLimit returns how many directories may stay open without requests.
+func awakeLimit() int {
 	var limit syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
-		r.awakeMax = int(min(awakeMax, limit.Cur/descriptorShare))
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
+		return awakeMax
 	}
-	return r
+	return int(min(awakeMax, limit.Cur/descriptorShare))
 }
 
-// use returns a key, which stays in memory until its method release is called.
-func (r *roster) use(name string) *key {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	key := r.add(name)
-	key.activity.users++
+// useKey returns a key, which stays in memory until its method release is called.
+func (k *Keeper) useKey(name string) *key {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	key := k.addKey(name)
+	key.users++
 	return key
 }
 
-// add returns a key, which it adds if need be. The roster is locked.
-func (r *roster) add(name string) *key {
-	if r.keys[name] == nil {
-		r.keys[name] = newKey(name, r.shared, r)
+// addKey returns a key, which it adds if need be. The Keeper is locked.
+func (k *Keeper) addKey(name string) *key {
+	if k.keys[name] == nil {
+		k.keys[name] = newKey(name, k)
 	}
-	return r.keys[name]
+	return k.keys[name]
 }
 
-// useAll is use for the keys in memory of which is returns true. It calls is with the roster locked.
-func (r *roster) useAll(is func(*key) bool) (keys []*key) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, key := range r.keys {
+// useKeys is useKey for the keys in memory of which is returns true. It calls is with the Keeper locked.
+func (k *Keeper) useKeys(is func(*key) bool) (keys []*key) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, key := range k.keys {
 		if is(key) {
-			key.activity.users++
+			key.users++
 			keys = append(keys, key)
 		}
 	}

@@ -34,10 +34,10 @@ const (
 
 // work runs a round for which no request holds the slot. It returns an error if writes are not replicated.
 func (k *key) work() (err error) {
-	ctx, cancel := context.WithTimeout(k.shared.patient, holdWait)
+	ctx, cancel := context.WithTimeout(k.keeper.patient, holdWait)
 	defer cancel()
 	// Not with the turn: the slot may be about to be handed over, which waits for those who have it.
-	holdErr := k.shared.node.HoldSlot(ctx, []byte(k.name), func(held context.Context) {
+	holdErr := k.keeper.node.HoldSlot(ctx, []byte(k.name), func(held context.Context) {
 		k.turn.Lock()
 		defer k.turn.Unlock()
 		err = k.serve(held)
@@ -47,7 +47,7 @@ func (k *key) work() (err error) {
 	}
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if api.CodeOf(holdErr) == api.CodeNotOwner && localdirs.HasLeft(k.shared.node, k.dir.slot()) {
+	if api.CodeOf(holdErr) == api.CodeNotOwner && localdirs.HasLeft(k.keeper.node, k.slot()) {
 		return k.round(k.divert)
 	}
 	return k.round(func(change) error { return holdErr })
@@ -56,17 +56,17 @@ func (k *key) work() (err error) {
 // serve runs a round that replicates what the service has changed. The caller has the turn, and holds the slot.
 func (k *key) serve(held context.Context) error {
 	return k.round(func(c change) (err error) {
-		before := k.dir.placings
+		before := k.placings
 		for range attemptsMax {
-			if err = k.dir.wake(k.replicateFunc(held), false); err == nil && k.dir.open != nil {
+			if err = k.wake(k.replicateFunc(held), false); err == nil && k.dir != nil {
 				err = k.cut(held, dirstore.Origin{})
 			}
 			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, localdirs.ErrOutdated) {
 				break
 			}
 		}
-		if err == nil && c.isService && k.dir.placings != before {
-			return k.dir.errSetAside("the directory did not have the key's latest files")
+		if err == nil && c.isService && k.placings != before {
+			return k.errSetAside("the directory did not have the key's latest files")
 		}
 		return err
 	})
@@ -74,57 +74,57 @@ func (k *key) serve(held context.Context) error {
 
 // round runs a round, and returns the problem for those who wait for it. Changes that have failed stay for the next one.
 func (k *key) round(run func(change) error) error {
-	k.shared.tree.Verify()
-	k.roster.mu.Lock()
-	c, began := k.activity.change, time.Now()
-	k.activity.change, k.activity.isInRound = change{paths: c.paths}, true
-	k.activity.begun++
-	k.roster.mu.Unlock()
+	k.keeper.tree.Verify()
+	k.keeper.mu.Lock()
+	c, began := k.change, time.Now()
+	k.change, k.isInRound = change{paths: c.paths}, true
+	k.begun++
+	k.keeper.mu.Unlock()
 	var err error
-	if !k.dir.isOtherFile() {
+	if !k.isOtherFile() {
 		err = run(c)
 	}
-	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](err); isRefusal && k.dir.open != nil {
+	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](err); isRefusal && k.dir != nil {
 		err = k.refuse(refusal)
 	}
 	isLost := api.CodeOf(err) == api.CodeStateUnusable // nothing is left to do
 	if err == nil || isLost {
-		k.warning.resolve()
+		k.resolveWarning()
 	} else if c.exists() {
-		k.warning.ofDelay(c, err)
+		k.warnOfDelay(c, err)
 	}
 	k.served = k.problemOf(err)
-	k.roster.mu.Lock()
-	defer k.roster.mu.Unlock()
-	k.activity.isInRound, k.activity.nextRound = false, time.Now().Add(restShare*time.Since(began))
+	k.keeper.mu.Lock()
+	defer k.keeper.mu.Unlock()
+	k.isInRound, k.nextRound = false, time.Now().Add(restShare*time.Since(began))
 	if err != nil && !isLost && c.exists() {
-		k.activity.change.add(c)
-		k.activity.nextRound = time.Now().Add(retryPause)
+		k.change.add(c)
+		k.nextRound = time.Now().Add(retryPause)
 	}
-	k.activity.hasStray = k.activity.hasStray && k.activity.change.exists()
+	k.hasStray = k.hasStray && k.change.exists()
 	return k.served
 }
 
 func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	var sender dirstore.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
-	how := keydir.Cut{Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.dir.remember}
-	how.KeepsAttributes = k.shared.node.Level() >= api.AttributesLevel
+	how := keydir.Cut{Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.remember}
+	how.KeepsAttributes = k.keeper.node.Level() >= api.AttributesLevel
 	how.Shrinks = func() { held = fulldisk.Freeing(held) }
 	how.Replicate = func(records [][]byte) error { return k.replicateBy(held, &sender)(records) }
 	began := time.Now()
-	_, err := k.dir.open.Cut(how)
+	_, err := k.dir.Cut(how)
 	if errors.Is(err, localdirs.ErrOutdated) { // the replicas have lost nothing
-		k.shared.lastDeleted.forget(func(f deletedFile) bool { return f.key == k.name && f.at.After(began) })
+		k.keeper.lastDeleted.forget(func(f deletedFile) bool { return f.key == k.name && f.at.After(began) })
 	}
 	if err != nil {
 		return err
 	}
-	mayCommit := k.dir.open.MayCommit()
-	k.roster.mu.Lock()
-	defer k.roster.mu.Unlock()
-	if k.dir.notePlaced(); mayCommit {
-		k.activity.change.add(change{since: time.Now(), hasWrites: true})
+	mayCommit := k.dir.MayCommit()
+	k.keeper.mu.Lock()
+	defer k.keeper.mu.Unlock()
+	if k.notePlaced(); mayCommit {
+		k.change.add(change{since: time.Now(), hasWrites: true})
 	}
 	return nil
 }
@@ -137,20 +137,20 @@ func (k *key) replicateFunc(held context.Context) func([][]byte) error {
 // replicateBy is replicateFunc for any records, which may be only staged.
 func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([][]byte) error {
 	update := func(records iter.Seq2[[]byte, error]) error {
-		ctx, cancel := k.shared.lasting(held)
+		ctx, cancel := k.keeper.lasting(held)
 		defer cancel()
-		return k.shared.node.UpdateParts(ctx, []byte(k.name), k.shared.config.Store.Stamped(k.dir.slot(), []byte(k.name), records))
+		return k.keeper.node.UpdateParts(ctx, []byte(k.name), k.keeper.config.Store.Stamped(k.slot(), []byte(k.name), records))
 	}
 	return func(records [][]byte) error {
-		k.activity.awaitQuiet(ownWaitMax)
-		k.roster.mu.Lock()
-		if k.dir.root != k.roster.rootsLost {
-			k.roster.mu.Unlock()
+		k.awaitQuiet(ownWaitMax)
+		k.keeper.mu.Lock()
+		if k.root != k.keeper.rootsLost {
+			k.keeper.mu.Unlock()
 			return localdirs.ErrOutdated
 		}
-		k.activity.commits++
-		k.activity.lastWrite = time.Now()
-		k.roster.mu.Unlock()
+		k.commits++
+		k.lastWrite = time.Now()
+		k.keeper.mu.Unlock()
 		return sender.Send(records, update)
 	}
 }
@@ -158,12 +158,12 @@ func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([]
 // refuse sets aside what the replicas do not have of a directory that cannot be replicated.
 func (k *key) refuse(refusal *localdirs.Refusal) error {
 	problem := k.problemOf(refusal)
-	k.shared.config.Logger.Warn("a file cannot be replicated, so its key's last writes to files are set aside", "key", k.name,
+	k.keeper.config.Logger.Warn("a file cannot be replicated, so its key's last writes to files are set aside", "key", k.name,
 		"path", filepath.Join(k.path, refusal.Path), "reason", refusal.Reason)
-	k.roster.mu.Lock()
-	k.activity.failVisits(problem)
-	k.roster.mu.Unlock()
-	if err := k.dir.clean(problem.Error()); err != nil {
+	k.keeper.mu.Lock()
+	k.failVisits(problem)
+	k.keeper.mu.Unlock()
+	if err := k.clean(problem.Error()); err != nil {
 		return err
 	}
 	return problem
@@ -172,17 +172,17 @@ func (k *key) refuse(refusal *localdirs.Refusal) error {
 // divert is the round of a key that another node serves.
 func (k *key) divert(c change) error {
 	if c.isJob {
-		k.roster.mu.Lock()
-		k.roster.jobs[k.name] = time.Now()
-		k.roster.mu.Unlock()
+		k.keeper.mu.Lock()
+		k.keeper.jobs[k.name] = time.Now()
+		k.keeper.mu.Unlock()
 	}
-	if _, err := os.Lstat(k.path); err != nil && !k.shared.dirs.Placer.WasPlaced(k.dir.slot(), []byte(k.name)) {
+	if _, err := os.Lstat(k.path); err != nil && !k.keeper.dirs.Placer.WasPlaced(k.slot(), []byte(k.name)) {
 		return nil
 	}
-	if err := k.dir.clean(reasonElsewhere); err != nil || !c.isService {
+	if err := k.clean(reasonElsewhere); err != nil || !c.isService {
 		return err
 	}
-	return k.dir.errSetAside("another node serves its key")
+	return k.errSetAside("another node serves its key")
 }
 
 // problemOf returns what a client is told of a round's error. The writes are not undone, so none says that the request had no effect.

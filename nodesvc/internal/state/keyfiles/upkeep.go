@@ -20,20 +20,20 @@ const (
 
 // startRounds starts the rounds that no response waits for, and has idle keys rest.
 func (k *Keeper) startRounds() {
-	if k.shared.node.View() == nil {
+	if k.node.View() == nil {
 		return
 	}
-	for _, key := range k.roster.useAll(func(key *key) bool { return key.activity.queue() }) {
+	for _, key := range k.useKeys(func(key *key) bool { return key.queue() }) {
 		k.rounds <- struct{}{}
 		k.running.Go(func() {
-			if key.activity.pending().exists() && k.open.Err() == nil {
+			if key.pending().exists() && k.open.Err() == nil {
 				_ = key.work() // it tells those whom an error concerns
 			} else {
 				key.rest()
 			}
-			k.roster.mu.Lock()
-			key.activity.isQueued = false
-			k.roster.mu.Unlock()
+			k.mu.Lock()
+			key.isQueued = false
+			k.mu.Unlock()
 			key.release()
 			<-k.rounds
 		})
@@ -42,21 +42,21 @@ func (k *Keeper) startRounds() {
 
 // sweep removes the directories of slots that have left.
 func (k *Keeper) sweep() {
-	k.roster.mu.Lock()
-	maps.DeleteFunc(k.roster.jobs, func(_ string, last time.Time) bool { return time.Since(last) > jobMemory })
-	k.roster.mu.Unlock()
-	err := k.shared.dirs.Local.Sweep(k.shared.node, func(slot api.Slot, name []byte) error {
-		key := k.roster.use(string(name))
+	k.mu.Lock()
+	maps.DeleteFunc(k.jobs, func(_ string, last time.Time) bool { return time.Since(last) > jobMemory })
+	k.mu.Unlock()
+	err := k.dirs.Local.Sweep(k.node, func(slot api.Slot, name []byte) error {
+		key := k.useKey(string(name))
 		defer key.release()
 		key.turn.Lock()
 		defer key.turn.Unlock()
-		if k.open.Err() != nil || !localdirs.HasLeft(k.shared.node, slot) {
+		if k.open.Err() != nil || !localdirs.HasLeft(k.node, slot) {
 			return nil
 		}
-		key.dir.close()
-		return key.dir.place(func() error { return k.shared.dirs.Remove(slot, name, place.Leftovers{Reason: reasonElsewhere}) })
+		key.closeDir()
+		return key.place(func() error { return k.dirs.Remove(slot, name, place.Leftovers{Reason: reasonElsewhere}) })
 	})
 	if err != nil {
-		k.shared.config.Logger.Warn("cannot remove the files of keys that other nodes serve", "error", err)
+		k.config.Logger.Warn("cannot remove the files of keys that other nodes serve", "error", err)
 	}
 }

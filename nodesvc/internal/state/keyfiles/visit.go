@@ -17,17 +17,16 @@ func (*Keeper) Options() gate.Options { return gate.Options{} }
 // Begin implements gate.Keeper.
 func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 	if r.Key != nil {
-		if err := k.shared.config.Pattern.check(string(r.Key)); err != nil {
+		if err := k.config.Pattern.check(string(r.Key)); err != nil {
 			return nil, err
 		}
 	}
-	return &visit{shared: k.shared, roster: k.roster, request: r, undone: make(chan struct{})}, nil
+	return &visit{keeper: k, request: r, undone: make(chan struct{})}, nil
 }
 
 // visit is a request, a stream or a socket that is in the service. It implements gate.Visit.
 type visit struct {
-	shared    *shared
-	roster    *roster
+	keeper    *Keeper
 	request   *gate.Request
 	key       *key // nil: the request has none, or has not entered
 	held      context.Context
@@ -36,7 +35,7 @@ type visit struct {
 	hasHead   bool // the final response has begun
 	hadOthers bool // it has waited for some
 
-	// The roster's lock guards these.
+	// The Keeper's lock guards these.
 	commits uint64 // of the key, when it entered
 	failure error
 	lost    error // says that its writes to another key were set aside
@@ -46,12 +45,12 @@ type visit struct {
 
 // Enter implements gate.Visit. The key's directory exists afterwards.
 func (v *visit) Enter(held context.Context) error {
-	v.shared.tree.Verify() // earlier writes are not those of this request
+	v.keeper.tree.Verify() // earlier writes are not those of this request
 	if v.held = held; v.request.Key != nil {
-		v.key = v.roster.use(string(v.request.Key))
+		v.key = v.keeper.useKey(string(v.request.Key))
 		v.key.turn.Lock()
 		defer v.key.turn.Unlock()
-		if dir := v.key.dir.open; dir != nil && !v.request.IsSafe() && (dir.Recheck() || v.key.witness.HasIdleWrite()) {
+		if dir := v.key.dir; dir != nil && !v.request.IsSafe() && (dir.Recheck() || v.key.witness.HasIdleWrite()) {
 			_ = v.key.serve(held) // after a refusal, the files are put back below
 		}
 		if err := v.key.admit(held); err != nil {
@@ -59,19 +58,19 @@ func (v *visit) Enter(held context.Context) error {
 		}
 		v.work = v.key.witness.Begin()
 	}
-	v.roster.mu.Lock()
-	defer v.roster.mu.Unlock()
-	if v.roster.answering[v] = true; v.key != nil {
-		v.key.activity.visits[v], v.commits = true, v.key.activity.commits
+	v.keeper.mu.Lock()
+	defer v.keeper.mu.Unlock()
+	if v.keeper.answering[v] = true; v.key != nil {
+		v.key.visits[v], v.commits = true, v.key.commits
 	}
 	return nil
 }
 
-// isOf reports whether the request has entered the key with an activity.
-func (v *visit) isOf(a *activity) bool { return v.key != nil && &v.key.activity == a }
+// isOf reports whether the request has entered a key.
+func (v *visit) isOf(k *key) bool { return v.key == k }
 
-// mayWrite reports whether the request is not safe, and its response has not begun. The roster is locked.
-func (v *visit) mayWrite() bool { return v.roster.answering[v] && !v.request.IsSafe() }
+// mayWrite reports whether the request is not safe, and its response has not begun. The Keeper is locked.
+func (v *visit) mayWrite() bool { return v.keeper.answering[v] && !v.request.IsSafe() }
 
 // Head implements gate.Visit.
 func (v *visit) Head(status int, _ http.Header) int {
@@ -82,16 +81,16 @@ func (v *visit) Head(status int, _ http.Header) int {
 
 // Settle implements gate.Visit. The keeper of the databases confirms that the node still serves the key.
 func (v *visit) Settle([]byte) (err error) {
-	v.shared.tree.Verify()
-	v.roster.mu.Lock()
+	v.keeper.tree.Verify()
+	v.keeper.mu.Lock()
 	others, begun := maps.Clone(v.others), uint64(0)
 	if v.key != nil {
-		begun = v.key.activity.begun
+		begun = v.key.begun
 	}
 	if v.hasHead { // after an interim response, the service goes on
-		delete(v.roster.answering, v)
+		delete(v.keeper.answering, v)
 	}
-	v.roster.mu.Unlock()
+	v.keeper.mu.Unlock()
 	if v.key != nil {
 		err = v.key.settle(v.held, begun)
 	}
@@ -100,8 +99,8 @@ func (v *visit) Settle([]byte) (err error) {
 			err = otherErr
 		}
 	}
-	v.roster.mu.Lock()
-	defer v.roster.mu.Unlock()
+	v.keeper.mu.Lock()
+	defer v.keeper.mu.Unlock()
 	if v.hasHead && v.others != nil {
 		v.others, v.hadOthers = nil, true
 	}
@@ -111,16 +110,16 @@ func (v *visit) Settle([]byte) (err error) {
 // settleOther returns when the changes of a key for which no request holds the slot are replicated or set aside. It may leave
 // stray removals to the background.
 func (v *visit) settleOther(name string) error {
-	other := v.roster.use(name)
+	other := v.keeper.useKey(name)
 	defer other.release()
-	v.roster.mu.Lock()
-	hasStray := other.activity.hasStray
-	v.roster.mu.Unlock()
-	if hasStray && (v.request.IsSafe() || !other.activity.awaitQuiet(otherWaitMax)) {
+	v.keeper.mu.Lock()
+	hasStray := other.hasStray
+	v.keeper.mu.Unlock()
+	if hasStray && (v.request.IsSafe() || !other.awaitQuiet(otherWaitMax)) {
 		return nil
 	}
 	other.turn.Lock()
-	isChanged, err := other.activity.pending().exists(), other.served
+	isChanged, err := other.pending().exists(), other.served
 	other.turn.Unlock()
 	if isChanged {
 		return other.work()
@@ -130,10 +129,10 @@ func (v *visit) settleOther(name string) error {
 
 // Replicated implements gate.Visit. What is written and not replicated yet counts, because it is not undone.
 func (v *visit) Replicated() bool {
-	v.shared.tree.Drain()
-	v.roster.mu.Lock()
-	defer v.roster.mu.Unlock()
-	hasOwn := v.key != nil && (v.key.activity.commits != v.commits || v.key.activity.change.exists() || v.key.activity.isInRound)
+	v.keeper.tree.Drain()
+	v.keeper.mu.Lock()
+	defer v.keeper.mu.Unlock()
+	hasOwn := v.key != nil && (v.key.commits != v.commits || v.key.change.exists() || v.key.isInRound)
 	return hasOwn || len(v.others) > 0 || v.hadOthers
 }
 
@@ -145,22 +144,22 @@ func (v *visit) LastWrite() time.Time {
 	if v.key == nil {
 		return time.Time{}
 	}
-	v.roster.mu.Lock()
-	defer v.roster.mu.Unlock()
-	return v.key.activity.lastWrite
+	v.keeper.mu.Lock()
+	defer v.keeper.mu.Unlock()
+	return v.key.lastWrite
 }
 
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
 	if v.work.End(); v.key != nil && outcome != gate.NotSent && !v.hasHead {
-		v.shared.unfinished.Add(v.key.name)
+		v.keeper.unfinished.Add(v.key.name)
 	}
-	v.roster.mu.Lock()
-	if delete(v.roster.answering, v); v.key != nil {
-		delete(v.key.activity.visits, v)
-		v.key.activity.lastUsed = time.Now()
+	v.keeper.mu.Lock()
+	if delete(v.keeper.answering, v); v.key != nil {
+		delete(v.key.visits, v)
+		v.key.lastUsed = time.Now()
 	}
-	v.roster.mu.Unlock()
+	v.keeper.mu.Unlock()
 	if v.key != nil {
 		v.key.release()
 	}

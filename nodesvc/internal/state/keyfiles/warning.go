@@ -9,33 +9,28 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
-// warning tells the operator of a key's writes that are not replicated, until they are. The key's turn guards it.
-type warning struct {
-	shared *shared
-	path   string // of the key's directory
-	warned string // the path of a warning that lasts
-}
+// The operator is told of a key's writes that are not replicated, until they are. These methods need the key's turn.
 
-// ofDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
-func (w *warning) ofDelay(c change, cause error) {
+// warnOfDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
+func (k *key) warnOfDelay(c change, cause error) {
 	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](cause); isRefusal {
-		w.raise(filepath.Join(w.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
+		k.warn(filepath.Join(k.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
 	} else if c.hasWrites && time.Since(c.since) > delayMax {
-		w.raise(w.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
+		k.warn(k.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
 	}
 }
 
-func (w *warning) raise(path, reason, remedy string) {
-	if w.warned != path {
-		w.resolve()
+func (k *key) warn(path, reason, remedy string) {
+	if k.warned != path {
+		k.resolveWarning()
 	}
-	w.warned = path
-	w.shared.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy})
+	k.warned = path
+	k.keeper.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy})
 }
 
-func (w *warning) resolve() {
-	if w.shared.config.Resolve(w.path); w.warned != "" {
-		w.shared.config.Resolve(w.warned)
+func (k *key) resolveWarning() {
+	if k.keeper.config.Resolve(k.path); k.warned != "" {
+		k.keeper.config.Resolve(k.warned)
 	}
-	w.warned = ""
+	k.warned = ""
 }
