@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
@@ -111,7 +112,12 @@ func TestGRPC(t *testing.T) {
 // TestGRPCOverTLS: the server gets the check's headers, and its Host as the authority.
 func TestGRPCOverTLS(t *testing.T) {
 	issuer := authority.New(t)
-	listener, err := issuer.Security(transport.RoleNode, "n1").Listen("127.0.0.1:0")
+	files := issuer.Files(transport.RoleNode, "n1")
+	secured, err := credentials.NewServerTLSFromFile(files.Cert, files.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +127,7 @@ func TestGRPCOverTLS(t *testing.T) {
 		received <- fields
 		return serve(ctx, request)
 	}
-	server := grpc.NewServer(grpc.UnaryInterceptor(record))
+	server := grpc.NewServer(grpc.Creds(secured), grpc.UnaryInterceptor(record))
 	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
 	go func() { _ = server.Serve(listener) }()
 	defer server.Stop()
