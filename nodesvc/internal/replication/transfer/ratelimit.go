@@ -69,13 +69,6 @@ func (l *RateLimiter) Reserve(size int) time.Duration {
 	return l.free.Sub(now)
 }
 
-// Rate returns the present rate in bytes per second; 0: no limit.
-func (l *RateLimiter) Rate() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return uint64(l.rate)
-}
-
 // AdjustRate adapts the rate to the latency of requests. It is called about once a second, with the p99 latency since the last call,
 // 0 if there were no requests, and whether anything was copied since then.
 func (l *RateLimiter) AdjustRate(p99 time.Duration, copying bool) {

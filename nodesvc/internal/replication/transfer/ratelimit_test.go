@@ -68,7 +68,7 @@ func TestAdjustRate(t *testing.T) {
 		for range times {
 			limiter.AdjustRate(p99, true)
 		}
-		if got := limiter.Rate(); got != want {
+		if got := uint64(limiter.rate); got != want {
 			t.Errorf("after %d calls with %v the rate is %d, want %d", times, p99, got, want)
 		}
 	}
@@ -131,7 +131,7 @@ func TestAdjustRateWithoutCopies(t *testing.T) {
 	f := func(p99 time.Duration, copying bool, want uint64) {
 		t.Helper()
 		limiter.AdjustRate(p99, copying)
-		if got := limiter.Rate(); got != want {
+		if got := uint64(limiter.rate); got != want {
 			t.Errorf("after %v the rate is %d, want %d", p99, got, want)
 		}
 	}
