@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"log/slog"
-	"sync"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
@@ -23,15 +21,6 @@ type Mender interface {
 // NewMender returns the Mender for a slot with damaged values. A read of one of these fails the store.
 type NewMender func(store Store, slot api.Slot, damaged [][]byte) (Mender, error)
 
-// repairs mends the damaged files of package blob, and knows which values that has cost.
-type repairs struct {
-	store     *pebbleStore
-	newMender NewMender // nil: the store has no such files, or a damaged one costs its slot
-	logger    *slog.Logger
-	areMended bool
-	losses    sync.Map // api.Slot → loss
-}
-
 // damagedBlob has the values of one file that cannot be read.
 type damagedBlob struct {
 	file     *blobFile
@@ -40,53 +29,53 @@ type damagedBlob struct {
 }
 
 func (s *pebbleStore) MendFiles() (err error) {
-	if s.repairs.newMender == nil || s.repairs.areMended {
+	if s.newMender == nil || s.areBlobsMended {
 		return nil
 	}
 	defer s.db.recoverPanic(&err)
-	return s.blobs.Sweep(context.Background(), func(context.Context) error { return s.repairs.mendAll() })
+	return s.blobs.Sweep(context.Background(), func(context.Context) error { return s.mendBlobs() })
 }
 
-func (r *repairs) mendAll() error {
+func (s *pebbleStore) mendBlobs() error {
 	bySlot := make(map[api.Slot][]*blobFile)
-	for _, f := range r.store.blobs.where(func(*blobFile) bool { return true }) {
+	for _, f := range s.blobs.where(func(*blobFile) bool { return true }) {
 		bySlot[f.slot()] = append(bySlot[f.slot()], f)
 	}
 	for slot, files := range bySlot {
-		if err := r.mendSlot(slot, files); err != nil {
+		if err := s.mendSlot(slot, files); err != nil {
 			return err
 		}
 	}
-	r.areMended = true
+	s.areBlobsMended = true
 	return nil
 }
 
-func (r *repairs) mendSlot(slot api.Slot, files []*blobFile) error {
-	damaged, keys, err := r.store.blobs.findDamaged(files)
+func (s *pebbleStore) mendSlot(slot api.Slot, files []*blobFile) error {
+	damaged, keys, err := s.blobs.findDamaged(files)
 	if err != nil || len(damaged) == 0 {
 		return err
 	}
-	mender, err := r.newMender(r.store, slot, keys)
+	mender, err := s.newMender(s, slot, keys)
 	if err != nil {
 		return err
 	}
 	var written []*blobFile
 	for _, d := range damaged {
 		recall := func(i int) []byte { return mender.Recall(d.keys[i], int(d.pointers[i].Size)) }
-		if err := r.store.blobs.Mend(d.pointers, recall); err != nil {
-			r.logger.Warn("cannot write a damaged file again", "path", r.store.blobs.Path(d.file.name), "error", err)
+		if err := s.blobs.Mend(d.pointers, recall); err != nil {
+			s.logger.Warn("cannot write a damaged file again", "path", s.blobs.Path(d.file.name), "error", err)
 		}
 		written = append(written, d.file)
 	}
-	damaged, lost, err := r.store.blobs.findDamaged(written)
+	damaged, lost, err := s.blobs.findDamaged(written)
 	if err != nil {
 		return err
 	}
-	r.logger.Warn("the store has mended what it can of damaged files", "slot", slot, "mended_values", len(keys)-len(lost), "lost_values", len(lost))
+	s.logger.Warn("the store has mended what it can of damaged files", "slot", slot, "mended_values", len(keys)-len(lost), "lost_values", len(lost))
 	if len(lost) == 0 {
 		return nil
 	}
-	return r.blank(slot, damaged, loss{lost, mender})
+	return s.blank(slot, damaged, loss{lost, mender})
 }
 
 // findDamaged returns the files with values that cannot be read, and the keys of all these values.

@@ -201,8 +201,8 @@ func (s *pebbleStore) loadBlobs() error {
 	if err := b.readEntries(); err != nil {
 		return err
 	}
-	if _, damage := s.files.Damage(); damage != nil && s.repairs.newMender != nil {
-		if err := s.repairs.mendAll(); err != nil {
+	if _, damage := s.files.Damage(); damage != nil && s.newMender != nil {
+		if err := s.mendBlobs(); err != nil {
 			return err
 		}
 	}

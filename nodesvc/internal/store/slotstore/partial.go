@@ -12,18 +12,18 @@ type loss struct {
 }
 
 // blank makes a slot partial.
-func (r *repairs) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
-	h, err := r.store.header(slot)
+func (s *pebbleStore) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
+	h, err := s.header(slot)
 	if err != nil {
 		return err
 	}
 	if h.restoring {
-		return r.store.Drop(slot)
+		return s.Drop(slot)
 	}
 	h.restoring = true
-	r.losses.Store(slot, lost)
+	s.losses.Store(slot, lost)
 	for _, d := range damaged {
-		err := r.store.writeSlot(slot, r.store.db.durably, func(b *pebbleBatch) error {
+		err := s.writeSlot(slot, s.db.durably, func(b *pebbleBatch) error {
 			for i, key := range d.keys {
 				b.Set(key, make([]byte, d.pointers[i].Size))
 			}
@@ -37,7 +37,7 @@ func (r *repairs) blank(slot api.Slot, damaged []damagedBlob, lost loss) error {
 }
 
 func (s *pebbleStore) IsPartial(slot api.Slot) (isPartial bool, err error) {
-	if _, hasLoss := s.repairs.losses.Load(slot); !hasLoss {
+	if _, hasLoss := s.losses.Load(slot); !hasLoss {
 		return false, nil
 	}
 	defer s.db.recoverPanic(&err)
@@ -55,7 +55,7 @@ func (s *pebbleStore) NoteDamage(slot api.Slot) (err error) {
 		return err
 	}
 	h.restoring = false
-	stored, _ := s.repairs.losses.LoadAndDelete(slot)
+	stored, _ := s.losses.LoadAndDelete(slot)
 	lost := stored.(loss)
 	return s.writeSlot(slot, s.db.durably, func(b *pebbleBatch) error {
 		for _, key := range lost.keys {

@@ -96,7 +96,7 @@ func openOnDisk(config Config) (*pebbleStore, error) {
 	if s.format.Owner != nil {
 		s.blobs = newBlobs(blob.Beside(fs, dir), s.format)
 		s.blobs.db = &s.db
-		s.repairs.newMender, s.repairs.logger = config.NewMender, logger
+		s.newMender, s.logger = config.NewMender, logger
 	}
 	options := s.options(fs, logger)
 	options.Lock = lock
@@ -114,7 +114,7 @@ func newStore(config Config) *pebbleStore {
 		Error: failure, format: config.Format, isScratch: config.Scratch, restoreBatch: cmp.Or(config.RestoreBatch, restoreBatchDefault),
 		db: database{failure: failure, durably: pebble.NoSync, cache: new(valueCache)},
 	}
-	s.deletions.db, s.repairs.store = &s.db, s
+	s.deletions.db = &s.db
 	return s
 }
 
@@ -133,7 +133,7 @@ func (s *pebbleStore) open(path string, options *pebble.Options) (err error) {
 		s.db.pebble, err = scrub.OpenPebble(path, options)
 	} else {
 		schema := scrub.Schema{SlotPrefixes: []byte{slotRecords}, Slots: 1 << 16, LayoutKey: layoutKey, Layout: []byte(s.format.Layout)}
-		if s.repairs.newMender == nil { // with a Mender, the files are read after the repair instead
+		if s.newMender == nil { // with a Mender, the files are read after the repair instead
 			schema.Check = s.blobs.checker(s.format)
 		}
 		s.db.pebble, s.files, err = scrub.Open(path, options, schema, s.Error)
@@ -230,7 +230,7 @@ func (d *database) isEmpty() (bool, error) {
 func (s *pebbleStore) dropUnfinished() error {
 	var unfinished []api.Slot
 	err := s.eachHeader(func(slot api.Slot, h slotHeader) {
-		if _, isPartial := s.repairs.losses.Load(slot); h.restoring && !isPartial {
+		if _, isPartial := s.losses.Load(slot); h.restoring && !isPartial {
 			unfinished = append(unfinished, slot)
 		}
 	})

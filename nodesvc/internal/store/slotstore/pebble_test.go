@@ -1,7 +1,6 @@
 package slotstore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -104,7 +103,7 @@ func TestFailedSyncFailsStore(t *testing.T) {
 			}
 			<-store.Failed()
 			_, errGet := store.Slot(7).Get(keyNamed("a"))
-			if errGet == nil || store.Err() == nil || putDurably(nil) == nil || store.Probe(context.Background()) == nil {
+			if errGet == nil || store.Err() == nil || putDurably(nil) == nil || store.db.probe() == nil {
 				t.Errorf("%d bytes, operation %d: the store has not failed", size, operation)
 			}
 			mustClose(t, store)

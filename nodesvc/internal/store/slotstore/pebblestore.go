@@ -2,6 +2,8 @@ package slotstore
 
 import (
 	"errors"
+	"log/slog"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -25,7 +27,12 @@ type pebbleStore struct {
 	purger       *scrub.Purger
 	deletions    deletions
 	isScratch    bool
-	repairs      repairs
+
+	// For damaged files of package blob, see blobmend.go.
+	newMender      NewMender // nil: the store has no such files, or a damaged one costs its slot
+	logger         *slog.Logger
+	areBlobsMended bool
+	losses         sync.Map // api.Slot → loss
 }
 
 func (s *pebbleStore) Update(slot api.Slot, seq ownership.Seq, change func(Batch) error) (err error) {

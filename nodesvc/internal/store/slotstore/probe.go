@@ -60,8 +60,7 @@ func (p *probes) count() (isDue bool) {
 	return true
 }
 
-func (s *pebbleStore) Probe(context.Context) error { return s.db.probe() }
-
+// probe makes a small durable write.
 func (d *database) probe() (err error) {
 	defer d.recoverPanic(&err)
 	if err := d.checkUnbroken(); err != nil {

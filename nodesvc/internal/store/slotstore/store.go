@@ -105,10 +105,8 @@ type Store interface {
 	// WriteBlobs once it has opened the log.
 	WriteBlobs(ofRecord func(api.Slot, ownership.Seq) (path string, size int))
 
-	// Probe makes a small durable write, and returns its error.
-	Probe(context.Context) error
-	// ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has few other writes,
-	// most calls write nothing, and only report whether the store has failed.
+	// ProbeSparingly makes a small durable write, and returns its error. It is for a store in a node's data directory, whose disk the node
+	// tests itself. While the store has few other writes, most calls write nothing, and only report whether the store has failed.
 	// A store whose writes wait for its own merges passes as long as those go on.
 	ProbeSparingly(context.Context) error
 	// VerifyFiles implements nodesvc.Verifier. The store fails if a file is damaged.
