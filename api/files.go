@@ -35,13 +35,10 @@ const (
 	FileUnwatched FileWarningKind = "unwatched"
 	// FileSavedLate is a file that a key's program saves after it has responded to a write.
 	FileSavedLate FileWarningKind = "saved_late"
-	// FileOutsideVolumes is a database that the program of an image has written outside of its volumes. Only nodes of earlier
-	// versions report it, because they lose it when the program stops.
-	FileOutsideVolumes FileWarningKind = "outside_volumes"
 )
 
 // FileWarningKinds lists the kinds of FileWarning, the worst first.
-var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileHealed, FileOutsideVolumes, FileUnwatched, FileSavedLate, FileUnmatched}
+var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileHealed, FileUnwatched, FileSavedLate, FileUnmatched}
 
 // KeptFile is a version of one of a key's files that a sidecar has set aside.
 type KeptFile struct {

@@ -370,8 +370,6 @@ type BeatResponse struct {
 	Version Version    `json:"version"`
 	Status  NodeStatus `json:"status"`
 	Level   int        `json:"level,omitempty"` // of the cluster
-	// KeyRecords tells nodes of f6cd4ee1 that they may copy and delete keys without asking first.
-	KeyRecords bool `json:"key_records,omitempty"`
 	// Domains says that hosts are listed, so that the deletion of a key needs the control plane.
 	Domains bool `json:"domains,omitempty"`
 	// Erasures says that the node has erasures to confirm, see ErasureReport.

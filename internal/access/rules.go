@@ -64,9 +64,8 @@ var Exceptions = map[string]Rule{
 	"GET /v1/keys/limits":             {Roles: operators},
 	"GET /v1/nodes/{id}/restrictions": {Roles: operators, Self: transport.RoleNode},
 
-	"POST /v1/nodes/{id}/suspects":    {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/nodes/{id}/erasures":    {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/suspects": {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/erasures": {Roles: operators, Self: transport.RoleNode},
 
 	"GET /v1/archive/history": {Roles: operators},
 	"POST /v1/archive/check":  {Roles: readers},                             // the doctor sends it

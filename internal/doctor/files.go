@@ -26,8 +26,6 @@ var fileTexts = map[api.FileWarningKind]struct{ what, do string }{
 	api.FileUnwatched: {"in which the sidecar cannot see every write", "follow the remedy in the node's log"},
 	// The warning `saved_late`. The program must save within 2 s.
 	api.FileSavedLate: {"that its program saves after it has responded, so that a crash loses acknowledged writes", "have the program save sooner, or raise --wait-for-saves"},
-	// The warning `outside_volumes`. Only a node of an earlier version loses such a database, so an upgrade of the node helps too.
-	api.FileOutsideVolumes: {"with a database outside of its image's volumes, which is lost when the program stops", "deploy the image with a further --volume"},
 	// The warning `unmatched`. The file stays behind when its key moves. A pattern of --local without a slash matches a name in any
 	// directory. Other patterns, unless they are absolute, are relative to the directory in which the pattern of --sqlite begins.
 	api.FileUnmatched: {"that no pattern covers, and that no other node has", "cover them with --sqlite, store them elsewhere, or declare them with --local"},

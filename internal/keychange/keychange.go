@@ -23,8 +23,6 @@ const (
 	ImageName  = "image"  // GET the image of a key; its digest is a trailer
 	DigestName = "digest" // GET the Digest of a key's image
 	LifeName   = "life"   // GET the Life of a key
-	// DeleteLifeName is the same as DeleteName. Members of f6cd4ee1 use it if the client has named a life.
-	DeleteLifeName = "delete-life"
 )
 
 // Event is a line of JSON in a node's response. The last one has a result or a problem.

@@ -79,7 +79,7 @@ func (m meters) addWarnings(registry *prometheus.Registry) {
 		labels := prometheus.Labels{"kind": string(kind)}
 		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "stead_sidecar_file_warnings_total", ConstLabels: labels,
-			Help: "Warnings about files of the service that are not replicated: set_aside, damaged, healed, outside_volumes, unwatched, saved_late or unmatched.",
+			Help: "Warnings about files of the service that are not replicated: set_aside, damaged, healed, unwatched, saved_late or unmatched.",
 		}, func() float64 {
 			if m.warnings == nil {
 				return 0

@@ -34,7 +34,7 @@ func TestSidecarKeepsLoginWithItsConnection(t *testing.T) {
 	service.AwaitLogins(t, 0)
 }
 
-// A proxy of an earlier version sends credentials over stead-mux, where the next request may be anybody's.
+// Credentials that arrive over stead-mux begin no login, because the next request there may be anybody's.
 func TestSidecarKeepsNoLoginOfSharedConnection(t *testing.T) {
 	_, path := openIntranet(t)
 	for _, credentials := range []string{"Authorization: NTLM hello\r\n", "Authorization: NTLM ann\r\n", ""} {

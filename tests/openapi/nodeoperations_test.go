@@ -106,12 +106,6 @@ var nodeOperations = []operation{
 		},
 	},
 	{
-		endpoint: "POST /v1/nodes/{id}/key-records", id: "allowKeyRecords", tag: nodesTag, write: true,
-		summary: "A node is about to write records that earlier versions cannot read. From then on, the cluster refuses nodes of those versions.",
-		body:    struct{}{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeUnsupported},
-		requests: []apiRequest{{path: "/v1/nodes/n1/key-records", status: 200}},
-	},
-	{
 		endpoint: "GET /v1/keys/suspended", id: "listSuspendedKeys", tag: keysTag, query: []string{"consistency"},
 		summary:   "List the keys that are suspended or suspects. Only operators see the keys themselves.",
 		responses: responses{200: jsonOf(api.Restrictions{})},

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/noroute"
 )
 
 // refusalMax is how much of a leader's 503 response is read before it is relayed, in bytes.
@@ -30,7 +29,6 @@ var longPaths = []string{keyCreatePath, keyCopyPath, keyDeletePath, keyErasePath
 // forwarder forwards requests to the leader.
 type forwarder struct {
 	replica   Replica
-	members   Membership
 	http      *http.Client
 	noTimeout *http.Client // for snapshots, whose time is limited by the request's context
 	// identified: members have certificates, and trust each other to name the client of a forwarded request.
@@ -89,11 +87,8 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 		return forwardError(r, err)
 	}
 	defer response.Body.Close()
-	switch response.StatusCode {
-	case http.StatusServiceUnavailable:
+	if response.StatusCode == http.StatusServiceUnavailable {
 		return refused(w, response)
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		return f.notFound(w, r, response)
 	}
 	w.Header().Set(api.HeaderForwarded, string(f.replica.ID()))
 	relay(w, response, response.Body)
@@ -130,26 +125,6 @@ func refused(w http.ResponseWriter, response *http.Response) error {
 	}
 	relay(w, response, body)
 	return nil
-}
-
-// notFound returns a problem if the leader lacks the route, which this member has. It relays any other 404 or 405.
-func (f *forwarder) notFound(w http.ResponseWriter, r *http.Request, response *http.Response) error {
-	problem, body := problemOf(response)
-	if !noroute.Is(problem) {
-		w.Header().Set(api.HeaderForwarded, string(f.replica.ID()))
-		relay(w, response, body)
-		return nil
-	}
-	name := string(f.replica.Leader())
-	for _, member := range f.members.Members() {
-		if member.Leader {
-			name = member.Name
-		}
-	}
-	if allowed := response.Header.Get("Allow"); allowed != "" {
-		w.Header().Set("Allow", allowed)
-	}
-	return noroute.AtLeader(problem.Code, name, r.Method, r.URL.Path)
 }
 
 // problemOf returns the problem in a response, and the whole body. The problem is empty if there is none.

@@ -10,7 +10,6 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
-	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/nodeadvice"
 	"github.com/stead-io/stead/internal/reach"
 	"github.com/stead-io/stead/internal/slotclient"
@@ -65,19 +64,4 @@ func checkNodesKnowKeys(state *fsm.State) *api.Problem {
 	}
 	return api.NewProblem(api.CodeUnsupported, "the nodes of this cluster are unchanged servers, which take no orders about keys and tell nothing about them").
 		WithNext(insteadOfKeys)
-}
-
-// keyRecordRoutes serve nodes of f6cd4ee1, which ask before they first copy or delete a key.
-type keyRecordRoutes struct{ commands *commandWriter }
-
-func (g *keyRecordRoutes) routes() []route {
-	return []route{{"POST", "/v1/nodes/{id}/key-records", onLeader, g.allow}}
-}
-
-// allow answers POST /v1/nodes/{id}/key-records.
-func (g *keyRecordRoutes) allow(w http.ResponseWriter, r *http.Request) error {
-	if problem := decodeLenient(r, &struct{}{}); problem != nil {
-		return problem
-	}
-	return g.commands.proposeAndRespond(w, r, tenants.AllowKeyRecords{})
 }

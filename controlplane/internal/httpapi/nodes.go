@@ -186,7 +186,6 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	state := g.replica.State()
 	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat)}
-	response.KeyRecords = state.Tenants().HasKeyRecords()
 	response.Domains = len(state.Tenants().Domains().Hosts) > 0
 	response.Scheme, response.Hosts = g.scheme.Heard(), hostsFor(state.Tenants().Domains(), beat.Hosts)
 	response.Archive = g.archive.exchange(state, id, beat)

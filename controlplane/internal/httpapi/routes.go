@@ -77,7 +77,6 @@ func (s *Server) attachGroups(config Config) {
 		&restrictionRoutes{replica: control.Replica, commands: commands, informed: informed, owners: owners, logger: logger},
 		&limitRoutes{replica: control.Replica, owners: owners, informed: informed},
 		&rebuildRoutes{limitRoutes{replica: control.Replica, owners: owners, informed: informed}},
-		&keyRecordRoutes{commands: commands},
 		&programRoutes{replica: control.Replica, commands: commands},
 		&jobRoutes{replica: control.Replica, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control.Replica, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},

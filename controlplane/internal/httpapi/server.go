@@ -19,7 +19,6 @@ import (
 	"github.com/stead-io/stead/internal/access"
 	"github.com/stead-io/stead/internal/console"
 	"github.com/stead-io/stead/internal/control/planner"
-	"github.com/stead-io/stead/internal/noroute"
 	"github.com/stead-io/stead/internal/reach"
 )
 
@@ -92,7 +91,7 @@ func New(config Config) *Server {
 		replica: control.Replica,
 		zone:    strings.ToLower(strings.TrimSuffix(config.Zone, ".")),
 		auth:    &authenticator{identified: config.Identified, tokens: config.Tokens},
-		forward: &forwarder{replica: control.Replica, members: control.Members, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
+		forward: &forwarder{replica: control.Replica, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
 		ring:    newFanout(control.Replica, ringFeed),
 		slots:   newFanout(control.Replica, slotFeed),
 		members: newMemberFeed(control.Replica, control.Members),
@@ -160,7 +159,7 @@ func (s *Server) handler() http.Handler {
 			w.WriteHeader(http.StatusSeeOther)
 			return
 		}
-		problem := noroute.Path(r.URL.Path)
+		problem := api.NewProblem(api.CodeNotFound, "%s is not a path of the control API", api.Truncate(r.URL.Path))
 		if r.URL.Path == "/" {
 			problem = problem.WithNext("the console is at %s, and the API below /v1/, as in /v1/cluster", console.Path)
 		}
@@ -195,7 +194,7 @@ func methodSwitch(methods map[string]http.Handler) http.Handler {
 			return
 		}
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		noroute.Method(r.URL.Path, allowed).WriteTo(w)
+		api.NewProblem(api.CodeMethodNotAllowed, "%s allows %s", api.Truncate(r.URL.Path), strings.Join(allowed, ", ")).WriteTo(w)
 	})
 }
 

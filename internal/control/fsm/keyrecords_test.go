@@ -24,7 +24,6 @@ func TestKeyRecords(t *testing.T) {
 	h.must(upgraded(onDisk("n3", 7503, 'a', 1)))
 
 	restored := managed(t, 2)
-	if restored.restoreState(h.state); !restored.state.Tenants().HasKeyRecords() {
-		t.Error("a restore lets nodes of earlier versions join again")
-	}
+	restored.restoreState(h.state)
+	restored.refuse(api.CodeServiceMismatch, onDisk("n4", 7504, 'a', 1))
 }

@@ -10,7 +10,7 @@ import { table } from './table.js'
 const titles = {
   set_aside: 'Files set aside', damaged: 'Damaged files', healed: 'Files that an audit has healed',
   unwatched: 'Files that are not watched', unmatched: 'Files that no pattern covers',
-  outside_volumes: 'Databases outside of the volumes', saved_late: 'Files that are saved late',
+  saved_late: 'Files that are saved late',
 }
 
 /**

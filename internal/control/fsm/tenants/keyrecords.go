@@ -38,9 +38,6 @@ func (t *Txn) CheckKeyRecords() *api.Problem {
 // UseKeyRecords keeps out the nodes that cannot. CheckKeyRecords must have accepted those that are registered.
 func (t *Txn) UseKeyRecords() { t.state.parts.HasKeyRecords = true }
 
-// HasKeyRecords reports whether AllowKeyRecords has succeeded.
-func (v View) HasKeyRecords() bool { return bool(v.parts.HasKeyRecords) }
-
 // readsKeyRecords goes by the kind, which nodes of earlier versions do not name. Nodes that do not hand over state get no records.
 func readsKeyRecords(r api.Registration) bool {
 	return r.Kind() != "" || r.State == "" || r.State == api.StateNone

@@ -125,7 +125,6 @@ func (o *Operations) Routes() []endpoint.KeyRoute {
 		{Method: http.MethodGet, Name: keychange.DigestName, Serve: images.serveDigest, ForNodes: true},
 		{Method: http.MethodPost, Name: keychange.CopyName, Serve: copier.serve, ForNodes: true},
 		{Method: http.MethodPost, Name: keychange.DeleteName, Serve: o.serveDelete, ForNodes: true},
-		{Method: http.MethodPost, Name: keychange.DeleteLifeName, Serve: o.serveDelete},
 		{Method: http.MethodPost, Name: createName, Serve: o.serveCreate, ForNodes: true},
 	}
 }

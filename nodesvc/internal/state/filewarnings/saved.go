@@ -52,7 +52,7 @@ func (l *List) takeUnsaved() (saved []savedWarning, changed bool) {
 	}
 	l.unsaved, saved = false, []savedWarning{}
 	for _, e := range l.files.lasting() {
-		if e.Kind == api.FileUnwatched || e.Kind == api.FileSavedLate || e.Kind == api.FileOutsideVolumes {
+		if e.Kind == api.FileUnwatched || e.Kind == api.FileSavedLate {
 			continue // its cause may be gone although the file stays; if not, the next process warns again
 		}
 		w := savedWarning{e.FileWarning, l.files.hasMore(e)}

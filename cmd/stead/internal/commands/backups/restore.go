@@ -65,7 +65,6 @@ func RestoreCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.BoolVar(&f.options.Over, "replace", false, "replace the existing state of slots")
 	cli.NameSetting(flags, "replace", "over")
-	cli.AddAlias(flags, "replace", "over") // the advice of members of f6cd4ee1 has it
 	flags.BoolVar(&f.options.NewCluster, "new-cluster", false, "make this cluster, whose nodes are empty, the successor of the backup's")
 	flags.StringVar(&f.options.Snapshot, "snapshot", "", "`file` of stead snapshot save, for --new-cluster with a backup that has no snapshot of the control plane")
 	flags.BoolVar(&f.options.IgnoreSpace, "ignore-space", false, "begin although a node seems to have no room for its share of the backup")
