@@ -60,7 +60,7 @@ func (c *calls) finish(timeout time.Duration) {
 // await waits for Raft's response. It returns raft.ErrRaftShutdown if Raft has stopped without one.
 //
 // Raft never responds to a proposal that was committed but not applied when Raft stopped. Its futures can end with a channel,
-// ShutdownCh, but Raft 1.8.0 sets the channel only in some of them, and their types are not exported.
+// ShutdownCh, but Raft 1.7.3 sets the channel only in some of them, and their types are not exported.
 func (c *calls) await(future raft.Future) error {
 	if value := reflect.ValueOf(future); value.Kind() == reflect.Pointer {
 		if shutdown := value.Elem().FieldByName("ShutdownCh"); shutdown.IsValid() {

@@ -8,7 +8,7 @@ import (
 
 // endingPipeline closes itself after the first request that fails.
 //
-// Raft 1.8.0 reads no further responses then, but may send two more requests. The second would wait forever until the response to the first
+// Raft 1.7.3 reads no further responses then, but may send two more requests. The second would wait forever until the response to the first
 // is read, and the member would get heartbeats, but no entries, for as long as this one leads.
 type endingPipeline struct {
 	raft.AppendPipeline

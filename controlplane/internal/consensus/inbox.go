@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// inbox passes the requests of other members to Raft. It closes two ways in which Raft 1.8.0 applies entries that are not committed.
+// inbox passes the requests of other members to Raft. It closes two ways in which Raft 1.7.3 applies entries that are not committed.
 // Both cures are on the receiving side, so they also hold under a leader of an earlier release.
 type inbox struct {
 	raft     atomic.Pointer[raft.Raft] // nil while Raft starts
@@ -36,7 +36,7 @@ func openInbox(received <-chan raft.RPC) *inbox {
 }
 
 // limitCommit lets a request commit only the entries that it proves to be the leader's: its own, and those before them. See figure 2
-// of the Raft paper. Raft 1.8.0 commits up to the follower's last entry, which may be left from a former leader.
+// of the Raft paper. Raft 1.7.3 commits up to the follower's last entry, which may be left from a former leader.
 func limitCommit(rpc raft.RPC) {
 	if request, isAppend := rpc.Command.(*raft.AppendEntriesRequest); isAppend {
 		request.LeaderCommitIndex = min(request.LeaderCommitIndex, lastProven(request))

@@ -59,7 +59,7 @@ func (r *Replica) requestHeartbeats() {
 	}
 }
 
-// sendRequestedHeartbeats runs until Raft has stopped. VerifyLeader sends the heartbeats, but its result proves nothing: Raft 1.8.0
+// sendRequestedHeartbeats runs until Raft has stopped. VerifyLeader sends the heartbeats, but its result proves nothing: Raft 1.7.3
 // also counts responses to earlier requests, and those of members without a vote.
 func (r *Replica) sendRequestedHeartbeats() {
 	for {

@@ -64,9 +64,10 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, fields ..
 	if peer != "" && cause != nil {
 		s.reachability.setCause(peer, cause)
 	}
+	// A member that has applied nothing since its start, because it waits for a leader, has nothing to put into a snapshot.
+	isHarmless := contactErrors[message] || operation != nil || cause == raft.ErrNothingNewToSnapshot
 	as := slog.LevelDebug
-	if level >= hclog.Error && !s.stopping.Load() && !contactErrors[message] && operation == nil &&
-		!s.reachability.isLost(peer) && s.isDue(message, time.Now()) {
+	if level >= hclog.Error && !s.stopping.Load() && !isHarmless && !s.reachability.isLost(peer) && s.isDue(message, time.Now()) {
 		as = slog.LevelWarn
 	}
 	s.logger.Log(context.Background(), as, "raft: "+message, slog.Group("raft", readable(fields)...))

@@ -36,6 +36,7 @@ func TestRaftErrorsBecomeOneWarning(t *testing.T) {
 		for range 100 {
 			logger.Error("failed to commit logs", "error", errors.New("disk full"), "from", 7, "member", 8)
 			logger.Warn("clearing log suffix", "from", 7)
+			logger.Error("failed to take snapshot", "error", raft.ErrNothingNewToSnapshot)
 			logger.Error("failed to heartbeat to", "peer", raft.ServerAddress("c2"), "error", errors.New("refused"))
 			logger.Error("failed to flush response", "error", &net.OpError{Op: "write", Err: errors.New("broken pipe")})
 		}

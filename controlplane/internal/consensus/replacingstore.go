@@ -14,7 +14,7 @@ const replaceInterval = 200 * time.Millisecond
 
 // replacingStore repeats the write that follows a removal of the log's end until it succeeds, or the member stops.
 //
-// A follower removes the entries that conflict with the leader's, and then stores those. If that fails, as on a full disk, Raft 1.8.0 takes
+// A follower removes the entries that conflict with the leader's, and then stores those. If that fails, as on a full disk, Raft 1.7.3 takes
 // the removed entries for present, and refuses all later ones until it is restarted.
 type replacingStore struct {
 	raft.LogStore
