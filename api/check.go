@@ -54,11 +54,6 @@ type Check struct {
 	Failures int `json:"failures,omitempty"`
 }
 
-// IsBasic reports whether the check has only fields that members below CacheLevel know.
-func (c Check) IsBasic() bool {
-	return !c.TCP && !c.GRPC && c.Service == "" && c.Port == 0 && len(c.Headers) == 0 && c.Timeout == 0
-}
-
 // TimeLimit returns how long one check may take.
 func (c Check) TimeLimit() time.Duration { return time.Duration(cmp.Or(c.Timeout, c.Interval)) }
 

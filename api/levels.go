@@ -6,11 +6,17 @@ import (
 )
 
 // A cluster's level says which commands and stored formats its processes may use. It only rises.
+//
+// The release 16ecb586 has level 17, so the formats of that level must not change. A new command, field or format that 16ecb586 would
+// misread needs level 18: declare it here, make it LevelSupported, and use the feature only in a cluster that has reached it.
 const (
-	// LevelOldest is the highest level of the oldest release that can run beside this one. A leader raises its cluster to it first.
-	LevelOldest = 16
+	// LevelOldest is the highest level of the oldest release that can run beside this one. A leader raises its cluster to it first, even
+	// if the level is held.
+	LevelOldest = 17
 	// LevelSupported is the highest level that this build supports.
-	LevelSupported = CacheLevel
+	LevelSupported = 17
+	// LevelLowest is the lowest level at which a leader of that release keeps a cluster. Other processes than the leader may meet it.
+	LevelLowest = 16
 )
 
 // What level 17 adds. Only the state machine knows the lower levels.
@@ -43,7 +49,7 @@ type AwaitedProcess struct {
 	Silent bool   `json:"silent,omitempty"` // the leader does not hear from it; otherwise it runs an earlier build
 }
 
-// RosterUpgrade is what a new leader must know of an upgrade. Members of f6cd4ee1 drop it, so their term ends the wait.
+// RosterUpgrade is what a new leader must know of an upgrade.
 type RosterUpgrade struct {
 	// FitSince is when all processes had reported builds that support the next level, by the clock of the leader at that time.
 	FitSince time.Time `json:"fit_since,omitzero"`
@@ -58,8 +64,8 @@ func (u RosterUpgrade) Equal(other RosterUpgrade) bool {
 	return u.FitSince.Equal(other.FitSince) && u.FitFor == other.FitFor && slices.Equal(u.Awaited, other.Awaited)
 }
 
-// TooOld is the refusal of a process of a release before f6cd4ee1, such as "node n1".
+// TooOld is the refusal of a process of a release before 16ecb586, such as "node n1".
 func TooOld(process string) *Problem {
-	return NewProblem(CodeUnsupported, "%s is older than the release f6cd4ee1, and cannot run beside this one", process).
+	return NewProblem(CodeUnsupported, "%s is older than the release 16ecb586, and cannot run beside this one", process).
 		WithNext("replace its binary, and keep its data directory")
 }

@@ -326,7 +326,7 @@ type Beat struct {
 	// Challenge is that of the last response, or 0. A node that is down returns only with a beat that repeats one, so a beat that arrives
 	// after its process has ended changes nothing. Without this field, any beat is a return.
 	Challenge *uint64 `json:"challenge,omitempty"`
-	// Level is the highest cluster level that the process supports. Without it, that is LevelOldest.
+	// Level is the highest cluster level that the process supports. Stead's own processes must name it.
 	Level int `json:"level,omitempty"`
 }
 

@@ -36,7 +36,7 @@ type ProxyBeat struct {
 	Certificate CertificateValidity `json:"certificate,omitzero"`
 	// Challenge is as in the beat of a node.
 	Challenge *uint64 `json:"challenge,omitempty"`
-	// Level is the highest cluster level that the process supports. Without it, that is LevelOldest.
+	// Level is the highest cluster level that the process supports. Stead's own processes must name it.
 	Level int `json:"level,omitempty"`
 }
 

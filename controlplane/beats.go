@@ -47,7 +47,7 @@ func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
 		return api.NewProblem(api.CodeUnknownSession, "node %s has registered again since this session began", id).InField("session").WithNext("register again: POST /v1/nodes")
 	}
 	if leader := b.local.leading.Load(); leader != nil {
-		if problem := leader.builds.recordNode(node, beat, b.local.State().Level); problem != nil {
+		if problem := leader.builds.recordNode(node, beat); problem != nil {
 			return problem
 		}
 	}
@@ -202,7 +202,7 @@ func (b *beats) TimeLeft(id api.ChangeID, slots int, now time.Time) (estimate ti
 
 // ProxyBeat records a proxy's beat.
 func (b *beats) ProxyBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *api.Problem {
-	if upgrade.IsOldProxy(beat) {
+	if upgrade.IsOldProxy(beat, api.LevelOldest) {
 		return api.TooOld("proxy " + string(id))
 	}
 	var problem *api.Problem

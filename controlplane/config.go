@@ -115,7 +115,13 @@ type Config struct {
 	SnapshotThreshold uint64
 	TrailingLogs      uint64
 	Logger            *slog.Logger
+
+	// levelsBelow lets tests run a cluster below api.LevelOldest, so that it has a level to wait for.
+	levelsBelow int
 }
+
+// levelOldest is the level to which a leader raises the cluster at once.
+func (c Config) levelOldest() int { return api.LevelOldest - c.levelsBelow }
 
 // NewConfig returns a Config with every default. DataDir is still to be set.
 func NewConfig() Config {

@@ -112,12 +112,13 @@ func (s *leadership) establishLeadership(ctx context.Context, replica *consensus
 	if err := replica.Barrier(); err != nil {
 		return err
 	}
+	oldest := s.config.levelOldest()
 	switch state := s.local.State(); {
 	case state.Cluster == "":
 		return s.found(ctx)
-	case state.Level < api.LevelOldest:
-		s.logger.Info("raising the level of a cluster from an earlier release", "from", state.Level, "to", api.LevelOldest)
-		_, err := s.proposer.Propose(ctx, bySystem, fsm.Level{Level: api.LevelOldest})
+	case state.Level < oldest:
+		s.logger.Info("raising the level of a cluster from an earlier release", "from", state.Level, "to", oldest)
+		_, err := s.proposer.Propose(ctx, bySystem, fsm.Level{Level: oldest})
 		return err
 	default:
 		return nil

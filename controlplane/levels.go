@@ -18,36 +18,27 @@ const levelInterval = 250 * time.Millisecond
 
 // buildWatch holds what the leader knows of the builds of nodes and proxies.
 type buildWatch struct {
+	oldest int // the level that every process must support
+
 	mu       sync.Mutex
 	watch    *upgrade.Watch // nil if the cluster has the highest level
 	next     *api.NextLevel
 	looked   time.Time
-	oldNodes map[api.NodeID]oldNode
-}
-
-// oldNode is a process that is too old for the cluster.
-type oldNode struct {
-	nonce   string
-	refusal *api.Problem
+	oldNodes map[api.NodeID]string // the nonces of the processes that are too old
 }
 
 // recordNode takes the build from a node's beat, and refuses a node that is too old. That node registers again, and checkNode ends it.
-func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat, level int) *api.Problem {
+func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat) *api.Problem {
 	registration := node.Registration
 	if nodeadvice.IsByHand(registration) || beat.Load == nil { // only a regular beat has the level
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch {
-	case upgrade.IsOldNode(registration, beat):
-		w.oldNodes[registration.ID] = oldNode{registration.Nonce, api.TooOld("node " + string(registration.ID))}
-	case upgrade.MisreadsFiles(registration, beat.Level, level):
-		refusal := api.NewProblem(api.CodeUnsupported, "the build of node %s cannot read the files of keys at level %d", registration.ID, level)
-		w.oldNodes[registration.ID] = oldNode{registration.Nonce, refusal.WithNext("replace its binary, and keep its data directory")}
-	}
-	if problem := w.refusal(registration); problem != nil {
-		return api.NewProblem(api.CodeUnknownSession, "%s", problem.Detail).WithNext("%s", problem.Next)
+	if beat.Level < w.oldest {
+		w.oldNodes[registration.ID] = registration.Nonce
+		refusal := api.TooOld("node " + string(registration.ID))
+		return api.NewProblem(api.CodeUnknownSession, "%s", refusal.Detail).WithNext("%s", refusal.Next)
 	}
 	if w.watch != nil {
 		w.watch.RecordNode(registration.ID, node.Session, beat.Level)
@@ -59,12 +50,8 @@ func (w *buildWatch) recordNode(node *ringstate.Node, beat api.Beat, level int) 
 func (w *buildWatch) checkNode(registration api.Registration) *api.Problem {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.refusal(registration)
-}
-
-func (w *buildWatch) refusal(registration api.Registration) *api.Problem {
-	if old, isKnown := w.oldNodes[registration.ID]; isKnown && old.nonce == registration.Nonce {
-		return old.refusal
+	if nonce, isKnown := w.oldNodes[registration.ID]; isKnown && nonce == registration.Nonce {
+		return api.TooOld("node " + string(registration.ID))
 	}
 	return nil
 }
@@ -99,7 +86,7 @@ func (b *beats) NextLevel() *api.NextLevel {
 
 // watchBuilds continues the wait of the previous leader.
 func (l *leader) watchBuilds() {
-	l.builds.oldNodes = make(map[api.NodeID]oldNode)
+	l.builds.oldest, l.builds.oldNodes = l.config.levelOldest(), make(map[api.NodeID]string)
 	if l.local.State().Level < api.LevelSupported {
 		known, began := l.roster.upgrade()
 		l.builds.watch = upgrade.NewWatch(api.LevelSupported, known, began)

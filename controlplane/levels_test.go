@@ -11,9 +11,12 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// clusterAt returns a cluster that an earlier release has left at a level, after its first election.
-func clusterAt(t *testing.T, level int, delay time.Duration, hold bool) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) { config.LevelDelay = delay }}
+// previous is the level of a cluster that waits for the highest one.
+const previous = api.LevelSupported - 1
+
+// clusterAt returns a cluster that an earlier release has left at a level, after its first election. Its leaders raise it to oldest at once.
+func clusterAt(t *testing.T, level, oldest int, delay time.Duration, hold bool) *cluster {
+	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) { config.LevelDelay, config.levelsBelow = delay, api.LevelOldest-oldest }}
 	c.open()
 	c.setLevel(api.SettingsPatch{HoldLevel: &hold})
 	newest := c.leading().local.State().Index
@@ -58,10 +61,17 @@ func awaits(want ...api.AwaitedProcess) func(api.Cluster) bool {
 	}
 }
 
+// A hold keeps no way back to a release that cannot run beside this one. It still counts for the next level.
+func TestHeldLevelRisesToTheOldest(t *testing.T) {
+	t.Parallel()
+	c := clusterAt(t, api.LevelLowest, api.LevelOldest, 24*time.Hour, true)
+	c.awaitCluster("the oldest level", func(shown api.Cluster) bool { return shown.Level == api.LevelOldest && shown.LevelHeld })
+}
+
 func TestLevelRisesWhenAllProcessesFit(t *testing.T) {
 	t.Parallel()
-	c := clusterAt(t, 13, 0, true)
-	if shown := c.awaitCluster("no process to be awaited", awaits()); shown.Level != api.LevelOldest || !shown.LevelHeld || !shown.NextLevel.Due.IsZero() {
+	c := clusterAt(t, 13, previous, 0, true)
+	if shown := c.awaitCluster("no process to be awaited", awaits()); shown.Level != previous || !shown.LevelHeld || !shown.NextLevel.Due.IsZero() {
 		t.Fatalf("a cluster of level 13 whose level is held: %+v, %+v", shown, shown.NextLevel)
 	}
 	byHand, node := registration("server", 1001), registration("n1", 1002)
@@ -76,7 +86,7 @@ func TestLevelRisesWhenAllProcessesFit(t *testing.T) {
 			return fits(shown)
 		}
 	}
-	c.awaitCluster("the node of f6cd4ee1", beating(0, awaits(api.AwaitedProcess{Role: "node", Name: "n1"})))
+	c.awaitCluster("the node of the earlier build", beating(previous, awaits(api.AwaitedProcess{Role: "node", Name: "n1"})))
 	c.awaitCluster("the next level", beating(api.LevelSupported, func(shown api.Cluster) bool {
 		return shown.Level == api.LevelSupported && shown.NextLevel == nil
 	}))
@@ -84,7 +94,7 @@ func TestLevelRisesWhenAllProcessesFit(t *testing.T) {
 
 func TestElectionDoesNotBeginTheDayAgain(t *testing.T) {
 	t.Parallel()
-	c := clusterAt(t, api.LevelOldest, 24*time.Hour, false)
+	c := clusterAt(t, previous, previous, 24*time.Hour, false)
 	c.awaitCluster("the day to begin", awaits())
 	for _, member := range c.members {
 		wait.For(t, "the roster", func() bool {
@@ -95,20 +105,20 @@ func TestElectionDoesNotBeginTheDayAgain(t *testing.T) {
 	elected := time.Now()
 	c.electAnother()
 	shown := c.awaitCluster("the new leader's plan", awaits())
-	if due := shown.NextLevel.Due; shown.Level != api.LevelOldest || due.After(elected.Add(24*time.Hour)) || due.Before(elected.Add(23*time.Hour)) {
+	if due := shown.NextLevel.Due; shown.Level != previous || due.After(elected.Add(24*time.Hour)) || due.Before(elected.Add(23*time.Hour)) {
 		t.Errorf("level %d, and the next one at %v; the election was at %v", shown.Level, due, elected)
 	}
 }
 
 func TestRaiseEndsTheHold(t *testing.T) {
 	t.Parallel()
-	c := clusterAt(t, api.LevelOldest, 0, true)
+	c := clusterAt(t, previous, previous, 0, true)
 	f := func(level int, isHeld bool) {
 		t.Helper()
 		c.setLevel(api.SettingsPatch{Level: &level})
 		c.awaitCluster(fmt.Sprint("level ", level), func(shown api.Cluster) bool { return shown.Level == level && shown.LevelHeld == isHeld })
 	}
-	f(api.LevelOldest, true)
+	f(previous, true)
 	f(api.LevelSupported, false)
 }
 
@@ -119,7 +129,7 @@ func TestOldNodeIsRefused(t *testing.T) {
 	node.Reports, node.Nonce = true, "old"
 	var problem api.Problem
 	wait.For(t, "the refusal", func() bool { // a new leader needs a beat, too
-		c.send("POST", "/v1/nodes/n1/beat", api.Beat{Load: &api.Load{}}, nil)
+		c.send("POST", "/v1/nodes/n1/beat", api.Beat{Load: &api.Load{}, Time: time.Now()}, nil)
 		return c.send("POST", "/v1/nodes", node, nil) == http.StatusNotImplemented && c.send("POST", "/v1/nodes", node, &problem) == http.StatusNotImplemented
 	})
 	if want := api.TooOld("node n1"); problem.Detail != want.Detail {

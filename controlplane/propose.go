@@ -64,14 +64,6 @@ func (p *proposer) replicate(origin fsm.Origin, command fsm.Command) (fsm.Result
 	if replica == nil {
 		return fsm.Result{}, noLeader()
 	}
-	level := p.local.State().Level
-	if founding, ok := command.(fsm.Bootstrap); ok {
-		level = max(level, founding.Level) // the command itself sets this level
-	}
-	if needed := fsm.LevelOf(command); needed > level {
-		return fsm.Result{}, api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, this needs level %d", level, needed).
-			WithNext("stead doctor says when the level rises; once all processes run this version: stead cluster set level=%d", needed)
-	}
 	entry, err := fsm.Encode(fsm.At(time.Now(), origin), command)
 	if err != nil {
 		return fsm.Result{}, err

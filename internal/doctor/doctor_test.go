@@ -120,7 +120,7 @@ func TestExamine(t *testing.T) {
 	f(func(f *Facts) { f.Members[1].Ahead, f.Members[1].Unsure = 2*time.Second, 1500*time.Millisecond })
 	f(func(f *Facts) { f.Members[1].Series["stead_control_applied_index"] = 3000 }, "warn log: c2 has not applied the last 2000 log entries")
 	f(func(f *Facts) { f.Members[1].Series["stead_control_following"] = 0 }, "warn log: c2 does not receive the log")
-	f(func(f *Facts) { f.Members[1].Level = 15 }, "fail levels: member c2 is older than the release f6cd4ee1")
+	f(func(f *Facts) { f.Members[1].Level = 16 }, "fail levels: member c2 is older than the release 16ecb586")
 	f(func(f *Facts) { f.Cluster.NextLevel = &api.NextLevel{Level: 17, Due: noon} })
 	awaited := &api.NextLevel{Level: 17, Awaited: []api.AwaitedProcess{{Role: "proxy", Name: "p1"}, {Role: "node", Name: "n2", Silent: true}}}
 	f(func(f *Facts) { f.Cluster.NextLevel = awaited },

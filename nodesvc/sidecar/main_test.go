@@ -145,7 +145,7 @@ func (c *testControl) takeCalls() string {
 
 func (c *testControl) Register(context.Context, api.Registration) (api.RegisterResponse, error) {
 	c.record("register")
-	return api.RegisterResponse{Session: "s1", BeatEvery: api.Duration(20 * time.Millisecond), Level: api.LevelOldest}, nil
+	return api.RegisterResponse{Session: "s1", BeatEvery: api.Duration(20 * time.Millisecond), Level: api.LevelLowest}, nil
 }
 
 func (c *testControl) Beat(_ context.Context, _ api.NodeID, beat api.Beat) (api.BeatResponse, error) {
@@ -157,7 +157,7 @@ func (c *testControl) Beat(_ context.Context, _ api.NodeID, beat api.Beat) (api.
 	default:
 		c.record("beat")
 	}
-	return api.BeatResponse{Level: api.LevelOldest}, nil
+	return api.BeatResponse{Level: api.LevelLowest}, nil
 }
 
 // A health check fails if it takes longer than its interval, as it may on a busy machine. So tests allow many failures in a row.

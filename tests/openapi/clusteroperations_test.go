@@ -125,7 +125,7 @@ var clusterOperations = []operation{
 		summary: "Between members: their ids and addresses.",
 		body:    api.Peers{}, open: true, responses: responses{200: jsonOf(api.Peers{})}, codes: []api.Code{api.CodeConflict},
 		requests: []apiRequest{{status: 200, body: `{"self":{"id":"c9-0123456789abcdef","name":"c9","api":"http://127.0.0.1:1009","raft":"127.0.0.1:1010",` +
-			`"boot":1,"has_state":false,"expect":1,"level":16,"applied":0,"bootstrap":"0"},"known":[]}`}},
+			`"boot":1,"has_state":false,"expect":1,"level":17,"applied":0,"bootstrap":"0"},"known":[]}`}},
 	},
 	{
 		endpoint: "DELETE /v1/nodes/{id}", id: "removeNode", tag: nodesTag, query: []string{"force"}, write: true,

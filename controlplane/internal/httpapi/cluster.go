@@ -182,7 +182,7 @@ func withLiteralPlus(note string, rules []string) string {
 	if i < 0 {
 		return note
 	}
-	return joinNotes(note, fmt.Sprintf("%s leaves + in a key as it is; from level %d on, %[1]s+space reads it as a space", rules[i], api.CacheLevel))
+	return joinNotes(note, fmt.Sprintf("%s leaves + in a key as it is; %[1]s+space reads it as a space", rules[i]))
 }
 
 func joinNotes(note, more string) string {

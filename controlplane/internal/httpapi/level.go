@@ -1,19 +1,17 @@
 package httpapi
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/internal/upgrade"
 	"github.com/stead-io/stead/internal/control/fsm"
 )
 
 // setLevel answers a PATCH /v1/cluster with level. A raise ends a hold.
 func (g *clusterRoutes) setLevel(w http.ResponseWriter, r *http.Request, level int) error {
 	before := g.replica.State()
-	if problem := g.checkLevel(before, level); problem != nil {
+	if problem := g.checkLevel(level); problem != nil {
 		return problem
 	}
 	result, err := g.commands.propose(w, r, fsm.Level{Level: level})
@@ -26,20 +24,12 @@ func (g *clusterRoutes) setLevel(w http.ResponseWriter, r *http.Request, level i
 	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: result.Version, Note: result.Note})
 }
 
-// checkLevel refuses a level that would stop a member, or a node that runs.
-func (g *clusterRoutes) checkLevel(state *fsm.State, level int) *api.Problem {
+// checkLevel refuses a level that would stop a member.
+func (g *clusterRoutes) checkLevel(level int) *api.Problem {
 	for _, member := range g.members.Members() {
 		if member.Level < level {
 			return api.NewProblem(api.CodeUnsupported, "member %s supports levels up to %d", member.Name, member.Level).InField("level").
 				WithNext("upgrade that member first")
-		}
-	}
-	for _, awaited := range cmp.Or(g.beats.NextLevel(), new(api.NextLevel)).Awaited {
-		node := state.Nodes.Get(api.NodeID(awaited.Name))
-		isBehind := awaited.Role == "node" && !awaited.Silent && node != nil
-		if isBehind && upgrade.MisreadsFiles(node.Registration, api.LevelOldest, level) {
-			return api.NewProblem(api.CodeUnsupported, "the build of node %s cannot read the files of keys at level %d", awaited.Name, level).
-				InField("level").WithNext("upgrade all nodes first")
 		}
 	}
 	return nil

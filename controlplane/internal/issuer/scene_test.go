@@ -76,9 +76,6 @@ func (s *scene) Proxies(time.Time) []api.Proxy {
 func (s *scene) Propose(_ context.Context, origin fsm.Origin, command fsm.Command) (result fsm.Result, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if fsm.LevelOf(command) > s.state.Level {
-		s.t.Errorf("level %d does not allow %+v", s.state.Level, command)
-	}
 	entry, err := fsm.Encode(fsm.At(s.Now(), origin), command)
 	if err == nil {
 		s.state, result, err = fsm.Apply(s.state, s.state.Index+1, entry)

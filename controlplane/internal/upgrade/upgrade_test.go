@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 	"time"
@@ -128,47 +127,15 @@ func TestFittingProxyMayVanish(t *testing.T) {
 	s.after(time.Hour, "22h0m0s")
 }
 
-func TestMisreadsFiles(t *testing.T) {
-	f := func(kind api.Kind, supported, level int, want bool) {
-		t.Helper()
-		if got := MisreadsFiles(api.Registration{Meta: map[string]string{api.MetaKind: string(kind)}}, supported, level); got != want {
-			t.Errorf("%s of level %d at level %d: got %v", kind, supported, level, got)
-		}
-	}
-	f(api.KindPerKey, 0, 17, true)
-	f(api.KindSQLiteFiles, 0, 17, true)
-	f(api.KindPerKey, 0, 16, false)
-	f(api.KindPerKey, 17, 17, false)
-	f(api.KindGo, 0, 17, false)
-}
-
-func TestOldNodes(t *testing.T) {
-	f := func(want bool, registration api.Registration, beat api.Beat) {
-		t.Helper()
-		if got := IsOldNode(registration, beat); got != want {
-			t.Errorf("%+v with %+v: got %v", registration, beat, got)
-		}
-	}
-	onDisk, now := api.Registration{StoreID: "0a"}, time.Now()
-	f(true, onDisk, api.Beat{Load: &api.Load{}})
-	f(true, onDisk, api.Beat{Time: now, Store: &api.StoreReport{Room: 9}})
-	f(false, onDisk, api.Beat{Time: now, Load: &api.Load{}})
-	f(false, onDisk, api.Beat{Time: now, Store: &api.StoreReport{Room: 9, Size: 10}})
-	f(false, onDisk, api.Beat{Time: now, Store: &api.StoreReport{Damaged: "a.sst"}})
-	f(false, onDisk, api.Beat{Time: now, Store: &api.StoreReport{Room: math.MaxUint64}})
-	f(false, onDisk, api.Beat{Level: 17, Store: &api.StoreReport{Room: 9}})
-	f(false, api.Registration{StoreID: "0a", Volatile: true}, api.Beat{Time: now, Store: &api.StoreReport{Room: 9}})
-}
-
 func TestOldProxies(t *testing.T) {
 	f := func(want bool, beat api.ProxyBeat) {
 		t.Helper()
-		if got := IsOldProxy(beat); got != want {
+		if got := IsOldProxy(beat, 17); got != want {
 			t.Errorf("%+v: got %v", beat, got)
 		}
 	}
 	f(true, api.ProxyBeat{Admin: "a:2", Version: api.Version{Generation: 1, Number: 1}})
-	f(true, api.ProxyBeat{Domains: &api.ProxyDomains{Redirects: true}})
-	f(false, api.ProxyBeat{Domains: &api.ProxyDomains{Redirects: true, API: true}})
+	f(true, api.ProxyBeat{Domains: &api.ProxyDomains{}})
+	f(false, api.ProxyBeat{Domains: &api.ProxyDomains{}, Level: 17})
 	f(false, api.ProxyBeat{Address: "a:1"})
 }

@@ -1,4 +1,4 @@
-// Package upgrade decides when the leader raises the cluster's level (watch.go), and which processes are too old to take part (old.go).
+// Package upgrade decides when the leader raises the cluster's level (watch.go), and which proxies are too old to take part (old.go).
 //
 // A higher level cannot be taken back, so it needs proof: every member, proxy and node of Stead has reported a build that supports it,
 // none has reported an earlier build for a whole delay since, and the leader hears from all of them at that moment. The delay lets an

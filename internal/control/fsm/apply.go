@@ -105,3 +105,15 @@ func (s *State) WithEdits(edits ringstate.Edits) (after *State, done ringstate.E
 	done, refused = t.ring.Edit(edits)
 	return t.newState(), done, refused
 }
+
+// levelSetBy is the level that a command sets, 0 if it sets none.
+func levelSetBy(command Command) int {
+	switch command := command.(type) {
+	case Bootstrap:
+		return command.Level
+	case Level:
+		return command.Level
+	default:
+		return 0
+	}
+}

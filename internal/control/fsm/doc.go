@@ -39,9 +39,9 @@
 // # Changing the state
 //
 // A new command is a type in the package of its part, and a number in command.go. A new table needs a field in snapshot.go, and a line in
-// tenants/parts.go if it is about keys. If members of the last release would not understand a command or a field, declare a level in
-// api/levels.go, and return it from [LevelOf]. The logs in testdata/log are golden files: add new ones, and never change one that was
-// released.
+// tenants/parts.go if it is about keys. If members of the last release would not understand a command or a field, declare level 18 in
+// api/levels.go, and have the leader propose it only at that level. The logs in testdata/log are golden files: add new ones, and never
+// change one that was released.
 //
 // A setting that travels with a key's limits needs only such a level, a field in api.Limits and api.LimitChange, and a flag in
 // cmd/stead/internal/commands/keys/keyslimit.go. Snapshots, restores and rebuilds then carry it, and a node reads it with

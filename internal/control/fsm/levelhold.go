@@ -1,7 +1,7 @@
 package fsm
 
-// A hold keeps the way back to f6cd4ee1, so it must survive in that release's members and snapshots, which stop at a new command and drop a
-// new field. It is therefore stored as the progress of two webhooks that do not exist. The one with the later index counts.
+// A hold is stored as the progress of two webhooks that do not exist, because released members and their snapshots have it in that form.
+// The one with the later index counts.
 const (
 	levelHeld     = "level=hold"
 	levelReleased = "level=auto"

@@ -9,35 +9,13 @@ import (
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
-func TestLevelsOfCommands(t *testing.T) {
+func TestManagedClusterNeedsItsLevel(t *testing.T) {
 	settings := testSettings()
 	settings.State = api.StateManaged
 	h := &script{t: t, state: New()}
 	if problem := h.apply(Bootstrap{Cluster: testCluster, Settings: settings, Level: 2}).Problem; problem == nil || problem.Code != api.CodeUnsupported {
 		t.Errorf("got %v", problem)
 	}
-	f := func(want int, command Command) {
-		t.Helper()
-		if got := LevelOf(command); got != want {
-			t.Errorf("%T needs level %d, want %d", command, got, want)
-		}
-	}
-	f(1, Bootstrap{Settings: settings})
-	f(1, ringstate.Settings{Keys: []string{"path:/t/{key}/{rest...}", "cookie:sid"}, MinInSync: new(1)})
-	f(17, ringstate.Settings{Keys: []string{"url"}})
-	f(17, ringstate.Settings{Cache: new(false)})
-	f(17, ringstate.Settings{AutoReplicas: true})
-	f(17, ringstate.Settings{AutoMinInSync: true})
-	settings.AutoReplicas = true
-	f(17, Bootstrap{Settings: settings})
-	f(1, ringstate.Want{})
-	f(17, ringstate.Want{Replicas: 2})
-	checked := node("n1", 1)
-	f(1, ringstate.Register{Registration: checked})
-	checked.Check = &api.Check{TCP: true}
-	f(17, ringstate.Register{Registration: checked})
-	f(1, ringstate.ApplyPlan{Edits: ringstate.Edits{Replicas: 3}})
-	f(17, ringstate.ApplyPlan{Edits: ringstate.Edits{Add: []api.Registration{checked}}})
 }
 
 func TestLevelsOfOrigins(t *testing.T) {

@@ -14,7 +14,7 @@ type Info struct {
 	Generation uint64
 	Number     uint64 // of the ring version
 	Index      uint64 // of the last log entry applied
-	Level      int    // see fsm.LevelOf
+	Level      int    // see api.LevelSupported
 	Clock      int64  // highest time of any command so far, in milliseconds
 	Settings   api.Settings
 }

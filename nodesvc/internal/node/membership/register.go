@@ -80,8 +80,8 @@ func (m *Membership) registerOnce(ctx context.Context, registration api.Registra
 	ctx, cancel := context.WithTimeout(ctx, RegisterTimeout)
 	defer cancel()
 	registered, err := m.Control.Register(ctx, registration)
-	if err == nil && registered.Level > 0 && registered.Level < api.LevelOldest {
-		err = api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, and this build needs level %d", registered.Level, api.LevelOldest).
+	if err == nil && registered.Level > 0 && registered.Level < api.LevelLowest {
+		err = api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, and this build needs level %d", registered.Level, api.LevelLowest).
 			WithNext("upgrade all members before the nodes")
 	}
 	if err == nil {

@@ -24,7 +24,7 @@ type greeting struct {
 	abilities
 }
 
-// abilities say what a node understands. Nodes of f6cd4ee1 and later have all of them, and those of f6cd4ee1 look for them.
+// abilities say what a node understands. Nodes of 16ecb586 have all of them, and refuse a node that does not name them.
 type abilities struct {
 	Alarms   bool `json:"alarms,omitempty"`   // records of alarms
 	Compares bool `json:"compares,omitempty"` // requests to compare replicas
@@ -123,7 +123,7 @@ func (h handshaker) check(other greeting, expected api.NodeID) error {
 	case other.State != h.self.State:
 		return differs("state", api.Truncate(string(other.State)), h.self.State)
 	case other.abilities != allAbilities:
-		return fmt.Errorf("%w: node %q is older than f6cd4ee1, and must be upgraded", errRefused, other.Node)
+		return fmt.Errorf("%w: node %q is older than 16ecb586, and must be upgraded", errRefused, other.Node)
 	}
 	return nil
 }

@@ -74,14 +74,14 @@ func TestDialledNodeIsChecked(t *testing.T) {
 	own := func(kind uint8, body string) frame { return frame{kind: kind, lane: laneOwn, body: []byte(body)} }
 	f(`not "b"`, own(kindGreeting, `{"node": "c"}`))
 	f("cluster", own(kindGreeting, `{"node": "b"}`))
-	f(`node "b" is older than f6cd4ee1`, own(kindGreeting, `{"node": "b", "cluster": "00112233445566778899aabbccddeeff", "slot_bits": 8, "state": "managed"}`))
+	f(`node "b" is older than 16ecb586`, own(kindGreeting, `{"node": "b", "cluster": "00112233445566778899aabbccddeeff", "slot_bits": 8, "state": "managed"}`))
 	f("cannot decode the greeting", own(kindGreeting, `{`))
 	f("instead of a greeting", own(kindHeartbeat, ""))
 	f(`"no\n"`, own(kindRefusal, "no\n"))
 	f("malformed frame", frame{kind: 1, lane: laneUrgent})
 }
 
-// A node accepts the greeting of f6cd4ee1, and replies with what that version looks for. It tells an older node why it refuses it.
+// A node accepts the greeting of 16ecb586, and replies with what that version looks for. It tells an older node why it refuses it.
 func TestGreetingsOfOtherVersions(t *testing.T) {
 	f := func(abilities, want string) {
 		t.Helper()
@@ -100,7 +100,7 @@ func TestGreetingsOfOtherVersions(t *testing.T) {
 			t.Errorf("the reply to %s is %s, without %s: %v", abilities, reply.body, want, err)
 		}
 	}
-	const all, refusal = `"alarms":true,"compares":true,"pieces":true`, `node "a" is older than f6cd4ee1, and must be upgraded`
+	const all, refusal = `"alarms":true,"compares":true,"pieces":true`, `node "a" is older than 16ecb586, and must be upgraded`
 	f(all, all)
 	f(`"alarms":true,"pieces":true`, refusal)
 	f(`"compares":true,"pieces":true`, refusal)

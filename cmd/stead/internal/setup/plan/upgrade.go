@@ -10,9 +10,9 @@ import (
 
 // The oldest release whose processes can run beside those of this one.
 const (
-	oldestRelease = "f6cd4ee1"
+	oldestRelease = "16ecb586"
 	oldestLevel   = api.LevelOldest        // the highest that it supports
-	oldestTime    = "2027-01-05T13:57:49Z" // of its commit
+	oldestTime    = "2027-01-09T12:20:43Z" // of its commit
 )
 
 // isBeforeOldest reports whether the level or the time of the commit shows that a build is older than oldestRelease.
@@ -21,17 +21,14 @@ func (b Build) isBeforeOldest() bool {
 	return b.Version != "" && (b.Level < oldestLevel || hasEarlierCommit)
 }
 
-// CheckReleases refuses a package that is older than oldestRelease. It also refuses to replace such processes one at a time by those of a
-// higher level. It needs only the facts and the packages, so it can precede every change.
+// CheckReleases refuses a package that is older than oldestRelease. It also refuses to replace such processes one at a time.
+// It needs only the facts and the packages, so it can precede every change.
 func (in *Input) CheckReleases() error {
-	isPastOldest := false
 	for _, m := range in.Machines {
-		wanted := in.wantedBuild(m.Name)
-		if wanted.isBeforeOldest() {
+		if in.wantedBuild(m.Name).isBeforeOldest() {
 			return fmt.Errorf("%s is older than the release %s: name a later package, or apply with that package's own stead",
 				in.Packages[m.Name].Name, oldestRelease)
 		}
-		isPastOldest = isPastOldest || wanted.Level > oldestLevel
 	}
 	var old []string
 	for _, m := range in.all() {
@@ -39,11 +36,11 @@ func (in *Input) CheckReleases() error {
 			old = append(old, m.Name)
 		}
 	}
-	if !isPastOldest || len(old) == 0 {
+	if len(old) == 0 {
 		return nil
 	}
 	return fmt.Errorf("the processes on %s are older than the release %s, so this build cannot replace them one at a time; nothing was changed\n"+
-		"go by way of %[2]s: apply with that release as the package, and then with this one\n"+
+		"go by way of %[2]s: apply with that release's own stead, and then with this one\n"+
 		"or stop all processes first, and apply again; on every machine, run: systemctl stop 'stead-*.service'",
 		strings.Join(old, ", "), oldestRelease)
 }

@@ -11,11 +11,11 @@ import (
 // Builds as machines describe them.
 const (
 	buildOfLevel13 = `{"version": "0.1.0"}`
-	buildOfLevel15 = `{"version": "0.1.0", "level": 15}`
-	earlyOfLevel16 = `{"version": "0.1.0", "level": 16, "time": "2027-01-05T13:24:46Z"}`
-	oldestBuild    = `{"version": "0.1.0", "level": 16, "time": "2027-01-05T13:57:49Z"}`
-	undatedBuild   = `{"version": "0.1.0", "level": 16}`
-	buildOfLevel17 = `{"version": "0.1.0", "level": 17}`
+	buildOfLevel16 = `{"version": "0.1.0", "level": 16, "time": "2027-01-05T13:57:49Z"}`
+	earlyOfLevel17 = `{"version": "0.1.0", "level": 17, "time": "2027-01-08T13:24:46Z"}`
+	oldestBuild    = `{"version": "0.1.0", "level": 17, "time": "2027-01-09T12:20:43Z"}`
+	undatedBuild   = `{"version": "0.1.0", "level": 17}`
+	laterBuild     = `{"version": "0.1.0", "level": 17, "time": "2027-01-10T00:00:00Z"}`
 )
 
 // upgrading returns the input for machines that have one build, and are to get another.
@@ -35,7 +35,7 @@ func upgrading(count int, running, wanted string) *Input {
 }
 
 func TestCheckReleases(t *testing.T) {
-	const refusal, accepted = "older than the release f6cd4ee1, so this build cannot", "<nil>"
+	const refusal, accepted = "older than the release 16ecb586, so this build cannot", "<nil>"
 	f := func(running, wanted string, change func(*Input), want string) {
 		t.Helper()
 		in := upgrading(3, running, wanted)
@@ -45,29 +45,28 @@ func TestCheckReleases(t *testing.T) {
 		}
 	}
 	same := func(*Input) {}
-	f(oldestBuild, buildOfLevel17, same, accepted)
-	f(undatedBuild, buildOfLevel17, same, accepted)
-	f(buildOfLevel17, oldestBuild, same, accepted)
-	f(buildOfLevel13, oldestBuild, same, accepted)
-	f(buildOfLevel13, buildOfLevel17, same, "the processes on m1, m2, m3 are "+refusal)
-	f(buildOfLevel15, buildOfLevel17, same, "go by way of f6cd4ee1")
-	f(earlyOfLevel16, buildOfLevel17, same, "or stop all processes first")
-	f(buildOfLevel15, buildOfLevel17, func(in *Input) {
+	f(oldestBuild, laterBuild, same, accepted)
+	f(undatedBuild, laterBuild, same, accepted)
+	f(laterBuild, oldestBuild, same, accepted)
+	f(buildOfLevel13, laterBuild, same, "the processes on m1, m2, m3 are "+refusal)
+	f(buildOfLevel16, laterBuild, same, "go by way of 16ecb586")
+	f(earlyOfLevel17, laterBuild, same, "or stop all processes first")
+	f(buildOfLevel16, laterBuild, func(in *Input) {
 		in.dropFirst()
 		in.Facts["m2"].lines["active"], in.Facts["m3"].lines["active"] = nil, []string{"stead-snapshot"}
 	}, "on m1 are "+refusal)
-	f(buildOfLevel17, "", func(in *Input) { // only one machine is left to do, and it leaves
+	f(laterBuild, "", func(in *Input) { // only one machine is left to do, and it leaves
 		in.dropFirst()
-		in.Facts["m1"].lines["build"] = []string{buildOfLevel15}
+		in.Facts["m1"].lines["build"] = []string{buildOfLevel16}
 		in.Facts["m2"].lines["installed"], in.Facts["m3"].lines["installed"] = []string{"new"}, []string{"new"}
 	}, "on m1 are "+refusal)
-	f(oldestBuild, buildOfLevel17, func(in *Input) { in.add(4); in.dropFirst(); in.kill("m1") }, accepted)
-	f(buildOfLevel17, buildOfLevel15, same, "new.deb is older than the release f6cd4ee1")
+	f(oldestBuild, laterBuild, func(in *Input) { in.add(4); in.dropFirst(); in.kill("m1") }, accepted)
+	f(laterBuild, buildOfLevel16, same, "new.deb is older than the release 16ecb586")
 }
 
 // TestUpgradeOfStoppedMachines: no process starts before its machine has the new binary.
 func TestUpgradeOfStoppedMachines(t *testing.T) {
-	in := upgrading(4, buildOfLevel13, buildOfLevel17)
+	in := upgrading(4, buildOfLevel13, laterBuild)
 	for _, f := range in.Facts {
 		f.lines["active"] = nil
 	}
@@ -81,7 +80,7 @@ func TestUpgradeOfStoppedMachines(t *testing.T) {
 	in.Cluster = cluster
 	for _, m := range in.Founders() {
 		f := in.Facts[m.Name]
-		f.lines["build"], f.lines["installed"] = []string{buildOfLevel17}, []string{"new"}
+		f.lines["build"], f.lines["installed"] = []string{laterBuild}, []string{"new"}
 	}
 	if err := in.CheckReleases(); err != nil { // the apply may be interrupted here
 		t.Fatal(err)
@@ -93,8 +92,8 @@ func TestUpgradeOfStoppedMachines(t *testing.T) {
 }
 
 func TestNoWayBackFromAHigherLevel(t *testing.T) {
-	in := upgrading(3, buildOfLevel17, oldestBuild)
-	for level, isRefused := range map[int]bool{16: false, 17: true} {
+	in := upgrading(3, laterBuild, oldestBuild)
+	for level, isRefused := range map[int]bool{17: false, 18: true} {
 		in.Cluster.Cluster.Level = level
 		if err := in.CheckLevel(); (err != nil) != isRefused {
 			t.Errorf("at level %d: %v", level, err)
