@@ -94,7 +94,7 @@ var (
 func TestManualCompilesElsewhere(t *testing.T) {
 	tier.Long(t)
 	t.Run("today", func(t *testing.T) { compileElsewhere(t, "..") })
-	t.Run("f6cd4ee", func(t *testing.T) { compileElsewhere(t, cluster.SourceOf(t, "f6cd4ee", "docs", "examples")) })
+	t.Run("last release", func(t *testing.T) { compileElsewhere(t, cluster.SourceOf(t, cluster.LastRelease, "docs", "examples")) })
 }
 
 func compileElsewhere(t *testing.T, source string) {

@@ -135,10 +135,10 @@ e2e-short: e2e-binary ## most of tests/e2e
 e2e-long: e2e-binary ## the rest of tests/e2e
 	@set -o pipefail; $(call FIND_LONG,./tests/e2e); $(GO_E2E) $$long | $(REPORT)
 
-e2e-compat: e2e-binary ## today's binary on the files of each release, and the last release's binary on today's files
+e2e-compat: e2e-binary ## today's binary on the files of each release
 	@set -o pipefail; $(GO_E2E) -short ./tests/compat | $(REPORT) -short
 
-test-state: e2e-binary ## the same with the binaries of earlier releases, and a service beside its twin; needs a C compiler
+test-state: e2e-binary ## the same in full, the last release's binary on today's files, and a service beside its twin; needs a C compiler
 	@set -o pipefail; $(WITH_BINARY) $(GO_TEST_RACE) $(WATCHED) $(STATE_TESTS) | $(REPORT)
 
 test-release: ## e2e-install, e2e-kubernetes and e2e-units: root on Linux

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/cluster"
 )
 
 var (
@@ -18,7 +20,7 @@ var (
 	besideTenants    = flag.String("beside-tenants", "1,50", "numbers of tenants, separated by commas")
 	besideOperations = flag.String("beside-operations", "read,write", "kinds of requests, separated by commas")
 	besideClients    = flag.String("beside-clients", "1,16", "numbers of clients, separated by commas")
-	besideRelease    = flag.String("beside-release", "f6cd4ee", "the build to compare with, as a commit or a path; empty: none")
+	besideRelease    = flag.String("beside-release", cluster.LastRelease, "the build to compare with, as a commit or a path; empty: none")
 	besideRounds     = flag.Int("beside-rounds", 6, "rounds; in each, every system has a turn")
 	besideTime       = flag.Duration("beside-time", 400*time.Millisecond, "duration of each turn")
 )

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	librariesRelease   = flag.String("libraries-release", "f6cd4ee", "the commit beside which the libraries are measured")
+	librariesRelease   = flag.String("libraries-release", cluster.LastRelease, "the commit beside which the libraries are measured")
 	librariesLanguages = flag.String("libraries-languages", "go,node,python", "the libraries that are measured")
 	librariesFeatures  = flag.String("libraries-features", "read,write,record,refusal,alarm,session,client", "the features that are measured")
 	librariesSizes     = flag.String("libraries-sizes", "200B,2MB", "the sizes of the state that are measured")

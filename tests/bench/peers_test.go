@@ -25,7 +25,7 @@ var (
 	peersTime    = flag.Duration("peers-time", 400*time.Millisecond, "duration of each measurement")
 	peersClients = flag.String("peers-clients", "1,64", "numbers of clients, separated by commas")
 	peersIdle    = flag.Duration("peers-idle", 10*time.Second, "how long the idle systems are measured")
-	peersBeside  = flag.String("peers-beside", "f6cd4ee", "other builds of stead to measure, as commits or paths, separated by commas")
+	peersBeside  = flag.String("peers-beside", cluster.LastRelease, "other builds of stead to measure, as commits or paths, separated by commas")
 	peersOnly    = flag.String("peers-only", "", "measure only these, separated by commas: key-value, sql, or names of the last line")
 )
 

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	perKeyRelease = flag.String("per-key-release", "f6cd4ee", "the commit beside which programs are measured")
+	perKeyRelease = flag.String("per-key-release", cluster.LastRelease, "the commit beside which programs are measured")
 	perKeyTurns   = flag.Int("per-key-turns", 20, "turns of starts and of small requests")
 	perKeyUpload  = flag.Int64("per-key-upload", 1e9, "bytes of the upload")
 )

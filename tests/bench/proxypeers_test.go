@@ -26,7 +26,7 @@ import (
 
 var (
 	proxyNames   = flag.String("proxy-names", "mux,http,mux-single,http-single,mux-before,http-before,haproxy,nginx", "the proxies to measure")
-	proxyBefore  = flag.String("proxy-before", "f6cd4ee", "the commit of the proxies whose names end in -before")
+	proxyBefore  = flag.String("proxy-before", cluster.LastRelease, "the commit of the proxies whose names end in -before")
 	plainOneCore = front{cores: 1}
 )
 
@@ -57,12 +57,8 @@ var contenders = map[string]contender{
 	"nginx":          startNginx,
 }
 
-// canServe is false for nginx with WebSockets, because its configuration passes no upgrade, and for f6cd4ee with HTTP/2, which that release
-// cannot serve if Go 1.27 builds it.
-func canServe(name string, spec loadSpec) bool {
-	isRelease := strings.HasSuffix(name, "-before") && *proxyBefore == "f6cd4ee"
-	return !(name == "nginx" && spec.WebSocket) && !(isRelease && spec.Streams > 0)
-}
+// canServe is false for nginx with WebSockets, because its configuration passes no upgrade.
+func canServe(name string, spec loadSpec) bool { return name != "nginx" || !spec.WebSocket }
 
 func binaryBefore(t testing.TB) string { return cluster.BinaryOf(t, *proxyBefore) }
 

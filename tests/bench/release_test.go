@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	releaseCommit = flag.String("release-commit", "f6cd4ee", "the commit beside which TestBesideRelease measures")
+	releaseCommit = flag.String("release-commit", cluster.LastRelease, "the commit beside which TestBesideRelease measures")
 	releaseRounds = flag.Int("release-rounds", 7, "rounds of TestBesideRelease; each starts a cluster of each build")
 )
 

@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	sessionsRelease  = flag.String("sessions-release", "f6cd4ee", "the commit beside which sessions are measured; empty: only a new cluster is")
+	sessionsRelease  = flag.String("sessions-release", cluster.LastRelease, "the commit beside which sessions are measured; empty: only a new cluster is")
 	sessionsRequests = flag.Int("sessions-requests", 12_360, "requests that are measured")
 	sessionsRate     = flag.Int("sessions-rate", 4, "requests in a second")
 	sessionsPages    = flag.Int("sessions-pages", 7, "pages that each tenant has before")

@@ -26,7 +26,7 @@ import (
 var (
 	sqliteRounds   = flag.Int("sqlite-rounds", 5, "rounds; in each, every service gets the same requests")
 	sqliteTime     = flag.Duration("sqlite-time", time.Second, "duration of each load")
-	sqliteReleased = flag.String("sqlite-released", "f6cd4ee", "the build of stead to compare with, as a commit or a path")
+	sqliteReleased = flag.String("sqlite-released", cluster.LastRelease, "the build of stead to compare with, as a commit or a path")
 )
 
 const (

@@ -24,7 +24,7 @@ import (
 var (
 	uploadSizes   = flag.String("upload-sizes", "1,20,1000", "sizes of the uploads, in MB")
 	uploadTurns   = flag.Int("upload-turns", 3, "turns for an upload of more than 100 MB; smaller ones get three times as many")
-	uploadRelease = flag.String("upload-release", "f6cd4ee", "the commit beside which uploads are measured; empty: none")
+	uploadRelease = flag.String("upload-release", cluster.LastRelease, "the commit beside which uploads are measured; empty: none")
 	uploadPatient = flag.Int("upload-release-beside-max", 200, "MB that this commit uploads at most beside small requests: the work of 7ad4e89 is quadratic")
 )
 

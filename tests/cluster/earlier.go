@@ -9,13 +9,25 @@ import (
 	"testing"
 )
 
+// Commits of the releases whose binaries the tests run. Each costs minutes to build, so tests/compat has recordings of the others.
+const (
+	// LastRelease is the only release whose processes run beside today's.
+	LastRelease = "16ecb58"
+	// FirstSetupRelease is the first release with stead setup and deploys. It shows what no recording has: installed machines, secrets
+	// without a checksum, and a rollback that can still be undone.
+	FirstSetupRelease = "7ad4e89"
+)
+
 // buildingEarlier is locked while an earlier version is built: tests run concurrently.
 var buildingEarlier sync.Mutex
 
-// BinaryOf builds the binary of an earlier commit from the repository's own history, once. It skips the test if this clone does not have
-// the commit.
+// BinaryOf builds the binary of an earlier commit from the repository's own history, once for all packages, as bin/stead-COMMIT. It skips
+// the test if this clone does not have the commit. Only long tests and benchmarks may call it.
 func BinaryOf(t testing.TB, commit string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Fatal("a test that builds an earlier commit must call tier.Long first")
+	}
 	buildingEarlier.Lock()
 	defer buildingEarlier.Unlock()
 	binary := filepath.Join(Root(t), "bin", "stead-"+commit)

@@ -16,11 +16,11 @@ const (
 	level13Release = "88799e3"
 	level15Release = "6d4476a"
 	level16Release = "f6cd4ee"
-	lastRelease    = level16Release
+	lastRelease    = cluster.LastRelease
 )
 
 // recentReleases have recorded an archive.
-var recentReleases = []string{level11Release, level12Release, level13Release, level15Release, level16Release}
+var recentReleases = []string{level11Release, level12Release, level13Release, level15Release, level16Release, lastRelease}
 
 // shortReleases are the only ones that get all tests under -short.
 var shortReleases = []string{lastRelease}

@@ -36,6 +36,29 @@ func TestRebuildWithImages(t *testing.T) {
 	})
 }
 
+// TestUpgradeLeavesImagesAsTheyAre: neither an upgrade nor a deploy turns --like-docker on in a cluster from before that flag.
+func TestUpgradeLeavesImagesAsTheyAre(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	forReleases(t, []string{level15Release}, "image-stopped", func(t *testing.T, s *sidecars) {
+		s.startAll()
+		deploy := func(wantsLikeDocker bool, flags ...string) string {
+			t.Helper()
+			said, err := exec.Command(s.binary, append([]string{"deploy", "notes", "--control", s.control.address}, flags...)...).CombinedOutput()
+			if err != nil {
+				t.Fatalf("%v: %s", err, said)
+			}
+			releases := get(t, s.control.address, "/v1/programs")["programs"].([]any)[0].(object)["releases"].([]any)
+			same(t, "like_docker", wantsLikeDocker, releases[len(releases)-1].(object)["like_docker"] == true)
+			return string(said)
+		}
+		deploy(false, "--reset")
+		if said := deploy(true, "--like-docker"); !strings.Contains(said, "stored without its HEALTHCHECK") {
+			t.Error(said)
+		}
+	})
+}
+
 // needImages skips a test on a machine that cannot run the recorded images.
 func needImages(t *testing.T) {
 	t.Helper()

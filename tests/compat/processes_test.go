@@ -14,8 +14,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/tests/cluster"
@@ -70,6 +73,11 @@ func extract(dir string, header *tar.Header, content io.Reader) error {
 		return err
 	}
 	_, err = io.Copy(file, content)
+	for record, value := range header.PAXRecords {
+		if name, isAttribute := strings.CutPrefix(record, "SCHILY.xattr."); isAttribute {
+			err = errors.Join(err, unix.Setxattr(path, name, []byte(value), 0))
+		}
+	}
 	return errors.Join(err, file.Close(), os.Chtimes(path, header.ModTime, header.ModTime))
 }
 
@@ -107,9 +115,14 @@ type server struct {
 // startControl starts a control plane of one member and returns once it leads.
 func startControl(t *testing.T, dir string, flags ...string) server {
 	t.Helper()
+	return startControlOf(t, cluster.Binary(t), dir, flags...)
+}
+
+func startControlOf(t *testing.T, binary, dir string, flags ...string) server {
+	t.Helper()
 	address := cluster.FreeAddress(t)
 	flags = append([]string{"control", "--name", "c1", "--data-dir", dir, "--listen", address, "--raft-listen", "127.0.0.1:0"}, flags...)
-	member := cluster.Run(t, "c1", cluster.Binary(t), flags...)
+	member := cluster.Run(t, "c1", binary, flags...)
 	awaitLeader(t, address)
 	return server{member, address}
 }

@@ -119,7 +119,7 @@ class Cluster:
         changes = get(CONTROL, "/v1/ring/changes")["changes"]
         proxies = get(CONTROL, "/v1/proxies")
         return (all(change["status"] == "done" for change in changes)
-                and all(len(slot["isr"]) == 2 and [member["node"] for member in slot["isr"]] == slot["want"] for slot in slots)
+                and all(len(slot["isr"]) >= 2 and [member["node"] for member in slot["isr"]] == slot["want"] for slot in slots)
                 and [proxy["version"] for proxy in proxies["proxies"]] == [proxies["version"]])
 
 
@@ -252,6 +252,7 @@ def record(cluster: Cluster) -> dict[str, Any]:
     webhook.shutdown()
     webhook.server_close()
     cluster.run("cluster", "set", "on-last-copy=recreate")
+    cluster.run("cluster", "set", "level=hold")
     cluster.run("nodes", "maintenance", "n1", "--for", "1h")
     cluster.run("nodes", "maintenance", "n1", "--end")
     wait_for("the slots to settle", cluster.settled)

@@ -48,6 +48,7 @@ def write(cluster: Cluster) -> None:
     send("POST", "/early/add", "with the first")
     deploy(cluster, "2", [base, tar({"version": b"second\n", ".wh.draft": b""})], "--stop-signal", "SIGINT", "--wait")
     send("POST", "/early/add", "with the second")
+    send("POST", "/closed-1/note", "outside of the volume")
 
 
 def seen() -> dict[str, Any]:

@@ -7,6 +7,7 @@ BINARY is the stead of a release. DIRECTORY/sidecars gets an archive and a JSON 
 """
 
 import json
+import os
 import pathlib
 import socket
 import sys
@@ -90,6 +91,8 @@ def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
         keys = [*keys, "early"]
     write(cluster)
     seen: dict[str, Any] = {"kind": kind, "end": end}
+    if kind in ("files", "per-key"):
+        seen["marks"] = {key: send("POST", f"/{key}/mark", f"the mark of {key}") for key in ("open-1", "closed-1")}
     if deploys:
         record_deployed.write(cluster)
         seen["tenants"] = record_tenants.record(cluster)
@@ -119,9 +122,12 @@ def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
 
 
 def pack(root: pathlib.Path, path: pathlib.Path) -> None:
-    """Writes the archive. It has the times of files in nanoseconds, because a sidecar may compare them."""
+    """Writes the archive. It has the times of files in nanoseconds, because a sidecar may compare them, and their attributes."""
     def exact(member: tarfile.TarInfo) -> tarfile.TarInfo:
         member.pax_headers = {"mtime": "%d.%09d" % divmod((root / member.name).lstat().st_mtime_ns, 10**9)}
+        if member.isfile():
+            names = [name for name in os.listxattr(root / member.name) if name.startswith("user.")]
+            member.pax_headers |= {f"SCHILY.xattr.{name}": os.getxattr(root / member.name, name).decode() for name in names}
         return member
 
     with tarfile.open(path, "w:gz", format=tarfile.PAX_FORMAT) as archive:

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Runs a cluster of mode none with static nodes, and keeps its member's files, with what clients saw.
+"""Runs two clusters of mode none with static nodes, and keeps their members' files, with what clients saw.
 
     record_static.py BINARY DIRECTORY
 
-BINARY is the stead of a release. DIRECTORY gets static.tar.gz and static.json, which static_test.go reads.
+BINARY is the stead of a release. DIRECTORY gets an archive and a JSON file for each of CLUSTERS, which static_test.go reads.
 """
 
 import http.server
@@ -13,6 +13,7 @@ import sys
 import tarfile
 import tempfile
 import threading
+from collections.abc import Callable
 from typing import Any
 
 from record import CONTROL, PROXY, PROXY_ADMIN, RAFT, Cluster, get, request, wait_for, write_json
@@ -25,6 +26,12 @@ NODES: dict[str, dict[str, Any]] = {
     "drained": {"address": "127.83.0.23:7500", "on_down": "reset", "check": CHECK},
     "waiting": {"address": "127.83.0.24:7500", "on_down": "wait", "check": CHECK | {"http": "/up"}},
 }
+CACHES: dict[str, dict[str, Any]] = {
+    "tcp": {"address": "127.83.0.31:7500", "check": {"tcp": True, "interval": "500ms", "failures": 20}},
+    "headers": {"address": "127.83.0.32:7500", "check": CHECK | {"headers": {"Host": "cache.example.com"}, "timeout": "5s", "port": 7500}},
+    "absent": {"address": "127.83.0.33:7500", "check": CHECK},
+    "gone": {"address": "127.83.0.34:7500", "check": CHECK, "meta": {"stead.source": "servers.txt"}},
+}
 CHANGES_MAX = 1000  # the cluster moves older changes to its ledger
 
 ROOMS = [f"room-{i}" for i in range(8)]
@@ -35,7 +42,7 @@ TARGETS = [*[f"/?room={room}" for room in ROOMS], "/chat?user=ann&room=lobby", "
 failing: set[str] = set()  # the ids of the nodes whose checks fail
 
 
-def serve(node: str) -> None:
+def serve(node: str, address: str) -> None:
     """Starts the server of a node. It responds with its id and the key."""
     class Handler(http.server.BaseHTTPRequestHandler):
         """Handles checks and the requests of the proxy."""
@@ -49,7 +56,7 @@ def serve(node: str) -> None:
         def log_message(self, format: str, *args: Any) -> None:
             """Logs nothing."""
 
-    host, port = NODES[node]["address"].split(":")
+    host, port = address.split(":")
     server = http.server.ThreadingHTTPServer((host, int(port)), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
@@ -85,18 +92,21 @@ def route(target: str) -> dict[str, Any]:
     return {"status": response.status, "body": said.decode() if response.status == 200 else ""}
 
 
-def record(cluster: Cluster) -> dict[str, Any]:
-    """Has nodes join, fail, return and be drained. Stops the cluster, and returns what clients saw last."""
-    cluster.start("c1", "control", "--name", "c1", "--listen", CONTROL, "--raft-listen", RAFT, "--slots", "256", "--state", "none",
-                  "--keys", "query:room", "--plan-delay", "500ms",
-                  "--raft-snapshot-interval", "500ms", "--raft-snapshot-threshold", "500", "--raft-trailing-logs", "50")
+def start(cluster: Cluster, nodes: dict[str, dict[str, Any]], *settings: str) -> None:
+    """Starts the member and the nodes, and waits until each node has slots."""
+    cluster.start("c1", "control", "--name", "c1", "--listen", CONTROL, "--raft-listen", RAFT, "--slots", "256", "--plan-delay", "500ms",
+                  "--raft-snapshot-interval", "500ms", "--raft-trailing-logs", "50", *settings)
     wait_for("the cluster", lambda: bool(get(CONTROL, "/v1/cluster")["cluster"]))
-    for node, registration in NODES.items():
-        serve(node)
+    for node, registration in nodes.items():
+        serve(node, registration["address"])
         post("/v1/nodes", registration | {"id": node, "lease": "none"})
-    for node in NODES:
+    for node in nodes:
         await_node(node, "up", has_slots=True)
 
+
+def record_rooms(cluster: Cluster) -> dict[str, Any]:
+    """Has nodes join, fail, return and be drained, and pins a key."""
+    start(cluster, NODES, "--state", "none", "--keys", "query:room", "--raft-snapshot-threshold", "500")
     # The first failure ends in the ledger and in the member's snapshot. The rest is in the list of changes and in the member's log.
     fail_and_return("checked")
     for _ in range(CHANGES_MAX + 1):
@@ -105,7 +115,24 @@ def record(cluster: Cluster) -> dict[str, Any]:
     fail_and_return("checked")
     cluster.run("nodes", "drain", "drained")
     await_node("drained", "up", has_slots=False)
+    cluster.run("keys", "pin", *ROOMS[:3], "--node", "checked")
+    await_node("checked", "up", has_slots=True)
+    return finish(cluster)
 
+
+def record_caches(cluster: Cluster) -> dict[str, Any]:
+    """Has one cache leave its source, and another stay down, so that its slots are lent."""
+    start(cluster, CACHES, "--cache", "--raft-snapshot-threshold", "5")
+    post("/v1/nodes/gone/drain?reason=gone", {})
+    await_node("gone", "up", has_slots=False)
+    home = get(CONTROL, "/v1/ring")
+    failing.add("absent")
+    await_node("absent", "down", has_slots=False)
+    return finish(cluster) | {"home": home}
+
+
+def finish(cluster: Cluster) -> dict[str, Any]:
+    """Stops the cluster, and returns what clients saw last."""
     cluster.start("p1", "proxy", "--id", "p1", "--listen", PROXY, "--admin-listen", PROXY_ADMIN, "--control", CONTROL)
     wait_for("the proxy", lambda: bool(get(PROXY_ADMIN, "/v1/ring")["version"]))
     cluster.run("snapshot", "save", str(cluster.root / "snapshot"))
@@ -125,20 +152,24 @@ def record(cluster: Cluster) -> dict[str, Any]:
     return seen
 
 
+CLUSTERS: dict[str, Callable[[Cluster], dict[str, Any]]] = {"static": record_rooms, "static-caches": record_caches}
+
+
 def main(binary: str, directory: pathlib.Path) -> None:
-    """Writes static.tar.gz and static.json."""
-    with tempfile.TemporaryDirectory() as root:
-        cluster = Cluster(binary, pathlib.Path(root))
-        try:
-            seen = record(cluster)
-        finally:
-            for name in list(cluster.running):
-                cluster.kill(name)
-        directory.mkdir(parents=True, exist_ok=True)
-        with tarfile.open(directory / "static.tar.gz", "w:gz") as archive:
-            for name in ("c1", "snapshot"):
-                archive.add(cluster.root / name, name)
-        write_json(directory / "static.json", seen)
+    """Records each cluster."""
+    directory.mkdir(parents=True, exist_ok=True)
+    for name, record in CLUSTERS.items():
+        with tempfile.TemporaryDirectory() as root:
+            cluster = Cluster(binary, pathlib.Path(root))
+            try:
+                seen = record(cluster)
+            finally:
+                for process in list(cluster.running):
+                    cluster.kill(process)
+            with tarfile.open(directory / f"{name}.tar.gz", "w:gz") as archive:
+                for stored in ("c1", "snapshot"):
+                    archive.add(cluster.root / stored, stored)
+            write_json(directory / f"{name}.json", seen)
 
 
 if __name__ == "__main__":

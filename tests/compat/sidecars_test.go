@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -40,11 +42,12 @@ type sidecarsSeen struct {
 		Text    string
 		Repeats int
 	} // the line of the key "large", which is in blobs; nil below level 13, for state in memory, and for images
-	Noise string // SHA-256 of the lines of the key "noise", whose blob the logs and stores share; empty if there is no such key
+	Marks map[string]string // the extended attribute of a file, by key; only with files, from level 17 on
+	Noise string            // SHA-256 of the lines of the key "noise", whose blob the logs and stores share; empty if there is no such key
 }
 
-// TestSidecars starts today's sidecars on the directories that those of each release left, and gives each cluster the newest level. The
-// last release first takes over again.
+// TestSidecars starts today's sidecars on the directories that those of each release left, and gives each cluster the newest level. Without
+// -short, the last release first takes over again.
 func TestSidecars(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/sidecars/*.json")
 	if err != nil || len(files) == 0 {
@@ -59,7 +62,7 @@ func TestSidecars(t *testing.T) {
 			if !testing.Short() || s.release == lastRelease {
 				s.testUse()
 			}
-			if s.release == lastRelease {
+			if !testing.Short() && s.release == lastRelease {
 				s.testGoingBack()
 				switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
 			}
@@ -88,6 +91,7 @@ func TestLargeFiles(t *testing.T) {
 
 // TestBlobsGoBack has the last release read the blobs that today's binary writes.
 func TestBlobsGoBack(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	forReleases(t, []string{lastRelease}, "per-key-stopped", func(t *testing.T, s *sidecars) {
 		s.startAll()
@@ -100,6 +104,7 @@ func TestBlobsGoBack(t *testing.T) {
 
 // TestDeletedFilesGoBack: the last release serves a key with a guard and a list of deleted files.
 func TestDeletedFilesGoBack(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	forReleases(t, []string{lastRelease}, "per-key-stopped", func(t *testing.T, s *sidecars) {
 		s.startAll()
@@ -127,6 +132,35 @@ func TestDeletedFilesGoBack(t *testing.T) {
 		switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
 		s.compare("after the second upgrade")
 		s.stead("keys", "kept", "closed-1", "--deleted") // the file may have expired, but the list must be readable
+		s.checkNothingAside()
+	})
+}
+
+// TestUpgradeOfHeldCluster: the last release holds a cluster at level 16, and today's binary replaces one process at a time. One sidecar
+// comes before the member, as it can on Kubernetes.
+func TestUpgradeOfHeldCluster(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	forReleases(t, []string{level16Release}, "per-key-stopped", func(t *testing.T, s *sidecars) {
+		s.binary = cluster.BinaryOf(t, lastRelease)
+		s.control = startControlOf(t, s.binary, filepath.Join(s.dir, "c1"))
+		s.stead("cluster", "set", "level=hold")
+		first, second := s.start("s1"), s.start("s2")
+		s.proxy = startProxy(t, t.TempDir(), s.control.address)
+		replace := func(process *cluster.Process, level int) {
+			t.Helper()
+			process.Stop()
+			process.Upgrade(cluster.Binary(t))
+			process.Start()
+			wait.For(t, fmt.Sprint("level ", level), func() bool { return get(t, s.control.address, "/v1/cluster")["level"] == float64(level) })
+			awaitReplicas(t, s.control.address)
+			s.addLines("after " + process.Name)
+			s.compare("after " + process.Name)
+		}
+		awaitReplicas(t, s.control.address)
+		replace(first, api.LevelLowest)
+		replace(s.control.Process, api.LevelOldest)
+		replace(second, api.LevelOldest)
 		s.checkNothingAside()
 	})
 }
@@ -161,7 +195,7 @@ func unpackSidecars(t *testing.T, name string) *sidecars {
 	if strings.HasPrefix(filepath.Base(name), "image-") {
 		needImages(t)
 	}
-	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), "-S", service}}
+	s := &sidecars{t: t, binary: cluster.Binary(t), dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), "-S", service}}
 	s.release = strings.Split(name, "/")[1]
 	s.archiveFlags = archiveFlags(t, s.dir)
 	readJSON(t, name+".json", &s.want)
@@ -182,6 +216,7 @@ func unpackSidecars(t *testing.T, name string) *sidecars {
 type sidecars struct {
 	t              *testing.T
 	release        string
+	binary         string // of the sidecars
 	dir            string
 	recordedAside  []string // the files that the release has kept
 	service        []string // the end of a sidecar's command line, without the service's arguments
@@ -294,7 +329,7 @@ func (s *sidecars) start(id string) *cluster.Process {
 	boot := get(s.t, control, "/v1/nodes/"+id)["boot"]
 	flags := []string{"sidecar", "--id", id, "--data-dir", filepath.Join(s.dir, id), "--control", control,
 		"--listen", cluster.FreeAddress(s.t), "--ttl", "10m", "--health", ""}
-	process := cluster.RunIn(s.t, s.dir, id, cluster.Binary(s.t), slices.Concat(flags, s.archiveFlags, s.serviceFlags(id))...)
+	process := cluster.RunIn(s.t, s.dir, id, s.binary, slices.Concat(flags, s.archiveFlags, s.serviceFlags(id))...)
 	wait.For(s.t, id+" to register", func() bool { return get(s.t, control, "/v1/nodes/"+id)["boot"] != boot })
 	return process
 }
@@ -380,6 +415,9 @@ func (s *sidecars) compare(when string) {
 		if got := string(s.request("GET", "/"+key+"/lines", "")); got != lines {
 			s.t.Errorf("%s, key %s has %d bytes %.500q, want %d bytes %.500q", when, key, len(got), got, len(lines), lines)
 		}
+	}
+	for key, mark := range s.want.Marks {
+		same(s.t, when+", extended attribute of "+key, mark, string(s.request("GET", "/"+key+"/mark", "")))
 	}
 	if s.want.Noise != "" {
 		sum := sha256.Sum256(s.request("GET", "/noise/lines", ""))

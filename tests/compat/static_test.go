@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"reflect"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -17,6 +19,7 @@ type staticSeen struct {
 	Ring    object
 	Changes []any             // without changes of data, newest first
 	Moves   map[string][]any  // by key, newest first
+	Home    object            // the ring before a node went down that is still absent; nil if there is none
 	Past    map[string]object // responses of the control API, by path
 	Routes  map[string]struct {
 		Status int
@@ -24,20 +27,20 @@ type staticSeen struct {
 	} // by the target of a request to a proxy
 }
 
-// TestStaticNodes opens the member's directory and the snapshot of each release's cluster of mode none.
+// TestStaticNodes opens the member's directory and the snapshot of each release's clusters of mode none.
 func TestStaticNodes(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("testdata/*/static.json")
+	files, err := filepath.Glob("testdata/*/static*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release has stored anything: %v", err)
 	}
 	for _, file := range files {
-		release := filepath.Dir(file)
+		name := strings.TrimSuffix(file, ".json")
 		f := func(what string, test func(*staticCluster)) { // one at a time: all use the recorded addresses
-			t.Run(filepath.Base(release)+"/"+what, func(t *testing.T) {
-				s := &staticCluster{t: t, dir: unpack(t, filepath.Join(release, "static.tar.gz"))}
+			t.Run(strings.TrimPrefix(name, "testdata/")+"/"+what, func(t *testing.T) {
+				s := &staticCluster{t: t, dir: unpack(t, name+".tar.gz"), checks: make(map[string]*atomic.Int64)}
 				readJSON(t, file, &s.want)
-				s.serveNodes()
+				s.serveNodes("up")
 				test(s)
 			})
 		}
@@ -46,20 +49,23 @@ func TestStaticNodes(t *testing.T) {
 	}
 }
 
+// keepAbsent has a member plan soon, and wait for a node that has been down since the recording.
+var keepAbsent = []string{"--plan-delay", "100ms", "--replace-after", "876000h"}
+
 // staticCluster is a member on recorded files, with servers at the addresses of its nodes.
 type staticCluster struct {
 	t       *testing.T
 	dir     string
 	want    staticSeen
 	control string
-	checks  map[string]*atomic.Int64 // how often each node with a check was checked, by id
+	checks  map[string]*atomic.Int64 // how often each node with an HTTP check was checked, by id
 }
 
 // testMember starts the recorded member, raises the level, and restarts the member. Nothing else may change.
 func (s *staticCluster) testMember() {
-	member := startControl(s.t, filepath.Join(s.dir, "c1"), append([]string{"--plan-delay", "100ms"}, frequentSnapshots...)...)
+	member := startControl(s.t, filepath.Join(s.dir, "c1"), append(keepAbsent, frequentSnapshots...)...)
 	s.control = member.address
-	same(s.t, "cluster", s.want.Cluster, get(s.t, s.control, "/v1/cluster"), "members", "term", "time")
+	same(s.t, "cluster", s.want.Cluster, get(s.t, s.control, "/v1/cluster"), "level", "members", "term", "time")
 	s.compareAll("after the start")
 
 	raiseLevel(s.t, s.control)
@@ -69,13 +75,20 @@ func (s *staticCluster) testMember() {
 	member.Start()
 	awaitLeader(s.t, s.control)
 	s.compareAll("after a restart")
+
+	if s.want.Home != nil {
+		s.serveNodes("down")
+		wait.For(s.t, "the lent slots to return", func() bool {
+			return reflect.DeepEqual(primariesOf(s.want.Home), primariesOf(get(s.t, s.control, "/v1/ring")))
+		})
+	}
 }
 
 // testSnapshot restores the recorded snapshot into a new cluster, which has today's level. The restore adds to the history, and gives
 // the slots new epochs.
 func (s *staticCluster) testSnapshot() {
 	const when = "after the restore"
-	s.control = startControl(s.t, s.t.TempDir(), "--slots", "256", "--state", "none", "--plan-delay", "100ms").address
+	s.control = startControl(s.t, s.t.TempDir(), append(keepAbsent, "--slots", "256", "--state", "none")...).address
 	stead(s.t, "snapshot", "restore", filepath.Join(s.dir, "snapshot"), "--force", "--yes", "--control", s.control)
 	s.compareRouting(when)
 	same(s.t, when+", primaries", primariesOf(s.want.Ring), primariesOf(get(s.t, s.control, "/v1/ring")))
@@ -84,13 +97,15 @@ func (s *staticCluster) testSnapshot() {
 	same(s.t, when+", changes", s.want.Changes, changes[added:])
 }
 
-// serveNodes starts a server for each node. It responds with the node's id and the request's key.
-func (s *staticCluster) serveNodes() {
-	s.checks = make(map[string]*atomic.Int64)
+// serveNodes starts a server for each node with a status. It responds with the node's id and the request's key.
+func (s *staticCluster) serveNodes(status string) {
 	for _, node := range s.want.Nodes {
-		check, hasCheck := node["check"].(object)
+		if node["status"] != status {
+			continue
+		}
+		check, _ := node["check"].(object)
 		checks := new(atomic.Int64)
-		if hasCheck {
+		if check["http"] != nil {
 			s.checks[node["id"].(string)] = checks
 		}
 		serve(s.t, node["address"].(string), func(w http.ResponseWriter, r *http.Request) {

@@ -40,7 +40,8 @@ type expected struct {
 	Entries  []entry
 	Keyed    []keyedWrite
 
-	release string
+	release  string
+	goesBack bool // the release takes over again, which needs its binary
 }
 
 // entry is what the key-value store has at a path.
@@ -77,6 +78,7 @@ func TestStoredFiles(t *testing.T) {
 	for _, file := range releases {
 		release := filepath.Dir(file)
 		want := expected{release: filepath.Base(release)}
+		want.goesBack = want.release == lastRelease && !testing.Short()
 		readJSON(t, file, &want)
 		for i, e := range want.Entries {
 			want.Entries[i].Value = bytes.Repeat(e.Value, max(1, e.Repeats))
@@ -154,7 +156,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 	sameEntries(t, proxy.address, want)
 	want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
 	want.Keyed = writeAfresh(t, proxy.address, want.Keyed, want.Entries[:10])
-	if want.release == lastRelease {
+	if want.goesBack {
 		goBack(t, (*cluster.Process).Stop, member, proxy, nodes)
 		sameEntries(t, proxy.address, want)
 		switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, member, proxy, nodes)

@@ -16,7 +16,6 @@ import (
 	"github.com/stead-io/stead/internal/testkit/layers"
 	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -146,32 +145,4 @@ func TestHealthCheckThatHangs(t *testing.T) {
 	c.run("keys create ann --program files")
 	wait.For(t, "a second run of the check", func() bool { return must(t, http.MethodGet, c.url("ann/client"), nil).status == http.StatusOK })
 	c.wantPage("ann/run/hung", "once")
-}
-
-// TestUpgradeLeavesImagesAsTheyAre: neither an upgrade, nor a higher level, nor a deploy turns --like-docker on.
-func TestUpgradeLeavesImagesAsTheyAre(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	needsBubblewrap(t)
-	released, image := cluster.BinaryOf(t, level15Release), checkedImage(t)
-	c := habitsCluster{startReleases(t, cluster.Options{Binary: released, NodeArgs: []string{"--sandbox"}}, 1)}
-	earlier := exec.Command(released, "deploy", "files", "--image", image)
-	earlier.Env = append(os.Environ(), c.Environment()...)
-	if output, err := earlier.CombinedOutput(); err != nil {
-		t.Fatal(err, string(output))
-	}
-	c.run("keys create ann --program files")
-	c.put("ann/data/note")
-
-	upgradeAll(t, c.Cluster, c.sidecars)
-	c.wantLikeDocker("ann", 1, false)
-	c.wantPage("ann/data/note", "written")
-
-	c.run("deploy other --reset --image " + image)
-	c.run("keys create bob --program other")
-	c.wantLikeDocker("bob", 1, false)
-	c.run("deploy files --like-docker", "private address", "stored without its HEALTHCHECK")
-	c.run("deploy files --image " + image)
-	c.wantLikeDocker("ann", 3, true)
-	c.wantPage("ann/data/note", "written")
 }

@@ -35,7 +35,7 @@ func TestReplicasChange(t *testing.T) {
 func TestReplicasChangeWithEarlierProcesses(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	earlier := cluster.BinaryOf(t, lastRelease)
+	earlier := cluster.BinaryOf(t, cluster.LastRelease)
 	c := startManaged(t, 2, 4, 256)
 	for i, process := range []*cluster.Process{c.Proxies[0], c.Nodes[0], c.Nodes[1]} {
 		process.Stop()

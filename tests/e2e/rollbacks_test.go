@@ -184,7 +184,7 @@ func TestAlarmsOfUpgrades(t *testing.T) {
 func TestUpgradeWithReleases(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	a, released := newTestArchive(t), cluster.BinaryOf(t, level12Release)
+	a, released := newTestArchive(t), cluster.BinaryOf(t, cluster.FirstSetupRelease)
 	c := startReleases(t, cluster.Options{Members: 3, Binary: released, NodeArgs: a.nodeArgs()}, 3)
 	old := func(command string) {
 		run := exec.CommandContext(t.Context(), released, strings.Fields(command)...)

@@ -15,9 +15,6 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// beforeChecksums is the last release whose secrets have no checksum, and whose deploy takes any file.
-const beforeChecksums = "7ad4e89"
-
 const (
 	makeSecrets = `AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=a-secret-of-some-length stead setup init --machines root@127.0.0.1 --archive s3://bucket/prod --per-key -- true
 		stead pki init && stead pki issue --dir pki node n1 && stead archive keygen other.key`
@@ -110,7 +107,7 @@ func TestSecretsStayOutOfReleases(t *testing.T) {
 func TestEarlierSecretsStayOutOfReleases(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	earlier, stead := cluster.BinaryOf(t, beforeChecksums), cluster.Binary(t)
+	earlier, stead := cluster.BinaryOf(t, cluster.FirstSetupRelease), cluster.Binary(t)
 	p := newProject(startReleases(t, cluster.Options{}, 1), earlier)
 	p.shell(earlier, 1, "stead deploy notes --dir ."+versionedCommand, "no key has got the release", "every tenant")
 	p.shell(earlier, 0, "stead pki issue --dir stead-secrets operator ann")

@@ -4,7 +4,9 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,16 +18,9 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// Commits of releases. Only the processes of the last one run beside today's.
-const (
-	lastRelease    = "f6cd4ee"
-	level15Release = "6d4476a" // the last one without the ledger
-	level12Release = "7ad4e89"
-)
-
-func startRelease(t *testing.T, release string) *cluster.Cluster {
+func startLastRelease(t *testing.T) *cluster.Cluster {
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, State: api.StateManaged, Replicas: 3,
-		Binary: cluster.BinaryOf(t, release), ControlArgs: []string{"--slots", "256"}})
+		Binary: cluster.BinaryOf(t, cluster.LastRelease), ControlArgs: []string{"--slots", "256"}})
 	c.Settle()
 	return c
 }
@@ -63,30 +58,15 @@ func upgradeAll(t *testing.T, c *cluster.Cluster, nodes []*cluster.Process) {
 	c.Settle()
 }
 
-// awaitLevelFinding waits until the doctor says something about the level.
-func awaitLevelFinding(t *testing.T, c *cluster.Cluster, text string) {
-	t.Helper()
-	wait.For(t, "the doctor to say: "+text, func() bool {
-		output, _ := steadTry(t, c, "doctor") // warnings end with 1
-		return strings.Contains(output, text)
-	})
-}
-
-// TestRollingUpgrade: each process of the last release is replaced by today's, and no request fails. The doctor names the processes
-// that the next level waits for.
+// TestRollingUpgrade: each process of the last release is replaced by today's, and no request fails.
 func TestRollingUpgrade(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	c, today := startRelease(t, lastRelease), cluster.Binary(t)
+	c, today := startLastRelease(t), cluster.Binary(t)
 	clients := startStrictLoad(t, c.ProxyAddrs...)
-	if output, err := steadTry(t, c, "cluster", "set", "level=17"); err == nil {
-		t.Fatalf("level 17 with old members: %s", output)
-	}
 	replaceEach(t, c, today, (*cluster.Process).Stop, c.Members, c.APIs)
-	awaitLevelFinding(t, c, "level 17 waits for a newer build of proxy p1, proxy p2, node n1, node n2, node n3")
 	replaceEach(t, c, today, (*cluster.Process).Stop, c.Proxies, c.AdminAddrs)
 	replaceEach(t, c, today, (*cluster.Process).Stop, c.Nodes, c.NodeAddrs)
-	awaitLevelFinding(t, c, "level 16; it rises to 17 at ")
-	stead(t, c, "cluster", "set", "level=17")
 	clients.awaitRequests(200)
 	clients.end()
 	c.CheckNoCutOff()
@@ -95,8 +75,9 @@ func TestRollingUpgrade(t *testing.T) {
 // TestUpgradeFromLastRelease: under load, each process of the last release is replaced by today's, and then by that release's again, which
 // finds what a kill has left. Nothing acknowledged is lost, and the level is still held after the next upgrade.
 func TestUpgradeFromLastRelease(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	c, released, today := startRelease(t, lastRelease), cluster.BinaryOf(t, lastRelease), cluster.Binary(t)
+	c, released, today := startLastRelease(t), cluster.BinaryOf(t, cluster.LastRelease), cluster.Binary(t)
 	l, _ := startWrites(t, c)
 	replaceEach(t, c, today, (*cluster.Process).StopOrKill, c.Members, c.APIs)
 	stead(t, c, "cluster", "set", "level=hold")
@@ -106,50 +87,76 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 	replaceEach(t, c, released, (*cluster.Process).Kill, c.Nodes, c.NodeAddrs)
 	replaceEach(t, c, released, (*cluster.Process).Kill, c.Members, c.APIs)
 	replaceEach(t, c, today, (*cluster.Process).StopOrKill, c.Members, c.APIs)
-	awaitLevelFinding(t, c, "level 16, which is held")
+	c.Await("the held level", func(ctx context.Context) bool {
+		shown, err := c.Client.Cluster(ctx)
+		return err == nil && shown.LevelHeld
+	})
 	l.check(0, 500)
 	c.CheckNoCutOff()
 }
 
-// TestOlderProcessesAreRefused: an operator tries to upgrade a cluster from before the last release one process at a time. The old member
-// and the old nodes are told so, and have lost nothing when they run today's binary.
-func TestOlderProcessesAreRefused(t *testing.T) {
+// trailingLogs is how many entries a member of TestMembersOfBothBuilds keeps before its snapshot.
+const trailingLogs = 5
+
+// TestMembersOfBothBuilds: members of the last release lead and send a snapshot to one of today, and then the other way round. The two
+// builds have different versions of the Raft library.
+func TestMembersOfBothBuilds(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	c, today := startRelease(t, level15Release), cluster.Binary(t)
-	l, _ := startWrites(t, c)
-	wait.For(t, "writes", func() bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return len(l.keys) >= 100
-	})
-	for _, node := range c.Nodes {
-		node.ExpectEnd()
-	}
-	oldMember := c.Members[2]
-	oldMember.StopOrKill()
-	for _, member := range c.Members[:2] {
-		member.StopOrKill()
-		member.Upgrade(today)
-	}
-	c.Members[0].Start()
-	c.Members[1].Start()
-	for _, node := range c.Nodes {
-		if code := node.Ended(); code == 0 || !strings.Contains(node.Output(), "node "+node.Name+" is older than the release f6cd4ee1") {
-			t.Errorf("%s ended with %d: %s", node.Name, code, node.Output())
-		}
-	}
-	oldMember.Start()
-	const refusal = "member c3 is older than the release f6cd4ee1"
-	wait.For(t, "the member's refusal", func() bool { return strings.Contains(oldMember.Output(), refusal) })
-	awaitLevelFinding(t, c, refusal)
+	released, today := cluster.BinaryOf(t, cluster.LastRelease), cluster.Binary(t)
+	c := cluster.Start(t, cluster.Options{Members: 3, Binary: released, ControlArgs: []string{"--log-level", "debug",
+		"--raft-snapshot-interval", "100ms", "--raft-snapshot-threshold", "10", "--raft-trailing-logs", fmt.Sprint(trailingLogs)}})
+	catchUpFromSnapshot(t, c, 2, today)
+	c.Members[1].StopOrKill()
+	startWith(c, c.Members[1], today, c.APIs[1])
+	catchUpFromSnapshot(t, c, 0, released)
+}
 
-	oldMember.StopOrKill()
-	startWith(c, oldMember, today, c.APIs[2])
-	for _, node := range c.Nodes {
-		node.Upgrade(today)
-		node.Start()
+// catchUpFromSnapshot stops a member until the others have dropped the entries that it lacks, and starts it with a binary. Then that
+// member must lead with all changes.
+func catchUpFromSnapshot(t *testing.T, c *cluster.Cluster, lagging int, binary string) {
+	t.Helper()
+	const installed = "Installed remote snapshot"
+	member := c.Members[lagging]
+	member.StopOrKill()
+	var newest api.ChangeID
+	write := func(ctx context.Context) bool {
+		response, err := c.Client.RecordDataChange(ctx, api.DataChange{Cause: "keys create"})
+		newest = max(newest, response.Change)
+		return err == nil
 	}
-	c.Settle()
-	l.check(0, 100)
+	c.Await("a write without "+member.Name, write)
+	var lacked uint64 // an entry that the member lacks
+	c.Await("the leader's index", func(ctx context.Context) bool {
+		leader := stages(ctx, c)[c.Members[c.Leader()].Name]
+		lacked = leader.Applied
+		return leader.Leader
+	})
+	for i := range c.Members {
+		c.Await("a shorter log", func(ctx context.Context) bool {
+			return i == lagging || write(ctx) && hasDropped(c.MemberDir(i), lacked)
+		})
+	}
+
+	before := strings.Count(member.Output(), installed)
+	startWith(c, member, binary, c.APIs[lagging])
+	wait.For(t, member.Name+" to install a snapshot", func() bool { return strings.Count(member.Output(), installed) > before })
+	c.Await(member.Name+" to lead", func(ctx context.Context) bool {
+		return c.Leader() == lagging || c.Client.TransferLeader(ctx, member.Name) == nil && c.Leader() == lagging
+	})
+	if shown := steadCode[api.ChangeList](t, c, 0, "ring", "history").Changes[0].ID; shown < newest {
+		t.Errorf("%s leads with change %d, and change %d was acknowledged", member.Name, shown, newest)
+	}
+	c.Await("a write through "+member.Name, write)
+}
+
+// hasDropped reports whether a member's log has lost an entry. Raft shortens the log after each snapshot, so it has done that for the
+// older of two.
+func hasDropped(dir string, entry uint64) bool {
+	saved, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*[0-9]")) // the pattern is valid
+	return len(saved) >= 2 && !slices.ContainsFunc(saved, func(path string) bool {
+		var term, index uint64
+		_, err := fmt.Sscanf(filepath.Base(path), "%d-%d-", &term, &index)
+		return err != nil || index <= entry+trailingLogs
+	})
 }

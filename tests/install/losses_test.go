@@ -161,8 +161,7 @@ func TestSetupLosesItsOnlyMember(t *testing.T) {
 
 // TestSetupUpgrade goes from the last release's package and its own stead setup to today's, back, and forward again, all under load.
 func TestSetupUpgrade(t *testing.T) {
-	const lastRelease = "f6cd4ee"
-	l := setUpRelease(t, lastRelease)
+	l := setUpRelease(t, cluster.LastRelease)
 	if l == nil {
 		return
 	}
@@ -184,23 +183,15 @@ func TestSetupUpgrade(t *testing.T) {
 	first.check(t, 1)
 }
 
-// TestSetupUpgradeFromLevel15 goes from the release before the last one to today's. That needs all processes to stop.
-func TestSetupUpgradeFromLevel15(t *testing.T) { testUpgradeWithStop(t, "6d4476a") }
-
-// TestSetupUpgradeFromLevel13 does the same with the first release that has blobs.
-func TestSetupUpgradeFromLevel13(t *testing.T) { testUpgradeWithStop(t, "88799e3") }
-
-// TestSetupUpgradeFromLevel12 does the same with the first release that has stead setup.
-func TestSetupUpgradeFromLevel12(t *testing.T) { testUpgradeWithStop(t, "7ad4e89") }
-
-func testUpgradeWithStop(t *testing.T, release string) {
-	l := setUpRelease(t, release)
+// TestSetupUpgradeWithStop goes from the first release that has stead setup to today's. That needs all processes to stop.
+func TestSetupUpgradeWithStop(t *testing.T) {
+	l := setUpRelease(t, cluster.FirstSetupRelease)
 	if l == nil {
 		return
 	}
 	before := startWriters(t, 1, 2, 3)
 	l.edit(t, earlierPackage, todaysPackage)
-	l.refuses(t, "stead setup apply", "older than the release f6cd4ee1", "systemctl stop 'stead-*.service'")
+	l.refuses(t, "stead setup apply", "older than the release 16ecb586", "systemctl stop 'stead-*.service'")
 	before.stop()
 	for _, m := range l.machines {
 		m.run(t, "systemctl stop 'stead-*.service'")

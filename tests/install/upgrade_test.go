@@ -18,18 +18,15 @@ import (
 )
 
 // earlierPackage is built from the last release.
-const (
-	earlierPackage = "stead_0.0.9-1_amd64.deb"
-	earlierCommit  = "f6cd4ee"
-)
+const earlierPackage = "stead_0.0.9-1_amd64.deb"
 
 // TestUpgrade follows docs/operating/upgrades.md from an earlier package to today's, on three machines under load: no request fails.
 func TestUpgrade(t *testing.T) {
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
 		packages := t.TempDir()
-		units := filepath.Join(cluster.SourceOf(t, earlierCommit, "docs/systemd"), "docs/systemd")
-		pack(t, cluster.BinaryOf(t, earlierCommit), units, "0.0.9", filepath.Join(packages, earlierPackage))
+		units := filepath.Join(cluster.SourceOf(t, cluster.LastRelease, "docs/systemd"), "docs/systemd")
+		pack(t, cluster.BinaryOf(t, cluster.LastRelease), units, "0.0.9", filepath.Join(packages, earlierPackage))
 		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.1", filepath.Join(packages, upgradePackage))
 		t.Setenv(packagesVariable, packages)
 	}

@@ -27,6 +27,7 @@ func TestReplay(t *testing.T) {
 	for name, record := range map[string]func(testing.TB) *script{
 		"none": recordNone, "managed": recordManaged, "replicas": recordReplicas, "stops": recordStops, "direct": recordDirect,
 		"level12": recordLevel12, "level13": recordLevel13, "level15": recordLevel15, "level16": recordLevel16, "ledger": recordLedger,
+		"level17": recordLevel17, "lending": recordLending,
 	} {
 		path := filepath.Join("testdata", "replay", name+".log")
 		log, err := os.ReadFile(path)

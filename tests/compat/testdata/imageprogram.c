@@ -1,7 +1,8 @@
 // The program in the recorded images, for Linux on amd64. It has no C library, so that its layer takes about a kilobyte.
 //
-// It serves port 80. POST /{key}/add adds the body as a line, and POST /{key}/fail fails. Every response has the files /version, /draft
-// and /data/lines, as far as they exist. record_image.py builds it.
+// It serves port 80. POST /{key}/add adds the body as a line, POST /{key}/note adds it to /note, which is outside of the volume, and
+// POST /{key}/fail fails. Every response has the files /version, /draft, /note and /data/lines, as far as they exist. record_image.py
+// builds it.
 
 enum { READ = 0, WRITE = 1, OPEN = 2, CLOSE = 3, SOCKET = 41, ACCEPT = 43, BIND = 49, LISTEN = 50 }; // system calls
 enum { APPENDING = 02101 };                                                                          // O_WRONLY | O_CREAT | O_APPEND
@@ -55,8 +56,9 @@ static char *add_file(char *end, const char *path) {
 
 static void respond(long client, char *end) {
 	char *body = after("\r\n\r\n", end);
-	if (after("/add HTTP", body)) {
-		long lines = call(OPEN, (long)"/data/lines", APPENDING, 0644);
+	const char *written = after("/add HTTP", body) ? "/data/lines" : after("/note HTTP", body) ? "/note" : 0;
+	if (written) {
+		long lines = call(OPEN, (long)written, APPENDING, 0644);
 		*end++ = '\n';
 		call(WRITE, lines, (long)body, end - body);
 		call(CLOSE, lines, 0, 0);
@@ -64,6 +66,7 @@ static void respond(long client, char *end) {
 	char *last = add_text(response, after("/fail HTTP", body) ? "HTTP/1.0 500 Failed\r\n\r\n" : "HTTP/1.0 200 OK\r\n\r\n");
 	last = add_file(last, "/version");
 	last = add_file(last, "/draft");
+	last = add_file(last, "/note");
 	last = add_file(last, "/data/lines");
 	call(WRITE, client, (long)response, last - response);
 }

@@ -1,7 +1,8 @@
 """The service behind the recorded sidecars: python3 service.py PORT DIRECTORY sqlite|files|per-key|memory
 
-POST /{key}/add adds the body as a line, GET /{key}/lines returns all lines, and POST /{key}/fail fails. The recorded files
-depend on the tables and on the format of the state: never change them.
+POST /{key}/add adds the body as a line, GET /{key}/lines returns all lines, and POST /{key}/fail fails. /{key}/mark sets or
+returns an extended attribute of the first line's file. The recorded files depend on the tables and on the format of the state: never
+change them.
 """
 
 import os
@@ -46,6 +47,14 @@ def in_both(key: str, line: bytes) -> bytes:
     return rows if rows == b"".join(file.read_bytes() for file in sorted(uploads.glob("*"))) else b"files and rows differ"
 
 
+def mark(key: str, value: bytes) -> bytes:
+    """Sets an extended attribute of the first line's file unless the value is empty, and returns the attribute."""
+    first = pathlib.Path(directory, "uploads", key, "lines", "0000")
+    if value:
+        os.setxattr(first, "user.mark", value)
+    return os.getxattr(first, "user.mark")
+
+
 class Service(BaseHTTPRequestHandler):
     """Keeps lines for each key."""
 
@@ -57,7 +66,10 @@ class Service(BaseHTTPRequestHandler):
         self.send_response(500 if action == "fail" else 200)
         with lock:
             on_disk = in_sqlite if kind == "sqlite" else in_both
-            response = self.in_memory(line) if kind == "memory" else on_disk(urllib.parse.unquote(key), line)
+            if action == "mark":
+                response = mark(key, body)
+            else:
+                response = self.in_memory(line) if kind == "memory" else on_disk(urllib.parse.unquote(key), line)
         self.send_header("Content-Length", str(len(response)))
         self.end_headers()
         self.wfile.write(response)

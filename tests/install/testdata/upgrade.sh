@@ -11,4 +11,3 @@ for i in 1 2 3; do    # members, each when the one before it is ready
 done
 for i in 1 2 3; do ssh root@10.0.0.$i systemctl kill --kill-whom=main -s USR2 stead-proxy; done
 for i in 1 2 3; do ssh root@10.0.0.$i systemctl restart stead-node@n$i && stead nodes wait n$i --timeout 10m || break; done
-stead cluster set level=17
