@@ -19,9 +19,12 @@ func recordLevel17(t testing.TB) *script {
 	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: 17})
 	for i, rows := range [][]string{{"n1"}, {"n1 n2", "n2 n1"}, {"n1 n2 n3", "n2 n3 n1", "n3 n1 n2"}} {
 		h.must(onDisk(fmt.Sprint("n", i+1), i+1, 'a', 1))
-		want := ringstate.Want{PlanBase: h.state.Ring().PlanBase(), Want: wanttable.Pack(h.rows(rows...)), Changes: h.state.History().PendingIDs()}
-		if due := i + 1; due != h.state.Settings.Replicas {
-			want.Replicas = due
+		planned := *h.state
+		planned.Settings.Replicas = i + 1
+		packed := wanttable.Pack((&script{t: t, state: &planned}).rows(rows...))
+		want := ringstate.Want{PlanBase: h.state.Ring().PlanBase(), Want: packed, Changes: h.state.History().PendingIDs()}
+		if i > 0 {
+			want.Replicas = planned.Settings.Replicas
 		}
 		h.must(want)
 	}
