@@ -44,6 +44,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("STEAD_CONTROL", control.URL)
 			env.Setenv("STEAD_ACTOR", "ann@desk")
 			env.Setenv("GORACE", "atexit_sleep_ms=0") // a race detector's second at every command's end
+			env.Setenv("GOGC", "800")                 // collections would take a quarter of a short command's CPU
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"code": exitCode},
