@@ -58,7 +58,7 @@ func (r cacheRecipe) write(t *testing.T, dir string, edits ...string) string {
 	return path
 }
 
-// cacheTier is three caches in front of an origin, all of whose pages have the same content.
+// cacheTier is three caches in front of an origin. All of its pages have the same content, except those below /personal.
 type cacheTier struct {
 	*cluster.Cluster
 	t                *testing.T
@@ -78,6 +78,10 @@ func startCacheTier(t *testing.T, recipe cacheRecipe, edits ...string) *cacheTie
 		if strings.HasPrefix(r.URL.Path, "/varies/") {
 			w.Header()["Vary"] = []string{"Accept-Encoding", "Accept-Language"}
 			w.Header().Set("Accept-Language", r.Header.Get("Accept-Language"))
+		}
+		if strings.HasPrefix(r.URL.Path, "/personal/") {
+			servePersonalPage(w, r)
+			return
 		}
 		fmt.Fprint(w, c.content.Load())
 	}))
@@ -156,7 +160,7 @@ func (c *cacheTier) purgeDuringDeath() int {
 	return c.purgeWhileAway("/death", signal(syscall.SIGSTOP), signal(syscall.SIGCONT))
 }
 
-// TestPurges: with the manual's recipes, no response is older than a purge.
+// TestPurges: with the manual's recipes, no response is older than a purge, and no page reaches another user than its own.
 func TestPurges(t *testing.T) {
 	t.Parallel()
 	f := func(recipe cacheRecipe, hasBans bool) {
@@ -195,6 +199,7 @@ func TestPurges(t *testing.T) {
 				}
 			}
 			c.expectStrangerRefused()
+			c.expectPagesKeptPrivate()
 		})
 	}
 	f(varnishRecipe, true)
