@@ -222,6 +222,22 @@ def exclusive_kept(d: Database) -> Any:
     return d.insert(d.keep("exclusive", "locking_mode=EXCLUSIVE"))
 
 
+def exclusive_savepoint(d: Database) -> Any:
+    """SQLite 3.40.1 commits this without checksums, and no index tells of it."""
+    if not d.keeps("exclusive"):
+        d.closed().write(WAL)
+    db = d.keep("exclusive", "locking_mode=EXCLUSIVE")
+    db.execute("PRAGMA " + SMALL_CACHE)
+    d.insert(db, 40, 3000)
+    db.execute("SAVEPOINT part")
+    for rows in (40, 30):
+        db.execute(f"UPDATE note SET pad = zeroblob({3000 + rows}) WHERE id IN (SELECT id FROM note ORDER BY id DESC LIMIT {rows})")
+    db.execute("ROLLBACK TO part")
+    d.insert(db)
+    db.execute("RELEASE part")
+    return commits(d, db, 2) if d.n % 2 else summary(db)
+
+
 def pragma_beside_kept(d: Database) -> Any:
     """One connection stays open, and others set a journal mode, which is only possible while the database is not in WAL mode."""
     if not d.keeps(d.tag):
@@ -343,6 +359,7 @@ HABITS = {
     "exclusive": Habit(lambda d: d.closed().write("locking_mode=EXCLUSIVE"), expect="unsupported"),
     "exclusive-later": Habit(exclusive_later, expect="unsupported"),
     "exclusive-kept": Habit(exclusive_kept, expect="unsupported"),
+    "exclusive-savepoint": Habit(exclusive_savepoint, expect="unsupported"),
     "garbage": Habit(lambda d: put_text(d.closed().path, d.tag), expect="garbage"),
     "upload": Habit(lambda d: put_text(f"{d.path}.{d.n}", d.tag), expect="unmatched"),
 }

@@ -19,6 +19,8 @@ type Database struct {
 	pageSize  int
 	pageCount uint32
 
+	isIndexUsed bool // a connection had the index of the log open
+
 	beside *os.File         // a log or journal; nil: there is none
 	header [32]byte         // of that, when it was opened
 	places map[uint32]int64 // of the pages that are in it
@@ -28,13 +30,13 @@ type Database struct {
 
 var order = binary.BigEndian
 
-// OpenDatabase opens a database. isIndexUsed says that a connection has the index of the log open. The caller closes it.
-func OpenDatabase(open Opener, isIndexUsed bool) (_ *Database, err error) {
-	d := &Database{places: make(map[uint32]int64)}
+// OpenDatabase opens a database. capture is nil if no connection can have it open. The caller closes it.
+func OpenDatabase(open Opener, capture Capture) (_ *Database, err error) {
+	d := &Database{places: make(map[uint32]int64), isIndexUsed: capture != nil && capture.IsIndexUsed()}
 	if d.file, err = open(""); err != nil {
 		return nil, err
 	}
-	if err = d.readLog(open, isIndexUsed); err == nil && !d.isLog {
+	if err = d.readLog(open, capture); err == nil && !d.isLog {
 		err = errors.Join(d.readSize(), d.readJournal(open))
 	}
 	if err != nil {
@@ -70,14 +72,14 @@ func (d *Database) openBeside(open Opener, suffix string) (hasHeader bool, err e
 
 // readLog finds the committed frames: by the index while connections use it, and otherwise by their checksums. An index without
 // connections may be from before a loss of power, so it counts only for frames that SQLite has committed without checksums.
-func (d *Database) readLog(open Opener, isIndexUsed bool) error {
+func (d *Database) readLog(open Opener, capture Capture) error {
 	pages, count, salt, isValid := readIndex(open)
 	hasHeader, err := d.openBeside(open, "-wal")
 	isOfIndex := hasHeader && isValid && bytes.Equal(salt, d.header[16:24])
 	switch {
 	case err != nil:
 		return err
-	case isIndexUsed && (!isValid || len(pages) > 0 && !isOfIndex):
+	case d.isIndexUsed && (!isValid || len(pages) > 0 && !isOfIndex):
 		return ErrLater
 	case !isOfIndex:
 		pages = nil
@@ -86,9 +88,12 @@ func (d *Database) readLog(open Opener, isIndexUsed bool) error {
 	if !hasHeader || pageSize < 512 || pageSize > 65536 {
 		return nil
 	}
-	if !isIndexUsed {
+	if !d.isIndexUsed {
 		if summed, summedCount := d.readFrames(pageSize); len(summed) >= len(pages) || !d.lacksSums(pages, pageSize) {
 			pages, count, d.frames = summed, summedCount, len(summed)
+		}
+		if unsummed, unsummedCount := d.readUnsummed(capture, pageSize); len(unsummed) > len(pages) {
+			pages, count, d.frames = unsummed, unsummedCount, len(unsummed)
 		}
 	}
 	for i, page := range pages {
@@ -96,6 +101,26 @@ func (d *Database) readLog(open Opener, isIndexUsed bool) error {
 	}
 	d.pageSize, d.pageCount, d.isLog = pageSize, count, len(pages) > 0
 	return nil
+}
+
+// readUnsummed returns the page of each frame that the capture takes for committed without checksums, and the size of the database.
+// With locking_mode=EXCLUSIVE no file says where these commits end, so the audit cannot find that out by itself.
+func (d *Database) readUnsummed(capture Capture, pageSize int) (pages []uint32, count uint32) {
+	if capture == nil {
+		return nil, 0
+	}
+	salt, frames := capture.Unsummed()
+	if salt != [8]byte(d.header[16:]) {
+		return nil, 0
+	}
+	var header [24]byte
+	for i := range int64(frames) {
+		if _, err := d.beside.ReadAt(header[:], 32+i*int64(24+pageSize)); err != nil {
+			return nil, 0
+		}
+		pages = append(pages, order.Uint32(header[:]))
+	}
+	return pages, order.Uint32(header[4:])
 }
 
 // lacksSums reports whether the log has frames with all these pages, and one of them has no salt and checksum.

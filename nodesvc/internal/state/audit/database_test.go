@@ -43,7 +43,7 @@ func TestLogAfterLossOfPower(t *testing.T) {
 }
 
 func pagesOf(t *testing.T, path string) []byte {
-	d, err := OpenDatabase(func(suffix string) (*os.File, error) { return os.Open(path + suffix) }, false)
+	d, err := OpenDatabase(func(suffix string) (*os.File, error) { return os.Open(path + suffix) }, nil)
 	check(t, err)
 	defer d.Close()
 	all := make([]byte, d.PageSize()*int(d.PageCount()))

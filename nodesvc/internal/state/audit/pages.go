@@ -17,6 +17,7 @@ const StepSize = 512 << 10
 // Capture is the part of the dbfile.File that follows a database which an audit uses.
 type Capture interface {
 	IsIndexUsed() bool
+	Unsummed() (salt [8]byte, frames uint32)
 	Pending() (isNamed func(page uint32) bool, isAll, isAny bool)
 	Learn(content dbformat.Content, number uint32, page []byte)
 }
@@ -40,8 +41,7 @@ type Pages struct {
 // Step compares the next pages with stored, which is the state that the capture has accepted last, and reports whether all are equal.
 // The error is a *Difference, or ErrLater if the capture has to go on first.
 func (p *Pages) Step(open Opener, stored dbformat.Content, capture Capture) (isDone bool, err error) {
-	isIndexUsed := capture.IsIndexUsed()
-	file, err := OpenDatabase(open, isIndexUsed)
+	file, err := OpenDatabase(open, capture)
 	if err != nil {
 		return false, err
 	}
@@ -56,7 +56,7 @@ func (p *Pages) Step(open Opener, stored dbformat.Content, capture Capture) (isD
 		err = file.check()
 	}
 	if err == nil && len(differing) > 0 {
-		if err = judge(differing, file, stored, capture); err != nil && capture.IsIndexUsed() != isIndexUsed {
+		if err = judge(differing, file, stored, capture); err != nil && capture.IsIndexUsed() != file.isIndexUsed {
 			err = ErrLater // a commit may have checksums, and not be in the index
 		}
 	}

@@ -201,7 +201,7 @@ func (c *cut) isBrokenDatabase(changes *plainChanges, base dirstore.Entry) bool 
 	if _, err := dbformat.PageSizeOf(header); err != nil || filestat.IsLocked(changes.File) {
 		return false
 	}
-	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return c.tree.root.Open(v.Path + suffix) }, false)
+	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return c.tree.root.Open(v.Path + suffix) }, nil)
 	if err != nil {
 		return false
 	}

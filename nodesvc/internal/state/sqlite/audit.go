@@ -70,7 +70,7 @@ func (d *database) comparePages(pages *audit.Pages) (isDone bool, err error) {
 		}
 		return isDone && err == nil, err
 	}
-	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
+	file, err := audit.OpenDatabase(d.openForAudit, d.file)
 	if err != nil {
 		return false, err
 	}
@@ -232,7 +232,7 @@ func (d *database) compareSum(captured uint64) error {
 	if captured == 0 {
 		return errors.New("not all of its pages were ever read")
 	}
-	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
+	file, err := audit.OpenDatabase(d.openForAudit, d.file)
 	if err != nil {
 		return err
 	}

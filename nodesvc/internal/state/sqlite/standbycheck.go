@@ -86,7 +86,7 @@ func (d *database) checkStandby(content dbformat.Content, done, last uint32, wro
 
 // compareStandby compares the pages after done up to last, except those that the store has changed since.
 func (d *database) compareStandby(content dbformat.Content, done, last uint32, changed []uint32) error {
-	file, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return os.Open(d.standbyPath() + suffix) }, false)
+	file, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return os.Open(d.standbyPath() + suffix) }, nil)
 	if err != nil {
 		return err
 	}

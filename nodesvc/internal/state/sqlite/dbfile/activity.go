@@ -26,7 +26,10 @@ type Activity struct {
 
 	expectsJournal bool // a File is creating an empty one
 
-	sums []uint64 // of the last accepted states, see Judge. Only a File uses them, with its lock
+	// Only a File uses these, with its lock.
+	sums     []uint64 // of the last accepted states, see Judge
+	census   census
+	unsummed unindexedCommits
 }
 
 // moments number the events. Each field is the number of the last event of its kind.
@@ -39,6 +42,8 @@ type moments struct {
 	logWrite   uint64
 	logRemoval uint64
 	logArrival uint64
+	logClose   uint64 // by a process that could write it
+	logReuse   uint64 // such a close of a log without an index, after which another connection has used the log
 	unindexed  uint64 // the first write to a log that had no index, unless its writer has gone on to the database
 	index      uint64 // it was created, removed, emptied or extended
 	// gap is a write to the database after which its log may have restarted, or a removal of a log after which another one may have been
@@ -48,6 +53,18 @@ type moments struct {
 	loss    uint64 // of events
 
 	journals journalMoments
+}
+
+// hasClosedLog reports whether a process may have closed the present log after a moment.
+func (m *moments) hasClosedLog(after uint64) bool {
+	return m.logClose > max(after, m.logArrival) || m.loss > after
+}
+
+// noteLogUse records that a connection writes or closes the log, or makes an index for it. Without an index, a log has one connection at a time.
+func (m *moments) noteLogUse() {
+	if m.logClose > m.logArrival && m.index <= m.logArrival {
+		m.logReuse = m.logClose
+	}
 }
 
 // NewActivity returns the Activity of a database whose files were as stamp says until now. drain returns when Note has been called for
@@ -84,10 +101,15 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	switch {
 	case suffix == "":
 		return a.noteDatabase(op)
+	case suffix == dbpath.LogSuffix && op == dirwatch.Closed:
+		a.last.noteLogUse()
+		a.last.logClose = a.last.now
+		return NoEffect
 	case op == dirwatch.Closed || op == dirwatch.Attributes:
 		a.hasIndex = a.hasIndex && (suffix != dbpath.IndexSuffix || op != dirwatch.Closed)
 		return NoEffect
 	case suffix == dbpath.IndexSuffix:
+		a.last.noteLogUse()
 		a.last.index, a.hasIndex = a.last.now, op != dirwatch.Removed
 		return NoEffect
 	}
@@ -134,6 +156,7 @@ func (a *Activity) noteLog(op dirwatch.Op) Effect {
 	case dirwatch.Created:
 		m.logArrival = m.now
 	case dirwatch.Written:
+		m.noteLogUse()
 		if m.logArrival > max(m.logWrite, m.index) && !a.hasIndex {
 			m.unindexed = m.now
 		}

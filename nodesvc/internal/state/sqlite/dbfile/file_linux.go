@@ -57,7 +57,7 @@ func openAt(path, real string, activity *Activity, known Mark) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{name: path, path: real, activity: activity, db: db, logs: logs{path: real, db: db}}
+	f := &File{name: path, path: real, activity: activity, db: db, logs: logs{path: real, db: db, activity: activity}}
 	f.locks.file, f.follower.file, f.journals.file = f, f, f
 	f.comparer = comparer{file: f, comparedAt: time.Now()}
 	if err := f.open(known); err != nil {

@@ -1,6 +1,7 @@
 package dbfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -16,26 +17,21 @@ import (
 var (
 	errLostCommits = fmt.Errorf("%w: its log (-wal) was removed or has lost commits that no checkpoint had copied", dbformat.ErrDamaged)
 	errLogHeader   = fmt.Errorf("%w: its log (-wal) is not what the index (-shm) says", dbformat.ErrDamaged)
-	errNoChecksums = fmt.Errorf("%w: SQLite has committed frames without checksums, which only an index (-shm) tells from others; "+
-		"remove PRAGMA locking_mode=EXCLUSIVE from the service", dbformat.ErrUnsupported)
 )
 
-const (
-	// indexWait is how long a connection may need to write the header of the index. After that it may have died meanwhile.
-	indexWait = 100 * time.Millisecond
-	// checksumWait is how long it may pause while it adds the checksums of a transaction that has overwritten its own frames.
-	checksumWait = time.Second
-)
+// indexWait is how long a connection may need to write the header of the index. After that it may have died meanwhile.
+const indexWait = 100 * time.Millisecond
 
 // logs follows the logs of a database: one after another, because the last connection deletes each.
 type logs struct {
-	path string // of the database
-	db   *os.File
+	path     string // of the database
+	db       *os.File
+	activity *Activity
 
-	log, index beside
-	isJoined   bool // the File counts as a connection, so the index is valid
-	isCurrent  bool // the last read has succeeded
-	isWriting  bool // a transaction was open then: it can commit without another event
+	log, index beside // the log is only open for reading, so that its Closed events are those of connections
+	isJoined   bool   // the File counts as a connection, so the index is valid
+	isCurrent  bool   // the last read has succeeded
+	isWriting  bool   // a transaction was open then: it can commit without another event
 	progress
 }
 
@@ -57,7 +53,7 @@ type reading struct {
 
 // open goes to a position that an earlier File has read. Its frames count as committed, also if they have no checksums.
 func (w *logs) open(position wal.Position) error {
-	err := w.log.open(w.path + dbpath.LogSuffix)
+	err := w.log.openToRead(w.path + dbpath.LogSuffix)
 	if w.frames.Position = position; err != nil || w.log.File == nil || position.Frames == 0 {
 		return err
 	}
@@ -66,6 +62,9 @@ func (w *logs) open(position wal.Position) error {
 	if begun.Salt == position.Salt && begun.ReadCommitted(w.log, position.Frames, func(page uint32) { newest[page] = begun.Frames }) == nil &&
 		begun.Position == position {
 		w.frames, w.newest = begun, newest
+		if _, err := os.Lstat(w.path + dbpath.IndexSuffix); err != nil && begun.LacksSums() && w.activity.unsummed.salt != begun.Salt {
+			w.activity.unsummed = unindexedCommits{salt: begun.Salt} // they were read before the Activity began
+		}
 	}
 	return err
 }
@@ -83,7 +82,7 @@ func (w *logs) read(p *pending, isSame bool) (found reading, err error) {
 			found, err = w.readRemoved(p)
 		}
 		w.progress = progress{}
-		err = errors.Join(err, w.log.open(w.path+dbpath.LogSuffix))
+		err = errors.Join(err, w.log.openToRead(w.path+dbpath.LogSuffix))
 	}
 	if w.log.File == nil {
 		if w.frames, w.isWriting = (wal.Cursor{}), false; !w.isJoined {
@@ -103,7 +102,7 @@ func (w *logs) read(p *pending, isSame bool) (found reading, err error) {
 // readRemoved reads the rest of a log that was deleted. Its pages are in the database by now, so it does not matter which were committed.
 func (w *logs) readRemoved(p *pending) (found reading, err error) {
 	begun, err := wal.Begin(w.log)
-	continues, hasLost, continuesErr := w.continues(begun, wal.IndexHeader{})
+	continues, hasLost, continuesErr := w.continues(begun, wal.IndexHeader{}, p)
 	if continues {
 		begun = w.frames
 	}
@@ -117,9 +116,17 @@ func (w *logs) readRemoved(p *pending) (found reading, err error) {
 
 // continues reports whether the log with these headers still has the frames that were read, of which there are some. If not, hasLost says
 // that it has not restarted either.
-func (w *logs) continues(begun wal.Cursor, header wal.IndexHeader) (continues, hasLost bool, err error) {
+func (w *logs) continues(begun wal.Cursor, header wal.IndexHeader, p *pending) (continues, hasLost bool, err error) {
+	if w.hasDroppedUnsummed() {
+		return false, true, nil
+	}
 	if w.frames.Frames == 0 || begun.Salt != w.frames.Salt {
 		return false, false, nil
+	}
+	if w.frames.LacksSums() && w.activity.unsummed.salt == begun.Salt {
+		if err := w.frames.ReadLastAgain(w.log, p.add); err != nil {
+			return false, false, err
+		}
 	}
 	isIntact, err := w.frames.IsIntact(w.log)
 	if isIntact && (!header.IsValid() || header.Frames() >= w.frames.Frames) {
@@ -138,17 +145,20 @@ func (w *logs) readLog(p *pending) (found reading, err error) {
 	if found.continues = header.IsValid() && header == w.header && next.Frames > 0; !found.continues {
 		begun, err := w.begin(header)
 		if err == nil {
-			found.continues, found.hasLost, err = w.continues(begun, header)
+			found.continues, found.hasLost, err = w.continues(begun, header, p)
 		}
 		if err != nil {
 			return found, err
 		}
-		if !found.continues {
+		if next = w.frames; !found.continues {
 			next, newest, commits = begun, map[uint32]uint32{}, w.readOverwritten(begun, p)
 		}
 	}
 	var pages []uint32
 	if err := w.readFrames(&next, header, func(page uint32) { pages = append(pages, page) }); err != nil {
+		if err == errWriting && found.hasLost { // the frames in doubt are the lost ones
+			err = errLostCommits
+		}
 		return found, err
 	}
 	for i, page := range pages {
@@ -260,7 +270,7 @@ func (w *logs) mismatch(header wal.IndexHeader) error {
 	return errLogHeader
 }
 
-// readFrames reads on to the last commit: by the index, or without one by the checksums.
+// readFrames reads on to the last commit: by the index, or without one by the checksums and unindexed_linux.go.
 func (w *logs) readFrames(l *wal.Cursor, header wal.IndexHeader, each func(page uint32)) error {
 	if header.IsValid() {
 		err := l.ReadCommitted(w.log, header.Frames(), each)
@@ -269,27 +279,16 @@ func (w *logs) readFrames(l *wal.Cursor, header wal.IndexHeader, each func(page 
 		}
 		return err
 	}
-	err := errors.Join(l.ReadValid(w.log, each), l.CheckSalt(w.log), w.checkRest(l)) // a restart looks like the log's end
+	err := l.ReadValid(w.log, each)
+	if err == nil {
+		err = w.readUnsummed(l, each)
+	}
+	err = cmp.Or(l.CheckSalt(w.log), err) // a restart looks like the log's end
 	// A connection that has come meanwhile may have a commit with checksums that is not in its index yet.
 	if again, _ := w.readIndex(); again.IsValid() {
 		return dbformat.ErrChanged
 	}
 	return err
-}
-
-// checkRest returns an error if a connection that needs no index has a commit after the last one with checksums.
-func (w *logs) checkRest(l *wal.Cursor) error {
-	isCommitted := false
-	err := l.ReadRest(w.log, func(h *wal.FrameHeader) {
-		isCommitted = isCommitted || h.Salt() == [8]byte{} && h.PageCount() > 0
-	})
-	if !isCommitted || w.index.File != nil || !dbdisk.IsExclusive(w.db, dbdisk.SharedLock) {
-		return err
-	}
-	if info, err := w.log.Stat(); err != nil || time.Since(info.ModTime()).Abs() < checksumWait {
-		return errors.Join(dbformat.ErrChanged, err)
-	}
-	return errNoChecksums
 }
 
 func (w *logs) close() {

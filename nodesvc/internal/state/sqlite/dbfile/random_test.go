@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/tests/tier"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "of TestRandomTransactions; 0 is a random one")
+var seedFlag = flag.Uint64("seed", 0, "of the random tests; 0 is a random one")
 
 // TestRandomTransactions has several connections of two services do random things, while the file is followed, tidied
 // and put back to older states. Replicas always are what the connections see.

@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/wal"
 )
 
-// errWriting is the ErrChanged of a database that a connection may be writing just now. Pausing that connection does not help.
+// errWriting is the ErrChanged of a database whose files do not show whether a transaction has ended. Pausing its connection does not help.
 var errWriting = fmt.Errorf("%w", dbformat.ErrChanged)
 
 // snapshot is a database as it is after its newest commit: the file, with some pages from a log or a journal in their places. It

@@ -52,6 +52,7 @@ func Sync(string) error { return errLinux }
 func (*File) Changes(time.Duration) (*Changes, error)         { return nil, errLinux }
 func (*File) Pending() (func(uint32) bool, bool, bool)        { return nil, true, true }
 func (*File) Learn(dbformat.Content, uint32, []byte)          {}
+func (*File) Unsummed() ([8]byte, uint32)                     { return [8]byte{}, 0 }
 func (*File) IsIndexUsed() bool                               { return false }
 func (*File) Put(dbformat.Content, []uint32) error            { return errLinux }
 func (*File) Lock(time.Duration) error                        { return errLinux }

@@ -41,6 +41,8 @@ func (h *FrameHeader) PageCount() uint32 { return binary.BigEndian.Uint32(h[4:])
 // Salt returns that of the log when the frame was written.
 func (h *FrameHeader) Salt() [8]byte { return [8]byte(h[8:]) }
 
+func (h *FrameHeader) isSummed() bool { return h.Salt() != [8]byte{} }
+
 func (h *FrameHeader) sum() [2]uint32 { return readSum(h[16:]) }
 
 // Cursor reads a log forwards, from its last restart on.
@@ -72,7 +74,7 @@ func Begin(log io.ReaderAt) (Cursor, error) {
 
 // ReadCommitted goes on up to a frame that the index names as committed, and calls each with the pages. The error is ErrChanged if the
 // log does not have these frames. After a large savepoint was rolled back, some versions of SQLite commit frames without salt and
-// checksum, and its readers trust the index. In a log with such frames, no checksum counts.
+// checksum (unsummed.go), and its readers trust the index. In a log with such frames, no checksum counts.
 func (l *Cursor) ReadCommitted(log io.ReaderAt, last uint32, each func(page uint32)) error {
 	buffer := pageio.Buffers.Get().(*[pageio.BufferSize]byte)
 	defer pageio.Buffers.Put(buffer)
@@ -178,7 +180,7 @@ func (l *Cursor) header(log io.ReaderAt, number uint32) (h FrameHeader, isThere 
 
 // owns reports whether a frame may be of this log, and not left from before its restart.
 func (l *Cursor) owns(h *FrameHeader) bool {
-	return h.Page() > 0 && (h.Salt() == l.Salt || h.Salt() == [8]byte{})
+	return h.Page() > 0 && (h.Salt() == l.Salt || !h.isSummed())
 }
 
 // Offset is where a frame begins. Frames have numbers from 1.
