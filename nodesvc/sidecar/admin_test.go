@@ -10,6 +10,7 @@ import (
 
 // The admin port serves the health and the metrics of the sidecar.
 func TestAdminPort(t *testing.T) {
+	t.Parallel()
 	var status atomic.Int32
 	status.Store(500)
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
@@ -38,6 +39,7 @@ func TestAdminPort(t *testing.T) {
 
 // Without an address for it, there is no admin port.
 func TestNoAdminPort(t *testing.T) {
+	t.Parallel()
 	sidecar := openSidecar(t, testConfig(newTestControl(), "127.0.0.1:1"))
 	defer closeSidecar(t, sidecar)
 	if sidecar.AdminAddr() != "" {

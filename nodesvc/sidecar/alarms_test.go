@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/localport"
+	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -89,7 +90,7 @@ func TestAlarms(t *testing.T) {
 			upstream := httptest.NewServer(service)
 			defer upstream.Close()
 			defer http.DefaultClient.CloseIdleConnections()
-			control := newControlOf(t, state)
+			control := solo.NewStateful(state)
 			config := testConfig(control, strings.TrimPrefix(upstream.URL, "http://"))
 			config.Node.DataDir, config.HealthFailures = t.TempDir(), failuresSoon
 			configure(&config)

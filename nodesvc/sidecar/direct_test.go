@@ -13,6 +13,7 @@ import (
 
 // TestDirectDownload: a client is sent to the sidecar itself, which does not read the rest of the service's first response.
 func TestDirectDownload(t *testing.T) {
+	t.Parallel()
 	const size = 8 << 20
 	broken := make(chan error, 2)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

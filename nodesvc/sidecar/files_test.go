@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -126,20 +126,9 @@ func (f withFiles) setAside() (contents string) {
 // giveAway is takeAway, also in the ring.
 func (f withFiles) giveAway(key string) {
 	f.takeAway(f.t, key)
-	before := f.control.View()
-	table := *before.Table
-	table.Version.Number++
-	other := table.Nodes[0]
-	other.ID = "other"
-	table.Nodes, table.Owners = append(table.Nodes[:1:1], other), append(table.Owners[:0:0], table.Owners...)
-	table.Owners[int(f.slot(key))*table.Replicas] = 1
-	view, err := ring.NewView(before.Settings, &table)
-	if err != nil {
+	if err := f.control.Reassign(f.slot(key)); err != nil {
 		f.t.Fatal(err)
 	}
-	f.control.mu.Lock()
-	defer f.control.mu.Unlock()
-	f.control.onView(view)
 }
 
 // TestFilesAreReplicated: before the response, also those of another key; those of a job soon; and before the rows that follow them.
@@ -438,7 +427,7 @@ func TestFilesFromBefore(t *testing.T) {
 func TestFilesPatterns(t *testing.T) {
 	f := func(databases, files, want string) {
 		t.Helper()
-		config := testConfig(newManagedControl(t), "127.0.0.1:1")
+		config := testConfig(solo.NewStateful(api.StateManaged), "127.0.0.1:1")
 		config.Node.DataDir, config.SQLite, config.Files = "/srv/n1", databases, files
 		if err := config.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s beside %s: %v, want %q", files, databases, err, want)

@@ -32,6 +32,7 @@ func openInFrontOf(t *testing.T, service http.HandlerFunc) *Sidecar {
 
 // The service receives the request as the client has sent it.
 func TestRequestIsNotChanged(t *testing.T) {
+	t.Parallel()
 	var received *http.Request
 	sidecar := openInFrontOf(t, func(_ http.ResponseWriter, r *http.Request) { received = r })
 	run := func(target string, header ...string) *http.Request {
@@ -88,6 +89,7 @@ func slotOf(t *testing.T, sidecar *Sidecar) string {
 
 // Both bodies are streamed: the service can respond to a part of the request.
 func TestBodiesAreStreamed(t *testing.T) {
+	t.Parallel()
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).EnableFullDuplex()
 		lines := bufio.NewReader(r.Body)
@@ -131,6 +133,7 @@ func TestBodiesAreStreamed(t *testing.T) {
 
 // If the client does not complete its request, the service notices it.
 func TestIncompleteRequest(t *testing.T) {
+	t.Parallel()
 	read := make(chan error, 1)
 	sidecar := openInFrontOf(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, err := io.ReadAll(r.Body)
@@ -149,6 +152,7 @@ func TestIncompleteRequest(t *testing.T) {
 
 // The service does not receive a request that the guard refuses.
 func TestGuardRefuses(t *testing.T) {
+	t.Parallel()
 	var requests atomic.Int32
 	sidecar := openInFrontOf(t, func(http.ResponseWriter, *http.Request) { requests.Add(1) })
 	got := get(t, sidecar.Addr(), "/a", "Stead-Slot: 1000")
@@ -159,6 +163,7 @@ func TestGuardRefuses(t *testing.T) {
 
 // A response that comes before the whole request was sent reaches the client at once.
 func TestEarlyResponse(t *testing.T) {
+	t.Parallel()
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).EnableFullDuplex()
 		w.WriteHeader(http.StatusRequestEntityTooLarge)
@@ -178,6 +183,7 @@ func TestEarlyResponse(t *testing.T) {
 
 // The client sends its body after the service has asked for it.
 func TestExpectContinue(t *testing.T) {
+	t.Parallel()
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/refused" {
 			w.WriteHeader(http.StatusUnauthorized)

@@ -14,6 +14,7 @@ import (
 
 // The client receives the response as the service has sent it, except for headers of Stead.
 func TestResponseIsNotChanged(t *testing.T) {
+	t.Parallel()
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Stead-Epoch", "99")
 		w.Header().Set("Stead-Owner", "mallory")
@@ -37,6 +38,7 @@ func TestResponseIsNotChanged(t *testing.T) {
 
 // The sidecar adds no Content-Type to a response without one, also not after an interim response.
 func TestNoContentTypeIsAdded(t *testing.T) {
+	t.Parallel()
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		conn, _, err := http.NewResponseController(w).Hijack()
 		if err != nil {
@@ -60,6 +62,7 @@ func TestNoContentTypeIsAdded(t *testing.T) {
 
 // If the service does not complete its response, the client notices it.
 func TestIncompleteResponse(t *testing.T) {
+	t.Parallel()
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/half" {
 			_, _ = io.WriteString(w, "half")
@@ -78,6 +81,7 @@ func TestIncompleteResponse(t *testing.T) {
 
 // Trailers pass in both directions, also if their names were not announced.
 func TestTrailers(t *testing.T) {
+	t.Parallel()
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		if r.URL.Path == "/announced" {
@@ -104,6 +108,7 @@ func TestTrailers(t *testing.T) {
 
 // Responses of all forms reach the client as the service meant them.
 func TestResponseForms(t *testing.T) {
+	t.Parallel()
 	sidecar, _ := openInFrontOfRaw(t, func(conn net.Conn, r *http.Request, _ *bufio.Reader) {
 		raw, _ := url.QueryUnescape(r.URL.RawQuery)
 		_, _ = io.WriteString(conn, raw)

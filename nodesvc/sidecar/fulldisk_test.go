@@ -13,22 +13,53 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
-const largeReserve = 300 << 20
+const (
+	smallDiskSize = 400 << 20
+	largeReserve  = 300 << 20
+	photoSize     = 256 << 10
+)
+
+var photo = strings.Repeat("p", photoSize)
 
 func onSmallDisk(t *testing.T) func(*Config) {
 	dir := t.TempDir()
 	cluster.SmallDisk(t, dir, strconv.Itoa(smallDiskSize))
 	return func(c *Config) { c.Node.DataDir, c.Node.DiskReserve = dir, largeReserve }
+}
+
+// fillUntil grows a file until its disk has so many bytes left. It measures after each piece, because the store takes space meanwhile.
+func fillUntil(t *testing.T, path string, left uint64) {
+	t.Helper()
+	file, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	const piece = 1 << 20
+	for size := int64(0); ; size += piece {
+		free, _, err := durable.DiskSpace(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if free <= left {
+			return
+		}
+		if err := syscall.Fallocate(int(file.Fd()), 0, size, piece); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func (p perKey) enterReserve() {
@@ -40,11 +71,20 @@ func (p perKey) enterReserve() {
 func TestProgramsOnFullDisk(t *testing.T) {
 	tier.Long(t)
 	p := openPerKey(t, onSmallDisk(t), "acme")
-	p.putToSleep("acme", photo, time.Now().Add(-8*day))
-	p.wantLeft(time.Now(), "")
+	p.succeed("acme", "/write/page", photo)
+	dir := p.succeed("acme", "/env/DATA", "")
+	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	if differed, err := p.sidecar.auditor().Check(t.Context(), p.slot("acme")); len(differed) > 0 || err != nil {
+		t.Fatal(differed, err)
+	}
+	wait.For(t, "the directory to go", func() bool {
+		p.sidecar.programs().EvictCold(time.Now().AddDate(0, 0, 8))
+		_, err := os.Stat(dir)
+		return err != nil
+	})
 	p.enterReserve()
 	p.want(p.send("acme", "/write/other", photo), http.StatusInsufficientStorage, string(api.CodeStorageFull))
-	if p.want(p.get("acme", "/read/page", nil), http.StatusOK, "") != photo {
+	if p.want(p.sendAs(http.MethodGet, "acme", "/read/page", nil), http.StatusOK, "") != photo {
 		t.Error("the page differs")
 	}
 	p.want(p.sendAs(http.MethodDelete, "acme", "/remove/page", nil), http.StatusOK, "")
@@ -89,6 +129,26 @@ func TestDeletionsOnFullDisk(t *testing.T) {
 	}
 }
 
+// TestFullDiskSparesThePrograms: after one write was undone, the next ones do not reach the program until there is room.
+func TestFullDiskSparesThePrograms(t *testing.T) {
+	p := openPerKey(t, onSmallDisk(t), "acme")
+	p.succeed("acme", "/write/page", "text")
+	p.enterReserve()
+	p.want(p.send("acme", "/write/other", photo), http.StatusInsufficientStorage, string(api.CodeStorageFull))
+	pid := p.want(p.sendAs(http.MethodGet, "acme", "/", nil), http.StatusOK, "")
+	for range 3 {
+		p.want(p.send("acme", "/write/other", photo), http.StatusInsufficientStorage, string(api.CodeStorageFull))
+	}
+	p.want(p.sendAs(http.MethodDelete, "acme", "/remove/page", nil), http.StatusOK, "")
+
+	if err := os.Remove(filepath.Join(p.sidecar.env.config.Node.DataDir, "filler")); err != nil {
+		t.Fatal(err)
+	}
+	wait.For(t, "the disk to have room", func() bool { return !p.sidecar.node.HasFullDisk(p.slot("acme")) })
+	p.succeed("acme", "/write/other", photo)
+	p.want(p.sendAs(http.MethodGet, "acme", "/", nil), http.StatusOK, pid)
+}
+
 // TestServiceOnFullDisk: with --sqlite and --files, a DELETE can write, and any request can remove files.
 func TestServiceOnFullDisk(t *testing.T) {
 	tier.Long(t)
@@ -115,7 +175,8 @@ func TestServiceOnFullDisk(t *testing.T) {
 // TestUploadAboveLimit: the program keeps running, and its key can write.
 func TestUploadAboveLimit(t *testing.T) {
 	const limit = 2 << 20
-	p := openPerKey(t, func(c *Config) { c.Node.ControlPlane = limitingControl{c.Node.ControlPlane.(*takingControl), limit} }, "acme")
+	p := openPerKey(t, nil, "acme")
+	p.sidecar.node.Restrictions.Replace(&api.Restrictions{Limits: &api.LimitList{Default: api.Limits{Bytes: limit}}}, p.sidecar.env.logger)
 	pid, video := p.succeed("acme", "/", ""), strings.Repeat("x", limit+1)
 	p.wantKeyFull(fmt.Sprintf("Content-Length: %d\r\n\r\n", len(video)))
 	p.wantKeyFull(fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(video), video))

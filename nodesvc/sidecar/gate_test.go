@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -75,13 +76,20 @@ type keepers struct {
 // replicated, and never if the change is undone. No client sees a state.
 func TestGate(t *testing.T) {
 	t.Parallel()
-	for _, k := range []keepers{
-		{name: "sqlite", sqlite: true},
-		{name: "memory", memory: true, memoryFails: true},
-		{name: "SQLITE and memory", sqlite: true, memory: true},
-		{name: "sqlite and MEMORY", sqlite: true, memory: true, memoryFails: true},
-		{name: "hooks", hooks: true},
-	} {
+	playAllWays(t, keepers{name: "SQLITE and memory", sqlite: true, memory: true}, keepers{name: "hooks", hooks: true})
+}
+
+func TestGateWithOtherKeepers(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	playAllWays(t,
+		keepers{name: "sqlite", sqlite: true},
+		keepers{name: "memory", memory: true, memoryFails: true},
+		keepers{name: "sqlite and MEMORY", sqlite: true, memory: true, memoryFails: true})
+}
+
+func playAllWays(t *testing.T, all ...keepers) {
+	for _, k := range all {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			g := openGated(t, k)

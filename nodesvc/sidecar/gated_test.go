@@ -1,7 +1,6 @@
 package sidecar
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -16,44 +15,21 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/solo"
 )
 
 // gated is a sidecar with state, in front of a service that writes its responses byte by byte.
 type gated struct {
 	keepers   keepers
 	sidecar   *Sidecar
-	control   *takingControl
+	control   *solo.Stateful
 	directory string   // of the databases
 	handlers  sync.Map // by key
 	keys      int
 	slots     map[api.Slot]bool // of the keys so far
 }
 
-// takingControl is a control plane that can give slots to another node.
-type takingControl struct {
-	*hooksControl
-	mu     sync.Mutex
-	last   api.SlotFeed
-	onFeed func(api.SlotFeed)
-	onView func(*ring.View)
-}
-
-func (c *takingControl) Watch(ctx context.Context, from *ring.View, onView func(*ring.View)) error {
-	c.mu.Lock()
-	c.onView = onView
-	c.mu.Unlock()
-	return c.hooksControl.Watch(ctx, from, onView)
-}
-
-func (c *takingControl) WatchSlots(ctx context.Context, onFeed func(api.SlotFeed)) error {
-	return c.hooksControl.WatchSlots(ctx, func(feed api.SlotFeed) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.last, c.onFeed = feed, onFeed
-		onFeed(feed)
-	})
-}
+func allowDirect(settings *api.Settings) { settings.Direct = api.DirectMin }
 
 func openGated(t *testing.T, k keepers, changes ...func(*Config)) *gated {
 	t.Helper()
@@ -64,14 +40,7 @@ func openGated(t *testing.T, k keepers, changes ...func(*Config)) *gated {
 	if k.hooks {
 		state = api.StateHooks
 	}
-	g.control = &takingControl{hooksControl: newControlOf(t, state)}
-	settings := g.control.View().Settings
-	settings.Direct = api.DirectMin
-	view, err := ring.NewView(settings, g.control.View().Table)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g.control.SetView(view)
+	g.control = solo.NewStateful(state, allowDirect)
 	config := testConfig(g.control, service.Listener.Addr().String())
 	config.Node.DataDir, config.Node.PublicListen = t.TempDir(), "127.0.0.1:0"
 	config.Hooks, config.MemoryState = k.hooks, k.memory
@@ -149,14 +118,7 @@ func (g *gated) isReplicated(key string) bool {
 
 // takeAway gives the key's slot to another node, and returns when the sidecar knows that.
 func (g *gated) takeAway(t *testing.T, key string) {
-	c, other := g.control, api.Replica{Node: "other", Store: "0123456789abcdef0123456789abcdef"}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.last.Cursor.Index++
-	c.last.Full = false
-	c.last.Nodes = append(c.last.Nodes[:1:1], api.SlotNode{ID: other.Node, Address: "127.0.0.1:1", Store: other.Store, Status: api.NodeUp})
-	c.last.Slots = []api.SlotConfig{{Slot: g.slot(key), Epoch: 9, Primary: other.Node, Want: []api.NodeID{other.Node}, ISR: []api.Replica{other}}}
-	c.onFeed(c.last)
+	g.control.TakeAway(g.slot(key))
 	awaitInService(t, "the slot to leave", func() bool {
 		_, serves := g.sidecar.node.Epoch(g.slot(key))
 		return !serves

@@ -12,17 +12,6 @@ import (
 	"github.com/stead-io/stead/tests/tier"
 )
 
-var eachKeeper = []keepers{{name: "sqlite", sqlite: true}, {name: "memory", memory: true}, {name: "hooks", hooks: true}}
-
-func forEachKeeper(t *testing.T, test func(*testing.T, *gated)) {
-	for _, k := range eachKeeper {
-		t.Run(k.name, func(t *testing.T) {
-			t.Parallel()
-			test(t, openGated(t, k))
-		})
-	}
-}
-
 // waiting sends a request to which the service responds with first, and then waits. It returns what the client gets in the end.
 func (g *gated) waiting(t *testing.T, key, fields, first string) (rest func() string) {
 	arrived := make(chan struct{}, 100)
@@ -44,38 +33,28 @@ func (g *gated) waiting(t *testing.T, key, fields, first string) (rest func() st
 	}
 }
 
-// What does not end by itself ends with its slot. A poll is redirected, so that its client notices nothing.
-func TestWaitingRequestsEndWithTheirSlot(t *testing.T) {
+// What does not end by itself ends with its slot, or when the sidecar stops. Package gate has the rules.
+func TestSidecarEndsWaitingRequests(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	forEachKeeper(t, func(t *testing.T, g *gated) {
-		f := func(fields, first, want string) {
-			t.Helper()
-			key := g.newKey()
-			rest := g.waiting(t, key, fields, first)
-			g.takeAway(t, key)
-			if got := rest(); !strings.HasPrefix(got, want) {
-				t.Errorf("%q, want %s", got, want)
-			}
+	g := openGated(t, keepers{sqlite: true, memory: true})
+	f := func(fields, first, want string) {
+		t.Helper()
+		key := g.newKey()
+		rest := g.waiting(t, key, fields, first)
+		g.takeAway(t, key)
+		if got := rest(); !strings.HasPrefix(got, want) {
+			t.Errorf("%q, want %s", got, want)
 		}
-		f("", "", "HTTP/1.1 421")
-		f(asksUpgrade, "", "HTTP/1.1 421")
-		f(asksUpgrade, switchHead+"\r\n", "HTTP/1.1 101")
-		f("", chunkedHead+"Content-Type: text/event-stream\r\n\r\n", "HTTP/1.1 200")
-	})
-}
+	}
+	f("", "", "HTTP/1.1 421")
+	f(asksUpgrade, switchHead+"\r\n", "HTTP/1.1 101")
 
-// A sidecar that stops with its slots ends a poll, and stops without an error.
-func TestStopEndsPolls(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	forEachKeeper(t, func(t *testing.T, g *gated) {
-		rest := g.waiting(t, g.newKey(), "", "")
-		closeSidecar(t, g.sidecar)
-		if got := rest(); !strings.HasPrefix(got, "HTTP/1.1 503") || !strings.Contains(got, string(api.CodeDraining)) {
-			t.Errorf("%q", got)
-		}
-	})
+	rest := g.waiting(t, g.newKey(), "", "")
+	closeSidecar(t, g.sidecar)
+	if got := rest(); !strings.HasPrefix(got, "HTTP/1.1 503") || !strings.Contains(got, string(api.CodeDraining)) {
+		t.Errorf("%q", got)
+	}
 }
 
 // What a service has committed before it broke off is replicated before the client gets the error.

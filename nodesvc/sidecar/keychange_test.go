@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -60,7 +59,6 @@ func (g *gated) begin(t *testing.T, key, head string, respond func(net.Conn)) ne
 func TestADeletionComesAfterTheLastWrites(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	const noContent = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"
 	run := func(name string, test func(t *testing.T, g *gated, key string)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -80,42 +78,6 @@ func TestADeletionComesAfterTheLastWrites(t *testing.T) {
 		})
 		_, _ = socket.Read(make([]byte, 1))
 		g.mustDelete(t, key)
-	})
-	run("of a request whose client has gone", func(t *testing.T, g *gated, key string) {
-		_ = g.begin(t, key, "POST / HTTP/1.1", func(conn net.Conn) {
-			_, _ = io.Copy(io.Discard, conn)
-			g.insert(t, key)
-		}).Close()
-		g.mustDelete(t, key)
-	})
-	run("or not at all", func(t *testing.T, g *gated, key string) {
-		goOn := make(chan struct{})
-		client := g.begin(t, key, "POST / HTTP/1.1\r\nConnection: close", func(conn net.Conn) {
-			<-goOn
-			g.insert(t, key)
-			_, _ = io.WriteString(conn, noContent)
-		})
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
-		_, err := g.deleteKey(ctx, key)
-		close(goOn)
-		if response, _ := io.ReadAll(client); api.CodeOf(err) != api.CodeOwnerTimeout || !strings.Contains(string(response), "204") || !g.exists(key) {
-			t.Errorf("deletion: %v; response: %s", err, response)
-		}
-	})
-	run("and a poll is sent again", func(t *testing.T, g *gated, key string) {
-		g.insert(t, key)
-		awaitInService(t, "the key", func() bool { return g.exists(key) })
-		client := g.begin(t, key, "GET / HTTP/1.1\r\nConnection: close", func(conn net.Conn) {
-			if g.exists(key) {
-				_, _ = io.Copy(io.Discard, conn)
-			}
-			_, _ = io.WriteString(conn, noContent)
-		})
-		g.mustDelete(t, key)
-		if response, _ := io.ReadAll(client); !strings.Contains(string(response), "204") {
-			t.Errorf("response: %s", response)
-		}
 	})
 }
 

@@ -17,19 +17,13 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// newManagedControl returns the control plane of a cluster of state managed with one node.
-func newManagedControl(t *testing.T) *hooksControl {
-	t.Helper()
-	return newControlOf(t, api.StateManaged)
-}
-
 // openWithMemory opens a sidecar that replicates the state of a service, and waits until it serves.
 func openWithMemory(t *testing.T, service http.HandlerFunc) *Sidecar {
 	t.Helper()
 	upstream := httptest.NewServer(service)
 	t.Cleanup(upstream.Close)
 	config := testConfig(nil, strings.TrimPrefix(upstream.URL, "http://"))
-	config.Node.ControlPlane, config.Node.DataDir, config.MemoryState = newManagedControl(t), t.TempDir(), true
+	config.Node.ControlPlane, config.Node.DataDir, config.MemoryState = solo.NewStateful(api.StateManaged), t.TempDir(), true
 	sidecar := openSidecar(t, config)
 	awaitSlots(t, sidecar)
 	wait.For(t, "the sidecar to serve", func() bool { return get(t, sidecar.Addr(), "/ready").status == http.StatusOK })

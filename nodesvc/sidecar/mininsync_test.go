@@ -22,11 +22,11 @@ func TestWriteLacksCopies(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", method, got, err)
 		}
 	}
-	g.setMinInSync(2)
+	g.control.SetMinInSync(2)
 	f(http.MethodPost, http.StatusNoContent, "")
 	wait.For(t, "a write that is in progress when replicas become too few", func() bool {
-		g.setMinInSync(1)
-		time.AfterFunc(5*time.Millisecond, func() { g.setMinInSync(2) })
+		g.control.SetMinInSync(1)
+		time.AfterFunc(5*time.Millisecond, func() { g.control.SetMinInSync(2) })
 		for {
 			if err := g.sidecar.node.Alarms.Schedule(t.Context(), []byte("acme"), api.Alarm{Name: "a", Path: "/", In: 3600}); err != nil {
 				return api.CodeOf(err) == api.CodeOutcomeUnknown
@@ -35,16 +35,6 @@ func TestWriteLacksCopies(t *testing.T) {
 	})
 	f(http.MethodPost, http.StatusServiceUnavailable, api.CodeTooFewInSync)
 	f(http.MethodGet, http.StatusNoContent, "")
-	g.setMinInSync(1)
+	g.control.SetMinInSync(1)
 	f(http.MethodPost, http.StatusNoContent, "")
-}
-
-func (g *gated) setMinInSync(replicas int) {
-	c := g.control
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.last.Cursor.Index++
-	c.last.Full, c.last.Slots = false, nil
-	c.last.Settings.Replicas, c.last.Settings.MinInSync = 2, replicas
-	c.onFeed(c.last)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -21,7 +22,7 @@ func openWithDatabases(t *testing.T, directory string) *Sidecar {
 	upstream := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(upstream.Close)
 	config := testConfig(nil, strings.TrimPrefix(upstream.URL, "http://"))
-	config.Node.ControlPlane, config.Node.DataDir, config.SQLite = newManagedControl(t), t.TempDir(), filepath.Join(directory, "{key}.db")
+	config.Node.ControlPlane, config.Node.DataDir, config.SQLite = solo.NewStateful(api.StateManaged), t.TempDir(), filepath.Join(directory, "{key}.db")
 	sidecar := openSidecar(t, config)
 	awaitSlots(t, sidecar)
 	wait.For(t, "the sidecar to serve", func() bool { return get(t, sidecar.Addr(), "/ready").status == http.StatusOK })

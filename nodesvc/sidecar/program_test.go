@@ -15,8 +15,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/stead-io/stead/tests/wait"
 )
 
 // programMain is a program for one tenant. Files in its directory say how it starts, and the first segment of a path what it does.
@@ -30,15 +28,6 @@ func programMain(address string) {
 	if has("fails") {
 		fmt.Println("the settings are wrong")
 		os.Exit(3)
-	}
-	if awaited, err := os.ReadFile(filepath.Join(dir, "slow")); err == nil { // names a file that must exist first
-		wait.Within(wait.Limit, func() bool { _, err := os.Stat(string(awaited)); return err == nil })
-	}
-	if alarm, err := os.Open(filepath.Join(dir, "alarm")); err == nil { // is scheduled at each start
-		request, _ := http.NewRequest(http.MethodPut, os.Getenv("STEAD_SIDECAR")+"/alarms/own", alarm)
-		if response, err := http.DefaultClient.Do(request); err == nil {
-			_ = response.Body.Close()
-		}
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM)
@@ -71,13 +60,6 @@ func programDoes(verb, name, body string, write func(name, content string) error
 		full = filepath.Join(os.Getenv("DATA"), name)
 	}
 	switch verb {
-	case "touch":
-		info, err := os.Stat(full)
-		if err != nil {
-			return "", err
-		}
-		later := info.ModTime().Add(time.Second)
-		return "", os.Chtimes(full, later, later)
 	case "read":
 		content, err := os.ReadFile(full)
 		return string(content), err
@@ -107,15 +89,8 @@ func programDoes(verb, name, body string, write func(name, content string) error
 		}
 	case "env":
 		return os.Getenv(name), nil
-	case "stream":
-		w.Header().Set("Content-Type", "text/event-stream")
-		_ = http.NewResponseController(w).Flush()
-		<-r.Context().Done()
 	case "download":
-		size, err := strconv.Atoi(name)
-		if err != nil {
-			size = 1 << 30
-		}
+		size, _ := strconv.Atoi(name)
 		w.Header().Set("Content-Length", strconv.Itoa(size))
 		_, _ = io.CopyN(w, rand.Reader, int64(size))
 	case "echo": // switches protocols
@@ -127,9 +102,6 @@ func programDoes(verb, name, body string, write func(name, content string) error
 		}
 	case "spin": // for a second of CPU, in a process that ends. ulimit -t counts ticks, and so less on a busy machine
 		return "", exec.Command("sh", "-c", `while read -r stat </proc/$$/stat; set -- $stat; [ $((${14} + ${15})) -lt 100 ]; do :; done`).Run()
-	case "hang":
-		_ = os.WriteFile(full, nil, 0o644)
-		<-r.Context().Done()
 	case "daemon":
 		child := exec.Command("sleep", "600")
 		child.SysProcAttr = &syscall.SysProcAttr{Setsid: true}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
+	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -28,14 +29,14 @@ type perKey struct {
 
 func openPerKey(t *testing.T, change func(*Config), keys ...string) perKey {
 	t.Helper()
-	p := perKey{&gated{control: &takingControl{hooksControl: newControlOf(t, api.StateManaged)}}, t}
-	config := testConfig(p.control, "")
+	p, config := perKey{new(gated), t}, testConfig(solo.NewStateful(api.StateManaged), "")
 	config.PerKey, config.HealthPath, config.Node.DataDir = new(NewPerKey()), "", t.TempDir()
 	config.Command, config.PerKey.Env = []string{os.Args[0], "127.0.0.1:{port}"}, []string{role + "=program", "GORACE=atexit_sleep_ms=0"}
 	config.MoveGrace = 0 // most requests of these tests are a POST that changes no file
 	if change != nil {
 		change(&config)
 	}
+	p.control = config.Node.ControlPlane.(*solo.Stateful)
 	p.sidecar = openSidecar(t, config)
 	awaitSlots(t, p.sidecar)
 	for _, key := range keys {
@@ -89,6 +90,15 @@ func (p perKey) stored(key string) map[string]string {
 	}
 }
 
+func (p perKey) sendAs(method, key, path string, body io.Reader) response {
+	p.t.Helper()
+	got, err := try(method, p.sidecar.Addr(), path, body, api.HeaderKey+": "+key)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return got
+}
+
 func hasEnded(pid string) bool {
 	stat, err := os.ReadFile("/proc/" + pid + "/stat")
 	return err != nil || bytes.Contains(stat, []byte(") Z "))
@@ -136,7 +146,11 @@ func TestProgramLives(t *testing.T) {
 func TestProgramFails(t *testing.T) {
 	p := openPerKey(t, nil, "acme", "bob")
 	p.succeed("acme", "/write/page", "text")
-	p.want(p.send("acme", "/crash/page", ""), http.StatusServiceUnavailable, string(api.CodeWriteUndone))
+	p.want(p.send("acme", "/crash/page", "", "X-Request-Id: first"), http.StatusServiceUnavailable, string(api.CodeWriteUndone))
+	log, err := p.sidecar.programs().Logs.Lines(p.slot("acme"), []byte("acme"), time.Time{}, "", api.KeyLogLinesMax)
+	if !strings.Contains(fmt.Sprint(log.Lines), "request first") {
+		t.Errorf("the key's log has %v: %v", log.Lines, err)
+	}
 	if page := p.succeed("acme", "/read/page", ""); page != "text" {
 		t.Fatalf("the page is %q", page)
 	}
@@ -153,69 +167,6 @@ func TestProgramFails(t *testing.T) {
 	if kept, _ := os.ReadDir(filepath.Join(p.sidecar.env.config.Node.DataDir, asideDir)); len(kept) > 0 {
 		t.Errorf("writes of requests that failed were set aside: %v", kept)
 	}
-}
-
-// TestFailedStarts: the node names a key, with the status of its health check, until it starts or is deleted.
-func TestFailedStarts(t *testing.T) {
-	refuses := filepath.Join(t.TempDir(), "refuses")
-	p := openPerKey(t, func(c *Config) { c.HealthPath, c.PerKey.StartTimeout = "/up/"+refuses, time.Second }, "acme", "bob")
-	if err := os.WriteFile(refuses, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	wait.For(t, "two failed starts, the first with its status", func() bool {
-		p.send("acme", "/", "")
-		p.send("bob", "/", "")
-		failed := p.sidecar.programs().Report().Failed
-		return failed != nil && failed.Count == 2 && failed.Examples[0].Key == "acme" && strings.Contains(failed.Examples[0].Reason, "returned 403")
-	})
-	p.want(p.operate("DELETE", KeyPath, "bob", ""), http.StatusOK, "deleted")
-	_ = os.Remove(refuses)
-	wait.For(t, "no failed start", func() bool {
-		return p.send("acme", "/", "").status == http.StatusOK && p.sidecar.programs().Report().Failed == nil
-	})
-}
-
-// TestProgramStartsSlowly: a request of a proxy is sent back before its deadline, and does not reach the program.
-func TestProgramStartsSlowly(t *testing.T) {
-	p := openPerKey(t, func(c *Config) { c.PerKey.CreateOnRequest = true })
-	start := filepath.Join(t.TempDir(), "start")
-	p.succeed("acme", "/write/slow", start)
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
-	node := api.HeaderNode + ": " + string(p.sidecar.node.ID())
-	var clock int64
-	_, _ = fmt.Sscan(p.send("acme", "/", "", node).header.Get(api.HeaderClock), &clock)
-	got := p.send("acme", "/write/late", "", node, fmt.Sprint(api.HeaderExpires, ": ", clock+2000))
-	if got.status != http.StatusMisdirectedRequest || got.header.Get(api.HeaderStarting) == "" {
-		t.Fatalf("%+v", got)
-	}
-	if err := os.WriteFile(start, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p.want(p.send("acme", "/read/late", ""), http.StatusConflict, "no such file")
-}
-
-// TestAwakeMax: an idle program makes room. One with a stream is not idle.
-func TestAwakeMax(t *testing.T) {
-	p := openPerKey(t, func(c *Config) { c.PerKey.AwakeMax = 1 }, "acme", "bob")
-	first := p.succeed("acme", "/", "")
-	wait.For(t, "room", func() bool { return p.send("bob", "/", "").status == http.StatusOK })
-	if !hasEnded(first) || p.stored("acme")["saved"] == "" {
-		t.Error("the first program has not been stopped well")
-	}
-	request, _ := http.NewRequest(http.MethodGet, "http://"+p.sidecar.Addr()+"/stream", nil)
-	request.Header.Set(api.HeaderKey, "bob")
-	stream, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer stream.Body.Close()
-	time.Sleep(100 * time.Millisecond)
-	p.want(p.send("acme", "/", ""), http.StatusServiceUnavailable, string(api.CodeOverloaded))
-	second := p.succeed("bob", "/", "")
-	p.takeAway(t, "bob")
-	_, _ = io.Copy(io.Discard, stream.Body)
-	// The sidecar notes this kill a moment after the process has ended, and Close would report it as its own.
-	wait.For(t, "the program of a key that has left to end", func() bool { return hasEnded(second) && p.sidecar.programs().Report().Awake == 0 })
 }
 
 // TestProgramActsForItsKey: an alarm wakes a key. No program can set one for another key, and a deleted key has none.
@@ -240,18 +191,6 @@ func TestProgramActsForItsKey(t *testing.T) {
 	if _, found, err := p.sidecar.node.Alarms.Scheduled(t.Context(), []byte("acme"), "never"); found || err != nil {
 		t.Error(found, err)
 	}
-}
-
-// TestAlarmCreatesKey: where requests create keys, an alarm that was acknowledged does so, too.
-func TestAlarmCreatesKey(t *testing.T) {
-	p := openPerKey(t, func(c *Config) { c.PerKey.CreateOnRequest = true })
-	alarm := api.Alarm{Name: "first", At: time.Now(), Method: http.MethodPost, Path: "/write/woken", Body: "yes"}
-	if err := p.sidecar.node.Alarms.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
-		t.Fatal(err)
-	}
-	wait.For(t, "the alarm", func() bool {
-		return p.operate("GET", KeyFilesPath, "acme", "").status == http.StatusOK && p.stored("acme")["woken"] == "yes"
-	})
 }
 
 func TestExec(t *testing.T) {
@@ -304,17 +243,6 @@ func TestConfine(t *testing.T) {
 	}
 }
 
-// TestStopWaitsForLateSave: the program responds, saves a moment later, and ends at once at SIGTERM.
-func TestStopWaitsForLateSave(t *testing.T) {
-	t.Parallel()
-	p := openPerKey(t, func(c *Config) { c.MoveGrace = NewConfig().MoveGrace }, "acme")
-	p.succeed("acme", "/later/note", "saved late")
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
-	if got := p.stored("acme")["note"]; got != "saved late" {
-		t.Errorf("the note is %q", got)
-	}
-}
-
 // TestSecretNeedsAllowDeploy: otherwise all keys would share the placeholder's text as their secret.
 func TestSecretNeedsAllowDeploy(t *testing.T) {
 	f := func(word, variable string, isAllowed bool, want string) {
@@ -330,4 +258,31 @@ func TestSecretNeedsAllowDeploy(t *testing.T) {
 	f("{port}", "A={secret}", false, "needs --allow-deploy")
 	f("{{secret}}", "A=b", false, "<nil>")
 	f("{secret}", "A={secret}", true, "<nil>")
+}
+
+// TestFailedStartNamesStatus of the program's health check.
+func TestFailedStartNamesStatus(t *testing.T) {
+	refuses := filepath.Join(t.TempDir(), "refuses")
+	p := openPerKey(t, func(c *Config) { c.HealthPath, c.PerKey.StartTimeout = "/up/"+refuses, time.Second }, "acme")
+	if err := os.WriteFile(refuses, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wait.For(t, "a failed start with its status", func() bool {
+		p.send("acme", "/", "")
+		failed := p.sidecar.programs().Report().Failed
+		return failed != nil && strings.Contains(failed.Examples[0].Reason, "returned 403")
+	})
+	_ = os.Remove(refuses)
+	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	wait.For(t, "a start", func() bool { return p.send("acme", "/", "").status == http.StatusOK })
+}
+
+// TestKilledProgramFailsTheStop: what a program has not saved in time is lost, so the stop was not clean.
+func TestKilledProgramFailsTheStop(t *testing.T) {
+	p := openPerKey(t, func(c *Config) { c.StopTimeout = 100 * time.Millisecond }, "acme")
+	p.succeed("acme", "/write/stubborn", "")
+	if err := p.sidecar.Close(t.Context()); err == nil || !strings.Contains(err.Error(), "was killed") {
+		t.Error(err)
+	}
+	p.sidecar.closeErr = nil // the test closes it once more
 }

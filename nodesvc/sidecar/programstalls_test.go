@@ -82,22 +82,6 @@ func TestHungProgramIsRestarted(t *testing.T) {
 	})
 }
 
-func TestHungProgramWithoutHealthIsOnlyNamed(t *testing.T) {
-	tier.Long(t)
-	f := openFrozen(t, "")
-	wait.For(t, "the key's name", func() bool {
-		f.readClock()
-		f.timeOut("/")
-		keys := f.sidecar.programs().Report().Unresponsive
-		return keys != nil && keys.Examples[0].Key == "acme"
-	})
-	f.signal(syscall.SIGCONT)
-	f.want(f.send("acme", "/", ""), http.StatusOK, strconv.Itoa(f.pid))
-	if keys := f.sidecar.programs().Report().Unresponsive; keys != nil {
-		t.Errorf("the node still names %v", keys)
-	}
-}
-
 // TestBurstStaysInTheSidecar: a program that accepts no connection for a while does not get most of the requests that have timed out.
 func TestBurstStaysInTheSidecar(t *testing.T) {
 	tier.Long(t)

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -38,11 +38,7 @@ func (p perKey) used(key string) (sum [4]float64) {
 // TestUsageCounts: a direct transfer counts once, a socket with its bytes, a child that has ended with its CPU time, and a crash not at all.
 func TestUsageCounts(t *testing.T) {
 	p := openPerKey(t, func(c *Config) {
-		control := c.Node.ControlPlane.(*takingControl)
-		settings := control.View().Settings
-		settings.Direct, c.Node.PublicListen = api.DirectMin, "127.0.0.1:0"
-		view, _ := ring.NewView(settings, control.View().Table)
-		control.SetView(view)
+		c.Node.ControlPlane, c.Node.PublicListen = solo.NewStateful(api.StateManaged, allowDirect), "127.0.0.1:0"
 	}, "acme")
 	f := func(requests, in, out float64) {
 		t.Helper()

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/solo"
 )
 
 func TestCachesNeedDatabasesAndCommand(t *testing.T) {
@@ -30,7 +32,7 @@ func TestCachesNeedDatabasesAndCommand(t *testing.T) {
 // the first would.
 func TestRestartKeepsTheNodeHealthy(t *testing.T) {
 	upstream := cluster.FreeAddress(t)
-	config := testConfig(newManagedControl(t), upstream)
+	config := testConfig(solo.NewStateful(api.StateManaged), upstream)
 	config.Node.DataDir, config.SQLite, config.HealthFailures = t.TempDir(), filepath.Join(t.TempDir(), "{key}.db"), 5
 	config.Command = append([]string{"sh", "-c", `sleep 1; exec "$@"`, "sh"}, serviceCommand(upstream)...) // ten checks fail
 	config.Stdout = io.Discard

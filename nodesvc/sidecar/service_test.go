@@ -16,6 +16,7 @@ import (
 
 // A service can listen on a Unix socket: for health checks, requests and WebSockets.
 func TestUnixSocket(t *testing.T) {
+	t.Parallel()
 	address := "unix:" + filepath.Join(t.TempDir(), "service.sock")
 	listener, err := net.Listen("unix", strings.TrimPrefix(address, "unix:"))
 	if err != nil {
@@ -64,6 +65,7 @@ func TestUnixSocket(t *testing.T) {
 // A service may close idle connections at any moment. No write fails or arrives twice because of it, and each response is that of
 // its own request.
 func TestServiceClosesConnections(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	received := make(map[string]int)
 	service := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -110,6 +112,7 @@ func TestServiceClosesConnections(t *testing.T) {
 
 // After a handler's exception, uvicorn sends the error page, logs, and then closes the connection. The next write does not use it.
 func TestServiceClosesAfterError(t *testing.T) {
+	t.Parallel()
 	var failed sync.Map // the sidecar's ends of connections that had an error
 	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, found := failed.Load(r.RemoteAddr); found {

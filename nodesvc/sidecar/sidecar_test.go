@@ -23,6 +23,7 @@ import (
 
 // The node registers when the service is healthy. While it is not, the node reports that and refuses requests.
 func TestHealth(t *testing.T) {
+	t.Parallel()
 	var status atomic.Int32
 	status.Store(500)
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -84,6 +85,7 @@ func TestHealth(t *testing.T) {
 
 // A probe passes no guard, so it can neither write nor name a key to the service. Other requests for its path are guarded.
 func TestProbe(t *testing.T) {
+	t.Parallel()
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.Host, r.RequestURI, " ", r.Header["X-Tenant"], r.Header[api.HeaderAlarm])
 	}))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -25,8 +26,7 @@ func TestFailedTrialKeepsNodeOut(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("curl is not installed")
 	}
-	control := &takingControl{hooksControl: newControlOf(t, api.StateManaged)}
-	config := testConfig(control, "")
+	config := testConfig(solo.NewStateful(api.StateManaged), "")
 	config.PerKey, config.HealthPath, config.Node.DataDir = new(NewPerKey()), "", t.TempDir()
 	config.Command = []string{"sh", "-ec", `curl -sSf -X PUT -d '{"every": 60, "path": "/"}' "$STEAD_SIDECAR/alarms/tick"
 		curl -sSf "$STEAD_SIDECAR/alarms" | grep tick

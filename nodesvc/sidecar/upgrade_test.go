@@ -117,6 +117,7 @@ const upgradeHead = " HTTP/1.1\r\nHost: h\r\nStead-Key: acme\r\nConnection: Upgr
 // The service receives the client's request. No byte is lost, also of those that are sent early. The tunnel ends when the slot
 // moves.
 func TestTunnel(t *testing.T) {
+	t.Parallel()
 	received, ended := make(chan *http.Request, 1), make(chan error, 1)
 	sidecar, control := openInFrontOfRaw(t, func(conn net.Conn, request *http.Request, reader *bufio.Reader) {
 		received <- request
@@ -143,6 +144,7 @@ func TestTunnel(t *testing.T) {
 
 // When the slot moves, the client receives a Close frame.
 func TestTunnelOfMovedSlot(t *testing.T) {
+	t.Parallel()
 	sidecar, control := openInFrontOfRaw(t, func(conn net.Conn, _ *http.Request, reader *bufio.Reader) {
 		_, _ = io.WriteString(conn, switching+"\r\n")
 		_, _ = io.Copy(conn, reader)
@@ -162,6 +164,7 @@ func TestTunnelOfMovedSlot(t *testing.T) {
 
 // Close ends tunnels, and does not wait for its own deadline.
 func TestCloseEndsTunnels(t *testing.T) {
+	t.Parallel()
 	sidecar, _ := openInFrontOfRaw(t, func(conn net.Conn, _ *http.Request, reader *bufio.Reader) {
 		_, _ = io.WriteString(conn, switching+"\r\n")
 		_, _ = io.Copy(conn, reader)
@@ -179,6 +182,7 @@ func TestCloseEndsTunnels(t *testing.T) {
 // If the service does not switch protocols, its response is forwarded. Protocols that are not allowed are not requested, and none
 // by a probe.
 func TestNoTunnel(t *testing.T) {
+	t.Parallel()
 	sidecar, _ := openInFrontOfRaw(t, func(conn net.Conn, request *http.Request, _ *bufio.Reader) {
 		body := fmt.Sprint(request.Header["Upgrade"], request.Header["Connection"])
 		switch request.URL.Path {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -17,24 +18,24 @@ import (
 // does not get it.
 func TestWaitingAlarm(t *testing.T) {
 	t.Parallel()
-	testWaitingAlarm(t, newControlOf(t, api.StateManaged), func(key string) string { return key })
+	testWaitingAlarm(t, solo.NewStateful(api.StateManaged), func(key string) string { return key })
 }
 
 // TestAlarmOfSuspect: the same holds for an alarm that waits for the request of another suspect.
 func TestAlarmOfSuspect(t *testing.T) {
 	t.Parallel()
-	control := suspectingControl{newControlOf(t, api.StateManaged), []string{"other", "deleted", "postponed"}}
+	control := suspectingControl{solo.NewStateful(api.StateManaged), []string{"other", "deleted", "postponed"}}
 	testWaitingAlarm(t, control, func(string) string { return "other" })
 }
 
 // suspectingControl is a control plane that suspects some keys.
 type suspectingControl struct {
-	*hooksControl
+	*solo.Stateful
 	keys []string
 }
 
 func (c suspectingControl) Register(ctx context.Context, r api.Registration) (api.RegisterResponse, error) {
-	registered, err := c.hooksControl.Register(ctx, r)
+	registered, err := c.Stateful.Register(ctx, r)
 	list := &api.Restrictions{Revision: 1, Time: time.Now()}
 	for _, key := range c.keys {
 		list.Keys = append(list.Keys, api.Restriction{Key: key, Status: api.KeySuspect, Until: list.Time.Add(time.Hour)})

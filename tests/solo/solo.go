@@ -3,7 +3,7 @@
 //	control, err := solo.New("path:/rooms/{key}/")
 //	config.ID, config.ControlPlane = solo.Node, control // of a nodesvc.Config
 //
-// The node holds every slot, and the ring never changes.
+// The node holds every slot, unless a test takes one away with a [Stateful].
 package solo
 
 import (

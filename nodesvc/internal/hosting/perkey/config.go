@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
+	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
 // Defaults and limits of Settings.
@@ -180,6 +182,11 @@ type Config struct {
 	// Forget is called when the program at a target has ended.
 	Forget func(upstream.Target)
 	Logger *slog.Logger
+
+	// Tests replace the machine with these. Each may be nil.
+	startProcess func(*exec.Cmd, process.Isolation) (*process.Process, error)
+	awaitEvents  func() bool
+	gauge        gauge
 }
 
 // programs returns the part of the Config that package program needs.
@@ -189,7 +196,7 @@ func (c *Config) programs(trash *safedir.Trash) program.Config {
 		ConfineFiles: c.ConfineFiles, SharesCode: c.SharesCode, Recipe: c.recipe(),
 		AllowPorts: c.AllowPorts, AllowNets: c.AllowNets, Exclude: c.Exclude, StartTimeout: c.StartTimeout,
 		DataDir: c.DataDir, LocalPort: c.LocalPort, Machines: c.Machines, Forget: c.Forget,
-		Trash: trash, CompleteRequest: c.Node.AlarmSender.CompleteRequest, Logger: c.Logger,
+		Trash: trash, CompleteRequest: c.Node.AlarmSender.CompleteRequest, Logger: c.Logger, StartProcess: c.startProcess,
 	}
 }
 

@@ -25,25 +25,42 @@ const (
 
 // disk is the one with the sidecar's data directory.
 type disk struct {
-	dir     string
+	gauge
 	reserve func(size uint64) uint64 // see Config.Reserve
+}
+
+// gauge measures a disk.
+type gauge interface {
+	bytes() (free, size uint64, err error)
+	inodes() (free, count uint64, err error)
+}
+
+// diskOf is the gauge of the disk that has a directory.
+type diskOf string
+
+func (dir diskOf) bytes() (free, size uint64, err error) { return durable.DiskSpace(string(dir)) }
+
+func (dir diskOf) inodes() (free, count uint64, err error) {
+	var stat syscall.Statfs_t
+	err = syscall.Statfs(string(dir), &stat)
+	return stat.Ffree, stat.Files, err
 }
 
 // isFull reports whether less than one part in freeShare is free.
 func (d disk) isFull() bool {
-	free, size, err := durable.DiskSpace(d.dir)
+	free, size, err := d.bytes()
 	return err == nil && free < size/freeShare
 }
 
 // isShort reports whether the disk is close to its reserve, in which writes are refused. Freed space takes a while to return.
 func (d disk) isShort() bool {
-	free, size, err := durable.DiskSpace(d.dir)
+	free, size, err := d.bytes()
 	return err == nil && free < d.reserve(size)+size/greedShare
 }
 
 // mayPlace is localdirs.Config.MayPlace. Reads depend on a wake, so it may use the disk's reserve down to the floor.
 func (d disk) mayPlace(bytes uint64) error {
-	free, size, err := durable.DiskSpace(d.dir)
+	free, size, err := d.bytes()
 	kept := fulldisk.Floor(d.reserve(size))
 	if err == nil && bytes+kept > free {
 		return fmt.Errorf("its files need %s, and the disk has %s, of which the node keeps %s free: %w",
@@ -54,7 +71,7 @@ func (d disk) mayPlace(bytes uint64) error {
 
 // mayReplicate refuses files whose copy in the store would not fit.
 func (d disk) mayReplicate(bytes int64) error {
-	free, _, err := durable.DiskSpace(d.dir)
+	free, _, err := d.bytes()
 	if err != nil || bytes <= int64(free) {
 		return nil
 	}
@@ -64,12 +81,11 @@ func (d disk) mayReplicate(bytes int64) error {
 
 // spaces returns the room beyond the reserve, and the free inodes. What cannot be measured has no limit.
 func (d disk) spaces() (bytes, inodes margin.Space) {
-	if free, size, err := durable.DiskSpace(d.dir); err == nil {
+	if free, size, err := d.bytes(); err == nil {
 		bytes = margin.Space{Room: int64(free) - int64(d.reserve(size)), Size: int64(size)}
 	}
-	var stat syscall.Statfs_t
-	if syscall.Statfs(d.dir, &stat) == nil && stat.Files <= math.MaxInt64 {
-		inodes = margin.Space{Room: int64(stat.Ffree), Size: int64(stat.Files)}
+	if free, count, err := d.inodes(); err == nil && count <= math.MaxInt64 {
+		inodes = margin.Space{Room: int64(free), Size: int64(count)}
 	}
 	return bytes, inodes
 }
@@ -83,13 +99,12 @@ type room struct {
 // allowance returns what a key may take beyond its replicated state. isShort is false if the disk has room for everything.
 func (d disk) allowance() (allowed room, isShort bool) {
 	allowed = room{bytes: math.MaxInt64, files: math.MaxInt64}
-	var stat syscall.Statfs_t
-	free, size, err := durable.DiskSpace(d.dir)
+	free, size, err := d.bytes()
 	if err == nil && free < d.reserve(size)+size/greedShare {
 		allowed.bytes, isShort = int64(size/greedShare), true
 	}
-	if syscall.Statfs(d.dir, &stat) == nil && stat.Ffree < stat.Files/greedShare {
-		allowed.files, isShort = int64(stat.Files/greedShare), true
+	if free, count, err := d.inodes(); err == nil && free < count/greedShare {
+		allowed.files, isShort = int64(count/greedShare), true
 	}
 	return allowed, isShort
 }
@@ -149,7 +164,7 @@ func (m *monitor) guardDisk() {
 	var most room
 	for a, p := range m.roster.running() {
 		used := a.files.unreplicated(p.Written())
-		used.bytes += p.DeletedBytes(m.disk.dir)
+		used.bytes += p.DeletedBytes(m.config.DataDir)
 		if p.Outside != nil { // these are replicated through their copies
 			bytes, files := p.Outside.Usage()
 			used.bytes -= bytes

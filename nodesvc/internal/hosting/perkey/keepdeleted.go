@@ -49,11 +49,6 @@ func (e expirer) run() {
 	}
 }
 
-// ExpireDeleted deletes the pages of the deleted files whose time is over at a time.
-func (k *Keeper) ExpireDeleted(now time.Time) {
-	newExpirer(k).sweep(dirstore.Expiry{Now: now, Keep: k.config.KeepDeleted})
-}
-
 func (e expirer) sweep(expiry dirstore.Expiry) {
 	view := e.keeper.config.Node.View()
 	if view == nil {

@@ -1,6 +1,7 @@
 package perkey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -78,7 +79,8 @@ func Open(config Config) (*Keeper, error) {
 	}
 	k := &Keeper{
 		config: &config, life: newLifetime(),
-		disk: disk{dir: config.DataDir, reserve: config.Reserve}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
+		disk:  disk{gauge: cmp.Or[gauge](config.gauge, diskOf(config.DataDir)), reserve: config.Reserve},
+		trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
 	}
 	k.roster = newRoster(k.config, k.life)
 	var err error
@@ -102,7 +104,7 @@ func (k *Keeper) siteConfig() localdirs.Config {
 	dirs := localdirs.Config{
 		Root: filepath.Join(config.DataDir, localdirs.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
-		Trash: k.trash, IsUnwanted: k.roster.isUnwanted, MayPlace: k.disk.mayPlace,
+		Trash: k.trash, IsUnwanted: k.roster.isUnwanted, MayPlace: k.disk.mayPlace, AwaitEvents: config.awaitEvents,
 	}
 	if config.Sandbox {
 		dirs.Alias = process.SandboxData

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/stall"
@@ -212,7 +211,7 @@ func (v *visit) checkDisk() error {
 	if v.status != http.StatusInternalServerError || v.Replicated() {
 		return nil
 	}
-	if free, size, err := durable.DiskSpace(v.run.config.DataDir); err != nil || !fulldisk.IsFull(free, size) {
+	if free, size, err := v.files.shared.disk.bytes(); err != nil || !fulldisk.IsFull(free, size) {
 		return nil
 	}
 	return api.NewProblem(api.CodeStorageFull, "the key's program has failed, and the disk of its directory is full")

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strconv"
@@ -45,6 +46,8 @@ type Config struct {
 	// CompleteRequest makes a request for a key look like a proxy's.
 	CompleteRequest func(r *http.Request, key []byte)
 	Logger          *slog.Logger
+	// StartProcess replaces process.Family.Start in tests. It may be nil.
+	StartProcess func(*exec.Cmd, process.Isolation) (*process.Process, error)
 }
 
 // Host has what the programs of a machine share: ports, turns to start, networks, and room for temporary files.
@@ -78,6 +81,9 @@ func newHost(config Config) (h *Host, err error) {
 	h = &Host{config: config, networks: network.NewHost(config.Machines), starting: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	h.ports.given = make(map[int]bool)
 	h.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger)
+	if config.StartProcess == nil {
+		h.config.StartProcess = h.family.Start
+	}
 	return h, err
 }
 

@@ -160,7 +160,7 @@ func (l *launcher) launch(ctx context.Context, port int, prepare func(*Program, 
 	err = cmp.Or(err, l.Recipe.CheckKey(l.Key))
 	if err == nil {
 		l.Owner.Register(p)
-		p.Process, err = l.host.family.Start(child, isolation)
+		p.Process, err = l.host.config.StartProcess(child, isolation)
 	}
 	if err != nil {
 		l.release(p)

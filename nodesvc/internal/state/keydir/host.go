@@ -114,7 +114,11 @@ func (h *Host) restoresOf(slot api.Slot) uint64 {
 
 // watch handles the events that no cut has asked for, and follows logs before they are overwritten.
 func (h *Host) watch() {
-	for h.watches.Wait() {
+	await := h.watches.Wait
+	if h.Local.Config.AwaitEvents != nil {
+		await = h.Local.Config.AwaitEvents
+	}
+	for await() {
 		h.watches.Drain()
 		h.mu.Lock()
 		logged := h.logged

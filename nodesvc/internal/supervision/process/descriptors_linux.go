@@ -8,7 +8,7 @@ import (
 
 // descriptors yields the links in /proc of the members' open files.
 func (p *Process) descriptors(yield func(link string) bool) {
-	for _, pid := range p.members.list() {
+	for _, pid := range p.members.List() {
 		dir := "/proc/" + strconv.Itoa(pid) + "/fd/"
 		entries, _ := os.ReadDir(dir) // the process may have ended
 		for _, entry := range entries {

@@ -9,7 +9,7 @@ import (
 
 // Executables returns the names of the files that the members run, without their directories.
 func (p *Process) Executables() (names []string) {
-	for _, pid := range p.members.list() {
+	for _, pid := range p.members.List() {
 		if name := executableOf(pid); name != "" {
 			names = append(names, name)
 		}
@@ -19,7 +19,7 @@ func (p *Process) Executables() (names []string) {
 
 // Names returns those of the members, as ps shows them. A member that BusyBox runs has the name of its command.
 func (p *Process) Names() (names []string) {
-	for _, pid := range p.members.list() {
+	for _, pid := range p.members.List() {
 		names = append(names, strings.TrimSpace(string(readProc(pid, "comm"))))
 	}
 	return names

@@ -119,7 +119,7 @@ func TestReaperKilledAtStart(t *testing.T) {
 		child.Stdin = input
 		p, startErr := family.Start(child, Isolation{})
 		if startErr == nil {
-			p.members.await(nil)
+			p.members.Await(nil)
 		}
 		if count := killMarked(family.name + "/"); count > 0 {
 			t.Fatalf("%d processes were left; the start: %v", count, startErr)

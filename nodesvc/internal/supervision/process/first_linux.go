@@ -188,7 +188,7 @@ func (p *Process) lookUntil(ctx context.Context, condition func() bool) bool {
 
 // others returns the members that run, except the command itself.
 func (p *Process) others() []int {
-	return slices.DeleteFunc(p.members.list(), func(pid int) bool { return pid == p.pid || !isAlive(pid) })
+	return slices.DeleteFunc(p.members.List(), func(pid int) bool { return pid == p.pid || !isAlive(pid) })
 }
 
 // isAlive is also true for a process whose first thread has ended before its others.
@@ -202,7 +202,7 @@ func (p *Process) Zombies() (count int) {
 	if !p.isFirst {
 		return 0
 	}
-	for _, pid := range p.members.list() {
+	for _, pid := range p.members.List() {
 		if s, _ := statusOf(pid); s.isZombie && s.parent == p.pid {
 			count++
 		}

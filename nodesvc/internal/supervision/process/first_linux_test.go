@@ -170,7 +170,7 @@ func TestFirstStopsDuringCut(t *testing.T) {
 	wait.For(t, "the pause", func() bool { return !p.IsWorking() })
 	wantSaved(t, p, lines, func() {
 		wait.For(t, "a pending SIGTERM", func() bool {
-			return slices.ContainsFunc(p.members.list(), func(pid int) bool { return hasSignal(readProc(pid, "status"), "ShdPnd", syscall.SIGTERM) })
+			return slices.ContainsFunc(p.members.List(), func(pid int) bool { return hasSignal(readProc(pid, "status"), "ShdPnd", syscall.SIGTERM) })
 		})
 		p.Signal(syscall.SIGCONT)
 		wantLine(t, lines, "saving")

@@ -10,7 +10,7 @@ func (p *Process) pauseMembers(signal syscall.Signal) {
 	defer p.pauses.Unlock()
 	p.pauses.isOfAll = signal == syscall.SIGSTOP
 	if p.pauses.isOfAll || !p.pauses.isOfFirst {
-		p.members.signal(signal)
+		p.members.Signal(signal)
 		return
 	}
 	for _, pid := range p.others() {

@@ -11,12 +11,12 @@ const groupInterval = 20 * time.Millisecond
 // group is the members of a Process that has only its process group.
 type group int
 
-func (g group) signal(signal syscall.Signal) { _ = syscall.Kill(-int(g), signal) }
+func (g group) Signal(signal syscall.Signal) { _ = syscall.Kill(-int(g), signal) }
 
-func (g group) kill() { g.signal(syscall.SIGKILL) }
+func (g group) Kill() { g.Signal(syscall.SIGKILL) }
 
-func (g group) await(done <-chan struct{}) (haveEnded bool) {
-	for syscall.Kill(-int(g), 0) == nil && len(g.list()) > 0 {
+func (g group) Await(done <-chan struct{}) (haveEnded bool) {
+	for syscall.Kill(-int(g), 0) == nil && len(g.List()) > 0 {
 		select {
 		case <-time.After(groupInterval):
 		case <-done:

@@ -64,7 +64,7 @@ func testGuests(t *testing.T, i Isolation, command func(script string) *exec.Cmd
 	wait.For(t, "the end of the guest's background process", func() bool { return len(p.others()) == 1 })
 	waiting.Kill()
 	wantExit(t, waiting.Err(), syscall.WaitStatus(syscall.SIGKILL))
-	wait.For(t, "the end of the guest", func() bool { return len(p.members.list())-p.Zombies() == 1 })
+	wait.For(t, "the end of the guest", func() bool { return len(p.members.List())-p.Zombies() == 1 })
 
 	if missing := command(""); !i.Confine {
 		missing.Path = "/missing"

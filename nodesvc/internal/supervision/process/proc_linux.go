@@ -76,8 +76,8 @@ func allPIDs() (pids []int) {
 	return pids
 }
 
-// list returns the processes that have not ended. Zombies do not count: in a container, no process may collect them.
-func (g group) list() []int {
+// List returns the processes that have not ended. Zombies do not count: in a container, no process may collect them.
+func (g group) List() []int {
 	return slices.DeleteFunc(allPIDs(), func(pid int) bool {
 		if id, err := syscall.Getpgid(pid); err != nil || id != int(g) {
 			return true
@@ -120,7 +120,7 @@ func (p *Process) Listens(port int) bool {
 			return errors.Is(err, fs.ErrPermission) || slices.Contains(sockets, target)
 		})
 	}
-	return len(sockets) == 0 || hasOne(p.pid) || slices.ContainsFunc(p.members.list(), hasOne)
+	return len(sockets) == 0 || hasOne(p.pid) || slices.ContainsFunc(p.members.List(), hasOne)
 }
 
 // listenersIn returns the sockets in a table that listen on a port. They come first, and reading the others takes long.

@@ -16,8 +16,8 @@ var errLinux = errors.New("a program for each key needs Linux")
 // sysProcAttr puts the command in its own process group.
 func sysProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// list returns the first process, which stands for all.
-func (g group) list() []int { return []int{int(g)} }
+// List returns the first process, which stands for all.
+func (g group) List() []int { return []int{int(g)} }
 
 func checkReaper() error { return errLinux }
 

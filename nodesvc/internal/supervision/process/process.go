@@ -41,18 +41,18 @@ func (e ExitError) Error() string {
 	return fmt.Sprint("exit status ", e.ExitCode())
 }
 
-// members are the processes that belong to a command, itself included.
-type members interface {
-	list() []int
-	signal(syscall.Signal)
-	kill()
-	await(done <-chan struct{}) (haveEnded bool)
+// Members are the processes that belong to a command, itself included.
+type Members interface {
+	List() []int
+	Signal(syscall.Signal)
+	Kill()
+	Await(done <-chan struct{}) (haveEnded bool)
 }
 
 // Process is a command with its members.
 type Process struct {
 	pid     int
-	members members
+	members Members
 	ended   chan struct{}
 	err     error // of Wait; written before ended is closed
 	// stopSignal is that of an image. Unless the process ignores it, it gets it alone, and stops the others in its own order. 0: there is none.
@@ -82,11 +82,20 @@ type Usage struct {
 // measurement is a Usage, and the one that counts shared memory for each process.
 type measurement struct{ sum, exact Usage }
 
+// Of returns the Process of a command that runs. The caller calls end when the command has ended, with nil for status 0.
+func Of(pid int, members Members) (p *Process, end func(error)) {
+	p = &Process{pid: pid, members: members, ended: make(chan struct{})}
+	return p, func(err error) {
+		p.err = err
+		close(p.ended)
+	}
+}
+
 // Start starts a command in its own process group. So a Ctrl-C in the terminal reaches only the sidecar, which drains the service
 // before it stops it.
 func Start(child *exec.Cmd) (*Process, error) {
 	child.WaitDelay, child.SysProcAttr = outputDelay, sysProcAttr()
-	p := &Process{ended: make(chan struct{})}
+	var p *Process
 	started := make(chan error, 1)
 	go func() {
 		// The child gets its parent-death signal when the thread ends that has started it.
@@ -96,10 +105,10 @@ func Start(child *exec.Cmd) (*Process, error) {
 			started <- err
 			return
 		}
-		p.pid, p.members = child.Process.Pid, group(child.Process.Pid)
+		var end func(error)
+		p, end = Of(child.Process.Pid, group(child.Process.Pid))
 		started <- nil
-		p.err = child.Wait()
-		close(p.ended)
+		end(child.Wait())
 	}()
 	if err := <-started; err != nil {
 		return nil, fmt.Errorf("cannot start command %s: %w", child.Args[0], err)
@@ -170,7 +179,7 @@ func (p *Process) Stop(ctx context.Context, grace time.Duration) {
 // Kill kills all members, and returns when they have ended, or after killDelay: a process that waits for a hung disk outlives SIGKILL.
 func (p *Process) Kill() {
 	if !p.killed.Swap(true) {
-		p.members.kill()
+		p.members.Kill()
 		p.await(context.Background(), killDelay)
 	}
 }
@@ -181,7 +190,7 @@ func (p *Process) AwaitAll(ctx context.Context) (haveEnded bool) {
 	case <-p.ended:
 	case <-ctx.Done():
 	}
-	return p.HasEnded() && p.members.await(ctx.Done())
+	return p.HasEnded() && p.members.Await(ctx.Done())
 }
 
 // IsGone reports whether all members have ended.
@@ -219,5 +228,5 @@ func (p *Process) Signal(signal syscall.Signal) {
 		p.pauseMembers(signal)
 		return
 	}
-	p.members.signal(signal)
+	p.members.Signal(signal)
 }

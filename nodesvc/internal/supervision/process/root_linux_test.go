@@ -51,7 +51,7 @@ func wantOutput(t *testing.T, child *exec.Cmd, isolation Isolation, want string)
 		t.Fatal(err, output.String())
 	}
 	<-p.Ended()
-	p.members.await(t.Context().Done())
+	p.members.Await(t.Context().Done())
 	if got := strings.Join(strings.Fields(output.String()), " "); got != want || !errors.Is(p.Exit(), ErrEndedWell) {
 		t.Errorf("%v:\n got %s\nwant %s", p.Exit(), got, want)
 	}

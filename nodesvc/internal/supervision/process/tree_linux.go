@@ -63,7 +63,7 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 	if t.reaper, t.group = child.Process.Pid, int(pid); isolation.Sandbox {
 		t.reaper, t.group = cmp.Or(idOutside(t.reaper, 1), t.reaper), idOutside(t.reaper, t.group)
 	}
-	p := &Process{pid: t.group, members: t, ended: make(chan struct{})}
+	p, end := Of(t.group, t)
 	if isolation.Root != nil {
 		p.stopSignal = cmp.Or(isolation.Root.StopSignal, syscall.SIGTERM)
 		if isolation.Root.IsFirst {
@@ -77,10 +77,11 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 		if err != nil { // the reaper was killed, and the kernel kills the command
 			status = int32(syscall.SIGKILL)
 		}
+		var failure error
 		if status != 0 {
-			p.err = ExitError(status)
+			failure = ExitError(status)
 		}
-		close(p.ended)
+		end(failure)
 		_ = child.Wait()
 		if t.cpuTime = child.ProcessState.UserTime() + child.ProcessState.SystemTime(); !child.ProcessState.Success() {
 			t.signalGroup(syscall.SIGKILL)
@@ -141,16 +142,16 @@ func receive(socket io.Reader) (int32, error) {
 	return int32(binary.NativeEndian.Uint32(number[:])), err
 }
 
-func (t *tree) list() []int {
+func (t *tree) List() []int {
 	if chans.IsClosed(t.gone) {
 		return nil
 	}
 	return reaper.Below(t.reaper)
 }
 
-// signal sends each process the signal once. Those that a handler starts must not get it, but a pause has to reach all.
-func (t *tree) signal(signal syscall.Signal) {
-	pids, reached := t.list(), make(map[int]bool)
+// Signal sends each process the signal once. Those that a handler starts must not get it, but a pause has to reach all.
+func (t *tree) Signal(signal syscall.Signal) {
+	pids, reached := t.List(), make(map[int]bool)
 	t.signalGroup(signal)
 	for {
 		before := len(reached)
@@ -163,7 +164,7 @@ func (t *tree) signal(signal syscall.Signal) {
 		if len(reached) == before || signal != syscall.SIGSTOP {
 			return
 		}
-		pids = t.list()
+		pids = t.List()
 	}
 }
 
@@ -173,8 +174,8 @@ func (t *tree) signalGroup(signal syscall.Signal) {
 	}
 }
 
-// kill leaves the work to the reaper, which may have been paused.
-func (t *tree) kill() {
+// Kill leaves the work to the reaper, which may have been paused.
+func (t *tree) Kill() {
 	if socket, err := t.socket.SyscallConn(); err == nil {
 		_ = socket.Control(func(descriptor uintptr) { // it fails if the reaper is gone
 			_, _ = syscall.Shutdown(int(descriptor), syscall.SHUT_WR), syscall.Kill(t.reaper, syscall.SIGCONT)
@@ -182,7 +183,7 @@ func (t *tree) kill() {
 	}
 }
 
-func (t *tree) await(done <-chan struct{}) (haveEnded bool) {
+func (t *tree) Await(done <-chan struct{}) (haveEnded bool) {
 	select {
 	case <-t.gone:
 		return true

@@ -14,7 +14,7 @@ import (
 // Usage returns what all members use. To count memory once that several of them share, it reads their page tables: if their sum has
 // changed, or is above limit.
 func (p *Process) Usage(limit uint64) Usage {
-	pids, temporary := p.members.list(), uint64(0)
+	pids, temporary := p.members.List(), uint64(0)
 	if t, isTree := p.members.(*tree); isTree && t.isolation.Sandbox {
 		temporary = temporaryBytes(t.reaper, t.isolation.inMemory())
 	}
@@ -60,7 +60,7 @@ func (p *Process) MayWriteMapped(inode uint64, name string) bool {
 }
 
 func (p *Process) mayMap(inode uint64, name, permissions string) bool {
-	for _, pid := range p.members.list() {
+	for _, pid := range p.members.List() {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
 		if errors.Is(err, os.ErrPermission) {
 			return true

@@ -15,7 +15,7 @@ func TestIsWorking(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer p.Kill()
-		wait.For(t, script, func() bool { return len(p.members.list()) == 2 && p.IsWorking() == want })
+		wait.For(t, script, func() bool { return len(p.members.List()) == 2 && p.IsWorking() == want })
 	}
 	f("sleep 600 & wait", false)
 	f("while :; do :; done & wait", true)

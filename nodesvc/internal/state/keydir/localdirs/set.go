@@ -34,6 +34,8 @@ type Config struct {
 	IsUnwanted func(key []byte) bool
 	// MayPlace returns an error unless a wake may write so many bytes. It may be nil.
 	MayPlace func(bytes uint64) error
+	// AwaitEvents replaces dirwatch.Set.Wait in tests, whose fake clock stands still during a system call. It may be nil.
+	AwaitEvents func() bool
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
 	Warn   func(api.FileWarning)
 	Logger *slog.Logger // nil: the default one

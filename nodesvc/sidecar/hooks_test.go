@@ -2,7 +2,6 @@ package sidecar
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"net/http"
 	"os/exec"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/internal/forward"
 	"github.com/stead-io/stead/nodesvc/internal/state/hooks"
 	"github.com/stead-io/stead/tests/cluster"
@@ -21,65 +19,10 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// hooksControl is the control plane of a cluster of state hooks with one node.
-type hooksControl struct {
-	*testControl
-	stores chan api.StoreID // receives the node's store when it registers
-}
-
-func newHooksControl(t *testing.T) *hooksControl {
-	t.Helper()
-	return newControlOf(t, api.StateHooks)
-}
-
-func newControlOf(t *testing.T, state api.State) *hooksControl {
-	t.Helper()
-	control := &hooksControl{newTestControl(), make(chan api.StoreID, 1)}
-	settings := control.View().Settings
-	settings.State = state
-	view, err := ring.NewView(settings, control.View().Table)
-	if err != nil {
-		t.Fatal(err)
-	}
-	control.SetView(view)
-	return control
-}
-
-func (c *hooksControl) Register(ctx context.Context, r api.Registration) (api.RegisterResponse, error) {
-	got, err := c.testControl.Register(ctx, r)
-	got.Cursor = api.SlotCursor{Generation: 1, Index: 10}
-	select {
-	case c.stores <- r.StoreID:
-	default:
-	}
-	return got, err
-}
-
-func (c *hooksControl) WatchSlots(ctx context.Context, onFeed func(api.SlotFeed)) error {
-	select {
-	case store := <-c.stores:
-		table := c.View().Table
-		feed := api.SlotFeed{
-			Cluster: table.Cluster, Version: table.Version, Cursor: api.SlotCursor{Generation: 1, Index: 11}, Full: true,
-			Settings: c.View().Settings, Nodes: []api.SlotNode{{ID: solo.Node, Address: "127.0.0.1:1", Store: store, Status: api.NodeUp}},
-		}
-		for slot := range table.Epochs {
-			feed.Slots = append(feed.Slots, api.SlotConfig{
-				Slot: api.Slot(slot), Epoch: table.Epochs[slot], Primary: solo.Node, Want: []api.NodeID{solo.Node},
-				ISR: []api.Replica{{Node: solo.Node, Store: store}},
-			})
-		}
-		onFeed(feed)
-	case <-ctx.Done():
-	}
-	<-ctx.Done()
-	return ctx.Err()
-}
-
 // With hooks, the service receives the slot of each request. Clients cannot use the hooks.
 func TestSidecarWithHooks(t *testing.T) {
 	config := testConfig(nil, startPythonService(t))
-	control := newHooksControl(t)
+	control := solo.NewStateful(api.StateHooks)
 	config.Node.ControlPlane, config.Node.DataDir, config.Hooks = control, t.TempDir(), true
 	sidecar := openSidecar(t, config)
 	var got response
