@@ -108,7 +108,7 @@ func New(config Config) *Agent {
 
 // Routes returns the requests that the node serves.
 func (a *Agent) Routes() []endpoint.KeyRoute {
-	return slices.Concat(prober{a}.routes(), a.drills.routes(), newKeyRestorer(a).routes(), newRebuildRoutes(a).routes())
+	return slices.Concat(a.probeRoutes(), a.drills.routes(), newKeyRestorer(a).routes(), newRebuildRoutes(a).routes())
 }
 
 // Run runs the drills, and the archiver while it is this node's turn, until ctx ends.

@@ -34,28 +34,26 @@ const (
 
 var probeObjectForm = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// prober tries buckets, checks the archive and deletes former ones, for the members.
-type prober struct{ agent *Agent }
-
-func (p prober) routes() []endpoint.KeyRoute {
+// probeRoutes try buckets, check the archive and delete former ones, for the members.
+func (a *Agent) probeRoutes() []endpoint.KeyRoute {
 	return []endpoint.KeyRoute{
-		{Method: http.MethodPost, Name: archiveprobe.ProbeName, Serve: p.probe},
-		{Method: http.MethodPost, Name: archiveprobe.CheckName, Serve: p.check},
-		{Method: http.MethodPost, Name: archiveprobe.DropName, Serve: p.drop},
+		{Method: http.MethodPost, Name: archiveprobe.ProbeName, Serve: a.serveProbe},
+		{Method: http.MethodPost, Name: archiveprobe.CheckName, Serve: a.serveCheck},
+		{Method: http.MethodPost, Name: archiveprobe.DropName, Serve: a.serveDrop},
 	}
 }
 
-func (p prober) probe(w http.ResponseWriter, r *http.Request) (err error) {
+func (a *Agent) serveProbe(w http.ResponseWriter, r *http.Request) (err error) {
 	var asked archiveprobe.Request
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, probeBodyMax)).Decode(&asked) != nil || !probeObjectForm.MatchString(asked.Object) {
 		return api.NewProblem(api.CodeInvalid, "the body is not a probe")
 	}
-	b, release, problem := p.agent.Buckets.open(asked.Location)
+	b, release, problem := a.Buckets.open(asked.Location)
 	if problem != nil {
 		return problem
 	}
 	defer release()
-	key := p.agent.Buckets.key.Load()
+	key := a.Buckets.key.Load()
 	object, response := probeObject{b, asked.Object}, archiveprobe.Response{KeyID: key.ID(), KeyIDs: key.IDs()}
 	switch asked.Step {
 	case archiveprobe.StepKey:
@@ -69,7 +67,7 @@ func (p prober) probe(w http.ResponseWriter, r *http.Request) (err error) {
 	case archiveprobe.StepDelete:
 		err = object.delete(r.Context())
 	case archiveprobe.StepSurvey:
-		err = p.survey(r.Context(), b, &response)
+		err = a.surveyBucket(r.Context(), b, &response)
 	default:
 		return api.NewProblem(api.CodeInvalid, "%q is not a step of a probe", api.Truncate(string(asked.Step)))
 	}
@@ -146,7 +144,7 @@ func (o probeObject) delete(ctx context.Context) error {
 	return err
 }
 
-func (p prober) survey(ctx context.Context, b bucket.Bucket, response *archiveprobe.Response) error {
+func (a *Agent) surveyBucket(ctx context.Context, b bucket.Bucket, response *archiveprobe.Response) error {
 	if _, err := touch(ctx, b); err != nil {
 		return err
 	}
@@ -154,7 +152,7 @@ func (p prober) survey(ctx context.Context, b bucket.Bucket, response *archivepr
 	if isVersioned := response.Remains == api.ArchiveKeepsVersions; isVersioned || response.Remains == "" {
 		response.Versioned = &isVersioned
 	}
-	all, err := archive.List(ctx, b, *p.agent.Buckets.key.Load())
+	all, err := archive.List(ctx, b, *a.Buckets.key.Load())
 	if err != nil {
 		return err
 	}
@@ -178,12 +176,12 @@ func touch(ctx context.Context, b bucket.Bucket) (now time.Time, err error) {
 	return now, errors.Join(err, b.Delete(ctx, object.name()))
 }
 
-func (p prober) check(w http.ResponseWriter, r *http.Request) (err error) {
+func (a *Agent) serveCheck(w http.ResponseWriter, r *http.Request) (err error) {
 	var asked archiveprobe.Check
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, probeBodyMax)).Decode(&asked) != nil {
 		return api.NewProblem(api.CodeInvalid, "the body does not name an archive")
 	}
-	ordered, problem := p.agent.require()
+	ordered, problem := a.require()
 	if problem != nil {
 		return problem
 	} else if ordered.ID != asked.ID {
@@ -201,15 +199,15 @@ func (p prober) check(w http.ResponseWriter, r *http.Request) (err error) {
 	return nil
 }
 
-func (p prober) drop(w http.ResponseWriter, r *http.Request) error {
+func (a *Agent) serveDrop(w http.ResponseWriter, r *http.Request) error {
 	var asked archiveprobe.Drop
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, probeBodyMax)).Decode(&asked) != nil || !archive.IsID(asked.ID) {
 		return api.NewProblem(api.CodeInvalid, "the body does not name an archive")
 	}
-	if current := p.agent.current.Load(); current != nil && current.ID == asked.ID {
+	if current := a.current.Load(); current != nil && current.ID == asked.ID {
 		return api.NewProblem(api.CodeConflict, "a node still writes to archive %s", asked.ID).WithNext("repeat the command in a second")
 	}
-	b, release, problem := p.agent.Buckets.open(asked.Location)
+	b, release, problem := a.Buckets.open(asked.Location)
 	if problem != nil {
 		return problem
 	}

@@ -3,7 +3,6 @@ package perkey
 import (
 	"errors"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -31,33 +30,26 @@ func (b backoff) problem() *api.Problem {
 		max(time.Until(b.until), time.Second).Round(time.Second), reason).WithNext("to try at once: stead keys restart KEY")
 }
 
-// backoffs has the keys whose programs have crashed.
-type backoffs struct {
-	config *Config
-	mu     *sync.Mutex // that of the roster, which reads a key's backoff together with its activation
-	byKey  map[string]backoff
-}
-
 // backOff counts a crash of a key, and returns for how long its program is not started. ranFor is 0 if the program has not become ready.
-func (s *backoffs) backOff(key []byte, cause error, ranFor time.Duration) (backoff, time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	crashes, wait := decide.AfterCrash(s.byKey[string(key)].crashes, ranFor)
-	b := backoff{crashes: crashes, until: time.Now().Add(wait), cause: cause, revision: s.config.Node.Restrictions.Programs().Revision}
-	s.byKey[string(key)] = b
+func (r *roster) backOff(key []byte, cause error, ranFor time.Duration) (backoff, time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	crashes, wait := decide.AfterCrash(r.backoffs[string(key)].crashes, ranFor)
+	b := backoff{crashes: crashes, until: time.Now().Add(wait), cause: cause, revision: r.config.Node.Restrictions.Programs().Revision}
+	r.backoffs[string(key)] = b
 	return b, wait
 }
 
 // forgive forgets the crashes of a key.
-func (s *backoffs) forgive(key []byte) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.byKey, string(key))
+func (r *roster) forgive(key []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.backoffs, string(key))
 }
 
 // forgiveOld forgets the crashes of the keys whose backoffs have long been over.
-func (s *backoffs) forgiveOld() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.byKey, func(_ string, b backoff) bool { return time.Since(b.until) > decide.BackoffMax })
+func (r *roster) forgiveOld() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > decide.BackoffMax })
 }

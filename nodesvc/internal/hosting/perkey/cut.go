@@ -130,7 +130,7 @@ func (c *cutter) cutWhileRunning(isAnswering, isFirst bool) {
 			c.activation.afterwork.noteChange(unanswered != "", time.Now())
 		}
 		if isByProgram && unanswered != "" {
-			c.saves.noteUnanswered(c.dir.Path(), unanswered)
+			c.noteUnanswered(c.dir.Path(), unanswered)
 		}
 	}
 	if c.last.err != nil {

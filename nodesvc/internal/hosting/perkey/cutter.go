@@ -57,7 +57,8 @@ type cutter struct {
 	lull     lull
 	guests   atomic.Int32 // operators' commands that run beside the program
 
-	saves saveWatch
+	observing sync.Once
+	lateSaves *lateSaves // of the program, see observer
 
 	mu       sync.Mutex // is locked during a cut
 	last     outcome    // of the cut that has begun last
@@ -82,7 +83,6 @@ func (s *cutters) newCutter(a *activation) *cutter {
 	c := &cutter{shared: s, config: s.config, activation: a, key: a.key, slot: a.slot}
 	c.writes.unanswered = make(map[*visit]time.Time)
 	c.turns.requests = &c.writes
-	c.saves = saveWatch{config: s.config, habits: s.habits, activation: a, writes: &c.writes}
 	return c
 }
 

@@ -128,7 +128,7 @@ func (r *run) terminate() {
 func (r *run) save() state {
 	err := r.files.finish(false)
 	if err == nil && decide.IsForgiven(time.Since(r.began), r.config.Idle) {
-		r.runner.roster.backoffs.forgive(r.key)
+		r.runner.roster.forgive(r.key)
 	}
 	return stateClosing
 }
@@ -146,7 +146,7 @@ func (r *run) crashed(cause error, ranFor time.Duration) error {
 	if ranFor == 0 {
 		r.noteFailedStart(cause)
 	}
-	b, wait := r.runner.roster.backoffs.backOff(r.key, cause, ranFor)
+	b, wait := r.runner.roster.backOff(r.key, cause, ranFor)
 	r.config.Logger.Warn("a key's program has failed", "key", string(r.key), "reason", cause, "output", r.program.LastOutput(linesRepeated), "next_start_in", wait,
 		"remedy", "remove the cause; stead keys restart lets it start at once")
 	return b.problem()

@@ -132,7 +132,7 @@ func (c *Commands) exec(ctx context.Context, a *activation, command Command) (st
 	} else if err != nil {
 		return 0, problemOf(err)
 	}
-	c.roster.backoffs.forgive(a.key)
+	c.roster.forgive(a.key)
 	return status, nil
 }
 

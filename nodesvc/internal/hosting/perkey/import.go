@@ -57,7 +57,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		if err := a.files.replace(from, what, how); err != nil {
 			return err
 		}
-		k.roster.backoffs.forgive(key)
+		k.roster.forgive(key)
 		return nil
 	})
 	if err == nil && result == keydir.Created {

@@ -42,7 +42,7 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 		if after, _ := k.config.Store.DirectoryVersion(a.slot, key); after == before && err != nil {
 			return err
 		}
-		k.roster.backoffs.forgive(a.key)
+		k.roster.forgive(a.key)
 		if err := k.dirs.Remove(a.slot, key, place.Leftovers{Discard: true}); err != nil { // no program starts on them
 			k.config.Logger.Error("cannot remove the former files of a key that was copied or deleted", "key", string(key), "error", err)
 		}

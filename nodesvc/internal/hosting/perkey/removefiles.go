@@ -88,8 +88,8 @@ func (r *removal) run(a *activation) error {
 	if err != nil {
 		return err
 	}
-	r.keeper.roster.backoffs.forgive(a.key) // it may have crashed because of these files
-	r.keeper.large.forget(a.key)            // the doctor would name the next largest file
+	r.keeper.roster.forgive(a.key) // it may have crashed because of these files
+	r.keeper.large.forget(a.key)   // the doctor would name the next largest file
 	if err := r.keeper.dirs.Placer.Clean(a.slot, a.key, place.Leftovers{}); err != nil {
 		a.config.Logger.Error("cannot take removed files out of a directory; its key's next request tries again", "key", string(a.key), "error", err)
 	}

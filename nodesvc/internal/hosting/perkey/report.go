@@ -73,7 +73,7 @@ func (k *Keeper) Awake() []string { return k.roster.awake() }
 func (r *roster) awake() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	keys := slices.Collect(maps.Keys(r.backoffs.byKey))
+	keys := slices.Collect(maps.Keys(r.backoffs))
 	for key, a := range r.activations {
 		if a.serves() {
 			keys = append(keys, key)
@@ -120,5 +120,5 @@ func (r *roster) status(key []byte) (a *activation, running *program.Program, b 
 	if a != nil && a.serves() {
 		running = a.entry.alive
 	}
-	return a, running, r.backoffs.byKey[string(key)]
+	return a, running, r.backoffs[string(key)]
 }

@@ -8,7 +8,7 @@ func (k *Keeper) Restart(ctx context.Context, key []byte) error {
 		stored, err := k.Export(a.held, key)
 		if err == nil {
 			stored.Close()
-			k.roster.backoffs.forgive(a.key)
+			k.roster.forgive(a.key)
 			err = k.config.Releases.Forgive(a.held, a.slot, key)
 		}
 		return err

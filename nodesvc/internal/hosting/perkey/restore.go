@@ -112,7 +112,7 @@ func (r *Restores) stopEnded(ctx context.Context, slot api.Slot, before keylife.
 		if key := []byte(name); !continues(key) {
 			r.logs.Forget(key)
 			r.lives.forget(slot, key)
-			r.roster.backoffs.forgive(key)
+			r.roster.forgive(key)
 		}
 	}
 }

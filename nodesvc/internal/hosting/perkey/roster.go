@@ -12,7 +12,7 @@ import (
 
 // roster knows the activations of all keys, their visits and programs, and which keys back off. It begins each activation.
 //
-// One lock guards all keys, and only the methods of the roster and its backoffs take it. A cut takes it too (isUnwanted), so the roster
+// One lock guards all keys, and only the methods of the roster take it. A cut takes it too (isUnwanted), so the roster
 // never waits for a cut.
 type roster struct {
 	config  *Config
@@ -26,8 +26,8 @@ type roster struct {
 	activations map[string]*activation // by key
 	tokens      map[string]*activation // by the token of their program or command
 	awaited     map[string]int         // how many jobs of operators wait for a key
-	backoffs    backoffs
-	memoryOfAll uint64 // bytes
+	backoffs    map[string]backoff     // of the keys whose programs have crashed
+	memoryOfAll uint64                 // bytes
 }
 
 // entry is what the roster knows of an activation. The roster's lock guards it.
@@ -46,13 +46,11 @@ type entry struct {
 }
 
 func newRoster(config *Config, life *lifetime) *roster {
-	r := &roster{
+	return &roster{
 		config: config, life: life, measuring: make(chan struct{}, 1),
 		activations: make(map[string]*activation), tokens: make(map[string]*activation),
-		awaited: make(map[string]int),
+		awaited: make(map[string]int), backoffs: make(map[string]backoff),
 	}
-	r.backoffs = backoffs{config: config, mu: &r.mu, byKey: make(map[string]backoff)}
-	return r
 }
 
 // close has all activations stop. None begins afterwards.

@@ -66,41 +66,30 @@ func (h *saveHabits) known(more ...api.SaveWait) api.SaveWaits {
 	return h.waits
 }
 
-// saveWatch learns, during one activation, whether the key's program saves late, and says how long its responses wait for that.
-type saveWatch struct {
-	config     *Config
-	habits     *saveHabits
-	activation *activation
-	writes     *writes
-
-	observing sync.Once
-	lateSaves *lateSaves // of the program, see observer
-}
-
 // programName names what the key runs. A new release inherits the habit. If it has lost that, its writes do not wait, see visit.saveWait.
-func (w *saveWatch) programName() string {
-	if name := w.activation.release.Program(); name != "" {
+func (c *cutter) programName() string {
+	if name := c.activation.release.Program(); name != "" {
 		return "program " + name
 	}
-	return fmt.Sprintf("command %.8x", sha256.Sum256(fmt.Append(nil, w.config.Command)))
+	return fmt.Sprintf("command %.8x", sha256.Sum256(fmt.Append(nil, c.config.Command)))
 }
 
 // saveWait returns for how long the response to a write waits for a save.
-func (w *saveWatch) saveWait() time.Duration {
-	if !w.config.LearnsSaveWait {
-		return w.config.SaveWait
+func (c *cutter) saveWait() time.Duration {
+	if !c.config.LearnsSaveWait {
+		return c.config.SaveWait
 	}
-	waits := w.habits.known()
+	waits := c.shared.habits.known()
 	if len(waits) == 0 {
-		return w.config.SaveWait
+		return c.config.SaveWait
 	}
-	return max(w.config.SaveWait, min(waits.Of(w.programName()), SaveWaitMax))
+	return max(c.config.SaveWait, min(waits.Of(c.programName()), SaveWaitMax))
 }
 
-// saveWait is that of the saveWatch, unless the request has shown that it needs none: a file has changed during it, and that can be no late
+// saveWait is that of the cutter, unless the request has shown that it needs none: a file has changed during it, and that can be no late
 // save of another write. Only the operator's wait holds for all.
 func (v *visit) saveWait() time.Duration {
-	wait, config := v.files.saves.saveWait(), v.run.config
+	wait, config := v.files.saveWait(), v.run.config
 	if wait > config.SaveWait && v.files.dir.ChangedAt().After(v.enteredAt) && v.files.lull.hasNoSavesSince(v.enteredAt) {
 		return config.SaveWait
 	}
@@ -108,30 +97,30 @@ func (v *visit) saveWait() time.Duration {
 }
 
 // noteRead is lateSaves.noteRead for the key's program.
-func (w *saveWatch) noteRead() { w.observer().noteRead(w.writes) }
+func (c *cutter) noteRead() { c.observer().noteRead(&c.writes) }
 
-func (w *saveWatch) observer() *lateSaves {
-	w.observing.Do(func() { w.lateSaves = w.habits.of(w.programName()) })
-	return w.lateSaves
+func (c *cutter) observer() *lateSaves {
+	c.observing.Do(func() { c.lateSaves = c.shared.habits.of(c.programName()) })
+	return c.lateSaves
 }
 
 // noteUnanswered is lateSaves.noteUnanswered. From then on, responses wait for a program that has the habit. If no wait can cover its
 // delay, the operator has set one, or the file seems to be a log, it tells the operator.
-func (w *saveWatch) noteUnanswered(dir, name string) {
-	delay, path := w.observer().noteUnanswered(w.writes, name), filepath.Join(dir, name)
+func (c *cutter) noteUnanswered(dir, name string) {
+	delay, path := c.observer().noteUnanswered(&c.writes, name), filepath.Join(dir, name)
 	if delay == 0 {
 		return
 	}
-	delay += w.saveWait()
-	if !w.config.LearnsSaveWait || delay > SaveWaitMax || filepath.Ext(name) == ".log" {
-		w.config.Warn(api.FileWarning{
+	delay += c.saveWait()
+	if !c.config.LearnsSaveWait || delay > SaveWaitMax || filepath.Ext(name) == ".log" {
+		c.config.Warn(api.FileWarning{
 			Kind: api.FileSavedLate, Path: path, Remedy: "have the program save sooner, or raise --wait-for-saves; if the file is only a log, --exclude it",
 			Reason: "the program has saved it after its response to a write; a crash in between loses that write",
 		})
 		return
 	}
 	wait := min(delay*3/2+saveWaitMargin, SaveWaitMax).Round(time.Millisecond)
-	w.habits.known(api.SaveWait{Program: w.programName(), Wait: api.Duration(wait), Since: time.Now().UTC()})
-	w.config.Logger.Info("a program saves after it has responded, so responses to its writes wait for that", "path", path, "wait", wait,
+	c.shared.habits.known(api.SaveWait{Program: c.programName(), Wait: api.Duration(wait), Since: time.Now().UTC()})
+	c.config.Logger.Info("a program saves after it has responded, so responses to its writes wait for that", "path", path, "wait", wait,
 		"remedy", "if the file is only a log, --exclude it, and set --wait-for-saves 0")
 }

@@ -15,7 +15,7 @@ const (
 
 func (r *run) serve() state {
 	r.watch()
-	r.files.saves.noteRead()
+	r.files.noteRead()
 	return stateDraining
 }
 

@@ -16,7 +16,7 @@ func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChan
 		if err := keyops.CheckLife(ctx); err != nil {
 			return err
 		}
-		k.roster.backoffs.forgive(a.key)
+		k.roster.forgive(a.key)
 		return k.config.Releases.Set(a.held, a.slot, key, change)
 	})
 }

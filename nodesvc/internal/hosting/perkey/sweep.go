@@ -27,7 +27,7 @@ type sweeper struct {
 func (s *sweeper) run() {
 	for pace.Sleep(s.life.open, localdirs.SweepInterval) == nil {
 		s.discover()
-		s.roster.backoffs.forgiveOld()
+		s.roster.forgiveOld()
 		if err := s.dirs.Local.Sweep(s.config.Node, s.removeDirectory); err != nil {
 			s.config.Logger.Warn("cannot remove the directories of keys that other nodes serve", "error", err)
 		}

@@ -69,7 +69,7 @@ func (t *template) create(a *activation, force bool, value []byte) error {
 	if err := a.files.replace(from, keydir.Import{}, keydir.Cut{Value: value}); err != nil {
 		return err
 	}
-	t.roster.backoffs.forgive(a.key)
+	t.roster.forgive(a.key)
 	return nil
 }
 

@@ -12,7 +12,7 @@ func (k *Keeper) Undelete(ctx context.Context, key []byte, names []string) error
 		if err := k.dirs.Local.Undelete(a.slot, key, names, a.replicate); err != nil {
 			return err
 		}
-		k.roster.backoffs.forgive(a.key) // it may have crashed for lack of these files
+		k.roster.forgive(a.key) // it may have crashed for lack of these files
 		return nil
 	})
 }

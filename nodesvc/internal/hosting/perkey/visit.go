@@ -50,7 +50,7 @@ func (r *run) beginVisit(request *gate.Request, arrived time.Time) (gate.Visit, 
 // Enter implements gate.Visit.
 func (v *visit) Enter(held context.Context) error {
 	if !v.request.IsSafe() {
-		v.files.lull.admitWrite(v.files.saves.saveWait())
+		v.files.lull.admitWrite(v.files.saveWait())
 		v.enterWrite()
 		v.files.recheck()
 		v.enteredAt = time.Now()
@@ -121,7 +121,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
 	if isConfirmation {
-		v.files.saves.noteRead()
+		v.files.noteRead()
 		v.files.lull.awaitSave(v.saveWait(), v.run.program, v.files.dir)
 	} else if v.isAnswering {
 		v.files.lull.noteWrite()

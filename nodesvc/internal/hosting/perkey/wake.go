@@ -18,7 +18,7 @@ func (r *roster) wake(key []byte, slot api.Slot, w wakeup) (*activation, error) 
 	if problem := r.config.Node.Restrictions.CheckSuspended(key); problem != nil { // since the guard has looked
 		return nil, problem
 	}
-	if b := r.backoffs.byKey[string(key)]; time.Now().Before(b.until) && b.revision == r.config.Node.Restrictions.Programs().Revision {
+	if b := r.backoffs[string(key)]; time.Now().Before(b.until) && b.revision == r.config.Node.Restrictions.Programs().Revision {
 		return nil, b.problem()
 	}
 	var err error
