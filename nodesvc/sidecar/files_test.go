@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -95,7 +96,7 @@ func (f withFiles) do(key string, do func()) {
 }
 
 func (f withFiles) has(key string) bool {
-	return f.operate("GET", KeyFilesPath, key, "").status == http.StatusOK
+	return f.operate("GET", nodecall.KeyFilesPath, key, "").status == http.StatusOK
 }
 
 func (f withFiles) wantStored(key string, want map[string]string) {
@@ -417,9 +418,9 @@ func TestFilesFromBefore(t *testing.T) {
 	if err := errors.Join(writer.WriteHeader(&tar.Header{Name: "new", Mode: 0o644}), writer.Close()); err != nil {
 		t.Fatal(err)
 	}
-	f.want(f.operate("PUT", KeyFilesPath, "acme", archive.String()), http.StatusPreconditionFailed, "exists")
+	f.want(f.operate("PUT", nodecall.KeyFilesPath, "acme", archive.String()), http.StatusPreconditionFailed, "exists")
 	f.wantStored("acme", map[string]string{"photo": "old"})
-	f.want(f.operate("PUT", KeyFilesPath, "acme&replace=true", archive.String()), http.StatusOK, "replaced")
+	f.want(f.operate("PUT", nodecall.KeyFilesPath, "acme&replace=true", archive.String()), http.StatusOK, "replaced")
 	f.do("acme", func() { f.write("acme/next", "1") })
 	f.wantStored("acme", map[string]string{"new": "", "next": "1"})
 }

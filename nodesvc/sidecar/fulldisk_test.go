@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
@@ -73,7 +74,7 @@ func TestProgramsOnFullDisk(t *testing.T) {
 	p := openPerKey(t, onSmallDisk(t), "acme")
 	p.succeed("acme", "/write/page", photo)
 	dir := p.succeed("acme", "/env/DATA", "")
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	p.want(p.operate("POST", nodecall.KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	if differed, err := p.sidecar.auditor().Check(t.Context(), p.slot("acme")); len(differed) > 0 || err != nil {
 		t.Fatal(differed, err)
 	}
@@ -91,7 +92,7 @@ func TestProgramsOnFullDisk(t *testing.T) {
 	if _, isLeft := p.stored("acme")["page"]; isLeft {
 		t.Error("the page is left")
 	}
-	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+	p.want(p.operate("DELETE", nodecall.KeyPath, "acme", ""), http.StatusOK, "deleted")
 }
 
 // TestDeletionsOnFullDisk: neither an idle socket nor a last copy that finds no room is in the way.
@@ -123,7 +124,7 @@ func TestDeletionsOnFullDisk(t *testing.T) {
 	if !dirs.IsLastCopy(slot, key) {
 		t.Fatal("the directory is no last copy")
 	}
-	got = p.operate("DELETE", KeyPath, "lost", "")
+	got = p.operate("DELETE", nodecall.KeyPath, "lost", "")
 	if dirs.HasData(slot, key) {
 		t.Error("the last copy is left:", got)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -18,7 +19,7 @@ import (
 func (p perKey) live(key, script string) response {
 	p.t.Helper()
 	body, _ := json.Marshal(api.Exec{Command: []string{"sh", "-c", script}, Stdin: []byte("input"), Live: true})
-	return p.operate("POST", KeyExecPath, key, string(body))
+	return p.operate("POST", nodecall.KeyExecPath, key, string(body))
 }
 
 // liveShell returns when a command beside the program of acme has written a file, and goes on with the rest of a script.
@@ -67,7 +68,7 @@ func TestLiveCommands(t *testing.T) {
 	}
 
 	s := p.liveShell(nil, "restarted", "cat")
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	p.want(p.operate("POST", nodecall.KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	s.await("the command was killed, because an operator changes or restarts the key")
 	wantStored("restarted", "x\n")
 	wantStored("saved", "at SIGTERM")
@@ -76,7 +77,7 @@ func TestLiveCommands(t *testing.T) {
 // TestLiveCommandFails: a command whose writes are not replicated gets no status, and no error that would have it run again.
 func TestLiveCommandFails(t *testing.T) {
 	p := openPerKey(t, func(c *Config) { c.PerKey.AllowExec = true }, "acme", "bob")
-	p.want(p.operate("POST", KeyExecPath, "acme", `{"command":["no-such-program"],"live":true}`), http.StatusOK, "not found")
+	p.want(p.operate("POST", nodecall.KeyExecPath, "acme", `{"command":["no-such-program"],"live":true}`), http.StatusOK, "not found")
 	p.want(p.live("acme", "ln -s /etc/hostname link"), http.StatusOK, string(api.CodeStateUnusable))
 	if _, isStored := p.stored("acme")["link"]; isStored {
 		t.Error("the link is replicated")

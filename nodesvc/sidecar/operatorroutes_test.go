@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
@@ -81,8 +82,8 @@ func TestOperatorsMoveDatabases(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if digest := got.Trailer.Get(HeaderDigest); digest != "" {
-			got.Header.Set(HeaderDigest, digest)
+		if digest := got.Trailer.Get(nodecall.HeaderDigest); digest != "" {
+			got.Header.Set(nodecall.HeaderDigest, digest)
 		}
 		return response{status: got.StatusCode, header: got.Header, body: string(content)}
 	}
@@ -109,7 +110,7 @@ func TestOperatorsMoveDatabases(t *testing.T) {
 	expect("a slot that does not exist", send("GET", "/.stead/databases?slot=99999", nil, actor), api.CodeInvalid)
 
 	const ifNone = "If-None-Match: *"
-	if got := send("PUT", path, first, actor, ofFirst, ifNone); got.status != http.StatusOK || got.header.Get(HeaderDigest) != firstDigest {
+	if got := send("PUT", path, first, actor, ofFirst, ifNone); got.status != http.StatusOK || got.header.Get(nodecall.HeaderDigest) != firstDigest {
 		t.Fatalf("%+v", got)
 	}
 	if got := send("PUT", path, first, actor, ofFirst, ifNone); got.status != http.StatusOK {
@@ -123,10 +124,10 @@ func TestOperatorsMoveDatabases(t *testing.T) {
 		t.Errorf("replace: %+v", got)
 	}
 	got := send("GET", path, nil, actor)
-	if got.status != http.StatusOK || got.body[4096:] != string(second[4096:]) || got.header.Get(HeaderDigest) != secondDigest {
+	if got.status != http.StatusOK || got.body[4096:] != string(second[4096:]) || got.header.Get(nodecall.HeaderDigest) != secondDigest {
 		t.Errorf("%d, %d bytes, %s", got.status, len(got.body), got.header)
 	}
-	if got := send("HEAD", path, nil, actor); got.status != http.StatusOK || got.header.Get(HeaderDigest) != secondDigest {
+	if got := send("HEAD", path, nil, actor); got.status != http.StatusOK || got.header.Get(nodecall.HeaderDigest) != secondDigest {
 		t.Errorf("%+v", got)
 	}
 }

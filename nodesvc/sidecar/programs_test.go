@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
@@ -40,7 +41,7 @@ func openPerKey(t *testing.T, change func(*Config), keys ...string) perKey {
 	p.sidecar = openSidecar(t, config)
 	awaitSlots(t, p.sidecar)
 	for _, key := range keys {
-		p.want(p.operate("PUT", KeyPath, key, ""), http.StatusOK, "created")
+		p.want(p.operate("PUT", nodecall.KeyPath, key, ""), http.StatusOK, "created")
 	}
 	return p
 }
@@ -80,7 +81,7 @@ func (p perKey) succeed(key, path, body string) string {
 func (p perKey) stored(key string) map[string]string {
 	p.t.Helper()
 	files := make(map[string]string)
-	for archive := tar.NewReader(strings.NewReader(p.want(p.operate("GET", KeyFilesPath, key, ""), http.StatusOK, ""))); ; {
+	for archive := tar.NewReader(strings.NewReader(p.want(p.operate("GET", nodecall.KeyFilesPath, key, ""), http.StatusOK, ""))); ; {
 		header, err := archive.Next()
 		if err != nil {
 			return files
@@ -117,8 +118,8 @@ func TestProgramLives(t *testing.T) {
 			c.PerKey.Env = append(c.PerKey.Env, "NAME={key}")
 		}, "acme")
 		p.want(p.send("other", "/", ""), http.StatusNotFound, string(api.CodeKeyUnknown))
-		p.want(p.operate("PUT", KeyPath, "acme", ""), http.StatusPreconditionFailed, "exists")
-		p.want(p.operate("PUT", KeyPath, "a%3Brm", ""), http.StatusBadRequest, "{key}")
+		p.want(p.operate("PUT", nodecall.KeyPath, "acme", ""), http.StatusPreconditionFailed, "exists")
+		p.want(p.operate("PUT", nodecall.KeyPath, "a%3Brm", ""), http.StatusBadRequest, "{key}")
 		if name, token := p.succeed("acme", "/env/NAME", ""), p.succeed("acme", "/env/STEAD_TOKEN", ""); name != "acme" || token != "" {
 			t.Errorf("the variables are %q and %q", name, token)
 		}
@@ -134,7 +135,7 @@ func TestProgramLives(t *testing.T) {
 			t.Error("a process is left, or the page is gone")
 		}
 		dir := p.succeed("acme", "/env/DATA", "")
-		p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+		p.want(p.operate("DELETE", nodecall.KeyPath, "acme", ""), http.StatusOK, "deleted")
 		p.want(p.send("acme", "/", ""), http.StatusNotFound, string(api.CodeKeyUnknown))
 		if _, err := os.Stat(filepath.Dir(dir)); err == nil {
 			t.Error("the directory is left")
@@ -156,7 +157,7 @@ func TestProgramFails(t *testing.T) {
 	}
 	p.want(p.send("acme", "/link/out", "/etc"), http.StatusInternalServerError, "out cannot be replicated")
 	p.succeed("acme", "/write/fails", "")
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	p.want(p.operate("POST", nodecall.KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	for range 3 {
 		p.want(p.send("acme", "/", ""), http.StatusServiceUnavailable, string(api.CodeKeySuspended))
 	}
@@ -185,9 +186,9 @@ func TestProgramActsForItsKey(t *testing.T) {
 	f("/"+token+"/alarms/x", "bob", 1, http.StatusForbidden)
 	f("/"+token+"/alarms/never", "acme", 3600, http.StatusCreated)
 	f("/"+token+"/alarms/soon", "", 1, http.StatusCreated)
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	p.want(p.operate("POST", nodecall.KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	wait.For(t, "the alarm", func() bool { return p.stored("acme")["woken"] == "yes" })
-	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+	p.want(p.operate("DELETE", nodecall.KeyPath, "acme", ""), http.StatusOK, "deleted")
 	if _, found, err := p.sidecar.node.Alarms.Scheduled(t.Context(), []byte("acme"), "never"); found || err != nil {
 		t.Error(found, err)
 	}
@@ -199,12 +200,12 @@ func TestExec(t *testing.T) {
 		return string(body)
 	}
 	p := openPerKey(t, nil, "acme")
-	p.want(p.operate("POST", KeyExecPath, "acme", command("touch x")), http.StatusOK, "--allow-exec")
+	p.want(p.operate("POST", nodecall.KeyExecPath, "acme", command("touch x")), http.StatusOK, "--allow-exec")
 	p = openPerKey(t, func(c *Config) { c.PerKey.AllowExec = true }, "acme")
 	before := p.succeed("acme", "/", "")
-	p.want(p.operate("POST", KeyExecPath, "acme", command("cat > {key}; exit 4")), http.StatusOK, `{"status":4}`)
-	p.want(p.operate("POST", KeyExecPath, "acme", command("echo half > acme; kill -9 $$")), http.StatusOK, string(api.CodeWriteUndone))
-	p.want(p.operate("POST", KeyExecPath, "bob", command("true")), http.StatusOK, string(api.CodeKeyUnknown))
+	p.want(p.operate("POST", nodecall.KeyExecPath, "acme", command("cat > {key}; exit 4")), http.StatusOK, `{"status":4}`)
+	p.want(p.operate("POST", nodecall.KeyExecPath, "acme", command("echo half > acme; kill -9 $$")), http.StatusOK, string(api.CodeWriteUndone))
+	p.want(p.operate("POST", nodecall.KeyExecPath, "bob", command("true")), http.StatusOK, string(api.CodeKeyUnknown))
 	if p.stored("acme")["acme"] != "input" || p.succeed("acme", "/read/acme", "") != "input" || !hasEnded(before) {
 		t.Error(p.stored("acme"))
 	}
@@ -273,7 +274,7 @@ func TestFailedStartNamesStatus(t *testing.T) {
 		return failed != nil && strings.Contains(failed.Examples[0].Reason, "returned 403")
 	})
 	_ = os.Remove(refuses)
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	p.want(p.operate("POST", nodecall.KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	wait.For(t, "a start", func() bool { return p.send("acme", "/", "").status == http.StatusOK })
 }
 

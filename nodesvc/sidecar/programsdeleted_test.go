@@ -15,6 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -33,7 +34,7 @@ func openKeeping(t *testing.T) perKey {
 func (p perKey) deleted(key string) string {
 	p.t.Helper()
 	var files []api.KeptFile
-	body := p.want(p.operate("GET", KeyDeletedPath, key, ""), http.StatusOK, "")
+	body := p.want(p.operate("GET", nodecall.KeyDeletedPath, key, ""), http.StatusOK, "")
 	if err := json.Unmarshal([]byte(body), &files); err != nil {
 		p.t.Fatal(err)
 	}

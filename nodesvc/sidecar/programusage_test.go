@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -76,5 +77,5 @@ func TestUsageCounts(t *testing.T) {
 		got, _ := log.Lines(p.slot("acme"), []byte("acme"), time.Time{}, "", 1)
 		return got.Lines[0].Event == api.KeyLogCrashed && strings.Contains(got.Lines[0].Text, "exit status 2")
 	})
-	p.want(p.operate("PUT", KeyPath, api.EncodeKey(annexkey.Usage.Of([]byte("acme"))), ""), http.StatusBadRequest, "reserved")
+	p.want(p.operate("PUT", nodecall.KeyPath, api.EncodeKey(annexkey.Usage.Of([]byte("acme"))), ""), http.StatusBadRequest, "reserved")
 }

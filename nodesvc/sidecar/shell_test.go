@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 	"github.com/stead-io/stead/tests/wait"
@@ -36,7 +37,7 @@ func (p perKey) attach(shell api.Shell) openShell {
 	body, input := io.Pipe()
 	p.t.Cleanup(func() { input.Close() })
 	go json.NewEncoder(input).Encode(shell)
-	request, _ := http.NewRequest("POST", "http://"+p.sidecar.Addr()+KeyShellPath+"?key=acme", body)
+	request, _ := http.NewRequest("POST", "http://"+p.sidecar.Addr()+nodecall.KeyShellPath+"?key=acme", body)
 	request.Header.Set(api.HeaderActor, "ann")
 	request.Close = true
 	response, err := http.DefaultClient.Do(request)
@@ -87,9 +88,9 @@ func TestShellKeepsAllOrNothing(t *testing.T) {
 
 	begin("yes") // its client reads no more
 	p.succeed("bob", "/", "")
-	p.want(p.operate("POST", KeyExecPath, "acme", `{"command":["true"]}`), http.StatusOK, "has a shell")
+	p.want(p.operate("POST", nodecall.KeyExecPath, "acme", `{"command":["true"]}`), http.StatusOK, "has a shell")
 	p.want(p.operate("POST", releasecall.StartPath, "acme", ""), http.StatusConflict, "has a shell")
-	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	p.want(p.operate("POST", nodecall.KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 
 	s = begin(`sleep 1000 & cat > kept; exit 4`)
 	if _, isThere := p.stored("acme")["lost"]; isThere {
@@ -110,7 +111,7 @@ func TestShellKeepsAllOrNothing(t *testing.T) {
 	wait.For(t, "the alarm", func() bool { return strings.Contains(alarm("GET", ""), `"status":404`) })
 
 	s = begin("cat")
-	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+	p.want(p.operate("DELETE", nodecall.KeyPath, "acme", ""), http.StatusOK, "deleted")
 	s.await("restarted, replaced or deleted")
 }
 

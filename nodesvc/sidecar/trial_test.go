@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -50,5 +51,5 @@ func TestNewKeyNeedsProgramWithoutCommand(t *testing.T) {
 		c.PerKey.AllowDeploy = true
 		c.PerKey.TryFirst = []string{"command"} // no key needs it
 	})
-	p.want(p.operate("PUT", KeyPath, "acme", ""), http.StatusBadRequest, "stead programs default")
+	p.want(p.operate("PUT", nodecall.KeyPath, "acme", ""), http.StatusBadRequest, "stead programs default")
 }
