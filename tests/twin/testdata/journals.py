@@ -97,6 +97,12 @@ def free(d: Database, db: sqlite3.Connection) -> None:
     db.execute(f"DELETE FROM note WHERE id IN ({rows})")
 
 
+def undo_overwrites(d: Database, db: sqlite3.Connection) -> None:
+    """Commits after the rollback of a savepoint that has written pages twice. SQLite 3.40.1 leaves that commit without checksums."""
+    rewrite = f"UPDATE note SET pad = randomblob({ROW_SIZE}) WHERE id IN (SELECT id FROM note ORDER BY id LIMIT {{}} OFFSET {{}})"
+    apply(d, db, ("BEGIN", "SAVEPOINT s", rewrite.format(200, 0), rewrite.format(100, 100), "ROLLBACK TO s", update, "COMMIT"))
+
+
 def begin_in_vain(d: Database, db: sqlite3.Connection) -> None:
     """Leaves a transaction open that has a journal, and in which the connection sees only committed rows."""
     apply(d, db, ("BEGIN", "SAVEPOINT s", update, "ROLLBACK TO s"))
@@ -223,6 +229,8 @@ JOURNAL_HABITS = {
     "steady-exclusive-unjournaled": habit(request(LOCK, update, any_mode, update, "PRAGMA " + DELETE, update, UNLOCK)),
     "steady-exclusive-open": habit(request(UNSYNCED, LOCK, update, begin_in_vain), request("COMMIT", UNLOCK), mode="delete"),
     "steady-exclusive-stays": habit(request(LOCK, update), request(update), request(several(update)), request(UNLOCK)),
+    "steady-exclusive-log": habit(request(SPILL, LOCK, "PRAGMA journal_mode=WAL", update), request(undo_overwrites), request(update),
+                                  request("PRAGMA " + DELETE, UNLOCK, update), mode="delete"),
 
     "steady-rollback": habit(request("BEGIN", update, "ROLLBACK", update)),
     "steady-spill": habit(request(SPILL, "BEGIN", update_many, grow, update_many, "COMMIT")),
