@@ -36,11 +36,13 @@ type markDisk interface {
 
 // MarkOf returns the mark of a store that OpenDisk has returned, and nil for any other.
 func MarkOf(store Store) *Mark {
-	if onDisk, ok := store.(*diskStore); ok {
-		return onDisk.mark
+	if onDisk, ok := store.(interface{ ownMark() *Mark }); ok {
+		return onDisk.ownMark()
 	}
 	return nil
 }
+
+func (d *diskStore) ownMark() *Mark { return d.mark }
 
 func loadMark(d *disk) (*Mark, error) {
 	m := &Mark{disk: d}

@@ -10,7 +10,7 @@
 //     disk. The process should end.
 //
 // Store and the types that it returns are interfaces, so that importers cannot reach a type of Pebble. Each package that can reach one, also
-// through unexported fields, compiles Pebble's generic code again.
+// through unexported fields, compiles Pebble's generic code again. So does one into which Open is inlined.
 //
 // # A damaged blob is mended, or costs one key
 //

@@ -57,6 +57,8 @@ var ErrLayout = errors.New("the store has a layout that this version of Stead do
 
 // Open opens a store, and creates it if need be. If its files are damaged it repairs them: each slot then has the state after one of its
 // records, or none, or is partial (see IsPartial). Damage says so.
+//
+//go:noinline
 func Open(config Config) (Store, error) {
 	s, err := open(config)
 	if err != nil {
