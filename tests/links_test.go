@@ -86,6 +86,9 @@ func TestLinksAndAnchorsOfAPage(t *testing.T) {
 	}
 }
 
+// knownAnchors has the anchors of the pages that resolve has read.
+var knownAnchors = make(map[string][]string)
+
 // resolve returns an error unless the file of a path exists and, if the path has an #anchor, has that heading.
 func resolve(path string) error {
 	file, anchor, hasAnchor := strings.Cut(path, "#")
@@ -93,12 +96,16 @@ func resolve(path string) error {
 		_, err := os.Stat(file)
 		return err
 	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
+	file = filepath.Clean(file)
+	if knownAnchors[file] == nil {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		knownAnchors[file] = anchorsOf(string(text))
 	}
-	if !slices.Contains(anchorsOf(string(text)), anchor) {
-		return fmt.Errorf("%s has no such heading", filepath.Clean(file))
+	if !slices.Contains(knownAnchors[file], anchor) {
+		return fmt.Errorf("%s has no such heading", file)
 	}
 	return nil
 }
