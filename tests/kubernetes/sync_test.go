@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"os"
 	"reflect"
 	"runtime"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	discovery "k8s.io/api/discovery/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/yaml"
 
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/cluster"
@@ -114,4 +116,15 @@ func (k *kubernetes) publishEndpoints(addresses map[string]string, ending string
 	}
 	k.api.SetEndpoints("web", []discovery.EndpointSlice{slice})
 	k.api.FailLists(false)
+}
+
+// TestEndpointSlicesOfShortTests: the list with which package nodesync is tested has only fields that Kubernetes has.
+func TestEndpointSlicesOfShortTests(t *testing.T) {
+	list, err := os.ReadFile("../../cmd/stead/internal/nodesync/testdata/endpointslices.yaml")
+	if err == nil {
+		err = yaml.UnmarshalStrict(list, new([]discovery.EndpointSlice))
+	}
+	if err != nil {
+		t.Error(err)
+	}
 }

@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	discovery "k8s.io/api/discovery/v1"
-
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/pki"
 )
@@ -33,7 +31,7 @@ type Server struct {
 	mu      sync.Mutex
 	sets    map[string]int
 	secrets map[string]map[string][]byte
-	slices  map[string][]discovery.EndpointSlice // by Service
+	slices  map[string]any // by Service
 
 	failsLists bool
 }
@@ -46,7 +44,7 @@ func Start(t testing.TB, address string, allow func(account, verb, resource, nam
 		t.Fatal(err)
 	}
 	s := &Server{Address: listener.Addr().String(), Allow: allow, sets: make(map[string]int), secrets: make(map[string]map[string][]byte)}
-	s.slices = make(map[string][]discovery.EndpointSlice)
+	s.slices = make(map[string]any)
 	server := &http.Server{Handler: s.routes(), TLSConfig: &tls.Config{Certificates: []tls.Certificate{s.certificate(t)}}}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.ServeTLS(listener, "", "") })
@@ -100,8 +98,9 @@ func (s *Server) Scale(set string, replicas int) {
 	s.sets[set] = replicas
 }
 
-// SetEndpoints sets the EndpointSlices of a Service.
-func (s *Server) SetEndpoints(service string, slices []discovery.EndpointSlice) {
+// SetEndpoints sets the EndpointSlices of a Service, as any list that has their form in JSON. Kubernetes' own types take 25 s to compile,
+// so only tests/kubernetes uses them.
+func (s *Server) SetEndpoints(service string, slices any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.slices[service] = slices
@@ -171,14 +170,14 @@ func (s *Server) routes() http.Handler {
 }
 
 func (s *Server) listEndpoints(r *http.Request) (int, any) {
-	service, isSelected := strings.CutPrefix(r.URL.Query().Get("labelSelector"), discovery.LabelServiceName+"=")
+	service, isSelected := strings.CutPrefix(r.URL.Query().Get("labelSelector"), "kubernetes.io/service-name=")
 	switch {
 	case !isSelected:
 		return http.StatusBadRequest, nil
 	case s.failsLists:
 		return http.StatusInternalServerError, map[string]string{"message": "etcdserver: request timed out"}
 	}
-	return http.StatusOK, discovery.EndpointSliceList{Items: s.slices[service]}
+	return http.StatusOK, map[string]any{"items": s.slices[service]}
 }
 
 func status(found bool) int {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	discovery "k8s.io/api/discovery/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/stead-io/stead/cmd/stead/internal/kubernetes"
@@ -205,7 +204,7 @@ func TestService(t *testing.T) {
 	defer kube.Close()
 	f := func(name, list, want string) {
 		t.Helper()
-		var listed []discovery.EndpointSlice
+		var listed []any
 		source, err := NewService(name)
 		if err == nil {
 			err = yaml.UnmarshalStrict([]byte(list), &listed)
@@ -217,20 +216,11 @@ func TestService(t *testing.T) {
 		source.API = kube
 		expectRead(t, source, want)
 	}
-	const pods = `
-- ports: [{name: http, port: 8080}, {name: metrics, port: 9000}]
-  endpoints:
-  - {addresses: ["fd00::1"], targetRef: {name: web-0}}
-- ports: [{name: http, port: 8080}, {name: metrics, port: 9000}]
-  endpoints:
-  - {addresses: [10.0.0.9], targetRef: {name: web-0}, conditions: {ready: true, terminating: true}}
-  - {addresses: [10.0.0.10], targetRef: {name: web-0}, hostname: shared, conditions: {ready: true}}
-  - {addresses: [10.0.0.2], targetRef: {name: web-1}, conditions: {ready: false}}
-- ports: [{name: http, port: 8081}, {name: dns, port: 53, protocol: UDP}]
-  endpoints:
-  - {addresses: [10.0.0.3], hostname: outside}
-  - {addresses: [10.0.0.4]}
-- {ports: null, endpoints: null}`
+	file, err := os.ReadFile("testdata/endpointslices.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pods := string(file)
 	f("web:http", pods, "10.0.0.4-8081=10.0.0.4:8081 outside=10.0.0.3:8081 web-0=10.0.0.10:8080")
 	f("web:9000", pods, "web-0=10.0.0.10:9000")
 	f("web", pods, "error: web:http, web:metrics")
