@@ -16,45 +16,45 @@ ordinary images undo test-install: export PATH := $(CURDIR)/bin/rclone/only:$(PA
 
 ordinary: ORDINARY_BINARY ?= $(STEAD_TEST_BINARY)
 ordinary: ## programs that others wrote, without a fault: fails on any warning, and prints the costs; ORDINARY_TIME (4m), root on Linux
-	@cd tests/ordinary && STEAD_TEST_BINARY='$(abspath $(ORDINARY_BINARY))' go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 \
+	@cd tests/ordinary && STEAD_TEST_BINARY='$(abspath $(ORDINARY_BINARY))' go test -tags e2e -vet=off -count=1 -v -timeout 0 \
 		-run '^TestOrdinaryDay$$' \
 		-ordinary-time $(ORDINARY_TIME) -ordinary-programs '$(ORDINARY_PROGRAMS)' -ordinary-logs '$(abspath $(ORDINARY_LOGS))'
 
 undo: ## such programs after rm -rf of their data, and stead keys put-back: ORDINARY_PROGRAMS, root on Linux
-	@cd tests/ordinary && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 45m -run '^TestUndoOfDeletion$$' -ordinary-programs '$(ORDINARY_PROGRAMS)'
+	@cd tests/ordinary && go test -tags e2e -vet=off -count=1 -v -timeout 45m -run '^TestUndoOfDeletion$$' -ordinary-programs '$(ORDINARY_PROGRAMS)'
 
 images: ## such programs as container images, through a kill, a drain, a rollback, an import and a rebuild: ORDINARY_PROGRAMS, root on Linux
-	@cd tests/ordinary && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 45m -run '^TestLifeOfImages$$' -ordinary-programs '$(ORDINARY_PROGRAMS)'
+	@cd tests/ordinary && go test -tags e2e -vet=off -count=1 -v -timeout 45m -run '^TestLifeOfImages$$' -ordinary-programs '$(ORDINARY_PROGRAMS)'
 
 debian-kernel: e2e-binary ## the tests of images and of their networks on Debian's kernel, in qemu; root on Debian
-	@go test -tags $(TAGS),e2e -vet=off -c -o bin/e2e/tests ./tests/e2e
+	@go test -tags e2e -vet=off -c -o bin/e2e/tests ./tests/e2e
 	@tests/kernel/run 0 bin/e2e/stead tests/e2e bin/e2e/tests -test.v -test.run '^Test(OwnNetwork|VisitorsOfImageAreNotLocal|LikeDocker)$$'
 	@go test -vet=off -c -o bin/e2e/tests ./nodesvc/internal/supervision/process
 	@tests/kernel/run 65534 bin/e2e/stead nodesvc/internal/supervision/process bin/e2e/tests -test.v -test.run 'Root|Layers|User|Image|StopSignal|Guests|First'
 
 soak: ## proxies with slow, vanishing and half-closed clients, and nodes that die: SOAK_TIME (30m), on Linux
-	@go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 ./tests/soak -soak-time $(SOAK_TIME) $(SOAK_FLAGS)
+	@go test -tags e2e -vet=off -count=1 -v -timeout 0 ./tests/soak -soak-time $(SOAK_TIME) $(SOAK_FLAGS)
 
 bad-days: ## a hung disk, a full disk, a greedy tenant, a pause, a lost machine and cuts in the network: about 20 minutes, root on Linux
-	@cd tests/baddays && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 2h $(BAD_DAYS_FLAGS)
+	@cd tests/baddays && go test -tags e2e -vet=off -count=1 -v -timeout 2h $(BAD_DAYS_FLAGS)
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)
+	@go test -tags e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)
 
 tests/programs/testdata/node/node_modules: tests/programs/testdata/node/package-lock.json
 	@npm ci --prefix $(@D) --ignore-scripts --silent --no-audit --no-fund && touch $@
 
 units: ## the units of docs/systemd under a systemd of their own, with each fault: a part of e2e, about a minute, root on Linux
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 5m ./tests/units
+	@go test -tags e2e -count=1 -v -timeout 5m ./tests/units
 
 kubernetes: ## the Helm chart, whose pods run as processes: a part of e2e, about a minute; root on Linux, and Helm
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 10m ./tests/kubernetes
+	@go test -tags e2e -count=1 -v -timeout 10m ./tests/kubernetes
 
 test-install: ## the packages on three Debian machines, the image, and the module: a part of e2e, about twenty minutes, root on Linux
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 45m ./tests/install $(INSTALL_FLAGS)
+	@go test -tags e2e -count=1 -v -timeout 45m ./tests/install $(INSTALL_FLAGS)
 
 conformance: ## the same requests through a proxy and by the client libraries, also under faults: a part of e2e, about two minutes
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 20m -run '^TestConformance' ./tests/e2e
+	@go test -tags e2e -count=1 -v -timeout 20m -run '^TestConformance' ./tests/e2e
 
 model: ## the ownership protocol within large bounds: up to 25 million states each, 6 GB, about an hour
 	@GOMEMLIMIT=7GiB go test -count=1 -v -timeout 3h -run '^TestModelWithinLargeBounds$$' ./api/ownership -large
@@ -80,7 +80,7 @@ chaos: export CHAOS_ARCHIVE ?= $(ARCHIVE)
 chaos: export CHAOS_BALANCE ?= $(BALANCE)
 chaos: export CHAOS_BINARY ?= bin/stead
 chaos: build ## a cluster under load, faults and moves, every operation checked: CHAOS_TIME (60s), root on Linux
-	@go test -c -tags $(TAGS),chaos -o bin/chaos.test ./tests/chaos && mkdir -p $(CHAOS_FOLDER)
+	@go test -c -tags chaos -o bin/chaos.test ./tests/chaos && mkdir -p $(CHAOS_FOLDER)
 	@echo "log: $(CHAOS_FOLDER)/log"; touch $(CHAOS_FOLDER)/log; \
 	setsid bin/chaos.test -test.run '^TestChaos$$' -test.v -test.timeout 0 >>$(CHAOS_FOLDER)/log 2>&1 </dev/null & \
 	tail -n 0 -f --pid=$$! $(CHAOS_FOLDER)/log; wait $$!
@@ -112,13 +112,13 @@ twin-mutants: ## the twin test with sidecars that are broken on purpose, at most
 audit-mutants: ## sidecars whose capture drops a commit, a page or a truncation: fails unless the audit finds and heals each
 	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants audit)}; do \
 		go run ./tests/chaos/mutants $$mutant bin/stead-$$mutant >/dev/null && printf '%s: ' $$mutant && \
-		STEAD_TEST_BINARY=$(CURDIR)/bin/stead-$$mutant go test -tags $(TAGS),e2e -count=1 -run '^TestAuditHeals$$' ./tests/e2e -audit-mutant || exit 1; \
+		STEAD_TEST_BINARY=$(CURDIR)/bin/stead-$$mutant go test -tags e2e -count=1 -run '^TestAuditHeals$$' ./tests/e2e -audit-mutant || exit 1; \
 	done
 
 # tests/damage/doc.go describes the cells and the flags.
 damage: export DAMAGE_CELLS := $(value DAMAGE_CELLS)
 damage: ## each kind of file of one machine, damaged in each way and at each moment: root on Linux
-	@cd tests/damage && go test -tags $(TAGS),e2e -count=1 -timeout 0 -damage-cells "$$DAMAGE_CELLS" -damage-seed $(or $(DAMAGE_SEED),0) $(DAMAGE_FLAGS)
+	@cd tests/damage && go test -tags e2e -count=1 -timeout 0 -damage-cells "$$DAMAGE_CELLS" -damage-seed $(or $(DAMAGE_SEED),0) $(DAMAGE_FLAGS)
 
 damage-mutants: ## the matrix with nodes that lack one rule against damage each: fails unless it finds them all
 	@set -o pipefail; go run ./tests/chaos/mutants damage | grep -E "^($$(echo $${MUTANTS:-[a-z-]+} | tr ' ' '|')) " | while read -r mutant outcome cells; do \

@@ -7,6 +7,7 @@
 // time. The doc comment of each package has its method.
 //
 //	the test needs                                     it goes to
+//	one package, and time that passes                  that package, under testing/synctest
 //	one package, also with sockets or several members  that package
 //	a command line and a fake control plane            a script in cmd/stead/testdata
 //	only the source or the docs                        this directory
@@ -49,5 +50,5 @@
 //	clients               browser, conformance, churn (load on servers that come and go)
 //	benchmarks            machine (its load, and the syncs of its disk)
 //	container images      tinyimage, layers, images
-//	targets of make       long, noiouring, report, stress, watchdog
+//	targets of make       features, long, noiouring, report, stress, watchdog
 package tests

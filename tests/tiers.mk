@@ -1,9 +1,11 @@
 # The parts of the three tiers of tests. .ci/run lists the parts of CI and of `make test-all`; docs/internals/testing.md explains them.
 
 PYTHON ?= python3
+# What differs from this commit counts as changed.
+SINCE ?= $(shell git rev-parse --quiet --verify '@{upstream}' 2>/dev/null || echo HEAD)
 
-.PHONY: watchdog test-short test-bare test-race test-go test-packages test-js test-python test-long test-long-race e2e-binary e2e
-.PHONY: test-processes e2e-short e2e-long e2e-compat test-state test-release e2e-install e2e-kubernetes e2e-units test-programs
+.PHONY: watchdog test-short test-bare test-left-out test-race test-go test-packages test-js test-python test-long test-long-race e2e-binary e2e
+.PHONY: test-processes e2e-short e2e-compat test-state test-release e2e-install e2e-kubernetes e2e-units test-programs
 .PHONY: test-images ordinary-sample test-ordinary test-bad-days damage-sample soak-sample test-without-io-uring test-stress
 
 # Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
@@ -22,7 +24,7 @@ watchdog:
 	@go build -o bin/watchdog ./tests/internal/watchdog
 
 # Only the race detector needs cgo. The tag keeps Pebble from compiling zstd's C code then.
-RACE_TAGS := $(TAGS),pebblegozstd
+RACE_TAGS := pebblegozstd
 GO_TEST_RACE = CGO_ENABLED=1 $(GO_TEST) -race -tags $(RACE_TAGS)
 # Up to this size, the race detector clears its notes on an allocation in place. Otherwise it maps them again, and each page faults.
 export GORACE ?= clear_shadow_mmap_threshold=67108864
@@ -51,12 +53,9 @@ RACED = $(filter-out $(UNRACED),$(TESTED))
 UNSEEN_INPUTS = $(shell tests/unseen-inputs | cksum | tr ' ' _)
 SHORT = -short -timeout 15m -skip '^Test($(SKIPPED)|$(UNSEEN_INPUTS))$$' $(if $(COMPLETE),-count=1) $(TEST_FLAGS)
 
-ifdef RACE
-SHORT_TESTS = $(GO_TEST_RACE) $(SHORT) $(RACED) || failed=1; $(GO_TEST) $(SHORT) $(UNRACED) || failed=1
-else
-SHORT_TESTS = $(GO_TEST) $(SHORT) $(TESTED) || failed=1
-endif
-README_TESTS = STEAD_TEST_BINARY='$(CURDIR)/bin/stead' $(GO_TEST) -tags $(TAGS),e2e -count=1 \
+# The linker and the tests take less time with fewer garbage collections.
+SHORT_TESTS = GOGC=300 $(GO_TEST) $(SHORT) $(TESTED) || failed=1
+README_TESTS = STEAD_TEST_BINARY='$(CURDIR)/bin/stead' $(GO_TEST) -tags e2e -count=1 \
 	-run '^TestReadme$$/^(basic_uses|tenants)$$' ./tests/e2e || failed=1
 
 # The tests of Node.js and Python mostly wait, so they run beside those of Go. Their output comes before the report's last lines.
@@ -68,13 +67,24 @@ test-short: build
 		wait $$! || failed=1; \
 		cat bin/test-packages.log; \
 		exit $${failed:-0}; \
-	} | $(REPORT) -short
+	} | $(REPORT) -short -left-out bin/left-out
 
 test-bare: ## `make test` with only Go, make and Debian's essential programs in PATH
 	@.ci/bare $(MAKE) test TEST_FLAGS=-count=1
 
-test-race: ## `make test` with the race detector, which needs a C compiler
-	@$(MAKE) test RACE=1
+# test-race runs what was left out in the other packages.
+test-left-out: ## after test-bare: the tests of Node.js and Python, and those that it has left out in packages without the race detector
+	@set -o pipefail; left=$$(grep -F $(foreach dir,$(UNRACED),-e '$(dir) ') bin/left-out | sort -u) || { echo 'run `make test-bare` first'; exit 1; }; \
+	{ \
+		$(MAKE) test-packages >bin/test-packages.log 2>&1 & \
+		$(GO_TEST) $(SHORT) -run "^($$(cut -d ' ' -f 2 <<<"$$left" | paste -sd '|'))\$$" $$(cut -d ' ' -f 1 <<<"$$left" | uniq) || failed=1; \
+		wait $$! || failed=1; \
+		cat bin/test-packages.log; \
+		exit $${failed:-0}; \
+	} | $(REPORT) -short
+
+test-race: ## the short tests of Go with the race detector, which needs a C compiler
+	@set -o pipefail; $(GO_TEST_RACE) $(SHORT) $(RACED) | $(REPORT) -short
 
 test-go: ## the short tests of the Go packages
 	@set -o pipefail; { $(SHORT_TESTS); exit $${failed:-0}; } | $(REPORT) -short
@@ -109,16 +119,22 @@ test-long: watchdog ## the tests that `make test` leaves out or makes smaller, w
 	@set -o pipefail; $(call FIND_LONG,$(TESTED)); $(GO_TEST) $(WATCHED) $$long | $(REPORT)
 
 # These compute in one goroutine, and take minutes with the race detector.
-test-long-race: SKIPPED := $(SKIPPED)|ThirtyDays|RandomChanges|CronWhenClocksAreSet
-test-long-race: watchdog ## the long tests with the race detector
-	@set -o pipefail; $(call FIND_LONG,$(RACED)); $(GO_TEST_RACE) $(WATCHED) $$long | $(REPORT)
+COMPUTING := ThirtyDays|RandomChanges|CronWhenClocksAreSet
+
+test-long-race: watchdog ## the same, with the race detector where it can find something
+	@set -o pipefail; { \
+		$(call FIND_LONG,$(RACED)); $(GO_TEST_RACE) $(WATCHED) -skip '^Test($(SKIPPED)|$(COMPUTING))$$' $$long || failed=1; \
+		$(GO_TEST) $(WATCHED) $$long -run '^Test($(COMPUTING))$$' || failed=1; \
+		$(call FIND_LONG,$(UNRACED)); $(GO_TEST) $(WATCHED) $$long || failed=1; \
+		exit $${failed:-0}; \
+	} | $(REPORT)
 
 # The tests with real processes
 
 # They have a binary of their own, which `make build` does not replace while they run.
 WITH_BINARY = STEAD_TEST_BINARY='$(CURDIR)/bin/e2e/stead'
 # One package at a time: its clusters keep two cores busy, and others beside them would miss deadlines.
-GO_E2E = $(WITH_BINARY) $(GO_TEST) -tags $(TAGS),e2e $(WATCHED) -p 1 -parallel 4
+GO_E2E = $(WITH_BINARY) $(GO_TEST) -tags e2e $(WATCHED) -p 1 -parallel 4
 
 e2e-binary: watchdog
 	@go build -o bin/e2e/stead ./cmd/stead
@@ -129,11 +145,11 @@ e2e: ## all tests with real processes
 test-processes: e2e-binary ## tests/e2e: kill -9, restarts, real input, the examples of the docs
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
 
-e2e-short: e2e-binary ## most of tests/e2e
-	@set -o pipefail; $(GO_E2E) -short ./tests/e2e | $(REPORT) -short
+# A fresh clone does not know which commits CI has seen, so those of the last four hours before HEAD count as new too.
+NEW_SINCE = $(or $(shell git rev-list -1 --before=$$(($$(git log -1 --format=%ct) - 4 * 3600)) '$(SINCE)'),$(SINCE))
 
-e2e-long: e2e-binary ## the rest of tests/e2e
-	@set -o pipefail; $(call FIND_LONG,./tests/e2e); $(GO_E2E) $$long | $(REPORT)
+e2e-short: e2e-binary ## of tests/e2e, some for each feature, and more for the features that have changed
+	@set -o pipefail; chosen=$$(go run ./tests/internal/features '$(NEW_SINCE)') && $(GO_E2E) -short "$$chosen" ./tests/e2e | $(REPORT) -short
 
 e2e-compat: e2e-binary ## today's binary on the files of each release
 	@set -o pipefail; $(GO_E2E) -short ./tests/compat | $(REPORT) -short
@@ -182,7 +198,6 @@ test-without-io-uring: e2e-binary ## the proxy's tests with the race detector, a
 STRESS_TIME ?= 10m
 # These need root or programs that others wrote, and the machine to themselves.
 UNSTRESSED := tests/install tests/kubernetes tests/units tests/programs tests/ordinary tests/baddays tests/soak
-SINCE ?= $(shell git rev-parse --quiet --verify '@{upstream}' 2>/dev/null || echo HEAD)
 
 test-stress: e2e-binary
 	@set -o pipefail; $(WITH_BINARY) go run ./tests/internal/stress -time $(STRESS_TIME) -since '$(SINCE)' -except '$(UNSTRESSED)' \

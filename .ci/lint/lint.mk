@@ -1,7 +1,7 @@
 # The linters of `make check` and `make lint`.
 
 # No file is left out for having one of these.
-ALL_TAGS := $(TAGS),e2e,bench,chaos
+ALL_TAGS := e2e,bench,chaos
 
 .PHONY: lint-go lint-python lint-js
 

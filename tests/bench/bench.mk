@@ -14,7 +14,7 @@ bench: ## the benchmarks of the ring and the control plane, about four minutes; 
 bench-%: PACKAGE := ./tests/bench
 bench-%:
 	$(if $(TEST),,$(error there is no benchmark $@; `make help-all` lists them))
-	@go test -tags $(TAGS),bench -count=1 -v -timeout 3h -run '^$(strip $(TEST))$$' $(PACKAGE) $($(shell echo $* | tr a-z- A-Z_)_FLAGS)
+	@go test -tags bench -count=1 -v -timeout 3h -run '^$(strip $(TEST))$$' $(PACKAGE) $($(shell echo $* | tr a-z- A-Z_)_FLAGS)
 
 bench-rings: TEST := TestRings ## the ring beside other libraries: lookup, movement, evenness
 bench-cache: TEST := TestCaches ## 5 and 16 nginx caches behind Stead and behind HAProxy: failed requests, moved keys, load and hits, about six minutes
@@ -62,33 +62,33 @@ bench-libraries-drain: TEST := TestLibrariesDrain ## the CPU that each direct cl
 bench-direct: TEST := TestDirect ## 1 GB down and up, directly between client and node and through the proxy
 
 bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; the cost of 10 million waiting ones: about ten minutes
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 30m -run '^TestAlarmsUnderFaults$$' ./tests/e2e -alarms 100000
+	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestAlarmsUnderFaults$$' ./tests/e2e -alarms 100000
 	@go test -timeout 30m -run '^$$' -bench '^BenchmarkWaiting$$' -benchtime 30x ./nodesvc/internal/alarms -waiting-slots 1000
 
 bench-jobs: ## a migration of 100,000 SQLite tenants while nodes and the leader are killed, nodes drain and join, and tenants sign up
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 30m -run '^TestMigrationUnderFaults$$' ./tests/e2e -job-tenants 100000
+	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestMigrationUnderFaults$$' ./tests/e2e -job-tenants 100000
 
 bench-usage: ## usage and logs of 200 tenants beside their clients' own counts, through kills, a drain, restores and a rollback: five minutes
-	@go test -tags $(TAGS),e2e,bench -count=1 -v -timeout 30m -run '^TestUsageUnderLoad$$' ./tests/e2e
+	@go test -tags e2e,bench -count=1 -v -timeout 30m -run '^TestUsageUnderLoad$$' ./tests/e2e
 
 bench-restore: ## 10,000 SQLite tenants that a job has damaged, restored by one command while a node and the leader are killed
-	@go test -tags $(TAGS),e2e -count=1 -v -timeout 30m -run '^TestRestoreAllUnderFaults$$' ./tests/e2e -restore-tenants 10000
+	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestRestoreAllUnderFaults$$' ./tests/e2e -restore-tenants 10000
 
 bench-peers: ## the key-value store beside etcd, and SQLite sidecars beside PostgreSQL, about eight minutes; the last line sums up
-	@go test -c -tags $(TAGS),bench -o bin/bench.test ./tests/bench && cd tests/bench && set -o pipefail && \
+	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && set -o pipefail && \
 	../../bin/bench.test -test.run '^TestPeers$$' -test.timeout 2h $(PEERS_FLAGS) | grep --line-buffered -vx PASS
 
 # JSON=1 prints an object a line; PROXY_FLAGS are those of tests/bench/proxies_test.go. The last line sums up.
 bench-proxy: ## the proxy beside HAProxy, nginx and the last release: CPU per request, about half an hour
-	@go test -c -tags $(TAGS),bench -o bin/bench.test ./tests/bench && cd tests/bench && \
+	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestProxies$$' -test.timeout 2h $(if $(JSON),-json) $(PROXY_FLAGS)
 
 bench-proxy-latency: ## how long answers take at half the rate that saturates HAProxy
-	@go test -c -tags $(TAGS),bench -o bin/bench.test ./tests/bench && cd tests/bench && \
+	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestProxiesAtHalf$$' -test.timeout 2h $(PROXY_FLAGS)
 
 bench-tcp: ## the TCP port beside HAProxy in mode tcp: CPU for new connections, small messages and bulk data, about a minute
-	@go test -c -tags $(TAGS),bench -o bin/bench.test ./tests/bench && cd tests/bench && \
+	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestTCP$$' -test.timeout 1h $(TCP_FLAGS)
 
 bench-request: ## one request through the proxy, to nodes of HTTP/1.1 and by stead-mux: time and allocations

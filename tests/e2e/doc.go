@@ -2,7 +2,7 @@
 //
 // Run one test with:
 //
-//	go test -tags grpcnotrace,e2e -v -run '^TestNodeKilledUnderLoad$' ./tests/e2e
+//	go test -tags e2e -v -run '^TestNodeKilledUnderLoad$' ./tests/e2e
 //
 // Tests that call t.Parallel run last, four at a time. A test that fails prints the last log lines of each process. STEAD_TEST_BINARY names
 // another build.
@@ -24,7 +24,7 @@
 // directory, and rebuilds a second cluster from that. It takes other durations, services and binaries. The services in testdata need their
 // packages installed:
 //
-//	go test -tags grpcnotrace,e2e -v -timeout 30m -run '^TestSQLiteUnderFaults$' ./tests/e2e \
+//	go test -tags e2e -v -timeout 30m -run '^TestSQLiteUnderFaults$' ./tests/e2e \
 //	    -faults-time 10m -faults-clients 20 -faults-keys 200 -faults-service 'python3 testdata/withsqlalchemy.py'
 //
 // # Client libraries

@@ -14,22 +14,17 @@ func main() {
 	var with options
 	flag.BoolVar(&with.complete, "complete", false, "fail if a test is left out")
 	flag.BoolVar(&with.short, "short", false, "the tests ran with -short, so long tests do not count as left out")
-	timesFile := flag.String("times", "", "file that gets a line for each test that has run: its seconds, package and name")
+	flag.Func("times", "file that gets a line for each test that has run: its seconds, package and name", func(path string) (err error) {
+		with.times, err = os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+		return err
+	})
+	flag.Func("left-out", "file that gets a line for each test that is left out: its package's directory and its name", func(path string) (err error) {
+		with.skipped, err = os.Create(path)
+		return err
+	})
 	flag.Parse()
-	if *timesFile != "" {
-		file, err := os.OpenFile(*timesFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
-		if err != nil {
-			exit(err)
-		}
-		defer file.Close()
-		with.times = file
-	}
 	if err := run(os.Stdin, os.Stdout, with); err != nil {
-		exit(err)
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
-}
-
-func exit(err error) {
-	fmt.Fprintln(os.Stderr, err)
-	os.Exit(1)
 }

@@ -51,6 +51,7 @@ type options struct {
 	complete bool
 	short    bool
 	times    io.Writer
+	skipped  io.Writer
 }
 
 type report struct {
@@ -166,6 +167,10 @@ func (r *report) endPackage(name, action string) {
 		case "skip":
 			reason := append(o.lastMessages(test, 1), "no reason is given")[0]
 			r.leftOut[reason] = append(r.leftOut[reason], path.Base(name)+"."+test)
+			if r.skipped != nil {
+				outermost, _, _ := strings.Cut(test, "/")
+				fmt.Fprintf(r.skipped, "./%s %s\n", strings.TrimPrefix(name, module), outermost)
+			}
 		}
 	}
 	if action == "fail" && len(r.failures) == failedBefore { // it does not compile, or has left a goroutine

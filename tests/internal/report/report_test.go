@@ -83,3 +83,15 @@ func TestLongTestsAndTimes(t *testing.T) {
 		t.Error("a part that must run the long tests may skip them")
 	}
 }
+
+func TestListOfLeftOutTests(t *testing.T) {
+	const events = `{"Action":"skip","Package":"` + module + `p","Test":"TestA/with_python"}
+{"Action":"pass","Package":"` + module + `p","Test":"TestA"}
+{"Action":"output","Package":"` + module + `p","Test":"TestB","Output":"    p_test.go:1: ` + tier.LongReason + `\n"}
+{"Action":"skip","Package":"` + module + `p","Test":"TestB"}
+{"Action":"pass","Package":"` + module + `p"}`
+	var out, list strings.Builder
+	if err := run(strings.NewReader(events), &out, options{short: true, skipped: &list}); err != nil || list.String() != "./p TestA\n" {
+		t.Errorf("the list is %q: %v", &list, err)
+	}
+}
