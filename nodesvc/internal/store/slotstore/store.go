@@ -122,10 +122,9 @@ type Store interface {
 	// NoteDamage says that the node's log durably counts a slot as damaged. The node calls it at each start, until the slot is whole.
 	NoteDamage(slot api.Slot) error
 
-	// Err, Failed and OnSet tell of the store's failure, as those of sticky.Error do.
+	// Err and Failed tell of the store's failure, as those of sticky.Error do.
 	Err() error
 	Failed() <-chan struct{}
-	OnSet(observe func(error))
 	// Fail fails the store because its user cannot do something, such as decode a value. It returns an error that wraps
 	// replication.ErrBroken.
 	Fail(doing string, err error) error
