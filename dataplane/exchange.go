@@ -31,7 +31,7 @@ const bufferKeepMax = 96 << 10
 func newExchange(h *handler) *exchange {
 	x := &exchange{handler: h, client: clientRequest{handler: h}}
 	x.host = listedHost{handler: h, client: &x.client, response: &x.response}
-	x.route = route{destination: destination{handler: h}, client: &x.client, host: &x.host}
+	x.route = route{handler: h, client: &x.client, host: &x.host}
 	x.delivery = delivery{handler: h, client: &x.client, route: &x.route, response: &x.response, trace: &x.trace}
 	return x
 }

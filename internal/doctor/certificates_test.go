@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 )
 
 func TestCertificates(t *testing.T) {
@@ -16,7 +15,7 @@ func TestCertificates(t *testing.T) {
 		r := &report{}
 		checkCertificates(&Facts{
 			Cluster: &api.Cluster{Time: now}, Members: []Member{{Series: Series{"stead_control_renews_certificates": renews}}},
-			Certificates: []Certificate{{Static: static, Validity: transport.Validity{Ends: now.Add(ends), Overdue: now.Add(overdue)}}},
+			Certificates: []Certificate{{Static: static, Ends: now.Add(ends), Overdue: now.Add(overdue)}},
 		}, r)
 		if got := Worst(r.lines()); got != want {
 			t.Errorf("%v, want %v", r.lines(), want)

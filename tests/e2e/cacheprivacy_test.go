@@ -5,6 +5,7 @@ package e2e
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 
@@ -14,9 +15,7 @@ import (
 // servePersonalPage responds with all that the request says about its user. The query names further headers of the response.
 func servePersonalPage(w http.ResponseWriter, r *http.Request) {
 	w.Header().Del("Cache-Control")
-	for name, values := range r.URL.Query() {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), r.URL.Query())
 	fmt.Fprint(w, r.Host, r.Header["Authorization"], r.Header["Cookie"], r.Header["X-User"])
 }
 

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"archive/tar"
 	"bufio"
 	"bytes"
 	"encoding/hex"
@@ -229,7 +228,7 @@ func TestBadImages(t *testing.T) {
 	f("--image "+tinyimage.Save(t, tinyimage.NewFor(t, "s390x", tinyimage.NotesConfig(), c.program)), "it is for linux/s390x", "--platform linux/")
 	f(with(tinyimage.File("../../outside", "")), "layer 2 of 3", "leads outside")
 	f(with(tinyimage.Symlink("out", outside), tinyimage.File("out/file", "")), `leads through "out"`)
-	f(with(tinyimage.Entry{Header: tar.Header{Name: "large", Size: api.LayerSizeMax + 1}}), "a layer can have 8 GiB")
+	f(with(tinyimage.Entry{Name: "large", Size: api.LayerSizeMax + 1}), "a layer can have 8 GiB")
 	f(with(tinyimage.File("app/seal.key", hex.EncodeToString(secrets.New()))), `"/app/seal.key" contains`, ".dockerignore")
 	wordy := tinyimage.NotesConfig()
 	wordy.Env = []string{"LONG=" + strings.Repeat("a", api.ImageEnvMax)}

@@ -224,7 +224,6 @@ func (r *reflector) object(t reflect.Type) *schema {
 
 func (r *reflector) addFields(object *schema, t reflect.Type) {
 	for field := range t.Fields() {
-		field := field
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		switch {
 		case field.Anonymous:

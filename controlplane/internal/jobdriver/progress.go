@@ -3,6 +3,7 @@ package jobdriver
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -107,8 +108,8 @@ func (p progress) toRun(state *fsm.State, now time.Time, hasRoom func(ring.NodeI
 // waiting says which slots keep the job from ending. It names no key, because readers see it.
 func (p progress) waiting(state *fsm.State, now time.Time) string {
 	count, first := 0, 0
-	for i := len(p) - 1; i >= 0; i-- {
-		if p[i].refused != "" && now.Sub(p[i].refusedSince) >= waitingShown {
+	for i, slot := range slices.Backward(p) {
+		if slot.refused != "" && now.Sub(slot.refusedSince) >= waitingShown {
 			count, first = count+1, i
 		}
 	}

@@ -71,7 +71,7 @@ func (a *archiving) do(command Command, want api.Code) Result {
 func (a *archiving) nextCommit(erased ...api.ArchiveErased) archives.CommitArchive {
 	current := a.Archives.Current
 	catalog := api.ArchiveCatalog{Number: current.Catalog.Number + 1, Name: "catalog"}
-	return archives.CommitArchive{ArchiveCommit: api.ArchiveCommit{Archive: current.ID, Term: current.Term, Catalog: catalog, Erased: erased}}
+	return archives.CommitArchive{Archive: current.ID, Term: current.Term, Catalog: catalog, Erased: erased}
 }
 
 func (a *archiving) restore(from *State) {
@@ -100,7 +100,7 @@ func TestArchiveCommitsNeedTheTermAndTheNextNumber(t *testing.T) {
 	if a.History().NewestChange() != change || a.Version() != version || a.Archives.Current.Revision != revision {
 		t.Error("commits have changed the history, the ring or the revision")
 	}
-	a.do(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}}, "")
+	a.do(tenants.SuspendKey{Key: "acme"}, "")
 	if a.Archives.Current.Revision == revision {
 		t.Error("a suspension has left the revision as it was")
 	}

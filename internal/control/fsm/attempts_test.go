@@ -32,7 +32,7 @@ func TestAttempts(t *testing.T) {
 
 func TestRefusedAttempts(t *testing.T) {
 	h := managed(t, 2)
-	origin, resume := Origin{Actor: "test", Key: "k", Request: "a"}, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "acme"}}
+	origin, resume := Origin{Actor: "test", Key: "k", Request: "a"}, tenants.ResumeKeys{Key: "acme"}
 	h.applyFrom(origin, resume)
 	if attempts := h.state.Attempts(origin); attempts != nil {
 		t.Errorf("an entry of an earlier level has left %+v", attempts)
@@ -48,7 +48,7 @@ func TestRefusedAttempts(t *testing.T) {
 		t.Errorf("the attempts are %+v", attempts)
 	}
 	other := Origin{Actor: "test", Key: "k", Request: "b", Life: "?"}
-	if result := h.applyFrom(other, tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}}); result.Problem != nil || result.Replayed {
+	if result := h.applyFrom(other, tenants.SuspendKey{Key: "acme"}); result.Problem != nil || result.Replayed {
 		t.Errorf("the idempotency key of a refused request is not free: %+v", result)
 	}
 }
@@ -60,7 +60,7 @@ func TestMayHaveChangedOwner(t *testing.T) {
 		before := h.state.History().NewestChange()
 		change := h.must(history.RecordKeyChange{Cause: cause, Keys: key}).Change
 		if result != "" {
-			h.must(history.RecordData{DataChange: api.DataChange{Change: change, Result: result}})
+			h.must(history.RecordData{Change: change, Result: result})
 		}
 		if got := h.state.History().MayHaveChangedOwner("acme", before); got != want || h.state.History().MayHaveChangedOwner("acme", change) {
 			t.Errorf("after %s %s with the result %q: %v", cause, key, result, got)

@@ -115,13 +115,13 @@ func usedCluster(t *testing.T) *script {
 		}
 	}
 	revised(func() {
-		h.must(tenants.ChangeLimits{LimitChange: api.LimitChange{Default: true, Bytes: new(int64(1 << 20))}})
+		h.must(tenants.ChangeLimits{Default: true, Bytes: new(int64(1 << 20))})
 	})
-	revised(func() { h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "unpaid"}}) })
+	revised(func() { h.must(tenants.SuspendKey{Key: "unpaid"}) })
 	revised(func() { h.must(tenants.CreateJob{Request: api.JobRequest{Method: "POST", Path: "/"}}) })
 	revised(func() { h.must(tenants.AddDomain{Host: "shop.acme.com", Key: "acme", Certificate: testCertificate}) })
 	revised(func() {
-		h.must(tenants.StageRelease{NewRelease: api.NewRelease{Program: "notes", Share: 100, Command: []string{"notes"}}})
+		h.must(tenants.StageRelease{Program: "notes", Share: 100, Command: []string{"notes"}})
 	})
 	revised(func() { h.erase("gone", true) })
 	revised(func() { h.must(tenants.ChangeLife{Key: "unpaid", Ended: api.LifeUnnamed}) })
@@ -193,7 +193,7 @@ func TestErasuresStayInTheHistory(t *testing.T) {
 	h := usedCluster(t)
 	second := h.erase("second", true)
 	for range history.ChangesMax {
-		h.must(history.RecordData{DataChange: api.DataChange{Cause: "archive restore"}})
+		h.must(history.RecordData{Cause: "archive restore"})
 	}
 	var older []string
 	for before, more := api.ChangeID(0), true; more; {
@@ -213,7 +213,7 @@ func TestErasuresStayInTheHistory(t *testing.T) {
 func TestUnknownKeys(t *testing.T) {
 	h := usedCluster(t)
 	deletion := h.must(history.RecordKeyChange{Cause: "keys delete", Keys: "deleted"}).Change
-	h.must(history.RecordData{DataChange: api.DataChange{Change: deletion, Result: "deleted, with alarms: 0"}})
+	h.must(history.RecordData{Change: deletion, Result: "deleted, with alarms: 0"})
 	f := func(key string, isUnknown bool) {
 		t.Helper()
 		id := h.erase(key, false)

@@ -88,7 +88,7 @@ func goldenCommands() map[byte]Command {
 		35: tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme", Reason: "unpaid"}},
 		36: tenants.BeginErasure{Key: "acme", Slot: 7},
 		37: tenants.StartErasure{ID: 3, Key: "acme", Position: api.LogPosition{Epoch: 2, Seq: 9}, Found: true},
-		38: tenants.ReportErasures{Node: "n1", ErasureReport: api.ErasureReport{Results: []api.ErasureResult{{ErasureRound: api.ErasureRound{ID: 3, Round: 5}, Problem: "busy"}}}},
+		38: tenants.ReportErasures{Node: "n1", ErasureReport: api.ErasureReport{Results: []api.ErasureResult{{ID: 3, Round: 5, Problem: "busy"}}}},
 		39: tenants.CreateJob{Token: 7, NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/t/{key}", Body: "x"}, Prefix: "a", First: 5}},
 		40: tenants.ChangeJob{ID: 3, Do: tenants.ResumeJob, JobOptions: api.JobOptions{Rate: new(0.5), MaxFailures: new(int64(4))}},
 		41: tenants.JobProgress{ID: 3, Token: 7, Run: 1, JobCounts: api.JobCounts{Succeeded: 4, Failed: 1}, Covered: 9, Stopped: true, Status: api.JobFailed},

@@ -65,7 +65,7 @@ func TestImageReleasesKeepOverrides(t *testing.T) {
 			t.Fatal(err)
 		}
 		release := state.Tenants().Programs().Programs[0].Release(program.Newest + 1)
-		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
+		h.must(tenants.ChangeRelease{Program: "p", Release: release.Number, Change: release.Change, Do: api.ActivateRelease})
 		settings := release.ImageSettings()
 		if got := fmt.Sprintf("%v %s %d %#v", release.Command, settings.User, settings.Port, settings.Volumes); got != want {
 			t.Fatalf("got %q, want %q", got, want)
@@ -120,7 +120,7 @@ func TestLikeDockerIsTheDefaultOfNewClusters(t *testing.T) {
 			h.must(tenants.StageRelease{NewRelease: asked})
 			staged, _ := h.state.Tenants().Programs().Program(program)
 			release := staged.Release(staged.Newest + 1)
-			h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: program, Release: release.Number, Change: release.Change, Do: api.ActivateRelease}})
+			h.must(tenants.ChangeRelease{Program: program, Release: release.Number, Change: release.Change, Do: api.ActivateRelease})
 			if release.LikeDocker != want {
 				t.Errorf("founded at level %d, release %d of %s has %v", level, release.Number, program, release.LikeDocker)
 			}
@@ -149,7 +149,7 @@ func TestLikeDockerNeedsItsNodesAndLevel(t *testing.T) {
 	h.must(nodeFor("arm64", 3))
 	h.must(tenants.StageRelease{NewRelease: servingImage()})
 	h.refuse(api.CodeServiceMismatch, older(4))
-	h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: api.NewRelease{Program: "files", Share: 100, Command: []string{"app"}, LikeDocker: new(true)}})
+	h.refuse(api.CodeInvalid, tenants.StageRelease{Program: "files", Share: 100, Command: []string{"app"}, LikeDocker: new(true)})
 
 	checked := servingImage()
 	for _, check := range []string{"", "a\x00", strings.Repeat("a", api.ReleaseCommandMax+1)} {

@@ -69,7 +69,7 @@ func TestCreationIsRefused(t *testing.T) {
 	}
 	f(api.CodeKeyExists, tenants.AddDomain{Host: "former.com", Key: "acme"})
 	f(api.CodeKeyExists, tenants.ChangeLimits{LimitChange: api.Limits{Bytes: 1}.Set("acme")})
-	f(api.CodeKeyExists, tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	f(api.CodeKeyExists, tenants.SuspendKey{Key: "acme"})
 	f(api.CodeHostTaken, tenants.AddDomain{Host: "shop.acme.com", Key: "other"})
 	f(api.CodeConflict, tenants.BeginKeyCreation{Key: "acme", Life: "0"})
 	other := tenants.BeginKeyCreation{Key: "other", Life: "0", IdempotencyKey: "form-1", Request: "cd"}
@@ -79,7 +79,7 @@ func TestCreationIsRefused(t *testing.T) {
 
 func TestCreationEndsTheSuspensionOfADeletedKey(t *testing.T) {
 	h := creatingCluster(t)
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	h.must(tenants.SuspendKey{Key: "acme"})
 	h.must(tenants.ChangeLife{Key: "acme", Ended: "0"})
 	for _, isCreated := range []bool{false, true} {
 		h.must(acmeCreation)

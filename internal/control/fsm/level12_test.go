@@ -49,7 +49,7 @@ func (h *script) recordHosts(key string) {
 	h.refuse(api.CodeHostTaken, tenants.AddDomain{Host: host, Key: "other"})
 	h.must(tenants.RemoveDomains{Host: host})
 	h.must(tenants.AddDomain{Host: "kept-" + host, Key: "kept", Certificate: testCertificate})
-	h.must(tenants.ChangeLimits{LimitChange: api.LimitChange{Key: key, Bytes: new(int64(1 << 20))}})
+	h.must(tenants.ChangeLimits{Key: key, Bytes: new(int64(1 << 20))})
 	h.erase(key, true)
 	for _, node := range []string{"n1", "n2", "n1", "n2"} {
 		h.confirm(node)
@@ -60,14 +60,14 @@ func (h *script) recordHosts(key string) {
 func (h *script) recordRollout(name string, job api.JobID) {
 	change := func(do api.ReleaseAction, number int) {
 		program, _ := h.state.Tenants().Programs().Program(name)
-		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: name, Release: number, Change: program.Release(number).Change, Do: do, Share: 100}})
+		h.must(tenants.ChangeRelease{Program: name, Release: number, Change: program.Release(number).Change, Do: do, Share: 100})
 	}
-	h.must(tenants.StageRelease{NewRelease: api.NewRelease{Program: name, Share: 100, Command: []string{"app"}, Env: []string{"A=b"}}})
+	h.must(tenants.StageRelease{Program: name, Share: 100, Command: []string{"app"}, Env: []string{"A=b"}})
 	change(api.ActivateRelease, 1)
-	h.must(tenants.StageRelease{NewRelease: api.NewRelease{Program: name, Share: 5, Health: new("/up")}})
+	h.must(tenants.StageRelease{Program: name, Share: 5, Health: new("/up")})
 	change(api.ActivateRelease, 2)
 	for tag := range api.ReleaseFailuresMax {
-		h.must(tenants.ReportRelease{ReleaseReport: api.ReleaseReport{Failure: &api.ReleaseFailure{Program: name, Release: 2, Tag: tag}}})
+		h.must(tenants.ReportRelease{Failure: &api.ReleaseFailure{Program: name, Release: 2, Tag: tag}})
 	}
 	change(api.PromoteRelease, 2)
 	change(api.RevertRelease, 2)

@@ -58,8 +58,8 @@ func (h *script) recordLives(key string) {
 	h.must(tenants.AddDomain{Host: host, Key: key})
 	h.must(tenants.RecordOrder{Host: host, Revised: h.state.Tenants().Domains().Find(host).Revised, Order: tenants.DomainOrder{Placed: placed}})
 	h.must(tenants.AddDomain{Host: "www." + host, Redirect: host})
-	h.must(tenants.ChangeLimits{LimitChange: api.LimitChange{Key: key, Bytes: new(int64(1 << 20))}})
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: key, Reason: "unpaid", Message: new("back soon")}})
+	h.must(tenants.ChangeLimits{Key: key, Bytes: new(int64(1 << 20))})
+	h.must(tenants.SuspendKey{Key: key, Reason: "unpaid", Message: new("back soon")})
 	h.must(tenants.ChangeLife{Key: key, Ended: "1"})
 	h.must(tenants.ChangeLife{Key: key, Begun: api.LifeCreated})
 	h.must(tenants.AddDomain{Host: "second-" + host, Key: key})
@@ -71,10 +71,10 @@ func (h *script) recordLives(key string) {
 func (h *script) recordPipeline(name string, job api.JobID) {
 	change := func(do api.ReleaseAction, number int) {
 		program, _ := h.state.Tenants().Programs().Program(name)
-		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: name, Release: number, Change: program.Release(number).Change, Do: do}})
+		h.must(tenants.ChangeRelease{Program: name, Release: number, Change: program.Release(number).Change, Do: do})
 	}
 	for _, number := range []int{1, 2} {
-		h.must(tenants.StageRelease{NewRelease: api.NewRelease{Program: name, Share: 100, Command: []string{"app", "{{release}}"}, Message: "a fix", Own: &[]string{"cache"}}})
+		h.must(tenants.StageRelease{Program: name, Share: 100, Command: []string{"app", "{{release}}"}, Message: "a fix", Own: &[]string{"cache"}})
 		change(api.ActivateRelease, number)
 	}
 	change(api.SetDefault, 2)

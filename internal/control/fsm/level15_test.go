@@ -70,7 +70,7 @@ func (h *script) recordImages() {
 		asked.Program, asked.Share = "p", 100
 		h.must(tenants.StageRelease{NewRelease: asked})
 		program, _ := h.state.Tenants().Programs().Program("p")
-		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: i + 1, Change: program.Release(i + 1).Change, Do: api.ActivateRelease}})
+		h.must(tenants.ChangeRelease{Program: "p", Release: i + 1, Change: program.Release(i + 1).Change, Do: api.ActivateRelease})
 	}
 	h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: image}) // keys would no longer see their data
 	h.refuse(api.CodeServiceMismatch, nodeFor("amd64", 2))
@@ -104,7 +104,7 @@ func (h *script) recordSignUp(key string) {
 	create("2", true)
 	h.must(tenants.ChangeLife{Key: key, Ended: "2"})
 	create("3", true)
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: key, Reason: "unpaid"}})
+	h.must(tenants.SuspendKey{Key: key, Reason: "unpaid"})
 	h.must(tenants.ConfirmOwners{Found: []tenants.KeyLife{{Key: key, Life: "3"}}, Asked: h.state.Index})
 }
 
@@ -120,5 +120,5 @@ func (h *script) recordDoubts() {
 	for range 2 { // a name that has lost its hosts needs a second confirmation
 		h.must(tenants.ConfirmOwners{Found: found, Asked: h.state.Index})
 	}
-	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "tenant4"}})
+	h.must(tenants.ResumeKeys{Key: "tenant4"})
 }

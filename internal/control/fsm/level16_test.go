@@ -61,7 +61,7 @@ func (h *script) recordLikeDocker() {
 		asked.Image.HealthCheck, asked.Image.HealthCheckTimeout = []string{"check"}, api.Duration(5*time.Second)
 		h.must(tenants.StageRelease{NewRelease: asked})
 		program, _ := h.state.Tenants().Programs().Program("p")
-		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: i + 1, Change: program.Release(i + 1).Change, Do: api.ActivateRelease}})
+		h.must(tenants.ChangeRelease{Program: "p", Release: i + 1, Change: program.Release(i + 1).Change, Do: api.ActivateRelease})
 	}
 }
 
@@ -73,7 +73,7 @@ func (h *script) recordAttempts() {
 	origin.Life = "2"
 	h.applyFrom(origin.Again(first.Change), deletion)
 	for range 2 {
-		h.applyFrom(Origin{Actor: "ann", Key: "k2", Request: "resume", Life: "2"}, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "acme"}})
+		h.applyFrom(Origin{Actor: "ann", Key: "k2", Request: "resume", Life: "2"}, tenants.ResumeKeys{Key: "acme"})
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func rateOf(key string, rate api.Rate) tenants.ChangeLimits {
-	return tenants.ChangeLimits{LimitChange: api.LimitChange{Key: key, Default: key == "", Rate: &rate}}
+	return tenants.ChangeLimits{Key: key, Default: key == "", Rate: &rate}
 }
 
 func TestLimits(t *testing.T) {
@@ -25,7 +25,7 @@ func TestLimits(t *testing.T) {
 		}
 	}
 	f(rateOf("", "50/s"), "rate 50/s")
-	f(tenants.ChangeLimits{LimitChange: api.LimitChange{Key: "a", Bytes: new(int64(9))}}, "rate 50/s, bytes 9")
+	f(tenants.ChangeLimits{Key: "a", Bytes: new(int64(9))}, "rate 50/s, bytes 9")
 	f(rateOf("a", "1/h"), "rate 1/h, bytes 9")
 	f(rateOf("a", api.RateUnlimited), "bytes 9")
 	f(tenants.ChangeLimits{LimitChange: api.ClearLimits([]byte("a"))}, "rate 50/s")
@@ -41,7 +41,7 @@ func TestLimits(t *testing.T) {
 func TestSuspensionByAnOperator(t *testing.T) {
 	h := twoNodes(t)
 	h.must(rateOf("a", "1/s"))
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "a", Reason: "unpaid"}})
+	h.must(tenants.SuspendKey{Key: "a", Reason: "unpaid"})
 	h.must(failureOf(api.ServiceCrashed, "a"))
 	for _, now := range []time.Time{time.UnixMilli(h.clock), time.UnixMilli(h.clock).AddDate(10, 0, 0)} {
 		list := h.state.Tenants().Restrictions(now)
@@ -49,7 +49,7 @@ func TestSuspensionByAnOperator(t *testing.T) {
 			t.Errorf("at %v: %+v", now, list.Keys)
 		}
 	}
-	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a"}})
+	h.must(tenants.ResumeKeys{Key: "a"})
 	if h.restricted() != "" || h.state.Tenants().LimitsOf([]byte("a")).Own.Rate != "1/s" {
 		t.Errorf("after resume: %q, %+v", h.restricted(), h.state.Tenants().Limits())
 	}
@@ -59,7 +59,7 @@ func TestLimitsInSnapshots(t *testing.T) {
 	h := twoNodes(t)
 	h.must(rateOf("", "9/s"))
 	h.must(rateOf("a", "1/s"))
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "b"}})
+	h.must(tenants.SuspendKey{Key: "b"})
 	decoded, err := h.state.document().state()
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestAMessageEndsWithItsSuspension(t *testing.T) {
 	h := managed(t, 2)
 	f := func(message *string, want string) {
 		t.Helper()
-		h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "a", Message: message}})
+		h.must(tenants.SuspendKey{Key: "a", Message: message})
 		if list := h.state.Tenants().Restrictions(h.state.Time()); list.Keys[0].Message != want || list.WithoutKeys().Keys[0].Message != "" {
 			t.Errorf("got %+v, want %q", list.Keys, want)
 		}
@@ -89,9 +89,9 @@ func TestAMessageEndsWithItsSuspension(t *testing.T) {
 	f(nil, "à 10\u00a0h")
 	f(new(""), "")
 	f(new("soon"), "soon")
-	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a"}})
+	h.must(tenants.ResumeKeys{Key: "a"})
 	f(nil, "")
 	for _, bad := range []string{"a\nb", strings.Repeat("a", api.SuspensionMessageMax+1)} {
-		h.refuse(api.CodeInvalid, tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "a", Message: &bad}})
+		h.refuse(api.CodeInvalid, tenants.SuspendKey{Key: "a", Message: &bad})
 	}
 }

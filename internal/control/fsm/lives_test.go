@@ -23,8 +23,8 @@ func TestLives(t *testing.T) {
 	}
 	h.must(tenants.AddDomain{Host: "a.test", Key: "acme"})
 	h.must(tenants.AddDomain{Host: "b.test", Key: "acme"})
-	h.must(tenants.ChangeLimits{LimitChange: api.LimitChange{Key: "acme", Bytes: new(int64(1 << 20))}})
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme", Reason: "unpaid", Message: new("Carl has not paid")}})
+	h.must(tenants.ChangeLimits{Key: "acme", Bytes: new(int64(1 << 20))})
+	h.must(tenants.SuspendKey{Key: "acme", Reason: "unpaid", Message: new("Carl has not paid")})
 	for range 2 { // each request may be repeated
 		change("1", "")
 		want(0, true)
@@ -73,8 +73,8 @@ func TestUndoOfRollback(t *testing.T) {
 	h.must(archives.EnableArchive{Settings: testArchive(firstArchive)})
 	release := func(number int) api.Release { return h.state.Tenants().Programs().Programs[0].Release(number) }
 	for _, number := range []int{1, 2} {
-		h.must(tenants.StageRelease{NewRelease: api.NewRelease{Program: "p", Share: 100, Command: []string{"app"}}})
-		h.must(tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: number, Change: release(number).Change, Do: api.ActivateRelease}})
+		h.must(tenants.StageRelease{Program: "p", Share: 100, Command: []string{"app"}})
+		h.must(tenants.ChangeRelease{Program: "p", Release: number, Change: release(number).Change, Do: api.ActivateRelease})
 	}
 	run := func(id api.JobID, isUndo bool, status api.JobStatus) {
 		h.must(tenants.CreateJob{Restore: &api.JobRestore{Undo: isUndo, Rollback: &api.Rollback{Program: "p", Release: 2}}})

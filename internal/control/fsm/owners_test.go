@@ -102,7 +102,7 @@ func TestNameWaitsAfterItsHostsHaveGone(t *testing.T) {
 
 func TestSuspensionOfASnapshotStaysWithItsLife(t *testing.T) {
 	lost := hostingCluster(t)
-	lost.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	lost.must(tenants.SuspendKey{Key: "acme"})
 	lost.confirmAcme("1")
 	f := func(present api.Life, suspended int) {
 		t.Helper()
@@ -122,11 +122,11 @@ func TestSuspensionOfASnapshotStaysWithItsLife(t *testing.T) {
 func TestRunningClusterKeepsItsOwners(t *testing.T) {
 	h := hostingCluster(t)
 	h.giveAcmeTo("1", "ann.com", "5/s")
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	h.must(tenants.SuspendKey{Key: "acme"})
 	snapshot := h.state
 	h.must(tenants.ChangeLife{Key: "acme", Ended: "1", Begun: api.LifeCreated})
 	h.giveAcmeTo("2", "bob.com", "7/s")
-	h.must(tenants.ChangeLimits{LimitChange: api.LimitChange{Default: true, Rate: new(api.Rate("9/s"))}})
+	h.must(tenants.ChangeLimits{Default: true, Rate: new(api.Rate("9/s"))})
 	later := h.state
 	h.restoreOwners(snapshot)
 	h.wantOfAcme(1, "7/s")
@@ -172,12 +172,12 @@ func TestOwnersNeedNoQuestionOrNoRecord(t *testing.T) {
 func TestOperatorEndsADoubt(t *testing.T) {
 	lost := hostingCluster(t)
 	lost.giveAcmeTo("1", "ann.com", "5/s")
-	lost.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	lost.must(tenants.SuspendKey{Key: "acme"})
 	h := freshWith(t, lost.state)
-	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "acme"}}) // it ends only the suspension that the operator has seen
-	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{All: true}})
+	h.must(tenants.ResumeKeys{Key: "acme"}) // it ends only the suspension that the operator has seen
+	h.must(tenants.ResumeKeys{All: true})
 	h.wantSuspended(1)
-	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "acme"}})
+	h.must(tenants.ResumeKeys{Key: "acme"})
 	h.wantSuspended(0)
 	h.wantOfAcme(1, "5/s")
 }
@@ -188,7 +188,7 @@ func TestNameInDoubtGetsNothing(t *testing.T) {
 	h := freshWith(t, lost.state)
 	h.refuse(api.CodeConflict, tenants.AddDomain{Host: "bob.com", Key: "acme"})
 	h.refuse(api.CodeConflict, tenants.ChangeLimits{LimitChange: api.Limits{Rate: "7/s"}.Set("acme")})
-	h.refuse(api.CodeConflict, tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "acme"}})
+	h.refuse(api.CodeConflict, tenants.SuspendKey{Key: "acme"})
 }
 
 func TestOtherKeysDoNotProlongADoubt(t *testing.T) {

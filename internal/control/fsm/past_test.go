@@ -191,12 +191,12 @@ func TestUnfinishedChangesStayInAShortList(t *testing.T) {
 
 func TestTheLedgerNamesNoKey(t *testing.T) {
 	h := threeNodes(t, 2)
-	begun := h.must(history.RecordData{DataChange: api.DataChange{Cause: "keys exec secretname sh"}}).Change
-	h.must(history.RecordData{DataChange: api.DataChange{Change: begun, Result: "secretname has failed"}})
-	h.must(history.RecordData{DataChange: api.DataChange{Cause: "secretname"}})
+	begun := h.must(history.RecordData{Cause: "keys exec secretname sh"}).Change
+	h.must(history.RecordData{Change: begun, Result: "secretname has failed"})
+	h.must(history.RecordData{Cause: "secretname"})
 	h.must(history.RecordKeyChange{Cause: "keys delete", Keys: "secretname"})
-	h.must(tenants.SuspendKey{KeySuspension: api.KeySuspension{Key: "secretname", Reason: "secretname has not paid"}})
-	h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "secretname"}})
+	h.must(tenants.SuspendKey{Key: "secretname", Reason: "secretname has not paid"})
+	h.must(tenants.ResumeKeys{Key: "secretname"})
 	h.must(tenants.AddDomain{Host: "secretname.test", Key: "secretname", Certificate: testCertificate})
 	h.must(tenants.RemoveDomains{Key: "secretname"})
 	h.signUp(history.ChangesMax)

@@ -18,14 +18,14 @@ func TestRollout(t *testing.T) {
 		return ringstate.Register{Registration: r}
 	}
 	stage := func(share int) Command {
-		return tenants.StageRelease{NewRelease: api.NewRelease{Program: "p", Share: share, Command: []string{"app"}}}
+		return tenants.StageRelease{Program: "p", Share: share, Command: []string{"app"}}
 	}
 	change := func(do api.ReleaseAction, number int) Command {
-		return tenants.ChangeRelease{ReleaseChange: api.ReleaseChange{Program: "p", Release: number, Change: h.state.Tenants().Programs().Programs[0].Release(number).Change, Do: do, Share: 100}}
+		return tenants.ChangeRelease{Program: "p", Release: number, Change: h.state.Tenants().Programs().Programs[0].Release(number).Change, Do: do, Share: 100}
 	}
 	fail := func(number int, tags ...int) {
 		for _, tag := range tags {
-			h.must(tenants.ReportRelease{ReleaseReport: api.ReleaseReport{Failure: &api.ReleaseFailure{Program: "p", Release: number, Tag: tag}}})
+			h.must(tenants.ReportRelease{Failure: &api.ReleaseFailure{Program: "p", Release: number, Tag: tag}})
 		}
 	}
 	expect := func(want ...api.ReleaseStatus) {
@@ -50,7 +50,7 @@ func TestRollout(t *testing.T) {
 		h.must(stage(5))
 		h.must(change(api.ActivateRelease, number))
 	}
-	h.refuse(api.CodeInvalid, tenants.StageRelease{NewRelease: api.NewRelease{Program: "p", Share: 100}}) // it would give all keys the canary's command
+	h.refuse(api.CodeInvalid, tenants.StageRelease{Program: "p", Share: 100}) // it would give all keys the canary's command
 	fail(1, 1, 2, 3)
 	fail(3, 1, 2, 2)
 	expect("active", "stopped", "active")

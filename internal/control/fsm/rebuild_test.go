@@ -36,7 +36,7 @@ func rebuildFrom(t *testing.T, lost *State) Rebuild {
 
 func TestRebuild(t *testing.T) {
 	lost, h := threeNodes(t, 2), newSite(t)
-	lost.must(history.RecordData{DataChange: api.DataChange{Cause: "import"}})
+	lost.must(history.RecordData{Cause: "import"})
 	own := h.state.Cluster
 	h.must(rebuildFrom(t, lost.state))
 	if s := h.state; s.Cluster != own || !s.Settings.Equal(lost.state.Settings) || s.Generation != 2 || len(s.Nodes.List()) != 0 || s.Ring().InRecovery() {
@@ -94,11 +94,11 @@ func TestRecreateLost(t *testing.T) {
 func TestRecordData(t *testing.T) {
 	h := threeNodes(t, 2)
 	version := h.state.Version()
-	begun := h.must(history.RecordData{DataChange: api.DataChange{Cause: "import --replace"}}).Change
+	begun := h.must(history.RecordData{Cause: "import --replace"}).Change
 	if shown := h.newest().ForOperators(); shown.Cause != "import --replace" || shown.Actor != "test" || shown.Finished != nil || h.state.Version() != version {
 		t.Errorf("%+v", shown)
 	}
-	end := history.RecordData{DataChange: api.DataChange{Change: begun, Result: "imported 2 databases"}}
+	end := history.RecordData{Change: begun, Result: "imported 2 databases"}
 	if result := h.applyFrom(By("eve"), end); result.Problem == nil {
 		t.Error("another actor has ended the change")
 	}
@@ -107,7 +107,7 @@ func TestRecordData(t *testing.T) {
 		t.Errorf("%+v", shown)
 	}
 	h.refuse(api.CodeConflict, end)
-	h.refuse(api.CodeConflict, history.RecordData{DataChange: api.DataChange{Change: 2, Result: "of a registration"}})
+	h.refuse(api.CodeConflict, history.RecordData{Change: 2, Result: "of a registration"})
 	h.refuse(api.CodeInvalid, history.RecordData{})
-	h.refuse(api.CodeInvalid, history.RecordData{DataChange: api.DataChange{Cause: strings.Repeat("x", api.DataChangeTextMax+1)}})
+	h.refuse(api.CodeInvalid, history.RecordData{Cause: strings.Repeat("x", api.DataChangeTextMax+1)})
 }

@@ -40,7 +40,7 @@ func TestBlame(t *testing.T) {
 			if wait, err := time.ParseDuration(what); err == nil {
 				h.clock += wait.Milliseconds()
 			} else if what == "resume" {
-				h.must(tenants.ResumeKeys{KeyResume: api.KeyResume{Key: keys, All: keys == ""}})
+				h.must(tenants.ResumeKeys{Key: keys, All: keys == ""})
 			} else {
 				h.must(failureOf(api.ServiceFailure(what), keys))
 			}
@@ -86,9 +86,9 @@ func TestInvalidSuspects(t *testing.T) {
 	report.Detail = "\x1b[2J"
 	h.refuse(api.CodeInvalid, report)
 	h.refuse(api.CodeNodeUnknown, tenants.ReportSuspects{Node: "n9"})
-	h.refuse(api.CodeNotFound, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a"}})
+	h.refuse(api.CodeNotFound, tenants.ResumeKeys{Key: "a"})
 	h.refuse(api.CodeInvalid, tenants.ResumeKeys{})
-	h.refuse(api.CodeInvalid, tenants.ResumeKeys{KeyResume: api.KeyResume{Key: "a", All: true}})
+	h.refuse(api.CodeInvalid, tenants.ResumeKeys{Key: "a", All: true})
 }
 
 // TestManySuspects: they displace each other, not a suspended key. A snapshot has all of them.

@@ -13,11 +13,11 @@ import (
 )
 
 func tokenNamed(name string) tenants.CreateToken {
-	return tenants.CreateToken{TokenCreation: api.TokenCreation{Name: name, Role: "tenants", Digest: tokens.Digest(name)}}
+	return tenants.CreateToken{Name: name, Role: "tenants", Digest: tokens.Digest(name)}
 }
 
 func revocationOf(name string) tenants.RevokeToken {
-	return tenants.RevokeToken{TokenRevocation: api.TokenRevocation{Name: name}}
+	return tenants.RevokeToken{Name: name}
 }
 
 func TestTokens(t *testing.T) {

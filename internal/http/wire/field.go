@@ -158,11 +158,11 @@ func parseField(line []byte) (Field, error) {
 	if line[0] == ' ' || line[0] == '\t' {
 		return Field{}, errObsFold
 	}
-	colon := bytes.IndexByte(line, ':')
-	if colon < 0 {
+	name, value, ok := bytes.Cut(line, []byte{':'})
+	if !ok {
 		return Field{}, errNoColon
 	}
-	field := Field{Name: line[:colon], Value: TrimSpace(line[colon+1:])}
+	field := Field{Name: name, Value: TrimSpace(value)}
 	if !isToken(field.Name) {
 		return Field{}, errFieldName
 	}

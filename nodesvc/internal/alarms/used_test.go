@@ -11,13 +11,12 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/replication"
 	"github.com/stead-io/stead/nodesvc/internal/sticky"
-	"github.com/stead-io/stead/nodesvc/internal/store/slotstore"
 )
 
 // TestLossOfAlarmsAfterPowerCut: the power fails just after a slot's first alarm, and the database is lost. The slot counts as damaged.
 func TestLossOfAlarmsAfterPowerCut(t *testing.T) {
 	open := func(files vfs.FS) *Store {
-		s, err := Open(StoreConfig{Slots: 2, Config: slotstore.Config{Dir: "/alarms", FS: files, Logger: slog.New(slog.DiscardHandler)}})
+		s, err := Open(StoreConfig{Slots: 2, Dir: "/alarms", FS: files, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}

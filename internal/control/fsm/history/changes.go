@@ -86,14 +86,14 @@ func (l *changeLog) completeSince() (since int64) {
 // Changes returns up to limit changes of the list that are older than before, the newest first. If before is 0 it starts with the newest
 // change. more reports whether there are older ones.
 func (v View) Changes(before api.ChangeID, limit int) (list []*Change, more bool) {
-	for i := len(v.changes.list) - 1; i >= 0; i-- {
-		if before != 0 && v.changes.list[i].ID >= before {
+	for _, change := range slices.Backward(v.changes.list) {
+		if before != 0 && change.ID >= before {
 			continue
 		}
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, v.changes.list[i])
+		list = append(list, change)
 	}
 	return list, false
 }

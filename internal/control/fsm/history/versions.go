@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -76,14 +77,14 @@ func (v View) OldestVersion() api.Version {
 // present version. more reports whether there are older ones.
 func (v View) Versions(before uint64, limit int) (list []api.RingVersion, more bool) {
 	list = []api.RingVersion{}
-	for i := len(v.versions.records.Items) - 1; i >= 0; i-- {
-		if before != 0 && v.versions.records.Items[i].Number >= before {
+	for _, record := range slices.Backward(v.versions.records.Items) {
+		if before != 0 && record.Number >= before {
 			continue
 		}
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, v.versions.records.Items[i].api(v.info.Generation))
+		list = append(list, record.api(v.info.Generation))
 	}
 	return list, false
 }

@@ -128,14 +128,12 @@ func readRecord(seq ownership.Seq, value []byte) (r storedRecord, err error) {
 		return r, errMalformed
 	}
 	r = storedRecord{
-		Entry: Entry{
-			Seq:    seq,
-			Epoch:  api.Epoch(binary.BigEndian.Uint64(value)),
-			Kind:   value[8] &^ (flagPieces | flagBlob),
-			Digest: binary.BigEndian.Uint64(value[9:]),
-			Record: value[recordHeadSize:],
-		},
-		total: binary.BigEndian.Uint64(value[17:]),
+		Seq:    seq,
+		Epoch:  api.Epoch(binary.BigEndian.Uint64(value)),
+		Kind:   value[8] &^ (flagPieces | flagBlob),
+		Digest: binary.BigEndian.Uint64(value[9:]),
+		Record: value[recordHeadSize:],
+		total:  binary.BigEndian.Uint64(value[17:]),
 	}
 	if value[8]&flagBlob != 0 {
 		if len(r.Record) != blob.PointerSize {

@@ -3,6 +3,7 @@ package gate
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -222,8 +223,8 @@ func (p *passage) count(requests, out int) {
 
 // leave ends the visits, and releases the slot. Calls after the first do nothing.
 func (p *passage) leave() {
-	for i := len(p.visits) - 1; i >= 0; i-- {
-		p.visits[i].Leave(p.outcome)
+	for _, v := range slices.Backward(p.visits) {
+		v.Leave(p.outcome)
 	}
 	p.visits = nil
 	p.releaseSlot()

@@ -75,7 +75,7 @@ type decision struct {
 // Decide returns the plan for an answer. now is the cluster's time.
 func Decide(rules Rules, answer Answer, nodes []api.Node, now time.Time) Plan {
 	d := decision{
-		Rules: rules, Plan: Plan{Problems: slices.Clone(answer.Failures)},
+		Rules: rules, Problems: slices.Clone(answer.Failures),
 		nodes: make(map[api.NodeID]api.Node), at: make(map[string][]api.Node), listers: make(map[string][]api.NodeID), gone: make(map[api.NodeID]bool),
 	}
 	if len(answer.Servers) == 0 {
