@@ -51,8 +51,7 @@ func (p *proposer) ProposeExclusive(_ context.Context, origin fsm.Origin, plan f
 func (p *proposer) proposeTask(ctx context.Context, command fsm.Command) bool {
 	_, err := p.Propose(ctx, bySystem, command)
 	if err != nil {
-		var problem *api.Problem
-		if !errors.As(err, &problem) || !problem.Retryable() {
+		if problem, ok := errors.AsType[*api.Problem](err); !ok || !problem.Retryable() {
 			p.logger.Warn("a command of the leader was refused", "command", fmt.Sprintf("%T", command), "error", err)
 		}
 	}

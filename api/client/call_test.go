@@ -71,8 +71,7 @@ func TestCallReturnsTheProblem(t *testing.T) {
 	var requests requestCounter
 	client := open(t, inMemory{"a": requests.by(respondProblem(api.CodeLastNode)), "b": requests.by(respondProblem(api.CodeLastNode))})
 	_, err := client.Drain(t.Context(), "n1")
-	var problem *api.Problem
-	if !errors.As(err, &problem) || problem.Code != api.CodeLastNode || problem.Status != http.StatusConflict {
+	if problem, ok := errors.AsType[*api.Problem](err); !ok || problem.Code != api.CodeLastNode || problem.Status != http.StatusConflict {
 		t.Fatalf("got %v, want the problem last_node", err)
 	}
 	if want := "cannot drain node n1: because (last_node)"; err.Error() != want {

@@ -388,8 +388,7 @@ func (x *delivery) sendToProxy(problem *api.Problem) (*http.Response, error) {
 		if err == nil || x.request.Context().Err() != nil {
 			return response, err
 		}
-		var dial *net.OpError
-		if !errors.As(err, &dial) || dial.Op != "dial" {
+		if dial, ok := errors.AsType[*net.OpError](err); !ok || dial.Op != "dial" {
 			return nil, err
 		}
 	}

@@ -241,8 +241,7 @@ func unwrapNetError(err error) error {
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err
 	}
-	var dial *net.OpError
-	if errors.As(err, &dial) && dial.Op == "dial" {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		err = dial.Err
 	}
 	if call, ok := errors.AsType[*os.SyscallError](err); ok {

@@ -163,7 +163,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	x := &delivery{transport: t, request: r}
 	response, err := x.deliver()
-	if problem := (*api.Problem)(nil); errors.As(err, &problem) {
+	if problem, ok := errors.AsType[*api.Problem](err); ok {
 		x.closeBody()
 		return problemResponse(r, problem), nil
 	}

@@ -26,8 +26,7 @@ func (g *gatherer) askDownNodes(ctx context.Context, facts *Facts) {
 		}
 		who := transport.Identity{Role: transport.RoleNode, Name: string(node.ID)}
 		_, err := g.metrics(ctx, noCluster, who, api.HostPort(node.Address))
-		var problem *api.Problem
-		if errors.As(err, &problem) && problem.Detail == fmt.Sprintf("this is node %s of cluster %s", node.ID, facts.Cluster.Cluster) {
+		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Detail == fmt.Sprintf("this is node %s of cluster %s", node.ID, facts.Cluster.Cluster) {
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			facts.CutOff = append(facts.CutOff, string(node.ID))

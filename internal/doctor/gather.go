@@ -412,8 +412,7 @@ func (g *gatherer) askNodes(ctx context.Context, facts *Facts) {
 		series, err := g.metrics(ctx, facts.Cluster.Cluster, who, api.HostPort(node.Address))
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		var problem *api.Problem
-		if errors.As(err, &problem) && problem.Code == api.CodeWrongNode {
+		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Code == api.CodeWrongNode {
 			facts.WrongNodes[node.ID] = problem.Detail
 		}
 		full, known := series["stead_node_disk_full"]

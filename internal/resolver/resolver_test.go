@@ -210,8 +210,7 @@ func TestNameWithoutAddress(t *testing.T) {
 		defer r.Close()
 		for range 1000 { // a client that tries again at once does not multiply the queries
 			_, took, err := dial(t, r, network)
-			var missing *net.DNSError
-			if !errors.As(err, &missing) || !missing.IsNotFound || took > 0 {
+			if missing, ok := errors.AsType[*net.DNSError](err); !ok || !missing.IsNotFound || took > 0 {
 				t.Fatalf("got %v after %v, want at once that there is no such host", err, took)
 			}
 		}
@@ -238,8 +237,7 @@ func TestSilentNameServer(t *testing.T) {
 		r := newResolver(server.lookup)
 		defer r.Close()
 		_, took, err := dial(t, r, network)
-		var failure net.Error
-		if !errors.As(err, &failure) || !failure.Timeout() || took != firstWait {
+		if failure, ok := errors.AsType[net.Error](err); !ok || !failure.Timeout() || took != firstWait {
 			t.Errorf("got %v after %v, want a timeout after %v", err, took, firstWait)
 		}
 	})

@@ -271,7 +271,7 @@ func startAll(t testing.TB, at backends, f front) (all []running) {
 			t.Fatalf("no proxy has the name %q", name)
 		}
 		process, address, err := start(t, at, f)
-		if missing := (errMissing{}); errors.As(err, &missing) {
+		if missing, ok := errors.AsType[errMissing](err); ok {
 			fmt.Fprintf(os.Stderr, "skipped: %v\n", missing)
 			continue
 		}

@@ -31,7 +31,7 @@ func TestSidecar(t *testing.T) {
 	}
 	if twice, err := startHAProxyTwice(t, at); err == nil {
 		all = append(all, twice)
-	} else if missing := (errMissing{}); errors.As(err, &missing) {
+	} else if missing, ok := errors.AsType[errMissing](err); ok {
 		fmt.Fprintf(os.Stderr, "skipped: %v\n", missing)
 	} else {
 		t.Fatal(err)

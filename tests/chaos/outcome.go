@@ -60,8 +60,7 @@ func classify(status int, body []byte) (outcome, string) {
 
 // classifyError returns the meaning of a failed request. It was not sent if there was no connection.
 func classifyError(err error) (outcome, string) {
-	var failed *net.OpError
-	if errors.As(err, &failed) && failed.Op == "dial" {
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
 		return outcomeRefused, "no connection"
 	}
 	return outcomeUnknown, "no response"

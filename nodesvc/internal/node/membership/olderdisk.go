@@ -57,8 +57,7 @@ func (m *Membership) isOlderStart(registration api.Registration, refusal error) 
 }
 
 func registeredBoot(refusal error) uint64 {
-	var problem *api.Problem
-	if errors.As(refusal, &problem) && problem.Code == api.CodeStaleBoot {
+	if problem, ok := errors.AsType[*api.Problem](refusal); ok && problem.Code == api.CodeStaleBoot {
 		return problem.Boot
 	}
 	return 0

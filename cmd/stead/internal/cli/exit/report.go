@@ -49,8 +49,7 @@ func NextStep(err error) string {
 	if advised, ok := errors.AsType[advisedError](err); ok {
 		return advised.next
 	}
-	var problem *api.Problem
-	if errors.As(err, &problem) && problem.Next != "" {
+	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Next != "" {
 		return problem.Next
 	}
 	return advice[api.CodeOf(err)]
