@@ -198,6 +198,7 @@ func send(t *testing.T, method, target string, body []byte, headers ...string) r
 	for i := 0; i < len(headers); i += 2 {
 		request.Header.Set(headers[i], headers[i+1])
 	}
+	request.Host = request.Header.Get("Host")
 	got, err := httpClient.Do(request)
 	if err != nil {
 		return response{body: []byte(err.Error())}

@@ -49,6 +49,9 @@ func TestStaticNodes(t *testing.T) {
 	}
 }
 
+// recordedProxy is the Host of the recorded requests, which is a part of the key with the rule url.
+const recordedProxy = "127.83.0.2:8080"
+
 // keepAbsent has a member plan soon, and wait for a node that has been down since the recording.
 var keepAbsent = []string{"--plan-delay", "100ms", "--replace-after", "876000h"}
 
@@ -146,12 +149,12 @@ func (s *staticCluster) compareRouting(when string) {
 	s.t.Helper()
 	s.awaitChecks()
 	same(s.t, when+", settings", s.want.Cluster["settings"], get(s.t, s.control, "/v1/cluster")["settings"])
-	same(s.t, when+", nodes", s.want.Nodes, get(s.t, s.control, "/v1/nodes")["nodes"], "last_beat")
+	same(s.t, when+", nodes", s.want.Nodes, get(s.t, s.control, "/v1/nodes")["nodes"], "failed_check", "last_beat")
 
 	proxy := startProxy(s.t, s.t.TempDir(), s.control)
 	defer proxy.Stop()
 	for target, want := range s.want.Routes {
-		got := send(s.t, "GET", "http://"+proxy.address+target, nil)
+		got := send(s.t, "GET", "http://"+proxy.address+target, nil, "Host", recordedProxy)
 		isMisrouted := got.status == http.StatusOK && string(got.body) != want.Body
 		if got.status != want.Status || isMisrouted {
 			s.t.Errorf("%s, GET %s: %d %s, want %d %s", when, target, got.status, got.body, want.Status, want.Body)
