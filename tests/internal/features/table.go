@@ -22,7 +22,7 @@ var features = map[string]feature{
 	},
 	"history": {
 		always: "HistoryAgreesWithClients",
-		files:  "ringhistory upgradehistory",
+		files:  "ringhistory",
 		source: "internal/control/fsm/history internal/control/ledger cmd/stead/internal/commands/ring",
 	},
 	"members": {
