@@ -166,9 +166,17 @@ func (r *savepointRun) look() bool {
 	return true
 }
 
-// hasDoubtfulEnding reports whether the log had an unsummed commit when it was first seen after its restart.
+// hasDoubtfulEnding reports whether the log has an unsummed commit that may be left from before its restart. Without an index, the census
+// has those. With one, they follow the frames that the index has.
 func (r *savepointRun) hasDoubtfulEnding() bool {
-	return slices.ContainsFunc(r.file.activity.census.endings, func(e wal.Ending) bool { return e.Header.Salt() == [8]byte{} })
+	endings := r.file.activity.census.endings
+	if logs := &r.file.logs; logs.header.IsValid() {
+		var err error
+		if endings, err = logs.frames.Endings(logs.log); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	return slices.ContainsFunc(endings, func(e wal.Ending) bool { return e.Header.Salt() == [8]byte{} })
 }
 
 // ageLog saves a test the pageWait.
