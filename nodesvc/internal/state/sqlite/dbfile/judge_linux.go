@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
@@ -170,14 +171,18 @@ func flippedBits(number uint32, is, was []byte) (flipped int) {
 }
 
 // unnamedDifference returns a page that differs from the store although no log has named it, and in how many bits such pages differ:
-// 0, 1 or more.
+// 0, 1 or more. Free pages do not count: a transaction may fill them and roll back, and without a journal on disk it leaves no other trace.
 func (c *Changes) unnamedDifference(stored dbformat.Content) (found uint32, flipped int, err error) {
 	if c.covered.hasCopiedLog || stored.PageSize() != c.PageSize() || stored.PageCount() != c.PageCount() && !c.covered.has(1) {
 		return 1, 2, nil
 	}
+	isFree, err := btree.FreeLeaves(stored)
+	if err != nil {
+		return 0, 0, err
+	}
 	is, was := make([]byte, c.PageSize()), make([]byte, c.PageSize())
 	for _, number := range c.numbers {
-		if flipped > 1 || number > stored.PageCount() || c.covered.has(number) {
+		if flipped > 1 || number > stored.PageCount() || c.covered.has(number) || isFree[number] {
 			continue
 		}
 		if err := errors.Join(c.ReadPage(number, is), stored.ReadPage(number, was)); err != nil {

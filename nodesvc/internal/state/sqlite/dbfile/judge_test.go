@@ -188,6 +188,21 @@ func TestWriteOfOneBit(t *testing.T) {
 	}
 }
 
+// TestRollbackIntoFreePages changes the file, and is no damage in any mode that can roll back.
+func TestRollbackIntoFreePages(t *testing.T) {
+	for _, journal := range []string{"delete", "truncate", "persist", "memory", "wal"} {
+		s := newSubject(t, journal, false)
+		s.c.do("DELETE FROM u")
+		s.replica.follow(t, s.file)
+		s.c.do("PRAGMA cache_size=2")
+		s.c.do("BEGIN")
+		s.c.do("INSERT INTO u WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 30) SELECT i, randomblob(900) FROM n")
+		s.c.do("ROLLBACK")
+		s.replica.follow(t, s.file)
+		s.replica.check(t, s.c)
+	}
+}
+
 // TestOlderCopy loses, unless a request may have put it there.
 func TestOlderCopy(t *testing.T) {
 	tier.Long(t)
