@@ -5,7 +5,7 @@ MAKEFLAGS += --no-print-directory
 
 # All builds have these flags, so that `make run`, the tests, CI and releases share Go's build cache. With -trimpath, the cache also serves
 # other clones and earlier commits. Stack traces and profiles need no DWARF. With gcstart, the compiler collects no garbage before it has
-# 512 MiB, which saves a seventh of its time, and does not change what it makes.
+# 512 MiB, which saves a tenth of its time, and does not change what it makes.
 BUILD_FLAGS := -trimpath '-gcflags=all=-dwarf=false -d=gcstart=512' -ldflags=-w
 export GOFLAGS := $(strip $(BUILD_FLAGS) $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS 2>/dev/null)))
 export CGO_ENABLED := 0
@@ -23,7 +23,7 @@ build: ## build bin/stead
 
 test: test-short ## the short tests, in a few minutes; names those that it leaves out because a program is missing
 
-test-all: ## all tests, in about three hours: installs what they need, as root on Debian, and continues at the part that failed
+test-all: ## all tests, in over two hours: installs what they need, as root on Debian, and continues at the part that failed
 	@.ci/run --all
 
 stress: test-stress ## repeat the tests of the packages that have changed SINCE a commit, or of PACKAGES, on a starved CPU

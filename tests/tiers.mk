@@ -53,8 +53,7 @@ RACED = $(filter-out $(UNRACED),$(TESTED))
 UNSEEN_INPUTS = $(shell tests/unseen-inputs | cksum | tr ' ' _)
 SHORT = -short -timeout 15m -skip '^Test($(SKIPPED)|$(UNSEEN_INPUTS))$$' $(if $(COMPLETE),-count=1) $(TEST_FLAGS)
 
-# The linker and the tests take less time with fewer garbage collections.
-SHORT_TESTS = GOGC=300 $(GO_TEST) $(SHORT) $(TESTED) || failed=1
+SHORT_TESTS = $(GO_TEST) $(SHORT) $(TESTED) || failed=1
 README_TESTS = STEAD_TEST_BINARY='$(CURDIR)/bin/stead' $(GO_TEST) -tags e2e -count=1 \
 	-run '^TestReadme$$/^(basic_uses|tenants)$$' ./tests/e2e || failed=1
 
