@@ -107,7 +107,8 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 	if err != nil {
 		return err
 	}
-	if k.awaitQuiet(ownWaitMax); !k.hasRoot() {
+	k.awaitQuiet(ownWaitMax)
+	if !k.hasRoot() {
 		return localdirs.ErrOutdated
 	}
 	var removed []dirstore.Entry

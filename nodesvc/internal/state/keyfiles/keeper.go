@@ -151,7 +151,8 @@ func (k *Keeper) Close() {
 		k.close()
 		k.tree.Stop()
 		k.running.Wait()
-		if k.tree.Drain(); k.node != nil {
+		k.tree.Drain()
+		if k.node != nil {
 			for _, key := range k.useKeys(func(*key) bool { return true }) {
 				key.finish()
 				key.release()

@@ -123,7 +123,8 @@ func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	mayCommit := k.dir.MayCommit()
 	k.keeper.mu.Lock()
 	defer k.keeper.mu.Unlock()
-	if k.notePlaced(); mayCommit {
+	k.notePlaced()
+	if mayCommit {
 		k.change.add(change{since: time.Now(), hasWrites: true})
 	}
 	return nil

@@ -155,7 +155,8 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.keeper.unfinished.Add(v.key.name)
 	}
 	v.keeper.mu.Lock()
-	if delete(v.keeper.answering, v); v.key != nil {
+	delete(v.keeper.answering, v)
+	if v.key != nil {
 		delete(v.key.visits, v)
 		v.key.lastUsed = time.Now()
 	}

@@ -29,7 +29,8 @@ func (k *key) warn(path, reason, remedy string) {
 }
 
 func (k *key) resolveWarning() {
-	if k.keeper.config.Resolve(k.path); k.warned != "" {
+	k.keeper.config.Resolve(k.path)
+	if k.warned != "" {
 		k.keeper.config.Resolve(k.warned)
 	}
 	k.warned = ""

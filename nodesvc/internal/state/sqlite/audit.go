@@ -170,7 +170,8 @@ func (d *database) notePut(isWhole bool) {
 		r.audits.Forget(d.name)
 		d.setStanding(audit.Audited)
 	case e.Standing != audit.Audited:
-		if d.setStanding(audit.Unaudited); d.key.slot.isServed() {
+		d.setStanding(audit.Unaudited)
+		if d.key.slot.isServed() {
 			r.audits.Doubt(d.name)
 		}
 	}
@@ -185,7 +186,8 @@ func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.C
 	if !isKnown || e.Standing == audit.Audited && d.file.Mark().Stamp == d.notedStamp && (changes == nil || isSmall) {
 		return nil
 	}
-	if d.setStanding(audit.Unaudited); !isSmall && !isAll && content != nil && d.key.slot.isServed() {
+	d.setStanding(audit.Unaudited)
+	if !isSmall && !isAll && content != nil && d.key.slot.isServed() {
 		return nil
 	}
 	defer r.audits.Charge(time.Now())

@@ -32,7 +32,8 @@ func (d *database) noteEvent(suffix string, op dirwatch.Op) {
 	if op == dirwatch.Written {
 		d.events.writes++
 	}
-	if d.events.all++; effect == dbfile.Write {
+	d.events.all++
+	if effect == dbfile.Write {
 		d.countWrite()
 	}
 	switch {

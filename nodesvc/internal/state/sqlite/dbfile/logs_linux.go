@@ -150,7 +150,8 @@ func (w *logs) readLog(p *pending) (found reading, err error) {
 		if err != nil {
 			return found, err
 		}
-		if next = w.frames; !found.continues {
+		next = w.frames
+		if !found.continues {
 			next, newest, commits = begun, map[uint32]uint32{}, w.readOverwritten(begun, p)
 		}
 	}
