@@ -8,13 +8,13 @@ import (
 // A cluster's level says which commands and stored formats its processes may use. It only rises.
 //
 // The release 16ecb586 has level 17, so the formats of that level must not change. A new command, field or format that 16ecb586 would
-// misread needs level 18: declare it here, make it LevelSupported, and use the feature only in a cluster that has reached it.
+// misread needs level 18: use it only in a cluster that has reached that level.
 const (
 	// LevelOldest is the highest level of the oldest release that can run beside this one. A leader raises its cluster to it first, even
 	// if the level is held.
 	LevelOldest = 17
 	// LevelSupported is the highest level that this build supports.
-	LevelSupported = 17
+	LevelSupported = 18
 	// LevelLowest is the lowest level at which a leader of that release keeps a cluster. Other processes than the leader may meet it.
 	LevelLowest = 16
 )
@@ -31,6 +31,16 @@ const (
 	IsolationLevel = 17
 	// TallyLevel is the cluster level from which on each write of a key carries the number of its requests.
 	TallyLevel = 17
+)
+
+// What level 18 adds.
+const (
+	// HoldingsLevel is the level from which on the first ring follows the data that the nodes' services already hold.
+	HoldingsLevel = 18
+	// SandboxLevel is the level from which on a new cluster gives each program a sandbox with its own network.
+	SandboxLevel = 18
+	// SpreadLevel is the level from which on a failover spreads the slots of a node over all replicas in sync.
+	SpreadLevel = 18
 )
 
 // NextLevel says when a cluster gets a higher level by itself.

@@ -39,7 +39,7 @@
 // # Changing the state
 //
 // A new command is a type in the package of its part, and a number in command.go. A new table needs a field in snapshot.go, and a line in
-// tenants/parts.go if it is about keys. If members of the last release would not understand a command or a field, declare level 18 in
+// tenants/parts.go if it is about keys. If members of the last release would not understand a command or a field, list it under level 18 in
 // api/levels.go, and have the leader propose it only at that level. The logs in testdata/log are golden files: add new ones, and never
 // change one that was released.
 //
