@@ -44,8 +44,14 @@ type moments struct {
 	logArrival uint64
 	logClose   uint64 // by a process that could write it
 	logReuse   uint64 // such a close of a log without an index, after which another connection has used the log
-	unindexed  uint64 // the first write to a log that had no index, unless its writer has gone on to the database
-	index      uint64 // it was created, removed, emptied or extended
+	indexClose uint64 // by a process that has no connection any more
+	recovery   uint64 // such a close, after which another connection has emptied the index
+	// abandoned is the last write to a log without an index that was closed before a checkpoint, so its connection was killed. hidden is the
+	// same, once another connection has used the log.
+	abandoned, hidden uint64
+	noIndex           uint64 // just after a File has found a connection without an index
+	unindexed         uint64 // the first write to a log that had no index, unless its writer has gone on to the database
+	index             uint64 // it was created, removed, emptied or extended
 	// gap is a write to the database after which its log may have restarted, or a removal of a log after which another one may have been
 	// copied. Commits since before a gap may be in no log.
 	gap     uint64
@@ -64,6 +70,18 @@ func (m *moments) hasClosedLog(after uint64) bool {
 func (m *moments) noteLogUse() {
 	if m.logClose > m.logArrival && m.index <= m.logArrival {
 		m.logReuse = m.logClose
+	}
+	m.hidden = m.abandoned
+}
+
+// lacksIndex reports whether the present log is known to have a connection without an index.
+func (m *moments) lacksIndex() bool { return m.noIndex > max(m.index, m.logArrival, m.logRemoval) }
+
+func (m *moments) noteLogClose() {
+	m.noteLogUse()
+	m.logClose = m.now
+	if m.lacksIndex() && m.logWrite > m.write {
+		m.abandoned = m.logWrite
 	}
 }
 
@@ -102,15 +120,12 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	case suffix == "":
 		return a.noteDatabase(op)
 	case suffix == dbpath.LogSuffix && op == dirwatch.Closed:
-		a.last.noteLogUse()
-		a.last.logClose = a.last.now
-		return NoEffect
-	case op == dirwatch.Closed || op == dirwatch.Attributes:
-		a.hasIndex = a.hasIndex && (suffix != dbpath.IndexSuffix || op != dirwatch.Closed)
+		a.last.noteLogClose()
 		return NoEffect
 	case suffix == dbpath.IndexSuffix:
-		a.last.noteLogUse()
-		a.last.index, a.hasIndex = a.last.now, op != dirwatch.Removed
+		a.noteIndex(op)
+		return NoEffect
+	case op == dirwatch.Closed || op == dirwatch.Attributes:
 		return NoEffect
 	}
 	if suffix != dbpath.LogSuffix || op == dirwatch.Written {
@@ -150,6 +165,21 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 	return Write
 }
 
+func (a *Activity) noteIndex(op dirwatch.Op) {
+	m := &a.last
+	switch op {
+	case dirwatch.Attributes:
+	case dirwatch.Closed:
+		m.indexClose, a.hasIndex = m.now, false
+	default:
+		if op == dirwatch.Written && m.indexClose > m.index {
+			m.recovery = m.indexClose
+		}
+		m.noteLogUse()
+		m.index, a.hasIndex = m.now, op != dirwatch.Removed
+	}
+}
+
 func (a *Activity) noteLog(op dirwatch.Op) Effect {
 	m := &a.last
 	switch op {
@@ -166,6 +196,7 @@ func (a *Activity) noteLog(op dirwatch.Op) Effect {
 		return Write
 	case dirwatch.Removed:
 		m.logRemoval, a.hasFrames = m.now, false
+		m.abandoned = m.hidden // the connection has closed in order, and had nothing to copy
 	}
 	return Upkeep
 }

@@ -18,7 +18,7 @@
 //
 //	locks      which of SQLite's locks it has                         locks_linux.go
 //	follower   how far it has looked at the files                     follow_linux.go
-//	logs       the open log and its index, and how far they are read  logs_linux.go, unindexed_linux.go, package wal
+//	logs       the open log and its index, and how far they are read  logs_linux.go, unindexed_linux.go, dropped_linux.go, package wal
 //	journals   the rollback journal that it keeps open                journals_linux.go, package journal
 //	comparer   the Changes that are being read                        compare_linux.go, package pagehash
 //	habits     whether a switch to WAL mode pays                      switch_linux.go

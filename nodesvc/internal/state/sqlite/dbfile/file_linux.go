@@ -81,6 +81,7 @@ func (f *File) open(known Mark) error {
 	} else if h, err := dbformat.ReadHeader(f.db); err == nil && stampOf(&f.stat) == known.withoutLog() {
 		f.accepted.counter = h.Counter
 	}
+	f.logs.readAt, f.logs.indexedAt = f.accepted.moment, f.accepted.moment
 	return f.logs.open(known.Position)
 }
 

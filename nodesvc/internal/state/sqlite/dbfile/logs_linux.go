@@ -32,6 +32,8 @@ type logs struct {
 	isJoined   bool   // the File counts as a connection, so the index is valid
 	isCurrent  bool   // the last read has succeeded
 	isWriting  bool   // a transaction was open then: it can commit without another event
+	readAt     uint64 // the moment before the last read that has succeeded
+	indexedAt  uint64 // the same for a read that has found the index in use
 	progress
 }
 
@@ -76,6 +78,7 @@ func (w *logs) isSame() bool { return w.log.isAt(w.path + dbpath.LogSuffix) }
 // isSame is what that method has just returned.
 func (w *logs) read(p *pending, isSame bool) (found reading, err error) {
 	w.isCurrent = false
+	began := w.activity.soFar().now
 	hadLog := w.log.File != nil
 	if !isSame {
 		if hadLog {
@@ -96,7 +99,18 @@ func (w *logs) read(p *pending, isSame bool) (found reading, err error) {
 	if w.isCurrent = err == nil; err != nil && hadLog && !isSame {
 		p.widen(extentAny)
 	}
+	if err == nil {
+		found.hasLost = found.hasLost || w.hasHiddenWrites()
+		w.markRead(began)
+	}
 	return found, err
+}
+
+func (w *logs) markRead(moment uint64) {
+	w.readAt = moment
+	if w.header.IsValid() {
+		w.indexedAt = moment
+	}
 }
 
 // readRemoved reads the rest of a log that was deleted. Its pages are in the database by now, so it does not matter which were committed.
@@ -117,8 +131,8 @@ func (w *logs) readRemoved(p *pending) (found reading, err error) {
 // continues reports whether the log with these headers still has the frames that were read, of which there are some. If not, hasLost says
 // that it has not restarted either.
 func (w *logs) continues(begun wal.Cursor, header wal.IndexHeader, p *pending) (continues, hasLost bool, err error) {
-	if w.hasDroppedUnsummed() {
-		return false, true, nil
+	if isDropped, err := w.hasDropped(begun, header); isDropped || err != nil {
+		return false, isDropped, err
 	}
 	if w.frames.Frames == 0 || begun.Salt != w.frames.Salt {
 		return false, false, nil
@@ -157,7 +171,7 @@ func (w *logs) readLog(p *pending) (found reading, err error) {
 	}
 	var pages []uint32
 	if err := w.readFrames(&next, header, func(page uint32) { pages = append(pages, page) }); err != nil {
-		if err == errWriting && found.hasLost { // the frames in doubt are the lost ones
+		if err == errWriting && (found.hasLost || w.activity.read().abandoned > w.readAt) { // the frames in doubt are the lost ones
 			err = errLostCommits
 		}
 		return found, err

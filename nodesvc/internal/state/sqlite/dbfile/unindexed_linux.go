@@ -15,7 +15,7 @@ import (
 //
 //   - They are committed up to the last ending that the open connection has written since the log's restart.
 //   - If the census cannot tell who has written that ending, the database is busy until the connection commits again or closes.
-//   - Without a connection they do not count, because SQLite's recovery drops them. If a request may wait for them, that is damage.
+//   - Without a connection they do not count, because SQLite's recovery drops them (dropped_linux.go).
 
 // pageWait is how long a connection may pause between the header and the page of a frame. Without a checksum, nothing else shows that the
 // page was written. If the connection pauses for longer, a later look corrects the page.
@@ -26,6 +26,7 @@ func (w *logs) readUnsummed(l *wal.Cursor, each func(page uint32)) error {
 	if l.PageSize == 0 {
 		return nil
 	}
+	w.noteUnindexed()
 	if err := w.updateCensus(l); err != nil {
 		return err
 	}
@@ -59,6 +60,14 @@ func (w *logs) readUnsummed(l *wal.Cursor, each func(page uint32)) error {
 	}
 	w.activity.unsummed = unindexedCommits{l.Salt, events.now}
 	return nil
+}
+
+// noteUnindexed lets the Activity recognize the kill of a connection that has no index.
+func (w *logs) noteUnindexed() {
+	events := w.activity.soFar()
+	if !events.lacksIndex() && w.hasConnection() && !dbdisk.IsIndexUsed(w.index.File) {
+		w.activity.update(func() { w.activity.last.noIndex = events.now + 1 })
+	}
 }
 
 func (w *logs) updateCensus(l *wal.Cursor) error {
@@ -115,18 +124,6 @@ func (w *logs) awaitPage(l *wal.Cursor, c wal.Candidate) error {
 		return nil
 	}
 	return err
-}
-
-// hasDroppedUnsummed reports whether the connection whose unsummed commits were read has been killed, and another one has come. That one
-// has recovered the log without these commits, although their frames may still be there.
-func (w *logs) hasDroppedUnsummed() bool {
-	read := w.activity.unsummed
-	if !w.frames.LacksSums() || read.salt != w.frames.Salt {
-		return false
-	}
-	events := w.activity.read()
-	isClosed := events.logClose > max(read.moment, events.logArrival)
-	return events.logReuse > read.moment || isClosed && w.isSame() && w.hasConnection()
 }
 
 // Unsummed returns the salt of the log and how many of its frames are committed, if SQLite's recovery would drop some of them. Otherwise

@@ -21,9 +21,12 @@ type unindexed struct {
 	replica *copyOf
 }
 
-func newUnindexed(t *testing.T) *unindexed {
+func newUnindexed(t *testing.T) *unindexed { return newWithLocking(t, "EXCLUSIVE") }
+
+// newWithLocking also makes such a database with an index, if the locking mode is NORMAL.
+func newWithLocking(t *testing.T, mode string) *unindexed {
 	u := &unindexed{t: t, replica: &copyOf{}}
-	u.path, u.c = newLogged(t, "PRAGMA synchronous=OFF", "PRAGMA locking_mode=EXCLUSIVE", "PRAGMA cache_size=5")
+	u.path, u.c = newLogged(t, "PRAGMA synchronous=OFF", "PRAGMA locking_mode="+mode, "PRAGMA cache_size=5")
 	u.c.createRows()
 	u.c.enlarge()
 	u.c.do("INSERT INTO t VALUES (2)")
@@ -66,14 +69,6 @@ func (u *unindexed) needOldSQLite() {
 	if _, frames := u.file.Unsummed(); frames == 0 {
 		u.t.Skip("Python's SQLite writes no unsummed commits")
 	}
-}
-
-func (u *unindexed) replaceService() {
-	if err := u.c.service.kill(); err != nil {
-		u.t.Fatal(err)
-	}
-	u.c = startService(u.t).connect(u.path, 0)
-	u.c.do("PRAGMA locking_mode=EXCLUSIVE")
 }
 
 // TestUnsummedCommitsAreReplicated, and so are those after them. After a restart of the log, their frames do not count again.
@@ -134,29 +129,6 @@ func TestLatePageIsCorrected(t *testing.T) {
 	u.expectReplicated()
 }
 
-// TestRecoveryDropsUnsummedCommits: the next connection after a kill lacks commits that the replicas have, whatever it does.
-func TestRecoveryDropsUnsummedCommits(t *testing.T) {
-	f := func(name string, next func(connection)) {
-		t.Run(name, func(t *testing.T) {
-			u := newUnindexed(t)
-			u.needOldSQLite()
-			u.c.do("INSERT INTO t VALUES (4)")
-			u.expectReplicated()
-			u.replaceService()
-			next(u.c)
-			if _, err := u.file.Changes(0); !errors.Is(err, errLostCommits) {
-				t.Fatalf("the error is %v", err)
-			}
-		})
-	}
-	f("reads", func(c connection) { c.do("SELECT * FROM t") })
-	f("writes", func(c connection) { c.do("UPDATE r SET version = 7 WHERE id = 1") })
-	f("closes", func(c connection) {
-		c.do("SELECT * FROM t")
-		c.close()
-	})
-}
-
 // TestUnreadCommitOfKilledConnectionIsDamage: the service may have responded, so the request has to fail.
 func TestUnreadCommitOfKilledConnectionIsDamage(t *testing.T) {
 	u := newUnindexed(t)
@@ -186,19 +158,4 @@ func TestTidyKeepsUnsummedCommits(t *testing.T) {
 	if u.expectReplicated(); u.c.dump() != before {
 		t.Error("a commit is lost")
 	}
-}
-
-// TestCommitOfKilledConnectionIsNotMixedIn: SQLite has dropped the commit before the File saw it, and writes over its first frames.
-func TestCommitOfKilledConnectionIsNotMixedIn(t *testing.T) {
-	u := newUnindexed(t)
-	u.commitPartlyUnsummed()
-	u.replaceService()
-	for range 12 {
-		u.c.do("INSERT INTO t VALUES (4)")
-		ageLog(t, u.path)
-		if _, err := u.file.Changes(0); !errors.Is(err, dbdisk.ErrBusy) {
-			u.expectReplicated()
-		}
-	}
-	u.expectReplicated()
 }

@@ -201,12 +201,11 @@ func (w *walker) addRoot(number uint32, row []byte) {
 func (w *walker) freeList(trunk, count uint32) {
 	trunks := []uint32{1}
 	for trunk != 0 && w.use(trunks[len(trunks)-1], trunk) {
-		page := w.read(trunk)
-		leaves := min(binary.BigEndian.Uint32(page[4:]), uint32(w.usable/4-2))
-		for i := range leaves {
-			w.use(trunk, binary.BigEndian.Uint32(page[8+4*i:]))
+		page := Trunk(w.read(trunk)[:w.usable])
+		for leaf := range page.Leaves {
+			w.use(trunk, leaf)
 		}
-		trunks, trunk, count = append(trunks, trunk), binary.BigEndian.Uint32(page), count-1-binary.BigEndian.Uint32(page[4:])
+		trunks, trunk, count = append(trunks, trunk), page.Next(), count-1-page.Count()
 	}
 	if count != 0 {
 		w.fail(1, "counts other free pages than there are", trunks...)

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/stead-io/stead/internal/sqlite/dbformat"
+	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/btree"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile/pagehash"
 )
 
@@ -55,14 +56,12 @@ func (w *Written) addNew(count uint32, size int64) {
 // addFree adds the free pages that a page lists, if it may be a trunk of the free list. A transaction changes the trunk when it takes one
 // of them. It may have given that page back, so the trunk's new content does not tell which. Overflow pages can look like trunks, which
 // only adds pages.
-func (w *Written) addFree(page []byte, count uint32) {
-	next := binary.BigEndian.Uint32(page)
-	leaves := binary.BigEndian.Uint32(page[4:])
-	if next > count || leaves > uint32(len(page)/4-2) {
+func (w *Written) addFree(page btree.Trunk, count uint32) {
+	if page.Next() > count || page.Count() > page.Room() {
 		return
 	}
-	for i := range leaves {
-		if leaf := binary.BigEndian.Uint32(page[8+4*i:]); leaf <= count {
+	for leaf := range page.Leaves {
+		if leaf <= count {
 			w.Unused[leaf] = true
 		}
 	}

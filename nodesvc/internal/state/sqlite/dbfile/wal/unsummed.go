@@ -35,6 +35,7 @@ type Candidate struct {
 	IsOfLog    bool // it is not left from before the log's restart
 	IsWhole    bool // its checksum shows that its page was written. SQLite writes the header first
 	FollowsGap bool // an earlier frame has a wrong checksum
+	LacksSums  bool // it or an earlier frame has none
 }
 
 // LacksSums reports whether SQLite's recovery would drop some of the commits that were read.
@@ -71,6 +72,7 @@ func (l *Cursor) Candidates(log io.ReaderAt) (candidates []Candidate, err error)
 		return nil, err
 	}
 	frame, previous, sum, hasGap := make([]byte, FrameHeaderSize+l.PageSize), FrameHeader(l.Last), l.Sum, false
+	lacksSums := false
 	for number := l.Frames + 1; number <= last; number++ {
 		if n, err := log.ReadAt(frame, l.Offset(number)); n < len(frame) {
 			return candidates, pageio.IgnoreEOF(err)
@@ -79,8 +81,11 @@ func (l *Cursor) Candidates(log io.ReaderAt) (candidates []Candidate, err error)
 		isWhole := h.isSummed() && l.add(l.add(sum, frame[:8]), frame[FrameHeaderSize:]) == h.sum()
 		isWrong := h.isSummed() && !isWhole && !previous.isUnsummedEnding()
 		awaitsSums := hasGap && !h.isSummed()
+		lacksSums = lacksSums || !h.isSummed()
 		if ending, found := endings[number]; found && ending == h && !isWrong && !awaitsSums {
-			candidates = append(candidates, Candidate{Ending: endingOf(number, frame), IsOfLog: number <= lastOfLog, IsWhole: isWhole, FollowsGap: hasGap})
+			candidates = append(candidates, Candidate{
+				Ending: endingOf(number, frame), IsOfLog: number <= lastOfLog, IsWhole: isWhole, FollowsGap: hasGap, LacksSums: lacksSums,
+			})
 		}
 		previous, sum, hasGap = h, h.sum(), hasGap || isWrong
 	}
