@@ -97,7 +97,7 @@ chaos-mutants: ## chaos with nodes or members whose protocol is broken, MUTANT_T
 twin: export TWIN_STEPS := $(value TWIN_STEPS)
 twin: export TWIN_SKIP := $(value TWIN_SKIP)
 twin: ## the same requests to a service with SQLite and plain files, alone and behind sidecars under faults: TWIN_TIME (5m)
-	@cd tests/twin && go test -count=1 -v -timeout 0 -parallel 5 -run '^TestTwins$$/$(TWIN_ONLY)' -twin-time $(TWIN_TIME) -twin-seed $(or $(TWIN_SEED),0) \
+	@cd tests/twin && go test -count=1 -v -timeout 0 -parallel 6 -run '^TestTwins$$/$(TWIN_ONLY)' -twin-time $(TWIN_TIME) -twin-seed $(or $(TWIN_SEED),0) \
 		-twin-binary '$(abspath $(TWIN_BINARY))' -twin-steps "$$TWIN_STEPS" -twin-skip "$$TWIN_SKIP" $(TWIN_FLAGS)
 
 twin-mutants: ## the twin test with sidecars that are broken on purpose, at most MUTANT_TIME (4m) each: fails unless it finds them all

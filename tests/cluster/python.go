@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"os"
 	"os/exec"
 	"sync"
 	"testing"
@@ -17,4 +18,17 @@ func Python(t testing.TB) string {
 		t.Skip("python3 is not installed")
 	}
 	return string(path)
+}
+
+// NewestSQLite returns the directory that has include and lib of the newest SQLite, or skips the test.
+func NewestSQLite(t testing.TB) string {
+	t.Helper()
+	dir := os.Getenv("NEWEST_SQLITE")
+	if dir == "" {
+		t.Skip("NEWEST_SQLITE names no directory with the newest SQLite")
+	}
+	if _, err := os.Stat(dir + "/lib/libsqlite3.so"); err != nil { // or the system's would take its place
+		t.Fatal(err)
+	}
+	return dir
 }

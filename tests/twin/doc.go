@@ -2,15 +2,17 @@
 // cluster of three sidecars that are killed, restarted and drained. Responses and final contents must be equal, unless the
 // cluster has refused or warned as its contract says. The package has only tests, which need Linux and python3. `make twin` runs them.
 //
-// The variants are the patterns {key}.db and {key}/*.db, --per-key, --files and "large". `make test-state` runs one sequence for each,
-// with every habit except the largest database.
+// The variants are the patterns {key}.db and {key}/*.db, --per-key, --files, "large" and "newest". The last one is --per-key with the SQLite
+// in the directory NEWEST_SQLITE, which {key}/*.db has too; the others have the system's. `make test-state` runs one sequence for each, with
+// every habit except the largest database.
 //
 // # Steps
 //
 // steps_test.go draws the sequences. A step has three parts:
 //
 //   - A habit is what the service does with a database: a journal mode, a checkpoint, a kept connection, a reader that stays,
-//     VACUUM INTO, a rename, a link and so on. A new habit is one row in testdata/habits.py.
+//     VACUUM INTO, a rename, a link and so on. A new habit is one row in testdata/habits.py. Those of modes.py combine each locking and
+//     journal mode with a small cache, savepoints and writes in the background.
 //   - A route is how the habit gets there: a request for the key, alone or beside others; one with an Upgrade that the service
 //     ignores; one for another key, of the same or another node; one without a key; or a job.
 //   - A fault may follow the response at once: kill -9 of the key's node, a restart, a drain, or the return of a node.

@@ -26,11 +26,20 @@ type service struct {
 	pattern string // absolute
 }
 
-func newService(t *testing.T, pattern string) (s service, command []string) {
+func newService(t *testing.T, v variant) (s service, command []string) {
 	dir := t.TempDir()
-	s = service{address: cluster.FreeAddress(t), pattern: filepath.Join(dir, "data", pattern)}
+	s = service{address: cluster.FreeAddress(t), pattern: filepath.Join(dir, "data", v.pattern)}
 	_, port, _ := net.SplitHostPort(s.address) // the address is valid
-	return s, []string{cluster.Python(t), "-BS", "testdata/service.py", port, s.pattern, filepath.Join(dir, "outside")}
+	return s, append(v.program(t), port, s.pattern, filepath.Join(dir, "outside"))
+}
+
+// program returns the command of the service, without its arguments.
+func (v variant) program(t *testing.T) []string {
+	command := []string{cluster.Python(t), "-BS", "testdata/service.py"}
+	if !v.isNewest {
+		return command
+	}
+	return append([]string{"env", "LD_PRELOAD=" + cluster.NewestSQLite(t) + "/lib/libsqlite3.so"}, command...)
 }
 
 // node is a sidecar with its service.
@@ -65,7 +74,7 @@ type twins struct {
 
 func startTwins(t *testing.T, binary string, v variant, counts *counts) *twins {
 	w := &twins{t: t, binary: binary, variant: v, counts: counts, patience: patience}
-	alone, command := newService(t, v.pattern)
+	alone, command := newService(t, v)
 	w.alone = alone
 	cluster.Run(t, "the service alone", command[0], command[1:]...)
 	w.cluster = cluster.Start(t, cluster.Options{Members: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
@@ -87,14 +96,14 @@ func startTwins(t *testing.T, binary string, v variant, counts *counts) *twins {
 
 // startNode starts a node that is not taken for down on a busy machine, so that slots move only after the faults of a sequence.
 func (w *twins) startNode(id api.NodeID) *node {
-	s, command := newService(w.t, w.pattern)
+	s, command := newService(w.t, w.variant)
 	n := &node{service: s, id: id, dataDir: w.t.TempDir(), differences: map[string]bool{}}
 	// The service keeps no rows in memory. A restart for caches would close the connections that its habits keep, and a job's write
 	// just before the restart would be set aside.
 	mode := append([]string{"--health", "", "--health-interval", "100ms", "--health-failures", "200", "--sqlite", s.pattern,
 		"--caches=false", "--upstream", s.address, "--"}, command...)
 	if w.isPerKey() {
-		mode = perKeyArguments(cluster.Python(w.t), w.t.TempDir())
+		mode = perKeyArguments(w.program(w.t), w.t.TempDir())
 	} else if w.hasFiles() {
 		mode = append([]string{"--files", filesOf(s.pattern)}, mode...)
 	}

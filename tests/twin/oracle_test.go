@@ -29,6 +29,8 @@ const (
 	expectLinked expectation = "linked"
 	// The same, or a refusal that names the file.
 	expectUnsupported expectation = "unsupported"
+	// The response is that of the service alone. With --sqlite, the key's later requests may be refused while the connection stays.
+	expectLocking expectation = "locking"
 	// The same, and a warning that names the file, which stays where it is.
 	expectUnmatched expectation = "unmatched"
 	// A refusal and a warning that name the file. Its bytes are set aside.
@@ -132,7 +134,7 @@ func (r *trial) judge(a *action) (err error) {
 		if err = r.checkEqual(a); err == nil {
 			err = r.checkUnmatched(a)
 		}
-	case expect == expectEqual || expect == expectLinked || expect == expectUnsupported:
+	case expect == expectEqual || expect == expectLinked || expect == expectUnsupported || expect == expectLocking:
 		err = r.checkEqual(a)
 	default:
 		err = fmt.Errorf("there is no expectation %q", expect)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -29,7 +30,7 @@ func (w *twins) suits(h habit) bool {
 		return w.isLarge && h.Shortcut != ""
 	}
 	if w.isPerKey() {
-		return h.Expect == expectEqual && !h.NewKey
+		return (h.Expect == expectEqual || h.Expect == expectLocking) && !h.NewKey
 	}
 	if w.pattern == filesPattern { // the service must close its files
 		return h.Files && h.Name != "file-kept" && h.Name != "file-mapped" || h.Name == "delete-key"
@@ -38,9 +39,9 @@ func (w *twins) suits(h habit) bool {
 }
 
 // perKeyArguments returns what follows the flags that all sidecars have.
-func perKeyArguments(python, outside string) []string {
+func perKeyArguments(program []string, outside string) []string {
 	// The habits link and rename files between the key's directory and one outside of it, which isolation rules out.
-	return []string{"--per-key", "--no-isolation", "--create-on-request", "--", python, "-BS", "testdata/service.py", "{port}", "{data}/db/*.db", outside}
+	return slices.Concat([]string{"--per-key", "--no-isolation", "--create-on-request", "--"}, program, []string{"{port}", "{data}/db/*.db", outside})
 }
 
 // beginStep returns the key of a step that is always a request for its key, and that request.

@@ -31,14 +31,16 @@ var (
 type variant struct {
 	name, pattern string
 	isLarge       bool // it has the habits that could fool a shortcut, and no others
+	isNewest      bool // its service has the SQLite in NEWEST_SQLITE, and not the system's
 }
 
 var variants = []variant{
 	{name: "file", pattern: "{key}.db"},
-	{name: "directory", pattern: "{key}/*.db"},
+	{name: "directory", pattern: "{key}/*.db", isNewest: true},
 	{name: "per-key", pattern: perKeyPattern},
 	{name: "files", pattern: filesPattern},
 	{name: "large", pattern: perKeyPattern, isLarge: true},
+	{name: "newest", pattern: perKeyPattern, isNewest: true},
 }
 
 // sequencesPerCluster is for long runs: some faults need a cluster that has been in use.

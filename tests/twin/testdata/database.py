@@ -84,8 +84,11 @@ class Database:
         if purpose != "exclusive":
             self.release("exclusive")
         if not self.keeps(purpose):
-            kept.setdefault(self.path, {})[purpose] = self.connect(*pragmas)
+            self.adopt(purpose, self.connect(*pragmas))
         return kept[self.path][purpose]
+
+    def adopt(self, purpose: str, db: sqlite3.Connection) -> None:
+        kept.setdefault(self.path, {})[purpose] = db
 
     def keeps(self, purpose: str) -> bool:
         return purpose in kept.get(self.path, {})

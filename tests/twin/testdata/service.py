@@ -18,10 +18,11 @@ from files import FILE_HABITS, tree
 from habits import HABITS
 from journals import JOURNAL_HABITS
 from logs import LOG_HABITS
+from modes import MODE_HABITS
 from sessions import SESSION_HABITS
 
 PORT, PATTERN, OUTSIDE = sys.argv[1:]
-ALL_HABITS = {**HABITS, **FILE_HABITS, **JOURNAL_HABITS, **LOG_HABITS, **SESSION_HABITS}
+ALL_HABITS = {**HABITS, **FILE_HABITS, **JOURNAL_HABITS, **LOG_HABITS, **MODE_HABITS, **SESSION_HABITS}
 
 
 def contents(d: Database) -> dict[str, Any]:

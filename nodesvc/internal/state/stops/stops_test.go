@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -72,12 +73,7 @@ func TestStops(t *testing.T) {
 	t.Run("system", func(t *testing.T) { testStops(t, tried, buildWriter(t)) })
 	t.Run("newest", func(t *testing.T) {
 		tier.Long(t)
-		dir := os.Getenv("NEWEST_SQLITE")
-		if dir == "" {
-			t.Skip("NEWEST_SQLITE names no directory with the newest SQLite")
-		}
-		_, err := os.Stat(dir + "/lib/libsqlite3.so") // or the compiler would take the system's
-		check(t, err)
+		dir := cluster.NewestSQLite(t)
 		testStops(t, tried, buildWriter(t, "-I"+dir+"/include", "-L"+dir+"/lib", "-Wl,-rpath,"+dir+"/lib"))
 	})
 }
