@@ -5,7 +5,6 @@ package kubernetes
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -31,23 +30,7 @@ func TestOnlyNewInstallationsRefuseAlarms(t *testing.T) {
 // TestRefusalOfAlarmsIsRemembered renders the whole chart as a new installation. The user's own flag comes last, and so wins.
 func TestRefusalOfAlarmsIsRemembered(t *testing.T) {
 	needHelm(t)
-	chart := t.TempDir()
-	if err := os.CopyFS(chart, os.DirFS(chartDir)); err != nil {
-		t.Fatal(err)
-	}
-	// Of two definitions, Helm uses the one whose file sorts first.
-	const founding = `{{ define "stead.foundingFlag" }}{{ last . }}{{ end }}`
-	if err := os.WriteFile(chart+"/templates/_founding.tpl", []byte(founding), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	output, err := helm("template", release, chart, "--set", "proxies.args[0]=--refuse-alarms=false")
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := decode(output)
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := renderWithHelper(t, `{{ define "stead.foundingFlag" }}{{ last . }}{{ end }}`, "proxies.args[0]=--refuse-alarms=false")
 	if got := r.statefulSets["stead-node"].Annotations; !maps.Equal(got, map[string]string{"stead.io/refuse-alarms": "true"}) {
 		t.Errorf("the nodes have the annotations %v", got)
 	}

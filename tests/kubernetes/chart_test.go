@@ -174,13 +174,16 @@ func expectHelper(t *testing.T, helper string, existing map[string]string, want 
 	needHelm(t)
 	object := fmt.Sprintf(`{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: is-{{ include %q . }}-here}}`, helper)
 	responses := map[string]string{
-		"/version":      `{"major": "1", "minor": "33", "gitVersion": "v1.33.0"}`,
-		"/api":          `{"versions": []}`,
-		"/apis":         `{"groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]}]}`,
-		"/apis/apps/v1": `{"groupVersion": "apps/v1", "resources": [{"name": "statefulsets", "kind": "StatefulSet", "namespaced": true}]}`,
+		"/version": `{"major": "1", "minor": "33", "gitVersion": "v1.33.0"}`,
+		"/api":     `{"versions": []}`,
+		"/apis": `{"groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]},
+			{"name": "networking.k8s.io", "versions": [{"groupVersion": "networking.k8s.io/v1", "version": "v1"}]}]}`,
+		"/apis/networking.k8s.io/v1": `{"groupVersion": "networking.k8s.io/v1", "resources": [{"name": "networkpolicies", "kind": "NetworkPolicy", "namespaced": true}]}`,
+		"/apis/apps/v1":              `{"groupVersion": "apps/v1", "resources": [{"name": "statefulsets", "kind": "StatefulSet", "namespaced": true}]}`,
 	}
 	for path, body := range existing {
 		responses["/apis/apps/v1/namespaces/"+path] = body
+		responses["/apis/networking.k8s.io/v1/namespaces/"+path] = body
 	}
 	kubernetes := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, found := responses[r.URL.Path]

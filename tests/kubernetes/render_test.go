@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -68,6 +69,28 @@ func render(values ...string) (*rendered, error) {
 		return nil, err
 	}
 	return decode(output)
+}
+
+// renderWithHelper renders the chart with another definition of a helper, such as one that looks at the cluster.
+func renderWithHelper(t *testing.T, definition, values string) *rendered {
+	t.Helper()
+	chart := t.TempDir()
+	if err := os.CopyFS(chart, os.DirFS(chartDir)); err != nil {
+		t.Fatal(err)
+	}
+	// Of two definitions, Helm uses the one whose file sorts first.
+	if err := os.WriteFile(chart+"/templates/_first.tpl", []byte(definition), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	output, err := helm("template", release, chart, "--set", values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := decode(output)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 // decode decodes objects as strictly as the API does with --validate=strict.

@@ -62,7 +62,7 @@ service:
 #
 # The pods of `stead nodes sync` may only list the namespace's EndpointSlices. If more than half of the Service's pods go at once,
 # `kubectl logs deployment/stead-sync` shows a command that confirms it; run that with `kubectl exec deployment/stead-sync --`.
-# For caches, put --cache into control.args. Without TLS, Prometheus needs a NetworkPolicy of its own to reach the members. To keep
+# For caches, put --cache into control.args. Without TLS, Prometheus reaches the members only if networkPolicy.admit names it. To keep
 # TLS, set tls.issuer, and have each pod serve TLS with a node's certificate for its name.
 sync:
   service: ""             # its name, or NAME:PORT if it has several ports
@@ -98,5 +98,15 @@ tls:
   enabled: true
   nodes: 20               # a job makes certificates for this many nodes
   issuer: {}              # or a cert-manager issuer makes them, such as {name: stead, kind: Issuer}; this needs its csi-driver
+
+# Without TLS, NetworkPolicies close the members, the nodes and the admin ports to all pods but the release's own, and those of admit and
+# scrapers. All of these have the rights of an operator, so narrow scrapers to your Prometheus. Each entry is one of a policy's `from`.
+networkPolicy:
+  clients: []             # who reaches the proxies' other ports; empty: everyone, even if a policy of your own admits fewer
+  admit: null             # pods that use a client library or the control API, such as [{podSelector: {matchLabels: {app: shop}}}]
+  scrapers:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels: {app.kubernetes.io/name: prometheus}
 
 clusterDomain: cluster.local

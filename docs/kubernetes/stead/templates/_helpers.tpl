@@ -55,6 +55,18 @@ Without access to the cluster, as in helm template, every upgrade looks like an 
 {{ (.Values.sync | default dict).service | default "" }}
 {{- end }}
 
+{{/* Not empty if members and nodes stay open to all pods. They do in an installation that has had no policy for its members, because
+its pods may use them through client libraries. That ends when networkPolicy.admit is set. */}}
+{{- define "stead.staysOpen" -}}
+{{- $name := printf "%s-control" (include "stead.name" .) -}}
+{{- $isDecided := kindIs "slice" (.Values.networkPolicy | default dict).admit -}}
+{{- if and (not $isDecided) (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) -}}
+{{- if not (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace $name) -}}
+true
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{- define "stead.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}

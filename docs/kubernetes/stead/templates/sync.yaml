@@ -40,27 +40,6 @@ subjects:
   - kind: ServiceAccount
     name: {{ $name }}
     namespace: {{ .Release.Namespace }}
-{{- if not .Values.tls.enabled }}
----
-# Without certificates, any client that reaches a member is an operator.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: {{ include "stead.name" . }}-control
-  labels:
-    {{- include "stead.labels" (list . "control") | nindent 4 }}
-spec:
-  podSelector:
-    matchLabels:
-      {{- include "stead.selector" (list . "control") | nindent 6 }}
-  policyTypes: [Ingress]
-  ingress:
-    - from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: stead
-              app.kubernetes.io/instance: {{ .Release.Name }}
-{{- end }}
 ---
 apiVersion: apps/v1
 kind: Deployment

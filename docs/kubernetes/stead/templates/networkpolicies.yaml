@@ -1,0 +1,44 @@
+{{- /* Without certificates, any client that reaches a member or a node is an operator, and any client can read an admin port. */ -}}
+{{- if not .Values.tls.enabled }}
+{{- $policy := .Values.networkPolicy | default dict }}
+{{- $own := dict "podSelector" (dict "matchLabels" (dict "app.kubernetes.io/name" "stead" "app.kubernetes.io/instance" .Release.Name)) }}
+{{- $admitted := prepend ($policy.admit | default list) $own }}
+{{- $withScrapers := concat $admitted ($policy.scrapers | default list) }}
+{{- /* For each component, who reaches all of its ports. */}}
+{{- $components := dict "proxy" $withScrapers }}
+{{- if include "stead.syncedService" . }}
+{{- $_ := set $components "control" $admitted }}
+{{- else if not (include "stead.staysOpen" .) }}
+{{- $_ := set $components "control" $withScrapers }}
+{{- $_ := set $components "node" $withScrapers }}
+{{- end }}
+{{- range $component, $from := $components }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "stead.name" $ }}-{{ $component }}
+  labels:
+    {{- include "stead.labels" (list $ $component) | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "stead.selector" (list $ $component) | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        {{- toYaml $from | nindent 8 }}
+    {{- if eq $component "proxy" }}
+    # All ports but admin. The ranges are for those that proxies.args adds; some networks ignore them.
+    - ports:
+        - {port: 8080}
+        - {port: 8089}
+        - {port: 1, endPort: 8079}
+        - {port: 8082, endPort: 65535}
+      {{- with $policy.clients }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
+{{- end }}
+{{- end }}
