@@ -1,13 +1,16 @@
 package controlplane
 
 import (
+	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/tests/tier"
+	"github.com/stead-io/stead/internal/access"
 )
 
 // TestConsoleIsServed: a member serves the pages, and leads browsers to them.
@@ -37,54 +40,51 @@ func TestConsoleIsServed(t *testing.T) {
 	f("GET", "/ui", "", 307, "/ui/")
 	f("GET", "/", "Accept: text/html,*/*;q=0.8", 303, "ui/")
 	f("GET", "/", "Accept: */*", 404, "")
-	f("GET", "/v1/cluster", "Sec-Fetch-Site: cross-site", 200, "")
+	f("GET", "/v1/cluster", "Sec-Fetch-Site: cross-site", 403, "")
 	f("PATCH", "/v1/cluster", "Sec-Fetch-Site: cross-site", 403, "")
 	f("PATCH", "/v1/cluster", "Origin: http://example.com", 403, "")
 	f("PATCH", "/v1/cluster", "Origin: http://"+member.APIAddr(), 200, "")
 }
 
-// TestOtherSitesGetNoKeys: a member takes requests about keys and jobs from its own pages and from programs, but not from other pages.
-func TestOtherSitesGetNoKeys(t *testing.T) {
-	tier.Long(t)
+// TestPagesOfOtherSites: without TLS, a browser needs a name of the cluster or a valid token, also on the routes that need no token. A page
+// that has neither does not learn the cluster's id.
+func TestPagesOfOtherSites(t *testing.T) {
 	t.Parallel()
-	member := newLone(t, nil)
-	var sent sync.WaitGroup // a request that passes may wait half a minute for a node
-	defer sent.Wait()
-	f := func(refused bool, headers ...string) {
+	const token = "ann-0123456789abcdef"
+	file := filepath.Join(t.TempDir(), "tokens")
+	if err := os.WriteFile(file, []byte("operator ann "+token), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	tokens, err := access.LoadTokens(file, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	member := newLone(t, func(c *Config) { c.Tokens = tokens })
+	f := func(status int, host string, headers ...string) {
 		t.Helper()
-		for _, path := range []string{"/v1/keys", "/v1/keys/show?key=a", "/v1/%6beys", "/v1/jobs", "/v1/archive", "/v1/archive/history?key=a"} {
-			request, err := http.NewRequest("GET", "http://"+member.APIAddr()+path, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, header := range headers {
-				name, value, _ := strings.Cut(header, ": ")
-				request.Header.Set(name, value)
-			}
-			request.Host = request.Header.Get("Host")
-			sent.Go(func() {
-				response, err := http.DefaultClient.Do(request)
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				_ = response.Body.Close()
-				if (response.StatusCode == http.StatusForbidden) != refused || response.Header.Get("Access-Control-Allow-Origin") != "" {
-					t.Errorf("%s with %q: %d %v", path, headers, response.StatusCode, response.Header)
-				}
-			})
+		request, err := http.NewRequest("GET", "http://"+member.APIAddr()+"/v1/roster", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Host = host
+		for _, header := range headers {
+			name, value, _ := strings.Cut(header, ": ")
+			request.Header.Set(name, value)
+		}
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = response.Body.Close()
+		if namesCluster := response.Header[api.HeaderCluster] != nil; response.StatusCode != status || namesCluster != (status == http.StatusOK) {
+			t.Errorf("%s with %q: %d %v", host, headers, response.StatusCode, response.Header)
 		}
 	}
-	const browser, actor = "Accept-Language: en", "Stead-Actor: console"
-	f(false)
-	f(false, "Host: control.example")
-	f(false, "Host: control.example", "Accept-Language: *", "Sec-Fetch-Mode: cors") // Node.js
-	f(false, browser, "Sec-Fetch-Site: same-origin")
-	f(false, browser, "Sec-Fetch-Site: none", "Host: localhost:7400")
-	f(false, browser, actor, "Host: [2001:db8::1]:7400")
-	f(true, browser, "Sec-Fetch-Site: cross-site")
-	f(true, browser, actor, "Sec-Fetch-Site: same-site")
-	f(true, browser)
-	f(true, browser, actor, "Host: other.example")
-	f(true, browser, "Sec-Fetch-Site: same-origin", "Host: other.example")
+	const browser = "Accept-Language: en"
+	f(200, "balancer.example")
+	f(200, "localhost:9400", browser)
+	f(200, "balancer.example", browser, "Authorization: Bearer "+token)
+	f(403, "other.example", browser)
+	f(403, "other.example", browser, "Authorization: Bearer guessed")
+	f(421, "shop.example", browser, "Stead-Node: n1") // a proxy must learn that the node is elsewhere
 }

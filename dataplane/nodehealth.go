@@ -38,7 +38,7 @@ func (h *nodeHealth) logWrongNode(to upstream.Target, err error) {
 		return
 	}
 	text := "a node's address is used by another node"
-	if ring := h.routes.Ring(); ring != nil && wrong.cluster != ring.View.Table.Cluster {
+	if ring := h.routes.Ring(); ring != nil && wrong.cluster != "" && wrong.cluster != ring.View.Table.Cluster {
 		text = "a node's address is used by a node of another cluster"
 	}
 	h.logger.Warn(text, "node", to.Node, "address", to.Address, "used_by", wrong.node, "its_cluster", wrong.cluster)

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/internal/http/poller"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/internal/routing"
@@ -231,7 +232,7 @@ func (p *Proxy) adminConfig() admin.Config {
 	config := &p.settings.initial
 	return admin.Config{
 		Ring: p.routes.Ring, Ready: p.Ready, Settings: func() any { return p.settings.status.show() }, Metrics: p.metrics.handler(),
-		Consent: p.floating.consent, Logger: p.logger,
+		Consent: p.floating.consent, Pages: pageguard.At(config.AdminListen, config.Advertise), Logger: p.logger,
 		RequestTimeout: config.HeadTimeout, ResponseTimeout: config.StreamTimeout, IdleTimeout: config.IdleTimeout,
 	}
 }

@@ -20,7 +20,8 @@ const InternalPrefix = api.ReservedPrefix
 // this node, its requests wait for up to Config.ParkWait. A request that arrives after its proxy has stopped waiting for the
 // response gets 421 too, and so does one for a node that had this node's address before.
 // Guard also enforces the limits of keys, and lets keys take turns while next is saturated. It removes the headers Stead-Alarm,
-// Stead-Alarm-Attempt and Stead-Job, so no caller can pass for an alarm or a job.
+// Stead-Alarm-Attempt and Stead-Job, so no caller can pass for an alarm or a job. A web page of another site that sends its request to the
+// node, and not to a proxy, gets 403.
 //
 // Every response carries the epoch of the slot in the header Stead-Epoch, except a 421 that next writes itself, and what
 // next writes to a hijacked connection. On a node with a Service, the guard also serves the paths below InternalPrefix.
@@ -31,6 +32,13 @@ const InternalPrefix = api.ReservedPrefix
 //
 // Unless [Node.HandleAlarms] names another one, the handler of the first call also gets the requests of alarms.
 func (n *Node) Guard(next http.Handler) http.Handler { return n.node.Guard(next) }
+
+// Private returns a handler for routes that are only for those who connect to the node directly, such as its metrics. It responds with
+// 403 to every request that a proxy or a client library has routed, and to web pages of other sites. Put it beside [Node.Guard]:
+//
+//	mux.Handle("/", node.Guard(service))
+//	mux.Handle("GET /metrics", node.Private(metrics))
+func (n *Node) Private(next http.Handler) http.Handler { return n.node.Requests.Private(next) }
 
 // Route is what the guard has found out about a request.
 type Route struct {

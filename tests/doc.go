@@ -28,6 +28,7 @@
 // # Tests that a change must have
 //
 //   - Each route of a member, node or proxy needs a line in internal/routes/routes.txt, which says what a token gets from it.
+//     TestPagesOnEveryRoute and TestVisitorsOnEveryRoute then check that web pages and the proxies' clients get nothing from it.
 //   - A route of the control API needs a row in openapi/operations_test.go, and a new message or field needs a comment. TestExtremeValues
 //     then sends the row's requests with special values in each field and parameter. If a member accepts or returns what the document
 //     refuses, either refuse the value, or add the field to the constraints there. Reports from Stead's own processes, such as beats, get

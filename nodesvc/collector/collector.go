@@ -1,7 +1,9 @@
 // Package collector exports the metrics of a node to Prometheus.
 //
 //	registry := collector.Registry(node) // a *nodesvc.Node
-//	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+//	mux.Handle("GET /metrics", node.Private(promhttp.HandlerFor(registry, promhttp.HandlerOpts{})))
+//
+// Without [nodesvc.Node.Private], the proxies' clients could read the metrics.
 //
 // It owns the names of the metrics. Package nodesvc counts, and does not import Prometheus, so services that use other metrics do not
 // either.

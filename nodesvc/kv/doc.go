@@ -17,6 +17,8 @@
 //	GET    /v1/slots     the slots of which this node is primary, with their epochs
 //	GET    /livez /readyz /metrics
 //
+// Only the entries can be reached through a proxy.
+//
 // Two byte strings identify an entry: the sharding key, which the proxy has found in the request, and the name, which is the path
 // segment after /kv/, percent-decoded once. So requests with the same path and different sharding keys are about different entries.
 //

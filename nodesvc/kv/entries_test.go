@@ -312,15 +312,15 @@ func TestConcurrentConditionalWrites(t *testing.T) {
 // The server has its own paths for health checks, its slots and metrics.
 func TestAdministrativePaths(t *testing.T) {
 	server := openServer(t, "")
-	expect(t, "livez", do(t, server, "GET", "/livez", ""), 200, "")
-	expect(t, "readyz", do(t, server, "GET", "/readyz", ""), 200, "")
-	expect(t, "post livez", do(t, server, "POST", "/livez", ""), 405, api.CodeMethodNotAllowed)
-	slots := do(t, server, "GET", "/v1/slots", "")
+	expect(t, "livez", doWithoutKey(t, server, "GET", "/livez", ""), 200, "")
+	expect(t, "readyz", doWithoutKey(t, server, "GET", "/readyz", ""), 200, "")
+	expect(t, "post livez", doWithoutKey(t, server, "POST", "/livez", ""), 405, api.CodeMethodNotAllowed)
+	slots := doWithoutKey(t, server, "GET", "/v1/slots", "")
 	if !strings.HasPrefix(slots.body, `{"node":"n0","version":{"generation":1,"number":1},"slots":[{"slot":0,"epoch":1},{"slot":1,"epoch":1},`) {
 		t.Errorf("slots: %.200s", slots.body)
 	}
 	do(t, server, "BREW", "/kv/a", "")
-	metrics := do(t, server, "GET", "/metrics", "").body
+	metrics := doWithoutKey(t, server, "GET", "/metrics", "").body
 	for _, line := range []string{
 		`stead_node_slots 256`, `stead_node_ring_version 1`, `stead_node_registrations_total 1`,
 		`stead_kv_requests_total{method="GET",status="200"} 3`, `stead_kv_requests_total{method="other",status="405"} 2`,

@@ -138,7 +138,12 @@ type response struct {
 // do sends a request with the sharding key acme. header has lines such as "Name: value".
 func do(t testing.TB, server *Server, method, path, body string, header ...string) response {
 	t.Helper()
-	got, err := try(server, method, path, strings.NewReader(body), append(header, api.HeaderKey+": acme")...)
+	return doWithoutKey(t, server, method, path, body, append(header, api.HeaderKey+": acme")...)
+}
+
+func doWithoutKey(t testing.TB, server *Server, method, path, body string, header ...string) response {
+	t.Helper()
+	got, err := try(server, method, path, strings.NewReader(body), header...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,23 +20,17 @@ func (s *Server) routes() http.Handler {
 		"/readyz":   probe(s.serveReady),
 		"/metrics":  s.metrics.handler(),
 	}
-	forClients := s.node.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fixed[rawPath(r.RequestURI)].ServeHTTP(w, r) }))
+	own := s.node.Requests.Private(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fixed[rawPath(r.RequestURI)].ServeHTTP(w, r) }))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.node.Requests.RefuseWrongNode(w, r) {
-			return
-		}
 		path := rawPath(r.RequestURI)
-		handler, known := fixed[path]
 		switch {
 		case strings.HasPrefix(path, entryPrefix) || strings.HasPrefix(path, nodesvc.InternalPrefix):
 			entries.ServeHTTP(w, r)
-		case known && r.Header[api.HeaderKey] != nil:
-			forClients.ServeHTTP(w, r)
-		case known:
-			handler.ServeHTTP(w, r)
+		case fixed[path] != nil:
+			own.ServeHTTP(w, r)
+		case s.node.Requests.RefuseMisdirected(w, r):
 		default:
-			api.NewProblem(api.CodeNotFound, "%s is not served here", api.Truncate(r.RequestURI)).
-				WithNext("entries are at /kv/{name}, the node's slots at /v1/slots").WriteTo(w)
+			api.NewProblem(api.CodeNotFound, "%s is not served here", api.Truncate(r.RequestURI)).WithNext("entries are at /kv/{name}").WriteTo(w)
 		}
 	})
 }

@@ -100,6 +100,29 @@ func TestWrongNode(t *testing.T) {
 	}
 }
 
+// TestStrangers: visitors get only entries, and a page cannot pose as a proxy or learn how to.
+func TestStrangers(t *testing.T) {
+	server := openServer(t, "")
+	id := string(server.node.View().Table.Cluster)
+	const key, page = "Stead-Key: acme", "Origin: http://other.example"
+	routed := api.HeaderCluster + ": " + id
+	for _, path := range []string{"/v1/slots", "/livez", "/readyz", "/metrics", "/.stead/slots", "/.stead/slots/1/digest", "/.stead/peer"} {
+		for _, header := range [][]string{{routed}, {routed, key}, {key}, {page}, {page, routed, "Stead-Actor: page"}} {
+			expect(t, fmt.Sprint(path, header), doWithoutKey(t, server, "GET", path, "", header...), 403, api.CodeForbidden)
+		}
+	}
+	expect(t, "the doctor", doWithoutKey(t, server, "GET", "/metrics", "", routed, "Stead-Actor: doctor"), 200, "")
+	expect(t, "a visitor", doWithoutKey(t, server, "PUT", "/kv/a", "x", page, key, routed), 201, "")
+	expect(t, "a page", doWithoutKey(t, server, "GET", "/kv/a", "", page, key), 403, api.CodeForbidden)
+	for _, guess := range []string{api.HeaderCluster + ": 1", api.HeaderNode + ": other"} {
+		got := doWithoutKey(t, server, "GET", "/kv/a", "", page, key, guess)
+		expect(t, guess, got, 421, api.CodeWrongNode)
+		if strings.Contains(fmt.Sprint(got.header, got.body), id) {
+			t.Errorf("with %s, a page learns the cluster's id: %+v", guess, got)
+		}
+	}
+}
+
 // Open refuses invalid settings.
 func TestInvalidConfig(t *testing.T) {
 	run := func(want string, change func(*Config)) {

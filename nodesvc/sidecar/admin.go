@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/nodesvc"
 )
 
@@ -61,7 +62,8 @@ func (a *adminPort) serve(env *environment, ready func() *api.Problem, registry 
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here", r.Method, api.Truncate(r.URL.Path)).WriteTo(w)
 	})
-	a.server = nodesvc.NewServer(mux, env.logger)
+	pages := pageguard.At(env.config.AdminListen, env.config.Node.Advertise)
+	a.server = nodesvc.NewServer(pages.Wrap(mux), env.logger)
 	env.running.Go(func() {
 		if err := a.server.Serve(a.listener); !errors.Is(err, http.ErrServerClosed) {
 			env.failure.Set(fmt.Errorf("cannot serve the admin port: %w", err))

@@ -17,10 +17,10 @@ type router struct {
 	node *node.Node
 }
 
-// forThisNode refuses requests that are meant for another node.
+// forThisNode refuses requests that are meant for another node, and those that a web page has sent past the proxies.
 func (o router) forThisNode(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !o.node.Requests.RefuseWrongNode(w, r) {
+		if !o.node.Requests.RefuseMisdirected(w, r) {
 			next.ServeHTTP(w, r)
 		}
 	})
@@ -29,8 +29,9 @@ func (o router) forThisNode(next http.Handler) http.Handler {
 // withInternal is forThisNode for slots with state. It passes requests of other nodes and of operators to internal, also while the service
 // is unhealthy.
 func (o router) withInternal(internal, next http.Handler) http.Handler {
+	internal = o.node.API.Protect(internal)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if o.node.Requests.RefuseWrongNode(w, r) {
+		if o.node.Requests.RefuseMisdirected(w, r) {
 			return
 		}
 		switch {

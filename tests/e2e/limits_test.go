@@ -90,7 +90,7 @@ func TestLimitsOfKeys(t *testing.T) {
 
 	stead(t, c, "keys", "suspend", "large", "--reason", "unpaid")
 	f("GET", "large", "503 key_suspended")
-	if got := limitResult(t, "GET", "http://"+c.ProxyAddrs[0]+"/metrics", "", "X-Shard-Key", "large"); got != "503 key_suspended" {
+	if got := limitResult(t, "GET", "http://"+c.ProxyAddrs[0]+"/metrics", "", "X-Shard-Key", "large"); got != "400" {
 		t.Errorf("a path of the node itself: %s", got)
 	}
 	if output := stead(t, c, "keys", "suspended"); !strings.Contains(output, "by an operator: unpaid") {

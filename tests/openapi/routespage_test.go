@@ -38,7 +38,7 @@ and [openapi.json](openapi.json) has each parameter and field.
 
 The column *callers* names the [roles](../operating/security.md) that may use a route in a cluster with TLS. Members also check the roles
 of tokens, while nodes and proxies accept no tokens. Without TLS, everyone who reaches a port may use its routes, except at
-members with a token file.
+members with a token file. [Web pages of other sites](../operating/security.md#browsers-and-visitors) may use none.
 
 - *readers* stands for every role except *client* and *tenants*.
 - *tenants* stands for a token with that role.
@@ -71,7 +71,7 @@ Send a request about a key, a database or a slot's state to the slot's primary. 
 	{title: nodeInternalTitle, introduction: `Stead's own processes and commands call these routes. Your programs should use the routes of the members.`},
 	{title: nodeServiceTitle, introduction: `A sidecar serves these routes below the URL that the service finds in ´STEAD_SIDECAR´. The header
 ´Stead-Key´ names the key. The same URL also has ´/keys/´ and ´/send/´, which [reach other keys](../services/alarms.md).`},
-	{title: nodeProcessTitle, introduction: `A node of the key-value store serves these routes on its own port. A sidecar serves the first three on
+	{title: nodeProcessTitle, introduction: `A node of the key-value store serves these routes on its own port, but not through a proxy. A sidecar serves the first three on
 ´--admin-listen´, where it refuses the role *client*. With ´--health-listen´, every process also serves ´/livez´ and ´/readyz´ to anyone.`},
 	{title: proxiesTitle, introduction: `A proxy serves these routes on ´--admin-listen´. [HTTP](http.md) describes the port for clients.`},
 }

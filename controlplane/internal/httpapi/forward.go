@@ -74,7 +74,8 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 	for _, name := range hopByHop {
 		request.Header.Del(name)
 	}
-	request.Header.Del("Origin") // this member has checked it; the leader would take it for another server
+	request.Header.Del("Origin") // this member has checked both; the leader would take them for another server
+	request.Header.Del("Referer")
 	request.Header.Set(api.HeaderForwarded, string(f.replica.ID()))
 	if caller, known := callerOf(r); known && f.identified {
 		request.Header.Set(api.HeaderCaller, caller.String())

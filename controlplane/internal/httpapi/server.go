@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/internal/access"
 	"github.com/stead-io/stead/internal/console"
 	"github.com/stead-io/stead/internal/control/planner"
+	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/internal/reach"
 )
 
@@ -81,7 +82,7 @@ type Server struct {
 	roster   *rosterFollower
 	keyNodes *keyNodes
 	archive  *archiveRoutes
-	pages    pageGuard
+	pages    pageguard.Guard
 }
 
 // New returns a server. Long-polls get a response only while Run is running.
@@ -100,7 +101,7 @@ func New(config Config) *Server {
 	s.roster = &rosterFollower{replica: control.Replica, members: control.Members, roster: control.Roster, forward: s.forward, logger: config.Logger}
 	s.keyNodes = newKeyNodes(control.Replica, config.Security, config.Monitor)
 	s.archive = &archiveRoutes{replica: control.Replica, proposer: control.Proposer, logger: config.Logger, drilled: make(chan struct{}, 1)}
-	s.pages = pageGuard{auth: s.auth, members: control.Members}
+	s.pages = newPageGuard(s.auth, control.Members)
 	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
 	s.metrics.registry.MustRegister(config.Collectors...)
 	s.metrics.registry.MustRegister(archiveCollector{s.archive})
@@ -165,7 +166,7 @@ func (s *Server) handler() http.Handler {
 		}
 		problem.WriteTo(w)
 	})
-	return s.setHeaders(refuseOtherPages(s.pages.wrap(mux)))
+	return s.screen(mux)
 }
 
 // startsConsole reports whether a request is that of a person who has typed this member's address into a browser.
@@ -198,25 +199,36 @@ func methodSwitch(methods map[string]http.Handler) http.Handler {
 	})
 }
 
-// setHeaders adds the cluster, the log index and the leader to every response. The cluster is empty while it is not known.
-func (s *Server) setHeaders(next http.Handler) http.Handler {
+// screen refuses the pages of other sites, and requests that are for a node. Such pages must not learn the cluster's id, by which nodes
+// know a proxy.
+func (s *Server) screen(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		known := s.replica.KnowsCluster() // before State, which may change
-		state := s.replica.State()
-		header := w.Header()
-		header.Set(api.HeaderCluster, "")
-		if known {
-			header.Set(api.HeaderCluster, string(state.Cluster))
+		problem := s.pages.Check(r)
+		if problem == nil {
+			s.setHeaders(w.Header())
 		}
-		header.Set(api.HeaderIndex, strconv.FormatUint(state.Index, 10))
-		header.Set(api.HeaderLeader, string(s.replica.Leader()))
 		if r.Header.Get(api.HeaderNode) != "" { // from a proxy; the node's address now leads here
-			header.Set(api.HeaderNode, string(s.replica.ID()))
-			api.NewProblem(api.CodeWrongNode, "this is member %s of the control plane", s.replica.ID()).WriteTo(w)
+			w.Header().Set(api.HeaderNode, string(s.replica.ID()))
+			problem = api.NewProblem(api.CodeWrongNode, "this is member %s of the control plane", s.replica.ID())
+		}
+		if problem != nil {
+			problem.WriteTo(w)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// setHeaders adds the cluster, the log index and the leader to a response. The cluster is empty while it is not known.
+func (s *Server) setHeaders(header http.Header) {
+	known := s.replica.KnowsCluster() // before State, which may change
+	state := s.replica.State()
+	header.Set(api.HeaderCluster, "")
+	if known {
+		header.Set(api.HeaderCluster, string(state.Cluster))
+	}
+	header.Set(api.HeaderIndex, strconv.FormatUint(state.Index, 10))
+	header.Set(api.HeaderLeader, string(s.replica.Leader()))
 }
 
 // serve handles a request on the right member, and writes the error if there is one.

@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"context"
 	"encoding/json"
+	"net/http"
 	"net/url"
 
 	"github.com/valyala/fasthttp"
@@ -51,6 +53,10 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	if !ctx.Request.Header.IsHTTP11() { // the status line as net/http's server writes it, for health checks that compare it
 		ctx.Response.Header.SetProtocol([]byte("HTTP/1.0"))
 	}
+	if problem := s.checkPage(ctx); problem != nil {
+		writeProblem(ctx, problem)
+		return
+	}
 	if ctx.IsPost() && string(ctx.Path()) == consentPath {
 		s.serveConsent(ctx)
 		return
@@ -64,6 +70,16 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	route(ctx)
+}
+
+// checkPage returns why a request may be that of another site's page, or nil.
+func (s *Server) checkPage(ctx *fasthttp.RequestCtx) *api.Problem {
+	var r http.Request
+	err := fasthttpadaptor.ConvertRequest(ctx, &r, true)
+	if err != nil {
+		return api.NewProblem(api.CodeBadRequest, "%s is not a valid path", api.Truncate(string(ctx.RequestURI())))
+	}
+	return s.config.Pages.Check(r.WithContext(context.WithValue(context.Background(), http.LocalAddrContextKey, ctx.LocalAddr())))
 }
 
 // serveConsent is the only handler that changes something: a proxy that consents gives the address up.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/accept"
+	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/internal/routing"
 )
 
@@ -41,6 +42,8 @@ type Config struct {
 	Consent func(address string) bool
 	// Metrics serves GET /metrics.
 	Metrics http.Handler
+	// Pages keeps the pages of other sites away from all routes.
+	Pages pageguard.Guard
 	// RequestTimeout bounds the TLS handshake, and each request from its first byte to its last.
 	RequestTimeout time.Duration
 	// ResponseTimeout is how long a client may take to read a response.

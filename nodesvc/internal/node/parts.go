@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/nodesvc/internal/archiving"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/health"
@@ -37,7 +38,7 @@ func (n *Node) newParts(buckets *archiving.Buckets) {
 	n.rings.NewGeneration = n.Membership.Wake
 	n.responder = &guard.Responder{ID: n.config.ID, Slots: n.slots, Dir: n.dir, Stats: &n.stats, Logger: n.logger}
 	n.Requests = &guard.Guard{
-		Slots: n.slots, Life: n.life, Clock: new(guard.NewClock()), Public: n.public, ParkWait: n.config.ParkWait,
+		Slots: n.slots, Life: n.life, Clock: new(guard.NewClock()), Public: n.public, Pages: pageguard.At(n.config.Advertise), ParkWait: n.config.ParkWait,
 		Responder: n.responder, Stats: &n.stats, Restrictions: n.Restrictions, Limiter: n.Limiter,
 	}
 	n.Access = &slotaccess.Access{Slots: n.slots, Life: n.life, Restrictions: n.Restrictions, IsSidecar: n.config.AroundKeyChange != nil}

@@ -57,9 +57,9 @@ var features = map[string]feature{
 		source: "cmd/stead/internal/nodesync",
 	},
 	"security": {
-		always: "TLS Tokens",
-		files:  "security tokens tenanttoken rotation renewal acme",
-		source: "api/transport internal/access internal/tokens internal/pki controlplane/internal/issuer",
+		always: "TLS Tokens PagesOnEveryRoute VisitorsOnEveryRoute",
+		files:  "security tokens tenanttoken ownroutes rotation renewal acme",
+		source: "api/transport internal/access internal/tokens internal/pki internal/http/pageguard controlplane/internal/issuer",
 	},
 	"replication": {
 		always: "NodeKilledUnderLoad StoppedPrimaryIsFenced OneNodeBackAfterAllStopped RollingRestart HungNode",

@@ -10,12 +10,12 @@ import (
 	"crypto/subtle"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	pages "github.com/stead-io/stead/internal/console"
+	"github.com/stead-io/stead/internal/http/pageguard"
 )
 
 // cookieName is the name of the cookie that permits requests to the API.
@@ -61,8 +61,9 @@ func (c *Console) URL(address net.Addr) string { return "http://" + address.Stri
 // ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	path, inside := strings.CutPrefix(r.URL.Path, c.prefix)
+	otherName, otherPage := pageguard.Guard{}.CheckName(r), pageguard.CheckSender(r)
 	switch {
-	case !isLocal(r.Host): // another site's name that leads here
+	case otherName != nil:
 		refuse(w, "this port is only for this machine: its name in the address must be localhost or a loopback address")
 	case same(r.URL.Path, c.entrance):
 		http.SetCookie(w, &http.Cookie{Name: cookieName, Value: c.cookie, Path: c.prefix + "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
@@ -75,8 +76,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.pages.ServeHTTP(w, r)
 	case !strings.HasPrefix(path, "/v1/"):
 		api.NewProblem(api.CodeNotFound, "%s is not a path of the console", api.Truncate(path)).WriteTo(w)
-	case !fromOwnPage(r):
-		api.NewProblem(api.CodeForbidden, "a page of another server has sent this request").WriteTo(w)
+	case otherPage != nil:
+		otherPage.WriteTo(w)
 	case !c.permits(r):
 		api.NewProblem(api.CodeUnauthenticated, "this browser has not opened the address that `stead console` has printed").WriteTo(w)
 	default:
@@ -87,13 +88,6 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // refuse responds with a text for the person who has typed an address.
 func refuse(w http.ResponseWriter, text string) { http.Error(w, text, http.StatusForbidden) }
 
-// isLocal reports whether a Host header names this machine.
-func isLocal(hostport string) bool {
-	host := (&url.URL{Host: hostport}).Hostname()
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
-
 func same(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
 func (c *Console) permits(r *http.Request) bool {
@@ -103,10 +97,4 @@ func (c *Console) permits(r *http.Request) bool {
 		}
 	}
 	return false
-}
-
-// fromOwnPage reports whether a page of this console has sent a request, or the person has typed its address.
-func fromOwnPage(r *http.Request) bool {
-	origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
-	return (origin == "" || origin == "http://"+r.Host) && (site == "" || site == "same-origin" || site == "none")
 }

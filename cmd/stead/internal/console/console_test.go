@@ -114,7 +114,7 @@ func TestRefused(t *testing.T) {
 	f(cluster, 200, "Host: localhost:9", "Cookie: stead-console="+b.console.cookie)
 	f(cluster, 200, "Host: [::1]:9", "Cookie: stead-console="+b.console.cookie)
 	f(cluster, 403, "Host: console.example.com")
-	f(cluster, 403, "Host: 10.0.0.1:80")
+	f(cluster, 403, "Host: console.local")
 	f(b.console.entrance, 403, "Host: console.example.com")
 	f(cluster, 403, "Origin: http://example.com")
 	f(cluster, 403, "Origin: null")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/internal/proxyproto"
 )
 
@@ -39,7 +40,10 @@ func openHealthPort(address string, replaces bool, logger *slog.Logger) (*health
 	mux := http.NewServeMux()
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
 	mux.HandleFunc("/readyz", p.serveReady)
-	p.http = &http.Server{Handler: mux, ReadTimeout: healthTimeout, WriteTimeout: healthTimeout, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
+	p.http = &http.Server{
+		Handler: pageguard.At(address).Wrap(mux), ReadTimeout: healthTimeout, WriteTimeout: healthTimeout,
+		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),
+	}
 	if address == "" {
 		return p, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/nodesvc/internal/direct/public"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyalarms"
@@ -48,6 +49,7 @@ type Guard struct {
 	Restrictions *limits.Restrictions
 	Limiter      *limits.Limiter
 	Public       *public.Server // may be nil
+	Pages        pageguard.Guard
 	ParkWait     time.Duration
 	Responder    *Responder
 	Stats        *Counters
@@ -56,7 +58,7 @@ type Guard struct {
 // Around returns a handler that calls next only while the node serves the slot of the request's key, see nodesvc.Node.Guard.
 func (g *Guard) Around(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if g.Responder.refuseWrongNode(w, r) {
+		if g.RefuseMisdirected(w, r) {
 			return
 		}
 		if problem := checkCaller(r); problem != nil {
@@ -68,7 +70,7 @@ func (g *Guard) Around(next http.Handler) http.Handler {
 		if admitted {
 			defer g.Life.Gate.Done()
 		}
-		if g.parkUntilReady(r) && g.Responder.refuseWrongNode(w, r) {
+		if g.parkUntilReady(r) && g.RefuseMisdirected(w, r) {
 			return
 		}
 		former := formerContext(r)

@@ -6,22 +6,20 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// RefuseWrongNode responds with 421 to a request that is for another node: one that had this address before, possibly in
+// refuseWrongNode responds with 421 to a request that is for another node: one that had this address before, possibly in
 // another cluster. It reports whether it did. A request without the names of a node and a cluster is for any node.
-//
-// The guard and package nodeapi call it, so only handlers around them need to.
-func (g *Guard) RefuseWrongNode(w http.ResponseWriter, r *http.Request) (refused bool) {
-	return g.Responder.refuseWrongNode(w, r)
-}
-
-func (s *Responder) refuseWrongNode(w http.ResponseWriter, r *http.Request) (refused bool) {
+// If a page may have sent the request, the response lacks the cluster's id.
+func (s *Responder) refuseWrongNode(w http.ResponseWriter, r *http.Request, mayBePage bool) (refused bool) {
 	nodes, clusters := r.Header[api.HeaderNode], r.Header[api.HeaderCluster]
 	if len(nodes) == 0 && len(clusters) == 0 {
 		return false
 	}
-	cluster := s.cluster()
-	if !namesOther(nodes, string(s.ID)) && (cluster == "" || !namesOther(clusters, string(cluster))) {
+	if !namesOther(nodes, string(s.ID)) && !s.isOtherCluster(clusters) {
 		return false
+	}
+	var cluster api.ClusterID
+	if !mayBePage {
+		cluster = s.cluster()
 	}
 	header := w.Header()
 	header.Set(api.HeaderNode, string(s.ID))
@@ -31,6 +29,12 @@ func (s *Responder) refuseWrongNode(w http.ResponseWriter, r *http.Request) (ref
 	closeAfterResponse(w)
 	s.Refuse(w, r, api.NewProblem(api.CodeWrongNode, "this is node %s of cluster %s", s.ID, cluster)) // the doctor compares this text
 	return true
+}
+
+// isOtherCluster is false while the node does not know its cluster. It serves no key until then.
+func (s *Responder) isOtherCluster(names []string) bool {
+	cluster := s.cluster()
+	return cluster != "" && namesOther(names, string(cluster))
 }
 
 func namesOther(names []string, own string) bool {

@@ -8,14 +8,14 @@ import (
 	"github.com/stead-io/stead/api/transport"
 )
 
-// forOperators refuses requests that came through a proxy and, with TLS, those of everyone but operators.
+// forOperators refuses everyone but operators, if there is TLS. [Routes.Protect] has refused visitors before.
 func forOperators(next http.HandlerFunc) http.HandlerFunc {
 	return forRoles([]transport.Role{transport.RoleOperator}, next)
 }
 
 func forRoles(roles []transport.Role, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(api.HeaderKey) != "" || r.TLS != nil && !slices.ContainsFunc(roles, func(role transport.Role) bool { return hasRole(r, role) }) {
+		if r.TLS != nil && !slices.ContainsFunc(roles, func(role transport.Role) bool { return hasRole(r, role) }) {
 			api.NewProblem(api.CodeForbidden, "%s is only for operators who connect to the node directly", api.Truncate(r.URL.Path)).WriteTo(w)
 			return
 		}
@@ -37,7 +37,7 @@ func withActor(next http.HandlerFunc) http.HandlerFunc {
 }
 
 // OperatorHandler returns a handler for requests of operators who connect to the node directly and name themselves in the header
-// Stead-Actor. It refuses all others, in particular those of clients. A request may take as long as it needs, but neither its body
+// Stead-Actor. It belongs behind [Routes.Protect]. A request may take as long as it needs, but neither its body
 // nor its response may stall. It is for services that add paths of their own below api.ReservedPrefix.
 func OperatorHandler(next http.HandlerFunc) http.Handler { return forActors(withoutStalls(next)) }
 

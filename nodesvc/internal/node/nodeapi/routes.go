@@ -67,20 +67,26 @@ func (s *Routes) Handler() http.Handler {
 	for _, route := range s.KeyRoutes() {
 		mux.Handle(route.Method+" "+api.NodeKeysPath+route.Name, keyHandler(route, s.Logger))
 	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		api.NewProblem(api.CodeNotFound, "%s %s is not served here", api.Truncate(r.Method), api.Truncate(r.URL.Path)).WriteTo(w)
+	})
+	return s.Protect(mux)
+}
+
+// Protect returns a handler for all paths below api.ReservedPrefix. Visitors get only the alarms of their keys from it. It passes the
+// requests of operators, members and other nodes to own. A node that adds paths to those of Handler calls it for all of them.
+func (s *Routes) Protect(own http.Handler) http.Handler {
 	clients := s.Guard.Around(s.Alarms.ForClients(withGuardedKey))
 	if !s.AllowsVisitors {
 		clients = withoutVisitors(clients)
 	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		api.NewProblem(api.CodeNotFound, "%s %s is not served here", api.Truncate(r.Method), api.Truncate(r.URL.Path)).WriteTo(w)
-	})
+	own = s.Guard.Private(own)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(api.HeaderKey) != "" && (r.URL.Path == api.AlarmsPath || strings.HasPrefix(r.URL.Path, api.AlarmsPath+"/")) {
+		isForAlarms := r.URL.Path == api.AlarmsPath || strings.HasPrefix(r.URL.Path, api.AlarmsPath+"/")
+		if isForAlarms && r.Header.Get(api.HeaderKey) != "" {
 			clients.ServeHTTP(w, r)
 			return
 		}
-		if !s.Guard.RefuseWrongNode(w, r) {
-			mux.ServeHTTP(w, r)
-		}
+		own.ServeHTTP(w, r)
 	})
 }

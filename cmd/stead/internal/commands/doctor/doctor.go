@@ -113,6 +113,7 @@ func metricsOver(security transport.Security) func(context.Context, api.ClusterI
 		if who.Role == transport.RoleNode {
 			request.Header.Set(api.HeaderNode, who.Name)
 			request.Header.Set(api.HeaderCluster, string(cluster))
+			request.Header.Set(api.HeaderActor, "doctor") // otherwise the node takes the request for one of a proxy
 		}
 		via := security.Transport(who)
 		defer via.CloseIdleConnections()
