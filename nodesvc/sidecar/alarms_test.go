@@ -128,7 +128,7 @@ func TestAlarms(t *testing.T) {
 			}
 		})
 	}
-	f("sqlite", api.StateManaged, func(c *Config) { c.SQLite = filepath.Join(t.TempDir(), "{key}.db") })
+	f("sqlite", api.StateManaged, func(c *Config) { c.SQLite, c.Caches = filepath.Join(t.TempDir(), "{key}.db"), new(false) })
 	f("memory", api.StateManaged, func(c *Config) { c.MemoryState = true })
 	f("hooks", api.StateHooks, func(c *Config) { c.Hooks = true })
 }

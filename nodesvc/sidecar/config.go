@@ -61,7 +61,7 @@ type Config struct {
 	Local []string
 	// Caches says whether the service keeps data of its databases in memory. It is then restarted before it gets a request for a key whose
 	// databases the sidecar has changed since its start. That needs SQLite and Command. Nil: with those two, the service is restarted
-	// only if its process has served an older state of that key.
+	// only if its process has served an older state of that key. With SQLite and without Command, it must be false.
 	Caches *bool
 	// PerKey has Command started for each key, in a directory of its own that is replicated. Nil: one service has all keys. It needs a
 	// cluster of state managed, Node.DataDir, and a call of RunHelper. Upstream is not used then, and HealthPath only at each start

@@ -45,7 +45,7 @@ func openGated(t *testing.T, k keepers, changes ...func(*Config)) *gated {
 	config.Node.DataDir, config.Node.PublicListen = t.TempDir(), "127.0.0.1:0"
 	config.Hooks, config.MemoryState = k.hooks, k.memory
 	if k.sqlite {
-		config.SQLite = g.database("{key}")
+		config.SQLite, config.Caches = g.database("{key}"), new(false)
 	}
 	for _, change := range changes {
 		change(&config)

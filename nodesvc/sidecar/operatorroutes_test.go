@@ -24,6 +24,7 @@ func openWithDatabases(t *testing.T, directory string) *Sidecar {
 	t.Cleanup(upstream.Close)
 	config := testConfig(nil, strings.TrimPrefix(upstream.URL, "http://"))
 	config.Node.ControlPlane, config.Node.DataDir, config.SQLite = solo.NewStateful(api.StateManaged), t.TempDir(), filepath.Join(directory, "{key}.db")
+	config.Caches = new(false)
 	sidecar := openSidecar(t, config)
 	awaitSlots(t, sidecar)
 	wait.For(t, "the sidecar to serve", func() bool { return get(t, sidecar.Addr(), "/ready").status == http.StatusOK })

@@ -14,18 +14,23 @@ import (
 	"github.com/stead-io/stead/tests/solo"
 )
 
+// TestCachesNeedDatabasesAndCommand: the sidecar can restart only its own command, so a service without one must say that it has no caches.
 func TestCachesNeedDatabasesAndCommand(t *testing.T) {
-	f := func(pattern string, command []string, want string) {
+	f := func(caches *bool, pattern string, command []string, want string) {
 		t.Helper()
 		config := testConfig(newTestControl(), "127.0.0.1:1")
-		config.Caches, config.SQLite, config.Command, config.Node.DataDir = new(true), pattern, command, t.TempDir()
+		config.Caches, config.SQLite, config.Command, config.Node.DataDir = caches, pattern, command, t.TempDir()
 		if got := fmt.Sprint(config.Validate()); !strings.Contains(got, want) {
 			t.Errorf("%q, %q: %s", pattern, command, got)
 		}
 	}
-	f("{key}.db", []string{"app"}, "<nil>")
-	f("{key}.db", nil, "the service's command")
-	f("", []string{"app"}, "it needs --sqlite")
+	f(new(true), "{key}.db", []string{"app"}, "<nil>")
+	f(new(true), "{key}.db", nil, "the service's command")
+	f(new(true), "", []string{"app"}, "it needs --sqlite")
+	f(nil, "{key}.db", []string{"app"}, "<nil>")
+	f(nil, "{key}.db", nil, "--caches=false")
+	f(new(false), "{key}.db", nil, "<nil>")
+	f(nil, "", nil, "<nil>")
 }
 
 // TestRestartKeepsTheNodeHealthy: failed checks do not count during a restart. An end of the new process ends the sidecar, as that of

@@ -82,9 +82,8 @@ func (c Config) Validate() error {
 			return err
 		}
 	}
-	if c.cachesAll() && (c.SQLite == "" || len(c.Command) == 0) {
-		return errors.New("--caches restarts the service when its databases have changed: it needs --sqlite, and the service's command after --; " +
-			"for a cluster of HTTP caches, the flag is --cache of stead control")
+	if err := c.validateCaches(); err != nil {
+		return err
 	}
 	if c.WarmReplicas && !c.MemoryState {
 		return errors.New("replicas can be kept warm only if the service returns the state of its memory (--memory-state)")
@@ -102,6 +101,21 @@ func (c Config) Validate() error {
 		return fmt.Errorf("stop timeout %v is not positive", c.StopTimeout)
 	}
 	return nil
+}
+
+// validateCaches refuses a service that may keep rows in memory, unless the sidecar can restart it.
+func (c Config) validateCaches() error {
+	switch {
+	case c.cachesAll() && (c.SQLite == "" || len(c.Command) == 0):
+		return errors.New("--caches restarts the service when its databases have changed: it needs --sqlite, and the service's command after --; " +
+			"for a cluster of HTTP caches, the flag is --cache of stead control")
+	case c.Caches == nil && c.SQLite != "" && len(c.Command) == 0:
+		return errors.New("with --sqlite, the sidecar must be able to restart the service, which could otherwise save outdated rows from its memory: " +
+			"put the service's command after --. If the service keeps no rows in memory, or watches the header Stead-State, " +
+			"set --caches=false (STEAD_CACHES=false) instead")
+	default:
+		return nil
+	}
 }
 
 func (c Config) validateRooms() error {

@@ -45,7 +45,7 @@ func (l *Cluster) sidecarCommand(name string) []string {
 	}
 	command = append(command, "--sqlite", l.databasePath(name, "{key}"), "--upstream", serviceAddress+":"+servicePort)
 	if l.runsAlone(name) {
-		return command
+		return append(command, "--caches=false")
 	}
 	return append(append(command, "--"), l.serviceCommand(name)...)
 }

@@ -124,7 +124,7 @@ func (c *tenantCluster) addNode() {
 	c.t.Cleanup(server.Close)
 	c.nodes = append(c.nodes, c.RunNode(c.t, id, cluster.Binary(c.t), append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(c.t),
 		"--control", strings.Join(c.APIs, ","), "--data-dir", c.t.TempDir(), "--sqlite", filepath.Join(dir, "{key}.db"), "--health", "",
-		"--upstream", server.Listener.Addr().String()}, c.flags...)...))
+		"--caches=false", "--upstream", server.Listener.Addr().String()}, c.flags...)...))
 }
 
 func (c *tenantCluster) drain(id api.NodeID) {

@@ -22,7 +22,7 @@ func TestKindOfNodes(t *testing.T) {
 	start := func(id string, args ...string) *cluster.Process {
 		args = append(args, "--id", id, "--data-dir", c.Dir(id), "--listen", cluster.FreeAddress(t), "--control", c.APIs[0])
 		if args[0] == "sidecar" {
-			args = append(args, "--upstream", service.Listener.Addr().String())
+			args = append(args, "--caches=false", "--upstream", service.Listener.Addr().String())
 		}
 		return cluster.Run(t, id, cluster.Binary(t), args...)
 	}

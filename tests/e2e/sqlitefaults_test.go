@@ -72,6 +72,7 @@ func startSQLiteNode(t *testing.T, c *cluster.Cluster, id string, isChild bool, 
 	if isChild {
 		args = append(append(args, "--"), service...)
 	} else {
+		args = append(args, "--caches=false")
 		n.service = cluster.Run(t, id+"'s service", service[0], service[1:]...)
 	}
 	n.sidecar = c.RunNode(t, id, cmp.Or(*faultsBinary, cluster.Binary(t)), args...)

@@ -56,7 +56,7 @@ func startOthers(t *testing.T) {
 	}
 	start("d1", "10.0.0.4")
 	configure(t, "/etc/stead/proxy.env", "STEAD_ACCESS_LOG=json", "STEAD_ACCESS_LOG_FILE="+accessLog)
-	configure(t, "/etc/stead/sidecar-app1.env", "STEAD_CONTROL=10.0.0.4:7400", "STEAD_SQLITE=/var/lib/app1/{key}.db")
+	configure(t, "/etc/stead/sidecar-app1.env", "STEAD_CONTROL=10.0.0.4:7400", "STEAD_SQLITE=/var/lib/app1/{key}.db", "STEAD_CACHES=false")
 	run(t, "install", "-D", "-m", "644", "/tmp/systemd/stead-sidecar@.service.d/databases.conf", "-t", "/etc/systemd/system/stead-sidecar@app1.service.d")
 	for _, unit := range []string{member, proxy, node, sidecar} {
 		killOnDeniedCalls(t, unit)

@@ -105,7 +105,7 @@ func (d *deployment) install(t *testing.T, instance int) {
 		fmt.Sprint("STEAD_HOOKS=", d.kind == api.KindHooks), fmt.Sprint("STEAD_MEMORY_STATE=", d.kind.Serves(api.KindMemory)),
 	}
 	if d.hasFiles() {
-		settings = append(settings, "STEAD_SQLITE=/var/lib/"+name+"/{key}.db")
+		settings = append(settings, "STEAD_SQLITE=/var/lib/"+name+"/{key}.db", "STEAD_CACHES=false")
 		run(t, "install", "-D", "-m", "644", "/tmp/systemd/stead-sidecar@.service.d/databases.conf", "-t", additions)
 	}
 	write(t, "/etc/stead/sidecar-"+name+".env", strings.Join(settings, "\n")+"\n")

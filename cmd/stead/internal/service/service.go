@@ -37,7 +37,7 @@ func AddFlags(flags *pflag.FlagSet, config *sidecar.Config) *Flags {
 	own.StringVar(&config.Files, "files", config.Files, "with --sqlite, `pattern` of the directories in which the server keeps other files of keys, such as 'uploads/{key}/': they are replicated")
 	own.StringArrayVar(&config.Local, "local", config.Local, "`pattern` of files beside the databases that may stay behind when keys move, such as 'cache/' or '*.log'; can be repeated")
 	own.BoolVar(&f.caches, "caches", false, "with --sqlite and a command, the server is restarted before it gets a key of which it has served an older state. "+
-		"--caches=false turns that off; --caches also covers databases that it has read without a request. For a cluster of HTTP caches, see --cache of stead control or stead dev")
+		"--caches=false turns that off, and is required without a command; --caches also covers databases that it has read without a request. For a cluster of HTTP caches, see --cache of stead control or stead dev")
 	own.DurationVar(&config.MoveGrace, "move-grace", config.MoveGrace, "how long a planned move waits for writes of a key after its WebSockets have closed; 0 does not wait. With --per-key, each stop also waits this long after an unsafe request that has changed no file")
 	own.BoolVar(&config.MemoryState, "memory-state", config.MemoryState, "the server returns the state of keys with its responses: it is replicated; for clusters with --state managed")
 	own.BoolVar(&config.WarmReplicas, "warm-replicas", config.WarmReplicas, "with --memory-state, the server also has the state of keys in memory for which its node is a replica: it accepts POST /.stead/apply")
