@@ -164,7 +164,7 @@ func TestFilesAreReplicated(t *testing.T) {
 	}
 }
 
-// TestLateWriteOfUnfinishedRequest: the service may still work on a request that it has not answered, so another one is not blamed.
+// TestLateWriteOfUnfinishedRequest: the service may still work on a request that it has not answered, so another one does not fail.
 func TestLateWriteOfUnfinishedRequest(t *testing.T) {
 	t.Parallel()
 	f := openWithFiles(t)
@@ -172,7 +172,7 @@ func TestLateWriteOfUnfinishedRequest(t *testing.T) {
 	f.serve(away, func(conn net.Conn, _ *http.Request) { _ = conn.Close() })
 	f.send(away, "/", "")
 	f.giveAway(away)
-	f.want(f.request(own, func() { f.write(away+"/avatar", "face") }), api.NewProblem(api.CodeOutcomeUnknown, "").Status, string(api.CodeOutcomeUnknown))
+	f.do(own, func() { f.write(away+"/avatar", "face") })
 }
 
 // TestFilesOfOtherNodes: the request that writes them fails, and the bytes are kept. An open file stays until it is closed.
@@ -429,7 +429,7 @@ func TestFilesPatterns(t *testing.T) {
 	f := func(databases, files, want string) {
 		t.Helper()
 		config := testConfig(solo.NewStateful(api.StateManaged), "127.0.0.1:1")
-		config.Node.DataDir, config.SQLite, config.Files = "/srv/n1", databases, files
+		config.Node.DataDir, config.SQLite, config.Files, config.Caches = "/srv/n1", databases, files, new(false)
 		if err := config.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s beside %s: %v, want %q", files, databases, err, want)
 		}

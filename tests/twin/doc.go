@@ -35,7 +35,7 @@
 // No audit may find a difference. oracle_test.go lets only these steps differ, and the refusal or warning must name the file:
 //
 //   - The service writes a database of a key that exists on another node, or bytes that are no database. The cluster must set the
-//     bytes aside, warn, and refuse the request with state_unusable. It need not refuse a request without a key, or one within 10 s
+//     bytes aside, warn, and refuse the request with state_unusable. It need not refuse a request without a key, or one within a minute
 //     after a job wrote there.
 //   - The service creates a database for a key of another node. The cluster must adopt it if the key is new. If the key has or had
 //     other databases, it may do as above.

@@ -46,8 +46,8 @@ const (
 // returnWait is how long a sidecar that has started waits for a slot, before it sets aside what a job has written to it.
 const returnWait = time.Minute
 
-// jobMemory is for how long after a job's write to a key of another node a sidecar blames no request for further ones.
-const jobMemory = 10 * time.Second
+// jobMemory is for how long after a job's write to a key a sidecar fails no request of another key for further ones.
+const jobMemory = time.Minute
 
 // undoTime is how long a sidecar may take to put a key's files back. Meanwhile only requests for the key itself wait for that.
 const undoTime = time.Second
@@ -115,9 +115,9 @@ func (r *trial) judge(a *action) (err error) {
 		r.excused[a.newKey] = r.excused[a.key]
 	}
 	where := place{r.ranOn(a), a.key}
-	followsJob := a.sent.Sub(r.farJobs[where]) < jobMemory
-	if a.route == byFarJob && a.job != nil {
-		defer func() { r.farJobs[where] = time.Now() }() // the sidecar has seen the write by then
+	followsJob := a.sent.Sub(r.jobEnds[where]) < jobMemory
+	if a.job != nil {
+		defer func() { r.jobEnds[where] = time.Now() }() // the sidecar has seen the write by then
 	}
 	switch {
 	case a.early != nil && (a.route == byUpgrade || a.habit.Anywhere): // other habits may only read the database of a neighbour

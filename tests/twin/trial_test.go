@@ -18,7 +18,7 @@ type trial struct {
 	prefix  string               // of all keys
 	keys    []string             // whose databases the steps have touched
 	jobs    map[place]bool       // a job has written there last
-	farJobs map[place]time.Time  // when a job has written there last, and another node served the key
+	jobEnds map[place]time.Time  // when a job has last written there
 	undone  map[string]time.Time // when a write to a key was last refused as garbage
 	created map[place]bool       // the service has created a database there, for another node
 	excused map[string]bool      // keys about whose files the cluster may warn
@@ -36,7 +36,7 @@ type place struct {
 func (w *twins) try(q sequence, habits []habit) (steps int, err error) {
 	w.trials++
 	r := &trial{twins: w, habits: map[string]habit{}, prefix: w.keyPrefix(),
-		jobs: map[place]bool{}, farJobs: map[place]time.Time{}, undone: map[string]time.Time{}, created: map[place]bool{},
+		jobs: map[place]bool{}, jobEnds: map[place]time.Time{}, undone: map[string]time.Time{}, created: map[place]bool{},
 		placed: map[string]bool{}, excused: map[string]bool{}}
 	for _, h := range habits {
 		r.habits[h.Name] = h

@@ -63,7 +63,7 @@ var twinMutants = []mutant{
 	// A sidecar takes the response to every request with Upgrade for a tunnel, and relays it at once.
 	{"releases-upgrades", "nodesvc/internal/state/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
 	// A sidecar does not see what a request writes to the databases of other keys.
-	{"skips-other-keys", "nodesvc/internal/state/sqlite/events.go", "k.noteChange(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.noteChange(effect == dbfile.Write)\n\t}"},
+	{"skips-other-keys", "nodesvc/internal/state/sqlite/events.go", "k.noteChange(effect == dbfile.Write, writes)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.noteChange(effect == dbfile.Write, writes)\n\t}"},
 	// A sidecar with --per-key lists a new subdirectory, but does not see what happens in it afterwards.
 	{"misses-subdirectories", "nodesvc/internal/state/keydir/events.go", "m := marksOfOps[op]", "m := marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
 }

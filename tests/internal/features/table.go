@@ -76,7 +76,7 @@ var features = map[string]feature{
 		always: "SQLiteMoves HooksMove KeysSQL ImportDatabases CrashAmongOtherKeys",
 		files:  "services sqlitefaults keysql importdatabases suspects notesexample",
 		source: "nodesvc/internal/state/sqlite nodesvc/internal/state/hooks nodesvc/internal/state/sqlquery " +
-			"nodesvc/internal/supervision/suspects cmd/stead/internal/databases",
+			"nodesvc/internal/state/crosswrites nodesvc/internal/supervision/suspects cmd/stead/internal/databases",
 	},
 	"files of keys": {
 		always: "PutBackDeleted OverwriteDuringUpload",

@@ -134,24 +134,3 @@ func TestStopWaitsForTheLastSave(t *testing.T) {
 	f(time.Second, grace+time.Second)
 	f(time.Hour, 2*grace)
 }
-
-// TestUnfinishedRequestSharesTheBlame for a minute.
-func TestUnfinishedRequestSharesTheBlame(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var unfinished Unfinished
-		f := func(key string, want api.Code) {
-			t.Helper()
-			if got := unfinished.Blame(key, api.NewProblem(api.CodeStateUnusable, "")); got.Code != want {
-				t.Errorf("%s: got %v, want %s", key, got, want)
-			}
-		}
-		for range 2 {
-			unfinished.Add("acme")
-			time.Sleep(unfinishedTime - time.Second)
-		}
-		f("acme", api.CodeOutcomeUnknown)
-		f("bob", api.CodeStateUnusable)
-		time.Sleep(2 * time.Second)
-		f("acme", api.CodeStateUnusable)
-	})
-}

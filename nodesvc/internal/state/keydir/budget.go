@@ -35,11 +35,13 @@ type budget struct {
 	failed  error // of Cut.Replicate, or of a check
 	allowed int64 // the weight that Cut.MayGrow has allowed
 	added   int64 // files, as the last survey has counted them
+
+	hasSpare bool // the cut reads a file that Cut.Hurry does not need
 }
 
 // checkWanted returns an error if the cut or the store has failed, or the cut is interrupted.
 func (b *budget) checkWanted() error {
-	b.failed = cmp.Or(b.failed, b.local.CheckStore(), b.local.CheckWanted(b.tree.key, b.began))
+	b.failed = cmp.Or(b.failed, b.local.CheckStore(), b.local.CheckWanted(b.tree.key, b.began), b.checkHurry())
 	return b.failed
 }
 

@@ -48,6 +48,8 @@ type Cut struct {
 	// writing. Unfinished are files that keep their stored versions, unless they have gone. See rewrite.go.
 	OnlyWrites func(inode uint64) bool
 	Unfinished []string
+	// Hurry is nil unless the cut may leave files to the next one. See hurry.go.
+	Hurry Hurry
 	// MayDeferTimes says that only responses to reads can be waiting for the cut. See touches.go.
 	MayDeferTimes bool
 	// Waits is called while the cut waits for the program to finish a file. It may be nil.

@@ -47,6 +47,8 @@ type cut struct {
 	stagesAtOnce bool   // see stageGrown
 	damage       error  // the localdirs.Refusal of a file that no further pass can mend
 
+	leftOut []string // see hurry.go
+
 	staged     [][]byte // records that are not sent yet
 	stagedSize int
 }
@@ -108,6 +110,7 @@ func (c *cut) run() (isChanged bool, err error) {
 			c.events.swapUnanswered(unanswered)
 		}
 	}
+	c.markLeftOut()
 	if errors.Is(err, keystate.ErrStale) {
 		err = localdirs.ErrOutdated
 	}

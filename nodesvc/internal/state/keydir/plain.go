@@ -28,6 +28,9 @@ func (c *cut) readPlain(name string, found sighting) error {
 	if err := c.checkSize(name, info.Size()); err != nil {
 		return err
 	}
+	if c.leavesOut(name, info) {
+		return nil
+	}
 	if c.rests(name, filestat.StampOf(info), m) {
 		return c.followResting(name, file)
 	}

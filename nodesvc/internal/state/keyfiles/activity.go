@@ -22,7 +22,7 @@ func (k *key) noteEvent(path string, op dirwatch.Op) {
 		return
 	}
 	k.witness.Note(cmp.Or(path, "."), op)
-	k.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(k.keeper.answering) == 0})
+	k.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval})
 	isClaimed := k.isClaimed()
 	if !isRemoval {
 		k.hasStray = false
@@ -35,9 +35,7 @@ func (k *key) noteEvent(path string, op dirwatch.Op) {
 		}
 		k.change.paths[path] = true
 	}
-	if !isClaimed && op != dirwatch.Written { // the end of a write counts: a job may go on for long
-		k.noteForOthers()
-	}
+	k.noteForOthers(path, op, isClaimed)
 }
 
 // isClaimed reports whether a request of the key may be changing its files. The Keeper is locked.
@@ -64,23 +62,6 @@ func (k *key) checkWriters() error {
 		}
 	}
 	return nil
-}
-
-// noteForOthers has the responses of other keys wait for the key's round. The Keeper is locked.
-func (k *key) noteForOthers() {
-	hasAuthor := len(k.keeper.answering) == 1 && time.Since(k.keeper.jobs[k.name]) > jobMemory
-	for v := range k.keeper.answering {
-		if v.isOf(k) {
-			continue
-		}
-		if v.others == nil {
-			v.others = make(map[string]bool)
-		}
-		isAuthor := hasAuthor && v.mayWrite()
-		if v.others[k.name] = v.others[k.name] || isAuthor; isAuthor {
-			k.author = v
-		}
-	}
 }
 
 // failVisits fails the requests that are in the service. The Keeper is locked.
@@ -111,8 +92,8 @@ func (k *key) queue() bool {
 // isAwaited reports whether a response is about to run the key's round, and to get its result. The Keeper is locked.
 func (k *key) isAwaited() bool {
 	const answerWait = time.Second
-	for v := range k.keeper.answering {
-		if _, isOther := v.others[k.name]; (isOther || v.isOf(k)) && time.Since(k.change.since) < answerWait {
+	for v := range k.visits {
+		if v.isAnswering && time.Since(k.change.since) < answerWait {
 			return true
 		}
 	}

@@ -134,11 +134,9 @@ func (k *key) place(do func() error) error {
 	k.witness.Forget(time.Now())
 	k.keeper.mu.Lock()
 	delete(k.keeper.placed, k.name)
-	k.isPlacing, k.change = true, change{since: k.change.since}
+	k.loseClosed(k.errSetAside("another node serves its key, or its files were replaced by those of the replicas"))
+	k.isPlacing, k.change = true, change{since: k.change.since, closed: k.change.closed}
 	k.failVisits(api.NewProblem(api.CodeOutcomeUnknown, "the key's files were replaced by those of the replicas while the request was in the service"))
-	if k.author != nil && k.author.others[k.name] {
-		k.author.lost = k.errSetAside("another node serves its key, or its files were replaced by those of the replicas")
-	}
 	k.keeper.mu.Unlock()
 	err := do()
 	k.keeper.tree.Drain()
@@ -156,9 +154,8 @@ func (k *key) clean(reason string) error {
 	})
 }
 
-func (k *key) errSetAside(why string) error {
-	problem := api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", k.path, why)
-	return k.keeper.unfinished.Blame(k.name, problem)
+func (k *key) errSetAside(why string) *api.Problem {
+	return api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", k.path, why)
 }
 
 // setDir wakes the key, unless there is an error.

@@ -14,6 +14,7 @@
 //	        the goroutines in the background                                 upkeep.go, placeslots.go
 //	key     what is happening to one key, under that lock                    activity.go
 //	        its turn, its rounds and its open directory                      key.go, round.go, directory.go
+//	        the responses of other keys that wait for it                     others.go, hurry.go
 //	visit   one request in the service                                       visit.go
 //
 // The invariants:

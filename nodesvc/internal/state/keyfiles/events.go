@@ -19,8 +19,8 @@ type change struct {
 	since     time.Time       // zero: nothing
 	isService bool            // not only the sidecar has caused events
 	hasWrites bool            // the service has not only removed files
-	isJob     bool            // no request was waiting for its response at one of the events
 	paths     map[string]bool // that were written while the key was asleep
+	closed    closedFiles
 }
 
 func (c change) exists() bool { return !c.since.IsZero() }
@@ -31,7 +31,7 @@ func (c *change) add(other change) {
 		c.since = other.since
 	}
 	c.isService, c.hasWrites = c.isService || other.isService, c.hasWrites || other.hasWrites
-	c.isJob = c.isJob || other.isJob
+	c.closed.add(other.closed)
 }
 
 func (k *Keeper) watch() {

@@ -72,7 +72,7 @@ func (k *key) replaceFiles(held context.Context, from string, what keydir.Import
 		if err = errors.Join(modeErr, err); err != nil {
 			return err
 		}
-		return k.cut(held, origin)
+		return k.cut(held, origin, new(hurry))
 	})
 	if err != nil { // the next request puts back what the store has
 		k.closeDir()

@@ -15,8 +15,8 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/crosswrites"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
-	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -57,7 +57,7 @@ type Keeper struct {
 	tree        *dirwatch.Tree
 	awakeMax    int
 	lastDeleted lastDeleted
-	unfinished  gate.Unfinished
+	crossWrites *crosswrites.Tracker
 	rounds      chan struct{} // has one for each round in the background
 
 	open    context.Context // ends with Close
@@ -79,10 +79,12 @@ type Keeper struct {
 	// placed has the keys whose directories differ from a version in the store only by what the service has done under the watch.
 	placed    map[string]uint64
 	found     map[string]bool // keys that had files when the watch began, and were not looked at yet
-	answering map[*visit]bool // whose responses have not begun
 	awake     int             // keys whose directories are open
 	rootsLost uint64
-	jobs      map[string]time.Time // when a job has last written to a key of another node
+	// What responses of other keys wait for, see others.go.
+	clock         uint64            // counts the files that were closed
+	lastUnclaimed uint64            // the clock of the last one that no unsafe request of its key explains
+	withClosed    map[*key]struct{} // keys with such files that are not replicated yet
 	// The times of the present series of stray removals, see removals.go.
 	firstRemoved, lastRemoved time.Time
 }
@@ -94,8 +96,8 @@ func Open(config Config) (_ *Keeper, err error) {
 	}
 	k := &Keeper{
 		config: config, awakeMax: awakeLimit(), rounds: make(chan struct{}, roundsMax), placedEpochs: make(map[api.Slot]api.Epoch),
-		keys: make(map[string]*key), placed: make(map[string]uint64), found: make(map[string]bool), answering: make(map[*visit]bool),
-		jobs: make(map[string]time.Time),
+		keys: make(map[string]*key), placed: make(map[string]uint64), found: make(map[string]bool),
+		withClosed: make(map[*key]struct{}), crossWrites: crosswrites.NewTracker(),
 	}
 	if err := errors.Join(os.MkdirAll(config.Pattern.root, 0o755), os.MkdirAll(config.Pattern.scratch(), 0o700)); err != nil {
 		return nil, fmt.Errorf("cannot keep files in %s: %w", config.Pattern.root, err)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -25,14 +26,17 @@ type key struct {
 	isMade   bool              // the directory exists only because a request has come
 	placings uint64            // calls of place
 	warned   string            // the path of a warning that lasts
-	served   error             // the result of the last round
+	whole    uint64            // the number of the last round that has left no file out
+	served   error             // its result
+
+	isHurried atomic.Bool // responses of other keys wait. It is set with the Keeper's lock
 
 	// The Keeper's lock guards these: what the service, its requests and the rounds are doing to the key.
 	users     int // calls of useKey without release
 	visits    map[*visit]bool
-	author    *visit // the last request for another key that must have changed the files
 	change    change
-	hasStray  bool // the change is of stray removals
+	running   change // that a round works on
+	hasStray  bool   // the change is of stray removals
 	isAwake   bool
 	isPlacing bool // events are those of the sidecar
 	isInRound bool
@@ -125,7 +129,7 @@ func (k *key) admit(held context.Context) error {
 func (k *key) settle(held context.Context, begun uint64) error {
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if k.begun > begun { // it changes only with the turn
+	if k.whole > begun {
 		return k.served
 	}
 	return k.serve(held)

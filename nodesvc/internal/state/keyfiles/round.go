@@ -1,6 +1,7 @@
 package keyfiles
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -26,8 +27,6 @@ const (
 	restShare = 4
 	// attemptsMax is how often a round begins again because the service has replaced the whole directory.
 	attemptsMax = 3
-	// jobMemory is for how long after a job's write to a key of another node the next ones count as those of the same job.
-	jobMemory = 10 * time.Second
 
 	reasonElsewhere = "it was written while another node served its key"
 )
@@ -40,7 +39,7 @@ func (k *key) work() (err error) {
 	holdErr := k.keeper.node.HoldSlot(ctx, []byte(k.name), func(held context.Context) {
 		k.turn.Lock()
 		defer k.turn.Unlock()
-		err = k.serve(held)
+		err = k.serveIn(held, &hurry{key: k})
 	})
 	if holdErr == nil {
 		return err
@@ -48,18 +47,21 @@ func (k *key) work() (err error) {
 	k.turn.Lock()
 	defer k.turn.Unlock()
 	if api.CodeOf(holdErr) == api.CodeNotOwner && localdirs.HasLeft(k.keeper.node, k.slot()) {
-		return k.round(k.divert)
+		return k.round(new(hurry), k.divert)
 	}
-	return k.round(func(change) error { return holdErr })
+	return k.round(new(hurry), func(change) error { return holdErr })
 }
 
 // serve runs a round that replicates what the service has changed. The caller has the turn, and holds the slot.
-func (k *key) serve(held context.Context) error {
-	return k.round(func(c change) (err error) {
+func (k *key) serve(held context.Context) error { return k.serveIn(held, new(hurry)) }
+
+// serveIn is serve for a round that may get into a hurry.
+func (k *key) serveIn(held context.Context, h *hurry) error {
+	return k.round(h, func(c change) (err error) {
 		before := k.placings
 		for range attemptsMax {
 			if err = k.wake(k.replicateFunc(held), false); err == nil && k.dir != nil {
-				err = k.cut(held, dirstore.Origin{})
+				err = k.cut(held, dirstore.Origin{}, h)
 			}
 			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, localdirs.ErrOutdated) {
 				break
@@ -73,11 +75,11 @@ func (k *key) serve(held context.Context) error {
 }
 
 // round runs a round, and returns the problem for those who wait for it. Changes that have failed stay for the next one.
-func (k *key) round(run func(change) error) error {
+func (k *key) round(h *hurry, run func(change) error) error {
 	k.keeper.tree.Verify()
 	k.keeper.mu.Lock()
 	c, began := k.change, time.Now()
-	k.change, k.isInRound = change{paths: c.paths}, true
+	k.change, k.running, k.isInRound = change{paths: c.paths}, c, true
 	k.begun++
 	k.keeper.mu.Unlock()
 	var err error
@@ -87,28 +89,60 @@ func (k *key) round(run func(change) error) error {
 	if refusal, isRefusal := errors.AsType[*localdirs.Refusal](err); isRefusal && k.dir != nil {
 		err = k.refuse(refusal)
 	}
+	if errors.Is(err, keydir.ErrHurried) || err == nil && h.mayLackNeeded() {
+		k.returnChange()
+		return k.problemOf(keydir.ErrHurried)
+	}
 	isLost := api.CodeOf(err) == api.CodeStateUnusable // nothing is left to do
 	if err == nil || isLost {
 		k.resolveWarning()
 	} else if c.exists() {
 		k.warnOfDelay(c, err)
 	}
-	k.served = k.problemOf(err)
-	k.keeper.mu.Lock()
-	defer k.keeper.mu.Unlock()
-	k.isInRound, k.nextRound = false, time.Now().Add(restShare*time.Since(began))
-	if err != nil && !isLost && c.exists() {
-		k.change.add(c)
-		k.nextRound = time.Now().Add(retryPause)
+	problem := k.problemOf(err)
+	if !h.hasLeftOut || isLost {
+		k.whole, k.served = k.begun, problem // begun changes only with the turn
 	}
-	k.hasStray = k.hasStray && k.change.exists()
-	return k.served
+	k.endRound(began, problem, err != nil && !isLost, h.hasLeftOut)
+	return problem
 }
 
-func (k *key) cut(held context.Context, origin dirstore.Origin) error {
+// endRound tells the responses of other keys that wait for the round, and leaves to the next round what this one has not done.
+func (k *key) endRound(began time.Time, problem error, hasFailed, hasLeftOut bool) {
+	k.keeper.mu.Lock()
+	defer k.keeper.mu.Unlock()
+	k.running.closed.end(k.keeper.crossWrites, problem, hasFailed)
+	c := k.running
+	k.nextRound = time.Now().Add(restShare * time.Since(began))
+	if hasFailed && c.exists() {
+		k.change.add(c)
+		k.nextRound = time.Now().Add(retryPause)
+	} else if hasLeftOut {
+		k.change.add(change{since: cmp.Or(c.since, began), isService: c.isService, hasWrites: true})
+	}
+	k.running, k.isInRound = change{}, false
+	k.hasStray = k.hasStray && k.change.exists()
+	if k.change.closed.last == 0 {
+		delete(k.keeper.withClosed, k)
+	}
+}
+
+// returnChange ends a round that has to be repeated. Those who wait for it wait for the next one.
+func (k *key) returnChange() {
+	k.keeper.mu.Lock()
+	defer k.keeper.mu.Unlock()
+	k.running.since = cmp.Or(k.running.since, time.Now())
+	k.change.add(k.running)
+	k.running, k.isInRound = change{}, false
+}
+
+func (k *key) cut(held context.Context, origin dirstore.Origin, h *hurry) error {
 	var sender dirstore.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
 	how := keydir.Cut{Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.remember}
+	if h.key != nil {
+		how.Hurry = h
+	}
 	how.KeepsAttributes = k.keeper.node.Level() >= api.AttributesLevel
 	how.Shrinks = func() { held = fulldisk.Freeing(held) }
 	how.Replicate = func(records [][]byte) error { return k.replicateBy(held, &sender)(records) }
@@ -172,11 +206,6 @@ func (k *key) refuse(refusal *localdirs.Refusal) error {
 
 // divert is the round of a key that another node serves.
 func (k *key) divert(c change) error {
-	if c.isJob {
-		k.keeper.mu.Lock()
-		k.keeper.jobs[k.name] = time.Now()
-		k.keeper.mu.Unlock()
-	}
 	if _, err := os.Lstat(k.path); err != nil && !k.keeper.dirs.Placer.WasPlaced(k.slot(), []byte(k.name)) {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package keyfiles
 
 import (
-	"maps"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -42,9 +41,6 @@ func (k *Keeper) startRounds() {
 
 // sweep removes the directories of slots that have left.
 func (k *Keeper) sweep() {
-	k.mu.Lock()
-	maps.DeleteFunc(k.jobs, func(_ string, last time.Time) bool { return time.Since(last) > jobMemory })
-	k.mu.Unlock()
 	err := k.dirs.Local.Sweep(k.node, func(slot api.Slot, name []byte) error {
 		key := k.useKey(string(name))
 		defer key.release()

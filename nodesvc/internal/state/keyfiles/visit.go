@@ -3,11 +3,10 @@ package keyfiles
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/http"
-	"slices"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/state/crosswrites"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 )
 
@@ -32,15 +31,15 @@ type visit struct {
 	held      context.Context
 	undone    chan struct{}
 	work      *work
-	hasHead   bool // the final response has begun
-	hadOthers bool // it has waited for some
+	hasHead   bool                 // the final response has begun
+	inService *crosswrites.Request // nil: it has not entered
 
 	// The Keeper's lock guards these.
-	commits uint64 // of the key, when it entered
-	failure error
-	lost    error // says that its writes to another key were set aside
-	// others are the other keys whose files have changed before the response: true if no other request can have done that.
-	others map[string]bool
+	commits     uint64 // of the key, when it entered
+	entered     uint64 // the Keeper's clock then
+	settled     uint64 // and when Settle was last called
+	isAnswering bool   // no response has settled yet, except interim ones
+	failure     error
 }
 
 // Enter implements gate.Visit. The key's directory exists afterwards.
@@ -60,17 +59,16 @@ func (v *visit) Enter(held context.Context) error {
 	}
 	v.keeper.mu.Lock()
 	defer v.keeper.mu.Unlock()
-	if v.keeper.answering[v] = true; v.key != nil {
+	v.inService = v.keeper.crossWrites.Enter(v.request.Key)
+	v.entered, v.settled, v.isAnswering = v.keeper.clock, v.keeper.clock, true
+	if v.key != nil {
 		v.key.visits[v], v.commits = true, v.key.commits
 	}
 	return nil
 }
 
-// isOf reports whether the request has entered a key.
-func (v *visit) isOf(k *key) bool { return v.key == k }
-
 // mayWrite reports whether the request is not safe, and its response has not begun. The Keeper is locked.
-func (v *visit) mayWrite() bool { return v.keeper.answering[v] && !v.request.IsSafe() }
+func (v *visit) mayWrite() bool { return v.isAnswering && !v.request.IsSafe() }
 
 // Head implements gate.Visit.
 func (v *visit) Head(status int, _ http.Header) int {
@@ -82,49 +80,21 @@ func (v *visit) Head(status int, _ http.Header) int {
 // Settle implements gate.Visit. The keeper of the databases confirms that the node still serves the key.
 func (v *visit) Settle([]byte) (err error) {
 	v.keeper.tree.Verify()
+	v.inService.BeginWait()
 	v.keeper.mu.Lock()
-	others, begun := maps.Clone(v.others), uint64(0)
+	others, begun := v.hurryOthers(), uint64(0)
 	if v.key != nil {
 		begun = v.key.begun
 	}
-	if v.hasHead { // after an interim response, the service goes on
-		delete(v.keeper.answering, v)
-	}
+	v.isAnswering = !v.hasHead // after an interim response, the service goes on
 	v.keeper.mu.Unlock()
 	if v.key != nil {
 		err = v.key.settle(v.held, begun)
 	}
-	for _, name := range slices.Sorted(maps.Keys(others)) {
-		if otherErr := v.settleOther(name); err == nil && others[name] {
-			err = otherErr
-		}
-	}
+	others.Wait()
 	v.keeper.mu.Lock()
 	defer v.keeper.mu.Unlock()
-	if v.hasHead && v.others != nil {
-		v.others, v.hadOthers = nil, true
-	}
-	return cmp.Or(v.failure, err, v.lost)
-}
-
-// settleOther returns when the changes of a key for which no request holds the slot are replicated or set aside. It may leave
-// stray removals to the background.
-func (v *visit) settleOther(name string) error {
-	other := v.keeper.useKey(name)
-	defer other.release()
-	v.keeper.mu.Lock()
-	hasStray := other.hasStray
-	v.keeper.mu.Unlock()
-	if hasStray && (v.request.IsSafe() || !other.awaitQuiet(otherWaitMax)) {
-		return nil
-	}
-	other.turn.Lock()
-	isChanged, err := other.pending().exists(), other.served
-	other.turn.Unlock()
-	if isChanged {
-		return other.work()
-	}
-	return err
+	return cmp.Or(v.failure, err, v.inService.Err())
 }
 
 // Replicated implements gate.Visit. What is written and not replicated yet counts, because it is not undone.
@@ -133,7 +103,7 @@ func (v *visit) Replicated() bool {
 	v.keeper.mu.Lock()
 	defer v.keeper.mu.Unlock()
 	hasOwn := v.key != nil && (v.key.commits != v.commits || v.key.change.exists() || v.key.isInRound)
-	return hasOwn || len(v.others) > 0 || v.hadOthers
+	return hasOwn || v.keeper.lastUnclaimed > v.entered
 }
 
 // Undone implements gate.Visit.
@@ -151,11 +121,14 @@ func (v *visit) LastWrite() time.Time {
 
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
-	if v.work.End(); v.key != nil && outcome != gate.NotSent && !v.hasHead {
-		v.keeper.unfinished.Add(v.key.name)
+	v.work.End()
+	if outcome != gate.NotSent && !v.hasHead && !v.request.IsSafe() {
+		v.inService.MarkUnfinished()
+	}
+	if v.inService != nil {
+		v.inService.Leave()
 	}
 	v.keeper.mu.Lock()
-	delete(v.keeper.answering, v)
 	if v.key != nil {
 		delete(v.key.visits, v)
 		v.key.lastUsed = time.Now()

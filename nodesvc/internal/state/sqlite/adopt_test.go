@@ -39,8 +39,8 @@ func TestSignUpIsWithdrawn(t *testing.T) {
 	c.there.wantRows("acme", 0)
 }
 
-// TestKeyOfAnotherNode: a write to a database that another node has changed or deleted is set aside. The request fails if it must have
-// made the write. Other tenants never fail for it.
+// TestKeyOfAnotherNode: a write to a database that another node has changed or deleted is set aside. Each request fails that may have
+// made the write. Only a request that was alone learns the file's name.
 func TestKeyOfAnotherNode(t *testing.T) {
 	f := func(name string, isAlone bool, kept, left int, before func(c *cluster)) {
 		t.Run(name, func(t *testing.T) {
@@ -49,10 +49,15 @@ func TestKeyOfAnotherNode(t *testing.T) {
 			before(c)
 			if !isAlone {
 				other := c.here.enter("bob")
-				defer func() { check(t, other.Settle(t.Context())); other.Leave() }()
+				defer func() {
+					if err := other.Settle(t.Context()); api.CodeOf(err) != api.CodeStateUnusable {
+						t.Error(err)
+					}
+					other.Leave()
+				}()
 			}
 			err := c.here.request("www", c.here.adding("acme.db"))
-			if isAlone != (api.CodeOf(err) == api.CodeStateUnusable && strings.Contains(err.Error(), c.here.path("acme.db"))) {
+			if api.CodeOf(err) != api.CodeStateUnusable || isAlone != strings.Contains(err.Error(), c.here.path("acme.db")) {
 				t.Error(err)
 			}
 			c.here.wantKept(api.FileSetAside, "acme.db", kept)
@@ -124,7 +129,7 @@ func TestRefusedWriteIsNotOffered(t *testing.T) {
 	c.there.wantRows("ann", 0)
 }
 
-// TestLateWriteOfUnfinishedRequest: nothing says which of two requests has written to a key of another node, so the outcome is not known.
+// TestLateWriteOfUnfinishedRequest: the service may still work on a request that it has not answered, so other keys are served.
 func TestLateWriteOfUnfinishedRequest(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	c.here.succeed("ann", c.here.adding("ann.db"))
@@ -132,8 +137,6 @@ func TestLateWriteOfUnfinishedRequest(t *testing.T) {
 	unfinished.MarkUnfinished()
 	unfinished.Leave()
 	c.wantReplicated("ann", 1)
-	if err := c.here.request("bob", c.here.adding("ann.db")); api.CodeOf(err) != api.CodeOutcomeUnknown {
-		t.Error(err)
-	}
+	c.here.succeed("bob", c.here.adding("ann.db"))
 	c.here.wantKept(api.FileSetAside, "ann.db", 2)
 }

@@ -135,7 +135,7 @@ func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, e
 	r := d.replicator
 	// First: the events of a move would look like writes of the requests that are in the service then. So may those of the key's other files.
 	if events := d.eventsSoFar(); events.writes+events.renames > 0 {
-		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
+		d.key.lose(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
 	}
 	loss.KeptAt = d.kept.path
 	isMoved, err = r.aside.keep(d.file, &loss, mayMove)

@@ -5,7 +5,7 @@ import "time"
 // The backlog is the keys whose files have had events, and the requests that may have caused them.
 //
 // A request may write to the databases of other keys, and Linux does not say which request has made a write. So a response waits for all
-// that was written to any key while its request was in the service.
+// that was written to any key while its request was in the service. Package crosswrites says when it fails without such a write.
 
 // runBacklog has the changes worked on that no response waits for.
 func (r *Replicator) runBacklog() {

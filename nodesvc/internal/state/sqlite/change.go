@@ -1,11 +1,10 @@
 package sqlite
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/state/crosswrites"
 )
 
 const (
@@ -13,8 +12,6 @@ const (
 	changeInterval = 200 * time.Millisecond
 	// answerWait is for how long a change is left to a request for its key that is in the service.
 	answerWait = 600 * time.Millisecond
-	// jobMemory is for how long after a write without requests the next ones count as those of the same job.
-	jobMemory = 10 * time.Second
 	// roundsMax is how many rounds run in the background at a time.
 	roundsMax = 32
 )
@@ -34,31 +31,21 @@ type change struct {
 	isAwaited   bool // none but safe ones were, so every response of another key waits for it
 	hadVisits   bool // there were requests at a write
 	isCrossing  bool // and none for the key
-	isAnonymous bool // there were none at a write, or some for several keys
-	// authors are the keys that had all requests in the service at one of the other writes.
-	authors []*keyFiles
+	isCrowded   bool // there were requests for several keys at a write
+	writes      crosswrites.Writes
 }
 
 // noteChange records an event. The Replicator is locked.
-func (k *keyFiles) noteChange(isWrite bool) {
+func (k *keyFiles) noteChange(isWrite bool, writes crosswrites.Writes) {
 	r := k.replicator
 	r.clock++
-	c := change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0, isAwaited: k.changing == 0}
+	c := change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0, isAwaited: k.changing == 0, writes: writes}
 	if isWrite {
 		c.lastWrite = r.clock
-		c.hadVisits, c.isAnonymous = len(r.visited) > 0, len(r.visited) != 1
+		c.hadVisits, c.isCrowded = len(r.visited) > 0, len(r.visited) > 1
 		c.isCrossing = c.hadVisits && len(k.visits) == 0
 	}
-	if isWrite && !c.isAnonymous && !k.isWrittenByJob() {
-		c.authors = slices.Collect(maps.Keys(r.visited))
-	}
 	k.queueChange(&c)
-}
-
-// isWrittenByJob reports whether something keeps writing to a key that another node serves, also without any request in the service.
-// The requests that happen to be there at its next write are not its authors. The Replicator is locked.
-func (k *keyFiles) isWrittenByJob() bool {
-	return k.slot.tenure.phase < phaseArrived && time.Since(k.lastJob) < jobMemory
 }
 
 // queueChange adds a change to those that the next round works on. The Replicator is locked.
@@ -70,12 +57,8 @@ func (k *keyFiles) queueChange(more *change) {
 	}
 	c.last, c.lastWrite, c.wasTried = max(c.last, more.last), max(c.lastWrite, more.lastWrite), false
 	c.hasWrites, c.isUnclaimed, c.hadVisits = c.hasWrites || more.hasWrites, c.isUnclaimed || more.isUnclaimed, c.hadVisits || more.hadVisits
-	c.isAwaited, c.isCrossing, c.isAnonymous = c.isAwaited || more.isAwaited, c.isCrossing || more.isCrossing, c.isAnonymous || more.isAnonymous
-	for _, author := range more.authors {
-		if !slices.Contains(c.authors, author) {
-			c.authors = append(slices.DeleteFunc(c.authors, func(k *keyFiles) bool { return len(k.visits) == 0 }), author)
-		}
-	}
+	c.isAwaited, c.isCrossing, c.isCrowded = c.isAwaited || more.isAwaited, c.isCrossing || more.isCrossing, c.isCrowded || more.isCrowded
+	c.writes.Add(more.writes)
 }
 
 // takeChange begins a round. The caller has the turn, and calls endChange.
@@ -135,21 +118,20 @@ func (k *keyFiles) lastEvent() uint64 {
 	return max(k.runningChange.last, k.change.last)
 }
 
-// blame fails the requests that must have made the key's last writes, if they are all for one key.
-func (k *keyFiles) blame(problem *api.Problem) {
+// lastWrites returns the key's writes that are not replicated yet.
+func (k *keyFiles) lastWrites() (writes crosswrites.Writes) {
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
-	problem = k.replicator.unfinished.Blame(string(k.key), problem)
 	for _, c := range []*change{k.runningChange, k.change} {
-		for i := 0; c != nil && i < len(c.authors); i++ {
-			for v := range c.authors[i].visits {
-				if v.entered < c.last {
-					v.fail(problem)
-				}
-			}
+		if c != nil {
+			writes.Add(c.writes)
 		}
 	}
+	return writes
 }
+
+// lose fails the requests for other keys that may have made those writes.
+func (k *keyFiles) lose(problem *api.Problem) { k.replicator.crossWrites.Lose(k.lastWrites(), problem) }
 
 // startRound has a round run in the background. The Replicator is locked.
 func (k *keyFiles) startRound() {

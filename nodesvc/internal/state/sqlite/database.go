@@ -41,6 +41,7 @@ type database struct {
 	events       eventCounts
 	wave         *wave   // in which the file was last deleted
 	applies      int     // records that have changed the database in the store
+	isCreating   bool    // the sidecar is putting a file at the path
 	isSending    bool    // records are being replicated that were made from the file
 	wrong        pageSet // in which the store may differ from what was last accepted from the file, or put into it or its standby
 	isOutdated   bool    // a record has changed the store that was not made from the file
@@ -185,6 +186,14 @@ func (d *database) setUnsettled(isUnsettled bool) {
 	d.replicator.mu.Lock()
 	defer d.replicator.mu.Unlock()
 	d.isUnsettled = isUnsettled
+}
+
+// setCreating says whether the events from now on are those of the sidecar, unless they are writes.
+func (d *database) setCreating(isCreating bool) {
+	d.replicator.tree.Drain()
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	d.isCreating = isCreating
 }
 
 func isLink(path string) bool {

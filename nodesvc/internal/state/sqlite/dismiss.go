@@ -70,7 +70,7 @@ func (d *database) leaveForeign(c *change) {
 	if c.hasWrites && events.all != d.covered.all {
 		const reason = "it was there before the sidecar started, and another node serves its key"
 		d.replicator.warner.inPlace(d.path, reason, remedyImport)
-		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, reason))
+		d.key.lose(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, reason))
 	}
 	d.covered = events
 }
@@ -88,21 +88,20 @@ func (d *database) dismiss(how dismissal) error {
 	events := d.eventsSoFar()
 	d.key.noteAway(d.refusal != nil)
 	err := d.dismissFile(how)
-	switch {
-	case err == nil || errors.Is(err, dbfile.ErrOpen):
+	if err == nil || errors.Is(err, dbfile.ErrOpen) {
 		d.cover(events)
 		d.setUnsettled(false)
 		if !how.removes {
 			return nil
 		}
-	case err != errLater && !errors.Is(err, dbformat.ErrChanged) && (!errors.Is(err, dbdisk.ErrBusy) || how.isLast) && d.warned.isFirst(err.Error()):
+		return err
+	}
+	d.key.lose(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, how.reason))
+	isBusy := errors.Is(err, dbdisk.ErrBusy) && !how.isLast
+	mayPass := isBusy || err == errLater || errors.Is(err, dbformat.ErrChanged)
+	if !mayPass && d.warned.isFirst(err.Error()) {
 		d.replicator.warner.inPlace(d.path, "it may have writes that are not replicated, and cannot be set aside: "+err.Error(),
 			"remove that cause, and keep this node running until this warning has ended")
-		fallthrough
-	case errors.Is(err, dbdisk.ErrBusy) || errors.Is(err, dbformat.ErrUnsupported):
-		if events.unanswered != d.covered.unanswered {
-			d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, how.reason))
-		}
 	}
 	return err
 }
@@ -111,7 +110,7 @@ func (d *database) dismissFile(how dismissal) error {
 	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
 		if _, isKnown := d.entry(); isKnown && !how.removes && !how.isLast {
 			d.replicator.logger.Warn("the service has deleted a database whose key another node serves; that node still has it", "path", d.path)
-			d.key.blame(api.NewProblem(api.CodeStateUnusable, "the deletion of %s is not replicated: another node serves its key", d.path))
+			d.key.lose(api.NewProblem(api.CodeStateUnusable, "the deletion of %s is not replicated: another node serves its key", d.path))
 		}
 		d.forget()
 		d.setWrong()
@@ -152,7 +151,6 @@ func (d *database) dismissLocked(content *keystate.Database, how dismissal) (isG
 		return false, err
 	}
 	if loss != nil && time.Since(d.kept.time) < copyInterval && !how.isLast {
-		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
 		return false, errLater
 	}
 	if loss != nil {
@@ -197,8 +195,9 @@ func (d *database) keepStale(content *keystate.Database) error {
 		d.file.Accept(changes)
 	}
 	if changes != nil || d.refusal != nil || e.IsOffered {
+		isStray := !isKnown || e.IsOffered || e.IsStray
 		d.record(e.Version)
-		d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.CreatedAt = 0 }) // it is not offered again
+		d.replicator.ledger.Update(d.name, func(e *ledger.Entry) { e.CreatedAt, e.IsStray = 0, isStray }) // it is not offered again
 	}
 	return nil
 }

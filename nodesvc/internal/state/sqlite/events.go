@@ -1,8 +1,10 @@
 package sqlite
 
 import (
+	"slices"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/state/crosswrites"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/dbfile"
 )
@@ -50,11 +52,21 @@ func (d *database) noteEvent(suffix string, op dirwatch.Op) {
 	// Other events may be those of the sidecar, which creates and removes files without requests.
 	if op == dirwatch.Written && effect == dbfile.Write {
 		d.replicator.caches.used(k.key)
-		if len(d.replicator.visited) == 0 && k.slot.tenure.phase < phaseArrived {
-			k.lastJob = time.Now()
-		}
 	}
-	k.noteChange(effect == dbfile.Write)
+	var writes crosswrites.Writes
+	isOwn := op != dirwatch.Written && (d.isCreating || d.activity.IsOwn())
+	if effect == dbfile.Write && !isOwn {
+		writes = d.replicator.crossWrites.Note(crosswrites.Write{Key: string(k.key), HasData: op == dirwatch.Written, IsKnown: d.isKnown})
+	}
+	k.noteChange(effect == dbfile.Write, writes)
+}
+
+// isKnown implements crosswrites.Write.IsKnown. The Replicator is locked.
+func (d *database) isKnown() bool {
+	if e, isKnown := d.entry(); isKnown {
+		return !e.IsStray
+	}
+	return slices.Contains(d.replicator.foreign[string(d.name.Key)], d.name.File)
 }
 
 // countWrite counts a write by the requests that may have made it. The Replicator is locked.

@@ -89,7 +89,7 @@ func (v *gateVisit) Leave(outcome gate.Outcome) {
 	if v.Visit == nil {
 		return
 	}
-	if outcome != gate.NotSent && v.status == 0 {
+	if outcome != gate.NotSent && v.status == 0 && !v.request.IsSafe() {
 		v.MarkUnfinished()
 	}
 	v.Visit.Leave()

@@ -43,11 +43,10 @@ type keyFiles struct {
 	inRecent    *list.Element // nil: it has no open files
 
 	// It also guards these, for the key's rounds: see change.go.
-	change         *change   // that no round has taken yet
-	runningChange  *change   // that a round works on
-	nextRound      *round    // of the responses that wait for the next replication; nil: none does
-	isRoundStarted bool      // a round is about to run in the background
-	lastJob        time.Time // a write without any request in the service
+	change         *change // that no round has taken yet
+	runningChange  *change // that a round works on
+	nextRound      *round  // of the responses that wait for the next replication; nil: none does
+	isRoundStarted bool    // a round is about to run in the background
 }
 
 func newKeyFiles(s *slotFiles, key []byte) *keyFiles {

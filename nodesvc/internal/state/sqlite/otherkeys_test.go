@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/state/crosswrites"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -63,7 +64,7 @@ func TestResponseJoinsRound(t *testing.T) {
 	defer k.release()
 	k.turn.take()
 	r.mu.Lock()
-	k.noteChange(true)
+	k.noteChange(true, crosswrites.Writes{})
 	r.mu.Unlock()
 	k.takeChange()
 	r.mu.Lock()
@@ -114,6 +115,80 @@ func TestJobFailsNoRequest(t *testing.T) {
 	wait.For(t, "the next warning", func() bool { return len(c.here.warningsSoFar()) > 1 })
 	if copies, err := os.ReadDir(filepath.Join(c.here.dir, "aside")); err != nil || len(copies) != 1 {
 		t.Error("each write leaves another copy:", copies, err)
+	}
+}
+
+// besideOthers calls during while requests of two other keys are in the service, and returns how many of them fail.
+func (n *testNode) besideOthers(during func()) (failed int) {
+	visits := []*Visit{n.enter("cy"), n.enter("dora")}
+	during()
+	for _, visit := range visits {
+		if visit.Settle(n.t.Context()) != nil {
+			failed++
+		}
+		visit.Leave()
+	}
+	return failed
+}
+
+// TestSecondKeyIsRefused: a request fails without its write to another key of the node, also beside other requests.
+func TestSecondKeyIsRefused(t *testing.T) {
+	c := newAnn(t, 0)
+	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
+	c.here.besideOthers(func() {
+		if err := c.here.request("office", c.here.adding("ann.db")); api.CodeOf(err) != api.CodeOutcomeUnknown {
+			t.Error(err)
+		}
+	})
+	c.here.succeed("bob", func() {})
+}
+
+// TestOwnTroubleFailsNoNeighbour: neither a key's refused write does, nor the sidecar's creation of its file.
+func TestOwnTroubleFailsNoNeighbour(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.move("ann", true)
+	c.there.succeed("ann", c.there.adding("ann.db"))
+	failed := c.here.besideOthers(func() {
+		c.move("ann", false)
+		c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
+		if c.here.request("ann", c.here.adding("ann.db")) == nil {
+			t.Error("a refused write has succeeded")
+		}
+	})
+	if failed > 0 {
+		t.Errorf("%d neighbours fail", failed)
+	}
+}
+
+// TestJobOnBusyNode: the node always has requests. A job's write to a key that has moved away fails none of them.
+func TestJobOnBusyNode(t *testing.T) {
+	c := newAnn(t, 0)
+	c.here.succeed("eve", c.here.adding("eve.db"))
+	failed := c.here.besideOthers(c.here.adding("eve.db"))
+	c.move("ann", true)
+	c.there.succeed("ann", func() { c.there.adding("ann.db")(); c.there.adding("ann.db")() })
+	failed += c.here.besideOthers(c.here.adding("ann.db"))
+	c.here.wantKept(api.FileSetAside, "ann.db", 2)
+	if failed > 0 {
+		t.Errorf("%d neighbours fail", failed)
+	}
+}
+
+// TestKeptConnectionToStrayFile: the service has jobs. A file that it has made for a key of another node does not become theirs.
+func TestKeptConnectionToStrayFile(t *testing.T) {
+	c := newAnn(t, 0)
+	c.here.besideOthers(c.here.adding("ann.db"))
+	c.move("acme", true)
+	for range 4 { // more rows than the stray file gets: the key's node would accept a file that equals its own
+		c.there.succeed("acme", c.there.adding("acme.db"))
+	}
+	kept, err := os.Create(c.here.path("acme.db"))
+	check(t, err)
+	defer kept.Close()
+	for range 3 {
+		if failed := c.here.besideOthers(c.here.adding("acme.db")); failed != 2 {
+			t.Fatalf("%d of two requests fail", failed)
+		}
 	}
 }
 

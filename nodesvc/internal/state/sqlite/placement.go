@@ -210,6 +210,8 @@ func (d *database) create(content *keystate.Database, wrong pageSet) error {
 	if err := d.key.checkWatched(); err != nil { // a new directory gets its watch before the service can delete the file
 		return err
 	}
+	d.setCreating(true)
+	defer d.setCreating(false)
 	mark, err := d.placeStandby(content, wrong, mode)
 	if errors.Is(err, fs.ErrNotExist) {
 		mark, err = dbfile.Create(d.path, mode, content)

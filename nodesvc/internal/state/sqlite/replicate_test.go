@@ -223,13 +223,15 @@ func TestLinkedDirectory(t *testing.T) {
 	}
 }
 
-// TestDelayedWriteIsNamed: if no request can be failed for a write that has to wait, the operator is told before the response.
+// TestDelayedWriteIsNamed: on a busy node, no client learns which file has to wait. So the operator is told before the response.
 func TestDelayedWriteIsNamed(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	other := c.here.enter("bob")
 	defer other.Leave()
 	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
-	c.here.succeed("www", c.here.adding("acme.db"))
+	if err := c.here.request("www", c.here.adding("acme.db")); api.CodeOf(err) != api.CodeOutcomeUnknown {
+		t.Error(err)
+	}
 	if warnings := c.here.warningsSoFar(); len(warnings) != 1 || warnings[0].Path != c.here.path("acme.db") {
 		t.Errorf("%+v", warnings)
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/state/audit"
+	"github.com/stead-io/stead/nodesvc/internal/state/crosswrites"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
-	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
 	"github.com/stead-io/stead/nodesvc/internal/state/sqlite/ledger"
 )
@@ -85,6 +85,8 @@ type Replicator struct {
 	aside   asideDirectory
 	audits  *audit.Queue
 
+	crossWrites *crosswrites.Tracker
+
 	usesLocks, hasSwitched atomic.Bool // see preferLog
 
 	ctx     context.Context // ends with Close
@@ -96,7 +98,6 @@ type Replicator struct {
 	running sync.WaitGroup
 
 	backgroundRounds chan struct{}      // has one for each round that runs in the background
-	unfinished       *gate.Unfinished   // requests that have ended without a response
 	placeNow         chan chan struct{} // see AwaitPlaced
 	ringKnownAt      time.Time          // when the node first knew the ring. Only runPlacing uses it
 	started          time.Time
@@ -145,7 +146,7 @@ func New(config Config) (_ *Replicator, err error) {
 	started := time.Now()
 	r := &Replicator{
 		config: config, logger: config.Logger, warner: config.Warn, matcher: dbpath.NewMatcher(config.Pattern),
-		backgroundRounds: make(chan struct{}, roundsMax), unfinished: new(gate.Unfinished), placeNow: make(chan chan struct{}),
+		backgroundRounds: make(chan struct{}, roundsMax), crossWrites: crosswrites.NewTracker(), placeNow: make(chan chan struct{}),
 		started: started, openMax: openMax(),
 		slots: make(map[api.Slot]*slotFiles), paths: make(map[string]*database), refused: make(map[string]refusal),
 		state:   uint64(started.UnixMicro()), // higher than any of an earlier process

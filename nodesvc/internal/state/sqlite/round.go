@@ -128,7 +128,7 @@ func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bo
 	return replicated, nil
 }
 
-// delayed tells of writes that are left to a later round: the requests that must have made them, and otherwise the operator. A file that
+// delayed tells of writes that are left to a later round: the requests that may have made them, and the operator. A file that
 // is still being written, or a job that no response may depend on, gets some time.
 func (k *keyFiles) delayed(c *change, cause error) {
 	if !c.hasWrites {
@@ -136,9 +136,11 @@ func (k *keyFiles) delayed(c *change, cause error) {
 	}
 	isBusy := errors.Is(cause, dbdisk.ErrBusy)
 	if !isBusy || errors.Is(cause, errDeleting) {
-		k.blame(k.errPending(cause))
+		k.replicator.crossWrites.Delay(k.lastWrites(), k.errPending(cause))
 	}
-	if isUrgent := !isBusy && c.hadVisits && c.isAnonymous; !c.isAwaited || !isUrgent && time.Since(c.began) < delayMax {
+	isUrgent := !isBusy && c.isCrowded // no client is told the file's name then
+	isDue := isUrgent || time.Since(c.began) >= delayMax
+	if !c.isAwaited || !isDue {
 		return
 	}
 	for _, d := range k.list() {
@@ -178,6 +180,7 @@ func (k *keyFiles) committed(c *change) {
 	k.commits++
 	k.lastWrite = time.Now()
 	r.crossesKeys = r.crossesKeys || c.isCrossing
+	r.crossWrites.Stored(c.writes)
 }
 
 // failed decides what becomes of changes that were not replicated, and returns the error for the requests that wait for them. Usually
@@ -235,7 +238,7 @@ func (k *keyFiles) undo(d *database, problem *api.Problem) {
 	if problem.Retryable() { // what the request has written to its own key is not undone
 		problem = api.NewProblem(api.CodeOutcomeUnknown, "what was written to %s could not be replicated: %s", d.path, problem.Detail)
 	}
-	k.blame(problem)
+	k.lose(problem)
 }
 
 // finishKeys runs the last round of every key, and closes the files. Writes that remain are set aside.

@@ -1,11 +1,13 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/state/crosswrites"
 )
 
 // Visit is a request, a stream or a socket that is in the service.
@@ -15,6 +17,7 @@ type Visit struct {
 	commits uint64 // of the key, when it entered
 	entered uint64 // the clock of events then
 	undone  chan struct{}
+	request *crosswrites.Request
 
 	confirm      func(context.Context) error // see ConfirmBy; nil: the replicas are asked when the service has responded
 	foundEmptied bool                        // see FoundEmptied
@@ -111,7 +114,7 @@ func (k *keyFiles) admit() *Visit {
 	r := k.replicator
 	v := &Visit{
 		files: k, state: k.state, commits: k.commits, entered: r.clock, settled: r.clock,
-		undone: make(chan struct{}), isAnswering: true,
+		undone: make(chan struct{}), request: r.crossWrites.Enter(k.key), isAnswering: true,
 	}
 	v.foundEmptied = k.hasEmptied.Load()
 	if k.visits == nil {
@@ -143,6 +146,7 @@ func (v *Visit) ConfirmBy(confirm func(context.Context) error) { v.confirm = con
 func (v *Visit) Settle(ctx context.Context) (err error) {
 	k, r := v.files, v.files.replicator
 	r.tree.Verify()
+	v.request.BeginWait()
 	r.mu.Lock()
 	v.endAnswering()
 	others := r.changesSince(v.settled, k)
@@ -174,7 +178,7 @@ func (v *Visit) Settle(ctx context.Context) (err error) {
 	if v.failure != nil {
 		return v.failure
 	}
-	return err
+	return cmp.Or(err, v.request.Err())
 }
 
 // endAnswering says that the service has begun to respond. The Replicator is locked.
@@ -205,14 +209,15 @@ func (v *Visit) undo() {
 	}
 }
 
-// MarkUnfinished says that the request ends although the service has not responded. Call it before Leave.
-func (v *Visit) MarkUnfinished() { v.files.replicator.unfinished.Add(string(v.files.key)) }
+// MarkUnfinished says that an unsafe request ends although the service has not responded. Call it before Leave.
+func (v *Visit) MarkUnfinished() { v.request.MarkUnfinished() }
 
 // Leave says that the service has responded.
 func (v *Visit) Leave() {
 	k, r := v.files, v.files.replicator
 	r.mu.Lock()
 	v.endAnswering()
+	v.request.Leave()
 	if delete(k.visits, v); len(k.visits) == 0 {
 		delete(r.visited, k)
 	}

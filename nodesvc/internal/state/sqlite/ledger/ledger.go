@@ -34,6 +34,7 @@ type Entry struct {
 	State     uint64 // see sqlite.Visit.State
 	NotedAt   int64  // when the entry was last written, in nanoseconds since 1970: its file was born before
 	CreatedAt int64  // when the service created the file without a request for its key, in nanoseconds since 1970
+	IsStray   bool   // the service has made the file while another node served its key, and that node has refused it
 	IsUnseen  bool   // the file may have changed before this process has started
 	IsOffered bool   // the service has created the file for a key of another node; mark.Sum is of what that node has taken, or 0
 }
