@@ -22,7 +22,7 @@ import (
 // Limits of a run.
 const (
 	ParallelDefault = 4           // slots that are copied at once
-	saveInterval    = time.Second // between two records of progress; a later run repeats what followed the last one
+	saveInterval    = time.Second // between two records of a restore's progress; a later run repeats what followed the last one
 )
 
 // Cluster is the control plane. *client.Client implements it.
@@ -55,7 +55,7 @@ type Config struct {
 type Progress struct {
 	Done   int   `json:"done"`   // slots, including those of earlier runs
 	Total  int   `json:"total"`  // slots
-	Before int   `json:"before"` // slots of earlier runs
+	Before int   `json:"before"` // slots of earlier runs of a restore
 	Bytes  int64 `json:"bytes"`  // copied in this run
 	// Kept has the slots that an earlier run restored, and whose state has changed since. Only a restore with over replaces them.
 	Kept []api.Slot `json:"kept,omitempty"`
@@ -70,7 +70,7 @@ func (p *Progress) advance(bytes int64, report func(Progress)) {
 	}
 }
 
-// saveTimer says when a run writes its progress to disk.
+// saveTimer says when a restore writes its progress to disk.
 type saveTimer struct{ last time.Time }
 
 // isDue is true once per saveInterval.

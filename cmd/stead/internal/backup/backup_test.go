@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -166,10 +167,7 @@ func failAfter(after int) func(int, *http.Request) *api.Problem {
 	}
 }
 
-// about reports whether only requests were repeated that were running when the first run was interrupted.
-func about(asked, want int) bool { return asked >= want && asked < want+ParallelDefault }
-
-// TestBackupAndRestore interrupts and continues a backup and a restore, and compares the state. The two clusters have different
+// TestBackupAndRestore interrupts a backup and a restore, runs each again, and compares the state. The two clusters have different
 // numbers of replicas.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
@@ -187,8 +185,8 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	from.reset(nil)
 	manifest, err := Create(t.Context(), from.config(), path)
-	if err != nil || len(manifest.Slots) != 256 || !about(from.requests(), 256-50) {
-		t.Fatalf("taken up again: %v, %d slots after %d requests", err, len(manifest.Slots), from.requests())
+	if err != nil || len(manifest.Slots) != 256 || from.requests() != 256 {
+		t.Fatalf("run again: %v, %d slots after %d requests", err, len(manifest.Slots), from.requests())
 	}
 	if slot := manifest.Slots[9]; slot.Slot != 9 || slot.Epoch != 4 || slot.Seq != 10 || slot.Bytes != 10 {
 		t.Errorf("slot 9: %+v", slot)
@@ -249,7 +247,7 @@ func TestCreateRefuses(t *testing.T) {
 	run(manifestName, `{"layout": 1, "cluster": "0b"}`, "an interrupted backup of cluster 0b")
 }
 
-// TestBackupInterruptedEarly: a backup that was interrupted at its first request can be continued.
+// TestBackupInterruptedEarly: a backup that was interrupted at its first request can be replaced.
 func TestBackupInterruptedEarly(t *testing.T) {
 	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
@@ -271,21 +269,24 @@ func TestBackupInterruptedEarly(t *testing.T) {
 }
 
 // A nightly job that finds last week's interrupted backup must not pass its slots off as new ones.
-func TestContinuedBackupSaysItsAge(t *testing.T) {
+func TestBackupReplacesAnInterruptedOne(t *testing.T) {
 	t.Parallel()
 	f, path := newFakeNode(t, func(*api.Settings) {}), t.TempDir()
-	var said string
-	config := f.config()
-	config.Say = func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
+	f.texts["7"], f.texts["8"] = "monday", "erased"
 	f.reset(failAfter(100))
-	first, err := Create(t.Context(), config, path)
-	if err == nil || said != "" {
-		t.Fatalf("%v, %q", err, said)
+	if _, err := Create(t.Context(), f.config(), path); err == nil {
+		t.Fatal("it went through")
 	}
 	f.reset(nil)
-	want := fmt.Sprintf("began at %s: %d slots", first.Begun.Format(time.RFC3339), len(first.Slots))
-	if _, err := Create(t.Context(), config, path); err != nil || !strings.Contains(said, want) {
-		t.Errorf("%v: said %q, want %q", err, said, want)
+	f.texts = map[string]string{"7": "tuesday"}
+	config, tuesday := f.config(), time.Unix(86400, 0)
+	config.Now = func() time.Time { return tuesday }
+	if manifest, err := Create(t.Context(), config, path); err != nil || !manifest.Begun.Equal(tuesday) {
+		t.Fatalf("%v, begun at %s", err, manifest.Begun)
+	}
+	to := newFakeNode(t, func(*api.Settings) {})
+	if _, err := Restore(t.Context(), to.config(), path, Options{}); err != nil || !maps.Equal(to.texts, f.texts) {
+		t.Errorf("%v, restored %v", err, to.texts)
 	}
 }
 

@@ -1,17 +1,13 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"slices"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -34,11 +30,10 @@ type backupRun struct {
 	mu       sync.Mutex
 	manifest Manifest
 	progress Progress
-	saves    saveTimer
 }
 
-// Create copies the control plane's state and that of all slots into a directory, which it creates if necessary. If the directory has an interrupted
-// backup, it copies only the missing slots.
+// Create copies the control plane's state and that of all slots into a directory, which it creates if necessary. It replaces an
+// interrupted backup in that directory, so a backup has every write that was acknowledged before the call.
 func Create(ctx context.Context, config Config, path string) (Manifest, error) {
 	view, err := config.Cluster.Ring(ctx)
 	if err != nil {
@@ -46,80 +41,60 @@ func Create(ctx context.Context, config Config, path string) (Manifest, error) {
 	}
 	t := &backupRun{config: config, dir: directory(path), nodes: slotclient.New(config.Nodes, view)}
 	defer t.nodes.Close()
-	t.manifest, err = t.openManifest(view)
-	if err != nil {
+	t.manifest = Manifest{
+		Layout: layout, Cluster: view.Table.Cluster, Service: view.Settings.Service, Geometry: geometryOf(view.Settings),
+		Begun: config.Now().UTC(), Slots: []Slot{},
+	}
+	if err := t.begin(); err != nil {
 		return Manifest{}, fmt.Errorf("cannot back up to %s: %w", path, err)
 	}
-	if err = t.saveSnapshot(ctx); err == nil {
-		err = t.config.forEachSlot(ctx, t.remaining(view.Table.Bits), t.copySlot)
-	}
-	slices.SortFunc(t.manifest.Slots, func(a, b Slot) int { return cmp.Compare(a.Slot, b.Slot) })
-	if err == nil {
-		t.manifest.Finished = t.config.Now().UTC()
-	}
-	if err = errors.Join(err, t.dir.write(manifestName, t.manifest)); err != nil {
-		return t.manifest, fmt.Errorf("cannot back up: %w", err)
+	if err := t.copyAll(ctx, view.Table.Bits); err != nil {
+		return Manifest{}, fmt.Errorf("cannot back up: %w", err)
 	}
 	return t.manifest, nil
 }
 
-// openManifest creates the directory, or reads the manifest of an interrupted backup.
-func (t *backupRun) openManifest(view *ring.View) (Manifest, error) {
+// begin writes a manifest without slots, by which the next run recognizes the directory if this one is interrupted.
+func (t *backupRun) begin() error {
 	if err := durable.MakeDirectories(string(t.dir), 0o700); err != nil {
-		return Manifest{}, err
+		return err
 	}
-	manifest, begun, err := t.dir.manifest()
-	geometry := geometryOf(view.Settings)
+	if err := t.checkDirectory(); err != nil {
+		return err
+	}
+	return t.dir.write(manifestName, t.manifest)
+}
+
+// checkDirectory returns an error unless the directory is empty, or has an interrupted backup of the same cluster.
+func (t *backupRun) checkDirectory() error {
+	former, exists, err := t.dir.manifest()
 	switch {
 	case err != nil:
-		return Manifest{}, err
-	case !begun:
-		return t.newManifest(view, geometry)
-	case !manifest.Finished.IsZero():
-		return Manifest{}, ErrComplete
-	case manifest.Cluster != view.Table.Cluster || manifest.Geometry != geometry:
-		return Manifest{}, fmt.Errorf("it has an interrupted backup of cluster %s, and this is cluster %s", manifest.Cluster, view.Table.Cluster)
+		return err
+	case !exists:
+		return t.dir.checkEmpty()
+	case !former.Finished.IsZero():
+		return ErrComplete
+	case former.Cluster != t.manifest.Cluster || former.Geometry != t.manifest.Geometry:
+		return fmt.Errorf("it has an interrupted backup of cluster %s, and this is cluster %s", former.Cluster, t.manifest.Cluster)
 	}
-	// A file that was lost or has changed since the interruption is copied again.
-	manifest.Slots = slices.DeleteFunc(manifest.Slots, func(slot Slot) bool { return t.dir.verify(slot) != nil })
-	if kept := len(manifest.Slots); kept > 0 {
-		t.config.say("continuing the backup that began at %s: %d slots stay as they were then. For the current state, use a new directory",
-			manifest.Begun.Format(time.RFC3339), kept)
-	}
-	return manifest, nil
+	return nil
 }
 
-// newManifest begins a backup in an empty directory. It writes the manifest first, so that even the directory of a backup that is
-// interrupted early can be recognized.
-func (t *backupRun) newManifest(view *ring.View, geometry Geometry) (Manifest, error) {
-	held, err := os.ReadDir(string(t.dir))
-	if err != nil {
-		return Manifest{}, err
+// copyAll copies the snapshot and every slot, and completes the manifest.
+func (t *backupRun) copyAll(ctx context.Context, bits ring.Bits) error {
+	if err := t.saveSnapshot(ctx); err != nil {
+		return err
 	}
-	if len(held) > 0 {
-		return Manifest{}, fmt.Errorf("%w: it has %s", ErrForeign, held[0].Name())
+	t.progress.Total = bits.Slots()
+	for slot := range bits.Slots() {
+		t.manifest.Slots = append(t.manifest.Slots, Slot{Slot: api.Slot(slot)})
 	}
-	manifest := Manifest{
-		Layout: layout, Cluster: view.Table.Cluster, Service: view.Settings.Service, Geometry: geometry,
-		Begun: t.config.Now().UTC(), Slots: []Slot{},
+	if err := t.config.forEachSlot(ctx, t.manifest.numbers(), t.copySlot); err != nil {
+		return err
 	}
-	return manifest, t.dir.write(manifestName, manifest)
-}
-
-// remaining returns the slots that are not copied yet.
-func (t *backupRun) remaining(bits ring.Bits) []api.Slot {
-	copied := make(map[api.Slot]bool, len(t.manifest.Slots))
-	for _, slot := range t.manifest.Slots {
-		copied[slot.Slot] = true
-	}
-	t.progress = Progress{Done: len(copied), Before: len(copied), Total: bits.Slots()}
-	left := []api.Slot{}
-	for i := range bits.Slots() {
-		if slot := api.Slot(i); !copied[slot] {
-			left = append(left, slot)
-		}
-	}
-	return left
+	t.manifest.Finished = t.config.Now().UTC()
+	return t.dir.write(manifestName, t.manifest)
 }
 
 func (t *backupRun) copySlot(ctx context.Context, slot api.Slot) error {
@@ -131,7 +106,11 @@ func (t *backupRun) copySlot(ctx context.Context, slot api.Slot) error {
 	if err != nil {
 		return err
 	}
-	return t.recordSlot(copied)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.manifest.Slots[slot] = copied
+	t.progress.advance(copied.Bytes, t.config.Progress)
+	return nil
 }
 
 // download copies one slot's state from a node.
@@ -158,18 +137,6 @@ func openState(ctx context.Context, nodes *slotclient.Client, node ring.Node, sl
 		return Slot{}, nil, fmt.Errorf("cannot read the response of node %s: %w", node.ID, err)
 	}
 	return Slot{Slot: slot, Epoch: api.Epoch(epoch), Seq: seq}, response.Body, nil
-}
-
-// recordSlot adds a copied slot to the manifest.
-func (t *backupRun) recordSlot(slot Slot) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.manifest.Slots = append(t.manifest.Slots, slot)
-	t.progress.advance(slot.Bytes, t.config.Progress)
-	if !t.saves.isDue() {
-		return nil
-	}
-	return t.dir.write(manifestName, t.manifest)
 }
 
 // unsupported is why a node may refuse the requests of a backup.

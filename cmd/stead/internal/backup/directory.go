@@ -36,7 +36,7 @@ type Manifest struct {
 	Finished time.Time     `json:"finished,omitzero"` // zero: it is not complete
 	// Snapshot is the SHA-256 of the control plane's state in the directory. Backups of earlier versions have none.
 	Snapshot string `json:"snapshot_sha256,omitempty"`
-	Slots    []Slot `json:"slots"` // those copied so far
+	Slots    []Slot `json:"slots"` // all, once the backup is complete
 }
 
 // Geometry has the settings that decide which slot a key has.
@@ -84,7 +84,7 @@ func Read(path string) (Manifest, error) {
 	case !ok:
 		return Manifest{}, fmt.Errorf("%s has no backup: %s is missing", path, manifestName)
 	case manifest.Finished.IsZero():
-		return Manifest{}, fmt.Errorf("the backup in %s is not complete: to continue it, run stead backup again with the same directory", path)
+		return Manifest{}, fmt.Errorf("the backup in %s is not complete: stead backup was interrupted, or is still running", path)
 	}
 	return manifest, nil
 }
@@ -108,6 +108,15 @@ type directory string
 func (f directory) file(name string) string { return filepath.Join(string(f), name) }
 
 func (f directory) state(slot api.Slot) string { return f.file(fmt.Sprintf("%05d.state", slot)) }
+
+// checkEmpty returns ErrForeign if the directory has a file.
+func (f directory) checkEmpty() error {
+	held, err := os.ReadDir(string(f))
+	if err == nil && len(held) > 0 {
+		err = fmt.Errorf("%w: it has %s", ErrForeign, held[0].Name())
+	}
+	return err
+}
 
 // manifest reads the manifest; ok is false if there is none.
 func (f directory) manifest() (manifest Manifest, ok bool, err error) {

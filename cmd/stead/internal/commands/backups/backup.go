@@ -24,8 +24,8 @@ func BackupCommand() *cobra.Command {
 		Use:   "backup --out DIRECTORY",
 		Short: "Copy the state of all slots into a directory",
 		Long: `Copy the state of all slots from their nodes into a directory, while the cluster is in use. Each slot is consistent,
-but not all slots are from the same time. If the command is interrupted, run it again with the same directory to
-continue.
+but not all slots are from the same time. The backup has every write that was acknowledged before the command began.
+If the directory has an interrupted backup, the command begins anew, and replaces it. It refuses to replace a complete one.
 
 The directory has one file per slot, manifest.json with the epoch and the last log record of each, and a snapshot of
 the control plane. That is all that stead restore --new-cluster needs. Keep it secret: it contains the cluster's hash key.
@@ -35,8 +35,7 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
   manifest.json   layout (1), cluster, service, geometry, begun, finished, snapshot_sha256, and for each of the slots its epoch,
                   seq, bytes and sha256. A backup without "finished" is incomplete
 
-The command skips the slots that the directory has, however old they are. So give each scheduled backup a new directory. With --per-key, a
-backup lacks the excluded files, the sidecars' own program and the template.`,
+With --per-key, a backup lacks the excluded files, the sidecars' own program and the template.`,
 		Example: "  stead backup --out /backups/monday",
 		Args:    cobra.NoArgs,
 	}
@@ -57,7 +56,7 @@ backup lacks the excluded files, the sidecars' own program and the template.`,
 			return exit.WithAdvice(err, "use another directory with --out")
 		}
 		if err != nil {
-			return resumeHint(command.Context(), err)
+			return rerunHint(command.Context(), err)
 		}
 		recordBackup(s)
 		return s.Out.Print(manifest, func(t *output.Table) {
@@ -79,15 +78,15 @@ func recordBackup(s *connection.Session) {
 	}
 }
 
-// resumeHint adds to the error of an interrupted command how to continue.
-func resumeHint(ctx context.Context, err error) error {
+// rerunHint adds to the error of an interrupted command that it can run again.
+func rerunHint(ctx context.Context, err error) error {
 	if errors.Is(err, syscall.ENOSPC) {
 		return exit.WithAdvice(err, "free disk space, and run the command again with the same directory")
 	}
 	if ctx.Err() == nil {
 		return err
 	}
-	return exit.WithAdvice(err, "to continue, run the command again with the same directory")
+	return exit.WithAdvice(err, "run the command again with the same directory")
 }
 
 func addParallelFlag(command *cobra.Command, parallel *int) {

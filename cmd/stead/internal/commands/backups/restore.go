@@ -167,7 +167,7 @@ func restoreAdvice(ctx context.Context, err error) error {
 	case api.CodeOf(err) == api.CodeConflict:
 		return exit.WithAdvice(err, "to replace the existing state, add --replace")
 	}
-	return resumeHint(ctx, err)
+	return rerunHint(ctx, err)
 }
 
 // RestoreKeyAdvice is for those who look for the restore of a key in other commands.
