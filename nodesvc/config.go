@@ -48,6 +48,7 @@ type Config struct {
 	Service Service
 	// State says what happens to the service's state when slots move: managed, hooks or none. A cluster with another
 	// setting refuses the node. If it is empty, a node with a Service accepts managed and none, any other node none.
+	// With none, the node drops the Service's state of each slot that another node has served.
 	State api.State
 	// Replace lets this node take over its ID from another store that is down, for example after a disk was replaced.
 	// It also brings back a node that was removed from the cluster.

@@ -39,6 +39,7 @@
 //
 //   - A write is acknowledged only when it is on the disk of every replica in sync.
 //   - No client reads a write that a crash could undo.
+//   - In mode none, a slot begins empty whenever it comes from another node. So no client reads what that node has overwritten or erased.
 //   - A request whose body is incomplete stores nothing.
 //   - A copy of a sharding key takes effect as a whole.
 //   - After a storage error nothing is served.

@@ -4,13 +4,15 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
-// TestEraseWithStateNone: a slot that moves leaves its state behind. An erasure ends, and succeeds only if no such state exists.
+// TestEraseWithStateNone: a node deletes the state of a slot that moves. So an erasure succeeds, and no old value returns with the slot.
 func TestEraseWithStateNone(t *testing.T) {
 	t.Parallel()
 	c := &erasingCluster{t: t, Cluster: cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, ControlArgs: []string{"--slots", "256"}})}
@@ -25,16 +27,28 @@ func TestEraseWithStateNone(t *testing.T) {
 			keys[view.Slot([]byte(key))] = key
 		}
 	}
-	var moved, fresh string
+	var erased, changed string
 	for _, key := range keys {
-		moved, fresh = key, moved
+		erased, changed = key, erased
+		putValue(t, c.Cluster, key, "first")
 	}
-	putValue(t, c.Cluster, moved, "secret")
 	stead(t, c.Cluster, "nodes", "drain", "n1")
 	c.Settle()
-	putValue(t, c.Cluster, moved, "secret")
-	putValue(t, c.Cluster, fresh, "secret")
+	putValue(t, c.Cluster, erased, "second")
+	putValue(t, c.Cluster, changed, "second")
+	c.erase(erased, 0, "erased on all nodes")
 
-	c.erase(fresh, 0, "erased on all nodes")
-	c.erase(moved, 3, "erased except on n1", "has left its state on this node")
+	stead(t, c.Cluster, "nodes", "undrain", "n1")
+	stead(t, c.Cluster, "nodes", "drain", "n2")
+	c.Settle()
+	for _, key := range keys {
+		var got resp
+		wait.For(t, "n1 to serve "+key, func() bool {
+			got, err = try(t.Context(), "GET", kvURL(c.ProxyAddrs[0], []byte(key)), nil)
+			return err == nil && got.status < http.StatusInternalServerError
+		})
+		if got.status != http.StatusNotFound {
+			t.Errorf("%s: %d %s", key, got.status, got.body)
+		}
+	}
 }

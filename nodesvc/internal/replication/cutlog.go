@@ -20,8 +20,8 @@ var (
 // These last until an operator acts.
 var (
 	errCutLostLast   = errors.New(api.ErasureStuck + "the slot has lost the deletion, as after stead slots force; erase the key again")
-	errCutLeftBehind = errors.New(api.ErasureStuck + "the key's slot has left its state on this node when it moved; " +
-		"remove the node, and destroy its data directory")
+	errCutLeftBehind = errors.New(api.ErasureStuck + "this node has state of the key's slot from before another node served it; " +
+		"drain the node, which deletes all its state")
 )
 
 // Applied returns how far this store has applied the log of a slot. A record that is being applied counts.
@@ -87,9 +87,12 @@ func (s *slot) checkCut(at api.LogPosition) (hasRecords bool, err error) {
 	// With state none, the stores share no log. So only the store that has made the deletion has it.
 	isOtherLog := at.Epoch > 0 && s.engine.options.Control == nil &&
 		!slices.ContainsFunc(history, func(start ownership.EpochStart) bool { return start.Epoch == at.Epoch })
+	isLater := len(history) > 0 && history[0].Epoch > at.Epoch
 	switch {
-	case isOtherLog && s.log.last == 0:
+	case isOtherLog && (s.log.last == 0 || isLater):
 		return false, nil
+	case isOtherLog && s.config.Epoch < at.Epoch: // the ring that supersedes the state is on its way
+		return false, errCutBehind
 	case isOtherLog:
 		return false, errCutLeftBehind
 	}

@@ -39,7 +39,7 @@ func (f *follower) deleteState() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f.work = workNone
+	f.work, s.isSuperseded = workNone, false
 	s.becomePrimaryIfDue()
 	return nil
 }
@@ -51,7 +51,7 @@ func (f *follower) beginDelete() bool {
 	if f.work == workDeleting {
 		f.work = workNone
 	}
-	if !f.mayDeleteState() {
+	if !s.isSuperseded && !f.mayDeleteState() {
 		s.becomePrimaryIfDue()
 		return false
 	}

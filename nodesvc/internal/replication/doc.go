@@ -32,6 +32,8 @@
 // take minutes. So a node adapts the rate of its moves to its latency (changepace.go). It hands over many idle slots at a time, but only
 // one busy slot, because requests wait during a handover.
 //
+// With state none there are no other replicas. A store then deletes its state of each slot that another store has served (supersede.go).
+//
 // The jobs of each second visit only active slots (activeslots.go). Taking a slot's lock makes it active, and it rests once no job needs
 // it. Each minute, a node visits all slots, in case it has forgotten one.
 //

@@ -19,6 +19,8 @@ func (s *slot) setConfig(next slotConfig) {
 	switch {
 	case s.recovering:
 		s.stepDown()
+	case s.isSuperseded || s.wasServedElsewhere(next):
+		s.supersede(next)
 	case s.isAssignedPrimary() && s.primary == nil && s.follower.work != workNone: // becomePrimaryIfDue will follow
 	case s.isAssignedPrimary():
 		s.becomePrimary(next)
@@ -69,7 +71,7 @@ func (s *slot) becomePrimaryIfDue() {
 // followOther adopts an epoch in which another store, or none, is primary. Lower epochs are rejected from then on.
 func (s *slot) followOther(next slotConfig) {
 	s.stepDown()
-	if next.Primary.Node != "" && !s.isSelf(next.Primary) && !isUndecided(next) {
+	if s.isOther(next.Primary) && !isUndecided(next) {
 		s.otherEpoch = next.Epoch
 	}
 	s.follower.followState = followState{following: next.Primary}

@@ -38,6 +38,9 @@ type slot struct {
 	follower *follower
 	borrowed int64 // bytes of the reserve, since the disks last had room; see admit
 
+	wasEmptyAtStart bool // this process has found no state of the slot
+	isSuperseded    bool // the state is outdated, and not deleted yet; see supersede.go
+
 	check   slotCheck
 	archive slotArchive
 
@@ -53,7 +56,7 @@ type slot struct {
 }
 
 func newSlot(engine *Engine, number api.Slot, found slotlog.LoadedSlot) *slot {
-	s := &slot{engine: engine, number: number, statusChanged: make(chan struct{})}
+	s := &slot{engine: engine, number: number, statusChanged: make(chan struct{}), wasEmptyAtStart: !found.HasState}
 	s.mu.active, s.mu.number = engine.slots.active, number
 	engine.slots.active.add(number)
 	s.log, s.applier = newReplicaLog(s, found), &applier{slot: s, states: engine.states}
