@@ -44,6 +44,7 @@ type entry struct {
 	taken   bool          // a process of the service has got it
 	change  uint64        // the last change of the version that is replicated
 	stored  uint64        // how many states were replicated since the entry exists
+	writes  uint64        // how many unsafe requests were sent since then
 	undone  uint64        // how often something was undone
 	common  *content      // the common state, nil if it is not known
 	epoch   api.Epoch     // in which common is that
@@ -83,6 +84,17 @@ func (e *entry) counts() counts {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return counts{e.version, e.undone, e.stored}
+}
+
+// settled returns headerSettled for a request that has its turn, and counts the request if it is unsafe.
+func (e *entry) settled(isSafe bool) string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	text := strconv.FormatUint(e.writes, 10) + "." + strconv.FormatUint(e.change, 10)
+	if !isSafe {
+		e.writes++
+	}
+	return text
 }
 
 // await waits until the change that a response has seen is replicated, or the version is outdated.

@@ -28,6 +28,9 @@ const (
 	// headerUndone says that the service has given up a change: in the response to the request that has failed, and when the service
 	// gets the state again.
 	headerUndone = gate.HeaderUndone
+	// headerSettled says in a request how many unsafe requests for the key have ended, and after a dot which change is the last one that is
+	// replicated. The service learns from it that a middleware has discarded a response together with its change.
+	headerSettled = "Stead-Settled"
 )
 
 // SizeMax is the limit of a state with its records, in bytes.

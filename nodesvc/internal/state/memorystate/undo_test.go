@@ -91,3 +91,21 @@ func (h *harness) hasAwaitedActivity() bool {
 	}
 	return false
 }
+
+// Each request says how many writes have ended, and which change is replicated. So a service notices a response that was discarded.
+func TestRequestsSayWhatIsSettled(t *testing.T) {
+	var got []string
+	h := newHarness(t, func(w http.ResponseWriter, r *http.Request) {
+		got = append(got, r.Header.Get(headerSettled))
+		if r.URL.Path == "/stored" {
+			respond(w, r.Header.Get(HeaderState)+".1", "a", "")
+		}
+	})
+	h.client("POST", "/stored", "")
+	h.client("GET", "/", "")
+	h.client("POST", "/discarded", "")
+	send(t, "GET", h.front.URL, "", headerSettled+": 9.9")
+	if want := "0.0 1.1 1.1 2.1"; strings.Join(got, " ") != want {
+		t.Errorf("got %q, want %s", got, want)
+	}
+}

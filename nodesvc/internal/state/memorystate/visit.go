@@ -76,6 +76,7 @@ func (v *visit) Enter(held context.Context) error {
 	v.sent = e.counts()
 	v.setHolding(true)
 	r.Header.Set(HeaderState, strconv.FormatUint(v.sent.version, 10))
+	r.Header.Set(headerSettled, e.settled(v.request.IsSafe()))
 	if !v.request.IsSafe() {
 		v.running = e.beginActivity(true)
 		return nil
