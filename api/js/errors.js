@@ -3,7 +3,7 @@
 
 /** @typedef {import('node:http').IncomingMessage} Request */
 
-/** @type {WeakSet<object>} apps, and the prototypes of their layers */
+/** @type {WeakSet<object>} the prototypes of layers */
 const watched = new WeakSet()
 
 /**
@@ -11,13 +11,28 @@ const watched = new WeakSet()
  * @param {Request} request
  * @param {(request: Request) => void} report
  */
-function watchErrors(request, report) {
-  for (let { app } = /** @type {any} */ (request); typeof app?.use === 'function' && !watched.has(app); app = app.parent) {
-    watched.add(app)
-    app.use(passError) // so that every error reaches a layer
-    const layer = (app._router ?? app.router)?.stack?.at(-1) // Express 4, and 5
-    if (layer) watchLayers(Object.getPrototypeOf(layer), report)
+function watchApps(request, report) {
+  for (let { app } = /** @type {any} */ (request); typeof app?.use === 'function'; app = app.parent) {
+    const layers = (app._router ?? app.router)?.stack // Express 4, and 5
+    if (!layers || layers.at(-1)?.handle === passError) continue
+    app.use(passError) // so that every error reaches a layer, also that of a middleware which was added since the last request
+    watchLayers(Object.getPrototypeOf(layers.at(-1)), report)
   }
+}
+
+/**
+ * Is watchApps, also for a request that reaches Express only later. Express then sets its originalUrl.
+ * @param {Request} request
+ * @param {(request: Request) => void} report
+ */
+function watchErrors(request, report) {
+  if ('app' in request) return watchApps(request, report)
+  if ('originalUrl' in request) return
+  const set = (/** @type {unknown} */ value) => {
+    Object.defineProperty(request, 'originalUrl', { value, configurable: true, enumerable: true, writable: true })
+    watchApps(request, report)
+  }
+  Object.defineProperty(request, 'originalUrl', { configurable: true, set })
 }
 
 /**

@@ -27,7 +27,7 @@ class SessionStore extends Store {
    * @param {(error: unknown, session?: SessionData | null) => void} callback
    */
   get(id, callback) {
-    run(requestOf(id), (sessions) => {
+    look(requestOf(id), (sessions) => {
       const found = sessions[id]
       return found && found.expires > Date.now() ? copyOf(found.session) : null
     }).then((session) => callback(null, session), callback)
@@ -125,6 +125,18 @@ async function change(request, use) {
 }
 
 /**
+ * Calls use with the sessions of a request's sharding key. It leaves saving to the response, if it can: what an earlier middleware has
+ * changed must be undone if a later one throws.
+ * @template T
+ * @param {Request | undefined} request
+ * @param {(sessions: Sessions) => T} use
+ */
+async function look(request, use) {
+  const isHeadAhead = request && keyOf(request) !== undefined && replyTo(request)?.response.headersSent === false
+  return isHeadAhead ? useIn(await open(request), use) : run(request, use)
+}
+
+/**
  * Calls use with the sessions of a request's sharding key, and replicates what it changes.
  * @template T
  * @param {Request | undefined} request
@@ -136,12 +148,7 @@ async function run(request, use) {
   if (keyOf(request) === undefined) return use(withoutKey(request))
   for (let attempt = 1; ; attempt++) {
     const state = await open(request)
-    /** @type {Sessions} */
-    const sessions = Object.assign(Object.create(null), state.value[property]) // an id may be any text
-    const result = use(sessions)
-    for (const [id, { expires }] of Object.entries(sessions)) if (expires <= Date.now()) delete sessions[id]
-    if (Object.keys(sessions).length > 0) state.value[property] = sessions
-    else delete state.value[property]
+    const result = useIn(state, use)
     try {
       await state.save()
       return result
@@ -149,6 +156,22 @@ async function run(request, use) {
       if (attempt === attemptsMax || /** @type {any} */ (error).code !== 'conflict') throw error
     }
   }
+}
+
+/**
+ * Calls use with the sessions in a state, and removes those that have expired.
+ * @template T
+ * @param {{value: any}} state
+ * @param {(sessions: Sessions) => T} use
+ */
+function useIn(state, use) {
+  /** @type {Sessions} */
+  const sessions = Object.assign(Object.create(null), state.value[property]) // an id may be any text
+  const result = use(sessions)
+  for (const [id, { expires }] of Object.entries(sessions)) if (expires <= Date.now()) delete sessions[id]
+  if (Object.keys(sessions).length > 0) state.value[property] = sessions
+  else delete state.value[property]
+  return result
 }
 
 /**

@@ -1,17 +1,19 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 
 /**
- * The state of one sharding key: any value that JSON can express. All requests of the key share it.
+ * The state of one sharding key: any value that JSON gives back as it is. All requests of the key share it.
  *
  * A change is final once save or the start of a response has replicated it. Until then, the package undoes the change if:
  *
- * - a handler in Express throws or passes an error to next, and the response has a status of 400 or more, or has begun. A response that the
- *   handler sends itself keeps the change, whatever its status;
- * - JSON cannot express the value, as with Infinity, NaN, a BigInt or a cycle, or the state is larger than 16 MiB;
+ * - a handler or middleware in Express throws or passes an error to next, and the response has a status of 400 or more, or has begun. A
+ *   response that the handler sends itself keeps the change, whatever its status;
+ * - JSON would not give the value back, as with a Set, a Map, a Date, an instance of a class, a function, a getter, NaN, a BigInt, a hole in
+ *   an array or a cycle. save throws then, or the process emits a warning. Both name the path and the remedy;
+ * - the state is larger than 16 MiB;
  * - the handler destroys its response, or calls undo.
  *
- * The key's WebSockets and event streams then end, and its other requests in progress fail. After an undo or a failover, a Date has become
- * a string, and a Map or Set has become {}.
+ * The key's WebSockets and event streams then end, and its other requests in progress fail. After an undo or a failover, a property that
+ * was undefined is absent, and an object that was in two places has become two equal ones.
  */
 export interface State<T = any> {
   /** At first {}. What a request has changed is replicated before its response is released. */
@@ -35,7 +37,7 @@ export function open<T = any>(request: IncomingMessage): Promise<State<T>>
 export type Frozen<T> = 0 extends 1 & T ? any : { readonly [K in keyof T]: Frozen<T[K]> }
 
 /**
- * Returns the value of a request's state as a frozen copy, as it is after a failover: a Date is a string.
+ * Returns the value of a request's state as a frozen copy.
  *
  * If the request uses neither open nor request.state, its cost does not depend on the size of the state. The copy is made once after each
  * change. In strict mode, an attempt to change the copy throws a TypeError. The request must not change a value that an earlier request
@@ -59,7 +61,11 @@ export interface RecordState<T, R = any> {
   set value(value: T)
   /** The sharding key, percent-encoded. */
   readonly key: string
-  /** Applies a record to the value. It is replicated before the response of the request is released. */
+  /**
+   * Applies a record to the value. It is replicated before the response of the request is released.
+   *
+   * apply gets the record as JSON gives it back, so a Date is a string. add throws if JSON would lose a part, as with a Set.
+   */
   add(record: R): void
   /** Replicates records that were not added in the course of a request. Resolved when all replicas have them. */
   save(): Promise<void>

@@ -1,32 +1,27 @@
 'use strict'
 // The JSON form of values and records.
+const { check, convertible, exact } = require('./flaws')
 
 /**
- * Returns a value as JSON, or undefined if JSON leaves it out. Throws if JSON cannot express it.
+ * Returns a state as JSON, or undefined if it is undefined. Throws if JSON would not give it back as it is.
  * @param {unknown} value
  * @returns {string | undefined}
  */
-function stringify(value) {
-  const text = JSON.stringify(value)
-  if (text?.includes('null')) checkNumbers(value) // a replacer would make stringify several times slower
-  return text
+function stringifyExactly(value) {
+  check('state', value, exact)
+  return JSON.stringify(value)
 }
 
 /**
- * Throws if a value has a number for which JSON.stringify writes null.
- * @param {unknown} value without cycles
+ * Returns a value as JSON, with which the caller continues. Throws if JSON would lose a part of it.
+ * @param {string} label what the value is, for the error
+ * @param {unknown} value
  */
-function checkNumbers(value) {
-  const left = /** @type {any[]} */ ([value])
-  while (left.length > 0) {
-    const next = left.pop()
-    const part = typeof next?.toJSON === 'function' ? next.toJSON() : next
-    if (typeof part === 'number' && !Number.isFinite(part)) throw new TypeError(`JSON cannot express ${part}`)
-    if (typeof part !== 'object' || !part) continue
-    for (const member of Array.isArray(part) ? part : Object.values(part)) {
-      if (typeof member === 'object' || typeof member === 'number') left.push(member)
-    }
-  }
+function stringifyConverted(label, value) {
+  check(label, value, convertible)
+  const text = JSON.stringify(value)
+  if (text === undefined) throw new TypeError(`JSON cannot express the value: ${label} is undefined; use null`)
+  return text
 }
 
 /**
@@ -44,4 +39,4 @@ function parseFrozen(text) {
   return value
 }
 
-module.exports = { parseFrozen, stringify }
+module.exports = { parseFrozen, stringifyConverted, stringifyExactly }

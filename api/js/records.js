@@ -1,7 +1,7 @@
 'use strict'
 // States that change by records. Stored are a line of JSON for the value, and one for each record since.
 const { types } = require('node:util')
-const { stringify } = require('./json')
+const { stringifyConverted, stringifyExactly } = require('./json')
 const { KeyState, sizeMax } = require('./keystate')
 const { readOnly } = require('./readonly')
 const { addType } = require('./replica')
@@ -38,7 +38,7 @@ function records(apply, initial = {}, { check } = {}) {
      * @param {any} record
      */
     add(record) {
-      const line = `\n${toJSON(record)}`
+      const line = `\n${stringifyConverted('record', record)}`
       const verdict = /** @type {unknown} */ (check?.(readOnly(this.#value), JSON.parse(line)))
       if (verdict === false) throw new TypeError('check has returned false: it must throw to refuse a record')
       try {
@@ -58,9 +58,10 @@ function records(apply, initial = {}, { check } = {}) {
      */
     #compact(line) {
       try {
-        this.#replace(toJSON(this.#value))
+        this.#replace(/** @type {string} */ (stringifyExactly(this.#value)))
       } catch (error) {
         if (this.#size > sizeMax) throw error
+        process.emitWarning(`the records of the key ${this.key} grow until they are refused: ${/** @type {Error} */ (error).message}`)
         this.#sizeMax = Math.min(2 * this.#size, sizeMax)
         this.append(line)
       }
@@ -117,14 +118,7 @@ function checkFunction(name, given) {
 /** @param {object} value */
 function valueToJSON(value) {
   if (typeof value !== 'object' || !value) throw new TypeError('the value must be an object or an array, so that apply can change it')
-  return toJSON(value)
-}
-
-/** @param {any} record */
-function toJSON(record) {
-  const text = stringify(record)
-  if (text === undefined) throw new TypeError(`JSON cannot express ${typeof record === 'function' ? 'a function' : record}`)
-  return text
+  return stringifyConverted('state', value)
 }
 
 module.exports = { records }

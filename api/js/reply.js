@@ -13,7 +13,7 @@ const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE'])
 
 // Fields for which the sidecar sends an error instead of the response.
 const outdated = { 'Stead-State': '0' }
-const unusable = { 'Stead-State': 'a value without a JSON form' }
+const unusable = { 'Stead-State': 'a value without a JSON form (see the log of the service)' }
 
 /** A response, and what its request does with the state of its key. */
 class Reply {

@@ -1,8 +1,8 @@
 'use strict'
-const { parseFrozen, stringify } = require('./json')
+const { parseFrozen, stringifyExactly } = require('./json')
 const { KeyState } = require('./keystate')
 
-/** A state that is stored as a whole: any value that JSON can express. */
+/** A state that is stored as a whole: any value that JSON gives back as it is. */
 class State extends KeyState {
   /** @type {any} */
   value = {}
@@ -13,7 +13,7 @@ class State extends KeyState {
 
   compare() {
     this.isUnusable = true // if this throws
-    const json = stringify(this.value) ?? ''
+    const json = stringifyExactly(this.value) ?? ''
     const text = json === '{}' ? '' : json
     if (text !== this.text) {
       this.replace(text)

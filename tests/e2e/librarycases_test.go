@@ -59,7 +59,8 @@ var libraryCases = []libraryCase{
 	{"POST", "begin,pay,raise", anyFailure, "1", ""},
 
 	{"POST", "pay,infinity", eitherWay, "Infinity", ""},
-	{"POST", "pay,date", eitherWay, "2", ""},
+	{"POST", "pay,date", anyFailure, "1", "whole"},
+	{"POST", "pay,date", eitherWay, "2", "records"},
 	{"POST", "pay,cycle", anyFailure, "1", ""},
 	{"POST", "pay,large", anyFailure, "1", ""},
 	{"HEAD", "pay,large", anyFailure, "1", ""},

@@ -78,7 +78,7 @@ func writeNodeExamples(t *testing.T, dir, readme, member string) {
 	programs := map[string]string{}
 	for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(readme, -1) {
 		switch language, text := block[1], block[2]; {
-		case language == "sh":
+		case language == "sh", language == "text":
 		case language != "ts":
 			t.Fatalf("an example is not in TypeScript:\n%s", text)
 		case strings.Contains(text, "'stead/client'"):

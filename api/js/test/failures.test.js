@@ -23,6 +23,7 @@ const failing = {
   passes: (_request, _response, next) => setImmediate(next, new Error('halfway')),
   bigint: (request, response) => { response.json(Object.assign(request.state, { n: 1n }).a) },
   infinite: (request, response) => { response.json(Object.assign(request.state, { n: [{ least: Infinity }] }).a) },
+  set: (request, response) => { response.json(Object.assign(request.state, { n: new Set([1]) }).a) },
   large: (request, response) => { response.json(Object.assign(request.state, { n: 'é'.repeat(9e6) }).a) },
   head: (_request, response) => { response.writeHead(200, { 'X-Own': '\n' }).end() },
   cycle: (request, response) => { response.writeHead(200, 'Fine', { 'X-Own': (request.state.all = request.state).a }).end() },
@@ -64,6 +65,34 @@ test('Express: an error is undone whatever its status, unless the response ackno
   await f('/refused', 401, 'yes', '{"a":100}')
   await f('/returned', 500, null, '{"a":101}')
   await f('/recovered', 302, null, '{"a":102}')
+})
+
+test('Express: an error is undone wherever its middleware stands', async (t) => {
+  const sidecar = await withAccount()
+  const fail = () => { throw Object.assign(new Error('halfway'), { status: 409 }) }
+  const pay = (/** @type {any} */ request, /** @type {unknown} */ _response, /** @type {() => void} */ next) => {
+    request.state.a -= 30
+    next()
+  }
+  const f = async (/** @type {Awaited<ReturnType<typeof serve>>} */ send) => {
+    assert.deepEqual([(await send('/', 'POST')).status, sidecar.text], [409, '{"a":100}'])
+  }
+  const growing = express().set('env', 'test').use(middleware)
+  const send = await serve(t, sidecar, growing)
+  await send()
+  growing.use(pay, fail) // after the first request
+  await f(send)
+
+  const inner = express().set('env', 'test').use(pay, fail)
+  await f(await serve(t, sidecar, async (request, response) => { // the state is opened before Express has the request
+    Object.assign(request, { state: (await open(request)).value })
+    inner(request, response)
+  }))
+
+  const sessions = session({ store: new SessionStore(), secret: 'test', resave: false, saveUninitialized: true })
+  const withSessions = await serve(t, sidecar, express().set('env', 'test').get('/', sessions).use(middleware).post('/', pay, sessions, fail))
+  const cookie = String((await withSessions()).headers.get('set-cookie')).split(';')[0]
+  assert.deepEqual([(await withSessions('/', 'POST', { cookie })).status, JSON.parse(sidecar.text).a], [409, 100])
 })
 
 test('a value without a JSON form fails only its own request', async (t) => {

@@ -10,7 +10,7 @@ test('a request that reads does not write the state as JSON, unless it also uses
   let written = 0
   const app = express().use(middleware)
   app.post('/', (request, response) => {
-    request.state = { n: 1, probe: { toJSON: () => { written++ } } }
+    request.state = { n: 1, probe: new Proxy({}, { get: () => { written++ } }) } // JSON.stringify asks it for toJSON
     response.end()
   })
   app.get('/', async (request, response) => { response.json(await read(request)) })
@@ -22,8 +22,9 @@ test('a request that reads does not write the state as JSON, unless it also uses
   const send = await serve(t, sidecar, app)
   await send('/', 'POST')
   const { text, headers } = await send()
-  assert.deepEqual([text, headers.get('stead-state'), written], ['{"n":1}', `${sidecar.copy}.1`, 1])
-  assert.deepEqual([(await send('/both')).text, sidecar.text, (await send()).text], ['[{"n":1},{"n":2}]', '{"n":2}', '{"n":2}'])
+  assert.deepEqual([text, headers.get('stead-state'), written], ['{"n":1,"probe":{}}', `${sidecar.copy}.1`, 1])
+  const changed = '{"n":2,"probe":{}}'
+  assert.deepEqual([(await send('/both')).text, sidecar.text, (await send()).text], [`[${text},${changed}]`, changed, changed])
 })
 
 test('readers share a plain copy that cannot change', async (t) => {

@@ -101,7 +101,9 @@ test('a record that cannot be added changes nothing', async (t) => {
   const send = await start(t, sidecar, async (room, message) => {
     say(room, message)
     assert.throws(() => room.add('bad'), /no such message/)
-    for (const record of [undefined, () => {}, circular, 1n, [NaN]]) assert.throws(() => room.add(/** @type {any} */ (record)), TypeError)
+    for (const record of [undefined, () => {}, circular, 1n, [NaN], { to: new Set(['ann']) }]) {
+      assert.throws(() => room.add(/** @type {any} */ (record)), TypeError)
+    }
   })
   assert.equal(await send('a'), '["a"]')
   assert.equal(await send('b'), '["a","b"]')
@@ -167,6 +169,21 @@ test('records stay while JSON cannot express the value, and one above the limit 
   await send('/', 'POST')
   sidecar.undo()
   assert.equal((await send()).text, 'Infinity 100000')
+})
+
+test('records stay while the value has a Set', async (t) => {
+  const sidecar = await new Sidecar().listen()
+  const rooms = records((/** @type {{names?: Set<string>}} */ room, /** @type {string} */ name) => { (room.names ??= new Set()).add(name) })
+  const send = await serve(t, sidecar, async (request, response) => {
+    const room = await rooms.open(request)
+    if (request.method === 'POST') room.add('x'.repeat(100_000))
+    response.end(String(room.value.names?.size))
+  })
+  const warned = t.mock.method(process, 'emitWarning', () => {})
+  await send('/', 'POST')
+  assert.match(String(warned.mock.calls[0].arguments[0]), /state\.names is an instance of Set/)
+  sidecar.undo()
+  assert.equal((await send()).text, '1')
 })
 
 test('apply gets what other nodes get', async (t) => {

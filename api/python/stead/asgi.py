@@ -6,10 +6,12 @@ import sys
 from typing import Any, Awaitable, Callable
 
 from . import frameworks
+from .middleware import Stack
 from .records import Records
 from .replica import PATH, warm
 from .requests import aload
 from .response import Fields, Response
+from .settled import Settled
 from .visits import Visit, visiting
 
 Message = dict[str, Any]  # of ASGI
@@ -27,7 +29,7 @@ class ASGI:
     """
 
     def __init__(self, app: Callable[..., Awaitable[None]], records: Records | None = None) -> None:
-        self.app, self.records = app, records
+        self.app, self.records, self.stack = app, records, Stack(app)
 
     async def __call__(self, scope: dict[str, Any], receive: Callable[[], Awaitable[Message]], send: Send) -> None:
         headers = {name.lower(): value for name, value in scope.get("headers", [])}
@@ -35,13 +37,17 @@ class ASGI:
             return await self.app(scope, receive, send)  # for example a health check
         if scope["type"] == "http" and scope.get("path") in (PATH, scope.get("root_path", "") + PATH):
             return await self.warm(headers, receive, send)
-        state = await aload(headers[b"stead-key"].decode(), headers.get(b"stead-state", b"").decode(), self.records)
+        key, copy = headers[b"stead-key"].decode(), headers.get(b"stead-state", b"").decode()
+        settled = Settled.parse(headers.get(b"stead-settled", b"").decode())
+        settled.undo_discarded(key, copy)
+        state = await aload(key, copy, self.records)
         scope = {**scope, "stead.state": state}
         frameworks.watch()
+        self.stack.watch()
         with visiting(state) as visit:
             if scope["type"] != "http":
                 return await self.app(scope, receive, send)
-            response = ASGIResponse(visit, scope["method"], send)
+            response = ASGIResponse(visit, scope["method"], settled, send)
             await self.app(scope, receive, response.send)
             if not response.has_begun:
                 visit.undo()  # the server responds with an error
@@ -61,8 +67,8 @@ class ASGI:
 class ASGIResponse(Response):
     """Puts a change of the state in front of the body."""
 
-    def __init__(self, visit: Visit, method: str, send: Send) -> None:
-        super().__init__(visit, method)
+    def __init__(self, visit: Visit, method: str, settled: Settled, send: Send) -> None:
+        super().__init__(visit, method, settled)
         self.relay = send
         self.start: Message = {}  # held back until the body begins
         self.fields: Fields = []  # its headers

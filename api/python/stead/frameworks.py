@@ -9,7 +9,8 @@ import sys
 from contextlib import suppress
 from typing import Any, Callable
 
-from .visits import current
+from .middleware import noting
+from .visits import current, note_exception
 
 
 def watch() -> None:
@@ -23,12 +24,6 @@ def watch() -> None:
             attach(module)
 
 
-def _note() -> None:
-    visit = current.get()
-    if visit:
-        visit.has_raised = True
-
-
 def _undo(sender: Any = None, **_: Any) -> None:
     """Receives the signal for an exception that the program does not handle. That is a failure, whatever the error page's status."""
     visit = current.get()
@@ -36,34 +31,20 @@ def _undo(sender: Any = None, **_: Any) -> None:
         visit.undo()
 
 
-def _note_exceptions(owner: Any, name: str) -> None:
-    """Wraps a function through which a handler's exceptions pass."""
-    function = getattr(owner, name)
-
-    @functools.wraps(function)
-    def noting(*args: Any, **kwargs: Any) -> Any:
-        try:
-            return function(*args, **kwargs)
-        except Exception:
-            _note()
-            raise
-    setattr(owner, name, noting)
-
-
 def _note_calls(owner: Any, name: str) -> None:
     """Wraps a function that the framework calls only after an exception."""
     function = getattr(owner, name)
 
     @functools.wraps(function)
-    def noting(*args: Any, **kwargs: Any) -> Any:
-        _note()
+    def called(*args: Any, **kwargs: Any) -> Any:
+        note_exception()
         return function(*args, **kwargs)
-    setattr(owner, name, noting)
+    setattr(owner, name, called)
 
 
 def _watch_flask(flask: Any) -> None:
     for name in "preprocess_request", "dispatch_request", "finalize_request":  # not handle_user_exception: extensions replace that
-        _note_exceptions(flask.Flask, name)
+        setattr(flask.Flask, name, noting(getattr(flask.Flask, name)))
     with suppress(RuntimeError):  # Flask before 2.3 has signals only if blinker is installed
         flask.got_request_exception.connect(_undo)
 
@@ -78,11 +59,11 @@ class _ErrorHandlers(dict[Any, Any]):
     """Starlette's error handlers, by status or by class. Starlette looks a handler up only after an exception."""
 
     def __getitem__(self, key: Any) -> Any:
-        _note()
+        note_exception()
         return super().__getitem__(key)
 
     def get(self, key: Any, default: Any = None) -> Any:
-        _note()
+        note_exception()
         return super().get(key, default)
 
 
@@ -90,16 +71,12 @@ def _watch_starlette(exceptions: Any) -> None:
     call = exceptions.ExceptionMiddleware.__call__
 
     @functools.wraps(call)
-    async def noting(self: Any, scope: Any, receive: Any, send: Any) -> None:
+    async def watching(self: Any, scope: Any, receive: Any, send: Any) -> None:
         if not isinstance(self._exception_handlers, _ErrorHandlers):
             self._status_handlers = _ErrorHandlers(self._status_handlers)
             self._exception_handlers = _ErrorHandlers(self._exception_handlers)
-        try:
-            await call(self, scope, receive, send)
-        except Exception:
-            _note()  # a middleware may turn it into a response, or end a stream as if that were complete
-            raise
-    exceptions.ExceptionMiddleware.__call__ = noting
+        await call(self, scope, receive, send)
+    exceptions.ExceptionMiddleware.__call__ = noting(watching)  # a middleware may end a stream as if that were complete
 
 
 _unwatched: dict[str, Callable[[Any], None]] = {

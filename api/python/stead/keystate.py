@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import os
 import threading
 from dataclasses import dataclass
@@ -58,6 +57,7 @@ class KeyState:
         self.compared_uses = 0  # uses at the last response or save that has looked for changes
         self._text = bytearray()  # the state as it is stored when all changes are
         self._kept = self._text, 0  # the text and its length without what undo gives up
+        self.carried = 0, 0  # of the last unsafe request whose response had a change: how many preceded it, and that change's number
         self._storing = threading.Lock()
         self._stored = 0  # the number of the last change that is known to be replicated
 
@@ -200,8 +200,3 @@ class KeyState:
                 self.is_lost = True
                 raise
             self._stored = change.number
-
-
-def dump(value: Any) -> bytes:
-    """Returns a value as JSON, in one line."""
-    return json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode(errors="backslashreplace")  # "\ud800" has no UTF-8

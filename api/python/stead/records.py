@@ -3,10 +3,12 @@ from __future__ import annotations
 
 import inspect
 import json
+import warnings
 from typing import Any, Callable, Iterable, Mapping
 
 from . import frameworks
-from .keystate import SIZE_MAX, KeyState, dump
+from .flaws import dump, dump_exactly
+from .keystate import SIZE_MAX, KeyState
 from .readonly import view
 from .replica import warm
 from .requests import Headers, find
@@ -51,6 +53,7 @@ class RecordState(KeyState):
     """The state of one sharding key, to which records are added. All requests of the key get the same object."""
 
     records: Records
+    _size_max: int  # bytes of the text, after which the value replaces its records
 
     def __init__(self, key: str, copy: int, records: Records) -> None:
         super().__init__(key, copy, records)
@@ -70,7 +73,10 @@ class RecordState(KeyState):
             self._read()
 
     def add(self, record: Any) -> None:
-        """Applies a record to the value, and has it replicated with the next save. If that fails here, the value remains as it was."""
+        """Applies a record to the value, and has it replicated with the next save. If that fails here, the value remains as it was.
+
+        apply gets the record as JSON gives it back, so a tuple is a list, and the keys of a dict are strings.
+        """
         line = b"\n" + dump(record)
         record = json.loads(line)  # what it is on other nodes
         frameworks.watch()  # Django imports its views, and what they use, in the first request
@@ -80,12 +86,25 @@ class RecordState(KeyState):
             try:
                 self.records.apply(self._value, record)
                 if len(self._text) + len(line) > self._size_max:
-                    self._replace_all(dump(self._value))
+                    self._compact(line)
                 else:
                     self._append(line)
             except BaseException:
                 self._read()
                 raise
+
+    def _compact(self, line: bytes) -> None:
+        """Replaces the records by the value. While JSON cannot express the value, the records still can, up to the limit of a state."""
+        try:
+            text = dump_exactly(self._value)
+        except (TypeError, ValueError) as error:
+            size = len(self._text) + len(line)
+            if size > SIZE_MAX:
+                raise
+            warnings.warn(f"the records of the key {self.key} grow until they are refused: {error}", RuntimeWarning)
+            self._size_max = min(2 * size, SIZE_MAX)
+            return self._append(line)
+        self._replace_all(text)
 
     def _replace_all(self, text: bytes) -> None:
         self._replace(b"" if text == self.records.initial else text)

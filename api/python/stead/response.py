@@ -5,18 +5,20 @@ import math
 import zlib
 from typing import Iterable
 
+from .settled import Settled
 from .visits import Visit
 
 Fields = list[tuple[str, str]]
 
+SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
 UNDONE = "Stead-Undone", "yes"  # has the sidecar end the key's sockets and streams before they show the change
 
 
 class Response:
     """The response to a request that has a state."""
 
-    def __init__(self, visit: Visit, method: str) -> None:
-        self.visit, self.state, self.method = visit, visit.state, method
+    def __init__(self, visit: Visit, method: str, settled: Settled) -> None:
+        self.visit, self.state, self.method, self.settled = visit, visit.state, method, settled
         self.has_body = True
         self.missing: float = math.inf  # bytes of the application's body, until the client has the whole response
         self.prefix = b""  # the change that precedes the body
@@ -42,6 +44,8 @@ class Response:
         if self.reports_undo:
             return [*fields, UNDONE]
         change = self.state.take() if carries_change else None
+        if change and self.method not in SAFE_METHODS:
+            self.state.carried = self.settled.writes, change.number
         if change:
             self.prefix = bytes(change.text)
             fields = [(name, str(int(value) + len(self.prefix)) if name.lower() == "content-length" else value) for name, value in fields]

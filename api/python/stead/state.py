@@ -5,13 +5,14 @@ import json
 from typing import Any
 
 from . import frameworks
-from .keystate import KeyState, dump
+from .flaws import dump_exactly
+from .keystate import KeyState
 from .readonly import freeze
 from .visits import current
 
 
 class State(KeyState):
-    """The state of one sharding key: any value that JSON can express. All requests of the key get the same object."""
+    """The state of one sharding key: any value that JSON gives back as it is. All requests of the key get the same object."""
 
     def __init__(self, key: str, copy: int) -> None:
         super().__init__(key, copy)
@@ -32,7 +33,7 @@ class State(KeyState):
         self._value = value
 
     def read(self) -> Any:
-        """Returns a read-only copy of the value, as JSON gives it back. The copy is made once after each change.
+        """Returns a read-only copy of the value. The copy is made once after each change.
 
         A request that calls read and does not use value says that it changes nothing. Its cost does not depend on the state's size.
         It must not change a value that an earlier request has kept. An attempt to change the copy raises TypeError.
@@ -67,7 +68,7 @@ class State(KeyState):
     def _dump(self) -> None:
         with self.lock:
             try:
-                text = dump(self._value)
+                text = dump_exactly(self._value)
             except Exception:
                 self.is_unusable = True
                 raise

@@ -15,7 +15,7 @@ class Visit:
         self.state = state
         self.compared_uses = state.compared_uses  # when the request began
         self.has_read = False  # it has called read
-        self.has_raised = False  # its framework has caught an exception
+        self.has_raised = False  # its framework or a middleware has caught an exception
 
     @property
     def is_unused(self) -> bool:
@@ -37,6 +37,13 @@ class Visit:
 
 
 current: ContextVar[Visit | None] = ContextVar("stead.visit", default=None)
+
+
+def note_exception() -> None:
+    """Notes that a framework or a middleware may turn an exception into the response to the running request."""
+    visit = current.get()
+    if visit:
+        visit.has_raised = True
 
 
 @contextmanager

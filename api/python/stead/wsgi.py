@@ -6,10 +6,12 @@ from http import HTTPStatus
 from typing import Any, Callable, Iterable, Iterator
 
 from . import frameworks
+from .middleware import Stack
 from .records import Records
 from .replica import PATH, warm
 from .requests import locked
 from .response import Fields, Response
+from .settled import Settled
 from .visits import Visit, visiting
 
 
@@ -21,7 +23,7 @@ class WSGI:
     """
 
     def __init__(self, app: Callable[..., Iterable[bytes]], records: Records | None = None) -> None:
-        self.app, self.records = app, records
+        self.app, self.records, self.stack = app, records, Stack(app)
 
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
         if "HTTP_STEAD_KEY" not in environ:
@@ -29,11 +31,14 @@ class WSGI:
         if environ.get("PATH_INFO") == PATH:
             return self.warm(environ, start_response)
         frameworks.watch()
+        self.stack.watch()
+        key, copy, settled = environ["HTTP_STEAD_KEY"], environ.get("HTTP_STEAD_STATE"), Settled.parse(environ.get("HTTP_STEAD_SETTLED"))
+        settled.undo_discarded(key, copy)
         with closing(ExitStack()) as turn:
-            state = turn.enter_context(locked(environ["HTTP_STEAD_KEY"], environ.get("HTTP_STEAD_STATE"), self.records))
+            state = turn.enter_context(locked(key, copy, self.records))
             environ["stead.state"] = state
             with visiting(state) as visit:
-                response = WSGIResponse(visit, environ["REQUEST_METHOD"], start_response, turn.close)
+                response = WSGIResponse(visit, environ["REQUEST_METHOD"], settled, start_response, turn.close)
                 body = self.app(environ, response.start)
                 try:
                     return response.wrap(body)
@@ -51,8 +56,9 @@ class WSGI:
 class WSGIResponse(Response):
     """Holds status and headers back until the application has made the first part of the body."""
 
-    def __init__(self, visit: Visit, method: str, start_response: Callable[..., Any], end_turn: Callable[[], None]) -> None:
-        super().__init__(visit, method)
+    def __init__(self, visit: Visit, method: str, settled: Settled, start_response: Callable[..., Any],
+                 end_turn: Callable[[], None]) -> None:
+        super().__init__(visit, method, settled)
         self.start_response, self.end_turn = start_response, end_turn
         self.head: tuple[Any, ...] = ()  # the arguments of start, until the server gets them
         self.has_begun = False  # the server has got them

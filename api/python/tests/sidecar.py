@@ -19,7 +19,7 @@ class Sidecar:
     def __init__(self) -> None:
         Sidecar.copies += 1000
         self.copy, self.taken, self.change, self.text, self.writes = Sidecar.copies, False, 0, "", 0
-        self.reads = 0
+        self.reads = self.requests = 0
         self.alarms: dict[str, Any] = {}  # by key and path
         self.refuses = False
         self.loses_response = False  # the connection ends after the next write, before its response
@@ -38,8 +38,9 @@ class Sidecar:
         self.copy, self.taken, self.change = self.copy + 1, False, 0
 
     def headers(self) -> dict[str, str]:
-        """The headers of a request to the service."""
-        return {"Stead-Key": "acme", "Stead-State": str(self.copy)}
+        """The headers of a request to the service. All earlier ones count as unsafe, and as ended."""
+        self.requests += 1
+        return {"Stead-Key": "acme", "Stead-State": str(self.copy), "Stead-Settled": f"{self.requests - 1}.{self.change}"}
 
     def store(self, version: str, text: str, is_record: bool) -> bool:
         copy, _, change = version.partition(".")

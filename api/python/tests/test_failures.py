@@ -29,6 +29,10 @@ def put_date(accounts: Any) -> None:
     accounts["when"] = datetime.date.today()
 
 
+def put_tuple(accounts: Any) -> None:
+    accounts["a"] = (100,)
+
+
 def put_cycle(accounts: Any) -> None:
     accounts["all"] = accounts
 
@@ -79,7 +83,7 @@ class TestFailures(Test):
             "function": lambda change: stead.stateful(lambda _request, value: change(value))(self.request()),
         }
         for name, way in ways.items():
-            for change, error in (transfer, RuntimeError), (put_date, TypeError), (put_cycle, ValueError):
+            for change, error in (transfer, RuntimeError), (put_date, TypeError), (put_tuple, TypeError), (put_cycle, ValueError):
                 with self.subTest(name, change=change.__name__):
                     self.assertRaises(error, way, change)
                     self.assert_unchanged()

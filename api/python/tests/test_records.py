@@ -103,6 +103,16 @@ class TestRecords(Test):
         self.assertEqual(lengths, [1, 2, 3, 1, 2, 3, 4, 1, 2, 3, 4, 1])
         self.assertEqual(json.loads(self.sidecar.text), {"message": message})
 
+    def test_records_stay_while_json_would_change_the_value(self) -> None:
+        by_length = stead.Records(lambda value, text: value.update({len(text): True}))
+        state = by_length.open(self.sidecar.headers())
+        with self.assertWarnsRegex(RuntimeWarning, r"state\[100000\] has a key of type int"):
+            state.add("x" * 100_000)
+        self.assertRaises(TypeError, state.add, "x" * 17_000_000)
+        state.save()
+        self.sidecar.undo()
+        self.assertEqual(by_length.open(self.sidecar.headers()).value, {100_000: True})
+
     def test_state_that_was_stored_as_a_whole(self) -> None:
         for text in '{"messages":["a"]}', '{"messages":["a"]}\n':
             self.sidecar.undo()
