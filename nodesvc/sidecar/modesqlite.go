@@ -67,6 +67,7 @@ func (m *sqliteMode) start(node *node.Node) (http.Handler, error) {
 	m.store.changes.node = node
 	m.audits.auditor.Start(node)
 	directories := m.files.start(node)
+	m.replicated.service.files = m.files.directories
 	m.restarter = withRestarts(m.files.databases.Keeper(), restartedService{m.env, m.replicated.service, m.files.databases}, node)
 	keepers := append([]gate.Keeper{m.restarter}, directories...)
 	if err := m.replicated.start(node, keepers, m.files.holders()); err != nil {

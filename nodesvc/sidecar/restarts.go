@@ -54,11 +54,11 @@ func (s restartedService) followCaches() {
 func (s restartedService) Stop(ctx context.Context) {
 	s.env.checker.Pause()
 	s.databases.Fence()
-	s.service.command.Terminate(ctx, s.env.config.StopTimeout)
+	s.service.terminate(ctx)
 	if ctx.Err() != nil {
 		return // the command keeps its time: Close stops it
 	}
-	s.service.command.Stop(ctx, 0)
+	s.service.kill(ctx)
 	s.service.onEnd()
 	ctx, cancel := context.WithTimeout(ctx, flushMax)
 	defer cancel()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/node"
+	"github.com/stead-io/stead/nodesvc/internal/state/keyfiles"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/watchdog"
 )
 
@@ -18,6 +19,8 @@ type service struct {
 	ended   <-chan struct{}   // closed when the command has ended for good; nil without one
 	watch   *watchdog.FailureWatch
 	onEnd   func() // is called after each end of the service's process
+	// files is told of each stop of that process. It is nil without --files.
+	files *keyfiles.Keeper
 }
 
 func newService(env *environment) *service { return &service{env: env, onEnd: func() {}} }
@@ -69,6 +72,24 @@ func (s *service) endsNow() bool {
 
 func (s *service) stop(ctx context.Context) {
 	if s.command != nil {
-		s.command.Stop(ctx, s.env.config.StopTimeout)
+		s.terminate(ctx)
+		s.kill(ctx)
 	}
+}
+
+// terminate gives the command its stop signal, and its time.
+func (s *service) terminate(ctx context.Context) {
+	if s.files != nil {
+		s.files.BeforeSignal(ctx)
+	}
+	s.command.Terminate(ctx, s.env.config.StopTimeout)
+}
+
+// kill ends what terminate has left.
+func (s *service) kill(ctx context.Context) {
+	if s.files != nil {
+		s.files.BeforeSignal(ctx)
+		defer s.files.AfterEnd()
+	}
+	s.command.Stop(ctx, 0)
 }

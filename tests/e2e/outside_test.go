@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// TestFilesOutsideOfVolumesLast through a sleep, a new image, a new volume and a failover. Caches and the files of a start do not.
+// TestFilesOutsideOfVolumesLast through a sleep, a new image, a new volume and a failover. Temporary files and those of a start do not.
 func TestFilesOutsideOfVolumesLast(t *testing.T) {
 	t.Parallel()
 	needsBubblewrap(t)
@@ -31,7 +31,7 @@ func TestFilesOutsideOfVolumesLast(t *testing.T) {
 			return detail.Process.Settings.Release == release
 		})
 	}
-	kept := []string{"ann/app/uploads/2027/contract.pdf", "ann/tmp/sess_secret", "ann/data/note"}
+	kept := []string{"ann/app/uploads/2027/contract.pdf", "ann/app/cache/flight.log", "ann/app/yarn.lock", "ann/tmp/sess_secret", "ann/data/note"}
 	wantKept := func() {
 		for _, path := range kept {
 			c.wantPage(path, "written")
@@ -40,13 +40,13 @@ func TestFilesOutsideOfVolumesLast(t *testing.T) {
 	}
 	c.run("deploy files --image " + image())
 	c.run("keys create ann --program files")
-	for _, path := range append(kept, "ann/app/theme.css", "ann/app/cache/page", "ann/tmp/part") {
+	for _, path := range append(kept, "ann/app/theme.css", "ann/var/cache/page", "ann/tmp/part") {
 		c.put(path)
 	}
 	c.run("keys restart ann")
 	wantKept()
 	c.wantPage("ann/app/theme.css", "written")
-	for _, path := range []string{"ann/app/cache/page", "ann/tmp/part"} {
+	for _, path := range []string{"ann/var/cache/page", "ann/tmp/part"} {
 		if got := must(t, http.MethodGet, c.url(path), nil); got.status != http.StatusNotFound {
 			t.Errorf("%s has outlasted the stop: %d", path, got.status)
 		}
@@ -72,7 +72,29 @@ func TestFilesOutsideOfVolumesLast(t *testing.T) {
 	wantKept()
 }
 
-// TestDeletionsOutsideOfVolumesLast until the next image. A start deletes its files again, and caches return.
+// TestOldLockPreventsNoStart, and an upload with such a name stays.
+func TestOldLockPreventsNoStart(t *testing.T) {
+	t.Parallel()
+	needsBubblewrap(t)
+	c := habitsCluster{startReleases(t, cluster.Options{NodeArgs: []string{"--sandbox", "--allow-exec"}}, 1)}
+	const script = `test ! -e /app/job.lock || exit 1; test ! -e /app/worker.pid || exit 1`
+	c.run("deploy files --image " + scriptImage(t, v1.Config{}, script, []string{"bash"}, tinyimage.File("app/page", "page")))
+	c.run("keys create ann --program files")
+	c.put("ann/app/yarn.lock")
+	restartAfter := func(script string, warnings int) {
+		t.Helper()
+		c.wantOutput("--live", script, "")
+		c.run("keys restart ann")
+		c.wantPage("ann/app/yarn.lock", "written")
+		if log := c.run("keys logs ann"); strings.Count(log, "old lock files") != warnings {
+			t.Error(log)
+		}
+	}
+	restartAfter("echo 1 >/app/worker.pid", 0)
+	restartAfter(": >/app/job.lock", 1)
+}
+
+// TestDeletionsOutsideOfVolumesLast until the next image. A start deletes its files again.
 func TestDeletionsOutsideOfVolumesLast(t *testing.T) {
 	t.Parallel()
 	needsBubblewrap(t)
@@ -94,8 +116,8 @@ func TestDeletionsOutsideOfVolumesLast(t *testing.T) {
 	}
 	c.run("deploy files --image " + image("first"))
 	c.run("keys create ann --program files")
-	change("rm -r install cache gone again later; mkdir -p again/sub", "again again/sub cache cache/a page")
-	change("mkdir later; echo >later/b; echo >again/sub/c", "again again/sub again/sub/c cache cache/a later later/b page")
+	change("rm -r install cache gone again later; mkdir -p again/sub", "again again/sub page")
+	change("mkdir later; echo >later/b; echo >again/sub/c", "again again/sub again/sub/c later later/b page")
 
 	c.run("deploy files --image " + image("second"))
 	wait.For(t, "the new image", func() bool { return string(must(t, http.MethodGet, c.url("ann/app/page"), nil).body) == "second" })

@@ -60,6 +60,7 @@ func newLife(t *testing.T, p program, binary string) *life {
 func (l *life) run() {
 	l.step("install", 1, l.user.install)
 	l.step("sleep", 1, func() { l.client.await("the key to sleep", l.isAsleep) })
+	l.wantNoComplaints()
 	for range max(1, l.image.kills) {
 		l.step("kill", 1, l.kill)
 	}
@@ -78,6 +79,20 @@ func (l *life) run() {
 	})
 	l.step("export and import", 1, l.exportAndImport)
 	l.step("rebuild", 1, l.rebuild)
+}
+
+// wantNoComplaints is called before the first fault. It also logs what the replicas have from outside of the volumes.
+func (l *life) wantNoComplaints() {
+	var found complaints
+	l.inspect(&found)
+	found.report(l.t, l.t.Name())
+	var outside []string
+	for _, file := range l.showKey().Files {
+		if name, isOutside := strings.CutPrefix(file.Name, "stead-outside/"); isOutside && file.Kind != "directory" {
+			outside = append(outside, fmt.Sprintf("/%s (%d bytes)", name, file.Bytes))
+		}
+	}
+	l.t.Logf("%d files outside of the volumes: %s", len(outside), strings.Join(outside, ", "))
 }
 
 // step is checkAfter, and also checks that the program runs in a version of the image.

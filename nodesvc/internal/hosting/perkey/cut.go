@@ -36,6 +36,13 @@ func (c *cutter) settle(isAnswering bool) (isReplicated bool, err error) {
 	return c.settleRead(isAnswering)
 }
 
+// confirm is settle for a caller that may acknowledge a write. Only such a cut takes a file that is being rewritten.
+func (c *cutter) confirm(isAnswering bool) (isReplicated bool, err error) {
+	c.confirming.Add(1)
+	defer c.confirming.Add(-1)
+	return c.settle(isAnswering)
+}
+
 // settleRead is settle for the response to a safe request. It does not wait for times of files that were only renewed.
 func (c *cutter) settleRead(isAnswering bool) (isReplicated bool, err error) {
 	c.awaiting.Add(1)
@@ -75,8 +82,16 @@ func (c *cutter) cutBeforeSignal() (isRewriting, hasChanged bool) {
 	c.awaitingTimes.Add(1)
 	defer c.awaitingTimes.Add(-1)
 	c.cutWhileRunning(false, false)
-	c.rewrites.names, c.rewrites.goesOn = c.dir.Rewrites()
-	return c.rewrites.goesOn, c.dir.ChangedAt() != before
+	return c.dir.IsRewriting(), c.dir.ChangedAt() != before
+}
+
+// noteSignal is called just before the program gets a signal that may end it, in a stop that began at a time.
+func (c *cutter) noteSignal(began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.isClosed {
+		c.dir.NoteStop(began)
+	}
 }
 
 // recheck finds the damage that a write would hide. It leaves a key alone that is being replicated.
@@ -110,18 +125,10 @@ func (c *cutter) cutWhileRunning(isAnswering, isFirst bool) {
 	default:
 		unanswered, received := c.dir.Unanswered(), c.received.Load()
 		since, isForWrite := c.writes.since()
-		var onlyWrites func(uint64) bool
-		if c.awaiting.Load() == 0 && c.writes.areAnswered() {
-			onlyWrites = c.program.OnlyWrites
-		}
 		c.last = c.cut(keydir.Cut{
 			Program: c.program, IsFirst: isFirst, WritingSince: since, IsForWrite: isForWrite, IsAwaited: c.awaiting.Load() > 0, Waits: c.turns.release,
-			MayDeferTimes: c.awaitingTimes.Load() == 0, OnlyWrites: onlyWrites,
+			MayDeferTimes: c.awaitingTimes.Load() == 0, LeavesHalves: c.confirming.Load() == 0, OpenFlags: c.program.OpenFlags,
 		})
-		if errors.Is(c.last.err, keydir.ErrRewriting) {
-			c.last = outcome{}
-			return
-		}
 		if c.last.err == nil {
 			c.covered.Store(received)
 		}

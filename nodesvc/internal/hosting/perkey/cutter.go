@@ -46,6 +46,7 @@ type cutter struct {
 	commits       atomic.Uint64 // that have replicated something, or may have
 	awaiting      atomic.Int64  // calls of settle and settleRead
 	awaitingTimes atomic.Int64  // calls of settle
+	confirming    atomic.Int64  // responses that may acknowledge a write, and wait for a cut
 	failure       atomic.Pointer[failure]
 	// received counts the bytes of requests' bodies. covered is its value at the beginning of the last cut that has succeeded.
 	received, covered atomic.Int64
@@ -64,7 +65,6 @@ type cutter struct {
 	last     outcome    // of the cut that has begun last
 	isClosed bool       // the directory is
 	hasAsked bool       // whether the key may grow
-	rewrites rewrites   // when the program got its stop signal
 	sleptAt  time.Time  // of a directory that an audit has opened
 }
 

@@ -81,7 +81,9 @@ func (r *run) awaitStatus() {
 }
 
 func (r *run) stopProgram() state {
+	began := time.Now()
 	r.awaitRewrites()
+	r.files.noteSignal(began)
 	r.terminate()
 	if cause := r.program.Cause(); cause != nil { // it was killed at a limit meanwhile
 		r.runner.lastKilled.Store(new(time.Now()))
@@ -118,6 +120,10 @@ func (r *run) terminate() {
 	began := time.Now()
 	if r.program.Terminate(r.hurried, r.config.StopTimeout) {
 		return
+	}
+	if r.hurried.Err() == nil { // it may be in the middle of its last save
+		r.files.cutBeforeSignal()
+		r.files.noteSignal(began)
 	}
 	r.runner.lastKilled.Store(new(time.Now()))
 	r.config.Logger.Warn("a key's program is killed, because its time after SIGTERM is over or its slot has gone; what it has not saved is lost",

@@ -86,7 +86,7 @@ func guestRecipe(r *run, argv []string) (recipe program.Recipe, err error) {
 // settleGuest returns nil once the replicas have what a guest has written, and have confirmed what it has read. No error asks for another
 // attempt, because the command has run.
 func settleGuest(a *activation) error {
-	isReplicated, err := a.files.settle(false)
+	isReplicated, err := a.files.confirm(false)
 	if err == nil && !isReplicated {
 		err = a.config.Node.Read(a.held, a.key, a.files.dir.Check)
 	}

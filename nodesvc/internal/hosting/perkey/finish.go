@@ -25,12 +25,11 @@ func (c *cutter) finish(isUnused bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.begun.Add(1)
-	unfinished := c.unfinished()
 	if c.failure.Load() == nil {
-		c.last = c.lastCut(keydir.Cut{Unfinished: unfinished})
+		c.last = c.lastCut(keydir.Cut{LeavesHalves: true, HasEndedWell: c.program != nil && errors.Is(c.program.Exit(), process.ErrEndedWell)})
 		if c.last.err != nil {
 			c.fail(c.last.err, isUnused)
-		} else if len(unfinished) == 0 {
+		} else if !c.dir.HasHalves() {
 			c.auditBeforeSleep()
 		}
 	}
@@ -40,8 +39,10 @@ func (c *cutter) finish(isUnused bool) error {
 		return failed.error
 	}
 	c.isClosed = true
-	if len(unfinished) > 0 {
-		c.dir.Close()
+	if c.dir.HasHalves() {
+		if err := c.dir.CloseWithHalves(); err != nil {
+			c.config.Logger.Warn("cannot set an unfinished file from outside of the volumes aside", "key", string(c.key), "error", err)
+		}
 		c.clean(place.Leftovers{Reason: "the program was stopped while it rewrote the file, which keeps its last whole version"})
 		return nil
 	}
@@ -51,21 +52,6 @@ func (c *cutter) finish(isUnused bool) error {
 		c.clean(place.Leftovers{AreTooLarge: true})
 	}
 	return nil
-}
-
-// rewrites is the result of keydir.Directory.Rewrites.
-type rewrites struct {
-	names  []string
-	goesOn bool
-}
-
-// unfinished returns the files that the program's end has left half written. If it had stopped writing to them, and has ended well, they
-// are files that it keeps open.
-func (c *cutter) unfinished() []string {
-	if len(c.rewrites.names) == 0 || !c.rewrites.goesOn && errors.Is(c.program.Exit(), process.ErrEndedWell) {
-		return nil
-	}
-	return c.rewrites.names
 }
 
 func (c *cutter) lastCut(how keydir.Cut) outcome {

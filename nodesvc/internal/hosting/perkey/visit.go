@@ -137,7 +137,11 @@ func (v *visit) cut() (isReplicated bool, err error) {
 			w.confirmedAt = time.Now()
 		}
 	})
-	isReplicated, err = v.files.settle(v.isAnswering)
+	settle := v.files.confirm
+	if v.status == 0 { // the end of the program may have broken the request off, in the middle of a file
+		settle = v.files.settle
+	}
+	isReplicated, err = settle(v.isAnswering)
 	if isConfirmation {
 		v.run.afterwork.noteResponse(v.Replicated() && v.status != http.StatusAccepted, time.Now())
 	}

@@ -35,13 +35,6 @@ func (w *writes) since() (first time.Time, isForWrite bool) {
 	return first, w.acknowledging > 0
 }
 
-// areAnswered reports whether no unsafe request is in the program.
-func (w *writes) areAnswered() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.unanswered) == 0 && w.acknowledging+w.overlapping == 0
-}
-
 // noteUnsaved is called for a successful response that has changed no file. The writes are locked.
 func (w *writes) noteUnsaved() {
 	if time.Since(w.unsavedAt) > SaveWaitMax { // the earlier one was a read, or no wait could cover its save

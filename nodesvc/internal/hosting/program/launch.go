@@ -68,9 +68,10 @@ type Streams struct {
 // launcher prepares and starts the processes of a Spec.
 type launcher struct {
 	Spec
-	host      *Host
-	isCommand bool                            // of an operator
-	alive     atomic.Pointer[process.Process] // nil: none runs
+	host       *Host
+	isCommand  bool                            // of an operator
+	alive      atomic.Pointer[process.Process] // nil: none runs
+	staleLocks []string                        // see startDespiteLocks
 }
 
 // Start starts a key's program, and returns when it is ready. If ctx ends first, the error is context.Canceled. Unless the program is nil,
@@ -83,7 +84,7 @@ func (h *Host) Start(ctx context.Context, spec Spec) (*Program, error) {
 	}
 	defer endTurn()
 	for strangers := 0; ; strangers++ {
-		p, err := l.startOnce(ctx)
+		p, err := l.startDespiteLocks(ctx)
 		if !errors.Is(err, errStranger) || strangers == strangersMax {
 			return p, err
 		}

@@ -48,6 +48,9 @@ func (l *launcher) makeRoot(ctx context.Context, p *Program) error {
 	if err := copies.YieldTo(image); err != nil {
 		return fmt.Errorf("cannot compare the key's files outside of the volumes with the image: %w", err)
 	}
+	if err := l.displaceLocks(copies); err != nil {
+		return err
+	}
 	if err := l.makeVolumes(ctx, copies, p.image); err != nil {
 		return err
 	}
@@ -91,7 +94,7 @@ func (l *launcher) displacementLog() func(name string) {
 // noteReady has the program's writes outside of its volumes kept from now on.
 func (p *Program) noteReady() {
 	if p.Outside != nil {
-		p.Outside.Begin(p.diskTime())
+		p.Outside.Begin(p.diskTime(), func(id int) bool { return !p.HasEnded() && p.HasMember(id) })
 	}
 }
 

@@ -31,7 +31,6 @@ type Routes struct {
 //
 //	PUT    /.stead/key?key=K         creates a key; with force=true, also from a template that names its own directory
 //	DELETE /.stead/key?key=K         deletes it
-//	GET    /.stead/key/deleted?key=K its deleted files that can return; POST with a list of their names puts them back
 //	POST   /.stead/key/restart?key=K stops its program
 //	POST   /.stead/key/exec?key=K    runs a command in its directory
 //	POST   /.stead/key/shell?key=K   does so with input while it runs, or with a terminal
@@ -39,8 +38,6 @@ type Routes struct {
 func (s Routes) AddRoutes(mux *http.ServeMux) {
 	mux.Handle("PUT "+nodecall.KeyPath, s.Responder.ForKey(s.createKey))
 	mux.Handle("DELETE "+nodecall.KeyPath, s.Responder.ForKey(s.deleteKey))
-	mux.Handle("GET "+nodecall.KeyDeletedPath, s.Responder.ForKey(s.listDeleted))
-	mux.Handle("POST "+nodecall.KeyDeletedPath, s.Responder.ForKey(s.undelete))
 	mux.Handle("POST "+nodecall.KeyRestartPath, s.Responder.ForKey(s.restartKey))
 	mux.Handle("POST "+nodecall.KeyExecPath, s.Responder.ForKey(s.execInKey))
 	mux.Handle("POST "+nodecall.KeyShellPath, s.Responder.ForKey(s.shellInKey))

@@ -32,7 +32,8 @@ type baseline struct {
 	grown     int64      // bytes, see budget.allow
 	deletedAt time.Time  // when a cut has last retained files
 
-	hasSoughtAttributes bool // see markUnstoredAttributes
+	stopBegan           time.Time // see Directory.NoteStop; zero: the program has got no signal
+	hasSoughtAttributes bool      // see markUnstoredAttributes
 
 	// Any goroutine reads these.
 	restores    uint64      // of the slot, before the directory was placed
@@ -108,6 +109,7 @@ func (b *baseline) acceptPlain(v *version, base dirstore.Entry, lacksHashes bool
 	b.notes.change(v.Path, func(n *fileNote) {
 		n.isAppended = isAppended
 		n.isUnverified = false
+		n.mayBeHalf = false
 		n.restsAt = filestat.Stamp{}
 		if !v.restsBriefly {
 			n.restsAt = v.restsAt

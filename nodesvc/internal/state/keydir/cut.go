@@ -44,12 +44,12 @@ type Cut struct {
 	WritingSince time.Time
 	// IsAwaited says that a response waits for the cut, and IsForWrite that it is one to an unsafe request.
 	IsAwaited, IsForWrite bool
-	// OnlyWrites reports whether the program has a file open only for writing. It is nil if a response needs the cut, or a request is
-	// writing. Unfinished are files that keep their stored versions, unless they have gone. See rewrite.go.
-	OnlyWrites func(inode uint64) bool
-	Unfinished []string
 	// Hurry is nil unless the cut may leave files to the next one. See hurry.go.
 	Hurry Hurry
+	// LeavesHalves says that no unsafe request needs the cut, so a file that is being rewritten keeps its stored version. HasEndedWell and
+	// OpenFlags are those of rewrite.Cut.
+	LeavesHalves, HasEndedWell bool
+	OpenFlags                  func(inode uint64) (flags int, isKnown bool)
 	// MayDeferTimes says that only responses to reads can be waiting for the cut. See touches.go.
 	MayDeferTimes bool
 	// Waits is called while the cut waits for the program to finish a file. It may be nil.

@@ -303,7 +303,7 @@ func TestFileStaysOpen(t *testing.T) {
 	}
 	_, err = file.WriteString("second")
 	check(t, err)
-	if p.wantReplicated(); !p.baseline.writers["state"].isLasting {
+	if p.wantReplicated(); !p.baseline.writers["state"].IsLasting {
 		t.Error("the next cut has waited, too")
 	}
 }

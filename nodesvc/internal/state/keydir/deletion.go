@@ -3,6 +3,7 @@ package keydir
 import (
 	"errors"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
@@ -68,7 +69,7 @@ func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
 	return action == verdict.Retain, nil
 }
 
-// dropPages deals with the pages that no path has after the cut. Those of deleted files are retained, and the others go.
+// dropPages deals with the pages that no path has after the cut. Those of deleted files and of wholes are retained, and the others go.
 func (c *cut) dropPages(change *dirstore.Draft) (err error) {
 	var retained []dirstore.Entry
 	for name, v := range c.findings.next {
@@ -76,8 +77,9 @@ func (c *cut) dropPages(change *dirstore.Draft) (err error) {
 			continue
 		}
 		old := c.baseline.index.Entries[name].Entry
-		isRetained := false
-		if c.findings.isDeleted(old) {
+		_, isClaimed := c.findings.claims[old.ID]
+		isRetained := !isClaimed && slices.Contains(c.findings.wholes, old.ID)
+		if !isRetained && c.findings.isDeleted(old) {
 			if isRetained, err = c.judgeDeletion(old); err != nil {
 				return err
 			}

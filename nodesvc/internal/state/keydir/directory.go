@@ -20,8 +20,8 @@ import (
 
 const remedyExclude = "change that, or leave it out with --exclude"
 
-// Directory is the directory of a key while a program may use it. Cut, Audit, Expire, Fill, MayChange, MayCommit, Recheck, Tidy and Close are
-// called one at a time; the other methods, at any time.
+// Directory is the directory of a key while a program may use it. Cut, Audit, Expire, Fill, MayChange, MayCommit, Recheck, Tidy, Close and
+// the methods in rewrite.go are called one at a time; the other methods, at any time.
 type Directory struct {
 	host     *Host
 	tree     tree

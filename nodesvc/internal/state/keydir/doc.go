@@ -11,7 +11,7 @@
 //     with those of the store (plain.go, pages.go). For an SQLite database, package dbfile finds the pages (readdatabase.go).
 //  4. The pass collects the facts about the change, and verdict.Decide says what happens (judge.go, deletion.go). Here it is replicated.
 //  5. Further passes follow until one finds nothing new. The cut then has the directory as it was at one moment. A kill -9 could have left
-//     that state, so the program can start from it.
+//     that state, so the program can start from it. Only a file that is being rewritten may keep its version from before.
 //  6. The cut checks that the directory and its guard are still there. It makes one record of the last page of "notes" and its new entry
 //     in the index (commit.go, package dirstore).
 //  7. Cut.Replicate returns when the follower has the record on its disk, and the response leaves. The follower applies the record to its
@@ -92,6 +92,7 @@
 //	place     places a directory that no program uses
 //	diraudit  audits what was captured
 //	verdict   decides between a file and the store
+//	rewrite   decides about a file that is half written
 //	localdirs has what these share on a node: settings, paths, kept copies and the return of deleted files
 //	dirstore  is the directory in the store: its index and its deleted files
 //	filestat  has what the file system says about files
@@ -113,6 +114,7 @@
 //	readdatabase.go      which files are databases, and which one is read last
 //	findings.go          the versions that the passes have found, and their pages
 //	judge.go             whether a change is damage
+//	rewrite.go           whether a file is left out, or its stored version retained
 //	commit.go            the records on their way to the replicas
 //
 // To read less, a cut knows of files that stay open (writer.go), uploads (upload.go, growing.go) and renamed directories
@@ -123,6 +125,7 @@
 //
 //   - While a key's program runs, every change in its directory is its own. The store wins only on proof.
 //   - All files of a cut take effect together, or none does.
+//   - Only an unsafe request replaces a whole file with one that is being rewritten, and the store then retains the whole one.
 //   - A store that has failed wins nothing, and no file is blamed for its errors.
 //   - The directory is untrusted input. Only package safedir leads into it, and its size is checked before it is read (budget.go).
 package keydir

@@ -46,6 +46,7 @@ type findings struct {
 	commit *keystate.Commit
 	claims map[keystate.FileID]string
 	lastID keystate.FileID
+	wholes []keystate.FileID // of the stored files that the cut replaces with what may be half of them
 }
 
 // kindAt returns what the cut has at a path so far.
@@ -93,11 +94,15 @@ func (f *findings) differs(v *version) bool {
 	return v.Entry != old.Entry
 }
 
-// continues reports whether a file is the one that the store has at its path, and has not shrunk. The inode alone does not tell: a new
-// file often gets that of one that was just removed.
+// isInPlace reports whether a file is the one that the store has at its path. The inode alone does not tell: a new file often gets that of
+// one that was just removed.
+func (f *findings) isInPlace(v *version, base dirstore.Entry) bool {
+	return base.Path == v.Path && f.baseline.stamps.Files[v.Path].Inode == v.stamp.Inode && f.taken[v.Path]&markNamed == 0
+}
+
+// continues reports whether a plain file is in place, and has not shrunk.
 func (f *findings) continues(v *version, base dirstore.Entry) bool {
-	isSameFile := base.Path == v.Path && f.baseline.stamps.Files[v.Path].Inode == v.stamp.Inode && f.taken[v.Path]&markNamed == 0
-	return isSameFile && base.Kind == dirstore.KindPlain && v.Size >= base.Size
+	return f.isInPlace(v, base) && base.Kind == dirstore.KindPlain && v.Size >= base.Size
 }
 
 // set replaces what the cut has at a path. The pass counts as one that has found a change also if the path has only had events of one:

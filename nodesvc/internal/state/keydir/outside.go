@@ -40,8 +40,12 @@ func (c *cut) copyOutside() error {
 	}
 	result, err := c.outside.Copy(outside.Pass{
 		HasEnded: c.how.Program == nil, MayPostpone: !c.how.WritingSince.IsZero() && !c.how.IsAwaited,
-		MayGrow: func(bytes int64) error { return c.budget.allow(c.findings.growthOf(nil) + bytes) }, CheckWanted: c.budget.checkWanted,
+		Rewrites: c.occasion(),
+		MayGrow:  func(bytes int64) error { return c.budget.allow(c.findings.growthOf(nil) + bytes) }, CheckWanted: c.budget.checkWanted,
 	})
+	for _, name := range result.Halves {
+		c.baseline.noteHalf(name)
+	}
 	c.progress.isChanged, c.progress.isWaiting = result.IsChanged, result.IsWaiting
 	return err
 }

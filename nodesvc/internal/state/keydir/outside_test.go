@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,7 +61,7 @@ func (c *container) start(begin func()) {
 	files, err := copies.Restore(c.t.Context(), c.image, c.upper)
 	check(c.t, err)
 	begin()
-	files.Begin(c.nextTick())
+	files.Begin(c.nextTick(), func(id int) bool { return id == 4242 })
 	watchesMax := c.here.watchesMax
 	if c.hasFewWatches {
 		c.here.watchesMax = outsideWatchesShare // which leaves one watch for the outside
@@ -153,14 +154,17 @@ func TestWhatIsKeptOutside(t *testing.T) {
 	}
 	const uploads = "app/index.php=mine app/uploads/2027/a.pdf=a app/uploads/empty= app/uploads/folder/ app/uploads/link->/etc/motd"
 	f("uploads", "etc/settings=made app/made=", uploads, uploads)
-	f("names like caches", "", "app/Cachet/a=a app/cache-notes.pdf=b app/ld.so.cache=c", "app/Cachet/a=a app/cache-notes.pdf=b")
-	f("sessions", "tmp/other=", "tmp/sess_1=a tmp/part=b tmp/dir/sess_2=c", "tmp/sess_1=a")
-	f("passing", "app/made=", "app/__pycache__/a=a app/Cache/a=a run/a=a var/log/a=a app/error.log=a app/a.pid=1 app/a.lock/owner= srv/data/a=a etc/hosts=a", "")
+	const names = "app/__pycache__/a=a app/a-shm=b app/a.tmp=c app/error.log=d app/geocache/a=e app/medical_history=f app/run/a=g app/tmp/a=h app/var/log/a=i"
+	f("any name", "", names, names)
+	f("sessions", "tmp/other=", "tmp/sess_1=a tmp/part=b tmp/dir/sess_2=c var/tmp/sess_3=d var/tmp/part=e", "tmp/sess_1=a var/tmp/sess_3=d")
+	f("of the system", "app/made= var/lib/made=", "run/a=a var/log/a=a var/cache/a/b=a var/lock/a= srv/data/a=a etc/hosts=a", "")
 	f("directory of the start", "var/lib/app/seed=a var/lib/app/logs/b=b var/lib/app/empty/ var/lib/next/c=c", "var/lib/app/files/d=d",
-		"var/lib/app/empty/ var/lib/app/files/d=d var/lib/app/logs/ var/lib/app/seed=a")
+		"var/lib/app/empty/ var/lib/app/files/d=d var/lib/app/logs/b=b var/lib/app/seed=a")
+	f("locks of the start", "srv/app/a.pid=7 srv/app/a.lock=host srv/app/b.lock/owner=7", "srv/app/c=c", "srv/app/c=c")
+	f("later locks", "", "app/a.pid=4242 app/b.pid=7 app/install.lock= app/yarn.lock=text", "app/b.pid=7 app/install.lock= app/yarn.lock=text")
 	f("database of many files", "app/uploads/MANIFEST-000002=a app/uploads/cache/table=b app/uploads/a.pid=1", "app/uploads/000003.log=c",
 		"app/uploads/000003.log=c app/uploads/MANIFEST-000002=a app/uploads/cache/table=b")
-	f("log of a database", "app/a.db=a app/b.db=b", "app/a.db-wal=frames app/a.db-shm=index app/b.db-wal=", "app/a.db=a app/a.db-wal=frames")
+	f("log of a database", "app/a.db=a app/b.db=b", "app/a.db-wal=frames app/b.db-wal=", "app/a.db=a app/a.db-wal=frames")
 }
 
 func TestChangesOutside(t *testing.T) {
@@ -182,6 +186,25 @@ func TestChangesOutside(t *testing.T) {
 		c.put("app/b=at-the-stop")
 		c.start(func() { check(t, os.Rename(at("a"), at("converted"))) })
 		c.wantKept("app/b=at-the-stop app/converted=3 app/moved/d=4 app/moved/e=5")
+	})
+}
+
+// TestUploadsNamedLikeLocks last through later starts and moves. A start that removes one has converted nothing.
+func TestUploadsNamedLikeLocks(t *testing.T) {
+	inContainers(t, func(t *testing.T, c *container) {
+		c.start(func() {})
+		c.put("app/job.lock=", "app/old/a.pid=7", "app/old/yarn.lock=text")
+		c.start(func() {
+			c.put("etc/settings=made")
+			check(t, os.Remove(c.upper+"/app/job.lock"))
+		})
+		for _, want := range []outside.Lock{{Name: "app/job.lock", IsBare: true}, {Name: "app/old/a.pid", IsBare: true}, {Name: "app/old/yarn.lock"}} {
+			if !slices.Contains(c.outside.Locks(), want) {
+				t.Errorf("%v lacks %v", c.outside.Locks(), want)
+			}
+		}
+		check(t, os.Rename(c.upper+"/app/old", c.upper+"/app/new"))
+		c.wantKept("app/new/a.pid=7 app/new/yarn.lock=text")
 	})
 }
 
@@ -224,6 +247,9 @@ func TestDatabaseOutside(t *testing.T) {
 				c.cut()
 				if got := countRows(t, filepath.Join(c.elsewhere(), dirstore.OutsideDir, "app/a.db")); got != rows {
 					t.Fatalf("%s: the second node has %d of %d rows", mode, got, rows)
+				}
+				if _, isKept := c.baseline.index.Entries[dirstore.OutsideDir+"/app/a.db-shm"]; isKept {
+					t.Fatal("the index of the log is replicated")
 				}
 				check(t, db.Close(), c.tryCut(), c.audit())
 			}

@@ -86,6 +86,11 @@ func (c *cut) hashPages(changes *plainChanges, stored []uint64, storedSize int64
 	return nil
 }
 
+// areAll reports whether the file has kept none of the stored pages.
+func (c *plainChanges) areAll() bool {
+	return c.skipped == 0 && len(c.numbers) == len(c.version.hashes)
+}
+
 // PageSize implements keystate.Changes.
 func (c *plainChanges) PageSize() int { return dirstore.PageSize }
 

@@ -60,7 +60,6 @@ type progress struct {
 	// Of the present pass.
 	passBegan            time.Time
 	isChanged, isWaiting bool
-	isPostponed          bool
 }
 
 // wait has the next pass read a path again, after a pause.
@@ -149,8 +148,6 @@ func (c *cut) capture() error {
 			freeze(false)
 			time.Sleep(deletionPause)
 			restless = 0
-		case c.progress.isPostponed:
-			return ErrRewriting
 		case passes > passesMax && time.Since(c.budget.began) > timeMax:
 			return ErrRestless
 		case c.progress.isWaiting:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/rewrite"
 )
 
 // readPlain adds a plain file to the cut, if it may have changed.
@@ -79,19 +80,36 @@ func (c *cut) addPlain(name string, file *os.File, info fs.FileInfo, m mark) err
 	if err != nil {
 		return err
 	}
-	if isHalf, err := c.isHalfWritten(changes, base, m); isHalf || err != nil {
+	action, err := c.judgeWriter(changes, base, m)
+	switch {
+	case err != nil:
 		return err
+	case action == rewrite.Wait:
+		c.wait(name, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
+		return nil
+	case action == rewrite.Leave:
+		c.findings.leave(name)
+		return nil
+	case action == rewrite.Retain:
+		c.baseline.noteHalf(name)
 	}
+	return c.takePlain(changes, earlier, before, base, m)
+}
+
+// takePlain adds a file that was compared with base. Before, the cut had another entry at its path, and perhaps an earlier version.
+func (c *cut) takePlain(changes *plainChanges, earlier *version, before, base dirstore.Entry, m mark) error {
+	v := changes.version
 	if err := c.judgePlain(changes, base, m); err != nil {
 		return err
 	}
+	c.spareWhole(changes, base)
 	if err := c.stagePlain(changes, earlier, base); err != nil {
 		return err
 	}
 	v.accept = func() { c.baseline.acceptPlain(v, base, changes.skipped > 0) }
 	wasChanged := c.progress.isChanged
 	c.set(v, c.withWaitingTime(before, v), m)
-	onlyGrows := c.baseline.writers[name] != nil && !v.isOverwritten && m&markNamed == 0
+	onlyGrows := c.baseline.writers[v.Path] != nil && !v.isOverwritten && m&markNamed == 0
 	if onlyGrows && (v.lags || c.host.Local.IsShared()) {
 		c.progress.isChanged = wasChanged // it only grows, and its writer is not paused for that
 	}

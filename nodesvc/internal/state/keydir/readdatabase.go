@@ -29,7 +29,7 @@ func (c *cut) isDatabase(name string, found sighting) (bool, error) {
 	kinds := []dirstore.Kind{c.findings.kindAt(name), c.baseline.index.Entries[name].Kind, c.baseline.index.Entries[c.survey.former[inode]].Kind}
 	wasOne := db != nil || slices.Contains(kinds, dirstore.KindDatabase)
 	w := c.baseline.writers[name]
-	isKeptOpen := w != nil && w.isLasting && w.habit == overwrites && !w.isExamined && found.info.Size() >= dbformat.HeaderSize
+	isKeptOpen := w != nil && w.IsLasting && w.habit == overwrites && !w.isExamined && found.info.Size() >= dbformat.HeaderSize
 	hasSigns := wasOne || found.mark&markJournaled != 0 || c.hasJournal(name, found)
 	mayBeOne := hasSigns || isKeptOpen
 	if c.baseline.notes[name].isOpaque || !mayBeOne || c.host.isCopy(name) {

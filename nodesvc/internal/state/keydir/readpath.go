@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 
 	"github.com/stead-io/stead/internal/dirtar"
@@ -23,8 +22,6 @@ func (c *cut) readPath(name string, found sighting) error {
 	v := &version{Path: name}
 	switch {
 	case name == ".":
-		return nil
-	case found.info != nil && slices.Contains(c.how.Unfinished, name):
 		return nil
 	case found.info == nil && c.awaitsClose(name):
 		c.wait(name, found.mark)

@@ -1,58 +1,116 @@
 package keydir
 
 import (
-	"errors"
+	"cmp"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/rewrite"
 )
 
-// A program rewrites a file when it truncates the file, writes it, and closes it. Until then, the store has the only whole version. So a
-// cut that no response needs waits for the close, and the last cut can leave such a file out.
+// A cut finds the facts about a file that is being rewritten, and does what package rewrite decides.
 
-// rewriteMax is after how long a truncated file counts as one that the program keeps open, such as a log.
-// Limit (programs): the time for which replicas keep the last whole version of a file that is being rewritten.
-const rewriteMax = time.Minute
-
-// ErrRewriting says that a cut with Cut.OnlyWrites has replicated nothing, because the program is rewriting a file.
-var ErrRewriting = errors.New("the program is rewriting a file")
-
-func (w *writer) isRewriting() bool { return w.hasTruncated && time.Since(w.since) < rewriteMax }
-
-func isFresh(stamp filestat.Stamp) bool {
-	return time.Since(time.Unix(0, stamp.Changed)).Abs() < patience
+func (c *cut) occasion() rewrite.Cut {
+	return rewrite.Cut{
+		Now: time.Now(), MayLeave: c.how.LeavesHalves && !c.events.hasUploads(), IsFirst: c.how.IsFirst, HasEnded: c.how.Program == nil,
+		IsStopping: !c.baseline.stopBegan.IsZero(), HasEndedWell: c.how.HasEndedWell, OpenFlags: c.how.OpenFlags,
+	}
 }
 
-// postpones reports whether the cut ends because of an open file, for which it has no more patience. A file that has been quiet for that
-// long is whole if it has bytes, and the program can also read it: stores such as TinyDB keep their file open, and cut its end off.
-func (c *cut) postpones(v *version, w *writer) bool {
-	if c.how.OnlyWrites == nil || w.isLasting || !w.isRewriting() {
-		return false
+// rewriteFacts describes a file that the cut has just compared.
+func (c *cut) rewriteFacts(changes *plainChanges, base dirstore.Entry, isOpen bool) rewrite.File {
+	v := changes.version
+	database, suffix := dirstore.SplitBeside(v.Path)
+	isBesideDatabase := suffix != "" && c.findings.kindAt(database).HasContent()
+	stopBegan := c.baseline.stopBegan
+	wasBusy := !stopBegan.IsZero() && stopBegan.Sub(c.baseline.notes[v.Path].rewrittenAt) < patience
+	return rewrite.File{
+		IsCutOff: wasBusy && v.Size < base.Size && c.isBeginning(changes, base),
+		Stamp:    v.stamp, StoredSize: base.Size, IsOpen: isOpen, IsOverwritten: v.isOverwritten, IsAllNew: changes.areAll(),
+		IsReplaced: base.Kind.HasContent() && !c.findings.isInPlace(v, base), IsOfDatabase: isBesideDatabase || c.baseline.notes[v.Path].isOpaque,
 	}
-	isWhole := v.Size > 0 && !isFresh(v.stamp) && !c.how.OnlyWrites(v.stamp.Inode)
-	if isWhole {
-		return false
-	}
-	c.findings.taken[v.Path] &^= markNamed | markClosed // otherwise the next cut takes it for a new writer
-	c.progress.isPostponed = true
-	return true
 }
 
-// Rewrites returns the files of which the store has the version from before a rewrite, as of the last cut. goesOn says that the program
-// has just written to a file that it rewrites, also if a response has needed a part of it.
-func (d *Directory) Rewrites() (names []string, goesOn bool) {
-	for name, w := range d.baseline.writers {
-		if !w.isRewriting() {
-			continue
-		}
-		info, err := d.tree.root.Lstat(name)
-		if err != nil {
-			continue
-		}
-		goesOn = goesOn || isFresh(filestat.StampOf(info))
-		if !w.isLasting && filestat.NamesOf(info) == 1 {
-			names = append(names, name)
+// noteRewrite remembers that the program rewrites a file by itself. It may begin again between the last cut and its end.
+func (c *cut) noteRewrite(v *version, base dirstore.Entry, m mark) {
+	isWrittenAnew := m&markClosed != 0 && m&markChanged != 0 && c.findings.isInPlace(v, base) && v.habitSince(base) != appends
+	if isWrittenAnew && c.how.LeavesHalves && c.baseline.stopBegan.IsZero() {
+		c.baseline.notes.change(v.Path, func(n *fileNote) { n.rewrittenAt = time.Now() })
+	}
+}
+
+// leave has the store keep what it has at a path, whatever earlier passes have found there.
+func (f *findings) leave(name string) {
+	f.release(name)
+	delete(f.next, name)
+}
+
+// noteHalf has the store retain what it has at a path, when it next takes the file there. That outlasts a cut that fails.
+func (b *baseline) noteHalf(name string) {
+	b.notes.change(name, func(n *fileNote) { n.mayBeHalf = true })
+}
+
+// spareWhole gives a version pages of its own, if it may be half of the stored one. dropPages then retains that.
+func (c *cut) spareWhole(changes *plainChanges, base dirstore.Entry) {
+	v := changes.version
+	if !c.baseline.notes[v.Path].mayBeHalf || !v.isOverwritten || v.ID != base.ID || base.Size == 0 || changes.skipped > 0 {
+		return
+	}
+	c.findings.release(v.Path)
+	c.findings.lastID++
+	v.ID = c.findings.lastID
+	c.findings.next[v.Path].ID = v.ID
+	c.findings.claims[v.ID] = v.Path
+	c.findings.wholes = append(c.findings.wholes, base.ID)
+}
+
+// eachWriter yields those of the last cut, inside and outside of the volumes.
+func (d *Directory) eachWriter(yield func(*rewrite.Writer) bool) {
+	for _, w := range d.baseline.writers {
+		if !yield(&w.Writer) {
+			return
 		}
 	}
-	return names, goesOn
+	if d.outside != nil {
+		d.outside.EachWriter(yield)
+	}
+}
+
+// IsRewriting reports whether the last cut has found a rewrite that goes on.
+func (d *Directory) IsRewriting() bool {
+	for w := range d.eachWriter {
+		if w.GoesOn(time.Now()) {
+			return true
+		}
+	}
+	return false
+}
+
+// HasHalves reports whether the last cut has left a file out.
+func (d *Directory) HasHalves() bool {
+	for w := range d.eachWriter {
+		if w.IsHalf() {
+			return true
+		}
+	}
+	return false
+}
+
+// NoteStop is called after a cut, just before the program gets a signal that may end it. The files that the cut has left out then keep
+// their stored versions, even if they are closed. began is when the caller began to wait for rewrites.
+func (d *Directory) NoteStop(began time.Time) {
+	d.baseline.stopBegan = cmp.Or(d.baseline.stopBegan, began)
+	for w := range d.eachWriter {
+		w.NoteStop()
+	}
+}
+
+// NoteRestart undoes NoteStop for a directory without halves, which the next process of a service goes on to use.
+func (d *Directory) NoteRestart() { d.baseline.stopBegan = time.Time{} }
+
+// CloseWithHalves is Close for a directory whose last cut has left files out. The caller calls place.Placer.Clean, which sets them aside,
+// also those from outside of the volumes.
+func (d *Directory) CloseWithHalves() error {
+	defer d.Close()
+	return d.newCut(Cut{}).copyOutside()
 }

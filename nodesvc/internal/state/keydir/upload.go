@@ -58,6 +58,13 @@ func (e *events) addWrites(uploads, others int) {
 	}
 }
 
+// hasUploads reports whether a large body is on its way. Its file has to be replicated as it grows, or the response would be too late.
+func (e *events) hasUploads() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.flow.uploads > 0
+}
+
 // Feed says that the program is about to get some bytes of an upload.
 func (d *Directory) Feed(part []byte) { d.events.feed(part) }
 

@@ -35,7 +35,7 @@ func TestUploadBesideWrite(t *testing.T) {
 		p.AddWrites(1, 0)
 		feed(body[:lagSizeMin])
 		p.cut()
-		p.baseline.writers["upload"].isLasting = true
+		p.baseline.writers["upload"].IsLasting = true
 		feed(body[lagSizeMin:])
 		around(p, func() {
 			_, err := file.WriteAt([]byte("head"), 0)

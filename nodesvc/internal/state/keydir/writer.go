@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/rewrite"
 )
 
 // A file that is open for writing may be mapped, and change without an event. So each pass reads all of it, with two exceptions. O_APPEND
@@ -31,15 +32,13 @@ const (
 
 // writer says that a file is open for writing.
 type writer struct {
-	since        time.Time // when a cut began to wait for its close
-	isLasting    bool      // the program keeps it open, so no cut waits for its close
-	hasTruncated bool      // the stored version, see rewrite.go
-	isExamined   bool      // for the header of a database
-	isShared     bool      // something other than an upload may have overwritten it since it was last read as a whole
-	hasBody      bool      // of an upload, and no mapping
-	habit        habit
-	begunAt      time.Time // when a cut saw that it had begun the file afresh; zero: it has not
-	accessed     int64     // the file's time of access then; 0: its file system keeps none
+	rewrite.Writer
+	isExamined bool // for the header of a database
+	isShared   bool // something other than an upload may have overwritten it since it was last read as a whole
+	hasBody    bool // of an upload, and no mapping
+	habit      habit
+	begunAt    time.Time // when a cut saw that it had begun the file afresh; zero: it has not
+	accessed   int64     // the file's time of access then; 0: its file system keeps none
 }
 
 // habit is what cuts have seen a writer do.
@@ -80,7 +79,7 @@ func (c *cut) prepareRest(file *os.File, v *version, m mark) {
 	}
 	isRecent := time.Since(time.Unix(0, v.stamp.Changed)) <= restAfter
 	if isRecent {
-		isWorthTheWait := w != nil && w.isLasting && v.Size >= restEarlySizeMin
+		isWorthTheWait := w != nil && w.IsLasting && v.Size >= restEarlySizeMin
 		if !isWorthTheWait || !filestat.OutwaitStamp(file, v.stamp) {
 			return
 		}
@@ -127,45 +126,57 @@ func (c *cut) catchUp() (isNeeded bool) {
 	return isNeeded
 }
 
-// isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
-// is still open. If it has no writer now, every write so far has its event.
-func (c *cut) isHalfWritten(changes *plainChanges, base dirstore.Entry, m mark) (bool, error) {
+// judgeWriter returns what becomes of a file that the cut has just compared. If it has no writer now, every write so far has its event.
+func (c *cut) judgeWriter(changes *plainChanges, base dirstore.Entry, m mark) (rewrite.Action, error) {
 	v := changes.version
 	isOpen, err := filestat.HasWriter(changes.File)
-	if err != nil || !isOpen {
+	if err != nil {
 		delete(c.baseline.writers, v.Path)
-		return false, err
+		return rewrite.Take, err
 	}
 	w := c.baseline.writers[v.Path]
-	isOpenedAgain := m&markClosed != 0 && v.Size < base.Size // otherwise a second descriptor may have been closed
-	if w == nil || m&markNamed != 0 || isOpenedAgain {
-		w = &writer{hasTruncated: v.isOverwritten && v.Size < base.Size && !c.how.IsFirst}
-		c.baseline.writers[v.Path] = w
-		isAllNew := changes.skipped == 0 && len(changes.numbers) == len(v.hashes)
-		if isAllNew || v.Size < base.Size/2 {
-			w.begunAt = time.Now()
-			if filestat.StampsReads(changes.File) {
-				w.accessed = v.accessed
-			}
-		}
+	if isOpen {
+		w = c.followWriter(changes, base, m)
+	} else if w == nil {
+		w = new(writer)
 	}
-	if v.isOverwritten && w.since.IsZero() {
-		w.since = time.Now()
+	c.noteRewrite(v, base, m)
+	action := w.Decide(c.rewriteFacts(changes, base, isOpen), c.occasion())
+	isSlow := int64(len(v.hashes))*dirstore.PageSize > slowSize && w.habit != unseen && w.IsLasting && !v.lags
+	if !isOpen && !w.IsHalf() {
+		delete(c.baseline.writers, v.Path)
+		return action, nil
+	}
+	c.baseline.writers[v.Path] = w
+	if isSlow && v.stamp != c.findings.stampAt(v.Path) {
+		c.logCost(v)
+	}
+	return action, nil
+}
+
+// followWriter returns the writer of a file that is open.
+func (c *cut) followWriter(changes *plainChanges, base dirstore.Entry, m mark) *writer {
+	v := changes.version
+	w := c.baseline.writers[v.Path]
+	isOther := w == nil || m&markNamed != 0
+	isOpenedAgain := m&markClosed != 0 && v.Size < base.Size // otherwise a second descriptor may have been closed
+	if isOther {
+		w = new(writer)
+	} else if isOpenedAgain {
+		w = &writer{Writer: w.Reopened()}
+	}
+	isAfresh := changes.areAll() || v.Size < base.Size/2
+	if (isOther || isOpenedAgain) && isAfresh {
+		w.begunAt = time.Now()
+		if filestat.StampsReads(changes.File) {
+			w.accessed = v.accessed
+		}
 	}
 	breaksHabit := v.isOverwritten && w.habit == appends
 	if c.how.IsFirst || breaksHabit {
 		w.habit = overwrites
 	}
-	isOverdue := v.isOverwritten && time.Since(w.since) > patience && !c.postpones(v, w)
-	w.isLasting = w.isLasting || c.how.IsFirst || c.how.Program == nil || isOverdue
-	if v.isOverwritten && !w.isLasting {
-		c.wait(v.Path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
-		return true, nil
-	}
-	if int64(len(v.hashes))*dirstore.PageSize > slowSize && w.habit != unseen && w.isLasting && !v.lags && v.stamp != c.findings.stampAt(v.Path) {
-		c.logCost(v)
-	}
-	return false, nil
+	return w
 }
 
 func (c *cut) logCost(v *version) {

@@ -63,7 +63,7 @@ func TestAuditOfRestingFile(t *testing.T) {
 	check(t, err, statErr)
 	p.events.takeMarks()
 	p.baseline.notes["data"] = fileNote{restsAt: filestat.StampOf(info)}
-	p.baseline.writers["data"].isLasting = true
+	p.baseline.writers["data"].IsLasting = true
 	if check(t, p.audit()); len(p.warnings) != 1 || p.warnings[0].Kind != api.FileHealed {
 		t.Fatalf("%+v", p.warnings)
 	}
@@ -81,7 +81,7 @@ func TestLaggingFile(t *testing.T) {
 		}
 		file := p.keepOpen("upload", lagSizeMin)
 		p.cut()
-		p.baseline.writers["upload"].isLasting = true
+		p.baseline.writers["upload"].IsLasting = true
 		_, headErr := file.WriteAt([]byte("head"), 0)
 		_, endErr := file.WriteAt([]byte("end"), lagSizeMin)
 		also(p)

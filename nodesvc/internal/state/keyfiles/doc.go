@@ -17,6 +17,9 @@
 //	        the responses of other keys that wait for it                     others.go, hurry.go
 //	visit   one request in the service                                       visit.go
 //
+// A file that the service is rewriting keeps its stored version, also at a stop (halves.go). If an unsafe request needs it, the store
+// retains that version for a while (wholes.go).
+//
 // The invariants:
 //
 //   - A response leaves only after the files that it may depend on are replicated.

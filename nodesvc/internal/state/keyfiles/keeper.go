@@ -132,6 +132,7 @@ func (k *Keeper) Start(node *node.Node) {
 	k.running.Go(func() { k.every(roundInterval, k.startRounds) })
 	k.running.Go(func() { k.every(placeInterval, k.placeSlots) })
 	k.running.Go(func() { k.every(localdirs.SweepInterval, k.sweep) })
+	k.running.Go(func() { k.every(expiryInterval, func() { k.Expire(time.Now()) }) })
 }
 
 // every calls do at intervals, until Close.

@@ -143,6 +143,7 @@ func (k *key) cut(held context.Context, origin dirstore.Origin, h *hurry) error 
 	if h.key != nil {
 		how.Hurry = h
 	}
+	how.LeavesHalves = !k.needsHalves()
 	how.KeepsAttributes = k.keeper.node.Level() >= api.AttributesLevel
 	how.Shrinks = func() { held = fulldisk.Freeing(held) }
 	how.Replicate = func(records [][]byte) error { return k.replicateBy(held, &sender)(records) }
@@ -154,11 +155,11 @@ func (k *key) cut(held context.Context, origin dirstore.Origin, h *hurry) error 
 	if err != nil {
 		return err
 	}
-	mayCommit := k.dir.MayCommit()
+	mayChange := k.dir.MayCommit() || k.dir.HasHalves()
 	k.keeper.mu.Lock()
 	defer k.keeper.mu.Unlock()
 	k.notePlaced()
-	if mayCommit {
+	if mayChange {
 		k.change.add(change{since: time.Now(), hasWrites: true})
 	}
 	return nil

@@ -32,14 +32,16 @@ type visit struct {
 	undone    chan struct{}
 	work      *work
 	hasHead   bool                 // the final response has begun
+	isWrite   bool                 // it, or what follows it, may acknowledge a write
 	inService *crosswrites.Request // nil: it has not entered
 
 	// The Keeper's lock guards these.
-	commits     uint64 // of the key, when it entered
-	entered     uint64 // the Keeper's clock then
-	settled     uint64 // and when Settle was last called
-	isAnswering bool   // no response has settled yet, except interim ones
-	failure     error
+	commits      uint64 // of the key, when it entered
+	entered      uint64 // the Keeper's clock then
+	settled      uint64 // and when Settle was last called
+	isAnswering  bool   // no response has settled yet, except interim ones
+	isConfirming bool   // it may acknowledge a write, and waits for a round
+	failure      error
 }
 
 // Enter implements gate.Visit. The key's directory exists afterwards.
@@ -73,7 +75,8 @@ func (v *visit) mayWrite() bool { return v.isAnswering && !v.request.IsSafe() }
 // Head implements gate.Visit.
 func (v *visit) Head(status int, _ http.Header) int {
 	v.hasHead = true
-	v.work.Respond(!v.request.IsSafe() || status == http.StatusSwitchingProtocols)
+	v.isWrite = !v.request.IsSafe() || status == http.StatusSwitchingProtocols
+	v.work.Respond(v.isWrite)
 	return 0
 }
 
@@ -84,7 +87,7 @@ func (v *visit) Settle([]byte) (err error) {
 	v.keeper.mu.Lock()
 	others, begun := v.hurryOthers(), uint64(0)
 	if v.key != nil {
-		begun = v.key.begun
+		begun, v.isConfirming = v.key.begun, v.isWrite
 	}
 	v.isAnswering = !v.hasHead // after an interim response, the service goes on
 	v.keeper.mu.Unlock()
@@ -94,6 +97,7 @@ func (v *visit) Settle([]byte) (err error) {
 	others.Wait()
 	v.keeper.mu.Lock()
 	defer v.keeper.mu.Unlock()
+	v.isConfirming = false
 	return cmp.Or(v.failure, err, v.inService.Err())
 }
 

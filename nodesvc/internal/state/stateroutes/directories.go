@@ -20,6 +20,7 @@ import (
 type DirectoryKeeper interface {
 	Import(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error)
 	Export(ctx context.Context, key []byte) (*dirstore.Stored, error)
+	Undelete(ctx context.Context, key []byte, names []string) error
 }
 
 // Directories serves the paths for the directories of keys.
@@ -39,10 +40,13 @@ type Directories struct {
 //	GET /.stead/key/files?key=K  a key's directory, as a tar archive
 //	PUT /.stead/key/files?key=K  creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks;
 //	                             with put_back=true, adds the files to it, and keeps those that they replace
+//	GET /.stead/key/deleted?key=K  its deleted files that can return; POST with a list of their names puts them back
 func (s Directories) AddRoutes(mux *http.ServeMux) {
 	mux.Handle("GET "+nodecall.KeysPath, nodeapi.OperatorHandler(s.listKeys))
 	mux.Handle("GET "+nodecall.KeyFilesPath, s.Responder.ForKey(s.exportKey))
 	mux.Handle("PUT "+nodecall.KeyFilesPath, s.Responder.ForKey(s.importKey))
+	mux.Handle("GET "+nodecall.KeyDeletedPath, s.Responder.ForKey(s.listDeleted))
+	mux.Handle("POST "+nodecall.KeyDeletedPath, s.Responder.ForKey(s.undelete))
 }
 
 func (s Directories) listKeys(w http.ResponseWriter, r *http.Request) {

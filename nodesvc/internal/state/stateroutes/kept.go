@@ -37,7 +37,7 @@ func (s Kept) AddRoutes(mux *http.ServeMux) {
 
 // RefuseDeleted serves nodecall.KeyDeletedPath on a sidecar that keeps no deleted files.
 func RefuseDeleted(http.ResponseWriter, *http.Request, []byte) (string, error) {
-	return "", api.NewProblem(api.CodeInvalid, "only sidecars with --per-key keep deleted files").WithNext("take them from the archive or a backup")
+	return "", api.NewProblem(api.CodeInvalid, "only sidecars with --per-key or --files keep deleted files").WithNext("take them from the archive or a backup")
 }
 
 func (s Kept) listKept(w http.ResponseWriter, _ *http.Request, key []byte) (string, error) {

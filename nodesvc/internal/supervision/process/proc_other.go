@@ -88,5 +88,8 @@ func PickedPorts() (first, last int, err error) { return 0, 0, errLinux }
 // DeletedBytes returns 0: only Linux says which files a process has open.
 func (*Process) DeletedBytes(string) int64 { return 0 }
 
-// OnlyWrites returns false, for the same reason.
-func (*Process) OnlyWrites(uint64) bool { return false }
+// OpenFlags knows none, for the same reason.
+func (*Process) OpenFlags(uint64) (flags int, isKnown bool) { return 0, false }
+
+// HasMember returns false: only Linux runs images.
+func (*Process) HasMember(int) bool { return false }

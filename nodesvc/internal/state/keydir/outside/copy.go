@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/internal/sqlite/dbpath"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/rewrite"
 )
 
 // copy brings the copy of a file or link up to date.
@@ -47,21 +48,36 @@ func (p *pass) copyFile(name string, m mark) error {
 	}
 	n, stamp := p.tree.nodes[name], filestat.StampOf(info)
 	isWritten := n == nil || stamp != n.stamp || m&markWritten != 0
-	switch {
-	case !isWritten && n.isSettled && isOpen == n.isOpen && m&markClosed == 0:
-		return nil
-	case n == nil && isOpen && p.how.MayPostpone:
-		p.files.addMark(name, m|markNew)
-		return nil
-	case n != nil && isOpen && p.isHalfWritten(n, stamp, m):
-		p.files.addMark(name, m|markPolled)
-		p.result.IsWaiting = true
+	w := p.files.writers[name]
+	isAsBefore := isOpen == (w != nil) && m&markClosed == 0 && (w == nil || !w.IsHalf())
+	if !isWritten && n.isSettled && isAsBefore {
 		return nil
 	}
+	if n == nil && isOpen && p.how.MayPostpone && w == nil && p.wholeSize(name) == 0 {
+		p.files.addMark(name, m|markNew)
+		return nil
+	}
+	switch p.judgeWriter(name, file, rewrite.File{Stamp: stamp, IsOpen: isOpen}, m) {
+	case rewrite.Wait:
+		p.result.IsWaiting = true
+		return nil
+	case rewrite.Leave:
+		return nil
+	case rewrite.Retain:
+		p.result.Halves = append(p.result.Halves, copyOf(name))
+	}
+	p.result.IsChanged = p.result.IsChanged || isWritten
+	return p.takeFile(name, file, info, isOpen)
+}
+
+// takeFile makes the copy of a file equal to it.
+func (p *pass) takeFile(name string, file *os.File, info fs.FileInfo, isOpen bool) error {
+	stamp := filestat.StampOf(info)
 	if err := p.checkSize(name, stamp.Size); err != nil {
 		return err
 	}
-	if n, err = p.keep(name, 0); err != nil {
+	n, err := p.keep(name, 0)
+	if err != nil {
 		return err
 	}
 	isSettled := p.settles(file, stamp, isOpen)
@@ -69,27 +85,14 @@ func (p *pass) copyFile(name string, m mark) error {
 	if err != nil {
 		return err
 	}
-	p.result.IsChanged = p.result.IsChanged || isWritten || differs
+	p.result.IsChanged = p.result.IsChanged || differs
 	p.tree.noteCopy(n, stamp)
-	n.isSettled, n.isOpen, n.awaitedSince = isSettled, isOpen, time.Time{}
+	n.isSettled = isSettled
 	delete(p.files.polled, name)
 	if isOpen || filestat.NamesOf(info) > 1 { // a write to a mapping has no event, and one by another name has none for this name
 		p.files.polled[name] = true
 	}
 	return nil
-}
-
-// isHalfWritten reports whether the cut waits for the close of an open file, which the program has begun afresh. It does not for a file
-// that the program keeps open.
-func (p *pass) isHalfWritten(n *node, now filestat.Stamp, m mark) bool {
-	staysOpen := n.isOpen && m&markClosed == 0
-	if p.how.HasEnded || staysOpen || now.Size >= n.stamp.Size {
-		return false
-	}
-	if n.awaitedSince.IsZero() {
-		n.awaitedSince = time.Now()
-	}
-	return time.Since(n.awaitedSince) < filestat.Patience
 }
 
 // checkSize asks again for a file that has grown since the pass has seen it.

@@ -1,13 +1,16 @@
 // Package outside keeps the files that the program of a container image writes outside of its volumes. Overlayfs puts them into the
-// program's upper directory, among logs and caches, and that directory ends with the program. So this package copies them into
+// program's upper directory, and that directory ends with the program. So this package copies them into
 // dirstore.OutsideDir of the key's directory, where package keydir replicates them like any other file.
 //
 //  1. Before a start, the key's files give way to those of a new image, and move into new volumes (copies.go).
 //  2. The rest are copied into the empty upper directory (restore.go).
 //  3. Once the program is ready, events say which paths have changed (files.go).
-//  4. Each pass of a cut looks at these paths (survey.go), and copies those that are data (rules.go, copy.go), or notes their deletion
-//     (deleted.go). The cut ends only after a pass that has found nothing new in either directory, so the volumes and these files are
+//  4. Each pass of a cut looks at these paths (survey.go), and copies them (copy.go) unless they are half written (writers.go), or notes
+//     their deletion (deleted.go). The cut ends only after a pass that has found nothing new in either directory, so the volumes and these files are
 //     of one moment.
+//
+// A name says nothing about a file, because users choose the names of their uploads. So only the system's directories for temporary files,
+// logs and caches are left out (rules.go), and files that provably belong to a running process (locks.go).
 //
 // What a start writes is not kept, because the next start writes it again. There are two exceptions. A start takes a directory for
 // complete that it has filled before, so such a directory is kept as a whole, or not at all. And a start that removes a kept file may have

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 )
 
 // mark says why a pass has to look at a path.
@@ -31,13 +32,17 @@ type Files struct {
 	since     int64 // see Begin
 	// deleted are the image's paths that the program or its start has deleted. Those of the program are marked in the key's directory.
 	deleted, marked map[string]bool
+	locks           []Lock
+	hasProcess      func(id int) bool // see Begin
 
 	// Follow sets these.
-	follower Follower
-	upper    *safedir.Dir
-	polled   map[string]bool // paths that can change without an event
-	watches  int
-	isListed bool // a pass has seen all that the start has written
+	follower    Follower
+	upper       *safedir.Dir
+	polled      map[string]bool // paths that can change without an event
+	writers     map[string]*writer
+	ofProcesses map[string]filestat.Stamp // see isOfProcess
+	watches     int
+	isListed    bool // a pass has seen all that the start has written
 
 	mu    sync.Mutex // events are handled with the lock of the watches, so none of their methods is called with this one
 	marks map[string]mark
@@ -56,13 +61,18 @@ type Follower struct {
 	Notice func(changed string)
 }
 
-// Begin says from which time of the file system on the program's writes are kept. It is called before Follow.
-func (f *Files) Begin(since time.Time) { f.since = since.UnixNano() }
+// Begin says from which time of the file system on the program's writes are kept. hasProcess reports whether one of its processes has an
+// id, as it sees that itself. Begin is called before Follow.
+func (f *Files) Begin(since time.Time, hasProcess func(id int) bool) {
+	f.since, f.hasProcess = since.UnixNano(), hasProcess
+}
 
 // Follow prepares the calls of Copy. After a success, the caller calls Close.
 func (f *Files) Follow(follower Follower) (err error) {
 	f.follower = follower
 	f.polled = make(map[string]bool)
+	f.writers = make(map[string]*writer)
+	f.ofProcesses = make(map[string]filestat.Stamp)
 	f.marks = map[string]mark{".": markBelow}
 	f.upper, err = safedir.Trusted.Sub(f.upperPath)
 	return err
@@ -115,7 +125,7 @@ var marksOfOps = [...]mark{
 	dirwatch.Created: markWritten | markNew | markBelow, dirwatch.Removed: markWritten | markBelow, dirwatch.Unlinked: markWritten,
 }
 
-// note records an event. A write to a log or a cache costs no cut.
+// note records an event. A write to a temporary file costs no cut.
 func (f *Files) note(dir *node, entry string, op dirwatch.Op) {
 	if op == dirwatch.Overflow {
 		f.addMark(".", markBelow)

@@ -71,6 +71,10 @@ func (r restore) fill(dir *node) error {
 }
 
 func (r restore) copy(n *node, info fs.FileInfo) (err error) {
+	if n.parent.mayLock(n.name) {
+		_, isBare := readLock(r.from, n.name, info)
+		r.files.locks = append(r.files.locks, Lock{n.name, isBare})
+	}
 	switch {
 	case info.IsDir():
 		n.mode = dirtar.KeptMode(info.Mode())

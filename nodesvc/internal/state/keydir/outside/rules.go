@@ -3,7 +3,6 @@ package outside
 import (
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,19 +11,13 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
 )
 
-const (
-	// sessionPrefix begins the names of PHP's sessions, which are in sessionDir by default.
-	sessionPrefix = "sess_"
-	sessionDir    = "tmp"
-)
+// sessionPrefix begins the names of PHP's sessions, which are in one of temporaryDirs by default.
+const sessionPrefix = "sess_"
 
 var (
-	// passingDirs have logs, compiled files, and what only a running process needs.
-	passingDirs = []string{"temp", "run", "lock", "locks", "log", "logs", "templates_c", ".npm", "_temp", "supervise", ".s6-svscan"}
-	// cacheName matches the name of a directory in which a word ends with "cache", such as __pycache__.
-	cacheName = regexp.MustCompile(`(?i)cache[sd]?([^a-z]|$)`)
-	// passingEndings are those of the names of such files.
-	passingEndings = []string{".log", ".pid", ".lock", ".tmp", ".pyc", ".cache", "_history", "-shm"}
+	// temporaryDirs are the system's directories for temporary files, and passingDirs those for logs, caches and running processes.
+	temporaryDirs = []string{"tmp", "var/tmp"}
+	passingDirs   = []string{"run", "var/run", "var/lock", "var/log", "var/cache"}
 	// databaseMarks begin the names of files that only a database's directory has: of PostgreSQL, MySQL, MongoDB, Redis and LevelDB.
 	databaseMarks = []string{"PG_VERSION", "ibdata1", "WiredTiger.wt", "appendonly.aof.manifest", "MANIFEST-0"}
 )
@@ -74,35 +67,23 @@ func (i Image) wants(dir *node, name string, info fs.FileInfo) bool {
 	}
 }
 
-// mayHaveData reports whether a file in the directory is one that a user may miss. A database needs all of its files, also its logs.
-func (dir *node) mayHaveData(base string) bool {
-	endsName := func(ending string) bool { return strings.HasSuffix(base, ending) }
-	switch {
-	case dir.isDatabase.Load():
-		return !endsName(".pid")
-	case dir.hasOnlySessions():
-		return isSession(base)
-	default:
-		return !slices.ContainsFunc(passingEndings, endsName)
-	}
-}
+// mayHaveData reports whether a file in the directory is one that a user may miss.
+func (dir *node) mayHaveData(base string) bool { return !dir.hasOnlySessions() || isSession(base) }
 
 func (dir *node) hasOnlySessions() bool {
-	return path.Base(dir.name) == sessionDir && !dir.isDatabase.Load()
+	return slices.Contains(temporaryDirs, dir.name) && !dir.isDatabase.Load()
 }
 
 // isPassing reports whether nothing in the directory is kept.
 func (dir *node) isPassing() bool {
-	base := path.Base(dir.name)
-	hasPassingName := cacheName.MatchString(base) || slices.Contains(passingDirs, base) || strings.HasSuffix(base, ".lock")
-	return hasPassingName && !dir.isDatabase.Load()
+	return slices.Contains(passingDirs, dir.name) && !dir.isDatabase.Load()
 }
 
-// mayBeConverted reports whether a start that removes a node may have moved its data elsewhere. Sessions expire, and a database cleans up
-// after itself.
+// mayBeConverted reports whether a start that removes a node may have moved its data elsewhere. Sessions expire, locks get stale, and a
+// database cleans up after itself.
 func (n *node) mayBeConverted() bool {
 	_, suffix := dirstore.SplitBeside(n.name)
-	return n.isKept && n.kind.IsRegular() && suffix == "" && !n.isDatabase.Load() && !isSession(n.name)
+	return n.isKept && n.kind.IsRegular() && suffix == "" && !n.isDatabase.Load() && !isSession(n.name) && !n.parent.mayLock(n.name)
 }
 
 func isSession(name string) bool { return strings.HasPrefix(path.Base(name), sessionPrefix) }

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/localdirs"
+	"github.com/stead-io/stead/nodesvc/internal/state/keydir/rewrite"
 )
 
 // Pass says how the changes of one pass of a cut are copied.
@@ -25,6 +26,8 @@ type Pass struct {
 	// MayPostpone says that an unsafe request is in the program, and no response waits. A new file that is open then waits too, so that
 	// each cut during an upload does not compare all that has arrived.
 	MayPostpone bool
+	// Rewrites decides about the files that are open for writing.
+	Rewrites rewrite.Cut
 	// MayGrow returns an error unless the copies can grow by so many bytes.
 	MayGrow func(bytes int64) error
 	// CheckWanted returns an error if the pass has to end.
@@ -35,6 +38,8 @@ type Pass struct {
 type Result struct {
 	IsChanged bool
 	IsWaiting bool // for a file that is half written
+	// Halves are the copies that the pass has replaced with what may be half of a file. They count also after an error.
+	Halves []string
 }
 
 // pass is a Pass in progress.
@@ -56,6 +61,9 @@ type sighting struct {
 func (f *Files) Copy(how Pass) (Result, error) {
 	marks := f.takeMarks()
 	for name := range f.polled {
+		marks[name] |= markPolled
+	}
+	for name := range f.writers {
 		marks[name] |= markPolled
 	}
 	if how.HasEnded || !f.follower.HasWriteEvents {
@@ -117,6 +125,7 @@ func (p *pass) dueBytes() (bytes int64) {
 func (p *pass) seeMarked(name string, m mark) error {
 	dir := p.tree.parentOf(name)
 	if name == "." || dir == nil {
+		delete(p.files.writers, name)
 		return nil
 	}
 	info, err := p.files.upper.Lstat(name)
@@ -136,8 +145,13 @@ func (p *pass) see(dir *node, name string, info fs.FileInfo, m mark) error {
 			return err
 		}
 	}
-	if info != nil && !p.files.image.wants(dir, name, info) {
+	if info == nil {
+		delete(p.files.ofProcesses, name)
+	} else if !p.files.image.wants(dir, name, info) || p.isOfProcess(dir, name, info, m|p.due[name].mark) {
 		info = nil
+	}
+	if info == nil || !info.Mode().IsRegular() {
+		delete(p.files.writers, name)
 	}
 	if n := p.tree.nodes[name]; n != nil && (info == nil || info.Mode().Type() != n.kind) {
 		if err := p.remove(n); err != nil {
@@ -153,7 +167,7 @@ func (p *pass) see(dir *node, name string, info fs.FileInfo, m mark) error {
 		return p.refusal(name, errTooMany)
 	case info.IsDir():
 		return p.seeDirectory(dir, name, info, m)
-	case n == nil && p.isNewData(dir, name, info, m), n != nil && n.mayDiffer(info, m):
+	case n == nil && p.isNewData(dir, name, info, m), n != nil && n.mayDiffer(info, m), p.files.writers[name] != nil:
 		p.due[name] = sighting{info, m | p.due[name].mark}
 	}
 	return p.how.CheckWanted()

@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"path"
 	"sync/atomic"
-	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
@@ -27,9 +26,7 @@ type node struct {
 	isDatabase atomic.Bool // it is, or is below, the directory of a database. The handler of events reads it
 
 	// Of a file.
-	isSettled    bool      // its next write changes its stamp
-	isOpen       bool      // for writing, when it was last copied
-	awaitedSince time.Time // when a cut began to wait for its close
+	isSettled bool // its next write changes its stamp
 }
 
 // tree has the nodes of an upper directory.

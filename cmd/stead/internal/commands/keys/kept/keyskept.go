@@ -29,6 +29,7 @@ exit code is 1.
 
 With --deleted, it lists instead what was deleted in the directory of a key's program. The replicas keep those files for the time of the
 sidecars' --keep-deleted. Their version is "deleted", or "replaced" if another file has the path by now.
+They also keep the whole version of a file that was replicated during its rewrite. With --files they keep only those, for an hour.
 
 Deleted files count against no limit. They go sooner if a disk runs short, or if the key is deleted, restored or replaced by a copy.
 

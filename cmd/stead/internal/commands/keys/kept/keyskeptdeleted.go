@@ -26,7 +26,7 @@ import (
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
-const keepsNoDeleted = "it keeps deleted files only with --per-key"
+const keepsNoDeleted = "it keeps deleted files only with --per-key or --files"
 
 var errNoDeleted = errors.New("the key has no deleted files")
 
@@ -41,7 +41,7 @@ type deletedFlags struct {
 }
 
 func (f *deletedFlags) add(command *cobra.Command) {
-	command.Flags().BoolVar(&f.isSet, "deleted", false, "the key's deleted files that the replicas still have, with --per-key")
+	command.Flags().BoolVar(&f.isSet, "deleted", false, "the key's deleted files that the replicas still have, with --per-key or --files")
 	f.since = cli.AddTimeFlag(command.Flags(), "since", "only the files that were deleted since this `time`")
 	f.until = cli.AddTimeFlag(command.Flags(), "until", "only the files that were deleted until this `time`")
 }

@@ -1,4 +1,4 @@
-package programroutes
+package stateroutes
 
 import (
 	"encoding/json"
@@ -7,15 +7,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/nodecall"
-	"github.com/stead-io/stead/nodesvc/internal/state/stateroutes"
 )
 
 // undeleteRequestMax has room for the names of all paths that a key can have.
 const undeleteRequestMax = 8 << 20
 
 // listDeleted responds with api.KeptFiles, the oldest first.
-func (s Routes) listDeleted(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	stored, err := s.Programs.Export(r.Context(), key)
+func (s Directories) listDeleted(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	stored, err := s.Keeper.Export(r.Context(), key)
 	if err != nil {
 		return "", err
 	}
@@ -33,11 +32,11 @@ func (s Routes) listDeleted(w http.ResponseWriter, r *http.Request, key []byte) 
 			files[i].Version = nodecall.KeptReplaced
 		}
 	}
-	stateroutes.WriteJSON(w, files)
+	WriteJSON(w, files)
 	return "", nil
 }
 
-func (s Routes) undelete(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+func (s Directories) undelete(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, undeleteRequestMax))
 	if err != nil {
 		return "", api.NewProblem(api.CodeTooLarge, "cannot read the request: %v", err)
@@ -46,5 +45,5 @@ func (s Routes) undelete(w http.ResponseWriter, r *http.Request, key []byte) (st
 	if err := json.Unmarshal(body, &names); err != nil || len(names) == 0 {
 		return "", api.NewProblem(api.CodeInvalid, "the body must be a JSON list with the names of deleted files")
 	}
-	return "put back", s.Programs.Undelete(r.Context(), key, names)
+	return "put back", s.Keeper.Undelete(r.Context(), key, names)
 }
