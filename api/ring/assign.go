@@ -31,7 +31,10 @@ type Assignment struct {
 //  1. The replicas of a slot are on different nodes, and in as many different zones as possible.
 //  2. The number of replicas on each node is proportional to its weight, rounded up or down, as far as rule 1 permits.
 //  3. As few replicas as possible move.
-//  4. Each node is the primary of the same share of its replicas, and as few primaries as possible change.
+//  4. Each node is the primary of a share of the slots that is proportional to its weight, as far as its replicas permit, and as few
+//     primaries as possible change.
+//  5. The first follower of a slot takes over if the primary fails. No failure should give a node more than [OverloadPercent] above its
+//     share. A slot that keeps its replicas and its primary also keeps their order; [OrderFollowers] changes that.
 //
 // Pinned nodes keep what they hold, even if it is more than their share; the other nodes share the rest. With fewer than R
 // candidates, each slot is on all of them.
@@ -44,18 +47,28 @@ func Assign(current []NodeIndex, replicas int, candidates []Candidate) Assignmen
 // Resize is [Assign] for slots that have had another number of replicas so far: current has that many entries per slot. If the
 // number decreases, each slot keeps some of its replicas, if possible its primary, and no node is pinned.
 func Resize(current []NodeIndex, had, replicas int, candidates []Candidate) Assignment {
+	return assign(current, had, replicas, candidates, false)
+}
+
+// Rebalance is [Assign] with rule 5 before rule 3: it moves further followers if a failure would otherwise overload a node.
+func Rebalance(current []NodeIndex, replicas int, candidates []Candidate) Assignment {
+	return assign(current, replicas, replicas, candidates, true)
+}
+
+func assign(current []NodeIndex, had, replicas int, candidates []Candidate, mayCopy bool) Assignment {
 	result := Assignment{Want: slices.Repeat([]NodeIndex{NoNode}, len(current)/had*replicas)}
 	if len(candidates) == 0 {
 		return result
 	}
 	placing := newPlacement(current, had, replicas, candidates)
+	for _, node := range placing.allNodes {
+		placing.nodes[node].Weight = max(1, placing.nodes[node].Weight)
+	}
 	quotas := placing.quotas()
 	moving := newMinCostFlow(placing, placing.start(quotas), placing.width, quotas)
 	moving.solve()
 
-	rows := placing.sortReplicas(moving.rows)
-	choosePrimaries(placing, rows, moving.load)
-	for i, node := range rows {
+	for i, node := range placing.spreadFailovers(moving.rows, moving.load, mayCopy) {
 		slot, place := i/placing.width, i%placing.width
 		result.Want[slot*replicas+place] = placing.nodes[node].Index
 		if !placing.holds(slot, node) {

@@ -21,4 +21,7 @@
 // Assign solves a minimum-cost flow over the nodes. Moving only the replicas above each node's share can fail, because the receiver may
 // have those slots already. A node without a zone is its own zone. If such nodes shared a zone, a node whose zone was forgotten would get
 // too many replicas.
+//
+// Many assignments move equally few replicas. Among these, a local search looks for one in which the slots of each primary have their first
+// followers on all other nodes, by weight. Chance alone would do that only for rings with hundreds of slots on each node.
 package ring

@@ -104,7 +104,7 @@ func (p *placement) quotas() []quota {
 	}
 	for _, node := range p.allNodes {
 		candidate := p.nodes[node]
-		demands[node] = demand{weight: max(1, candidate.Weight), upper: reach + own[node], held: p.held[node], group: p.zones[node]}
+		demands[node] = demand{weight: candidate.Weight, upper: reach + own[node], held: p.held[node], group: p.zones[node]}
 		limits[p.zones[node]] += own[node]
 		if candidate.Pinned {
 			demands[node].lower = p.held[node]

@@ -8,9 +8,9 @@ type primaryChoice struct {
 	rows    []rank // the new replicas of all slots
 }
 
-// choosePrimaries moves the primary of each slot to the front of its replicas. Each node is the primary of 1/R of its
-// replicas, rounded up or down; such a choice always exists. As few primaries as possible change, and current replicas are
-// preferred to new ones.
+// choosePrimaries moves the primary of each slot to the front of its replicas. Each node is the primary of its share of the slots by weight,
+// rounded up or down, as far as its replicas permit. The numbers of replicas would not do in place of the weights: a node that is alone in its
+// zone can have all slots. As few primaries as possible change, and current replicas are preferred to new ones.
 func choosePrimaries(placing *placement, rows []rank, load []int) {
 	if placing.width < 2 {
 		return
@@ -18,7 +18,7 @@ func choosePrimaries(placing *placement, rows []rank, load []int) {
 	e := &primaryChoice{placing: placing, rows: rows}
 	demands := make([]demand, len(load))
 	for node, replicas := range load {
-		demands[node] = demand{weight: replicas, upper: replicas}
+		demands[node] = demand{weight: placing.nodes[node].Weight, upper: replicas}
 	}
 	for slot := range placing.slots {
 		demands[e.currentPrimary(slot)].held++

@@ -201,7 +201,8 @@ func (w *world) checkMoves(got ring.Assignment) error {
 	return nil
 }
 
-// checkPrimaries checks that each node is the primary of its share of replicas, and that as few primaries as possible changed.
+// checkPrimaries checks that each node is the primary of its share of the slots, and that as few primaries as possible changed. Pinned
+// nodes can make these shares impossible.
 func (w *world) checkPrimaries(want []ring.NodeIndex) error {
 	primaries, changed := make([]int, len(w.nodes)), 0
 	for slot := range w.slots() {
@@ -211,12 +212,23 @@ func (w *world) checkPrimaries(want []ring.NodeIndex) error {
 			changed++
 		}
 	}
+	var shares basins
 	for node, load := range w.held(want) {
-		if p := primaries[node] * w.width(); p <= load-w.width() || p >= load+w.width() {
-			return fmt.Errorf("%s is primary of %d, replica of %d", w.nodes[node].ID, primaries[node], load)
+		shares.add(w.nodes[node].Weight, 0, load, "all")
+	}
+	shares.limits = map[string]int{"all": w.slots()}
+	shares.pour(w.slots())
+	low, high := shares.rounded()
+	fewest, possible := w.fewestChanges(want, low, high)
+	if !possible && slices.ContainsFunc(w.nodes, func(c ring.Candidate) bool { return c.Pinned }) {
+		return nil
+	}
+	for node, count := range primaries {
+		if count < low[node] || count > high[node] {
+			return fmt.Errorf("%s is primary of %d, want %d to %d", w.nodes[node].ID, count, low[node], high[node])
 		}
 	}
-	if fewest := w.fewestChanges(want); changed != fewest {
+	if changed != fewest {
 		return fmt.Errorf("%d primaries changed, %d would do", changed, fewest)
 	}
 	return nil

@@ -92,7 +92,12 @@ func (w *world) bounds() (low, high []int) {
 		all.limits[zone] = max(all.limits[zone]+open*most[zone], stuck[zone])
 	}
 	all.pour(w.slots() * w.width())
-	for _, share := range all.share {
+	return all.rounded()
+}
+
+// rounded returns the content of each basin, rounded down and up.
+func (b *basins) rounded() (low, high []int) {
+	for _, share := range b.share {
 		floor := int(new(big.Int).Quo(share.Num(), share.Denom()).Int64())
 		low, high = append(low, floor), append(high, floor)
 		if !share.IsInt() {
@@ -160,20 +165,17 @@ func (w *world) fewestMoves(low, high []int) (moves int, ok bool) {
 }
 
 // fewestChanges returns the least number of slots that lose a primary which is still a replica, if each node is the primary of
-// its share of replicas, rounded up or down.
-func (w *world) fewestChanges(want []ring.NodeIndex) int {
-	load := w.held(want)
+// low to high slots. ok is false if that is impossible.
+func (w *world) fewestChanges(want []ring.NodeIndex, low, high []int) (changes int, ok bool) {
 	var net network
 	source, sink := net.vertex(), net.vertex()
 	nodes := make([]int, len(w.nodes))
 	musts := 0
 	for i := range w.nodes {
 		nodes[i] = net.vertex()
-		net.arc(nodes[i], sink, load[i]/w.width(), mustFill)
-		musts += load[i] / w.width() * mustFill
-		if load[i]%w.width() > 0 {
-			net.arc(nodes[i], sink, 1, 0)
-		}
+		net.arc(nodes[i], sink, low[i], mustFill)
+		net.arc(nodes[i], sink, high[i]-low[i], 0)
+		musts += low[i] * mustFill
 	}
 	for s := range w.slots() {
 		slot := net.vertex()
@@ -190,8 +192,8 @@ func (w *world) fewestChanges(want []ring.NodeIndex) int {
 			}
 		}
 	}
-	_, cost := net.solve(source, sink)
-	return cost - musts
+	flow, cost := net.solve(source, sink)
+	return cost - musts, flow == w.slots() && cost-musts < -mustFill
 }
 
 // network is a textbook minimum-cost flow, with Bellman-Ford over residual arcs.

@@ -293,21 +293,7 @@ func rebalanceAdvice(f *Facts) string {
 	if f.Cluster.Settings.State == api.StateNone {
 		return "stead ring rebalance; slots move without their state"
 	}
-	if f.Cluster.Settings.Replicas > 1 && zonesDiffer(f.Nodes.Nodes) {
-		return "give all zones the same weight, for a slot's replicas are in different ones; then stead ring rebalance"
-	}
 	return "stead ring rebalance; or wait, if slots are moving now (see stead slots)"
-}
-
-// zonesDiffer reports whether the nodes of one zone have more weight together than those of another.
-func zonesDiffer(nodes []api.Node) bool {
-	byZone := make(map[string]int)
-	for _, node := range nodes {
-		if node.Zone != "" && !node.Draining {
-			byZone[node.Zone] += max(node.Weight, 1)
-		}
-	}
-	return len(slices.Compact(slices.Collect(maps.Values(byZone)))) > 1
 }
 
 // checkProxies: each proxy has the current ring and can reach the nodes.
