@@ -39,7 +39,7 @@ const (
 	HoldingsLevel = 18
 	// SandboxLevel is the level from which on a new cluster gives each program a sandbox with its own network.
 	SandboxLevel = 18
-	// SpreadLevel is the level from which on a failover spreads the slots of a node over all replicas in sync.
+	// SpreadLevel is the level from which on a stand-in in mode none borrows no slots that would overload it.
 	SpreadLevel = 18
 )
 

@@ -50,6 +50,7 @@ type Node struct {
 
 	contender ring.Contender
 	load      *load
+	standIns  func() map[api.Slot]ring.NodeIndex // to which the members would lend its slots
 }
 
 // Tier returns the caches of a ring, or of a newer one.
@@ -96,6 +97,7 @@ func newTier(view *ring.View, last *Tier, hot *hotKeys) *Tier {
 	for i, node := range t.nodes {
 		if node != nil && node.Slots > 0 && node.Status != ring.StatusDown && node.Status != ring.StatusDraining {
 			node.contender = ring.NewContender(ring.NodeIndex(i), node.ID, node.Slots)
+			node.standIns = sync.OnceValue(func() map[api.Slot]ring.NodeIndex { return t.lend(node) })
 			t.serving = append(t.serving, node)
 		}
 	}
@@ -157,7 +159,7 @@ func (t *Tier) Choose(slot api.Slot, copies int, failed []api.NodeID, now time.T
 	return nil
 }
 
-// order returns the primary of a slot, and then the other nodes that serve.
+// order returns the primary of a slot, its stand-in, and then the other nodes that serve.
 func (t *Tier) order(slot api.Slot) []*Node {
 	if known := t.orders[slot].Load(); known != nil {
 		return *known
@@ -168,8 +170,11 @@ func (t *Tier) order(slot api.Slot) []*Node {
 	if primary != nil {
 		order = append(order, primary)
 	}
+	if standIn := t.standIn(slot); standIn != nil {
+		order = append(order, standIn)
+	}
 	for _, node := range t.serving {
-		if node != primary {
+		if !slices.Contains(order, node) {
 			ranks = append(ranks, node.contender.RankIn(slot))
 		}
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // In mode none, a node with on_down "reset" that fails, stops or is drained does not lose its slots. It is away, and lends each of them to
-// a stand-in: the first node in the slot's order that can serve. A stand-in that goes away lends the slot on. When a node is back, it gets
-// exactly the slots that it has lent, and no other slot moves.
+// a stand-in: the first node in the slot's order that can serve, and that it would not overload. A stand-in that goes away lends the slot
+// on. When a node is back, it gets exactly the slots that it has lent, and no other slot moves.
 //
 // Every command ends with lendSlots, so one ring version says that a node is down and who serves its slots. Lending can be undone, so
 // the eviction governor does not limit it. Plans distribute the slots as if none were lent: see UnlentTable. Nodes with on_down "wait"
@@ -77,9 +77,12 @@ func (t *Txn) lendSlots() {
 	}
 	l, lost := newLending(t), make(map[api.NodeID]int)
 	for number, slot := range t.state.Slots.all() {
-		if !slot.Recovering() && l.place(number, slot.Lenders, slot.Primary) {
-			lost[t.before.Nodes.At(t.before.Slots.At(number).Primary).ID()]++
+		if !slot.Recovering() {
+			l.place(number, slot.Lenders, slot.Primary)
 		}
+	}
+	for _, moved := range l.finish() {
+		lost[t.before.Nodes.At(t.before.Slots.At(moved.number).Primary).ID()]++
 	}
 	if len(lost) == 0 {
 		return
@@ -141,118 +144,6 @@ func (e *nodeEditor) updateAway() {
 			e.set(node.Index, &node)
 		}
 	}
-}
-
-// lending chooses the primaries of slots in mode none.
-type lending struct {
-	state    View
-	nodes    *nodeEditor
-	slots    *slotEditor
-	standIns []ring.Contender
-}
-
-func newLending(t *Txn) lending {
-	var shared, kept []ring.Contender
-	isKept := t.state.Placement.KeptNodes()
-	for _, node := range t.state.Nodes.byIndex {
-		if !node.mayStandIn() || node.Away || t.nodes.isLeaving(node.Index) {
-			continue
-		}
-		contender := ring.NewContender(node.Index, node.ID(), node.Registration.Weight)
-		if isKept[node.ID()] {
-			kept = append(kept, contender)
-		} else {
-			shared = append(shared, contender)
-		}
-	}
-	if len(shared) == 0 {
-		shared = kept
-	}
-	return lending{state: t.state, nodes: &t.nodes, slots: &t.slots, standIns: shared}
-}
-
-// place gives a slot to the first of its lenders that is back, or else to holder, which may be NoNode. If that is away too, a stand-in gets
-// the slot. It reports whether the slot has another primary than before.
-func (l lending) place(number ring.Slot, lenders []api.NodeID, holder ring.NodeIndex) (hasMoved bool) {
-	isBack := func(id api.NodeID) bool {
-		node := l.state.Nodes.Get(id)
-		return node != nil && !node.Away
-	}
-	if i := slices.IndexFunc(lenders, isBack); i >= 0 {
-		return l.assign(number, lenders[:i], l.state.Nodes.Get(lenders[i]).Index)
-	}
-	node := l.state.Nodes.At(holder)
-	mayNotBorrow := len(lenders) > 0 && (node == nil || !node.ResetsOnDown())
-	needsStandIn := mayNotBorrow || node != nil && node.Away
-	if mayNotBorrow && node != nil && len(l.standIns) == 0 {
-		return l.assign(number, nil, holder) // it has state that must stay from now on
-	}
-	if !needsStandIn || len(l.standIns) == 0 {
-		return l.assign(number, lenders, holder)
-	}
-	if !mayNotBorrow {
-		lenders = append(slices.Clip(lenders), node.ID())
-	}
-	return l.assign(number, lenders, ring.FirstInOrder(number, l.standIns))
-}
-
-// placeAsPlanned makes a slot the own slot of a node. If the node is away, the slot stays where it is, unless the stand-in that comes first
-// now is one of takers.
-func (l lending) placeAsPlanned(number ring.Slot, own ring.NodeIndex, takers map[ring.NodeIndex]bool) (hasMoved bool) {
-	slot, node := l.state.Slots.At(number), l.state.Nodes.At(own)
-	holder := l.state.Nodes.At(slot.Primary)
-	if node == nil || !node.Away || holder == nil || l.nodes.isLeaving(holder.Index) {
-		return l.place(number, nil, own)
-	}
-	lenders := slot.Lenders
-	if own != l.state.Nodes.ownNode(&slot) {
-		lenders = []api.NodeID{node.ID()}
-	}
-	if len(takers) > 0 && len(lenders) > 0 {
-		if first := ring.FirstInOrder(number, l.standIns); takers[first] {
-			return l.place(number, lenders, first)
-		}
-	}
-	if own == slot.Primary || !holder.mayStandIn() && own != l.state.Nodes.ownNode(&slot) {
-		return l.place(number, nil, own)
-	}
-	return l.place(number, lenders, slot.Primary)
-}
-
-// takers returns the stand-ins that get their share of the lent slots with a plan: those that get their first own slots, or with
-// isRebalance all.
-func (l lending) takers(rows []ring.NodeIndex, isRebalance bool) map[ring.NodeIndex]bool {
-	takers := make(map[ring.NodeIndex]bool)
-	for _, own := range rows {
-		takers[own] = true
-	}
-	delete(takers, ring.NoNode)
-	if !isRebalance {
-		for _, slot := range l.state.Slots.each() {
-			delete(takers, l.state.Nodes.ownNode(slot))
-		}
-	}
-	return takers
-}
-
-// assign sets the lenders and the primary of a slot, and reports whether that is another primary.
-func (l lending) assign(number ring.Slot, lenders []api.NodeID, primary ring.NodeIndex) (hasMoved bool) {
-	slot := l.state.Slots.At(number)
-	if len(lenders) == 0 {
-		lenders = nil // as in a snapshot
-	}
-	hasMoved = primary != slot.Primary
-	if hasMoved {
-		slot = Slot{Epoch: l.slots.nextEpoch(slot), Primary: primary, Kind: KindFlip, Known: slot.Known}
-		if node := l.state.Nodes.At(primary); node != nil {
-			slot.ISR = node.soleISR()
-		}
-	}
-	if hasMoved || !slices.Equal(lenders, slot.Lenders) {
-		slot.Lenders = lenders
-		l.slots.set(number, slot)
-	}
-	return hasMoved
 }
 
 // nextEpoch returns the epoch of a slot that moves. In a cluster of caches, it is at least the number of the new ring version. So the lowest

@@ -88,15 +88,17 @@ func (t *Txn) flip(rows []ring.NodeIndex, planned []api.ChangeID, isRebalance bo
 	}
 	var count flipCount
 	l := newLending(t)
-	takers := l.takers(rows, isRebalance)
+	taken := l.taken(rows, isRebalance)
 	for number, slot := range t.state.Slots.all() {
-		if slot.Recovering() || !l.placeAsPlanned(number, rows[number], takers) {
-			continue
+		if !slot.Recovering() {
+			l.placeAsPlanned(number, rows[number], taken)
 		}
+	}
+	for _, moved := range l.finish() {
 		count.total++
-		if previous := t.state.Nodes.At(slot.Primary); previous != nil {
+		if previous := t.state.Nodes.At(moved.from); previous != nil {
 			count.leavesState++
-			count.lossy = count.lossy || previous.Status == api.NodeDown || t.nodes.isLeaving(slot.Primary)
+			count.lossy = count.lossy || previous.Status == api.NodeDown || t.nodes.isLeaving(moved.from)
 		}
 	}
 	return count
