@@ -52,6 +52,7 @@ type leaderState struct {
 	marks      newMarks
 	shortDisks shortDisks
 	builds     buildWatch
+	drains     drainLeases
 	wake       chan struct{} // capacity 1: the next round starts now
 }
 
@@ -78,6 +79,7 @@ type leader struct {
 	balanced     time.Time // the same for balanceLoad
 	steadiness   planner.Steadiness
 	largeKeys    largeKeyHistory
+	ordered      followerOrderCheck
 }
 
 // repeatTasks runs the leader's tasks when the state has changed, and at least every taskInterval.
@@ -143,6 +145,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	l.markNodesSteady(ctx, now)
 	l.markNodesOut(ctx, now)
 	l.relieveStores(ctx, now)
+	l.endRestartDrains(ctx, now)
 	l.recordLargeKeys(ctx, now)
 	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
@@ -168,6 +171,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	}
 	l.unblockMoves(ctx, now)
 	l.balanceLoad(ctx, now)
+	l.orderFollowers(ctx, now)
 }
 
 // markNodesSteady lets nodes that were silent have their slots back.

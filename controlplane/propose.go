@@ -50,12 +50,26 @@ func (p *proposer) ProposeExclusive(_ context.Context, origin fsm.Origin, plan f
 // proposeTask proposes a command of the leader, and reports whether it was applied. If not, the next round finds the task still due.
 func (p *proposer) proposeTask(ctx context.Context, command fsm.Command) bool {
 	_, err := p.Propose(ctx, bySystem, command)
-	if err != nil {
-		if problem, ok := errors.AsType[*api.Problem](err); !ok || !problem.Retryable() {
-			p.logger.Warn("a command of the leader was refused", "command", fmt.Sprintf("%T", command), "error", err)
-		}
-	}
+	p.logRefusal(command, err)
 	return err == nil
+}
+
+// proposeTaskExclusive is proposeTask for a command that is right only for the state from which it was made. plan may return nil.
+func (p *proposer) proposeTaskExclusive(ctx context.Context, plan func(*fsm.State) fsm.Command) {
+	var command fsm.Command
+	_, err := p.ProposeExclusive(ctx, bySystem, func(state *fsm.State) (fsm.Command, error) {
+		command = plan(state)
+		return command, nil
+	})
+	p.logRefusal(command, err)
+}
+
+func (p *proposer) logRefusal(command fsm.Command, err error) {
+	problem, isProblem := errors.AsType[*api.Problem](err)
+	isTemporary := isProblem && problem.Retryable()
+	if err != nil && !isTemporary {
+		p.logger.Warn("a command of the leader was refused", "command", fmt.Sprintf("%T", command), "error", err)
+	}
 }
 
 func (p *proposer) replicate(origin fsm.Origin, command fsm.Command) (fsm.Result, error) {

@@ -45,8 +45,17 @@ func (c *Client) Drain(ctx context.Context, id api.NodeID) (api.ChangeResponse, 
 
 // DrainGone drains a node that is missing from its source, and sets its GoneSince. A node that drains already does not change.
 func (c *Client) DrainGone(ctx context.Context, id api.NodeID) (api.ChangeResponse, error) {
+	return c.drainFor(ctx, id, api.ReasonGone)
+}
+
+// DrainForRestart drains a node of rooms until it has restarted, or keeps it drained. See [api.ReasonRestart].
+func (c *Client) DrainForRestart(ctx context.Context, id api.NodeID) (api.ChangeResponse, error) {
+	return c.drainFor(ctx, id, api.ReasonRestart)
+}
+
+func (c *Client) drainFor(ctx context.Context, id api.NodeID, reason string) (api.ChangeResponse, error) {
 	req := post(fmt.Sprintf("drain node %s", id), nodePath(id)+"/drain", nil)
-	req.query = url.Values{"reason": {api.ReasonGone}}
+	req.query = url.Values{"reason": {reason}}
 	return call[api.ChangeResponse](ctx, c, req)
 }
 

@@ -69,6 +69,7 @@ var nodeOperations = []operation{
 		requests: []apiRequest{
 			{path: "/v1/nodes/n2/drain", status: 200}, {path: "/v1/nodes/n1/drain", status: 409},
 			{path: "/v1/nodes/n2/drain?reason=gone", status: 409}, {path: "/v1/nodes/n2/drain?reason=other", status: 400},
+			{path: "/v1/nodes/n2/drain?reason=restart", status: 409},
 		},
 	},
 	{

@@ -84,7 +84,7 @@ var parameters = map[string]parameter{
 	"match":       {Description: "Only nodes that have this in their id, zone or address.", Schema: &schema{Type: "string"}},
 	"status":      {Description: "Only nodes with this status.", Schema: &schema{Type: "string", Enum: []string{"up", "suspect", "down"}}},
 	"force":       {Description: "lossy gives up state that no other node has.", Schema: &schema{Type: "string", Enum: []string{"lossy"}}},
-	"reason":      {Description: "gone says that the node is missing from its source; see gone_since.", Schema: &schema{Type: "string", Enum: []string{api.ReasonGone}}},
+	"reason":      {Description: "gone says that the node is missing from its source; see gone_since. restart drains a node of rooms until it has registered again, or until the request has not been repeated for 15 s.", Schema: &schema{Type: "string", Enum: []string{api.ReasonGone, api.ReasonRestart}}},
 	"window":      {Description: "The time that is summed up; 10s by default.", Schema: &schema{Type: "string", Enum: []string{"10s", "1m", "10m"}}},
 	"ids":         {Name: "nodes", Description: "Only these nodes: ids, separated by commas.", Schema: &schema{Type: "string"}},
 	"busiest":     {Description: "Only so many nodes, and so many proxies: the failing ones, the slow ones, then the busiest; all by default.", Schema: integerRange(1, math.MaxInt64)},

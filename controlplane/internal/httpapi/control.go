@@ -85,6 +85,8 @@ type Beats interface {
 	Traffic(window time.Duration, now time.Time) (*api.Traffic, *api.Problem)
 	// Stopping reports whether a node has said that it will stop soon.
 	Stopping(id api.NodeID) bool
+	// RenewDrain keeps a node drained for another api.RestartDrainLease, if it drains for a restart.
+	RenewDrain(id api.NodeID)
 	// MovesOf is what one node reports about the slots it moves. MoveRate sums up all nodes, and the bytes copied after since.
 	MovesOf(id api.NodeID, now time.Time) *api.Moves
 	MoveRate(since, now time.Time) liveness.Pace

@@ -1,62 +1,13 @@
 package httpapi
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
-	"github.com/stead-io/stead/internal/control/planner"
 )
-
-func (g *nodeRoutes) drainNode(w http.ResponseWriter, r *http.Request) error {
-	id := api.NodeID(r.PathValue("id"))
-	reason := r.URL.Query().Get("reason")
-	if reason != "" && reason != api.ReasonGone {
-		return api.NewProblem(api.CodeInvalid, "%q is not %s", api.Truncate(reason), api.ReasonGone).InField("reason")
-	}
-	loads, _ := g.beats.Loads(time.Now()) // only a leader has them, and only a leader's command is applied
-	if problem := planner.CheckDrain(g.replica.State(), id, loads); problem != nil {
-		return problem
-	}
-	return g.commands.changeRing(w, r, ringstate.Drain{Node: id, On: true, Gone: reason == api.ReasonGone}, nil)
-}
-
-func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {
-	id := api.NodeID(r.PathValue("id"))
-	changed, err := g.commands.change(w, r, ringstate.Drain{Node: id}, nil)
-	if err != nil {
-		return err
-	}
-	if changed.Change != 0 {
-		changed.Note = cmp.Or(adviseUndrained(g.replica.State(), id), changed.Note)
-	}
-	if cancelWaitingDrain(g.replica.State(), id) != nil { // only then do other commands have to wait
-		cancel := func(state *fsm.State) (fsm.Command, error) { return cancelWaitingDrain(state, id), nil }
-		if _, err := g.commands.proposer.ProposeExclusive(r.Context(), fsm.By(actor(r)), cancel); err != nil {
-			return err
-		}
-	}
-	return writeJSON(w, http.StatusOK, changed)
-}
-
-// cancelWaitingDrain returns the command that ends the drain of a node with rooms, after the node was undrained, or nil. Otherwise
-// the drain would go on waiting for those rooms, and end them at --move-wait-max.
-func cancelWaitingDrain(state *fsm.State, id api.NodeID) fsm.Command {
-	node := state.Nodes.Get(id)
-	if node == nil || node.Draining || node.Registration.Kind() != api.KindRooms {
-		return nil
-	}
-	for _, change := range state.History().RunningChanges() {
-		if change.Kind == "drain" && change.Node == id {
-			return ringstate.Cancel{Change: change.ID}
-		}
-	}
-	return nil
-}
 
 // patchNode answers PATCH /v1/nodes/{id}.
 func (g *nodeRoutes) patchNode(w http.ResponseWriter, r *http.Request) error {

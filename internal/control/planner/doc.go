@@ -29,6 +29,15 @@
 // A plan neither takes slots from a node that is down nor gives it any. So the state records which nodes have missed a plan, and their
 // return causes another one. A plan at every return would undo changes that an operator has cancelled or rolled back.
 //
+// # Failovers
+//
+// A slot is served by the first of its wanted replicas that can. Failovers, planned stops and handovers all follow that order, so a choice
+// that was made only at the failover would soon be undone. The order itself must therefore spread the slots of each node over the others.
+//
+// A plan orders the followers of the slots that it changes. OrderFollowers corrects the others if a failure would overload a node: after a
+// first failure, an upgrade, a rollback or a move by hand. That copies nothing, so it is no change in the history. Only an operator's
+// rebalance copies slots for this purpose. The slots of nodes that are up never move because another node has failed.
+//
 // # The eviction governor
 //
 // If many nodes fail at once, the network is the likely cause. So by default, at most a quarter of the nodes lose their slots within 60 s.

@@ -57,7 +57,7 @@ func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want 
 	case state != before:
 		even.Owners = resize(before, state, changes)
 	case needsSpreading(state, changes):
-		even.Owners = spread(state, even, changes, mayMoveWaiting(state, changes))
+		even.Owners = spread(state, even, changes, liberties{takesFromWaiting: mayMoveWaiting(state, changes), copiesMore: ends})
 	}
 	l := newLayout(state, even.Owners, changes)
 	l.keepExceptions(func(ring.Slot) bool { return !ends })
@@ -90,12 +90,18 @@ func settled(state *fsm.State) *ring.Table {
 	return state.Ring().Table()
 }
 
+// liberties are what a plan may do only at an operator's request.
+type liberties struct {
+	takesFromWaiting bool // slots may leave nodes with on_down "wait"
+	copiesMore       bool // followers may move only so that a failure overloads no node
+}
+
 // spread returns the wanted replicas of all slots. Slots that the plan may not move keep theirs.
-func spread(state *fsm.State, table *ring.Table, changes []api.ChangeID, takeFromWaiting bool) []ring.NodeIndex {
+func spread(state *fsm.State, table *ring.Table, changes []api.ChangeID, may liberties) []ring.NodeIndex {
 	if state.HandsOver() {
-		return spreadManaged(state, table, changes)
+		return assignManaged(state, table.Owners, table.Replicas, changes, may.copiesMore)
 	}
-	nodes, want := candidates(state, takeFromWaiting), slices.Clone(table.Owners)
+	nodes, want := candidates(state, may.takesFromWaiting), slices.Clone(table.Owners)
 	if len(nodes) == 0 && state.Lends() {
 		return withoutLeaving(state, want)
 	}

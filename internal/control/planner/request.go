@@ -44,7 +44,10 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 	for _, refusal := range refused {
 		request.block(fieldOf(ask, refusal), refusal.Node, refusal.Problem)
 	}
-	takeFromWaiting := ask.Rebalance || request.joins || slices.ContainsFunc(done.Patch, setsWeight) || mayMoveWaiting(state, changes)
+	may := liberties{
+		takesFromWaiting: ask.Rebalance || request.joins || slices.ContainsFunc(done.Patch, setsWeight) || mayMoveWaiting(state, changes),
+		copiesMore:       endsExceptions(state, ask.Rebalance, changes),
+	}
 	var even []ring.NodeIndex
 	switch {
 	case done.Replicas != 0:
@@ -52,7 +55,7 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 	case onlyPlaces(state, edited, ask, done, changes), !ask.Rebalance && !request.joins && !editsNeedSpreading(edited, done, changes):
 		even = evenTable(edited).Owners
 	default:
-		even = spread(edited, evenTable(edited), changes, takeFromWaiting)
+		even = spread(edited, evenTable(edited), changes, may)
 	}
 	command := ringstate.ApplyPlan{
 		PlanBase: state.Ring().PlanBase(), BaseChange: state.History().NewestChange(), Edits: done, Rebalance: ask.Rebalance, Planned: changes, Cancels: cancels,
@@ -153,10 +156,10 @@ func (r *planRequest) newRegistration(add api.PlanAdd, i int, apply bool) (api.R
 // noStore is the store ID of a node that exists only in a plan.
 const noStore = "00000000000000000000000000000000"
 
-// notYet returns those of the nodes that are not draining, or still draining, as requested.
+// notYet returns those of the nodes that are not draining, or still draining, as requested. A drain for a restart would end by itself.
 func (r *planRequest) notYet(ids []api.NodeID, draining bool) (list []api.NodeID) {
 	for _, id := range ids {
-		if known := r.state.Nodes.Get(id); known == nil || known.Draining != draining {
+		if known := r.state.Nodes.Get(id); known == nil || known.Draining != draining || DrainsForRestart(r.state, id) {
 			list = append(list, id)
 		}
 	}

@@ -19,7 +19,7 @@ func resize(state, edited *fsm.State, changes []api.ChangeID) []ring.NodeIndex {
 	for number := range state.Slots.Count() {
 		copy(rows[number*width:(number+1)*width], replicasToKeep(state, ring.Slot(number), replicas))
 	}
-	return assignManaged(edited, rows, width, changes)
+	return assignManaged(edited, rows, width, changes, false)
 }
 
 // withReplicasDue is State.WithEdits for edits that may make the number of replicas follow the nodes.

@@ -36,6 +36,7 @@ func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Propos
 		copy(want[int(slot)*now.Replicas:], now.ReplicasOf(slot))
 	}
 	keepCopies(state, want, nil)
+	keepFollowerOrder(now, want)
 	command := ringstate.ApplyPlan{
 		PlanBase: state.Ring().PlanBase(), BaseChange: state.History().NewestChange(), Rollback: to, Planned: changes, Want: wanttable.Pack(want),
 	}

@@ -8,15 +8,10 @@ import (
 	"github.com/stead-io/stead/internal/control/fsm"
 )
 
-// spreadManaged returns the wanted replicas of a managed cluster. Slots in recovery keep theirs. Nodes that are down but not
-// out keep their places and get no further ones.
-func spreadManaged(state *fsm.State, table *ring.Table, changes []api.ChangeID) []ring.NodeIndex {
-	return assignManaged(state, table.Owners, table.Replicas, changes)
-}
-
-// assignManaged is spreadManaged for slots that have the given rows of nodes, each of a length that may differ from the number
-// of replicas in the settings.
-func assignManaged(state *fsm.State, rows []ring.NodeIndex, width int, changes []api.ChangeID) []ring.NodeIndex {
+// assignManaged returns the wanted replicas of a managed cluster whose slots have the given rows of nodes, each of a length that may differ
+// from the number of replicas in the settings. Slots in recovery keep theirs. Nodes that are down but not out keep their places and get no
+// further ones.
+func assignManaged(state *fsm.State, rows []ring.NodeIndex, width int, changes []api.ChangeID, copiesMore bool) []ring.NodeIndex {
 	replicas := state.Settings.Replicas
 	pinned := pinnedNodes(state, changes)
 	available := candidates(state, false)
@@ -39,7 +34,12 @@ func assignManaged(state *fsm.State, rows []ring.NodeIndex, width int, changes [
 			held = append(held, row...)
 		}
 	}
-	assigned := ring.Resize(held, width, replicas, all).Want
+	var assigned []ring.NodeIndex
+	if copiesMore {
+		assigned = ring.Rebalance(held, replicas, all).Want
+	} else {
+		assigned = ring.Resize(held, width, replicas, all).Want
+	}
 	redistribute(held, width, assigned, replicas, pinned, available)
 	for i, slot := range free {
 		copy(want[int(slot)*replicas:], assigned[i*replicas:(i+1)*replicas])
