@@ -29,7 +29,7 @@ nodes:
   replicas: 3
   storage: 20Gi
   storageClass: ""
-  drainTimeout: 3600      # seconds that a pod may take to move its slots away before it ends
+  drainTimeout: 3600      # seconds that a pod may take to move its slots away before it is removed, or with rooms restarted
   resources:
     requests: {cpu: 250m, memory: 512Mi}
   args: []                # more flags of `stead node`, or of `stead sidecar` with your own service

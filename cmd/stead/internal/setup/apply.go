@@ -18,6 +18,7 @@ import (
 
 const (
 	retryInterval  = 200 * time.Millisecond
+	drainInterval  = time.Second      // far below api.RestartDrainLease
 	reportInterval = 15 * time.Second // between two messages about what a step waits for
 	doctorPatience = 10 * time.Second // for failures that a restart has just caused
 )
@@ -32,6 +33,7 @@ type Options struct {
 	NewCluster        bool                        // found a cluster although there was one
 	Recover           bool                        // give up machines that the cluster cannot do without
 	Timeout           time.Duration               // for each script, with its repetitions
+	DrainTimeout      time.Duration               // for the rooms of a node to end before it restarts
 	Confirm           func(question string) error // is called before a plan that removes or undoes something
 	Deploy            func(flags []string) error  // runs stead deploy for the file's image
 	Stdout, Stderr    io.Writer                   // for the plan and the doctor's report; for progress

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
@@ -45,6 +46,9 @@ func (a *applier) follow(ctx context.Context, step plan.Step, survey func() (str
 	if _, err := a.fleet.runAll(ctx, step, step.Before); err != nil {
 		return err
 	}
+	if err := a.drain(ctx, step); err != nil {
+		return err
+	}
 	if step.NeedsSurvey {
 		working, err := survey()
 		if err != nil {
@@ -60,6 +64,31 @@ func (a *applier) follow(ctx context.Context, step plan.Step, survey func() (str
 	}
 	a.dir.record.Founded = true
 	return a.saveRecord(ctx)
+}
+
+// drain waits for the rooms of a node to end. The drain lasts only while its script is repeated, or the node restarts, so there is nothing
+// to undo.
+func (a *applier) drain(ctx context.Context, step plan.Step) error {
+	if step.Drain == "" {
+		return nil
+	}
+	var reported time.Time
+	for end := time.Now().Add(a.options.DrainTimeout); ; time.Sleep(drainInterval) {
+		left, err := a.fleet.run(ctx, step.Machine, step.Drain, nil)
+		switch said := a.fleet.sessions[step.Machine].said; {
+		case err != nil, left == "" && said == "":
+			return err
+		case left == "":
+			a.options.say("  %s", said)
+			return nil
+		case time.Now().After(end):
+			a.options.say("  %s after --drain-timeout %v; the restart ends their rooms", left, a.options.DrainTimeout)
+			return nil
+		case time.Since(reported) > reportInterval:
+			a.options.say("  waiting at most %v for rooms to end: %s", time.Until(end).Round(time.Second), left)
+			reported = time.Now()
+		}
+	}
 }
 
 // undo gives a process its former settings, if it had any. It returns the failure of the step, with what has become of the process.

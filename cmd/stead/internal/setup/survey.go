@@ -35,6 +35,7 @@ func (s *surveyor) survey(ctx context.Context) (err error) {
 	s.input = plan.Input{
 		Layout: &plan.Layout{Spec: s.dir.Spec}, Archive: s.options.Archive, Renews: s.options.RenewCertificates, Recovers: s.options.Recover,
 		Person: s.options.Person, Now: time.Now(), Modified: s.dir.modified, Facts: map[string]*plan.Facts{}, Packages: map[string]plan.Package{},
+		DrainTimeout: s.options.DrainTimeout,
 	}
 	if err := s.connectAll(ctx); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/nodes"
 	"github.com/stead-io/stead/cmd/stead/internal/kubernetes"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -36,7 +37,8 @@ func stopNodeCommand() *cobra.Command {
 		Use:   "stop-node",
 		Short: "Prepare the node of this pod for its end",
 		Long: `Prepare the node of this pod for its end. If the StatefulSet keeps the pod, wait until the node can be restarted without
-risk, like stead nodes wait. Otherwise move all slots to other nodes, and remove the node from the cluster.`,
+risk, like stead nodes wait, and drain a node of rooms until it has restarted. Otherwise move all slots to other nodes, and
+remove the node from the cluster.`,
 		Args: cobra.NoArgs,
 	}
 	o := connection.AddFlags(command)
@@ -114,7 +116,32 @@ func (n *nodeStop) awaitRestart(ctx context.Context) error {
 	if api.CodeOf(err) == api.CodeNodeUnknown || err == nil && known.Status == api.NodeDown {
 		return nil
 	}
-	return nodes.AwaitSafe(n.session, "", min(restartWaitMax, n.timeout))
+	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+	defer cancel()
+	unsafe := nodes.AwaitSafe(n.session, "", min(restartWaitMax, n.timeout))
+	if err == nil && known.Kind() != api.KindRooms {
+		return unsafe
+	}
+	return errors.Join(unsafe, n.awaitRooms(ctx)) // the pod ends in any case
+}
+
+// awaitRooms keeps a node of rooms drained until it has no slots, or the time is over.
+func (n *nodeStop) awaitRooms(ctx context.Context) error {
+	for isTold := false; ; isTold = true {
+		slots, err := untilDecided(ctx, func() (int, error) { return nodes.DrainForRestart(ctx, n.session, n.id) })
+		switch {
+		case ctx.Err() != nil:
+			n.session.Out.Say("%s is not drained after %v: the restart ends its remaining rooms", n.id, n.timeout)
+			return nil
+		case err != nil:
+			return fmt.Errorf("cannot drain %s: %w", n.id, err)
+		case slots == 0:
+			return nil
+		case !isTold:
+			n.session.Out.Say("%s restarts when its rooms have ended, or after %v", n.id, n.timeout)
+		}
+		_ = pace.Sleep(ctx, repeatDelay) // the next round notices the end of the time
+	}
 }
 
 // leave moves all slots to other nodes, and removes the node from the cluster. The process then finishes its requests and exits.
@@ -143,7 +170,7 @@ func (n *nodeStop) leave(ctx context.Context) error {
 }
 
 // untilDecided sends a request that can be repeated until the control plane has decided on it, also after an election.
-func untilDecided(ctx context.Context, send func() (api.ChangeResponse, error)) (api.ChangeResponse, error) {
+func untilDecided[T any](ctx context.Context, send func() (T, error)) (T, error) {
 	for {
 		response, err := send()
 		if err == nil || !connection.IsTemporary(err) && api.CodeOf(err) != api.CodeAmbiguous {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -65,17 +66,7 @@ func TestStopNode(t *testing.T) {
 		does("GET /v1/proxies", "", api.ProxyList{})
 		does("GET /v1/cluster", "wait", api.Cluster{Slots: map[api.SlotHealth]int{api.SlotSettled: 256}})
 		does("GET /v1/slots", "", feed)
-		server := httptest.NewServer(mux)
-		defer server.Close()
-		made, err := client.New(client.Config{Members: []string{server.URL}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer made.Close()
-		command := &cobra.Command{}
-		command.SetContext(t.Context())
-		command.SetErr(&strings.Builder{})
-		stop := nodeStop{session: connection.NewSession(command, made, output.AsTable), sets: set, id: id, set: "shop-node", timeout: time.Minute}
+		stop := nodeStop{session: sessionWith(t, mux), sets: set, id: id, set: "shop-node", timeout: time.Minute}
 		if err := stop.run(t.Context()); err != nil {
 			t.Errorf("%s of %+v: %v", id, set, err)
 		}
@@ -116,4 +107,50 @@ func TestCopyProgram(t *testing.T) {
 	if copyProgram(filepath.Join(path, "stead")) == nil {
 		t.Error("copied below a file")
 	}
+}
+
+// TestAwaitRooms: the pod repeats its drain until the node has no slots, no other node can take them, or the time is over.
+func TestAwaitRooms(t *testing.T) {
+	f := func(kind api.Kind, refusal api.Code, drainsInTime, wantDrains int) {
+		t.Helper()
+		ctx, endTime := context.WithCancel(t.Context())
+		defer endTime()
+		var drains atomic.Int64
+		mux := http.NewServeMux()
+		mux.HandleFunc("GET /v1/nodes/n1", func(w http.ResponseWriter, _ *http.Request) {
+			fakecontrol.Respond(w, api.Node{Registration: api.Registration{ID: "n1"}.WithKind(kind), Status: api.NodeUp, Slots: 1 - int(drains.Load())})
+		})
+		mux.HandleFunc("POST /v1/nodes/n1/drain", func(w http.ResponseWriter, r *http.Request) {
+			if drains.Add(1) > int64(drainsInTime) {
+				endTime()
+			}
+			if refusal != "" || r.URL.Query().Get("reason") != api.ReasonRestart {
+				api.NewProblem(refusal, "no").WriteTo(w)
+				return
+			}
+			fakecontrol.Respond(w, api.ChangeResponse{Version: fakecontrol.Version})
+		})
+		stop := nodeStop{session: sessionWith(t, mux), id: "n1"}
+		if err := stop.awaitRooms(ctx); err != nil || drains.Load() != int64(wantDrains) {
+			t.Errorf("%s, refusal %q: %d drains, want %d: %v", kind, refusal, drains.Load(), wantDrains, err)
+		}
+	}
+	f(api.KindRooms, "", 9, 2)
+	f(api.KindRooms, "", 0, 1)
+	f(api.KindRooms, api.CodeLastNode, 9, 1)
+	f(api.KindKV, "", 9, 0)
+}
+
+func sessionWith(t *testing.T, member http.Handler) *connection.Session {
+	server := httptest.NewServer(member)
+	t.Cleanup(server.Close)
+	made, err := client.New(client.Config{Members: []string{server.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { made.Close() })
+	command := &cobra.Command{}
+	command.SetContext(t.Context())
+	command.SetErr(&strings.Builder{})
+	return connection.NewSession(command, made, output.AsTable)
 }

@@ -48,8 +48,10 @@ func Command() *cobra.Command {
 		&cobra.Command{
 			Use:   "rebalance",
 			Short: "Distribute the slots by the weights of the nodes",
-			Args:  cobra.NoArgs,
-			RunE:  o.Run(rebalance),
+			Long: `Distribute the slots by the weights of the nodes. If the failure of one node would give another more than 1.1 times its
+share, also copy followers to other nodes, as far as that helps. stead ring plan --rebalance shows what would move.`,
+			Args: cobra.NoArgs,
+			RunE: o.Run(rebalance),
 		},
 		watchCommand(o),
 		loadCommand(o),

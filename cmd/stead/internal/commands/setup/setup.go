@@ -50,6 +50,9 @@ The command checks the machines, and changes nothing if one fails a check. It th
 a time. If a process fails, it gets its former settings, and the command stops. At the end, each machine requests a temporary
 scratch key, and stead doctor runs. After an interruption or a failure, run the command again.
 
+A node with --move-when-idle is drained before it restarts, for at most --drain-timeout, if another node can take its slots.
+The cluster undrains it afterwards, also after a failure or an interruption, unless you have drained it yourself.
+
 With --per-key, a changed node must pass a trial before it gets its tenants back: the command and each release in use must
 respond there for a scratch key. Any status counts, unless the setting health names a path. Meanwhile other replicas serve the
 tenants; without one, requests wait or fail. A program that failed even before the change is named and left out. A program
@@ -97,12 +100,16 @@ func setupApplyCommand() *cobra.Command {
 	flags.BoolVar(&options.RenewCertificates, "renew-certificates", false, "renew all certificates within the cluster now")
 	flags.BoolVar(&options.NewCluster, "new-cluster", false, "all machines were lost: found an empty cluster, for stead archive rebuild or stead restore")
 	flags.DurationVar(&options.Timeout, "timeout", 10*time.Minute, "how long to wait for one thing, such as slots that move; at least 1s")
+	flags.DurationVar(&options.DrainTimeout, "drain-timeout", 10*time.Minute, "how long a node with --move-when-idle is drained before it restarts; the restart ends the rooms that are left")
 	return command
 }
 
 func applySetup(command *cobra.Command, options setup.Options) error {
 	if options.Timeout < time.Second {
 		return exit.Usage("--timeout %v is shorter than 1s", options.Timeout)
+	}
+	if options.DrainTimeout < 0 {
+		return exit.Usage("--drain-timeout %v is negative; with 0s, nodes restart without waiting for their rooms", options.DrainTimeout)
 	}
 	if options.Recover && options.NewCluster {
 		return exit.Usage("--recover needs a machine that is left, and --new-cluster is for when none is")

@@ -31,7 +31,7 @@ const (
 // setupProbeCommand is what stead setup apply runs on machines to see whether it can continue. Later versions run it during an
 // upgrade, so its arguments must stay.
 func setupProbeCommand() *cobra.Command {
-	command := &cobra.Command{Use: "probe {member ADDRESS | proxy ADDRESS | node ID | replicas NUMBER | bucket URL}", Hidden: true, Args: cobra.ExactArgs(2)}
+	command := &cobra.Command{Use: "probe {member ADDRESS | proxy ADDRESS | node ID | rooms ID | replicas NUMBER | bucket URL}", Hidden: true, Args: cobra.ExactArgs(2)}
 	o, location := connection.AddFlags(command), cli.AddBucketFlags(command.Flags())
 	command.RunE = o.Run(func(s *connection.Session, args []string) error {
 		ctx, cancel := context.WithTimeout(client.WithConsistency(command.Context(), "linearizable"), probeTimeout)
@@ -41,6 +41,8 @@ func setupProbeCommand() *cobra.Command {
 			return probeReady(ctx, o, transport.Role(what), which)
 		case "node":
 			return probeNode(ctx, s.Client, api.NodeID(which))
+		case "rooms":
+			return probeRooms(ctx, s, api.NodeID(which))
 		case "replicas":
 			return probeReplicas(ctx, s, which)
 		case "bucket":
@@ -79,6 +81,15 @@ func probeNode(ctx context.Context, members *client.Client, id api.NodeID) error
 		beats.Record(node, sent, time.Now())
 	}
 	return nil
+}
+
+// probeRooms keeps a node drained for its restart. It prints what the restart should still wait for, or nothing.
+func probeRooms(ctx context.Context, s *connection.Session, id api.NodeID) error {
+	slots, err := nodes.DrainForRestart(ctx, s, id)
+	if err == nil && slots > 0 {
+		_, err = fmt.Fprintf(s.Out.Stdout(), "%s still has %s", id, output.Plural(slots, "slot"))
+	}
+	return err
 }
 
 // probeReplicas is like stead nodes wait, but also waits for replicas that were just added.

@@ -35,6 +35,7 @@ type Input struct {
 	Modified      func(file string) time.Time // when a file beside stead.toml was written
 	IsClone       bool                        // the directory is not the founder's, so its secrets may be incomplete
 	Person        string                      // who applies
+	DrainTimeout  time.Duration               // for the rooms of a node to end before it restarts; 0: it is not drained
 	Now           time.Time
 }
 

@@ -71,6 +71,7 @@ type process struct {
 	role, unit string
 	files      []File
 	before     []string // scripts that wait until it may stop
+	drain      string   // see Step.Drain
 	ready      []string // scripts that wait until it works
 	isTried    bool     // it is a node that tries the programs before it registers
 }
@@ -134,7 +135,7 @@ func (i *installer) addChange(m spec.Machine, title string, wanted process, file
 	}
 	start := Call(string(effect), unit)
 	step := i.plan.add(m, title, slices.Concat([]string{change + Put(files) + start}, wanted.ready)...)
-	step.Before = wanted.before
+	step.Before, step.Drain = wanted.before, wanted.drain
 	step.NeedsSurvey = wanted.isTried
 	step.After = []string{Call("end_trial", unit) + Call("forget_former", unit) + Call(append([]string{"unmark"}, marksOf(unit)...)...)}
 

@@ -68,7 +68,13 @@ func (p *planner) notePlacement(m spec.Machine) {
 func (p *planner) restartNode(m spec.Machine) {
 	wanted := p.node(m)
 	wanted.before = []string{p.quorum.ask("may_restart", m.Name, strconv.Itoa(p.settings.replicas))}
-	if p.installer.update(m, wanted) && !p.settings.hasSpareReplica() {
+	if p.in.Cluster.node(m.Name).Kind() == api.KindRooms && p.in.DrainTimeout > 0 {
+		wanted.drain = p.quorum.ask("probe", "rooms", m.Name)
+	}
+	switch restarts := p.installer.update(m, wanted); {
+	case restarts && wanted.drain != "":
+		p.plan.note("each node is drained for at most %v (--drain-timeout), if another can take its slots; its restart ends the rooms that are left", p.in.DrainTimeout)
+	case restarts && !p.settings.hasSpareReplica():
 		p.plan.note("slots have no spare replica, so their requests wait or fail while their node restarts")
 	}
 }

@@ -31,6 +31,7 @@ type Step struct {
 	Title       string
 	Machine     string   // that runs the scripts
 	Before      []string // scripts that change nothing, and come first
+	Drain       string   // a script that follows Before; it is repeated while it prints something, for at most Input.DrainTimeout
 	Scripts     []string // in order; each is repeated while it ends with ExitAgain
 	Undo        []string // if one of Scripts fails, these give the process its former settings
 	After       []string // scripts that follow Scripts or Undo

@@ -241,3 +241,27 @@ func TestKeyRuleSpellings(t *testing.T) {
 	f(17, "query:a", "query:a+space", "--force 'keys=query:a+space'")
 	f(17, "query:a+space", "query:a+plus", "--force 'keys=query:a+plus'")
 }
+
+func TestOnlyRoomsAreDrainedForRestarts(t *testing.T) {
+	f := func(kind api.Kind, timeout time.Duration, wantDrains int, note string) {
+		t.Helper()
+		in := applied(3)
+		in.set(spec.Node, "ttl", "5s")
+		in.DrainTimeout, in.Cluster.node("m3").Status = timeout, api.NodeDown
+		for i, node := range in.Cluster.NodeList.Nodes {
+			in.Cluster.NodeList.Nodes[i].Registration = node.WithKind(kind)
+		}
+		drains := 0
+		for _, step := range expectPlan(t, in, note).Steps {
+			if strings.Contains(step.Drain, Call("probe", "rooms", step.Machine)) {
+				drains++
+			}
+		}
+		if drains != wantDrains {
+			t.Errorf("%s with %v: %d drains, want %d", kind, timeout, drains, wantDrains)
+		}
+	}
+	f(api.KindRooms, time.Hour, 2, "drained for at most 1h0m0s")
+	f(api.KindRooms, 0, 0, "")
+	f(api.KindKV, time.Hour, 0, "")
+}
