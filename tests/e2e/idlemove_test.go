@@ -25,6 +25,7 @@ import (
 // gameServer knows nothing of Stead. It sends its name for each message on a socket. Other requests are long polls, which end with endPolls,
 // or streams of lines.
 type gameServer struct {
+	sidecar  *cluster.Process
 	name     string
 	polled   chan struct{} // gets each poll
 	endPolls chan struct{}
@@ -79,7 +80,7 @@ func startGame(t *testing.T, c *cluster.Cluster, id string, flags ...string) *ga
 	t.Cleanup(service.Close)
 	args := []string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--health", "", "--upstream", service.Listener.Addr().String()}
-	c.RunNode(t, id, cluster.Binary(t), append(args, flags...)...)
+	game.sidecar = c.RunNode(t, id, cluster.Binary(t), append(args, flags...)...)
 	return game
 }
 
@@ -183,6 +184,26 @@ func TestUndrainKeepsRooms(t *testing.T) {
 		t.Errorf("%s has %d slots, %v", node.ID, again.Slots, err)
 	}
 	lobby.expectServer(t, string(node.ID))
+}
+
+// TestDrainForRestart: the probe of stead setup apply drains a node, which gets its share back although it crashes in the middle.
+func TestDrainForRestart(t *testing.T) {
+	t.Parallel()
+	c, g1 := startGames(t, "--move-when-idle", "1s")
+	lobby := enter(t, c, 0, "/?room=lobby")
+	if left := stead(t, c, "setup", "probe", "rooms", "g1"); strings.Contains(left, "still has") {
+		t.Errorf("the only node waits: %s", left)
+	}
+	startGame(t, c, "g2", "--move-when-idle", "1s")
+	awaitPrinted(t, c, "nodes", "g2")
+	awaitPrinted(t, c, "setup probe rooms g1", "g1 still has 1 slot")
+	lobby.expectServer(t, "g1")
+	g1.sidecar.Kill()
+	g1.sidecar.Start()
+	c.Await("g1 to have its share", func(ctx context.Context) bool {
+		node, err := c.Client.Node(ctx, "g1")
+		return err == nil && !node.Draining && node.Slots == 128
+	})
 }
 
 // TestMoveWaitMax: after the limit, a slot moves with an open socket, whose client is told to connect again. A POST that waits and a
