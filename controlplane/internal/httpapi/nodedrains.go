@@ -16,17 +16,18 @@ import (
 func (g *nodeRoutes) drainNode(w http.ResponseWriter, r *http.Request) error {
 	id, reason := api.NodeID(r.PathValue("id")), r.URL.Query().Get("reason")
 	drain := ringstate.Drain{Node: id, On: true, Gone: reason == api.ReasonGone}
-	commands := *g.commands
-	switch reason {
-	case api.ReasonRestart:
+	if reason == api.ReasonRestart {
 		return g.drainForRestart(w, r, drain)
-	case "", api.ReasonGone:
-		commands.proposer = operatorDrainProposer{commands.proposer, drain}
-	default:
+	}
+	if reason != "" && !drain.Gone {
 		return api.NewProblem(api.CodeInvalid, "%q is neither %s nor %s", api.Truncate(reason), api.ReasonGone, api.ReasonRestart).InField("reason")
 	}
 	if problem := g.checkRoomForDrain(id); problem != nil {
 		return problem
+	}
+	commands := *g.commands
+	if g.replica.State().Settings.State == api.StateHooks { // the mode of rooms
+		commands.proposer = operatorDrainProposer{commands.proposer, drain}
 	}
 	return commands.changeRing(w, r, drain, nil)
 }

@@ -247,6 +247,10 @@ func TestOnlyRoomsAreDrainedForRestarts(t *testing.T) {
 		t.Helper()
 		in := applied(3)
 		in.set(spec.Node, "ttl", "5s")
+		if kind == api.KindRooms {
+			in.set(spec.Node, "move-when-idle", "2m")
+			in.Command, in.Cluster.Settings.State, in.Cluster.Settings.Replicas = []string{"game"}, api.StateHooks, 1
+		}
 		in.DrainTimeout, in.Cluster.node("m3").Status = timeout, api.NodeDown
 		for i, node := range in.Cluster.NodeList.Nodes {
 			in.Cluster.NodeList.Nodes[i].Registration = node.WithKind(kind)
