@@ -254,6 +254,8 @@ func TestOnlyRoomsAreDrainedForRestarts(t *testing.T) {
 		in.DrainTimeout, in.Cluster.node("m3").Status = timeout, api.NodeDown
 		for i, node := range in.Cluster.NodeList.Nodes {
 			in.Cluster.NodeList.Nodes[i].Registration = node.WithKind(kind)
+			facts := in.Facts[string(node.ID)]
+			facts.lines["active"] = append(facts.lines["active"], in.nodeUnit(in.Machines[i]))
 		}
 		drains := 0
 		for _, step := range expectPlan(t, in, note).Steps {
