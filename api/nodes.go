@@ -79,6 +79,15 @@ type Registration struct {
 	Replace       bool              `json:"replace,omitempty"`        // take over the id of a node that is down, with another store; or register again after being removed
 	Reports       bool              `json:"reports,omitempty"`        // the node can send a report if the response requests one
 	Meta          map[string]string `json:"meta,omitempty"`           // free text, for operators; and the node's kind, under MetaKind
+
+	// The following fields are about data from before Stead, and need HoldingsLevel.
+
+	// Holds are the slots of which the service has such data. The node gets them at once, or is refused if another node has one of them.
+	Holds []Slot `json:"holds,omitempty"`
+	// Unimported says that the service has files of keys that the cluster lacks. Meanwhile the cluster can have no other node.
+	Unimported bool `json:"unimported,omitempty"`
+	// Surveying says that the node does not know Holds yet. The leader refuses the registration, but delays the first ring as for a new node.
+	Surveying bool `json:"surveying,omitempty"`
 }
 
 // WithDefaults returns the registration with defaults for the fields that are not set.

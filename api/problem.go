@@ -27,6 +27,7 @@ const (
 	CodeNodeUnknown      Code = "node_unknown"
 	CodeNodeIDInUse      Code = "node_id_in_use"
 	CodeNodeAlive        Code = "node_alive"
+	CodeExistingData     Code = "existing_data"
 	CodeProxyIDInUse     Code = "proxy_id_in_use"
 	CodeAddressInUse     Code = "address_in_use"
 	CodeAddressRefused   Code = "address_refused"
@@ -146,6 +147,7 @@ var Codes = map[Code]CodeInfo{
 	CodeNodeIDInUse:      {409, false, "the id belongs to a node with another store or address"},
 	CodeNodeRemoved:      {409, false, "the node was removed with this store; register with replace to bring it back"},
 	CodeNodeAlive:        {409, true, "the node with this id has sent a beat a moment ago; register again when it has stopped"},
+	CodeExistingData:     {409, false, "the node cannot join, because the cluster would then hide data that a service had before Stead"},
 	CodeProxyIDInUse:     {409, true, "another proxy sends heartbeats under that id, from another address"},
 	CodeAddressInUse:     {409, false, "another node is registered at that address"},
 	CodeAddressRefused:   {400, false, "the address is not host:port, or the cluster does not allow it"},

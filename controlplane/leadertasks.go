@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -53,6 +54,7 @@ type leaderState struct {
 	shortDisks shortDisks
 	builds     buildWatch
 	drains     drainLeases
+	hasSurvey  atomic.Bool   // a node has said since the last round that it is about to register
 	wake       chan struct{} // capacity 1: the next round starts now
 }
 
@@ -148,6 +150,9 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	l.endRestartDrains(ctx, now)
 	l.recordLargeKeys(ctx, now)
 	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
+	if l.hasSurvey.Swap(false) {
+		l.pendingSince = nil
+	}
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
 	due := planner.NextActions(state, l.config.planPolicy(), l.pendingSince, now)
 	due.Plan = planner.WithoutUncheckedJoins(state, due.Plan, func(node *ringstate.Node) bool { return l.holdsUpJoins(node, state.HandsOver()) })

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"time"
@@ -18,8 +19,12 @@ func (b *beats) CheckNode(registration api.Registration) *api.Problem {
 	if problem := checkAddress(registration, b.nodeCIDRs); problem != nil {
 		return problem
 	}
-	if problem := b.local.State().Admission().CheckKind(registration); problem != nil {
+	state := b.local.State()
+	if problem := cmp.Or(state.Admission().CheckKind(registration), state.Ring().CheckOldData(registration)); problem != nil {
 		return problem
+	}
+	if registration.Surveying {
+		return b.awaitSurvey()
 	}
 	if leader := b.local.leading.Load(); leader != nil {
 		if problem := leader.builds.checkNode(registration); problem != nil {
@@ -27,6 +32,15 @@ func (b *beats) CheckNode(registration api.Registration) *api.Problem {
 		}
 	}
 	return b.checkCopy(registration, time.Now())
+}
+
+// awaitSurvey has the delay of a plan for new nodes begin again, because another node is about to register.
+func (b *beats) awaitSurvey() *api.Problem {
+	if leader := b.local.leading.Load(); leader != nil {
+		leader.hasSurvey.Store(true)
+	}
+	return api.NewProblem(api.CodeExistingData, "the node has yet to find out which slots its service holds").InField("surveying").
+		WithNext("register when it knows")
 }
 
 // checkAddress refuses addresses outside allowed, unless that is empty. A name could resolve to any address, so with an

@@ -32,12 +32,14 @@ class App(BaseHTTPRequestHandler):
 
     def move_slot(self, directory: str, body: bytes) -> None:
         """Exports, imports or deletes a slot. The sidecar sends no other request for the slot at the same time."""
+        if self.command == "GET" and not os.path.isdir(directory):
+            return self.respond(404, b"")
         if self.command == "GET":
             archive = io.BytesIO()
             with tarfile.open(fileobj=archive, mode="w") as tar:
-                for name in sorted(os.listdir(directory)) if os.path.isdir(directory) else []:
+                for name in sorted(os.listdir(directory)):
                     tar.add(os.path.join(directory, name), arcname=name)
-            return self.respond(200 if os.path.isdir(directory) else 404, archive.getvalue())
+            return self.respond(200, archive.getvalue())
         shutil.rmtree(directory, ignore_errors=True)
         if self.command == "PUT":
             os.makedirs(directory)

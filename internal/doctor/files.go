@@ -58,6 +58,11 @@ func checkFiles(f *Facts, r *report) {
 		if node.Files != nil {
 			reporting, waiting, oldest = reporting+1, waiting+int64(node.Files.Audit.Waiting), max(oldest, node.Files.Audit.OldestSeconds)
 		}
+		if node.Unimported {
+			// The node's directory had files of keys at its first start. Requests for the keys of such databases fail meanwhile.
+			r.warn("bring the files that its log names into the cluster with stead import, or move them away",
+				"node %s has files from before Stead that the cluster lacks, so no other node can join", node.ID)
+		}
 		r.findings = append(r.findings, FileFindings(node)...)
 	}
 	if reporting == 0 {

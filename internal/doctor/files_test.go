@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -38,4 +39,13 @@ func TestCheckFiles(t *testing.T) {
 	}, "[{warn files node n2 has 1 file set aside, with other content than the replicas have: "+
 		"/aside/ann.db.1 (a copy of /d/ann.db: a job wrote it) import it} "+
 		`{warn files node n2 has more than 1000 files that no pattern covers, and that no other node has: /d/a\x1b.png, /d/b.png, and others use --local}]`)
+}
+
+func TestNodeWithOldFiles(t *testing.T) {
+	facts, r := healthy(), &report{check: "files"}
+	facts.Nodes.Nodes[0].Unimported = true
+	checkFiles(facts, r)
+	if got := fmt.Sprint(r.lines()); !strings.Contains(got, "warn files node n1 has files from before Stead") || !strings.Contains(got, "stead import") {
+		t.Error(got)
+	}
 }

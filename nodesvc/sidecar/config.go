@@ -85,6 +85,9 @@ type Config struct {
 	WarmReplicas bool
 	// Hooks says that the service can export, import and delete slots. It is needed in a cluster of state hooks.
 	Hooks bool
+	// AssumeEmpty says that the service has no state but what Stead has given it, although it exports something for an empty slot. Imports
+	// then replace whatever it has. It needs Hooks.
+	AssumeEmpty bool
 	// MovePauseMax is how long exporting a slot may take. Its requests wait for that long. A slot that takes longer is not moved.
 	MovePauseMax time.Duration
 	// MoveWhenIdle is for a service that keeps rooms in memory, and cannot export them. A slot then moves only when it has had no socket

@@ -79,7 +79,7 @@ func newHooks(t *testing.T, address, dataDir string) *hooks.Service {
 	healthy, transport := make(chan struct{}), forward.New(address)
 	close(healthy)
 	t.Cleanup(transport.Close)
-	h, err := hooks.Open(hooks.Config{Host: address, Transport: transport, DataDir: dataDir, PauseMax: wait.Limit, Healthy: healthy})
+	h, err := hooks.Open(hooks.Config{Host: address, Transport: transport, Dial: transport.Dial, DataDir: dataDir, PauseMax: wait.Limit, Healthy: healthy})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestMoveSlotWithHooks(t *testing.T) {
 	if len(state) == 0 || !bytes.Equal(exportSlot(t, source, 7), state) {
 		t.Fatalf("two exports differ; one has %d bytes", len(state))
 	}
-	if err := errors.Join(source.Rehearse(7), target.RestoreAt(7, 3, bytes.NewReader(state)), source.Drop(7)); err != nil {
+	if err := errors.Join(source.Assigned([]api.Slot{7}), source.Rehearse(7), target.RestoreAt(7, 3, bytes.NewReader(state)), source.Drop(7)); err != nil {
 		t.Fatal(err)
 	}
 	if got := notes(to, "acme", slot) + notes(to, "emca", slot); got != "acmeone\nacmetwo\nemcaone\nemcatwo\n" {

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/localport"
 	"github.com/stead-io/stead/nodesvc/internal/node"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
 	"github.com/stead-io/stead/nodesvc/internal/state/gate"
 	"github.com/stead-io/stead/nodesvc/internal/state/hooks"
 	"github.com/stead-io/stead/nodesvc/internal/state/rooms"
@@ -28,15 +29,18 @@ type hooksMode struct {
 func openHooksMode(env *environment) (mode, error) {
 	slots, err := hooks.Open(hooks.Config{
 		Host: env.forwarder.Host(), Transport: env.forwarder, DataDir: env.config.Node.DataDir, PauseMax: env.config.MovePauseMax,
-		Healthy: env.checker.Passed(), Closing: env.stopping,
+		Healthy: env.checker.Passed(), Closing: env.stopping, Dial: env.forwarder.Dial, AssumeEmpty: env.config.AssumeEmpty,
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &hooksMode{
 		env: env, service: newService(env),
-		attached: attachment{service: slots, state: api.StateHooks},
-		keepers:  gate.Config{MoveGrace: env.config.MoveGrace},
+		attached: attachment{
+			service: slots, state: api.StateHooks,
+			hooks: node.Hooks{OldData: membership.OldData{HeldSlots: slots.HeldSlots}, SlotWatcher: slots},
+		},
+		keepers: gate.Config{MoveGrace: env.config.MoveGrace},
 	}, nil
 }
 

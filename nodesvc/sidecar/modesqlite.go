@@ -59,6 +59,7 @@ func (m *sqliteMode) offer(ctx context.Context, offer sqlite.Offer) error {
 func (m *sqliteMode) attachment() attachment {
 	a := m.store.attach(m)
 	a.hooks.ServiceDir, a.hooks.Files, a.hooks.AuditFiles = m.files.pattern.Root(), m.audits.reporter(), m.audits.auditor.Check
+	a.hooks.OldData.File = m.files.oldFile
 	return a
 }
 

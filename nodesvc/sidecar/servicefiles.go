@@ -24,7 +24,8 @@ type serviceFiles struct {
 	databases   *sqlite.Replicator
 	directories *keyfiles.Keeper // nil: the service has none
 	// all has the databases first: to replicate them, they need the turn of the directories.
-	all []fileKeeper
+	all  []fileKeeper
+	node *node.Node // nil before start
 }
 
 // fileKeeper is what both keepers have in common.
@@ -46,6 +47,7 @@ func (f *serviceFiles) open(env *environment, state *keystate.Store, audits file
 	config := sqlite.Config{
 		Pattern: f.pattern, Local: local, Store: state, Auditor: audits.auditor, DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir),
 		Warn: warnings.Warn, Resolve: warnings.End, Offer: offer, Logger: env.logger,
+		StoreDir: filepath.Join(dataDir, stateDir), HasJoined: func() bool { return f.node.Membership.HasJoined() },
 	}
 	if env.config.Files != "" {
 		pattern, _ := keyfiles.ParsePattern(env.config.Files) // Validate has checked it
@@ -71,12 +73,24 @@ func (f *serviceFiles) open(env *environment, state *keystate.Store, audits file
 
 // start starts the keepers, and returns the gate's keeper of the directories, if there is one.
 func (f *serviceFiles) start(node *node.Node) (directories []gate.Keeper) {
+	f.node = node
 	if f.directories != nil {
 		f.directories.Start(node)
 		directories = append(directories, f.directories)
 	}
 	f.databases.Start(node)
 	return directories
+}
+
+// oldFile is membership.OldData.File. The node calls it only when the service is healthy, so after start.
+func (f *serviceFiles) oldFile(former api.Kind) (path string) {
+	if !former.Serves(api.KindSQLite) {
+		path = f.databases.OldFile()
+	}
+	if path == "" && f.directories != nil && !former.Serves(api.KindSQLiteFiles) {
+		path = f.directories.OldDirectory()
+	}
+	return path
 }
 
 func (f *serviceFiles) holders() (holders []keyHolder) {

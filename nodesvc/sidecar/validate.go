@@ -88,6 +88,9 @@ func (c Config) Validate() error {
 	if c.WarmReplicas && !c.MemoryState {
 		return errors.New("replicas can be kept warm only if the service returns the state of its memory (--memory-state)")
 	}
+	if c.AssumeEmpty && !c.Hooks {
+		return errors.New("--assume-empty is for a service that exports something for an empty slot: it needs --hooks")
+	}
 	if c.MovePauseMax <= 0 {
 		return fmt.Errorf("longest pause of a move %v is not positive", c.MovePauseMax)
 	}

@@ -122,6 +122,10 @@ func (c *counter) hook(w http.ResponseWriter, r *http.Request) {
 	slot := r.PathValue("slot")
 	switch r.Method {
 	case http.MethodGet:
+		if c.slots[slot] == nil {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
 		_ = json.NewEncoder(w).Encode(c.slots[slot]) // the sidecar notices a response that is cut short
 	case http.MethodPut:
 		var counts map[string]int

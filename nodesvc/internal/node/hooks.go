@@ -7,6 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/keys/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/node/membership"
+	"github.com/stead-io/stead/nodesvc/internal/node/nodeslots"
 )
 
 // Hooks is what only Stead's own services tell the node. The sidecar sets most of it, because it has state of keys outside of its store, in
@@ -18,6 +20,11 @@ type Hooks struct {
 	// ServiceDir is the directory in which the service keeps the files of the slots that it serves, if that is not DataDir. Its disk
 	// has a reserve, too. With less space, other replicas serve the slots.
 	ServiceDir string
+
+	// OldData finds what the service has from before Stead.
+	OldData membership.OldData
+	// SlotWatcher learns which slots' state in the service is the cluster's.
+	SlotWatcher nodeslots.Watcher
 
 	// Files returns which files of the service are not replicated, for `stead doctor` and the console. It is called for each heartbeat,
 	// and must not wait. It returns the same pointer until the report changes. Nil: the node reports nothing about files.

@@ -35,6 +35,8 @@ func (n *Node) runSlots(ctx context.Context) {
 		}
 		return
 	}
+	feeder := &nodeslots.ConfigFeeder{Engine: opened.Engine, Watcher: n.config.SlotWatcher, Self: n.self(), Dir: n.dir, Life: n.life, Logger: n.logger}
+	feeder.ReportOpened()
 	n.slots.Opened.Store(opened)
 	if opened.Checks != nil {
 		n.running.Go(func() { n.watchStore(ctx, opened) })
@@ -46,9 +48,8 @@ func (n *Node) runSlots(ctx context.Context) {
 		n.running.Go(func() { opened.Alarms.Runner.Run(ctx) })
 	}
 	n.startPurges(ctx, opened, layout)
-	feeder := &nodeslots.ConfigFeeder{Engine: opened.Engine, Dir: n.dir, Life: n.life, Logger: n.logger}
 	if opened.State == api.StateNone {
-		n.running.Go(func() { feeder.ApplyRings(ctx, n.slots.Ring, n.self()) })
+		n.running.Go(func() { feeder.ApplyRings(ctx, n.slots.Ring) })
 	} else {
 		n.running.Go(func() { _ = n.control.WatchSlots(ctx, feeder.ApplyFeed) })
 	}

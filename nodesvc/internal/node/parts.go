@@ -65,7 +65,7 @@ func (n *Node) newAPI() *nodeapi.Routes {
 
 func (n *Node) membershipConfig() membership.Config {
 	config := membership.Config{
-		Control: n.control, Registration: n.registration, DrainWait: n.config.DrainWait, Accepted: n.recordKind,
+		Control: n.control, Registration: n.registration, DrainWait: n.config.DrainWait, Accepted: n.recordKind, OldData: n.config.oldData(),
 		Conditions: []<-chan struct{}{n.rings.Arrived, n.health.FirstSuccess()},
 		Dir:        n.dir, Slots: n.slots, Life: n.life, Unhealthy: n.unhealthyReason, Limits: n.limits, Enforces: n.config.enforcement(),
 		Served: &n.stats.Served, Meter: n.Limiter.Meter, ReadFiles: n.config.Files, Programs: n.config.Programs, Logger: n.logger,

@@ -56,6 +56,8 @@ type Service struct {
 	WarmReplicas bool
 	// Hooks says that the service can export, import and delete slots.
 	Hooks bool
+	// AssumeEmpty says that it has no state from before, although it exports something for an empty slot.
+	AssumeEmpty bool
 	// MoveWhenIdle is how long a slot must have had no socket or request before it moves, and MoveWaitMax how long it waits for that.
 	// 0: slots do not wait, or without a limit.
 	MoveWhenIdle, MoveWaitMax time.Duration
@@ -92,6 +94,8 @@ func (s Service) validate(state api.State, nodes int) error {
 		return fmt.Errorf("--move-when-idle needs the state hooks, not %s: leave out --state", state)
 	case state != s.State() && state == api.StateManaged:
 		return errors.New("state: managed needs the service's databases (--sqlite) or the state that it returns (--memory-state)")
+	case s.AssumeEmpty && !s.Hooks:
+		return errors.New("--assume-empty needs --hooks")
 	case s.WarmReplicas && !s.MemoryState:
 		return errors.New("warm replicas: the service does not return the state of its memory (--memory-state)")
 	case s.SQLite == "" && (s.Files != "" || len(s.Local) > 0 || s.Caches != nil):
@@ -166,6 +170,9 @@ func (s Service) arguments(node processSpec, common []string) []string {
 	}
 	if s.Hooks {
 		args = append(args, "--hooks")
+	}
+	if s.AssumeEmpty {
+		args = append(args, "--assume-empty")
 	}
 	if s.MoveWhenIdle != 0 {
 		args = append(args, "--move-when-idle="+s.MoveWhenIdle.String())

@@ -42,6 +42,7 @@ func AddFlags(flags *pflag.FlagSet, config *sidecar.Config) *Flags {
 	own.BoolVar(&config.MemoryState, "memory-state", config.MemoryState, "the server returns the state of keys with its responses: it is replicated; for clusters with --state managed")
 	own.BoolVar(&config.WarmReplicas, "warm-replicas", config.WarmReplicas, "with --memory-state, the server also has the state of keys in memory for which its node is a replica: it accepts POST /.stead/apply")
 	own.BoolVar(&config.Hooks, "hooks", config.Hooks, "the server can export, import and delete slots; for clusters with --state hooks")
+	own.BoolVar(&config.AssumeEmpty, "assume-empty", false, "with --hooks, the server has no state from before Stead, although it exports something for an empty slot; imports replace whatever it has")
 	own.DurationVar(&config.MoveWhenIdle, "move-when-idle", 0, "for a server that keeps rooms in memory: a slot moves only when it has had no socket or request for this long, such as 2m; for clusters with --state hooks")
 	own.DurationVar(&config.MoveWaitMax, "move-wait-max", 0, "with --move-when-idle, time after which a slot moves although it is in use, which ends its rooms; by default there is no limit")
 	own.BoolVar(&f.allowKeys, "allow-keys", false, "let the service create, copy and delete any key, and send requests to any key, at STEAD_SIDECAR; on by default, except with --per-key")

@@ -15,6 +15,7 @@
 //
 //   - A new slot begins with all wanted replicas in sync, because all are empty. A slot that was given up begins with one, because a store
 //     may still have its state.
+//   - A service may have data from before Stead. Its node then gets those slots before any plan, or is refused (olddata.go).
 //   - A failover is part of the command that marks a node as down, because a leader could fail between two commands.
 //   - A replica is a node and a store, because a removed disk can come back with old slots.
 //   - A node that is down stays wanted until it is out, so a reboot transfers nothing.

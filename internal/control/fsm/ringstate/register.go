@@ -1,6 +1,7 @@
 package ringstate
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/stead-io/stead/api"
@@ -24,9 +25,21 @@ func (c Register) apply(t *Txn) *api.Problem {
 	if problem := c.Registration.Validate(); problem != nil {
 		return problem
 	}
-	if problem := t.admission().Check(c.Registration); problem != nil {
+	if problem := cmp.Or(t.admission().Check(c.Registration), t.state.CheckOldData(c.Registration)); problem != nil {
 		return problem
 	}
+	held := c.Registration.Holds
+	c.Registration.Holds = nil
+	if problem := c.admit(t); problem != nil {
+		return problem
+	}
+	t.assignHeld(t.Result.Node, held)
+	c.expectReport(t, t.Result.Node)
+	return nil
+}
+
+// admit adds the node, or renews its session.
+func (c Register) admit(t *Txn) *api.Problem {
 	if c.Registration.Source() != "" {
 		t.displace(c.Registration)
 	}
@@ -49,14 +62,13 @@ func (c Register) apply(t *Txn) *api.Problem {
 		t.changes.Add("register", node.Registration.ID, api.ChangePending)
 		t.Result.Node, t.Result.Created = node, true
 	}
-	c.expectReport(t, t.Result.Node)
 	return nil
 }
 
-// isSameProcess reports whether a registration comes from the process that has the node's session.
+// isSameProcess reports whether a registration comes from the process that has the node's session, and has no news.
 func (n *Node) isSameProcess(r api.Registration) bool {
-	hasSession := n.Session != "" && n.Status != api.NodeDown
-	return hasSession && r.Nonce != "" && r.Nonce == n.Registration.Nonce && r.Address == n.Registration.Address
+	was, hasSession := n.Registration, n.Session != "" && n.Status != api.NodeDown
+	return hasSession && r.Nonce != "" && r.Nonce == was.Nonce && r.Address == was.Address && r.Unimported == was.Unimported
 }
 
 // checkReregister refuses a registration under the ID of a registered node, unless it comes from the same process or

@@ -63,7 +63,7 @@ func (c Register) restartSlots(t *Txn, node *Node) (count restartCount) {
 					count.compared++
 					continue
 				}
-				c.recreate(t, number, node)
+				t.assignAlone(number, node)
 				count.recreated++
 			}
 		}
@@ -71,11 +71,11 @@ func (c Register) restartSlots(t *Txn, node *Node) (count restartCount) {
 	return count
 }
 
-// recreate makes a node the only replica of a slot, which begins empty.
-func (Register) recreate(t *Txn, number ring.Slot, node *Node) {
+// assignAlone makes a node the only replica of a slot, which begins with what that node has.
+func (t *Txn) assignAlone(number ring.Slot, node *Node) {
 	slot := t.state.Slots.At(number)
-	empty := ownership.Config[Replica]{Epoch: slot.Epoch + 1, Primary: node.replica(), ISR: node.soleISR()}
-	t.slots.set(number, slot.with(empty, KindAssign, ""))
+	first := ownership.Config[Replica]{Epoch: slot.Epoch + 1, Primary: node.replica(), ISR: node.soleISR()}
+	t.slots.set(number, slot.with(first, KindAssign, ""))
 }
 
 func (Register) recordReplacement(t *Txn, was, is *Node, count restartCount) {

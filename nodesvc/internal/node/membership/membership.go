@@ -33,6 +33,7 @@ type memberState uint8
 
 const (
 	memberWaiting     memberState = iota // for the first ring, a healthy service and, with a Service, open slots
+	memberSurveying                      // for data from before Stead
 	memberRegistering                    // until the control plane accepts the node or refuses it for good
 	memberBeating                        // registered, and sending heartbeats
 	memberStopped                        // the node is leaving, has failed or was refused
@@ -45,6 +46,7 @@ type Config struct {
 	Conditions   []<-chan struct{} // all are closed before the node registers
 	DrainWait    time.Duration     // see nodesvc.Config
 	Accepted     func()            // is called after each registration, before the session begins
+	OldData      OldData
 
 	Dir       *datadir.Dir
 	Slots     *nodeslots.Slots
@@ -81,6 +83,7 @@ type Membership struct {
 	marks      markReport
 	Store      StoreReport
 	older      controlWatch
+	found      findings
 	challenge  uint64        // of the last response to a beat; only run uses it
 	wakeUps    chan struct{} // holds a token after wake
 	leaving    chan struct{} // closed by stop
@@ -127,6 +130,8 @@ func (m *Membership) Run(ctx context.Context) (err error) {
 		switch state {
 		case memberWaiting:
 			state = m.awaitConditions(ctx)
+		case memberSurveying:
+			state, err = m.survey(ctx)
 		case memberRegistering:
 			state, err = m.register(ctx)
 		case memberBeating:
@@ -150,7 +155,7 @@ func (m *Membership) awaitConditions(ctx context.Context) memberState {
 			return memberStopped
 		}
 	}
-	return memberRegistering
+	return memberSurveying
 }
 
 // sendBeats sends heartbeats in the current session until the control plane no longer knows it. A heartbeat that
@@ -182,6 +187,10 @@ func (m *Membership) sendBeats(ctx context.Context) memberState {
 		}
 		if !m.wait(ctx, ticker.C) {
 			return memberStopped
+		}
+		if m.noteImports() {
+			m.Logger.Info("no file from before Stead is left; other nodes can join")
+			return memberRegistering
 		}
 	}
 }

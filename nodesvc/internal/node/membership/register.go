@@ -23,7 +23,7 @@ const (
 // FinalRefusals are problems that every further attempt with the same registration would get again.
 var FinalRefusals = []api.Code{
 	api.CodeInvalid, api.CodeNodeIDInUse, api.CodeNodeRemoved, api.CodeAddressRefused, api.CodeStaleBoot,
-	api.CodeServiceMismatch, api.CodeUnsupported, api.CodeWrongCluster, api.CodeForbidden,
+	api.CodeServiceMismatch, api.CodeUnsupported, api.CodeWrongCluster, api.CodeForbidden, api.CodeExistingData,
 }
 
 // PassingRefusals are problems that may end soon: when the control plane marks a predecessor as down, or the next ring arrives.
@@ -39,6 +39,7 @@ func (m *Membership) register(ctx context.Context) (memberState, error) {
 		case err == nil:
 			m.compareRegistered(registered.Version, seen)
 			m.compareZone(registered.Node.Zone)
+			m.found.held = nil
 			m.Accepted()
 			return m.beginSession(ctx, registered), nil
 		case m.isOlderStart(registration, err):
@@ -47,7 +48,7 @@ func (m *Membership) register(ctx context.Context) (memberState, error) {
 			}
 			continue
 		case m.isFinal(err, time.Since(began)):
-			return memberStopped, fmt.Errorf("cannot join as node %s: %w", registration.ID, err)
+			return memberStopped, fmt.Errorf("cannot join as node %s: %w", registration.ID, m.found.explain(err))
 		}
 		m.logRepeated("cannot register yet, retrying", attempt, err)
 		if next := m.registerAfter(ctx, RegisterDelay(attempt)); next != memberRegistering {
@@ -68,6 +69,7 @@ func (m *Membership) compareZone(kept string) {
 func (m *Membership) newRegistration() api.Registration {
 	registration := m.Registration
 	registration.Reports, registration.Mark = true, m.mark().Value()
+	registration.Holds, registration.Unimported = m.found.held, m.found.file != ""
 	if opened := m.Slots.Replicated(); opened != nil {
 		registration.State = opened.State
 	}

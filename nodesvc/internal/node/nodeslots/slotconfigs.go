@@ -13,10 +13,52 @@ import (
 
 // ConfigFeeder passes the configurations of slots to the engine.
 type ConfigFeeder struct {
-	Engine Engine
-	Dir    *datadir.Dir
-	Life   *lifecycle.Lifecycle
-	Logger *slog.Logger
+	Engine  Engine
+	Watcher Watcher // may be nil
+	Self    api.Replica
+	Dir     *datadir.Dir
+	Life    *lifecycle.Lifecycle
+	Logger  *slog.Logger
+}
+
+// Watcher is a service that may also have state that is not the cluster's. It has to know of which slots the state is.
+type Watcher interface {
+	// Opened gets the slots that the store has at its start, before another node can send one.
+	Opened([]api.Slot) error
+	// Assigned gets slots before the node becomes their primary. It may get a slot again.
+	Assigned([]api.Slot) error
+}
+
+// ReportOpened tells the Watcher of the slots in the store.
+func (f *ConfigFeeder) ReportOpened() {
+	if f.Watcher == nil {
+		return
+	}
+	var slots []api.Slot
+	for _, held := range f.Engine.Slots() {
+		slots = append(slots, held.Slot)
+	}
+	f.warnIfUnrecorded(f.Watcher.Opened(slots))
+}
+
+func (f *ConfigFeeder) reportAssigned(feed api.SlotFeed) {
+	if f.Watcher == nil {
+		return
+	}
+	var slots []api.Slot
+	for _, config := range feed.Slots {
+		if config.PrimaryReplica() == f.Self {
+			slots = append(slots, config.Slot)
+		}
+	}
+	f.warnIfUnrecorded(f.Watcher.Assigned(slots))
+}
+
+// warnIfUnrecorded only logs, because a node with a full disk must still serve its slots and hand them over.
+func (f *ConfigFeeder) warnIfUnrecorded(err error) {
+	if err != nil {
+		f.Logger.Warn("cannot record which slots the node has", "error", err)
+	}
 }
 
 // ApplyFeed passes configurations from the control plane to the engine.
@@ -30,18 +72,19 @@ func (f *ConfigFeeder) ApplyFeed(feed api.SlotFeed) {
 		f.Life.Fail(datadir.ErrRebuilt)
 		return
 	}
+	f.reportAssigned(feed)
 	f.Engine.ApplyConfigs(feed)
 }
 
 // ApplyRings derives the engine's slot configurations from each new ring: with state none there are no others.
-func (f *ConfigFeeder) ApplyRings(ctx context.Context, rings *knownring.Holder, self api.Replica) {
+func (f *ConfigFeeder) ApplyRings(ctx context.Context, rings *knownring.Holder) {
 	var applied *ring.View
 	for {
 		now := rings.WaitFor(ctx, func(s *knownring.Ring) bool { return s.View != nil && s.View != applied })
 		if ctx.Err() != nil {
 			return
 		}
-		f.Engine.ApplyConfigs(feedOf(applied, now.View, self))
+		f.Engine.ApplyConfigs(feedOf(applied, now.View, f.Self))
 		applied = now.View
 	}
 }

@@ -1,5 +1,8 @@
 // Package hooks moves the slots of a service that keeps its state itself, and exports, imports and deletes slots over HTTP. It owns
 // those requests, and the file with the position of each restored slot. It replicates nothing.
+//
+// Invariant: the service is never told to replace or delete state that Stead has not seen. A slot is seen once this node has served it,
+// or has found it empty before an import (olddata.go, seenfile.go).
 package hooks
 
 import (
@@ -7,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -24,6 +28,7 @@ const slotsPath = "/.stead/slots/"
 // Files in the data directory.
 const (
 	appliedName   = "hooks.json"
+	seenName      = "hooks.seen"
 	importPattern = "import-*"
 )
 
@@ -46,12 +51,15 @@ var (
 // no records: the service changes its state when it handles requests. Service only stores the position in the log that a slot has
 // after an operator has restored it.
 type Service struct {
-	base     string // URL of slotsPath
-	client   *http.Client
-	pauseMax time.Duration
-	healthy  <-chan struct{} // closed when the service was healthy for the first time: before that it may not listen
-	closing  <-chan struct{}
-	dir      string // for temporary files of imports; empty: the system's directory
+	base         string // URL of slotsPath
+	client       *http.Client
+	prober       *prober
+	assumesEmpty bool
+	seen         *seenFile
+	pauseMax     time.Duration
+	healthy      <-chan struct{} // closed when the service was healthy for the first time: before that it may not listen
+	closing      <-chan struct{}
+	dir          string // for temporary files of imports; empty: the system's directory
 
 	mu      sync.Mutex
 	applied *appliedFile
@@ -59,19 +67,21 @@ type Service struct {
 
 // Config configures a Service.
 type Config struct {
-	Host      string            // of the service
-	Transport http.RoundTripper // reaches the service
-	DataDir   string            // empty: nothing is stored
-	PauseMax  time.Duration     // how long exporting a slot may take
-	Healthy   <-chan struct{}   // closed when the service was healthy for the first time
-	Closing   <-chan struct{}   // closed when the sidecar begins to stop
+	Host        string                                  // of the service
+	Transport   http.RoundTripper                       // reaches the service
+	Dial        func(context.Context) (net.Conn, error) // connects to it
+	AssumeEmpty bool                                    // what the service exports for a slot that is not seen is no state
+	DataDir     string                                  // empty: nothing is stored
+	PauseMax    time.Duration                           // how long exporting a slot may take
+	Healthy     <-chan struct{}                         // closed when the service was healthy for the first time
+	Closing     <-chan struct{}                         // closed when the sidecar begins to stop
 }
 
 // Open returns the Service. It deletes temporary files that were left by a crash.
 func Open(config Config) (*Service, error) {
-	dir, appliedPath := config.DataDir, ""
+	dir, appliedPath, seenPath := config.DataDir, "", ""
 	if dir != "" {
-		appliedPath = filepath.Join(dir, appliedName)
+		appliedPath, seenPath = filepath.Join(dir, appliedName), filepath.Join(dir, seenName)
 		imports, _ := filepath.Glob(filepath.Join(dir, importPattern)) // the pattern is valid
 		for _, path := range imports {
 			if err := os.Remove(path); err != nil {
@@ -83,7 +93,12 @@ func Open(config Config) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
+	seen, err := openSeen(seenPath)
+	if err != nil {
+		return nil, err
+	}
 	return &Service{
+		prober: newProber(config.Dial), assumesEmpty: config.AssumeEmpty, seen: seen,
 		base: "http://" + config.Host + slotsPath, client: &http.Client{Transport: config.Transport},
 		pauseMax: config.PauseMax, healthy: config.Healthy, closing: config.Closing, dir: dir, applied: applied,
 	}, nil
@@ -106,7 +121,8 @@ func (h *Service) Snapshot(slot api.Slot, w io.Writer) error {
 }
 
 func (h *Service) export(slot api.Slot, w io.Writer, timeout time.Duration) (size int64, err error) {
-	err = h.callService(http.MethodGet, slot, nil, 0, timeout, func(response *http.Response) (err error) {
+	call := hookCall{client: h.client, method: http.MethodGet, slot: slot, timeout: timeout}
+	call.read = func(response *http.Response) (err error) {
 		if response.StatusCode == http.StatusNoContent || response.StatusCode == http.StatusNotFound {
 			return nil
 		}
@@ -115,7 +131,8 @@ func (h *Service) export(slot api.Slot, w io.Writer, timeout time.Duration) (siz
 		}
 		size, err = io.Copy(w, response.Body)
 		return err
-	})
+	}
+	err = h.callService(context.Background(), call)
 	return size, err
 }
 
@@ -124,6 +141,9 @@ func (h *Service) Restore(slot api.Slot, r io.Reader) error { return h.RestoreAt
 
 // RestoreAt first writes the state to a temporary file, to send it with its length. Not every server accepts a body without one.
 func (h *Service) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
+	if err := h.claim(slot); err != nil {
+		return fmt.Errorf("cannot import slot %d: %w", slot, err)
+	}
 	file, err := os.CreateTemp(h.dir, importPattern)
 	if err != nil {
 		return fmt.Errorf("cannot import slot %d: %w", slot, err)
@@ -146,11 +166,14 @@ func (h *Service) importSlot(slot api.Slot, state io.Reader, length int64) error
 	if length == 0 {
 		return h.delete(slot)
 	}
-	return h.callService(http.MethodPut, slot, state, length, hookTimeout, nil)
+	return h.callService(context.Background(), hookCall{client: h.client, method: http.MethodPut, slot: slot, body: state, length: length, timeout: hookTimeout})
 }
 
-// Drop has the service delete the slot.
+// Drop has the service delete the slot, unless Stead has never seen it.
 func (h *Service) Drop(slot api.Slot) error {
+	if !h.mayReplace(slot) {
+		return h.setApplied(slot, 0)
+	}
 	if err := h.delete(slot); err != nil {
 		return fmt.Errorf("cannot delete slot %d: %w", slot, err)
 	}
@@ -158,7 +181,7 @@ func (h *Service) Drop(slot api.Slot) error {
 }
 
 func (h *Service) delete(slot api.Slot) error {
-	return h.callService(http.MethodDelete, slot, nil, 0, hookTimeout, nil)
+	return h.callService(context.Background(), hookCall{client: h.client, method: http.MethodDelete, slot: slot, timeout: hookTimeout})
 }
 
 // Applied implements nodesvc.Durable.
@@ -176,52 +199,3 @@ func (h *Service) setApplied(slot api.Slot, seq ownership.Seq) error {
 
 // Sync does nothing: a service responds to an import only after the state is on disk.
 func (h *Service) Sync() error { return nil }
-
-// awaitHealthy waits until the service has been healthy for the first time. It returns false if the sidecar is closed before that.
-func (h *Service) awaitHealthy() bool {
-	select {
-	case <-h.healthy:
-		return true
-	default:
-	}
-	select {
-	case <-h.healthy:
-		return true
-	case <-h.closing:
-		return false
-	}
-}
-
-// callService sends the service a request for a slot. read, if it is not nil, reads the response. It gets a 404 too, unless the
-// method is PUT.
-func (h *Service) callService(method string, slot api.Slot, body io.Reader, length int64, timeout time.Duration, read func(*http.Response) error) error {
-	if !h.awaitHealthy() {
-		return errors.New("the sidecar was closed before the service was healthy")
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	if body != nil {
-		body = io.NopCloser(body) // the caller closes it
-	}
-	request, err := http.NewRequestWithContext(ctx, method, fmt.Sprint(h.base, slot), body)
-	if err != nil {
-		return err
-	}
-	request.ContentLength = length
-	request.Header.Set(api.HeaderSlot, fmt.Sprint(slot))
-	response, err := h.client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	notFound := response.StatusCode == http.StatusNotFound && method != http.MethodPut
-	if response.StatusCode/100 != 2 && !notFound {
-		text, _ := io.ReadAll(io.LimitReader(response.Body, errorBodyMax))
-		return fmt.Errorf("%s %s%d returned %s: %s", method, slotsPath, slot, response.Status, text)
-	}
-	if read != nil {
-		return read(response)
-	}
-	_, _ = io.CopyN(io.Discard, response.Body, drainMax) // so that the connection can be used again
-	return nil
-}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/forward"
 	"github.com/stead-io/stead/tests/wait"
@@ -24,10 +25,15 @@ var (
 // newHooks returns the hooks of a service that listens already.
 func newHooks(t *testing.T, address string) *Service {
 	t.Helper()
+	return openHooks(t, address, t.TempDir())
+}
+
+func openHooks(t *testing.T, address, dataDir string) *Service {
+	t.Helper()
 	healthy, transport := make(chan struct{}), forward.New(address)
 	close(healthy)
 	t.Cleanup(transport.Close)
-	h, err := Open(Config{Host: address, Transport: transport, DataDir: t.TempDir(), PauseMax: wait.Limit, Healthy: healthy})
+	h, err := Open(Config{Host: address, Transport: transport, Dial: transport.Dial, DataDir: dataDir, PauseMax: wait.Limit, Healthy: healthy})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,6 +47,7 @@ func TestHooksErrors(t *testing.T) {
 		server := httptest.NewServer(serve)
 		defer server.Close()
 		h := newHooks(t, strings.TrimPrefix(server.URL, "http://"))
+		h.assumesEmpty = true
 		if err := do(h); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
@@ -98,7 +105,7 @@ func TestHooksRequests(t *testing.T) {
 	}))
 	defer server.Close()
 	h := newHooks(t, strings.TrimPrefix(server.URL, "http://"))
-	if err := errors.Join(h.Restore(12, strings.NewReader("state")), h.Drop(4095), h.Snapshot(0, io.Discard)); err != nil {
+	if err := errors.Join(h.Assigned([]api.Slot{12, 4095}), h.Restore(12, strings.NewReader("state")), h.Drop(4095), h.Snapshot(0, io.Discard)); err != nil {
 		t.Fatal(err)
 	}
 	mu.Lock()

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -68,6 +70,8 @@ type Keeper struct {
 	running sync.WaitGroup
 	closed  sync.Once
 
+	unstored []string // keys that had files at the start, see OldDirectory
+
 	// Only placeSlots uses these.
 	placedEpochs map[api.Slot]api.Epoch // in which slots were placed
 	placedRoots  uint64                 // rootsLost then
@@ -119,6 +123,7 @@ func Open(config Config) (_ *Keeper, err error) {
 		return nil, err
 	}
 	k.tree.Drain()
+	k.unstored = slices.Collect(maps.Keys(k.found))
 	k.patient, k.Abandon = context.WithCancel(context.Background())
 	k.open, k.close = context.WithCancel(k.patient)
 	return k, nil

@@ -78,7 +78,7 @@ func (k *Keeper) examineFound() {
 			return
 		case k.node.Owns(slot):
 			k.placeKey(name)
-		case !localdirs.HasLeft(k.node, slot):
+		case !k.node.IsRegistered() || !localdirs.HasLeft(k.node, slot):
 			continue
 		case !k.dirs.Placer.WasPlaced(slot, []byte(name)):
 			k.config.Warn(api.FileWarning{

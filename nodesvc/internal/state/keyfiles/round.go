@@ -46,10 +46,15 @@ func (k *key) work() (err error) {
 	}
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if api.CodeOf(holdErr) == api.CodeNotOwner && localdirs.HasLeft(k.keeper.node, k.slot()) {
+	if api.CodeOf(holdErr) == api.CodeNotOwner && k.hasLeft() {
 		return k.round(new(hurry), k.divert)
 	}
 	return k.round(new(hurry), func(change) error { return holdErr })
+}
+
+// hasLeft reports whether another node serves the key. A node that may yet be refused changes no files for that reason.
+func (k *key) hasLeft() bool {
+	return k.keeper.node.IsRegistered() && localdirs.HasLeft(k.keeper.node, k.slot())
 }
 
 // serve runs a round that replicates what the service has changed. The caller has the turn, and holds the slot.

@@ -50,6 +50,8 @@ type testNode struct {
 	data, dir string
 	store     *keystate.Store
 	auditor   *audit.Auditor
+	storeDir  string      // empty: no file is older than the store
+	isJoining atomic.Bool // see Config.HasJoined
 
 	warned   sync.Mutex
 	warnings []api.FileWarning
@@ -95,6 +97,7 @@ func (n *testNode) start() {
 	n.Replicator, err = New(Config{
 		Pattern: pattern, Local: local, Store: n.store, DataDir: n.dir, Aside: filepath.Join(n.dir, "aside"), Logger: slog.New(slog.DiscardHandler),
 		Auditor: n.auditor, Warn: n.warn, Resolve: func(string) {},
+		StoreDir: n.storeDir, HasJoined: func() bool { return !n.isJoining.Load() },
 		Offer: func(ctx context.Context, offer Offer) error {
 			return n.nodeOf(n.view.Slot(offer.Key)).Adopt(ctx, offer)
 		},

@@ -68,7 +68,7 @@ func (k *keyFiles) divert(ctx context.Context, c *change) (again, hasArrived boo
 func (d *database) leaveForeign(c *change) {
 	events := d.eventsSoFar()
 	if c.hasWrites && events.all != d.covered.all {
-		const reason = "it was there before the sidecar started, and another node serves its key"
+		const reason = "it was there before the sidecar started, and is not the cluster's"
 		d.replicator.warner.inPlace(d.path, reason, remedyImport)
 		d.key.lose(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, reason))
 	}

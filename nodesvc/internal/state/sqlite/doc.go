@@ -49,6 +49,7 @@
 //	  backlog.go              the keys with events, and who waits for them
 //	  tenure.go               which slots have their files here
 //	  stock.go                the files from before this process
+//	  oldfiles.go             those of them that have data from before Stead
 //	  deletion.go, orphan.go  waves of deletions, and deleted files that are still open
 //	  openfiles.go            how many databases are open, and which closes next
 //	  unmatched.go            written files that are no databases

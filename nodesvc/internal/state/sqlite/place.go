@@ -77,6 +77,9 @@ func (d *database) wake(held context.Context) error {
 // place makes the files equal to the replicated state, except for new commits. The caller has the turn.
 func (k *keyFiles) place(wait time.Duration) error {
 	r := k.replicator
+	if err := k.checkOldFiles(); err != nil {
+		return err
+	}
 	r.mu.Lock()
 	unplacings := k.unplacings
 	r.mu.Unlock()

@@ -56,20 +56,23 @@ func (noFiles) Flush(context.Context, api.Slot)       {}
 
 // Config configures a Replicator.
 type Config struct {
-	Pattern dbpath.Pattern
-	Local   dbpath.Local
-	Files   Files           // nil: there are none
-	Store   *keystate.Store // the node's Service
-	Auditor *audit.Auditor
-	DataDir string // the sidecar's; it is left out if it is in the service's directory
-	Aside   string // directory for files whose bytes the replicas do not have
+	Pattern  dbpath.Pattern
+	Local    dbpath.Local
+	Files    Files           // nil: there are none
+	Store    *keystate.Store // the node's Service
+	Auditor  *audit.Auditor
+	DataDir  string // the sidecar's; it is left out if it is in the service's directory
+	StoreDir string // the directory of Store. No sidecar with this store has written a file that is older
+	Aside    string // directory for files whose bytes the replicas do not have
 	// Warn tells the operator of a file whose bytes are not replicated. It is called often, and must not wait.
 	Warn func(api.FileWarning)
 	// Resolve says that the writes in a file are replicated by now, of which Warn was told while the file stayed in its place.
 	Resolve func(path string)
 	// Offer calls Adopt on the node that serves a key, and returns its error. If that node cannot be reached, the error is retryable.
-	Offer  func(context.Context, Offer) error
-	Logger *slog.Logger
+	Offer func(context.Context, Offer) error
+	// HasJoined reports whether the node has registered, and the cluster waits for none of its old files.
+	HasJoined func() bool
+	Logger    *slog.Logger
 }
 
 // Replicator replicates the databases of a service.
@@ -220,6 +223,7 @@ func (r *Replicator) Close() {
 	r.running.Wait()
 	if r.node != nil {
 		r.finishKeys()
+		r.noteStop()
 	}
 	r.Abandon()
 	_ = r.tree.Close() // nothing is lost by an error

@@ -153,10 +153,16 @@ func (k *keyFiles) delayed(c *change, cause error) {
 	}
 }
 
-// leavesAlone reports whether all that the key has are files from before the start, which no request has asked for. They stay as they
-// are, for stead import.
+// leavesAlone reports whether the key has an old file, or only foreign ones that no request has asked for. They stay as they are, for
+// stead import.
 func (k *keyFiles) leavesAlone(c *change) (bool, error) {
 	r := k.replicator
+	if k.checkOldFiles() != nil {
+		for _, d := range k.list() {
+			d.leaveForeign(c)
+		}
+		return true, nil
+	}
 	r.mu.Lock()
 	mayStay := len(r.foreign[string(k.key)]) > 0 && len(k.visits) == 0
 	r.mu.Unlock()

@@ -43,15 +43,15 @@ func (r *Replicator) takeStock() error {
 		e.State, e.IsUnseen = r.state, e.UsedAt != 0 || stamp != e.Mark.Stamp
 		r.ledger.Put(name, e)
 	}
-	if err := r.recognize(unknown); err != nil {
+	if err := errors.Join(r.recognize(unknown), r.takeAdded(unknown)); err != nil {
 		return fmt.Errorf("cannot compare the service's directory with the replicated state: %w", err)
 	}
 	for _, found := range unknown {
 		r.foreign[string(found.Key)] = append(r.foreign[string(found.Key)], found.File)
 	}
 	if len(unknown) > 0 {
-		r.logger.Warn("the service's directory has databases that this node has no replica of; each is set aside when its key is used here. "+
-			"After an upgrade they are usually outdated; stead import brings in those that the cluster lacks", "count", len(unknown), "pattern", r.config.Pattern.String())
+		r.logger.Warn("the service's directory has databases that this node has no replica of; stead import brings in those that the cluster lacks",
+			"count", len(unknown), "pattern", r.config.Pattern.String())
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// TestFileFromBeforeTheStart is not adopted. It stays until its key is used, and is then set aside with all its rows, whatever it is.
-func TestFileFromBeforeTheStart(t *testing.T) {
+// TestFileLeftByACrash is not adopted. It stays until its key is used, and is then set aside with all its rows, whatever it is.
+func TestFileLeftByACrash(t *testing.T) {
 	for _, kind := range []string{"closed", "open", "link", strings.Repeat("long é", 34)} {
 		t.Run(kind[:4], func(t *testing.T) {
 			target := filepath.Join(t.TempDir(), "target")

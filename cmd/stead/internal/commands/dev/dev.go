@@ -73,7 +73,7 @@ var devFlagGroups = []cli.FlagGroup{
 	service.PerKeyFlagGroup,
 	service.IsolationFlagGroup,
 	service.SQLiteFlagGroup,
-	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks"},
+	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks assume-empty"},
 	service.RoomsFlagGroup,
 	{Title: "Flags for the cluster", Names: "nodes proxies members replicas slots state cache no-key ports"},
 }

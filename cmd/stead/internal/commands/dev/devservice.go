@@ -93,7 +93,7 @@ func serviceOf(given sidecar.Config, hasMoveGrace bool) dev.Service {
 		HealthPath: given.HealthPath, AllowKeys: given.AllowKeys,
 		SQLite: given.SQLite, Files: given.Files, Local: given.Local, Caches: given.Caches,
 		MemoryState: given.MemoryState, WarmReplicas: given.WarmReplicas,
-		Hooks: given.Hooks, MoveWhenIdle: given.MoveWhenIdle, MoveWaitMax: given.MoveWaitMax,
+		Hooks: given.Hooks, AssumeEmpty: given.AssumeEmpty, MoveWhenIdle: given.MoveWhenIdle, MoveWaitMax: given.MoveWaitMax,
 	}
 	if hasMoveGrace {
 		described.MoveGrace = &given.MoveGrace

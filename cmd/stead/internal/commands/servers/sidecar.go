@@ -25,7 +25,7 @@ var sidecarFlagGroups = []cli.FlagGroup{
 	service.PerKeyFlagGroup,
 	service.IsolationFlagGroup,
 	service.SQLiteFlagGroup,
-	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks move-pause-max"},
+	{Title: "Flags for state in memory, and for hooks", Names: "memory-state warm-replicas hooks assume-empty move-pause-max"},
 	service.RoomsFlagGroup,
 	{Title: "Flags for the server", Names: "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen state-secret allow-keys try-first"},
 	daemon.PlaceFlagGroup,

@@ -45,7 +45,7 @@ const (
 	initClusterFlags = "no-key state replicas slots service"
 	initACMEFlags    = "acme-email acme-url acme-ca acme-dns dns-listen dns-zone"
 	initBucketFlags  = "archive-credentials-file archive-metadata-credentials"
-	initServiceFlags = "health memory-state warm-replicas hooks move-when-idle move-wait-max move-grace allow-keys"
+	initServiceFlags = "health memory-state warm-replicas hooks assume-empty move-when-idle move-wait-max move-grace allow-keys"
 )
 
 var initSections = map[string][]string{
