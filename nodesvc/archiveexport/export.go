@@ -30,6 +30,7 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/nodesvc/internal/archiving/replay"
 )
 
@@ -130,7 +131,10 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	open, err := scratchOf(cluster.Kind, e.view)
 	if err == nil {
-		err = durable.MakeDirectories(config.Dir, 0o755)
+		err = exposure.Check(config.Dir)
+	}
+	if err == nil {
+		err = durable.MakeDirectories(config.Dir, 0o700)
 	}
 	if err != nil {
 		return Result{}, err

@@ -3,7 +3,9 @@ package sidecar
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"os"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/perkey"
@@ -30,6 +32,9 @@ type Means = perkey.Means
 // ErrNoIsolation is wrapped by the error of Isolate on a machine that cannot isolate programs, in a cluster that demands it.
 var ErrNoIsolation = perkey.ErrNoIsolation
 
+// ErrRoot is wrapped by the error of Open if root has started the sidecar, and programs cannot run as another user.
+var ErrRoot = perkey.ErrRoot
+
 // Isolate returns the Config with the isolation that its cluster has by default, except for some means. Before a node's first
 // registration, it waits for the control plane. It changes nothing without PerKey.
 func (c Config) Isolate(ctx context.Context, declined Means) (Config, error) {
@@ -40,7 +45,7 @@ func (c Config) Isolate(ctx context.Context, declined Means) (Config, error) {
 	if err != nil {
 		return c, err
 	}
-	settings, err := perkey.Choice{Custom: custom, Declined: declined, Command: c.Command}.ChooseIsolation(*c.PerKey)
+	settings, err := perkey.Choice{Custom: custom, Declined: declined, Command: c.Command, IsRoot: os.Geteuid() == 0}.ChooseIsolation(*c.PerKey)
 	if err != nil {
 		return c, err
 	}
@@ -56,23 +61,41 @@ func (c Config) Isolate(ctx context.Context, declined Means) (Config, error) {
 	return c, nil
 }
 
-// BestIsolation is for a new cluster on this machine. If Isolate would fail, it returns the reason, and settings with the best partial
-// isolation.
+// BestIsolation is for stead dev. If a sidecar of a new cluster would refuse to start on this machine, it returns the reason, and settings
+// with the best isolation that works.
 func BestIsolation(settings PerKey, declined Means, command []string) (best PerKey, lack error) {
-	_, lack = perkey.Choice{Custom: node.Custom{Isolates: true}, Declined: declined, Command: command}.ChooseIsolation(settings)
+	choice := perkey.Choice{Custom: node.Custom{Isolates: true}, Declined: declined, Command: command, IsRoot: os.Geteuid() == 0}
+	try := func(s PerKey) error {
+		chosen, err := choice.ChooseIsolation(s)
+		if err != nil || !chosen.HasOtherUser {
+			return err
+		}
+		if err := perkey.TryIsolation(chosen); err != nil {
+			return fmt.Errorf("%w: %w", ErrNoIsolation, err)
+		}
+		return nil
+	}
+	lack = try(settings)
 	if !errors.Is(lack, ErrNoIsolation) {
 		return settings, nil
 	}
-	works := func(s PerKey) bool { return perkey.TryIsolation(s) == nil }
-	settings.NoIsolation = true
-	switch {
-	case settings.Sandbox || settings.Confine:
-	case !declined.Sandbox && works(PerKey{Sandbox: true}):
-		settings.Sandbox = true
-	case !declined.Confine && works(PerKey{Confine: true}):
-		settings.Confine = true
-	default:
-		settings.ConfineFiles = works(PerKey{ConfineFiles: true})
+	for _, weaker := range []Means{perkey.SharedNetwork, perkey.OnlyConfined} {
+		if !weaker.Overlaps(declined) && try(settings.With(weaker)) == nil {
+			return settings.With(weaker), lack
+		}
 	}
-	return settings, lack
+	return partialIsolation(settings, declined), lack
+}
+
+// partialIsolation returns settings with NoIsolation, and with as many means as work.
+func partialIsolation(settings PerKey, declined Means) PerKey {
+	settings.NoIsolation = true
+	for _, means := range []Means{perkey.OwnNetwork, perkey.SharedNetwork, {Sandbox: true}, perkey.OnlyConfined} {
+		more := settings.With(means)
+		if !means.Overlaps(declined) && more.CheckIsolation() == nil && perkey.TryIsolation(more) == nil {
+			return more
+		}
+	}
+	settings.ConfineFiles = perkey.TryIsolation(PerKey{ConfineFiles: true}) == nil
+	return settings
 }

@@ -13,6 +13,7 @@ import (
 
 	ll "github.com/landlock-lsm/go-landlock/landlock/syscall"
 
+	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -75,7 +76,31 @@ func TestIsolatedWithoutFlags(t *testing.T) {
 	f("sandbox+own-network")
 	f("sandbox+own-network", "--sandbox")
 	f("sandbox+confine", "--own-network=false")
-	f("confine", "--sandbox=false")
+	f("confine", "--confine")
+}
+
+// TestSavedDataStaysPrivate: a program gets no export that lies beside its script, and commands know that it reads there.
+func TestSavedDataStaysPrivate(t *testing.T) {
+	c, out := startEval(t, "{port}"), t.TempDir()
+	c.eval("bob", `open(os.environ["DATA"] + "/list", "w").write("salaries")`)
+	stead(t, c.Cluster, "export", "bob", "--directories", out+"/{key}/")
+	cluster.Give(t, out+"/bob", out+"/bob/list")
+	if err := os.Rename(out+"/bob", c.code+"/bob"); err != nil {
+		t.Fatal(err)
+	}
+	c.restart("--shared", c.code)
+	c.await("acme", "1", "1")
+	c.denies("acme", `open("`+c.code+`/bob/list").read()`)
+
+	c.write("log", "")
+	file, err := os.OpenFile(c.code+"/log", os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if exposure.CheckOutput(file) == nil {
+		t.Error("a command would write a key's log beside the script")
+	}
 }
 
 // TestNoIsolationMustBeSaid: a node without any isolation does not start unless the operator says so, also as the cluster's second node.
@@ -83,7 +108,7 @@ func TestNoIsolationMustBeSaid(t *testing.T) {
 	t.Parallel()
 	c := newEvalCluster(t)
 	for _, id := range []string{"n1", "n2"} {
-		args := c.sidecarArgs("{port}", []string{"--sandbox=false", "--confine=false", "--id", id, "--data-dir", c.Dir(id)})
+		args := c.sidecarArgs("{port}", []string{"--sandbox=false", "--id", id, "--data-dir", c.Dir(id)})
 		c.sidecar = c.Run(t, id, cluster.Binary(t), args...)
 		if c.sidecar.Ended() == 0 || !strings.Contains(c.sidecar.Output(), "add --no-isolation") {
 			t.Fatal(c.sidecar.Output())
@@ -105,7 +130,7 @@ func TestUpgradedSidecarLosesLittle(t *testing.T) {
 	ofBob := c.eval("bob", `os.environ["DATA"]`)
 	c.sidecar.Stop()
 	identity, err := os.ReadFile(c.Dir("n1") + "/store.json")
-	earlier := bytes.Replace(identity, []byte(",\n\t\"isolates\": true"), nil, 1)
+	earlier := bytes.Replace(identity, []byte(",\n\t\"isolates\": true,\n\t\"isolation\": \"none\""), nil, 1)
 	if err := errors.Join(err, os.WriteFile(c.Dir("n1")+"/store.json", earlier, 0o600)); err != nil || len(earlier) == len(identity) {
 		t.Fatal(err, string(identity))
 	}

@@ -19,7 +19,7 @@ var etcd = program{
 	newUser:   func(c *client) user { return etcdUser{c} },
 }
 
-// etcdMember has a Unix socket for peers, because a confined program has only one port.
+// etcdMember has a Unix socket for peers, so that copies on one machine need no further port.
 const etcdMember = "--name only --initial-cluster only=unix://peer:0 --initial-advertise-peer-urls unix://peer:0"
 
 type etcdUser struct{ *client }

@@ -97,7 +97,7 @@ func initArgs(p program, shared, archive string) []string {
 	if p.health != "" {
 		args = append(args, "--health", p.health)
 	}
-	return slices.Concat(args, p.flags, []string{"--shared", shared, "--env", "SHARED=" + shared, "--", "sh", shared + "/serve"})
+	return slices.Concat(args, p.flags, []string{"--env", "SHARED=" + shared, "--", "sh", shared + "/serve"})
 }
 
 func (s *site) startNode(id string, settings []string) {

@@ -11,7 +11,6 @@ var victoriaMetrics = program{
 	serve: `
 		exec victoria-metrics -httpListenAddr 127.0.0.1:$PORT -storageDataPath $DATA/storage \
 			-retentionPeriod 50y -memory.allowedBytes 64MiB -loggerLevel WARN`,
-	flags:     []string{"--more-ports"}, // for vmbackup and vmrestore
 	noteBytes: 2 << 10,
 	savesLate: true,
 	newUser:   func(c *client) user { return &victoriaMetricsUser{client: c} },

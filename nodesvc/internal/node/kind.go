@@ -19,7 +19,7 @@ func (c Config) withKind(registration api.Registration) api.Registration {
 
 // recordKind is called after each registration. The node also works without the record, for example on a full disk.
 func (n *Node) recordKind() {
-	if err := n.dir.RecordKind(n.config.kind(), n.config.Meta[api.MetaIsolation] != ""); err != nil {
+	if err := n.dir.RecordKind(n.config.kind(), n.config.Meta[api.MetaIsolation]); err != nil {
 		n.logger.Warn("cannot record the kind of service in the data directory", "error", err)
 	}
 }

@@ -112,7 +112,7 @@ var features = map[string]feature{
 		always: "IsolatedWithoutFlags OwnNetwork Shell UsageAndLogsOutlast",
 		files:  "isolation sandbox tenants network shell usage*",
 		source: "nodesvc/internal/hosting/perkey nodesvc/internal/hosting/program nodesvc/internal/hosting/network " +
-			"nodesvc/internal/hosting/keyusage nodesvc/internal/hosting/keylog nodesvc/internal/supervision/process",
+			"nodesvc/internal/hosting/keyusage nodesvc/internal/hosting/keylog nodesvc/internal/supervision/process internal/exposure",
 	},
 	"images": {
 		always: "ImageRuns",

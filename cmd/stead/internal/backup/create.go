@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -56,12 +57,16 @@ func Create(ctx context.Context, config Config, path string) (Manifest, error) {
 
 // begin writes a manifest without slots, by which the next run recognizes the directory if this one is interrupted.
 func (t *backupRun) begin() error {
+	if err := exposure.Check(string(t.dir)); err != nil {
+		return err
+	}
 	if err := durable.MakeDirectories(string(t.dir), 0o700); err != nil {
 		return err
 	}
 	if err := t.checkDirectory(); err != nil {
 		return err
 	}
+	exposure.Mark(string(t.dir))
 	return t.dir.write(manifestName, t.manifest)
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/internal/dirtar"
-	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/internal/nodecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/slotclient"
@@ -201,10 +200,7 @@ func (r *run) exportDirectory(ctx context.Context, i item) (outcome, error) {
 	if err != nil {
 		return copied, fmt.Errorf("%w: %w", errKey, err)
 	}
-	if err := durable.MakeDirectories(filepath.Dir(path), 0o755); err != nil {
-		return copied, err
-	}
-	work, err := os.MkdirTemp(filepath.Dir(path), workPrefix)
+	work, err := newWork(filepath.Dir(path))
 	if err != nil {
 		return copied, err
 	}

@@ -156,7 +156,7 @@ func (r *run) download(ctx context.Context, node ring.Node, i item, path string)
 			r.advance(-body.read)
 		}
 	}()
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/internal/sqlite/dbdisk"
 )
 
@@ -32,16 +33,31 @@ type Output struct {
 }
 
 // NewWork returns a new directory for files that are not complete yet. The caller removes it.
-func (o *Output) NewWork() (string, error) { return os.MkdirTemp(o.Dir, workPrefix) }
+func (o *Output) NewWork() (string, error) { return newWork(o.Dir) }
+
+func newWork(directory string) (string, error) {
+	if err := makeDirectory(directory); err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(directory, workPrefix)
+}
+
+// makeDirectory makes a directory for an export, unless tenants could read it.
+func makeDirectory(path string) error {
+	if err := exposure.Check(path); err != nil {
+		return err
+	}
+	return durable.MakeDirectories(path, 0o700)
+}
 
 // createPart creates a file for a download, and its directory. The length of the name does not depend on the key. No database
 // can have the name, because checkName refuses its suffix; an import skips it for the same reason, if a killed export leaves it.
 func createPart(directory string) (path string, err error) {
-	if err := durable.MakeDirectories(directory, 0o755); err != nil {
+	if err := makeDirectory(directory); err != nil {
 		return "", err
 	}
 	path = filepath.Join(directory, ".stead-export-"+rand.Text()+"-journal")
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return "", err
 	}
@@ -63,7 +79,8 @@ func (o *Output) Put(part, name string, key []byte, isDatabase bool) (isEqual bo
 // place gives a complete file or directory its name. Content and name are on disk when place returns. Unless it is a database, what it
 // replaces stays beside part, for the caller to remove.
 func (o *Output) place(part, path string, key []byte, isDatabase bool) error {
-	if err := errors.Join(syncAll(part), durable.MakeDirectories(filepath.Dir(path), 0o755)); err != nil {
+	exposure.Mark(part)
+	if err := errors.Join(syncAll(part), makeDirectory(filepath.Dir(path))); err != nil {
 		return err
 	}
 	if err := o.rename(part, path, key, isDatabase); err != nil {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -23,19 +24,33 @@ func withFoundingFlags(config Config) ([]string, error) {
 	}
 	path := filepath.Join(config.DataDir, foundingName)
 	if len(members) == 0 {
-		if note := config.Service.FoundingNote; note != "" {
-			fmt.Fprintln(config.Output, note)
-		}
-		line := strings.Join(config.Service.FoundingFlags, " ") + "\n"
+		line := strings.Join(slices.Concat(config.Service.FoundingFlags, config.Service.WeakerIsolation), " ") + "\n"
 		if err := os.WriteFile(path, []byte(line), 0o600); err != nil {
 			return nil, fmt.Errorf("cannot save the flags of the new cluster: %w", err)
 		}
 	}
 	saved, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) {
+		return config.Service.PerKey, nil
+	} else if err != nil {
 		return nil, fmt.Errorf("cannot read the flags of the cluster: %w", err)
 	}
-	return append(strings.Fields(string(saved)), config.Service.PerKey...), nil
+	return append(withIsolation(config, strings.Fields(string(saved))), config.Service.PerKey...), nil
+}
+
+// withIsolation completes the saved flags for this machine, and says at each start if programs lack the default isolation.
+func withIsolation(config Config, saved []string) []string {
+	isWeaker := slices.Contains(saved, "--confine") || slices.Contains(saved, "--no-isolation")
+	switch lack := config.Service.IsolationLack; {
+	case lack != "":
+		fmt.Fprintln(config.Output, lack)
+	case isWeaker:
+		fmt.Fprintln(config.Output, "the cluster keeps the weaker isolation of its first start; for the default one, use a new --data-dir")
+	}
+	if isWeaker {
+		return saved
+	}
+	return append(saved, config.Service.WeakerIsolation...)
 }
 
 // foundedMembers returns a file of each member that has run in a data directory.

@@ -26,3 +26,22 @@ func TestOnlyNewClustersGetFoundingFlags(t *testing.T) {
 	f(fresh, "--keep-deleted=1h --per-key")
 	f(existing, "--per-key")
 }
+
+func TestWeakerIsolationIsSaidAtEachStart(t *testing.T) {
+	f := func(saved, lack, wantFlags, wantSaid string) {
+		t.Helper()
+		var said strings.Builder
+		config := Config{Output: &said, Service: Service{IsolationLack: lack}}
+		if lack != "" {
+			config.Service.WeakerIsolation = []string{"--confine"}
+		}
+		got := strings.Join(withIsolation(config, strings.Fields(saved)), " ")
+		if got != wantFlags || !strings.Contains(said.String(), wantSaid) || (wantSaid == "") != (said.Len() == 0) {
+			t.Errorf("got %q and %q", got, &said)
+		}
+	}
+	f("", "", "", "")
+	f("", "no bwrap", "--confine", "no bwrap")
+	f("--confine", "no bwrap", "--confine", "no bwrap")
+	f("--confine", "", "--confine", "weaker isolation")
+}

@@ -36,8 +36,10 @@ type Service struct {
 	PerKey []string
 	// FoundingFlags are defaults for PerKey that only a new cluster gets. It keeps them at later starts. They have no spaces.
 	FoundingFlags []string
-	// FoundingNote is printed when a cluster gets FoundingFlags. It may be empty.
-	FoundingNote string
+	// WeakerIsolation are the flags with which sidecars start on a machine that lacks the default isolation. A new cluster keeps them.
+	WeakerIsolation []string
+	// IsolationLack says why, and what programs can then do. It is empty without WeakerIsolation.
+	IsolationLack string
 	// SQLite is the pattern of the service's databases. A relative one is below {data}.
 	SQLite string
 	// Files is the pattern of the directories with other files of keys. A relative one is below {data}.

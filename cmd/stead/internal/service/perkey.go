@@ -44,15 +44,15 @@ func (f *PerKeyFlags) add(flags *pflag.FlagSet) {
 	own.DurationVar(&s.StartTimeout, "start-timeout", s.StartTimeout, "with --per-key, time limit for a program to become ready; above 1m, also for one that seems to hang to respond to --health")
 	own.DurationVar(&s.SaveWait, "wait-for-saves", 0, "with --per-key, delay the response to a write until the program has had no write and changed no file for this `time`, for a program that saves after it responds; at most 2s. By default the nodes learn it from the program")
 	own.DurationVar(&s.KeepDeleted, "keep-deleted", s.KeepDeleted, "with --per-key, `time` for which deleted files can be put back, from 1m to 12h; above 1m, their bytes are purged within a day, not within minutes. stead dev and stead setup give new clusters "+KeepDeletedNew)
-	own.BoolVar(&s.Sandbox, "sandbox", false, "with --per-key, give each program its own files and processes, with its directory at /data; needs bubblewrap. A new cluster has it where it works")
-	own.BoolVar(&s.Confine, "confine", false, "with --per-key, keep each program from the files, ports and processes of others; needs Linux 6.12. A new cluster has it where --own-network does not work")
+	own.BoolVar(&s.Sandbox, "sandbox", false, "with --per-key, give each program its own files and processes, with its directory at /data; needs bubblewrap. A new cluster has it by default")
+	own.BoolVar(&s.Confine, "confine", false, "with --per-key, keep each program from the files, TCP ports and processes of others, in the machine's network; needs Linux 6.12, and is weaker than the default")
 	own.BoolVar(&s.NoIsolation, "no-isolation", false, "with --per-key, isolate programs only as far as other flags say: a tenant may then read and change the data of all others")
 	own.BoolVar(&s.ConfineFiles, "confine-files", false, "with --no-isolation, still keep each program from the files of others")
 	own.Lookup("confine-files").Hidden = true // stead dev gives it to its sidecars
 	own.StringArrayVar(&s.Shared, "shared", nil, "with --per-key, a `path` that isolated programs may read besides /usr, /etc, /opt and their code; can be repeated")
 	own.IntSliceVar(&s.AllowPorts, "allow-port", nil, "with --confine or --own-network, TCP `ports` to which programs may connect, such as 443")
 	own.BoolVar(&s.MorePorts, "more-ports", false, "with --sandbox and --confine, let programs bind and connect to the ports from 32768 on, also to those of other keys")
-	own.BoolVar(&s.OwnNetwork, "own-network", false, "with --sandbox, give each program a network of its own, as images have: it reaches only DNS, the sidecar and public addresses. A new cluster has it where it works")
+	own.BoolVar(&s.OwnNetwork, "own-network", false, "with --sandbox, give each program a network of its own, as images have: it reaches only DNS, the sidecar and public addresses. A new cluster has it by default")
 	own.StringArrayVar(&s.AllowNets, "allow-net", nil, "for images and with --own-network, a private `range` to which programs may connect, such as 10.0.0.5:5432 or 10.1.0.0/16; can be repeated")
 	flags.AddFlagSet(own)
 }

@@ -35,7 +35,7 @@ var (
 
 // Paths are absolute, and may have symbolic links.
 type Paths struct {
-	Readable []string // files and directories
+	Readable []string // files and directories, of which one may be in another
 	Secrets           // in these
 	Named    []string // the regular files that the command names, readable or not
 	Listed   []string // the directories in which an interpreter looks for modules, readable or not
@@ -206,7 +206,7 @@ func (f *finder) addBeside(dir string) {
 func (f *finder) open(name string, depth int) {
 	path, _ := filepath.Abs(name) // after an error, the next call fails
 	real, err := filepath.EvalSymlinks(path)
-	if err != nil || isBelow(path, f.Readable...) && isBelow(real, f.Readable...) {
+	if err != nil || slices.Contains(f.Readable, path) {
 		return
 	}
 	isSystem := isBelow(path, systemDirectories...) && isBelow(real, systemDirectories...)
@@ -214,7 +214,8 @@ func (f *finder) open(name string, depth int) {
 	if needsNothing || isBelow(real, "/dev", "/proc") || isCommon(real) || isInSecret(real) {
 		return
 	}
-	if f.search(real, depth) {
+	isSearched := isBelow(path, f.Readable...) && isBelow(real, f.Readable...)
+	if isSearched || f.search(real, depth) {
 		f.Readable = append(f.Readable, path)
 	}
 }

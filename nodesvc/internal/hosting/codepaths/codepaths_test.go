@@ -1,11 +1,14 @@
 package codepaths
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/internal/exposure"
 )
 
 // TestFind has a home directory as the root of all paths.
@@ -61,4 +64,37 @@ func TestFind(t *testing.T) {
 	if found := Find(nil, []string{home + "/keys/a.pem", "main.py"}); len(found.Readable) > 0 {
 		t.Error("tools open", found.Readable)
 	}
+}
+
+func TestSavedAndPrivateFilesAreWithheld(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(dir)
+	for name, mode := range map[string]os.FileMode{
+		"app.py": 0o644, "dump.sql": 0o600, "named.pem": 0o600, "group.yml": 0o640, "out/bob.db": 0o644, "out/ann/diary": 0o644,
+		"old/diary": 0o600, "conf/named.yml": 0o600, "conf/other.yml": 0o600, "venv/lib/a.py": 0o600,
+	} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, nil, mode), os.Chmod(name, mode)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	exposure.Mark("out/bob.db")
+	exposure.Mark("out/ann")
+	f := func(mode os.FileMode, want string, shared ...string) {
+		t.Helper()
+		if err := errors.Join(os.Chmod(".", mode), os.Chmod("out", 0o755)); err != nil {
+			t.Fatal(err)
+		}
+		withheld := Find([]string{"app.py", "--key=named.pem", "conf/named.yml", "venv", "out/ann"}, nil).Withheld(shared)
+		slices.Sort(withheld)
+		if got := strings.ReplaceAll(strings.Join(slices.Compact(withheld), " "), dir+"/", ""); got != want {
+			t.Errorf("%v, %q: got %q, want %q", mode, shared, got, want)
+		}
+	}
+	f(0o755, "conf/other.yml dump.sql old out/ann out/bob.db")
+	f(0o755, "conf/other.yml old out/ann", "dump.sql", "out/bob.db")
+	f(0o755, "out/ann out/bob.db", ".")
+	f(0o700, "out/ann out/bob.db")
 }

@@ -79,6 +79,8 @@ type Settings struct {
 	Confine bool
 	// ConfineFiles takes from a program without either only the files of other keys, Stead's secrets, and writes to the working directory.
 	ConfineFiles bool
+	// HasOtherUser has a sidecar that root has started run its programs as another user.
+	HasOtherUser bool
 	// NoIsolation has ChooseIsolation add nothing.
 	NoIsolation bool
 	// SharesCode lets isolated programs read the files that their command names, as package codepaths finds them.
@@ -193,7 +195,7 @@ type Config struct {
 func (c *Config) programs(trash *safedir.Trash) program.Config {
 	return program.Config{
 		Sandbox: c.Sandbox, Confine: c.Confine, MorePorts: c.MorePorts, OwnNetwork: c.OwnNetwork, Shared: c.Shared, Hidden: c.Hidden,
-		ConfineFiles: c.ConfineFiles, SharesCode: c.SharesCode, Recipe: c.recipe(),
+		ConfineFiles: c.ConfineFiles, SharesCode: c.SharesCode, HasOtherUser: c.HasOtherUser, Recipe: c.recipe(),
 		AllowPorts: c.AllowPorts, AllowNets: c.AllowNets, Exclude: c.Exclude, StartTimeout: c.StartTimeout,
 		DataDir: c.DataDir, LocalPort: c.LocalPort, Machines: c.Machines, Forget: c.Forget,
 		Trash: trash, CompleteRequest: c.Node.AlarmSender.CompleteRequest, Logger: c.Logger, StartProcess: c.startProcess,

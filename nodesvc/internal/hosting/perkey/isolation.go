@@ -20,18 +20,26 @@ import (
 // ErrNoIsolation is wrapped by the error of a sidecar that must isolate its programs, and cannot.
 var ErrNoIsolation = errors.New("this machine cannot isolate the programs of keys from each other")
 
+// ErrRoot is wrapped by the error of a sidecar that cannot run its programs as another user than root.
+var ErrRoot = program.ErrRoot
+
 // Means are the parts of an isolation.
 type Means struct{ Sandbox, OwnNetwork, Confine bool }
 
-// wholeIsolations each keep a program from the files and ports of others. The best is first: only with a network of its own does a
-// program reach public addresses without a flag.
-var wholeIsolations = []Means{{Sandbox: true, OwnNetwork: true}, {Sandbox: true, Confine: true}, {Confine: true}}
+// The whole isolations each keep a program from the files and the TCP ports of others. Only the first is a default: the second shares
+// UDP with the machine, and the third also lets a program change the modes and times of others' files.
+var (
+	OwnNetwork    = Means{Sandbox: true, OwnNetwork: true}
+	SharedNetwork = Means{Sandbox: true, Confine: true}
+	OnlyConfined  = Means{Confine: true}
+)
 
 func (m Means) with(other Means) Means {
 	return Means{m.Sandbox || other.Sandbox, m.OwnNetwork || other.OwnNetwork, m.Confine || other.Confine}
 }
 
-func (m Means) overlaps(other Means) bool {
+// Overlaps reports whether both have a part in common.
+func (m Means) Overlaps(other Means) bool {
 	return m.Sandbox && other.Sandbox || m.OwnNetwork && other.OwnNetwork || m.Confine && other.Confine
 }
 
@@ -51,7 +59,9 @@ func (m Means) String() string {
 // Means returns those that are on.
 func (s Settings) Means() Means { return Means{s.Sandbox, s.OwnNetwork, s.Confine} }
 
-func (s Settings) withMeans(m Means) Settings {
+// With returns the Settings with further means.
+func (s Settings) With(m Means) Settings {
+	m = m.with(s.Means())
 	s.Sandbox, s.OwnNetwork, s.Confine = m.Sandbox, m.OwnNetwork, m.Confine
 	return s
 }
@@ -61,6 +71,7 @@ type Choice struct {
 	Custom   node.Custom
 	Declined Means // the operator has turned them off
 	Command  []string
+	IsRoot   bool // root has started the sidecar
 
 	try func(Settings) error // nil: TryIsolation
 }
@@ -82,43 +93,51 @@ func (c Choice) ChooseIsolation(s Settings) (Settings, error) {
 	case !s.Sandbox && !s.Confine:
 		s.ConfineFiles = c.try(Settings{ConfineFiles: true}) == nil
 	}
+	s.HasOtherUser = c.IsRoot && !s.NoIsolation && (s.Sandbox || s.Confine)
 	return s, cmp.Or(err, s.CheckIsolation())
 }
 
-// complete returns the settings with the first whole isolation that fits and works.
+// complete returns the settings with the whole isolation that the flags or the cluster ask for.
 func (c Choice) complete(s Settings) (Settings, error) {
-	given, declined, kinds := s.Means(), c.Declined, c.Custom.Kinds
-	if !slices.Contains(kinds, api.KindPerKey) && slices.Contains(kinds, api.KindPerKeySandbox) && !declined.Sandbox {
-		given.Sandbox = true
+	hasPlain, hasSandbox := slices.Contains(c.Custom.Kinds, api.KindPerKey), slices.Contains(c.Custom.Kinds, api.KindPerKeySandbox)
+	if hasSandbox && !hasPlain && !c.Declined.Sandbox {
+		s.Sandbox = true
 	}
-	if slices.Contains(kinds, api.KindPerKey) && !slices.Contains(kinds, api.KindPerKeySandbox) && !given.Sandbox {
-		declined.Sandbox = true
+	if hasPlain && !hasSandbox && !s.Sandbox {
+		c.Declined.Sandbox = true
 	}
-	candidates := wholeIsolations
-	if i := slices.IndexFunc(candidates, func(whole Means) bool { return given.with(whole) == given }); i >= 0 {
-		candidates = candidates[i : i+1]
+	keepsShared := c.Custom.SharesNetwork && !c.Declined.Confine
+	switch {
+	case s.OwnNetwork:
+		return c.tryWith(s, OwnNetwork)
+	case s.Confine:
+		return c.tryWith(s, OnlyConfined)
+	case s.MorePorts || c.Declined.OwnNetwork || keepsShared:
+		return c.tryWith(s, SharedNetwork)
 	}
-	var reasons []string
-	for _, whole := range candidates {
-		if whole.overlaps(declined) {
-			continue
-		}
-		completed := s.withMeans(given.with(whole))
-		err := cmp.Or(completed.CheckIsolation(), c.checkSockets(completed))
-		if err == nil {
-			err = c.try(completed)
-		}
-		if err == nil {
-			return completed, nil
-		}
-		if !slices.Contains(reasons, err.Error()) {
-			reasons = append(reasons, err.Error())
+	completed, err := c.tryWith(s, OwnNetwork)
+	if err != nil && c.Custom.MayShareNetwork {
+		if shared, err := c.tryWith(s, SharedNetwork); err == nil {
+			return shared, nil
 		}
 	}
-	if declined != (Means{}) {
-		reasons = append(reasons, "the flags or the cluster's kind rule out "+declined.String())
+	return completed, err
+}
+
+// tryWith returns the settings with further means, if these work.
+func (c Choice) tryWith(s Settings, whole Means) (Settings, error) {
+	if whole.Overlaps(c.Declined) {
+		return s, fmt.Errorf("%w: the flags or the cluster's kind rule out %s", ErrNoIsolation, c.Declined)
 	}
-	return s, fmt.Errorf("%w: %s", ErrNoIsolation, strings.Join(reasons, "; "))
+	completed := s.With(whole)
+	err := cmp.Or(completed.CheckIsolation(), c.checkSockets(completed))
+	if err == nil {
+		err = c.try(completed)
+	}
+	if err != nil {
+		return s, fmt.Errorf("%w: %w", ErrNoIsolation, err)
+	}
+	return completed, nil
 }
 
 // checkSockets returns an error if programs listen on sockets to which the others could connect.
@@ -153,7 +172,7 @@ func TryIsolation(s Settings) error {
 	}
 	defer os.Remove(empty)
 	return program.Try(program.Config{
-		Sandbox: s.Sandbox, OwnNetwork: s.OwnNetwork, Confine: s.Confine, ConfineFiles: s.ConfineFiles, DataDir: empty,
+		Sandbox: s.Sandbox, OwnNetwork: s.OwnNetwork, Confine: s.Confine, ConfineFiles: s.ConfineFiles, HasOtherUser: s.HasOtherUser, DataDir: empty,
 		Machines: func(context.Context) reach.Machines { return reach.Machines{} }, Logger: slog.New(slog.DiscardHandler),
 	})
 }

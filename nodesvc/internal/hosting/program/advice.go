@@ -12,7 +12,7 @@ func (p *Program) explainStart(err error) error {
 	hasOtherCause := errors.Is(err, context.Canceled) || p.Cause() != nil
 	if !hasOtherCause && p.image == nil && p.launcher.host.config.SharesCode && p.HasEnded() {
 		p.launcher.Recorder.WarnOnce("isolation", "the program can write only to {data} and TMPDIR, and read only the system's files and its own code, "+
-			"without .env, .git and data directories; if it has missed a file, name that in the nodes' flag --shared")
+			"without .env, .git, private files and data directories; if it has missed a file, name that in the nodes' flag --shared")
 	}
 	if hasOtherCause || p.image == nil || !p.image.user.ReplacesRoot {
 		return err

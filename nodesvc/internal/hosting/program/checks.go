@@ -11,6 +11,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
 
+// ErrRoot is wrapped by the error of a sidecar that root has started, and that cannot give its programs another user.
+var ErrRoot = errors.New("cannot keep programs from the files of root")
+
 // Try returns an error if this machine cannot isolate programs as a Config says. It uses the Config's DataDir as an empty directory.
 func Try(config Config) error {
 	h, err := newHost(config)
@@ -40,6 +43,11 @@ func (h *Host) checkIsolationIn(empty string) error {
 	}
 	if first, _, err := process.PickedPorts(); h.config.MorePorts && (err != nil || first < portEnd) {
 		return fmt.Errorf("--more-ports would open the ports of other keys, unless the sysctl net.ipv4.ip_local_port_range begins at %d or above", portEnd)
+	}
+	if h.config.HasOtherUser {
+		if err := process.CheckOtherUser(h.config.isolation(empty, 0)); err != nil {
+			return fmt.Errorf("%w: %w", ErrRoot, err)
+		}
 	}
 	if !h.config.Sandbox {
 		return nil

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/codepaths"
 	"github.com/stead-io/stead/nodesvc/internal/supervision/process"
 )
@@ -19,27 +18,24 @@ const codeAge = 2 * time.Second
 // pathVariables are those of inherited that name what a program reads.
 var pathVariables = []string{"SSL_CERT_DIR", "SSL_CERT_FILE", "LD_LIBRARY_PATH", "NODE_PATH", "PYTHONPATH", "VIRTUAL_ENV"}
 
-// shareCode lets a program read the files of its command, and hides the secrets among them.
-func (l *launcher) shareCode(i *process.Isolation) {
-	config := l.host.config
-	if !config.SharesCode && !config.ConfineFiles {
-		return
+// shareCode lets a program read the files of its command, and hides the secrets among them. It tells Stead's commands to save nothing there.
+func (h *Host) shareCode(i *process.Isolation, command []string, isOperators bool) error {
+	if h.config.SharesCode || h.config.ConfineFiles {
+		h.config.addCode(i, h.code.find(h.config, command, isOperators))
 	}
-	found := l.host.code.find(config, l.Recipe.Command, l.isCommand)
+	if !i.Sandbox && !i.Confine {
+		return nil
+	}
+	return h.readable.Announce(i.Readable()...)
+}
+
+func (c Config) addCode(i *process.Isolation, found codepaths.Paths) {
 	i.Code, i.Hidden = found.Readable, append(i.Hidden, found.OfStead...)
-	if config.ConfineFiles {
+	if c.ConfineFiles {
 		i.Code = slices.Concat(found.Readable, found.Named, found.Listed)
 		return
 	}
-	for _, secret := range found.Others {
-		isShared := slices.ContainsFunc(config.Shared, func(shared string) bool {
-			shared, _ = filepath.Abs(shared) // after an error, it matches nothing
-			return api.IsInside(shared, secret)
-		})
-		if !isShared {
-			i.Hidden = append(i.Hidden, secret)
-		}
-	}
+	i.Hidden = append(i.Hidden, found.Withheld(c.Shared)...)
 }
 
 // codeCache has the results of recent searches.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/hosting/network"
@@ -30,7 +32,7 @@ const runDir = "run"
 // Config configures a Host. The settings of package perkey explain the fields that have no comment here.
 type Config struct {
 	Sandbox, Confine, MorePorts, OwnNetwork bool
-	ConfineFiles, SharesCode                bool
+	ConfineFiles, SharesCode, HasOtherUser  bool
 	Shared, Hidden                          []string
 	AllowPorts                              []int
 	AllowNets, Exclude                      []string
@@ -57,6 +59,7 @@ type Host struct {
 	networks *network.Host
 	ports    ports
 	code     codeCache
+	readable exposure.Announcer
 	starting chan struct{} // has one for each program that has its turn to start
 	running  sync.WaitGroup
 
@@ -71,7 +74,11 @@ func Open(config Config) (*Host, error) {
 	}
 	run := filepath.Join(config.DataDir, runDir)
 	err = errors.Join(config.Trash.Discard(safedir.Trusted, run, nil), safedir.Trusted.Mkdir(run, 0o700), h.checkIsolation())
+	if err == nil && len(config.Recipe.Command) > 0 {
+		err = h.shareCode(new(config.isolation("", 0)), config.Recipe.Command, false)
+	}
 	if err != nil {
+		h.Close()
 		return nil, err
 	}
 	return h, nil
@@ -79,7 +86,10 @@ func Open(config Config) (*Host, error) {
 
 func newHost(config Config) (h *Host, err error) {
 	h = &Host{config: config, networks: network.NewHost(config.Machines), starting: make(chan struct{}, runtime.GOMAXPROCS(0))}
-	h.ports.given = make(map[int]bool)
+	h.ports.given, h.readable.User = make(map[int]bool), os.Geteuid()
+	if config.HasOtherUser {
+		h.readable.User = process.OtherUser
+	}
 	h.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger)
 	if config.StartProcess == nil {
 		h.config.StartProcess = h.family.Start
@@ -91,6 +101,7 @@ func newHost(config Config) (h *Host, err error) {
 func (h *Host) Close() {
 	h.running.Wait()
 	h.networks.Close()
+	h.readable.Close()
 }
 
 // Starts returns how often Start has launched a process.

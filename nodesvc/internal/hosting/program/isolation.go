@@ -34,7 +34,7 @@ func (c Config) isolation(data string, port int) process.Isolation {
 	_, local, _ := net.SplitHostPort(c.LocalPort)
 	localPort, _ := strconv.Atoi(local)
 	i := process.Isolation{
-		Sandbox: c.Sandbox, Confine: c.Confine, ConfineFiles: c.ConfineFiles,
+		Sandbox: c.Sandbox, Confine: c.Confine, ConfineFiles: c.ConfineFiles, HasOtherUser: c.HasOtherUser,
 		Data: data, Shared: c.Shared, Hidden: append(slices.Clone(c.Hidden), c.DataDir),
 		Listen: port, Connect: append(slices.Clone(c.AllowPorts), localPort), MorePorts: c.MorePorts,
 	}
@@ -51,7 +51,9 @@ func (l *launcher) isolate(ctx context.Context, p *Program) (i process.Isolation
 		i.Root, i.Run = p.image.root(), p.run
 		return i, l.makeRoot(ctx, p)
 	}
-	l.shareCode(&i)
+	if err := l.host.shareCode(&i, l.Recipe.Command, l.isCommand); err != nil {
+		return i, err
+	}
 	i.Release, i.Own = l.Run.Files, l.Run.Release.Own
 	if len(i.Own) > 0 {
 		err := l.makeOwn()

@@ -32,6 +32,8 @@ type Identity struct {
 	Checksum uint32 `json:"checksum,omitempty"`
 	// Isolates says that the node has registered with api.MetaIsolation.
 	Isolates bool `json:"isolates,omitempty"`
+	// Isolation is the value of that entry. 16ecb586 writes none.
+	Isolation string `json:"isolation,omitempty"`
 }
 
 func (i Identity) checksum() uint32 {
@@ -123,13 +125,13 @@ func (d *Dir) CheckKind(kind api.Kind) error {
 
 // RecordKind stores the kind of a node that has registered. A node that was refused leaves none, so that the right kind of node can use
 // the directory.
-func (d *Dir) RecordKind(kind api.Kind, isolates bool) error {
+func (d *Dir) RecordKind(kind api.Kind, isolation string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.layout != LayoutSlots || d.Identity.Kind == kind && d.Identity.Isolates == isolates {
+	if d.layout != LayoutSlots || d.Identity.Kind == kind && d.Identity.Isolation == isolation {
 		return nil
 	}
-	d.Identity.Kind, d.Identity.Isolates = kind, isolates
+	d.Identity.Kind, d.Identity.Isolates, d.Identity.Isolation = kind, isolation != "", isolation
 	return d.saveIdentity()
 }
 

@@ -26,7 +26,7 @@ var (
 func (i Isolation) fileRules() []landlock.Rule {
 	list := append(i.ownRules(), landlock.RWDirs(i.writable()...).WithRefer().WithResolveUnix(), landlock.RWFiles(devices...).IgnoreIfMissing())
 	hidden := realPaths(i.Hidden...)
-	for _, path := range realPaths(slices.Concat(systemPaths, i.Shared, i.Code, []string{"/proc"})...) {
+	for _, path := range realPaths(append(i.Readable(), "/proc")...) {
 		list = reading.allow(list, path, hidden)
 	}
 	return list

@@ -45,6 +45,11 @@ func (t *tree) askForGuest(child *exec.Cmd) (*net.UnixConn, error) {
 	if child.Err != nil {
 		return nil, child.Err
 	}
+	if t.isolation.HasOtherUser {
+		if err := giveStreams(child); err != nil {
+			return nil, err
+		}
+	}
 	files := []*os.File{child.Stdin.(*os.File), child.Stdout.(*os.File), child.Stderr.(*os.File)}
 	if t.isolation.usesLandlock() {
 		isolation := t.isolation

@@ -16,6 +16,10 @@ const (
 	SandboxTemporary = "/tmp"
 )
 
+// OtherUser is the id of the user and the group of Isolation.HasOtherUser. Distributions give it to no account, whereas the daemons that
+// run as nobody could inspect the programs.
+const OtherUser = 65530
+
 // systemPaths are what every program may read.
 var systemPaths = []string{"/bin", "/etc", "/etc/resolv.conf", "/lib", "/lib32", "/lib64", "/opt", "/sbin", "/sys", "/usr"}
 
@@ -29,6 +33,8 @@ type Isolation struct {
 	// ConfineFiles takes away only what is Hidden, and writes below the sidecar's working directory. It is for a program that has neither
 	// of the above.
 	ConfineFiles bool
+	// HasOtherUser has root start the program as OtherUser, so that it reads only what all users may. In a sandbox, it still sees itself as root.
+	HasOtherUser bool
 	// Root gives a sandbox the files of an image. nil: it has the machine's.
 	Root *Root
 
@@ -50,6 +56,9 @@ type Isolation struct {
 
 // usesLandlock reports whether a helper restricts the program before it starts.
 func (i Isolation) usesLandlock() bool { return i.Root == nil && (i.Confine || i.ConfineFiles) }
+
+// Readable returns the paths of the machine that a program in a sandbox, or a confined one, can read.
+func (i Isolation) Readable() []string { return slices.Concat(systemPaths, i.Shared, i.Code) }
 
 // Network is the sidecar's side of a sandbox's own network.
 type Network interface {

@@ -73,6 +73,9 @@ func CheckFileConfinement() error { return errLinux }
 // ConfinesSockets returns false.
 func ConfinesSockets() bool { return false }
 
+// CheckOtherUser returns an error.
+func CheckOtherUser(Isolation) error { return errLinux }
+
 // CheckSandbox returns an error.
 func (*Family) CheckSandbox(Isolation) error { return errLinux }
 

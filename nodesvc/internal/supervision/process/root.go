@@ -19,7 +19,7 @@ type Root struct {
 	Volumes []string
 	// Files replace those of the image, by their absolute paths.
 	Files map[string]string
-	// UID and GID are the ids as which the program sees the sidecar's user. Calls that would change an id or an owner succeed, and do nothing.
+	// UID and GID are the ids as which the program sees its user. Calls that would change an id or an owner succeed, and do nothing.
 	UID, GID int
 	// StopSignal asks the command to end. 0: SIGTERM.
 	StopSignal syscall.Signal

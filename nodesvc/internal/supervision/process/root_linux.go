@@ -91,7 +91,7 @@ func (i Isolation) plan(child *exec.Cmd) (*os.File, error) {
 	}
 	root := reaper.Root{Scratch: SandboxRun, Data: SandboxData, Volumes: i.Root.Volumes, Filter: string(filter)}
 	if i.Root.IsFirst {
-		root.Proc, root.LastID = wholeProc(), strconv.Itoa(randomID())
+		root.Proc, root.LastID = i.wholeProc(), strconv.Itoa(randomID())
 	}
 	above := i.Root.layersDir()
 	for _, layer := range i.Root.Layers {
@@ -107,8 +107,8 @@ func (i Isolation) plan(child *exec.Cmd) (*os.File, error) {
 
 // wholeProc returns where a sandbox has a /proc of which no part is covered. For root, bwrap covers parts of the sandbox's own, so the
 // reaper gets the machine's. It lets go of that before the program starts.
-func wholeProc() string {
-	if os.Geteuid() == 0 {
+func (i Isolation) wholeProc() string {
+	if os.Geteuid() == 0 && !i.HasOtherUser {
 		return machineProc
 	}
 	return "/proc"

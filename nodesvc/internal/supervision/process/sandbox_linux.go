@@ -92,6 +92,8 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 	}
 	if i.Root != nil {
 		options = append(options, i.Root.options()...)
+	} else if i.HasOtherUser { // programs look their user up in /etc/passwd
+		options = append(options, "--uid", "0", "--gid", "0")
 	}
 	for _, variable := range child.Env {
 		name, value, _ := strings.Cut(variable, "=")

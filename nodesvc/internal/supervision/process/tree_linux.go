@@ -46,7 +46,13 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 	}
 	_ = syscall.SetNonblock(ends[0], true) // so that no thread waits for it
 	t, path := &tree{isolation: isolation, mark: mark, socket: os.NewFile(uintptr(ends[0]), "reaper"), gone: make(chan struct{})}, child.Path
-	if err := startReaper(child, isolation, mark, os.NewFile(uintptr(ends[1]), "sidecar")); err != nil {
+	start, theirs := startReaper, os.NewFile(uintptr(ends[1]), "sidecar")
+	if isolation.HasOtherUser {
+		start = startAsOtherUser
+	}
+	err = start(child, isolation, mark, theirs)
+	_ = theirs.Close()
+	if err != nil {
 		return nil, errors.Join(err, t.socket.Close())
 	}
 	networkErr := isolation.setUpNetwork()
@@ -91,7 +97,7 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 	return p, nil
 }
 
-// startReaper makes a command that of its reaper, and starts it. It closes socket.
+// startReaper makes a command that of its reaper, and starts it.
 func startReaper(child *exec.Cmd, isolation Isolation, mark string, socket *os.File) (err error) {
 	var rules, plan *os.File
 	var more []*os.File
@@ -108,10 +114,11 @@ func startReaper(child *exec.Cmd, isolation Isolation, mark string, socket *os.F
 	if plan != nil {
 		passFile(child, reaper.PlanDescriptor, plan)
 	}
-	if child.WaitDelay, child.SysProcAttr = outputDelay, (&syscall.SysProcAttr{Setpgid: true}); err == nil {
+	child.WaitDelay, child.SysProcAttr = outputDelay, &syscall.SysProcAttr{Setpgid: true, Credential: isolation.credential()}
+	if err == nil {
 		err = timerslack.WithOriginal(child.Start)
 	}
-	for _, file := range append(more, socket, rules, plan) {
+	for _, file := range append(more, rules, plan) {
 		_ = file.Close() // it may be nil
 	}
 	return err

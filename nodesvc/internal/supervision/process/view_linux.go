@@ -1,6 +1,7 @@
 package process
 
 import (
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,7 +28,7 @@ func (i Isolation) view() *view {
 	for _, dir := range inMemory {
 		v.add("--size", strconv.Itoa(temporaryMax), "--perms", "1777", "--tmpfs", dir)
 	}
-	wanted := slices.DeleteFunc(slices.Concat(systemPaths, i.Shared, i.Code), func(path string) bool { return isBelow(path, SandboxData) })
+	wanted := slices.DeleteFunc(i.Readable(), func(path string) bool { return isBelow(path, SandboxData) })
 	real, workingDir := realPaths(wanted...), realPaths(".")
 	hasWorkingDir := len(workingDir) > 0 && !isBelow(workingDir[0], SandboxData) && !isBelow(workingDir[0], v.hidden...) &&
 		(isBelow(workingDir[0], real...) || slices.ContainsFunc(i.Shared, filepath.IsLocal) || len(i.Code) > 0)
@@ -58,7 +59,7 @@ func (i Isolation) view() *view {
 	} else if i.Release != "" {
 		v.add("--ro-bind", i.Release, SandboxRelease)
 	}
-	if i.Root != nil && i.Root.IsFirst && wholeProc() == machineProc {
+	if i.Root != nil && i.Root.IsFirst && i.wholeProc() == machineProc {
 		v.add("--bind", "/proc", machineProc)
 	}
 	for _, own := range i.Own {
@@ -106,21 +107,34 @@ func (v *view) show(real string) {
 
 // showLinks adds the symbolic links by which a path leads to its file.
 func (v *view) showLinks(path string) {
-	path, _ = filepath.Abs(path)
-	left := strings.Split(path, "/")
-	for dir, links := "/", 0; len(left) > 0 && links < linksMax; {
-		next := filepath.Join(dir, left[0])
-		target, err := os.Readlink(next)
-		if left = left[1:]; err != nil {
-			dir = next
-			continue
+	for link, target := range linksOf(path) {
+		if v.lacks(link) {
+			v.add("--symlink", target, link)
+			v.shown = append(v.shown, link)
 		}
-		if v.lacks(next) {
-			v.add("--symlink", target, next)
-			v.shown = append(v.shown, next)
-		}
-		if left, links = append(strings.Split(target, "/"), left...), links+1; filepath.IsAbs(target) {
-			dir = "/"
+	}
+}
+
+// linksOf yields the symbolic links by which a path leads to its file, with their targets.
+func linksOf(path string) iter.Seq2[string, string] {
+	return func(yield func(link, target string) bool) {
+		path, _ := filepath.Abs(path)
+		left := strings.Split(path, "/")
+		for dir, links := "/", 0; len(left) > 0 && links < linksMax; {
+			next := filepath.Join(dir, left[0])
+			target, err := os.Readlink(next)
+			left = left[1:]
+			if err != nil {
+				dir = next
+				continue
+			}
+			if !yield(next, target) {
+				return
+			}
+			left, links = append(strings.Split(target, "/"), left...), links+1
+			if filepath.IsAbs(target) {
+				dir = "/"
+			}
 		}
 	}
 }

@@ -138,7 +138,7 @@ func localCluster(usual string) (description, address string) {
 		return "", ""
 	}
 	defer here.Close()
-	holder := syscall.Flock_t{Type: syscall.F_WRLCK}
+	holder := syscall.Flock_t{Type: syscall.F_WRLCK, Len: 1}
 	if syscall.FcntlFlock(here.Fd(), syscall.F_GETLK, &holder) != nil || holder.Type == syscall.F_UNLCK {
 		return "", ""
 	}
@@ -146,12 +146,13 @@ func localCluster(usual string) (description, address string) {
 }
 
 // AnnounceDev shows localCluster that stead dev runs in this directory, by a lock that ends with the process.
+// It takes only the first byte, because package exposure locks later ones.
 func AnnounceDev() (end func()) {
 	here, err := os.Open(".")
 	if err != nil {
 		return func() {}
 	}
-	_ = syscall.FcntlFlock(here.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_RDLCK}) // without locks, the default address still counts
+	_ = syscall.FcntlFlock(here.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_RDLCK, Len: 1}) // without locks, the default address still counts
 	return func() { _ = here.Close() }
 }
 

@@ -7,6 +7,9 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/internal/exposure"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 // Printer prints for a running command: results on stdout, in the form that --output asks for, and messages on stderr.
@@ -55,6 +58,9 @@ func (p *Printer) Progress() *ProgressLine { return NewProgressLine(p.Stderr()) 
 
 // Stdout returns the writer for results.
 func (p *Printer) Stdout() io.Writer { return p.command.OutOrStdout() }
+
+// CheckPrivate returns an error if the results go to a file that the programs of tenants can read.
+func (p *Printer) CheckPrivate() error { return exposure.CheckOutput(terminal.Raw(p.Stdout())) }
 
 // Stderr returns the writer for messages.
 func (p *Printer) Stderr() io.Writer { return p.command.ErrOrStderr() }

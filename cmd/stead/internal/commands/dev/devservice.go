@@ -2,6 +2,9 @@ package dev
 
 import (
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -101,20 +104,46 @@ func serviceOf(given sidecar.Config, hasMoveGrace bool) dev.Service {
 	return described
 }
 
-// isolateBest lets a new cluster start on a machine that has no whole isolation.
+// isolateBest lets a cluster start on a machine that lacks the default isolation.
 func (f *devFlags) isolateBest(settings sidecar.PerKey, command []string) {
 	best, lack := sidecar.BestIsolation(settings, f.service.PerKey.Declined(), command)
 	if lack == nil {
 		return
 	}
-	described, possible := &f.config.Service, "read the files of other keys, and connect to their ports"
-	described.FoundingFlags = append(described.FoundingFlags, "--no-isolation")
-	for flag, isOn := range map[string]bool{"--sandbox": best.Sandbox, "--confine": best.Confine, "--confine-files": best.ConfineFiles} {
+	described := &f.config.Service
+	for flag, isOn := range map[string]bool{
+		"--no-isolation": best.NoIsolation, "--sandbox": best.Sandbox, "--own-network": best.OwnNetwork, "--confine": best.Confine,
+		"--confine-files": best.ConfineFiles,
+	} {
 		if isOn {
-			described.FoundingFlags, possible = append(described.FoundingFlags, flag), "connect to the programs of other keys"
+			described.WeakerIsolation = append(described.WeakerIsolation, flag)
 		}
 	}
-	described.FoundingNote = fmt.Sprintf("here a program can %s, so a real cluster would not start: %v", possible, lack)
+	slices.Sort(described.WeakerIsolation)
+	described.IsolationLack = fmt.Sprintf("here a program can %s, so a real cluster would not start: %v", risksOf(best), lack)
+}
+
+// risksOf says what a program can do with less than the default isolation.
+func risksOf(s sidecar.PerKey) string {
+	var risks []string
+	switch {
+	case s.OwnNetwork:
+	case s.Confine:
+		risks = append(risks, "reach the UDP ports of other keys")
+	default:
+		risks = append(risks, "connect to the programs of other keys")
+	}
+	switch {
+	case s.Sandbox:
+	case s.Confine || s.ConfineFiles:
+		risks = append(risks, "change the modes of other keys' files")
+	default:
+		risks = append(risks, "read the files of other keys")
+	}
+	if s.NoIsolation && os.Geteuid() == 0 {
+		risks = append(risks, "read the files of root")
+	}
+	return strings.Join(risks, ", and ")
 }
 
 // readCache reads --cache. Without a command, such a cluster has no nodes at first, because key-value nodes are no caches.

@@ -89,15 +89,22 @@ and shared-resources. "stead help topics" also lists pages on SQLite, uploads, s
 // open opens the sidecar with the isolation of its cluster.
 func (f *sidecarFlags) open(ctx context.Context, config sidecar.Config) (*sidecar.Sidecar, error) {
 	config, err := config.Isolate(ctx, f.service.PerKey.Declined())
-	switch {
-	case err == nil:
-		return sidecar.Open(config)
-	case ctx.Err() != nil:
+	if err != nil && ctx.Err() != nil {
 		return nil, daemon.ErrStopped
+	}
+	var opened *sidecar.Sidecar
+	if err == nil {
+		opened, err = sidecar.Open(config)
+	}
+	switch {
 	case errors.Is(err, sidecar.ErrNoIsolation):
-		return nil, exit.WithAdvice(err, "install bubblewrap, or use Linux 6.12; if all tenants may read and change each other's data, add --no-isolation")
+		return nil, exit.WithAdvice(err, "install bubblewrap, and see stead help isolation. On Linux 6.12, you can add --confine, which is weaker; "+
+			"if all tenants may read and change each other's data, add --no-isolation")
+	case errors.Is(err, sidecar.ErrRoot):
+		return nil, exit.WithAdvice(err, "give --data-dir to another user with chown -R, and start the sidecar as that user; "+
+			"if all tenants may read the files of root, add --no-isolation")
 	default:
-		return nil, err
+		return opened, err
 	}
 }
 

@@ -68,7 +68,7 @@ Unless you give --yes, the command asks before it
 Without --new-cluster, it refuses to found a cluster if the bucket contains an archive.`
 
 const setupFilesLong = `Write the settings and certificates of each machine to a new directory, for tools such as Ansible. It contacts no
-machine, so it assumes that their kernels can confine programs. The files have secrets.`
+machine. Without own-network = true, it assumes that their kernels can confine programs. The files have secrets.`
 
 // Command returns stead setup.
 func Command() *cobra.Command {

@@ -27,7 +27,7 @@ import (
 
 const setupInitLong = `Write stead.toml and the directory stead-secrets, which git ignores, to the current directory. It contacts no machine;
 stead setup apply does. The command and its flags are those of stead dev, but paths are on the machines. With --per-key,
-programs get --sandbox, and --confine where the kernel allows. With --per-key --allow-deploy, you can leave the command out, and
+programs get --sandbox and --own-network. With --per-key --allow-deploy, you can leave the command out, and
 bring all programs with stead deploy. Without a command and --per-key, the nodes are key-value nodes.
 
 With --image, each key runs that container image. apply deploys it from this computer, as the program app.
@@ -176,8 +176,18 @@ func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
 	if f.spec.Sections[spec.Node].IsOn("per-key") {
 		f.setDefault(spec.Node, "keep-deleted", service.KeepDeletedNew)
 		f.setDefault(spec.Node, "idle", service.IdleNew)
+		f.setDefaultNetwork()
 	}
 	return nil
+}
+
+// setDefaultNetwork gives programs networks of their own, unless a flag asks for another isolation. The setting is in the file, so that
+// existing clusters keep their network.
+func (f *setupInitFlags) setDefaultNetwork() {
+	node := f.spec.Sections[spec.Node]
+	if !slices.ContainsFunc([]string{"confine", "more-ports", "no-isolation"}, node.IsOn) && node.Get("sandbox") != "false" {
+		f.setDefault(spec.Node, "own-network", "true")
+	}
 }
 
 // readImage makes the nodes fit for an image, to which the command then belongs.

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/internal/durable"
+	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/internal/terminal"
 )
 
@@ -37,8 +38,8 @@ func snapshotSaveCommand(o *connection.Flags) *cobra.Command {
 
 // saveSnapshot writes the file only after it has received and verified the whole snapshot.
 func saveSnapshot(s *connection.Session, path string, replace bool) error {
-	if _, err := os.Lstat(path); path != "-" && err == nil && !replace {
-		return exit.WithAdvice(fmt.Errorf("cannot save to %s: %w", path, fs.ErrExist), "to replace it, add --replace")
+	if err := checkTarget(s, path, replace); err != nil {
+		return err
 	}
 	content, facts, err := Fetch(s)
 	if err != nil {
@@ -51,9 +52,20 @@ func saveSnapshot(s *connection.Session, path string, replace bool) error {
 	if err := durable.WriteFile(path, content); err != nil {
 		return err
 	}
+	exposure.Mark(path)
 	return s.Out.Print(facts, func(t *output.Table) {
 		t.Add("saved", path, fmt.Sprintf("ring %s", facts.Version), output.Plural(int(facts.Bytes), "byte"), "sha256 "+facts.Digest)
 	})
+}
+
+func checkTarget(s *connection.Session, path string, replace bool) error {
+	if path == "-" {
+		return s.Out.CheckPrivate()
+	}
+	if _, err := os.Lstat(path); err == nil && !replace {
+		return exit.WithAdvice(fmt.Errorf("cannot save to %s: %w", path, fs.ErrExist), "to replace it, add --replace")
+	}
+	return exposure.Check(path)
 }
 
 // Fetch returns a snapshot of the control plane, after it has verified all of it.

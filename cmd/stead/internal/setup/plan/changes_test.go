@@ -64,23 +64,38 @@ func TestVariablesOfAnEarlierRelease(t *testing.T) {
 	}
 }
 
-func TestConfinementDoesNotFollowTheKernel(t *testing.T) {
-	f := func(facts string, change func(*Input), want ...bool) {
+// TestClustersKeepTheirNetwork has a first machine with some facts, and a new one.
+func TestClustersKeepTheirNetwork(t *testing.T) {
+	f := func(facts, settings string, change func(*Input), want ...bool) {
 		t.Helper()
 		in := perKey(facts)
 		in.add(2)
 		in.Facts["m2"] = perKey("").Facts["m1"]
+		for setting := range strings.FieldsSeq(settings) {
+			name, value, _ := strings.Cut(setting, "=")
+			in.set(spec.Node, name, value)
+		}
 		change(in)
-		if in.resolve(machine(1)).confines != want[0] || in.resolve(machine(2)).confines != want[1] {
-			t.Errorf("%s: want %v", facts, want)
+		if in.confines(machine(1)) != want[0] || in.confines(machine(2)) != want[1] {
+			t.Errorf("%s, %s: want %v", facts, settings, want)
 		}
 	}
-	f("", func(*Input) {}, true, true)
-	f("", func(in *Input) { in.Facts["m1"].lines["kernel"] = []string{"6.1"} }, false, true)
-	f("confine false", func(*Input) {}, false, false)
-	f("", func(in *Input) { in.Applied = Settings{confineOn("m1"): {Value: "false"}} }, false, false)
-	f("confine false", func(in *Input) { in.set(spec.Node, "confine", "true") }, true, true)
-	f("confine false", func(in *Input) { in.set(spec.Node, "allow-port", "443") }, true, true)
+	fresh, founded := func(*Input) {}, func(in *Input) { in.WasFounded = true }
+	f("", "", fresh, false, false)
+	f("", "allow-port=443", fresh, false, false)
+	f("", "own-network=false", fresh, true, true)
+	f("", "more-ports=true", fresh, true, true)
+	f("confine true", "", founded, true, true)
+	f("confine true", "allow-port=5432", founded, true, true)
+	f("confine true", "own-network=true confine=false", founded, false, false)
+	f("confine false", "", founded, false, false)
+	f("confine false", "confine=true", founded, true, true)
+	f("confine false", "allow-port=443", founded, false, false)
+	f("", "", func(in *Input) { in.WasFounded, in.Applied = true, Settings{confineOn("m1"): {Value: "false"}} }, false, false)
+	f("", "", func(in *Input) {
+		in.WasFounded, in.Rebuilds, in.Applied = true, true, Settings{confineOn("m1"): {Value: "true"}}
+	}, true, true)
+	f("confine false", "allow-port=443", func(in *Input) { in.WasFounded, in.Cluster = true, applied(1).Cluster }, true, true) // without isolation
 }
 
 func TestProgramsGetTheirFilesAndVariables(t *testing.T) {

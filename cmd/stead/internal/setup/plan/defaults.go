@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -41,25 +40,44 @@ func NamedPaths(s *spec.Spec) (paths []string) {
 	return paths
 }
 
-// resolve confines programs where the kernel can, but keeps what a machine has: programs that are confined lose their outgoing connections.
-// So a new machine does not confine them either if another does not.
+// resolve returns the defaults of a machine's node.
 func (in *Input) resolve(m spec.Machine) resolved {
-	f, node := in.Facts[m.Name], in.Sections[spec.Node]
-	had := func(m spec.Machine) string {
-		if f := in.Facts[m.Name]; f != nil && f.get("confine") != "" {
-			return f.get("confine")
-		}
-		return in.Applied[confineOn(m.Name)].Value
+	isMissing := func(named string) bool { return !in.Facts[m.Name].has("named", named) }
+	return resolved{confines: in.confines(m), shared: slices.DeleteFunc(NamedPaths(in.Spec), isMissing)}
+}
+
+// confines reports whether a machine confines its programs. Those of a new cluster get networks of their own instead. An existing cluster
+// keeps what it has, also on new machines, because either change would cut programs off from addresses that they now reach.
+func (in *Input) confines(m spec.Machine) bool {
+	node := in.Sections[spec.Node]
+	switch {
+	case node.Has("confine"):
+		return node.IsOn("confine")
+	case node.IsOn("more-ports") || in.onlyConfinementLimitsPorts():
+		return true
+	case in.confined(m) != "":
+		return in.confined(m) == "true"
+	case node.IsOn("own-network"):
+		return false
+	case !in.WasFounded:
+		return node.IsOn("sandbox") && node.Get("own-network") == "false" && in.Facts[m.Name].canConfine()
 	}
-	r := resolved{shared: slices.DeleteFunc(NamedPaths(in.Spec), func(named string) bool { return !f.has("named", named) })}
-	needsLandlock := node.Has("allow-port") && !node.IsOn("own-network")
-	switch choice := cmp.Or(node.Get("confine"), had(m)); {
-	case !node.Has("confine") && (needsLandlock || node.IsOn("more-ports")):
-		r.confines = true
-	case choice != "":
-		r.confines = choice == "true"
-	default:
-		r.confines = f.canConfine() && !slices.ContainsFunc(in.all(), func(other spec.Machine) bool { return had(other) == "false" })
+	isOff := slices.ContainsFunc(in.all(), func(other spec.Machine) bool { return in.confined(other) == "false" })
+	return !isOff && (in.Facts[m.Name].canConfine() || node.Has("allow-port"))
+}
+
+// confined returns the value of confine with which a machine was set up, or "".
+func (in *Input) confined(m spec.Machine) string {
+	if f := in.Facts[m.Name]; f != nil && f.get("confine") != "" {
+		return f.get("confine")
 	}
-	return r
+	return in.Applied[confineOn(m.Name)].Value
+}
+
+// onlyConfinementLimitsPorts reports whether allow-port is set for programs that are known to have no network of their own.
+func (in *Input) onlyConfinementLimitsPorts() bool {
+	node := in.Sections[spec.Node]
+	isEarlier := in.Cluster != nil && len(in.Cluster.NodeList.Nodes) > 0 && !in.isolatesByDefault()
+	isDeclined := node.Get("own-network") == "false" || node.IsOn("no-isolation")
+	return node.Has("allow-port") && !node.IsOn("own-network") && (isEarlier || isDeclined)
 }

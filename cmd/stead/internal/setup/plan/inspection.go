@@ -17,6 +17,9 @@ const skewMax = time.Minute
 // bubblewrapMin is the first version with all options that a sandbox needs.
 const bubblewrapMin = "0.8"
 
+// withoutSandbox is the remedy for a machine that cannot have sandboxes.
+const withoutSandbox = "set sandbox = false, own-network = false and confine = true, which is weaker"
+
 // appArmorCommands let bubblewrap make user namespaces on Ubuntu 24.04 and later. From 26.04 on, they replace a profile of the same name.
 const appArmorCommands = `  apt-get install --yes bubblewrap
   find /etc/apparmor.d/ -maxdepth 1 -name bwrap-userns-restrict -exec ln -sf {} /etc/apparmor.d/disable/ \;
@@ -44,7 +47,7 @@ func inspect(in *Input, plan *Plan, m spec.Machine) error {
 	i.checkVariables()
 	i.checkPorts()
 	if node.IsOn("per-key") && !confines {
-		i.check(in.lacksIsolation(), "cannot isolate the programs of keys: allow a sandbox with its own network, or use Linux 6.12; "+
+		i.check(in.lacksIsolation(), "cannot isolate the programs of keys: allow a sandbox with its own network, or on Linux 6.12 set confine = true, which is weaker; "+
 			"if all tenants may read and change each other's data, set no-isolation = true")
 		i.noteOpenPorts()
 	}
@@ -73,11 +76,11 @@ func (i *inspection) checkSandbox() {
 	f := i.facts
 	isForbidden := !f.has("has", "namespaces") && f.has("has", "apparmor")
 	i.check(isForbidden, "has AppArmor, which forbids sandboxes; to allow them, run there as root:\n%s", appArmorCommands)
-	i.check(!f.kernelIs("5.14") || !f.has("has", "namespaces") && !isForbidden, "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
-	i.check(!f.has("has", "bwrap") && !f.has("has", "apt-get"), "lacks bubblewrap: install it, or set sandbox = false")
+	i.check(!f.kernelIs("5.14") || !f.has("has", "namespaces") && !isForbidden, "lacks Linux 5.14 or user namespaces: to do without, %s", withoutSandbox)
+	i.check(!f.has("has", "bwrap") && !f.has("has", "apt-get"), "lacks bubblewrap: install it, or %s", withoutSandbox)
 	version := f.get("bubblewrap")
 	i.check(version != "" && compareVersions(version, bubblewrapMin) < 0,
-		"has only bubblewrap %s, which is too old: install %s or later, or set sandbox = false", version, bubblewrapMin)
+		"has only bubblewrap %s, which is too old: install %s or later, or %s", version, bubblewrapMin, withoutSandbox)
 	forbidsImages := f.has("has", "namespaces") && f.has("has", "apparmor") && f.has("denies", "capabilities")
 	i.check(forbidsImages && len(i.in.Sections[spec.Image]) > 0, "has AppArmor, which forbids images; to allow them, run there as root:\n%s", appArmorCommands)
 }

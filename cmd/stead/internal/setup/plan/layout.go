@@ -80,7 +80,8 @@ type Layout struct {
 
 // Files returns all files of a machine in a cluster with these members, and the units that it runs.
 func (l *Layout) Files(m spec.Machine, members []spec.Machine) (files []File, units []string) {
-	files = slices.Concat(l.identityFiles(m), l.nodeFiles(m, members, resolved{confines: true}), l.proxyFiles(m, members))
+	defaults := resolved{confines: !l.Sections[spec.Node].IsOn("own-network") || l.Sections[spec.Node].IsOn("more-ports")}
+	files = slices.Concat(l.identityFiles(m), l.nodeFiles(m, members, defaults), l.proxyFiles(m, members))
 	if spec.Includes(members, m.Name) {
 		return slices.Concat(files, l.Certificates[m.Name], l.memberFiles(m, members)), []string{controlUnit, l.nodeUnit(m), proxyUnit}
 	}

@@ -24,8 +24,8 @@ var sectionComments = map[string]string{
 	Archive: "The url and flags of stead archive enable.",
 }
 
-const confineComment = `# On new machines with Linux 6.12 or later, programs are confined, unless confine = false. They can then connect only to:
-# allow-port = [443]
+const networkComment = `# Programs can connect only to public addresses, and to:
+# allow-net = ["10.0.0.5:5432"]
 `
 
 // Format returns the text of a new file. Check must have succeeded.
@@ -54,8 +54,8 @@ func (s *Spec) Format() []byte {
 		for _, setting := range section {
 			text = append(text, setting.format()...)
 		}
-		if section.IsOn("per-key") && !section.Has("confine") && !section.Has("allow-port") && len(s.Sections[Image]) == 0 {
-			text = append(text, confineComment...)
+		if section.IsOn("own-network") && !section.Has("allow-net") && !section.Has("allow-port") {
+			text = append(text, networkComment...)
 		}
 	}
 	return text

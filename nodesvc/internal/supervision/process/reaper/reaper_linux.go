@@ -27,6 +27,9 @@ func init() {
 		println("cannot start", os.Args[3], "confined:", confine(os.Args[1], os.Args[3], os.Args[4:]).Error())
 		syscall.Exit(126) // as a shell does
 	}
+	if len(os.Args) == 1 && os.Args[0] == Name { // the sidecar only wants the namespace of this process
+		syscall.Exit(0)
+	}
 	if len(os.Args) > 2 && strings.HasSuffix(os.Args[0], Name) {
 		run(os.Args[1], os.Args[2:])
 		syscall.Exit(0)
