@@ -37,8 +37,6 @@ const (
 const (
 	// HoldingsLevel is the level from which on the first ring follows the data that the nodes' services already hold.
 	HoldingsLevel = 18
-	// SandboxLevel is the level from which on a new cluster gives each program a sandbox with its own network.
-	SandboxLevel = 18
 	// SpreadLevel is the level from which on a stand-in in mode none borrows no slots that would overload it.
 	SpreadLevel = 18
 )
