@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,7 +47,8 @@ func (r *Replicator) takeStock() error {
 	if err := errors.Join(r.recognize(unknown), r.takeAdded(unknown)); err != nil {
 		return fmt.Errorf("cannot compare the service's directory with the replicated state: %w", err)
 	}
-	for _, found := range unknown {
+	for _, path := range slices.Sorted(maps.Keys(unknown)) { // so that messages name the same file at each start
+		found := unknown[path]
 		r.foreign[string(found.Key)] = append(r.foreign[string(found.Key)], found.File)
 	}
 	if len(unknown) > 0 {
