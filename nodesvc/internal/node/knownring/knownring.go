@@ -23,6 +23,15 @@ type Ring struct {
 	former *ring.View
 	// reported is the generation up to which the node has sent its reports.
 	reported uint64
+	// decidedAt is the first version that is known to follow the last report. isUndecided says that no heartbeat has named it yet.
+	decidedAt   api.Version
+	isUndecided bool
+}
+
+// IsDecided reports whether the ring has taken the node's report into account. After a restore, earlier rings may name another primary
+// for a slot whose newest state is on this node.
+func (s *Ring) IsDecided() bool {
+	return s.View != nil && s.former == nil && !s.isUndecided && s.View.Table.Version.Compare(s.decidedAt) >= 0
 }
 
 // primaryOf reports whether the node serves the slot, and returns the slot's epoch.
@@ -88,14 +97,9 @@ func (r *Holder) advance(view *ring.View) bool {
 	if last.View != nil && view.Table.Version.Compare(last.View.Table.Version) <= 0 {
 		return false
 	}
-	r.Current.Store(&Ring{
-		View:       view,
-		self:       view.Table.IndexOf(r.id),
-		superseded: make(chan struct{}),
-		former:     unreportedRing(last, view),
-		reported:   last.reported,
-	})
-	close(last.superseded)
+	next := *last
+	next.View, next.self, next.former = view, view.Table.IndexOf(r.id), unreportedRing(last, view)
+	r.replace(last, &next)
 	return true
 }
 
@@ -117,13 +121,11 @@ func unreportedRing(last *Ring, view *ring.View) *ring.View {
 func (r *Holder) SetFormer(saved *ring.View) {
 	r.publish.Lock()
 	defer r.publish.Unlock()
-	last := r.Current.Load()
-	r.Current.Store(&Ring{self: ring.NoNode, superseded: make(chan struct{}), former: saved})
-	close(last.superseded)
+	r.replace(r.Current.Load(), &Ring{self: ring.NoNode, former: saved})
 }
 
 // MarkReported records that the node has sent its report for a generation, or need not send one.
-func (r *Holder) MarkReported(generation uint64) {
+func (r *Holder) MarkReported(generation uint64, isSent bool) {
 	r.publish.Lock()
 	defer r.publish.Unlock()
 	last := r.Current.Load()
@@ -131,8 +133,25 @@ func (r *Holder) MarkReported(generation uint64) {
 		return
 	}
 	next := *last
-	next.reported, next.former, next.superseded = generation, nil, make(chan struct{})
-	r.Current.Store(&next)
+	next.reported, next.former, next.isUndecided = generation, nil, isSent || last.isUndecided
+	r.replace(last, &next)
+}
+
+// NoteLeaderVersion takes the version from the response to a heartbeat.
+func (r *Holder) NoteLeaderVersion(version api.Version) {
+	r.publish.Lock()
+	defer r.publish.Unlock()
+	if last := r.Current.Load(); last.isUndecided {
+		next := *last
+		next.decidedAt, next.isUndecided = version, false
+		r.replace(last, &next)
+	}
+}
+
+// replace wakes those who wait for the next Ring. The caller has the lock.
+func (r *Holder) replace(last, next *Ring) {
+	next.superseded = make(chan struct{})
+	r.Current.Store(next)
 	close(last.superseded)
 }
 

@@ -228,6 +228,7 @@ func (m *Membership) beat(ctx context.Context, session api.SessionID) error {
 		return err
 	}
 	m.takeChallenge(response.Challenge)
+	m.Slots.Ring.NoteLeaderVersion(response.Version)
 	m.level.Store(int64(response.Level))
 	m.hasDomains.Store(response.Domains)
 	m.shortDisks.Store(response.ShortDisks)

@@ -166,7 +166,7 @@ func (m *Membership) report(ctx context.Context, registered api.RegisterResponse
 		}
 		m.Logger.Info("reported the slots held before the restore", "generation", generation, "slots", len(former))
 	}
-	m.Slots.Ring.MarkReported(generation)
+	m.Slots.Ring.MarkReported(generation, registered.Report)
 	return nil
 }
 

@@ -76,11 +76,12 @@ func (f *ConfigFeeder) ApplyFeed(feed api.SlotFeed) {
 	f.Engine.ApplyConfigs(feed)
 }
 
-// ApplyRings derives the engine's slot configurations from each new ring: with state none there are no others.
+// ApplyRings derives the engine's slot configurations from each new ring: with state none there are no others. The engine deletes the slots
+// that have another primary, so after a restore it gets only the rings that follow the node's report.
 func (f *ConfigFeeder) ApplyRings(ctx context.Context, rings *knownring.Holder) {
 	var applied *ring.View
 	for {
-		now := rings.WaitFor(ctx, func(s *knownring.Ring) bool { return s.View != nil && s.View != applied })
+		now := rings.WaitFor(ctx, func(s *knownring.Ring) bool { return s.IsDecided() && s.View != applied })
 		if ctx.Err() != nil {
 			return
 		}
