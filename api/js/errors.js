@@ -5,6 +5,8 @@
 
 /** @type {WeakSet<object>} the prototypes of layers */
 const watched = new WeakSet()
+/** @type {WeakSet<object>} the layers of passError, whose handler other packages may wrap */
+const added = new WeakSet()
 
 /**
  * Has report called for requests with an error, before the error handlers of a request's app. It does nothing for other frameworks.
@@ -14,8 +16,9 @@ const watched = new WeakSet()
 function watchApps(request, report) {
   for (let { app } = /** @type {any} */ (request); typeof app?.use === 'function'; app = app.parent) {
     const layers = (app._router ?? app.router)?.stack // Express 4, and 5
-    if (!layers || layers.at(-1)?.handle === passError) continue
+    if (!layers || added.has(layers.at(-1))) continue
     app.use(passError) // so that every error reaches a layer, also that of a middleware which was added since the last request
+    added.add(layers.at(-1))
     watchLayers(Object.getPrototypeOf(layers.at(-1)), report)
   }
 }

@@ -95,6 +95,17 @@ test('Express: an error is undone wherever its middleware stands', async (t) => 
   assert.deepEqual([(await withSessions('/', 'POST', { cookie })).status, JSON.parse(sidecar.text).a], [409, 100])
 })
 
+test('Express: an app gets one layer, also if another package wraps its handler', async (t) => {
+  const app = express().use(middleware).use((_request, response) => { response.end() })
+  const send = await serve(t, await withAccount(), app)
+  await send()
+  const layers = /** @type {any[]} */ (app.router.stack)
+  const count = layers.length
+  layers.at(-1).handle = layers.at(-1).handle.bind(undefined)
+  await send()
+  assert.equal(layers.length, count)
+})
+
 test('a value without a JSON form fails only its own request', async (t) => {
   const sidecar = await withAccount()
   const send = await serve(t, sidecar, async (request, response) => {
