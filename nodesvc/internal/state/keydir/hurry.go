@@ -3,6 +3,7 @@ package keydir
 import (
 	"errors"
 	"io/fs"
+	"os"
 
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/state/keydir/filestat"
@@ -10,7 +11,7 @@ import (
 
 // If one service has all directories, a response for another key may wait for some files of a directory. It must not wait for an upload
 // beside them, or until a request stops making further files. So a cut in a hurry leaves such files to the next cut. The replicas keep
-// their stored versions.
+// their stored versions. But a cut that removes or replaces a stored file leaves out only open ones: a closed one may have taken its place.
 
 // ErrHurried says that a cut has replicated nothing, because a hurry began while it read files that the hurry does not need.
 var ErrHurried = errors.New("responses wait for other files")
@@ -26,10 +27,15 @@ type Hurry interface {
 }
 
 // leavesOut reports whether the cut leaves a plain file to the next one.
-func (c *cut) leavesOut(name string, info fs.FileInfo) bool {
+func (c *cut) leavesOut(name string, file *os.File, info fs.FileInfo) bool {
 	hurry := c.how.Hurry
 	if hurry == nil || hurry.Needs(name) || !c.standsAlone(name, info) {
 		return false
+	}
+	if c.takesClosed {
+		if isOpen, _ := filestat.HasWriter(file); !isOpen { // the read meets an error again
+			return false
+		}
 	}
 	if !hurry.IsOn() {
 		c.budget.hasSpare = true
@@ -51,7 +57,24 @@ func (c *cut) standsAlone(name string, info fs.FileInfo) bool {
 	return isNewOrSame && !hasMoved && filestat.NamesOf(info) == 1 && c.findings.next[name] == nil
 }
 
-// markLeftOut has the next cut look at the files that this one has left out.
+// takeClosed has further passes read the closed files that were left out, if the replicas would otherwise lose something without getting
+// these. It reports whether it does.
+func (c *cut) takeClosed() bool {
+	if c.takesClosed || len(c.leftOut) == 0 {
+		return false
+	}
+	for name, v := range c.findings.next {
+		old := c.baseline.index.Entries[name]
+		c.takesClosed = c.takesClosed || old.Kind.HasContent() && v.Entry != old.Entry
+	}
+	if c.takesClosed {
+		c.markLeftOut()
+		c.leftOut = nil
+	}
+	return c.takesClosed
+}
+
+// markLeftOut has the next pass or cut look at the files that were left out.
 func (c *cut) markLeftOut() {
 	for _, name := range c.leftOut {
 		c.events.addMark(name, c.findings.taken[name]|markPolled)

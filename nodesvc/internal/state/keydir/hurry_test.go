@@ -70,6 +70,21 @@ func TestHurryKeepsRenamedFiles(t *testing.T) {
 	p.wantReplicated()
 }
 
+// TestHurryKeepsSuccessors: a file has taken the place of one that is removed. An upload beside them is still left out.
+func TestHurryKeepsSuccessors(t *testing.T) {
+	p := newPair(t)
+	p.write("v1", "first")
+	p.cut()
+	p.write("v2", "second")
+	check(t, os.Remove(p.at("v1")))
+	upload, err := os.Create(p.at("upload"))
+	check(t, err)
+	_, err = upload.WriteString("bytes")
+	check(t, errors.Join(err, p.cutIn(new(testHurry)), upload.Close()))
+	p.wantElsewhere(map[string]string{"v1": "", "v2": "second", "upload": ""})
+	p.wantReplicated()
+}
+
 // TestHurryEndsCut: a cut that has begun to read an upload gives way, and forgets nothing.
 func TestHurryEndsCut(t *testing.T) {
 	p := newPair(t)

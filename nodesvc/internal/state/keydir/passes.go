@@ -47,7 +47,9 @@ type cut struct {
 	stagesAtOnce bool   // see stageGrown
 	damage       error  // the localdirs.Refusal of a file that no further pass can mend
 
-	leftOut []string // see hurry.go
+	// See hurry.go.
+	leftOut     []string
+	takesClosed bool
 
 	staged     [][]byte // records that are not sent yet
 	stagedSize int
@@ -141,7 +143,7 @@ func (c *cut) capture() error {
 		switch {
 		case c.budget.checkWanted() != nil:
 			return c.budget.failed
-		case !c.progress.isChanged && !c.progress.isWaiting && !c.catchUp() && c.stageGrown():
+		case !c.progress.isChanged && !c.progress.isWaiting && !c.takeClosed() && !c.catchUp() && c.stageGrown():
 			if !c.isDeleting() {
 				return cmp.Or(c.tree.checkPlace(), c.checkLinks())
 			}

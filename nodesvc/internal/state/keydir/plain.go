@@ -29,7 +29,7 @@ func (c *cut) readPlain(name string, found sighting) error {
 	if err := c.checkSize(name, info.Size()); err != nil {
 		return err
 	}
-	if c.leavesOut(name, info) {
+	if c.leavesOut(name, file, info) {
 		return nil
 	}
 	if c.rests(name, filestat.StampOf(info), m) {

@@ -96,6 +96,12 @@ func (d *Directory) HasHalves() bool {
 	return false
 }
 
+// IsHalf reports whether the last cut has left the file at a path out.
+func (d *Directory) IsHalf(name string) bool {
+	w := d.baseline.writers[name]
+	return w != nil && w.IsHalf()
+}
+
 // NoteStop is called after a cut, just before the program gets a signal that may end it. The files that the cut has left out then keep
 // their stored versions, even if they are closed. began is when the caller began to wait for rewrites.
 func (d *Directory) NoteStop(began time.Time) {

@@ -2,8 +2,10 @@ package keyfiles
 
 import (
 	"context"
+	"path/filepath"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 )
 
@@ -30,6 +32,18 @@ func (k *key) needsHalves() bool {
 		}
 	}
 	return false
+}
+
+// loseTruncated fails the requests for other keys whose file the service has begun to rewrite before the round could read it. The caller
+// has the turn, and the Keeper is locked.
+func (k *key) loseTruncated() {
+	closed := &k.running.closed
+	for path := range closed.paths {
+		if k.dir.IsHalf(path) {
+			k.keeper.crossWrites.Lose(closed.writes, api.NewProblem(api.CodeOutcomeUnknown, "%s was rewritten before it could be replicated", filepath.Join(k.path, path)))
+			return
+		}
+	}
 }
 
 // BeforeSignal is called before the service gets a signal that may end it, which would close its files as if they were finished. It does
@@ -70,6 +84,9 @@ func (k *Keeper) AfterEnd() {
 }
 
 func (k *Keeper) eachBusyKey(do func(*key)) {
+	if k.node.View() == nil { // no key has a slot yet
+		return
+	}
 	k.tree.Drain()
 	for _, key := range k.useKeys(func(key *key) bool { return key.isAwake || key.isInRound || key.change.exists() }) {
 		do(key)

@@ -164,6 +164,7 @@ func (k *key) cut(held context.Context, origin dirstore.Origin, h *hurry) error 
 	k.keeper.mu.Lock()
 	defer k.keeper.mu.Unlock()
 	k.notePlaced()
+	k.loseTruncated()
 	if mayChange {
 		k.change.add(change{since: time.Now(), hasWrites: true})
 	}

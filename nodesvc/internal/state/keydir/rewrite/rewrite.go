@@ -162,7 +162,8 @@ func (w *Writer) decideOpen(f File, cut Cut) Action {
 	return Take
 }
 
-// isUnfinished applies the table in the package's comment to an open file. One whose descriptors are unknown counts as only written.
+// isUnfinished applies the table in the package's comment to an open file. If its descriptors are unknown, one that was begun
+// afresh counts as only written.
 func (w *Writer) isUnfinished(f File, cut Cut, isAfresh bool) bool {
 	w.isIdle = false
 	isResized := !w.isKept && f.Stamp.Size != f.StoredSize
@@ -170,7 +171,7 @@ func (w *Writer) isUnfinished(f File, cut Cut, isAfresh bool) bool {
 		return false
 	}
 	flags, isKnown := cut.flagsOf(f)
-	isOnlyWritten := !isKnown || flags == os.O_WRONLY
+	isOnlyWritten := flags == os.O_WRONLY || !isKnown && isAfresh
 	isLog := w.isKept && flags&os.O_APPEND != 0
 	switch {
 	case !w.isKept && isOnlyWritten:
