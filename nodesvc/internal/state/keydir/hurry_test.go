@@ -76,9 +76,8 @@ func TestHurryKeepsSuccessors(t *testing.T) {
 	p.write("v1", "first")
 	p.cut()
 	p.write("v2", "second")
-	check(t, os.Remove(p.at("v1")))
-	upload, err := os.Create(p.at("upload"))
-	check(t, err)
+	upload, err := os.Create(p.at("upload")) // before the removal, whose inode it would get
+	check(t, errors.Join(err, os.Remove(p.at("v1"))))
 	_, err = upload.WriteString("bytes")
 	check(t, errors.Join(err, p.cutIn(new(testHurry)), upload.Close()))
 	p.wantElsewhere(map[string]string{"v1": "", "v2": "second", "upload": ""})
