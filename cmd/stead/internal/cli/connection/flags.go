@@ -107,6 +107,9 @@ func (o *Flags) Run(do func(*Session, []string) error) func(*cobra.Command, []st
 		command.SetContext(o.conditions(command.Context()))
 		s := NewSession(command, c, o.Output)
 		s.HasIdempotencyKey = o.key != ""
+		if err := s.Out.CheckPrivate(); err != nil {
+			return err
+		}
 		err = do(s, args)
 		s.Record.end(err)
 		if errors.Is(err, client.ErrUnreachable) {

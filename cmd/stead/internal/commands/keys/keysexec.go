@@ -54,9 +54,6 @@ func (f *execFlags) run(s *connection.Session, keys keyclient.Client, args []str
 	if err := cli.CheckKeys(args[0]); err != nil {
 		return err
 	}
-	if err := s.Out.CheckPrivate(); err != nil {
-		return err
-	}
 	s.Record.Cause = fmt.Sprintf("keys exec %s -- %s", args[0], args[1]) // the arguments may be passwords
 	if f.live {
 		s.Record.Cause = fmt.Sprintf("keys exec --live %s -- %s", args[0], args[1])

@@ -42,9 +42,6 @@ func keysLogsCommand(o *connection.Flags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := s.Out.CheckPrivate(); err != nil {
-			return err
-		}
 		if *limit < 1 || *limit > api.KeyLogLinesMax {
 			return exit.Usage("--limit is from 1 to %d, not %d", api.KeyLogLinesMax, *limit)
 		}

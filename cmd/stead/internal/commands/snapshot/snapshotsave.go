@@ -38,7 +38,7 @@ func snapshotSaveCommand(o *connection.Flags) *cobra.Command {
 
 // saveSnapshot writes the file only after it has received and verified the whole snapshot.
 func saveSnapshot(s *connection.Session, path string, replace bool) error {
-	if err := checkTarget(s, path, replace); err != nil {
+	if err := checkTarget(path, replace); err != nil {
 		return err
 	}
 	content, facts, err := Fetch(s)
@@ -58,9 +58,9 @@ func saveSnapshot(s *connection.Session, path string, replace bool) error {
 	})
 }
 
-func checkTarget(s *connection.Session, path string, replace bool) error {
+func checkTarget(path string, replace bool) error {
 	if path == "-" {
-		return s.Out.CheckPrivate()
+		return nil
 	}
 	if _, err := os.Lstat(path); err == nil && !replace {
 		return exit.WithAdvice(fmt.Errorf("cannot save to %s: %w", path, fs.ErrExist), "to replace it, add --replace")

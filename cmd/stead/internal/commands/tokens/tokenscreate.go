@@ -65,9 +65,6 @@ func (f *tokensCreateFlags) run(s *connection.Session, args []string) error {
 	if s.HasIdempotencyKey {
 		return exit.Usage("--idempotency-key has no use here: each run makes another secret")
 	}
-	if err := s.Out.CheckPrivate(); err != nil {
-		return err
-	}
 	if err := f.complete(s.Command, args[0]); err != nil {
 		return err
 	}

@@ -72,9 +72,6 @@ func Command(o *connection.Flags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := s.Out.CheckPrivate(); err != nil {
-			return err
-		}
 		out := bufio.NewWriter(s.Out.Stdout())
 		if f.output == output.AsCSV {
 			out.Reset(terminal.ForData(s.Out.Stdout()))
