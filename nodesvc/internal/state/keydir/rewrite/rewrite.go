@@ -151,7 +151,8 @@ func (w *Writer) decideOpen(f File, cut Cut) Action {
 		w.wasLeft = true
 		return Leave
 	}
-	mayBeHalf := isUnfinished || w.wasLeft || isAfresh && f.isCheap() && !f.IsOfDatabase
+	mayBeRewritten := isAfresh || !w.isKept // a program may overwrite the file first, and cut its end off last
+	mayBeHalf := isUnfinished || w.wasLeft || mayBeRewritten && f.isCheap() && !f.IsOfDatabase
 	if isUnfinished {
 		w.wholeSize = f.StoredSize
 	}

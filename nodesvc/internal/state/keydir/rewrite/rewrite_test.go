@@ -17,7 +17,7 @@ const unknown = -1
 //	.     is quiet                                        c     is closed
 //	=     is changed in place                             e     is closed by an end with status 0
 //
-// The step s is the stop signal.
+// The step s is the stop signal. The step o overwrites the stored bytes, and keeps their size.
 func TestDecide(t *testing.T) {
 	f := func(name string, flags int, isKept bool, steps, want string) {
 		t.Helper()
@@ -27,7 +27,7 @@ func TestDecide(t *testing.T) {
 		var got []string
 		for _, step := range steps {
 			cut.Now, cut.MayLeave = cut.Now.Add(2*time.Second), step != '!'
-			if strings.ContainsRune("+!=a0", step) {
+			if strings.ContainsRune("+!=a0o", step) {
 				file.Stamp.Changed = cut.Now.UnixNano()
 			}
 			switch step {
@@ -35,6 +35,8 @@ func TestDecide(t *testing.T) {
 				file.Stamp.Size += 10
 			case 'a':
 				w, file.Stamp.Size = w.Reopened(), 0
+			case 'o':
+				file.Stamp.Size = file.StoredSize
 			case '0':
 				file.Stamp.Size = 0
 			case 'c', 'e':
@@ -65,6 +67,7 @@ func TestDecide(t *testing.T) {
 	f("begun after the stop signal", os.O_WRONLY, false, "sc", "retain")
 	f("store", os.O_RDWR, false, "++.", "wait leave retain")
 	f("store that is busy", os.O_RDWR, false, "++=", "wait leave retain")
+	f("overwritten before it is cut", os.O_RDWR, false, "ooo", "wait retain take")
 	f("empty", os.O_RDWR, false, "0..sc", "wait leave leave leave")
 	f("empty on purpose", os.O_RDWR, false, "0.se", "wait leave retain")
 	f("kept open", os.O_RDWR, true, "0++.", "leave leave leave retain")
