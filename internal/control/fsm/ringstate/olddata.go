@@ -44,8 +44,8 @@ func (v View) checkHolds(r api.Registration) *api.Problem {
 		return nil
 	}
 	return api.NewProblem(api.CodeExistingData, "other nodes already have %d of these slots, such as slot %d", len(taken), taken[0]).InField("holds").
-		WithNext("start this node first in a new cluster, with an empty --data-dir; or start its service without the data, and send the data " +
-			"through a proxy. If the service is empty, but exports something for an empty slot, add --assume-empty")
+		WithNext("start the service without the data, and send the data through a proxy; or start this node first in a new cluster, with an " +
+			"empty --data-dir, once the service has each key in the slot that stead ring locate names there. If the service is empty, but exports something for an empty slot, add --assume-empty")
 }
 
 // isFree reports whether no node has the slot, and none may report that it has.
