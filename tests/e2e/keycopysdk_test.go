@@ -45,6 +45,11 @@ func (*textService) Snapshot(api.Slot, io.Writer) error { return nil }
 func (*textService) Restore(api.Slot, io.Reader) error  { return nil }
 func (*textService) Drop(api.Slot) error                { return nil }
 
+// Keys is called only at the start, when the service is empty.
+func (*textService) Keys(api.Slot) iter.Seq2[nodesvc.KeyState, error] {
+	return func(func(nodesvc.KeyState, error) bool) {}
+}
+
 func (s *textService) text(key string) string {
 	stored, _ := s.texts.Load(key)
 	text, _ := stored.(string)
