@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	ll "github.com/landlock-lsm/go-landlock/landlock/syscall"
 
-	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -98,8 +98,11 @@ func TestSavedDataStaysPrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	if exposure.CheckOutput(file) == nil {
-		t.Error("a command would write a key's log beside the script")
+	var said strings.Builder
+	list := exec.CommandContext(t.Context(), cluster.Binary(t), "keys", "list", "--control", c.APIs[0])
+	list.Stdout, list.Stderr = file, &said
+	if err := list.Run(); err == nil || !strings.Contains(said.String(), "the programs of tenants on this machine can read") {
+		t.Errorf("a command writes the names of all keys beside the script: %v: %s", err, &said)
 	}
 }
 
