@@ -116,11 +116,10 @@ func (d *deployment) exercise(t *testing.T) {
 	d.startControlAndProxy(t)
 	d.join(t, 1)
 	d.count(t, 1)
-	run(t, "systemctl", "start", d.service(2))
-	if d.kind == api.KindSQLite { // a file that is in the way of the key's own
-		wait.For(t, d.service(2), func() bool { _, err := post(d.address(2, servicePort), countedKeys[0]); return err == nil })
-	}
 	d.join(t, 2)
+	if d.kind == api.KindSQLite {
+		d.writeWithoutSidecar(t, 2)
+	}
 	d.stead(t, "nodes", "wait", "--timeout", "60s")
 	d.count(t, 2)
 	d.refusesOtherKind(t)
@@ -133,6 +132,15 @@ func (d *deployment) exercise(t *testing.T) {
 	if kept, _ := os.ReadDir("/var/lib/stead/sidecar-" + d.service(2) + "/set-aside"); d.kind == api.KindSQLite && len(kept) == 0 {
 		t.Errorf("%s has set no file aside:\n%s", d.sidecar(2), logOf(t, d.sidecar(2)))
 	}
+}
+
+// writeWithoutSidecar leaves a file that is in the way of a key's own.
+func (d *deployment) writeWithoutSidecar(t *testing.T, instance int) {
+	d.stead(t, "nodes", "wait", "--timeout", "60s")
+	d.stop(t, instance)
+	run(t, "systemctl", "start", d.service(instance))
+	wait.For(t, d.service(instance), func() bool { _, err := post(d.address(instance, servicePort), countedKeys[0]); return err == nil })
+	run(t, "systemctl", "start", d.sidecar(instance))
 }
 
 func (d *deployment) startControlAndProxy(t *testing.T) {
