@@ -46,9 +46,8 @@ func TestSetupImage(t *testing.T) {
 	t.Run("a machine without network namespaces", func(t *testing.T) {
 		const dropIn = "/etc/systemd/system/stead-program@m2.service.d/90-test.conf"
 		l.machines[1].run(t, "mkdir -p $(dirname "+dropIn+") && printf '[Service]\\nRestrictNamespaces=~net\\n' >"+dropIn)
-		l.refuses(t, "stead setup apply --timeout 2m", "node m2", "cannot run images", "network")
-		l.machines[1].run(t, "rm "+dropIn+" && systemctl daemon-reload && systemctl restart stead-program@m2")
-		l.await(t, "stead nodes wait")
+		l.refuses(t, "stead setup apply --timeout 2m", "m2: start the node", "cannot give it a network of its own")
+		l.machines[1].run(t, "rm "+dropIn+" && systemctl daemon-reload")
 	})
 	l.apply(t, "three machines with an image")
 	l.run(t, rest)
