@@ -64,7 +64,7 @@ func (d *database) noteEvent(suffix string, op dirwatch.Op) {
 // isKnown implements crosswrites.Write.IsKnown. The Replicator is locked.
 func (d *database) isKnown() bool {
 	if e, isKnown := d.entry(); isKnown {
-		return !e.IsStray
+		return !e.IsStray && !e.IsOffered
 	}
 	return slices.Contains(d.replicator.foreign[string(d.name.Key)], d.name.File)
 }
