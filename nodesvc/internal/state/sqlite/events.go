@@ -61,7 +61,8 @@ func (d *database) noteEvent(suffix string, op dirwatch.Op) {
 	k.noteChange(effect == dbfile.Write, writes)
 }
 
-// isKnown implements crosswrites.Write.IsKnown. The Replicator is locked.
+// isKnown implements crosswrites.Write.IsKnown. An offered file does not count, because its key's node may yet refuse it. The Replicator is
+// locked.
 func (d *database) isKnown() bool {
 	if e, isKnown := d.entry(); isKnown {
 		return !e.IsStray && !e.IsOffered
