@@ -38,10 +38,11 @@ type ArchiveStatus struct {
 	Findings []Finding `json:"findings,omitempty"`
 }
 
-// IsComplete reports whether the archive has all slots.
-func (s ArchiveStatus) IsComplete() bool {
-	return s.Summary != nil && !s.Summary.Since.IsZero() && s.Summary.Incomplete == 0
-}
+// HasHadAllSlots reports whether each slot has been uploaded at least once.
+func (s ArchiveStatus) HasHadAllSlots() bool { return s.Summary != nil && !s.Summary.Since.IsZero() }
+
+// IsComplete reports whether the archive has all slots, and none is being uploaded again.
+func (s ArchiveStatus) IsComplete() bool { return s.HasHadAllSlots() && s.Summary.Incomplete == 0 }
 
 // ArchiveNodeState says whether a node uploads its changes.
 type ArchiveNodeState string

@@ -61,8 +61,6 @@ func (l *laptop) servesColleague(t *testing.T) {
 	l.apply(t, "a variable")
 	// Slots that move back after the restarts can count as degraded, which would add a step to the plan.
 	l.run(t, `timeout 300 sh -c 'until stead slots >slots && ! grep -q "^SLOT " slots; do sleep 1; done'`)
-	// So would an archive that is still uploading the slots that managesBySSH has restored.
-	l.run(t, `timeout 300 sh -c 'until stead archive status -o json | grep -q "\"incomplete\": *0,"; do sleep 1; done'`)
 	t.Log(l.run(t, asBob+`stead keys create carol
 		stead ring history --limit 1 | grep 'keys create carol.* bob@'
 		plan=$(stead setup apply --dry-run)

@@ -41,8 +41,10 @@ func (p *planner) checkBucket() {
 	)).Input = []byte(content)
 }
 
+// enableArchive also repeats a command that was interrupted while it waited for the first upload of all slots. A later upload of some
+// slots is the archive's daily work, and no step.
 func (c *clusterSettings) enableArchive() {
-	if !c.in.archiveDiffers() && (c.in.Archive.URL == "" || c.in.Cluster.Archive.IsComplete()) { // the command waits until it is
+	if !c.in.archiveDiffers() && (c.in.Archive.URL == "" || c.in.Cluster.Archive.HasHadAllSlots()) {
 		return
 	}
 	c.quorum.order("archive to "+c.in.Archive.URL, c.awaitReplicas(), c.quorum.ask(append([]string{"stead", "archive", "enable"}, c.in.ArchiveArguments()...)...))
