@@ -23,7 +23,7 @@ build: ## build bin/stead
 
 test: test-short ## the short tests, in a few minutes; names those that it leaves out because a program is missing
 
-test-all: ## all tests, in up to three hours: installs what they need, as root on Debian, and continues at the part that failed
+test-all: ## all tests, in up to three hours: installs what they need, as root on Debian, and later repeats only the parts that failed
 	@.ci/run --all
 
 stress: test-stress ## repeat the tests of the packages that have changed SINCE a commit, or of PACKAGES, on a starved CPU

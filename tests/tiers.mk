@@ -133,7 +133,10 @@ test-long-race: watchdog ## the same, with the race detector where it can find s
 # They have a binary of their own, which `make build` does not replace while they run.
 WITH_BINARY = STEAD_TEST_BINARY='$(CURDIR)/bin/e2e/stead'
 # One package at a time: its clusters keep two cores busy, and others beside them would miss deadlines.
-GO_E2E = $(WITH_BINARY) $(GO_TEST) -tags e2e $(WATCHED) -p 1 -parallel 4
+GO_E2E = $(WITH_BINARY) $(GO_TEST) -tags e2e $(WATCHED) -p 1 -parallel $(CLUSTERS)
+# How many tests run at a time. Those of installations and images have larger clusters.
+CLUSTERS = 4
+e2e-install test-images: CLUSTERS = 3
 
 e2e-binary: watchdog
 	@go build -o bin/e2e/stead ./cmd/stead

@@ -16,7 +16,7 @@ import (
 // TestBinaryNeedsOnlyDebian runs the binary where there is no Go, no /proc and no package.
 func TestBinaryNeedsOnlyDebian(t *testing.T) {
 	debian, binary := debianRoot(t), cluster.Binary(t)
-	if !hosts.IsolateTest(t) {
+	if !hosts.IsolateParallelTest(t) {
 		return
 	}
 	root := t.TempDir()

@@ -24,7 +24,7 @@ const oddText = "it's \"a\" $HOME ${USER} $$ %h %% `id` \\n \\ # ; ü\ttab\nline
 func TestSetupChanges(t *testing.T) {
 	debian := debianRoot(t)
 	cluster.Binary(t)
-	if !hosts.IsolateTest(t) {
+	if !hosts.IsolateParallelTest(t) {
 		return
 	}
 	l := startMachines(t, debian)

@@ -32,7 +32,7 @@ func TestImage(t *testing.T) {
 		t.Skipf("crun is not installed: %v", err)
 	}
 	cluster.Binary(t)
-	if !hosts.IsolateTest(t) {
+	if !hosts.IsolateParallelTest(t) {
 		return
 	}
 	network(t, 0, "link set lo up", "address add 10.0.0.1/32 dev lo")

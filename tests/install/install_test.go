@@ -12,22 +12,16 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/internal/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
-
-// packagesVariable has the directory with the packages for the test in its own namespaces, where nothing can be downloaded.
-const packagesVariable = "STEAD_TEST_PACKAGES"
 
 // TestInstall follows docs/reference/by-hand.md on three machines, and then removes the package from one of them.
 func TestInstall(t *testing.T) {
 	debian := debianRoot(t)
-	if !hosts.Isolated() {
-		packages := t.TempDir()
+	prepare := func(packages string) {
 		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
-		t.Setenv(packagesVariable, packages)
 	}
-	if !hosts.IsolateTest(t) {
+	if !isolateWith(t, prepare) {
 		return
 	}
 	l := startMachines(t, debian)

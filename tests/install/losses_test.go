@@ -21,7 +21,7 @@ import (
 func startForLosses(t *testing.T, count int, flags func() string) *laptop {
 	debian := debianRoot(t)
 	cluster.Binary(t)
-	if !hosts.IsolateTest(t) {
+	if !hosts.IsolateParallelTest(t) {
 		return nil
 	}
 	l := startMachines(t, debian)
@@ -204,14 +204,12 @@ func TestSetupUpgradeWithStop(t *testing.T) {
 // setUpRelease installs a release on three machines with its own stead setup. It returns nil outside of the test's namespaces.
 func setUpRelease(t *testing.T, release string) *laptop {
 	debian := debianRoot(t)
-	if !hosts.Isolated() {
-		packages := t.TempDir()
+	prepare := func(packages string) {
 		copyFile(t, cluster.BinaryOf(t, release), filepath.Join(packages, "earlier"))
 		pack(t, cluster.BinaryOf(t, release), filepath.Join(cluster.SourceOf(t, release, "docs/systemd"), "docs/systemd"), "0.0.9", filepath.Join(packages, earlierPackage))
 		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
-		t.Setenv(packagesVariable, packages)
 	}
-	if !hosts.IsolateTest(t) {
+	if !isolateWith(t, prepare) {
 		return nil
 	}
 	l := startMachines(t, debian)

@@ -9,7 +9,23 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/stead-io/stead/tests/internal/hosts"
 )
+
+// packagesVariable has the directory with the packages for the test in its own namespaces, where nothing can be downloaded.
+const packagesVariable = "STEAD_TEST_PACKAGES"
+
+// isolateWith lets prepare fill the directory of packages. Then it runs the test again in namespaces of its own, and returns true there.
+func isolateWith(t *testing.T, prepare func(packages string)) bool {
+	t.Helper()
+	if hosts.Isolated() {
+		return hosts.IsolateTest(t)
+	}
+	packages := t.TempDir()
+	prepare(packages)
+	return hosts.IsolateParallelTest(t, packagesVariable+"="+packages)
+}
 
 // cacheDir returns a directory that later runs find again.
 func cacheDir(t *testing.T) string {

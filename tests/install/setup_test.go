@@ -15,7 +15,6 @@ import (
 
 	"github.com/stead-io/stead/internal/testkit/s3"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 const (
@@ -26,14 +25,12 @@ const (
 // TestSetup follows docs/operating/install.md, from three empty machines to a response by HTTPS, on a laptop that reaches only ssh and the web.
 func TestSetup(t *testing.T) {
 	debian := debianRoot(t)
-	if !hosts.Isolated() {
-		packages := t.TempDir()
+	prepare := func(packages string) {
 		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
 		const pebble = "github.com/letsencrypt/pebble/v2/cmd/pebble"
 		output(t, exec.Command("go", "build", "-o", packages, pebble, pebble+"-challtestsrv"))
-		t.Setenv(packagesVariable, packages)
 	}
-	if !hosts.IsolateTest(t) {
+	if !isolateWith(t, prepare) {
 		return
 	}
 	l := startMachines(t, debian)

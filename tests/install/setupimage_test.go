@@ -11,20 +11,17 @@ import (
 
 	"github.com/stead-io/stead/internal/testkit/tinyimage"
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // TestSetupImage follows docs/services/images.md, from three empty machines to tenants that run an image within the units. Only the laptop
 // reaches the registry, and it reaches the machines only by ssh and the web.
 func TestSetupImage(t *testing.T) {
 	debian := debianRoot(t)
-	if !hosts.Isolated() {
-		packages := t.TempDir()
+	prepare := func(packages string) {
 		cluster.Binary(t)
 		writeFile(t, filepath.Join(packages, "program"), string(tinyimage.NotesLayer(t)))
-		t.Setenv(packagesVariable, packages)
 	}
-	if !hosts.IsolateTest(t) {
+	if !isolateWith(t, prepare) {
 		return
 	}
 	l := startMachines(t, debian)

@@ -41,7 +41,7 @@ var slips = []slip{
 func TestSetupSlips(t *testing.T) {
 	debian := debianRoot(t)
 	cluster.Binary(t)
-	if !hosts.IsolateTest(t) {
+	if !hosts.IsolateParallelTest(t) {
 		return
 	}
 	l := startMachines(t, debian)
@@ -107,7 +107,7 @@ func (l *laptop) followsAdvice(t *testing.T) {
 func TestSetupWithoutCommand(t *testing.T) {
 	debian := debianRoot(t)
 	cluster.Binary(t)
-	if !hosts.IsolateTest(t) {
+	if !hosts.IsolateParallelTest(t) {
 		return
 	}
 	l := startMachines(t, debian)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
-	"github.com/stead-io/stead/tests/internal/hosts"
 )
 
 // earlierPackage is built from the last release.
@@ -23,14 +22,12 @@ const earlierPackage = "stead_0.0.9-1_amd64.deb"
 // TestUpgrade follows docs/operating/upgrades.md from an earlier package to today's, on three machines under load: no request fails.
 func TestUpgrade(t *testing.T) {
 	debian := debianRoot(t)
-	if !hosts.Isolated() {
-		packages := t.TempDir()
+	prepare := func(packages string) {
 		units := filepath.Join(cluster.SourceOf(t, cluster.LastRelease, "docs/systemd"), "docs/systemd")
 		pack(t, cluster.BinaryOf(t, cluster.LastRelease), units, "0.0.9", filepath.Join(packages, earlierPackage))
 		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.1", filepath.Join(packages, upgradePackage))
-		t.Setenv(packagesVariable, packages)
 	}
-	if !hosts.IsolateTest(t) {
+	if !isolateWith(t, prepare) {
 		return
 	}
 	l := startMachines(t, debian)

@@ -28,7 +28,10 @@ func TestLifeOfImages(t *testing.T) {
 	binary := shareBinary(t)
 	for _, p := range choosePrograms(t, slices.Concat(programs, serviceImages)) {
 		if p.image != nil {
-			t.Run(p.name, func(t *testing.T) { newLife(t, p, binary).run() })
+			t.Run(p.name, func(t *testing.T) {
+				t.Parallel()
+				newLife(t, p, binary).run()
+			})
 		}
 	}
 }

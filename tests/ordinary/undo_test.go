@@ -23,6 +23,7 @@ func TestUndoOfDeletion(t *testing.T) {
 	binary := shareBinary(t)
 	for _, p := range choosePrograms(t, programs) {
 		t.Run(p.name, func(t *testing.T) {
+			t.Parallel()
 			l := newLife(t, p, binary)
 			l.checkAfter("install", l.user.install)
 			l.checkAfter("clean up", l.user.cleanUp)

@@ -3,12 +3,15 @@
 package hosts
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 	"testing"
 )
@@ -25,12 +28,14 @@ func Isolated() bool { return os.Getenv(isolatedVariable) != "" }
 // RunIsolated runs this program again, in its own namespaces for network, mounts and processes, and returns its exit
 // code. The new process has the same arguments, followed by others. It is the first process of its namespace and dies
 // with this one, so that all processes, mounts and networks in it disappear too.
-func RunIsolated(args ...string) (code int, err error) {
+func RunIsolated(args ...string) (code int, err error) { return runIsolated(os.Stdout, nil, args...) }
+
+func runIsolated(output io.Writer, variables []string, args ...string) (code int, err error) {
 	runtime.LockOSThread() // the child dies with the thread that started it
 	defer runtime.UnlockOSThread()
-	again := exec.Command("/proc/self/exe", append(os.Args[1:len(os.Args):len(os.Args)], args...)...)
-	again.Env = append(os.Environ(), isolatedVariable+"=1")
-	again.Stdin, again.Stdout, again.Stderr = os.Stdin, os.Stdout, os.Stderr
+	again := exec.Command("/proc/self/exe", slices.Concat(os.Args[1:], args)...)
+	again.Env = slices.Concat(os.Environ(), variables, []string{isolatedVariable + "=1"})
+	again.Stdin, again.Stdout, again.Stderr = os.Stdin, output, output
 	again.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
 		Pdeathsig:  syscall.SIGKILL,
@@ -49,13 +54,30 @@ func RunIsolated(args ...string) (code int, err error) {
 // does not allow that.
 func IsolateTest(t *testing.T) bool {
 	t.Helper()
+	return isolateTest(t, os.Stdout, nil)
+}
+
+// IsolateParallelTest is IsolateTest for a test that runs beside others, with more variables in its environment. The output comes in one
+// piece at the end, because go test could not tell whose line it reads.
+func IsolateParallelTest(t *testing.T, variables ...string) bool {
+	t.Helper()
+	if !Isolated() {
+		t.Parallel()
+	}
+	var output bytes.Buffer
+	defer func() { _, _ = output.WriteTo(os.Stdout) }()
+	return isolateTest(t, &output, variables)
+}
+
+func isolateTest(t *testing.T, output io.Writer, variables []string) bool {
+	t.Helper()
 	if Isolated() {
 		if err := MakeMounts(); err != nil {
 			t.Skip(err)
 		}
 		return true
 	}
-	code, err := RunIsolated("-test.run=^" + t.Name() + "$")
+	code, err := runIsolated(output, variables, "-test.run=^" + t.Name() + "$")
 	if err != nil {
 		t.Skip(err)
 	}
