@@ -25,6 +25,10 @@ const (
 // OnlyLeaderIsCutOff ends Node.FailedCheck if the proxies still reach the node.
 const OnlyLeaderIsCutOff = "; it stays up, because only the leader cannot connect to it"
 
+// LacksTLS follows Node.FailedCheck if a server in a cluster with TLS has accepted the connection, but has not completed the handshake.
+const LacksTLS = "; the cluster has TLS: give the server a certificate (stead pki issue node), " +
+	"or register its address as " + SchemePlain + "HOST:PORT (stead nodes sync --plain-http)"
+
 // Check is a health check, which the control plane's leader sends to a node that has no lease. It has exactly one of HTTP, TCP and GRPC.
 //
 // A node gets slots only once its check has passed. It is down after Failures in a row, but with on_down reset as soon as its address

@@ -22,7 +22,7 @@ const (
 type ChangeFilter struct {
 	// Kinds are those of which the change has one. A plan also has the kinds of its edits, such as drain.
 	Kinds []string `json:"kind,omitempty"`
-	// Node is the node that the change is about, or one that a plan edits.
+	// Node is the node that the change is about, one that a plan edits, or one that has got or lost slots by the change.
 	Node NodeID `json:"node,omitempty"`
 	// Actor is the actor who made or cancelled the change, or one of the names in it: "ann" matches "operator ann (deploy@ci)", and so does "deploy".
 	Actor string `json:"actor,omitempty"`
@@ -72,6 +72,13 @@ func PointAt(at time.Time) RingPoint { return RingPoint(at.UTC().Format(time.RFC
 // PointAfter returns the point of a change.
 func PointAfter(id ChangeID) RingPoint { return RingPoint("c" + strconv.FormatUint(uint64(id), 10)) }
 
+// Change returns the change that a point names, if it names one.
+func (p RingPoint) Change() (id ChangeID, isChange bool) {
+	number, hasPrefix := strings.CutPrefix(string(p), "c")
+	parsed, err := strconv.ParseUint(number, 10, 53)
+	return ChangeID(parsed), hasPrefix && err == nil
+}
+
 // RingPrimaries is the response to GET /v1/ring/primaries: which node served each slot at one point of the history.
 type RingPrimaries struct {
 	At RingPoint `json:"at,omitempty"` // repeats the question; empty for the present
@@ -81,6 +88,8 @@ type RingPrimaries struct {
 	Nodes   []PrimaryNode `json:"nodes"` // by id
 	// Primaries has, for each slot, the position of its primary in Nodes, or -1 if no node served the slot.
 	Primaries []int `json:"primaries"`
+	// Settings has the values that held then, by name, as stead cluster set takes them. It is left out if they are no longer known.
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // PrimaryNode is a node at one point of the history.
@@ -98,6 +107,8 @@ type LocationAt struct {
 	Since *KeyMove `json:"since,omitempty"`
 	// Until is the next move of the key. It is left out if the key has not moved since.
 	Until *KeyMove `json:"until,omitempty"`
+	// Keys are the key rules that held then. They are left out if they are no longer known.
+	Keys []string `json:"keys,omitempty"`
 	// Gaps are between these two moves. The key may have been elsewhere then.
 	Gaps []HistoryGap `json:"gaps,omitempty"`
 	// Absence is set if the changes of data show that the key did not exist at that point. Only operators get it.
@@ -134,7 +145,18 @@ type KeyMoveList struct {
 	Moves   []KeyMove `json:"moves"`
 	Next    uint64    `json:"next,omitempty"` // ?before= for the next page; 0 on the last page
 	Hint    *KeyHint  `json:"hint,omitempty"` // as in a Location
+	// Rules are the changes of the key rules, the newest first. Before such a change, the same request may have had another key.
+	Rules []KeyRulesChange `json:"rules,omitempty"`
 	HistoryReach
+}
+
+// KeyRulesChange says that the cluster has got other key rules.
+type KeyRulesChange struct {
+	Time    time.Time `json:"time"`
+	Version Version   `json:"version"`
+	Change  ChangeID  `json:"change,omitempty"`
+	Before  []string  `json:"before"`
+	After   []string  `json:"after"`
 }
 
 // HistoryReach says for which times the primaries are known.

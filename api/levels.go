@@ -37,8 +37,14 @@ const (
 const (
 	// HoldingsLevel is the level from which on the first ring follows the data that the nodes' services already hold.
 	HoldingsLevel = 18
-	// SpreadLevel is the level from which on a stand-in in mode none borrows no slots that would overload it.
+	// SpreadLevel is the level from which on a stand-in in mode none borrows no slots that would overload it, and none while it is suspect.
 	SpreadLevel = 18
+	// PastSettingsLevel is the level from which on the history keeps settings as long as moves, and a rollback can return to any version.
+	PastSettingsLevel = 18
+	// PlainLevel is the level from which on a static node can have an address without TLS.
+	PlainLevel = 18
+	// ReadingLevel is the level from which on the members take a whole reading of a source, and know which servers it does not list.
+	ReadingLevel = 18
 )
 
 // NextLevel says when a cluster gets a higher level by itself.

@@ -8,23 +8,56 @@ import (
 	"strings"
 )
 
-// SchemeH2C is the prefix of a node's address if proxies use unencrypted HTTP/2 with the node, as gRPC servers need:
-// h2c://host:port. Without the prefix they use HTTP/1.1.
-const SchemeH2C = "h2c://"
+// The prefixes of a node's address. Without one, proxies use HTTP/1.1 with the node, and TLS if the cluster has it.
+const (
+	// SchemeH2C says that the node speaks HTTP/2 without an upgrade, as gRPC servers do.
+	SchemeH2C = "h2c://"
+	// SchemePlain says that the node has no TLS, even if the cluster has. Only an operator can register such a node, as a static one.
+	SchemePlain = "http://"
+	// SchemePlainH2C says both.
+	SchemePlainH2C = "http+h2c://"
+)
 
-// SplitH2C returns a node's address without [SchemeH2C], and whether it had that prefix.
+// SplitH2C returns a node's address without its prefix, and whether the node speaks HTTP/2.
 func SplitH2C(address string) (hostPort string, h2c bool) {
-	return strings.CutPrefix(address, SchemeH2C)
+	if hostPort, h2c = strings.CutPrefix(address, SchemeH2C); h2c {
+		return hostPort, true
+	}
+	if hostPort, h2c = strings.CutPrefix(address, SchemePlainH2C); h2c {
+		return hostPort, true
+	}
+	return strings.TrimPrefix(address, SchemePlain), false
 }
 
-// HostPort returns a node's address without [SchemeH2C].
+// HostPort returns a node's address without its prefix.
 func HostPort(address string) string {
 	hostPort, _ := SplitH2C(address)
 	return hostPort
 }
 
-// ValidateNodeAddress returns an error unless an address is valid for a node: host:port, as [ValidateAddress] requires,
-// or h2c://host:port.
+// IsPlain reports whether a node's address says that it has no TLS.
+func IsPlain(address string) bool {
+	return strings.HasPrefix(address, SchemePlain) || strings.HasPrefix(address, SchemePlainH2C)
+}
+
+// NodeAddress returns an address with the prefixes that it has, and with those that are asked for.
+func NodeAddress(address string, isH2C, isPlain bool) string {
+	hostPort, hasH2C := SplitH2C(address)
+	isH2C, isPlain = isH2C || hasH2C, isPlain || IsPlain(address)
+	switch {
+	case isH2C && isPlain:
+		return SchemePlainH2C + hostPort
+	case isH2C:
+		return SchemeH2C + hostPort
+	case isPlain:
+		return SchemePlain + hostPort
+	default:
+		return hostPort
+	}
+}
+
+// ValidateNodeAddress returns an error unless an address is valid for a node: host:port, as [ValidateAddress] requires, with or without a
+// prefix.
 func ValidateNodeAddress(address string) error {
 	if len(address) > AddressMax {
 		return fmt.Errorf("address %q is longer than %d bytes", Truncate(address), AddressMax)

@@ -59,7 +59,7 @@ const (
 // the connection. So nodes that start together cost about one entry in the log each.
 type Registration struct {
 	ID            NodeID            `json:"id"`
-	Address       string            `json:"address"`                  // host:port for proxies and other nodes; h2c://host:port if the node needs HTTP/2
+	Address       string            `json:"address"`                  // host:port for proxies and other nodes; h2c://host:port if the node needs HTTP/2; http:// or http+h2c:// if a static node has no TLS
 	PublicAddress string            `json:"public_address,omitempty"` // host:port for clients, if it differs
 	Zone          string            `json:"zone,omitempty"`           // failure domain: replicas of a slot are in different zones if possible
 	Weight        int               `json:"weight,omitempty"`         // share of the slots relative to other nodes, 1 (default) to 1000
@@ -169,6 +169,9 @@ func (r Registration) validateAddress() *Problem {
 	if _, h2c := SplitH2C(r.Address); h2c && r.State != "" && r.State != StateNone {
 		return NewProblem(CodeAddressRefused, "nodes of state %s speak HTTP/1.1 with each other: leave %s out", Truncate(string(r.State)), SchemeH2C).InField("address")
 	}
+	if IsPlain(r.Address) && r.Lease != LeaseNone {
+		return NewProblem(CodeAddressRefused, `only a static node ("lease":"none") can have %s in its address`, SchemePlain).InField("address")
+	}
 	return nil
 }
 
@@ -262,6 +265,8 @@ type Node struct {
 	// GoneSince is when stead nodes sync has drained the node, because its source no longer lists it. An operator's drain or undrain
 	// removes the field.
 	GoneSince time.Time `json:"gone_since,omitzero"`
+	// UnlistedSince is since when the node's source has not listed it. Once such a node is down, it stays down until it is listed again.
+	UnlistedSince time.Time `json:"unlisted_since,omitzero"`
 	// Unsteady says that the node was silent a short time ago. It follows its slots, and becomes the primary only of those that need it.
 	Unsteady bool `json:"unsteady,omitempty"`
 	// CutOff says why the node counts as cut off: it sends beats, but most of the other nodes or of the proxies have no connection with it.

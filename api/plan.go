@@ -97,7 +97,7 @@ func (p PlanRequest) Validate() *Problem {
 }
 
 func (a PlanAdd) validate() *Problem {
-	full := Registration{ID: a.ID, Address: a.Address, Weight: a.Weight, Zone: a.Zone, OnDown: a.OnDown}.WithDefaults()
+	full := Registration{ID: a.ID, Address: a.Address, Weight: a.Weight, Zone: a.Zone, OnDown: a.OnDown, Lease: LeaseNone}.WithDefaults()
 	if full.Address == "" {
 		full.Address = "127.0.0.1:1" // any valid one: the field is optional here
 	}
@@ -137,11 +137,14 @@ func (w PlanWeight) validate(named planNames) *Problem {
 	return nil
 }
 
-// RollbackRequest is the body of POST /v1/ring/rollback.
+// RollbackRequest is the body of POST /v1/ring/rollback. It has either Change or At. It is refused unless every slot can return to its
+// primary of that time.
 type RollbackRequest struct {
-	Change ChangeID `json:"change"` // the slots go back to the nodes that this change assigned them to
-	DryRun bool     `json:"dry_run,omitempty"`
-	Expect string   `json:"expect,omitempty"` // as in PlanRequest
+	Change ChangeID `json:"change,omitempty"` // the slots go back to the nodes that this change assigned them to
+	// At is a version such as 1-7, a time, or a change such as c12. The slots go back to the nodes that served them then.
+	At     RingPoint `json:"at,omitempty"`
+	DryRun bool      `json:"dry_run,omitempty"`
+	Expect string    `json:"expect,omitempty"` // as in PlanRequest
 }
 
 // RingPlan is the response to POST /v1/ring/plan and /v1/ring/rollback: what would change, or has changed.
@@ -172,6 +175,8 @@ type RingPlan struct {
 	LeavesState int        `json:"leaves_state"` // slots that move without their state, which stays on the old node's disk
 	Lossy       int        `json:"lossy"`        // slots whose state is lost
 	Nodes       []PlanNode `json:"nodes"`        // all nodes before and after, by id
+	// LeavesWaiting is how many of LeavesState leave nodes with on_down wait, whose state cannot be made again.
+	LeavesWaiting int `json:"leaves_waiting,omitempty"`
 	// Settles lists pending changes that the plan includes.
 	Settles []ChangeID `json:"settles,omitempty"`
 	// Blocked lists parts of the request that are not possible. The other fields do not include them, and the plan cannot

@@ -20,7 +20,8 @@ type ProxyBeat struct {
 	Troubles []NodeErrors `json:"troubles,omitempty"`
 	// Checks is missing unless the last responses have asked for checks.
 	Checks *LinkChecks `json:"checks,omitempty"`
-	// InFlight has the number of requests at each node that is draining or down in the proxy's ring, in mode none; at most LinksMax.
+	// InFlight has the number of requests at each node that is draining or down in the proxy's ring, in mode none. Of more than LinksMax
+	// such nodes, it leaves out those without requests first.
 	InFlight map[NodeID]int64 `json:"in_flight,omitempty"`
 	// Traffic is in one beat every TrafficInterval.
 	Traffic *TrafficReport `json:"traffic,omitempty"`
@@ -106,6 +107,8 @@ type Proxy struct {
 	// CutOff says why the proxy counts as cut off: it cannot connect to most of the nodes that other proxies reach. It is then left out
 	// of DNS, until a while after the repair.
 	CutOff string `json:"cut_off,omitempty"`
+	// Ended says that the proxy is down, and that its address has refused the leader's last connection.
+	Ended bool `json:"ended,omitempty"`
 	// Lag is the number of ring versions between the proxy's and the leader's.
 	Lag uint64 `json:"lag"`
 	// FloatingAddresses are those that it had at its last beat; empty if the proxy is down.

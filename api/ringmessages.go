@@ -72,7 +72,7 @@ const (
 // Change is a change of the ring by an operator or by the system.
 type Change struct {
 	ID       ChangeID     `json:"id"`
-	Kind     string       `json:"kind"`           // register, drain, undrain, weight, zone, remove, replace, older, expire, leave, return, rebalance, plan, rollback, maintenance, suspend, resume, settings, bootstrap, restore, recover, report, recovered, rebuild, handover, restart, failover, data, job
+	Kind     string       `json:"kind"`           // register, drain, undrain, weight, zone, remove, replace, older, expire, leave, return, rebalance, plan, rollback, sync, maintenance, suspend, resume, settings, bootstrap, restore, recover, report, recovered, rebuild, handover, restart, failover, data, job
 	Node     NodeID       `json:"node,omitempty"` // the node that the change is about, if it is about one
 	Cause    string       `json:"cause"`          // in words, such as "drain n2"
 	Actor    string       `json:"actor"`          // who requested it: an operator's name, a node, or "system"
@@ -86,6 +86,8 @@ type Change struct {
 	// LeavesState is the number of slots that moved without their state.
 	LeavesState int    `json:"leaves_state,omitempty"`
 	Detail      string `json:"detail,omitempty"`
+	// Settings are those that the change has given other values.
+	Settings []SettingChange `json:"settings,omitempty"`
 	// Updated is the index of the log entry that last updated the change. It is the same on all members.
 	Updated uint64 `json:"updated,omitempty"`
 	// Want has the nodes that should hold each slot, primary first. It is only in the response for a single change.
@@ -146,6 +148,11 @@ type RingDiff struct {
 	// MovedByOthers is the number of slots that other changes have moved while the change in question ran. Slots has only the
 	// change's own moves, but Nodes compares the whole rings.
 	MovedByOthers int `json:"moved_by_others,omitempty"`
+	// OnlyEpochs is the number of Slots that have the same nodes in both versions, and differ only in their epochs.
+	OnlyEpochs int `json:"only_epochs,omitempty"`
+	// Settings are those that differ. SettingsUnknown says that the history no longer knows those of one of the versions.
+	Settings        []SettingChange `json:"settings,omitempty"`
+	SettingsUnknown bool            `json:"settings_unknown,omitempty"`
 }
 
 // SlotDiff is a slot that differs.

@@ -67,12 +67,7 @@ func (l *leader) markProxiesCutOff(ctx context.Context) {
 func watchedNodes(state *fsm.State) []cuts.Node {
 	registered := state.Nodes.List()
 	nodes := make([]cuts.Node, len(registered))
-	isJoining := make(map[api.NodeID]bool)
-	for _, change := range state.History().Pending() {
-		if change.IsJoin() {
-			isJoining[change.Node] = true
-		}
-	}
+	isJoining := state.History().Joining()
 	for i, node := range registered {
 		nodes[i] = cuts.Node{
 			ID: node.Registration.ID, Session: node.Session, BeatGapMax: beatGapMax(state, node), HasPeers: state.HandsOver(),

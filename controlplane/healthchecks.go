@@ -50,11 +50,11 @@ func (l *leader) probed(node *ringstate.Node, result liveness.Probe) {
 	}
 }
 
-// sync starts and stops probes, so that every node with a check has one and no other node has.
+// sync starts and stops probes, so that every node with a check has one, unless another server may have its address.
 func (p *probes) sync(ctx context.Context, nodes []*ringstate.Node) {
 	wanted := make(map[api.NodeID]bool)
 	for _, node := range nodes {
-		if node.Registration.Check == nil {
+		if node.Registration.Check == nil || node.StaysDown() {
 			continue
 		}
 		id := node.Registration.ID

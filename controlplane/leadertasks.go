@@ -71,7 +71,7 @@ type leader struct {
 	term     uint64
 	slow     slowLog
 	probes   *probes
-	connects sync.WaitGroup // attempts to connect to nodes whose processes may have ended
+	connects sync.WaitGroup // attempts to connect to nodes and proxies whose processes may have ended
 	// pendingSince is when this leader first saw each pending change. Clocks differ between leaders, so the delay of a plan
 	// is measured by one clock only.
 	pendingSince map[api.ChangeID]time.Time
@@ -108,6 +108,7 @@ func (l *leader) repeatTasks(ctx context.Context) {
 		l.local.lastLed.Store(now.UnixNano())
 		l.publishRoster(now)
 		l.connectToLostNodes(ctx, now)
+		l.connectToSilentProxies(ctx, now)
 		l.runLeaderTasks(ctx, now)
 		l.proposer.recordMarks(ctx, &l.marks, now, marksInterval)
 		if now.Sub(lastRecord) >= progressInterval {

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/consensus"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/planner"
 )
 
@@ -118,7 +119,8 @@ func asProblem(err error) error {
 func (p *proposer) PlannableChanges(state *fsm.State, now time.Time) []api.ChangeID {
 	policy := p.policy
 	policy.Delay = 0
-	changes := planner.NextActions(state, policy, nil, now).Plan
+	isChecking := func(*ringstate.Node) bool { return false } // the operator does not wait for checks of links
+	changes := planner.WithoutUncheckedJoins(state, planner.NextActions(state, policy, nil, now).Plan, isChecking)
 	if leader := p.local.leading.Load(); leader != nil && leader.trackers.leadingFor(now) >= p.replanAfter {
 		return changes
 	}

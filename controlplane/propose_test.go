@@ -88,7 +88,7 @@ func TestBadPlansChangeNothing(t *testing.T) {
 	f(rollback, ``, 400, api.CodeInvalid, "change")
 	f(rollback, `{"change":"2"}`, 400, api.CodeInvalid, "change")
 	f(rollback, `{"change":99}`, 404, api.CodeChangeUnknown, "")
-	f(rollback, `{"change":1}`, 400, api.CodeInvalid, "change")
+	f(rollback, `{"change":1}`, 409, api.CodeConflict, "")
 	f(rollback, `{"change":2,"dry":true}`, 400, api.CodeInvalid, "dry")
 	f(rollback, `{"change":2}`, 412, api.CodePrecondition, "If-Match", `If-Match: "1"`)
 	f(maintain, ``, 400, api.CodeInvalid, "for")
@@ -120,17 +120,20 @@ func TestPlanApplyRollback(t *testing.T) {
 	if diff := l.diff(first.Version(), applied.Applied.Version); !reflect.DeepEqual(diff, plan.Diff) || !reflect.DeepEqual(diff, applied.Diff) {
 		t.Fatal("the plan and the diff differ")
 	}
+	post[api.Problem](l, 409, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d}`, first.History().NewestChange())) // n2 is drained
+	post[api.ChangeResponse](l, 200, "/v1/nodes/n2/undrain", "")
+	wait.For(t, "the plan of the undrain", func() bool { return len(l.local.State().History().Pending()) == 0 })
+	undrained := l.local.State().Version()
 	back, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"dry_run":true}`, first.History().NewestChange()))
 	undone, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"expect":%q}`, first.History().NewestChange(), back.Digest))
 	if undone.Cause != fmt.Sprintf("rollback to change %d", first.History().NewestChange()) || undone.Note == "" {
 		t.Errorf("got %q, %q", undone.Cause, undone.Note)
 	}
-	if diff := l.diff(applied.Applied.Version, undone.Applied.Version); !reflect.DeepEqual(diff, back.Diff) {
+	if diff := l.diff(undrained, undone.Applied.Version); !reflect.DeepEqual(diff, back.Diff) {
 		t.Fatal("the rollback and the diff differ")
 	}
-	// n2 is still draining, so its slots stay on other nodes. All others are restored.
 	for _, slot := range l.diff(first.Version(), undone.Applied.Version).Slots {
-		if before, after := slot.Before.Replicas[0], slot.After.Replicas[0]; before != after && before != "n2" {
+		if before, after := slot.Before.Replicas[0], slot.After.Replicas[0]; before != after {
 			t.Fatalf("slot %d went from %s to %s", slot.Slot, before, after)
 		}
 	}

@@ -43,7 +43,7 @@ func TestRegistrationSaysWhatIsNext(t *testing.T) {
 	c := clusterOfState(t, api.StateNone)
 	c.expectAdvice(`{}`, 400, `a whole one is {"id"`)
 	c.expectAdvice(`{"id":"a","adress":"127.0.0.1:1"}`, 400, `a whole one is {"id"`)
-	c.expectAdvice(`{"id":"a","address":"http://127.0.0.1:1"}`, 400, "without http://")
+	c.expectAdvice(`{"id":"a","address":"https://127.0.0.1:1"}`, 400, "without https://")
 	c.expectAdvice(`{"id":"a","address":"127.0.0.1:1","slot_bits":16}`, 409, "leave out slot_bits")
 	c.expectAdvice(`{"id":"a","address":"127.0.0.1:1","service":"other"}`, 409, "stead cluster show")
 	c.expectAdvice(`{"id":"a","address":"127.0.0.1:1","lease":"none"}`, 201, "to have it checked")

@@ -105,7 +105,7 @@ func (t *trackers) findTransitions(state *fsm.State, links *cutWatch, now time.T
 	}
 	var transitions []ringstate.Transition
 	for _, found := range t.nodes.Transitions(nodes, now) {
-		if state.Nodes.DisplacedBy(state.Nodes.Get(found.ID)) != nil {
+		if node := state.Nodes.Get(found.ID); node.StaysDown() || state.Nodes.DisplacedBy(node) != nil {
 			continue
 		}
 		transitions = append(transitions, ringstate.Transition{
@@ -123,7 +123,7 @@ func nodesOf(state *fsm.State) []liveness.Node {
 	for i, node := range registered {
 		nodes[i] = liveness.Node{
 			ID: node.Registration.ID, Session: node.Session, Status: node.Status,
-			TTL: time.Duration(node.Registration.TTL), Static: node.Static(), Unchecked: node.Unchecked,
+			TTL: time.Duration(node.Registration.TTL), Static: node.Static(), Unchecked: node.Unchecked, IsUnlisted: node.UnlistedSince != 0,
 		}
 		if check := node.Registration.Check; check != nil {
 			nodes[i].Failures = check.Failures

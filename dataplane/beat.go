@@ -173,10 +173,14 @@ func (p *Proxy) inFlightAtLeaving(current *routing.Ring) (requests map[api.NodeI
 		return nil
 	}
 	requests = make(map[api.NodeID]int64)
-	for _, status := range []ring.Status{ring.StatusDraining, ring.StatusDown} {
+	for _, isBusy := range []bool{true, false} {
 		for _, node := range current.View.Table.Nodes {
-			if node.ID != "" && node.Status == status && len(requests) < api.LinksMax {
-				requests[node.ID] = p.metrics.nodes.of(node.ID).inFlight.Load()
+			isLeaving := node.ID != "" && (node.Status == ring.StatusDraining || node.Status == ring.StatusDown)
+			if !isLeaving || len(requests) == api.LinksMax {
+				continue
+			}
+			if count := p.metrics.nodes.of(node.ID).inFlight.Load(); count > 0 || !isBusy {
+				requests[node.ID] = count
 			}
 		}
 	}

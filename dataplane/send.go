@@ -190,15 +190,16 @@ func (d *delivery) readBody() *api.Problem {
 // writeHead begins an attempt: it composes the request's head for the current node.
 func (d *delivery) writeHead() {
 	d.enterNode()
-	d.trace.beginAttempt(d.route.forTrace(), d.route.node.Address, d.handler.settings.initial.Security.TLS != nil)
+	address := api.HostPort(d.route.node.Address)
+	isEncrypted := d.handler.settings.initial.Security.TLS != nil && !api.IsPlain(d.route.node.Address)
+	d.trace.beginAttempt(d.route.forTrace(), address, isEncrypted)
 	d.setForwardingHeaders()
 	d.route.headers.Cluster, d.route.headers.Node = d.route.ring.View.Table.Cluster, d.route.node.ID
 	d.route.headers.Expires = d.nodeStats.clock.At(d.attemptDeadline())
 	if len(d.client.protocols) > 0 && !d.route.overH2C() {
-		d.request.Head = upstream.AppendUpgrade(d.request.Head[:0], d.client.head, d.route.node.Address, d.route.headers, d.client.protocols)
+		d.request.Head = upstream.AppendUpgrade(d.request.Head[:0], d.client.head, address, d.route.headers, d.client.protocols)
 		return
 	}
-	address := api.HostPort(d.route.node.Address)
 	d.request.Head = upstream.AppendRequest(d.request.Head[:0], d.client.head, address, d.route.headers, d.request.ExpectContinue)
 }
 

@@ -73,10 +73,11 @@ func (t *transports) dialNode(ctx context.Context, to upstream.Target) (net.Conn
 
 func (t *transports) dialTarget(ctx context.Context, to upstream.Target) (net.Conn, error) {
 	node := transport.Identity{Role: transport.RoleNode, Name: string(to.Node)}
-	if address, h2c := api.SplitH2C(to.Address); h2c {
-		return t.security.Dial(ctx, address, node, transport.ProtocolH2)
+	address, h2c := api.SplitH2C(to.Address)
+	if h2c {
+		return t.security.ForNode(to.Address).Dial(ctx, address, node, transport.ProtocolH2)
 	}
-	return t.security.Dial(ctx, to.Address, node)
+	return t.security.ForNode(to.Address).Dial(ctx, address, node)
 }
 
 // dialTCP connects to a node for a client of the TCP port. It never uses the cluster's TLS: the node would take the client for a proxy.

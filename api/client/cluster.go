@@ -45,6 +45,17 @@ func (c *Client) Proxies(ctx context.Context) (api.ProxyList, error) {
 	return call[api.ProxyList](ctx, c, get("list the proxies", "/v1/proxies", nil))
 }
 
+// DismissProxy takes a proxy that is down off the list, so that no drain waits for it.
+func (c *Client) DismissProxy(ctx context.Context, id api.ProxyID) error {
+	_, repeated, err := callTracked[api.ProxyList](ctx, c, request{
+		aim: fmt.Sprintf("dismiss proxy %s", id), method: http.MethodDelete, path: "/v1/proxies/" + url.PathEscape(string(id)), timeout: attemptTimeout,
+	})
+	if repeated && api.CodeOf(err) == api.CodeNotFound {
+		return nil // the response to the first attempt was lost
+	}
+	return err
+}
+
 // Traffic returns the requests through all proxies in a recent window of time, which is one of api.TrafficWindows.
 func (c *Client) Traffic(ctx context.Context, window time.Duration) (api.Traffic, error) {
 	return call[api.Traffic](ctx, c, get("show the traffic", "/v1/traffic", url.Values{"window": {window.String()}}))

@@ -48,6 +48,13 @@ func (c *Client) DrainGone(ctx context.Context, id api.NodeID) (api.ChangeRespon
 	return c.drainFor(ctx, id, api.ReasonGone)
 }
 
+// SendReading takes the steps that follow from one reading of a source. It sends no idempotency key: use WithIfMatch.
+func (c *Client) SendReading(ctx context.Context, reading api.SourceReading) (api.SourceResult, error) {
+	return call[api.SourceResult](ctx, c, request{
+		aim: "change the nodes of " + reading.Source, method: http.MethodPost, path: "/v1/sources/readings", body: reading, timeout: attemptTimeout,
+	})
+}
+
 // DrainForRestart drains a node of rooms until it has restarted, or keeps it drained. See [api.ReasonRestart].
 func (c *Client) DrainForRestart(ctx context.Context, id api.NodeID) (api.ChangeResponse, error) {
 	return c.drainFor(ctx, id, api.ReasonRestart)

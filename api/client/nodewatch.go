@@ -74,11 +74,11 @@ func (w *nodeWatch) probeNodes(ctx context.Context, table *ring.Table) bool {
 	var probes sync.WaitGroup
 	results := make([]error, len(down))
 	for i, address := range down {
-		probes.Go(func() { results[i] = w.probe(ctx, address) })
+		probes.Go(func() { results[i] = w.probe(ctx, table, address) })
 	}
 	for _, address := range lost {
 		probes.Go(func() {
-			if w.probe(ctx, address) == nil {
+			if w.probe(ctx, table, address) == nil {
 				w.unreachable.Delete(address)
 			}
 		})
@@ -127,10 +127,16 @@ func isPrimary(table *ring.Table, address string) bool {
 }
 
 // probe waits for any response to a request over a new connection.
-func (w *nodeWatch) probe(ctx context.Context, address string) error {
+func (w *nodeWatch) probe(ctx context.Context, table *ring.Table, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, err := w.transport.config.Security.Dial(ctx, address, transport.Identity{Role: transport.RoleNode})
+	security := w.transport.config.Security
+	for _, node := range table.Nodes {
+		if api.HostPort(node.Address) == address {
+			security = security.ForNode(node.Address)
+		}
+	}
+	conn, err := security.Dial(ctx, address, transport.Identity{Role: transport.RoleNode})
 	if err != nil {
 		return err
 	}

@@ -79,8 +79,8 @@ func TestTransportRemembersUnreachableNode(t *testing.T) {
 	proxy := serve(t, echo("proxy"))
 	direct := transportOf(t, api.NoKeyReject, "127.0.0.1:1", "127.0.0.1:1", proxy.URL)
 	var dials atomic.Int64
-	dial := direct.nodes.DialContext
-	direct.nodes.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+	dial := direct.nodes.h1.DialContext
+	direct.nodes.h1.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		dials.Add(1)
 		return dial(ctx, network, address)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/http/mux"
@@ -37,8 +38,9 @@ type streams struct {
 func newStreams(security transport.Security, conns *nodeConns) *streams {
 	return &streams{mux: mux.New(mux.Config{
 		Dial: func(ctx context.Context, to upstream.Target) (net.Conn, error) {
-			return conns.dial(to.Address, func() (net.Conn, error) {
-				return security.Dial(ctx, to.Address, transport.Identity{Role: transport.RoleNode, Name: string(to.Node)})
+			address := api.HostPort(to.Address)
+			return conns.dial(address, func() (net.Conn, error) {
+				return security.ForNode(to.Address).Dial(ctx, address, transport.Identity{Role: transport.RoleNode, Name: string(to.Node)})
 			})
 		},
 		Connections: runtime.GOMAXPROCS(0),

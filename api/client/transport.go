@@ -59,8 +59,8 @@ type Transport struct {
 	config  TransportConfig
 	control *Client
 	routes  *routing.Follower
-	nodes   *http.Transport
-	nodesH2 *http.Transport
+	nodes   nodePools
+	plain   nodePools // for nodes whose addresses say that they have no TLS
 	proxies *http.Transport
 	streams *streams
 	logins  logins
@@ -109,14 +109,9 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 			return (&net.Dialer{Timeout: transport.DialTimeout}).DialContext(ctx, network, address)
 		})
 	}
-	node := transport.Identity{Role: transport.RoleNode}
-	t.nodes, t.nodesH2 = config.Security.Transport(node), config.Security.TransportH2(node)
-	t.conns.record(t.nodes)
-	t.conns.record(t.nodesH2)
+	t.nodes, t.plain = newNodePools(config.Security, &t.conns), newNodePools(config.Security.ForNode(api.SchemePlain), &t.conns)
 	t.streams = newStreams(config.Security, &t.conns)
-	t.nodes.MaxIdleConnsPerHost, t.nodes.IdleConnTimeout = nodeConnectionsMax, nodeIdleTimeout
-	t.nodes.ExpectContinueTimeout = upstream.ContinueTimeout
-	t.nodes.DisableCompression, t.proxies.DisableCompression = true, true
+	t.proxies.DisableCompression = true
 	t.routes, err = routing.Follow(context.Background(), routing.Config{
 		Control: control, Pin: WithCluster, DataDir: config.DataDir, FirstWait: config.FirstWait, Logger: config.Logger,
 		Fatal: func(err error) { config.Logger.Error("requests are routed by an old ring", "error", err) },
@@ -132,6 +127,22 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 	t.watch = newNodeWatch(t)
 	t.watching.Go(func() { t.watch.run(watched) })
 	return t, nil
+}
+
+// nodePools have the connections to nodes with the same security.
+type nodePools struct {
+	scheme string
+	h1, h2 *http.Transport
+}
+
+func newNodePools(security transport.Security, conns *nodeConns) nodePools {
+	node := transport.Identity{Role: transport.RoleNode}
+	pools := nodePools{scheme: security.Scheme(), h1: security.Transport(node), h2: security.TransportH2(node)}
+	conns.record(pools.h1)
+	conns.record(pools.h2)
+	pools.h1.MaxIdleConnsPerHost, pools.h1.IdleConnTimeout = nodeConnectionsMax, nodeIdleTimeout
+	pools.h1.ExpectContinueTimeout, pools.h1.DisableCompression = upstream.ContinueTimeout, true
+	return pools
 }
 
 // nodeIdleTimeout is below the 5 s after which Node.js and uvicorn close idle connections.
@@ -151,7 +162,7 @@ func (t *Transport) Close() {
 // CloseIdleConnections is called by http.Client.
 func (t *Transport) CloseIdleConnections() {
 	t.logins.closeIdle()
-	for _, each := range []*http.Transport{t.nodes, t.nodesH2, t.proxies} {
+	for _, each := range []*http.Transport{t.nodes.h1, t.nodes.h2, t.plain.h1, t.plain.h2, t.proxies} {
 		each.CloseIdleConnections()
 	}
 }
@@ -204,14 +215,18 @@ func (t *Transport) isReachable(node ring.Node) bool {
 // send sends a request to a node.
 func (t *Transport) send(r *http.Request, node ring.Node) (*http.Response, error) {
 	address, isH2C := api.SplitH2C(node.Address)
-	r.URL.Host, r.URL.Scheme = address, t.config.Security.Scheme()
+	pools := t.nodes
+	if api.IsPlain(node.Address) {
+		pools = t.plain
+	}
+	r.URL.Host, r.URL.Scheme = address, pools.scheme
 	if isH2C {
-		return t.logins.send(t.nodesH2, r)
+		return t.logins.send(pools.h2, r)
 	}
 	if t.streams.takes(r, node) {
 		if response, err := t.streams.send(r, node); !errors.Is(err, errNoStream) {
 			return response, err
 		}
 	}
-	return t.logins.send(t.nodes, r)
+	return t.logins.send(pools.h1, r)
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/resolver"
 )
 
@@ -206,6 +207,14 @@ func (s Security) connect(ctx context.Context, address string, expected Identity
 		return conn, err
 	}
 	return s.TLS.handshake(ctx, conn, expected, protocols)
+}
+
+// ForNode returns s for connections to a node. It has no TLS if the node's address says so.
+func (s Security) ForNode(address string) Security {
+	if api.IsPlain(address) {
+		s.TLS = nil
+	}
+	return s
 }
 
 // Scheme returns the scheme of URLs of this cluster: https with TLS, otherwise http.

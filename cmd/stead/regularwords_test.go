@@ -52,6 +52,7 @@ var wordsOfCommands = map[string][]wordsCase{
 	"nodes weight":      {{"list 3", "set the weight of list to 3" + stillRuns}},
 	"pki init":          {{"", "created a CA in pki"}},
 	"pki issue":         {{"node list", "created a certificate for node list"}, {"intermediate c1", "created an intermediate for member c1"}},
+	"proxies dismiss":   {{"list", "dismissed proxy list"}},
 	"ring cancel":       {{"c12", "cancelled c12\n"}},
 	"ring plan":         {{"--add n9 --apply", "applied the plan" + stillRuns}},
 	"ring rebalance":    {{"", "began to rebalance the ring" + stillRuns}},

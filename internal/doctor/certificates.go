@@ -15,6 +15,7 @@ type Certificate struct {
 	transport.Validity        // zero if it is not known
 	Owner              string // such as "node n1"
 	Static             bool   // the owner is no process of Stead, and does not renew it
+	IsMissing          bool   // the owner has accepted a connection, but has shown no certificate of the cluster
 
 	address string // at which the owner shows it
 }
@@ -32,7 +33,9 @@ func (g *gatherer) askCertificates(ctx context.Context, facts *Facts) {
 	}
 	if facts.Nodes != nil {
 		for _, node := range facts.Nodes.Nodes {
-			all = append(all, Certificate{Owner: "node " + string(node.ID), Static: node.Lease == api.LeaseNone, address: node.Address})
+			if mayAsk(node) {
+				all = append(all, Certificate{Owner: "node " + string(node.ID), Static: node.Lease == api.LeaseNone, address: node.Address})
+			}
 		}
 	}
 	if facts.Proxies != nil {
@@ -51,7 +54,8 @@ func (g *gatherer) askCertificates(ctx context.Context, facts *Facts) {
 		ctx, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
 		if conn, err := g.Dial(ctx, api.HostPort(c.address)); err == nil { // the check of ports reports errors
-			c.Validity, _ = g.TLS.Inspect(ctx, conn)
+			c.Validity, err = g.TLS.Inspect(ctx, conn)
+			c.IsMissing = err != nil
 			_ = conn.Close()
 		}
 	})

@@ -21,7 +21,7 @@ func (g *gatherer) askDownNodes(ctx context.Context, facts *Facts) {
 		return
 	}
 	forEach(facts.Nodes.Nodes, func(node *api.Node) {
-		if node.Status != api.NodeDown || node.Unhealthy != "" {
+		if node.Status != api.NodeDown || node.Unhealthy != "" || !mayAsk(*node) {
 			return
 		}
 		who := transport.Identity{Role: transport.RoleNode, Name: string(node.ID)}

@@ -29,6 +29,8 @@ type Facts struct {
 	Builds    []Build // of proxies; those of members are in Members
 	Changes   []api.Change
 	Ports     []Port
+	// LeftStates are those of the last 24 hours, the newest first.
+	LeftStates []LeftState
 	// ReportsOverdue says that Gather has waited, but has found no leader with all reports of nodes and proxies.
 	ReportsOverdue bool
 	// Certificates has one element for each member, node and proxy.

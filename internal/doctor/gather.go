@@ -264,6 +264,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			if keys, err := asker.Restrictions(ctx); facts.Restrictions == nil && err == nil {
 				facts.Restrictions = &keys
 			}
+			askLeftState(ctx, asker, facts)
 			askErasures(ctx, asker, facts)
 			askArchive(ctx, asker, facts)
 			askPrograms(ctx, asker, facts)
@@ -400,6 +401,10 @@ func (g *gatherer) dial(ctx context.Context, address string) error {
 	return conn.Close()
 }
 
+// mayAsk reports whether the doctor sends requests to a node. It sends none without the cluster's TLS, and none to a stranger who may have
+// the address of an unlisted node.
+func mayAsk(node api.Node) bool { return !api.IsPlain(node.Address) && !node.StaysDown() }
+
 // askNodes finds out which nodes have a nearly full disk, and whose addresses other nodes use. Only nodes with managed state
 // report the former, if their service exports metrics on the node's port.
 func (g *gatherer) askNodes(ctx context.Context, facts *Facts) {
@@ -408,6 +413,9 @@ func (g *gatherer) askNodes(ctx context.Context, facts *Facts) {
 		return
 	}
 	forEach(facts.Nodes.Nodes, func(node *api.Node) {
+		if !mayAsk(*node) {
+			return
+		}
 		who := transport.Identity{Role: transport.RoleNode, Name: string(node.ID)}
 		series, err := g.metrics(ctx, facts.Cluster.Cluster, who, api.HostPort(node.Address))
 		g.mu.Lock()

@@ -40,14 +40,29 @@ func reportFailedCheck(f *Facts, r *report, node api.Node) {
 	if node.Check != nil && node.Check.HTTP == "" {
 		do = "start or repair the server; or register it again with another address or check" + orTakeOut(f, node)
 	}
-	if strings.HasSuffix(node.FailedCheck, api.OnlyLeaderIsCutOff) {
+	failure, lacksTLS := strings.CutSuffix(node.FailedCheck, api.LacksTLS)
+	if lacksTLS {
+		do = tlsAdvice(node.ID, node.Address)
+	}
+	if strings.HasSuffix(failure, api.OnlyLeaderIsCutOff) {
 		do = "repair the network or the firewall between the leader and " + node.Address
 	}
 	if node.Status != api.NodeDown {
-		r.warn(do, "%s has failed its health check: %s", node.ID, node.FailedCheck)
+		r.warn(do, "%s has failed its health check: %s", node.ID, failure)
 		return
 	}
-	r.add(levelOf(node), do, "%s is down%s, because it fails its health check: %s", node.ID, withItsSlots(node), node.FailedCheck)
+	r.add(levelOf(node), do, "%s is down%s, because it fails its health check: %s", node.ID, withItsSlots(node), failure)
+}
+
+// tlsAdvice names both ways for a static node that has failed a handshake.
+func tlsAdvice(id api.NodeID, address string) string {
+	return fmt.Sprintf("the cluster has TLS: give the server a certificate (stead pki issue node %s), or register it again at %s (stead nodes sync --plain-http)",
+		id, api.NodeAddress(address, false, true))
+}
+
+// lacksCertificate reports whether a static node has shown the doctor no certificate.
+func lacksCertificate(f *Facts, id api.NodeID) bool {
+	return slices.ContainsFunc(f.Certificates, func(c Certificate) bool { return c.Owner == "node "+string(id) && c.Static && c.IsMissing })
 }
 
 // lacksOwnBeats reports whether a node is down because its user's program sends no beats. That user may not know that it has to.

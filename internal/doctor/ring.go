@@ -187,6 +187,8 @@ func checkNodes(f *Facts, r *report) {
 		case hasLeftRing(node):
 		case node.DisplacedBy != "":
 			r.add(levelOf(node), "stead nodes remove "+name, "%s is down, because node %s has registered at its address", name, node.DisplacedBy)
+		case node.StaysDown():
+			r.add(levelOf(node), "list it there again"+orTakeOut(f, node), "%s is down%s, and stays so while %s does not list it", name, withItsSlots(node), node.Source())
 		case node.Store != nil && node.Store.Damaged != "":
 			r.add(levelOf(node), damageAdvice(node), "%s is down, because its data directory is damaged", name)
 		case node.Status == api.NodeDown && node.Unhealthy != "" && node.Slots == 0:
@@ -306,7 +308,7 @@ func checkProxies(f *Facts, r *report) {
 	for _, proxy := range f.Proxies.Proxies {
 		switch {
 		case proxy.Status == api.ProxyDown:
-			r.warn("start it again, or remove it from your DNS", "proxy %s has sent no beats for %v or more", proxy.ID, proxy.LastBeat)
+			r.warn("start it again; or, if it is gone for good: stead proxies dismiss "+string(proxy.ID), "proxy %s has sent no beats for %v or more", proxy.ID, proxy.LastBeat)
 			continue
 		case proxy.Nack != "":
 			r.fail("start it with the cluster's key rules in --keys, or upgrade it", "proxy %s rejects the ring: %s", proxy.ID, proxy.Nack)
@@ -335,6 +337,8 @@ func checkTroubles(f *Facts, r *report, proxy *api.Proxy) {
 		address, up := addressOf(f, trouble.Node)
 		switch {
 		case !up:
+		case lacksCertificate(f, trouble.Node):
+			r.warn(tlsAdvice(trouble.Node, address), "requests of proxy %s to node %s fail, because the server shows no certificate of the cluster", proxy.ID, trouble.Node)
 		case trouble.GivenUp:
 			r.warn(fmt.Sprintf("check that the node listens at %s, and the network between the proxy and that address", address)+orDrain(f, trouble.Node),
 				"node %s is up, but proxy %s cannot connect to it, and rejects requests for it", trouble.Node, proxy.ID)
@@ -386,7 +390,7 @@ func checkHistory(f *Facts, r *report) {
 		case change.Kind == "settings":
 			forced = append(forced, name)
 		case f.Cluster.Settings.Cache: // the origin has all that a cache had
-		case f.Cluster.Settings.State == api.StateNone && isExpiry(change): // then only nodes with on_down "reset" lose slots
+		case f.Cluster.Settings.State == api.StateNone && isOfResettingNodes(change):
 		default:
 			lossy = append(lossy, name)
 		}
@@ -401,10 +405,12 @@ func checkHistory(f *Facts, r *report) {
 		r.warn("nothing, if no key had state then; otherwise check that requests still find it",
 			"settings were changed by force in the last 24 hours: %s", joinLimited(forced))
 	}
+	remarkLeftState(f, r)
 	r.ok("no state was lost %s", describeSpan(f))
 }
 
-// isExpiry reports whether a change gives the slots of a node to others because the node is down.
-func isExpiry(change api.Change) bool {
-	return change.Kind == "expire" || change.Kind == "leave" || change.Kind == "out"
+// isOfResettingNodes reports whether a change in mode none takes slots only from nodes with on_down "reset": they are down, or gone from
+// their source.
+func isOfResettingNodes(change api.Change) bool {
+	return slices.Contains([]string{"expire", "leave", "out", api.ChangeKindSync}, change.Kind)
 }

@@ -56,7 +56,7 @@ func TestSyncWithNameServer(t *testing.T) {
 	needPrograms(t, "dnsmasq")
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, ControlArgs: append([]string{"--cache", "--keys", "url", "--slots", "256"}, planAtOnce...)})
 	names, hosts := &dnsmasq{t: t, address: cluster.FreeAddress(t)}, 0
-	sync := []string{"nodes", "sync", "--control", c.APIs[0], "--dns", serviceName, "--dns-server", names.address}
+	sync := []string{"nodes", "sync", "--control", c.APIs[0], "--dns", serviceName, "--dns-server", names.address, "--missing-for", "0s"}
 	watch := slices.Concat(sync, []string{"--watch", "--interval", "100ms", "--check", `{"tcp":true,"interval":"200ms","timeout":"5s"}`})
 	first, second := cluster.Run(t, "sync1", cluster.Binary(t), watch...), cluster.Run(t, "sync2", cluster.Binary(t), watch...)
 	churn.Run(t, churn.Setup{

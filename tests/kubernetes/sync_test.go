@@ -67,9 +67,9 @@ func TestExistingService(t *testing.T) {
 	churn.Run(t, churn.Setup{
 		Members: members, Member: member, Proxy: k.endpoints(release)[0],
 		Listen:  func() net.Listener { return k.listenOnNewHost(t) },
-		Publish: k.publishEndpoints,
-		Break:   func() { k.api.FailLists(true) },
-		Log:     func() string { return first.log.String() + second.log.String() },
+		Publish: k.publishEndpoints, KnowsEnds: true,
+		Break: func() { k.api.FailLists(true) },
+		Log:   func() string { return first.log.String() + second.log.String() },
 		Once: func(flags ...string) (string, error) {
 			return first.running.exec(t.Context(), first.process.Process, append([]string{"stead", "nodes", "sync", "--kubernetes=web"}, flags...)...)
 		},

@@ -12,6 +12,7 @@ var clusterOperations = []operation{
 			{path: "/v1/proxies/p1/beat", status: 200,
 				body: `{"address":"127.0.0.1:8080","admin":"127.0.0.1:8081","version":{"generation":1,"number":1},"nack":"other key rules","level":17,` +
 					`"traffic":{"period":"2s","nodes":[{"node":"n1","requests":100,"errors":1,"latencies":"79:90 80:9"}],"slots":[{"slot":17,"requests":60}],"keys":[{"key":"acme","slot":17,"requests":50}]}}`},
+			{path: "/v1/proxies/p2/beat", body: `{"address":"127.0.0.1:8090","version":{"generation":1,"number":1},"level":18}`, status: 200},
 			{path: "/v1/proxies/p1/beat", body: `{"address":"nowhere","version":{"generation":1,"number":1}}`, status: 400},
 		},
 	},
@@ -29,6 +30,12 @@ var clusterOperations = []operation{
 		summary:   "List the proxies.",
 		responses: responses{200: jsonOf(api.ProxyList{})},
 		requests:  []apiRequest{{status: 200}},
+	},
+	{
+		endpoint: "DELETE /v1/proxies/{id}", id: "dismissProxy", tag: proxiesTag,
+		summary:   "Take a proxy that is down off the list, so that no drain waits for it. Its next beat lists it again.",
+		responses: responses{200: jsonOf(api.ProxyList{})}, codes: []api.Code{api.CodeNotFound, api.CodeConflict},
+		requests: []apiRequest{{path: "/v1/proxies/p2", status: 200}, {path: "/v1/proxies/p2", status: 404}},
 	},
 	{
 		endpoint: "GET /v1/traffic", id: "showTraffic", tag: proxiesTag, query: []string{"window", "ids", "busiest"},

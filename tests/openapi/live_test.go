@@ -233,6 +233,9 @@ func settle(m member, o operation) {
 	if o.id == "resumeJob" {
 		awaitJobFailure(m)
 	}
+	if o.id == "listProxies" {
+		m.await("/v1/proxies", func(_ int, body []byte) bool { return !bytes.Contains(body, []byte(`"status":"up"`)) })
+	}
 	if o.id != "registerNode" {
 		return
 	}

@@ -79,6 +79,16 @@ var nodeOperations = []operation{
 		requests: []apiRequest{{path: "/v1/nodes/n2/undrain", body: `{}`, status: 200}},
 	},
 	{
+		endpoint: "POST /v1/sources/readings", id: "takeReading", tag: nodesTag, write: true,
+		summary: "Take the steps that follow from one reading of a list of servers, as one change. stead nodes sync sends them.",
+		body:    api.SourceReading{}, responses: responses{200: jsonOf(api.SourceResult{})},
+		codes: []api.Code{api.CodeServiceMismatch, api.CodeUnsupported},
+		requests: []apiRequest{
+			{body: `{"source":"list","sample":true,"turn":{"copy":"a","for":"10s","held":true},"steps":[{"action":"unlist","node":"n2"}]}`, status: 200},
+			{body: `{"source":"list","steps":[{"action":"add","node":"n2"}]}`, status: 400},
+		},
+	},
+	{
 		endpoint: "POST /v1/nodes/{id}/evict", id: "evictNode", tag: nodesTag, write: true, managed: true,
 		summary: "Drain a node without its help: in-sync replicas serve its slots at once. kept lists the slots that stay on the node, and why.",
 		body:    struct{}{}, responses: responses{200: jsonOf(api.EvictResponse{})},

@@ -151,10 +151,12 @@ var ringOperations = []operation{
 	},
 	{
 		endpoint: "POST /v1/ring/rollback", id: "rollbackRing", tag: ringTag, write: true,
-		summary: "Assign the slots as an earlier change did. With dry_run, only show the result.",
+		summary: "Return every slot to its primary of an earlier change, version or time, or refuse. With dry_run, only show the result.",
 		body:    api.RollbackRequest{}, responses: responses{200: jsonOf(api.RingPlan{})},
-		codes:    []api.Code{api.CodePlanStale, api.CodeChangeUnknown, api.CodeChangeGone, api.CodeConflict, api.CodeNoNodes},
-		requests: []apiRequest{{body: `{"change":2,"dry_run":true}`, status: 200}, {body: `{"change":9999}`, status: 404}},
+		codes: []api.Code{api.CodePlanStale, api.CodeChangeUnknown, api.CodeChangeGone, api.CodeVersionUnknown, api.CodeVersionGone, api.CodeConflict, api.CodeUnsupported},
+		requests: []apiRequest{
+			{body: `{"at":"1-9","dry_run":true}`, status: 200}, {body: `{"change":9999}`, status: 404}, {body: `{"at":"1-1"}`, status: 409}, {body: `{}`, status: 400},
+		},
 	},
 	{
 		endpoint: "POST /v1/ring/changes", id: "recordDataChange", tag: ringTag, write: true,

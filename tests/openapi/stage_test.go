@@ -70,12 +70,13 @@ func (s stage) perform(o operation, request apiRequest) exchange {
 	if o.node != nil {
 		s.node.respondWith(o.node)
 	}
+	version := func() string { version, _ := s.position(); return version }
 	request.path = fill(request.path, map[string]func() string{
 		"CHANGE": s.newestChange, "STRANDED": s.stranded,
-		"VERSION": func() string { version, _ := s.position(); return version },
+		"VERSION": version,
 		"CURSOR":  func() string { _, cursor := s.position(); return cursor },
 	})
-	inBody := map[string]func() string{"ARCHIVE": s.prepareArchiver}
+	inBody := map[string]func() string{"ARCHIVE": s.prepareArchiver, `"at":"1-9"`: func() string { return `"at":"` + version() + `"` }}
 	if o.managed {
 		inBody[`"9-9"`] = func() string { return strconv.Quote(string(s.session)) }
 	} else if o.node != nil {

@@ -16,6 +16,8 @@ const headMax = 256 << 10 // bytes
 class Connections {
   /** @type {WeakMap<import('node:stream').Duplex, number>} when a connection became idle */
   #idleSince = new WeakMap()
+  /** @type {Connections | undefined} for nodes whose addresses say that they have no TLS, if the others have */
+  #plain
 
   /**
    * @param {string} [role] of the processes
@@ -28,6 +30,7 @@ class Connections {
     this.isEncrypted = isHTTPS || Boolean(credentials)
     this.agent = isHTTPS ? new https.Agent(options) : new http.Agent(options)
     if (credentials) this.agent.createConnection = (/** @type {any} */ target) => credentials.connect(target, role)
+    this.#plain = credentials && new Connections(role)
     const { keepSocketAlive } = this.agent
     this.agent.keepSocketAlive = (socket) => {
       this.#idleSince.set(socket, performance.now())
@@ -38,6 +41,7 @@ class Connections {
   /** Closes idle connections, and others when their request has ended. */
   close() {
     this.isClosed = true
+    this.#plain?.close()
     this.agent.keepSocketAlive = () => false
     for (const sockets of Object.values(this.agent.freeSockets)) for (const socket of sockets ?? []) socket.destroy()
   }
@@ -60,6 +64,7 @@ class Connections {
    * @returns {Promise<http.IncomingMessage>}
    */
   async send(address, message) {
+    if (this.#plain && /^http(\+h2c)?:\/\//.test(address)) return this.#plain.send(address, message)
     message.signal?.throwIfAborted()
     const target = splitAddress(address)
     this.#closeStale(target)
@@ -69,11 +74,11 @@ class Connections {
 }
 
 /**
- * Splits host:port. Nodes with HTTP/2 have a prefix; most of them accept HTTP/1.1, too.
+ * Splits host:port. Nodes with HTTP/2 or without TLS have a prefix; most of the first accept HTTP/1.1, too.
  * @param {string} address
  */
 function splitAddress(address) {
-  const [, host, port] = /^(?:h2c:\/\/)?\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
+  const [, host, port] = /^(?:[a-z2+]+:\/\/)?\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
   return { host, port: Number(port), servername: isIP(host) ? '' : host } // otherwise Node.js would expect the certificate of the request's Host
 }
 

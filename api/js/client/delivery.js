@@ -217,7 +217,7 @@ class Delivery {
         throw reason
       })
     }
-    if (this.#node.address.startsWith('h2c://') && error.isNotHTTP) throw unreachable // it speaks only HTTP/2, and has run nothing
+    if (this.#node.address.includes('h2c://') && error.isNotHTTP) throw unreachable // it speaks only HTTP/2, and has run nothing
     const canRepeat = this.#hasBody && isRepeatable(this.request)
     if (this.router.watch.isAbandoned(error)) {
       if (!canRepeat) throw new Problem('owner_timeout', `node ${this.#node.id} is down and does not respond`)

@@ -110,7 +110,7 @@ class NodeWatch {
     const silent = new AbortController()
     const timer = setTimeout(() => silent.abort(), probeTimeout).unref()
     try {
-      const response = await this.connections.send(node.address, { method: 'OPTIONS', path: '*', headers: { Host: node.address }, signal: silent.signal, isBackground: true })
+      const response = await this.connections.send(node.address, { method: 'OPTIONS', path: '*', headers: { Host: node.address.replace(/^.*\/\//, '') }, signal: silent.signal, isBackground: true })
       response.resume()
       return 'response'
     } catch (error) {

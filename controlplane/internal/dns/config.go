@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -70,7 +71,11 @@ func (s Settings) Validate() error {
 	if s.Listen == "" {
 		return nil
 	}
-	return s.Security.Check(s.Listen)
+	err := s.Security.Check(s.Listen)
+	if errors.Is(err, transport.ErrExposed) {
+		return fmt.Errorf("cannot listen on %s for DNS: %w; for this port alone it is --insecure-dns", s.Listen, err)
+	}
+	return err
 }
 
 func (s Settings) isOutside(name string) bool {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http/httptrace"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -38,6 +39,7 @@ type target struct {
 // Run sends a node's check, and returns within its time limit, or twice that if the check has a port of its own.
 func (c Checker) Run(ctx context.Context, node api.Registration) liveness.Probe {
 	own := api.HostPort(node.Address)
+	c.Security = c.Security.ForNode(node.Address)
 	to := target{Checker: c, node: node, address: own}
 	if host, _, err := net.SplitHostPort(own); err == nil && node.Check.Port != 0 {
 		to.address = net.JoinHostPort(host, strconv.Itoa(node.Check.Port))
@@ -49,7 +51,12 @@ func (c Checker) Run(ctx context.Context, node api.Registration) liveness.Probe 
 	case node.Check.GRPC || node.Check.HTTP == grpcHealthPath:
 		check = to.checkGRPC
 	}
-	result := run(ctx, node.Check.TimeLimit(), check)
+	var isConnected atomic.Bool // also by TLS
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) }})
+	result := run(traced, node.Check.TimeLimit(), check)
+	if c.Security.TLS != nil && result.Failure != "" && !result.Unreachable && !isConnected.Load() {
+		result.Failure += api.LacksTLS
+	}
 	if result.Unreachable && to.address != own { // an operator may close that port to take the node out
 		to.address = own
 		atOwn := run(ctx, node.Check.TimeLimit(), to.checkTCP)

@@ -22,6 +22,8 @@ func bodyLimit(path string) int64 {
 	switch path {
 	case snapshotPath:
 		return snapshotMax
+	case readingPath:
+		return readingMax
 	case reportPath, slotReportPath:
 		return reportMax
 	default:

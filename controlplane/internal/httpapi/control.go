@@ -68,6 +68,8 @@ type Beats interface {
 	ProxyBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *api.Problem
 	LastHeard(id api.NodeID, now time.Time) (ago time.Duration, load *api.Load, known bool)
 	Proxies(now time.Time) []api.Proxy
+	// DismissProxy takes a proxy that is down off that list.
+	DismissProxy(id api.ProxyID, now time.Time) *api.Problem
 	// NodeChallenge and ProxyChallenge return the number that a process has to repeat before it is back, or 0.
 	NodeChallenge(id api.NodeID) uint64
 	ProxyChallenge(id api.ProxyID) uint64

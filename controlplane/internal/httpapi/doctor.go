@@ -179,6 +179,19 @@ func (m localMember) RingChanges(_ context.Context, limit int) (api.ChangeList, 
 	return m.changes(api.ChangeFilter{NoData: true}, 0, limit, m.auth.disabled())
 }
 
+func (m localMember) DiffChange(_ context.Context, id api.ChangeID) (api.RingDiff, error) {
+	diff, problem := m.replica.State().Past().DiffChange(string(api.PointAfter(id)))
+	return diff, errorOrNil(problem)
+}
+
+func (m localMember) PrimariesAt(_ context.Context, at api.RingPoint) (api.RingPrimaries, error) {
+	then, problem := m.replica.State().Past().Ring(at, time.Now())
+	if problem != nil {
+		return api.RingPrimaries{}, problem
+	}
+	return then.Primaries(), nil
+}
+
 func (m localMember) Metrics(ctx context.Context) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "/metrics", nil)
 	if err != nil {

@@ -151,13 +151,10 @@ func (e *eventStream) catchUp(state *fsm.State) bool {
 		e.at = api.EventID{Generation: state.Generation}
 		e.append(&text, api.EventReset, api.Event{ID: e.at, Kind: api.EventReset, Cluster: state.Cluster, Oldest: state.History().OldestChange()})
 	}
+	past := state.Past()
 	for _, change := range state.History().Events(e.at) {
 		e.at = state.History().EventID(change)
-		shown := change.API()
-		if e.seesKeys {
-			shown = change.ForOperators()
-		}
-		e.append(&text, api.EventChange, shown)
+		e.append(&text, api.EventChange, past.Show(change, e.seesKeys))
 	}
 	return text.Len() == 0 || e.write(text.Bytes())
 }

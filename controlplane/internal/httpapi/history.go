@@ -103,7 +103,7 @@ func (g *historyRoutes) changes(filter api.ChangeFilter, before api.ChangeID, li
 	list := api.ChangeList{Changes: []api.Change{}, Oldest: past.OldestChange(), Filter: filter, CompleteSince: completeSince}
 	list.Gaps = past.Gaps(filter.Since, filter.Until)
 	for _, change := range changes {
-		list.Changes = append(list.Changes, g.show(change, seesKeys))
+		list.Changes = append(list.Changes, g.show(past, change, seesKeys))
 	}
 	if more {
 		list.Next = changes[len(changes)-1].ID
@@ -117,11 +117,12 @@ func (g *historyRoutes) showChange(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
-	change, problem := g.replica.State().Past().Change(id)
+	past := g.replica.State().Past()
+	change, problem := past.Change(id)
 	if problem != nil {
 		return problem
 	}
-	shown := g.show(change, seesKeys(r))
+	shown := g.show(past, change, seesKeys(r))
 	shown.Want = change.Want()
 	return writeJSON(w, http.StatusOK, shown)
 }
@@ -183,9 +184,9 @@ func inField(problem *api.Problem, field string) *api.Problem {
 }
 
 // show returns a change with its progress, and with the keys that it is about if the client may see them.
-func (g *historyRoutes) show(change *history.Change, seesKeys bool) api.Change {
+func (g *historyRoutes) show(past *history.Past, change *history.Change, seesKeys bool) api.Change {
+	shown := g.progress.showProgress(past.Show(change, seesKeys))
 	if !seesKeys {
-		shown := g.progress.showProgress(change.API())
 		shown.Progress.Blocked = blockedWithoutKeys(shown.Progress.Blocked)
 		if use := inUseWithoutKey(shown.Progress.InUse); use != nil {
 			use.Next = wayOut(use.Oldest, shown.ID)
@@ -193,7 +194,6 @@ func (g *historyRoutes) show(change *history.Change, seesKeys bool) api.Change {
 		}
 		return shown
 	}
-	shown := g.progress.showProgress(change.ForOperators())
 	switch {
 	case change.Key == "":
 	case change.Kind == api.ChangeKindData, change.Kind == api.ChangeKindDomain:

@@ -44,7 +44,7 @@ func (g *locateRoutes) locateKey(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	location := view.Location(key)
-	location.Hint = hintFor(state, key)
+	location.Hint = hintFor(state.Settings.Keys, key)
 	addPublicAddresses(&location, state)
 	return writeJSON(w, http.StatusOK, location)
 }
@@ -59,15 +59,19 @@ func locateEarlier(w http.ResponseWriter, r *http.Request, state *fsm.State, key
 	if err != nil {
 		return err
 	}
-	location.Past.At, location.Hint = point, hintFor(state, key)
+	location.Past.At, location.Hint = point, hintFor(location.Past.Keys, key)
 	if seesKeys(r) {
 		location.Past.Absence = past.Absence(api.EncodeKey(key), point)
 	}
 	return writeJSON(w, http.StatusOK, location)
 }
 
-func hintFor(state *fsm.State, key []byte) *api.KeyHint {
-	rules, _ := api.ParseKeyRules(state.Settings.Keys) // the cluster has accepted them
+// hintFor returns the hint of key rules. There is none if the rules are not known.
+func hintFor(keys []string, key []byte) *api.KeyHint {
+	rules, problem := api.ParseKeyRules(keys)
+	if problem != nil {
+		return nil
+	}
 	return shardkey.Hint(rules, key)
 }
 

@@ -1,18 +1,20 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
+	"github.com/stead-io/stead/internal/control/planner"
 )
 
 // patchNode answers PATCH /v1/nodes/{id}.
 func (g *nodeRoutes) patchNode(w http.ResponseWriter, r *http.Request) error {
 	var patch api.NodePatch
-	return g.commands.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
+	changed, err := g.commands.change(w, r, nil, func() (fsm.Command, *api.Problem) {
 		if problem := decodeStrict(r, &patch); problem != nil {
 			return nil, problem
 		}
@@ -21,6 +23,25 @@ func (g *nodeRoutes) patchNode(w http.ResponseWriter, r *http.Request) error {
 		}
 		return ringstate.Patch{Node: api.NodeID(r.PathValue("id")), Patch: patch}, nil
 	})
+	if err != nil {
+		return err
+	}
+	if patch.Weight != nil && changed.Change != 0 {
+		changed.Note = joinNotes(changed.Note, adviseWeighted(g.replica.State()))
+	}
+	return writeJSON(w, http.StatusOK, changed)
+}
+
+// adviseWeighted names the command after which the slots follow the weights, or returns "" if they do already.
+func adviseWeighted(state *fsm.State) string {
+	if state.HandsOver() {
+		return ""
+	}
+	even, problem := planner.Propose(state, api.PlanRequest{Rebalance: true}, nil)
+	if problem != nil || even.Plan.LeavesWaiting == 0 {
+		return ""
+	}
+	return fmt.Sprintf("nodes with on_down wait keep their slots: stead ring rebalance moves %d of them, without their state", even.Plan.LeavesWaiting)
 }
 
 // removeNode answers DELETE /v1/nodes/{id}.

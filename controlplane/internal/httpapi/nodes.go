@@ -69,6 +69,9 @@ func (g *nodeRoutes) show(node *ringstate.Node, shares slotShares, seesKeys bool
 	if node.GoneSince != 0 {
 		shown.GoneSince = time.UnixMilli(node.GoneSince).UTC()
 	}
+	if node.UnlistedSince != 0 {
+		shown.UnlistedSince = time.UnixMilli(node.UnlistedSince).UTC()
+	}
 	if ago, load, known := g.beats.LastHeard(node.Registration.ID, time.Now()); known {
 		rounded := api.Duration(ago.Round(time.Millisecond))
 		shown.LastBeat, shown.Load = &rounded, load

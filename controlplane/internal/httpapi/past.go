@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,7 +67,10 @@ func (g *pastRoutes) listMoves(w http.ResponseWriter, r *http.Request) error {
 	}
 	past, now := state.Past(), view.Location(key)
 	moves, more := past.Moves(key, before, limit)
-	list := api.KeyMoveList{Key: now.Key, KeyHex: now.KeyHex, Slot: now.Slot, Moves: moves, Hint: hintFor(state, key), HistoryReach: past.Reach()}
+	list := api.KeyMoveList{Key: now.Key, KeyHex: now.KeyHex, Slot: now.Slot, Moves: moves, Rules: past.KeyRulesChanges(), HistoryReach: past.Reach()}
+	if !slices.ContainsFunc(list.Rules, func(earlier api.KeyRulesChange) bool { return hintFor(earlier.Before, key) == nil }) {
+		list.Hint = hintFor(state.Settings.Keys, key)
+	}
 	if len(now.Replicas) > 0 {
 		list.Primary = now.Replicas[0].ID
 	}

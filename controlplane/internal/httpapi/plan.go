@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
@@ -60,13 +61,14 @@ func (g *planRoutes) rollbackRing(w http.ResponseWriter, r *http.Request) error 
 	if problem := decodeStrict(r, &request); problem != nil {
 		return problem
 	}
-	if request.Change == 0 {
-		return api.NewProblem(api.CodeInvalid, "a change is required: the ring is restored to how it was after it").InField("change")
+	if (request.Change == 0) == (request.At == "") {
+		return api.NewProblem(api.CodeInvalid, "either change or at is required: the ring is restored to how it was then").InField("change")
 	}
+	point := cmp.Or(request.At, api.PointAfter(request.Change))
 	return g.plan(w, r, intent{
 		apply: !request.DryRun, expect: request.Expect,
 		propose: func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
-			return planner.Rollback(state, request.Change, changes)
+			return planner.RollbackTo(state, point, time.Now(), changes)
 		},
 	})
 }

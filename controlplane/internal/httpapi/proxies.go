@@ -26,6 +26,7 @@ func (g *proxyRoutes) routes() []route {
 		{"POST", "/v1/proxies/{id}/beat", onLeaderNow, g.beatProxy},
 		{"POST", "/v1/proxies/{id}/addresses", anyMember, g.claimAddresses},
 		{"GET", "/v1/proxies", onLeader, g.listProxies},
+		{"DELETE", "/v1/proxies/{id}", onLeader, g.dismissProxy},
 		{"GET", "/v1/traffic", onLeader, g.showTraffic},
 	}
 }
@@ -85,6 +86,14 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 // listProxies answers GET /v1/proxies.
 func (g *proxyRoutes) listProxies(w http.ResponseWriter, _ *http.Request) error {
 	return writeJSON(w, http.StatusOK, g.proxies())
+}
+
+// dismissProxy answers DELETE /v1/proxies/{id}.
+func (g *proxyRoutes) dismissProxy(w http.ResponseWriter, r *http.Request) error {
+	if problem := g.beats.DismissProxy(api.ProxyID(r.PathValue("id")), time.Now()); problem != nil {
+		return problem
+	}
+	return g.listProxies(w, r)
 }
 
 func (g *proxyRoutes) proxies() api.ProxyList {

@@ -70,16 +70,25 @@ func (g *nodeRoutes) readRegistration(r *http.Request) (asked, given api.Registr
 	if asked.Check != nil {
 		asked = state.Admission().WithDefaults(asked)
 	}
+	return asked, given, checkRegistration(r, g.beats, asked)
+}
+
+// checkRegistration refuses a registration, which has its defaults, if the leader can do so without the log.
+func checkRegistration(r *http.Request, beats Beats, asked api.Registration) *api.Problem {
 	if problem := asked.Validate(); problem != nil {
-		return asked, given, problem
+		return problem
 	}
 	if _, err := asked.MetricsURL(); err != nil { // not in Validate: members of all versions must apply the log alike
-		return asked, given, api.NewProblem(api.CodeInvalid, "%v", err).InField("meta")
+		return api.NewProblem(api.CodeInvalid, "%v", err).InField("meta")
 	}
 	if problem := checkSelf(r, transport.RoleNode, string(asked.ID)); problem != nil {
-		return asked, given, problem
+		return problem
 	}
-	return asked, given, g.beats.CheckNode(asked)
+	if caller, isKnown := callerOf(r); isKnown && caller.Role != transport.RoleOperator && api.IsPlain(asked.Address) {
+		return api.NewProblem(api.CodeForbidden, "only an operator can register a node without TLS").InField("address").
+			WithNext("use an operator's certificate or token, or leave %s out", api.SchemePlain)
+	}
+	return beats.CheckNode(asked)
 }
 
 // beatEvery lets several beats fit into half of the ttl, after which a silent node becomes suspect.

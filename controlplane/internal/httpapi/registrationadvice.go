@@ -24,7 +24,7 @@ const correctRequest = `correct the request; a whole one is {"id":"web1","addres
 var refusalAdvice = map[api.Code]string{
 	api.CodeInvalid:         correctRequest,
 	api.CodeTooLarge:        correctRequest,
-	api.CodeAddressRefused:  "write the host and port that proxies dial, without http:// or a path, such as 127.0.0.1:8000",
+	api.CodeAddressRefused:  "write the host and port that proxies dial, without https:// or a path, such as 127.0.0.1:8000",
 	api.CodeForbidden:       "use an operator's certificate or token, or the node's own: stead pki issue node ID --host HOST",
 	api.CodeWrongCluster:    "use the members of the node's own cluster; to join this one, start the node with an empty --data-dir",
 	api.CodeServiceMismatch: "stead cluster show has what the node must match",

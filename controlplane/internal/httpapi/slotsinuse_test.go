@@ -52,11 +52,11 @@ func TestChangeShowsSlotsInUse(t *testing.T) {
 	f := func(use api.SlotsInUse, slots int, next string) {
 		t.Helper()
 		c.use = *limitInUse(&use)
-		progress := history.show(change, true).Progress
+		progress := history.show(c.State().Past(), change, true).Progress
 		if got := progress.InUse; got == nil || got.Slots != slots || !strings.HasPrefix(got.Next, next) || progress.End != nil {
 			t.Errorf("got %+v, ending %v", got, progress.End)
 		}
-		forReaders, _ := json.Marshal([]any{history.show(change, false), nodeWithoutKeys(api.Node{Moves: c.MovesOf("n1", time.Now())})})
+		forReaders, _ := json.Marshal([]any{history.show(c.State().Past(), change, false), nodeWithoutKeys(api.Node{Moves: c.MovesOf("n1", time.Now())})})
 		if strings.Contains(string(forReaders), "lobby") {
 			t.Errorf("a reader sees the key: %s", forReaders)
 		}

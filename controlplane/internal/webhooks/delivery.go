@@ -109,7 +109,7 @@ func (d *delivery) nextEvent(state *fsm.State) (event api.Event, due bool) {
 	if len(changes) == 0 {
 		return api.Event{}, false
 	}
-	shown := changes[0].API()
+	shown := state.Past().Show(changes[0], false)
 	return api.Event{ID: state.History().EventID(changes[0]), Kind: api.EventChange, Cluster: state.Cluster, Change: &shown}, true
 }
 

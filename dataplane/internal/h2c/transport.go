@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/http/upstream"
 )
 
@@ -55,7 +56,7 @@ type Timeouts struct {
 type Config struct {
 	// Dial connects to a node.
 	Dial func(context.Context, upstream.Target) (net.Conn, error)
-	// Scheme is the :scheme of requests: https if Dial uses TLS, otherwise http.
+	// Scheme is the :scheme of requests: https if Dial uses TLS for nodes that have it, otherwise http.
 	Scheme string
 	// Timeouts returns the limits for a new connection. Nil: Dial's limits apply in both cases.
 	Timeouts func() Timeouts
@@ -93,7 +94,10 @@ func (t *Transport) Close() {
 // request, or a reused connection turns out to be closed, the request is sent once more, over a new connection, provided
 // that this does no harm. The error is an *upstream.Failure.
 func (t *Transport) Send(to upstream.Target, r *upstream.Request) (upstream.Response, error) {
-	n := t.node(to)
+	n, scheme := t.node(to), t.config.Scheme
+	if api.IsPlain(to.Address) {
+		scheme = "http"
+	}
 	for retried := false; ; {
 		conn, isNew, err := n.acquire(r, retried)
 		if err != nil {
@@ -101,7 +105,7 @@ func (t *Transport) Send(to upstream.Target, r *upstream.Request) (upstream.Resp
 			return nil, &upstream.Failure{Stage: upstream.NotConnected, Err: err}
 		}
 		e := newExchange(n, conn, r)
-		failure, retry := e.send(t.config.Scheme)
+		failure, retry := e.send(scheme)
 		if failure == nil {
 			return e, nil
 		}

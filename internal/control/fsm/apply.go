@@ -23,6 +23,8 @@ type Result struct {
 	Term    api.ArchiveTerm // that a BeginArchiveTerm has begun
 	// Verdicts are the results of the proposals in a ProposeSlots, in the same order.
 	Verdicts []api.ProposalResult
+	// Refused has the steps of a Reading that were not taken.
+	Refused []api.SourceRefusal
 	// Replayed reports that this is the stored result of an earlier command with the same idempotency key.
 	Replayed bool
 }

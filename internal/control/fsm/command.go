@@ -90,6 +90,7 @@ var commands = []commandSpec{
 	66: spec[tenants.RevokeToken](),
 	76: spec[ringstate.MarkCutOff](),
 	77: spec[ringstate.RecordProxyCuts](),
+	78: spec[ringstate.Reading](),
 }
 
 // commandSpec describes a type of command.

@@ -120,7 +120,7 @@ func TestSetKind(t *testing.T) {
 	h.refuse(api.CodeSettingGuarded, ringstate.SetKind{Kind: api.KindMemory})
 
 	h.must(ringstate.SetKind{Kind: api.KindSQLiteMemory})
-	if change := h.newest(); change.Detail != "kind sqlite+memory" || change.Lossy {
+	if change := h.newest(); change.Detail != "kind: sqlite -> sqlite+memory" || change.Lossy {
 		t.Errorf("the history has %+v", change)
 	}
 	h.must(ofKind(api.KindSQLiteMemory, "n1", 2))

@@ -157,7 +157,8 @@ func TestNothingCrowdsOutAChangeOfPeople(t *testing.T) {
 	if len(list) != 1 || list[0].ID != id || problem != nil || got.Moved != 128 || got.Moved != want.Moved || got.From != want.From {
 		t.Fatalf("the history has %v, and the difference %+v: %v", list, got, problem)
 	}
-	if rows, _ := past.ReplicasAfter(list[0]); !list[0].Planned() || fmt.Sprint(rows[:2]) != "[[n1] [n2]]" {
+	then, _ := past.Ring(api.PointAfter(id), h.state.Time())
+	if rows, _ := past.Replicas(then); !list[0].Planned() || fmt.Sprint(rows[:2]) != "[[n1] [n2]]" {
 		t.Errorf("a rollback goes to %v", rows[:2])
 	}
 	if since, _ := past.CompleteSince(api.ChangeFilter{NoData: true, People: true}, h.state.Time()); !since.IsZero() {
@@ -279,7 +280,7 @@ func TestChangeFilters(t *testing.T) {
 		f(api.ChangeFilter{NoData: true}, "plan expire drain")
 		f(api.ChangeFilter{People: true}, "plan data drain")
 		f(api.ChangeFilter{Kinds: []string{"drain", "expire"}}, "expire drain")
-		f(api.ChangeFilter{Node: "n3"}, "plan drain")
+		f(api.ChangeFilter{Node: "n3"}, "plan expire drain")
 		f(api.ChangeFilter{Node: "n1", Kinds: []string{"weight"}}, "plan")
 		f(api.ChangeFilter{Node: "n3", Kinds: []string{"weight"}}, "")
 		f(api.ChangeFilter{Actor: "ann"}, "plan drain")

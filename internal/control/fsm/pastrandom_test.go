@@ -158,8 +158,8 @@ func withPlanBase(command Command, s *State) Command {
 func (w *witness) rollback() Command {
 	s, id := w.state, api.ChangeID(1+w.random.Uint64N(uint64(w.state.History().NewestChange())))
 	want := slices.Repeat([]ring.NodeIndex{ring.NoNode}, s.Slots.Count()*s.Settings.Replicas)
-	if change, problem := s.Past().Change(id); problem == nil {
-		rows, _ := s.Past().ReplicasAfter(change)
+	if then, problem := s.Past().Ring(api.PointAfter(id), s.Time()); problem == nil {
+		rows, _ := s.Past().Replicas(then)
 		for slot, row := range rows {
 			if len(row) > 0 && s.Nodes.Get(row[0]) != nil {
 				want[slot*s.Settings.Replicas] = s.Nodes.Get(row[0]).Index
@@ -224,7 +224,8 @@ func (w *witness) apply(actor string, command Command) {
 		}
 	}
 	if w.state.Version() != before.Version() {
-		w.notes = append(w.notes, ringNote{time: w.clock, version: w.state.Version(), ring: history.PastRing{Table: w.state.Ring().Table()}.Primaries()})
+		shown := history.PastRing{Table: w.state.Ring().Table(), Settings: &w.state.Settings}.Primaries()
+		w.notes = append(w.notes, ringNote{time: w.clock, version: w.state.Version(), ring: shown})
 	}
 	if w.state.History().LastDeliberate() == before.History().LastDeliberate() && w.state.History().CheckBase(before.History().NewestChange()) != nil {
 		w.Fatalf("after %T, If-Match fails although no change was asked for", command)
@@ -256,6 +257,9 @@ func (w *witness) checkAnswers(s *State) {
 		}
 		isKept := note.version.Number >= first.Version.Number
 		then, problem := past.Ring(api.RingPoint(note.version.String()), now)
+		if then.Settings == nil {
+			note.ring.Settings = nil // below api.PastSettingsLevel, they go with the ring versions
+		}
 		switch {
 		case problem != nil && (isKept || problem.Code != api.CodeVersionGone):
 			w.Fatalf("version %s: %v", note.version, problem)

@@ -47,7 +47,7 @@ func (t *txn) result() Result {
 	ofRing := t.ring.Result
 	return Result{
 		Change: t.changes.Result, Note: t.changes.Note, Version: t.state.Version(),
-		Node: ofRing.Node, Created: ofRing.Created, Verdicts: ofRing.Verdicts, Term: t.archives.Term,
+		Node: ofRing.Node, Created: ofRing.Created, Verdicts: ofRing.Verdicts, Refused: ofRing.Refused, Term: t.archives.Term,
 	}
 }
 

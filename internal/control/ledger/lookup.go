@@ -164,3 +164,35 @@ func (t Track) movesIn(i int, key []byte) (moves []Move) {
 	}
 	return moves
 }
+
+// ChangesOf returns the changes by which a node has become the primary of a slot, or has ceased to be.
+func (t Track) ChangesOf(node api.NodeID) map[api.ChangeID]bool {
+	changes := make(map[api.ChangeID]bool)
+	var before *ring.Table // at the end of the last block
+	for _, b := range t.Blocks {
+		c := b.cursor()
+		if before != nil && !slices.Equal(slotsOf(before, node), slotsOf(c.table, node)) { // a generation has begun
+			changes[b.First.Change] = true
+		}
+		for c.hasNext {
+			c.advance()
+			for _, move := range c.moves {
+				if move.From == node || move.To == node {
+					changes[move.Change] = true
+				}
+			}
+		}
+		before = c.table
+	}
+	delete(changes, 0)
+	return changes
+}
+
+func slotsOf(table *ring.Table, node api.NodeID) (slots []ring.Slot) {
+	for slot := range table.Bits.Slots() {
+		if primaryOf(table, ring.Slot(slot)) == node {
+			slots = append(slots, ring.Slot(slot))
+		}
+	}
+	return slots
+}

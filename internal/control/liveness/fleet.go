@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// ProxyForgottenAfter is how long a proxy stays listed after its last heartbeat.
+	// ProxyForgottenAfter is how long a proxy stays listed after its last sign of life.
 	ProxyForgottenAfter = 10 * time.Minute
 	// ProxiesMax is how many proxies can be listed.
 	ProxiesMax = 10_000
@@ -32,6 +32,7 @@ type proxyRecord struct {
 	published string // its status at the last call of RosterChanged
 	cutOff    string // see api.Proxy
 	challenge challenge
+	port      silentPort
 }
 
 // NewFleet returns an empty fleet. Running proxies are in it after their next heartbeat.
@@ -54,7 +55,7 @@ func (f *Fleet) RecordBeat(id api.ProxyID, beat api.ProxyBeat, now time.Time) *a
 	}
 	f.changed = f.changed || record.beat.Address != beat.Address || record.beat.Admin != beat.Admin
 	record.beat, record.lastBeat, record.inherited = beat, now, false
-	record.challenge = challenge{}
+	record.challenge, record.port = challenge{}, silentPort{}
 	record.beat.Traffic = nil // package traffic keeps it
 	return nil
 }
@@ -119,10 +120,10 @@ func (p *proxyRecord) atOtherAddress(address string, now time.Time) bool {
 	return p.beat.Address != address && !p.inherited && p.status(now) == api.ProxyUp
 }
 
-// Forget removes proxies that have sent no heartbeat for ProxyForgottenAfter.
+// Forget removes proxies that have neither sent a heartbeat nor accepted a connection for ProxyForgottenAfter.
 func (f *Fleet) Forget(now time.Time) {
 	for id, proxy := range f.proxies {
-		if now.Sub(proxy.lastBeat) > ProxyForgottenAfter {
+		if now.Sub(proxy.lastBeat) > ProxyForgottenAfter && now.Sub(proxy.port.accepted) > ProxyForgottenAfter {
 			delete(f.proxies, id)
 			f.changed = true
 		}
@@ -147,7 +148,7 @@ func (f *Fleet) List(now time.Time, current api.Version) []api.Proxy {
 			shown.Troubles, shown.CutOff, shown.InFlight = proxy.beat.Troubles, proxy.cutOff, proxy.beat.InFlight
 			shown.FloatingAddresses, shown.FloatingStandby = proxy.beat.FloatingAddresses, proxy.beat.FloatingStandby
 		} else {
-			shown.FloatingStandby = withoutProxy(&proxy.beat)
+			shown.FloatingStandby, shown.Ended = withoutProxy(&proxy.beat), proxy.port.hasRefused
 		}
 		if shown.Version.Generation == current.Generation && shown.Version.Number < current.Number {
 			shown.Lag = current.Number - shown.Version.Number

@@ -17,6 +17,8 @@ type Node struct {
 	Failures int  // consecutive probe failures after which a static node is down; 0: it is not probed
 	// Unchecked means that no probe has passed at its address yet.
 	Unchecked bool
+	// IsUnlisted means that its source does not list it, so the next server at its address may be another one.
+	IsUnlisted bool
 	// Proxies is what the proxies say about a static node to which the leader cannot connect.
 	Proxies cuts.Testimony
 	// FailsOver means that other nodes can serve all of its slots. Otherwise its requests wait for its ttl: it may restart.

@@ -44,10 +44,10 @@ func (t *Tracker) LastProbe(id api.NodeID, session api.SessionID) (Probe, bool) 
 }
 
 // staticStatus returns the status of a node without beats. Only a passed check brings such a node up. If the leader cannot connect to it,
-// the proxies decide whether it goes down. A refused connection need not be repeated if other nodes can serve its slots.
+// the proxies decide whether it goes down. A refused connection need not be repeated if other nodes can serve its slots, or it is unlisted.
 func (t *Tracker) staticStatus(node Node) (api.NodeStatus, string) {
 	last, isProbed := t.LastProbe(node.ID, node.Session)
-	isDue := t.record(node.ID).probes.failures >= node.Failures || last.Refused && node.FailsOver
+	isDue := t.record(node.ID).probes.failures >= node.Failures || last.Refused && (node.FailsOver || node.IsUnlisted)
 	asksProxies := last.Unreachable && !node.Unchecked
 	switch {
 	case node.Failures == 0:

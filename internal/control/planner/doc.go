@@ -17,14 +17,15 @@
 // command is rejected if nodes or wanted replicas have changed. The leader proposes nothing else while it plans, because joining nodes
 // could otherwise cause endless retries.
 //
-// A rollback leaves weights, zones and settings alone, because they may have changed for other reasons.
+// A rollback returns every slot to its primary, or is refused. It leaves weights, zones, drains and settings alone, because they may have
+// changed for other reasons.
 //
 // One plan sets both the number of replicas and the wanted replicas of every slot. If the number changed first, nodes would remove
 // arbitrary replicas, and the plan would transfer some of them again. Until the change is done, a slot counts as degraded only below the
 // lower of the two numbers.
 //
-// In mode none, a slot moves without its state. So only operators take slots from a node with on_down "wait", and an undrain takes none. A
-// node that joins later may therefore get no slots at first.
+// In mode none, a slot moves without its state. So only a command that says how many takes slots from a node with on_down "wait": a
+// join, an undrain and a new weight take none. A suspect node gets no slots while a healthy one can take them.
 //
 // A plan neither takes slots from a node that is down nor gives it any. So the state records which nodes have missed a plan, and their
 // return causes another one. A plan at every return would undo changes that an operator has cancelled or rolled back.

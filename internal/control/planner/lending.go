@@ -6,6 +6,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
@@ -35,13 +36,9 @@ func needsSpreading(state *fsm.State, changes []api.ChangeID) bool {
 		return true
 	}
 	lent := state.Slots.Lent()
-	return slices.ContainsFunc(changes, func(id api.ChangeID) bool {
-		change, problem := state.History().Change(id)
-		if problem != nil {
-			return true
-		}
-		node := state.Nodes.Get(change.Node)
-		switch change.Kind {
+	changesShares := func(step history.Step) bool {
+		node := state.Nodes.Get(step.Node)
+		switch step.Kind {
 		case "zone":
 			return false
 		case "expire", "leave", "drain":
@@ -51,6 +48,10 @@ func needsSpreading(state *fsm.State, changes []api.ChangeID) bool {
 		default:
 			return true
 		}
+	}
+	return slices.ContainsFunc(changes, func(id api.ChangeID) bool {
+		change, problem := state.History().Change(id)
+		return problem != nil || slices.ContainsFunc(change.Steps(), changesShares)
 	})
 }
 

@@ -53,14 +53,45 @@ func replaceable(state *fsm.State, node *ringstate.Node) bool {
 	return node.ResetsOnDown()
 }
 
-// mayMoveWaiting reports whether an operator requested one of the changes in a way that allows slots to leave nodes with
-// on_down "wait", without their state.
+// mayMoveWaiting reports whether one of the changes is a rebalance. No other change takes slots from a node with on_down "wait" that stays.
 func mayMoveWaiting(state *fsm.State, changes []api.ChangeID) bool {
-	for _, id := range changes {
-		change, problem := state.History().Change(id)
-		if problem == nil && (change.Kind == "rebalance" || change.Kind == "weight") {
-			return true
+	return state.History().HasKind(changes, "rebalance")
+}
+
+// keepWaitingSlots leaves each slot on its node if that has on_down "wait" and is not drained, whatever pins and exceptions ask for.
+func (l *layout) keepWaitingSlots(now *ring.Table) {
+	for slot, index := range now.Owners {
+		if node := l.state.Nodes.At(index); node != nil && !node.ResetsOnDown() && !node.Draining {
+			l.want[slot] = index
 		}
 	}
-	return false
+}
+
+// withoutSuspects takes the suspect nodes and their slots out of a plan in mode none, if a healthy node can take slots. A suspect node may
+// have failed, and slots that it got would wait for it although their state is elsewhere.
+func withoutSuspects(state *fsm.State, table *ring.Table, nodes []ring.Candidate, free []ring.Slot) ([]ring.Candidate, []ring.Slot) {
+	isHealthy := func(c ring.Candidate) bool { return isHealthy(state.Nodes.At(c.Index)) }
+	isSuspect := func(index ring.NodeIndex) bool { return isSuspect(state.Nodes.At(index)) }
+	if !slices.ContainsFunc(nodes, isHealthy) {
+		return nodes, free
+	}
+	return slices.DeleteFunc(nodes, func(c ring.Candidate) bool { return isSuspect(c.Index) }),
+		slices.DeleteFunc(free, func(slot ring.Slot) bool { return isSuspect(table.Primary(slot)) })
+}
+
+func isHealthy(node *ringstate.Node) bool { return node.Schedulable() && node.Status == api.NodeUp }
+
+// isSuspect reports whether a node could get slots, but may have failed.
+func isSuspect(node *ringstate.Node) bool {
+	return node != nil && node.Schedulable() && node.Status == api.NodeSuspect
+}
+
+// countLeavingWaiting counts the slots that move off nodes with on_down "wait".
+func countLeavingWaiting(state *fsm.State, nodes []api.PlanNode) (slots int) {
+	for _, node := range nodes {
+		if known := state.Nodes.Get(node.ID); known != nil && !known.ResetsOnDown() {
+			slots += node.Leaves
+		}
+	}
+	return slots
 }

@@ -56,7 +56,7 @@ func NextActions(state *fsm.State, policy Policy, seen map[api.ChangeID]time.Tim
 		case IsEviction(state, change):
 			allowed--
 			agenda.Plan = append(agenda.Plan, change.ID)
-		case change.IsJoin() && isAway(state.Nodes.Get(change.Node)):
+		case change.IsJoin() && awaitsJoiners(state, change):
 		case change.IsJoin():
 			joins = append(joins, change.ID)
 			if seen[change.ID].After(lastJoin) {
@@ -76,6 +76,14 @@ func NextActions(state *fsm.State, policy Policy, seen map[api.ChangeID]time.Tim
 	agenda.Plan = append(agenda.Plan, joins...)
 	slices.Sort(agenda.Plan)
 	return agenda
+}
+
+// awaitsJoiners reports whether a join has to wait for its nodes. A sync waits only for first checks, so that no dead server holds up the others.
+func awaitsJoiners(state *fsm.State, change *history.Change) bool {
+	return slices.ContainsFunc(change.Joiners(), func(id api.NodeID) bool {
+		node := state.Nodes.Get(id)
+		return isAway(node) && (node.Unchecked || change.Kind != api.ChangeKindSync)
+	})
 }
 
 // sharingKinds are the operator's changes of the shares of all nodes.
@@ -112,17 +120,22 @@ func isAway(node *ringstate.Node) bool {
 	return node != nil && (node.Status == api.NodeDown || node.Unchecked || node.CutOff != "")
 }
 
-// WithoutUncheckedJoins returns the changes of a plan without any join if one of the joining nodes is still being checked. A plan for the
-// other joins would give slots to that node too. In mode none, that includes a suspect node until it is up or down: if it has failed, the
-// slots that it got would wait for it, although their state is on other nodes.
+// WithoutUncheckedJoins returns the changes of a plan without any join if one of the joining nodes is still being checked, so that nodes
+// which start together share the slots. In mode none, that includes a suspect node until it is up or down, because it would get none.
 func WithoutUncheckedJoins(state *fsm.State, plan []api.ChangeID, isChecking func(*ringstate.Node) bool) []api.ChangeID {
 	if len(plan) == 0 {
 		return plan
 	}
 	joins, mustWait := make(map[api.ChangeID]bool), false
 	for _, change := range state.History().Pending() {
-		node := state.Nodes.Get(change.Node)
-		if node != nil && change.IsJoin() && slices.Contains(plan, change.ID) {
+		if !change.IsJoin() || !slices.Contains(plan, change.ID) {
+			continue
+		}
+		for _, id := range change.Joiners() {
+			node := state.Nodes.Get(id)
+			if node == nil || isAway(node) {
+				continue
+			}
 			joins[change.ID] = true
 			mayHaveFailed := node.Status == api.NodeSuspect && !state.HandsOver()
 			mustWait = mustWait || mayHaveFailed || isChecking(node)

@@ -8,7 +8,6 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/control/balance"
 	"github.com/stead-io/stead/internal/control/fsm"
-	"github.com/stead-io/stead/internal/control/fsm/history"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 	"github.com/stead-io/stead/internal/control/fsm/wanttable"
 )
@@ -63,6 +62,9 @@ func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want 
 	l.keepExceptions(func(ring.Slot) bool { return !ends })
 	l.applyPins(changes)
 	l.spareDisks(state, loads, nil)
+	if !state.HandsOver() && !mayMoveWaiting(state, changes) {
+		l.keepWaitingSlots(table)
+	}
 	want, homes = l.want, l.homes()
 	keepCopies(state, want, nil)
 	for slot := range table.Epochs {
@@ -105,7 +107,7 @@ func spread(state *fsm.State, table *ring.Table, changes []api.ChangeID, may lib
 	if len(nodes) == 0 && state.Lends() {
 		return withoutLeaving(state, want)
 	}
-	free := movableSlots(state, table, changes)
+	nodes, free := withoutSuspects(state, table, nodes, movableSlots(state, table, changes))
 	current := make([]ring.NodeIndex, len(free))
 	for i, slot := range free {
 		current[i] = table.Primary(slot)
@@ -148,6 +150,5 @@ func candidates(state *fsm.State, takeFromWaiting bool) []ring.Candidate {
 
 // awaitsRepair reports whether a node is cut off, and its first plan has not been made yet.
 func awaitsRepair(state *fsm.State, node *ringstate.Node) bool {
-	return node.CutOff != "" && !slices.Contains(current(state).Owners, node.Index) &&
-		slices.ContainsFunc(state.History().Pending(), func(change *history.Change) bool { return change.Node == node.Registration.ID && change.IsJoin() })
+	return node.CutOff != "" && !slices.Contains(current(state).Owners, node.Index) && state.History().IsJoining(node.ID())
 }

@@ -76,6 +76,7 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 	if problem != nil {
 		return Proposal{}, problem
 	}
+	request.checkSuspects(ask)
 	plan.Blocked, plan.Note = request.blocked, joinNotes(plan.Note, command.Balance, note)
 	if done.Replicas != 0 {
 		plan.Note = joinNotes(plan.Note, tooFewNodes(edited))
@@ -222,6 +223,30 @@ func (r *planRequest) addKnown(edits *ringstate.Edits, known *ringstate.Node, ad
 	}
 }
 
+// checkSuspects blocks the parts of a request that name a suspect node for slots, in mode none and while another node is healthy.
+func (r *planRequest) checkSuspects(ask api.PlanRequest) {
+	if r.state.HandsOver() || !slices.ContainsFunc(r.state.Nodes.List(), isHealthy) {
+		return
+	}
+	check := func(field string, id api.NodeID) {
+		if node := r.state.Nodes.Get(id); node != nil && node.Status == api.NodeSuspect {
+			r.block(field, id, api.NewProblem(api.CodeConflict, "node %s is suspect, and may have failed", id).WithNext("stead nodes wait %s", id))
+		}
+	}
+	for _, add := range ask.Add {
+		check("add", add.ID)
+	}
+	for _, id := range ask.Undrain {
+		check("undrain", id)
+	}
+	for _, move := range ask.Move {
+		check("move", move.Node)
+	}
+	for _, pin := range ask.Pin {
+		check("pin", pin.Node)
+	}
+}
+
 // fieldOf returns the field of the request that led to a refused edit.
 func fieldOf(ask api.PlanRequest, refusal ringstate.Refusal) string {
 	added := slices.ContainsFunc(ask.Add, func(add api.PlanAdd) bool { return add.ID == refusal.Node })
@@ -278,7 +303,7 @@ func preview(state *fsm.State, command ringstate.ApplyPlan, loads *balance.Loads
 		Modulo: moduloShare(weights(state, was), weights(after, is)), LeavesState: change.LeavesState,
 		Nodes: planNodes(ringState{state, was}, ringState{after, is}, command, diff), Settles: command.Planned, Diff: diff,
 		Note:    joinNotes(FewerCopies(state, after), LowerNumbers(state, after)),
-		Changes: !command.Edits.Empty() || len(diff.Slots) > 0 || command.Rollback != 0 && len(command.Planned) > 0,
+		Changes: !command.Edits.Empty() || len(diff.Slots) > 0 || command.RollsBack() && len(command.Planned) > 0,
 	}
 	plan.Digest = digest(plan.Cause, diff)
 	addLoads(&plan, was, is, loads)
@@ -286,6 +311,8 @@ func preview(state *fsm.State, command ringstate.ApplyPlan, loads *balance.Loads
 		plan.Copied, plan.Deleted = countCopies(diff)
 		plan.Estimate = estimate(state, len(diff.Slots))
 		plan.LeavesState, plan.Lossy = 0, change.LeavesState // state moves too, unless a removed node has the only copy
+	} else {
+		plan.LeavesWaiting = countLeavingWaiting(state, plan.Nodes)
 	}
 	for _, node := range plan.Nodes {
 		plan.Minimum += max(0, node.After-node.Before)

@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -18,28 +19,71 @@ const rollbackNote = "only the slots go back to their nodes; the list of nodes, 
 // oldRollbackNote is for a change whose plan is no longer kept.
 const oldRollbackNote = "the plan of change %d is no longer kept, so the slots go to where they were when it ended"
 
-// Rollback plans the ring that resulted from an earlier change, together with the given pending changes. Other nodes
-// take the places of nodes that were removed, are down or are draining, as evenly as possible. A node that registered again
-// under its old ID counts as the same. Slots of pinned nodes stay there, and so do those of pinned keys.
+// Rollback plans the ring that resulted from an earlier change, together with the given pending changes. It refuses unless every slot
+// can return to its primary. Other nodes take the places of followers that cannot return. A node that registered again under its old ID
+// counts as the same.
 func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Proposal, *api.Problem) {
-	rows, note, problem := wantOf(state, to)
+	past := state.Past()
+	change, problem := past.Change(to)
+	switch {
+	case problem != nil:
+		return Proposal{}, problem
+	case change.Status == api.ChangePending:
+		return Proposal{}, api.NewProblem(api.CodeConflict, "change %d (%s) is not planned yet", to, change.API().Cause).InField("change")
+	}
+	rows, note := change.Want(), ""
+	if rows == nil {
+		rows, _, problem = replicasAt(state, past, api.PointAfter(to), state.Time())
+	}
 	if problem != nil {
 		return Proposal{}, problem
 	}
-	nodes := candidates(state, false)
-	if len(nodes) == 0 {
-		return Proposal{}, api.NewProblem(api.CodeNoNodes, "no node could take slots").WithNext("start a node, or undrain one")
+	if change.Want() == nil && change.Planned() {
+		note = fmt.Sprintf(oldRollbackNote, to)
 	}
-	want := restore(state, rows, nodes, changes)
-	now := current(state)
-	for slot := range pinnedSlots(state) {
-		copy(want[int(slot)*now.Replicas:], now.ReplicasOf(slot))
+	return rollBack(state, rows, ringstate.ApplyPlan{Rollback: to, Planned: changes}, note)
+}
+
+// RollbackTo is Rollback for any point of the history. now is the member's time.
+func RollbackTo(state *fsm.State, point api.RingPoint, now time.Time, changes []api.ChangeID) (Proposal, *api.Problem) {
+	if id, isChange := point.Change(); isChange {
+		return Rollback(state, id, changes)
 	}
+	if state.Level < api.PastSettingsLevel {
+		return Proposal{}, api.NewProblem(api.CodeUnsupported, "a rollback to a version or a time needs level %d, the cluster is at level %d",
+			api.PastSettingsLevel, state.Level).InField("at").WithNext("name a change: stead ring history lists them")
+	}
+	rows, version, problem := replicasAt(state, state.Past(), point, now)
+	if problem != nil {
+		return Proposal{}, problem
+	}
+	return rollBack(state, rows, ringstate.ApplyPlan{RollbackTo: version, Planned: changes}, "")
+}
+
+// replicasAt returns the replicas of every slot at a point, with the ring's version.
+func replicasAt(state *fsm.State, past *history.Past, point api.RingPoint, now time.Time) ([][]api.NodeID, api.Version, *api.Problem) {
+	then, problem := past.Ring(point, now)
+	if problem != nil {
+		return nil, api.Version{}, problem
+	}
+	rows, problem := past.Replicas(then)
+	if problem != nil {
+		return nil, api.Version{}, problem
+	}
+	return withPresentFollowers(state, rows), then.Table.Version, nil
+}
+
+// rollBack completes a command that has only its purpose and its pending changes.
+func rollBack(state *fsm.State, rows [][]api.NodeID, command ringstate.ApplyPlan, note string) (Proposal, *api.Problem) {
+	now, nodes := current(state), candidates(state, false)
+	free := returningSlots(state, now, command.Planned)
+	if problem := checkReturns(state, rows, nodes, free); problem != nil {
+		return Proposal{}, problem
+	}
+	want := restore(state, rows, nodes, free)
 	keepCopies(state, want, nil)
 	keepFollowerOrder(now, want)
-	command := ringstate.ApplyPlan{
-		PlanBase: state.Ring().PlanBase(), BaseChange: state.History().NewestChange(), Rollback: to, Planned: changes, Want: wanttable.Pack(want),
-	}
+	command.PlanBase, command.BaseChange, command.Want = state.Ring().PlanBase(), state.History().NewestChange(), wanttable.Pack(want)
 	plan, problem := preview(state, command, nil)
 	if problem != nil {
 		return Proposal{}, problem
@@ -48,57 +92,28 @@ func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Propos
 	if !plan.Changes {
 		plan.Note = "nothing to change"
 	}
-	if len(lenders(state)) > 0 {
-		plan.Note = joinNotes(plan.Note, "slots that are lent return when their node is up and undrained")
-	}
 	return Proposal{Command: command, Plan: plan}, nil
 }
 
-// changesSearched is how many earlier changes a rollback searches for one that it can suggest instead.
-const changesSearched = 1000
-
-// wantOf returns the wanted replicas of every slot after a change, and a note if it had to take others.
-func wantOf(state *fsm.State, id api.ChangeID) (rows [][]api.NodeID, note string, _ *api.Problem) {
-	past := state.Past()
-	change, problem := past.Change(id)
-	if problem != nil {
-		return nil, "", problem
-	}
-	if !change.Planned() {
-		return nil, "", refuseUnplanned(past, change)
-	}
-	if rows = change.Want(); rows != nil {
-		return rows, "", nil
-	}
-	rows, problem = past.ReplicasAfter(change)
-	if problem != nil {
-		return nil, "", problem
-	}
-	return withPresentFollowers(state, rows), fmt.Sprintf(oldRollbackNote, id), nil
-}
-
-// refuseUnplanned returns the problem with a rollback to a change without a plan.
-func refuseUnplanned(past *history.Past, change *history.Change) *api.Problem {
-	cause := change.API().Cause
-	if change.Status == api.ChangePending {
-		return api.NewProblem(api.CodeConflict, "change %d (%s) is not planned yet", change.ID, cause).InField("change")
-	}
-	problem := api.NewProblem(api.CodeInvalid, "change %d (%s) did not move any slots", change.ID, cause).InField("change")
-	if change.Progress.Total > 0 {
-		problem.Detail = fmt.Sprintf("change %d (%s) did not plan where slots belong", change.ID, cause)
-	}
-	older, _ := past.Changes(api.ChangeFilter{NoData: true}, change.ID, changesSearched)
-	for _, change := range older {
-		if change.Planned() {
-			return problem.WithNext("roll back to change %d, which has the same ring: stead ring rollback %d", change.ID, change.ID)
+// returningSlots returns the slots that a rollback may change. In mode none it also takes slots from a node that is down, as a drain does.
+func returningSlots(state *fsm.State, table *ring.Table, changes []api.ChangeID) (free []ring.Slot) {
+	if state.HandsOver() {
+		free = movableSlots(state, table, changes)
+	} else {
+		for slot := range state.Slots.Count() {
+			free = append(free, ring.Slot(slot))
 		}
 	}
-	return problem
+	pinned := pinnedSlots(state)
+	return slices.DeleteFunc(free, func(slot ring.Slot) bool { return pinned[slot] != "" || state.Slots.At(slot).Recovering() })
 }
 
 // withPresentFollowers fills up rows with the nodes that their slots want now, so that few slots have to be copied.
 func withPresentFollowers(state *fsm.State, rows [][]api.NodeID) [][]api.NodeID {
 	for slot := range rows {
+		if len(rows[slot]) == 0 {
+			continue // no node served the slot
+		}
 		for _, index := range state.Slots.Wanted(ring.Slot(slot)) {
 			if node := state.Nodes.At(index); node != nil && !slices.Contains(rows[slot], node.Registration.ID) {
 				rows[slot] = append(rows[slot], node.Registration.ID)
@@ -108,16 +123,17 @@ func withPresentFollowers(state *fsm.State, rows [][]api.NodeID) [][]api.NodeID 
 	return rows
 }
 
-// restore returns wanted replicas in which every movable slot has the nodes of its row. Complete rows are not changed; the
-// others are filled with other nodes.
-func restore(state *fsm.State, rows [][]api.NodeID, nodes []ring.Candidate, changes []api.ChangeID) []ring.NodeIndex {
+// restore returns wanted replicas in which every free slot has the nodes of its row. Complete rows are not changed; the others get other
+// followers. A slot whose primary is no candidate stays as it is: checkReturns has found it there.
+func restore(state *fsm.State, rows [][]api.NodeID, nodes []ring.Candidate, free []ring.Slot) []ring.NodeIndex {
 	table := current(state)
-	free, want, width := movableSlots(state, table, changes), slices.Clone(table.Owners), min(table.Replicas, len(nodes))
+	want, width := slices.Clone(table.Owners), min(table.Replicas, len(nodes))
 	byID := make(map[api.NodeID]ring.NodeIndex, len(nodes))
 	for i := range nodes {
 		nodes[i].Pinned = true
 		byID[nodes[i].ID] = nodes[i].Index
 	}
+	free = slices.DeleteFunc(free, func(slot ring.Slot) bool { _, isCandidate := byID[rows[slot][0]]; return !isCandidate })
 	current := make([]ring.NodeIndex, 0, len(free)*table.Replicas)
 	complete := make([]bool, len(free))
 	for i, slot := range free {
@@ -133,11 +149,13 @@ func restore(state *fsm.State, rows [][]api.NodeID, nodes []ring.Candidate, chan
 		filled = ring.Assign(current, table.Replicas, nodes).Want
 	}
 	for i, slot := range free {
-		row := filled
+		row, primary := want[int(slot)*table.Replicas:][:table.Replicas], current[i*table.Replicas]
 		if complete[i] {
-			row = current
+			copy(row, current[i*table.Replicas:])
+			continue
 		}
-		copy(want[int(slot)*table.Replicas:], row[i*table.Replicas:(i+1)*table.Replicas])
+		copy(row, filled[i*table.Replicas:])
+		row[max(0, slices.Index(row, primary))], row[0] = row[0], primary
 	}
 	return want
 }

@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -37,8 +38,7 @@ func (w *world) rollback(to api.ChangeID) api.RingPlan {
 	return proposal.Plan
 }
 
-// TestRollbackWithMissingNodes: slots of nodes that were removed or are draining go to other nodes. A node that registered
-// again gets its slots back.
+// TestRollbackWithMissingNodes: it moves nothing until all nodes can take their slots. A node that registered again counts as the same.
 func TestRollbackWithMissingNodes(t *testing.T) {
 	w := threeNodes(t)
 	back := w.state.History().NewestChange()
@@ -48,11 +48,13 @@ func TestRollbackWithMissingNodes(t *testing.T) {
 	w.apply(ringstate.Drain{Node: "n2", On: true})
 	w.settle()
 	w.expectHeld("n2:0", "n3:256")
-	if plan := w.rollback(back); plan.Changes && plan.Moved != 0 {
-		t.Errorf("only n3 can hold slots, and %d moved", plan.Moved)
+	_, problem := Rollback(w.state, back, nil)
+	if problem == nil || !strings.HasSuffix(problem.Detail, "n1 was removed, n2 is drained") || !strings.Contains(problem.Next, "stead nodes undrain n2") {
+		t.Errorf("got %+v", problem)
 	}
 	w.apply(ringstate.Drain{Node: "n2"})
 	w.apply(ringstate.Register{Registration: api.Registration{ID: "n1", Address: "127.0.0.9:1"}})
+	w.down("n3") // it has yet to give slots up
 	w.rollback(back)
 	if !slices.Equal(w.state.Ring().Table().Owners, was) {
 		t.Fatal("the ring is not as it was")
@@ -72,8 +74,7 @@ func TestRollbackRefusals(t *testing.T) {
 	w.apply(ringstate.Settings{NoKey: api.NoKeyAny})
 	w.register("n4", api.OnDownWait)
 	f(99, api.CodeChangeUnknown, false)
-	f(1, api.CodeInvalid, false)
-	f(planned+1, api.CodeInvalid, true)
+	f(1, api.CodeConflict, true)
 	f(planned+2, api.CodeConflict, false)
 	for range 1001 {
 		w.apply(ringstate.Settings{NoKey: api.NoKeyReject})

@@ -54,26 +54,31 @@ func reportWaits(state *fsm.State) (list []api.MoveWait) {
 	return list
 }
 
-// BlockedByCuts returns, for each node that is cut off, the first slot of a change that cannot move because it wants that node.
+// BlockedByCuts returns, for each node that is cut off, the first slot of a change that cannot move because it wants that node, or has
+// yet to leave it.
 func BlockedByCuts(state *fsm.State, id api.ChangeID) (blocked []api.MoveBlocked) {
 	isNamed := make(map[ring.NodeIndex]bool)
+	block := func(slot ring.Slot, cut, to *ringstate.Node, reason string) {
+		if cut != nil && cut.CutOff != "" && !isNamed[cut.Index] {
+			isNamed[cut.Index] = true
+			blocked = append(blocked, api.MoveBlocked{Slot: api.Slot(slot), To: to.ID(), Reason: fmt.Sprintf(reason, cut.ID())})
+		}
+	}
 	for number := range state.Slots.Count() {
 		slot := ring.Slot(number)
-		if state.Slots.At(slot).WantedBy != id {
+		config, wanted := state.Slots.At(slot), state.Slots.Wanted(slot)
+		if config.WantedBy != id {
 			continue
 		}
-		for place, index := range state.Slots.Wanted(slot) {
-			node := state.Nodes.At(index)
-			if node == nil || node.CutOff == "" || isNamed[index] {
+		for place, index := range wanted {
+			isInSync := slices.ContainsFunc(config.ISR, func(replica ringstate.Replica) bool { return replica.Node == index })
+			isToServe := place == 0 && config.Primary != index
+			if isInSync && !isToServe {
 				continue
 			}
-			isInSync := slices.ContainsFunc(state.Slots.At(slot).ISR, func(replica ringstate.Replica) bool { return replica.Node == index })
-			isToServe := place == 0 && state.Slots.At(slot).Primary != index
-			if !isInSync || isToServe {
-				isNamed[index] = true
-				reason := fmt.Sprintf("it is cut off; repair its network, or go on without it: stead nodes drain %s", node.Registration.ID)
-				blocked = append(blocked, api.MoveBlocked{Slot: api.Slot(slot), To: node.Registration.ID, Reason: reason})
-			}
+			node := state.Nodes.At(index)
+			block(slot, node, node, "it is cut off; repair its network, or go on without it: stead nodes drain %s")
+			block(slot, state.Nodes.At(config.Primary), node, "%s has the slot, and is cut off from the other nodes; repair its network")
 		}
 	}
 	return blocked

@@ -29,7 +29,7 @@ func (n *node) dial() (*muxConn, error) {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
-	early, err := upgrade(socket, n.target.Address)
+	early, err := upgrade(socket, api.HostPort(n.target.Address))
 	if err != nil {
 		_ = socket.Close()
 		return nil, err

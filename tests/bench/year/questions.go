@@ -97,7 +97,7 @@ func (c *cluster) checkFirstDay() {
 		}
 	}
 	weight := c.firstWeight()
-	rows := answer(past.ReplicasAfter(weight))
+	rows := answer(past.Replicas(answer(past.Ring(api.PointAfter(weight.ID), c.state.Time()))))
 	for slot, want := range c.firstDay[0].primaries {
 		if rows[slot][0] != nodeID(int(want)) {
 			log.Fatalf("a rollback gives slot %d to %v, not to node %d", slot, rows[slot], want)

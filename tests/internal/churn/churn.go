@@ -29,6 +29,8 @@ type Setup struct {
 	// Publish makes the source list addresses by name, and work again after Break. ending names a server that is about to stop, or none.
 	Publish func(addresses map[string]string, ending string)
 	Break   func()
+	// KnowsEnds says that the source reports the end of a server, so that no loss needs a confirmation.
+	KnowsEnds bool
 	// Log returns what stead nodes sync --watch has printed.
 	Log func() string
 	// Once runs stead nodes sync for the same source, with more flags.
@@ -110,7 +112,9 @@ func (r *run) breakSource() {
 		r.expectNoDrain()
 	}
 	f("cannot read", r.Break)
-	f("lists no server", func() { r.Publish(nil, "") })
+	if !r.KnowsEnds {
+		f("lists no server", func() { r.Publish(nil, "") })
+	}
 }
 
 // restartAll is the rollout of a StatefulSet.
@@ -149,6 +153,10 @@ func (r *run) expectNoAlert(name string) {
 func (r *run) loseMost() {
 	r.servers = map[string]*server{"new-a.test": r.servers["new-a.test"]}
 	r.Publish(r.addresses(), "")
+	if r.KnowsEnds {
+		r.settle()
+		return
+	}
 	wait.For(r.t, "the advice", func() bool { return strings.Contains(r.Log(), "--confirm-loss") })
 	if output, err := r.Once(); err == nil || !strings.Contains(output, "3 of 4 nodes are gone") {
 		r.t.Errorf("got %v and %q", err, output)

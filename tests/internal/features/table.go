@@ -12,7 +12,7 @@ type feature struct {
 var features = map[string]feature{
 	"registration": {
 		always: "RegisterWithCurl JoinUnderLoad DrainAndLeave OwnServer",
-		files:  "registration nodes ownserver kinds wrongnode staticnodes settle waitnodes",
+		files:  "registration nodes ownserver kinds wrongnode staticnodes unchangedservers settle waitnodes",
 		source: "controlplane/internal/healthcheck internal/control/liveness nodesvc/internal/node/membership cmd/stead/internal/commands/nodes",
 	},
 	"plans": {
@@ -53,7 +53,7 @@ var features = map[string]feature{
 	},
 	"discovery": {
 		always: "SyncWithNameServer PrometheusWithToken",
-		files:  "nodessync targets",
+		files:  "nodessync podrollouts targets",
 		source: "cmd/stead/internal/nodesync",
 	},
 	"security": {

@@ -10,7 +10,7 @@ from urllib.parse import quote_from_bytes
 
 from .body import Body
 from .cluster import Cluster
-from .nodewatch import host_port
+from .nodewatch import host_port, is_plain
 from .problem import Problem
 from .ring import Node, Ring
 from .shardkey import BODY_MAX, NeedsBody, Request, body_too_long, find_key, is_for_alarms
@@ -121,8 +121,9 @@ class Delivery:
             if not place:
                 yield from self._await_name()
                 continue
+            scheme = "http" if is_plain(self.node) else self.cluster.scheme
             try:
-                response = yield Send(f"{self.cluster.scheme}://{place}", self._own_headers(), self._shown_headers())
+                response = yield Send(f"{scheme}://{place}", self._own_headers(), self._shown_headers())
             except Unanswered as failure:
                 yield from self._retry(failure, place)
                 continue

@@ -130,12 +130,17 @@ class NodeWatch:
         """Whether the node at an address is to serve any slot."""
         return any(self.names.place(host_port(node)) == address for node in ring.primaries())
 
+    def _is_plain(self, address: str) -> bool:
+        """Whether the node at an address has no TLS."""
+        nodes = self._ring.nodes.values() if self._ring else []
+        return any(is_plain(node) and address in (host_port(node), self.names.place(host_port(node))) for node in nodes)
+
     def _probe(self, address: str) -> OSError | None:
         """Waits for any response to a request over a new connection. Returns the error if there is none."""
         try:
             host, _, port = self.names.wait(address, PROBE_TIMEOUT).rpartition(":")
             with socket.create_connection((host.strip("[]"), int(port)), PROBE_TIMEOUT) as plain:
-                connection = self.security.nodes.wrap_socket(plain) if self.security else plain
+                connection = self.security.nodes.wrap_socket(plain) if self.security and not self._is_plain(address) else plain
                 with connection:
                     connection.sendall(f"OPTIONS * HTTP/1.1\r\nHost: {address}\r\n\r\n".encode())
                     connection.recv(1)
@@ -150,8 +155,13 @@ def is_silence(error: OSError | None) -> bool:
 
 
 def host_port(node: Node) -> str:
-    """Returns a node's address without the prefix that says that the node understands HTTP/2."""
-    return node.address[len("h2c://"):] if node.address.startswith("h2c://") else node.address
+    """Returns a node's address without the prefix that says that the node understands HTTP/2, or has no TLS."""
+    return node.address.rpartition("://")[2]
+
+
+def is_plain(node: Node) -> bool:
+    """Whether a node's address says that it has no TLS."""
+    return node.address.startswith(("http://", "http+h2c://"))
 
 
 def in_parallel(function: Callable[[Any], object], arguments: Iterable[Any]) -> None:

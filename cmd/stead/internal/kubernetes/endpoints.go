@@ -26,7 +26,8 @@ type Endpoint struct {
 	Addresses  []string `json:"addresses"` // only the first one has a meaning
 	Hostname   string   `json:"hostname"`
 	Conditions struct {
-		Ready       *bool `json:"ready"` // nil means true
+		Ready       *bool `json:"ready"`   // nil means true
+		Serving     *bool `json:"serving"` // ready, or ready except that it terminates; nil means true
 		Terminating bool  `json:"terminating"`
 	} `json:"conditions"`
 	TargetRef struct {
@@ -38,6 +39,11 @@ type Endpoint struct {
 func (e Endpoint) Serves() bool {
 	isReady := e.Conditions.Ready == nil || *e.Conditions.Ready
 	return isReady && !e.Conditions.Terminating && len(e.Addresses) > 0
+}
+
+// HasEnded reports whether the endpoint terminates, and no longer serves.
+func (e Endpoint) HasEnded() bool {
+	return e.Conditions.Terminating && e.Conditions.Serving != nil && !*e.Conditions.Serving
 }
 
 // EndpointSlices returns those of a Service, all as of one moment. A Service that does not exist has none.

@@ -88,6 +88,7 @@ func (d DNS) readFrom(ctx context.Context, servers nameServers) (answer decide.A
 			break
 		}
 	}
+	answer.IsSample = true // Route 53, for one, sends at most eight records
 	return answer, err
 }
 

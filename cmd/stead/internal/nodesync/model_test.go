@@ -19,10 +19,10 @@ type model struct {
 	now   time.Time
 }
 
-func newModel(t *testing.T) *model {
+func newModel(t *testing.T, level int) *model {
 	const cluster = "0123456789abcdef0123456789abcdef"
 	m := &model{t: t, state: fsm.New(), now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)}
-	m.must(fsm.Bootstrap{Cluster: cluster, Level: api.SourceLevel, Settings: api.Settings{
+	m.must(fsm.Bootstrap{Cluster: cluster, Level: level, Settings: api.Settings{
 		Service: "web", State: api.StateNone, Keys: []string{"header:X-Shard-Key"}, NoKey: api.NoKeyReject,
 		SlotBits: 8, Replicas: 1, Hash: api.HashSipHash24, HashKey: cluster,
 	}})
@@ -31,6 +31,7 @@ func newModel(t *testing.T) *model {
 
 func (m *model) propose(command fsm.Command, newest api.ChangeID) fsm.Result {
 	m.t.Helper()
+	m.now = m.now.Add(time.Millisecond)
 	entry, err := fsm.Encode(fsm.At(m.now, fsm.Origin{Actor: "test", BaseChange: newest}), command)
 	if err != nil {
 		m.t.Fatal(err)
@@ -77,6 +78,10 @@ func (m *model) Cluster(context.Context) (api.Cluster, error) {
 func (m *model) Nodes(context.Context) (list api.NodeList, _ error) {
 	for _, node := range m.state.Nodes.List() {
 		shown := api.Node{Registration: node.Registration, Status: node.Status, Draining: node.Draining, DisplacedBy: m.state.Nodes.DisplacedBy(node).ID()}
+		shown.Registered, shown.Slots = time.UnixMilli(node.Registered), m.state.Slots.Held()[node.Index]
+		if node.UnlistedSince != 0 {
+			shown.UnlistedSince = time.UnixMilli(node.UnlistedSince)
+		}
 		if node.GoneSince != 0 {
 			shown.GoneSince = time.UnixMilli(node.GoneSince)
 		}
@@ -88,14 +93,22 @@ func (m *model) Nodes(context.Context) (list api.NodeList, _ error) {
 	return list, nil
 }
 
+func (m *model) Send(_ context.Context, reading api.SourceReading, newest api.ChangeID) (api.SourceResult, error) {
+	result := m.propose(ringstate.Reading{Source: reading.Source, Steps: reading.Steps, IsSample: reading.IsSample}, newest)
+	if result.Problem != nil {
+		return api.SourceResult{}, result.Problem
+	}
+	return api.SourceResult{Change: result.Change, Refused: result.Refused}, nil
+}
+
 func (m *model) Apply(_ context.Context, step decide.Step, newest api.ChangeID) (api.ChangeResponse, error) {
 	var command fsm.Command = ringstate.Register{Registration: step.Registration}
 	switch step.Action {
-	case decide.Drain:
+	case api.SourceDrain:
 		command = ringstate.Drain{Node: step.Node, On: true, Gone: true}
-	case decide.Undrain:
+	case api.SourceUndrain:
 		command = ringstate.Drain{Node: step.Node}
-	case decide.Remove:
+	case api.SourceRemove:
 		command = ringstate.Remove{Node: step.Node}
 	}
 	result := m.propose(command, newest)

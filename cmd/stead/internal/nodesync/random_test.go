@@ -19,7 +19,7 @@ import (
 // source fails, a copy is restarted, and an operator drains, undrains and adopts nodes. No step may break a rule, and in the end the nodes
 // equal the source.
 func TestRandomDays(t *testing.T) {
-	taken := make(map[decide.Action]int)
+	taken := make(map[api.SourceAction]int)
 	for seed := range uint64(tier.Size(8, 40)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			d := newDay(t, seed, taken)
@@ -34,7 +34,7 @@ func TestRandomDays(t *testing.T) {
 			d.checkEnd()
 		})
 	}
-	if len(taken) != 6 {
+	if len(taken) != 8 {
 		t.Errorf("the days have only the steps %v", taken)
 	}
 }
@@ -46,7 +46,7 @@ type day struct {
 	*model
 	random  *rand.Rand
 	rules   decide.Rules
-	taken   map[decide.Action]int
+	taken   map[api.SourceAction]int
 	servers map[api.NodeID]string
 	version int // of servers
 	applied int // the newest version from which a change was made
@@ -56,9 +56,9 @@ type day struct {
 	drainedAt map[api.NodeID]time.Time
 }
 
-func newDay(t *testing.T, seed uint64, taken map[decide.Action]int) *day {
+func newDay(t *testing.T, seed uint64, taken map[api.SourceAction]int) *day {
 	d := &day{
-		model: newModel(t), random: rand.New(rand.NewPCG(seed, 0)), taken: taken, servers: make(map[api.NodeID]string),
+		model: newModel(t, api.ReadingLevel-int(seed%3/2)), random: rand.New(rand.NewPCG(seed, 0)), taken: taken, servers: make(map[api.NodeID]string),
 		rules:     decide.Rules{OnDown: api.OnDownReset, RemoveAfter: removeAfter},
 		operators: make(map[api.NodeID]bool), adopted: make(map[api.NodeID]api.Registration), drainedAt: make(map[api.NodeID]time.Time),
 	}

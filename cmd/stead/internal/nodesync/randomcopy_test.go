@@ -71,6 +71,24 @@ func (c *syncCopy) Apply(ctx context.Context, step decide.Step, newest api.Chang
 	return changed, err
 }
 
+func (c *syncCopy) Send(ctx context.Context, reading api.SourceReading, newest api.ChangeID) (api.SourceResult, error) {
+	if !c.pause(struct{}{}) {
+		return api.SourceResult{}, errKilled
+	}
+	before, last := c.state.Nodes.List(), c.state.History().NewestChange()
+	result, err := c.model.Send(ctx, reading, newest)
+	if made := c.state.History().NewestChange() - last; made > 1 {
+		c.t.Errorf("the steps %v have made %d changes", reading.Steps, made)
+	}
+	for _, step := range reading.Steps {
+		isRefused := slices.ContainsFunc(result.Refused, func(refusal api.SourceRefusal) bool { return refusal.Node == step.Node })
+		if err == nil && !isRefused {
+			c.checkStep(decide.Step{Action: step.Action, Node: step.Node}, before, result.Change != 0)
+		}
+	}
+	return result, err
+}
+
 func (c *syncCopy) lacks(id api.NodeID) bool {
 	return !slices.Contains(c.read.Unresolved, id) && !slices.ContainsFunc(c.read.Servers, func(s decide.Server) bool { return s.ID == id })
 }
@@ -89,25 +107,24 @@ func (c *syncCopy) checkStep(step decide.Step, before []*ringstate.Node, isChang
 	if isChange {
 		c.applied = c.readVersion
 	}
-	if step.Action != decide.Drain && step.Action != decide.Remove {
+	if step.Action != api.SourceDrain && step.Action != api.SourceRemove {
 		return
 	}
-	serving, gone := 0, 0
+	gone := 0
 	for _, node := range before {
 		isBack := node.GoneSince != 0 && !c.lacks(node.ID())
 		if node.Registration.Source() == "" || node.Draining && !isBack {
 			continue
 		}
-		serving++
 		if c.lacks(node.ID()) {
 			gone++
 		}
 	}
 	refuse(!c.lacks(step.Node), "the source has not dropped it")
 	refuse(c.rules.OnDown == api.OnDownWait, "its slots wait")
-	refuse(step.Action == decide.Remove && c.now.Sub(c.drainedAt[step.Node]) < removeAfter, "it is too early")
-	refuse(2*gone > serving, "more than half are gone")
-	if step.Action == decide.Drain {
+	refuse(step.Action == api.SourceRemove && c.now.Sub(c.drainedAt[step.Node]) < removeAfter, "it is too early")
+	refuse(gone > 2*len(c.read.Servers)+len(c.read.Unresolved), "more than half are gone, even if every listed server replaces one")
+	if step.Action == api.SourceDrain {
 		c.drainedAt[step.Node] = c.now
 	}
 }

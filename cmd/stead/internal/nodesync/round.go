@@ -1,26 +1,22 @@
 // Package nodesync keeps the static nodes of a cluster equal to a source: a file, a DNS name, or a Service of Kubernetes. It reads the
-// sources, and carries out what package decide says. It keeps no state between rounds.
+// sources, and carries out what package decide says. It keeps no state between rounds, except whether it has the turn.
 //
-// A round reads the number of the newest change, then the nodes, and only then the source. It sends each step with If-Match. So the members
-// refuse a step if another copy or an operator has changed anything since, and an older answer never replaces a newer one.
+// A round reads the number of the newest change, then the nodes, and only then the source. It sends its steps with If-Match. So the members
+// refuse them if another copy or an operator has changed anything since, and an older answer never replaces a newer one.
 package nodesync
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/nodesync/decide"
 )
 
-const (
-	// ServersMax is the maximum number of servers in an answer.
-	// Limit (discovery): the servers in one list.
-	ServersMax = 4096
-	// attemptsMax is how often a round begins again because others change the cluster.
-	attemptsMax = 100
-)
+// attemptsMax is how often a round begins again because others change the cluster.
+const attemptsMax = 100
 
 // Source lists servers.
 type Source interface {
@@ -34,7 +30,9 @@ type Source interface {
 type Members interface {
 	Cluster(context.Context) (api.Cluster, error)
 	Nodes(context.Context) (api.NodeList, error)
-	// Apply takes a step, unless there is a newer change than the given one.
+	// Send takes the steps of a reading, unless there is a newer change than the given one.
+	Send(ctx context.Context, reading api.SourceReading, newest api.ChangeID) (api.SourceResult, error)
+	// Apply is the same for one step, below api.ReadingLevel.
 	Apply(ctx context.Context, step decide.Step, newest api.ChangeID) (api.ChangeResponse, error)
 }
 
@@ -43,24 +41,37 @@ type Syncer struct {
 	Source  Source
 	Members Members
 	Rules   decide.Rules // Source is set by the Syncer
+	// Turn is nil for a single run, which acts also while another copy has the turn.
+	Turn *api.SourceTurn
+}
+
+// reading is a plan with what it was made from.
+type reading struct {
+	decide.Plan
+	cluster  api.Cluster
+	isSample bool
 }
 
 // Plan returns what a round would do.
 func (s Syncer) Plan(ctx context.Context) (decide.Plan, error) {
-	plan, _, err := s.plan(ctx)
-	return plan, err
+	read, err := s.read(ctx)
+	read.Steps = read.shown(read.Steps)
+	return read.Plan, err
 }
 
 // Round makes the nodes equal to the source. Its result has the steps that it has taken, also beside an error.
 func (s Syncer) Round(ctx context.Context) (done decide.Plan, err error) {
 	for range attemptsMax {
-		plan, newest, err := s.plan(ctx)
+		read, err := s.read(ctx)
 		if err != nil {
 			return decide.Plan{Steps: done.Steps}, err
 		}
-		steps := plan.Steps
-		plan.Steps = done.Steps
-		done, err = s.apply(ctx, plan, steps, newest)
+		send, earlier := s.send, done.Steps
+		if read.cluster.Level < api.ReadingLevel {
+			send = s.sendEach
+		}
+		done, err = send(ctx, read)
+		done.Steps = slices.Concat(earlier, read.shown(done.Steps))
 		if api.CodeOf(err) != api.CodePrecondition {
 			return done, err
 		}
@@ -68,27 +79,89 @@ func (s Syncer) Round(ctx context.Context) (done decide.Plan, err error) {
 	return done, fmt.Errorf("others have changed the cluster during each of %d attempts", attemptsMax)
 }
 
-func (s Syncer) plan(ctx context.Context) (plan decide.Plan, newest api.ChangeID, err error) {
-	cluster, err := s.Members.Cluster(ctx)
-	if err != nil {
-		return plan, 0, err
+// EndTurn lets another copy act at once.
+func (s Syncer) EndTurn(ctx context.Context) {
+	if s.Turn != nil && s.Turn.Held {
+		ended := api.SourceTurn{Copy: s.Turn.Copy, Held: true}
+		_, _ = s.Members.Send(ctx, api.SourceReading{Source: s.sourceName(), Turn: &ended}, 0) // otherwise the turn soon ends by itself
 	}
-	if err := checkCluster(cluster); err != nil {
-		return plan, 0, err
+}
+
+func (s Syncer) sourceName() string { return shorten(s.Source.Name(), api.MetaTextMax) }
+
+func (s Syncer) read(ctx context.Context) (read reading, err error) {
+	read.cluster, err = s.Members.Cluster(ctx)
+	if err != nil {
+		return read, err
+	}
+	if err := checkCluster(read.cluster); err != nil {
+		return read, err
 	}
 	list, err := s.Members.Nodes(ctx)
 	if err != nil {
-		return plan, 0, err
+		return read, err
 	}
 	answer, err := s.Source.Read(ctx)
-	if err == nil && len(answer.Servers) > ServersMax {
-		err = fmt.Errorf("it lists more than %d servers", ServersMax)
+	if err == nil && len(answer.Servers) > api.SourceServersMax {
+		err = fmt.Errorf("it lists more than %d servers", api.SourceServersMax)
 	}
 	if err != nil {
-		return plan, 0, fmt.Errorf("cannot read %s, so all nodes stay: %w", s.Source.Name(), err)
+		return read, fmt.Errorf("cannot read %s, so all nodes stay: %w", s.Source.Name(), err)
 	}
-	s.Rules.Source = shorten(s.Source.Name(), api.MetaTextMax)
-	return decide.Decide(s.Rules, answer, list.Nodes, cluster.Time), cluster.Change, nil
+	s.Rules.Source = s.sourceName()
+	read.Plan, read.isSample = decide.Decide(s.Rules, answer, list.Nodes, read.cluster.Time), answer.IsSample
+	if read.cluster.Level < api.ReadingLevel { // the members cannot note which servers are listed
+		read.Steps = slices.DeleteFunc(read.Steps, func(step decide.Step) bool { return step.Action.Marks() || step.Action == api.SourceEnd })
+	}
+	return read, nil
+}
+
+// shown returns steps without those that only follow the chance of a sample.
+func (r reading) shown(steps []decide.Step) []decide.Step {
+	return slices.DeleteFunc(steps, func(step decide.Step) bool { return r.isSample && step.Action.Marks() })
+}
+
+// send takes the steps of a reading as one change, and returns the plan with those that the members have taken.
+func (s Syncer) send(ctx context.Context, read reading) (decide.Plan, error) {
+	if len(read.Steps) == 0 && s.Turn == nil {
+		return read.Plan, nil
+	}
+	sent := api.SourceReading{Source: s.sourceName(), IsSample: read.isSample, Turn: s.Turn}
+	for _, step := range read.Steps {
+		request := api.SourceStep{Action: step.Action, Node: step.Node}
+		if step.Action.Registers() {
+			request.Registration = &step.Registration
+		}
+		sent.Steps = append(sent.Steps, request)
+	}
+	result, err := s.Members.Send(ctx, sent, read.cluster.Change)
+	if err != nil {
+		return decide.Plan{}, err
+	}
+	if s.Turn != nil {
+		s.Turn.Held = !result.Waits
+	}
+	if result.Waits {
+		return decide.Plan{Notes: []string{"another copy acts for " + sent.Source + "; this one takes over when that one stops"}}, nil
+	}
+	done := read.Plan
+	for _, refusal := range result.Refused {
+		done.Problems = append(done.Problems, strings.TrimSuffix(fmt.Sprintf("cannot %s %s: %s; %s", refusal.Action, refusal.Node, refusal.Detail, refusal.Next), "; "))
+		done.Steps = withoutRefused(done.Steps, refusal)
+	}
+	if result.Note != "" {
+		done.Notes = append(done.Notes, result.Note)
+	}
+	return done, nil
+}
+
+// withoutRefused returns steps without a refused one, and without the later ones of its node.
+func withoutRefused(steps []decide.Step, refusal api.SourceRefusal) []decide.Step {
+	isRefused := false
+	return slices.DeleteFunc(steps, func(step decide.Step) bool {
+		isRefused = step.Node == refusal.Node && (isRefused || step.Action == refusal.Action)
+		return isRefused
+	})
 }
 
 func checkCluster(cluster api.Cluster) error {
@@ -101,42 +174,4 @@ func checkCluster(cluster api.Cluster) error {
 			WithNext("upgrade all processes, and then: stead cluster set level=%d", api.SourceLevel)
 	}
 	return nil
-}
-
-// apply takes steps, and adds them to a result. If the members refuse the step of one node, it continues with the other nodes.
-func (s Syncer) apply(ctx context.Context, done decide.Plan, steps []decide.Step, newest api.ChangeID) (decide.Plan, error) {
-	var refused api.NodeID // a node's steps follow each other
-	for _, step := range steps {
-		if step.Node == refused {
-			continue
-		}
-		changed, err := s.Members.Apply(ctx, step, newest)
-		if err != nil && !concernsOneNode(err) {
-			return done, err
-		}
-		if err != nil {
-			refused = step.Node
-			done.Problems = append(done.Problems, err.Error())
-			continue
-		}
-		newest = max(newest, changed.Change)
-		done.Steps = append(done.Steps, step)
-		if changed.Note != "" {
-			done.Notes = append(done.Notes, fmt.Sprintf("%s: %s", step.Node, changed.Note))
-		}
-	}
-	return done, nil
-}
-
-func concernsOneNode(err error) bool {
-	problem, isRefusal := errors.AsType[*api.Problem](err)
-	if !isRefusal {
-		return false
-	}
-	switch problem.Code {
-	case api.CodeAddressRefused, api.CodeAddressInUse, api.CodeNodeIDInUse, api.CodeLastNode, api.CodeLastCopy:
-		return true
-	default:
-		return false
-	}
 }

@@ -19,7 +19,7 @@ import (
 
 var servicePattern = regexp.MustCompile(`^([a-z0-9][a-z0-9-]{0,62})(?::([a-z0-9-]+))?$`)
 
-// Service is a source with the pods of a Kubernetes Service that are ready and do not terminate.
+// Service is a source with the pods of a Kubernetes Service that are ready and do not terminate. It also knows which pods have ended.
 type Service struct {
 	API  *kubernetes.API
 	name string
@@ -48,13 +48,15 @@ func (s Service) Read(ctx context.Context) (answer decide.Answer, err error) {
 		return answer, errors.New("there is no such Service, or it has no EndpointSlices")
 	}
 	addresses := make(map[api.NodeID]netip.AddrPort)
+	answer.Others = make(map[decide.Place]decide.Fate)
 	var lacksPort error
 	for _, slice := range list {
 		for _, endpoint := range slice.Endpoints {
+			port, err := s.portOf(slice)
+			addPod(answer.Others, endpoint, port)
 			if !endpoint.Serves() {
 				continue
 			}
-			port, err := s.portOf(slice)
 			if err != nil && s.port == "" {
 				return answer, err
 			}
@@ -80,6 +82,19 @@ func (s Service) Read(ctx context.Context) (answer decide.Answer, err error) {
 		answer.Servers = append(answer.Servers, decide.Server{ID: id, Address: addresses[id].String()})
 	}
 	return answer, nil
+}
+
+// addPod notes that a pod has its address, unless it has ended. The fate counts only if no slice has the pod as one that serves.
+func addPod(pods map[decide.Place]decide.Fate, endpoint kubernetes.Endpoint, port uint16) {
+	if len(endpoint.Addresses) == 0 || endpoint.HasEnded() {
+		return
+	}
+	ip, _ := netip.ParseAddr(endpoint.Addresses[0]) // no node has an invalid one
+	fate := decide.Missing
+	if endpoint.Conditions.Terminating {
+		fate = decide.Stopping
+	}
+	pods[decide.Place{ID: idOfEndpoint(endpoint, netip.AddrPortFrom(ip, port)), IP: ip}] = fate
 }
 
 // idOfEndpoint prefers the pod's name, because the pods of a Deployment can share a host name.

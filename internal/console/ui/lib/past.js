@@ -8,8 +8,9 @@ import { keyQuery } from './keys.js'
 /** The kinds of changes that a filter can name. */
 export const changeKinds = [
   'archive', 'balance', 'bootstrap', 'cutoff', 'data', 'domain', 'drain', 'evict', 'expire', 'failover', 'force', 'handover', 'job', 'leave',
-  'limit', 'maintenance', 'older', 'out', 'plan', 'rebalance', 'rebuild', 'reconnect', 'recover', 'recovered', 'register', 'release', 'remove',
-  'replace', 'replicas', 'report', 'restart', 'restore', 'resume', 'return', 'rollback', 'settings', 'suspend', 'token', 'undrain', 'weight', 'zone',
+  'limit', 'maintenance', 'older', 'out', 'plan', 'rebalance', 'rebuild', 'reconnect', 'recover', 'recovered', 'register', 'release', 'relist',
+  'remove', 'replace', 'replicas', 'report', 'restart', 'restore', 'resume', 'return', 'rollback', 'settings', 'suspend', 'sync', 'token', 'undrain',
+  'unlist', 'weight', 'zone',
 ]
 
 /** Whether no person has asked for a change. @param {{ actor: string }} change */

@@ -45,7 +45,8 @@
  * @typedef {{ slots: number, idle: string, oldest?: { slot: number, key?: string, since: string }, next: string }} InUse
  * @typedef {{ id: number, kind: string, node?: string, cause: string, actor: string, time: string, finished?: string, first: Version,
  *   last: Version, status: 'pending' | 'running' | 'done' | 'superseded' | 'held' | 'cancelled', progress: Progress, lossy?: boolean,
- *   leaves_state?: number, detail?: string }} Change
+ *   leaves_state?: number, detail?: string, settings?: SettingChange[] }} Change
+ * @typedef {{ name: string, before: string, after: string }} SettingChange
  *
  * @typedef {{ waiting: number, late: number, failing: number, dead: number, paused: number }} AlarmCounts
  * @typedef {{ name: string, key?: string, at: string, status: string, failures?: number, attempts: number, error?: string, node: string }} Alarm

@@ -18,7 +18,7 @@ import { table } from '../parts/table.js'
  * @typedef {{ slot: number, before: { replicas: string[] }, after: { replicas: string[] } }} SlotDiff
  * @typedef {import('../lib/types.js').Version} Version
  * @typedef {{ from: Version, to: Version, slots: SlotDiff[], nodes: NodeDiff[], moved: number, share: number, primaries_only?: boolean,
- *   moved_by_others?: number }} Diff
+ *   moved_by_others?: number, only_epochs?: number, settings?: import('../lib/types.js').SettingChange[] }} Diff
  */
 
 const slotsShown = 200
@@ -75,12 +75,22 @@ export function change(app, name) {
 }
 
 /** @param {Diff} diff */
-function difference({ from, to, slots, nodes, moved: all, share, primaries_only: isPrimariesOnly, moved_by_others: byOthers }) {
+function difference(diff) {
+  const { from, to, nodes, moved: all, share, primaries_only: isPrimariesOnly, moved_by_others: byOthers, only_epochs: onlyEpochs, settings } = diff
+  const slots = diff.slots.filter(({ before, after }) => before.replicas.join() !== after.replicas.join())
   const changed = nodes.toSorted((a, b) => Math.abs(gain(b)) - Math.abs(gain(a)))
   return h('section', null,
     h('h2', null, 'What differs', h('small', null, 'ring ', versionLink(from), ' to ', versionLink(to))),
     h('p', null, all ? `${counted(all, 'slot')} (${percent(share, 1)}) moved to another node` : 'No slot moved to another node',
       slots.length > all && `; of ${all ? 'another ' : ''}${counted(slots.length - all, 'slot')}, only copies moved`, '.'),
+    onlyEpochs && h('p', null, `The same nodes have ${counted(onlyEpochs, 'slot')} again, with other epochs.`),
+    settings && table({
+      label: 'Settings that differ', rows: settings, key: ({ name }) => name, columns: [
+        { name: 'Setting', cell: ({ name }) => name },
+        { name: 'Before', cell: ({ before }) => before },
+        { name: 'After', cell: ({ after }) => after },
+      ],
+    }),
     isPrimariesOnly && h('p', { class: 'note' }, 'Only primaries are compared: the history no longer knows the copies of that time.'),
     byOthers && h('p', { class: 'note' }, `Other changes moved ${counted(byOthers, 'slot')} meanwhile. The numbers of the nodes include these moves; the list of slots does not.`),
     nodes.length > 0 && table({

@@ -5,7 +5,7 @@ import { Paging } from '../lib/paging.js'
 import { readChanges } from '../lib/past.js'
 import { h } from '../lib/view.js'
 import { filterForm, questionOf } from '../parts/changefilter.js'
-import { loss, moved, remark, took, when } from '../parts/changes.js'
+import { loss, moved, remark, settingChange, took, when } from '../parts/changes.js'
 import { changeLink } from '../parts/links.js'
 import { changeState } from '../parts/state.js'
 import { table } from '../parts/table.js'
@@ -85,5 +85,6 @@ export function history(app, name, query) {
 
 /** @param {Change} change */
 function what(change) {
-  return [changeLink(change.id, change.cause), change.lossy && h('small', { class: 'bad' }, loss(change)), change.detail && h('small', null, remark(change))]
+  return [changeLink(change.id, change.cause), change.lossy && h('small', { class: 'bad' }, loss(change)), change.detail && h('small', null, remark(change)),
+    change.settings?.map(setting => h('small', null, settingChange(setting)))]
 }

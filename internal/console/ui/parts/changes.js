@@ -20,6 +20,9 @@ export const took = ({ time, finished }) => finished ? duration((Date.parse(fini
 /** @param {Change} change */
 export const remark = ({ detail = '' }) => readable(detail.replace(', zone ""', ''))
 
+/** A setting with its two values. @param {import('../lib/types.js').SettingChange} setting */
+export const settingChange = ({ name, before, after }) => `${name}: ${before} → ${after}`
+
 /** What a lossy change has cost. A forced change of settings deletes nothing. @param {{ kind?: string }} change */
 export const loss = ({ kind }) => kind === 'settings' ? 'requests may not find earlier state' : 'state was lost'
 

@@ -34,6 +34,8 @@ type Change struct {
 	Overtaken int `json:",omitempty"`
 	// Key is the encoded key that the change is about. API leaves it out, because only operators may see it.
 	Key string `json:",omitempty"`
+	// Waiting has the steps of a sync that wait for its plan.
+	Waiting []Step `json:",omitempty"`
 
 	WantTable wanttable.Table `json:"-"` // that the plan for this change led to; empty before
 

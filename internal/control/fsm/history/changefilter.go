@@ -34,6 +34,7 @@ var changeKinds = map[string]changeClass{
 	"drain": classPeople, "undrain": classPeople, "evict": classPeople, "force": classPeople, "maintenance": classPeople,
 	"weight": classPeople, "zone": classPeople, "rebalance": classPeople, "plan": classPeople, "rollback": classPeople,
 	KindBalance: classPeople, "restore": classPeople, "recover": classPeople, "rebuild": classPeople,
+	api.ChangeKindSync: classPeople, string(api.SourceUnlist): classPeople, string(api.SourceRelist): classPeople,
 }
 
 func classOf(kind, actor string) changeClass {
@@ -63,7 +64,10 @@ func CheckFilter(filter api.ChangeFilter) *api.Problem {
 }
 
 // changeFilter selects changes.
-type changeFilter api.ChangeFilter
+type changeFilter struct {
+	api.ChangeFilter
+	movers map[api.ChangeID]bool // the changes by which Node has got or lost slots
+}
 
 // mayMatch reports whether the filter is about changes of a class.
 func (f *changeFilter) mayMatch(class changeClass) bool {
@@ -97,14 +101,14 @@ func (f *changeFilter) matchesTime(change *ledger.Change) bool {
 	return !beginsTooLate && !endsTooEarly
 }
 
-// matchesSubject compares kind and node. The words of a plan list its edits, such as "drain n3, weight n2=3".
+// matchesSubject compares kind and node. The words of a plan or a sync list its edits, such as "drain n3, weight n2=3".
 func (f *changeFilter) matchesSubject(change *ledger.Change) bool {
 	hasKind := func(kind string) bool { return len(f.Kinds) == 0 || slices.Contains(f.Kinds, kind) }
-	hasNode := func(node string) bool { return f.Node == "" || string(f.Node) == node }
+	hasNode := func(node string) bool { return f.Node == "" || string(f.Node) == node || f.movers[change.ID] }
 	if hasKind(change.Kind) && hasNode(string(change.Node)) {
 		return true
 	}
-	if change.Kind != "plan" {
+	if change.Kind != "plan" && change.Kind != api.ChangeKindSync {
 		return false
 	}
 	for edit := range strings.SplitSeq(change.Words, ", ") {

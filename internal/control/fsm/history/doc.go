@@ -18,6 +18,8 @@
 // replicated state, so snapshots, restores and new members get it without code of their own. A state that lacks a ledger gets one from its
 // ring versions.
 //
+// The ledger also has the settings that the cluster has had, because a key means another request under other key rules.
+//
 // Commands and events work with the list of changes, which has the newest 1,000 and all unfinished ones. A change that leaves the list is
 // never edited again, so the ledger only adds.
 //

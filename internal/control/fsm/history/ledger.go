@@ -47,6 +47,8 @@ type Ledger struct {
 	Shelves [classCount]ledger.Shelf `json:"shelves"`
 	// CausesAfter is the last change from before the level. Only the moves of later changes are all credited to them.
 	CausesAfter api.ChangeID `json:"causes_after,omitempty"`
+	// Settings are those that the cluster has had, the oldest first. It is empty below api.PastSettingsLevel.
+	Settings []SettingsEntry `json:"settings,omitempty"`
 }
 
 func (l *Ledger) check() error {
@@ -96,6 +98,7 @@ func (r *Recorder) WriteLedger(before, after Ring, hasSetSlots bool) (beginsGene
 	if r.isPeoplesMove(hasSetSlots) {
 		r.mark(before, after)
 	}
+	r.recordSettings()
 	l.shelve(r.dropped)
 	return beginsGeneration
 }

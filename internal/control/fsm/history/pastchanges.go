@@ -18,7 +18,8 @@ type Past struct {
 	state    View
 	table    func() *ring.Table // returns the present ring
 	erasures []*ErasureRecord
-	built    *Ledger // see ledger
+	built    *Ledger         // see ledger
+	settings []SettingsEntry // see settingsEntries
 }
 
 // NewPast returns the past of a state, which has these records of erasures.
@@ -105,7 +106,10 @@ func (p *Past) OldestChange() api.ChangeID {
 // Changes returns up to limit changes that match a filter and are older than before, the newest first. If before is 0 it starts with the
 // newest change. more reports whether there are older ones.
 func (p *Past) Changes(asked api.ChangeFilter, before api.ChangeID, limit int) (list []*Change, more bool) {
-	filter, before := changeFilter(asked), cmp.Or(before, math.MaxUint64)
+	filter, before := changeFilter{ChangeFilter: asked}, cmp.Or(before, math.MaxUint64)
+	if asked.Node != "" {
+		filter.movers = p.ledger().Moves.ChangesOf(asked.Node)
+	}
 	list = mergeChanges(p.listed(&filter, before, limit+1), p.erased(&filter, before, limit+1))
 	for class, shelf := range p.shelves() {
 		if filter.mayMatch(changeClass(class)) {
@@ -176,7 +180,7 @@ func (p *Past) CompleteSince(asked api.ChangeFilter, now time.Time) (time.Time, 
 			return time.Time{}, inGap(gap)
 		}
 	}
-	filter := changeFilter(asked)
+	filter := changeFilter{ChangeFilter: asked}
 	if begins := p.changesBegin(&filter); !asked.Until.IsZero() && asked.Until.UnixMilli() < begins {
 		problem := api.NewProblem(api.CodeChangeGone, "%s is before the history, which has such changes from %s on",
 			formatTime(asked.Until), formatMillis(begins))

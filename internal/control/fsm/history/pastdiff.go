@@ -16,16 +16,34 @@ func Diff(from, to PastRing) (api.RingDiff, *api.Problem) {
 		return api.RingDiff{}, api.NewProblem(api.CodeConflict, "versions %s and %s are of different clusters, whose slots have other keys",
 			from.Table.Version, to.Table.Version)
 	}
+	diff := diffTables(from, to)
+	diff.OnlyEpochs, diff.SettingsUnknown = countOnlyEpochs(diff), from.Settings == nil || to.Settings == nil
+	if !diff.SettingsUnknown {
+		diff.Settings = from.Settings.ChangesTo(*to.Settings)
+	}
+	return diff, nil
+}
+
+func diffTables(from, to PastRing) api.RingDiff {
 	if !from.HasFollowers || !to.HasFollowers {
 		diff := ring.Diff(onlyPrimaries(from.Table), onlyPrimaries(to.Table))
 		diff.PrimariesOnly = true
-		return diff, nil
+		return diff
 	}
 	if !from.HasEpochs || !to.HasEpochs {
 		clear(from.Table.Epochs)
 		clear(to.Table.Epochs)
 	}
-	return ring.Diff(from.Table, to.Table), nil
+	return ring.Diff(from.Table, to.Table)
+}
+
+func countOnlyEpochs(diff api.RingDiff) (slots int) {
+	for _, slot := range diff.Slots {
+		if slices.Equal(slot.Before.Replicas, slot.After.Replicas) {
+			slots++
+		}
+	}
+	return slots
 }
 
 func (r PastRing) hasSlotsOf(other PastRing) bool {
@@ -54,6 +72,7 @@ func (p *Past) DiffChange(text string) (api.RingDiff, *api.Problem) {
 	if problem == nil && hasCauses {
 		p.withoutOthers(&diff, change, after.Table.Bits.Slots())
 	}
+	diff.OnlyEpochs, diff.Settings = countOnlyEpochs(diff), p.SettingsOf(change.ID)
 	return diff, problem
 }
 

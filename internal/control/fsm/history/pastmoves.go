@@ -20,6 +20,9 @@ func (p *Past) Locate(key []byte, then PastRing) (api.Location, error) {
 	}
 	location := view.Location(key)
 	location.Past = &api.LocationAt{PrimaryOnly: !then.HasFollowers}
+	if then.Settings != nil {
+		location.Past.Keys = then.Settings.Keys
+	}
 	moves, number := p.ledger().Moves, then.Table.Version.Number
 	if number < moves.First().Version.Number {
 		return location, nil // only a mark or a version has this ring, so moves are missing
@@ -73,15 +76,10 @@ func (p *Past) describe(move ledger.Move) api.KeyMove {
 	return shown
 }
 
-// ReplicasAfter returns the replicas that the slots had at the end of a change which has left the list, by node ID. They are only the primaries
-// if no more is known.
-func (p *Past) ReplicasAfter(change *Change) ([][]api.NodeID, *api.Problem) {
-	then, problem := p.ringAfter(change)
-	if problem != nil {
-		return nil, problem
-	}
+// Replicas returns the replicas that the slots had in an earlier ring, by node ID. They are only the primaries if no more is known.
+func (p *Past) Replicas(then PastRing) ([][]api.NodeID, *api.Problem) {
 	if then.HashKey != p.state.info.Settings.HashKey || int(then.Table.Bits) != p.state.info.Settings.SlotBits {
-		return nil, api.NewProblem(api.CodeConflict, "change %d is of another cluster, whose slots had other keys", change.ID).InField("change")
+		return nil, api.NewProblem(api.CodeConflict, "version %s is of another cluster, whose slots had other keys", then.Table.Version)
 	}
 	rows := make([][]api.NodeID, then.Table.Bits.Slots())
 	for slot := range rows {

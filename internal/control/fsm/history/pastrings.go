@@ -19,6 +19,8 @@ type PastRing struct {
 	HashKey      string
 	HasEpochs    bool // otherwise they are 0
 	HasFollowers bool // otherwise the table has one replica
+	// Settings lack the hash key. They are nil if they are no longer known.
+	Settings *api.Settings
 }
 
 // Ring returns the ring at a point, or the present one if the point is empty. now is the member's time.
@@ -80,7 +82,7 @@ func (p *Past) ringAt(version api.Version) (PastRing, *api.Problem) {
 		return PastRing{}, api.NewProblem(api.CodeVersionUnknown, "the ring is in generation %d", s.info.Generation)
 	case isOfGeneration && version.Number >= s.OldestVersion().Number:
 		at, problem := s.At(version.Number, p.table)
-		return PastRing{Table: at.Table, HashKey: s.info.Settings.HashKey, HasEpochs: true, HasFollowers: true}, problem
+		return PastRing{Table: at.Table, HashKey: s.info.Settings.HashKey, HasEpochs: true, HasFollowers: true, Settings: p.settingsAt(version.Number)}, problem
 	}
 	return p.ringOfLedger(version)
 }
@@ -105,7 +107,7 @@ func (p *Past) ringOfLedger(version api.Version) (PastRing, *api.Problem) {
 	}
 	found.Table.Cluster = p.state.info.Cluster
 	found.Table.Version = api.Version{Generation: found.Version.Generation, Number: version.Number}
-	return PastRing{Table: found.Table, HashKey: found.HashKey, HasFollowers: hasFollowers}, nil
+	return PastRing{Table: found.Table, HashKey: found.HashKey, HasFollowers: hasFollowers, Settings: p.settingsAt(version.Number)}, nil
 }
 
 func describeVersion(version api.Version) string {
@@ -195,6 +197,9 @@ func (p *Past) present(now time.Time) time.Time {
 // Primaries returns the nodes of the ring and the primary of each slot.
 func (r PastRing) Primaries() api.RingPrimaries {
 	shown := api.RingPrimaries{Version: r.Table.Version, Nodes: []api.PrimaryNode{}}
+	if r.Settings != nil {
+		shown.Settings = r.Settings.Values()
+	}
 	for _, node := range r.Table.Nodes {
 		if node.ID != "" {
 			shown.Nodes = append(shown.Nodes, api.PrimaryNode{ID: node.ID, Address: node.Address, Status: node.Status.String()})

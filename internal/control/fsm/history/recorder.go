@@ -24,6 +24,7 @@ type Recorder struct {
 	updated    []api.ChangeID // changes that this command made, or edited with an event
 	dropped    []*Change      // that have left the list, for the ledger
 	ownChanges bool           // the list is a copy already
+	group      *group         // nil outside of Group
 	// unknownSince is the time from which the ledger of a restored state does not know the ring, 0 if it knows all.
 	unknownSince int64
 }
@@ -43,6 +44,10 @@ func (r *Recorder) Apply(command Command) *api.Problem { return command.apply(r)
 
 // Add records a change that this command made.
 func (r *Recorder) Add(kind string, node api.NodeID, status api.ChangeStatus) *Change {
+	if step := (&Change{Kind: kind, Node: node, Status: status}); r.group.takes(step) {
+		r.group.changes = append(r.group.changes, step)
+		return step
+	}
 	r.copyChanges()
 	r.state.changes.lastID++
 	r.state.changes.incidental = 0
@@ -130,6 +135,9 @@ type Incident struct {
 
 // AddIncidental adds a change that neither the command's result nor If-Match knows of.
 func (r *Recorder) AddIncidental(described Incident) *Change {
+	if r.group != nil {
+		return r.Add(described.Kind, described.Node, api.ChangeDone)
+	}
 	cause, result, incidental := r.Cause, r.Result, r.state.changes.incidental
 	change := r.Add(described.Kind, described.Node, api.ChangeDone)
 	change.Actor, change.Words, change.Detail = described.Actor, described.Words, described.Detail

@@ -33,6 +33,10 @@ func (a Admission) Check(r api.Registration) *api.Problem {
 		return api.NewProblem(api.CodeUnsupported, "addresses with %s need level %d, the cluster is at level %d", api.SchemeH2C, clusterinfo.H2CLevel, a.info.Level).
 			InField("address")
 	}
+	if api.IsPlain(r.Address) && a.info.Level < api.PlainLevel {
+		return api.NewProblem(api.CodeUnsupported, "addresses with %s need level %d, the cluster is at level %d", api.SchemePlain, api.PlainLevel, a.info.Level).
+			InField("address")
+	}
 	if a.info.Level >= clusterinfo.KindLevel {
 		if problem := a.CheckKind(r); problem != nil {
 			return problem

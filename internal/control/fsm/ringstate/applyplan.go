@@ -3,7 +3,6 @@ package ringstate
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -20,6 +19,8 @@ type ApplyPlan struct {
 	// plan restores, or 0.
 	Rebalance bool         `json:"rebalance,omitempty"`
 	Rollback  api.ChangeID `json:"rollback,omitempty"`
+	// RollbackTo is the version whose primaries the plan restores, in place of Rollback. It needs api.PastSettingsLevel.
+	RollbackTo api.Version `json:"rollback_to,omitzero"`
 	// Cancels is a running change of the number of replicas, which the plan reverses. 0: none.
 	Cancels api.ChangeID   `json:"cancels,omitempty"`
 	Want    []byte         `json:"want"`   // R big-endian uint16 node indexes per slot; see wanttable.Pack
@@ -62,9 +63,12 @@ func (c ApplyPlan) apply(t *Txn) *api.Problem {
 	return nil
 }
 
+// RollsBack reports whether the plan is a rollback.
+func (c ApplyPlan) RollsBack() bool { return c.Rollback != 0 || c.RollbackTo != api.Version{} }
+
 func (c ApplyPlan) kind() string {
 	switch {
-	case c.Rollback != 0:
+	case c.RollsBack():
 		return "rollback"
 	case c.Balance != "":
 		return history.KindBalance
@@ -110,9 +114,6 @@ func (c ApplyPlan) moveManaged(t *Txn, rows []ring.NodeIndex, planned []api.Chan
 	}
 }
 
-// wordsMax is how many edits the cause of a change lists.
-const wordsMax = 8
-
 // words describes the command for the history.
 func (c ApplyPlan) words() string {
 	var words []string
@@ -123,6 +124,8 @@ func (c ApplyPlan) words() string {
 	}
 	if c.Rollback != 0 {
 		words = append(words, fmt.Sprintf("rollback to change %d", c.Rollback))
+	} else if c.RollsBack() {
+		words = append(words, "rollback to version "+c.RollbackTo.String())
 	}
 	if c.Cancels != 0 {
 		words = append(words, fmt.Sprintf("cancel change %d", c.Cancels))
@@ -145,10 +148,7 @@ func (c ApplyPlan) words() string {
 	if words = append(words, c.Places...); c.Balance != "" {
 		words = append(words, "balance the load")
 	}
-	if more := len(words) - wordsMax; more > 0 {
-		words = append(words[:wordsMax], fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(words, ", ")
+	return history.JoinEdits(words)
 }
 
 func (c Patch) words() (words []string) {

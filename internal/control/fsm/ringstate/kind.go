@@ -81,9 +81,12 @@ func (c SetKind) apply(t *Txn) *api.Problem {
 	if problem := c.check(t.state.Nodes, t.info.Settings); problem != nil {
 		return problem
 	}
-	t.state.Nodes.kind = c.Kind
 	change := t.changes.Add("settings", "", api.ChangeDone)
 	change.Detail, change.Lossy = "kind "+string(c.Kind), c.unserved(t.state.Nodes) != ""
+	if had := t.state.Nodes.Kinds(); len(had) > 0 && t.info.Level >= api.PastSettingsLevel {
+		change.Detail = api.SettingChange{Name: "kind", Before: string(had[0]), After: string(c.Kind)}.String()
+	}
+	t.state.Nodes.kind = c.Kind
 	if slices.ContainsFunc(t.state.Nodes.kinds(), func(kind api.Kind) bool { return kind != c.Kind }) {
 		t.changes.Note = "restart the nodes one after another, as kind " + c.Kind.Describe()
 	}

@@ -89,12 +89,16 @@ func (t *Txn) lendSlots() {
 	}
 	t.slots.replaceWants(t.state.Slots.primaries())
 	for _, change := range t.changes.Made() {
-		node, moved := t.state.Nodes.Get(change.Node), lost[change.Node]
-		if change.Node == "" || moved == 0 {
-			continue
+		moved, isLossy := 0, false
+		for id, slots := range lost {
+			if id != "" && (id == change.Node || change.Kind == api.ChangeKindSync) {
+				node := t.state.Nodes.Get(id)
+				moved, isLossy = moved+slots, isLossy || node == nil || node.Status == api.NodeDown
+			}
 		}
-		change.Progress, change.LeavesState = api.Progress{Done: moved, Total: moved}, moved
-		change.Lossy = node == nil || node.Status == api.NodeDown
+		if moved > 0 {
+			change.Progress, change.LeavesState, change.Lossy = api.Progress{Done: moved, Total: moved}, moved, isLossy
+		}
 	}
 }
 
@@ -115,10 +119,9 @@ func (e *nodeEditor) updateAway() {
 	if !slices.ContainsFunc(e.state.Nodes.byIndex, mayChange) {
 		return
 	}
-	expiring, joining := make(map[api.NodeID]bool), make(map[api.NodeID]bool)
+	expiring, joining := make(map[api.NodeID]bool), e.state.history.Joining()
 	for _, change := range e.state.history.Pending() {
 		expiring[change.Node] = expiring[change.Node] || change.IsExpiry()
-		joining[change.Node] = joining[change.Node] || change.IsJoin()
 	}
 	isAnyServing := slices.ContainsFunc(e.state.Nodes.byIndex, func(node *Node) bool {
 		return node.mayStandIn() && !(node.Away && joining[node.ID()])

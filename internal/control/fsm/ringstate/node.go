@@ -30,6 +30,8 @@ type Node struct {
 	DiskFull bool `json:",omitempty"`
 	// GoneSince is when the node was drained because it is missing from its source, in milliseconds. 0: it has no such drain.
 	GoneSince int64 `json:",omitempty"`
+	// UnlistedSince is since when the node's source has not listed it, in milliseconds. 0: it is listed. See StaysDown.
+	UnlistedSince int64 `json:",omitempty"`
 	// Unsteady: the node's process was silent, and has not been up for long since. See MarkSteady.
 	Unsteady bool `json:",omitempty"`
 	// CutOff says why the node counts as cut off; empty if it does not. See MarkCutOff.

@@ -48,18 +48,31 @@ func (c Drain) apply(t *Txn) *api.Problem {
 	return nil
 }
 
-// setDraining sets whether a node is draining. It refuses to drain a node that holds slots if no other node can take
-// them.
+// setDraining sets whether a node is draining, unless checkDrain refuses that.
 func (e *nodeEditor) setDraining(known *Node, on bool) *api.Problem {
-	if on && e.state.holdsAny(known) && !e.state.Nodes.otherAvailable(known) {
-		return api.NewProblem(api.CodeLastNode, "no other node could take the slots of %s", known.Registration.ID).
-			WithNext("register another node first; or, to give up its state: stead nodes remove %s --force", known.Registration.ID)
+	if on {
+		if problem := e.state.checkDrain(known); problem != nil {
+			return problem
+		}
 	}
+	e.markDraining(known, on)
+	return nil
+}
+
+// checkDrain refuses to drain a node that holds slots if no other node can take them.
+func (v View) checkDrain(known *Node) *api.Problem {
+	if !v.holdsAny(known) || v.Nodes.otherAvailable(known) {
+		return nil
+	}
+	return api.NewProblem(api.CodeLastNode, "no other node could take the slots of %s", known.Registration.ID).
+		WithNext("register another node first; or, to give up its state: stead nodes remove %s --force", known.Registration.ID)
+}
+
+func (e *nodeEditor) markDraining(known *Node, on bool) {
 	e.supersedeExpiries(known)
 	node := *known
 	node.Draining, node.DiskFull, node.GoneSince = on, false, 0
 	e.set(node.Index, &node)
-	return nil
 }
 
 // Patch changes the weight or the zone of a node.

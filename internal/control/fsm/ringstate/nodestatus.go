@@ -34,7 +34,7 @@ func (c Status) apply(t *Txn) *api.Problem {
 		if known == nil || known.Session != transition.Session || known.Status == transition.Status {
 			continue
 		}
-		if t.info.Level >= api.CacheLevel && t.state.Nodes.DisplacedBy(known) != nil {
+		if known.StaysDown() || t.info.Level >= api.CacheLevel && t.state.Nodes.DisplacedBy(known) != nil {
 			continue
 		}
 		node := *known

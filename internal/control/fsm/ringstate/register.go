@@ -127,7 +127,7 @@ func (c Register) renew(t *Txn, known *Node) {
 	node := *known
 	node.Registration = is
 	isOlder := node.keepMark(known)
-	node.Session, node.Left, node.Damaged = t.nodes.newSession(), false, ""
+	node.Session, node.Left, node.Damaged, node.UnlistedSince = t.nodes.newSession(), false, "", 0
 	node.Unsteady = node.Unsteady && is.Nonce == was.Nonce // a new process has not been silent
 	if is.Address != was.Address && node.CutOff != "" {
 		node.CutOff = "" // the evidence was about the old address

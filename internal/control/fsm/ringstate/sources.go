@@ -5,6 +5,10 @@ import "github.com/stead-io/stead/api"
 // stead nodes sync keeps the nodes of a source equal to a list of servers. It decides by itself, and writes with If-Match. So whatever takes a
 // node or a drain away from it is a change in the history.
 
+// StaysDown reports whether the node is down, and only its source can bring it back. Its check would pass for any server that has got its
+// address.
+func (n *Node) StaysDown() bool { return n.Status == api.NodeDown && n.UnlistedSince != 0 }
+
 // applyForSource is apply for a node that is missing from its source. It does not take over the drain of an operator.
 func (c Drain) applyForSource(t *Txn, known *Node) *api.Problem {
 	if known.Registration.Source() == "" {
@@ -14,12 +18,21 @@ func (c Drain) applyForSource(t *Txn, known *Node) *api.Problem {
 		t.changes.Note = "nothing to change"
 		return nil
 	}
-	if problem := t.nodes.setDraining(known, true); problem != nil {
+	if problem := t.state.checkDrain(known); problem != nil {
 		return problem
 	}
-	t.nodes.setGoneSince(t.state.Nodes.Get(c.Node), t.info.Clock)
-	t.changes.Add("drain", c.Node, api.ChangePending).Detail = "it is gone from " + known.Registration.Source()
+	t.drainGone(known)
 	return nil
+}
+
+// drainGone drains a node that is missing from its source. If no other node can take its slots yet, they stay until one can.
+func (t *Txn) drainGone(known *Node) {
+	if known.Draining {
+		return
+	}
+	t.nodes.markDraining(known, true)
+	t.nodes.setGoneSince(t.state.Nodes.Get(known.ID()), t.info.Clock)
+	t.changes.Add("drain", known.ID(), api.ChangePending).Detail = "it is gone from " + known.Registration.Source()
 }
 
 // setGoneSince sets since when a node drains because it is missing from its source. With 0, the drain is an operator's.

@@ -42,6 +42,10 @@ func newLending(t *Txn) *lending {
 	if len(shared) == 0 {
 		shared = kept
 	}
+	isSuspect := func(c ring.Contender) bool { return t.state.Nodes.At(c.Index).Status == api.NodeSuspect }
+	if healthy := slices.DeleteFunc(slices.Clone(shared), isSuspect); len(healthy) > 0 && t.info.Level >= api.SpreadLevel {
+		shared = healthy
+	}
 	return &lending{state: t.state, nodes: &t.nodes, slots: &t.slots, standIns: shared}
 }
 

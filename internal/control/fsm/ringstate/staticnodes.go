@@ -31,11 +31,11 @@ func (e *nodeEditor) statusAfterRenewal(known *Node, r api.Registration) api.Nod
 }
 
 // repeatsStatic reports whether a registration is the one that a static node has, apart from what only the first one sets. That of a
-// displaced node is no repetition: it claims the address again.
+// displaced or unlisted node is no repetition: it claims the address again.
 func (n *Nodes) repeatsStatic(known *Node, r api.Registration) bool {
 	has := known.Registration
 	r.Weight, r.Zone, r.Replace = has.Weight, has.Zone, has.Replace
-	return known.Static() && reflect.DeepEqual(r, has) && n.DisplacedBy(known) == nil
+	return known.Static() && reflect.DeepEqual(r, has) && known.UnlistedSince == 0 && n.DisplacedBy(known) == nil
 }
 
 // DisplacedBy returns the node that has taken the address of a node which is down, or nil. While there is one, the node stays down.

@@ -29,6 +29,7 @@ type Result struct {
 	Node     *Node // of a registration
 	Created  bool  // the registration added a node
 	Verdicts []api.ProposalResult
+	Refused  []api.SourceRefusal // the steps of a Reading that were not taken
 }
 
 // Tenants is what the ring needs of the tenants during a command.

@@ -119,7 +119,7 @@ func (t *Txn) finishPlanned(ids []api.ChangeID, rows []ring.NodeIndex, flipped f
 		last := i == len(ids)-1
 		t.changes.Edit(id, func(change *history.Change) {
 			change.Status, change.Finished, change.Last = api.ChangeDone, t.info.Clock, version
-			change.WantTable = planned
+			change.WantTable, change.Waiting = planned, nil
 			if !last && t.info.Level >= clusterinfo.HistoryLevel {
 				change.With = ids[len(ids)-1]
 			}

@@ -92,6 +92,9 @@ func nodeProblem(node api.Node) string {
 	if node.DisplacedBy != "" {
 		return fmt.Sprintf("node %s has registered at its address", node.DisplacedBy)
 	}
+	if node.StaysDown() {
+		return fmt.Sprintf("it stays down until %s lists it again", node.Source())
+	}
 	return cmp.Or(node.FailedCheck, node.Unhealthy, node.CutOff, broken)
 }
 
@@ -130,6 +133,8 @@ func nodeStatus(node api.Node) string {
 	}
 	if !node.GoneSince.IsZero() {
 		status += ", gone from its source"
+	} else if !node.UnlistedSince.IsZero() {
+		status += ", unlisted"
 	}
 	if node.Lent > 0 {
 		status += fmt.Sprintf(", %d slots lent", node.Lent)
@@ -212,8 +217,10 @@ A removed node can join again only with --replace, or with an empty directory.`
 
 func weightCommand(o *connection.Flags) *cobra.Command {
 	return &cobra.Command{
-		Use:               "weight ID WEIGHT",
-		Short:             fmt.Sprintf("Set a node's weight, %d to %d: its share of the slots relative to other nodes", api.WeightMin, api.WeightMax),
+		Use:   "weight ID WEIGHT",
+		Short: fmt.Sprintf("Set a node's weight, %d to %d: its share of the slots relative to other nodes", api.WeightMin, api.WeightMax),
+		Long: `Set a node's weight: its share of the slots relative to other nodes. In mode none, nodes with on_down wait keep their
+slots, because their state would stay behind. The command then says how many stead ring rebalance would move.`,
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: completeNode(o),
 		RunE: runForNode(o, func(s *connection.Session, id api.NodeID, args []string) error {

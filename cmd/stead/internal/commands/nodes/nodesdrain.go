@@ -3,7 +3,6 @@ package nodes
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -30,6 +29,10 @@ func drainCommand(o *connection.Flags) *cobra.Command {
 		Long: `Move all slots off a node, and wait until it holds none and the proxies' requests at it have ended. Then it can be
 stopped. A stream that goes on sending keeps the command waiting. Ctrl-C ends the waiting, not the drain; run the
 command again to continue waiting.
+
+In mode none, the command waits for every listed proxy, because one that is cut off from the members goes on using the
+node. It fails after 20 s if a proxy sends no beats, unless its address refuses connections. If such a proxy is gone for
+good, take it off the list with stead proxies dismiss.
 
 If a node that should receive a slot is down for 10 s, another one is chosen. If there is none, the drain waits until
 you start or add a node; to accept fewer replicas instead, remove the node that is down. After a restore of the control
@@ -112,12 +115,20 @@ type drainProgress struct {
 	since   api.Version // of the ring that has the drain; a member that lags behind may know none of the node's slots
 	line    *output.ProgressLine
 
-	version api.Version // of the last feed
-	// held has the slots that the node still holds, or may hold. The value is true if no plan takes the slot away.
-	held  map[api.Slot]bool
-	total int // the most that it has held since the command started
-	pace  api.Progress
-	told  []string // reasons for waiting that were printed
+	version   api.Version // of the last feed
+	handsOver bool
+	held      map[api.Slot]heldSlot
+	total     int // the most slots that it has held since the command started
+	pace      api.Progress
+	mark      drainMark
+	moved     time.Time // when the mark was last new
+	told      []string  // reasons for waiting that were printed
+}
+
+// heldSlot is a slot that the node still holds, or may hold.
+type heldSlot struct {
+	api.SlotConfig
+	isUnplanned bool // no plan takes the slot away
 }
 
 // follow shows progress until the node holds no slots, the drain was ended, or the context ends.
@@ -140,7 +151,7 @@ func (d *drainProgress) follow(ctx context.Context, feeds <-chan api.SlotFeed) e
 			if err := d.askRate(ctx); err != nil {
 				return err
 			}
-			d.tellWaits(append(changes.WaitReasons(d.pace), d.findStandstill(ctx)...))
+			d.tellWaits(d.findWaits(ctx))
 		}
 		d.line.Show(d.total-len(d.held), d.total, d.describe())
 	}
@@ -148,7 +159,7 @@ func (d *drainProgress) follow(ctx context.Context, feeds <-chan api.SlotFeed) e
 
 func (d *drainProgress) applyFeed(feed api.SlotFeed) {
 	if feed.Full {
-		d.held = make(map[api.Slot]bool)
+		d.held = make(map[api.Slot]heldSlot)
 	}
 	handsOver := feed.Settings.State != api.StateNone
 	for _, config := range feed.Slots {
@@ -156,10 +167,10 @@ func (d *drainProgress) applyFeed(feed api.SlotFeed) {
 		isWanted := handsOver && slices.Contains(config.Want, d.node) // until the drain is planned, the node may still get the slot
 		hasNoTaker := handsOver && len(config.Want) == 0
 		if config.Holds(d.node) || isWanted || config.Recovering {
-			d.held[config.Slot] = isWanted || hasNoTaker
+			d.held[config.Slot] = heldSlot{SlotConfig: config, isUnplanned: isWanted || hasNoTaker}
 		}
 	}
-	d.version = feed.Version
+	d.version, d.handsOver = feed.Version, handsOver
 	d.total = max(d.total, len(d.held))
 }
 
@@ -227,23 +238,6 @@ func (d *drainProgress) describe() string {
 		}
 	}
 	return text
-}
-
-// findStandstill returns a reason if slots stay on the node, and no change is going to move them. That follows the removal of all other
-// nodes, or the cancellation of a later change.
-func (d *drainProgress) findStandstill(ctx context.Context) []changes.WaitReason {
-	if !slices.Contains(slices.Collect(maps.Values(d.held)), true) {
-		return nil
-	}
-	list, err := d.members.RingChanges(ctx, changes.SearchedMax)
-	mayMove := func(change api.Change) bool {
-		return change.Status == api.ChangePending || change.Status == api.ChangeRunning || change.Last.Compare(d.version) > 0
-	}
-	if err != nil || slices.ContainsFunc(list.Changes, mayMove) {
-		return nil
-	}
-	text := fmt.Sprintf("no change moves the last slots of %s: add a node if no other one can take them, or else run stead ring rebalance", d.node)
-	return []changes.WaitReason{{Kind: "standstill", Text: text}}
 }
 
 // tellWaits prints for whom the drain waits and what to do about it, once for each reason.

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
@@ -17,8 +19,9 @@ import (
 )
 
 const syncLong = `Keep the static nodes equal to the servers in DNS, Kubernetes or a file. The cluster needs --state none or --cache.
-Only nodes that were made from the same path, DNS name or Service change; their meta has it as stead.source. Several
-copies of this command can run at once. If one copy acts, the others read the source again before their next step.
+Only nodes that were made from the same path, DNS name or Service change; their meta has it as stead.source. One
+reading makes at most one change in the history. Of several copies with --watch, only one acts. Another one takes over
+when that copy stops, or has read nothing for three intervals and 4 s. A run without --watch acts beside them.
 
   source        servers                                   id of a node
   --file        its lines; # begins a comment             the name, or else the address
@@ -40,11 +43,15 @@ before that, it gets its slots back. A node with on_down wait, or in maintenance
 drain a node yourself, the command neither undrains nor removes it. If you undrain a node whose server is gone, the
 command drains it again.
 
+Only the source brings a server back. Once an unlisted node is down, it stays down until its server is listed again,
+because another server may have its address. A pod that is gone, or terminates and no longer serves, is down at once.
+An answer of DNS may have only some of the servers, so a healthy one is gone only after --missing-for.
+
 Without --watch, the exit code is 1 in these cases:
-  - The source fails, lists no server, or has an invalid line. No node changes.
+  - The source fails, or has an invalid line; or a file or DNS lists no server. No node changes.
   - An SRV target has no address, or only one of A and AAAA fails. The nodes concerned stay as they are.
-  - More than half of the serving nodes are gone. New servers are added, but no node is drained or removed until you
-    run the command with --confirm-loss.
+  - More than half of the serving nodes are gone. New servers are added, but those nodes stay until you run the command
+    with --confirm-loss. Pods that terminate or are gone do not count, and each new server makes up for one that is gone.
   - A node that was not made from this source has a server's name or address.`
 
 func syncCommand(o *connection.Flags) *cobra.Command {
@@ -71,12 +78,13 @@ func syncCommand(o *connection.Flags) *cobra.Command {
 				return err
 			}
 			defer closeSource()
-			syncer := nodesync.Syncer{Source: source, Members: nodesync.ClientMembers{Client: s.Client}, Rules: rules}
+			syncer := nodesync.Syncer{Source: source, Members: nodesync.ClientMembers{Client: s.Client}, Rules: rules, Turn: f.turn()}
 			run := syncRun{out: s.Out, flags: &f, round: syncer.Round}
 			if f.dryRun {
 				run.round = syncer.Plan
 			}
 			if f.watch {
+				defer endTurn(s.Context(), syncer)
 				return output.Repeat(s.Context(), f.interval, 0, func() error { return run.again(s.Context()) })
 			}
 			return run.once(s.Context(), source.Name())
@@ -84,6 +92,13 @@ func syncCommand(o *connection.Flags) *cobra.Command {
 	}
 	f.add(command)
 	return command
+}
+
+// endTurn also works after Ctrl-C.
+func endTurn(ctx context.Context, syncer nodesync.Syncer) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	syncer.EndTurn(ctx)
 }
 
 // syncRun runs rounds, and prints their results.
@@ -107,7 +122,7 @@ func (r *syncRun) once(ctx context.Context, source string) error {
 		return exit.WithAdvice(errors.New(strings.Join(plan.Problems, "\n")), r.flags.confirmation())
 	case len(plan.Problems) > 0:
 		return errors.New(strings.Join(plan.Problems, "\n"))
-	case len(plan.Steps)+len(plan.Notes) == 0:
+	case len(plan.Steps)+len(plan.Notes)+len(plan.Doubts) == 0:
 		r.out.Tell("the nodes match %s", source)
 	}
 	return nil
@@ -152,9 +167,10 @@ func without(lines, known []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(known, line) })
 }
 
-var stepWords = map[decide.Action]struct{ done, rest string }{
-	decide.Add: {"added", "at"}, decide.Move: {"moved", "to"}, decide.Update: {"updated", "at"},
-	decide.Drain: {"drained", "at"}, decide.Undrain: {"undrained", "at"}, decide.Remove: {"removed", "at"},
+var stepWords = map[api.SourceAction]struct{ done, would, rest string }{
+	api.SourceAdd: {"added", "add", "at"}, api.SourceMove: {"moved", "move", "to"}, api.SourceUpdate: {"updated", "update", "at"},
+	api.SourceUnlist: {"unlisted", "unlist", "at"}, api.SourceRelist: {"relisted", "relist", "at"}, api.SourceEnd: {"took down", "take down", "at"},
+	api.SourceDrain: {"drained", "drain", "at"}, api.SourceUndrain: {"undrained", "undrain", "at"}, api.SourceRemove: {"removed", "remove", "at"},
 }
 
 // print prints the steps and the notes.
@@ -166,13 +182,13 @@ func (r *syncRun) print(plan decide.Plan) error {
 	for _, step := range plan.Steps {
 		words := stepWords[step.Action]
 		if r.flags.dryRun {
-			words.done = "would " + string(step.Action)
+			words.done = "would " + words.would
 		}
 		if _, err := fmt.Fprintln(r.out.Stdout(), words.done, step.Node, words.rest, step.Address); err != nil {
 			return err
 		}
 	}
-	for _, note := range plan.Notes {
+	for _, note := range slices.Concat(plan.Notes, plan.Doubts) {
 		r.out.Tell("%s", note)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -18,15 +19,20 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/nodesync/decide"
 )
 
-const syncIntervalMin = 100 * time.Millisecond
+const (
+	syncIntervalMin = 100 * time.Millisecond
+	// syncReadingTime is how long a slow reading takes.
+	syncReadingTime = 4 * time.Second
+)
 
 // syncFlags are the flags of stead nodes sync.
 type syncFlags struct {
-	set                             *pflag.FlagSet
-	dns, dnsServer, service, file   string
-	check, onDown                   string
-	h2c, watch, dryRun, confirmLoss bool
-	interval, removeAfter           time.Duration
+	set                               *pflag.FlagSet
+	dns, dnsServer, service, file     string
+	check, onDown                     string
+	h2c, plain                        bool
+	watch, dryRun, confirmLoss        bool
+	interval, removeAfter, missingFor time.Duration
 }
 
 func (f *syncFlags) add(command *cobra.Command) {
@@ -37,15 +43,17 @@ func (f *syncFlags) add(command *cobra.Command) {
 	f.set.StringVar(&f.file, "file", "", "`file` with one [name] host:port in each line")
 	f.set.StringVar(&f.check, "check", "", "health `check`: tcp, grpc, a path, or the JSON of a registration's check (default for new nodes: tcp)")
 	f.set.StringVar(&f.onDown, "on-down", "", "wait or reset (default for new nodes: reset with --cache, otherwise wait)")
-	f.set.BoolVar(&f.h2c, "h2c", false, "the servers speak HTTP/2 without TLS, as gRPC servers do")
+	f.set.BoolVar(&f.h2c, "h2c", false, "the servers speak HTTP/2 without an upgrade, as gRPC servers do")
+	f.set.BoolVar(&f.plain, "plain-http", false, "the servers have no TLS, although the cluster has")
+	f.set.DurationVar(&f.missingFor, "missing-for", 5*time.Minute, "`duration` for which DNS must lack a healthy server, before it counts as gone")
 	f.set.DurationVar(&f.removeAfter, "remove-after", 10*time.Minute, "`duration` for which a node that is gone stays drained, and can get its slots back")
 	f.set.BoolVar(&f.watch, "watch", false, "read the source again and again, until Ctrl-C")
 	f.set.DurationVar(&f.interval, "interval", 2*time.Second, "`duration` between two readings of --watch")
 	f.set.BoolVar(&f.dryRun, "dry-run", false, "print the steps, and change nothing")
 	f.set.BoolVar(&f.confirmLoss, "confirm-loss", false, "drain and remove nodes even if more than half are gone; not with --watch")
 	cli.GroupFlags(command,
-		cli.FlagGroup{Title: "Flags for the source", Names: "dns dns-server kubernetes file"},
-		cli.FlagGroup{Title: "Flags for the nodes", Names: "check on-down h2c remove-after"},
+		cli.FlagGroup{Title: "Flags for the source", Names: "dns dns-server missing-for kubernetes file"},
+		cli.FlagGroup{Title: "Flags for the nodes", Names: "check on-down h2c plain-http remove-after"},
 	)
 	cli.CompleteWords(command, "on-down", string(api.OnDownWait), string(api.OnDownReset))
 	cli.CompleteWords(command, "check", "tcp", "grpc")
@@ -57,10 +65,11 @@ func (f *syncFlags) rules() (rules decide.Rules, err error) {
 		return rules, errors.New("--confirm-loss confirms one answer, so it does not go with --watch")
 	case f.interval < syncIntervalMin:
 		return rules, fmt.Errorf("--interval is at least %v", syncIntervalMin)
-	case f.removeAfter < 0:
-		return rules, errors.New("--remove-after is negative")
+	case f.removeAfter < 0 || f.missingFor < 0:
+		return rules, errors.New("--remove-after or --missing-for is negative")
 	}
-	rules = decide.Rules{OnDown: api.OnDown(f.onDown), H2C: f.h2c, RemoveAfter: f.removeAfter, AllowsLoss: f.confirmLoss}
+	rules = decide.Rules{OnDown: api.OnDown(f.onDown), H2C: f.h2c, Plain: f.plain, AllowsLoss: f.confirmLoss}
+	rules.RemoveAfter, rules.MissingFor = f.removeAfter, f.missingFor
 	rules.Check, err = parseCheck(f.check)
 	if err != nil {
 		return rules, fmt.Errorf("--check: %w", err)
@@ -70,6 +79,15 @@ func (f *syncFlags) rules() (rules decide.Rules, err error) {
 		return rules, problem
 	}
 	return rules, nil
+}
+
+// turn returns the turn that a copy with --watch asks for, or nil. It outlasts two failed readings and a slow one.
+func (f *syncFlags) turn() *api.SourceTurn {
+	if !f.watch || f.dryRun {
+		return nil
+	}
+	lasts := 3*min(f.interval, api.SourceTurnMax) + syncReadingTime
+	return &api.SourceTurn{Copy: rand.Text(), For: api.Duration(min(lasts, api.SourceTurnMax))}
 }
 
 func parseCheck(text string) (*api.Check, error) {
@@ -128,7 +146,7 @@ func openService(name string) (nodesync.Source, func(), error) {
 // confirmation says what to type after a large loss. It leaves out --check, which can have a password: nodes keep their checks without it.
 func (f *syncFlags) confirmation() string {
 	words := []string{"stead", "nodes", "sync"}
-	for _, name := range []string{"dns", "dns-server", "kubernetes", "file", "on-down", "h2c", "remove-after"} {
+	for _, name := range []string{"dns", "dns-server", "kubernetes", "file", "on-down", "h2c", "plain-http", "missing-for", "remove-after"} {
 		if flag := f.set.Lookup(name); flag.Changed {
 			words = append(words, "--"+name+"="+flag.Value.String())
 		}

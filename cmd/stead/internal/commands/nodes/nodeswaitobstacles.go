@@ -62,7 +62,7 @@ func (w *safetyWait) isJoinPending(ctx context.Context, nodes []api.Node) bool {
 	}
 	list, err := w.members.RingChanges(ctx, changes.SearchedMax)
 	return err != nil || slices.ContainsFunc(list.Changes, func(change api.Change) bool {
-		return change.Node == w.node && change.Status == api.ChangePending
+		return (change.Node == w.node || change.Kind == api.ChangeKindSync) && change.Status == api.ChangePending
 	})
 }
 
@@ -104,9 +104,9 @@ func (w *safetyWait) checkNodes(nodes []api.Node) (reasons []string) {
 		registered = registered || waited
 		switch {
 		case node.Status == api.NodeDown && !waited: // its slots say whether that matters
-		case waited && node.FailedCheck != "":
+		case waited && node.FailedCheck != "" && !node.StaysDown():
 			reasons = append(reasons, fmt.Sprintf("%s fails its health check: %s", node.ID, output.Cell(node.FailedCheck)))
-		case node.DisplacedBy != "":
+		case node.DisplacedBy != "" || node.StaysDown():
 			reasons = append(reasons, fmt.Sprintf("%s is down: %s", node.ID, nodeProblem(node)))
 		case node.Status == api.NodeDown:
 			reasons = append(reasons, fmt.Sprintf("%s is down since %s", node.ID, output.Time(node.Since)))

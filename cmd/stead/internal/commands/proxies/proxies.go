@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
 
@@ -38,8 +39,32 @@ func Command() *cobra.Command {
 		Long:  proxiesLong,
 		Args:  cobra.NoArgs,
 	}
-	connection.AddFlags(command).List(command, proxyColumns, listProxies)
+	o := connection.AddFlags(command)
+	o.List(command, proxyColumns, listProxies)
+	command.AddCommand(&cobra.Command{
+		Use:   "dismiss ID",
+		Short: "Take a proxy that is down off the list",
+		Long: `Take a proxy that is down off the list, so that no drain waits for it. First make sure that it does not run: a proxy
+that is only cut off from the members goes on serving by its last ring. Its next beat lists it again.
+
+The members take a silent proxy off the list themselves after 10 minutes. In mode none, they keep it for as long as its
+address accepts connections.`,
+		Args: cobra.ExactArgs(1),
+		RunE: o.Run(dismiss),
+	})
 	return command
+}
+
+func dismiss(s *connection.Session, args []string) error {
+	id := api.ProxyID(args[0])
+	if err := id.Validate(); err != nil {
+		return exit.AsUsage(err)
+	}
+	if err := s.Client.DismissProxy(s.Context(), id); err != nil {
+		return err
+	}
+	s.Out.Say("dismissed proxy %s", id)
+	return listProxies(s, nil)
 }
 
 var proxyColumns = []string{"ID", "ADDRESS", "ADMIN", "STATUS", "RING", "LAG", "HEARD", "REFUSES", "TROUBLES", "FLOATING"}
@@ -64,6 +89,9 @@ func listProxies(s *connection.Session, _ []string) error {
 func proxyStatus(proxy api.Proxy) string {
 	if proxy.CutOff != "" {
 		return proxy.Status + ", cut off"
+	}
+	if proxy.Ended {
+		return proxy.Status + ", ended"
 	}
 	return proxy.Status
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/cmd/stead/internal/cli/changes"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
 )
@@ -45,14 +44,7 @@ func Command() *cobra.Command {
 		cancelCommand(o),
 		planCommand(o),
 		rollbackCommand(o),
-		&cobra.Command{
-			Use:   "rebalance",
-			Short: "Distribute the slots by the weights of the nodes",
-			Long: `Distribute the slots by the weights of the nodes. If the failure of one node would give another more than 1.1 times its
-share, also copy followers to other nodes, as far as that helps. stead ring plan --rebalance shows what would move.`,
-			Args: cobra.NoArgs,
-			RunE: o.Run(rebalance),
-		},
+		rebalanceCommand(o),
 		watchCommand(o),
 		loadCommand(o),
 	)
@@ -117,12 +109,4 @@ func primaries(table *ring.Table) (counts []int, unassigned int) {
 		}
 	}
 	return counts, unassigned
-}
-
-func rebalance(s *connection.Session, _ []string) error {
-	changed, err := s.Client.Rebalance(s.Context())
-	if err != nil {
-		return err
-	}
-	return changes.Print(s, changed, changes.Outcome{Did: "began to rebalance the ring", MovesSlots: true, LeftOn: changes.TheirDisks})
 }

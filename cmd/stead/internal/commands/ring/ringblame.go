@@ -1,7 +1,10 @@
 package ring
 
 import (
+	"bytes"
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +16,7 @@ import (
 
 const blameLong = `List the moves of a key, newest first: when its slot got another primary, which one, and the change that caused the
 move, with its actor. A dash stands for no node. The key need not exist: all keys of a slot move together.
-In a cluster with the key rule url, a URL stands for its key.
+If the cluster has or had the key rule url, a URL stands for its key. The command also names each change of the key rules.
 If the history has dropped an old change, its moves show only the change's number.`
 
 var moveColumns = []string{"TIME", "FROM", "TO", "CHANGE", "CAUSE", "ACTOR", "VERSION"}
@@ -44,9 +47,14 @@ func blameCommand(o *connection.Flags) *cobra.Command {
 
 func blame(s *connection.Session, key []byte, before uint64, limit int) error {
 	list, err := s.Client.KeyMoves(s.Context(), key, before, limit)
+	hadURLRule := func(change api.KeyRulesChange) bool { return connection.HasURLRule(api.Settings{Keys: change.Before}) }
+	if err == nil && bytes.Contains(key, []byte("://")) && slices.ContainsFunc(list.Rules, hadURLRule) {
+		list, err = s.Client.KeyMoves(s.Context(), connection.KeyOfURL(key), before, limit)
+	}
 	if err != nil {
 		return err
 	}
+	defer sayRules(s.Out, list.Rules)
 	defer sayHint(s.Out, list.Hint)
 	defer sayReach(s.Out, list)
 	return s.Out.Print(list, func(t *output.Table) {
@@ -55,6 +63,14 @@ func blame(s *connection.Session, key []byte, before uint64, limit int) error {
 			t.Add(formatExactTime(move.Time), move.From, move.To, changeName(move.Change), causeOfMove(move), move.Actor, move.Version)
 		}
 	})
+}
+
+// sayRules says when requests may have got other keys, and so other nodes, although no slot has moved.
+func sayRules(out *output.Printer, rules []api.KeyRulesChange) {
+	for _, change := range rules {
+		out.Say("at %s (%s) the key rules changed from %s to %s, so requests may have had other keys before",
+			formatExactTime(change.Time), changeName(change.Change), strings.Join(change.Before, ","), strings.Join(change.After, ","))
+	}
 }
 
 // sayReach says which moves a list lacks.

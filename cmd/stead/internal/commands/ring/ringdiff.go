@@ -21,9 +21,9 @@ func diffCommand(o *connection.Flags) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "diff FROM [TO]",
 		Short: "Compare two versions of the ring, or show what a change did",
-		Long: `Compare two versions of the ring. FROM and TO are versions, such as 7 or 1-7, times, such as 2h, or changes,
-such as c12, which stand for the ring after the change. Without TO, a version or time is compared with the present, and a
-change with the ring before it.
+		Long: `Compare two versions of the ring, with their settings. FROM and TO are versions, such as 7 or 1-7, times, such as 2h,
+or changes, such as c12, which stand for the ring after the change. Without TO, a version or time is compared with the
+present, and a change with the ring before it.
 
 The difference of a single change has only its own moves, not those that other changes made at the same time. A change
 that is done can still get moves, as a node's return does. For old points, the history may know only the primaries, and
@@ -46,30 +46,58 @@ func diff(s *connection.Session, points []string, eachSlot bool) error {
 	if s.Out.JSON {
 		return output.WriteJSON(s.Out.Stdout(), diff)
 	}
-	fmt.Fprintf(s.Out.Stdout(), "%s to %s: %s moved (%.1f %%), %s differ\n", diff.From, diff.To,
-		output.Plural(diff.Moved, "slot"), 100*diff.Share, output.Plural(len(diff.Slots), "slot"))
+	fmt.Fprintln(s.Out.Stdout(), summarize(diff))
+	if diff.SettingsUnknown {
+		s.Out.Say("the settings of that time are no longer known")
+	}
 	if diff.PrimariesOnly {
 		s.Out.Say("the followers of that time are no longer known, so this compares only primaries")
 	}
 	if diff.MovedByOthers > 0 {
 		s.Out.Say("other changes moved %s meanwhile; only the table of nodes includes those", output.Plural(diff.MovedByOthers, "slot"))
 	}
-	if len(diff.Nodes) > 0 {
-		nodes := diffNodes(diff.Nodes)
+	settings := output.Table{Header: []string{"SETTING", "BEFORE", "AFTER"}}
+	for _, setting := range diff.Settings {
+		settings.Add(setting.Name, setting.Before, setting.After)
+	}
+	tables := []output.Table{settings, diffNodes(diff.Nodes)}
+	if eachSlot {
+		tables = append(tables, diffSlots(diff.Slots))
+	}
+	for _, table := range tables {
+		if len(table.Rows) == 0 {
+			continue
+		}
 		fmt.Fprintln(s.Out.Stdout())
-		if err := nodes.Write(s.Out.Stdout()); err != nil {
+		if err := table.Write(s.Out.Stdout()); err != nil {
 			return err
 		}
 	}
-	if !eachSlot || len(diff.Slots) == 0 {
-		return nil
+	return nil
+}
+
+func summarize(diff api.RingDiff) string {
+	text := fmt.Sprintf("%s to %s: %s moved (%.1f %%), %s differ", diff.From, diff.To,
+		output.Plural(diff.Moved, "slot"), 100*diff.Share, output.Plural(len(diff.Slots), "slot"))
+	switch {
+	case diff.OnlyEpochs == 0:
+	case diff.OnlyEpochs == len(diff.Slots):
+		text += " only in their epochs: they have the same nodes again"
+	default:
+		text += fmt.Sprintf(", %d of them only in their epochs", diff.OnlyEpochs)
 	}
-	slots := output.Table{Header: []string{"SLOT", "BEFORE", "AFTER"}}
-	for _, slot := range diff.Slots {
-		slots.Add(slot.Slot, owner(slot.Before), owner(slot.After))
+	if len(diff.Settings) > 0 {
+		text += "; " + output.Plural(len(diff.Settings), "setting") + " changed"
 	}
-	fmt.Fprintln(s.Out.Stdout())
-	return slots.Write(s.Out.Stdout())
+	return text
+}
+
+func diffSlots(slots []api.SlotDiff) output.Table {
+	t := output.Table{Header: []string{"SLOT", "BEFORE", "AFTER"}}
+	for _, slot := range slots {
+		t.Add(slot.Slot, owner(slot.Before), owner(slot.After))
+	}
+	return t
 }
 
 // ringPoint matches a version (7 or 1-7) or a change (c12).

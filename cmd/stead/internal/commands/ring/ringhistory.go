@@ -41,9 +41,9 @@ func historyCommand(o *connection.Flags) *cobra.Command {
 		Long: `List the changes of the ring, newest first: when each was requested, how long it took, its cause, who requested
 it, the ring versions that it created, and how many slots moved. A change must match all filters.
 
---kind and --node also match a plan with such an edit among its first eight. A change about another node may have moved
-slots of --node too, and is not listed. --by matches a part of an actor, and also the actor who has cancelled a change.
---since and --until select the changes that began, ran or ended in the period.
+--kind and --node also match a plan or a sync with such an edit among its first eight. --node also lists every change by
+which that node has got or lost slots to serve. --by matches a part of an actor, and also the actor who has cancelled a
+change. --since and --until select the changes that began, ran or ended in the period.
 
 Changes that arrive at the same time are "planned together". Each move then belongs to the change about the node that
 loses the slot, or else to the change about the node that gets it, or else to the last change of the group. The row of
@@ -85,7 +85,7 @@ no entry, and neither do requests that you send directly to a node.`,
 func (f *historyFlags) addFilters(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringSliceVar(&f.filter.Kinds, "kind", nil, "only changes of the listed `kinds`, such as drain,register,expire")
-	flags.StringVar((*string)(&f.filter.Node), "node", "", "only changes about this `node`")
+	flags.StringVar((*string)(&f.filter.Node), "node", "", "only changes about this `node`, or that have moved its slots")
 	flags.StringVar(&f.filter.Actor, "by", "", "only changes by this `actor`")
 	f.since = cli.AddHistoryTimeFlag(flags, "since", "only changes since this `time`")
 	f.until = cli.AddHistoryTimeFlag(flags, "until", "only changes until this `time`")
@@ -174,6 +174,9 @@ func changeNotes(change api.Change) string {
 	}
 	if change.LeavesState > 0 {
 		remarks = append(remarks, fmt.Sprintf("leaves state of %s", output.Plural(change.LeavesState, "slot")))
+	}
+	for _, setting := range change.Settings {
+		remarks = append(remarks, setting.String())
 	}
 	if change.Detail != "" {
 		remarks = append(remarks, change.Detail)

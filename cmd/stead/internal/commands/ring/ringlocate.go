@@ -2,6 +2,7 @@ package ring
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
@@ -21,7 +23,7 @@ import (
 )
 
 const locateLong = `Show the slot and the nodes of a key, or of all keys in a file. With --at, show where a key was earlier, and the
-moves before and after that point, with their causes. In a cluster with the key rule url, a URL stands for its key.
+moves before and after that point, with their causes. If the cluster had the key rule url then, a URL stands for its key.
 
 With --file, there is a line for each key: the key as it is in the file, its slot, its node, and all replicas, separated
 by tabs. With -o json it is what "stead ring locate KEY -o json" prints. All keys are looked up in the same version of the
@@ -58,7 +60,7 @@ func locateCommand(o *connection.Flags) *cobra.Command {
 			case file != "":
 				return locateFile(s, file, isHex)
 			}
-			key, err := s.LookUpKey(args[0], isHex)
+			key, err := lookUpKeyAt(s, args[0], isHex, point)
 			if err != nil {
 				return err
 			}
@@ -69,6 +71,25 @@ func locateCommand(o *connection.Flags) *cobra.Command {
 	command.Flags().BoolVar(&isHex, "hex", false, "keys are in hex")
 	command.Flags().StringVar(&file, "file", "", "`file` with keys, one per line; -: stdin")
 	return command
+}
+
+// lookUpKeyAt returns the key that an argument stands for, by the key rules of a point.
+func lookUpKeyAt(s *connection.Session, text string, isHex bool, at api.RingPoint) ([]byte, error) {
+	key, err := cli.ParseKey(text, isHex)
+	if err != nil || isHex || at == "" || bytes.Equal(connection.KeyOfURL(key), key) {
+		return s.LookUpKey(text, isHex)
+	}
+	then, err := s.Client.LocateAt(s.Context(), key, at)
+	switch {
+	case err != nil:
+		return nil, err
+	case then.Past.Keys == nil:
+		return s.LookUpKey(text, isHex)
+	case connection.HasURLRule(api.Settings{Keys: then.Past.Keys}):
+		return connection.KeyOfURL(key), nil
+	default:
+		return key, nil
+	}
 }
 
 // locate prints where a key is, or where it was at a point.

@@ -3,6 +3,9 @@ package ring
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,6 +77,12 @@ func showPastRing(s *connection.Session, at api.RingPoint) error {
 	facts.Add("at", then.At)
 	facts.Add("version", then.Version)
 	facts.Add("slots", fmt.Sprintf("%d, %d unassigned", slots, unassigned))
+	for _, name := range slices.Sorted(maps.Keys(then.Settings)) {
+		facts.Add(name, then.Settings[name])
+	}
+	if then.Settings == nil {
+		facts.Add("settings", "no longer known")
+	}
 	nodes := output.Table{Header: pastRingColumns}
 	for _, node := range then.Nodes {
 		nodes.Add(node.ID, node.Address, node.Status, node.Slots, drawShare(node.Slots, slots, most))
@@ -83,6 +92,9 @@ func showPastRing(s *connection.Session, at api.RingPoint) error {
 
 // addStay adds the moves before and after the point of a location.
 func addStay(t *output.Table, past *api.LocationAt) {
+	if past.Keys != nil {
+		t.Add("key rules", strings.Join(past.Keys, ", "))
+	}
 	if past.PrimaryOnly {
 		t.Add("followers", "no longer known")
 	}

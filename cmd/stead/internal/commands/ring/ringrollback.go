@@ -1,12 +1,13 @@
 package ring
 
 import (
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/changes"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
@@ -15,21 +16,25 @@ import (
 func rollbackCommand(o *connection.Flags) *cobra.Command {
 	var request api.RollbackRequest
 	command := &cobra.Command{
-		Use:   "rollback CHANGE",
-		Short: "Assign the slots as an earlier change did",
-		Long: `Assign each slot to the node that it had after an earlier change (see stead ring history). This is a new change.
-Slots of nodes that no longer exist go to other nodes. Weights, zones, settings and pins do not change.
+		Use:   "rollback POINT",
+		Short: "Return the slots to the nodes that they had earlier",
+		Long: `Return each slot to the node that it had at an earlier point. POINT is a change such as 41 or c41 (see stead ring
+history), a version such as 1-7, or a time such as 2h. This is a new change. Weights, zones, drains, settings and pins
+do not change.
 
-An old change no longer has its plan, so the slots return to where they were when that change ended. If the history knows
-only the primaries of that time, the slots keep their present followers.`,
+The command refuses unless every slot can return to its primary. It names the nodes that were removed, are drained or
+are down, and the pins that are in the way. Other nodes take the places of followers that cannot return.
+
+After a recent change, the slots go where that change has planned them. Otherwise they go to the nodes that served them
+then. If the history knows only the primaries of that time, the slots keep their present followers.`,
+		Example: `  stead ring rollback c41 --dry-run
+  stead ring rollback 2h`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: o.Complete(1, changeWords),
 		RunE: o.Run(func(s *connection.Session, args []string) error {
-			id, err := strconv.ParseUint(strings.TrimPrefix(args[0], "c"), 10, 53)
-			if err != nil || id == 0 {
-				return exit.Usage("%q is not a change such as 41", args[0])
+			if err := setPoint(&request, args[0]); err != nil {
+				return err
 			}
-			request.Change = api.ChangeID(id)
 			if err := checkExpect(s, request.Expect); err != nil {
 				return err
 			}
@@ -43,4 +48,22 @@ only the primaries of that time, the slots keep their present followers.`,
 	command.Flags().BoolVar(&request.DryRun, "dry-run", false, "only show what it would do")
 	command.Flags().StringVar(&request.Expect, "expect", "", "apply it only if the plan has this `digest`")
 	return command
+}
+
+// setPoint reads the argument of a rollback. Unlike in a diff, a number is a change.
+func setPoint(request *api.RollbackRequest, text string) error {
+	if id, isChange := api.RingPoint("c" + strings.TrimPrefix(text, "c")).Change(); isChange && id != 0 {
+		request.Change = id
+		return nil
+	}
+	if version, err := api.ParseVersion(text); err == nil && version.Generation != 0 && ringPoint.MatchString(text) {
+		request.At = api.RingPoint(text)
+		return nil
+	}
+	at, err := cli.ParseHistoryTime(text, time.Now())
+	if err != nil || ringPoint.MatchString(text) {
+		return exit.Usage("%q is not a change such as 41, a version such as 1-7, or a time such as 2h", text)
+	}
+	request.At = api.PointAt(at)
+	return nil
 }

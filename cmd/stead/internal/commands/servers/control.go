@@ -117,7 +117,7 @@ func (f *controlFlags) addDNS(command *cobra.Command) {
 	flags.StringVar(&config.Zone, "dns-zone", config.Zone, "`name` for which DNS returns the proxies")
 	flags.StringVar(&f.dnsMode, "dns-mode", string(config.Mode), "which proxies DNS returns: healthy or all")
 	flags.DurationVar(&config.TTL, "dns-ttl", config.TTL, "how long resolvers may cache a response")
-	flags.BoolVar(&f.dnsOpen, "insecure-dns", false, "allow the DNS server, but no other port, to listen on other addresses than loopback without TLS")
+	flags.BoolVar(&f.dnsOpen, "insecure-dns", false, "allow only the DNS server of a member without TLS to listen on other addresses than loopback")
 	cli.CompleteWords(command, "dns-mode", string(controlplane.DNSHealthy), string(controlplane.DNSAll))
 }
 
@@ -161,7 +161,6 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 	config.Settings.NoKey = api.NoKey(f.noKey)
 	config.Settings.SlotBits = f.slots.Bits
 	config.DNS.Mode = controlplane.DNSMode(f.dnsMode)
-	config.DNS.Security = transport.Security{Insecure: f.server.Insecure || f.dnsOpen}
 	for _, text := range f.nodeCIDRs {
 		network, err := netip.ParsePrefix(text)
 		if err != nil {
@@ -183,6 +182,8 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 	if config.Security, err = f.server.Security(config.Logger, transport.Identity{Role: transport.RoleMember, Name: config.Name}, config.DataDir); err != nil {
 		return config, err
 	}
+	// DNS has no TLS. The guard is for members that would expose a cluster without it.
+	config.DNS.Security = transport.Security{Insecure: f.server.Insecure || f.dnsOpen || config.Security.TLS != nil}
 	if f.server.TokenFile != "" {
 		if config.Tokens, err = access.LoadTokens(f.server.TokenFile, config.Logger); err != nil {
 			return config, exit.AsUsage(err)

@@ -26,6 +26,46 @@ type Answer struct {
 	LacksIPv4, LacksIPv6 bool
 	// Failures say why the answer is not whole.
 	Failures []string
+	// IsSample says that the source may list only some of its servers, without saying so.
+	IsSample bool
+	// Others is nil unless the source knows every server that exists. It then has those that should get no new requests, and any other
+	// server has ended.
+	Others map[Place]Fate
+}
+
+// Place is a server that has an IP address.
+type Place struct {
+	ID api.NodeID
+	IP netip.Addr
+}
+
+// Fate is what an answer says about the server of a node.
+type Fate int
+
+// The fates. The last two are the source's own word, so they count however many servers have them.
+const (
+	Unaffected Fate = iota // the answer lists the server, says nothing about it, or is of another source
+	Doubtful               // a sample lacks the server, which may be chance
+	Missing                // the source does not list it
+	Stopping               // it is about to end, and may still serve
+	Ended                  // another server may have its address
+)
+
+// fateOf returns the fate of a node's server that the answer does not list.
+func (a Answer) fateOf(node api.Node) Fate {
+	switch {
+	case a.omits(node):
+		return Unaffected
+	case a.IsSample:
+		return Doubtful
+	case a.Others == nil:
+		return Missing
+	}
+	address, _ := netip.ParseAddrPort(api.HostPort(node.Address)) // such a source has made the node with an IP address
+	if fate, exists := a.Others[Place{node.ID, address.Addr()}]; exists {
+		return fate
+	}
+	return Ended
 }
 
 // omits reports whether the answer says nothing about a node that it does not list.

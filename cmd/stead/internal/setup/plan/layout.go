@@ -98,7 +98,7 @@ func identity(m spec.Machine) string { return m.Name + " at " + m.Address }
 func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
 	settings, files := l.section(spec.Control, restart)
 	founding, settings := split(settings, slices.Concat(fixedSettings, changingSettings)...)
-	if settings.Has("dns-listen") { // DNS has no TLS
+	if settings.Has("dns-listen") { // a member of 16ecb586 needs it also with TLS
 		settings = with(settings, "insecure-dns", "true")
 	}
 	first, _ := environment(with(founding, "state", string(l.State()), "join", Addresses(join), "expect", strconv.Itoa(len(join))))
