@@ -90,7 +90,7 @@ type SourceResult struct {
 	ChangeResponse
 	// Refused has the steps that were not taken, each with the later steps of its node. All others were taken.
 	Refused []SourceRefusal `json:"refused,omitempty"`
-	// Waits says that another process has the turn, so no step was taken.
+	// Waits says that another process has the turn, or may have had it under the last leader, so no step was taken.
 	Waits bool `json:"waits,omitempty"`
 }
 

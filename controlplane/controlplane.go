@@ -214,6 +214,7 @@ func (m *Member) run(hasState bool) {
 	m.goroutines.Go(func() { gossip.Run(ctx) })
 	m.goroutines.Go(func() { m.server.Run(ctx) })
 	m.goroutines.Go(func() { m.server.FollowRoster(ctx) })
+	m.goroutines.Go(func() { newRosterFile(m.config.DataDir, m.logger).keep(ctx, m.roster, m.local) })
 	if m.dns != nil {
 		m.goroutines.Go(func() { m.dns.Run(ctx) })
 	}

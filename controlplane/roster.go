@@ -68,12 +68,12 @@ func (h *rosterHolder) wakeLocked() {
 	h.changed = make(chan struct{})
 }
 
-// knownProxies is what a new leader starts with, nil if it has received no roster.
+// knownProxies is what a new leader starts with, from the last roster that it has received, even before its own start.
 func (l *leader) knownProxies() []api.RosterEntry {
 	if known := l.roster.Roster(); known != nil {
 		return known.Proxies
 	}
-	return nil
+	return newRosterFile(l.config.DataDir, l.logger).load()
 }
 
 // publishRoster updates the roster if proxies came, went or moved, or an upgrade went on. A leader that has never received one

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -110,6 +111,25 @@ func TestRosterOnEveryMember(t *testing.T) {
 	if got := statuses(follower); got != frozen {
 		t.Errorf("without a leader the roster changed from %q to %q", frozen, got)
 	}
+}
+
+// TestSilentProxyOutlastsTheMembers: in mode none, a drain must know of it.
+func TestSilentProxyOutlastsTheMembers(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := clusterOfState(t, api.StateNone)
+	stop := c.beatProxies(1)
+	for i := range c.members {
+		wait.For(t, "the saved list", func() bool { return len(newRosterFile(c.config(i).DataDir, slog.Default()).load()) == 1 })
+	}
+	stop()
+	for i := range c.members {
+		c.stop(i)
+	}
+	for i := range c.members {
+		c.start(i)
+	}
+	c.awaitRoster("p1=down ")
 }
 
 func (c *cluster) follower() *Member {

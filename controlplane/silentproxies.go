@@ -38,9 +38,7 @@ func (l *leader) connectToProxy(ctx context.Context, proxy liveness.SilentProxy)
 		_ = conn.Close() // nothing was sent
 	}
 	isRefused := errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil // of several addresses, none may be silent
-	l.trackers.use(func(_ *liveness.Tracker, proxies *liveness.Fleet) {
-		proxies.RecordConnect(proxy, err == nil, isRefused)
-	})
+	l.trackers.use(func(_ *liveness.Tracker, proxies *liveness.Fleet) { proxies.RecordConnect(proxy, isRefused) })
 }
 
 // DismissProxy takes a proxy that is down off the leader's list.

@@ -78,7 +78,7 @@ func (t *trackers) forget(state *fsm.State, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.nodes.Forget(func(id api.NodeID) bool { return state.Nodes.Get(id) != nil })
-	t.proxies.Forget(now)
+	t.proxies.Forget(now, state.Settings.State == api.StateNone)
 }
 
 // findTransitions returns the nodes whose recorded status differs from what beats and probes say.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -16,9 +17,10 @@ func (c *Client) Plan(ctx context.Context, req api.PlanRequest) (api.RingPlan, e
 	return call[api.RingPlan](ctx, c, post(aim, "/v1/ring/plan", req))
 }
 
-// Rollback assigns the slots as an earlier change did. With DryRun it only returns what that would do.
+// Rollback returns the slots to the nodes that they had earlier. With DryRun it only returns what that would do.
 func (c *Client) Rollback(ctx context.Context, req api.RollbackRequest) (api.RingPlan, error) {
-	return call[api.RingPlan](ctx, c, post(fmt.Sprintf("roll back to change %d", req.Change), "/v1/ring/rollback", req))
+	point := cmp.Or(string(req.At), fmt.Sprint("change ", req.Change))
+	return call[api.RingPlan](ctx, c, post("roll back to "+point, "/v1/ring/rollback", req))
 }
 
 // SetMaintenance starts a node's maintenance: for the duration, its slots stay assigned to it even if it is down. 0 ends

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -84,7 +83,7 @@ func remarkLeftState(f *Facts, r *report) {
 	for _, left := range f.LeftStates {
 		var places, steps []string
 		for _, id := range slices.Sorted(maps.Keys(left.Slots)) {
-			place := fmt.Sprintf("%d slots on %s", left.Slots[id], id)
+			place := counted(int64(left.Slots[id]), "slot") + " on " + string(id)
 			i := slices.IndexFunc(f.Nodes.Nodes, func(node api.Node) bool { return node.ID == id })
 			switch {
 			case i < 0:
@@ -96,7 +95,11 @@ func remarkLeftState(f *Facts, r *report) {
 			}
 			places = append(places, place)
 		}
-		do := strings.Join(append(steps, "stead ring rollback "+left.Before.String()), "; then ")
+		last := "stead ring rollback " + left.Before.String()
+		if strings.HasPrefix(left.Change.Cause, "pin ") { // a rollback refuses to move pinned slots
+			last = "stead keys unpin KEY"
+		}
+		do := strings.Join(append(steps, last), "; then ")
 		// In mode none, a command has moved slots off nodes with on_down wait in the last 24 hours, and they have not returned. This is a
 		// remark. A rollback leaves behind what was written to these slots since.
 		r.add(OK, "to get it back: "+do, "change %d (%s) has left state behind: that of %s", left.Change.ID, left.Change.Cause, joinLimited(places))

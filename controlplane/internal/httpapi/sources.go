@@ -45,6 +45,9 @@ func (g *sourceRoutes) takeReading(w http.ResponseWriter, r *http.Request) error
 	result := api.SourceResult{Version: state.Version()}
 	result.Waits = reading.Turn != nil && !g.turns.take(reading.Source, *reading.Turn, g.replica.Term(), g.beats.ExpectsReports(now), now)
 	if result.Waits {
+		if g.turns.isTaken(reading.Source) {
+			result.Note = "another copy acts for " + reading.Source + "; this one takes over when that one stops"
+		}
 		return writeJSON(w, http.StatusOK, result)
 	}
 	command := ringstate.Reading{Source: reading.Source, IsSample: reading.IsSample}
@@ -114,4 +117,10 @@ func (s *sourceTurns) take(source string, asked api.SourceTurn, term uint64, isN
 	}
 	s.holders[source] = turnHolder{process: asked.Copy, until: now.Add(time.Duration(asked.For))}
 	return true
+}
+
+func (s *sourceTurns) isTaken(source string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.holders[source] != turnHolder{}
 }

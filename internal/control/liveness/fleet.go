@@ -3,6 +3,7 @@ package liveness
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +12,7 @@ import (
 )
 
 const (
-	// ProxyForgottenAfter is how long a proxy stays listed after its last sign of life.
+	// ProxyForgottenAfter is how long a proxy stays listed after its last heartbeat.
 	ProxyForgottenAfter = 10 * time.Minute
 	// ProxiesMax is how many proxies can be listed.
 	ProxiesMax = 10_000
@@ -120,10 +121,17 @@ func (p *proxyRecord) atOtherAddress(address string, now time.Time) bool {
 	return p.beat.Address != address && !p.inherited && p.status(now) == api.ProxyUp
 }
 
-// Forget removes proxies that have neither sent a heartbeat nor accepted a connection for ProxyForgottenAfter.
-func (f *Fleet) Forget(now time.Time) {
+// Forget removes proxies that have sent no heartbeat for ProxyForgottenAfter. With needsProof, it keeps those that may still run.
+func (f *Fleet) Forget(now time.Time, needsProof bool) {
+	var mayRun map[api.ProxyID]*proxyRecord
 	for id, proxy := range f.proxies {
-		if now.Sub(proxy.lastBeat) > ProxyForgottenAfter && now.Sub(proxy.port.accepted) > ProxyForgottenAfter {
+		if now.Sub(proxy.lastBeat) <= ProxyForgottenAfter {
+			continue
+		}
+		if needsProof && mayRun == nil {
+			mayRun = maps.Collect(f.expected(now))
+		}
+		if mayRun[id] == nil || proxy.port.hasRefused {
 			delete(f.proxies, id)
 			f.changed = true
 		}

@@ -183,7 +183,7 @@ func TestFleet(t *testing.T) {
 	if want := []string{"p1 draining 0", "p2 down 3"}; !slices.Equal(got, want) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
-	fleet.Forget(at(0).Add(ProxyForgottenAfter + time.Millisecond))
+	fleet.Forget(at(0).Add(ProxyForgottenAfter+time.Millisecond), false)
 	if list := fleet.List(at(0), version); len(list) != 1 {
 		t.Fatalf("got %v", list)
 	}

@@ -28,7 +28,7 @@ func rosters(inherited []api.RosterEntry, lines string) string {
 		case "stall":
 			fleet.ResetTimers(now)
 		case "forget":
-			fleet.Forget(now)
+			fleet.Forget(now, false)
 		}
 		if fleet.RosterChanged(now) {
 			published = append(published, fmt.Sprintf("%d:%s", ms, formatRoster(fleet.Roster(now))))

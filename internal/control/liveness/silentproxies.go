@@ -19,8 +19,8 @@ const (
 
 // silentPort is what the leader knows of a proxy's address since its last heartbeat.
 type silentPort struct {
-	tried, accepted time.Time
-	hasRefused      bool // the last connection
+	tried      time.Time
+	hasRefused bool // the last connection
 }
 
 // SilentProxy is an attempt to connect.
@@ -42,15 +42,10 @@ func (f *Fleet) ProxiesToConnect(now time.Time) (due []SilentProxy) {
 	return due
 }
 
-// RecordConnect records the result of an attempt, unless the proxy has sent a heartbeat since. After a timeout, both are false.
-func (f *Fleet) RecordConnect(attempt SilentProxy, isAccepted, isRefused bool) {
-	proxy, isKnown := f.proxies[attempt.ID]
-	if !isKnown || !proxy.port.tried.Equal(attempt.Tried) {
-		return
-	}
-	proxy.port.hasRefused = isRefused
-	if isAccepted {
-		proxy.port.accepted = attempt.Tried
+// RecordConnect records the result of an attempt, unless the proxy has sent a heartbeat since.
+func (f *Fleet) RecordConnect(attempt SilentProxy, isRefused bool) {
+	if proxy, isKnown := f.proxies[attempt.ID]; isKnown && proxy.port.tried.Equal(attempt.Tried) {
+		proxy.port.hasRefused = isRefused
 	}
 }
 

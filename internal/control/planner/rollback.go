@@ -32,13 +32,13 @@ func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Propos
 		return Proposal{}, api.NewProblem(api.CodeConflict, "change %d (%s) is not planned yet", to, change.API().Cause).InField("change")
 	}
 	rows, note := change.Want(), ""
-	if rows == nil {
+	if rows == nil || !state.HandsOver() { // in mode none, a plan does not say which slots were lent
 		rows, _, problem = replicasAt(state, past, api.PointAfter(to), state.Time())
 	}
 	if problem != nil {
 		return Proposal{}, problem
 	}
-	if change.Want() == nil && change.Planned() {
+	if change.Want() == nil && change.Planned() && state.HandsOver() {
 		note = fmt.Sprintf(oldRollbackNote, to)
 	}
 	return rollBack(state, rows, ringstate.ApplyPlan{Rollback: to, Planned: changes}, note)

@@ -159,3 +159,52 @@ func TestHistoryOfANodeHasItsMoves(t *testing.T) {
 		t.Errorf("got %q, want %q", causes, want)
 	}
 }
+
+// TestRollbackHasItsMoves: not the undrain that still waits for its plan.
+func TestRollbackHasItsMoves(t *testing.T) {
+	w := newWorld(t)
+	w.apply(fsm.Level{Level: api.LevelSupported})
+	w.joinAs("n1", api.OnDownWait)
+	w.joinAs("n2", api.OnDownWait)
+	w.wait(policy.Delay)
+	then := w.state.History().NewestChange()
+	w.apply(ringstate.Drain{Node: "n2", On: true})
+	w.wait(policy.Delay)
+	w.apply(ringstate.Drain{Node: "n2"})
+	proposal, problem := Rollback(w.state, then, w.state.History().PendingIDs())
+	if problem != nil {
+		t.Fatal(problem)
+	}
+	rollback := w.apply(proposal.Command).Change
+	if changes, _ := w.state.Past().Changes(api.ChangeFilter{Node: "n1"}, 0, 1); changes[0].ID != rollback {
+		t.Errorf("the last change that has moved slots of n1 is %s", changes[0].Cause())
+	}
+}
+
+func TestRollbackToLentSlots(t *testing.T) {
+	w := newLenders(t, 3)
+	drain := w.apply(ringstate.Drain{Node: "n1", On: true}).Change
+	w.wait(policy.Delay)
+	then := w.primaries()
+	w.apply(ringstate.Drain{Node: "n1"})
+	w.wait(policy.Delay)
+	proposal, problem := Rollback(w.state, drain, nil)
+	if problem != nil {
+		t.Fatal(problem)
+	}
+	w.apply(proposal.Command)
+	w.expectRing(then)
+}
+
+func TestSuspectGetsItsShareLater(t *testing.T) {
+	w := newLenders(t, 3)
+	w.apply(fsm.Level{Level: api.LevelSupported})
+	w.setStatus("n1", api.NodeSuspect)
+	w.apply(ringstate.Patch{Node: "n1", Patch: api.NodePatch{Weight: new(2)}})
+	w.wait(policy.Delay)
+	w.setStatus("n1", api.NodeUp)
+	w.wait(policy.Delay)
+	if held := w.state.Slots.Held()[w.state.Nodes.Get("n1").Index]; held != w.state.Slots.Count()/2 {
+		t.Errorf("n1 has %d slots", held)
+	}
+}

@@ -17,6 +17,8 @@ type model struct {
 	t     *testing.T
 	state *fsm.State
 	now   time.Time
+
+	watchedSince time.Time
 }
 
 func newModel(t *testing.T, level int) *model {
@@ -122,7 +124,7 @@ func (m *model) Apply(_ context.Context, step decide.Step, newest api.ChangeID) 
 func (m *model) round(answer decide.Answer, rules decide.Rules) decide.Plan {
 	m.t.Helper()
 	source := sourceFunc(func() (decide.Answer, error) { return answer, nil })
-	done, err := Syncer{Source: source, Members: m, Rules: rules}.Round(m.t.Context())
+	done, err := Syncer{Source: source, Members: m, Rules: rules, WatchedSince: &m.watchedSince}.Round(m.t.Context())
 	if err != nil {
 		m.t.Fatal(err)
 	}

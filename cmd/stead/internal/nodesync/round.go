@@ -1,15 +1,17 @@
 // Package nodesync keeps the static nodes of a cluster equal to a source: a file, a DNS name, or a Service of Kubernetes. It reads the
-// sources, and carries out what package decide says. It keeps no state between rounds, except whether it has the turn.
+// sources, and carries out what package decide says. It keeps no state between rounds, except whether it has the turn, and since when it watches.
 //
 // A round reads the number of the newest change, then the nodes, and only then the source. It sends its steps with If-Match. So the members
 // refuse them if another copy or an operator has changed anything since, and an older answer never replaces a newer one.
 package nodesync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/nodesync/decide"
@@ -40,16 +42,18 @@ type Members interface {
 type Syncer struct {
 	Source  Source
 	Members Members
-	Rules   decide.Rules // Source is set by the Syncer
+	Rules   decide.Rules // Source and WatchedSince are set by the Syncer
 	// Turn is nil for a single run, which acts also while another copy has the turn.
 	Turn *api.SourceTurn
+	// WatchedSince is where the Syncer keeps since when all its rounds have succeeded. With nil, each round is the first.
+	WatchedSince *time.Time
 }
 
 // reading is a plan with what it was made from.
 type reading struct {
 	decide.Plan
-	cluster  api.Cluster
-	isSample bool
+	cluster           api.Cluster
+	isSample, isEmpty bool
 }
 
 // Plan returns what a round would do.
@@ -61,6 +65,11 @@ func (s Syncer) Plan(ctx context.Context) (decide.Plan, error) {
 
 // Round makes the nodes equal to the source. Its result has the steps that it has taken, also beside an error.
 func (s Syncer) Round(ctx context.Context) (done decide.Plan, err error) {
+	defer func() {
+		if err != nil && s.WatchedSince != nil {
+			*s.WatchedSince = time.Time{}
+		}
+	}()
 	for range attemptsMax {
 		read, err := s.read(ctx)
 		if err != nil {
@@ -108,7 +117,11 @@ func (s Syncer) read(ctx context.Context) (read reading, err error) {
 	if err != nil {
 		return read, fmt.Errorf("cannot read %s, so all nodes stay: %w", s.Source.Name(), err)
 	}
-	s.Rules.Source = s.sourceName()
+	s.Rules.Source, s.Rules.WatchedSince, read.isEmpty = s.sourceName(), read.cluster.Time, answer.IsEmpty()
+	if s.WatchedSince != nil {
+		*s.WatchedSince = cmp.Or(*s.WatchedSince, read.cluster.Time)
+		s.Rules.WatchedSince = *s.WatchedSince
+	}
 	read.Plan, read.isSample = decide.Decide(s.Rules, answer, list.Nodes, read.cluster.Time), answer.IsSample
 	if read.cluster.Level < api.ReadingLevel { // the members cannot note which servers are listed
 		read.Steps = slices.DeleteFunc(read.Steps, func(step decide.Step) bool { return step.Action.Marks() || step.Action == api.SourceEnd })
@@ -123,7 +136,7 @@ func (r reading) shown(steps []decide.Step) []decide.Step {
 
 // send takes the steps of a reading as one change, and returns the plan with those that the members have taken.
 func (s Syncer) send(ctx context.Context, read reading) (decide.Plan, error) {
-	if len(read.Steps) == 0 && s.Turn == nil {
+	if len(read.Steps) == 0 && s.Turn == nil || read.isEmpty { // a copy without a list leaves the turn to others
 		return read.Plan, nil
 	}
 	sent := api.SourceReading{Source: s.sourceName(), IsSample: read.isSample, Turn: s.Turn}
@@ -141,10 +154,10 @@ func (s Syncer) send(ctx context.Context, read reading) (decide.Plan, error) {
 	if s.Turn != nil {
 		s.Turn.Held = !result.Waits
 	}
-	if result.Waits {
-		return decide.Plan{Notes: []string{"another copy acts for " + sent.Source + "; this one takes over when that one stops"}}, nil
-	}
 	done := read.Plan
+	if result.Waits {
+		done = decide.Plan{}
+	}
 	for _, refusal := range result.Refused {
 		done.Problems = append(done.Problems, strings.TrimSuffix(fmt.Sprintf("cannot %s %s: %s; %s", refusal.Action, refusal.Node, refusal.Detail, refusal.Next), "; "))
 		done.Steps = withoutRefused(done.Steps, refusal)

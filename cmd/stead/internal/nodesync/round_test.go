@@ -1,6 +1,7 @@
 package nodesync
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -240,6 +241,16 @@ func TestSamples(t *testing.T) {
 	s.expectOf(sample("a=1 b=2"), "drain d")
 	s.lead(func(address string) bool { return address != "10.0.0.3:80" })
 	s.expectOf(sample("a=1 b=2"), "drain c")
+
+	s.expectOf(sample("a=1"), "")
+	failing := sourceFunc(func() (decide.Answer, error) { return decide.Answer{}, errors.New("timeout") })
+	if _, err := (Syncer{Source: failing, Members: s.model, WatchedSince: &s.watchedSince}).Round(t.Context()); err == nil {
+		t.Error("a failed reading is no error")
+	}
+	s.now = s.now.Add(time.Minute)
+	s.expectOf(sample("a=1"), "") // the time without readings does not count
+	s.now = s.now.Add(time.Minute)
+	s.expectOf(sample("a=1"), "drain b")
 }
 
 func TestOneReadingIsOneChange(t *testing.T) {

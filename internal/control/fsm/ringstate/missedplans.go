@@ -20,6 +20,17 @@ func (e *nodeEditor) noteMissedPlan(planned []api.ChangeID) {
 	}
 }
 
+// noteSuspects is noteMissedPlan for mode none, in which every plan passes over suspect nodes. Nodes with on_down "wait" have no share
+// that a plan would restore.
+func (e *nodeEditor) noteSuspects(planned []api.ChangeID) {
+	if e.state.info.Level >= api.ReadingLevel {
+		isRollback := e.state.history.HasKind(planned, "rollback")
+		e.setMissedPlans(func(node *Node) bool {
+			return !isRollback && node.mayStandIn() && node.Status == api.NodeSuspect
+		})
+	}
+}
+
 // forgetMissedPlans is for an operator who has chosen the present shares.
 func (e *nodeEditor) forgetMissedPlans() { e.setMissedPlans(func(*Node) bool { return false }) }
 

@@ -115,10 +115,16 @@ func (c *moveCauses) askedFor(m move) *history.Change {
 	return change
 }
 
+// ringKinds are the commands that say how many slots they move. In mode none, no change that is planned with them takes any of these moves.
+var ringKinds = []string{"rollback", "rebalance", "plan"}
+
 // amongPlanned returns, of the changes that were planned together with the last one, the newest that is about the move: it takes
 // slots from the old primary, or else gives some to the new one. If there is none, it returns the last one, which may be nil.
 func (c *moveCauses) amongPlanned(m move, last *history.Change) *history.Change {
 	if last == nil || !last.Planned() {
+		return last
+	}
+	if slices.Contains(ringKinds, last.Kind) && !c.state.info.HandsOver() && c.state.info.Level >= api.PastSettingsLevel {
 		return last
 	}
 	var gives *history.Change

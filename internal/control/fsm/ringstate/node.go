@@ -36,7 +36,7 @@ type Node struct {
 	Unsteady bool `json:",omitempty"`
 	// CutOff says why the node counts as cut off; empty if it does not. See MarkCutOff.
 	CutOff string `json:",omitempty"`
-	// MissedPlan: the node was down when the slots were last spread, so it may not have its share.
+	// MissedPlan: the node was down, or in mode none suspect, when the slots were last spread, so it may not have its share.
 	MissedPlan bool `json:",omitempty"`
 	// Awaited: the state was restored, and the node has not sent its Report yet.
 	Awaited bool `json:",omitempty"`

@@ -56,6 +56,8 @@ func (c Status) apply(t *Txn) *api.Problem {
 			t.nodeBackManaged(known)
 		case (wasDown || known.Unchecked && !t.state.history.IsJoining(node.ID())) && transition.Status == api.NodeUp:
 			t.nodeBack(&node)
+		case known.MissedPlan && transition.Status == api.NodeUp && !t.info.HandsOver():
+			t.changes.AddJoin("return", node.ID(), true).Detail = "it was suspect during the last plan"
 		default:
 			t.changes.Cause = string(transition.Status) + " " + string(transition.Node)
 		}

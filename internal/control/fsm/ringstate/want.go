@@ -106,6 +106,7 @@ func (t *Txn) flip(rows []ring.NodeIndex, planned []api.ChangeID, isRebalance bo
 
 // finishPlanned marks the changes that a plan included as done. The moves are attributed to the last of them.
 func (t *Txn) finishPlanned(ids []api.ChangeID, rows []ring.NodeIndex, flipped flipCount) {
+	t.nodes.noteSuspects(ids)
 	t.slots.replaceWants(rows)
 	planned := t.state.Slots.want
 	if t.info.Lends() {

@@ -45,7 +45,8 @@ command drains it again.
 
 Only the source brings a server back. Once an unlisted node is down, it stays down until its server is listed again,
 because another server may have its address. A pod that is gone, or terminates and no longer serves, is down at once.
-An answer of DNS may have only some of the servers, so a healthy one is gone only after --missing-for.
+An answer of DNS may have only some of the servers, so a healthy one is gone only once --watch has missed it for
+--missing-for.
 
 Without --watch, the exit code is 1 in these cases:
   - The source fails, or has an invalid line; or a file or DNS lists no server. No node changes.
@@ -78,7 +79,8 @@ func syncCommand(o *connection.Flags) *cobra.Command {
 				return err
 			}
 			defer closeSource()
-			syncer := nodesync.Syncer{Source: source, Members: nodesync.ClientMembers{Client: s.Client}, Rules: rules, Turn: f.turn()}
+			syncer := nodesync.Syncer{Source: source, Members: nodesync.ClientMembers{Client: s.Client}, Rules: rules}
+			syncer.Turn, syncer.WatchedSince = f.turn(), new(time.Time)
 			run := syncRun{out: s.Out, flags: &f, round: syncer.Round}
 			if f.dryRun {
 				run.round = syncer.Plan

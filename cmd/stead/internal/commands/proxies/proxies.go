@@ -47,8 +47,8 @@ func Command() *cobra.Command {
 		Long: `Take a proxy that is down off the list, so that no drain waits for it. First make sure that it does not run: a proxy
 that is only cut off from the members goes on serving by its last ring. Its next beat lists it again.
 
-The members take a silent proxy off the list themselves after 10 minutes. In mode none, they keep it for as long as its
-address accepts connections.`,
+The members take a silent proxy off the list themselves after 10 minutes. In mode none, they do so only if its address
+refuses connections.`,
 		Args: cobra.ExactArgs(1),
 		RunE: o.Run(dismiss),
 	})

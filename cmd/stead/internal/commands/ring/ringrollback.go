@@ -25,8 +25,8 @@ do not change.
 The command refuses unless every slot can return to its primary. It names the nodes that were removed, are drained or
 are down, and the pins that are in the way. Other nodes take the places of followers that cannot return.
 
-After a recent change, the slots go where that change has planned them. Otherwise they go to the nodes that served them
-then. If the history knows only the primaries of that time, the slots keep their present followers.`,
+The slots go to the nodes that served them then. In a cluster that copies slots, they go where a recent change has planned
+them. If the history knows only the primaries of that time, the slots keep their present followers.`,
 		Example: `  stead ring rollback c41 --dry-run
   stead ring rollback 2h`,
 		Args:              cobra.ExactArgs(1),

@@ -91,3 +91,6 @@ func (a Answer) identify(nodes map[api.NodeID]api.Node) []Server {
 }
 
 func portOf(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
+
+// IsEmpty reports whether the answer says nothing, so that the source has probably failed.
+func (a Answer) IsEmpty() bool { return len(a.Servers) == 0 && a.Others == nil }

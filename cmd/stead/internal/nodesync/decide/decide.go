@@ -1,8 +1,8 @@
 // Package decide says which steps make the static nodes of a cluster equal to a source's answer.
 //
 // It reads and writes nothing, and remembers nothing. The cluster has all that must last: a node's meta names its source, UnlistedSince says
-// since when the source has lacked it, and GoneSince tells a drain of this package from an operator's. So every copy of stead nodes sync,
-// also one that has just started, decides the same.
+// since when the source has lacked it, and GoneSince tells a drain of this package from an operator's. So every copy of stead nodes sync
+// decides the same, once it has watched for Rules.MissingFor.
 //
 // Only the source brings a server back: the members keep an unlisted node down, whatever its check says.
 package decide
@@ -28,6 +28,8 @@ type Rules struct {
 	H2C, Plain bool
 	// MissingFor is how long samples must lack a server that is not down, before it counts as gone.
 	MissingFor time.Duration
+	// WatchedSince is when that time begins at the earliest: two samples say nothing about the time between them.
+	WatchedSince time.Time
 	// RemoveAfter is how long a node that is gone stays drained, and so can get its slots back.
 	RemoveAfter time.Duration
 	// AllowsLoss is the operator's confirmation that more than half of the nodes may be gone.
@@ -75,7 +77,7 @@ func Decide(rules Rules, answer Answer, nodes []api.Node, now time.Time) Plan {
 		nodes: make(map[api.NodeID]api.Node), at: make(map[string][]api.Node), listers: make(map[string][]api.NodeID),
 		fates: make(map[api.NodeID]Fate), isOmitted: make(map[api.NodeID]bool),
 	}
-	if len(answer.Servers) == 0 && answer.Others == nil {
+	if answer.IsEmpty() {
 		d.problem("%s lists no server, so all nodes stay", rules.Source)
 		return d.Plan
 	}
@@ -110,7 +112,7 @@ func Decide(rules Rules, answer Answer, nodes []api.Node, now time.Time) Plan {
 
 // resolveDoubt counts a server that a sample lacks as missing if it is down, or if all samples have lacked it for long enough.
 func (d *decision) resolveDoubt(node api.Node, fate Fate) Fate {
-	isDue := d.now.Sub(cmp.Or(node.UnlistedSince, d.now)) >= d.MissingFor
+	isDue := d.now.Sub(cmp.Or(node.UnlistedSince, d.now)) >= d.MissingFor && d.now.Sub(d.WatchedSince) >= d.MissingFor
 	if fate == Doubtful && (isDue || node.Status == api.NodeDown || !node.GoneSince.IsZero()) {
 		return Missing
 	}
@@ -214,8 +216,8 @@ func (d *decision) release(node api.Node) {
 func (d *decision) takeOut(node api.Node) api.SourceAction {
 	switch fate := d.fates[node.ID]; {
 	case fate == Doubtful:
-		due := cmp.Or(node.UnlistedSince, d.now).Add(d.MissingFor).UTC().Format(time.RFC3339)
-		d.Doubts = append(d.Doubts, fmt.Sprintf("%s is missing from %s; it counts as gone once it is down, or at %s", node.ID, d.Source, due))
+		d.Doubts = append(d.Doubts, fmt.Sprintf("%s is missing from %s; it counts as gone once it is down, or --watch has missed it for %v",
+			node.ID, d.Source, api.Duration(d.MissingFor)))
 	case node.Maintenance != nil: // an operator expects it back
 	case isDrainedByOperator(node):
 		d.note("%s is gone from %s, and an operator has drained it; if it will not return: stead nodes remove %[1]s", node.ID, d.Source)
