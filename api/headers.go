@@ -10,8 +10,8 @@ const (
 	// HeaderEpoch is the slot's epoch: in a request, the one that the proxy knows; in a response, the one that the node
 	// knows.
 	HeaderEpoch = "Stead-Epoch"
-	// HeaderCacheEpoch is a number in each request to a cache. It is the same for all keys of a node, and changes whenever the node may have
-	// missed a purge. A cache that stores it with each response never serves what was purged while it was down.
+	// HeaderCacheEpoch is a number in each request to a cache. It is the same for all keys of a node, and changes when a purge has passed the
+	// node by, or its address changes. A cache that stores it with each response never serves what was purged meanwhile.
 	HeaderCacheEpoch = "Stead-Cache-Epoch"
 	// HeaderOwner is the id of the node that holds the slot, in a 421 response.
 	HeaderOwner = "Stead-Owner"

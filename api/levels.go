@@ -45,6 +45,8 @@ const (
 	PlainLevel = 18
 	// ReadingLevel is the level from which on the members take a whole reading of a source, and know which servers it does not list.
 	ReadingLevel = 18
+	// CacheEpochLevel is the level from which on a cache keeps its epoch through an absence without a purge.
+	CacheEpochLevel = 18
 )
 
 // NextLevel says when a cluster gets a higher level by itself.

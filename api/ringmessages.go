@@ -20,6 +20,8 @@ type RingNode struct {
 	ID      NodeID `json:"id"`
 	Address string `json:"address"`
 	Status  string `json:"status"` // up, suspect, down, draining
+	// CacheEpoch is the value of Stead-Cache-Epoch, in a cluster of caches from level 18 on. The digest does not cover it.
+	CacheEpoch Epoch `json:"cache_epoch,omitempty"`
 }
 
 // RingDelta is the difference between two versions of the ring.

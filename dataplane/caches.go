@@ -1,11 +1,14 @@
 package dataplane
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/dataplane/internal/caches"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
@@ -31,6 +34,7 @@ type cacheRoute struct {
 	copies   int          // over how many nodes the key is spread; 0: not counted yet
 	failed   []api.NodeID // nodes to leave out
 	sends    int          // attempts that a node may have run
+	needsOwn bool         // another node than the slot's own has not found the key
 }
 
 // chooseCache chooses the node for a request with a slot in d.headers, or without a key.
@@ -44,11 +48,34 @@ func (d *destination) chooseCache(isSpreadable bool, now time.Time) *api.Problem
 		c.copies = c.tier.Copies(d.ring.View.Hash(key), now)
 	}
 	node := c.tier.Choose(slot, max(c.copies, 1), c.failed, now)
+	if c.needsOwn {
+		node = cmp.Or(c.own(slot), node)
+	}
 	if node == nil {
 		return d.noCacheLeft(slot)
 	}
 	d.goToCache(node)
 	return nil
+}
+
+// own returns the cache that has what clients have stored in a slot, or nil if that cannot be asked.
+func (c *cacheRoute) own(slot api.Slot) *caches.Node {
+	node := c.tier.Primary(slot)
+	if node == nil || node.Status == ring.StatusDown || node.Hangs() || slices.Contains(c.failed, node.ID) {
+		return nil
+	}
+	return node
+}
+
+// asksOwnCache reports whether a response is a 404 that the key's own cache may correct. A cache without an origin has only what it was given.
+func (d *delivery) asksOwnCache(head *wire.Response) bool {
+	c, headers := &d.route.cache, &d.route.headers
+	if head.Status != 404 || c.tier == nil || c.needsOwn || headers.Key == nil || !d.client.head.IsSafe() || d.bodyLost() {
+		return false
+	}
+	own := c.own(headers.Slot)
+	c.needsOwn = own != nil && own != c.node
+	return c.needsOwn
 }
 
 func (d *destination) goToCache(node *caches.Node) {

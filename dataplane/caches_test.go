@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -161,7 +162,7 @@ func TestHotKeys(t *testing.T) {
 		view.Settings.Cache = isCache
 		proxy, _ := start(t, view, patient)
 		var got []string
-		for sent := 0; sent < 60 || len(got) < len(want) && sent < 10_000; sent++ {
+		for sent := 0; sent < 400 || len(got) < len(want) && sent < 10_000; sent++ {
 			if _, body := ask(t, proxy, fmt.Sprintf(request, keyAt(view, "n1"))); !slices.Contains(got, body) {
 				got = append(got, body)
 			}
@@ -179,6 +180,52 @@ func TestHotKeys(t *testing.T) {
 		w.Header().Set(api.HeaderEpoch, "1")
 		w.WriteHeader(http.StatusMisdirectedRequest)
 	}, "n1")
+}
+
+// TestStoreWithoutAnOrigin: only the key's own cache has it, however hot it is.
+func TestStoreWithoutAnOrigin(t *testing.T) {
+	t.Parallel()
+	c := startCaches(t, named, responding(404))
+	view := c.ring(t, 1)
+	proxy, _ := start(t, view, patient)
+	wait.For(t, "a request to the other cache", func() bool {
+		for range 100 {
+			served(t, proxy, requestFor("GET", keyAt(view, "n1")), "n1")
+		}
+		return slices.ContainsFunc(c.take(), func(request string) bool { return strings.HasPrefix(request, "n2") })
+	})
+	if response, _ := ask(t, proxy, requestFor("GET", keyAt(view, "n2"))); response.StatusCode != 404 {
+		t.Errorf("a missing key gets %d", response.StatusCode)
+	}
+}
+
+func TestHangingCacheWithoutALeader(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	c := startCaches(t, nil, named)
+	hanging := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		<-release
+		named(w, r)
+	}))
+	hanging.Config.DisableGeneralOptionsHandler = true
+	hanging.Start()
+	defer hanging.Close()
+	free := sync.OnceFunc(func() { close(release) })
+	defer free()
+	c.nodes[0].Address = hanging.Listener.Addr().String()
+	view := c.ring(t, 1)
+	control := newFakeControl(view)
+	control.beatError = errors.New("no leader")
+	proxy := startWith(t, control, patient)
+	request, own := requestFor("PUT", keyAt(view, "n1")), proxy.handler.caches.Tier(view).Primary(view.Slot([]byte(keyAt(view, "n1"))))
+	_, _ = io.WriteString(dial(t, proxy), request)
+	wait.For(t, "the cache to count as hanging", own.Hangs)
+	served(t, proxy, request, "n2")
+	free()
+	wait.For(t, "the key's own cache", func() bool {
+		_, body := ask(t, proxy, request)
+		return body == "n1"
+	})
 }
 
 func TestSwampedCacheIsSkipped(t *testing.T) {

@@ -81,6 +81,8 @@ type fakeControl struct {
 	beatTime  time.Duration // that a beat takes; see ProxyBeat
 	beatError error         // of every beat
 	orders    api.ProxyBeatResponse
+
+	passCaches func(api.PassedCaches) (api.PassedCachesResponse, error)
 }
 
 func newFakeControl(view *ring.View) *fakeControl {
@@ -142,6 +144,10 @@ func (c *fakeControl) ProxyBeat(ctx context.Context, _ api.ProxyID, beat api.Pro
 	response := c.orders
 	response.Version = beat.Version
 	return response, c.beatError
+}
+
+func (c *fakeControl) PassCaches(_ context.Context, _ api.ProxyID, passed api.PassedCaches) (api.PassedCachesResponse, error) {
+	return c.passCaches(passed)
 }
 
 func (c *fakeControl) Close() {}

@@ -29,6 +29,7 @@ import (
 type control interface {
 	routing.Control
 	ProxyBeat(context.Context, api.ProxyID, api.ProxyBeat) (api.ProxyBeatResponse, error)
+	PassCaches(context.Context, api.ProxyID, api.PassedCaches) (api.PassedCachesResponse, error)
 	DomainUpdate(context.Context, api.ProxyID, api.Version) (api.DomainUpdate, error)
 	Relay(context.Context, client.RelayedRequest) (client.RelayedResponse, error)
 	Close()
@@ -247,6 +248,7 @@ func (p *Proxy) startTasks() {
 	p.tasks.Go(func() { checker.run(reports) })
 	p.tasks.Go(func() { p.watchRings(ctx, p.transports.prepareNames, p.tunnels.closeMoved, p.endMovedStreams) })
 	p.tasks.Go(func() { newDownNodes(p).watch(ctx) })
+	p.tasks.Go(func() { p.watchCaches(ctx) })
 }
 
 // watchRings calls some functions with each new ring, until the context ends.

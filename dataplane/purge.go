@@ -1,11 +1,10 @@
 package dataplane
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,25 +14,31 @@ import (
 	"github.com/stead-io/stead/internal/http/upstream"
 )
 
-// purgeBodyMax is how much of a node's response to a purge the proxy reads, so that it can use the connection again.
-const purgeBodyMax = 64 << 10
+const (
+	// purgeHedge is how long the first cache has to take a purge alone. The number of caches that are asked doubles in each such time.
+	purgeHedge = 300 * time.Millisecond
+	// purgeRetry is the pause before a purge goes to a cache again, or the leader is asked again.
+	purgeRetry = 50 * time.Millisecond
+)
 
 // isPurge reports whether the request goes to all nodes. Any of them may have a copy of any key.
 func (r *route) isPurge() bool {
 	return r.ring.View.Settings.Cache && api.IsPurge(string(r.client.head.Method))
 }
 
-// purge sends a request to one cache after another. It succeeds only if every node that is not down has taken it, and no node that is down
-// has a slot. So a node that misses a purge has another api.HeaderCacheEpoch before it gets requests again.
+// purge sends a request to one cache, so that one who may not purge costs one request, and then to all others at once. It succeeds only if
+// each node of the present ring has taken it, or will have another api.HeaderCacheEpoch before any proxy sends it a request again. It goes on
+// if its client does not wait.
 type purge struct {
-	handler  *handler
-	client   *clientRequest
-	route    *route
-	delivery *delivery
-	relay    func(upstream.Response) // to the client
-
-	retry  retryState
+	x      *exchange
+	began  time.Time
 	visits map[purgeTarget]*purgeVisit
+	sends  *purgeSends
+
+	isTaken  bool                // by any cache
+	renewed  map[api.NodeID]bool // the leader has confirmed that the purge may pass these by
+	obstacle string              // why it has not confirmed that of others
+	askAgain time.Time
 }
 
 // purgeTarget is a node while it has one cache epoch.
@@ -45,8 +50,10 @@ type purgeTarget struct {
 // purgeVisit is what has come of the purge at one node.
 type purgeVisit struct {
 	status      int // 0: there was no response
-	sends       int
+	sends       int // that the node may have run
+	isOpen      bool
 	isUnreached bool // the last attempt could not connect
+	notBefore   time.Time
 }
 
 // purgeAll responds to a purge, or returns why it has failed.
@@ -54,28 +61,32 @@ func (x *exchange) purgeAll() *api.Problem {
 	if problem := x.delivery.preparePurge(); problem != nil {
 		return problem
 	}
-	p := purge{
-		handler: x.handler, client: &x.client, route: &x.route, delivery: &x.delivery, relay: x.relay,
-		retry: x.newRetryState(), visits: make(map[purgeTarget]*purgeVisit),
-	}
-	p.retry.dialUntil, p.retry.dialDelay = x.delivery.deadline, dialDelayMin // a node that has vanished takes seconds to be down
+	p := purge{x: x, began: time.Now(), visits: make(map[purgeTarget]*purgeVisit), sends: newPurgeSends(&x.delivery), renewed: make(map[api.NodeID]bool)}
+	defer p.sends.end()
+	ticker := time.NewTicker(purgeRetry)
+	defer ticker.Stop()
 	for {
 		x.route.ring = x.handler.routes.Ring()
 		x.route.cache.tier = x.handler.caches.Tier(x.route.ring.View)
-		nodes := x.route.cache.tier.Nodes(x.route.headers.Slot)
-		for _, node := range nodes {
-			if isOver, problem := p.visit(node); isOver {
-				return problem
-			}
-		}
-		result, missed, mayPass := p.sumUp(nodes)
+		nodes, now := x.route.cache.tier.Nodes(x.route.headers.Slot), time.Now()
+		p.visitDue(nodes, now)
+		verdict := p.judge(nodes, now)
 		switch {
-		case x.handler.routes.Ring() != x.route.ring && time.Now().Before(p.retry.dialUntil): // the new ring may name other nodes
-		case len(missed) == 0:
-			x.respondWithPurged(result)
+		case len(verdict.missed) == 0:
+			x.respondWithPurged(verdict.PurgeResult)
 			return nil
-		case !mayPass || !p.retry.awaitNode():
-			return upstreamError(api.CodeOwnerFailed, "%d of %d nodes have taken the purge; %s", len(result.Nodes), len(nodes), describeMissed(missed))
+		case verdict.isHopeless && !verdict.isUnfinished || !now.Before(x.delivery.deadline):
+			return verdict.problem(len(nodes))
+		}
+		select {
+		case send := <-p.sends.ended:
+			if p.recordAll(send) {
+				return nil
+			}
+		case <-x.route.ring.Superseded:
+		case <-ticker.C:
+		case <-x.handler.aborted:
+			return verdict.problem(len(nodes))
 		}
 	}
 }
@@ -107,88 +118,130 @@ func (p *purge) visitOf(node *caches.Node) *purgeVisit {
 	return p.visits[to]
 }
 
-// visit sends the purge to a node, unless that is done or of no use. The purge is over if its client has gone, or if the first node to
-// respond refuses it: the client then gets that response.
-func (p *purge) visit(node *caches.Node) (isOver bool, _ *api.Problem) {
-	visit := p.visitOf(node)
-	if node.Status == ring.StatusDown || visit.status != 0 || visit.sends >= cacheSendsMax {
-		return false, nil
+// visitDue sends the purge to the nodes whose turn it is.
+func (p *purge) visitDue(nodes []*caches.Node, now time.Time) {
+	openMax := len(nodes) + len(p.sends.open)
+	if !p.isTaken {
+		openMax = 1 << min(now.Sub(p.began)/purgeHedge, 16)
 	}
-	p.route.goToCache(node)
-	p.delivery.setDeadlines(p.handler.settings.current(), time.Now())
-	response, err := p.delivery.attempt(targetOf(node.Node))
-	if err != nil {
-		stage := failureStage(err)
-		visit.isUnreached = stage == upstream.NotConnected
-		switch stage {
-		case upstream.ClientGone, upstream.ClientFailed:
-			return true, p.client.gone("the client closed its side of the connection before the response")
-		case upstream.TimedOut:
-			visit.sends = cacheSendsMax
-		case upstream.NotConnected:
-		default:
-			visit.sends++
+	for _, node := range nodes {
+		visit := p.visitOf(node)
+		if visit.isDue(node) && !now.Before(visit.notBefore) && len(p.sends.open) < openMax {
+			p.sends.begin(node, visit)
 		}
-		return false, nil
 	}
-	isFirst := !slices.ContainsFunc(slices.Collect(maps.Values(p.visits)), func(other *purgeVisit) bool { return other.status != 0 })
-	visit.status = response.Head().Status
-	if isFirst && visit.status/100 == 4 && !isTaken(visit.status) {
-		p.relay(response)
-		return true, nil
+}
+
+func (v *purgeVisit) isDue(node *caches.Node) bool {
+	return node.Status != ring.StatusDown && v.status == 0 && !v.isOpen && v.sends < cacheSendsMax
+}
+
+// recordAll records a result, and all others that have arrived. If a cache refuses the purge before any has taken it, the client gets
+// that response.
+func (p *purge) recordAll(send *purgeSend) (hasResponded bool) {
+	for {
+		if response := p.sends.record(send); response != nil {
+			if hasResponded = !p.isTaken && send.visit.status/100 == 4; hasResponded {
+				p.x.relay(response)
+				return true
+			}
+			response.Close()
+		}
+		p.isTaken = p.isTaken || isTaken(send.visit.status)
+		select {
+		case send = <-p.sends.ended:
+		default:
+			return false
+		}
 	}
-	skipBody(response)
-	return false, nil
 }
 
 // isTaken reports whether a status says that a cache no longer has what is purged. Caches say with 404 or 412 that they did not have it.
 func isTaken(status int) bool { return status/100 == 2 || status == 404 || status == 412 }
 
-func skipBody(response upstream.Response) {
-	defer response.Close()
-	for read := 0; read < purgeBodyMax; {
-		piece, err := response.Next()
-		if err != nil {
-			return
-		}
-		read += len(piece)
-	}
+// purgeVerdict is how far a purge has come.
+type purgeVerdict struct {
+	api.PurgeResult
+	missed       []string // why it has not succeeded
+	isHopeless   bool     // no newer ring and no other attempt can make up for that
+	isUnfinished bool     // a node has yet to get it, or to respond
 }
 
-// sumUp returns what the nodes have done, and why some have missed the purge although they must not. mayPass says that a newer ring or
-// another attempt could make up for all of them.
-func (p *purge) sumUp(nodes []*caches.Node) (result api.PurgeResult, missed []string, mayPass bool) {
-	result, mayPass = api.PurgeResult{Nodes: map[api.NodeID]int{}, Down: []api.NodeID{}}, true
+func (p *purge) judge(nodes []*caches.Node, now time.Time) purgeVerdict {
+	verdict := purgeVerdict{Nodes: map[api.NodeID]int{}, Down: []api.NodeID{}}
+	miss := func(node *caches.Node, why string) { verdict.missed = append(verdict.missed, string(node.ID)+" "+why) }
+	var unrenewed []api.NodeID
 	for _, node := range nodes {
 		visit := p.visitOf(node)
 		isDown := node.Status == ring.StatusDown || visit.isUnreached && visit.status == 0 && node.Status == ring.StatusDraining
 		switch {
 		case isTaken(visit.status):
-			result.Nodes[node.ID] = visit.status
-		case isDown && node.Slots == 0 && !p.handler.beats.isRingCurrent():
-			missed = append(missed, fmt.Sprintf("%s was down, and no leader confirms that it still is", node.ID))
-		case isDown && node.Slots == 0:
-			result.Down = append(result.Down, node.ID)
-		case visit.status != 0 && !isDown:
-			missed, mayPass = append(missed, fmt.Sprintf("%s responded with %d", node.ID, visit.status)), false
+			verdict.Nodes[node.ID] = visit.status
+		case isDown && node.Slots > 0:
+			miss(node, "is down, and has slots")
+		case isDown && node.CacheEpoch == 0 && !p.x.handler.beats.isRingCurrent(): // below api.CacheEpochLevel, its return renews its epoch
+			miss(node, "was down, and no leader confirms that it still is")
+		case isDown && node.CacheEpoch != 0 && !p.renewed[node.ID]:
+			unrenewed = append(unrenewed, node.ID)
+			fallthrough
 		case isDown:
-			missed = append(missed, fmt.Sprintf("%s is down, and has slots", node.ID))
+			verdict.Down = append(verdict.Down, node.ID)
+		case visit.status != 0:
+			miss(node, fmt.Sprint("responded with ", visit.status))
+			verdict.isHopeless = true
 		default:
-			missed = append(missed, fmt.Sprintf("%s sent no response", node.ID))
+			miss(node, "sent no response")
+			verdict.isUnfinished = verdict.isUnfinished || !visit.isUnreached && (visit.isOpen || visit.isDue(node))
 		}
 	}
-	if len(result.Nodes)+len(missed) == 0 {
-		missed = []string{"no node is up"}
+	if len(verdict.Nodes)+len(verdict.missed) == 0 {
+		verdict.missed = []string{"no node is up"}
 	}
-	return result, missed, mayPass
+	if len(verdict.missed) == 0 && len(unrenewed) > 0 && !p.renew(unrenewed, now) {
+		verdict.missed = []string{p.obstacle}
+	}
+	return verdict
 }
 
-func describeMissed(missed []string) string {
-	const namedMax = 5
-	if more := len(missed) - namedMax; more > 0 {
-		missed = append(missed[:namedMax], fmt.Sprintf("and %d more", more))
+// renew has the leader give new epochs to the nodes that the purge passes by. It reports whether all proxies have these.
+func (p *purge) renew(nodes []api.NodeID, now time.Time) bool {
+	if now.Before(p.askAgain) || p.obstacle != "" && p.x.delivery.deadline.Sub(now) < purgeRetry {
+		return false
 	}
-	return strings.Join(missed, ", ")
+	ctx, cancel := context.WithDeadline(context.Background(), p.x.delivery.deadline)
+	defer cancel()
+	beats := p.x.handler.beats
+	response, err := beats.control.PassCaches(ctx, beats.id, api.PassedCaches{Nodes: nodes})
+	p.askAgain = time.Now().Add(max(purgeRetry, now.Sub(p.began)/4))
+	switch {
+	case err != nil && (ctx.Err() == nil || p.obstacle == ""):
+		p.obstacle = fmt.Sprintf("no leader confirms a new epoch for %s: %v", listSome(nodes), err)
+	case err != nil:
+	case len(response.Awaited) > 0:
+		p.obstacle = fmt.Sprintf("these proxies may still use what %s has stored: %s (see stead proxies)", listSome(nodes), listSome(response.Awaited))
+	default:
+		for _, id := range nodes {
+			p.renewed[id] = true
+		}
+		return true
+	}
+	return false
+}
+
+func (v purgeVerdict) problem(nodes int) *api.Problem {
+	return upstreamError(api.CodeOwnerFailed, "%d of %d nodes have taken the purge; %s", len(v.Nodes), nodes, listSome(v.missed))
+}
+
+func listSome[T ~string](items []T) string {
+	const namedMax = 5
+	var named []string
+	for _, item := range items[:min(len(items), namedMax)] {
+		named = append(named, string(item))
+	}
+	if more := len(items) - namedMax; more > 0 {
+		named = append(named, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(named, ", ")
 }
 
 func (x *exchange) respondWithPurged(result api.PurgeResult) {

@@ -67,6 +67,11 @@ func (x *exchange) sendWithRetries() *api.Problem {
 		case err != nil:
 			x.delivery.renewDeadlines(x.delivery.began)
 			problem = state.retryAfterError(err)
+		case x.delivery.asksOwnCache(response.Head()):
+			skipBody(response)
+			if problem = x.delivery.reroute(); problem == nil {
+				continue
+			}
 		case !x.route.isMisdirected(response.Head()):
 			x.relay(response)
 			return nil
@@ -99,6 +104,9 @@ func (d *delivery) attempt(to upstream.Target) (upstream.Response, error) {
 	status := 0
 	if err == nil {
 		status = response.Head().Status
+		if cache := d.route.cache.node; cache != nil {
+			cache.CountResponse()
+		}
 		d.nodeStats.clock.Learn(steadField(&response.Head().Head, api.HeaderClock), d.began)
 	} else {
 		d.countTimeout(err)

@@ -86,9 +86,17 @@ func (t *trace) endAttempt(status int, failure string, retries int) {
 	if !t.own.Sampled() {
 		return
 	}
-	attempt := &t.attempts[len(t.attempts)-1]
-	attempt.Ended, attempt.Status, attempt.Fault = time.Now(), status, failure
-	attempt.Repeats, t.retries = retries-t.retries, retries
+	t.endAttemptAt(t.lastAttempt(), status, failure)
+	t.attempts[t.lastAttempt()].Repeats, t.retries = retries-t.retries, retries
+}
+
+func (t *trace) lastAttempt() int { return len(t.attempts) - 1 }
+
+// endAttemptAt is endAttempt for one of several that run at the same time.
+func (t *trace) endAttemptAt(i, status int, failure string) {
+	if t.own.Sampled() {
+		t.attempts[i].Ended, t.attempts[i].Status, t.attempts[i].Fault = time.Now(), status, failure
+	}
 }
 
 // beginTunnel begins the span of a tunnel; nil if the request is not sampled.

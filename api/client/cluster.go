@@ -75,6 +75,13 @@ func (c *Client) ClaimAddresses(ctx context.Context, id api.ProxyID, claims api.
 	})
 }
 
+// PassCaches tells the leader which caches a purge has not reached. It fails with [api.CodeConflict] if one of them may get requests.
+func (c *Client) PassCaches(ctx context.Context, id api.ProxyID, passed api.PassedCaches) (api.PassedCachesResponse, error) {
+	req := post("renew the epochs of caches", "/v1/proxies/"+url.PathEscape(string(id))+"/purges", passed)
+	req.once = true
+	return call[api.PassedCachesResponse](ctx, c, req)
+}
+
 // ProxyBeat reports to the control plane that a proxy is running. Like Beat, it tries each member once.
 func (c *Client) ProxyBeat(ctx context.Context, id api.ProxyID, beat api.ProxyBeat) (api.ProxyBeatResponse, error) {
 	beaten, err := call[api.ProxyBeatResponse](ctx, c, request{

@@ -32,7 +32,7 @@ func wireNodes(nodes []Node) []api.RingNode {
 
 // wireNode returns a node in its JSON form. For an unused index, only the index is set.
 func wireNode(index NodeIndex, node Node) api.RingNode {
-	wire := api.RingNode{Index: int(index), ID: node.ID, Address: node.Address}
+	wire := api.RingNode{Index: int(index), ID: node.ID, Address: node.Address, CacheEpoch: node.CacheEpoch}
 	if node.ID != "" {
 		wire.Status = node.Status.String()
 	}
@@ -143,7 +143,7 @@ func readNode(wire api.RingNode) (NodeIndex, Node, error) {
 	}
 	for status, name := range statusNames {
 		if name == wire.Status {
-			return index, Node{ID: wire.ID, Address: wire.Address, Status: status}, nil
+			return index, Node{ID: wire.ID, Address: wire.Address, Status: status, CacheEpoch: wire.CacheEpoch}, nil
 		}
 	}
 	return NoNode, Node{}, invalid("node %d: status %q is not known", index, api.Truncate(wire.Status))

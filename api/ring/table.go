@@ -55,6 +55,8 @@ type Node struct {
 	ID      api.NodeID
 	Address string
 	Status  Status
+	// CacheEpoch is as in [api.RingNode]. It is no part of the table's binary form.
+	CacheEpoch Epoch `json:",omitempty"`
 }
 
 // Table is one version of the ring: the nodes of each slot. A table in a [View] must not be modified, so that it can be read

@@ -14,13 +14,19 @@ import (
 //
 //	magic    "SRV1"
 //	length   u32, of the settings
-//	settings JSON; unknown fields are ignored
+//	settings JSON, see viewHead; unknown fields are ignored
 //	table    its binary form
 //	checksum 32 bytes, SHA-256 of everything before
 const (
 	viewMagic       = "SRV1"
-	settingsSizeMax = 64 << 10
+	settingsSizeMax = 2 << 20
 )
+
+// viewHead is the JSON in the binary form.
+type viewHead struct {
+	api.Settings
+	CacheEpochs []Epoch `json:"cache_epochs,omitempty"` // by NodeIndex, up to the last node that has one
+}
 
 // View is a version of the ring together with the cluster's settings. It is immutable and safe for concurrent use. Create it
 // with [NewView], [DecodeView] or [ViewFromJSON].
@@ -75,7 +81,13 @@ func (v *View) Locate(key []byte) (slot Slot, epoch Epoch, primary Node, ok bool
 
 // Encode returns the binary form of the view.
 func (v *View) Encode() []byte {
-	settings, err := json.Marshal(v.Settings)
+	head := viewHead{Settings: v.Settings}
+	for i, node := range v.Table.Nodes {
+		if node.CacheEpoch != 0 {
+			head.CacheEpochs = append(append(head.CacheEpochs, make([]Epoch, i-len(head.CacheEpochs))...), node.CacheEpoch)
+		}
+	}
+	settings, err := json.Marshal(head)
 	if err != nil {
 		panic("cannot encode settings: " + err.Error()) // impossible: they consist of strings and numbers
 	}
@@ -114,13 +126,18 @@ func decodeView(raw []byte) (*View, error) {
 	if sum := sha256.Sum256(raw[:end]); !bytes.Equal(sum[:], raw[end:]) {
 		return nil, invalid("its checksum does not match; it is truncated or altered")
 	}
-	var settings api.Settings
-	if err := json.Unmarshal(text, &settings); err != nil {
+	var head viewHead
+	if err := json.Unmarshal(text, &head); err != nil {
 		return nil, invalid("settings: %v", err)
 	}
 	table, err := decodeTable(in.rest[:len(in.rest)-sha256.Size])
 	if err != nil {
 		return nil, fmt.Errorf("table: %w", err)
 	}
-	return newView(settings, table)
+	for i, epoch := range head.CacheEpochs {
+		if i < len(table.Nodes) && table.Nodes[i].ID != "" {
+			table.Nodes[i].CacheEpoch = epoch
+		}
+	}
+	return newView(head.Settings, table)
 }

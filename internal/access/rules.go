@@ -35,19 +35,20 @@ var (
 // Exceptions are the requests that do not follow the general rule (see RuleOf), by method and path. If the path does not say which
 // node, proxy or member the request is about, the handler calls CheckSelf.
 var Exceptions = map[string]Rule{
-	"GET /v1/ring":               {Roles: allRoles},
-	"GET /v1/whoami":             {Roles: allRoles},
-	"POST /v1/nodes":             {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/nodes/{id}/beat":   {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/nodes/{id}/report": {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/nodes/{id}/slots":  {Roles: operators, Self: transport.RoleNode},
-	"GET /v1/snapshot":           {Roles: operators}, // it holds the hash key
-	"POST /v1/nodes/{id}/drain":  {Roles: operators, Self: transport.RoleNode},
-	"DELETE /v1/nodes/{id}":      {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/ring/explain":      {Roles: readers},           // it changes nothing
-	"POST /v1/slots/cas":         {Self: transport.RoleNode}, // only the slot's primary decides on its configuration
-	"POST /v1/proxies/{id}/beat": {Roles: operators, Self: transport.RoleProxy},
-	"POST /v1/peers":             {Self: transport.RoleMember},
+	"GET /v1/ring":                 {Roles: allRoles},
+	"GET /v1/whoami":               {Roles: allRoles},
+	"POST /v1/nodes":               {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/beat":     {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/report":   {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/slots":    {Roles: operators, Self: transport.RoleNode},
+	"GET /v1/snapshot":             {Roles: operators}, // it holds the hash key
+	"POST /v1/nodes/{id}/drain":    {Roles: operators, Self: transport.RoleNode},
+	"DELETE /v1/nodes/{id}":        {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/ring/explain":        {Roles: readers},           // it changes nothing
+	"POST /v1/slots/cas":           {Self: transport.RoleNode}, // only the slot's primary decides on its configuration
+	"POST /v1/proxies/{id}/beat":   {Roles: operators, Self: transport.RoleProxy},
+	"POST /v1/proxies/{id}/purges": {Roles: operators, Self: transport.RoleProxy},
+	"POST /v1/peers":               {Self: transport.RoleMember},
 
 	"POST /v1/leader/check": {Roles: readers}, // the doctor sends it
 

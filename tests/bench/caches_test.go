@@ -16,6 +16,8 @@ var cacheRounds = flag.Int("cache-rounds", 1, "how often TestCaches runs each si
 const (
 	// coldRequests is the number of requests that show the load and the hits.
 	coldRequests = 100_000
+	// rolledRequests is the number of those that show the hits after all caches have restarted with their disks.
+	rolledRequests = 10_000
 	// cacheOutage is how long a killed cache stays down: longer than any side takes to notice.
 	cacheOutage = 5 * time.Second
 	// placedKeys is the number of keys whose node is compared after a return.
@@ -33,6 +35,7 @@ const (
 	rowMoved    = "keys on another node after a return, of 2,000"
 	rowBusiest  = "busiest node / mean"
 	rowHits     = "hit ratio, %"
+	rowRolled   = "after a rolling restart, %"
 	rowCPU      = "CPU for a request, µs"
 )
 
@@ -42,7 +45,7 @@ var cacheRows = []struct {
 	quantile      float64
 }{
 	{rowKill, "%.0f", 1}, {rowRestarts, "%.0f", 1}, {rowDeaths, "%.0f", 1}, {rowNoQuorum, "%.0f", 1}, {rowMoved, "%.0f", 1},
-	{rowBusiest, "%.2f", 1}, {rowHits, "%.1f", 0.5}, {rowCPU, "%.0f", 0.5},
+	{rowBusiest, "%.2f", 1}, {rowHits, "%.1f", 0.5}, {rowRolled, "%.1f", 0.5}, {rowCPU, "%.0f", 0.5},
 }
 
 // TestCaches runs unchanged nginx caches behind Stead and behind HAProxy, in turns. Each side gets empty caches, and the same requests.
@@ -81,6 +84,12 @@ func measureCaches(t *testing.T, side cacheSide, count int) cacheResult {
 		rowHits:    100 * float64(cold.hits) / coldRequests,
 		rowCPU:     float64((cpuOf(t, front.proxy.PID()) - cpuBefore).Microseconds()) / coldRequests,
 	}
+
+	for third := range slices.Chunk(caches, (count+2)/3) {
+		killForAWhile(third)
+		awaitAll()
+	}
+	result[rowRolled] = 100 * float64(clients.send(rolledRequests).hits) / rolledRequests
 
 	placed := clients.locate(placedKeys)
 	during := func(row string, fault func()) {

@@ -134,6 +134,7 @@ http {
       proxy_http_version 1.1;
       proxy_set_header Connection "";
       proxy_cache pages;
+      proxy_cache_key "$http_stead_cache_epoch $request_uri";
       proxy_cache_valid 1h;
       add_header X-Cache $upstream_cache_status;
       add_header X-Node %s;

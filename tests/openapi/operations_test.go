@@ -19,6 +19,7 @@ type operation struct {
 	data      string        // media type of a body that is not JSON
 	managed   bool          // the requests need a cluster with replicas: 9-9 in a body is n1's session; in a path, CHANGE is the newest change, STRANDED a slot that no node serves, VERSION the ring's version and CURSOR that of the slots
 	proxy     bool          // the requests need a cluster with a running proxy
+	caches    bool          // the requests need a cluster of caches
 	open      bool          // unknown fields in the body are ignored
 	node      nodeResponses // the requests need a node that serves all slots, and responds so
 	responses responses

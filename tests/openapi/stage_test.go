@@ -19,12 +19,15 @@ const (
 	stageManaged
 	stageProxied
 	stageWithNode
+	stageCaches
 )
 
 func (o operation) stageKind() stageKind {
 	switch {
 	case o.managed:
 		return stageManaged
+	case o.caches:
+		return stageCaches
 	case o.proxy:
 		return stageProxied
 	case o.node != nil:
@@ -47,6 +50,10 @@ func startStage(t *testing.T, kind stageKind) (s stage) {
 	switch kind {
 	case stagePlain:
 		s.member = start(t)
+	case stageCaches:
+		s.member = start(t)
+		s.await("/v1/cluster", func(status int, _ []byte) bool { return status == http.StatusOK })
+		s.send(http.MethodPatch, apiRequest{path: "/v1/cluster", body: `{"cache":true}`})
 	case stageManaged:
 		s.member, s.session = startManaged(t)
 	case stageProxied:

@@ -73,6 +73,7 @@ func (s *Server) attachGroups(config Config) {
 		nodes, history, plans, proxies, hosts, lives, cluster, s.overviews, s.auth,
 		&feedRoutes{replica: control.Replica, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
 		&sourceRoutes{replica: control.Replica, beats: control.Beats, commands: commands},
+		&purgeRoutes{replica: control.Replica, beats: control.Beats, commands: commands},
 		&locateRoutes{replica: control.Replica}, &pastRoutes{replica: control.Replica},
 		&slotRoutes{replica: control.Replica, links: control.Links, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control.Replica, commands: commands, informed: informed, owners: owners, logger: logger},

@@ -1,10 +1,10 @@
 // Package caches chooses a node for each request in a cluster of caches, where any node can serve any key and the ring only says which
 // one is best.
 //
-// A request goes to its slot's primary, with three exceptions: the primary has failed, it is swamped, or the key is hot. Then the request
-// goes further down the slot's order, which is the one by which the members lend slots, so the same few nodes get a key whichever proxy
-// chooses. Each proxy decides by its own requests, and needs no leader. The package sends nothing. Its invariant: it chooses only nodes that
-// have slots and are not down.
+// A request goes to its slot's primary, with three exceptions: the primary has failed or hangs, it is swamped, or the key is hot. Then the
+// request goes further down the slot's order, which is the one by which the members lend slots, so the same few nodes get a key whichever
+// proxy chooses. Each proxy decides by its own requests, and needs no leader. The package sends nothing. Its invariant: it chooses only nodes
+// that have slots and are not down.
 package caches
 
 import (
@@ -20,9 +20,10 @@ import (
 
 // Chooser has what a proxy knows about the keys and the load of caches. The zero value is ready to use.
 //
-// A key is hot if it has more than a twentieth of one cache's share of the requests, and at least about one request a second. Only its
-// GET and HEAD requests are spread. A cache is swamped if it has had 16 or more requests in progress for 0.2 s, and four times as many as
-// the others.
+// A key is hot if it has more than a twentieth of one cache's share of the requests. It gets only so many copies that each has 10 to 20
+// of this proxy's requests a second. Only its GET and HEAD requests are spread. A cache is swamped if it has had 16 or more requests in
+// progress for 0.2 s, and four times as many as the others. Without a leader, it hangs once it has left all requests and a ping
+// without a response for a second.
 type Chooser struct {
 	hot hotKeys
 
@@ -45,7 +46,7 @@ type Tier struct {
 type Node struct {
 	ring.Node
 	Slots int
-	// Epoch is the value of api.HeaderCacheEpoch: the lowest epoch of its slots, or the last one that it had.
+	// Epoch is the value of api.HeaderCacheEpoch. Below api.CacheEpochLevel, it is the lowest epoch of its slots, or the last one that it had.
 	Epoch api.Epoch
 
 	contender ring.Contender
@@ -95,6 +96,9 @@ func newTier(view *ring.View, last *Tier, hot *hotKeys) *Tier {
 		}
 	}
 	for i, node := range t.nodes {
+		if node != nil && node.CacheEpoch != 0 {
+			node.Epoch = node.CacheEpoch
+		}
 		if node != nil && node.Slots > 0 && node.Status != ring.StatusDown && node.Status != ring.StatusDraining {
 			node.contender = ring.NewContender(ring.NodeIndex(i), node.ID, node.Slots)
 			node.standIns = sync.OnceValue(func() map[api.Slot]ring.NodeIndex { return t.lend(node) })
@@ -131,9 +135,7 @@ func (t *Tier) Nodes(slot api.Slot) (nodes []*Node) {
 func (t *Tier) Serving() int { return len(t.serving) }
 
 // Copies counts a read of a key, by its hash, and returns over how many nodes the reads of that key are spread.
-func (t *Tier) Copies(hash uint64, now time.Time) int {
-	return 1 + int(spreadFactor*t.hot.count(hash, now)*float64(len(t.serving)))
-}
+func (t *Tier) Copies(hash uint64, now time.Time) int { return t.hot.copies(hash, len(t.serving), now) }
 
 // Choose returns the node for a request of a slot, among as many as Copies has returned if that is possible. It returns nil if every node
 // has failed.
@@ -141,7 +143,7 @@ func (t *Tier) Choose(slot api.Slot, copies int, failed []api.NodeID, now time.T
 	mayTry := func(node *Node) bool {
 		return node != nil && node.Status != ring.StatusDown && !slices.Contains(failed, node.ID)
 	}
-	isFree := func(node *Node) bool { return mayTry(node) && !t.isSwamped(node, now) }
+	isFree := func(node *Node) bool { return mayTry(node) && !node.load.hangs.Load() && !t.isSwamped(node, now) }
 	if primary := t.Primary(slot); copies == 1 && isFree(primary) {
 		return primary
 	}

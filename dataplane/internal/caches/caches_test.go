@@ -85,9 +85,19 @@ func TestRareAndFormerKeysAreNotHot(t *testing.T) {
 			t.Errorf("with a read every %v, the only key has %d copies", pause, copies)
 		}
 	}
-	f(100, 1500*time.Millisecond, false)
-	f(100, time.Millisecond, true)
+	f(1000, 100*time.Millisecond, false)
+	f(1000, time.Millisecond, true)
 	f(1, 2*periodLength, false)
+}
+
+// TestOthersMakeNoKeyHot: among so many caches, a hot key has a smaller share than the error of the sketch.
+func TestOthersMakeNoKeyHot(t *testing.T) {
+	tier, random := new(Chooser).Tier(viewOf(t, 1, slices.Repeat([]int{1}, 1000)...)), rand.New(rand.NewPCG(1, 2))
+	for range 4 * readsPerCopy * rowLength {
+		if copies := tier.Copies(random.Uint64(), clockStart); copies > 1 {
+			t.Fatalf("a key with one read has %d copies", copies)
+		}
+	}
 }
 
 func TestOnlyALastingBacklogSwamps(t *testing.T) {
@@ -129,4 +139,7 @@ func TestEpochOfANode(t *testing.T) {
 	f(viewOf(t, 5, 0, 1), 3) // it gets purges while it is drained
 	f(viewOf(t, 6, 1, 1), 6)
 	f(borrowing, 6) // of a request that has an older ring
+	own := viewOf(t, 7, 1, 1)
+	own.Table.Nodes[0].CacheEpoch = 2
+	f(own, 2)
 }

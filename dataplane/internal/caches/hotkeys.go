@@ -11,9 +11,9 @@ const (
 	spreadFactor = 20
 	// periodLength is the time for which one sketch counts. A share is that of the present period and the one before.
 	periodLength = 5 * time.Second
-	// readsMin is how many reads a key needs in those two periods to be hot at all: one or two a second.
-	readsMin = 10
-	// rowLength is the number of counters in each row of a sketch. A key's share is too high by about 1/rowLength.
+	// readsPerCopy is how many reads each copy of a key must get in those two periods: 10 to 20 a second. Each copy costs a fetch.
+	readsPerCopy = 100
+	// rowLength is the number of counters in each row of a sketch. Other keys add about 1/rowLength of all reads to those of a key.
 	rowLength = 1 << 14
 )
 
@@ -33,17 +33,17 @@ type sketch struct {
 	rows  [2][rowLength]atomic.Uint32
 }
 
-// count counts a read of a key, and returns the key's share of all reads, or 0 if it has too few. Clients do not know the hash key,
-// so they cannot make one key count for another.
-func (h *hotKeys) count(hash uint64, now time.Time) float64 {
+// copies counts a read of a key, and returns over how many nodes the key is spread. Clients do not know the hash key, so they cannot make
+// one key count for another.
+func (h *hotKeys) copies(hash uint64, nodes int, now time.Time) int {
 	p := h.periodAt(now)
 	i, j := hash%rowLength, hash/rowLength%rowLength
-	reads := min(p.present.rows[0][i].Add(1)+p.former.rows[0][i].Load(), p.present.rows[1][j].Add(1)+p.former.rows[1][j].Load())
+	reads := uint64(min(p.present.rows[0][i].Add(1)+p.former.rows[0][i].Load(), p.present.rows[1][j].Add(1)+p.former.rows[1][j].Load()))
 	total := p.present.total.Add(1) + p.former.total.Load()
-	if reads < readsMin {
-		return 0
+	if reads -= min(reads, 2*total/rowLength); reads < 2*readsPerCopy {
+		return 1
 	}
-	return float64(reads) / float64(total)
+	return int(min(reads/readsPerCopy, 1+spreadFactor*reads*uint64(nodes)/total))
 }
 
 func (h *hotKeys) periodAt(now time.Time) *period {

@@ -23,6 +23,9 @@ type load struct {
 	all       *atomic.Int64 // the same for all nodes
 	overSince atomic.Int64  // since when waiting is near the bound or above it, after clockStart; 0: it is not
 
+	responses atomic.Uint64
+	hangs     atomic.Bool
+
 	requests atomic.Uint64 // halved each second
 	second   atomic.Int64  // at which they were halved last, after clockStart
 }
@@ -40,6 +43,30 @@ func (n *Node) End() {
 	n.load.waiting.Add(-1)
 	n.load.all.Add(-1)
 }
+
+// CountResponse records that the node has responded, so it does not hang.
+func (n *Node) CountResponse() {
+	n.load.responses.Add(1)
+	n.ClearHanging()
+}
+
+// Progress returns how often the node has responded, and whether requests wait for it.
+func (n *Node) Progress() (responses uint64, isAwaited bool) {
+	return n.load.responses.Load(), n.load.waiting.Load() > 0
+}
+
+// MarkHanging lets other nodes get the node's requests until its next response.
+func (n *Node) MarkHanging() { n.load.hangs.Store(true) }
+
+// ClearHanging undoes MarkHanging.
+func (n *Node) ClearHanging() {
+	if n.Hangs() {
+		n.load.hangs.Store(false)
+	}
+}
+
+// Hangs reports whether MarkHanging holds.
+func (n *Node) Hangs() bool { return n.load.hangs.Load() }
 
 // recent returns about the number of requests in the last two seconds.
 func (l *load) recent(now time.Time) uint64 {

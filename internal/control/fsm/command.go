@@ -91,6 +91,7 @@ var commands = []commandSpec{
 	76: spec[ringstate.MarkCutOff](),
 	77: spec[ringstate.RecordProxyCuts](),
 	78: spec[ringstate.Reading](),
+	79: spec[ringstate.RenewCaches](),
 }
 
 // commandSpec describes a type of command.

@@ -116,6 +116,7 @@ func goldenCommands() map[byte]Command {
 		57: ringstate.MarkSteady{Nodes: []api.NodeID{"n1"}},
 		76: ringstate.MarkCutOff{CutOff: map[api.NodeID]string{"n1": "2 of 2 proxies cannot connect to it"}, Reconnected: []api.NodeID{"n2"}},
 		77: ringstate.RecordProxyCuts{CutOff: map[api.ProxyID]string{"p1": "it cannot connect to 3 of 3 nodes"}, Reconnected: []api.ProxyID{"p2"}},
+		79: ringstate.RenewCaches{Nodes: []api.NodeID{"n1", "n2"}},
 		78: ringstate.Reading{Source: "dns:web:80", IsSample: true, Steps: []api.SourceStep{
 			{Action: api.SourceAdd, Node: "a", Registration: &api.Registration{ID: "a", Address: "a:80", Lease: api.LeaseNone}}, {Action: api.SourceEnd, Node: "b"},
 		}},

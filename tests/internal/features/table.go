@@ -43,7 +43,7 @@ var features = map[string]feature{
 	},
 	"caches": {
 		always: "CacheKilled Purges",
-		files:  "caches cachepurge",
+		files:  "caches cachepurge cacheepochs",
 		source: "dataplane/internal/caches docs/caches",
 	},
 	"TCP": {

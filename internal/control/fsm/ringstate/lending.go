@@ -150,7 +150,7 @@ func (e *nodeEditor) updateAway() {
 }
 
 // nextEpoch returns the epoch of a slot that moves. In a cluster of caches, it is at least the number of the new ring version. So the lowest
-// epoch of a node's slots is a new one whenever the node has had no slot in between: see api.HeaderCacheEpoch.
+// epoch of a node's slots is a new one whenever the node has had no slot in between. Below api.CacheEpochLevel, caches get that one.
 func (e *slotEditor) nextEpoch(slot Slot) ring.Epoch {
 	if !e.state.info.Settings.Cache {
 		return slot.Epoch + 1

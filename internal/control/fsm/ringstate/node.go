@@ -42,6 +42,10 @@ type Node struct {
 	Awaited bool `json:",omitempty"`
 	// Maintenance is the end of the last maintenance by the state's clock, in milliseconds. 0: there was none.
 	Maintenance int64 `json:",omitempty"`
+	// CacheEpoch is the node's api.HeaderCacheEpoch. RenewedAt is the number of the ring version that has brought it, until the node holds a slot.
+	// See cacheepochs.go.
+	CacheEpoch ring.Epoch `json:",omitempty"`
+	RenewedAt  uint64     `json:",omitempty"`
 	// Mark is the highest mark that the node's store has reported, see Marks.
 	Mark uint64 `json:",omitempty"`
 }
@@ -59,7 +63,7 @@ func (n *Node) ringNode() ring.Node {
 	if n == nil {
 		return ring.Node{}
 	}
-	return ring.Node{ID: n.Registration.ID, Address: n.Registration.Address, Status: n.ringStatus()}
+	return ring.Node{ID: n.Registration.ID, Address: n.Registration.Address, Status: n.ringStatus(), CacheEpoch: n.CacheEpoch}
 }
 
 func (n *Node) ringStatus() ring.Status {

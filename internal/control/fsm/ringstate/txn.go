@@ -76,6 +76,7 @@ func (t *Txn) Found() {
 func (t *Txn) Settle() {
 	t.planAfterRecovery()
 	t.SettlePreview()
+	t.settleCacheEpochs()
 	t.creditMoves()
 }
 
@@ -115,7 +116,11 @@ type ledgerRing View
 
 func (r *ledgerRing) Table() *ring.Table { return View(*r).Table() }
 
-func (r *ledgerRing) Entry(index ring.NodeIndex) ring.Node { return r.Nodes.At(index).ringNode() }
+func (r *ledgerRing) Entry(index ring.NodeIndex) ring.Node {
+	node := r.Nodes.At(index).ringNode()
+	node.CacheEpoch = 0 // the ledger keeps no epochs
+	return node
+}
 
 func (r *ledgerRing) Primary(number ring.Slot) (ring.NodeIndex, api.ChangeID) {
 	slot := r.Slots.At(number)
