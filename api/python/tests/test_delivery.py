@@ -96,6 +96,12 @@ class TestDelivery(unittest.TestCase):
                 self.assertEqual([(step.base, step.headers.get("Stead-Epoch")) for step in self.sent],
                                  [({"n1": TO_N1, "n2": TO_N2}[each["node"]], each.get("epoch")) for each in case["attempts"]])
 
+    def test_node_without_tls(self) -> None:
+        self.cluster.scheme = "https"
+        for prefix, scheme in ("", "https"), ("http://", "http"), ("http+h2c://", "http"):
+            self.use(make_ring([N1._replace(address=prefix + N1.address)]))
+            self.assertEqual(self.deliver(OK), ([f"{scheme}://{N1.address}"], 200))
+
     def test_headers(self) -> None:
         self.assertEqual(self.deliver(OK, headers={"X-Key": "b /ö"}), ([TO_N1], 200))
         self.assertEqual(self.sent[0].headers, {"Stead-Cluster": "0123456789abcdef0123456789abcdef", "Stead-Node": "n1", "Stead-Epoch": "5",

@@ -2,6 +2,7 @@
 const assert = require('node:assert/strict')
 const { execFile } = require('node:child_process')
 const { mkdtemp, rm, writeFile } = require('node:fs/promises')
+const http = require('node:http')
 const https = require('node:https')
 const { tmpdir } = require('node:os')
 const { join } = require('node:path')
@@ -51,6 +52,21 @@ test('both ends have certificates of the cluster', async (t) => {
   const { code, detail } = await open(authority, 'stead-node', 'stead-node')
   assert.equal(code, 'no_ring')
   assert.match(detail, /stead-node x1 instead of stead-member/)
+})
+
+test('a node has no TLS only if its address says so', async (t) => {
+  const authority = newAuthority()
+  const server = http.createServer((_, response) => response.end('{"name":"plain"}'))
+  t.after(() => server.closeAllConnections())
+  const address = await listen(t, server)
+  const open = async (/** @type {string} */ n1) => {
+    const members = [await serve(t, authority, 'stead-member', new Member(ringOf({ nodes: { n1 } })).handler)]
+    const fetch = await createFetch({ members, ca: authority.ca, ...authority.issue({ O: 'stead-client', CN: 'shop' }) })
+    t.after(() => fetch.close())
+    return (await fetch('http://shop/', acme)).json()
+  }
+  assert.equal((await open(`http://${address}`)).name, 'plain')
+  assert.equal((await open(address)).code, 'owner_down')
 })
 
 test('a proxy has a certificate for its name', async (t) => {
