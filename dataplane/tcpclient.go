@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/tlshello"
+	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/proxyproto"
 )
 
@@ -93,6 +94,7 @@ func (c *tcpClient) tell(problem *api.Problem) {
 		alert = tlshello.DecodeError
 	}
 	_, _ = c.conn.Write(alert.Record())
+	socket.DeliverOnClose(c.conn)
 }
 
 // takeForNode returns the first bytes that the node gets, and does not keep them.

@@ -31,7 +31,8 @@ const (
 //   - TCPKeyClientIP also suits STARTTLS, and servers that speak first. With it, an address other than loopback needs --insecure-clients.
 //   - If a node refuses connections, the client waits for up to 3 s for that node or the slot's next one. In a cluster of caches, it gets
 //     another node at once.
-//   - Each side can close its direction, and go on reading. If one side resets the connection, the proxy resets the other side.
+//   - Each side can close its direction, and go on reading. If one side resets the connection, the proxy resets the other side. If the
+//     proxy itself ends a connection, it resets both, except a side that has already got the other one's end.
 //   - A connection counts towards Config.Connections and Config.ConnectionsPerAddress. A proxy that stops, or is replaced by SIGUSR2,
 //     keeps it for up to --stop-timeout.
 //   - Health checks have no PROXY header.

@@ -3,9 +3,11 @@ package dataplane
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -61,13 +63,40 @@ func holderOf(view *ring.View, key string) string {
 // dialTCP connects from 127.0.0.host.
 func dialTCP(t *testing.T, proxy *Proxy, host int) *net.TCPConn {
 	t.Helper()
-	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(fmt.Sprint("127.0.0.", host))}}).Dial("tcp", proxy.TCPAddr())
+	conn, err := dialerOn(host).Dial("tcp", proxy.TCPAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	return conn.(*net.TCPConn)
+}
+
+func dialerOn(host int) *net.Dialer {
+	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(fmt.Sprint("127.0.0.", host))}}
+}
+
+// expectReset reads to the end, which must be a reset.
+func expectReset(t *testing.T, conn net.Conn) {
+	t.Helper()
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
+	if rest, err := io.ReadAll(conn); !errors.Is(err, syscall.ECONNRESET) {
+		t.Fatalf("received %q, %v, want a reset", rest, err)
+	}
+}
+
+// expectResetFrom connects from 127.0.0.host. The reset may arrive before the dial has returned.
+func expectResetFrom(t *testing.T, proxy *Proxy, host int) {
+	t.Helper()
+	conn, err := dialerOn(host).Dial("tcp", proxy.TCPAddr())
+	if errors.Is(err, syscall.ECONNRESET) {
+		return
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	expectReset(t, conn)
 }
 
 func asClientOf(name string, conn net.Conn) *tls.Conn {

@@ -87,7 +87,11 @@ func TestTCPOddHellos(t *testing.T) {
 		conn := dialTCP(t, at, 1)
 		send(t, conn, sent)
 		expect(t, conn, string(want))
-		expectEnd(t, conn)
+		if want == nil {
+			expectReset(t, conn)
+		} else {
+			expectEnd(t, conn)
+		}
 		metric(t, at, fmt.Sprintf("stead_proxy_tcp_connections_total{problem=%q} 1", problem))
 	}
 	f(proxy, "PING\r\n", nil, api.CodeBadRequest)

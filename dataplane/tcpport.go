@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/routing"
 )
 
@@ -63,6 +64,7 @@ func (p *tcpPort) serve(conn net.Conn, refusal error) {
 	if refusal == io.EOF {
 		return // a balancer has checked that the port is open
 	}
+	socket.ResetOnClose(conn) // a client that gets no node must not take the end for an empty response
 	if refusal != nil {
 		c.refuse(openingProblem(refusal))
 		return

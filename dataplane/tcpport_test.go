@@ -10,7 +10,6 @@ import (
 	"net"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -44,7 +43,7 @@ func TestTCPOnMove(t *testing.T) {
 		if policy == OnMoveHold {
 			expectEcho(t, conn)
 		} else {
-			expectEnd(t, conn)
+			expectReset(t, conn)
 		}
 	}
 }
@@ -55,7 +54,7 @@ func TestTCPNodeGetsAnotherAddress(t *testing.T) {
 	proxy, control := start(t, ringOf(t, 1, 1, startGreeter(t, "n1")), patient, byClientIP)
 	conn := openTCP(t, proxy, "n1")
 	control.publish(ringOf(t, 2, 1, up("n1", startGreeter(t, "n2").Address)))
-	expectEnd(t, conn)
+	expectReset(t, conn)
 	expectEcho(t, openTCP(t, proxy, "n2"))
 }
 
@@ -78,7 +77,7 @@ func TestTCPWaitsForItsNode(t *testing.T) {
 	})
 
 	proxy, _ := start(t, ringOf(t, 1, 1, gone), byClientIP, func(c *Config) { c.Deadline = quiet })
-	expectEnd(t, dialTCP(t, proxy, 1))
+	expectResetFrom(t, proxy, 1)
 	metric(t, proxy, `stead_proxy_tcp_connections_total{problem="owner_down"} 1`)
 }
 
@@ -100,7 +99,8 @@ func TestTCPAtDownNode(t *testing.T) {
 		_, _ = io.Copy(io.MultiWriter(&all, conn), conn)
 		n.record(received{raw: all.String()})
 	})
-	proxy, control := start(t, ringOf(t, 1, 1, up("n1", node.address())), patient, byClientIP)
+	visibly := func(c *Config) { c.Security.Dialer = new(net.Dialer) } // otherwise the ping does not even reach the server
+	proxy, control := start(t, ringOf(t, 1, 1, up("n1", node.address())), patient, byClientIP, visibly)
 	conn := openTCP(t, proxy, "n1")
 	control.publish(ringOf(t, 2, 1, ring.Node{ID: "n1", Address: node.address(), Status: ring.StatusDown}))
 	wait.For(t, "a ping", func() bool { return len(node.requests) > 0 })
@@ -114,16 +114,16 @@ func TestTCPLimits(t *testing.T) {
 	t.Parallel()
 	proxy, _ := start(t, ringOf(t, 1, 1, startGreeter(t, "n1")), patient, byClientIP, func(c *Config) { c.Connections, c.ConnectionsPerAddress = 2, 1 })
 	first := openTCP(t, proxy, "n1")
-	expectEnd(t, dialTCP(t, proxy, 1))
+	expectResetFrom(t, proxy, 1)
 	wait.For(t, "one client", func() bool { return proxy.server.Clients() == 1 })
 	expect(t, dialTCP(t, proxy, 2), "n1")
-	expectEnd(t, dialTCP(t, proxy, 3))
+	expectResetFrom(t, proxy, 3)
 	metric(t, proxy, `stead_proxy_tcp_connections_total{problem="too_many_connections"} 2`)
 	expect(t, dial(t, proxy), "HTTP/1.1 503")
 	expectEcho(t, first)
 
 	impatient, _ := start(t, ringOf(t, 1, 1, startGreeter(t, "n1")), byClientIP, func(c *Config) { c.TunnelIdle = expiring })
-	expectEnd(t, openTCP(t, impatient, "n1"))
+	expectResetFrom(t, impatient, 1)
 }
 
 // TestTCPBulk sends data in both directions at once.
@@ -169,9 +169,7 @@ func TestTCPEnds(t *testing.T) {
 		expect(t, other, "a part")
 		_ = failing.SetLinger(0)
 		_ = failing.Close()
-		if _, err := other.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-			t.Errorf("after a reset, the other side reads %v", err)
-		}
+		expectReset(t, other)
 	}
 	f(dialTCP(t, proxy, 1), <-accepted)
 	client = dialTCP(t, proxy, 1)
@@ -193,7 +191,7 @@ func TestTCPDrain(t *testing.T) {
 	expect(t, conn, "n1")
 	expectEcho(t, conn)
 	abort()
-	_, _ = io.Copy(io.Discard, conn)
+	expectReset(t, late)
 	if err := <-closed; !errors.Is(err, context.Canceled) {
 		t.Errorf("Close returned %v", err)
 	}
@@ -221,7 +219,7 @@ func TestTCPGracefulRestart(t *testing.T) {
 	expectEcho(t, kept)
 
 	control.publish(ringOf(t, 2, 2, n2))
-	expectEnd(t, kept)
+	expectReset(t, kept)
 	_ = kept.Close()
 	if err := <-closed; err != nil {
 		t.Error(err)

@@ -7,6 +7,7 @@
 // not own the handshake, and does not decide when a tunnel ends. Its invariants:
 //
 //   - Bytes arrive in order, or not at all.
+//   - With the protocol TCP, a side reads an orderly end only after all that the other side has sent before its own.
 //   - Each direction has at most one buffer or pipe. Over plain TCP, an idle direction has neither.
 //   - After Run has returned nothing more reaches the node.
 package tunnel

@@ -24,6 +24,7 @@ type stream struct {
 
 	writeDeadline time.Time
 	sent          int64
+	isWhole       bool // the other side has closed its direction, and all that it sent was written to Conn
 }
 
 func newStream(endpoint Endpoint) stream {
@@ -66,6 +67,13 @@ func (s *stream) write(data []byte) (n int, err error) {
 	}
 	s.count(n)
 	return n, err
+}
+
+// deliverIfWhole lets the kernel deliver the rest after Close, unless that rest is only a part of what the other side has to say.
+func (s *stream) deliverIfWhole() {
+	if s.isWhole {
+		socket.DeliverOnClose(s.Conn)
+	}
 }
 
 // count counts bytes that were written.

@@ -66,7 +66,7 @@ type Tunnel struct {
 	client, node stream
 	frames       *frameTracker // of what is sent to the client; nil: the protocol is not WebSocket
 	pipes        *socket.PipePool
-	passesResets bool
+	passesResets bool        // a side reads an orderly end only if the other side has sent one
 	isBroken     atomic.Bool // a connection has failed, and the other one is reset
 
 	mu     sync.Mutex
@@ -85,6 +85,10 @@ func New(config Config) *Tunnel {
 	t.heard = t.last
 	if strings.EqualFold(config.Protocol, WebSocket) {
 		t.frames = &frameTracker{}
+	}
+	if t.passesResets { // from the start, so that it also holds if the owner closes a connection, or the process is killed
+		socket.ResetOnClose(t.client.Conn)
+		socket.ResetOnClose(t.node.Conn)
 	}
 	return t
 }
@@ -124,9 +128,9 @@ func (t *Tunnel) Run() CloseReason {
 	}()
 	t.copyToClient()
 	<-up
-	if t.isBroken.Load() {
-		socket.ResetOnClose(t.client.Conn)
-		socket.ResetOnClose(t.node.Conn)
+	if t.passesResets && !t.isBroken.Load() {
+		t.client.deliverIfWhole()
+		t.node.deliverIfWhole()
 	}
 	_ = t.node.Conn.Close()
 	reason, _ := t.ended()
@@ -136,7 +140,8 @@ func (t *Tunnel) Run() CloseReason {
 // LingerClose gives the client time to read the reason, if it did not end the tunnel itself. It is called after Run, before the
 // caller closes the client's connection. Without it, a TCP reset could reach the client before the reason.
 func (t *Tunnel) LingerClose() {
-	if reason, ended := t.ended(); !ended || reason == Closed || closeWrite(t.client.Conn) != nil {
+	reason, ended := t.ended()
+	if !ended || reason == Closed || t.passesResets || closeWrite(t.client.Conn) != nil {
 		return
 	}
 	_ = t.client.Conn.SetReadDeadline(time.Now().Add(lingerTimeout))
@@ -150,9 +155,12 @@ func (t *Tunnel) copyToNode() {
 	case errors.Is(err, errWrite):
 		return // copyToClient still copies what the node has sent
 	case err == io.EOF:
+		t.node.isWhole = true
 		t.shortenIdle(&t.node)
 	case err != errEnded:
 		t.End(Closed)
+	case t.passesResets:
+		return // the node would take a half-close for the client's own
 	}
 	if t.isBroken.Load() || closeWrite(t.node.Conn) != nil {
 		t.End(Closed)
@@ -164,6 +172,7 @@ func (t *Tunnel) copyToClient() {
 	err := t.copy(&t.client, &t.node, t.frames)
 	switch {
 	case err == io.EOF:
+		t.client.isWhole = true
 		t.shortenIdle(&t.client)
 		if t.isBroken.Load() || closeWrite(t.client.Conn) != nil {
 			t.End(Closed)

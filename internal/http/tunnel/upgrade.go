@@ -5,8 +5,8 @@ import "strings"
 // WebSocket is the only protocol whose frames a tunnel tracks (RFC 6455).
 const WebSocket = "websocket"
 
-// TCP is the protocol of a connection that was never HTTP. Its end may be the only sign that a message is complete. So if one side
-// resets the connection, the tunnel resets the other side too. No client can request this name.
+// TCP is the protocol of a connection that was never HTTP. Its end may be the only sign that a message is complete. So the tunnel passes
+// on only an orderly end that a side has sent. After any other end, it resets the connection. No client can request this name.
 const TCP = "(tcp)"
 
 // disallowed are the prefixes of protocols that clients may not switch to. By another version of HTTP a client could send requests
