@@ -33,14 +33,14 @@ const LacksTLS = "; the cluster has TLS: give the server a certificate (stead pk
 //
 // A node gets slots only once its check has passed. It is down after Failures in a row, but with on_down reset as soon as its address
 // refuses a connection. It stays up while only the leader cannot connect to it. A redirect is a failure. A TCP check sends nothing, even
-// in a cluster with TLS.
+// in a cluster with TLS. It resets the connection during the handshake, so the server does not see it.
 //
 // Another node can register the address of a node only if that node is down, or if stead nodes sync has made both from the same source.
 // The earlier node then stays down.
 type Check struct {
 	// HTTP is a path, such as /healthz. The node is healthy if it responds to a GET with 2xx.
 	HTTP string `json:"http,omitempty"`
-	// TCP says that the node is healthy if it accepts a connection.
+	// TCP says that the node is healthy if its port is open.
 	TCP bool `json:"tcp,omitempty"`
 	// GRPC says that the node is healthy if its service grpc.health.v1.Health responds with SERVING.
 	GRPC bool `json:"grpc,omitempty"`

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/http/mux"
 	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/http/upstream"
+	"github.com/stead-io/stead/internal/portcheck"
 	"github.com/stead-io/stead/internal/routing"
 )
 
@@ -119,11 +120,9 @@ func (t *transports) responds(to upstream.Target) bool {
 
 // respondsToTCP is responds for a node that may not speak HTTP. Only its machine is asked.
 func (t *transports) respondsToTCP(to upstream.Target) bool {
-	conn, err := t.dialTCP(to, downSilenceMax)
-	if err == nil {
-		_ = conn.Close()
-	}
-	return !isUnreachable(err)
+	ctx, cancel := context.WithTimeout(t.tcpDials, downSilenceMax)
+	defer cancel()
+	return !isUnreachable(portcheck.Run(ctx, t.security, api.HostPort(to.Address)))
 }
 
 // isUnreachable reports whether connecting failed because nothing responded at the address.

@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/liveness"
+	"github.com/stead-io/stead/internal/portcheck"
 )
 
 // textMax is how many characters of a path and of an error a failed check shows. The history keeps them.
@@ -103,11 +104,5 @@ func (t target) isH2C() bool {
 
 // checkTCP makes no TLS handshake. A server behind the proxies' TCP port has no certificate of the cluster.
 func (t target) checkTCP(ctx context.Context) (sent string, err error) {
-	plain := t.Security
-	plain.TLS = nil
-	conn, err := plain.Dial(ctx, t.address, transport.Identity{})
-	if err == nil {
-		_ = conn.Close() // nothing was sent
-	}
-	return "a connection to " + t.address, err
+	return "a connection to " + t.address, portcheck.Run(ctx, t.Security, t.address)
 }

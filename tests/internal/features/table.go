@@ -49,7 +49,7 @@ var features = map[string]feature{
 	"TCP": {
 		always: "RedisByServerName",
 		files:  "tcp",
-		source: "dataplane/internal/tlshello internal/http/tunnel",
+		source: "dataplane/internal/tlshello internal/http/tunnel internal/portcheck",
 	},
 	"discovery": {
 		always: "SyncWithNameServer PrometheusWithToken",
