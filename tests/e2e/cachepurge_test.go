@@ -3,9 +3,7 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -38,7 +36,7 @@ type cacheRecipe struct {
 
 var (
 	varnishRecipe = cacheRecipe{file: "varnish.vcl", epoch: "Stead-Cache-Epoch", command: func(dir, config, address string) []string {
-		return []string{"varnishd", "-F", "-j", "none", "-T", "none", "-n", dir, "-a", address, "-s", "malloc,16m", "-p", "thread_pool_min=10", "-f", config}
+		return []string{"varnishd", "-F", "-j", "none", "-T", "none", "-n", dir, "-a", address, "-s", "malloc,16m", "-p", "thread_pool_min=20", "-f", config}
 	}}
 	nginxRecipe = cacheRecipe{file: "nginx.conf", module: nginxPurgeModule, epoch: "$http_stead_cache_epoch", command: func(dir, config, _ string) []string {
 		return []string{"nginx", "-e", "stderr", "-p", dir, "-c", config, "-g", "daemon off; master_process off;"}
@@ -58,7 +56,26 @@ func (r cacheRecipe) write(t *testing.T, dir string, edits ...string) string {
 	return path
 }
 
-// cacheTier is three caches in front of an origin. All of its pages have the same content, except those below /personal.
+// need skips the test if the cache is not installed.
+func (r cacheRecipe) need(t *testing.T) {
+	needPrograms(t, r.command("", "", "")[0])
+	if _, err := os.Stat(r.module); r.module != "" && err != nil {
+		t.Skip(r.module, "is not installed")
+	}
+}
+
+// start runs a cache in front of an origin, and registers it.
+func (r cacheRecipe) start(t *testing.T, c *cluster.Cluster, id api.NodeID, origin *httptest.Server, edits ...string) *cluster.Process {
+	dir, address := t.TempDir(), cluster.FreeAddress(t)
+	config := r.write(t, dir, append(edits, "127.0.0.1:8000", origin.Listener.Addr().String(), "127.0.0.1:8001", address)...)
+	command := r.command(dir, config, address)
+	process := cluster.Run(t, string(id), command[0], command[1:]...)
+	t.Cleanup(func() { _ = syscall.Kill(-process.PID(), syscall.SIGKILL) }) // Varnish has a child
+	registerStatic(t, c, id, address, api.Check{HTTP: "/cache-health"})
+	return process
+}
+
+// cacheTier is three caches in front of an origin. All of its pages have the same content.
 type cacheTier struct {
 	*cluster.Cluster
 	t                *testing.T
@@ -67,10 +84,7 @@ type cacheTier struct {
 }
 
 func startCacheTier(t *testing.T, recipe cacheRecipe, edits ...string) *cacheTier {
-	needPrograms(t, recipe.command("", "", "")[0])
-	if _, err := os.Stat(recipe.module); recipe.module != "" && err != nil {
-		t.Skip(recipe.module, "is not installed")
-	}
+	recipe.need(t)
 	c := &cacheTier{t: t, Cluster: cluster.Start(t, cluster.Options{Members: 1, Proxies: 2, ControlArgs: []string{"--cache", "--plan-delay", "100ms"}})}
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.fetches.Add(1)
@@ -79,21 +93,11 @@ func startCacheTier(t *testing.T, recipe cacheRecipe, edits ...string) *cacheTie
 			w.Header()["Vary"] = []string{"Accept-Encoding", "Accept-Language"}
 			w.Header().Set("Accept-Language", r.Header.Get("Accept-Language"))
 		}
-		if strings.HasPrefix(r.URL.Path, "/personal/") {
-			servePersonalPage(w, r)
-			return
-		}
 		fmt.Fprint(w, c.content.Load())
 	}))
 	t.Cleanup(origin.Close)
 	for _, id := range []api.NodeID{"n3", "n2", "n1"} {
-		dir, address := t.TempDir(), cluster.FreeAddress(t)
-		config := recipe.write(t, dir, append(edits, "127.0.0.1:8000", origin.Listener.Addr().String(), "127.0.0.1:8001", address)...)
-		command := recipe.command(dir, config, address)
-		process := cluster.Run(t, string(id), command[0], command[1:]...)
-		t.Cleanup(func() { _ = syscall.Kill(-process.PID(), syscall.SIGKILL) }) // Varnish has a child
-		c.first = process
-		registerStatic(t, c.Cluster, id, address, api.Check{HTTP: "/cache-health"})
+		c.first = recipe.start(t, c.Cluster, id, origin, edits...)
 	}
 	awaitServing(c.Cluster, 3)
 	return c
@@ -106,7 +110,7 @@ func (c *cacheTier) read(paths []string) (outdated int, nodes map[string]bool) {
 		for _, language := range []string{"de", "fr"} {
 			got := must(c.t, "GET", "http://"+c.ProxyAddrs[i%2]+path, nil, "Host", "example.com", "Accept-Language", language, api.HeaderShow, "node")
 			isOfOther := strings.HasPrefix(path, "/varies/") && got.header.Get("Accept-Language") != language
-			if got.status != http.StatusOK || isOfOther || strings.Contains(got.header.Get("Vary"), "Stead") {
+			if got.status != http.StatusOK || isOfOther || strings.Contains(got.header.Get("Vary"), "Cache") {
 				c.t.Fatalf("GET %s: %d %v %s", path, got.status, got.header, got.body)
 			}
 			nodes[got.header.Get(api.HeaderNode)] = true
@@ -160,7 +164,7 @@ func (c *cacheTier) purgeDuringDeath() int {
 	return c.purgeWhileAway("/death", signal(syscall.SIGSTOP), signal(syscall.SIGCONT))
 }
 
-// TestPurges: with the manual's recipes, no response is older than a purge, and no page reaches another user than its own.
+// TestPurges: with the manual's recipes, no response is older than a purge.
 func TestPurges(t *testing.T) {
 	t.Parallel()
 	f := func(recipe cacheRecipe, hasBans bool) {
@@ -198,27 +202,10 @@ func TestPurges(t *testing.T) {
 					t.Errorf("%d responses are older than a ban", outdated)
 				}
 			}
-			c.expectStrangerRefused()
-			c.expectPagesKeptPrivate()
 		})
 	}
 	f(varnishRecipe, true)
 	f(nginxRecipe, false)
-}
-
-func (c *cacheTier) expectStrangerRefused() {
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 99)}}
-	stranger := http.Client{Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}}
-	request, _ := http.NewRequestWithContext(context.Background(), "PURGE", "http://"+c.ProxyAddrs[0]+"/hot", nil)
-	request.Header.Set("X-Forwarded-For", "127.0.0.1")
-	response, err := stranger.Do(request)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusForbidden {
-		c.t.Errorf("a stranger's purge gets %s", response.Status)
-	}
 }
 
 // TestCachePage: the page about caches works as it is, and prints what it shows.

@@ -42,8 +42,8 @@ var features = map[string]feature{
 		source: "dataplane internal/http internal/shardkey controlplane/internal/dns",
 	},
 	"caches": {
-		always: "CacheKilled Purges",
-		files:  "caches cachepurge cacheepochs",
+		always: "CacheKilled Purges CacheRecipes",
+		files:  "caches cachepurge cacheepochs cacherecipe*",
 		source: "dataplane/internal/caches docs/caches",
 	},
 	"TCP": {
