@@ -27,6 +27,7 @@ const (
 	BodyMaxDefault     = 1 << 30
 	// Limit (proxies): the memory of a proxy for the bodies that it keeps, beyond the first 64 KiB of each.
 	bodiesHeldDefault         = 256 << 20
+	http2StreamsDefault       = 100
 	headTimeoutDefault        = 10 * time.Second
 	idleTimeoutDefault        = 75 * time.Second
 	streamTimeoutDefault      = time.Minute
@@ -145,6 +146,9 @@ type Config struct {
 	ConnectionsPerAddress int
 	// Connections is how many clients may be connected; the next one gets 503.
 	Connections int
+	// HTTP2Streams is how many requests a client may have in flight on one connection in HTTP/2; it sends further ones later, or on
+	// another connection.
+	HTTP2Streams int
 	// UpstreamIdle is how long an idle connection to a node is kept. It should be less than the nodes' own idle timeout.
 	UpstreamIdle time.Duration
 	// UpstreamIdleMax is how many idle connections are kept per node.
@@ -200,6 +204,7 @@ func NewConfig() Config {
 		LongRunningTimeout: longRunningTimeoutDefault,
 		RateMin:            rateMinDefault,
 		Connections:        connectionsDefault,
+		HTTP2Streams:       http2StreamsDefault,
 		UpstreamIdle:       upstreamIdleDefault,
 		UpstreamIdleMax:    upstreamIdleMaxDefault,
 		OnMove:             OnMoveClose,
@@ -258,6 +263,9 @@ func (c Config) Validate() error {
 	}
 	if c.Connections < 1 {
 		return fmt.Errorf("the limit on connections must be at least 1, not %d", c.Connections)
+	}
+	if c.HTTP2Streams < 1 || c.HTTP2Streams > inbound.StreamsLimit {
+		return fmt.Errorf("the limit on streams of HTTP/2 must be between 1 and %d, not %d", inbound.StreamsLimit, c.HTTP2Streams)
 	}
 	if c.BodyMax < 0 || c.BodiesHeld < 0 || c.UpstreamIdleMax < 0 || c.ConnectionsPerAddress < 0 || c.RateMin < 0 {
 		return errors.New("the limits on bodies, rate, connections per address and idle connections must not be negative")

@@ -17,6 +17,9 @@ import (
 	"github.com/stead-io/stead/internal/routing"
 )
 
+// Limit (proxies): the memory of a proxy for the windows of uploads in HTTP/2, beyond the first 64 KiB of each.
+const streamsHeldMax = 256 << 20
+
 // handler serves the requests of clients; it implements inbound.Handler. It owns what only requests use.
 type handler struct {
 	// The proxy owns these.
@@ -40,6 +43,7 @@ type handler struct {
 	forwarding   forwardingPolicy
 	sticky       *stickyPolicy
 	bodyBudget   *upstream.Budget // for long bodies that are buffered for retries
+	streamBudget *upstream.Budget // for the windows of HTTP/2
 	pipes        *socket.PipePool // for long response bodies
 	caches       caches.Chooser
 	nextNode     atomic.Uint64 // distributes requests without a key among the nodes
@@ -57,7 +61,7 @@ func newHandler(p *Proxy) *handler {
 		metrics: p.metrics, traffic: p.traffic, access: &p.access, tracer: p.tracer, ready: p.Ready, aborted: p.aborted,
 
 		forwarding: newForwardingPolicy(config.Trail), sticky: newStickyPolicy(config.StickyCookie),
-		bodyBudget: upstream.NewBudget(config.BodiesHeld), pipes: socket.NewPipePool(),
+		bodyBudget: upstream.NewBudget(config.BodiesHeld), streamBudget: upstream.NewBudget(streamsHeldMax), pipes: socket.NewPipePool(),
 		api: apiRelay{control: p.control, aborted: p.aborted},
 	}
 	h.exchanges.New = func() any { return newExchange(h) }

@@ -101,6 +101,9 @@ func (m *metrics) register(p *Proxy) {
 	m.gauge("stead_proxy_bodies_held_bytes", "Bytes of long request bodies that are buffered for retries.", func() float64 {
 		return float64(p.handler.bodyBudget.Reserved())
 	})
+	m.gauge("stead_proxy_streams_held_bytes", "Bytes that are reserved for the windows of uploads in HTTP/2.", func() float64 {
+		return float64(p.handler.streamBudget.Reserved())
+	})
 	m.counter("stead_proxy_floating_addresses_gained_total", "How often this proxy has got a floating address.", &m.floatingGained)
 	m.gauge("stead_proxy_requests_in_flight", "Requests in flight.", func() float64 { return float64(m.inFlight.Load()) })
 }

@@ -81,8 +81,8 @@ func (s *settings) current() *Config {
 
 // Reload applies the settings that can change while the proxy runs: Deadline, BodyMax, HeadMax, HeadTimeout,
 // IdleTimeout, StreamTimeout, LongRunningTimeout, LongRunningPaths, HealthPath, RefuseAlarms, AllowAlarms, ErrorPages, RateMin, Connections,
-// ConnectionsPerAddress, DrainDelay and, if it has a format, AccessLog. All others are ignored. A request in flight may see a mix of old and new
-// values. Clients beyond a lower limit stay connected. If the configuration is invalid, nothing is applied.
+// ConnectionsPerAddress, HTTP2Streams, DrainDelay and, if it has a format, AccessLog. All others are ignored. A request in flight may see a mix
+// of old and new values. Clients beyond a lower limit stay connected. If the configuration is invalid, nothing is applied.
 func (p *Proxy) Reload(config Config) error {
 	next := p.settings.initial
 	next.AccessLog = p.settings.current().AccessLog
@@ -96,7 +96,7 @@ func (p *Proxy) Reload(config Config) error {
 	next.HealthPath, next.ErrorPages = config.HealthPath, config.ErrorPages
 	next.RefuseAlarms, next.AllowAlarms = config.RefuseAlarms, config.AllowAlarms
 	next.Connections, next.ConnectionsPerAddress = config.Connections, config.ConnectionsPerAddress
-	next.RateMin, next.DrainDelay = config.RateMin, config.DrainDelay
+	next.RateMin, next.DrainDelay, next.HTTP2Streams = config.RateMin, config.DrainDelay, config.HTTP2Streams
 	if err := errors.Join(next.Validate(), next.readFiles()); err != nil {
 		return fmt.Errorf("cannot reload configuration: %w", err)
 	}
@@ -139,6 +139,7 @@ func (p *Proxy) inbound(config *Config) inbound.Config {
 		HeadMax: config.HeadMax, BodyMax: config.BodyMax, HeadTimeout: config.HeadTimeout, IdleTimeout: config.IdleTimeout,
 		StreamTimeout: config.StreamTimeout, RateMin: config.RateMin, Connections: config.Connections,
 		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.allowedTrailer,
+		StreamsMax: config.HTTP2Streams, StreamBudget: p.handler.streamBudget,
 		CertifiedNames: p.certifiedNames, Handler: p.handler, Logger: p.logger,
 	}
 }

@@ -43,13 +43,12 @@ func (b *buffer) read(p []byte) (n int) {
 	return n
 }
 
-// drop empties the buffer, and returns how many bytes it had.
-func (b *buffer) drop() (n int) {
+// drop empties the buffer.
+func (b *buffer) drop() {
 	for b.first != nil {
 		b.removePage()
 	}
-	n, b.size = b.size, 0
-	return n
+	b.size = 0
 }
 
 func (b *buffer) addPage() {

@@ -16,14 +16,21 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/stead-io/stead/internal/http/upstream"
 )
 
 // Settings of the servers in tests.
 const (
 	testHeadMax   = 4 << 10
+	streamsMax    = 100
+	testBudget    = 256 << 20
+	headTimeout   = 10 * time.Second
 	idleTimeout   = time.Minute
 	streamTimeout = 20 * time.Second
 )
+
+const firstUpdate = "WINDOW_UPDATE 0 1073676289"
 
 const okResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
@@ -96,10 +103,27 @@ type client struct {
 
 // start starts a server. Its client sends nothing and reads nothing.
 func start(open context.Context, t *testing.T, serve func(*Stream)) *client {
+	config := testConfig()
+	config.Budget = newBudget(t, testBudget)
+	return startWith(open, t, config, serve)
+}
+
+// newBudget returns a budget, all of which must be returned when the servers that start later have ended.
+func newBudget(t *testing.T, limit int64) *upstream.Budget {
+	budget := upstream.NewBudget(limit)
+	t.Cleanup(func() {
+		if reserved := budget.Reserved(); reserved != 0 {
+			t.Errorf("%d bytes of the budget are still reserved", reserved)
+		}
+	})
+	return budget
+}
+
+// startWith is start with other settings.
+func startWith(open context.Context, t *testing.T, config Config, serve func(*Stream)) *client {
 	near, far := net.Pipe()
 	open, drain := context.WithCancel(open)
 	c := &client{peer: newPeer(near), t: t, drain: drain, served: make(chan struct{})}
-	config := testConfig()
 	go func() {
 		defer close(c.served)
 		Serve(open, far, config, serve)
@@ -114,7 +138,8 @@ func start(open context.Context, t *testing.T, serve func(*Stream)) *client {
 
 func testConfig() Config {
 	return Config{
-		HeadMax: testHeadMax, IdleTimeout: idleTimeout, StreamTimeout: streamTimeout, Workers: new(Workers), Logger: slog.New(slog.DiscardHandler),
+		HeadMax: testHeadMax, IdleTimeout: idleTimeout, StreamTimeout: streamTimeout, HeadTimeout: headTimeout,
+		StreamsMax: streamsMax, Budget: upstream.NewBudget(testBudget), Workers: new(Workers), Logger: slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -124,7 +149,7 @@ func connect(t *testing.T, serve func(*Stream), settings ...http2.Setting) *clie
 	c := start(context.Background(), t, serve)
 	go c.listen(func(http2.Frame) {})
 	c.greet(settings...)
-	c.expect("SETTINGS", "WINDOW_UPDATE 0 983041", "SETTINGS ack")
+	c.expect("SETTINGS", firstUpdate, "SETTINGS ack")
 	return c
 }
 

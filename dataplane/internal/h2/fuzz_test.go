@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,7 +30,7 @@ func step[T http2.FrameType | int](kind T, flags http2.Flags, stream byte, paylo
 }
 
 // FuzzFrames sends any frames, with pauses and a drain between them. The server must keep the rules of HTTP/2, make at most one
-// request of each stream, lose no byte of its window, and end.
+// request of each stream, return its budget, and end.
 func FuzzFrames(f *testing.F) {
 	const end, endHeaders = http2.FlagDataEndStream, http2.FlagHeadersEndHeaders
 	get, put := strings.Join(get, ","), strings.Join(put, ",")
@@ -48,8 +47,7 @@ func FuzzFrames(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, script []byte) {
 		synctest.Test(t, func(t *testing.T) {
-			var server atomic.Pointer[conn]
-			c := start(t.Context(), t, func(s *Stream) { server.Store(s.conn); serveChecked(t, s) })
+			c := start(t.Context(), t, func(s *Stream) { serveChecked(t, s) })
 			rules := &rules{t: t, initial: windowInitial, windows: map[uint32]int64{}, ended: map[uint32]bool{}}
 			go c.listen(rules.check)
 			sent, tee := io.Pipe()
@@ -60,9 +58,6 @@ func FuzzFrames(f *testing.F) {
 			time.Sleep(time.Hour)
 			if !c.hasEnded() {
 				t.Error("the connection has not ended")
-			}
-			if c := server.Load(); c != nil && c.inflow.available >= 0 && c.inflow.available+c.inflow.freed != windowConnection {
-				t.Errorf("the window is %+v at the end", c.inflow)
 			}
 		})
 	})

@@ -8,19 +8,17 @@ import (
 
 // Limits on the memory of one connection.
 const (
-	// streamsMax is how many streams may be open, and how many are served at a time. A stream that the client has reset is
-	// no longer open, but it is served until its request has ended.
-	// Limit (requests): the concurrent requests on a client's HTTP/2 connection.
-	streamsMax = 100
-	// waitingMax is how many streams may wait to be served. A client that resets streams faster than their requests end
-	// reaches it, and loses its connection.
-	waitingMax = 4 * streamsMax
-	// resetsKept is how many of the streams that the server has reset it remembers, to ignore the frames that were on their way.
-	resetsKept = 2 * streamsMax
-	// Limit (requests): the part of an HTTP/2 request's body that a proxy buffers before it reads the body.
-	windowStream = 256 << 10
-	// Limit (requests): the parts of request bodies that a proxy buffers for one HTTP/2 connection.
-	windowConnection = 1 << 20
+	// StreamsLimit is the highest value of Config.StreamsMax.
+	// Limit (proxies): the highest value of `--http2-streams`.
+	StreamsLimit = 4096
+	// streamsAssumed is how many streams a client may begin before it knows the server's settings (RFC 9113, section 6.5.2).
+	streamsAssumed = 100
+	// waitingPerStream is how many streams may wait to be served, for each that may be open. A client that resets streams faster than
+	// their requests end reaches that number, and loses its connection.
+	waitingPerStream = 4
+	// resetsPerStream is how many of the streams that the server has reset it remembers, for each that may be open. It ignores their
+	// frames, which were on their way.
+	resetsPerStream = 2
 	// headSlack is how many times longer than Config.HeadMax the fields of a head may be for HTTP/2, which counts 32 more
 	// bytes per field.
 	headSlack = 2
@@ -37,8 +35,7 @@ const (
 
 // Limits on time.
 const (
-	// prefaceTimeout is how long a client may take to send its preface, and settingsTimeout its settings after that.
-	prefaceTimeout  = 10 * time.Second
+	// settingsTimeout is how long a client may take to send its settings after its preface.
 	settingsTimeout = 2 * time.Second
 	// goAwayTimeout is how long the server waits for the client after a GOAWAY: for its last requests after the first one,
 	// and for it to close the connection at the end.
@@ -94,31 +91,3 @@ func (m *floodMeter) count(kind http2.FrameType) bool {
 
 // credit records work for a request.
 func (m *floodMeter) credit() { m.frames = max(0, m.frames-floodCredit) }
-
-// inflow is the window in which a client may send bodies.
-type inflow struct {
-	size      int
-	available int // bytes that the client may still send
-	freed     int // bytes that have left the buffers, of which the client does not know yet
-}
-
-func newInflow(size int) inflow { return inflow{size: size, available: size} }
-
-// take counts bytes that have arrived, and reports whether they fit the window.
-func (f *inflow) take(n int) bool {
-	f.available -= n
-	return f.available >= 0
-}
-
-// free counts bytes that have left the buffers, and returns the increment to send, or 0. It collects a quarter of the window,
-// unless the client has less than that left.
-func (f *inflow) free(n int) (increment uint32) {
-	f.freed += n
-	if f.freed < min(f.size/4, f.available) {
-		return 0
-	}
-	increment = uint32(f.freed)
-	f.available += f.freed
-	f.freed = 0
-	return increment
-}

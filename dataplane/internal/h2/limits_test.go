@@ -3,7 +3,6 @@ package h2
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -90,7 +89,7 @@ func TestResets(t *testing.T) {
 			var served atomic.Int32
 			release := make(chan struct{})
 			c := connect(t, func(*Stream) { served.Add(1); <-release })
-			for i := range uint32(streamsMax + waitingMax + 1) {
+			for i := range uint32(streamsMax + waitingPerStream*streamsMax + 1) {
 				c.head(1+2*i, true, get)
 				reset(c, 1+2*i)
 			}
@@ -124,6 +123,26 @@ func TestStreamsMax(t *testing.T) {
 		if got := c.take(); len(got) != 2*streamsMax || !slices.Contains(got, "DATA 203 2 end") {
 			t.Errorf("got %q", got)
 		}
+	})
+}
+
+// TestFewStreams checks that a client keeps its connection if it sends many requests before it knows a low limit.
+func TestFewStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		serve, streams := handOver(t)
+		config := testConfig()
+		config.StreamsMax = 2
+		c := startWith(t.Context(), t, config, serve)
+		go c.listen(func(http2.Frame) {})
+		c.greet()
+		for i := range uint32(streamsAssumed) {
+			c.head(1+2*i, false, put)
+		}
+		if got := c.take(); len(streams) != 2 || !slices.Contains(got, "RST_STREAM 5 REFUSED_STREAM") {
+			t.Errorf("%d requests are served; got %q", len(streams), got)
+		}
+		c.head(5, true, []string{"a", "trailer"})
+		c.expect()
 	})
 }
 
@@ -164,30 +183,6 @@ func TestLargeHeads(t *testing.T) {
 	f(http2.ErrCodeFrameSize, func(c *client) { _ = c.WriteRawFrame(200, 0, 0, make([]byte, frameMax+1)) })
 	f(http2.ErrCodeEnhanceYourCalm, func(c *client) {
 		_ = c.WriteSettings(slices.Repeat([]http2.Setting{initialWindow(1)}, settingsMax+1)...)
-	})
-}
-
-// TestReceiveWindows checks that a client cannot make the server buffer more than the windows, and that the window of the
-// connection gets back what a reset stream held.
-func TestReceiveWindows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		serve, streams := handOver(t)
-		c := connect(t, serve)
-		c.head(1, false, put, []string{"content-length", "1000000"})
-		c.data(1, windowStream)
-		c.expect()
-		_, _ = io.CopyN(io.Discard, <-streams, 100)
-		c.expect("WINDOW_UPDATE 1 48") // the rest is the head
-		c.data(1, 49)
-		c.expect("RST_STREAM 1 FLOW_CONTROL_ERROR", "WINDOW_UPDATE 0 262193")
-		for _, id := range []uint32{3, 5, 7, 9} {
-			c.head(id, false, put)
-			c.data(id, windowStream)
-		}
-		c.head(11, false, put)
-		c.expect()
-		c.data(11, 1)
-		c.expectEnd(http2.ErrCodeFlowControl)
 	})
 }
 

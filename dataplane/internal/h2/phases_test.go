@@ -48,7 +48,7 @@ func TestLateClient(t *testing.T) {
 		c := start(open, t, respondWith(okResponse))
 		go c.listen(func(http2.Frame) {})
 		c.greet()
-		c.expect("SETTINGS", "WINDOW_UPDATE 0 983041", "SETTINGS ack")
+		c.expect("SETTINGS", firstUpdate, "SETTINGS ack")
 		c.head(1, true, get)
 		c.expect(firstGoAway, "PING", "HEADERS 1 :status=200 content-length=2", "DATA 1 2 end")
 	})
@@ -74,6 +74,34 @@ func TestIdleTimeout(t *testing.T) {
 	})
 }
 
+// TestHeadTimeout checks that a head which takes too long ends the connection, however it is split, and that earlier requests complete.
+func TestHeadTimeout(t *testing.T) {
+	f := func(begin, proceed func(*client)) {
+		synctest.Test(t, func(t *testing.T) {
+			release := make(chan struct{})
+			c := connect(t, respondAfter(release))
+			c.head(1, true, get)
+			time.Sleep(2 * headTimeout)
+			begin(c)
+			time.Sleep(headTimeout - time.Second)
+			proceed(c)
+			c.expect()
+			time.Sleep(time.Second)
+			c.expect("GOAWAY 1 NO_ERROR")
+			close(release)
+			c.expectOK(1)
+			time.Sleep(goAwayTimeout)
+			c.expect("closed")
+		})
+	}
+	f(func(c *client) {
+		_ = c.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: c.encode(get)})
+	},
+		func(c *client) { _ = c.WriteContinuation(3, false, c.encode([]string{"a", "b"})) })
+	f(func(c *client) { _, _ = io.WriteString(c.socket, "\x00\x00\x04\x01\x05\x00\x00\x00\x03") },
+		func(c *client) { _, _ = io.WriteString(c.socket, "\x82") })
+}
+
 // TestPrefaceTimeouts checks that the connection of a client that does not complete its preface is closed.
 func TestPrefaceTimeouts(t *testing.T) {
 	f := func(sent string, want time.Duration) {
@@ -87,7 +115,7 @@ func TestPrefaceTimeouts(t *testing.T) {
 			}
 		})
 	}
-	f("PRI", prefaceTimeout)
+	f("PRI", headTimeout)
 	f(http2.ClientPreface, settingsTimeout)
 	f("GET / HTTP/1.1\r\nHost: example.com\r\n\r\n", goAwayTimeout)
 }

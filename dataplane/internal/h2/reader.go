@@ -24,13 +24,14 @@ const (
 // reader reads the frames of a connection, and applies them. Its methods for frames run with the connection locked, and return
 // an http2.StreamError or an http2.ConnectionError.
 type reader struct {
-	conn   *conn
-	framer *http2.Framer
-	block  block
+	conn      *conn
+	framer    *http2.Framer
+	block     block
+	headTimer *time.Timer // runs while a head or trailers arrive; nil before the first head
 }
 
 func newReader(c *conn) *reader {
-	r := &reader{conn: c, framer: http2.NewFramer(nil, c.socket)} // TLS has a buffer
+	r := &reader{conn: c, framer: http2.NewFramer(nil, c.socket)} // the socket has a buffer
 	r.framer.SetMaxReadFrameSize(frameMax)
 	r.framer.SetReuseFrames()
 	r.block.init(headSlack * c.config.HeadMax)
@@ -40,6 +41,7 @@ func newReader(c *conn) *reader {
 // run reads frames until the connection ends or fails, and returns why.
 func (r *reader) run(open context.Context) error {
 	c := r.conn
+	defer r.stopHeadTimer()
 	if err := r.readPreface(); err != nil {
 		return err
 	}
@@ -96,6 +98,9 @@ func (r *reader) next() error {
 	if err != nil {
 		return err
 	}
+	if header.Type == http2.FrameHeaders {
+		r.startHeadTimer()
+	}
 	frame, err := r.framer.ReadFrameForHeader(header)
 	if err != nil && header.Type == http2.FrameHeaders && errors.As(err, new(http2.StreamError)) {
 		return errProtocol // without its fields, the tables of HPACK differ
@@ -118,6 +123,27 @@ func (r *reader) next() error {
 	}
 	c.out.flush()
 	return err
+}
+
+// startHeadTimer gives the client HeadTimeout to complete a block. No other frame may come before its end, so the whole connection
+// finishes after that time.
+func (r *reader) startHeadTimer() {
+	c := r.conn
+	if r.headTimer != nil {
+		r.headTimer.Reset(c.config.HeadTimeout)
+		return
+	}
+	r.headTimer = time.AfterFunc(c.config.HeadTimeout, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.finish()
+	})
+}
+
+func (r *reader) stopHeadTimer() {
+	if r.headTimer != nil {
+		r.headTimer.Stop()
+	}
 }
 
 func (r *reader) apply(frame http2.Frame) error {
@@ -178,6 +204,8 @@ func (r *reader) onPing(frame *http2.PingFrame) {
 	switch {
 	case !frame.IsAck():
 		_ = c.out.control().WritePing(true, frame.Data)
+	case frame.Data == tripPing:
+		c.trip.isOpen = false
 	case c.phase == draining && frame.Data == drainPing:
 		c.finish()
 	}

@@ -24,7 +24,7 @@ type request struct {
 
 	isChunked     bool
 	chunkLeft     int      // bytes of body that belong to the current chunk
-	sizeLine      [8]byte  // for pending; a chunk is at most windowStream
+	sizeLine      [10]byte // for pending; a chunk is at most windowStreamMax
 	announced     []string // the names of the trailers that are forwarded, sorted
 	takesTrailers bool     // the client has sent "TE: trailers"
 }
@@ -107,8 +107,16 @@ func (r *request) endError() error {
 	}
 }
 
-// dropBody drops what is not read of the body, and returns how many bytes that were.
-func (r *request) dropBody() int {
+// unread returns how many bytes of the body are still to be read, at most.
+func (r *request) unread() int64 {
+	if r.left == lengthUnknown || r.left > windowStreamMax {
+		return windowStreamMax
+	}
+	return r.left + int64(r.body.size)
+}
+
+// dropBody drops what is not read of the body.
+func (r *request) dropBody() {
 	r.ending = nil
-	return r.body.drop()
+	r.body.drop()
 }

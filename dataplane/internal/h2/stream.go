@@ -40,10 +40,11 @@ type Stream struct {
 
 // newStream returns the stream that a block begins.
 func newStream(c *conn, b *block) *Stream {
-	s := &Stream{conn: c, id: b.stream, inflow: newInflow(windowStream), window: c.out.windowInitial}
+	s := &Stream{conn: c, id: b.stream, window: c.out.windowInitial}
 	s.changed.L = &c.mu
 	s.response.to, s.response.headOnly = s, b.method == http.MethodHead
 	s.fault = s.request.translateHead(b, c.config.HeadMax)
+	s.inflow = newInflow(c.config.Budget, s.request.left != lengthUnknown)
 	return s
 }
 
@@ -81,6 +82,7 @@ func (s *Stream) Read(p []byte) (int, error) {
 	for !s.isClosed {
 		n, ofBody := s.request.read(p)
 		if ofBody > 0 {
+			s.measure(ofBody)
 			s.free(ofBody)
 			s.conn.out.flush()
 		}
@@ -100,11 +102,22 @@ func (s *Stream) Read(p []byte) (int, error) {
 	return 0, net.ErrClosed
 }
 
-// free returns bytes of the body to the windows.
+// free returns bytes of the body to the window.
 func (s *Stream) free(n int) {
-	s.conn.free(n)
-	if !s.request.hasEnded {
-		s.conn.out.updateWindow(s.id, s.inflow.free(n))
+	if s.request.hasEnded {
+		s.inflow.end(s.request.body.size)
+		return
+	}
+	s.conn.out.updateWindow(s.id, s.inflow.free(n, s.request.unread()))
+}
+
+// measure counts bytes of the body that were read, for the size of the window.
+func (s *Stream) measure(n int) {
+	if !s.request.hasEnded && s.inflow.isDue(n) {
+		s.conn.beginTrip()
+	}
+	if trip := s.conn.trip; trip.isOpen {
+		s.inflow.measure(n, trip.number)
 	}
 }
 

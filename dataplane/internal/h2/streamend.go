@@ -98,5 +98,11 @@ func (s *Stream) end() {
 	case !s.request.hasEnded:
 		c.reset(s.id, http2.ErrCodeNo)
 	}
-	c.free(s.request.dropBody())
+	s.dropBody()
+}
+
+// dropBody drops what is not read of the body, and gives up the window.
+func (s *Stream) dropBody() {
+	s.request.dropBody()
+	s.inflow.end(0)
 }

@@ -9,6 +9,7 @@ func (r *reader) onFragment(fragment []byte, isLast bool) error {
 	if err != nil || !isLast {
 		return err
 	}
+	r.stopHeadTimer()
 	defer r.block.release()
 	c, id := r.conn, r.block.stream
 	if s := c.streams[id]; s != nil {
@@ -22,7 +23,7 @@ func (r *reader) onFragment(fragment []byte, isLast bool) error {
 	}
 	c.lastID = id
 	switch {
-	case len(c.streams) >= streamsMax:
+	case len(c.streams) >= c.config.StreamsMax:
 		return streamError(id, http2.ErrCodeRefusedStream)
 	case !r.block.isRequest():
 		return streamError(id, http2.ErrCodeProtocol)
@@ -42,6 +43,7 @@ func (r *reader) onTrailers(s *Stream) error {
 		return streamError(s.id, http2.ErrCodeProtocol)
 	}
 	s.request.end(r.block.fields)
+	s.free(0)
 	s.changed.Broadcast()
 	r.conn.removeIfEnded(s)
 	return nil
@@ -49,14 +51,10 @@ func (r *reader) onTrailers(s *Stream) error {
 
 func (r *reader) onData(frame *http2.DataFrame) error {
 	c, id, size := r.conn, frame.StreamID, int(frame.Length)
-	fits := c.inflow.take(size)
-	if !fits {
-		return errFlowControl
-	}
+	c.countArrived(size)
 	s := c.streams[id]
 	err := r.checkData(s, frame)
 	if s == nil || err != nil {
-		c.free(size)
 		return err
 	}
 	data := frame.Data()

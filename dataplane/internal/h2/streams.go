@@ -16,9 +16,9 @@ const errFrames = wire.SyntaxError("the frames of the request are invalid")
 // errClientGone is the error of a stream that the client has reset, or whose connection has ended.
 var errClientGone = io.ErrUnexpectedEOF
 
-// open opens a stream, and serves it as soon as fewer than streamsMax are served.
+// open opens a stream, and serves it as soon as fewer than StreamsMax are served.
 func (c *conn) open(s *Stream) error {
-	if len(c.waiting) >= waitingMax {
+	if len(c.waiting) >= waitingPerStream*c.streamsExpected() {
 		return errFlood
 	}
 	c.streams[s.id] = s
@@ -31,10 +31,13 @@ func (c *conn) open(s *Stream) error {
 	return nil
 }
 
+// streamsExpected returns how many streams a client that keeps the rules may have begun at a time.
+func (c *conn) streamsExpected() int { return max(c.config.StreamsMax, streamsAssumed) }
+
 // serveWaiting gives workers to the streams that wait, in their order. It drops those that were reset.
 func (c *conn) serveWaiting() {
 	taken := 0
-	for ; taken < len(c.waiting) && c.served < streamsMax; taken++ {
+	for ; taken < len(c.waiting) && c.served < c.config.StreamsMax; taken++ {
 		if s := c.waiting[taken]; s.err == nil {
 			s.isServed = true
 			c.served++
@@ -58,7 +61,7 @@ func (c *conn) ignores(id uint32) bool {
 // reset resets a stream, which need not be open.
 func (c *conn) reset(id uint32, code http2.ErrCode) {
 	_ = c.out.control().WriteRSTStream(id, code)
-	if len(c.resets) == resetsKept {
+	if len(c.resets) == resetsPerStream*c.streamsExpected() {
 		c.resets = slices.Delete(c.resets, 0, 1)
 	}
 	c.resets = append(c.resets, id)
@@ -72,7 +75,7 @@ func (c *conn) cancel(s *Stream, err error) {
 	s.err = err
 	c.remove(s)
 	c.out.withdraw(s)
-	c.free(s.request.dropBody())
+	s.dropBody()
 	if !s.isServed {
 		s.request = request{}
 	}
@@ -102,6 +105,3 @@ func (c *conn) remove(s *Stream) {
 		c.closeIfFinished()
 	}
 }
-
-// free returns bytes of bodies to the connection's window.
-func (c *conn) free(n int) { c.out.updateWindow(0, c.inflow.free(n)) }

@@ -3,11 +3,15 @@ package inbound
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/dataplane/internal/h2"
 )
+
+// StreamsLimit is the highest value of Config.StreamsMax.
+const StreamsLimit = h2.StreamsLimit
 
 // http2State is the state of a Server that concerns clients in HTTP/2.
 type http2State struct {
@@ -32,11 +36,11 @@ func speaksH2(conn *tls.Conn) bool {
 }
 
 // serveHTTP2 serves a connection in HTTP/2 until it and its requests have ended. It keeps the settings with which it began.
-func (s *Server) serveHTTP2(c *Conn, conn *tls.Conn) {
+func (s *Server) serveHTTP2(c *Conn, conn net.Conn) {
 	settings := s.currentConfig()
 	config := h2.Config{
-		HeadMax: settings.HeadMax, IdleTimeout: settings.IdleTimeout, StreamTimeout: settings.StreamTimeout,
-		Workers: s.http2.workers, Logger: s.initialConfig.Logger,
+		HeadMax: settings.HeadMax, HeadTimeout: settings.HeadTimeout, IdleTimeout: settings.IdleTimeout, StreamTimeout: settings.StreamTimeout,
+		StreamsMax: settings.StreamsMax, Budget: settings.StreamBudget, Workers: s.http2.workers, Logger: s.initialConfig.Logger,
 	}
 	if c.fault != nil { // the first request gets an error, and ends the connection
 		_ = conn.SetReadDeadline(time.Now().Add(s.rejectedTimeout()))

@@ -25,7 +25,7 @@ func (okHandler) Admit(*Conn) bool { return true }
 func TestReloadHTTP2(t *testing.T) {
 	config := Config{
 		HeadMax: 4 << 10, BodyMax: 1 << 20, HeadTimeout: time.Minute, IdleTimeout: time.Hour, StreamTimeout: time.Minute,
-		Connections: 100, Handler: okHandler{}, Logger: slog.New(slog.DiscardHandler),
+		Connections: 100, StreamsMax: 100, Handler: okHandler{}, Logger: slog.New(slog.DiscardHandler),
 	}
 	server, dial := serveTLS(t, config)
 	first := dial()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/dataplane/internal/accept"
 	"github.com/stead-io/stead/internal/http/socket"
+	"github.com/stead-io/stead/internal/http/upstream"
 )
 
 // Handler responds to requests. Its methods write the response with Conn.Send.
@@ -44,6 +45,10 @@ type Config struct {
 	// Connections limits the connections. Further ones are closed, after a 503 if they do not use TLS. Requests in
 	// HTTP/2 count, too, except for the first one on each connection.
 	Connections int
+	// StreamsMax limits the concurrent requests on a connection in HTTP/2. It is at most StreamsLimit.
+	StreamsMax int
+	// StreamBudget limits by how many bytes the windows of all uploads in HTTP/2 grow.
+	StreamBudget *upstream.Budget
 	// ConnectionsPerAddress limits the connections from one IPv4 address, or one IPv6 /64. 0: no limit.
 	ConnectionsPerAddress int
 	// AllowTrailer reports whether a request may have a trailer of this name. Nil: all that HTTP allows.

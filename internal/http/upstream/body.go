@@ -66,12 +66,13 @@ func (b *Body) Reset(source io.Reader, length, limit int64) {
 	}
 }
 
-// SetBudget makes the body reserve what it buffers beyond ShortBodyMax. Call it after Reset.
+// SetBudget makes the body reserve what it buffers beyond ShortBodyMax. A body that exceeds the budget is forwarded without being
+// buffered, and cannot be sent again. Call it after Reset.
 func (b *Body) SetBudget(budget *Budget) { b.budget = budget }
 
 func (b *Body) releaseBudget() {
 	if b.reserved > 0 {
-		b.budget.release(b.reserved)
+		b.budget.Release(b.reserved)
 		b.reserved = 0
 	}
 }
@@ -179,7 +180,7 @@ func (b *Body) grow(size int) bool {
 		capacity = capacityFor(size)
 	}
 	if capacity > ShortBodyMax && b.budget != nil {
-		if !b.budget.reserve(capacity - b.reserved) {
+		if !b.budget.Reserve(capacity - b.reserved) {
 			return false
 		}
 		b.reserved = capacity

@@ -32,7 +32,7 @@ type proxyFlags struct {
 // reloaded lists the flags that can change while the proxy runs.
 var reloaded = []string{"log-level", "stop-timeout", "deadline", "stream-timeout", "long-running-timeout",
 	"long-running-paths", "refuse-alarms", "idle-timeout", "drain-delay", "body-max", "head-max", "connections",
-	"head-timeout", "conns-per-ip", "rate-min", "client-tls-cert", "client-tls-key",
+	"head-timeout", "conns-per-ip", "http2-streams", "rate-min", "client-tls-cert", "client-tls-key",
 	"health-path", "error-pages", "access-log", "access-log-file", "access-log-sample", "access-log-keys"}
 
 var proxyFlagGroups = []cli.FlagGroup{
@@ -41,7 +41,7 @@ var proxyFlagGroups = []cli.FlagGroup{
 	daemon.SecurityFlagGroup,
 	{Title: "Flags for other protocols than HTTP", Names: "tcp-listen tcp-key tcp-proxy-protocol"},
 	{Title: "Flags for time limits", Names: "deadline stream-timeout long-running-paths long-running-timeout head-timeout idle-timeout tunnel-idle-timeout"},
-	{Title: "Flags for other limits", Names: "body-max head-max connections conns-per-ip rate-min"},
+	{Title: "Flags for other limits", Names: "body-max head-max connections conns-per-ip http2-streams rate-min"},
 	{Title: "Flags for forwarding", Names: "keys on-move error-pages refuse-alarms mux no-io-uring request-id x-forwarded forwarded via"},
 	{Title: "Flags for balancers and DNS in front", Names: "trusted-proxies proxy-protocol health-path advertise drain-delay"},
 	{Title: "Flags for floating addresses", Names: "vip vip-interface vip-command"},
@@ -57,8 +57,8 @@ each setting, and where its value comes from.
 
 SIGHUP reloads the file. These settings then apply at once: log-level, stop-timeout, drain-delay, deadline,
 stream-timeout, head-timeout, idle-timeout, long-running-*, body-max, head-max, connections, conns-per-ip, rate-min,
-refuse-alarms, health-path, error-pages, client-tls-* and access-log*. The others need a restart. SIGUSR2 is enough for
-that, unless the id or an address has changed.
+http2-streams, refuse-alarms, health-path, error-pages, client-tls-* and access-log*. The others need a restart. SIGUSR2
+is enough for that, unless the id or an address has changed.
 
 SIGUSR2 replaces the process with a new one, which runs the current binary and takes over the sockets. No connection
 is refused.
@@ -118,6 +118,7 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	flags.Int64Var(&config.BodyMax, "body-max", config.BodyMax, "maximum length of a request body in bytes")
 	flags.IntVar(&config.HeadMax, "head-max", config.HeadMax, "maximum length of the headers of a request or response in bytes, with the first line; also of a TLS hello at --tcp-listen")
 	flags.IntVar(&config.Connections, "connections", config.Connections, "maximum number of client connections")
+	flags.IntVar(&config.HTTP2Streams, "http2-streams", config.HTTP2Streams, "maximum number of concurrent requests on a client's HTTP/2 connection")
 	flags.StringSliceVar(&f.vips, "vip", nil, "floating `addresses` with the prefix length of their subnet, such as 10.0.0.100/24; one of the proxies with the same --vip has each")
 	flags.StringVar(&config.FloatingInterface, "vip-interface", "", "network `interface` for --vip, such as eth0")
 	flags.StringVar(&config.FloatingCommand, "vip-command", "", "`program` that tells a cloud where a floating address is; it is run as PROGRAM gained|lost ADDRESS INTERFACE")
