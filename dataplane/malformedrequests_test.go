@@ -112,7 +112,7 @@ func malformedLines(f func(name, data string)) {
 	f("bare LF before the request", "\nGET /kv/a HTTP/1.1\r\nHost: h\r\n\r\n")
 	f("two spaces in the request line", "GET  /kv/a HTTP/1.1\r\nHost: h\r\n\r\n")
 	f("HTTP/0.9", "GET /kv/a\r\n\r\n")
-	f("HTTP/2 preface", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+	f("HTTP/2 preface with a field", "PRI * HTTP/2.0\r\nHost: h\r\n\r\nSM\r\n\r\n")
 	f("TLS hello", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\n\n")
 	f("method that is no token", "G(T /kv/a HTTP/1.1\r\nHost: h\r\n\r\n")
 	f("tabs in the request line", "GET\t/kv/a\tHTTP/1.1\r\nHost: h\r\n\r\n")

@@ -13,8 +13,8 @@ const plaintextResponse = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\
 
 // IsTLS reports whether the client uses TLS.
 func (c *Conn) IsTLS() bool {
-	_, ok := c.tlsConn()
-	return ok || c.isStream
+	_, ok := c.connection().tlsConn()
+	return ok
 }
 
 // ServerName returns the name that the client has asked for in its TLS handshake, or "".

@@ -93,7 +93,11 @@ func (s *Server) serveRequests(c *Conn) (idle bool) {
 			}
 		}
 		if c.next() != nil {
-			s.refuse(c)
+			if c.hasPreface() {
+				s.serveHTTP2(c, c.switchToHTTP2())
+			} else {
+				s.refuse(c)
+			}
 			return false
 		}
 		if !s.serveRequest(c) {
