@@ -14,12 +14,16 @@ type attempt struct {
 	placement
 	closer io.Closer // the transport's; nil: the request cannot be cancelled now
 
+	call *call // nil unless the request is a gRPC call
+
 	state atomic.Uint32
 	parts atomic.Uint32 // of the response that arrived after its head
 
 	// Used only by downNodes:
 	stateSeen, partsSeen uint32
 	quietSince           time.Time // when it first saw the attempt, or the last change
+
+	moving movingCall // used only by endMovedCalls
 }
 
 // Values of attempt.state.
@@ -29,15 +33,20 @@ const (
 	attemptAbandoned               // the node is down and does not respond
 	attemptStreaming               // the response is an event stream that ends when its slot moves
 	attemptMoved                   // and it has ended so
+	attemptCallMoved               // the proxy has ended a gRPC call because its slot has moved
+	attemptCallLeft                // or because the proxy stops
 )
 
 // begin prepares the attempt for a request to a node.
-func (a *attempt) begin(at placement) {
-	a.placement, a.quietSince = at, time.Time{}
+func (a *attempt) begin(at placement, call *call) {
+	a.placement, a.call, a.quietSince = at, call, time.Time{}
+	if call != nil {
+		a.moving = movingCall{}
+	}
 	a.state.Store(attemptWaiting)
 }
 
-// respond records that the head of the response has arrived. It returns false if the attempt was abandoned just before.
+// respond records that the head of the response has arrived. It returns false if the attempt was cancelled just before.
 func (a *attempt) respond() bool { return a.state.CompareAndSwap(attemptWaiting, attemptResponded) }
 
 // advance records that a part of the response has arrived.
@@ -54,7 +63,8 @@ func (a *attempt) Close() error {
 // abandon cancels the request because its node is down and does not respond. It returns false if the head of the response
 // has arrived since quietFor was called, or if the request was cancelled before.
 func (a *attempt) abandon() bool {
-	if a.stateSeen == attemptAbandoned || a.stateSeen == attemptMoved || !a.state.CompareAndSwap(a.stateSeen, attemptAbandoned) {
+	isCancelled := a.stateSeen != attemptWaiting && a.stateSeen != attemptResponded && a.stateSeen != attemptStreaming
+	if isCancelled || !a.state.CompareAndSwap(a.stateSeen, attemptAbandoned) {
 		return false
 	}
 	_ = a.closer.Close()
@@ -62,6 +72,19 @@ func (a *attempt) abandon() bool {
 }
 
 func (a *attempt) abandoned() bool { return a.state.Load() == attemptAbandoned }
+
+// cancelCause returns what a transport is told if the proxy has cancelled the request, or nil. A call that the proxy has ended counts
+// as one whose client has gone, because its node has not failed.
+func (a *attempt) cancelCause() error {
+	switch a.state.Load() {
+	case attemptAbandoned:
+		return upstream.ErrNodeDown
+	case attemptCallMoved, attemptCallLeft:
+		return upstream.ErrClientGone
+	default:
+		return nil
+	}
+}
 
 // quietFor returns for how long nothing has arrived from the node, as far as downNodes has seen.
 func (a *attempt) quietFor(now time.Time) time.Duration {

@@ -39,6 +39,8 @@ func (c *clientRequest) failed(err error) *api.Problem {
 	switch {
 	case errors.Is(err, upstream.ErrBodyTooLarge):
 		return c.tooLarge()
+	case errors.Is(err, errMessageTooLarge):
+		return api.NewProblem(api.CodeTooLarge, "a message is longer than %d bytes", c.handler.settings.current().BodyMax)
 	case c.isAborted():
 		return c.gone("the client closed its side of the connection before it had sent the whole body")
 	}

@@ -122,7 +122,8 @@ type Config struct {
 	// ErrorPages is a directory with pages such as 404.html, or ErrorPagesBuiltin. A client that prefers HTML then gets a page if Stead
 	// refuses its request. Empty: all clients get JSON.
 	ErrorPages string
-	// BodyMax is the longest body, in bytes, that is forwarded; a request with a longer one fails with 413.
+	// BodyMax is the longest body, in bytes, that is forwarded; a request with a longer one fails with 413. In a gRPC call
+	// to a node with HTTP/2, it limits each message instead.
 	BodyMax int64
 	// BodiesHeld is how many bytes of bodies longer than upstream.ShortBodyMax are buffered at a time, for all clients
 	// together, so that they can be sent again. Further bodies are forwarded without being buffered.
@@ -153,7 +154,7 @@ type Config struct {
 	UpstreamIdle time.Duration
 	// UpstreamIdleMax is how many idle connections are kept per node.
 	UpstreamIdleMax int
-	// OnMove is what happens to a WebSocket, or another upgraded connection, when its slot moves.
+	// OnMove is what happens to a WebSocket or another upgraded connection, an event stream or a gRPC call when its slot moves.
 	OnMove TunnelMovePolicy
 	// TunnelIdle is how long an upgraded connection may be silent, in both directions, before it is closed.
 	TunnelIdle time.Duration

@@ -79,6 +79,8 @@ func (w waitingNode) serve(rw http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/events":
 		_, _ = io.WriteString(rw, "first ")
 		_ = http.NewResponseController(rw).Flush()
+	case r.URL.Path == "/call":
+		respondToCall(rw, "\x00\x00\x00\x00\x06first ")
 	default:
 		_, _ = io.Copy(io.Discard, r.Body)
 	}
@@ -106,7 +108,7 @@ var waitingRequests = map[string]string{
 	"PUT with key":      "PUT /wait HTTP/1.1\r\nContent-Length: 2\r\nIdempotency-Key: i\r\n",
 	"long PUT with key": "PUT /wait HTTP/1.1\r\nContent-Length: 200000\r\nIdempotency-Key: i\r\n",
 	"events":            "GET /events HTTP/1.1\r\nAccept: text/event-stream\r\n",
-	"call":              "POST /events HTTP/1.1\r\nContent-Type: application/grpc\r\nContent-Length: 2\r\n",
+	"call":              "POST /call HTTP/1.1\r\nContent-Type: application/grpc\r\nContent-Length: 2\r\n",
 }
 
 // longDeadline makes requests wait for so long that even on a slow machine they end for another reason.
@@ -150,7 +152,7 @@ func forEachProtocol(t *testing.T, test func(*testing.T, *downNodesTest), edit .
 				send(t, conn, head+"Host: h\r\nX-Shard-Key: k\r\nConnection: close\r\n\r\n"+body)
 				<-node.begun
 				var begun []byte
-				for part := make([]byte, 1); strings.Contains(head, "/events") && !strings.Contains(string(begun), "first "); {
+				for part := make([]byte, 1); !strings.Contains(head, "/wait") && !strings.Contains(string(begun), "first "); {
 					n, err := conn.Read(part)
 					if err != nil {
 						t.Fatal(err)

@@ -56,7 +56,7 @@ func (p *Proxy) drain(ctx context.Context) error {
 	p.delayDrain(ctx)
 	stop := context.AfterFunc(ctx, p.abort)
 	defer stop()
-	defer p.tunnels.closeBeforeDeadline(ctx)()
+	defer p.endBeforeDeadline(ctx)()
 	return p.server.DrainWithGrace(ctx, p.settings.current().DrainDelay) // after a delay, new clients go to other proxies
 }
 
@@ -74,6 +74,24 @@ func (p *Proxy) delayDrain(ctx context.Context) {
 	case <-p.done: // the proxy has failed
 	case <-ctx.Done():
 	}
+}
+
+// closeLeadTime is how long before the deadline of a drain the remaining tunnels and gRPC calls end, so that there is time for their
+// Close frames and statuses.
+const closeLeadTime = time.Second
+
+// endBeforeDeadline ends all tunnels and gRPC calls shortly before the context's deadline, unless stop is called before.
+func (p *Proxy) endBeforeDeadline(ctx context.Context) (stop func()) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return func() {}
+	}
+	left := time.Until(deadline)
+	timer := time.AfterFunc(max(left-closeLeadTime, left/2), func() {
+		p.endAllCalls()
+		p.tunnels.closeAll()
+	})
+	return func() { timer.Stop() }
 }
 
 // abort ends all requests and tunnels in flight.

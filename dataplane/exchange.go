@@ -87,7 +87,7 @@ func (x *exchange) relay(response upstream.Response) {
 	x.extra = x.client.appendForReturn(x.route.appendExtra(x.extra[:0]), head)
 	via := x.handler.forwarding.viaClient[x.route.responseVersion(head)]
 	if status != 101 {
-		x.response.relay(x.response.withPage(response), via, x.extra)
+		x.response.relay(x.response.withStatus(x.response.withPage(response)), via, x.extra)
 		if x.response.bodyError != nil && x.response.attempt.abandoned() {
 			x.response.fault = upstream.ErrNodeDown.Error()
 		} else if x.response.bodyError != nil {

@@ -79,7 +79,7 @@ func (p *Proxy) FinishRestart() {
 func (p *Proxy) closeAfterRestart(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, p.abort)
 	defer stop()
-	defer p.tunnels.closeBeforeDeadline(ctx)()
+	defer p.endBeforeDeadline(ctx)()
 	var closing sync.WaitGroup
 	closing.Go(func() { p.admin.Close(ctx) })
 	defer closing.Wait()

@@ -1,11 +1,50 @@
 package dataplane
 
 import (
-	"net/http"
+	"errors"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/grpcwire"
+	"github.com/stead-io/stead/dataplane/internal/h2c"
+	"github.com/stead-io/stead/internal/http/upstream"
 )
+
+// call is a gRPC call whose status goes into trailers. A call of gRPC-Web is none: it gets a status from the proxy only instead of a
+// response.
+type call struct {
+	clientStreams atomic.Bool // the client has sent a whole message, and may send more
+	nodeStreams   atomic.Bool // the response has begun, and is not in the middle of its first message
+}
+
+func (c *call) behavesLikeStream() bool { return c.clientStreams.Load() || c.nodeStreams.Load() }
+
+// isNativeGRPC reports whether the value of a Content-Type field is that of gRPC, and not of gRPC-Web.
+func isNativeGRPC(value []byte) bool {
+	return isMediaType(value, typeGRPC) && !isMediaType(value, typeGRPC+"-")
+}
+
+// callType returns the Content-Type of a call of gRPC or gRPC-Web, and otherwise nil.
+func (c *clientRequest) callType() []byte {
+	value := []byte(c.conn.StreamType())
+	if c.hasHead() {
+		value = otherField(&c.head.Head, "content-type")
+	}
+	if !isMediaType(value, typeGRPC) {
+		return nil
+	}
+	return value
+}
+
+// beginCall prepares for a request that is a call of gRPC or gRPC-Web.
+func (d *delivery) beginCall() {
+	if isNativeGRPC(d.client.callType()) {
+		d.response.call = new(call)
+		d.handler.calls.Add(1)
+	}
+}
 
 // callLimitGrace is how much longer than its own time limit a gRPC call may take: the service ends it with a status, which
 // should reach the client.
@@ -35,38 +74,52 @@ func parseCallLimit(text []byte) time.Duration {
 	return max(number*unit, min(unit, 1)) // a limit of 0 has passed, but is a limit
 }
 
-// callExpiredFields are the status of a gRPC call whose time limit has passed: DEADLINE_EXCEEDED.
-const callExpiredFields = "Grpc-Status: 4\r\nGrpc-Message: the time limit of the call has passed\r\n"
-
-// nodeDownFields are the status of a gRPC call whose node is down and does not respond: UNAVAILABLE.
-const nodeDownFields = "Grpc-Status: 14\r\nGrpc-Message: the node is down and does not respond\r\n"
-
-// callStatus returns the trailers that end a gRPC call whose response is incomplete; empty: it is cut off.
-func (w *responseWriter) callStatus() string {
-	switch {
-	case w.callExpired():
-		return callExpiredFields
-	case w.isCall && w.attempt.abandoned():
-		return nodeDownFields
-	default:
-		return ""
-	}
-}
-
 // callExpired reports whether the time limit that a gRPC call has set itself has passed. Services then reset the call, and its
 // client may receive that before its own timer fires.
 func (w *responseWriter) callExpired() bool {
 	return !w.callLimit.IsZero() && !time.Now().Before(w.callLimit)
 }
 
-// writeCallExpired responds to a gRPC call whose time limit has passed. The problem is for logs and traces.
-func (w *responseWriter) writeCallExpired(problem *api.Problem) {
-	w.status, w.problem = http.StatusOK, string(problem.Code)
-	w.out = append(w.out[:0], "HTTP/1.1 200 OK\r\nContent-Type: application/grpc\r\nContent-Length: 0\r\n"...)
-	w.out = appendRequestID(append(w.out, callExpiredFields...), w.requestID)
-	w.endHead()
-	if w.flush() != nil {
-		w.cutShort = true
-		w.conn.DisableKeepAlive()
+// statusOf returns the status with which a problem ends a call.
+func (w *responseWriter) statusOf(problem *api.Problem) grpcwire.Status {
+	if w.callExpired() {
+		return grpcwire.Status{Code: grpcwire.DeadlineExceeded, Message: "the time limit of the call has passed"}
 	}
+	message := problem.Error()
+	if problem.Next != "" {
+		message += "; " + problem.Next
+	}
+	return grpcwire.Status{Code: grpcwire.CodeOfStatus(problem.Status), Message: message}
+}
+
+// writeCallStatus responds to a call with a problem, as "Trailers-Only". Logs and traces get the problem's own status, not the 200.
+func (w *responseWriter) writeCallStatus(problem *api.Problem, mediaType []byte) {
+	w.status, w.problem = problem.Status, string(problem.Code)
+	w.out = append(append(w.out[:0], "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nContent-Type: "...), mediaType...)
+	w.out = w.statusOf(problem).Append(append(w.out, "\r\n"...))
+	w.out = appendRequestID(w.out, w.requestID)
+	w.endHead()
+	w.flushOwn()
+}
+
+// breakCall records why the response to a call has broken off, and returns the status for the client.
+func (w *responseWriter) breakCall(err error) grpcwire.Status {
+	w.cutShort = true
+	if ending := w.attempt.callEnding(); ending != nil {
+		return w.statusOf(ending)
+	}
+	if errors.Is(err, errMessageTooLarge) || errors.Is(err, upstream.ErrBodyTooLarge) {
+		problem := w.client.failed(err)
+		w.problem = string(problem.Code)
+		return w.statusOf(problem)
+	}
+	w.bodyError = err
+	node := w.attempt.node.Node
+	if w.attempt.abandoned() {
+		return w.statusOf(api.NewProblem(api.CodeOwnerTimeout, "node %s is down and does not respond", node))
+	}
+	if reset, isReset := h2c.ResetCode(err); isReset && !w.callExpired() {
+		return grpcwire.Status{Code: grpcwire.CodeOfReset(reset), Message: fmt.Sprintf("node %s has reset the call with %v", node, reset)}
+	}
+	return w.statusOf(api.NewProblem(api.CodeOwnerFailed, "the connection to node %s broke, or the call was silent for too long", node))
 }

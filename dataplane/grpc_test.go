@@ -159,8 +159,8 @@ func TestGRPC(t *testing.T) {
 	if _, err = checks.Check(ctx, &message{Service: "none"}); status.Code(err) != codes.NotFound {
 		t.Errorf("an error of the service arrives as %v", err)
 	}
-	if _, err = checks.Check(t.Context(), &message{}); status.Code(err) != codes.Internal {
-		t.Errorf("a call without a key fails with %v", err) // gRPC's code for status 400
+	if _, err = checks.Check(t.Context(), &message{}); status.Code(err) != codes.InvalidArgument {
+		t.Errorf("a call without a key fails with %v", err)
 	}
 
 	checkOneWayStreams(ctx, t, client)

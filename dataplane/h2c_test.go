@@ -22,13 +22,16 @@ import (
 
 // startH2C starts a node that speaks HTTP/2 without an upgrade.
 func startH2C(t *testing.T, handler http.HandlerFunc) (address string) {
-	t.Helper()
+	return api.SchemeH2C + newH2CServer(t, handler).Listener.Addr().String()
+}
+
+func newH2CServer(t *testing.T, handler http.HandlerFunc) *httptest.Server {
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.Protocols = new(http.Protocols)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)
 	server.Start()
 	t.Cleanup(server.Close)
-	return api.SchemeH2C + server.Listener.Addr().String()
+	return server
 }
 
 // TestH2CNode checks what a node in HTTP/2 receives for requests in HTTP/1.1, and the response.

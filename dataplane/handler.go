@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/internal/routing"
 )
 
-// Limit (proxies): the memory of a proxy for the windows of uploads in HTTP/2, beyond the first 64 KiB of each.
+// Limit (proxies): the memory of a proxy for the windows of uploads in HTTP/2 and for gRPC messages that it holds back, beyond the first 64 KiB of each.
 const streamsHeldMax = 256 << 20
 
 // handler serves the requests of clients; it implements inbound.Handler. It owns what only requests use.
@@ -43,11 +43,12 @@ type handler struct {
 	forwarding   forwardingPolicy
 	sticky       *stickyPolicy
 	bodyBudget   *upstream.Budget // for long bodies that are buffered for retries
-	streamBudget *upstream.Budget // for the windows of HTTP/2
+	streamBudget *upstream.Budget // for the windows of HTTP/2, and for messages of gRPC
 	pipes        *socket.PipePool // for long response bodies
 	caches       caches.Chooser
 	nextNode     atomic.Uint64 // distributes requests without a key among the nodes
 	eventStreams atomic.Int64  // that end when their slots move
+	calls        atomic.Int64  // of gRPC, in flight
 	api          apiRelay
 	exchanges    sync.Pool // of *exchange
 }

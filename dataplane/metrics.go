@@ -35,6 +35,7 @@ var proxyProblems = []api.Code{
 	api.CodeNoKey, api.CodeBadKey, api.CodeBadRequest, api.CodeHeaderTooLarge, api.CodeTooLarge, api.CodeUpgrade, api.CodeConnect,
 	api.CodeNoRing, api.CodeSlotUnassigned, api.CodeSlotMoving, api.CodeOwnerDown, api.CodeOwnerFailed, api.CodeOwnerTimeout,
 	api.CodeDraining, api.CodeTooSlow, api.CodeTooManyConnections, api.CodeClientGone, api.CodeOverloaded, api.CodeLoop,
+	api.CodeOutcomeUnknown,
 }
 
 // statusClasses are label values by the first digit of a status.
@@ -101,7 +102,7 @@ func (m *metrics) register(p *Proxy) {
 	m.gauge("stead_proxy_bodies_held_bytes", "Bytes of long request bodies that are buffered for retries.", func() float64 {
 		return float64(p.handler.bodyBudget.Reserved())
 	})
-	m.gauge("stead_proxy_streams_held_bytes", "Bytes that are reserved for the windows of uploads in HTTP/2.", func() float64 {
+	m.gauge("stead_proxy_streams_held_bytes", "Bytes that are reserved for the windows of uploads in HTTP/2, and for long gRPC messages.", func() float64 {
 		return float64(p.handler.streamBudget.Reserved())
 	})
 	m.counter("stead_proxy_floating_addresses_gained_total", "How often this proxy has got a floating address.", &m.floatingGained)

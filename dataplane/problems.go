@@ -39,8 +39,8 @@ func upstreamError(code api.Code, format string, args ...any) *api.Problem {
 
 // respondWithProblem responds with a problem of the proxy instead of a node's response.
 func (w *responseWriter) respondWithProblem(problem *api.Problem) {
-	if w.callExpired() {
-		w.writeCallExpired(problem)
+	if mediaType := w.client.callType(); mediaType != nil {
+		w.writeCallStatus(problem, mediaType)
 	} else if page := w.choosePage(problem.Status, problem.Refusal()); page != "" {
 		w.problem = string(problem.Code)
 		w.writeOwn(problem.Status, pageType, problem.RetryAfter, []byte(page))

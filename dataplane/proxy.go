@@ -49,6 +49,8 @@ type control interface {
 //     in the body.
 //   - A request whose Accept lists text/event-stream is long-running. A long-running request without Content-Length has no
 //     Config.RateMin. A gRPC call also ends at its grpc-timeout.
+//   - It forwards each message of a gRPC response when that is whole, so that a status can follow if the call breaks. If a node resets a
+//     call after the head of its response, the client gets the status that gRPC defines for that reset.
 //   - Once a node is down, the proxy sends it OPTIONS *. A node that still responds completes its requests. Otherwise, responses are cut
 //     short after 0.5 s, and gRPC calls end with UNAVAILABLE. A WebSocket gets a close frame, unless the node was in the middle of a
 //     frame.
@@ -249,6 +251,9 @@ func (p *Proxy) startTasks() {
 	p.tasks.Go(func() { p.watchRings(ctx, p.transports.prepareNames, p.tunnels.closeMoved, p.endMovedStreams) })
 	p.tasks.Go(func() { newDownNodes(p).watch(ctx) })
 	p.tasks.Go(func() { p.watchCaches(ctx) })
+	if p.settings.initial.OnMove == OnMoveClose {
+		p.tasks.Go(func() { p.endMovedCalls(ctx) })
+	}
 }
 
 // watchRings calls some functions with each new ring, until the context ends.

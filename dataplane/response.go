@@ -26,7 +26,7 @@ type responseWriter struct {
 	out       []byte     // not sent yet
 	interims  int        // interim responses that were forwarded
 	attempt   attempt    // the current or last one
-	isCall    bool       // the request is a gRPC call
+	call      *call      // nil unless the request is a gRPC call
 	callLimit time.Time  // when the time of a gRPC call is over; zero: no limit, or another request
 
 	// For the access log and traces:
@@ -81,10 +81,6 @@ func (w *responseWriter) relay(response upstream.Response, via string, extra []b
 	w.out = append(w.out, extra...)
 	w.endHead()
 	err := w.relayBody(response, framing)
-	if status := w.callStatus(); err != nil && framing == byChunks && status != "" {
-		w.out = append(append(append(w.out, "0\r\n"...), status...), "\r\n"...)
-		err = nil
-	}
 	if !response.Uploaded() {
 		w.conn.InterruptRead()
 	}
@@ -233,6 +229,11 @@ func (w *responseWriter) writeOwn(status int, mediaType string, retryAfter time.
 	if !w.request.IsHead() {
 		w.out = append(w.out, body...)
 	}
+	w.flushOwn()
+}
+
+// flushOwn sends a whole response of the proxy itself.
+func (w *responseWriter) flushOwn() {
 	if w.flush() != nil {
 		w.cutShort = true
 		w.conn.DisableKeepAlive()
@@ -263,14 +264,10 @@ func (w *responseWriter) CloseOnCancel(closer io.Closer) error {
 	if w.attempt.closer = closer; closer != nil {
 		connected = w.conn.CloseOnDisconnect(&w.attempt)
 	}
-	switch {
-	case !connected:
+	if !connected {
 		return upstream.ErrClientGone
-	case w.attempt.abandoned():
-		return upstream.ErrNodeDown
-	default:
-		return nil
 	}
+	return w.attempt.cancelCause()
 }
 
 // interimsMax is how many interim responses to one request are forwarded; more are dropped.

@@ -23,8 +23,6 @@ const (
 	// endingDelay is how long to wait until a node that broke a connection refuses new ones. When a process is killed, its
 	// kernel closes the connections first, and some milliseconds later the port.
 	endingDelay = 100 * time.Millisecond
-	// quietBodyMax is how long to wait for more of the body of a misdirected request, with which it could be sent again.
-	quietBodyMax = time.Second
 )
 
 // retryState decides, for one request, whether and where it is sent again.
@@ -62,6 +60,9 @@ func failureStage(err error) upstream.FailureStage {
 // retryAfterError returns nil if a request that got no response may be sent again: only if nothing of it was sent, or if it
 // is repeatable and its node seems to have ended.
 func (s *retryState) retryAfterError(err error) *api.Problem {
+	if ending := s.delivery.response.attempt.callEnding(); ending != nil {
+		return ending
+	}
 	var failure *upstream.Failure
 	if !errors.As(err, &failure) {
 		return upstreamError(api.CodeOwnerFailed, "node %s: %v", s.route.node.ID, err)
@@ -183,7 +184,7 @@ func (s *retryState) retryStarting(response upstream.Response) *api.Problem {
 
 // closeRefused ends a request that its node refused. If the client sends the rest of the body soon, it can be sent again.
 func (d *delivery) closeRefused(response upstream.Response) {
-	stopWaiting := d.request.AbandonBodyAfter(quietBodyMax)
+	stopWaiting := d.request.AbandonQuietBody()
 	response.Close()
 	stopWaiting()
 }

@@ -33,6 +33,9 @@ type delivery struct {
 // end clears the delivery for the next request.
 func (d *delivery) end() {
 	d.leaveNode()
+	if d.response.call != nil {
+		d.handler.calls.Add(-1)
+	}
 	d.body.Reset(nil, 0, 0)
 	d.request = upstream.Request{Head: reuseBuffer(d.request.Head)}
 	d.longRunning, d.direct = longRunning{}, directTransfer{base: d.direct.base[:0]}
@@ -119,15 +122,16 @@ func (d *delivery) attempt(to upstream.Target) (upstream.Response, error) {
 
 // send sends the request to a node and returns when the head of its response has arrived.
 func (d *delivery) send(to upstream.Target) (response upstream.Response, err error) {
-	d.response.attempt.begin(d.route.placement(to))
+	d.response.attempt.begin(d.route.placement(to), d.response.call)
 	if len(d.client.protocols) > 0 && !d.route.overH2C() {
 		response, err = d.handler.transports.h1.Upgrade(to, &d.request, d.client.protocols)
 	} else {
 		response, err = d.handler.transports.to(to).Send(to, &d.request)
 	}
 	if err == nil && !d.response.attempt.respond() {
-		response.Close()
-		return nil, &upstream.Failure{Stage: upstream.NodeDown, Err: upstream.ErrNodeDown}
+		d.closeRefused(response)
+		cause := d.response.attempt.cancelCause()
+		return nil, &upstream.Failure{Stage: upstream.CancelStage(cause), Err: cause}
 	}
 	return response, err
 }
@@ -138,7 +142,9 @@ func (d *delivery) prepareBody() *api.Problem {
 	d.request.Body = nil
 	received := d.client.started
 	d.longRunning = d.client.classify(config.LongRunningPaths)
-	d.response.isCall = d.longRunning.isCall
+	if d.longRunning.isCall {
+		d.beginCall()
+	}
 	if d.client.conn.HasLogin() {
 		d.request.Owner = d.client.conn.Owner(d.client.clientAddr())
 	}
@@ -147,7 +153,11 @@ func (d *delivery) prepareBody() *api.Problem {
 		d.client.conn.AllowQuietBody(config.LongRunningTimeout)
 	}
 	if source := d.client.conn.Body(); source != nil {
-		d.body.Reset(source, d.client.head.Length, config.BodyMax)
+		totalMax := config.BodyMax
+		if d.response.call != nil && d.client.head.Length == wire.Chunked {
+			source, totalMax = d.followMessages(source, config.BodyMax)
+		}
+		d.body.Reset(source, d.client.head.Length, totalMax)
 		d.body.SetBudget(d.handler.bodyBudget)
 		d.request.Body = &d.body
 		if problem := d.readBody(); problem != nil {

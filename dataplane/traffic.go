@@ -39,7 +39,7 @@ func (w *responseWriter) outcome() traffic.Outcome {
 		}
 		return traffic.Served
 	}
-	return outcomeOf(api.Code(w.problem)) // gRPC calls have the status 200
+	return outcomeOf(api.Code(w.problem))
 }
 
 // outcomeOf returns the outcome for a problem of the proxy itself.

@@ -1,17 +1,15 @@
 package dataplane
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/internal/http/tunnel"
 	"github.com/stead-io/stead/internal/routing"
 )
 
-// TunnelMovePolicy is what happens to a tunnel or an event stream when its slot moves to another node.
+// TunnelMovePolicy is what happens to a tunnel, an event stream or a gRPC call when its slot moves to another node.
 type TunnelMovePolicy string
 
 const (
@@ -20,10 +18,6 @@ const (
 	// OnMoveHold leaves the tunnel open until client or node close it.
 	OnMoveHold TunnelMovePolicy = "hold"
 )
-
-// closeLeadTime is how long before the deadline of a drain the remaining tunnels are closed, so that there is time for the
-// Close frames.
-const closeLeadTime = time.Second
 
 // upgradedConn is a tunnel with the node and slot it belongs to.
 type upgradedConn struct {
@@ -84,17 +78,6 @@ func (t *tunnels) closeIfMoved(c *upgradedConn, ring *routing.Ring) {
 // closeMoved closes the tunnels whose slots have moved.
 func (t *tunnels) closeMoved(ring *routing.Ring) {
 	t.forEach(func(c *upgradedConn) { t.closeIfMoved(c, ring) })
-}
-
-// closeBeforeDeadline closes all tunnels shortly before the context's deadline, unless stop is called before.
-func (t *tunnels) closeBeforeDeadline(ctx context.Context) (stop func()) {
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		return func() {}
-	}
-	left := time.Until(deadline)
-	timer := time.AfterFunc(max(left-closeLeadTime, left/2), t.closeAll)
-	return func() { timer.Stop() }
 }
 
 // closeAll closes all tunnels, including later ones.

@@ -11,9 +11,10 @@ import (
 // Stream presents a request in HTTP/2 as an HTTP/1.1 connection: Read returns the request, and Write accepts the
 // response. One goroutine may read while another writes.
 type Stream struct {
-	conn  *conn
-	id    uint32
-	fault error
+	conn        *conn
+	id          uint32
+	fault       error
+	contentType string
 
 	// The connection's lock guards the rest.
 	changed  sync.Cond // wakes Read and Write
@@ -44,12 +45,18 @@ func newStream(c *conn, b *block) *Stream {
 	s.changed.L = &c.mu
 	s.response.to, s.response.headOnly = s, b.method == http.MethodHead
 	s.fault = s.request.translateHead(b, c.config.HeadMax)
+	if fields := named(b.fields, "content-type"); len(fields) > 0 {
+		s.contentType = fields[0].Value
+	}
 	s.inflow = newInflow(c.config.Budget, s.request.left != lengthUnknown)
 	return s
 }
 
 // Fault returns why the request is invalid, a wire.SyntaxError or ErrHeadTooLarge, or nil. After a fault Read returns no data.
 func (s *Stream) Fault() error { return s.fault }
+
+// ContentType returns the request's Content-Type, or "". It is known also after a Fault.
+func (s *Stream) ContentType() string { return s.contentType }
 
 // EndConnection tells the client to send no more requests on this connection (GOAWAY), which ends after its last response.
 func (s *Stream) EndConnection() {

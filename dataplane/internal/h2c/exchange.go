@@ -99,13 +99,22 @@ func (e *exchange) setBody(request *http.Request) {
 // fail ends the exchange and reports why it failed and whether the request may be sent again.
 func (e *exchange) fail(err error) (failure *upstream.Failure, retry bool) {
 	if e.upload != nil {
-		e.request.StopReading(e.request.Repeatable || isUnprocessed(err) || transport.IsCertificateRejected(err))
-		e.upload.finish()
+		e.stopUpload(e.request.Repeatable || isUnprocessed(err) || transport.IsCertificateRejected(err))
 	}
 	e.cause = e.request.Detach()
 	failure, retry = e.newFailure(err)
 	e.Close()
 	return failure, retry
+}
+
+// stopUpload ends the upload of a failed request. With mayRetry, it waits for the part that the client is sending.
+func (e *exchange) stopUpload(mayRetry bool) {
+	e.request.StopReading(mayRetry)
+	if e.request.Body.Length == wire.Chunked { // the client of a stream may send more only after a response
+		stopWaiting := e.request.AbandonQuietBody()
+		defer stopWaiting()
+	}
+	e.upload.finish()
 }
 
 // Head returns the head of the response.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/net/http2"
+
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
@@ -15,9 +17,6 @@ var (
 	errEnded   = errors.New("the exchange has ended")
 )
 
-// codeRefused is REFUSED_STREAM (RFC 9113, section 7): the node has not processed the request.
-const codeRefused = 7
-
 // streamError has the fields of net/http's unexported error for a reset stream, whose As method fills them in.
 type streamError struct {
 	StreamID uint32
@@ -27,11 +26,17 @@ type streamError struct {
 
 func (e streamError) Error() string { return "the node reset the stream" }
 
+// ResetCode returns the code with which a stream was reset, if that is the cause of an error.
+func ResetCode(err error) (code http2.ErrCode, isReset bool) {
+	reset, isReset := errors.AsType[streamError](err)
+	return http2.ErrCode(reset.Code), isReset
+}
+
 // isUnprocessed reports whether an error shows that the node has not processed the request: it refused the request, or had
 // sent GOAWAY before, or the connection had ended before.
 func isUnprocessed(err error) bool {
-	if reset, ok := errors.AsType[streamError](err); ok {
-		return reset.Code == codeRefused
+	if code, isReset := ResetCode(err); isReset {
+		return code == http2.ErrCodeRefusedStream
 	}
 	return isGoAway(err) || isConnUnusable(err)
 }

@@ -1,6 +1,7 @@
 package h2c
 
 import (
+	"context"
 	"io"
 	"net/http"
 
@@ -19,11 +20,15 @@ type upload struct {
 	lines    []byte      // of the body's trailers; valid once the pipe has returned io.EOF
 	reader   *io.PipeReader
 	writer   *io.PipeWriter
+
+	stopWatching func() bool
 }
 
 func newUpload(e *exchange, request *http.Request) *upload {
 	u := &upload{exchange: e, body: e.request.Body, trailer: request.Trailer}
 	u.reader, u.writer = io.Pipe()
+	// After the head of the response, net/http notices a cancellation only once its read of the body has returned.
+	u.stopWatching = context.AfterFunc(e.ctx, func() { _ = u.writer.CloseWithError(context.Cause(e.ctx)) })
 	u.Prepare(u.body)
 	request.Body = (*uploadReader)(u)
 	return u
@@ -46,6 +51,7 @@ func (u *uploadReader) Close() error { return u.reader.Close() }
 
 // finish stops the upload and waits for it.
 func (u *upload) finish() {
+	u.stopWatching()
 	_ = u.reader.CloseWithError(errStopped)
 	u.Finish()
 }

@@ -30,6 +30,14 @@ func newHTTP2State() http2State {
 // HTTP2 reports whether the client sent the request in HTTP/2. All other methods of Conn present it as HTTP/1.1.
 func (c *Conn) HTTP2() bool { return c.isStream }
 
+// StreamType returns the Content-Type of a request in HTTP/2, even if its head was refused, and otherwise "".
+func (c *Conn) StreamType() string {
+	if stream, ok := c.Conn.(*h2.Stream); ok {
+		return stream.ContentType()
+	}
+	return ""
+}
+
 // speaksH2 reports whether HTTP/2 was negotiated.
 func speaksH2(conn *tls.Conn) bool {
 	return conn.ConnectionState().NegotiatedProtocol == transport.ProtocolH2

@@ -28,8 +28,8 @@ var (
 	ErrBudgetExceeded = errors.New("too many long bodies are buffered")
 )
 
-// trailerSource is a body's source that may have trailers: complete lines, to be sent unchanged.
-type trailerSource interface{ Trailers() []byte }
+// TrailerSource is a body's source that may have trailers: complete lines, to be sent unchanged.
+type TrailerSource interface{ Trailers() []byte }
 
 // Body is the body of a request. It is read once from the client, and its first ReplayMax bytes are buffered.
 type Body struct {
@@ -142,7 +142,7 @@ func (b *Body) readMore(sizeMax int) ([]byte, error) {
 		return nil, b.fail(io.ErrUnexpectedEOF)
 	case err == io.EOF:
 		b.atEOF = true
-		if source, ok := b.source.(trailerSource); ok {
+		if source, ok := b.source.(TrailerSource); ok {
 			b.trailers = source.Trailers()
 		}
 	case err != nil:

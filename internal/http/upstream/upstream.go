@@ -168,14 +168,17 @@ func (r *Request) StopReading(retry bool) {
 	r.Client.InterruptRead()
 }
 
-// AbandonBodyAfter gives up the rest of a body that the client does not continue to send within a time: it may be waiting
+// quietBodyMax is how long to wait for more of the body of a request that has failed, with which it could be sent again.
+const quietBodyMax = time.Second
+
+// AbandonQuietBody gives up the rest of a body that the client does not continue to send soon: it may be waiting
 // for a response, as in a gRPC stream. The request can then not be sent again. No more happens after stop has returned.
-func (r *Request) AbandonBodyAfter(wait time.Duration) (stop func()) {
+func (r *Request) AbandonQuietBody() (stop func()) {
 	if r.Body == nil {
 		return func() {}
 	}
 	abandoned := make(chan struct{})
-	timer := time.AfterFunc(wait, func() {
+	timer := time.AfterFunc(quietBodyMax, func() {
 		defer close(abandoned)
 		r.Body.lost.Store(true)
 		r.StopReading(false)
