@@ -16,7 +16,7 @@
 // supervisord and PostgreSQL run in sandboxes, and also sleep and are copied.
 //
 // TestReleasesOfPocketBase deploys a migration under load, and rolls it back. TestRoomsOfYWebsocket takes 50 rooms of y-websocket's server
-// through a join and a drain.
+// through a join and a drain. TestGRPCClients needs no sidecars: it takes grpc-go and grpc-js through the faults of nodes and of a proxy.
 //
 // # Running it
 //
