@@ -43,6 +43,7 @@ bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases 
 bench-per-key: TEST := TestPerKey(Defaults|Image|ImageBuilds|ImageDeploys)? ## a program for each key, beside the program alone and the last release, with and without a sandbox, and as an image: starts, requests, large files, deploys
 bench-beside: TEST := TestBesideNginx ## PocketBase and DokuWiki for each key, beside nginx, Litestream and the last release: CPU, latency, syncs and bytes of a request, about eight minutes
 bench-upload: TEST := TestUpload ## uploads of 1 MB to 1 GB, alone and beside small requests: the program alone, Stead, the last release, and SeaweedFS if it is installed
+bench-http2: TEST := TestHTTP2Uploads ## uploads in HTTP/2 beside HTTP/1.1 at 100 ms, and the memory of 1,000 connections with stalled uploads, some minutes: root on Linux
 bench-sessions: TEST := TestSessions ## bytes that nodes write while session files come and go, and while they are idle, beside the last release: about an hour
 bench-sizing: TEST := TestSizing ## memory, disk and CPU of a node for 100, 1,000 and 10,000 tenants of PocketBase: some minutes, and 20 GB of disk
 bench-sleeping: TEST := TestPerKeySleeping ## 1,000, 10,000 and 100,000 sleeping keys with a program for each

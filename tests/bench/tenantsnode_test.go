@@ -53,8 +53,10 @@ func startTenantsNode(t *testing.T, c *cluster.Cluster, binary, id string, servi
 }
 
 // metrics returns the sidecar's metrics without labels.
-func (n *tenantsNode) metrics() (map[string]float64, error) {
-	response, err := (&http.Client{Timeout: cluster.Timeout}).Get("http://" + n.admin + "/metrics")
+func (n *tenantsNode) metrics() (map[string]float64, error) { return metricsAt(n.admin) }
+
+func metricsAt(admin string) (map[string]float64, error) {
+	response, err := (&http.Client{Timeout: cluster.Timeout}).Get("http://" + admin + "/metrics")
 	if err != nil {
 		return nil, err
 	}
