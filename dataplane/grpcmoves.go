@@ -93,7 +93,8 @@ func (m *movingCall) isOver(hasMoved, isStream bool, now time.Time, deadline tim
 	} else if m.streamSince.IsZero() {
 		m.streamSince = now
 	}
-	return isStream && now.Sub(m.streamSince) >= unaryGap || now.Sub(m.movedAt) >= deadline
+	isKnownStream := isStream && now.Sub(m.streamSince) >= unaryGap
+	return isKnownStream || now.Sub(m.movedAt) >= deadline
 }
 
 // endCall cancels a call, unless it waits for a connection that others may need too, or was cancelled before.
