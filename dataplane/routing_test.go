@@ -323,7 +323,7 @@ func TestMisdirectedStream(t *testing.T) {
 			if proxy.transports.mux != nil {
 				awaitMux(t, proxy)
 			}
-			refused(t, proxy, "POST /kv/a HTTP/1.1\r\nHost: h\r\nContent-Type: application/grpc\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", 503, "slot_moving")
+			refused(t, proxy, "POST /kv/a HTTP/1.1\r\nHost: h\r\nContent-Type: application/connect+proto\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", 503, "slot_moving")
 		})
 	}
 }
