@@ -18,7 +18,7 @@ const (
 	tripsPerWindow = 4
 	// tripsPerFirstWindow replaces it in a stream's first round trip, in which the small window hides most of the client's rate. That holds
 	// only for a body of known length: another one may be quiet for hours after a first message, and keeps its window meanwhile.
-	tripsPerFirstWindow = 32
+	tripsPerFirstWindow = 64
 	// budgetShare is the divisor of the remaining budget that gives what one stream may take. Many fast streams end up with equal windows.
 	budgetShare = 8
 )
