@@ -32,9 +32,8 @@ const (
 	farRounds    = 5
 
 	stalledConnections = 1000
-	stalledEvery       = 20 * time.Millisecond // between two new connections
-	stalledUploads     = 2                     // on each connection
-	stalledBytes       = 512 << 10             // bytes that the node reads of each, so that its window grows
+	stalledUploads     = 2         // on each connection
+	stalledBytes       = 512 << 10 // bytes that the node reads of each, so that its window grows
 )
 
 // TestHTTP2Uploads measures uploads of curl from a host that is 100 ms away, in HTTP/1.1 and HTTP/2 by turns, each on a new connection
@@ -60,7 +59,7 @@ func TestHTTP2Uploads(t *testing.T) {
 	rates.print("an upload at a round trip of 100 ms, median")
 
 	before := residentOf(t, proxy.PID())
-	stallUploads(t, network, address)
+	stallUploads(t, network, address, &stalled)
 	metrics, err := metricsAt(network.Address("proxy") + ":8081")
 	if err != nil {
 		t.Fatal(err)
@@ -149,7 +148,7 @@ func (b endlessBody) Read(p []byte) (int, error) {
 }
 
 // stallUploads returns when none of the uploads can send any more.
-func stallUploads(t *testing.T, network *hosts.Network, address string) {
+func stallUploads(t *testing.T, network *hosts.Network, address string, stalled *atomic.Int64) {
 	limit := []string{"sysctl", "-qw", "net.ipv4.tcp_rmem=4096 65536 65536", "net.ipv4.tcp_wmem=4096 65536 65536"} // or sockets take gigabytes
 	path, args := network.Command("proxy", limit...)
 	if err := errors.Join(exec.Command(limit[0], limit[1:]...).Run(), exec.Command(path, args...).Run()); err != nil {
@@ -158,7 +157,7 @@ func stallUploads(t *testing.T, network *hosts.Network, address string) {
 	var sent atomic.Int64
 	var uploads sync.WaitGroup
 	t.Cleanup(uploads.Wait)
-	for range stalledConnections {
+	for i := range stalledConnections {
 		via := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, Protocols: new(http.Protocols), MaxConnsPerHost: 1}
 		via.Protocols.SetHTTP2(true)
 		for range stalledUploads {
@@ -166,11 +165,11 @@ func stallUploads(t *testing.T, network *hosts.Network, address string) {
 			request.ContentLength = 1 << 30
 			uploads.Go(func() {
 				if response, err := via.RoundTrip(request); t.Context().Err() == nil {
-					t.Logf("an upload has ended: %v, %v", response, err)
+					t.Errorf("an upload has ended: %v, %v", response, err)
 				}
 			})
 		}
-		time.Sleep(stalledEvery)
+		wait.For(t, "the node to stop reading", func() bool { return stalled.Load() == int64(i+1)*stalledUploads })
 	}
 	for last := int64(0); sent.Load() != last; time.Sleep(time.Second) {
 		last = sent.Load()

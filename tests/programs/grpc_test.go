@@ -49,7 +49,9 @@ func TestGRPCClients(t *testing.T) {
 	step("the drain of n1", func() { s.stead("nodes", "drain", "n1") })
 	step("the kill of n2", func() {
 		servers["n2"].Kill()
-		s.await("the failover", func() bool { return !slices.ContainsFunc(keys, func(key string) bool { return s.nodeOfKey(key) == "n2" }) })
+		s.await("the failover", func() bool {
+			return !slices.ContainsFunc(keys, func(key string) bool { return s.nodeOfKey(key) == "n2" })
+		})
 	})
 	step("the kill of the proxy", func() { proxy.Kill(); proxy.Start() })
 	step("SIGTERM", func() { proxy.Stop(); proxy.Start() })
