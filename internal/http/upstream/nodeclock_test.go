@@ -18,7 +18,7 @@ func TestNodeClock(t *testing.T) {
 			t.Errorf("%s: the estimate is %d ms late, want %v", what, got, want)
 		}
 	}
-	now := time.Since(processStart)
+	now := time.Since(processStart).Truncate(time.Millisecond) // times before and after the start round in opposite directions
 	f("a node that was slow to read its clock", now-time.Minute, now-58*time.Second, 2*time.Second)
 	f("a later request", now-time.Second, now-900*time.Millisecond, 100*time.Millisecond)
 	f("a response that says nothing new", now-time.Minute, now, 100*time.Millisecond)

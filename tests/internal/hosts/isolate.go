@@ -77,7 +77,7 @@ func isolateTest(t *testing.T, output io.Writer, variables []string) bool {
 		}
 		return true
 	}
-	code, err := runIsolated(output, variables, "-test.run=^" + t.Name() + "$")
+	code, err := runIsolated(output, variables, "-test.run=^"+t.Name()+"$")
 	if err != nil {
 		t.Skip(err)
 	}
