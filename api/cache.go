@@ -30,11 +30,12 @@ type PurgeResult struct {
 
 // PassedCaches is the body of POST /v1/proxies/{id}/purges.
 type PassedCaches struct {
-	Nodes []NodeID `json:"nodes"` // that a purge has not reached
+	Version Version  `json:"version"`         // of the proxy's ring
+	Nodes   []NodeID `json:"nodes,omitempty"` // that a purge has not reached
 }
 
 // PassedCachesResponse confirms that those caches have an epoch with which they have stored nothing yet.
 type PassedCachesResponse struct {
-	// Awaited are the proxies that may still send an older epoch. The purge must not succeed until there is none.
+	// Awaited are the proxies that may still send an older epoch to any cache, including the one that asks. The purge must not succeed until there is none.
 	Awaited []ProxyID `json:"awaited"`
 }

@@ -34,7 +34,7 @@ type cacheRoute struct {
 	copies   int          // over how many nodes the key is spread; 0: not counted yet
 	failed   []api.NodeID // nodes to leave out
 	sends    int          // attempts that a node may have run
-	needsOwn bool         // another node than the slot's own has not found the key
+	needsOwn bool         // the request stores the key, or another node than its own has not found it
 }
 
 // chooseCache chooses the node for a request with a slot in d.headers, or without a key.
@@ -95,6 +95,11 @@ func (d *destination) noCacheLeft(slot api.Slot) *api.Problem {
 func (r *route) isSpreadable() bool {
 	isRead := string(r.client.head.Method) == "GET" || r.client.head.IsHead()
 	return isRead && !r.client.classify(r.handler.settings.current().LongRunningPaths).is
+}
+
+// isStoring reports whether the request may change an entry that only the key's own cache has.
+func (r *route) isStoring() bool {
+	return string(r.client.head.Method) == "PUT" || string(r.client.head.Method) == "DELETE"
 }
 
 // beginAtCache prepares an attempt, and counts it as load of its node, unless it only waits for news.

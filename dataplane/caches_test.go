@@ -248,11 +248,12 @@ func TestSwampedCacheIsSkipped(t *testing.T) {
 	}
 	isServedBy := func(node string) func() bool {
 		return func() bool {
-			_, body := ask(t, proxy, requestFor("PUT", key))
+			_, body := ask(t, proxy, requestFor("PATCH", key))
 			return body == node
 		}
 	}
 	wait.For(t, "the other node", isServedBy("n2"))
+	served(t, proxy, requestFor("PUT", key), "n1")
 	free()
 	wait.For(t, "the primary", isServedBy("n1"))
 }

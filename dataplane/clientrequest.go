@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/h2c"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
@@ -41,6 +42,8 @@ func (c *clientRequest) failed(err error) *api.Problem {
 		return c.tooLarge()
 	case errors.Is(err, errMessageTooLarge):
 		return api.NewProblem(api.CodeTooLarge, "a message is longer than %d bytes", c.handler.settings.current().BodyMax)
+	case errors.Is(err, h2c.ErrHeadTooLarge):
+		return api.NewProblem(api.CodeHeaderTooLarge, "the headers are longer than the node allows")
 	case c.isAborted():
 		return c.gone("the client closed its side of the connection before it had sent the whole body")
 	}

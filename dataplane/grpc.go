@@ -32,7 +32,7 @@ func (c *clientRequest) callType() []byte {
 	if c.hasHead() {
 		value = otherField(&c.head.Head, "content-type")
 	}
-	if !isMediaType(value, typeGRPC) {
+	if !isMediaType(value, typeGRPC) || c.hasHead() && string(c.head.Method) != "POST" { // a cache in front could store the 200 of a GET
 		return nil
 	}
 	return value

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"path"
 	"strings"
 	"testing"
@@ -78,6 +79,19 @@ func TestCallRefused(t *testing.T) {
 	if got := response.Header; response.StatusCode != 200 || body != "" || got.Get("Grpc-Status") != "3" || got.Get("Content-Type") != "application/grpc-web-text" {
 		t.Errorf("a call of gRPC-Web gets %v %q", response, body)
 	}
+	refused(t, proxy, "GET /a HTTP/1.1\r\nHost: h\r\nContent-Type: application/grpc\r\n\r\n", 400, "no_key")
+}
+
+func TestMetadataBeyondTheNodesLimit(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Grpc-Status", "0") }))
+	server.Config.Protocols, server.Config.MaxHeaderBytes = new(http.Protocols), 4096
+	server.Config.Protocols.SetUnencryptedHTTP2(true)
+	server.Start()
+	t.Cleanup(server.Close)
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", api.SchemeH2C+server.Listener.Addr().String())))
+	served(t, proxy, requestFor("GET", "k"), "") // the node's settings have arrived
+	expectCallEnd(t, beginCall(t, proxy, "Echo", nil, "x-long", strings.Repeat("x", 20_000)), 0, codes.ResourceExhausted, "than the node allows")
 }
 
 // TestCallBreaks checks that a call ends with a status after its last whole message, wherever its node fails.

@@ -147,6 +147,9 @@ func (c *fakeControl) ProxyBeat(ctx context.Context, _ api.ProxyID, beat api.Pro
 }
 
 func (c *fakeControl) PassCaches(_ context.Context, _ api.ProxyID, passed api.PassedCaches) (api.PassedCachesResponse, error) {
+	if c.passCaches == nil {
+		return api.PassedCachesResponse{}, nil
+	}
 	return c.passCaches(passed)
 }
 

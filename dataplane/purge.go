@@ -27,8 +27,8 @@ func (r *route) isPurge() bool {
 }
 
 // purge sends a request to one cache, so that one who may not purge costs one request, and then to all others at once. It succeeds only if
-// each node of the present ring has taken it, or will have another api.HeaderCacheEpoch before any proxy sends it a request again. It goes on
-// if its client does not wait.
+// each node of the present ring has taken it, or will have another api.HeaderCacheEpoch before any proxy sends it a request again. All proxies
+// must have the same epochs, because a cache may purge only what it has stored under one. A purge goes on if its client does not wait.
 type purge struct {
 	x      *exchange
 	began  time.Time
@@ -37,7 +37,7 @@ type purge struct {
 
 	isTaken  bool                // by any cache
 	renewed  map[api.NodeID]bool // the leader has confirmed that the purge may pass these by
-	obstacle string              // why it has not confirmed that of others
+	obstacle string              // why it has not confirmed more
 	askAgain time.Time
 }
 
@@ -53,6 +53,7 @@ type purgeVisit struct {
 	sends       int // that the node may have run
 	isOpen      bool
 	isUnreached bool // the last attempt could not connect
+	knowsClock  bool
 	notBefore   time.Time
 }
 
@@ -72,6 +73,8 @@ func (x *exchange) purgeAll() *api.Problem {
 		p.visitDue(nodes, now)
 		verdict := p.judge(nodes, now)
 		switch {
+		case len(verdict.missed) == 0 && x.route.ring != x.handler.routes.Ring() && now.Before(x.delivery.deadline):
+			continue // the new ring may have other nodes or epochs
 		case len(verdict.missed) == 0:
 			x.respondWithPurged(verdict.PurgeResult)
 			return nil
@@ -197,34 +200,34 @@ func (p *purge) judge(nodes []*caches.Node, now time.Time) purgeVerdict {
 	if len(verdict.Nodes)+len(verdict.missed) == 0 {
 		verdict.missed = []string{"no node is up"}
 	}
-	if len(verdict.missed) == 0 && len(unrenewed) > 0 && !p.renew(unrenewed, now) {
+	needsLeader := len(unrenewed) > 0 || !p.x.route.cache.tier.IsAgreed()
+	if len(verdict.missed) == 0 && needsLeader && !p.renew(unrenewed, now) {
 		verdict.missed = []string{p.obstacle}
 	}
 	return verdict
 }
 
-// renew has the leader give new epochs to the nodes that the purge passes by. It reports whether all proxies have these.
+// renew has the leader give new epochs to the nodes that the purge passes by. It reports whether all proxies have the epochs of all nodes.
 func (p *purge) renew(nodes []api.NodeID, now time.Time) bool {
 	if now.Before(p.askAgain) || p.obstacle != "" && p.x.delivery.deadline.Sub(now) < purgeRetry {
 		return false
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), p.x.delivery.deadline)
 	defer cancel()
-	beats := p.x.handler.beats
-	response, err := beats.control.PassCaches(ctx, beats.id, api.PassedCaches{Nodes: nodes})
-	p.askAgain = time.Now().Add(max(purgeRetry, now.Sub(p.began)/4))
+	awaited, err := p.x.handler.beats.agreeOnEpochs(ctx, p.x.route.cache.tier, nodes)
 	switch {
 	case err != nil && (ctx.Err() == nil || p.obstacle == ""):
-		p.obstacle = fmt.Sprintf("no leader confirms a new epoch for %s: %v", listSome(nodes), err)
+		p.obstacle = fmt.Sprintf("no leader confirms the epochs of the caches: %v", err)
 	case err != nil:
-	case len(response.Awaited) > 0:
-		p.obstacle = fmt.Sprintf("these proxies may still use what %s has stored: %s (see stead proxies)", listSome(nodes), listSome(response.Awaited))
+	case len(awaited) > 0:
+		p.obstacle = fmt.Sprintf("these proxies may still use outdated pages: %s (see stead proxies)", listSome(awaited))
 	default:
 		for _, id := range nodes {
 			p.renewed[id] = true
 		}
 		return true
 	}
+	p.askAgain = time.Now().Add(max(purgeRetry, now.Sub(p.began)/4))
 	return false
 }
 

@@ -115,16 +115,15 @@ func TestPurgeGoesToAllAtOnce(t *testing.T) {
 		close(isCancelled)
 	}
 	c := startCaches(t, append([]http.HandlerFunc{hanging}, slices.Repeat([]http.HandlerFunc{together}, others)...)...)
+	for i := range c.nodes {
+		c.nodes[i].CacheEpoch = 1
+	}
 	view := c.ring(t, 1)
 	proxy, control := start(t, view, patient)
 	conn := dial(t, proxy)
 	_, _ = io.WriteString(conn, requestFor("PURGEKEYS", keyAt(view, "n1")))
 	wait.For(t, "all caches to have the purge", func() bool { return count.Load() == others })
 	c.nodes[0].Status = ring.StatusDown
-	for i := range c.nodes {
-		c.nodes[i].CacheEpoch = 1
-	}
-	c.nodes[0].CacheEpoch = 0
 	control.publish(c.ring(t, 2))
 	if response, body := readResponse(t, bufio.NewReader(conn)); response.StatusCode != 200 || !strings.Contains(body, `"down":["n1"]`) {
 		t.Errorf("the purge gets %d %s", response.StatusCode, body)
@@ -142,6 +141,9 @@ func TestPurgeRenewsAnEpoch(t *testing.T) {
 		control := newFakeControl(c.ring(t, 9))
 		var asked atomic.Int32
 		control.passCaches = func(passed api.PassedCaches) (response api.PassedCachesResponse, _ error) {
+			if len(passed.Nodes) == 0 {
+				return response, leaderError
+			}
 			if wantStatus == 403 || !slices.Equal(passed.Nodes, []api.NodeID{"n2"}) {
 				t.Errorf("the leader is to renew %v", passed.Nodes)
 			}
@@ -158,7 +160,60 @@ func TestPurgeRenewsAnEpoch(t *testing.T) {
 		}
 	}
 	f(named, never, 2, nil, 200, `{"nodes":{"n1":200},"down":["n2"]}`)
-	f(named, expiring, 1000, nil, 502, "these proxies may still use what n2 has stored: p7")
-	f(named, expiring, 0, errors.New("no leader"), 502, "no leader confirms a new epoch for n2")
+	f(named, expiring, 1000, nil, 502, "these proxies may still use outdated pages: p7")
+	f(named, expiring, 0, errors.New("no leader"), 502, "no leader confirms the epochs")
 	f(responding(403), never, 0, nil, 403, "")
+}
+
+// TestPurgeNeedsAgreedEpochs: all caches are up. A leader must once have confirmed that all proxies have their epochs.
+func TestPurgeNeedsAgreedEpochs(t *testing.T) {
+	t.Parallel()
+	c := startCaches(t, named)
+	c.nodes[0].CacheEpoch = 5
+	control := newFakeControl(c.ring(t, 9))
+	var hasLeader atomic.Bool
+	control.passCaches = func(api.PassedCaches) (response api.PassedCachesResponse, err error) {
+		if !hasLeader.Load() {
+			err = errors.New("no leader")
+		}
+		return response, err
+	}
+	proxy := startWith(t, control, func(config *Config) { config.Deadline = expiring })
+	succeeds := func() bool {
+		response, _ := ask(t, proxy, requestFor("PURGE", "a"))
+		return response.StatusCode == 200
+	}
+	publish := func(number uint64) {
+		control.publish(c.ring(t, number))
+		control.awaitBeat(t, func(beat api.ProxyBeat) bool { return beat.Version.Number == number })
+	}
+	if succeeds() {
+		t.Error("a proxy purges that has never reached a leader")
+	}
+	hasLeader.Store(true)
+	wait.For(t, "the leader's word", proxy.handler.caches.Tier(proxy.routes.Ring().View).IsAgreed)
+	hasLeader.Store(false)
+	publish(10)
+	wait.For(t, "a purge without a leader", succeeds)
+	c.nodes[0].CacheEpoch = 11
+	if publish(11); succeeds() {
+		t.Error("a proxy purges with an epoch that others may lack")
+	}
+}
+
+// TestPurgeLearnsTheClock: a sidecar refuses a request whose deadline is not by its own clock.
+func TestPurgeLearnsTheClock(t *testing.T) {
+	t.Parallel()
+	sidecar := func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(api.HeaderExpires) == "" {
+			w.Header().Set(api.HeaderClock, "1000000000")
+			w.WriteHeader(http.StatusMisdirectedRequest)
+		}
+	}
+	c := startCaches(t, sidecar, sidecar)
+	proxy, _ := start(t, c.ring(t, 1), patient)
+	served(t, proxy, requestFor("PURGE", "a"), `{"nodes":{"n1":200,"n2":200},"down":[]}`+"\n")
+	if reached := c.take(); len(reached) != 4 {
+		t.Errorf("the caches have got %q", reached)
+	}
 }

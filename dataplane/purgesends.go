@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/caches"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
@@ -29,7 +30,9 @@ type purgeSend struct {
 	attempt int // in the trace
 	request upstream.Request
 
+	began    time.Time
 	status   int
+	clock    []byte            // the node's api.HeaderClock
 	response upstream.Response // nil if the node has taken the purge
 	err      error
 
@@ -46,7 +49,7 @@ func (s *purgeSends) begin(node *caches.Node, visit *purgeVisit) {
 	d := s.delivery
 	d.route.goToCache(node)
 	d.writeHead()
-	send := &purgeSend{node: node, visit: visit, attempt: d.trace.lastAttempt(), request: d.request}
+	send := &purgeSend{node: node, visit: visit, attempt: d.trace.lastAttempt(), request: d.request, began: time.Now()}
 	request := &send.request
 	request.Head, request.Client, request.Owner = bytes.Clone(request.Head), send, nil
 	request.Deadline, request.EndBy, request.SendOnce, request.Fresh = d.deadline, d.deadline, true, visit.sends > 0
@@ -65,7 +68,8 @@ func (s *purgeSends) begin(node *caches.Node, visit *purgeVisit) {
 func (s *purgeSends) run(send *purgeSend, transports *transports) {
 	to := targetOf(send.node.Node)
 	if send.response, send.err = transports.to(to).Send(to, &send.request); send.err == nil {
-		send.status = send.response.Head().Status
+		head := send.response.Head()
+		send.status, send.clock = head.Status, bytes.Clone(steadField(&head.Head, api.HeaderClock))
 	}
 	if isTaken(send.status) {
 		skipBody(send.response)
@@ -91,14 +95,19 @@ func (s *purgeSends) record(send *purgeSend) (refusal upstream.Response) {
 	}
 	visit.isOpen, visit.notBefore = false, time.Now().Add(purgeRetry)
 	visit.isUnreached = err != nil && failureStage(err) == upstream.NotConnected
-	if err == nil {
+	d.nodeStats.clock.Learn(send.clock, send.began)
+	switch {
+	case err == nil && send.status == 421 && send.clock != nil && !visit.knowsClock: // a sidecar needs a deadline by its own clock
+		refusal.Close()
+		refusal, visit.knowsClock, visit.notBefore = nil, true, time.Time{}
+	case err == nil:
 		visit.status = send.status
-	} else if !visit.isUnreached {
+	case !visit.isUnreached:
 		visit.sends++
 	}
 	d.route.recordResult(targetOf(send.node.Node), err)
-	d.nodeStats.countAttempt(visit.status)
-	d.trace.endAttemptAt(send.attempt, visit.status, d.failureName(err))
+	d.nodeStats.countAttempt(send.status)
+	d.trace.endAttemptAt(send.attempt, send.status, d.failureName(err))
 	return refusal
 }
 

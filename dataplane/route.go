@@ -53,6 +53,7 @@ func (r *route) find() *api.Problem {
 	if key == nil && settings.State != api.StateNone && isReserved(r.keyRequest.Target) {
 		return api.NewProblem(api.CodeForbidden, "paths below %s are for operators who connect to a node directly", api.ReservedPrefix)
 	}
+	r.cache.needsOwn = r.cache.needsOwn || settings.Cache && key != nil && r.isStoring()
 	return r.locate(key, settings.Cache && r.isSpreadable(), r.client.started)
 }
 

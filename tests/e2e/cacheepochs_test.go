@@ -91,16 +91,23 @@ func TestCacheEpochs(t *testing.T) {
 		t.Errorf("without a purge, %s has become %s", first, epoch())
 	}
 	whileDown(func() {
-		silent := c.Proxies[1].PID()
-		_ = syscall.Kill(silent, syscall.SIGSTOP)
-		purge(http.StatusBadGateway, "these proxies may still use what n0 has stored: p2")
-		_ = syscall.Kill(silent, syscall.SIGCONT)
 		purge(http.StatusOK, `"down":["n0"]`)
 		purge(http.StatusOK, `"down":["n0"]`)
 	})
 	if versions := stead(t, c, "ring", "history", "--versions"); epoch() == first || strings.Count(versions, "a purge has passed by n0") != 1 {
 		t.Errorf("after purges, %s has become %s:\n%s", first, epoch(), versions)
 	}
+
+	const awaitsSilent = "these proxies may still use outdated pages: p2"
+	caches[0].hangs.Store(true)
+	awaitServing(c, 1)
+	_ = syscall.Kill(c.Proxies[1].PID(), syscall.SIGSTOP)
+	purge(http.StatusBadGateway, awaitsSilent)
+	caches[0].hangs.Store(false)
+	epoch()
+	purge(http.StatusBadGateway, awaitsSilent) // it reaches n0 now, but not what n0 has stored for p2
+	_ = syscall.Kill(c.Proxies[1].PID(), syscall.SIGCONT)
+	purge(http.StatusOK, `"down":[]`)
 }
 
 // TestPurgeOfManyCaches has 300 that need 250 ms each. In turn, they would take longer than the proxy's deadline.

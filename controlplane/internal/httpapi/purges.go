@@ -34,7 +34,7 @@ func (g *purgeRoutes) passCaches(w http.ResponseWriter, r *http.Request) error {
 			return problem
 		}
 		if len(stale) == 0 {
-			return g.nameAwaited(w, renewed)
+			return g.nameAwaited(w, api.ProxyID(r.PathValue("id")), passed.Version, renewed)
 		}
 		if _, err := g.commands.propose(w, r, ringstate.RenewCaches{Nodes: stale}); err != nil {
 			return err
@@ -42,15 +42,18 @@ func (g *purgeRoutes) passCaches(w http.ResponseWriter, r *http.Request) error {
 	}
 }
 
-// nameAwaited responds with the proxies that may use a ring before a version, by the rule of drains.
-func (g *purgeRoutes) nameAwaited(w http.ResponseWriter, version api.Version) error {
+// nameAwaited responds with the proxies that may use a ring before the one with the last new epoch, by the rule of drains.
+func (g *purgeRoutes) nameAwaited(w http.ResponseWriter, asker api.ProxyID, version, renewed api.Version) error {
 	now := time.Now()
 	if g.beats.ExpectsProxies(now) {
 		return api.NewProblem(api.CodeConflict, "the leader is new, and has not heard from all proxies")
 	}
 	response := api.PassedCachesResponse{Awaited: []api.ProxyID{}}
+	if version.Compare(renewed) < 0 {
+		response.Awaited = append(response.Awaited, asker)
+	}
 	for _, proxy := range g.beats.Proxies(now) {
-		if !proxy.Ended && proxy.Version.Compare(version) < 0 {
+		if proxy.ID != asker && !proxy.Ended && proxy.Version.Compare(renewed) < 0 {
 			response.Awaited = append(response.Awaited, proxy.ID)
 		}
 	}

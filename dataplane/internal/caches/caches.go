@@ -40,6 +40,9 @@ type Tier struct {
 	serving []*Node // those that have slots, and are neither down nor draining
 	orders  []atomic.Pointer[[]*Node]
 	waiting *atomic.Int64 // at all nodes
+
+	epochSum api.Epoch // of the epochs that the ring has. It changes with each of them
+	isAgreed atomic.Bool
 }
 
 // Node is a cache.
@@ -98,6 +101,7 @@ func newTier(view *ring.View, last *Tier, hot *hotKeys) *Tier {
 	for i, node := range t.nodes {
 		if node != nil && node.CacheEpoch != 0 {
 			node.Epoch = node.CacheEpoch
+			t.epochSum += node.CacheEpoch
 		}
 		if node != nil && node.Slots > 0 && node.Status != ring.StatusDown && node.Status != ring.StatusDraining {
 			node.contender = ring.NewContender(ring.NodeIndex(i), node.ID, node.Slots)
@@ -105,8 +109,15 @@ func newTier(view *ring.View, last *Tier, hot *hotKeys) *Tier {
 			t.serving = append(t.serving, node)
 		}
 	}
+	t.isAgreed.Store(t.epochSum == 0 || t.epochSum == last.epochSum && last.IsAgreed())
 	return t
 }
+
+// MarkAgreed records that the leader has confirmed that all proxies have the epochs of this ring.
+func (t *Tier) MarkAgreed() { t.isAgreed.Store(true) }
+
+// IsAgreed reports whether MarkAgreed was called for these epochs. Below api.CacheEpochLevel, it is true.
+func (t *Tier) IsAgreed() bool { return t.isAgreed.Load() }
 
 func (t *Tier) at(index ring.NodeIndex) *Node {
 	if int(index) >= len(t.nodes) {

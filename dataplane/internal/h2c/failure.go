@@ -3,6 +3,7 @@ package h2c
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"golang.org/x/net/http2"
 
@@ -10,6 +11,9 @@ import (
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/http/wire"
 )
+
+// ErrHeadTooLarge means that a request was not sent, because its head exceeds what the node has announced.
+var ErrHeadTooLarge = errors.New("request header list larger than peer's advertised limit") // as net/http words it
 
 var (
 	errTimeout = errors.New("the node did not respond in time")
@@ -58,6 +62,9 @@ func isConnUnusable(err error) bool {
 
 // newFailure converts an error into a failure, and reports whether the request may be sent again.
 func (e *exchange) newFailure(err error) (failure *upstream.Failure, retry bool) {
+	if strings.Contains(err.Error(), ErrHeadTooLarge.Error()) {
+		return &upstream.Failure{Stage: upstream.ClientFailed, Err: ErrHeadTooLarge}, false
+	}
 	r := e.request
 	failure = &upstream.Failure{Stage: e.failureStage(err), Err: err}
 	if failure.Stage == upstream.TimedOut || failure.Stage == upstream.NodeDown {

@@ -72,7 +72,7 @@ func (d *purgeDay) step() {
 			d.isStale[pages] = false
 		}
 		stays := was != nil && was.Registration.Address == pages.address
-		if stays && was.CacheEpoch != pages.epoch && (!isPurge || was.RenewedAt != 0) {
+		if stays && was.CacheEpoch != pages.epoch && (!isPurge || was.IsUnused) {
 			d.t.Fatalf("%s has got a new epoch without a reason", is.ID())
 		}
 	}

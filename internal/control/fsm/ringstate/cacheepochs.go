@@ -15,22 +15,25 @@ type RenewCaches struct {
 	Nodes []api.NodeID `json:"nodes"`
 }
 
-// PassedCaches returns those of some nodes that need RenewCaches, and the newest version that has renewed one of the others. It refuses a
+// PassedCaches returns those of some nodes that need RenewCaches, and the newest version that has renewed any cache. It refuses a
 // node that a purge has to reach. A node that has been removed needs nothing.
 func (v View) PassedCaches(ids []api.NodeID) (stale []api.NodeID, renewed api.Version, _ *api.Problem) {
 	if !v.hasCacheEpochs() {
 		return nil, renewed, api.NewProblem(api.CodeUnsupported, "this needs a cluster of caches at level %d", api.CacheEpochLevel)
 	}
-	held, renewed := v.Slots.Held(), api.Version{Generation: v.info.Generation}
+	for _, node := range v.Nodes.List() {
+		if node.RenewedAt > renewed.Number {
+			renewed = api.Version{Generation: v.info.Generation, Number: node.RenewedAt}
+		}
+	}
+	held := v.Slots.Held()
 	for _, id := range ids {
 		switch node := v.Nodes.Get(id); {
 		case node == nil:
 		case held[node.Index] > 0 || node.Status != api.NodeDown && !node.Draining:
 			return nil, renewed, api.NewProblem(api.CodeConflict, "%s is back", id)
-		case node.RenewedAt == 0:
+		case !node.IsUnused:
 			stale = append(stale, id)
-		default:
-			renewed.Number = max(renewed.Number, node.RenewedAt)
 		}
 	}
 	return stale, renewed, nil
@@ -56,7 +59,7 @@ func (c RenewCaches) apply(t *Txn) *api.Problem {
 }
 
 func (t *Txn) renewCache(node *Node) {
-	node.RenewedAt = t.info.Number + 1
+	node.RenewedAt, node.IsUnused = t.info.Number+1, true
 	node.CacheEpoch = max(node.CacheEpoch+1, api.EpochFloor(t.info.Generation)+ring.Epoch(node.RenewedAt))
 }
 
@@ -73,22 +76,23 @@ func (t *Txn) settleCacheEpochs() {
 		node, was := *known, t.before.Nodes.Get(known.ID())
 		_, holdsSlots := lowest[node.Index]
 		if was != nil && node.CacheEpoch == 0 { // it has registered again
-			node.CacheEpoch, node.RenewedAt = was.CacheEpoch, was.RenewedAt
+			node.CacheEpoch, node.RenewedAt, node.IsUnused = was.CacheEpoch, was.RenewedAt, was.IsUnused
 		}
 		switch {
 		case !has:
-			node.CacheEpoch, node.RenewedAt = 0, 0
-		case !knowsPurges || was == nil || api.HostPort(was.Registration.Address) != api.HostPort(node.Registration.Address):
+			node.CacheEpoch, node.RenewedAt, node.IsUnused = 0, 0, false
+		case was == nil && knowsPurges:
+			t.renewCache(&node)
+			node.RenewedAt = 0 // a proxy that lacks this epoch does not use the node
+		case !knowsPurges || api.HostPort(was.Registration.Address) != api.HostPort(node.Registration.Address):
 			t.renewCache(&node)
 		case !had && lowest[node.Index] != 0: // it keeps what it has stored below api.CacheEpochLevel
 			node.CacheEpoch = lowest[node.Index]
 		case !had:
 			t.renewCache(&node)
 		}
-		if holdsSlots {
-			node.RenewedAt = 0
-		}
-		if node.CacheEpoch != known.CacheEpoch || node.RenewedAt != known.RenewedAt {
+		node.IsUnused = node.IsUnused && !holdsSlots
+		if node.CacheEpoch != known.CacheEpoch || node.IsUnused != known.IsUnused {
 			t.nodes.set(node.Index, &node)
 		}
 	}

@@ -42,10 +42,11 @@ type Node struct {
 	Awaited bool `json:",omitempty"`
 	// Maintenance is the end of the last maintenance by the state's clock, in milliseconds. 0: there was none.
 	Maintenance int64 `json:",omitempty"`
-	// CacheEpoch is the node's api.HeaderCacheEpoch. RenewedAt is the number of the ring version that has brought it, until the node holds a slot.
-	// See cacheepochs.go.
+	// CacheEpoch is the node's api.HeaderCacheEpoch. RenewedAt is the number of the ring version in which it has replaced another.
+	// IsUnused: the node has held no slot with it. See cacheepochs.go.
 	CacheEpoch ring.Epoch `json:",omitempty"`
 	RenewedAt  uint64     `json:",omitempty"`
+	IsUnused   bool       `json:",omitempty"`
 	// Mark is the highest mark that the node's store has reported, see Marks.
 	Mark uint64 `json:",omitempty"`
 }

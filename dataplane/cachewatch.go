@@ -9,8 +9,8 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/caches"
 )
 
-// watchCaches finds the caches that hang while there is no leader, until the context ends. A leader's health checks know better: a cache may
-// pass a ping on to a slow origin.
+// watchCaches prepares for a time without a leader, until the context ends. It has the leader confirm the epochs, so that purges work in
+// that time, and then finds the caches that hang. A leader's health checks know better: a cache may pass a ping on to a slow origin.
 func (p *Proxy) watchCaches(ctx context.Context) {
 	var awaited map[api.NodeID]uint64 // the caches for which requests have waited at the last look, with the number of their responses
 	for {
@@ -19,10 +19,27 @@ func (p *Proxy) watchCaches(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if current := p.routes.Ring(); current != nil && current.View.Settings.Cache {
-			awaited = p.pingStalledCaches(p.handler.caches.Tier(current.View), awaited)
+		current := p.routes.Ring()
+		if current == nil || !current.View.Settings.Cache {
+			continue
+		}
+		tier := p.handler.caches.Tier(current.View)
+		awaited = p.pingStalledCaches(tier, awaited)
+		if !tier.IsAgreed() && p.beats.isRingCurrent() {
+			asking, cancel := context.WithTimeout(ctx, beatTimeoutMax)
+			_, _ = p.beats.agreeOnEpochs(asking, tier, nil) // a purge reports what is missing
+			cancel()
 		}
 	}
+}
+
+// agreeOnEpochs has the leader renew the epochs of some caches, and returns the proxies that may lack the present epoch of any cache.
+func (b *beats) agreeOnEpochs(ctx context.Context, tier *caches.Tier, passed []api.NodeID) ([]api.ProxyID, error) {
+	response, err := b.control.PassCaches(ctx, b.id, api.PassedCaches{Version: tier.View.Table.Version, Nodes: passed})
+	if err == nil && len(response.Awaited) == 0 {
+		tier.MarkAgreed()
+	}
+	return response.Awaited, err
 }
 
 func (p *Proxy) pingStalledCaches(tier *caches.Tier, before map[api.NodeID]uint64) (awaited map[api.NodeID]uint64) {
