@@ -79,6 +79,29 @@ func withoutSuspects(state *fsm.State, table *ring.Table, nodes []ring.Candidate
 		slices.DeleteFunc(free, func(slot ring.Slot) bool { return isSuspect(table.Primary(slot)) })
 }
 
+// avoidSuspects is withoutSuspects for the slots that a second pass would move, such as those that return from a pin. Each stays where it
+// is, or goes to a healthy node if its own leaves.
+func (l *layout) avoidSuspects() {
+	var healthy []ring.Contender
+	for _, node := range l.state.Nodes.List() {
+		if isHealthy(node) && l.usable[node.Index] {
+			healthy = append(healthy, ring.NewContender(node.Index, node.ID(), node.Registration.Weight))
+		}
+	}
+	if l.state.HandsOver() || len(healthy) == 0 {
+		return
+	}
+	for slot, index := range current(l.state).Owners {
+		switch {
+		case l.want[slot] == index || !isSuspect(l.state.Nodes.At(l.want[slot])):
+		case l.usable[index]:
+			l.want[slot] = index
+		default:
+			l.want[slot] = ring.FirstInOrder(ring.Slot(slot), healthy)
+		}
+	}
+}
+
 func isHealthy(node *ringstate.Node) bool { return node.Schedulable() && node.Status == api.NodeUp }
 
 // isSuspect reports whether a node could get slots, but may have failed.

@@ -39,6 +39,7 @@ func (r *planRequest) place(l *layout, ask api.PlanRequest, done ringstate.Edits
 	was, pinned, ends := pinnedSlots(r.state), pinnedSlots(l.state), endsExceptions(r.state, ask.Rebalance, changes)
 	l.keepExceptions(func(slot ring.Slot) bool { return !ends && (was[slot] == "" || pinned[slot] != "") })
 	l.applyPins(changes)
+	l.avoidSuspects()
 	for _, pin := range l.state.Placement.Pins {
 		if slices.Contains(done.Pin, pin.Pin) {
 			words = append(words, fmt.Sprintf("pin slot %d to %s", pin.Slot, pin.Node))

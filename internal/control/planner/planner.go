@@ -61,6 +61,7 @@ func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want 
 	l := newLayout(state, even.Owners, changes)
 	l.keepExceptions(func(ring.Slot) bool { return !ends })
 	l.applyPins(changes)
+	l.avoidSuspects()
 	l.spareDisks(state, loads, nil)
 	if !state.HandsOver() && !mayMoveWaiting(state, changes) {
 		l.keepWaitingSlots(table)
