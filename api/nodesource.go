@@ -52,7 +52,7 @@ type SourceReading struct {
 // SourceTurn asks for the turn to take a source's steps, or renews it.
 type SourceTurn struct {
 	Copy string   `json:"copy"`           // names the process
-	For  Duration `json:"for"`            // how long the turn lasts without another reading; 0s ends it
+	For  Duration `json:"for,omitempty"`  // how long the turn lasts without another reading; 0s ends it
 	Held bool     `json:"held,omitempty"` // the process had the turn at its last reading, so a new leader prefers it
 }
 

@@ -71,13 +71,17 @@ func (s *staticCluster) testMember() {
 	same(s.t, "cluster", s.want.Cluster, get(s.t, s.control, "/v1/cluster"), "level", "members", "term", "time")
 	s.compareAll("after the start")
 
+	var renewed []string
+	if recorded := s.want.Ring["settings"].(object); recorded["cache"] == true { // a new version of the ring has the caches' epochs
+		renewed = []string{"version", "previous", "digest", "to"}
+	}
 	raiseLevel(s.t, s.control)
-	s.compareAll("at today's level")
+	s.compareAll("at today's level", renewed...)
 
 	member.Stop()
 	member.Start()
 	awaitLeader(s.t, s.control)
-	s.compareAll("after a restart")
+	s.compareAll("after a restart", renewed...)
 
 	if s.want.Home != nil {
 		s.serveNodes("down")
@@ -133,14 +137,14 @@ func (s *staticCluster) awaitChecks() {
 }
 
 // compareAll is compareRouting, and also checks the ring with its version and epochs, and the history.
-func (s *staticCluster) compareAll(when string) {
+func (s *staticCluster) compareAll(when string, except ...string) {
 	s.t.Helper()
 	s.compareRouting(when)
-	same(s.t, when+", ring", s.want.Ring, get(s.t, s.control, "/v1/ring"))
+	same(s.t, when+", ring", s.want.Ring, get(s.t, s.control, "/v1/ring"), except...)
 	same(s.t, when+", changes", s.want.Changes, s.changes())
 	sameMoves(s.t, when, s.control, s.want.Moves)
 	for path, shown := range s.want.Past {
-		same(s.t, when+", "+path, shown, get(s.t, s.control, path))
+		same(s.t, when+", "+path, shown, get(s.t, s.control, path), except...)
 	}
 }
 
