@@ -17,7 +17,7 @@ bench-%:
 	@go test -tags bench -count=1 -v -timeout 3h -run '^$(strip $(TEST))$$' $(PACKAGE) $($(shell echo $* | tr a-z- A-Z_)_FLAGS)
 
 bench-rings: TEST := TestRings ## the ring beside other libraries: lookup, movement, evenness
-bench-cache: TEST := TestCaches ## 5 and 16 nginx caches behind Stead and behind HAProxy: failed requests, moved keys, load and hits, about six minutes
+bench-cache: TEST := TestCaches ## 5 and 16 nginx caches behind Stead and behind HAProxy: failed requests, moved keys, load and hits, about ten minutes
 bench-h2load: TEST := TestH2load ## the proxy beside HAProxy, with h2load as the client and nginx as the nodes: CPU per request, about a minute
 bench-watch: TEST := TestWatch ## from a change to one watcher at the leader and at a follower, beside etcd, about half a minute
 bench-watchers: TEST := TestWatchers ## a change of the ring to 1,000 and 5,000 watchers
