@@ -62,12 +62,17 @@ func (f *rosterFile) save(roster []api.RosterEntry) {
 // keep saves each new roster until ctx ends.
 func (f *rosterFile) keep(ctx context.Context, holder *rosterHolder, local *localReplica) {
 	for {
-		changed := holder.RosterChanged()
-		if roster := holder.Roster(); roster != nil && !local.State().HandsOver() {
+		changed, applied := holder.RosterChanged(), local.Changed()
+		mode := local.State().Settings.State
+		if roster := holder.Roster(); roster != nil && mode == api.StateNone {
 			f.save(roster.Proxies)
+		}
+		if mode != "" { // a member that starts can get a roster before its state
+			applied = nil
 		}
 		select {
 		case <-changed:
+		case <-applied:
 		case <-ctx.Done():
 			return
 		}
