@@ -158,7 +158,8 @@ func (h *historyConsole) filter() {
 	h.Back()
 	h.Await("expire n4")
 	h.Type("Node", "n4")
-	h.awaitOnly("expire n4", "drain n1")
+	h.awaitOnly("expire n4", "register n2")
+	h.Await("drain n1") // it has moved slots of n4
 	h.Type("Kind", "register, drain")
 	h.awaitOnly("register n4", "expire n4")
 	h.Click("1 hour")
