@@ -103,7 +103,7 @@ func TestLongRunning(t *testing.T) {
 				}
 			})
 
-			response, _ := ask(t, proxy, "GET /never HTTP/1.1\r\nContent-Type: application/grpc\r\nGrpc-Timeout: 1m\r\nHost: h\r\nX-Shard-Key: k\r\n\r\n")
+			response, _ := ask(t, proxy, "POST /never HTTP/1.1\r\nContent-Type: application/grpc\r\nGrpc-Timeout: 1m\r\nHost: h\r\nX-Shard-Key: k\r\n\r\n")
 			if response.StatusCode != http.StatusOK || response.Header.Get("Grpc-Status") != "4" {
 				t.Errorf("the response to a call whose time limit has passed is %d %v", response.StatusCode, response.Header)
 			}
