@@ -30,8 +30,8 @@ type PurgeResult struct {
 
 // PassedCaches is the body of POST /v1/proxies/{id}/purges.
 type PassedCaches struct {
-	Version Version  `json:"version"`         // of the proxy's ring
-	Nodes   []NodeID `json:"nodes,omitempty"` // that a purge has not reached
+	Version Version  `json:"version,omitzero"` // of the proxy's ring
+	Nodes   []NodeID `json:"nodes,omitempty"`  // that a purge has not reached
 }
 
 // PassedCachesResponse confirms that those caches have an epoch with which they have stored nothing yet.

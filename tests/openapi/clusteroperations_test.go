@@ -30,7 +30,7 @@ var clusterOperations = []operation{
 		summary: "From a proxy: give caches that a purge has not reached a new epoch, and name the proxies that lack it.",
 		body:    api.PassedCaches{}, open: true, responses: responses{200: jsonOf(api.PassedCachesResponse{})},
 		codes:    []api.Code{api.CodeConflict, api.CodeUnsupported},
-		requests: []apiRequest{{path: "/v1/proxies/p1/purges", body: `{"nodes":["n9"]}`, status: 200}},
+		requests: []apiRequest{{path: "/v1/proxies/p1/purges", body: `{"version":{"generation":1,"number":1},"nodes":["n9"]}`, status: 200}},
 	},
 	{
 		endpoint: "GET /v1/proxies", id: "listProxies", tag: proxiesTag,
