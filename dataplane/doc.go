@@ -69,7 +69,7 @@
 //     TestSlowReader, TestInterimResponsesWithoutEnd).
 //   - Floods of frames, rapid resets, HPACK bombs, and clients that open no window or never read (in h2 TestFloods, TestResets,
 //     TestLargeHeads, TestWindowNeverOpens, TestClientNeverReads, FuzzFrames; TestHTTP2RapidReset).
-//   - A stream that nobody reads blocks its connection; windows without a budget (in h2 TestStalledUploads, TestWindowFollowsDelivery).
+//   - An unread stream blocks its connection; windows without a budget (in h2 TestStalledUploads, TestWindowFollowsDelivery).
 //   - HTTP/2 that is smuggled through a proxy in front, or counts as TLS without it (TestPrefaceRefused, TestHTTP2WithoutTLS).
 //   - A gRPC call that ends without a status, or within a message (TestCallRefused, TestCallBreaks, TestCallMoves, TestCallsOfStoppingProxy).
 package dataplane

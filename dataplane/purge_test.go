@@ -27,7 +27,7 @@ func TestPurge(t *testing.T) {
 		view := c.ring(t, 1)
 		proxy, _ := start(t, view, patient)
 		response, body := ask(t, proxy, requestFor("PURGE", keyAt(view, "n1")))
-		if reached := c.take(); response.StatusCode != wantStatus || !strings.Contains(body, wantBody) || len(reached) < wantReached {
+		if reached := c.take(); response.StatusCode != wantStatus || !strings.Contains(body, wantBody) || len(reached) != wantReached {
 			t.Errorf("the purge has reached %q, and got %d %s", reached, response.StatusCode, body)
 		}
 	}
@@ -36,9 +36,21 @@ func TestPurge(t *testing.T) {
 	f(ring.StatusDraining, []http.HandlerFunc{ok, ok, ok}, 200, `"n3":200},"down":[]`, 3)
 	f(ring.StatusDown, []http.HandlerFunc{ok, ok, ok}, 200, `"n2":200},"down":["n3"]`, 2)
 	f(ring.StatusDraining, []http.HandlerFunc{ok, ok, nil}, 200, `"n2":200},"down":["n3"]`, 2) // it was stopped, and has no check
-	f(ring.StatusUp, []http.HandlerFunc{responding(403), responding(403), responding(403)}, 403, "", 1)
 	f(ring.StatusUp, []http.HandlerFunc{ok, responding(405), ok}, 502, "2 of 3 nodes have taken the purge; n2 responded with 405", 3)
 	f(ring.StatusUp, []http.HandlerFunc{responding(500), ok, ok}, 502, "n1 responded with 500", 3)
+}
+
+// TestRefusedPurgeCostsOneRequest tries again on a busy machine, where the first cache may need longer than purgeHedge.
+func TestRefusedPurgeCostsOneRequest(t *testing.T) {
+	t.Parallel()
+	c := startCaches(t, responding(403), responding(403), responding(403))
+	proxy, _ := start(t, c.ring(t, 1), patient)
+	wait.For(t, "a purge that reaches one cache", func() bool {
+		if response, body := ask(t, proxy, requestFor("PURGE", "a")); response.StatusCode != 403 {
+			t.Fatalf("the purge gets %d %s", response.StatusCode, body)
+		}
+		return len(c.take()) == 1
+	})
 }
 
 // TestPurgeWaitsForTheRing: a purge that a dead node has missed succeeds only once that node has no slots.

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-// skippedBodyMax is how much of a response that nobody needs the proxy reads, so that it can use the connection again.
+// skippedBodyMax is how much of an unneeded response the proxy reads, so that it can use the connection again.
 const skippedBodyMax = 64 << 10
 
 // purgeSends are the requests of one purge. Each runs in a goroutine of its own, which shares no memory with the exchange.

@@ -40,7 +40,8 @@ func (h *hotKeys) copies(hash uint64, nodes int, now time.Time) int {
 	i, j := hash%rowLength, hash/rowLength%rowLength
 	reads := uint64(min(p.present.rows[0][i].Add(1)+p.former.rows[0][i].Load(), p.present.rows[1][j].Add(1)+p.former.rows[1][j].Load()))
 	total := p.present.total.Add(1) + p.former.total.Load()
-	if reads -= min(reads, 2*total/rowLength); reads < 2*readsPerCopy {
+	reads -= min(reads, 2*total/rowLength)
+	if reads < 2*readsPerCopy {
 		return 1
 	}
 	return int(min(reads/readsPerCopy, 1+spreadFactor*reads*uint64(nodes)/total))

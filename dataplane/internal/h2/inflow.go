@@ -3,7 +3,7 @@ package h2
 import "github.com/stead-io/stead/internal/http/upstream"
 
 // Only the windows of streams limit what a client may send. The connection's window is returned as the bytes arrive, so a stream that
-// nobody reads takes nothing from the others.
+// is not read takes nothing from the others.
 //
 // A stream's window follows the bytes that are read from it in one round trip to the client, as a socket's buffer does in Linux. A PING
 // and its acknowledgement mark a round trip, as in grpc-go.

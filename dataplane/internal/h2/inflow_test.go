@@ -26,7 +26,7 @@ func TestReceiveWindows(t *testing.T) {
 	})
 }
 
-// TestConnectionWindowReturns checks that the connection gets its window back, although nobody reads the bytes.
+// TestConnectionWindowReturns checks that the connection gets its window back, although the bytes stay unread.
 func TestConnectionWindowReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		serve, streams := handOver(t)
@@ -148,7 +148,7 @@ func TestWindowLimits(t *testing.T) {
 	f(1<<30, 1, windowStream)
 }
 
-// TestStalledUploads checks that uploads which nobody reads any more stay within the budget, and leave room for the last stream of
+// TestStalledUploads checks that uploads which are no longer read stay within the budget, and leave room for the last stream of
 // each connection.
 func TestStalledUploads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

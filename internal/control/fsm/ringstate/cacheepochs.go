@@ -63,8 +63,8 @@ func (t *Txn) renewCache(node *Node) {
 	node.CacheEpoch = max(node.CacheEpoch+1, api.EpochFloor(t.info.Generation)+ring.Epoch(node.RenewedAt))
 }
 
-// settleCacheEpochs gives each cache an epoch. Nobody knows what a server has stored that is new, or has another address, or was no cache
-// before. Nor does a snapshot know of the purges since.
+// settleCacheEpochs gives each cache an epoch. A server may have outdated pages if it is new, has another address, or was no cache
+// before. So may any server after the restore of a snapshot.
 func (t *Txn) settleCacheEpochs() {
 	has, had := t.state.hasCacheEpochs(), t.before.hasCacheEpochs()
 	knowsPurges := t.before.info.Settings.Cache && t.info.Generation == t.before.info.Generation
