@@ -37,7 +37,7 @@ const (
 // HashSipHash24 is SipHash-2-4 with the cluster's 128-bit key and 64 bits of output.
 const HashSipHash24 = "siphash-2-4"
 
-// Settings are the settings that all processes of a cluster share.
+// Settings are the settings that all processes of a service share.
 //
 // Service, State, SlotBits, Hash and HashKey are fixed when the cluster is founded. While nodes hold slots, a change of Keys
 // or NoKey needs [SettingsPatch].Force if requests could have another key after it, and no longer find their state.
@@ -68,6 +68,8 @@ type Settings struct {
 	DiskMargin bool `json:"disk_margin,omitempty"`
 	// Cache says that any node can serve any key, and that the ring only says which node is best. It is only for mode none.
 	Cache bool `json:"cache,omitempty"`
+	// Added says that the service is not the first of its cluster.
+	Added bool `json:"added,omitempty"`
 }
 
 // OnLastCopy says what happens to a slot whose last copy is lost.
@@ -94,13 +96,13 @@ func (s Settings) Equal(other Settings) bool {
 		s.SlotBits == other.SlotBits && s.Replicas == other.Replicas &&
 		s.Hash == other.Hash && s.HashKey == other.HashKey &&
 		s.MinInSync == other.MinInSync && s.OnLastCopy == other.OnLastCopy && s.Direct == other.Direct && s.Balance == other.Balance &&
-		s.DiskMargin == other.DiskMargin && s.Cache == other.Cache && s.AutoReplicas == other.AutoReplicas && s.AutoMinInSync == other.AutoMinInSync
+		s.Added == other.Added && s.DiskMargin == other.DiskMargin && s.Cache == other.Cache && s.AutoReplicas == other.AutoReplicas && s.AutoMinInSync == other.AutoMinInSync
 }
 
 // Validate returns a problem that names the first invalid setting, or nil. It does not parse the key rules;
 // [Settings.KeyRules] does.
 func (s Settings) Validate() *Problem {
-	if err := validateName("service", s.Service); err != nil {
+	if err := ValidateServiceName(s.Service); err != nil {
 		return NewProblem(CodeInvalid, "%v", err).InField("service")
 	}
 	if s.State != StateNone && s.State != StateManaged && s.State != StateHooks {
@@ -127,10 +129,10 @@ func (s Settings) Validate() *Problem {
 	if err := validateHex("hash key", s.HashKey); err != nil {
 		return NewProblem(CodeInvalid, "the hash key is not 32 lower-case hex digits").InField("hash_key")
 	}
-	if problem := ValidateKeyRules(s.Keys); problem != nil {
-		return problem
+	if len(s.Keys) == 0 && !s.IsStateless() {
+		return NewProblem(CodeInvalid, "1 to %d key rules are needed, not 0; only a stateless service has none", KeyRulesMax).InField("keys")
 	}
-	return nil
+	return ValidateKeyRules(s.Keys)
 }
 
 func (s Settings) validateReplication() *Problem {
@@ -192,7 +194,7 @@ const (
 
 // ValidateKeyRules checks the number and the length of key rules.
 func ValidateKeyRules(rules []string) *Problem {
-	if len(rules) == 0 || len(rules) > KeyRulesMax {
+	if len(rules) > KeyRulesMax {
 		return NewProblem(CodeInvalid, "1 to %d key rules are needed, not %d", KeyRulesMax, len(rules)).InField("keys")
 	}
 	for i, rule := range rules {
@@ -222,6 +224,9 @@ type SettingsPatch struct {
 	Level      *int        `json:"level,omitempty"`      // a higher cluster level, after an upgrade of all members
 	HoldLevel  *bool       `json:"hold_level,omitempty"` // true: the level does not rise by itself, so that you can go back to the earlier release
 	Force      bool        `json:"force,omitempty"`      // change Keys, NoKey or Kind even if requests no longer find their state
+
+	// Routes replace those of the service; an empty list leaves it none. Change them on their own.
+	Routes *[]string `json:"routes,omitempty"`
 
 	// AutoReplicas and AutoMinInSync let these numbers follow the nodes, until a later patch has the number.
 	AutoReplicas  bool `json:"auto_replicas,omitempty"`
@@ -255,6 +260,10 @@ type Cluster struct {
 	Time   time.Time `json:"time"`
 	// APIHosts are the listed hosts that lead to the control API.
 	APIHosts []string `json:"api_hosts,omitempty"`
+	// Routes say which requests the service gets.
+	Routes []string `json:"routes,omitempty"`
+	// Services has the names of all services, beginning with the first. It is left out if there is only one.
+	Services []string `json:"services,omitempty"`
 	// LevelHeld says that the level does not rise by itself.
 	LevelHeld bool `json:"level_held,omitempty"`
 	// NextLevel is there while the leader supports a higher level than the cluster has. Only the leader knows.

@@ -29,8 +29,9 @@ type Event struct {
 	ID      EventID   `json:"id"`
 	Kind    EventKind `json:"event"`
 	Cluster ClusterID `json:"cluster"`
-	Change  *Change   `json:"change,omitempty"` // its current state, without Want; nil for EventReset
-	Oldest  ChangeID  `json:"oldest,omitempty"` // for EventReset: the oldest change that is still available
+	Service string    `json:"service,omitempty"` // if the cluster has several
+	Change  *Change   `json:"change,omitempty"`  // its current state, without Want; nil for EventReset
+	Oldest  ChangeID  `json:"oldest,omitempty"`  // for EventReset: the oldest change that is still available
 }
 
 // EventID identifies an event. The order of events is the same on all members: by generation, log index and change.

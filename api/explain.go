@@ -12,6 +12,10 @@ type ExplainRequest struct {
 
 // Explanation says to which node a request would go, and why.
 type Explanation struct {
+	// Service gets the request, because of Route. Both are left out if the cluster has one service, and Route if no route has chosen it.
+	Service string `json:"service,omitempty"`
+	Route   string `json:"route,omitempty"`
+
 	Rule string `json:"rule"` // the rule that found the key; empty if there is no key and the cluster accepts such requests
 	Location
 	Why string `json:"why"`

@@ -57,6 +57,8 @@ const (
 	HeaderCluster = "Stead-Cluster"
 	HeaderIndex   = "Stead-Index"
 	HeaderLeader  = "Stead-Leader"
+	// HeaderService is in every response. It names the service that has responded, or is empty if the cluster has only one.
+	HeaderService = "Stead-Service"
 	// HeaderMembers lists the members as host:port, separated by commas. A beat or a request for the ring has the list that the client
 	// knows, or "none", and then gets the present one in its response. A poll ends as soon as the two differ.
 	HeaderMembers = "Stead-Members"

@@ -67,6 +67,9 @@ func (id ProxyID) Validate() error { return validateName("proxy id", string(id))
 // ValidateMemberName returns an error unless the name of a control-plane member has the form of a [NodeID].
 func ValidateMemberName(name string) error { return validateName("member name", name) }
 
+// ValidateServiceName returns an error unless a name has the form of a [NodeID]. See also [ValidateAddedName].
+func ValidateServiceName(name string) error { return validateName("service", name) }
+
 func validateName(what, name string) error {
 	if !namePattern.MatchString(name) {
 		return fmt.Errorf("%s %q is not %s", what, Truncate(name), nameRule)

@@ -47,6 +47,8 @@ const (
 	ReadingLevel = 18
 	// CacheEpochLevel is the level from which on a cache keeps its epoch through an absence without a purge.
 	CacheEpochLevel = 18
+	// ServicesLevel is the level from which on a cluster can have several services, and routes.
+	ServicesLevel = 18
 )
 
 // NextLevel says when a cluster gets a higher level by itself.

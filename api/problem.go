@@ -34,6 +34,9 @@ const (
 	CodeStaleBoot        Code = "stale_boot"
 	CodeUnknownSession   Code = "unknown_session"
 	CodeServiceMismatch  Code = "service_mismatch"
+	CodeServiceUnknown   Code = "service_unknown"
+	CodeNoRoute          Code = "no_route"
+	CodeAmbiguousPath    Code = "ambiguous_path"
 	CodeRingGeometry     Code = "ring_geometry"
 	CodeLastCopy         Code = "last_copy"
 	CodeLastNode         Code = "last_node"
@@ -154,6 +157,9 @@ var Codes = map[Code]CodeInfo{
 	CodeStaleBoot:        {409, false, "a later start of the same node has registered already"},
 	CodeUnknownSession:   {409, false, "the session has been superseded; register again"},
 	CodeServiceMismatch:  {409, false, "the cluster is for another service, another kind of service, or another kind of state"},
+	CodeServiceUnknown:   {404, false, "the cluster has no service with that name"},
+	CodeNoRoute:          {404, false, "no service has a route for the request's host and path"},
+	CodeAmbiguousPath:    {400, false, "servers read the path in several ways, as with .. or %2F, and those lead to different services"},
 	CodeRingGeometry:     {409, false, "slot_bits or hash differ from the cluster's"},
 	CodeLastCopy:         {409, false, "the node holds the last copy of some state; force=lossy gives it up"},
 	CodeSlotServed:       {409, false, "the slot's primary is up; only a slot that no node serves can be forced"},

@@ -39,6 +39,36 @@ type ProxyBeat struct {
 	Challenge *uint64 `json:"challenge,omitempty"`
 	// Level is the highest cluster level that the process supports. Stead's own processes must name it.
 	Level int `json:"level,omitempty"`
+	// Routes is the ServiceList.Digest of the list that the proxy routes by.
+	Routes string `json:"routes,omitempty"`
+	// Services has the reports about the added services, by name. The other fields are about the proxy, and about the first service.
+	Services map[string]ServiceBeat `json:"services,omitempty"`
+}
+
+// ServiceBeat is what a proxy reports about one added service. The fields are as in [ProxyBeat].
+type ServiceBeat struct {
+	Cluster  ClusterID        `json:"cluster"` // the service's id; the leader ignores a report with another one
+	Version  Version          `json:"version"`
+	Nack     string           `json:"nack,omitempty"`
+	Troubles []NodeErrors     `json:"troubles,omitempty"`
+	Checks   *LinkChecks      `json:"checks,omitempty"`
+	InFlight map[NodeID]int64 `json:"in_flight,omitempty"`
+	Traffic  *TrafficReport   `json:"traffic,omitempty"`
+	Domains  *ProxyDomains    `json:"domains,omitempty"`
+}
+
+// With returns the beat as the leader of an added service takes it.
+func (b ProxyBeat) With(of ServiceBeat) ProxyBeat {
+	b.Version, b.Nack, b.Troubles, b.Checks = of.Version, of.Nack, of.Troubles, of.Checks
+	b.InFlight, b.Traffic, b.Domains, b.Services = of.InFlight, of.Traffic, of.Domains, nil
+	return b
+}
+
+// ServiceOrders is the response to a [ServiceBeat]. The fields are as in [ProxyBeatResponse].
+type ServiceOrders struct {
+	Version Version     `json:"version"`
+	Domains Version     `json:"domains,omitzero"`
+	Check   *CheckOrder `json:"check,omitempty"`
 }
 
 // CertifiedNamesMax is the maximum length of ProxyBeat.CertifiedNames.
@@ -85,7 +115,7 @@ func LimitNodeErrors(sent []NodeErrors) []NodeErrors {
 type ProxyBeatResponse struct {
 	Version Version `json:"version"`          // of the ring
 	Domains Version `json:"domains,omitzero"` // revision of the table of hosts
-	// Check is missing in a healthy cluster. It is a pointer, so that responses can be compared.
+	// Check is missing in a healthy cluster.
 	Check *CheckOrder `json:"check,omitempty"`
 	// CutOff is as in [Proxy]. The proxy is not ready while responses say so.
 	CutOff string `json:"cut_off,omitempty"`
@@ -93,6 +123,10 @@ type ProxyBeatResponse struct {
 	KeepsFloating bool `json:"keeps_floating,omitempty"`
 	// Challenge is for the next beat, which the proxy should send at once. It is there only while the proxy is down.
 	Challenge uint64 `json:"challenge,omitempty"`
+	// Routes is the leader's ServiceList.Digest. A proxy with another one reads the list again.
+	Routes string `json:"routes,omitempty"`
+	// Services has the orders for the added services whose reports the leader has taken, by name.
+	Services map[string]ServiceOrders `json:"services,omitempty"`
 }
 
 // Proxy describes a proxy. Only the leader has this information; a new leader gets it with the next beats.
@@ -117,6 +151,8 @@ type Proxy struct {
 	FloatingStandby []StandbyAddress `json:"floating_standby,omitempty"`
 	// Domains is from its last beat.
 	Domains *ProxyDomains `json:"domains,omitempty"`
+	// Routes is from its last beat.
+	Routes string `json:"routes,omitempty"`
 	// Scheme is from its last beat.
 	Scheme string `json:"scheme,omitempty"`
 	// Entrance is from its last beat.

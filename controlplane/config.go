@@ -47,9 +47,6 @@ const (
 	snapshotEveryMin    = time.Second
 )
 
-// KeysDefault are the key rules that a new cluster gets.
-var KeysDefault = []string{"header:X-Shard-Key", "path:/kv/{key}"}
-
 // Config configures a member. Founding members must agree on Expect and Settings.
 type Config struct {
 	// Name of the member, unique and stable: it is part of its identity in Raft.
@@ -130,7 +127,7 @@ func NewConfig() Config {
 		Name:       "c1",
 		Listen:     ListenDefault, RaftListen: RaftListenDefault,
 		Settings: api.Settings{
-			Service: ServiceDefault, State: api.StateNone, Keys: KeysDefault, NoKey: api.NoKeyReject,
+			Service: ServiceDefault, State: api.StateNone, Keys: api.KeysDefault, NoKey: api.NoKeyReject,
 			SlotBits: api.SlotBitsDefault, Replicas: 1, Hash: api.HashSipHash24,
 		},
 		PlanDelay:  PlanDelayDefault,

@@ -111,7 +111,7 @@ var importRules = []importRule{
 
 // purePackages get time, seeds and I/O as arguments, so that tests can fuzz and replay them.
 var purePackages = []string{
-	"api", "api/ring", "api/ownership", "internal/http/forwarded", "internal/shardkey", "internal/explain", "internal/http/wire",
+	"api", "api/ring", "api/ownership", "internal/http/forwarded", "internal/shardkey", "internal/explain", "internal/routetable", "internal/http/wire",
 	"internal/control/fsm", "internal/control/planner", "internal/control/liveness", "controlplane/internal/membership", "controlplane/internal/traffic", "cmd/stead/internal/simulate",
 	"internal/control/fsm/clusterinfo", "internal/control/fsm/sharedlist", "internal/control/fsm/wanttable", "internal/control/fsm/history",
 	"internal/control/fsm/ringstate", "internal/control/fsm/archives", "internal/control/fsm/tenants",

@@ -41,6 +41,8 @@ type Config struct {
 	// Members are the addresses of control-plane members, as base URLs or host:port. One is enough. The client turns to
 	// others only after [Client.FollowMembers]; a [Transport] always does.
 	Members []string
+	// Service is the name of the service that the requests are for. Empty means the cluster's first service.
+	Service string
 	// Security configures TLS. By default connections are unencrypted.
 	Security transport.Security
 	// Token returns the token that is sent to the members, or "" for none. It is called for each request. Nil means no
@@ -69,6 +71,7 @@ func (t hookedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Client is a client of one control plane. It is safe for concurrent use.
 type Client struct {
+	config   Config // for clients of other services
 	members  *members
 	follower *memberFollower // nil without FollowMembers
 	tls      *transport.TLS  // nil without TLS
@@ -91,14 +94,16 @@ func New(config Config) (*Client, error) {
 	via.MaxIdleConnsPerHost = idlePerMemberMax
 	via.IdleConnTimeout = idleTimeout
 	via.MaxResponseHeaderBytes = headerSizeMax
-	c, err := newClient(config, via)
+	var sender http.RoundTripper = via
+	if config.Send != nil {
+		sender = hookedTransport{via, config.Send}
+	}
+	c, err := newClient(config, sender)
 	if err != nil {
 		closeResolver()
 		return nil, err
 	}
-	if c.closeResolver = closeResolver; config.Send != nil {
-		c.http.Transport = hookedTransport{via, config.Send}
-	}
+	c.closeResolver = closeResolver
 	if !config.FailFast {
 		config.Security.Resolver.Prepare(c.members.addresses()...)
 	}
@@ -120,11 +125,18 @@ func newClient(config Config, via http.RoundTripper) (*Client, error) {
 	if err := validateActor(config.Actor); err != nil {
 		return nil, fmt.Errorf("cannot make a control-plane client: %w", err)
 	}
+	if config.Service != "" {
+		if err := api.ValidateServiceName(config.Service); err != nil {
+			return nil, fmt.Errorf("cannot make a control-plane client: %w", err)
+		}
+		via = &serviceTransport{via: via, name: config.Service}
+	}
 	logger := config.Logger
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
 	return &Client{
+		config:   config,
 		members:  newMembers(urls, rand.IntN(len(urls))),
 		http:     &http.Client{Transport: via, CheckRedirect: transport.NoRedirect},
 		tls:      config.Security.TLS,

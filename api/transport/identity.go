@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/stead-io/stead/api"
 )
 
 // Role is the role of a process or person in a cluster. In a certificate it is the organization (O) of the subject, after the
@@ -29,7 +31,10 @@ const RoleTenants Role = "tenants"
 // Roles lists the roles that certificates can have.
 var Roles = []Role{RoleMember, RoleProxy, RoleNode, RoleOperator, RoleReader, RoleClient}
 
-const organizationPrefix = "stead-"
+const (
+	organizationPrefix = "stead-"
+	servicePrefix      = "stead-service-"
+)
 
 // Organization returns the role as it is in certificates, with its prefix.
 func (r Role) Organization() string { return organizationPrefix + string(r) }
@@ -51,13 +56,48 @@ func ParseRole(text string) (Role, error) {
 type Identity struct {
 	Role Role
 	Name string // the common name (CN) in certificates: a member's name, or an id. If empty, an expected identity matches all names.
+	// Service is that of a node, or empty for the first service of the cluster. In a certificate it is an organizational unit (OU), after
+	// the prefix "stead-service-". In an expected identity it has no effect; see [Security].Service.
+	Service string
+}
+
+// NewIdentity returns the identity with a role and a name as [Identity.String] writes it: that of a node can be SERVICE/ID.
+func NewIdentity(role Role, name string) Identity {
+	if service, id, hasService := strings.Cut(name, "/"); hasService && role == RoleNode {
+		return Identity{Role: role, Name: id, Service: service}
+	}
+	return Identity{Role: role, Name: name}
+}
+
+// HoldsFor reports whether the identity is valid in the service with some settings. That of a node holds for one service, the others for all.
+func (i Identity) HoldsFor(settings api.Settings) bool {
+	if i.Role != RoleNode {
+		return true
+	}
+	if i.Service == "" {
+		return !settings.Added
+	}
+	return i.Service == settings.Service
+}
+
+// Units returns the organizational units of a certificate for the identity.
+func (i Identity) Units() []string {
+	if i.Service == "" {
+		return nil
+	}
+	return []string{servicePrefix + i.Service}
 }
 
 // AnyName is the common name in a certificate that all proxies can share, whatever their ids.
 const AnyName = "*"
 
-// String returns the role and the name.
-func (i Identity) String() string { return strings.TrimSpace(string(i.Role) + " " + i.Name) }
+// String returns the role and the name, with the service of a node before its id.
+func (i Identity) String() string {
+	if i.Service != "" {
+		return string(i.Role) + " " + i.Service + "/" + i.Name
+	}
+	return strings.TrimSpace(string(i.Role) + " " + i.Name)
+}
 
 // matches reports whether the identity is the expected one.
 func (i Identity) matches(expected Identity) bool {
@@ -96,6 +136,16 @@ func CertificateIdentity(certificate *x509.Certificate) (Identity, error) {
 	}
 	if identity.Name == "" || len(identity.Name) > nameMax || strings.ContainsFunc(identity.Name, unprintable) {
 		return Identity{}, fmt.Errorf("%w: its CN is not 1 to %d printable characters", ErrNoIdentity, nameMax)
+	}
+	for _, unit := range certificate.Subject.OrganizationalUnit {
+		service, found := strings.CutPrefix(unit, servicePrefix)
+		if !found {
+			continue
+		}
+		if identity.Role != RoleNode || identity.Service != "" || api.ValidateServiceName(service) != nil {
+			return Identity{}, fmt.Errorf("%w: only a node has an OU=%sNAME, and only one", ErrNoIdentity, servicePrefix)
+		}
+		identity.Service = service
 	}
 	return identity, nil
 }

@@ -235,8 +235,8 @@ func (c ClientPolicy) verify(state tls.ConnectionState) error {
 	return nil
 }
 
-// clientConfig returns the configuration of a connection to a process with the expected identity.
-func (t *TLS) clientConfig(expected Identity) *tls.Config {
+// clientConfig returns the configuration of a connection to a process whose identity passes a check.
+func (t *TLS) clientConfig(check func(Identity) error) *tls.Config {
 	m := t.current()
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -247,10 +247,10 @@ func (t *TLS) clientConfig(expected Identity) *tls.Config {
 				return err
 			}
 			peer, err := CertificateIdentity(state.PeerCertificates[0])
-			if err == nil && !peer.matches(expected) {
-				err = fmt.Errorf("%w: %s instead of %s", ErrImpostor, peer, expected)
+			if err != nil {
+				return err
 			}
-			return err
+			return check(peer)
 		},
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			if m.certificate == nil {
@@ -262,10 +262,10 @@ func (t *TLS) clientConfig(expected Identity) *tls.Config {
 }
 
 // handshake returns a TLS connection with the expected peer. If that fails it closes the connection.
-func (t *TLS) handshake(ctx context.Context, conn net.Conn, expected Identity, protocols []string) (net.Conn, error) {
+func (t *TLS) handshake(ctx context.Context, conn net.Conn, check func(Identity) error, protocols []string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
 	defer cancel()
-	config := t.clientConfig(expected)
+	config := t.clientConfig(check)
 	config.NextProtos = protocols
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {

@@ -44,6 +44,26 @@ type Security struct {
 	DialWrapper *ConnWrapper
 	// Poller, if not nil, accepts and makes connections in place of package net. A Dialer comes first.
 	Poller Poller
+	// Service returns the settings of the service whose nodes Dial connects to. It accepts only nodes whose certificates hold for that
+	// service. Nil accepts only certificates that name no service.
+	Service *ServiceSettings
+}
+
+// ServiceSettings returns the present settings of a service. A [Security] has a pointer to it, so that it can be compared.
+type ServiceSettings func() api.Settings
+
+// ForService returns s for connections to the nodes of a service.
+func (s Security) ForService(settings ServiceSettings) Security {
+	s.Service = &settings
+	return s
+}
+
+// Trusts reports whether an identity holds for the service of s.
+func (s Security) Trusts(peer Identity) bool {
+	if s.Service == nil {
+		return peer.Service == ""
+	}
+	return peer.HoldsFor((*s.Service)())
 }
 
 // Poller serves TCP connections in a way of its own.
@@ -206,7 +226,20 @@ func (s Security) connect(ctx context.Context, address string, expected Identity
 	if err != nil || s.TLS == nil {
 		return conn, err
 	}
-	return s.TLS.handshake(ctx, conn, expected, protocols)
+	return s.TLS.handshake(ctx, conn, s.expect(expected), protocols)
+}
+
+// expect returns a function that refuses all peers except the expected one.
+func (s Security) expect(expected Identity) func(Identity) error {
+	return func(peer Identity) error {
+		switch {
+		case !peer.matches(expected):
+			return fmt.Errorf("%w: %s instead of %s", ErrImpostor, peer, expected)
+		case !s.Trusts(peer):
+			return fmt.Errorf("%w: %s belongs to another service", ErrImpostor, peer)
+		}
+		return nil
+	}
 }
 
 // ForNode returns s for connections to a node. It has no TLS if the node's address says so.
@@ -264,7 +297,7 @@ func (s Security) CheckIdentity(needed Identity) error {
 		return nil
 	}
 	own := s.TLS.Identity()
-	if own == (Identity{RoleProxy, AnyName}) && needed.Role == RoleProxy {
+	if own == (Identity{Role: RoleProxy, Name: AnyName}) && needed.Role == RoleProxy {
 		return nil
 	}
 	if !own.matches(needed) {

@@ -59,7 +59,7 @@ var errInspected = errors.New("only the certificate was needed")
 // Inspect returns the validity of the certificate of a connection's server, also if it has expired. The connection is useless
 // afterwards.
 func (t *TLS) Inspect(ctx context.Context, conn net.Conn) (v Validity, err error) {
-	config := t.clientConfig(Identity{})
+	config := t.clientConfig(nil)
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		chain, err := t.current().verifyExpired(state.PeerCertificates, x509.ExtKeyUsageServerAuth)
 		if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/commands/programs"
 	"github.com/stead-io/stead/cmd/stead/internal/dev"
 	"github.com/stead-io/stead/cmd/stead/internal/service"
-	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
@@ -25,7 +24,7 @@ func (f *devFlags) serviceFlags() []string {
 
 func (f *devFlags) addService(command *cobra.Command) {
 	set := command.Flags()
-	set.StringSliceVar(&f.config.Keys, "keys", controlplane.KeysDefault, "key `rules`: where a request has its key, tried in order")
+	set.StringSliceVar(&f.config.Keys, "keys", api.KeysDefault, "key `rules`: where a request has its key, tried in order")
 	set.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any or sticky")
 	set.BoolVar(&f.isSDK, "sdk", false, "the command is a Go program that calls nodemain.Run: it runs as each node, without a sidecar")
 	f.service = service.AddClusterFlags(set)

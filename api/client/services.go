@@ -1,0 +1,51 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/stead-io/stead/api"
+)
+
+// ForService returns a client for another service of the same cluster, which begins with the members that c uses now. An empty name
+// means the first service. Close the new client before c.
+func (c *Client) ForService(name string) (*Client, error) {
+	config := c.config
+	config.Service, config.Members = name, nil
+	for _, member := range c.members.inUseFrom(0) {
+		config.Members = append(config.Members, c.members.url(member))
+	}
+	return New(config)
+}
+
+// Services lists the services of the cluster, with their routes.
+func (c *Client) Services(ctx context.Context) (api.ServiceList, error) {
+	list, err := call[api.ServiceList](ctx, c, get("list the services", "/v1/services", nil))
+	if api.CodeOf(err) != api.CodeNotFound {
+		return list, err
+	}
+	cluster, err := c.Cluster(ctx) // a member of 16ecb586 has one service
+	settings := cluster.Settings
+	only := api.Service{Name: settings.Service, Cluster: cluster.Cluster, State: settings.State, Cache: settings.Cache, Nodes: cluster.Nodes}
+	return api.ServiceList{Services: []api.Service{only}}, err
+}
+
+// AddService adds a service. It returns when the proxies route its requests.
+func (c *Client) AddService(ctx context.Context, add api.ServiceAdd) (api.ServiceChanged, error) {
+	return call[api.ServiceChanged](ctx, c, post("add the service", "/v1/services", add))
+}
+
+// RemoveService removes a service that has no nodes and no data. Requests for its routes get 404 until [Client.FreeRoutes].
+func (c *Client) RemoveService(ctx context.Context, name string) (api.ServiceChanged, error) {
+	req := post("remove the service", "/v1/services/"+url.PathEscape(name), nil)
+	req.method = http.MethodDelete
+	return call[api.ServiceChanged](ctx, c, req)
+}
+
+// FreeRoutes lets other services get the requests for the routes of a service that was removed.
+func (c *Client) FreeRoutes(ctx context.Context, name string) (api.ServiceChanged, error) {
+	req := post("free the routes", "/v1/services/"+url.PathEscape(name)+"/routes", nil)
+	req.method = http.MethodDelete
+	return call[api.ServiceChanged](ctx, c, req)
+}
