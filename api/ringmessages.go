@@ -94,6 +94,8 @@ type Change struct {
 	Updated uint64 `json:"updated,omitempty"`
 	// Want has the nodes that should hold each slot, primary first. It is only in the response for a single change.
 	Want [][]NodeID `json:"want,omitempty"`
+	// Service is set only in a stream of events, and only if the cluster has several.
+	Service string `json:"service,omitempty"`
 }
 
 // Progress is the progress of a change, in slots and bytes. The leader estimates Bytes, BytesLeft, Rate and End from the

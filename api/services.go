@@ -19,8 +19,13 @@ const (
 // ServicesPrefix and a service's name come before the paths of that service's API. Paths without them are those of the first service.
 const ServicesPrefix = "/services/"
 
-// ChangeKindRoutes is the kind of a change that gives a service other routes.
-const ChangeKindRoutes = "routes"
+// Kinds of changes.
+const (
+	// ChangeKindRoutes gives a service other routes.
+	ChangeKindRoutes = "routes"
+	// ChangeKindService adds or removes a service, or frees its routes. It is in the history of the first service.
+	ChangeKindService = "service"
+)
 
 // KeysDefault are the key rules that a new service gets.
 var KeysDefault = []string{"header:X-Shard-Key", "path:/kv/{key}"}

@@ -19,6 +19,9 @@ type SnapshotInfo struct {
 	Change     ChangeID  `json:"change"`  // the newest one
 	Bytes      int64     `json:"bytes"`
 	Digest     string    `json:"digest"` // SHA-256 of the file without its header
+	Routes     []string  `json:"routes,omitempty"`
+	// Added describes the other services in the snapshot, without Bytes and Digest. The other fields describe the first one.
+	Added []SnapshotInfo `json:"added,omitempty"`
 }
 
 // SnapshotSchedule reports how a member saves snapshots of the control plane to files.

@@ -14,12 +14,13 @@ type TargetGroup struct {
 	Labels  TargetLabels `json:"labels"`
 }
 
-// TargetLabels are the labels that Prometheus adds to a process's metrics. No metric has a label of the same name, which
+// TargetLabels are the labels that Prometheus adds to a process's metrics. No metric of that process has a label of the same name, which
 // Prometheus would rename.
 type TargetLabels struct {
 	Instance string `json:"instance"`             // the id of a node or proxy, or the name of a member
 	Role     string `json:"stead_role"`           // member, proxy or node
 	Zone     string `json:"stead_zone,omitempty"` // of a node
+	Service  string `json:"service,omitempty"`    // of a node, if the cluster has several
 	Scheme   string `json:"__scheme__"`           // http or https
 	Path     string `json:"__metrics_path__"`     // of the metrics
 }

@@ -20,10 +20,17 @@ const (
 	problemSizeMax  = 64 << 10         // bytes of a response that is not a snapshot
 )
 
-// Snapshot returns a snapshot of the control plane's state. The caller must close it. If reading it fails, the snapshot is
-// incomplete.
-func (c *Client) Snapshot(ctx context.Context) (io.ReadCloser, error) {
-	req := get("save a snapshot", "/v1/snapshot", nil)
+// Snapshot returns a snapshot of the control plane's state: that of Config.Service, or without one that of all services. The caller must
+// close it. If reading it fails, the snapshot is incomplete.
+func (c *Client) Snapshot(ctx context.Context) (io.ReadCloser, error) { return c.snapshot(ctx, nil) }
+
+// ServiceSnapshot is like Snapshot, but always has only one service.
+func (c *Client) ServiceSnapshot(ctx context.Context) (io.ReadCloser, error) {
+	return c.snapshot(ctx, url.Values{"scope": {"service"}})
+}
+
+func (c *Client) snapshot(ctx context.Context, query url.Values) (io.ReadCloser, error) {
+	req := get("save a snapshot", "/v1/snapshot", query)
 	req.accept = api.TypeSnapshot
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	response, err := c.stream(ctx, req, nil)
