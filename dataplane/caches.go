@@ -15,7 +15,7 @@ import (
 )
 
 // In a cluster of caches, any node can serve any key. So the proxy chooses among the nodes itself, and does not wait for a new ring when
-// one fails.
+// one fails. The nodes of a stateless service are treated in the same way.
 const (
 	// cacheSendsMax is how many caches get one request at most. A request that ends a cache must not end them all.
 	// Limit (requests): the caches that get one request, so that a bad request cannot end them all.
@@ -55,6 +55,21 @@ func (d *destination) chooseCache(isSpreadable bool, now time.Time) *api.Problem
 		return d.noCacheLeft(slot)
 	}
 	d.goToCache(node)
+	return nil
+}
+
+// chooseStateless chooses the node for a request of a stateless service. The node gets no epoch, because it stores nothing.
+func (d *destination) chooseStateless(now time.Time) *api.Problem {
+	c := &d.cache
+	c.tier = d.handler.caches.Tier(d.ring.View)
+	node := c.tier.ChooseAny(d.handler.nextNode.Add(1), c.failed, now)
+	if node == nil && len(c.failed) == 0 {
+		return d.noNodeUp()
+	}
+	if node == nil {
+		return d.ownerDown()
+	}
+	c.node, d.node = node, node.Node
 	return nil
 }
 

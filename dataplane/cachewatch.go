@@ -68,6 +68,6 @@ func (p *Proxy) pingCache(node *caches.Node, responses uint64) {
 		node.CountResponse()
 	} else if now, _ := node.Progress(); now == responses && !node.Hangs() {
 		node.MarkHanging()
-		p.logger.Info("node does not respond; other caches get its requests", "node", node.ID, "address", node.Address)
+		p.logger.Info("node does not respond; other nodes get its requests", "node", node.ID, "address", node.Address)
 	}
 }

@@ -20,9 +20,12 @@ type destination struct {
 }
 
 // locate finds the slot and the node of a key in d.ring. With a nil key, any node will do. isSpreadable allows any copy of a hot key
-// in a cluster of caches.
+// in a cluster of caches. A stateless service ignores the key.
 func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.Problem {
 	d.headers, d.cache.tier = upstream.RouteHeaders{}, nil // the setting may have changed since the last attempt
+	if d.ring.View.Settings.IsStateless() {
+		return d.chooseStateless(now)
+	}
 	isCache := d.ring.View.Settings.Cache
 	if key == nil && isCache {
 		return d.chooseCache(false, now)
@@ -51,10 +54,14 @@ func (d *destination) locate(key []byte, isSpreadable bool, now time.Time) *api.
 func (d *destination) chooseAny() *api.Problem {
 	up := d.ring.Up
 	if len(up) == 0 {
-		return api.NewProblem(api.CodeOwnerDown, "no node is up in ring %s", d.ring.Version()).WithNext(askDoctor)
+		return d.noNodeUp()
 	}
 	d.node = up[d.handler.nextNode.Add(1)%uint64(len(up))]
 	return nil
+}
+
+func (d *destination) noNodeUp() *api.Problem {
+	return api.NewProblem(api.CodeOwnerDown, "no node is up in ring %s", d.ring.Version()).WithNext(askDoctor)
 }
 
 // recordResult records the outcome of an attempt for circuit breaker and node errors.
@@ -76,7 +83,7 @@ func (d *destination) recordResult(to upstream.Target, err error) {
 		return
 	}
 	if isCache {
-		d.handler.logger.Info("node accepts no connections; other caches get its requests", "node", to.Node, "address", to.Address, "error", err)
+		d.handler.logger.Info("node accepts no connections; other nodes get its requests", "node", to.Node, "address", to.Address, "error", err)
 	} else {
 		d.handler.logger.Warn("node accepts no connections; requests to it are refused, except for probes", "node", to.Node, "address", to.Address, "error", err)
 	}

@@ -23,7 +23,8 @@ const (
 
 // isPurge reports whether the request goes to all nodes. Any of them may have a copy of any key.
 func (r *route) isPurge() bool {
-	return r.ring.View.Settings.Cache && api.IsPurge(string(r.client.head.Method))
+	settings := &r.ring.View.Settings
+	return settings.Cache && !settings.IsStateless() && api.IsPurge(string(r.client.head.Method))
 }
 
 // purge sends a request to one cache, so that one who may not purge costs one request, and then to all others at once. It succeeds only if

@@ -59,6 +59,9 @@ func (r *route) find() *api.Problem {
 
 // findKey returns the key of the request, or nil if any node may get it.
 func (r *route) findKey() ([]byte, *api.Problem) {
+	if r.ring.View.Settings.IsStateless() {
+		return nil, nil
+	}
 	key, _, err := shardkey.Extract(r.ring.Rules, &r.keyRequest)
 	if err == nil {
 		return key, nil

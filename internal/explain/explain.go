@@ -26,6 +26,9 @@ func WithHostKey(view *ring.View, request *wire.Request, body []byte, cookie, ho
 	if problem != nil {
 		return found, fmt.Errorf("cannot read the cluster's key rules: %w", problem)
 	}
+	if view.Settings.IsStateless() {
+		return api.Explanation{Why: "the service is stateless, so the request goes to a node with few requests in progress"}, nil
+	}
 	if view.Settings.Cache && api.IsPurge(string(request.Method)) {
 		return api.Explanation{Why: "in a cluster of caches, a " + string(request.Method) + " goes to every node that is not down"}, nil
 	}

@@ -63,6 +63,8 @@ func TestExplain(t *testing.T) {
 	f(api.NoKeyAny, "", "query:key", "a b", "")
 	f(api.NoKeySticky, "", "query:key", "a b", "", "Cookie: stead-key=a")
 	f(api.NoKeySticky, "", "cookie:sid", "c", "", "Cookie: sid=c")
+	settings.Keys = nil // a stateless service
+	f(api.NoKeyAny, "", "", "", "")
 }
 
 // TestParse: a request that a proxy would refuse is refused.

@@ -5,6 +5,8 @@
 // request goes further down the slot's order, which is the one by which the members lend slots, so the same few nodes get a key whichever
 // proxy chooses. Each proxy decides by its own requests, and needs no leader. The package sends nothing. Its invariant: it chooses only nodes
 // that have slots and are not down.
+//
+// The nodes of a stateless service count as caches that hold nothing. No node is best for a request, so only their load decides.
 package caches
 
 import (
@@ -39,7 +41,8 @@ type Tier struct {
 	nodes   []*Node // by index; nil if the index is free
 	serving []*Node // those that have slots, and are neither down nor draining
 	orders  []atomic.Pointer[[]*Node]
-	waiting *atomic.Int64 // at all nodes
+	turns   func() []*Node // of a stateless service
+	waiting *atomic.Int64  // at all nodes
 
 	epochSum api.Epoch // of the epochs that the ring has. It changes with each of them
 	isAgreed atomic.Bool
@@ -80,7 +83,7 @@ func newTier(view *ring.View, last *Tier, hot *hotKeys) *Tier {
 	if last == nil {
 		last = &Tier{waiting: new(atomic.Int64)}
 	}
-	t.waiting = last.waiting
+	t.waiting, t.turns = last.waiting, sync.OnceValue(t.spreadTurns)
 	for i, listed := range table.Nodes {
 		if listed.ID == "" {
 			continue

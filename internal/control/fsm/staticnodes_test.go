@@ -88,6 +88,20 @@ func TestCachesHaveNoNodeThatWaits(t *testing.T) {
 	}
 }
 
+func TestStatelessServiceIsNoCache(t *testing.T) {
+	settings := testSettings()
+	settings.Cache, settings.NoKey, settings.Keys = true, api.NoKeyAny, []string{}
+	h := &script{t: t, state: New()}
+	h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: api.CacheEpochLevel})
+	h.must(ringstate.Register{Registration: node("n1", 1)})
+	h.spread("n1")
+	if epoch := h.state.Nodes.Get("n1").CacheEpoch; epoch != 0 {
+		t.Errorf("the node has the cache epoch %d", epoch)
+	}
+	h.refuse(api.CodeConflict, ringstate.Settings{Keys: []string{"url"}, Force: true})
+	h.refuse(api.CodeConflict, ringstate.Settings{Cache: new(false)})
+}
+
 // TestCacheReturnsWithHigherEpochs: proxies take the lowest epoch of a node's slots for api.HeaderCacheEpoch.
 func TestCacheReturnsWithHigherEpochs(t *testing.T) {
 	h := newHistoryThatLends(t)

@@ -40,7 +40,7 @@ func (v View) PassedCaches(ids []api.NodeID) (stale []api.NodeID, renewed api.Ve
 }
 
 func (v View) hasCacheEpochs() bool {
-	return v.info.Settings.Cache && v.info.Level >= api.CacheEpochLevel
+	return v.info.Settings.Cache && !v.info.Settings.IsStateless() && v.info.Level >= api.CacheEpochLevel
 }
 
 func (c RenewCaches) apply(t *Txn) *api.Problem {

@@ -17,8 +17,21 @@ func (a Admission) checkCache(r api.Registration) *api.Problem {
 	if !a.info.Settings.Cache || r.OnDown != api.OnDownWait {
 		return nil
 	}
+	if a.info.Settings.IsStateless() {
+		return api.NewProblem(api.CodeServiceMismatch, "in a stateless service any node gets any request, so none waits for a node").InField("on_down").
+			WithNext("leave on_down (--on-down) out")
+	}
 	return api.NewProblem(api.CodeServiceMismatch, "in this cluster of caches any node gets any key, so no slot can wait for its node").InField("on_down").
 		WithNext("leave on_down (--on-down) out; or, if the server has state that must stay: stead cluster set cache=off")
+}
+
+// checkStaysStateless refuses to give keys to a stateless service, which would make its nodes caches, and to take all keys from another.
+func checkStaysStateless(old, next api.Settings) *api.Problem {
+	if old.IsStateless() == next.IsStateless() {
+		return nil
+	}
+	return api.NewProblem(api.CodeConflict, "a service is stateless for its whole life, or never").InField("keys").
+		WithNext("add another service, and give it the routes of this one")
 }
 
 // checkCacheSetting refuses the setting cache while a node keeps its slots.

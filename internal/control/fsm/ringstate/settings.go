@@ -1,6 +1,7 @@
 package ringstate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -41,7 +42,7 @@ func (c Settings) apply(t *Txn) *api.Problem {
 	}
 	old := t.info.Settings
 	next := c.applyTo(old)
-	if problem := next.Validate(); problem != nil {
+	if problem := cmp.Or(checkStaysStateless(old, next), next.Validate()); problem != nil {
 		return problem
 	}
 	if _, problem := api.ParseKeyRules(next.Keys); problem != nil {
