@@ -34,7 +34,7 @@ func (l *listedHost) respondForAPI() bool {
 	if !l.isForAPI() {
 		return false
 	}
-	response, problem := l.handler.api.relay(l.client)
+	response, problem := l.handler.api.relay(l.client, l.handler.leader.control, l.handler.aborted)
 	l.response.added = "Cache-Control: no-store\r\n"
 	if problem != nil {
 		l.refuseForAPI(problem)
@@ -59,13 +59,11 @@ func (l *listedHost) refuseForAPI(problem *api.Problem) {
 
 // apiRelay has the requests for the control API that a proxy passes on to the members.
 type apiRelay struct {
-	control  control
-	aborted  <-chan struct{}
 	requests atomic.Int32 // in progress
 }
 
 // relay passes a request on to the members.
-func (a *apiRelay) relay(from *clientRequest) (response client.RelayedResponse, problem *api.Problem) {
+func (a *apiRelay) relay(from *clientRequest, to control, aborted <-chan struct{}) (response client.RelayedResponse, problem *api.Problem) {
 	request, problem := from.admitForAPI()
 	if problem != nil {
 		return response, problem
@@ -81,9 +79,9 @@ func (a *apiRelay) relay(from *clientRequest) (response client.RelayedResponse, 
 	if a.requests.Add(1) > apiRequestsMax {
 		return response, api.NewProblem(api.CodeOverloaded, "this proxy has %d requests for the control API in progress", apiRequestsMax)
 	}
-	ctx, stop := a.untilAborted()
+	ctx, stop := untilAborted(aborted)
 	defer stop()
-	response, err := a.control.Relay(client.WithIdempotencyKey(ctx, key), request)
+	response, err := to.Relay(client.WithIdempotencyKey(ctx, key), request)
 	if err == nil || errors.As(err, &problem) {
 		return response, problem
 	}
@@ -94,12 +92,12 @@ func (a *apiRelay) relay(from *clientRequest) (response client.RelayedResponse, 
 }
 
 // untilAborted returns a context that ends when the proxy aborts its requests.
-func (a *apiRelay) untilAborted() (ctx context.Context, stop func()) {
+func untilAborted(aborted <-chan struct{}) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		select {
-		case <-a.aborted:
+		case <-aborted:
 			cancel()
 		case <-ctx.Done():
 		}

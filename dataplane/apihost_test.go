@@ -50,7 +50,7 @@ func TestAPIHostWithoutMembers(t *testing.T) {
 	abort()
 	defer func() {
 		_ = proxy.Close(aborting) // it reports the requests that it has aborted
-		wait.For(t, "the requests to end", func() bool { return proxy.handler.api.requests.Load() == 0 })
+		wait.For(t, "the requests to end", func() bool { return proxy.first.handler.api.requests.Load() == 0 })
 	}()
 	wait.For(t, "the table of hosts", func() bool { return proxy.Ready() == nil })
 
@@ -80,6 +80,6 @@ func TestAPIHostWithoutMembers(t *testing.T) {
 	for range apiRequestsMax {
 		send("GET /v1/keys/usage", secure)
 	}
-	wait.For(t, "the requests to hang", func() bool { return proxy.handler.api.requests.Load() == apiRequestsMax })
+	wait.For(t, "the requests to hang", func() bool { return proxy.first.handler.api.requests.Load() == apiRequestsMax })
 	f("GET /v1/keys", secure, http.StatusServiceUnavailable, "overloaded")
 }

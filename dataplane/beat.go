@@ -8,11 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/dataplane/internal/hosttable"
-	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/internal/routing"
 )
 
 const (
@@ -46,13 +42,10 @@ type beats struct {
 	id       api.ProxyID
 	control  control
 	describe func() api.ProxyBeat // returns a beat, except for its challenge and traffic
-	traffic  *traffic.Reporter
-	hosts    *hosttable.Follower
-	links    *linkChecks
+	first    *service
 	logger   *slog.Logger
 
-	challenge     atomic.Uint64             // of the last response
-	ringConfirmed atomic.Pointer[time.Time] // when the last beat began whose response named the proxy's own ring
+	challenge atomic.Uint64 // of the last response
 
 	mu      sync.Mutex // held while a beat is sent, so that the one that says "leaving" arrives last
 	timeout beatTimeout
@@ -60,7 +53,7 @@ type beats struct {
 
 func newBeats(p *Proxy) *beats {
 	return &beats{
-		id: p.settings.initial.ID, control: p.control, describe: p.describe, traffic: p.traffic, hosts: p.hosts, links: p.links, logger: p.logger,
+		id: p.settings.initial.ID, control: p.control, describe: p.describe, first: p.first, logger: p.logger,
 	}
 }
 
@@ -90,7 +83,7 @@ func (b *beats) run(ctx context.Context) {
 		}
 		select {
 		case <-ticker.C:
-		case <-b.hosts.Revised():
+		case <-b.first.hosts.Revised():
 		case <-ctx.Done():
 			return
 		}
@@ -113,48 +106,30 @@ func (b *beats) send(ctx context.Context) error {
 	beat := b.describe()
 	beat.Challenge = new(b.challenge.Load())
 	began := time.Now()
-	beat.Traffic = b.traffic.Next(began)
+	beat.Traffic = b.first.traffic.Next(began)
 	response, err := b.control.ProxyBeat(ctx, b.id, beat)
 	if err == nil {
 		b.challenge.Store(response.Challenge)
-		b.hosts.Hear(response.Domains)
-		b.links.hear(response, time.Now())
-	}
-	if err == nil && response.Version == beat.Version {
-		b.ringConfirmed.Store(&began)
+		b.first.hear(response, beat.Version, began)
 	}
 	b.timeout.adapt(time.Since(began))
 	if code := api.CodeOf(err); err == nil || code == api.CodeInvalid || code == api.CodeTooLarge { // a refused report must not stop later beats
-		b.traffic.Received()
+		b.first.traffic.Received()
 	}
 	return err
-}
-
-// isRingCurrent reports whether the leader has lately confirmed that there is no newer ring.
-func (b *beats) isRingCurrent() bool {
-	confirmed := b.ringConfirmed.Load()
-	return confirmed != nil && time.Since(*confirmed) < silenceMax
 }
 
 // describe returns what the proxy says of itself in a beat.
 func (p *Proxy) describe() api.ProxyBeat {
 	config := p.settings.current()
-	p.health.breakers.sweep(time.Now())
 	beat := api.ProxyBeat{
 		Address:  p.ports.advertised(config),
 		Admin:    p.ports.adminAdvertised(config),
-		Nack:     p.routes.Nack(),
 		Leaving:  p.leaving.Load(),
-		Domains:  p.hosts.Report(),
 		Scheme:   p.ports.clientScheme(config),
 		Entrance: p.ports.entrance(config),
-		Troubles: p.health.errors.recent(time.Now(), p.health.breakers.openNodes()),
-		Checks:   p.links.results.Load(),
 		Level:    api.LevelSupported,
-	}
-	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {
-		beat.Version, beat.InFlight = ring.Version(), p.inFlightAtLeaving(ring)
-	}
+	}.With(p.first.describe())
 	if certificate := p.settings.initial.Security.TLS; certificate != nil {
 		beat.Certificate = api.CertificateValidity(certificate.Validity())
 	}
@@ -164,25 +139,4 @@ func (p *Proxy) describe() api.ProxyBeat {
 	}
 	p.floating.report(&beat)
 	return beat
-}
-
-// inFlightAtLeaving returns api.ProxyBeat.InFlight. A request that is not counted yet goes by this ring or a newer one. Nodes of other modes
-// finish their requests before they hand a slot over.
-func (p *Proxy) inFlightAtLeaving(current *routing.Ring) (requests map[api.NodeID]int64) {
-	if current.View.Settings.State != api.StateNone {
-		return nil
-	}
-	requests = make(map[api.NodeID]int64)
-	for _, isBusy := range []bool{true, false} {
-		for _, node := range current.View.Table.Nodes {
-			isLeaving := node.ID != "" && (node.Status == ring.StatusDraining || node.Status == ring.StatusDown)
-			if !isLeaving || len(requests) == api.LinksMax {
-				continue
-			}
-			if count := p.metrics.nodes.of(node.ID).inFlight.Load(); count > 0 || !isBusy {
-				requests[node.ID] = count
-			}
-		}
-	}
-	return requests
 }

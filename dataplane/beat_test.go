@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/stead-io/stead/internal/routing"
 )
 
 // TestDistantBeats checks that a proxy far away from the control plane gets its beats through, and does not warn.
@@ -19,8 +17,7 @@ func TestDistantBeats(t *testing.T) {
 			fake := newFakeControl(nil)
 			fake.beatTime = beatTime
 			log := &recordedLog{level: slog.LevelWarn}
-			proxy := &Proxy{links: newLinkChecks(), control: fake, logger: slog.New(log), routes: &routing.Follower{RingHolder: new(routing.RingHolder)}}
-			proxy.hosts = proxy.openHosts()
+			proxy := beating(t, fake, slog.New(log))
 			stopped := make(chan struct{})
 			ctx, cancel := context.WithCancel(t.Context())
 			go func() { defer close(stopped); newBeats(proxy).run(ctx) }()
@@ -44,8 +41,7 @@ func TestChallengeIsRepeatedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake := newFakeControl(nil)
 		fake.orders.Challenge = 42
-		proxy := &Proxy{links: newLinkChecks(), control: fake, logger: discard, routes: &routing.Follower{RingHolder: new(routing.RingHolder)}}
-		proxy.hosts = proxy.openHosts()
+		proxy := beating(t, fake, discard)
 		go newBeats(proxy).run(t.Context())
 		synctest.Wait()
 		beats := fake.received()
@@ -53,4 +49,17 @@ func TestChallengeIsRepeatedAtOnce(t *testing.T) {
 			t.Errorf("the beats are %+v", beats)
 		}
 	})
+}
+
+// beating returns a proxy without sockets, which has only what its beats need.
+func beating(t *testing.T, fake *fakeControl, logger *slog.Logger) *Proxy {
+	t.Helper()
+	proxy := &Proxy{settings: settings{initial: NewConfig()}, control: fake, logger: logger}
+	proxy.shared = newShared(proxy)
+	var err error
+	if proxy.first, err = openService(proxy.shared, serviceConfig{control: fake, logger: discard}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(proxy.first.close)
+	return proxy
 }

@@ -138,8 +138,8 @@ func TestFailsFast(t *testing.T) {
 	if took := time.Since(began); took > requests*dialTimeout/2 {
 		t.Errorf("%d requests were refused in %v", requests, took)
 	}
-	dials := proxy.transports.h1.Stats.ConnectFailures.Load()
-	if most := 4*dialsOf(dialTimeout) + uint64(time.Since(began)/probeInterval) + 1; dials > most || proxy.metrics.breakerOpen.Load() == 0 {
+	dials := proxy.first.transports.h1.Stats.ConnectFailures.Load()
+	if most := 4*dialsOf(dialTimeout) + uint64(time.Since(began)/probeInterval) + 1; dials > most || proxy.first.metrics.breakerOpen.Load() == 0 {
 		t.Errorf("%d dials, %d at most", dials, most)
 	}
 
@@ -155,7 +155,7 @@ func TestFailsFast(t *testing.T) {
 
 	otherAddress := startNode(t, resp(okResponse))
 	fake.publish(ringOf(t, 2, 2, up("n1", otherAddress.address())))
-	wait.For(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
+	wait.For(t, "ring 2", func() bool { return proxy.first.routes.Ring().Version().Number == 2 })
 	served(t, proxy, getA, "ok")
 }
 
@@ -173,9 +173,9 @@ func openBreaker(t *testing.T, proxy *Proxy, node ring.Node, lastFailure time.Ti
 	t.Helper()
 	to := upstream.Target{Node: node.ID, Address: node.Address}
 	for i := range breakerFailuresMin {
-		proxy.health.breakers.recordFailure(to, false, lastFailure.Add(-breakerTimeout+breakerTimeout*time.Duration(i)/(breakerFailuresMin-1)))
+		proxy.first.health.breakers.recordFailure(to, false, lastFailure.Add(-breakerTimeout+breakerTimeout*time.Duration(i)/(breakerFailuresMin-1)))
 	}
-	if len(proxy.health.breakers.openNodes()) == 0 {
+	if len(proxy.first.health.breakers.openNodes()) == 0 {
 		t.Fatal("the breaker is not open")
 	}
 }
@@ -192,7 +192,7 @@ func TestBreakerClosedByRing(t *testing.T) {
 	down.Status = ring.StatusDown
 	publish := func(number uint64, node ring.Node) {
 		fake.publish(ringOf(t, number, 1, node))
-		wait.For(t, "the new ring", func() bool { return proxy.routes.Ring().Version().Number == number })
+		wait.For(t, "the new ring", func() bool { return proxy.first.routes.Ring().Version().Number == number })
 	}
 	publish(2, down)
 	refused(t, proxy, getA, 503, "owner_down")

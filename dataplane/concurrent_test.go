@@ -42,7 +42,7 @@ func TestConcurrent(t *testing.T) {
 	var changes, clients sync.WaitGroup
 	changes.Go(func() {
 		for number := uint64(2); ; number++ {
-			current := proxy.routes.Ring()
+			current := proxy.first.routes.Ring()
 			fake.publish(ringOf(t, number, api.Epoch(number), up("n1", at(0)), up("n2", at(1)), up("n3", at(2))))
 			select {
 			case <-current.Superseded:
@@ -67,7 +67,7 @@ func TestConcurrent(t *testing.T) {
 	clients.Wait()
 	close(stop)
 	changes.Wait()
-	if failures := proxy.transports.h1.Stats.ConnectFailures.Load(); failures != 0 {
+	if failures := proxy.first.transports.h1.Stats.ConnectFailures.Load(); failures != 0 {
 		t.Errorf("%d connections failed", failures)
 	}
 }

@@ -2,7 +2,6 @@ package dataplane
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"net/http"
 	"time"
@@ -14,21 +13,9 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-// openHosts gets the first table of hosts.
-func (p *Proxy) openHosts() *hosttable.Follower {
-	ctx, cancel := context.WithTimeout(context.Background(), p.settings.initial.FirstWait)
-	defer cancel()
-	return hosttable.Open(ctx, hosttable.Config{
-		Routes: p.routes, DataDir: p.settings.initial.DataDir, Seal: p.seal, HTTPS: p.ports.https != nil, Logger: p.logger,
-		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
-			return p.control.DomainUpdate(ctx, p.settings.initial.ID, has)
-		},
-	})
-}
-
 // certificateOf returns the certificate of a listed host, or nil.
 func (p *Proxy) certificateOf(name string) (*tls.Certificate, error) {
-	if table := p.hosts.Table(); table != nil {
+	if table := p.first.hosts.Table(); table != nil {
 		if host := table.Find([]byte(name)).Certified(time.Now()); host != nil {
 			return host.Open()
 		}

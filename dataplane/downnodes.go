@@ -2,7 +2,6 @@ package dataplane
 
 import (
 	"context"
-	"io"
 	"slices"
 	"sync"
 	"time"
@@ -34,7 +33,7 @@ const (
 //
 // It costs nothing while no node is down: requests are found through their clients' connections.
 type downNodes struct {
-	proxy   *Proxy
+	service *service
 	ring    *routing.Ring // nil before the first
 	targets map[upstream.Target]*downNode
 	pings   sync.WaitGroup
@@ -57,14 +56,14 @@ type pingResult struct {
 	responds bool
 }
 
-func newDownNodes(p *Proxy) *downNodes {
-	return &downNodes{proxy: p, targets: make(map[upstream.Target]*downNode), pinged: make(chan pingResult)}
+func newDownNodes(s *service) *downNodes {
+	return &downNodes{service: s, targets: make(map[upstream.Target]*downNode), pinged: make(chan pingResult)}
 }
 
 // watch follows the ring until the context ends.
 func (d *downNodes) watch(ctx context.Context) {
 	defer d.pings.Wait()
-	changed := d.proxy.routes.Ready()
+	changed := d.service.routes.Ready()
 	for {
 		var tick <-chan time.Time
 		if len(d.targets) > 0 {
@@ -72,7 +71,7 @@ func (d *downNodes) watch(ctx context.Context) {
 		}
 		select {
 		case <-changed:
-			ring := d.proxy.routes.Ring()
+			ring := d.service.routes.Ring()
 			d.update(ring, time.Now())
 			changed = ring.Superseded
 		case result := <-d.pinged:
@@ -91,7 +90,7 @@ func (d *downNodes) watch(ctx context.Context) {
 func (d *downNodes) update(next *routing.Ring, now time.Time) {
 	previous := d.ring
 	d.ring = next
-	unreached := targetsOf(d.proxy.routes.Ring(), d.proxy.links.unreached())
+	unreached := targetsOf(d.service.routes.Ring(), d.service.links.unreached())
 	for to := range d.targets {
 		if isServing(next.View.Table, to) && !slices.Contains(unreached, to) {
 			delete(d.targets, to)
@@ -124,17 +123,15 @@ func isServing(table *ring.Table, to upstream.Target) bool {
 
 // search finds the requests and tunnels at these nodes, abandons those whose node does not respond, and pings the nodes.
 func (d *downNodes) search(ctx context.Context, now time.Time) {
-	d.proxy.server.EachCloser(func(closer io.Closer) {
-		if a, ok := closer.(*attempt); ok {
-			d.check(&a.placement, now, func() time.Duration { return a.quietFor(now) }, a.abandon)
-		}
+	d.service.eachAttempt(func(a *attempt) {
+		d.check(&a.placement, now, func() time.Duration { return a.quietFor(now) }, a.abandon)
 	})
-	d.proxy.tunnels.forEach(func(c *upgradedConn) {
+	d.service.tunnels.forEach(func(c *upgradedConn) {
 		d.check(&c.placement, now, func() time.Duration { return now.Sub(c.LastFromNode()) }, func() bool { return c.End(tunnel.Down) })
 	})
 	for to, node := range d.targets {
 		if node.abandoned > 0 {
-			d.proxy.logger.Warn("node is down and does not respond; requests no longer wait for it",
+			d.service.logger.Warn("node is down and does not respond; requests no longer wait for it",
 				"node", to.Node, "address", to.Address, "requests", node.abandoned)
 			node.abandoned = 0
 		}
@@ -157,7 +154,7 @@ func (d *downNodes) check(at *placement, now time.Time, quietFor func() time.Dur
 	node.waiting, node.speaksHTTP = now, node.speaksHTTP || !at.isTCP
 	limit := downSilenceMax
 	if !at.isReplaced(d.ring) {
-		limit = max(d.proxy.settings.current().Deadline, downSilenceMax)
+		limit = max(d.service.settings.current().Deadline, downSilenceMax)
 	}
 	quiet := quietFor()
 	if !node.silentSince.IsZero() && min(quiet, now.Sub(node.silentSince)) >= limit && abandon() {
@@ -168,9 +165,9 @@ func (d *downNodes) check(at *placement, now time.Time, quietFor func() time.Dur
 // ping sends a request to a node in a separate goroutine, to find out whether it responds.
 func (d *downNodes) ping(ctx context.Context, to upstream.Target, node *downNode, now time.Time) {
 	node.pinging, node.nextPing = true, now.Add(pingInterval)
-	responds := d.proxy.transports.respondsToTCP
+	responds := d.service.transports.respondsToTCP
 	if node.speaksHTTP {
-		responds = d.proxy.transports.responds
+		responds = d.service.transports.responds
 	}
 	d.pings.Go(func() {
 		result := pingResult{to: to, sent: now, responds: responds(to)}

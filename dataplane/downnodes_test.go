@@ -136,7 +136,7 @@ func forEachProtocol(t *testing.T, test func(*testing.T, *downNodesTest), edit .
 			}
 			d.proxy, d.control = start(t, ringOf(t, 1, 1, up("n1", d.n1)), edits...)
 			t.Cleanup(d.finish)
-			if d.proxy.transports.mux != nil {
+			if d.proxy.first.transports.mux != nil {
 				awaitMux(t, d.proxy)
 			}
 			for name, head := range waitingRequests {
@@ -208,7 +208,7 @@ func TestUnreachedNode(t *testing.T) {
 	t.Parallel()
 	forEachProtocol(t, func(t *testing.T, d *downNodesTest) {
 		d.pause()
-		d.proxy.links.results.Store(&api.LinkChecks{Unreached: []api.NodeID{"n1"}})
+		d.proxy.first.links.results.Store(&api.LinkChecks{Unreached: []api.NodeID{"n1"}})
 		d.control.publish(viewOf(t, 2, func(table *ring.Table) {
 			table.Nodes = []ring.Node{up("n1", d.n1), up("n2", d.n2)}
 			for slot := range table.Epochs {

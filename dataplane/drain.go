@@ -36,11 +36,11 @@ func (p *Proxy) close(ctx context.Context) error {
 	p.stopTasks()
 	p.admin.Close(ctx)
 	p.tasks.Wait()
-	p.routes.Close()
+	p.first.close()
 	p.control.Close()
 	p.closeResolver()
 	p.closeTracer(ctx)
-	p.handler.pipes.Close()
+	p.shared.pipes.Close()
 	p.poller.Close()
 	err = errors.Join(err, closeLog(ctx, p.access.current.Swap(nil)))
 	if err != nil {
@@ -88,17 +88,11 @@ func (p *Proxy) endBeforeDeadline(ctx context.Context) (stop func()) {
 	}
 	left := time.Until(deadline)
 	timer := time.AfterFunc(max(left-closeLeadTime, left/2), func() {
-		p.endAllCalls()
-		p.tunnels.closeAll()
+		p.first.endAllCalls()
+		p.first.tunnels.closeAll()
 	})
 	return func() { timer.Stop() }
 }
 
 // abort ends all requests and tunnels in flight.
-func (p *Proxy) abort() {
-	p.abortOnce.Do(func() {
-		close(p.aborted)
-		p.tunnels.closeAll()
-		p.transports.close()
-	})
-}
+func (p *Proxy) abort() { p.first.abort() }

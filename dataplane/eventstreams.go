@@ -1,8 +1,6 @@
 package dataplane
 
 import (
-	"io"
-
 	"github.com/stead-io/stead/internal/http/wire"
 	"github.com/stead-io/stead/internal/routing"
 )
@@ -28,15 +26,11 @@ func (x *exchange) endWithSlot() (done func()) {
 }
 
 // endMovedStreams ends the event streams whose slots have moved.
-func (p *Proxy) endMovedStreams(ring *routing.Ring) {
-	if p.handler.eventStreams.Load() == 0 {
+func (s *service) endMovedStreams(ring *routing.Ring) {
+	if s.handler.eventStreams.Load() == 0 {
 		return
 	}
-	p.server.EachCloser(func(closer io.Closer) {
-		if a, ok := closer.(*attempt); ok {
-			a.endIfMoved(ring)
-		}
-	})
+	s.eachAttempt(func(a *attempt) { a.endIfMoved(ring) })
 }
 
 func (a *attempt) endIfMoved(ring *routing.Ring) {

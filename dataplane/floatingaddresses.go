@@ -101,7 +101,9 @@ func (f *floatingAddresses) start(p *Proxy) {
 	f.keeper = floating.New(floating.Config{
 		ID: f.config.ID, Admin: p.ports.adminAdvertised(f.config), Addresses: f.config.FloatingAddresses, Interface: f.device,
 		Members: client.SavedMembers(f.config.DataDir, f.config.Control), Connect: f.connect, Ask: f.ask, Logger: p.logger,
-		Ready: func() bool { return p.routes.Ring() != nil && !p.leaving.Load() && !p.links.yieldsFloating() },
+		Ready: func() bool {
+			return p.first.routes.Ring() != nil && !p.leaving.Load() && !p.first.links.yieldsFloating()
+		},
 		Moved: func(address netip.Addr, held bool) {
 			if held {
 				p.metrics.floatingGained.Add(1)

@@ -41,8 +41,7 @@ func (p *Proxy) ListenerFiles() (clients, admin *os.File, err error) {
 		_ = clients.Close()
 		return nil, nil, err
 	}
-	p.routes.ReleaseDisk()
-	p.hosts.ReleaseDisk()
+	p.first.releaseDisk()
 	return clients, admin, nil
 }
 
@@ -60,10 +59,7 @@ func listenerFile(optional net.Listener) (*os.File, error) {
 }
 
 // AbortRestart continues as before ListenerFiles, because the other process could not start.
-func (p *Proxy) AbortRestart() {
-	p.routes.ReclaimDisk()
-	p.hosts.ReclaimDisk()
-}
+func (p *Proxy) AbortRestart() { p.first.reclaimDisk() }
 
 // FinishRestart is called when the other process serves the copied sockets. This proxy stops its beats, which the other
 // one now sends with the same id. Close then accepts no more connections, and waits for those that it has. Its
@@ -71,7 +67,8 @@ func (p *Proxy) AbortRestart() {
 func (p *Proxy) FinishRestart() {
 	p.replaced.Store(true)
 	p.floating.leave()
-	p.stopReports()
+	p.stopTasks()
+	p.first.stopReports()
 }
 
 // closeAfterRestart drains a proxy that was replaced. It closes the admin port at once, because the other process

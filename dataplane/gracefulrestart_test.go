@@ -106,14 +106,14 @@ func TestAbortRestart(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	fake.publish(ringOf(t, 2, 1, up("n1", node.address())))
-	wait.For(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
+	wait.For(t, "ring 2", func() bool { return proxy.first.routes.Ring().Version().Number == 2 })
 	proxy.AbortRestart()
 	served(t, proxy, getA, "ok")
 	if err := proxy.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	again, _ := start(t, nil, func(c *Config) { c.DataDir, c.FirstWait = dir, 10*time.Millisecond })
-	if got := again.routes.Ring().Version().Number; got != 2 {
+	if got := again.first.routes.Ring().Version().Number; got != 2 {
 		t.Errorf("the ring on disk has version %d", got)
 	}
 }

@@ -120,7 +120,7 @@ func TestCallBreaks(t *testing.T) {
 			server.CloseClientConnections()
 		}
 		expectCallEnd(t, stream, 0, code, text)
-		if reserved := proxy.handler.streamBudget.Reserved(); reserved != 0 {
+		if reserved := proxy.first.handler.streamBudget.Reserved(); reserved != 0 {
 			t.Errorf("%d bytes stay reserved", reserved)
 		}
 	}

@@ -2,7 +2,6 @@ package dataplane
 
 import (
 	"context"
-	"io"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -19,9 +18,9 @@ const unaryGap = 250 * time.Millisecond
 
 // endMovedCalls ends the calls whose slots have moved, until the context ends. It searches for Config.Deadline after each new ring,
 // because a call that an earlier ring has routed may still be on its way to a node.
-func (p *Proxy) endMovedCalls(ctx context.Context) {
+func (s *service) endMovedCalls(ctx context.Context) {
 	var searchUntil time.Time
-	changed := p.routes.Ready()
+	changed := s.routes.Ready()
 	for {
 		var tick <-chan time.Time
 		if time.Now().Before(searchUntil) {
@@ -35,12 +34,12 @@ func (p *Proxy) endMovedCalls(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		ring, now, deadline := p.routes.Ring(), time.Now(), p.settings.current().Deadline
+		ring, now, deadline := s.routes.Ring(), time.Now(), s.settings.current().Deadline
 		if isNew {
 			changed = ring.Superseded
 		}
 		isFound := false
-		p.eachCall(func(a *attempt) { isFound = a.endCallIfMoved(ring, now, deadline) || isFound })
+		s.eachCall(func(a *attempt) { isFound = a.endCallIfMoved(ring, now, deadline) || isFound })
 		if isNew || isFound {
 			searchUntil = now.Add(max(deadline, 2*unaryGap))
 		}
@@ -48,17 +47,17 @@ func (p *Proxy) endMovedCalls(ctx context.Context) {
 }
 
 // endAllCalls ends the calls of a proxy that is about to close their connections.
-func (p *Proxy) endAllCalls() {
-	p.eachCall(func(a *attempt) { a.endCall(attemptCallLeft) })
+func (s *service) endAllCalls() {
+	s.eachCall(func(a *attempt) { a.endCall(attemptCallLeft) })
 }
 
 // eachCall calls a function for each gRPC call that is at a node.
-func (p *Proxy) eachCall(do func(*attempt)) {
-	if p.handler.calls.Load() == 0 {
+func (s *service) eachCall(do func(*attempt)) {
+	if s.handler.calls.Load() == 0 {
 		return
 	}
-	p.server.EachCloser(func(closer io.Closer) {
-		if a, ok := closer.(*attempt); ok && a.call != nil {
+	s.eachAttempt(func(a *attempt) {
+		if a.call != nil {
 			do(a)
 		}
 	})

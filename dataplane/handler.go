@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/dataplane/internal/tracing"
 	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/http/poller"
 	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/http/upstream"
 	"github.com/stead-io/stead/internal/routing"
@@ -20,50 +21,65 @@ import (
 // Limit (proxies): the memory of a proxy for the windows of uploads in HTTP/2 and for gRPC messages that it holds back, beyond the first 64 KiB of each.
 const streamsHeldMax = 256 << 20
 
-// handler serves the requests of clients; it implements inbound.Handler. It owns what only requests use.
-type handler struct {
+// shared is what the requests of all services use.
+type shared struct {
 	// The proxy owns these.
-	settings   *settings
+	settings *settings
+	ports    *ports
+	poller   *poller.Poller
+	seal     *domains.Seal // nil without Config.SealKey
+	access   *accessLog
+	tracer   *tracing.Tracer // nil: off
+	ready    func() *api.Problem
+
+	forwarding   forwardingPolicy
+	bodyBudget   *upstream.Budget // for long bodies that are buffered for retries
+	streamBudget *upstream.Budget // for the windows of HTTP/2, and for messages of gRPC
+	pipes        *socket.PipePool // for long response bodies
+	api          apiRelay
+}
+
+func newShared(p *Proxy) *shared {
+	config := &p.settings.initial
+	return &shared{
+		settings: &p.settings, ports: &p.ports, poller: p.poller, seal: p.seal, access: &p.access, tracer: p.tracer, ready: p.Ready,
+
+		forwarding: newForwardingPolicy(config.Trail),
+		bodyBudget: upstream.NewBudget(config.BodiesHeld), streamBudget: upstream.NewBudget(streamsHeldMax), pipes: socket.NewPipePool(),
+	}
+}
+
+// handler serves the requests for one service; it implements inbound.Handler. It owns what only requests use.
+type handler struct {
+	*shared
+
+	// The service owns these.
 	logger     *slog.Logger
-	ports      *ports
-	seal       *domains.Seal // nil without Config.SealKey
 	routes     *routing.Follower
 	hosts      *hosttable.Follower
 	transports *transports
 	health     *nodeHealth
-	beats      *beats
+	leader     *leader
 	tunnels    *tunnels
 	metrics    *metrics
 	traffic    *traffic.Reporter
-	access     *accessLog
-	tracer     *tracing.Tracer // nil: off
-	ready      func() *api.Problem
 	aborted    <-chan struct{}
 
-	forwarding   forwardingPolicy
 	sticky       *stickyPolicy
-	bodyBudget   *upstream.Budget // for long bodies that are buffered for retries
-	streamBudget *upstream.Budget // for the windows of HTTP/2, and for messages of gRPC
-	pipes        *socket.PipePool // for long response bodies
 	caches       caches.Chooser
 	nextNode     atomic.Uint64 // distributes requests without a key among the nodes
 	eventStreams atomic.Int64  // that end when their slots move
 	calls        atomic.Int64  // of gRPC, in flight
-	api          apiRelay
-	exchanges    sync.Pool // of *exchange
+	exchanges    sync.Pool     // of *exchange
 }
 
-// newHandler is called when the proxy has all other parts that requests use.
-func newHandler(p *Proxy) *handler {
-	config := &p.settings.initial
+// newHandler is called when the service has all other parts that requests use.
+func newHandler(with *shared, s *service) *handler {
 	h := &handler{
-		settings: &p.settings, logger: p.logger, ports: &p.ports, seal: p.seal, routes: p.routes, hosts: p.hosts,
-		transports: p.transports, health: &p.health, beats: p.beats, tunnels: p.tunnels,
-		metrics: p.metrics, traffic: p.traffic, access: &p.access, tracer: p.tracer, ready: p.Ready, aborted: p.aborted,
+		shared: with, logger: s.logger, routes: s.routes, hosts: s.hosts, transports: s.transports, health: &s.health, leader: s.leader,
+		tunnels: s.tunnels, metrics: s.metrics, traffic: s.traffic, aborted: s.aborted,
 
-		forwarding: newForwardingPolicy(config.Trail), sticky: newStickyPolicy(config.StickyCookie),
-		bodyBudget: upstream.NewBudget(config.BodiesHeld), streamBudget: upstream.NewBudget(streamsHeldMax), pipes: socket.NewPipePool(),
-		api: apiRelay{control: p.control, aborted: p.aborted},
+		sticky: newStickyPolicy(with.settings.initial.StickyCookie),
 	}
 	h.exchanges.New = func() any { return newExchange(h) }
 	return h

@@ -73,7 +73,7 @@ func (l hotPathCase) open(t testing.TB) *hotPath {
 	p.response = p.sendFirst(l.size)
 	wait.For(t, "a request over stead-mux", func() bool {
 		p.send()
-		return proxy.transports.mux == nil || p.muxed() > 0
+		return proxy.first.transports.mux == nil || p.muxed() > 0
 	})
 	for range 100 {
 		p.send()
@@ -113,10 +113,10 @@ func (p *hotPath) send() {
 
 // muxed returns how many requests were sent over stead-mux.
 func (p *hotPath) muxed() uint64 {
-	if p.proxy.transports.mux == nil {
+	if p.proxy.first.transports.mux == nil {
 		return 0
 	}
-	return p.proxy.transports.mux.Stats.Requests.Load()
+	return p.proxy.first.transports.mux.Stats.Requests.Load()
 }
 
 // startHotPathNode starts a node that responds to all requests with size bytes. It speaks HTTP/1.1 and stead-mux.

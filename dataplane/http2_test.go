@@ -295,7 +295,7 @@ func TestHTTP2Slow(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer unknownLength.Body.Close()
-	wait.For(t, "the end of the response that the client does not read", func() bool { return endless.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the response that the client does not read", func() bool { return endless.first.metrics.inFlight.Load() == 0 })
 }
 
 // TestHTTP2Drain checks that a proxy that stops sends GOAWAY and still responds to requests in flight.

@@ -34,7 +34,7 @@ func TestLinkChecks(t *testing.T) {
 		return beat.Checks != nil && slices.Equal(beat.Checks.Reached, []api.NodeID{"n1"}) && slices.Equal(beat.Checks.Unreached, []api.NodeID{"n2"})
 	})
 	fake.order(api.ProxyBeatResponse{})
-	wait.For(t, "the checks to end", func() bool { return proxy.links.results.Load() == nil })
+	wait.For(t, "the checks to end", func() bool { return proxy.first.links.results.Load() == nil })
 }
 
 func TestCutOffProxyIsNotReady(t *testing.T) {

@@ -27,7 +27,7 @@ func startChain(t *testing.T, length int, end string) (proxies []*Proxy) {
 			address = proxies[i+1].Addr()
 		}
 		fake.publish(ringOf(t, 2, 1, up("n1", address)))
-		wait.For(t, "the new ring", func() bool { return proxies[i].routes.Ring().Version().Number == 2 })
+		wait.For(t, "the new ring", func() bool { return proxies[i].first.routes.Ring().Version().Number == 2 })
 	}
 	return proxies
 }

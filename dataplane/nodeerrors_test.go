@@ -68,7 +68,7 @@ func TestNodeErrorsInBeats(t *testing.T) {
 		}
 		return reported["silent"].Timeouts == 1 && reported["breaks"].Breaks == 1 && reported["dead"].Connects > 0 && len(reported) == 3
 	})
-	for _, node := range proxy.routes.Ring().View.Table.Nodes {
+	for _, node := range proxy.first.routes.Ring().View.Table.Nodes {
 		if node.Status != ring.StatusUp {
 			t.Errorf("%s is %s", node.ID, node.Status)
 		}

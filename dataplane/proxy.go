@@ -7,17 +7,14 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/dataplane/internal/accesslog"
 	"github.com/stead-io/stead/dataplane/internal/admin"
-	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/dataplane/internal/tracing"
-	"github.com/stead-io/stead/dataplane/internal/traffic"
 	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/internal/http/poller"
@@ -68,40 +65,31 @@ type Proxy struct {
 	settings settings
 	logger   *slog.Logger
 	control  control
-	routes   *routing.Follower
-	hosts    *hosttable.Follower
 	seal     *domains.Seal // nil without Config.SealKey
 
 	poller   *poller.Poller // of the connections of clients, and of those to nodes
 	ports    ports
 	server   *inbound.Server
-	handler  *handler
-	tunnels  *tunnels
 	admin    *admin.Server
 	floating *floatingAddresses // nil: there are none
 
-	transports    *transports
+	shared        *shared
+	first         *service
 	closeResolver func() // stops looking up the nodes' names
-	health        nodeHealth
-	links         *linkChecks
 	beats         *beats
 
-	metrics        *metrics
-	traffic        *traffic.Reporter
+	metrics        *proxyMetrics
 	access         accessLog
 	tracer         *tracing.Tracer // nil: off
 	missingHeaders atomic.Uint64   // connections closed because they had no PROXY header
 
-	tasks       sync.WaitGroup // see startTasks
-	stopTasks   context.CancelFunc
-	stopReports context.CancelFunc // stops only the tasks that a successor takes over
-	leaving     atomic.Bool        // the proxy is stopping
-	replaced    atomic.Bool        // another process has taken over
-	aborted     chan struct{}      // closed when requests in flight are aborted
-	abortOnce   sync.Once
-	closeOnce   sync.Once
-	closeErr    error
-	done        chan struct{}
+	tasks     sync.WaitGroup // see startTasks
+	stopTasks context.CancelFunc
+	leaving   atomic.Bool // the proxy is stopping
+	replaced  atomic.Bool // another process has taken over
+	closeOnce sync.Once
+	closeErr  error
+	done      chan struct{}
 
 	failMu  sync.Mutex
 	failure error
@@ -137,8 +125,7 @@ func open(config Config, members control) (*Proxy, error) {
 		config.ID = randomID()
 	}
 	p := &Proxy{
-		settings: settings{initial: config}, logger: config.Logger, control: members,
-		tunnels: newTunnels(config.OnMove), links: newLinkChecks(), aborted: make(chan struct{}), done: make(chan struct{}),
+		settings: settings{initial: config}, logger: config.Logger, control: members, done: make(chan struct{}),
 	}
 	p.settings.initial.Security, p.closeResolver = config.Security.WithResolver()
 	access, err := accesslog.OpenCounting(config.AccessLog, config.Logger, &p.access.dropped)
@@ -173,36 +160,39 @@ func (p *Proxy) start() (err error) {
 	if p.ports, err = p.listen(); err != nil {
 		return err
 	}
-	p.routes, err = routing.Follow(context.Background(), routing.Config{
-		Control: p.control, Pin: client.WithCluster, DataDir: p.settings.initial.DataDir, KeyRules: p.settings.initial.KeyRules,
-		FirstWait: p.settings.initial.FirstWait, Fatal: p.fail, Logger: p.logger,
-	})
-	if err != nil {
+	p.shared = newShared(p)
+	if err = p.openServices(); err != nil {
 		return errors.Join(err, p.ports.close())
 	}
-	p.hosts = p.openHosts()
-	if p.settings.initial.Predecessor != nil && p.Ready() != nil {
-		p.routes.Close()
-		return errors.Join(errNoRing, p.ports.close())
+	p.serve()
+	return nil
+}
+
+// openServices gets the rings, and checks that the proxy can serve by them.
+func (p *Proxy) openServices() (err error) {
+	config := &p.settings.initial
+	p.first, err = openService(p.shared, serviceConfig{control: p.control, dataDir: config.DataDir, keyRules: config.KeyRules, fatal: p.fail, logger: p.logger})
+	if err != nil {
+		return err
 	}
-	err = p.checkTCP()
-	if err == nil {
-		p.floating, err = openFloating(&p.settings.initial)
+	if config.Predecessor != nil && p.Ready() != nil {
+		err = errNoRing
+	} else if err = p.checkTCP(); err == nil {
+		p.floating, err = openFloating(config)
 	}
 	if err != nil {
-		p.routes.Close()
-		return errors.Join(err, p.ports.close())
+		p.first.close()
 	}
-	p.transports = newTransports(&p.settings, p.poller)
-	p.health.logger, p.health.routes = p.logger, p.routes
-	p.metrics = newMetrics(p)
-	p.traffic = traffic.NewReporter(p.metrics.nodes.traffic, time.Now())
+	return err
+}
+
+// serve starts the parts that cannot fail.
+func (p *Proxy) serve() {
 	p.beats = newBeats(p)
-	p.handler = newHandler(p)
 	p.settings.status.setLoaded(p.settings.initial.Origin)
 	p.checkOpenFiles(p.settings.initial.Connections)
 	p.server = inbound.ServeAll(p.ports.forClients(), p.inbound(&p.settings.initial))
-	p.metrics.registerClients(p.server, p.settings.initial.SecurityClients.Encrypted() || p.ports.https != nil)
+	p.metrics = newProxyMetrics(p)
 	p.serveTCP()
 	p.floating.start(p)
 	p.admin = admin.Serve(p.ports.admin, p.adminConfig())
@@ -211,18 +201,16 @@ func (p *Proxy) start() (err error) {
 	if p.ports.https != nil {
 		p.logger.Info("proxy is serving HTTPS", "address", p.HTTPSAddr())
 	}
-	return nil
 }
 
 // Ready returns why no clients should be sent to this proxy now, or nil. The admin port's /readyz responds with the same.
 func (p *Proxy) Ready() *api.Problem {
-	switch cutOff := p.links.cutOff(); {
+	lack := p.first.lack()
+	switch cutOff := p.first.links.cutOff(); {
 	case p.leaving.Load():
 		return api.NewProblem(api.CodeDraining, "this proxy is leaving")
-	case p.routes.Ring() == nil:
-		return noRing()
-	case p.hosts.Table() == nil:
-		return noHosts()
+	case lack != nil:
+		return lack
 	case cutOff != "":
 		return api.NewProblem(api.CodeOwnerDown, "this proxy is cut off: %s", cutOff)
 	default:
@@ -234,43 +222,18 @@ func (p *Proxy) Ready() *api.Problem {
 func (p *Proxy) adminConfig() admin.Config {
 	config := &p.settings.initial
 	return admin.Config{
-		Ring: p.routes.Ring, Ready: p.Ready, Settings: func() any { return p.settings.status.show() }, Metrics: p.metrics.handler(),
+		Ring: p.first.routes.Ring, Ready: p.Ready, Settings: func() any { return p.settings.status.show() }, Metrics: p.metrics.handler(),
 		Consent: p.floating.consent, Pages: pageguard.At(config.AdminListen, config.Advertise), Logger: p.logger,
 		RequestTimeout: config.HeadTimeout, ResponseTimeout: config.StreamTimeout, IdleTimeout: config.IdleTimeout,
 	}
 }
 
+// startTasks starts the beats, and the tasks of the services.
 func (p *Proxy) startTasks() {
 	ctx, cancel := context.WithCancel(context.Background())
-	reports, stopReports := context.WithCancel(ctx)
-	p.stopTasks, p.stopReports = cancel, stopReports
-	p.tasks.Go(func() { p.beats.run(reports) })
-	p.tasks.Go(func() { p.hosts.Run(reports) })
-	checker := &linkChecker{links: p.links, settings: &p.settings, routes: p.routes, transports: p.transports, nodes: p.metrics.nodes}
-	p.tasks.Go(func() { checker.run(reports) })
-	p.tasks.Go(func() { p.watchRings(ctx, p.transports.prepareNames, p.tunnels.closeMoved, p.endMovedStreams) })
-	p.tasks.Go(func() { newDownNodes(p).watch(ctx) })
-	p.tasks.Go(func() { p.watchCaches(ctx) })
-	if p.settings.initial.OnMove == OnMoveClose {
-		p.tasks.Go(func() { p.endMovedCalls(ctx) })
-	}
-}
-
-// watchRings calls some functions with each new ring, until the context ends.
-func (p *Proxy) watchRings(ctx context.Context, watchers ...func(*routing.Ring)) {
-	changed := p.routes.Ready()
-	for {
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-		ring := p.routes.Ring()
-		for _, watch := range watchers {
-			watch(ring)
-		}
-		changed = ring.Superseded
-	}
+	p.stopTasks = cancel
+	p.tasks.Go(func() { p.beats.run(ctx) })
+	p.first.start(p.server)
 }
 
 // ID returns the id by which the control plane knows the proxy.

@@ -84,7 +84,7 @@ func TestAdmin(t *testing.T) {
 	served(t, proxy, getA, "ok")
 	served(t, proxy, getA, "ok")
 	refused(t, proxy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n", 400, "no_key")
-	wait.For(t, "the end of all requests", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of all requests", func() bool { return proxy.first.metrics.inFlight.Load() == 0 })
 	f("/metrics", 200,
 		`stead_proxy_requests_total{code="2xx",problem=""} 2`,
 		`stead_proxy_requests_total{code="4xx",problem="no_key"} 1`,
@@ -414,7 +414,7 @@ func TestStartsFromDisk(t *testing.T) {
 	second, fake := start(t, nil, func(c *Config) { c.DataDir, c.FirstWait = dir, 10*time.Millisecond })
 	served(t, second, getA, "ok")
 	fake.publish(ringOf(t, 6, 6, up("n1", node.address())))
-	wait.For(t, "ring 6", func() bool { return second.routes.Ring().Version().Number == 6 })
+	wait.For(t, "ring 6", func() bool { return second.first.routes.Ring().Version().Number == 6 })
 }
 
 // TestRulesChangeWithTheTable checks that key rules and slots change together.
@@ -426,7 +426,7 @@ func TestRulesChangeWithTheTable(t *testing.T) {
 	fake.publish(viewOf(t, 2, func(table *ring.Table) {
 		*table = *ringOf(t, 2, 2, up("n1", node.address())).Table
 	}, func(settings *api.Settings) { settings.Keys = []string{"query:user"} }))
-	wait.For(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
+	wait.For(t, "ring 2", func() bool { return proxy.first.routes.Ring().Version().Number == 2 })
 	refused(t, proxy, getA, 400, "no_key")
 	served(t, proxy, "GET /kv/a?user=b HTTP/1.1\r\nHost: h\r\n\r\n", "ok")
 	node.next(t)

@@ -139,15 +139,15 @@ func (p *Proxy) inbound(config *Config) inbound.Config {
 		HeadMax: config.HeadMax, BodyMax: config.BodyMax, HeadTimeout: config.HeadTimeout, IdleTimeout: config.IdleTimeout,
 		StreamTimeout: config.StreamTimeout, RateMin: config.RateMin, Connections: config.Connections,
 		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.allowedTrailer,
-		StreamsMax: config.HTTP2Streams, StreamBudget: p.handler.streamBudget,
-		CertifiedNames: p.certifiedNames, Handler: p.handler, Logger: p.logger,
+		StreamsMax: config.HTTP2Streams, StreamBudget: p.shared.streamBudget,
+		CertifiedNames: p.certifiedNames, Handler: p.first.handler, Logger: p.logger,
 	}
 }
 
 // allowedTrailer reports whether a request may have a trailer of this name. Key headers are not allowed: a node that merges
 // trailers into the headers would find another key than the proxy.
 func (p *Proxy) allowedTrailer(name []byte) bool {
-	ring := p.routes.Ring()
+	ring := p.first.routes.Ring()
 	if ring == nil {
 		return true
 	}

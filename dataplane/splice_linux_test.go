@@ -54,12 +54,12 @@ func TestSplice(t *testing.T) {
 	responses := bufio.NewReader(conn)
 	f := func(size int, query string, wantSpliced bool) {
 		t.Helper()
-		before := proxy.handler.pipes.Bytes.Load()
+		before := proxy.shared.pipes.Bytes.Load()
 		_, _ = fmt.Fprintf(conn, "GET /kv/%d%s HTTP/1.1\r\nHost: h\r\n\r\n", size, query)
 		if _, body := readResponse(t, responses); body != string(data[:size]) {
 			t.Fatalf("%d bytes: the body differs, and has %d", size, len(body))
 		}
-		if spliced := proxy.handler.pipes.Bytes.Load() - before; (spliced > 0) != wantSpliced || spliced > uint64(size) {
+		if spliced := proxy.shared.pipes.Bytes.Load() - before; (spliced > 0) != wantSpliced || spliced > uint64(size) {
 			t.Errorf("%d bytes%s: %d were spliced", size, query, spliced)
 		}
 	}
@@ -101,7 +101,7 @@ func TestSpliceTruncated(t *testing.T) {
 			if !bytes.HasPrefix(want, got) || timeout == wait.Limit && len(got) < len(want) {
 				t.Errorf("the client received %d bytes, want %d", len(got), len(want))
 			}
-			if proxy.handler.pipes.Bytes.Load() == 0 {
+			if proxy.shared.pipes.Bytes.Load() == 0 {
 				t.Error("no bytes were spliced")
 			}
 		})
@@ -125,7 +125,7 @@ func TestSpliceClientGone(t *testing.T) {
 			proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.StreamTimeout = timeout })
 			conn := dial(t, proxy)
 			_, _ = io.WriteString(conn, getA)
-			wait.For(t, "a part of the response", func() bool { return proxy.handler.pipes.Bytes.Load() > 0 })
+			wait.For(t, "a part of the response", func() bool { return proxy.shared.pipes.Bytes.Load() > 0 })
 			then(conn)
 			select {
 			case <-ended:

@@ -58,7 +58,7 @@ func TestStartingEndsBeforeDeadline(t *testing.T) {
 	if err := response.head.Parse([]byte("HTTP/1.1 421 Misdirected Request\r\nStead-Starting: 1000\r\nContent-Length: 0\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	x := newExchange(proxy.handler)
+	x := newExchange(proxy.first.handler)
 	x.client.started, x.delivery.deadline = time.Now().Add(-time.Hour), time.Now().Add(time.Minute)
 	state := x.newRetryState()
 	if problem := state.retryStarting(response); problem == nil || problem.Code != api.CodeSlotMoving {

@@ -99,7 +99,7 @@ func TestStickyMisdirected(t *testing.T) {
 		moved.Table.Owners[slot] = 0
 	}
 	fake.publish(moved)
-	wait.For(t, "the new ring", func() bool { return len(proxy.routes.Ring().Up) == 2 })
+	wait.For(t, "the new ring", func() bool { return len(proxy.first.routes.Ring().Up) == 2 })
 	response, body := ask(t, proxy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	key := newKey(t, response)
 	if body != "n2" || key == "" {

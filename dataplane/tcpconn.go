@@ -117,7 +117,7 @@ func (c *tcpConn) dial(to upstream.Target) (net.Conn, error) {
 
 // runTunnel passes bytes until the connection has ended.
 func (c *tcpConn) runTunnel(node net.Conn) {
-	h, metrics := c.port.handler, c.port.metrics
+	h, metrics := c.port.handler, c.port.handler.metrics.tcp
 	c.count(nil)
 	passing := &upgradedConn{
 		Tunnel: tunnel.New(tunnel.Config{

@@ -16,19 +16,17 @@ import (
 type tcpPort struct {
 	handler *handler
 	config  TCPConfig
-	metrics *tcpMetrics
 }
 
 // serveTCP begins to serve Config.TCP, if there is such a port.
 func (p *Proxy) serveTCP() {
-	metrics := newTCPMetrics(p.metrics)
 	if p.ports.tcp == nil {
 		return
 	}
-	port := &tcpPort{handler: p.handler, config: p.settings.initial.TCP, metrics: metrics}
+	port := &tcpPort{handler: p.first.handler, config: p.settings.initial.TCP}
 	p.server.ServeRaw(p.ports.tcp, port.serve)
 	p.logger.Info("proxy is serving TCP", "address", p.TCPAddr(), "key", port.config.Key)
-	if port.config.Key == TCPKeyServerName && p.Ready() == nil && p.hosts.Table().IsEmpty() && !hasKeysForNames(p.routes.Ring()) {
+	if port.config.Key == TCPKeyServerName && p.Ready() == nil && p.first.hosts.Table().IsEmpty() && !hasKeysForNames(p.first.routes.Ring()) {
 		p.logger.Warn("no server name has a key, so the proxy refuses all TCP connections: " +
 			"give the cluster a key rule such as host:{key}.example.com, or list hosts with stead domains add")
 	}
@@ -42,7 +40,7 @@ func hasKeysForNames(ring *routing.Ring) bool {
 
 // checkTCP returns an error if the proxy has a TCP port, and the ring is known not to allow one.
 func (p *Proxy) checkTCP() error {
-	ring := p.routes.Ring()
+	ring := p.first.routes.Ring()
 	if p.ports.tcp == nil || ring == nil || allowsTCP(ring) {
 		return nil
 	}

@@ -38,7 +38,7 @@ func TestTCPOnMove(t *testing.T) {
 		proxy, control := start(t, ringOf(t, 1, 1, n1), patient, byClientIP, func(c *Config) { c.OnMove = policy })
 		conn := openTCP(t, proxy, "n1")
 		control.publish(ringOf(t, 2, 2, n2))
-		wait.For(t, "the new ring", func() bool { return proxy.routes.Ring().Version().Number == 2 })
+		wait.For(t, "the new ring", func() bool { return proxy.first.routes.Ring().Version().Number == 2 })
 		expectEcho(t, openTCP(t, proxy, "n2"))
 		if policy == OnMoveHold {
 			expectEcho(t, conn)
@@ -67,7 +67,7 @@ func TestTCPWaitsForItsNode(t *testing.T) {
 		conn := dialTCP(t, proxy, 1)
 		defer conn.Close()
 		send(t, conn, "early")
-		wait.For(t, "a retry", func() bool { return proxy.metrics.retries.Load() > 0 })
+		wait.For(t, "a retry", func() bool { return proxy.first.metrics.retries.Load() > 0 })
 		control.publish(ringOf(t, 2, 2, n2))
 		got := make([]byte, len("n2early"))
 		if _, err := io.ReadFull(conn, got); err != nil || string(got) != "n2early" {
@@ -140,7 +140,7 @@ func TestTCPBulk(t *testing.T) {
 	if got, err := io.ReadAll(conn); err != nil || !bytes.Equal(got, data) {
 		t.Fatalf("received %d of %d bytes, or others: %v", len(got), len(data), err)
 	}
-	if runtime.GOOS == "linux" && proxy.handler.pipes.Bytes.Load() == 0 {
+	if runtime.GOOS == "linux" && proxy.shared.pipes.Bytes.Load() == 0 {
 		t.Error("nothing was spliced")
 	}
 	metric(t, proxy, "stead_proxy_tcp_to_nodes_bytes_total 1.6777216e+07")

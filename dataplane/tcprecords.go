@@ -20,13 +20,13 @@ type tcpMetrics struct {
 	toClients, toNodes atomic.Uint64      // bytes
 }
 
-func newTCPMetrics(m *metrics) *tcpMetrics {
+func newTCPMetrics(m registry) *tcpMetrics {
 	t := &tcpMetrics{connections: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "stead_proxy_tcp_connections_total",
 		Help: "Connections at --tcp-listen, by the problem code with which the proxy refused them; without one, they reached a node.",
 	}, []string{"problem"})}
 	t.passed = t.connections.WithLabelValues("")
-	m.registry.MustRegister(t.connections)
+	m.MustRegister(t.connections)
 	m.counter("stead_proxy_tcp_to_clients_bytes_total", "Bytes passed to the clients of --tcp-listen.", &t.toClients)
 	m.counter("stead_proxy_tcp_to_nodes_bytes_total", "Bytes passed to nodes from the clients of --tcp-listen, with PROXY headers.", &t.toNodes)
 	return t
@@ -36,9 +36,9 @@ func newTCPMetrics(m *metrics) *tcpMetrics {
 func (c *tcpConn) count(problem *api.Problem) {
 	outcome := traffic.Served
 	if problem == nil {
-		c.port.metrics.passed.Inc()
+		c.port.handler.metrics.tcp.passed.Inc()
 	} else {
-		c.port.metrics.connections.WithLabelValues(string(problem.Code)).Inc()
+		c.port.handler.metrics.tcp.connections.WithLabelValues(string(problem.Code)).Inc()
 		outcome = outcomeOf(problem.Code)
 	}
 	c.to.countTraffic(nil, outcome)

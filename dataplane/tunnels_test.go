@@ -119,10 +119,10 @@ func TestTunnelMisdirected(t *testing.T) {
 	if got := echo.next(t).raw; !strings.Contains(got, "Stead-Epoch: 9\r\n") {
 		t.Errorf("the node got %q", got)
 	}
-	current := proxy.routes.Ring()
+	current := proxy.first.routes.Ring()
 	control.publish(ringWithOwner(t, 2, 8, 0, nodes...)) // still older than the 421
 	<-current.Superseded
-	current = proxy.routes.Ring()
+	current = proxy.first.routes.Ring()
 	control.publish(ringWithOwner(t, 3, 9, 1, nodes...)) // as in the 421
 	<-current.Superseded
 	send(t, conn, hello)
@@ -184,8 +184,8 @@ func TestTunnelsOfMovedSlots(t *testing.T) {
 		send(t, conn, hello)
 		expect(t, conn, hello)
 	}
-	wait.For(t, "only the other tunnels to be left", func() bool { return proxy.tunnels.count() == float64(clients-moved) })
-	if got := proxy.tunnels.moved.Load(); moved == 0 || got != uint64(moved) {
+	wait.For(t, "only the other tunnels to be left", func() bool { return proxy.first.tunnels.count() == float64(clients-moved) })
+	if got := proxy.first.tunnels.moved.Load(); moved == 0 || got != uint64(moved) {
 		t.Errorf("%d tunnels were closed, %d are counted", moved, got)
 	}
 }
@@ -196,7 +196,7 @@ func TestTunnelsHold(t *testing.T) {
 	nodes := []ring.Node{up("n1", startEcho(t).address()), up("n2", startEcho(t).address())}
 	proxy, control := start(t, ringWithOwner(t, 1, 1, 0, nodes...), func(c *Config) { c.OnMove = OnMoveHold })
 	conn := openTunnel(t, proxy, "a")
-	current := proxy.routes.Ring()
+	current := proxy.first.routes.Ring()
 	control.publish(ringWithOwner(t, 2, 2, 1, nodes...))
 	<-current.Superseded
 	send(t, conn, hello)
@@ -223,7 +223,7 @@ func TestTunnelsClosed(t *testing.T) {
 	gone := openTunnel(t, proxy, "stays").(*net.TCPConn)
 	_ = gone.SetLinger(0)
 	_ = gone.Close()
-	wait.For(t, "the end of both tunnels", func() bool { return proxy.tunnels.count() == 0 && node.connections() == 0 })
+	wait.For(t, "the end of both tunnels", func() bool { return proxy.first.tunnels.count() == 0 && node.connections() == 0 })
 }
 
 // TestTunnelsIdle checks that an idle tunnel is closed after TunnelIdle.
@@ -253,7 +253,7 @@ func TestTunnelsDrain(t *testing.T) {
 		expect(t, conn, hello)
 	}
 	_ = conns[0].Close()
-	wait.For(t, "one tunnel to be left", func() bool { return proxy.tunnels.count() == 1 })
+	wait.For(t, "one tunnel to be left", func() bool { return proxy.first.tunnels.count() == 1 })
 	expect(t, conns[1], leavingFrame)
 	expectEnd(t, conns[1])
 	_ = conns[1].Close()

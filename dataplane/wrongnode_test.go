@@ -98,8 +98,8 @@ func TestWrongNode(t *testing.T) {
 					t.Errorf("%d requests were refused on one connection; that of the last one was used again: %v", requests, from == last.RemoteAddr)
 				}
 			}
-			if len(refused) != 3 || proxy.metrics.misdirected.Load() != 0 {
-				t.Errorf("%d requests were refused, %d count as misdirected", len(refused), proxy.metrics.misdirected.Load())
+			if len(refused) != 3 || proxy.first.metrics.misdirected.Load() != 0 {
+				t.Errorf("%d requests were refused, %d count as misdirected", len(refused), proxy.first.metrics.misdirected.Load())
 			}
 
 			node.others.Store(math.MaxInt64)
@@ -134,11 +134,11 @@ func TestWrongNodeFailsFast(t *testing.T) {
 	}
 	asking.Wait()
 	metric(t, proxy, "stead_proxy_upstream_given_up_nodes 1")
-	before := proxy.metrics.breakerOpen.Load()
+	before := proxy.first.metrics.breakerOpen.Load()
 	for range 50 {
 		refused(t, proxy, getA, 503, "owner_down")
 	}
-	if proxy.metrics.breakerOpen.Load() == before {
+	if proxy.first.metrics.breakerOpen.Load() == before {
 		t.Error("no request was refused at once")
 	}
 	logged := 0

@@ -1,0 +1,168 @@
+package dataplane
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/dataplane/internal/hosttable"
+	"github.com/stead-io/stead/dataplane/internal/inbound"
+	"github.com/stead-io/stead/dataplane/internal/traffic"
+	"github.com/stead-io/stead/internal/routing"
+)
+
+// service is what a proxy has once for each service: its ring and its hosts, its connections to nodes, and what it knows about these nodes.
+// It starts and stops these parts.
+type service struct {
+	settings *settings
+	logger   *slog.Logger
+	control  control
+	leader   *leader
+	routes   *routing.Follower
+	hosts    *hosttable.Follower
+
+	handler    *handler
+	tunnels    *tunnels
+	transports *transports
+	health     nodeHealth
+	links      *linkChecks
+	metrics    *metrics
+	traffic    *traffic.Reporter
+
+	server      *inbound.Server // nil before start
+	tasks       sync.WaitGroup
+	stopTasks   context.CancelFunc
+	stopReports context.CancelFunc // stops only the tasks that a successor takes over
+	aborted     chan struct{}      // closed when requests in flight are aborted
+	abortOnce   sync.Once
+}
+
+// serviceConfig is what differs between the services of a proxy.
+type serviceConfig struct {
+	control  control
+	dataDir  string      // empty: nothing is saved
+	keyRules []string    // see Config.KeyRules
+	fatal    func(error) // see routing.Config
+	logger   *slog.Logger
+}
+
+// openService gets the service's first ring and its first table of hosts. It waits for each at most Config.FirstWait.
+func openService(with *shared, config serviceConfig) (*service, error) {
+	initial := &with.settings.initial
+	routes, err := routing.Follow(context.Background(), routing.Config{
+		Control: config.control, Pin: client.WithCluster, DataDir: config.dataDir, KeyRules: config.keyRules,
+		FirstWait: initial.FirstWait, Fatal: config.fatal, Logger: config.logger,
+	})
+	if err != nil {
+		return nil, err
+	}
+	s := &service{
+		settings: with.settings, logger: config.logger, control: config.control, leader: &leader{id: initial.ID, control: config.control},
+		routes: routes, tunnels: newTunnels(initial.OnMove), transports: newTransports(with.settings, with.poller), links: newLinkChecks(),
+		stopTasks: func() {}, aborted: make(chan struct{}),
+	}
+	s.hosts = s.openHosts(with, config.dataDir)
+	s.health.logger, s.health.routes = s.logger, routes
+	s.metrics = newMetrics(s)
+	s.traffic = traffic.NewReporter(s.metrics.nodes.traffic, time.Now())
+	s.handler = newHandler(with, s)
+	return s, nil
+}
+
+func (s *service) openHosts(with *shared, dataDir string) *hosttable.Follower {
+	ctx, cancel := context.WithTimeout(context.Background(), s.settings.initial.FirstWait)
+	defer cancel()
+	return hosttable.Open(ctx, hosttable.Config{
+		Routes: s.routes, DataDir: dataDir, Seal: with.seal, HTTPS: with.ports.https != nil, Logger: s.logger,
+		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
+			return s.control.DomainUpdate(ctx, s.settings.initial.ID, has)
+		},
+	})
+}
+
+// start starts the tasks. They find the service's requests in the server.
+func (s *service) start(server *inbound.Server) {
+	ctx, cancel := context.WithCancel(context.Background())
+	reports, stopReports := context.WithCancel(ctx)
+	s.server, s.stopTasks, s.stopReports = server, cancel, stopReports
+	s.tasks.Go(func() { s.hosts.Run(reports) })
+	checker := &linkChecker{links: s.links, settings: s.settings, routes: s.routes, transports: s.transports, nodes: s.metrics.nodes}
+	s.tasks.Go(func() { checker.run(reports) })
+	s.tasks.Go(func() { s.watchRings(ctx, s.transports.prepareNames, s.tunnels.closeMoved, s.endMovedStreams) })
+	s.tasks.Go(func() { newDownNodes(s).watch(ctx) })
+	s.tasks.Go(func() { s.watchCaches(ctx) })
+	if s.settings.initial.OnMove == OnMoveClose {
+		s.tasks.Go(func() { s.endMovedCalls(ctx) })
+	}
+}
+
+// watchRings calls some functions with each new ring, until the context ends.
+func (s *service) watchRings(ctx context.Context, watchers ...func(*routing.Ring)) {
+	changed := s.routes.Ready()
+	for {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+		ring := s.routes.Ring()
+		for _, watch := range watchers {
+			watch(ring)
+		}
+		changed = ring.Superseded
+	}
+}
+
+// eachAttempt calls a function for each request that is at a node. During a call, the request does not change its attempt.
+func (s *service) eachAttempt(do func(*attempt)) {
+	s.server.EachCloser(func(closer io.Closer) {
+		if a, ok := closer.(*attempt); ok {
+			do(a)
+		}
+	})
+}
+
+// lack returns why the service can route no request, or nil.
+func (s *service) lack() *api.Problem {
+	switch {
+	case s.routes.Ring() == nil:
+		return noRing()
+	case s.hosts.Table() == nil:
+		return noHosts()
+	default:
+		return nil
+	}
+}
+
+// releaseDisk leaves the service's files to another process.
+func (s *service) releaseDisk() {
+	s.routes.ReleaseDisk()
+	s.hosts.ReleaseDisk()
+}
+
+// reclaimDisk undoes releaseDisk.
+func (s *service) reclaimDisk() {
+	s.routes.ReclaimDisk()
+	s.hosts.ReclaimDisk()
+}
+
+// abort ends all requests and tunnels in flight.
+func (s *service) abort() {
+	s.abortOnce.Do(func() {
+		close(s.aborted)
+		s.tunnels.closeAll()
+		s.transports.close()
+	})
+}
+
+// close aborts the requests, and stops the tasks.
+func (s *service) close() {
+	s.abort()
+	s.stopTasks()
+	s.tasks.Wait()
+	s.routes.Close()
+}

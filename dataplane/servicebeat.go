@@ -1,0 +1,80 @@
+package dataplane
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/dataplane/internal/caches"
+	"github.com/stead-io/stead/internal/routing"
+)
+
+// describe returns what a beat says about the service, except for its traffic.
+func (s *service) describe() api.ServiceBeat {
+	s.health.breakers.sweep(time.Now())
+	beat := api.ServiceBeat{
+		Nack:     s.routes.Nack(),
+		Domains:  s.hosts.Report(),
+		Troubles: s.health.errors.recent(time.Now(), s.health.breakers.openNodes()),
+		Checks:   s.links.results.Load(),
+	}
+	if ring := s.routes.Ring(); ring != nil && s.hosts.Table() != nil {
+		beat.Version, beat.InFlight = ring.Version(), s.inFlightAtLeaving(ring)
+	}
+	return beat
+}
+
+// inFlightAtLeaving returns api.ProxyBeat.InFlight. A request that is not counted yet goes by this ring or a newer one. Nodes of other modes
+// finish their requests before they hand a slot over.
+func (s *service) inFlightAtLeaving(current *routing.Ring) (requests map[api.NodeID]int64) {
+	if current.View.Settings.State != api.StateNone {
+		return nil
+	}
+	requests = make(map[api.NodeID]int64)
+	for _, isBusy := range []bool{true, false} {
+		for _, node := range current.View.Table.Nodes {
+			isLeaving := node.ID != "" && (node.Status == ring.StatusDraining || node.Status == ring.StatusDown)
+			if !isLeaving || len(requests) == api.LinksMax {
+				continue
+			}
+			if count := s.metrics.nodes.of(node.ID).inFlight.Load(); count > 0 || !isBusy {
+				requests[node.ID] = count
+			}
+		}
+	}
+	return requests
+}
+
+// hear takes the response to a beat that began at some time, and had the version of a ring.
+func (s *service) hear(response api.ProxyBeatResponse, sent api.Version, began time.Time) {
+	s.hosts.Hear(response.Domains)
+	s.links.hear(response, time.Now())
+	if response.Version == sent {
+		s.leader.ringConfirmed.Store(&began)
+	}
+}
+
+// leader is what the requests of a service need from the leader of the control plane.
+type leader struct {
+	id      api.ProxyID
+	control control
+
+	ringConfirmed atomic.Pointer[time.Time] // when the last beat began whose response named the proxy's own ring
+}
+
+// isRingCurrent reports whether the leader has lately confirmed that there is no newer ring.
+func (l *leader) isRingCurrent() bool {
+	confirmed := l.ringConfirmed.Load()
+	return confirmed != nil && time.Since(*confirmed) < silenceMax
+}
+
+// agreeOnEpochs has the leader renew the epochs of some caches, and returns the proxies that may lack the present epoch of any cache.
+func (l *leader) agreeOnEpochs(ctx context.Context, tier *caches.Tier, passed []api.NodeID) ([]api.ProxyID, error) {
+	response, err := l.control.PassCaches(ctx, l.id, api.PassedCaches{Version: tier.View.Table.Version, Nodes: passed})
+	if err == nil && len(response.Awaited) == 0 {
+		tier.MarkAgreed()
+	}
+	return response.Awaited, err
+}
