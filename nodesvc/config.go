@@ -41,7 +41,7 @@ type Config struct {
 	OnDown api.OnDown
 	// TTL is how long the control plane waits for a heartbeat before it marks the node as down: 500 ms to 10 min.
 	TTL time.Duration
-	// ServiceName is the name of the service. A cluster of another service refuses the node. Empty matches any.
+	// ServiceName is the name of the service that the node joins. Empty means the cluster's first service.
 	ServiceName string
 	// Service holds the replicated state. If it is nil, the node only routes requests, and nothing is replicated.
 	// With a Service, the names store.json, ring, log, lock and canary in DataDir belong to the node.

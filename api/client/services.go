@@ -31,6 +31,13 @@ func (c *Client) Services(ctx context.Context) (api.ServiceList, error) {
 	return api.ServiceList{Services: []api.Service{only}}, err
 }
 
+// Explain says to which service and node a request would go, and why.
+func (c *Client) Explain(ctx context.Context, asked api.ExplainRequest) (api.Explanation, error) {
+	req := post("explain the request", "/v1/ring/explain", asked)
+	req.keyed = false // it changes nothing
+	return call[api.Explanation](ctx, c, req)
+}
+
 // AddService adds a service. It returns when the proxies route its requests.
 func (c *Client) AddService(ctx context.Context, add api.ServiceAdd) (api.ServiceChanged, error) {
 	return call[api.ServiceChanged](ctx, c, post("add the service", "/v1/services", add))

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,10 +22,10 @@ import (
 
 // TransportConfig configures a [Transport]. Only Config.Members is required.
 type TransportConfig struct {
-	// Config is for the control plane. Its Security is also for the connections to nodes.
+	// Config is for the control plane. Its Security is also for the connections to nodes. All requests go to its Service.
 	Config
 	// DataDir is the directory for the last ring, with which a Transport can start while the control plane is away, and for the
-	// list of members. Empty: they are not saved.
+	// list of members. With Config.Service they are in its subdirectory services/NAME. Empty: they are not saved.
 	DataDir string
 	// Proxies are base URLs of proxies, such as http://10.0.0.1:8080. A request goes to one of them if its node cannot be reached from
 	// here, or if there is no ring. Empty: it fails.
@@ -48,7 +49,7 @@ const firstWaitDefault = 2 * time.Second
 //   - If it cannot reach a node for 3 s, it sends that node's requests to one of the Proxies.
 //   - It sends a streamed body again only if the body is short, if no byte of it has been sent yet, or if the request has GetBody.
 //   - It does not extend the caller's timeout while a key's program starts.
-//   - It uses only the key rules, and not the hosts of stead domains.
+//   - It uses only the key rules, and neither the hosts of stead domains nor routes.
 //   - It gives out no sticky keys, limits no clients, writes no access log, and adds no X-Forwarded-* headers.
 //
 // In Go, a login with NTLM or Negotiate counts for one request.
@@ -95,7 +96,10 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 		}
 		t.proxyURLs = append(t.proxyURLs, base)
 	}
-	config.Security, t.closeResolver = config.Security.WithResolver()
+	if config.DataDir != "" && config.Service != "" {
+		config.DataDir = filepath.Join(config.DataDir, "services", config.Service) // New checks the name
+	}
+	config.Security, t.closeResolver = config.Security.ForService(t.settings).WithResolver()
 	t.config = config
 	control, err := New(config.Config)
 	if err != nil {
@@ -128,6 +132,9 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 	t.watching.Go(func() { t.watch.run(watched) })
 	return t, nil
 }
+
+// settings returns those of the ring. Only a ring leads to a node.
+func (t *Transport) settings() api.Settings { return t.routes.Ring().View.Settings }
 
 // nodePools have the connections to nodes with the same security.
 type nodePools struct {

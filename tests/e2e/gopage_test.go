@@ -97,7 +97,7 @@ func checkGoProcess(t *testing.T, bank string) {
 	f("", []string{"--id", "n3"}, 2, "--store memory")
 	f("STEAD_WEIGHT=0", arguments("n3"), 2, "weight")
 	f("", arguments("n1"), 1, "bank: ")
-	f("STEAD_SERVICE=shop", arguments("n3"), 78, string(api.CodeServiceMismatch))
+	f("STEAD_SERVICE=shop", arguments("n3"), 78, string(api.CodeServiceUnknown))
 
 	payAll := func(want string) {
 		t.Helper()

@@ -71,7 +71,7 @@ func (s *keySender) open() (_ *client.Transport, err error) {
 	}
 	if s.transport == nil {
 		s.transport, err = client.NewTransport(client.TransportConfig{Config: client.Config{
-			Members: s.members(), Security: s.config.Security, Token: s.config.Token, Logger: s.logger,
+			Members: s.members(), Service: s.config.ServiceName, Security: s.config.Security, Token: s.config.Token, Logger: s.logger,
 		}})
 	}
 	return s.transport, err

@@ -125,6 +125,7 @@ func (c Config) connect(logger *slog.Logger) (controlclient.Plane, func(), error
 	}
 	control, err := client.New(client.Config{
 		Members:  c.Control,
+		Service:  c.ServiceName,
 		Security: c.Security,
 		Token:    c.Token,
 		Actor:    "node " + string(c.ID),

@@ -23,7 +23,7 @@ const (
 // FinalRefusals are problems that every further attempt with the same registration would get again.
 var FinalRefusals = []api.Code{
 	api.CodeInvalid, api.CodeNodeIDInUse, api.CodeNodeRemoved, api.CodeAddressRefused, api.CodeStaleBoot,
-	api.CodeServiceMismatch, api.CodeUnsupported, api.CodeWrongCluster, api.CodeForbidden, api.CodeExistingData,
+	api.CodeServiceMismatch, api.CodeServiceUnknown, api.CodeUnsupported, api.CodeWrongCluster, api.CodeForbidden, api.CodeExistingData,
 }
 
 // PassingRefusals are problems that may end soon: when the control plane marks a predecessor as down, or the next ring arrives.
@@ -98,11 +98,12 @@ func (m *Membership) registerOnce(ctx context.Context, registration api.Registra
 
 // isFinal reports whether it is pointless to register again after having tried for some time. A node that replaces one
 // that died has to wait until the control plane marks that one as down. A node that was registered knows that its
-// cluster exists: if it reaches another one, the addresses of the control plane are wrong, not the node. If the
+// cluster exists: if it reaches another one, or one without its service, the addresses of the control plane are wrong, not the node. If the
 // cluster has another number of slots, it was rebuilt, and the next ring says so.
 func (m *Membership) isFinal(err error, tried time.Duration) bool {
 	code := api.CodeOf(err)
-	if (code == api.CodeWrongCluster || code == api.CodeRingGeometry) && m.Current.Load() != nil {
+	isOtherCluster := code == api.CodeWrongCluster || code == api.CodeServiceUnknown || code == api.CodeRingGeometry
+	if isOtherCluster && m.Current.Load() != nil {
 		return false
 	}
 	if slices.Contains(PassingRefusals, code) || code == api.CodeNodeIDInUse && m.Registration.Replace {
