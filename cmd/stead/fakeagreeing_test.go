@@ -40,6 +40,9 @@ func startAgreeingCluster(t *testing.T) string {
 	says("POST /v1/keys/copy", map[string]string{"from": "list", "to": "acme"})
 	says("POST /v1/domains/", map[string]string{"host": "acme.example"})
 	says("POST /v1/archive/enable", map[string]any{"url": "file:///archive", "id": "a1", "new": true})
+	changedService := api.ServiceChanged{Service: api.Service{Name: "list", Routes: []string{"/list"}}}
+	says("POST /v1/services", changedService)
+	says("DELETE /v1/services/", changedService)
 	says("POST /v1/archive/drop", api.ArchiveDropped{ID: "a1"})
 	says("PUT "+nodecall.KeyPath, api.KeyChange{Key: "list", Result: "created"})
 	says("POST "+nodecall.KeyRestartPath, api.KeyChange{Key: "list", Result: "restarted"})

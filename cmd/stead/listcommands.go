@@ -19,6 +19,7 @@ var listingCommands = map[string]string{
 	"programs":       "List the releases of all programs",
 	"proxies":        "List the proxies",
 	"ring history":   "List the changes of the ring",
+	"services":       "List the services",
 	"slots":          "Count the slots by state, and list those that are not settled",
 	"tokens":         "List the tokens, without their secrets",
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/commands/proxies"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/servers"
+	"github.com/stead-io/stead/cmd/stead/internal/commands/services"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/setup"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/simulate"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/slots"
@@ -45,8 +46,7 @@ const rootLong = `Stead shards any stateful HTTP server over many machines,
 and can host your single-tenant program, unchanged, for thousands of tenants.`
 
 // rootHelpEnd names the commands that no group lists.
-const rootHelpEnd = `
-More commands: tokens, jobs, alarms, proxies, explain, pki, snapshot, simulate, version, completion.
+const rootHelpEnd = `More commands: tokens, jobs, alarms, proxies, explain, pki, snapshot, simulate, version, completion.
 Read on with "stead help COMMAND". "stead help topics" lists more, such as variables and exit codes.
 `
 
@@ -67,7 +67,9 @@ func commandGroups() []commandGroup {
 			archive.Command(archiveexport.Command()), backups.BackupCommand(), backups.RestoreCommand(),
 			importexport.ImportCommand(), importexport.ExportCommand(),
 		}},
-		{"Manage the cluster", []*cobra.Command{nodes.Command(), cluster.Command(), ring.Command(), slots.Command(), members.Command()}},
+		{"Manage the cluster", []*cobra.Command{
+			nodes.Command(), services.Command(), cluster.Command(), ring.Command(), slots.Command(), members.Command(),
+		}},
 		{"Run on your machines", []*cobra.Command{
 			servers.ControlCommand(), servers.ProxyCommand(), servers.SidecarCommand(), servers.NodeCommand(),
 		}},

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/scope"
 )
 
 // Confirm asks for confirmation on the terminal, unless yes is true. Without a terminal it returns an error.
@@ -24,7 +25,7 @@ func Confirm(command *cobra.Command, question string, yes bool) error {
 	if !IsDevice(input) {
 		return noTerminal
 	}
-	fmt.Fprintf(command.ErrOrStderr(), "%s [y/N] ", question)
+	fmt.Fprintf(command.ErrOrStderr(), "%s [y/N] ", scope.Hint(command, scope.Question(command, question)))
 	response, err := bufio.NewReader(input).ReadString('\n')
 	if errors.Is(err, io.EOF) {
 		return noTerminal

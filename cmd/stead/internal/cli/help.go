@@ -20,7 +20,7 @@ type FlagGroup struct {
 // Groups of all commands that use the control API.
 var (
 	ConditionFlagGroup  = FlagGroup{Title: "Flags for a conditional write", Names: "check-change idempotency-key"}
-	ConnectionFlagGroup = FlagGroup{Title: "Flags for the connection", Names: "control tls-dir tls-ca tls-cert tls-key token-file actor consistency"}
+	ConnectionFlagGroup = FlagGroup{Title: "Flags for the connection", Names: "control service tls-dir tls-ca tls-cert tls-key token-file actor consistency"}
 )
 
 // GroupFlags has the help of a command list its flags in groups, the usual ones first.

@@ -36,12 +36,12 @@ func afterDamage(ctx context.Context, config nodesvc.Config, err error) error {
 	return exit.AsRepair(err)
 }
 
-// markFinal returns a finalError if the cluster has removed a server or is for another service, or if the server's directory is
+// markFinal returns a finalError if the cluster has removed a server or lacks its service, or if the server's directory is
 // damaged, or if err wraps final. Everything else may pass, or can be corrected while the server is restarted again and again: an address that
 // is missing, a file, a setting.
 func markFinal(err, final error) error {
 	switch api.CodeOf(err) {
-	case api.CodeNodeRemoved, api.CodeNotAMember, api.CodeServiceMismatch, api.CodeStorageFailed:
+	case api.CodeNodeRemoved, api.CodeNotAMember, api.CodeServiceMismatch, api.CodeServiceUnknown, api.CodeStorageFailed:
 		return exit.AsFinal(err)
 	}
 	if final != nil && errors.Is(err, final) {

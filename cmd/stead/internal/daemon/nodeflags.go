@@ -52,7 +52,7 @@ func (f *NodeFlags) Add(command *cobra.Command, listen *string) {
 	flags.IntVar(&config.Weight, "weight", config.Weight, "share of the slots relative to other nodes, 1 to 1000. Only the first registration sets it")
 	flags.StringVar(&f.onDown, "on-down", string(config.OnDown), "what to do with the slots while the node is down, if no other node has their state: wait or reset; by default wait, and reset in a cluster of caches")
 	flags.DurationVar(&config.TTL, "ttl", config.TTL, "time without beats after which the node is down")
-	flags.StringVar(&config.ServiceName, "service", config.ServiceName, "name of the service; a cluster with another one rejects the node")
+	flags.StringVar(&config.ServiceName, "service", config.ServiceName, "`name` of the service that the node joins; by default the cluster's first one")
 	flags.BoolVar(&config.Replace, "replace", config.Replace, "take over the id of a node that is down, with another data directory; or register again after being removed")
 	flags.DurationVar(&config.CheckEvery, "check-every", config.CheckEvery, "time in which the background check reads all files and compares the replicas of all slots; 0: never")
 	f.archive.add(flags)

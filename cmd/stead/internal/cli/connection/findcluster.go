@@ -34,7 +34,7 @@ var ReadingCommands = []string{
 	"alarms", "alarms show", "archive export", "archive history", "archive status", "cluster", "cluster show", "doctor", "domains", "explain",
 	"export", "jobs", "jobs show", "keys", "keys erasures", "keys kept", "keys logs", "keys show", "keys sql", "keys suspended",
 	"keys usage", "members", "nodes", "nodes wait", "programs", "proxies", "ring", "ring blame", "ring diff", "ring history", "ring load", "ring locate", "ring show", "ring watch",
-	"setup snapshot", "slots", "slots show", "snapshot save", "tokens", "top",
+	"services", "setup snapshot", "slots", "slots show", "snapshot save", "tokens", "top",
 }
 
 // OnlyReads reports whether a command is one of the ReadingCommands, or the subcommand list of one.

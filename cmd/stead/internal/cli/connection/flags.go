@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/scope"
 )
 
 // consistencies are the values of --consistency.
@@ -28,6 +29,7 @@ var consistencies = []string{"stale", "default", "linearizable"}
 // Flags are the flags of all commands that use the control API.
 type Flags struct {
 	Control     []string
+	service     string
 	actor       string
 	consistency string
 	Output      string
@@ -38,6 +40,8 @@ type Flags struct {
 	tokenFile   string
 	found       foundCluster
 	Silent      *silentPeers // nil unless a command runs
+
+	isClusterWide bool
 }
 
 // AddFlags adds the flags to a command and its subcommands.
@@ -45,6 +49,7 @@ func AddFlags(command *cobra.Command) *Flags {
 	o := &Flags{}
 	flags := command.PersistentFlags()
 	cli.AddControlFlag(flags, &o.Control)
+	flags.StringVar(&o.service, scope.Flag, "", "`name` of the service; by default the cluster's first one")
 	flags.StringVar(&o.actor, "actor", "", "`name` under which the history shows your changes (default user@host)")
 	flags.StringVar(&o.consistency, "consistency", "default", "how fresh reads are: stale, default or linearizable")
 	flags.StringVar(&o.key, "idempotency-key", "", "`key` of this write; if you repeat it with the same key, it is applied only once")
@@ -56,6 +61,7 @@ func AddFlags(command *cobra.Command) *Flags {
 	flags.StringVar(&o.tokenFile, "token-file", "", "`file` with your token; alternatively, set "+cli.TokenVariable+" to the token")
 	cli.CompleteWords(command, "output", output.AsTable, output.AsJSON, output.AsKeys)
 	cli.CompleteWords(command, "consistency", consistencies...)
+	_ = command.RegisterFlagCompletionFunc(scope.Flag, o.completeService) // the flag exists
 	return o
 }
 
@@ -79,16 +85,8 @@ func printableASCII(r rune) rune {
 // Run returns a RunE function that opens a client and calls do. If no member can be reached, its error says what to do.
 func (o *Flags) Run(do func(*Session, []string) error) func(*cobra.Command, []string) error {
 	return func(command *cobra.Command, args []string) error {
-		if o.Output == output.AsKeys && command.Annotations[output.AsKeys] == "" {
-			return exit.Usage("--output keys is for commands that list keys")
-		} else if o.Output != output.AsTable && o.Output != output.AsJSON && o.Output != output.AsKeys {
-			return exit.Usage("--output is table or json, not %q", o.Output)
-		}
-		if !slices.Contains(consistencies, o.consistency) {
-			return exit.Usage("--consistency is one of %s, not %q", strings.Join(consistencies, ", "), o.consistency)
-		}
-		if command.Flags().Changed("idempotency-key") && o.key == "" {
-			return exit.Usage("--idempotency-key is empty")
+		if err := o.check(command); err != nil {
+			return err
 		}
 		if err := o.FindCluster(command); err != nil {
 			return err
@@ -99,14 +97,14 @@ func (o *Flags) Run(do func(*Session, []string) error) func(*cobra.Command, []st
 		defer o.found.close()
 		o.Silent = newSilentPeers(command.ErrOrStderr())
 		defer o.Silent.monitor.Close()
-		c, err := o.Connect(command, o.Control...)
+		c, err := o.connectSession(command)
 		if err != nil {
 			return exit.AsUsage(err)
 		}
 		defer c.Close()
 		command.SetContext(o.conditions(command.Context()))
 		s := NewSession(command, c, o.Output)
-		s.HasIdempotencyKey = o.key != ""
+		s.Service, s.HasIdempotencyKey = o.Service(), o.key != ""
 		if err := s.Out.CheckPrivate(); err != nil {
 			return err
 		}
@@ -117,6 +115,25 @@ func (o *Flags) Run(do func(*Session, []string) error) func(*cobra.Command, []st
 		}
 		return err
 	}
+}
+
+// check returns an error for the first invalid flag.
+func (o *Flags) check(command *cobra.Command) error {
+	if o.Output == output.AsKeys && command.Annotations[output.AsKeys] == "" {
+		return exit.Usage("--output keys is for commands that list keys")
+	} else if o.Output != output.AsTable && o.Output != output.AsJSON && o.Output != output.AsKeys {
+		return exit.Usage("--output is table or json, not %q", o.Output)
+	}
+	if !slices.Contains(consistencies, o.consistency) {
+		return exit.Usage("--consistency is one of %s, not %q", strings.Join(consistencies, ", "), o.consistency)
+	}
+	if command.Flags().Changed("idempotency-key") && o.key == "" {
+		return exit.Usage("--idempotency-key is empty")
+	}
+	if err := api.ValidateServiceName(o.Service()); err != nil && o.Service() != "" {
+		return exit.Usage("--service: %w", err)
+	}
+	return nil
 }
 
 // conditions adds the options for reads and writes to a context.
@@ -131,22 +148,53 @@ func (o *Flags) conditions(ctx context.Context) context.Context {
 	return ctx
 }
 
-// Connect returns a client of control-plane members.
+// connectSession returns the client of a command's session, whose responses tell package scope about the service.
+func (o *Flags) connectSession(command *cobra.Command) (*client.Client, error) {
+	if o.isClusterWide {
+		return o.Connect(command, o.Control...)
+	}
+	config, err := o.clientConfig(command, o.service, o.Control)
+	if err != nil {
+		return nil, err
+	}
+	heard := &heardService{command: command, chosen: o.service}
+	config.Send = heard.listen(config.Send)
+	if heard.members, err = client.New(config); err != nil {
+		return nil, err
+	}
+	scope.Remember(command, heard)
+	return heard.members, nil
+}
+
+// Connect returns a client of control-plane members, for the service that the user has chosen.
 func (o *Flags) Connect(command *cobra.Command, members ...string) (*client.Client, error) {
+	return o.ConnectTo(command, o.Service(), members...)
+}
+
+// ConnectTo is Connect for the service with a name. An empty name means the first service.
+func (o *Flags) ConnectTo(command *cobra.Command, service string, members ...string) (*client.Client, error) {
+	config, err := o.clientConfig(command, service, members)
+	if err != nil {
+		return nil, err
+	}
+	return client.New(config)
+}
+
+func (o *Flags) clientConfig(command *cobra.Command, service string, members []string) (client.Config, error) {
 	warnings := WarningsOf(command)
 	security, err := o.Security(warnings)
 	if err != nil {
-		return nil, err
+		return client.Config{}, err
 	}
 	token, err := o.Token(warnings)
 	if err != nil {
-		return nil, err
+		return client.Config{}, err
 	}
-	config := client.Config{Members: members, Security: security, Token: token, Actor: o.ActorName(), FailFast: true, Logger: warnings}
+	config := client.Config{Members: members, Service: service, Security: security, Token: token, Actor: o.ActorName(), FailFast: true, Logger: warnings}
 	if o.Silent != nil {
 		config.Send = o.Silent.watchMembers(config)
 	}
-	return client.New(config)
+	return config, nil
 }
 
 // Security returns how the command connects to all processes of the cluster.

@@ -41,7 +41,7 @@ func (o *Flags) AtNodes(run func(*Session, keyclient.Client, []string) error) fu
 // NodesConfig returns the configuration for requests to nodes, with the operator's certificate. closeResolver stops looking up the
 // names of nodes. The first request that changes something puts the command into the history.
 func (o *Flags) NodesConfig(s *Session) (config slotclient.Config, closeResolver func(), err error) {
-	security, err := o.Security(WarningsOf(s.Command))
+	security, err := o.SecurityForNodes(s)
 	if err != nil {
 		return slotclient.Config{}, nil, err
 	}

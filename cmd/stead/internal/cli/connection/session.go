@@ -17,6 +17,8 @@ type Session struct {
 	Command *cobra.Command
 	Out     *output.Printer
 	Record  *Record
+	// Service is the name of Client's service, or empty for the first one.
+	Service string
 	// HasIdempotencyKey says that --idempotency-key is set, so the command may be a repetition.
 	HasIdempotencyKey bool
 }

@@ -39,7 +39,7 @@ func (p *silentPeers) tell(what string, reason any) {
 }
 
 // watchMembers returns a client.Config.Send for the client of a configuration.
-func (p *silentPeers) watchMembers(config client.Config) func(http.RoundTripper, *http.Request) (*http.Response, error) {
+func (p *silentPeers) watchMembers(config client.Config) sendFunc {
 	return func(via http.RoundTripper, r *http.Request) (*http.Response, error) {
 		address := r.URL.Host
 		end := p.monitor.Begin("the control plane at "+address, func(ctx context.Context) error { return p.pingMember(ctx, config, address) })

@@ -8,10 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/scope"
 )
 
 // advice says what to do about a problem, if the response does not.
 var advice = map[api.Code]string{
+	api.CodeServiceUnknown: "list the services: stead services",
 	api.CodeNodeUnknown:    "list the nodes: stead nodes",
 	api.CodeVersionGone:    "list the available versions: stead ring history --versions",
 	api.CodeVersionUnknown: "list the versions: stead ring history --versions",
@@ -34,9 +36,9 @@ func Report(stderr io.Writer, command *cobra.Command, err error, adapt AdaptAdvi
 	if err == nil || errors.As(err, new(Result)) {
 		return CodeOf(err)
 	}
-	fmt.Fprintf(stderr, "%s: %v\n", command.Root().Name(), err)
+	fmt.Fprintf(stderr, "%s: %s\n", command.Root().Name(), scope.Hint(command, err.Error()))
 	if next := adapt(command, err.Error(), NextStep(err)); next != "" {
-		fmt.Fprintf(stderr, "next:  %s\n", next)
+		fmt.Fprintf(stderr, "next:  %s\n", scope.Hint(command, next))
 	}
 	if errors.As(err, new(UsageError)) {
 		fmt.Fprintf(stderr, "usage: %s --help\n", command.CommandPath())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/stead-io/stead/cmd/stead/internal/cli/scope"
 	"github.com/stead-io/stead/internal/exposure"
 	"github.com/stead-io/stead/internal/terminal"
 )
@@ -43,8 +44,11 @@ func (p *Printer) Print(value any, draw func(*Table)) error {
 
 // Say prints a message to stderr.
 func (p *Printer) Say(format string, args ...any) {
-	fmt.Fprintf(p.Stderr(), format+"\n", args...)
+	fmt.Fprintln(p.Stderr(), p.Hint(fmt.Sprintf(format, args...)))
 }
+
+// Hint returns a text in which the suggested commands are for the command's service. Say and Tell do that by themselves.
+func (p *Printer) Hint(text string) string { return scope.Hint(p.command, text) }
 
 // Tell says in words what a command has done. The words go to stderr, because scripts read stdout; -o json leaves them out.
 func (p *Printer) Tell(format string, args ...any) {

@@ -20,7 +20,7 @@ func (f *alarmFlags) printAlarms(s *connection.Session, list alarms.List) error 
 		return output.WriteJSON(s.Out.Stdout(), list)
 	}
 	if f.status == "" && !s.Out.OnlyKeys {
-		if err := alarmSummary(list.Counts).Write(s.Out.Stdout()); err != nil || len(list.Alarms) == 0 {
+		if err := alarmSummary(s.Out, list.Counts).Write(s.Out.Stdout()); err != nil || len(list.Alarms) == 0 {
 			return err
 		}
 		fmt.Fprintln(s.Out.Stdout())
@@ -37,13 +37,13 @@ func (f *alarmFlags) printAlarms(s *connection.Session, list alarms.List) error 
 }
 
 // alarmSummary has the number of alarms by status, and what to do.
-func alarmSummary(counts api.AlarmCounts) *output.Table {
+func alarmSummary(out *output.Printer, counts api.AlarmCounts) *output.Table {
 	t := &output.Table{Header: []string{"ALARMS", "NUMBER", "WHAT TO DO"}}
 	add := func(name string, count int64, next string) {
 		if count == 0 {
 			next = ""
 		}
-		t.Add(name, count, next)
+		t.Add(name, count, out.Hint(next))
 	}
 	add("waiting", counts.Waiting, "nothing: they are sent when they are due, also those that are late or failing")
 	add("late", counts.Late, "if the number of these keys does not fall, see whether the service hangs or is too slow")

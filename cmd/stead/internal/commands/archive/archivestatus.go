@@ -41,14 +41,14 @@ func archiveStatusCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.Out.Print(status, func(t *output.Table) { drawArchive(t, status) })
+		return s.Out.Print(status, func(t *output.Table) { drawArchive(t, status, s.Out.Hint) })
 	})
 	return command
 }
 
-func drawArchive(t *output.Table, status api.ArchiveStatus) {
+func drawArchive(t *output.Table, status api.ArchiveStatus, hint func(string) string) {
 	if status.Settings == nil {
-		t.Add("state", "off; to begin an archive: stead archive enable URL")
+		t.Add("state", hint("off; to begin an archive: stead archive enable URL"))
 		t.Add("last backup", cmp.Or(output.Time(status.Backup), "none is known"))
 	} else {
 		t.Add("state", status.State)
@@ -58,7 +58,7 @@ func drawArchive(t *output.Table, status api.ArchiveStatus) {
 		t.Add("former", fmt.Sprintf("%s/%s, until %s", former.URL, former.ID, output.Time(former.Ended)))
 	}
 	for _, finding := range status.Findings {
-		t.Add(finding.Level, fmt.Sprintf("%s (%s)", finding.What, finding.Do))
+		t.Add(finding.Level, hint(fmt.Sprintf("%s (%s)", finding.What, finding.Do)))
 	}
 }
 

@@ -46,15 +46,7 @@ func showCluster(s *connection.Session, _ []string) error {
 	settings := cluster.Settings
 	var facts output.Table
 	facts.Add("cluster", cluster.Cluster)
-	facts.Add("service", fmt.Sprintf("%s (state %s)", settings.Service, settings.State))
-	for _, kind := range cluster.Kinds {
-		facts.Add("kind", kind.Describe())
-	}
-	if settings.Cache {
-		facts.Add("cache", "on: any node can serve any key")
-	}
-	facts.Add("keys", strings.Join(settings.Keys, ", "))
-	facts.Add("no key", settings.NoKey)
+	addService(&facts, cluster)
 	facts.Add("ring", fmt.Sprintf("%s, %d slots, %s each, %s", cluster.Version, 1<<settings.SlotBits,
 		output.Plural(settings.Replicas, "replica"), settings.Hash))
 	if settings.State == api.StateManaged {
@@ -83,7 +75,7 @@ func showCluster(s *connection.Session, _ []string) error {
 	facts.Add("term", cluster.Term)
 	facts.Add("level", describeLevel(cluster))
 	for _, warning := range cluster.Alarms {
-		facts.Add("WARNING", warning)
+		facts.Add("WARNING", s.Out.Hint(fmt.Sprint(warning)))
 	}
 	if err := facts.Write(s.Out.Stdout()); err != nil {
 		return err
@@ -91,6 +83,34 @@ func showCluster(s *connection.Session, _ []string) error {
 	fmt.Fprintln(s.Out.Stdout())
 	members := membersTable(cluster.Members)
 	return members.Write(s.Out.Stdout())
+}
+
+// addService adds what the service is, and which requests it gets.
+func addService(facts *output.Table, cluster api.Cluster) {
+	settings := cluster.Settings
+	state := "state " + string(settings.State)
+	if settings.IsStateless() {
+		state = "stateless"
+	}
+	facts.Add("service", fmt.Sprintf("%s (%s)", settings.Service, state))
+	if len(cluster.Routes) > 0 {
+		facts.Add("routes", strings.Join(cluster.Routes, ", "))
+	}
+	others := slices.DeleteFunc(slices.Clone(cluster.Services), func(name string) bool { return name == settings.Service })
+	if len(others) > 0 {
+		facts.Add("other services", strings.Join(others, ", "))
+	}
+	for _, kind := range cluster.Kinds {
+		facts.Add("kind", kind.Describe())
+	}
+	if settings.IsStateless() {
+		return
+	}
+	if settings.Cache {
+		facts.Add("cache", "on: any node can serve any key")
+	}
+	facts.Add("keys", strings.Join(settings.Keys, ", "))
+	facts.Add("no key", settings.NoKey)
 }
 
 func describeLevel(cluster api.Cluster) string {

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/commands/ring"
 	"github.com/stead-io/stead/internal/commalist"
+	"github.com/stead-io/stead/internal/routetable"
 )
 
 func clusterSetCommand(o *connection.Flags) *cobra.Command {
@@ -24,8 +25,9 @@ func clusterSetCommand(o *connection.Flags) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "set NAME=VALUE...",
 		Short: "Change settings of the cluster",
-		Long: `Change settings of the cluster:
+		Long: `Change settings of the cluster. Each service has its own, except for the level:
 
+  routes=ROUTE,...              which requests the service gets; routes= leaves it none; see "stead help routes"
   keys=RULE,...                 where a request has its key
   no-key=reject|any|sticky      what to do with requests without a key
   replicas=N|auto               replicas of each slot, 1 to 3; auto: one for each node; nodes copy or delete slots
@@ -58,13 +60,14 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 		Example: `  stead cluster set keys=header:X-Shard-Key,path:/kv/{key} --force
   stead cluster set keys=cookie:session,host:{key}.example.com,json:/user/id
   stead cluster set no-key=sticky
+  stead cluster set --service assets routes=example.com/assets,static.example.com
   stead cluster set replicas=3
   stead cluster set balance=load
   stead cluster set direct=8MiB
   stead cluster set --dry-run --file requests.txt keys=path:/tenants/{key}/`,
 		Args: cobra.MinimumNArgs(1),
 		ValidArgs: []string{
-			"service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "balance=", "direct=",
+			"routes=", "service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "balance=", "direct=",
 			"disk-margin=", "cache=", "kind=", "level=",
 		},
 	}
@@ -106,7 +109,7 @@ func parseSettings(args []string) (patch api.SettingsPatch, err error) {
 	seen := map[string]bool{}
 	for _, arg := range args {
 		name, value, found := strings.Cut(arg, "=")
-		if !found || value == "" {
+		if !found || value == "" && name != "routes" {
 			return patch, exit.Usage("%q is not NAME=VALUE", arg)
 		}
 		if seen[name] {
@@ -122,6 +125,8 @@ func parseSettings(args []string) (patch api.SettingsPatch, err error) {
 
 func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 	switch strings.ReplaceAll(name, "_", "-") { // the names in JSON are valid, too
+	case "routes":
+		patch.Routes, err = parseRoutes(value)
 	case "service":
 		patch.Service = &value
 	case "state":
@@ -162,9 +167,21 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 			return exit.Usage("level is a number, hold or auto, not %q", value)
 		}
 	default:
-		return exit.Usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, cache, kind, level", name)
+		return exit.Usage("%q is none of routes, service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, balance, direct, disk-margin, cache, kind, level", name)
 	}
 	return err
+}
+
+// parseRoutes returns an empty list for an empty text.
+func parseRoutes(text string) (*[]string, error) {
+	if text == "" {
+		return &[]string{}, nil
+	}
+	routes, problem := routetable.ParseAll(strings.Split(text, ","))
+	if problem != nil {
+		return nil, exit.AsUsage(problem)
+	}
+	return &routes, nil
 }
 
 func number(name, text string) (*int, error) {

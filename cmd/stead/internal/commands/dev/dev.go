@@ -59,7 +59,7 @@ type devFlags struct {
 	noKey   string
 	service *service.Flags
 	isSDK   bool
-	state   service.StateFlags
+	state   cli.StateFlags
 	ports   string
 	output  string
 	slots   cli.SlotsFlag

@@ -161,7 +161,8 @@ func (f *devFlags) readCache(command *cobra.Command, hasService bool) error {
 	case !hasService:
 		config.Nodes = 0
 	}
-	return f.state.ReadCache(command, new([]string)) // the members choose the default of --keys
+	_, err := f.state.Read(command) // the members choose the default of --keys
+	return err
 }
 
 // readWithoutService reads the flags of a cluster that has key-value nodes, or none. Only the latter can have key rules of its own.

@@ -24,6 +24,7 @@ type explainFlags struct {
 
 const explainLong = `Show to which node a request would go, and why: the rule that finds its key, the slot of the key, and the node
 that holds the slot. The request is parsed as in a proxy. Rules and ring are the current ones of the control plane.
+If the cluster has several services, the command also shows which one gets the request, and by which route.
 
 The rules read keys as follows:
 
@@ -75,23 +76,17 @@ func explainRequest(s *connection.Session, method, target string, f explainFlags
 			return exit.Usage("header %q is not NAME: VALUE", line)
 		}
 	}
-	request, err := explain.Parse(method, target, f.headers, len(f.data))
-	if err != nil {
-		return err
-	}
-	view, err := s.Client.Ring(s.Context())
-	if err != nil {
-		return err
-	}
-	hostKey, err := keyOfHost(s, string(request.Host))
-	if err != nil {
-		return err
-	}
-	found, err := explain.WithHostKey(view, request, []byte(f.data), f.cookie, hostKey)
+	found, err := findNode(s, api.ExplainRequest{Method: method, Target: target, Headers: f.headers, Body: f.data, StickyCookie: f.cookie})
 	if err != nil {
 		return err
 	}
 	return s.Out.Print(found, func(t *output.Table) {
+		if found.Service != "" {
+			t.Add("service", found.Service)
+		}
+		if found.Route != "" {
+			t.Add("route", found.Route)
+		}
 		if found.Rule == "" {
 			t.Add("why", found.Why)
 			return
@@ -106,6 +101,30 @@ func explainRequest(s *connection.Session, method, target string, f explainFlags
 		ring.AddReplicas(t, found.Location)
 		t.Add("why", found.Why)
 	})
+}
+
+// findNode explains a request by the ring. If routes choose its service, a member does that, because only members know all hosts.
+func findNode(s *connection.Session, asked api.ExplainRequest) (api.Explanation, error) {
+	request, err := explain.Parse(asked.Method, asked.Target, asked.Headers, len(asked.Body))
+	if err != nil {
+		return api.Explanation{}, err
+	}
+	cluster, err := s.Client.Cluster(s.Context())
+	if err != nil {
+		return api.Explanation{}, err
+	}
+	if len(cluster.Services)+len(cluster.Routes) > 0 {
+		return s.Client.Explain(s.Context(), asked)
+	}
+	view, err := s.Client.Ring(s.Context())
+	if err != nil {
+		return api.Explanation{}, err
+	}
+	hostKey, err := keyOfHost(s, string(request.Host))
+	if err != nil {
+		return api.Explanation{}, err
+	}
+	return explain.WithHostKey(view, request, []byte(asked.Body), asked.StickyCookie, hostKey)
 }
 
 // keyOfHost returns the encoded key for which a request's host is listed, or "".

@@ -43,7 +43,7 @@ they use the saved list, unless --control has changed. A process needs new addre
 unreachable while all the members that it knew were replaced.`,
 		Args: cobra.NoArgs,
 	}
-	o := connection.AddFlags(command)
+	o := connection.AddClusterFlags(command)
 	o.List(command, memberColumns, listMembers)
 	command.AddCommand(
 		memberAddCommand(o, "add NAME", "Add a member", cobra.ExactArgs(1)),

@@ -14,7 +14,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/daemon"
-	"github.com/stead-io/stead/cmd/stead/internal/service"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/internal/access"
 )
@@ -23,7 +22,7 @@ type controlFlags struct {
 	server    daemon.Flags
 	config    controlplane.Config
 	nodeCIDRs []string
-	state     service.StateFlags
+	state     cli.StateFlags
 	noKey     string
 	dnsMode   string
 	dnsOpen   bool
@@ -87,7 +86,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the Raft log and its snapshots")
 	flags.StringSliceVar(&config.Join, "join", config.Join, "control API `addresses` of all members")
 	flags.IntVar(&config.Expect, "expect", config.Expect, "number of members that a new cluster begins with; they wait for each other")
-	flags.StringVar(&config.Settings.Service, "service", config.Settings.Service, "name of the service")
+	flags.StringVar(&config.Settings.Service, "service", config.Settings.Service, "`name` of the cluster's first service")
 	f.state.Add(command)
 	flags.StringSliceVar(&config.Settings.Keys, "keys", config.Settings.Keys, "key `rules`: where a request has its key, tried in order")
 	flags.StringVar(&f.noKey, "no-key", string(config.Settings.NoKey), "what to do with requests without a key: reject, any (send to any node) or sticky (generate a key and store it in a cookie)")
@@ -149,17 +148,29 @@ func raftAdvertised(config controlplane.Config) string {
 	return net.JoinHostPort(host, port)
 }
 
+// settings returns those of a new cluster's first service.
+func (f *controlFlags) settings(command *cobra.Command) (api.Settings, error) {
+	add, err := f.state.Read(command)
+	if err != nil {
+		return api.Settings{}, err
+	}
+	add.Name, add.SlotBits = f.config.Settings.Service, f.slots.Bits
+	settings, _ := add.Settings() // only Stateless can contradict other fields
+	settings.NoKey = api.NoKey(f.noKey)
+	if command.Flags().Changed("keys") {
+		settings.Keys = f.config.Settings.Keys
+	}
+	return settings, nil
+}
+
 // complete returns the configuration in the flags.
 func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Config, err error) {
 	config = f.config
 	f.server.DataDir = config.DataDir
 	config.RaftAdvertise = raftAdvertised(config)
-	if err := f.state.ReadCache(command, &config.Settings.Keys); err != nil {
+	if config.Settings, err = f.settings(command); err != nil {
 		return config, err
 	}
-	f.state.Apply(&config.Settings)
-	config.Settings.NoKey = api.NoKey(f.noKey)
-	config.Settings.SlotBits = f.slots.Bits
 	config.DNS.Mode = controlplane.DNSMode(f.dnsMode)
 	for _, text := range f.nodeCIDRs {
 		network, err := netip.ParsePrefix(text)

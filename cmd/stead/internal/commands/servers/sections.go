@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/daemon"
 	"github.com/stead-io/stead/cmd/stead/internal/service"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
@@ -25,12 +24,12 @@ import (
 func ControlSection() spec.Command {
 	f, command := controlFlags{config: controlplane.NewConfig()}, &cobra.Command{}
 	f.add(command)
-	return spec.Command{Name: "stead control", Flags: command.Flags(), Validate: func() error {
+	return spec.Command{Name: "stead control", Flags: command.Flags(), Validate: func() (err error) {
 		config := f.config
-		config.Name, config.DataDir, config.Settings.NoKey, config.DNS.Security.Insecure = "m1", "/", api.NoKey(f.noKey), true
+		config.Name, config.DataDir, config.DNS.Security.Insecure = "m1", "/", true
 		config.SealKey, config.Webhooks = make([]byte, domains.SealKeyBytes), nil // their keys are files
-		f.state.Apply(&config.Settings)
-		return cmp.Or(checkLogLevel(command.Flags()), config.Validate())
+		config.Settings, err = f.settings(command)
+		return cmp.Or(checkLogLevel(command.Flags()), err, config.Validate())
 	}}
 }
 

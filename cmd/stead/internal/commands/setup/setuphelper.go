@@ -33,7 +33,7 @@ func setupHelperCommands() []*cobra.Command {
 		},
 	}
 	snapshot := &cobra.Command{Use: "snapshot", Hidden: true, Args: cobra.NoArgs}
-	snapshot.RunE = connection.AddFlags(snapshot).Run(keepSnapshot)
+	snapshot.RunE = connection.AddClusterFlags(snapshot).Run(keepSnapshot)
 	recovery := &cobra.Command{Use: "recover {give-up SURVIVOR... | fill}", Hidden: true, Args: cobra.MinimumNArgs(1)}
 	o := connection.AddFlags(recovery)
 	recovery.RunE = o.Run(func(s *connection.Session, args []string) error { return recoverNodes(o, s, args) })

@@ -127,7 +127,7 @@ func explainStranded(out *output.Printer, feed api.SlotFeed) {
 		fmt.Fprintf(out.Stdout(), "\nslots that are not served: %s\n", stranded)
 	}
 	if lost > 0 {
-		fmt.Fprintf(out.Stdout(), "\nslots whose data directories were all replaced: %d; %s\n", lost, api.LostSlotsAdvice)
+		fmt.Fprintf(out.Stdout(), "\nslots whose data directories were all replaced: %d; %s\n", lost, out.Hint(api.LostSlotsAdvice))
 	}
 }
 

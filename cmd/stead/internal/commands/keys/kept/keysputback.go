@@ -89,7 +89,7 @@ func putBackFiles(s *connection.Session, keys keyclient.Client, key []byte, name
 	}
 	drawPlan(s.Out, files)
 	if len(names) == 0 && slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Version == api.KeptUnusable }) {
-		fmt.Fprintln(s.Out.Stderr(), "Copies that are empty or partial are left out; stead keys kept lists them.")
+		s.Out.Say("Copies that are empty or partial are left out; stead keys kept lists them.")
 	}
 	what := filesOfKey(files, key)
 	if err := cli.Confirm(s.Command, "Put "+what+" back? Later changes to them are undone, and kept.", how.yes); err != nil {
