@@ -92,7 +92,11 @@ func TestTokenFile(t *testing.T) {
 	f("operator ann 0123456789abcde", "line 1: the token is shorter than 16 characters")
 	f("member c1 "+secret, "line 1: the role must be operator, read-only, node or proxy")
 	f(secret+" ann "+secret, "line 1: the role must be operator, read-only, node or proxy")
-	f("node n/1 "+secret, "line 1: the name is not valid for that role")
+	f("node shop/n/1 "+secret, "line 1: the name is not valid for that role")
+	f("node shop/ "+secret, "line 1: the name is not valid for that role")
+	f("proxy shop/p1 "+secret, "line 1: the name is not valid for that role")
+	f("node /n1 "+secret, "line 1: the name of a node is ID, or SERVICE/ID")
+	f("node */n1 "+secret, "line 1: the name of a node is ID, or SERVICE/ID")
 	f("operator \xff "+secret, "line 1: the name is not valid for that role")
 	f("operator ann sha256:0a", "line 1: sha256: must be followed by 64 hex digits")
 	f("operator ann "+secret+"\nread-only bob "+secret, "line 2: an earlier line has the same token")
@@ -106,6 +110,7 @@ func TestTokenFile(t *testing.T) {
 func TestLookup(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "tokens")
 	content := fmt.Sprintf("operator ann ann-0123456789abcdef\nread-only bob sha256:%x\nnode * any-0123456789abcdef\n", sha256.Sum256([]byte("bob's")))
+	content += "node shop/n1 one-0123456789abcdef\nnode shop/* all-0123456789abcdef\n"
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -123,6 +128,10 @@ func TestLookup(t *testing.T) {
 	f("ann-0123456789abcdef", "operator ann")
 	f("bob's", "reader bob")
 	f("any-0123456789abcdef", "node *")
+	f("all-0123456789abcdef", "node shop/*")
+	if holder, _ := tokens.Lookup("one-0123456789abcdef"); holder != (transport.Identity{Role: transport.RoleNode, Name: "n1", Service: "shop"}) {
+		t.Errorf("the token belongs to %#v", holder)
+	}
 	f("ann-0123456789abcdeg", "")
 	f("", "")
 	if _, err := LoadTokens(path+"x", slog.New(slog.DiscardHandler)); err == nil {

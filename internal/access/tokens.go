@@ -44,7 +44,7 @@ type token struct {
 }
 
 // LoadTokens reads a file with lines "ROLE NAME TOKEN", after which # can begin a comment. Instead of a token there can be "sha256:" and its digest in hex. It logs when
-// a changed file is used, and when it cannot be.
+// a changed file is used, and when it cannot be. The NAME of a node is SERVICE/ID, or only ID in the first service.
 func LoadTokens(path string, logger *slog.Logger) (*Tokens, error) {
 	read := func() (*[]token, error) {
 		content, err := readFile(path)
@@ -130,7 +130,10 @@ func parseLine(fields []string) (token, error) {
 	if err != nil || role == transport.RoleMember {
 		return token{}, errors.New("the role must be operator, read-only, node or proxy")
 	}
-	holder := transport.Identity{Role: role, Name: fields[1]}
+	holder := transport.NewIdentity(role, fields[1])
+	if hasService := holder.Name != fields[1]; hasService && api.ValidateServiceName(holder.Service) != nil {
+		return token{}, errors.New("the name of a node is ID, or SERVICE/ID")
+	}
 	if err := checkHolder(holder); err != nil {
 		return token{}, err
 	}

@@ -76,16 +76,26 @@ func Init(dir, name string, days int, now time.Time) error {
 
 // Request describes a certificate.
 type Request struct {
-	Role  transport.Role
-	Name  string   // of the member, proxy, node, person or program; [transport.AnyName] for all proxies
-	Hosts []string // host names and IP addresses, for clients that verify them, such as curl; Stead does not
-	Days  int      // validity
+	Role    transport.Role
+	Name    string   // of the member, proxy, node, person or program; [transport.AnyName] for all proxies
+	Service string   // for which a node's certificate holds; empty: the cluster's first service
+	Hosts   []string // host names and IP addresses, for clients that verify them, such as curl; Stead does not
+	Days    int      // validity
 }
 
-// FileName returns the name of the certificate's file without .pem. That of the key has "-key" added.
+// Identity returns the identity that the certificate proves.
+func (r Request) Identity() transport.Identity {
+	return transport.Identity{Role: r.Role, Name: r.Name, Service: r.Service}
+}
+
+// FileName returns the name of the certificate's file without .pem. That of the key has "-key" added. A node's service follows after "@",
+// which no id has.
 func (r Request) FileName() string {
 	if r.Name == transport.AnyName {
 		return string(r.Role)
+	}
+	if r.Service != "" {
+		return string(r.Role) + "-" + r.Name + "@" + r.Service
 	}
 	return string(r.Role) + "-" + r.Name
 }
@@ -168,6 +178,12 @@ func (r Request) validate() error {
 	if err := checkName(r.Role, r.Name); err != nil {
 		return err
 	}
+	if r.Service != "" && r.Role != transport.RoleNode {
+		return fmt.Errorf("only a node's certificate names a service; that of the role %s holds for all", r.Role)
+	}
+	if err := api.ValidateServiceName(r.Service); r.Service != "" && err != nil {
+		return err
+	}
 	for _, host := range r.Hosts {
 		if net.ParseIP(host) == nil && !isName(host) {
 			return fmt.Errorf("host %q is neither an IP address nor a name; it must not have a port", api.Truncate(host))
@@ -232,7 +248,7 @@ func newTemplate(subject pkix.Name, now time.Time, days int) (*x509.Certificate,
 
 // template returns the template of a certificate. Members, proxies and nodes can use it as client and as server, others only as client.
 func (r Request) template(authority *x509.Certificate, now time.Time) (*x509.Certificate, error) {
-	subject := pkix.Name{Organization: []string{r.Role.Organization()}, CommonName: r.Name}
+	subject := pkix.Name{Organization: []string{r.Role.Organization()}, OrganizationalUnit: r.Identity().Units(), CommonName: r.Name}
 	template, err := newTemplate(subject, now, r.Days)
 	if err != nil {
 		return nil, err

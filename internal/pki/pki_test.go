@@ -127,6 +127,29 @@ func TestExistingFilesAreKept(t *testing.T) {
 	}
 }
 
+// TestNodesOfServices checks that equal ids of several services have certificates of their own in one directory.
+func TestNodesOfServices(t *testing.T) {
+	dir, now := t.TempDir(), time.Now()
+	if err := Init(dir, "ca", 1, now); err != nil {
+		t.Fatal(err)
+	}
+	for _, service := range []string{"", "shop", "mail"} {
+		request := Request{Role: transport.RoleNode, Name: "n1", Service: service, Days: 1}
+		issued, err := Issue(dir, dir, request, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := transport.CertificateIdentity(parse(t, issued.Cert)); got != request.Identity() {
+			t.Errorf("got %s and %v, want %s", got, err, request.Identity())
+		}
+	}
+	for role, service := range map[transport.Role]string{transport.RoleNode: "../shop", transport.RoleProxy: "shop", RoleIntermediate: "shop"} {
+		if _, err := Issue(dir, dir, Request{Role: role, Name: "x", Service: service, Days: 1}, now); err == nil {
+			t.Errorf("a %s of %s has a certificate", role, service)
+		}
+	}
+}
+
 func TestInvalidRequests(t *testing.T) {
 	dir, now := t.TempDir(), time.Now()
 	if _, err := Issue(dir, dir, Request{Role: transport.RoleNode, Name: "n1", Days: 1}, now); !errors.Is(err, fs.ErrNotExist) {

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/node"
 )
 
 // adminPort serves the health and the metrics of the sidecar.
@@ -47,7 +48,7 @@ func withMetricsURL(meta map[string]string, scheme, address string) map[string]s
 }
 
 // serve starts the server. ready is Sidecar.Ready.
-func (a *adminPort) serve(env *environment, ready func() *api.Problem, registry *prometheus.Registry) {
+func (a *adminPort) serve(env *environment, node *node.Node, ready func() *api.Problem, registry *prometheus.Registry) {
 	mux := http.NewServeMux()
 	// Probes may have any method: HAProxy checks with OPTIONS.
 	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "alive\n") })
@@ -58,7 +59,12 @@ func (a *adminPort) serve(env *environment, ready func() *api.Problem, registry 
 		}
 		_, _ = io.WriteString(w, "ready\n")
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
+		if !node.Requests.RefuseOtherService(w, r) {
+			metrics.ServeHTTP(w, r)
+		}
+	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here", r.Method, api.Truncate(r.URL.Path)).WriteTo(w)
 	})

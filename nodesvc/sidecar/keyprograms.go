@@ -44,7 +44,7 @@ func newKeyPrograms(env *environment, state *keystate.Store, audits fileAudits) 
 	}
 	p, settings := &keyPrograms{env: env, state: state, audits: audits}, env.config.PerKey
 	p.releases = releases.New(releases.Config{
-		IsAllowed: settings.AllowDeploy, Dir: dir, Store: state, Security: env.config.Node.Security, Logger: env.logger,
+		IsAllowed: settings.AllowDeploy, Dir: dir, Store: state, Logger: env.logger,
 		HasSandbox: settings.Sandbox, IsWritable: os.Geteuid() == 0 && !settings.Sandbox && !settings.Confine,
 		Reserve:    p.reserve,
 		CheckImage: func(release api.Release, layers []string) error { return p.keeper.CheckImage(release, layers) },

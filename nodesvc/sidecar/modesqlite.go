@@ -53,7 +53,7 @@ func openSQLiteMode(env *environment) (mode, error) {
 }
 
 func (m *sqliteMode) offer(ctx context.Context, offer sqlite.Offer) error {
-	return stateroutes.SendOffer(ctx, m.node, m.env.config.Node.Security, offer)
+	return stateroutes.SendOffer(ctx, m.node, offer)
 }
 
 func (m *sqliteMode) attachment() attachment {

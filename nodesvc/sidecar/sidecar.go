@@ -103,7 +103,7 @@ func (s *Sidecar) run(handler http.Handler) {
 	s.mode.run(ctx)
 	s.env.running.Go(s.serve)
 	if s.admin != nil {
-		s.admin.serve(s.env, s.Ready, newRegistry(s.env, s.node, s.mode.meters()))
+		s.admin.serve(s.env, s.node, s.Ready, newRegistry(s.env, s.node, s.mode.meters()))
 	}
 	s.env.running.Go(s.watch)
 }

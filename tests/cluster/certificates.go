@@ -13,7 +13,7 @@ import (
 // certificateDays is how long the certificates of a test are valid. The doctor warns of 30.
 const certificateDays = 60
 
-// Files is the certificate for a role and name in a cluster with TLS. It is issued by the first call.
+// Files is the certificate for a role and name in a cluster with TLS. It is issued by the first call. The name of a node can be SERVICE/ID.
 func (c *Cluster) Files(role transport.Role, name string) transport.Files {
 	c.t.Helper()
 	who := transport.Identity{Role: role, Name: name}
@@ -28,7 +28,8 @@ func (c *Cluster) Files(role transport.Role, name string) transport.Files {
 // Reissue issues another certificate for a role and name, in a directory.
 func (c *Cluster) Reissue(role transport.Role, name, dir string) transport.Files {
 	c.t.Helper()
-	request := pki.Request{Role: role, Name: name, Days: certificateDays, Hosts: []string{"127.0.0.1"}}
+	who := transport.NewIdentity(role, name)
+	request := pki.Request{Role: role, Name: who.Name, Service: who.Service, Days: certificateDays, Hosts: []string{"127.0.0.1"}}
 	issued, err := pki.Issue(c.PKI(), dir, request, time.Now())
 	if err != nil {
 		c.t.Fatal(err)

@@ -39,10 +39,11 @@ func New(t testing.TB) Authority {
 	return a
 }
 
-// Files issues a certificate for a role and name, valid for a day.
+// Files issues a certificate for a role and name, valid for a day. The name of a node can be SERVICE/ID.
 func (a Authority) Files(role transport.Role, name string) transport.Files {
 	a.t.Helper()
-	issued, err := pki.Issue(a.Dir, a.t.TempDir(), pki.Request{Role: role, Name: name, Days: 1}, time.Now())
+	who := transport.NewIdentity(role, name)
+	issued, err := pki.Issue(a.Dir, a.t.TempDir(), pki.Request{Role: role, Name: who.Name, Service: who.Service, Days: 1}, time.Now())
 	if err != nil {
 		a.t.Fatal(err)
 	}

@@ -108,6 +108,9 @@ func (c Config) Validate() error {
 	if err := c.Security.CheckIdentity(transport.Identity{Role: transport.RoleNode, Name: string(c.ID)}); err != nil {
 		return err
 	}
+	if err := c.checkService(api.Settings{Service: c.ServiceName}); c.ServiceName != "" && err != nil { // only a ring says which service is the first
+		return err
+	}
 	if len(c.Control) == 0 && c.ControlPlane == nil {
 		return errors.New("no control-plane member is named")
 	}

@@ -100,7 +100,7 @@ func Open(config Config) (*Node, error) {
 		dir.Close()
 		return nil, fmt.Errorf("cannot serve clients: %w", err)
 	}
-	n.config.Security, n.closeResolver = config.Security.WithResolver()
+	n.config.Security, n.closeResolver = config.Security.ForService(n.serviceSettings).WithResolver()
 	n.registration = config.registration()
 	if n.public != nil {
 		n.registration.PublicAddress = n.public.Address

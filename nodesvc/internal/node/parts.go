@@ -25,7 +25,7 @@ func (n *Node) newParts(buckets *archiving.Buckets) {
 	n.slots = nodeslots.New(knownring.NewHolder(n.config.ID), n.config.Service, nodeslots.NewParking(n.config.Service != nil, n.config.ParkedMax))
 	n.newLimits()
 	n.rings = &knownring.Follower{
-		Ring: n.slots.Ring, Dir: n.dir, Arrived: make(chan struct{}), Life: n.life, Logger: n.logger,
+		Ring: n.slots.Ring, Dir: n.dir, Arrived: make(chan struct{}), Check: n.config.checkService, Life: n.life, Logger: n.logger,
 	}
 	if n.config.Service != nil {
 		n.rings.Resolve = n.config.Security.Resolver.Prepare
@@ -39,7 +39,7 @@ func (n *Node) newParts(buckets *archiving.Buckets) {
 	n.responder = &guard.Responder{ID: n.config.ID, Slots: n.slots, Dir: n.dir, Stats: &n.stats, Logger: n.logger}
 	n.Requests = &guard.Guard{
 		Slots: n.slots, Life: n.life, Clock: new(guard.NewClock()), Public: n.public, Pages: pageguard.At(n.config.Advertise), ParkWait: n.config.ParkWait,
-		Responder: n.responder, Stats: &n.stats, Restrictions: n.Restrictions, Limiter: n.Limiter,
+		Responder: n.responder, Stats: &n.stats, Restrictions: n.Restrictions, Limiter: n.Limiter, Trusts: n.config.Security.Trusts,
 	}
 	n.Access = &slotaccess.Access{Slots: n.slots, Life: n.life, Restrictions: n.Restrictions, IsSidecar: n.config.AroundKeyChange != nil}
 	n.Alarms = n.newAlarms()

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/nodecall/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/node"
 	"github.com/stead-io/stead/nodesvc/internal/state/keystate"
@@ -29,7 +28,6 @@ type Config struct {
 	HasSandbox bool
 	IsWritable bool // programs can change these files, whatever their modes
 	Store      *keystate.Store
-	Security   transport.Security // of requests to other nodes
 	Logger     *slog.Logger
 	Damaged    func(path string) // tells the operator of a file that has changed on the disk, and is unpacked again
 	// CheckImage returns a problem if keys could not run an image with some layers on this node.

@@ -31,9 +31,9 @@ type pieces struct {
 func newPieces(node *node.Node, config Config) pieces {
 	p := pieces{node: node, store: config.Store}
 	p.nodes = slotclient.New(slotclient.Config{
-		Cluster: p, Scheme: config.Security.Scheme(), Actor: "node " + string(node.ID()),
+		Cluster: p, Scheme: node.Security().Scheme(), Actor: "node " + string(node.ID()),
 		Node: func(id api.NodeID) *http.Transport {
-			return config.Security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
+			return node.Security().Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
 		},
 	}, nil)
 	return p

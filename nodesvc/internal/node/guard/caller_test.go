@@ -15,7 +15,7 @@ import (
 func TestCheckCaller(t *testing.T) {
 	f := func(state *tls.ConnectionState, allowed bool) {
 		t.Helper()
-		problem := checkCaller(&http.Request{TLS: state})
+		problem := (&Guard{Trusts: transport.Security{}.Trusts}).checkCaller(&http.Request{TLS: state})
 		if (problem == nil) != allowed || problem != nil && problem.Code != api.CodeForbidden {
 			t.Errorf("%v, allowed %v", problem, allowed)
 		}

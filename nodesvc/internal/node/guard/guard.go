@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/http/pageguard"
 	"github.com/stead-io/stead/nodesvc/internal/direct/public"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
@@ -53,6 +54,7 @@ type Guard struct {
 	ParkWait     time.Duration
 	Responder    *Responder
 	Stats        *Counters
+	Trusts       func(transport.Identity) bool // reports whether an identity holds for the node's service
 }
 
 // Around returns a handler that calls next only while the node serves the slot of the request's key, see nodesvc.Node.Guard.
@@ -61,7 +63,7 @@ func (g *Guard) Around(next http.Handler) http.Handler {
 		if g.RefuseMisdirected(w, r) {
 			return
 		}
-		if problem := checkCaller(r); problem != nil {
+		if problem := g.checkCaller(r); problem != nil {
 			g.Responder.Refuse(w, r, problem)
 			return
 		}

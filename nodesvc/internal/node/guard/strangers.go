@@ -37,7 +37,7 @@ func (g *Guard) Private(next http.Handler) http.Handler {
 	next = g.Pages.Wrap(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case g.RefuseMisdirected(w, r):
+		case g.RefuseMisdirected(w, r), g.RefuseOtherService(w, r):
 		case isOfVisitor(r.Header):
 			g.Responder.Refuse(w, r, api.NewProblem(api.CodeForbidden, "%s is only for operators who connect to the node directly", api.Truncate(r.URL.Path)))
 		default:

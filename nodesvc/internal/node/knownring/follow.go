@@ -21,6 +21,7 @@ type Follower struct {
 	Ring          *Holder
 	Dir           *datadir.Dir
 	Arrived       chan struct{}             // closed at the first ring from the control plane
+	Check         func(api.Settings) error  // refuses the ring of a service that the node must not join
 	NewGeneration func()                    // is called when a ring begins one
 	BeforeFirst   func(*ring.View)          // is called before the node uses the first ring from the control plane
 	Resolve       func(addresses ...string) // prepares connections to nodes; nil: the node makes none
@@ -40,6 +41,10 @@ func (f *Follower) Update(view *ring.View) {
 	}
 	if f.Dir.IsRebuilt(view.Table.Cluster, view.Settings) {
 		f.Life.Fail(datadir.ErrRebuilt)
+		return
+	}
+	if err := f.Check(view.Settings); err != nil {
+		f.Life.Fail(err)
 		return
 	}
 	if err := f.Dir.BindCluster(view); err != nil {
@@ -77,6 +82,10 @@ func (f *Follower) SavedRing() *ring.View {
 // StartFromSavedRing uses the ring of the previous run if the control plane cannot be reached.
 func (f *Follower) StartFromSavedRing(ctx context.Context, saved *ring.View) {
 	if saved == nil {
+		return
+	}
+	if err := f.Check(saved.Settings); err != nil {
+		f.Life.Fail(err)
 		return
 	}
 	grace := time.NewTimer(SavedRingDelay)

@@ -30,8 +30,8 @@ const offerPath = nodesvc.InternalPrefix + "offer"
 const problemSizeMax = 64 << 10
 
 // SendOffer sends a database to the node that serves its key.
-func SendOffer(ctx context.Context, node *node.Node, security transport.Security, offer sqlite.Offer) error {
-	view := node.View()
+func SendOffer(ctx context.Context, node *node.Node, offer sqlite.Offer) error {
+	view, security := node.View(), node.Security()
 	_, _, primary, isServed := view.Locate(offer.Key)
 	if !isServed {
 		return api.NewProblem(api.CodeOwnerDown, "no node serves the key")

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/cmd/stead/internal/cli"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/internal/pki"
 )
@@ -20,6 +21,9 @@ func pkiIssueCommand(dir *string) *cobra.Command {
 		Long: `Create a certificate and its key, and print the flags that use them. ROLE is member, proxy, node, operator,
 reader or client. NAME is the name of the member, the id of the proxy or node, or the name of a person or program. With
 the NAME '*', all proxies can use the certificate, for example if they get random ids.
+
+A node's certificate holds for one service: the one that --service names, or else the cluster's first. Its files are then
+named node-NAME@SERVICE. All other certificates hold for every service.
 
 The ROLE intermediate creates a CA for the member NAME, which lasts as long as the root. A member that has it beside its
 certificate renews the cluster's certificates. If --dir has no ca-key.pem, an intermediate there signs.
@@ -43,6 +47,9 @@ the machine is in the cluster.`,
 		},
 		RunE: func(command *cobra.Command, args []string) (err error) {
 			request.Name = args[1]
+			if args[0] != string(transport.RoleNode) && cli.SourceOf(command.Flag("service")) == cli.SourceEnvironment {
+				request.Service = "" // STEAD_SERVICE is set for other commands
+			}
 			if request.Role = transport.Role(args[0]); request.Role == pki.RoleIntermediate {
 				return issueIntermediate(command, *dir, cmp.Or(out, *dir), request)
 			}
@@ -53,12 +60,13 @@ the machine is in the cluster.`,
 			if err != nil {
 				return err
 			}
-			command.PrintErrf("created a certificate for %s %s\n", request.Role, request.Name)
+			command.PrintErrf("created a certificate for %s\n", request.Identity())
 			command.Printf("--tls-cert %s --tls-key %s --tls-ca %s\n", issued.Cert, issued.Key, issued.CA)
 			return nil
 		},
 	}
 	command.Flags().StringArrayVar(&request.Hosts, "host", nil, "host `name` or IP address of the process, for clients that verify it, such as curl; can be repeated")
+	command.Flags().StringVar(&request.Service, "service", "", "`name` of the service that a node belongs to; by default the cluster's first one")
 	command.Flags().IntVar(&request.Days, "days", request.Days, "number of days that the certificate is valid")
 	command.Flags().StringVar(&out, "out", "", "`directory` for the files (default --dir)")
 	return command
