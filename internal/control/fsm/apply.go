@@ -29,29 +29,44 @@ type Result struct {
 	Replayed bool
 }
 
-// Apply returns the state after a log entry. The error is ErrUnknownCommand, or says that the entry is damaged. Then the
+// Apply returns the state of a service that is alone after a log entry. The error is ErrUnknownCommand, or says that the entry is damaged. Then the
 // process must stop, because it can no longer reach the same state as the other members.
 func Apply(before *State, index uint64, entry []byte) (*State, Result, error) {
-	header, command, err := Decode(entry)
+	header, command, err := decodeSupported(entry)
 	if err != nil {
 		return nil, Result{}, err
 	}
+	after, result := (&Cluster{services: []*State{before}}).applyTo(before, index, header, command)
+	return after, result, nil
+}
+
+func decodeSupported(entry []byte) (Header, Command, error) {
+	header, command, err := Decode(entry)
 	if level := levelSetBy(command); level > api.LevelSupported {
-		return nil, Result{}, fmt.Errorf("cannot raise the level to %d: %w", level, ErrUnknownCommand)
+		err = fmt.Errorf("cannot raise the level to %d: %w", level, ErrUnknownCommand)
 	}
+	return header, command, err
+}
+
+// applyTo returns the state of one service after a command.
+func (c *Cluster) applyTo(before *State, index uint64, header Header, command Command) (*State, Result) {
 	t := newTxn(before, index, header)
+	t.cluster = c
 	stored, problem := t.state.StoredResult(t.header.Origin)
 	if stored != nil {
 		stored.Index = index
-		return t.newState(), *stored, nil
+		return t.newState(), *stored
 	}
 	if problem == nil {
 		problem = t.run(command)
 	}
+	if problem == nil {
+		problem = c.checkClaims(&t.state, command)
+	}
 	if problem != nil {
 		t = newTxn(before, index, header)
 		t.noteRefusal()
-		return t.newState(), Result{Problem: problem, Version: before.Version(), Index: index}, nil
+		return t.newState(), Result{Problem: problem, Version: before.Version(), Index: index}
 	}
 	t.ring.Settle()
 	t.commit()
@@ -59,7 +74,7 @@ func Apply(before *State, index uint64, entry []byte) (*State, Result, error) {
 	result := t.result()
 	result.Index = index
 	t.state.results.store(t.header, result)
-	return t.newState(), result, nil
+	return t.newState(), result
 }
 
 // Preview returns the state and the result that a command would lead to, without adding to the ledger. The state itself does not change.

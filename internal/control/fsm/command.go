@@ -92,6 +92,10 @@ var commands = []commandSpec{
 	77: spec[ringstate.RecordProxyCuts](),
 	78: spec[ringstate.Reading](),
 	79: spec[ringstate.RenewCaches](),
+	80: spec[AddService](),
+	81: spec[RemoveService](),
+	82: spec[FreeRoutes](),
+	83: spec[SetRoutes](),
 }
 
 // commandSpec describes a type of command.

@@ -15,6 +15,9 @@
 // State.Clock never runs backwards. Sessions are numbered by log index. The planner's results arrive as commands and
 // are never recomputed here, so all members reach the same state, byte for byte, whatever version they run.
 //
+// A State is that of one service. A Cluster has one for each, in the same log. The entries of the first service, and the snapshot of a
+// cluster with one service, are those of a State.
+//
 // The tests of this package apply commands of all parts, and check the invariants of all parts after each.
 //
 // # Restores

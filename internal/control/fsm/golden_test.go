@@ -128,6 +128,10 @@ func goldenCommands() map[byte]Command {
 		65: tenants.CreateToken{TokenCreation: api.TokenCreation{Digest: "5e", Token: api.Token{
 			Name: "sign-up", Role: "tenants", Prefix: "trial-", Variables: []string{"TITLE"}, Programs: []string{"notes"}, Expires: time.Unix(1_900_000_000, 0).UTC(),
 		}}},
+		80: AddService{Cluster: testCluster, Settings: testSettings(), Routes: []string{"example.com/assets"}},
+		81: RemoveService{Name: "assets"},
+		82: FreeRoutes{Name: "assets"},
+		83: SetRoutes{Routes: []string{"*.example.com", "/assets"}},
 		66: tenants.RevokeToken{TokenRevocation: api.TokenRevocation{Name: "sign-up"}},
 	}
 }

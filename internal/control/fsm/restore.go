@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -68,14 +69,55 @@ func (s *State) CheckRestore(from *State, force bool) *api.Problem {
 	return nil
 }
 
+// CheckRestore refuses to restore one of the services from a snapshot that is another service's, or that State.CheckRestore refuses.
+func (c *Cluster) CheckRestore(into, from *State, force bool) *api.Problem {
+	for _, other := range c.others(into) {
+		if name := other.Settings.Service; other.Cluster == from.Cluster {
+			return api.NewProblem(api.CodeWrongCluster, "the snapshot is of service %s, not of %s", name, into.Settings.Service).WithNext("add --service %s", name)
+		}
+	}
+	namesCluster := !into.Settings.Added && len(c.Added()) > 0 // the proxies of all services know the cluster by that id
+	if namesCluster && from.Cluster != into.Cluster && !force {
+		return api.NewProblem(api.CodeWrongCluster, "the snapshot is of %s in another cluster, and this cluster has several services", from.Settings.Service).
+			WithNext("add a service for it and choose that with --service, or add --force to replace the first service")
+	}
+	return into.CheckRestore(from, force)
+}
+
+// asOwn returns the state of a snapshot with the name and the place of the service that takes it. Only the first service takes the
+// snapshot's name, and only if that is free.
+func (t *txn) asOwn(from *State) *State {
+	own, was := new(*from), t.before.Settings
+	if was.Added || t.cluster.Find(from.Settings.Service) != nil {
+		own.Settings.Service = was.Service
+	}
+	own.Settings.Added = was.Added
+	return own
+}
+
+// restoreRoutes takes the free routes of a snapshot from another cluster, for a service without any. A service that runs keeps its routes:
+// they say which requests it gets today.
+func (t *txn) restoreRoutes(from *State) {
+	if from.Cluster == t.before.Cluster || len(t.before.Routes) > 0 {
+		return
+	}
+	isTaken := func(route string) bool { return t.cluster.checkRoutes(t.before, []string{route}) != nil }
+	t.state.Routes = slices.DeleteFunc(slices.Clone(from.Routes), isTaken)
+	if !t.before.Settings.Added {
+		t.state.removedServices = from.removedServices
+	}
+}
+
 func (c Restore) apply(t *txn) *api.Problem {
 	from, err := c.state()
 	if err != nil {
 		return api.NewProblem(api.CodeSnapshotDamaged, "%v", err)
 	}
-	if problem := t.before.CheckRestore(from, c.Force); problem != nil {
+	if problem := t.cluster.CheckRestore(t.before, from, c.Force); problem != nil {
 		return problem
 	}
+	from = t.asOwn(from)
+	t.restoreRoutes(from)
 	start := GenerationStart{
 		Kind:   "restore",
 		Detail: fmt.Sprintf("from a snapshot of ring %s, %s", from.Version(), from.Time().Format(time.RFC3339)),

@@ -73,6 +73,10 @@ type snapshotDocument struct {
 	KeyCreations  tenants.Creations     `json:"key_creations,omitzero"`
 	Owners        tenants.Owners        `json:"owners,omitzero"`
 	Ledger        history.Ledger        `json:"ledger,omitzero"`
+
+	Founded         uint64               `json:"founded,omitempty"`
+	Routes          []string             `json:"routes,omitempty"`
+	RemovedServices []api.RemovedService `json:"removed_services,omitempty"`
 }
 
 // Encode writes a snapshot of the state to w.
@@ -106,7 +110,7 @@ func (s *State) document() *snapshotDocument {
 		Keys: keys.Suspects, Limits: keys.Limits, HasKeyRecords: keys.HasKeyRecords, Erasures: keys.Erasures, Jobs: keys.Jobs, Domains: keys.Domains,
 		Programs: keys.Programs, EndedLives: keys.EndedLives, Tokens: keys.Tokens, KeyCreations: keys.KeyCreations, Owners: keys.Owners,
 
-		Archives: s.Archives,
+		Archives: s.Archives, Founded: s.Founded, Routes: s.Routes, RemovedServices: s.removedServices,
 	}
 	doc.Rebuild, doc.Archives.Rebuild = s.Archives.Rebuild, nil // so that omitzero leaves out archives that have nothing else
 	return doc

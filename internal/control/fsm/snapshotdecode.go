@@ -14,7 +14,7 @@ func (doc *snapshotDocument) state() (*State, error) {
 	state := &State{
 		Cluster: doc.Cluster, Generation: doc.Generation, Number: doc.Number, Index: doc.Index, Level: doc.Level, Clock: doc.Clock,
 		Settings: doc.Settings, Members: doc.Members, RequestedMembers: doc.RequestedMembers, deliveries: doc.Deliveries,
-		Placement: doc.Placement, Archives: doc.Archives,
+		Placement: doc.Placement, Archives: doc.Archives, Founded: doc.Founded, Routes: doc.Routes, removedServices: doc.RemovedServices,
 		tenants: tenants.Parts{
 			Suspects: doc.Keys, Limits: doc.Limits, HasKeyRecords: doc.HasKeyRecords, Erasures: doc.Erasures, Jobs: doc.Jobs, Domains: doc.Domains,
 			Programs: doc.Programs, EndedLives: doc.EndedLives, Tokens: doc.Tokens, KeyCreations: doc.KeyCreations, Owners: doc.Owners,

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
 )
 
-// State is everything that the members agree on, at one log index. It never changes after Apply has returned it: readers
+// State is everything that the members agree on about one service, at one log index. It never changes after Apply has returned it: readers
 // may keep a pointer as long as they like, and a snapshot is such a pointer.
 type State struct {
 	clusterinfo.Info
@@ -22,6 +22,12 @@ type State struct {
 	history   history.State
 	tenants   tenants.Parts
 
+	// Founded is the index of the log entry that has added the service, or 0 for the first. Log entries name the service by it.
+	Founded uint64
+	// Routes say which requests the service gets. They are sorted.
+	Routes []string
+
+	removedServices  []api.RemovedService // by name
 	Members          []Member
 	RequestedMembers []RequestedMember // the oldest request first
 	results          resultList

@@ -12,6 +12,8 @@ type txn struct {
 	before *State
 	state  State
 	header Header
+	// cluster has the services before the command. It is set only for a command from the log.
+	cluster *Cluster
 
 	changes  history.Recorder
 	ring     ringstate.Txn

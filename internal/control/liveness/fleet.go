@@ -149,7 +149,7 @@ func (f *Fleet) List(now time.Time, current api.Version) []api.Proxy {
 		shown := api.Proxy{
 			ID: id, Address: proxy.beat.Address, Admin: proxy.beat.Admin,
 			Version: proxy.beat.Version, Nack: proxy.beat.Nack, Domains: proxy.beat.Domains, Certificate: proxy.beat.Certificate,
-			Scheme: proxy.beat.Scheme, Entrance: proxy.beat.Entrance, CertifiedNames: proxy.beat.CertifiedNames,
+			Routes: proxy.beat.Routes, Scheme: proxy.beat.Scheme, Entrance: proxy.beat.Entrance, CertifiedNames: proxy.beat.CertifiedNames,
 			Status: proxy.status(now), LastBeat: api.Duration(now.Sub(proxy.lastBeat).Round(time.Millisecond)),
 		}
 		if shown.Status != api.ProxyDown {

@@ -23,6 +23,7 @@ const (
 // changeKinds has all kinds of changes, each with its class if a person is the actor.
 var changeKinds = map[string]changeClass{
 	api.ChangeKindData: classData, api.ChangeKindDomain: classData, api.ChangeKindToken: classData,
+	api.ChangeKindService: classData, api.ChangeKindRoutes: classData,
 	"limit": classData, "suspend": classData, "resume": classData, "release": classData, "job": classData, "archive": classData,
 
 	api.ChangeKindHandover: classAutomatic, api.ChangeKindRestart: classAutomatic, api.ChangeKindFailover: classAutomatic,

@@ -138,5 +138,23 @@ func (n *Nodes) List() []*Node {
 // Has reports whether a node is registered.
 func (n *Nodes) Has(id api.NodeID) bool { return n.Get(id) != nil }
 
+// CountByStatus counts the registered nodes.
+func (n *Nodes) CountByStatus() (count api.NodeCount) {
+	for _, node := range n.List() {
+		switch node.Status {
+		case api.NodeUp:
+			count.Up++
+		case api.NodeSuspect:
+			count.Suspect++
+		case api.NodeDown:
+			count.Down++
+		}
+		if node.Draining {
+			count.Draining++
+		}
+	}
+	return count
+}
+
 // Count returns the number of registered nodes.
 func (n *Nodes) Count() int { return len(n.byID) }

@@ -39,6 +39,11 @@ func (c AddDomain) apply(t *Txn) *api.Problem {
 	if earlier != nil {
 		listed = *earlier
 	}
+	if listed.ForRoute && (c.Key != "" || c.Redirect != "" || c.API) { // the host is new, except for its certificate
+		table.Hosts = slices.DeleteFunc(slices.Clone(table.Hosts), func(other *Domain) bool { return other == earlier })
+		earlier, listed.API, listed.ForRoute = nil, c.API, false
+	}
+	listed.ForRoute = listed.ForRoute && c.Certificate == nil
 	var problem *api.Problem
 	switch {
 	case c.API || listed.API:
@@ -149,6 +154,9 @@ type RemoveDomains struct {
 }
 
 func (c RemoveDomains) apply(t *Txn) *api.Problem {
+	if listed := t.state.parts.Domains.Find(c.Host); listed != nil && listed.ForRoute && c.TokenPrefix == nil {
+		return api.NewProblem(api.CodeConflict, "%s is listed for as long as a route names it", c.Host).WithNext("stead services")
+	}
 	removed := t.state.parts.Domains.remove(t, func(listed *Domain) bool {
 		isNamed := listed.Host == c.Host || c.Key != "" && listed.Key == c.Key
 		return isNamed && c.mayRemove(listed)

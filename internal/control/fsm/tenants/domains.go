@@ -31,6 +31,8 @@ type Domain struct {
 	Added        time.Time   `json:"added"`   // when an operator has last added it
 	SkipDNSCheck bool        `json:"skip_dns_check,omitempty"`
 	Order        DomainOrder `json:"order,omitzero"`
+	// ForRoute says that it is listed only because a route names it, for its certificate.
+	ForRoute bool `json:"for_route,omitempty"`
 }
 
 // DomainOrder is what leaders have tried for the next certificate of a host. With it, an election does not end a backoff.
