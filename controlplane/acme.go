@@ -34,7 +34,6 @@ func (c Config) validateACME() error {
 }
 
 func (c Config) issuerConfig() (config issuer.Config, err error) {
-	config.Memory = new(issuer.Memory)
 	if config.Seal, err = domains.NewSeal(c.SealKey); err != nil {
 		return config, err
 	}

@@ -49,7 +49,7 @@ func newLone(t *testing.T, edit func(*Config)) lone {
 		}
 	})
 	l := lone{t, member}
-	wait.For(t, "the member to lead", member.local.IsLeader)
+	wait.For(t, "the member to lead", member.first.local.IsLeader)
 	return l
 }
 
@@ -57,10 +57,10 @@ func newLone(t *testing.T, edit func(*Config)) lone {
 // the first plan gets no slots.
 func (l lone) registerTogether(nodes ...api.Registration) {
 	l.t.Helper()
-	l.proposer.proposing.Lock() // a plan that the leader makes in between is refused as outdated
-	defer l.proposer.proposing.Unlock()
+	l.first.proposer.proposing.Lock() // a plan that the leader makes in between is refused as outdated
+	defer l.first.proposer.proposing.Unlock()
 	for _, node := range nodes {
-		if _, err := l.proposer.replicate(fsm.By("test"), ringstate.Register{Registration: node.WithDefaults()}); err != nil {
+		if _, err := l.first.proposer.replicate(fsm.By("test"), ringstate.Register{Registration: node.WithDefaults()}); err != nil {
 			l.t.Fatal(err)
 		}
 	}
@@ -90,8 +90,8 @@ func TestBadInputChangesNothing(t *testing.T) {
 		config.NodeCIDRs = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/24")}
 	})
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`) // it sends no beats
-	wait.For(t, "slots on the node", func() bool { return len(l.local.State().Slots.Held()) == 1 })
-	before := l.local.State()
+	wait.For(t, "slots on the node", func() bool { return len(l.first.local.State().Slots.Held()) == 1 })
+	before := l.first.local.State()
 	f := func(method, path, body string, status int, code api.Code, field string) {
 		t.Helper()
 		response, content := l.send(method, path, body)
@@ -174,7 +174,7 @@ func TestBadInputChangesNothing(t *testing.T) {
 	f("POST", "/v1/proxies/p%201/beat", `{}`, 400, api.CodeInvalid, "id")
 	f("POST", "/v1/peers", `{}`, 400, api.CodeInvalid, "")
 	f("GET", "/v1/nothing", ``, 404, api.CodeNotFound, "")
-	if after := l.local.State(); after.Version() != before.Version() || after.History().NewestChange() != before.History().NewestChange() {
+	if after := l.first.local.State(); after.Version() != before.Version() || after.History().NewestChange() != before.History().NewestChange() {
 		t.Errorf("bad input changed the ring from %s to %s", before.Version(), after.Version())
 	}
 }
@@ -183,8 +183,8 @@ func TestRingFormats(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, nil)
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","lease":"none","on_down":"reset"}`)
-	wait.For(t, "slots on the node", func() bool { return len(l.local.State().Slots.Held()) == 1 })
-	first := l.local.State().Version()
+	wait.For(t, "slots on the node", func() bool { return len(l.first.local.State().Slots.Held()) == 1 })
+	first := l.first.local.State().Version()
 
 	response, body := l.send("GET", "/v1/ring", "")
 	var shown api.RingJSON
@@ -224,7 +224,7 @@ func TestRingFormats(t *testing.T) {
 	f(200, "/v1/ring?after=0-1", "Accept: "+api.TypeRingDelta+", "+api.TypeRing)
 
 	l.send("POST", "/v1/nodes", `{"id":"n2","address":"127.0.0.1:2","lease":"none","on_down":"reset"}`)
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == 2 })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.first.local.State().Slots.Held()) == 2 })
 	var delta api.RingDelta
 	if err := json.Unmarshal(f(200, "/v1/ring?after="+first.String(), "Accept: "+api.TypeRingDelta), &delta); err != nil {
 		t.Fatal(err)
@@ -243,7 +243,7 @@ func TestRingFormats(t *testing.T) {
 func TestPollReturnsAtAChange(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, nil)
-	after := l.local.State().Version()
+	after := l.first.local.State().Version()
 	woken := make(chan int, 1)
 	go func() {
 		response, _ := l.send("GET", fmt.Sprintf("/v1/ring?wait=1m&after=%s", after), "")
@@ -320,7 +320,7 @@ func TestCheckedNode(t *testing.T) {
 	l.send("POST", "/v1/nodes", fmt.Sprintf(
 		`{"id":"n1","address":%q,"lease":"none","check":{"http":"/healthz","interval":"100ms","failures":2}}`, listener.Addr()))
 	status := func(want api.NodeStatus) func() bool {
-		return func() bool { node := l.local.State().Nodes.Get("n1"); return node != nil && node.Status == want }
+		return func() bool { node := l.first.local.State().Nodes.Get("n1"); return node != nil && node.Status == want }
 	}
 	wait.For(t, "the node to be up", status(api.NodeUp))
 	<-healthy

@@ -15,8 +15,9 @@ import (
 // beats implements httpapi.Beats. Nodes and proxies send beats to the leader, which keeps what they say in its trackers. On other
 // members the methods return the problem no_leader, or nothing.
 type beats struct {
-	local     *localReplica
-	nodeCIDRs []netip.Prefix // the networks that nodes may register from; empty: all
+	local       *localReplica
+	nodeCIDRs   []netip.Prefix // the networks that nodes may register from; empty: all
+	foreignCuts *foreignCuts
 }
 
 // withTrackers calls f with what the leader knows from beats and probes. It returns false if this member is not the leader.

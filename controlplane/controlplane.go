@@ -16,13 +16,9 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/dns"
 	"github.com/stead-io/stead/controlplane/internal/httpapi"
 	"github.com/stead-io/stead/controlplane/internal/issuer"
-	"github.com/stead-io/stead/controlplane/internal/nodeclient"
-	"github.com/stead-io/stead/controlplane/internal/ownercheck"
 	"github.com/stead-io/stead/controlplane/internal/peers"
-	"github.com/stead-io/stead/controlplane/internal/webhooks"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/durable"
-	"github.com/stead-io/stead/internal/reach"
 )
 
 const (
@@ -38,13 +34,12 @@ type Member struct {
 	logger   *slog.Logger
 	identity *peers.Identity
 	lock     *durable.Lock
-	parts
-	raft    *raftRunner
-	server  *httpapi.Server
-	dns     *dns.Server // nil if this member does not answer DNS queries
-	http    *http.Client
-	issuer  issuer.Config
-	monitor *reach.Monitor // of the nodes that requests about keys and jobs wait for
+	first    *service
+	services *serviceSet
+	raft     *raftRunner
+	dns      *dns.Server // nil if this member does not answer DNS queries
+	http     *http.Client
+	issuer   issuer.Config
 
 	nameserver string // see Config.nameserverHost
 
@@ -82,7 +77,7 @@ func Open(config Config) (*Member, error) {
 		_ = lock.Unlock()
 		return nil, fmt.Errorf("cannot open the control plane: %w", err)
 	}
-	m.logger.Info("control member is serving", "id", m.local.ID(), "api", m.APIAddr(), "raft", m.RaftAddr())
+	m.logger.Info("control member is serving", "id", m.first.local.ID(), "api", m.APIAddr(), "raft", m.RaftAddr())
 	return m, nil
 }
 
@@ -115,45 +110,7 @@ func (m *Member) open() error {
 	if err := m.connectParts(hasState); err != nil {
 		return err
 	}
-	m.server = httpapi.New(m.apiConfig())
 	m.run(hasState)
-	return nil
-}
-
-// connectParts makes the parts of the member. None of them runs yet.
-func (m *Member) connectParts(hasState bool) error {
-	config, logger := m.config, m.logger
-	local := &localReplica{
-		id: m.identity.ID(), dataDir: config.DataDir, contactMax: config.electionMax(leaderContactMax), machine: newMachine(m.failToApply),
-	}
-	local.directory = peers.OpenDirectory(config.DataDir, m.selfInfo(hasState), local.describe)
-	proposer := &proposer{local: local, policy: config.planPolicy(), replanAfter: config.electionMax(replanAfterElection), logger: logger}
-	members := &memberSet{
-		local: local, proposer: proposer, advertised: config.advertised(m.APIAddr()), deadAfter: config.MemberDeadAfter,
-		fail: m.fail, logger: logger,
-	}
-	hooks, err := webhooks.New(webhooks.Config{URLs: config.Webhooks, Key: config.WebhookKey, Log: webhookLog{local, proposer}, Logger: logger})
-	if err != nil {
-		return err
-	}
-	roster := newRosterHolder()
-	m.parts = parts{
-		local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks,
-		beats:     &beats{local: local, nodeCIDRs: config.NodeCIDRs},
-		addresses: newAddressPromises(local.id, members.Members, time.Now()),
-		snapshots: newSnapshotSaver(config, local.State, logger),
-	}
-	m.monitor = reach.NewMonitor(func(string, error) {})
-	m.raft = &raftRunner{
-		config: config, identity: m.identity, local: local, listener: m.raftListener, fail: m.fail, failToApply: m.failToApply, logger: logger,
-		leadership: &leadership{
-			config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, monitor: m.monitor, logger: logger,
-			issue: func(ctx context.Context) { issuer.Run(ctx, m.issuer, leaderView{&m.parts}, logger) },
-			checkOwners: func(ctx context.Context, nodes *nodeclient.Client) {
-				ownercheck.Run(ctx, leaderView{&m.parts}, nodes, logger)
-			},
-		},
-	}
 	return nil
 }
 
@@ -201,39 +158,40 @@ func (m *Member) failToApply(err error) {
 func (m *Member) run(hasState bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.stop = cancel
+	m.services.start(ctx)
 	gossip := &peers.Gossip{
-		Directory: m.local.directory, Join: m.config.Join, Scheme: m.config.Security.Scheme(), HTTP: m.http, Logger: m.logger,
-		Settled: func() bool { return m.local.State().Cluster != "" },
+		Directory: m.first.local.directory, Join: m.config.Join, Scheme: m.config.Security.Scheme(), HTTP: m.http, Logger: m.logger,
+		Settled: func() bool { return m.first.local.State().Cluster != "" },
 		Fatal:   m.fail,
 	}
 	if own := m.config.Security.TLS; own != nil {
-		renewals := &renewer{config: m.config, local: m.local, members: m.members, http: m.http, started: time.Now(), lastRan: own.Validity().Begins}
-		renewals.serve(ctx, m.server.HTTP())
+		renewals := &renewer{config: m.config, local: m.first.local, members: m.first.members, http: m.http, started: time.Now(), lastRan: own.Validity().Begins}
+		renewals.serve(ctx, m.first.server.HTTP())
 		m.goroutines.Go(func() { own.KeepRenewed(ctx, renewals.renewOwn) })
 	}
 	m.goroutines.Go(func() { gossip.Run(ctx) })
-	m.goroutines.Go(func() { m.server.Run(ctx) })
-	m.goroutines.Go(func() { m.server.FollowRoster(ctx) })
-	m.goroutines.Go(func() { newRosterFile(m.config.DataDir, m.logger).keep(ctx, m.roster, m.local) })
+	m.goroutines.Go(m.services.run)
+	m.goroutines.Go(func() { m.first.server.FollowRoster(ctx) })
+	m.goroutines.Go(func() { newRosterFile(m.config.DataDir, m.logger).keep(ctx, m.first.roster, m.first.local) })
 	if m.dns != nil {
 		m.goroutines.Go(func() { m.dns.Run(ctx) })
 	}
 	m.goroutines.Go(func() {
-		if err := m.server.HTTP().Serve(m.apiListener); !errors.Is(err, http.ErrServerClosed) {
+		if err := m.first.server.HTTP().Serve(m.apiListener); !errors.Is(err, http.ErrServerClosed) {
 			m.fail(fmt.Errorf("cannot serve the control API: %w", err))
 		}
 	})
 	m.goroutines.Go(func() { m.raft.run(ctx, hasState) })
 	if m.config.SnapshotDir != "" {
-		m.goroutines.Go(func() { m.snapshots.run(ctx) })
+		m.goroutines.Go(func() { m.first.snapshots.run(ctx) })
 	}
 }
 
 // Ready returns why clients should use other members than this one now, or nil. The path /readyz responds with the same.
-func (m *Member) Ready() *api.Problem { return httpapi.Ready(m.local) }
+func (m *Member) Ready() *api.Problem { return httpapi.Ready(m.first.local) }
 
 // IsLeader reports whether this member is the leader, and ready to act as one.
-func (m *Member) IsLeader() bool { return m.local.IsLeader() }
+func (m *Member) IsLeader() bool { return m.first.local.IsLeader() }
 
 // APIAddr and RaftAddr are the host:port that this member listens on.
 func (m *Member) APIAddr() string  { return m.apiListener.Addr().String() }
@@ -265,16 +223,16 @@ func (m *Member) Close(ctx context.Context) error {
 	m.stop()
 	graceful, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
-	err := m.server.HTTP().Shutdown(graceful)
+	err := m.first.server.HTTP().Shutdown(graceful)
 	if errors.Is(err, context.DeadlineExceeded) {
 		m.logger.Warn("closing connections whose requests did not finish in time", "timeout", drainTimeout.String())
-		err = m.server.HTTP().Close()
+		err = m.first.server.HTTP().Close()
 	}
 	if !m.awaitGoroutines() {
 		return errors.Join(err, errors.New("parts of the member still wait for what has failed"))
 	}
 	m.closeListeners()
-	m.monitor.Close()
+	m.first.monitor.Close()
 	m.http.CloseIdleConnections()
 	m.closeResolver()
 	m.fail(nil)

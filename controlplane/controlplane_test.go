@@ -59,7 +59,7 @@ func (c *cluster) open() {
 	}
 	wait.For(c.t, "a leader, and every member to be ready and to list the others", func() bool {
 		for _, member := range c.members {
-			if len(member.local.State().Members) < len(c.members) || member.Ready() != nil {
+			if len(member.first.local.State().Members) < len(c.members) || member.Ready() != nil {
 				return false
 			}
 		}
@@ -118,7 +118,7 @@ func (c *cluster) member(i int) func() *Member { return func() *Member { return 
 
 func (c *cluster) leader() *Member {
 	for _, member := range c.members {
-		if member != nil && member.local.IsLeader() {
+		if member != nil && member.first.local.IsLeader() {
 			return member
 		}
 	}
@@ -233,16 +233,16 @@ func TestClusterContinuesWithoutItsLeader(t *testing.T) {
 	}
 	wait.For(t, "slots on all nodes", func() bool {
 		leader := c.leader()
-		return leader != nil && len(leader.local.State().Slots.Held()) == 3
+		return leader != nil && len(leader.first.local.State().Slots.Held()) == 3
 	})
-	before := c.leading().local.State()
+	before := c.leading().first.local.State()
 	for i, member := range c.members {
-		if member.local.IsLeader() {
+		if member.first.local.IsLeader() {
 			c.stop(i)
 			break // another one may be the leader by now
 		}
 	}
-	if after := c.leading().local.State(); after.Version().Compare(before.Version()) < 0 {
+	if after := c.leading().first.local.State(); after.Version().Compare(before.Version()) < 0 {
 		t.Fatalf("the version decreased from %s to %s", before.Version(), after.Version())
 	}
 	if status := c.send("POST", "/v1/nodes", registration("n9", 9), nil); status != http.StatusCreated {
@@ -254,8 +254,8 @@ func TestRestartAtOtherAddresses(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.send("POST", "/v1/nodes", registration("n1", 1), nil)
-	wait.For(t, "slots", func() bool { l := c.leader(); return l != nil && len(l.local.State().Slots.Held()) == 1 })
-	before := c.leading().local.State()
+	wait.For(t, "slots", func() bool { l := c.leader(); return l != nil && len(l.first.local.State().Slots.Held()) == 1 })
+	before := c.leading().first.local.State()
 	for i := range c.members {
 		c.stop(i)
 	}
@@ -263,7 +263,7 @@ func TestRestartAtOtherAddresses(t *testing.T) {
 		c.start(i)
 	}
 	wait.For(t, "a leader on new ports", func() bool { return c.leader() != nil })
-	after := c.leading().local.State()
+	after := c.leading().first.local.State()
 	if after.Cluster != before.Cluster || after.Version() != before.Version() || after.History().NewestChange() != before.History().NewestChange() {
 		t.Fatalf("after the restart it is %s %s, before it was %s %s", after.Cluster, after.Version(), before.Cluster, before.Version())
 	}
@@ -273,7 +273,7 @@ func TestWipedMemberIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	i := 0
-	for c.members[i].local.IsLeader() {
+	for c.members[i].first.local.IsLeader() {
 		i++
 	}
 	c.stop(i)
@@ -337,7 +337,7 @@ func TestDamagedMemberIsRefused(t *testing.T) {
 	f("member.json", func(path string) error { return os.WriteFile(path, []byte("{}"), 0o600) })
 	f("member.json", func(path string) error { return os.Truncate(path, 5) })
 	c.start(0)
-	wait.For(t, "the repaired member to find the leader", func() bool { return c.members[0].local.HasLeaderContact() })
+	wait.For(t, "the repaired member to find the leader", func() bool { return c.members[0].first.local.HasLeaderContact() })
 }
 
 // TestMemberWithJoinFoundsNoClusterAlone: a member that has others to join does not found a cluster without them.
@@ -360,8 +360,8 @@ func TestMemberWithJoinFoundsNoClusterAlone(t *testing.T) {
 		call(t, c.leading(), "GET", "/v1/members", nil, &list)
 		return len(list.Members) == 4 && list.Members[3].Stage == api.StageUnlisted && list.Members[3].Name == "c9"
 	})
-	if waiting.Err() != nil || waiting.local.State().Cluster != "" {
-		t.Fatalf("got %v in cluster %q", waiting.Err(), waiting.local.State().Cluster)
+	if waiting.Err() != nil || waiting.first.local.State().Cluster != "" {
+		t.Fatalf("got %v in cluster %q", waiting.Err(), waiting.first.local.State().Cluster)
 	}
 }
 
@@ -390,7 +390,7 @@ func TestMemberWithoutAMajority(t *testing.T) {
 	c := newCluster(t)
 	c.stop(1)
 	c.stop(2)
-	wait.For(t, "the member to lose contact", func() bool { return !c.members[0].local.HasLeaderContact() })
+	wait.For(t, "the member to lose contact", func() bool { return !c.members[0].first.local.HasLeaderContact() })
 	var problem api.Problem
 	status := call(t, c.members[0], "GET", "/v1/ring?after=999&wait=30s", nil, &problem)
 	if status != http.StatusServiceUnavailable || problem.Code != api.CodeNoLeader {

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -42,12 +43,11 @@ func (l *leader) markCutOff(ctx context.Context) {
 
 // markProxiesCutOff begins and ends the marks of proxies, by what markCutOff has found. They reach the other members with the roster.
 func (l *leader) markProxiesCutOff(ctx context.Context) {
-	roster := l.roster.Roster()
-	if roster == nil {
+	if l.proxies == nil {
 		return
 	}
 	var due cuts.Due[api.ProxyID]
-	l.cuts.use(func(watch *cuts.Watch) { due = watch.UpdateProxies(roster.Proxies, time.Now()) })
+	l.cuts.use(func(watch *cuts.Watch) { due = watch.UpdateProxies(l.proxies, time.Now()) })
 	if len(due.CutOff)+len(due.Reconnected) == 0 {
 		return
 	}
@@ -137,7 +137,7 @@ func (b *beats) FlappingFrom(node *ringstate.Node) (callers api.Callers) {
 func (b *beats) OrdersFor(id api.ProxyID) (check []api.NodeID, cutOff string, keepsFloating bool) {
 	b.useCuts(func(watch *cuts.Watch) { check = watch.ToCheck() })
 	b.withTrackers(func(_ *liveness.Tracker, proxies *liveness.Fleet) {
-		cutOff = proxies.CutOff(id)
+		cutOff = cmp.Or(proxies.CutOff(id), b.foreignCuts.reasonOf(id))
 		keepsFloating = cutOff != "" && !proxies.HasSuccessor(id, time.Now())
 	})
 	return check, cutOff, keepsFloating

@@ -8,11 +8,11 @@ import (
 )
 
 // dnsSource implements dns.Source. The parts are made after the DNS server, because they need its address.
-type dnsSource struct{ parts *parts }
+type dnsSource struct{ member *Member }
 
-func (s dnsSource) Roster() *api.Roster            { return s.parts.roster.Roster() }
-func (s dnsSource) RosterChanged() <-chan struct{} { return s.parts.roster.RosterChanged() }
-func (s dnsSource) Nameservers() []dns.Nameserver  { return s.parts.members.Nameservers() }
+func (s dnsSource) Roster() *api.Roster            { return s.member.first.roster.Roster() }
+func (s dnsSource) RosterChanged() <-chan struct{} { return s.member.first.roster.RosterChanged() }
+func (s dnsSource) Nameservers() []dns.Nameserver  { return s.member.first.members.Nameservers() }
 
 // openDNS opens the DNS sockets if an address is configured.
 func (m *Member) openDNS() (err error) {
@@ -20,8 +20,8 @@ func (m *Member) openDNS() (err error) {
 		return nil
 	}
 	m.dns, err = dns.Listen(dns.Config{
-		Settings: m.config.DNS, Source: dnsSource{&m.parts}, Logger: m.logger,
-		Challenges: func() []string { return m.issuer.Challenges(m.local.State()) },
+		Settings: m.config.DNS, Source: dnsSource{m}, Logger: m.logger,
+		Challenges: func() []string { return m.issuer.Challenges(m.services.Cluster().All()...) },
 	})
 	if err != nil {
 		return err

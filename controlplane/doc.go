@@ -14,7 +14,8 @@
 // Where to find what:
 //
 //   - controlplane.go: how a member starts and stops
-//   - parts.go: the parts that the API uses
+//   - parts.go: the parts that it has once
+//   - service.go: the parts that it has for each service; serviceset.go starts and stops them
 //   - raftstart.go: how it founds or joins the cluster
 //   - leadership.go: what happens when it is elected leader
 //   - leadertasks.go: the tasks that the leader repeats

@@ -49,7 +49,7 @@ func TestMembersSendTheSameEvents(t *testing.T) {
 	}
 	wait.For(t, "slots on all nodes, known to all members", func() bool {
 		for _, member := range c.members {
-			if len(member.local.State().Slots.Held()) != 3 || len(member.local.State().History().Pending()) > 0 {
+			if len(member.first.local.State().Slots.Held()) != 3 || len(member.first.local.State().History().Pending()) > 0 {
 				return false
 			}
 		}
@@ -99,7 +99,7 @@ func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
 	change("POST", "/v1/nodes", registration("n1", 1))
 	change("POST", "/v1/nodes", registration("n2", 2))
 	for i, member := range c.members {
-		if member.local.IsLeader() {
+		if member.first.local.IsLeader() {
 			c.stop(i)
 			break
 		}
@@ -124,16 +124,16 @@ func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
 	// Without changes the log must not grow.
 	leader := c.leading()
 	wait.For(t, "the progress of the last event in the log", func() bool { return hasDelivered(leader, newestEvent(leader)) })
-	before := leader.local.State().Index
+	before := leader.first.local.State().Index
 	time.Sleep(2500 * time.Millisecond) // in this time the progress is recorded several times
-	if after := leader.local.State().Index; after != before {
+	if after := leader.first.local.State().Index; after != before {
 		t.Errorf("%d log entries were written without any change", after-before)
 	}
 }
 
 // newestEvent returns the log index of the newest event.
 func newestEvent(member *Member) (newest uint64) {
-	for _, change := range member.local.State().History().Events(api.EventID{Generation: 1}) {
+	for _, change := range member.first.local.State().History().Events(api.EventID{Generation: 1}) {
 		newest = max(newest, change.Updated)
 	}
 	return newest
@@ -141,7 +141,7 @@ func newestEvent(member *Member) (newest uint64) {
 
 // hasDelivered reports whether the log records that a webhook has received all events up to an index.
 func hasDelivered(member *Member, index uint64) bool {
-	for _, progress := range member.local.State().Deliveries() {
+	for _, progress := range member.first.local.State().Deliveries() {
 		if progress.Index >= index {
 			return true
 		}
@@ -177,7 +177,7 @@ func TestDiffOfAChange(t *testing.T) {
 		if err := json.Unmarshal(content, &changed); err != nil || response.StatusCode/100 != 2 {
 			t.Fatalf("%s %s: %d %s", method, path, response.StatusCode, content)
 		}
-		wait.For(t, "the plan", func() bool { return len(l.local.State().History().Pending()) == 0 })
+		wait.For(t, "the plan", func() bool { return len(l.first.local.State().History().Pending()) == 0 })
 		return changed.Change
 	}
 	f := func(id api.ChangeID) {
@@ -187,7 +187,7 @@ func TestDiffOfAChange(t *testing.T) {
 		if err := json.Unmarshal(content, &diff); err != nil || response.StatusCode != 200 {
 			t.Fatalf("change %d: %d %s", id, response.StatusCode, content)
 		}
-		change, problem := l.local.State().History().Change(id)
+		change, problem := l.first.local.State().History().Change(id)
 		if problem != nil || diff.Moved != change.Progress.Done || diff.To != change.Last {
 			t.Errorf("change %d (%s) moved %d slots up to %s; its diff shows %d up to %s", id, change.Kind, change.Progress.Done, change.Last, diff.Moved, diff.To)
 		}

@@ -86,14 +86,14 @@ func TestEvidence(t *testing.T) {
 func removeNode(s *scene) func() bool {
 	return func() bool {
 		s.send(http.MethodDelete, "/v1/nodes/n1", nil)
-		return s.member.local.State().Nodes.Get("n1") == nil
+		return s.member.first.local.State().Nodes.Get("n1") == nil
 	}
 }
 
 // dropFollower: n1 takes n3 for silent, although n3 sends beats.
 func dropFollower(s *scene) func() bool {
 	return func() bool {
-		state := s.member.local.State()
+		state := s.member.first.local.State()
 		slots := state.Ring().SlotsSince(0, true)
 		slot := slots[slices.IndexFunc(slots, func(slot api.SlotConfig) bool { return slot.Primary == "n1" && slot.Holds("n3") })]
 		primary := api.Replica{Node: "n1", Store: state.Nodes.Get("n1").Registration.StoreID}
@@ -106,22 +106,22 @@ func dropFollower(s *scene) func() bool {
 			s.send(http.MethodPost, "/v1/slots/cas", asked)
 			s.run(api.NodeBeatInterval)
 		}
-		return s.member.local.State().Ring().SlotConfig(slot.Slot).Epoch > slot.Epoch
+		return s.member.first.local.State().Ring().SlotConfig(slot.Slot).Epoch > slot.Epoch
 	}
 }
 
 func drainAfterRestore(s *scene) func() bool {
-	restore, err := fsm.NewRestore(s.member.local.State(), false)
+	restore, err := fsm.NewRestore(s.member.first.local.State(), false)
 	s.must(err)
 	s.propose(restore)
 	return func() bool {
 		for _, id := range s.reporting() {
-			s.propose(ringstate.Register{Registration: s.member.local.State().Nodes.Get(id).Registration})
-			s.propose(ringstate.Report{Node: id, Session: s.member.local.State().Nodes.Get(id).Session})
+			s.propose(ringstate.Register{Registration: s.member.first.local.State().Nodes.Get(id).Registration})
+			s.propose(ringstate.Report{Node: id, Session: s.member.first.local.State().Nodes.Get(id).Session})
 		}
 		drain := s.propose(ringstate.Drain{Node: "n1", On: true}).Change
 		s.run(conditionTime)
-		change, _ := s.member.local.State().History().Change(drain)
+		change, _ := s.member.first.local.State().History().Change(drain)
 		return change.Status != api.ChangePending
 	}
 }
@@ -131,8 +131,8 @@ func endErasure(s *scene) func() bool {
 	id := s.propose(tenants.BeginErasure{Key: "k"}).Change
 	confirm := func() {
 		for _, node := range s.reporting() {
-			report := api.ErasureReport{Store: s.member.local.State().Nodes.Get(node).Registration.StoreID}
-			for _, task := range s.member.local.State().Tenants().ErasureTasks(node) {
+			report := api.ErasureReport{Store: s.member.first.local.State().Nodes.Get(node).Registration.StoreID}
+			for _, task := range s.member.first.local.State().Tenants().ErasureTasks(node) {
 				report.Results = append(report.Results, api.ErasureResult{ErasureRound: task.ErasureRound})
 			}
 			s.propose(tenants.ReportErasures{Node: node, ErasureReport: report})
@@ -145,7 +145,7 @@ func endErasure(s *scene) func() bool {
 		for range 3 {
 			confirm()
 		}
-		erasure, _ := s.member.local.State().Tenants().Erasure(id)
+		erasure, _ := s.member.first.local.State().Tenants().Erasure(id)
 		return erasure.Status == api.ErasureDone
 	}
 }
@@ -155,7 +155,7 @@ func expireNode(s *scene) func() bool {
 	node := managed("n4", 4)
 	node.TTL = api.Duration(api.TTLDefault)
 	s.propose(ringstate.Register{Registration: node})
-	return func() bool { return s.member.local.State().Nodes.Get("n4").Status == api.NodeDown }
+	return func() bool { return s.member.first.local.State().Nodes.Get("n4").Status == api.NodeDown }
 }
 
 func replaceNode(s *scene) func() bool {
@@ -163,17 +163,17 @@ func replaceNode(s *scene) func() bool {
 	for !isDown() {
 		s.run(api.NodeBeatInterval)
 	}
-	return func() bool { return s.member.local.State().Nodes.Get("n4").Out }
+	return func() bool { return s.member.first.local.State().Nodes.Get("n4").Out }
 }
 
 // releaseAddress: p2 asks for a floating address whose holder has fallen silent.
 func releaseAddress(s *scene) func() bool {
 	isPromised := func(id api.ProxyID) bool {
 		claims := api.AddressClaims{
-			Process: string(id), Voters: api.FingerprintOf(s.member.addresses.addressVoters()),
+			Process: string(id), Voters: api.FingerprintOf(s.member.first.addresses.addressVoters()),
 			Claims: []api.AddressClaim{{Address: "127.0.0.9", State: api.AddressWanted}},
 		}
-		promises, problem := s.member.addresses.ClaimAddresses(s.t.Context(), id, claims)
+		promises, problem := s.member.first.addresses.ClaimAddresses(s.t.Context(), id, claims)
 		return problem == nil && promises.Addresses[0].Promised
 	}
 	wait.For(s.t, "p1 to get the address", func() bool { return isPromised("p1") })

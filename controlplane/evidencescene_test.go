@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/internal/httpapi"
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/durable"
 	"github.com/stead-io/stead/tests/wait"
@@ -39,7 +38,7 @@ func newScene(t *testing.T) *scene {
 	t.Cleanup(s.stop)
 	lone{t, s.member}.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
 	s.run(conditionTime)
-	if held := s.member.local.State().Slots.Held(); len(held) != 3 {
+	if held := s.member.first.local.State().Slots.Held(); len(held) != 3 {
 		t.Fatalf("the nodes have the slots %v", held)
 	}
 	return s
@@ -57,10 +56,9 @@ func (s *scene) elect() {
 	hasState, err := m.loadIdentity()
 	s.must(err)
 	s.must(m.connectParts(hasState))
-	m.server = httpapi.New(m.apiConfig())
 	m.run(hasState)
 	s.member = m
-	wait.For(s.t, "the member to lead", m.local.IsLeader)
+	wait.For(s.t, "the member to lead", m.first.local.IsLeader)
 }
 
 func (s *scene) stop() { s.must(s.member.Close(context.Background())) }
@@ -99,7 +97,7 @@ func (s *scene) send(method, path string, body any) *httptest.ResponseRecorder {
 	s.must(err)
 	request, response := httptest.NewRequest(method, "http://127.0.0.1"+path, bytes.NewReader(content)), httptest.NewRecorder()
 	request.Header.Set("Content-Type", api.TypeJSON)
-	s.member.server.HTTP().Handler.ServeHTTP(response, request)
+	s.member.first.server.HTTP().Handler.ServeHTTP(response, request)
 	if response.Code >= http.StatusBadRequest && response.Code != http.StatusConflict {
 		s.t.Fatalf("%s %s: %s", method, path, response.Body)
 	}
@@ -108,7 +106,7 @@ func (s *scene) send(method, path string, body any) *httptest.ResponseRecorder {
 
 func (s *scene) propose(command fsm.Command) fsm.Result {
 	s.t.Helper()
-	result, err := s.member.proposer.Propose(s.t.Context(), fsm.By("test"), command)
+	result, err := s.member.first.proposer.Propose(s.t.Context(), fsm.By("test"), command)
 	s.must(err)
 	return result
 }

@@ -17,10 +17,10 @@ func TestTrailingSlashInKeyRules(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, func(config *Config) { config.Settings.Keys = []string{"path:/t/{key}/"} })
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`) // it sends no beats
-	wait.For(t, "slots on the node", func() bool { return len(l.local.State().Slots.Held()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.first.local.State().Slots.Held()) == 1 })
 	holds := func(keys ...string) {
 		t.Helper()
-		if got := l.local.State().Settings.Keys; !slices.Equal(got, keys) {
+		if got := l.first.local.State().Settings.Keys; !slices.Equal(got, keys) {
 			t.Errorf("the cluster has the rules %q, want %q", got, keys)
 		}
 	}
@@ -41,7 +41,7 @@ func TestTrailingSlashInKeyRules(t *testing.T) {
 	holds(below, "path:/u/{key}/{rest...}")
 
 	old := []string{"path:/t/{key}/"}
-	if _, err := l.proposer.Propose(t.Context(), bySystem, ringstate.Settings{Keys: old, Force: true}); err != nil {
+	if _, err := l.first.proposer.Propose(t.Context(), bySystem, ringstate.Settings{Keys: old, Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	if response := set(`["path:/t/{key}/"]`); response.Change != 0 || !strings.Contains(response.Note, below) {
@@ -57,13 +57,13 @@ func TestPlusInKeyRules(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, func(config *Config) { config.Settings.Keys = []string{"query:new", "query:old+plus"} })
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`) // it sends no beats
-	wait.For(t, "slots on the node", func() bool { return len(l.local.State().Slots.Held()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.first.local.State().Slots.Held()) == 1 })
 	f := func(patch, response, stored string) {
 		t.Helper()
 		if _, body := l.send("PATCH", "/v1/cluster", patch); !strings.Contains(string(body), response) {
 			t.Errorf("%s: got %s, want %q", patch, body, response)
 		}
-		if got := strings.Join(l.local.State().Settings.Keys, " "); got != stored {
+		if got := strings.Join(l.first.local.State().Settings.Keys, " "); got != stored {
 			t.Errorf("%s: the cluster has the rules %q, want %q", patch, got, stored)
 		}
 	}
@@ -85,7 +85,7 @@ func TestRebuildKeepsKeyRules(t *testing.T) {
 	if got, body := l.send("PUT", "/v1/snapshot?force=new-cluster", string(snapshot), "Content-Type: "+api.TypeSnapshot); got.StatusCode != 200 {
 		t.Fatalf("got %d %s", got.StatusCode, body)
 	}
-	if got := l.local.State().Settings.Keys; !slices.Equal(got, []string{"query:room"}) {
+	if got := l.first.local.State().Settings.Keys; !slices.Equal(got, []string{"query:room"}) {
 		t.Errorf("the cluster has the rules %q", got)
 	}
 }

@@ -21,7 +21,7 @@ func TestLateBeatIsNoReturn(t *testing.T) {
 	}
 	wait.For(t, "n1 to be down", func() bool { // a leader forgets a stop when it first sees the session
 		send(`{"leaving":true}`)
-		return l.local.State().Nodes.Get("n1").Status == api.NodeDown
+		return l.first.local.State().Nodes.Get("n1").Status == api.NodeDown
 	})
 
 	late := send(`{"challenge":0}`)
@@ -30,14 +30,14 @@ func TestLateBeatIsNoReturn(t *testing.T) {
 	}
 	wait.For(t, "a later round of the leader", func() bool {
 		l.send("POST", "/v1/nodes/n2/beat", `{"leaving":true}`)
-		return l.local.State().Nodes.Get("n2").Status == api.NodeDown
+		return l.first.local.State().Nodes.Get("n2").Status == api.NodeDown
 	})
-	if status := l.local.State().Nodes.Get("n1").Status; status != api.NodeDown {
+	if status := l.first.local.State().Nodes.Get("n1").Status; status != api.NodeDown {
 		t.Errorf("after a late beat, n1 is %s", status)
 	}
 	wait.For(t, "n1 to return", func() bool {
 		late = send(fmt.Sprintf(`{"challenge":%d}`, late.Challenge))
-		return l.local.State().Nodes.Get("n1").Status == api.NodeUp
+		return l.first.local.State().Nodes.Get("n1").Status == api.NodeUp
 	})
 }
 
@@ -51,7 +51,7 @@ func TestLateBeatOfProxyIsNoReturn(t *testing.T) {
 		return response
 	}
 	is := func(status string) bool {
-		proxies := l.beats.Proxies(time.Now())
+		proxies := l.first.beats.Proxies(time.Now())
 		return len(proxies) == 1 && proxies[0].Status == status
 	}
 	send(0)

@@ -3,6 +3,7 @@ package controlplane
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,11 +24,23 @@ const (
 
 // pauseWatch notices that the leader's process has not run.
 type pauseWatch struct {
-	trackers *trackers
-	logger   *slog.Logger
+	logger *slog.Logger
 
-	mu    sync.Mutex
-	awake time.Time // when this process was last seen running
+	mu       sync.Mutex
+	awake    time.Time   // when this process was last seen running
+	trackers []*trackers // of the services
+}
+
+// cover makes the watch restart the timeouts of a service, until the returned function is called.
+func (p *pauseWatch) cover(service *trackers) (uncover func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.trackers = append(p.trackers, service)
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.trackers = slices.DeleteFunc(p.trackers, func(other *trackers) bool { return other == service })
+	}
 }
 
 // watchSuspensions tells a suspended process from one that waits for slow disks, until ctx ends. The latter still receives beats. If
@@ -47,9 +60,13 @@ func (p *pauseWatch) noticeSuspension() time.Time {
 	switch stalled := now.Sub(p.awake); {
 	case stalled > stallMax:
 		p.logger.Warn("this process was suspended; the timeouts of all nodes start again", "for", stalled.String())
-		p.trackers.restart(now)
+		for _, service := range p.trackers {
+			service.restart(now)
+		}
 	case stalled > proxyStallMax:
-		p.trackers.restartProxies(now)
+		for _, service := range p.trackers {
+			service.restartProxies(now)
+		}
 	}
 	p.awake = now
 	return now

@@ -15,12 +15,13 @@ func TestSlowCommitIsNoSuspension(t *testing.T) {
 	f := func(processRuns bool, want time.Duration) {
 		synctest.Test(t, func(t *testing.T) {
 			l := &pauseWatch{logger: slog.New(slog.DiscardHandler), awake: time.Now()}
-			l.trackers = newTrackers(1, nil, time.Now())
+			service := newTrackers(1, nil, time.Now())
+			l.cover(service)
 			if processRuns {
 				go l.watchSuspensions(t.Context())
 			}
 			time.Sleep(round)
-			if got := l.trackers.leadingFor(l.noticeSuspension()); got != want {
+			if got := service.leadingFor(l.noticeSuspension()); got != want {
 				t.Errorf("the timeouts have run for %v, want %v", got, want)
 			}
 		})
@@ -35,8 +36,9 @@ func TestShortSuspensionBlamesNoProxy(t *testing.T) {
 	f := func(suspended time.Duration, want string) {
 		synctest.Test(t, func(t *testing.T) {
 			l := &pauseWatch{logger: slog.New(slog.DiscardHandler), awake: time.Now()}
-			l.trackers = newTrackers(1, nil, time.Now())
-			proxies := l.trackers.proxies
+			service := newTrackers(1, nil, time.Now())
+			l.cover(service)
+			proxies := service.proxies
 			if problem := proxies.RecordBeat("p1", api.ProxyBeat{Address: "10.0.0.1:80"}, time.Now()); problem != nil {
 				t.Fatal(problem)
 			}

@@ -19,6 +19,8 @@ import (
 
 const (
 	taskInterval = 50 * time.Millisecond
+	// restInterval takes the place of taskInterval for an added service in which no short timeout runs.
+	restInterval = 250 * time.Millisecond
 	// pausePerNode, times the number of nodes and at most taskInterval, is how long the leader pauses between two rounds
 	// of tasks. A round costs about a microsecond per node. While thousands of nodes register, each with an entry in the
 	// log, a round after every entry would take all of the leader's time.
@@ -58,17 +60,17 @@ type leaderState struct {
 	wake       chan struct{} // capacity 1: the next round starts now
 }
 
-// leader does the work that only the Raft leader does. There is a new one for each term that this member leads.
+// leader does the work that only the Raft leader does, for one service. There is a new one for each term that this member leads.
 type leader struct {
 	leaderState
+	*shared
 	config   Config
 	local    *localReplica
 	proposer *proposer
-	roster   *rosterHolder
-	members  *memberSet
 	logger   *slog.Logger
 
 	term     uint64
+	proxies  []api.RosterEntry // with the marks of this service alone
 	slow     slowLog
 	probes   *probes
 	connects sync.WaitGroup // attempts to connect to nodes and proxies whose processes may have ended
@@ -86,7 +88,7 @@ type leader struct {
 
 // repeatTasks runs the leader's tasks when the state has changed, and at least every taskInterval.
 func (l *leader) repeatTasks(ctx context.Context) {
-	tick := pace.NewTicker(taskInterval)
+	tick := time.NewTimer(0)
 	defer tick.Stop()
 	lastForget, lastRound, lastRecord := time.Now(), time.Now(), time.Time{}
 	for {
@@ -106,7 +108,7 @@ func (l *leader) repeatTasks(ctx context.Context) {
 		now := l.pauses.noticeSuspension()
 		lastRound = now
 		l.local.lastLed.Store(now.UnixNano())
-		l.publishRoster(now)
+		l.followProxies(now)
 		l.connectToLostNodes(ctx, now)
 		l.connectToSilentProxies(ctx, now)
 		l.runLeaderTasks(ctx, now)
@@ -123,10 +125,21 @@ func (l *leader) repeatTasks(ctx context.Context) {
 			l.trackers.forget(l.local.State(), now)
 			lastForget = now
 		}
+		tick.Reset(pace.Align(intervalFor(l.local.State())))
 		if pause := min(taskInterval, time.Duration(len(nodes))*pausePerNode); pause >= pauseMin {
 			_ = pace.Sleep(ctx, pause)
 		}
 	}
+}
+
+// intervalFor returns the longest time between two rounds of tasks. Only beats and checks end by a short timeout, and only pending changes
+// wait for a delay. The first service also keeps the roster.
+func intervalFor(state *fsm.State) time.Duration {
+	isWatched := func(node *ringstate.Node) bool { return !node.Static() || node.Registration.Check != nil }
+	if !state.Settings.Added || len(state.History().Pending()) > 0 || slices.ContainsFunc(state.Nodes.List(), isWatched) {
+		return taskInterval
+	}
+	return restInterval
 }
 
 // wakeUp starts the next round of tasks now.

@@ -87,7 +87,7 @@ func (b *beats) NextLevel() *api.NextLevel {
 // watchBuilds continues the wait of the previous leader.
 func (l *leader) watchBuilds() {
 	l.builds.oldest, l.builds.oldNodes = l.config.levelOldest(), make(map[api.NodeID]string)
-	if l.local.State().Level < api.LevelSupported {
+	if state := l.local.State(); state.Level < api.LevelSupported && !state.Settings.Added {
 		known, began := l.roster.upgrade()
 		l.builds.watch = upgrade.NewWatch(api.LevelSupported, known, began)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -19,22 +20,22 @@ func clusterAt(t *testing.T, level, oldest int, delay time.Duration, hold bool) 
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) { config.LevelDelay, config.levelsBelow = delay, api.LevelOldest-oldest }}
 	c.open()
 	c.setLevel(api.SettingsPatch{HoldLevel: &hold})
-	newest := c.leading().local.State().Index
+	newest := c.leading().first.local.State().Index
 	for _, member := range c.members {
-		wait.For(t, "the log", func() bool { return member.local.State().Index >= newest })
-		earlier := *member.local.State()
+		wait.For(t, "the log", func() bool { return member.first.local.State().Index >= newest })
+		earlier := *member.first.local.State()
 		earlier.Level = level
-		member.local.machine.setState(&earlier)
+		member.first.local.machine.setCluster(fsm.NewCluster(&earlier))
 	}
 	c.electAnother()
 	return c
 }
 
 func (c *cluster) electAnother() {
-	term := c.leading().local.Term()
+	term := c.leading().first.local.Term()
 	wait.For(c.t, "another leader", func() bool {
 		leader := c.leading()
-		return leader.local.Term() > term || leader.members.Transfer("") == nil && c.leading().local.Term() > term
+		return leader.first.local.Term() > term || leader.first.members.Transfer("") == nil && c.leading().first.local.Term() > term
 	})
 }
 
@@ -98,7 +99,7 @@ func TestElectionDoesNotBeginTheDayAgain(t *testing.T) {
 	c.awaitCluster("the day to begin", awaits())
 	for _, member := range c.members {
 		wait.For(t, "the roster", func() bool {
-			known, _ := member.roster.upgrade()
+			known, _ := member.first.roster.upgrade()
 			return !known.FitSince.IsZero()
 		})
 	}

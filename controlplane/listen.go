@@ -2,11 +2,13 @@ package controlplane
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/internal/httpapi"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/processmetrics"
 )
@@ -32,7 +34,9 @@ func dialQuietly(security transport.Security) transport.Security {
 type keptTokens struct{ member *Member }
 
 // AcceptsTokens is called only once the member serves.
-func (k keptTokens) AcceptsTokens() bool { return k.member.local.State().Tenants().Tokens().IsUsed }
+func (k keptTokens) AcceptsTokens() bool {
+	return slices.ContainsFunc(k.member.services.Cluster().All(), func(s *fsm.State) bool { return s.Tenants().Tokens().IsUsed })
+}
 
 // memberTransport connects to the API of other members. It accepts any member's certificate, because the names behind the
 // addresses in Join are not known yet.
@@ -42,27 +46,39 @@ func memberTransport(security transport.Security) *http.Transport {
 	return via
 }
 
-func (m *Member) apiConfig() httpapi.Config {
+// openAPI makes the API of a service.
+func (m *Member) openAPI(s *service) {
 	config := httpapi.Config{
-		Control: m.apiControl(), HTTP: m.http, Collectors: []prometheus.Collector{m.webhooks}, Logger: m.logger, Tokens: m.config.Tokens,
-		Replace: m.config.replaceTimes(), Security: m.config.Security, Monitor: m.monitor, Issuer: m.issuer,
-		CheckCommit: m.local.checkCommit,
+		Control: s.apiControl(), Services: m.services, HTTP: m.http, Collectors: []prometheus.Collector{s.webhooks}, Logger: s.logger,
+		Tokens: m.config.Tokens, Identified: m.config.Security.TLS != nil, Replace: m.config.replaceTimes(), Security: s.config.Security,
+		Monitor: s.monitor, Issuer: s.issuer, CheckCommit: s.local.checkCommit,
 	}
 	if m.dns != nil {
 		config.Zone = m.config.DNS.Zone
-		config.Collectors = append(config.Collectors, m.dns.Collectors()...)
 	}
-	if certificate := m.config.Security.TLS; certificate != nil {
-		config.Identified = true
-		config.Collectors = append(config.Collectors, processmetrics.Certificate(certificate)...)
-		config.Collectors = append(config.Collectors, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "stead_control_renews_certificates", Help: "1 if this member has an intermediate with which it renews certificates.",
-		}, func() float64 {
-			if certificate.CanRenew() {
-				return 1
-			}
-			return 0
-		}))
+	if s == m.first {
+		config.MemberCollectors = m.collectors()
+	} else {
+		config.First = m.first.server
 	}
-	return config
+	s.server = httpapi.New(config)
+}
+
+// collectors returns the metrics of the parts that belong to no service.
+func (m *Member) collectors() (collectors []prometheus.Collector) {
+	if m.dns != nil {
+		collectors = m.dns.Collectors()
+	}
+	certificate := m.config.Security.TLS
+	if certificate == nil {
+		return collectors
+	}
+	return append(append(collectors, processmetrics.Certificate(certificate)...), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "stead_control_renews_certificates", Help: "1 if this member has an intermediate with which it renews certificates.",
+	}, func() float64 {
+		if certificate.CanRenew() {
+			return 1
+		}
+		return 0
+	}))
 }

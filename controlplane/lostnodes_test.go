@@ -37,19 +37,19 @@ func TestCrashedNodeIsDownAtOnce(t *testing.T) {
 	for id := range listeners {
 		beat(l, id)
 	}
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == len(listeners) })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.first.local.State().Slots.Held()) == len(listeners) })
 	_ = listeners["crashed"].Close()
 	_ = listeners["firewalled"].Close()
 	wait.For(t, "the crashed node to be down", func() bool {
 		beat(l, "firewalled")
 		beat(l, "healthy", "crashed", "firewalled", "hung", "unknown", "")
-		return l.local.State().Nodes.Get("crashed").Status == api.NodeDown
+		return l.first.local.State().Nodes.Get("crashed").Status == api.NodeDown
 	})
 	wait.For(t, "the firewalled node to be up", func() bool { // on a slow machine, its beats may have been late
 		beat(l, "firewalled")
-		return l.local.State().Nodes.Get("firewalled").Status == api.NodeUp
+		return l.first.local.State().Nodes.Get("firewalled").Status == api.NodeUp
 	})
-	state := l.local.State()
+	state := l.first.local.State()
 	if node := state.Nodes.Get("hung"); node.Status == api.NodeDown {
 		t.Error("the node that hangs is down before its ttl has passed")
 	}
@@ -88,7 +88,7 @@ func TestListenerClosesLast(t *testing.T) {
 
 func beat(l lone, id api.NodeID, lost ...api.NodeID) {
 	l.t.Helper()
-	if problem := l.beats.Beat(id, api.Beat{Links: &api.Links{Lost: lost}}, time.Now()); problem != nil {
+	if problem := l.first.beats.Beat(id, api.Beat{Links: &api.Links{Lost: lost}}, time.Now()); problem != nil {
 		l.t.Fatal(problem)
 	}
 }

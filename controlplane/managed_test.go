@@ -20,22 +20,22 @@ func TestManagedNodesAreReplaced(t *testing.T) {
 		config.ReplaceAfter, config.EvictShare = api.TTLDefault, 0.5
 	})
 	l.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == 3 })
-	index := l.local.State().Nodes.Get("n3").Index
+	wait.For(t, "slots on all nodes", func() bool { return len(l.first.local.State().Slots.Held()) == 3 })
+	index := l.first.local.State().Nodes.Get("n3").Index
 	wait.For(t, "the failover", func() bool { // a leader restarts the ttl when it first sees a session, and after a stall
-		if problem := l.beats.Beat("n3", api.Beat{}, time.Now().Add(-api.TTLMax)); problem != nil {
+		if problem := l.first.beats.Beat("n3", api.Beat{}, time.Now().Add(-api.TTLMax)); problem != nil {
 			t.Fatal(problem)
 		}
-		return l.local.State().Slots.Held()[index] == 0
+		return l.first.local.State().Slots.Held()[index] == 0
 	})
-	if node := l.local.State().Nodes.Get("n3"); node.Status != api.NodeDown || node.Out {
+	if node := l.first.local.State().Nodes.Get("n3"); node.Status != api.NodeDown || node.Out {
 		t.Errorf("after the failover n3 is %+v", node)
 	}
 	wait.For(t, "n3 to be replaced", func() bool {
-		state := l.local.State()
+		state := l.first.local.State()
 		return len(state.History().Pending()) == 0 && state.Nodes.Get("n3").Out
 	})
-	for _, slot := range l.local.State().Ring().SlotsSince(0, true) {
+	for _, slot := range l.first.local.State().Ring().SlotsSince(0, true) {
 		if len(slot.Want) != 2 || slot.Want[0] == "n3" || slot.Want[1] == "n3" {
 			t.Fatalf("slot %d should have the replicas %v", slot.Slot, slot.Want)
 		}
@@ -51,13 +51,13 @@ func TestDamageOutlastsLeader(t *testing.T) {
 	registration := api.Registration{
 		ID: "n1", Address: "127.0.0.1:1", State: api.StateManaged, StoreID: api.StoreID(strings.Repeat("a", 32)), Boot: 1, Nonce: "x",
 	}
-	if _, err := l.proposer.Propose(t.Context(), fsm.By("test"), ringstate.Register{Registration: registration}); err != nil {
+	if _, err := l.first.proposer.Propose(t.Context(), fsm.By("test"), ringstate.Register{Registration: registration}); err != nil {
 		t.Fatal(err)
 	}
 	wait.For(t, "the node to be out", func() bool {
-		return l.beats.Beat("n1", api.Beat{Leaving: true, Store: &api.StoreReport{Damaged: "7.sst"}}, time.Now()) == nil && l.local.State().Nodes.Get("n1").Out
+		return l.first.beats.Beat("n1", api.Beat{Leaving: true, Store: &api.StoreReport{Damaged: "7.sst"}}, time.Now()) == nil && l.first.local.State().Nodes.Get("n1").Out
 	})
-	if report := (&beats{local: new(localReplica)}).StoreOf(l.local.State().Nodes.Get("n1")); report == nil || report.Damaged != "7.sst" {
+	if report := (&beats{local: new(localReplica)}).StoreOf(l.first.local.State().Nodes.Get("n1")); report == nil || report.Damaged != "7.sst" {
 		t.Errorf("another member reports %+v", report)
 	}
 }
@@ -72,17 +72,17 @@ func TestCopyOfStoreIsRefused(t *testing.T) {
 	original := api.Registration{
 		ID: "n1", Address: "127.0.0.1:1", State: api.StateManaged, StoreID: api.StoreID(strings.Repeat("a", 32)), Boot: 1, Nonce: "x",
 	}
-	if _, err := l.proposer.Propose(t.Context(), fsm.By("test"), ringstate.Register{Registration: original}); err != nil {
+	if _, err := l.first.proposer.Propose(t.Context(), fsm.By("test"), ringstate.Register{Registration: original}); err != nil {
 		t.Fatal(err)
 	}
 	f := func(name string, registration api.Registration, silent time.Duration, want api.Code) {
 		t.Helper()
 		now := time.Now()
-		if problem := l.beats.Beat("n1", api.Beat{}, now.Add(-silent)); problem != nil {
+		if problem := l.first.beats.Beat("n1", api.Beat{}, now.Add(-silent)); problem != nil {
 			t.Fatal(problem)
 		}
 		got := api.Code("")
-		if problem := l.beats.checkCopy(registration, now); problem != nil {
+		if problem := l.first.beats.checkCopy(registration, now); problem != nil {
 			got = problem.Code
 		}
 		if got != want {

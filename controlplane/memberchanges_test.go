@@ -39,7 +39,7 @@ func (c *cluster) listed() map[string]api.Member {
 		return leader != nil
 	})
 	members := make(map[string]api.Member)
-	for _, member := range leader.members.MemberList().Members {
+	for _, member := range leader.first.members.MemberList().Members {
 		members[member.Name] = member
 	}
 	return members
@@ -67,7 +67,7 @@ func (c *cluster) anyLeader() *Member {
 		return leader
 	}
 	for _, member := range c.extra {
-		if member.local.IsLeader() {
+		if member.first.local.IsLeader() {
 			return member
 		}
 	}
@@ -113,9 +113,9 @@ func TestLeaderIsReplaced(t *testing.T) {
 	awaitEnd(t, old, api.CodeNotAMember)
 	wait.For(t, "the new member to vote", func() bool {
 		members := c.listed()
-		return len(members) == 3 && members["c4"].Stage == api.StageVoter && len(fourth.local.State().RequestedMembers) == 0
+		return len(members) == 3 && members["c4"].Stage == api.StageVoter && len(fourth.first.local.State().RequestedMembers) == 0
 	})
-	if fourth.local.State().Nodes.Get("n1") == nil {
+	if fourth.first.local.State().Nodes.Get("n1") == nil {
 		t.Fatal("the new member lacks a registration")
 	}
 	config := c.config(i)
@@ -123,12 +123,12 @@ func TestLeaderIsReplaced(t *testing.T) {
 	c.members[i] = c.openWith(config)
 	awaitEnd(t, c.members[i], api.CodeNotAMember)
 	c.stop(i)
-	wait.For(t, "the name to be free", func() bool { return len(fourth.local.State().Members) == 3 })
+	wait.For(t, "the name to be free", func() bool { return len(fourth.first.local.State().Members) == 3 })
 	again := c.newcomer(config.Name, t.TempDir(), nil)
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: config.Name})
 	wait.For(t, "the member with the old name to vote", func() bool {
 		member := c.listed()[config.Name]
-		return member.ID == again.local.ID() && member.Stage == api.StageVoter
+		return member.ID == again.first.local.ID() && member.Stage == api.StageVoter
 	})
 }
 
@@ -170,16 +170,16 @@ func TestWipedMemberIsReplaced(t *testing.T) {
 			fresh := c.start(i)
 			wait.For(t, "the new directory to vote", func() bool {
 				leader := c.anyLeader()
-				if leader == nil || len(leader.members.MemberList().Members) != 3 {
+				if leader == nil || len(leader.first.members.MemberList().Members) != 3 {
 					return false
 				}
 				member := c.listed()[name]
-				return member.ID == fresh.local.ID() && member.Stage == api.StageVoter
+				return member.ID == fresh.first.local.ID() && member.Stage == api.StageVoter
 			})
 			wait.For(t, "the name to belong to the new directory", func() bool {
-				for _, known := range c.members[(i+1)%3].local.State().Members {
+				for _, known := range c.members[(i+1)%3].first.local.State().Members {
 					if known.Name == name {
-						return known.ID == fresh.local.ID()
+						return known.ID == fresh.first.local.ID()
 					}
 				}
 				return false
@@ -227,7 +227,7 @@ func TestRemovalDistrustsOldReports(t *testing.T) {
 	wait.For(t, "a report", func() bool { return c.listed()[c.members[ended].config.Name].Alive })
 	c.stop(ended)
 	c.expect(http.StatusConflict, api.CodeQuorumAtRisk, "DELETE", "/v1/members/"+sound, nil)
-	wait.For(t, "three members, with their names", func() bool { return len(c.listed()) == 3 && len(c.leading().local.State().Members) == 3 })
+	wait.For(t, "three members, with their names", func() bool { return len(c.listed()) == 3 && len(c.leading().first.local.State().Members) == 3 })
 }
 
 // TestNewcomerGetsASnapshot: a new member gets a snapshot if the leader's log no longer has the first entries.
@@ -252,8 +252,8 @@ func TestNewcomerGetsASnapshot(t *testing.T) {
 	fourth := c.newcomer("c4", dir, nil)
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: "c4"})
 	wait.For(t, "the new member to vote", func() bool { return c.listed()["c4"].Stage == api.StageVoter })
-	wait.For(t, "its state", func() bool { return fourth.local.State().Index == c.members[0].local.State().Index })
-	if got := len(fourth.local.State().Nodes.List()); got != 60 {
+	wait.For(t, "its state", func() bool { return fourth.first.local.State().Index == c.members[0].first.local.State().Index })
+	if got := len(fourth.first.local.State().Nodes.List()); got != 60 {
 		t.Fatalf("the new member has %d nodes", got)
 	}
 	if found, err := os.ReadDir(filepath.Join(dir, "snapshots")); err != nil || len(found) == 0 {
@@ -270,7 +270,7 @@ func TestDeadMemberIsRemovedAutomatically(t *testing.T) {
 	fourth := c.newcomer("c4", t.TempDir(), nil)
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: "c4"})
 	wait.For(t, "the new member to vote", func() bool { return c.listed()["c4"].Stage == api.StageVoter })
-	wait.For(t, "the request to be fulfilled", func() bool { return len(c.members[0].local.State().RequestedMembers) == 0 })
+	wait.For(t, "the request to be fulfilled", func() bool { return len(c.members[0].first.local.State().RequestedMembers) == 0 })
 	if err := fourth.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -279,7 +279,7 @@ func TestDeadMemberIsRemovedAutomatically(t *testing.T) {
 	if took := time.Since(start); took < memberDeadAfterMin/2 {
 		t.Fatalf("removed after only %v", took)
 	}
-	wait.For(t, "its name to be free", func() bool { return len(c.members[0].local.State().Members) == 3 })
+	wait.For(t, "its name to be free", func() bool { return len(c.members[0].first.local.State().Members) == 3 })
 }
 
 // TestMembersOfTwoClusters: a member that is restarted with the --join of another cluster stays in its own cluster. Neither
@@ -291,21 +291,21 @@ func TestMembersOfTwoClusters(t *testing.T) {
 	config := c.config(0)
 	config.Name, config.DataDir, config.Join, config.Expect = "b1", t.TempDir(), nil, 1
 	lone := c.openWith(config)
-	wait.For(t, "the other cluster", func() bool { return lone.local.IsLeader() })
-	cluster := lone.local.State().Cluster
+	wait.For(t, "the other cluster", func() bool { return lone.first.local.IsLeader() })
+	cluster := lone.first.local.State().Cluster
 	if err := lone.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	config.Join, config.Expect = []string{c.members[0].APIAddr()}, 0
 	lone = c.openWith(config)
 	defer func() { _ = lone.Close(t.Context()) }()
-	wait.For(t, "it to lead its own", func() bool { return lone.local.IsLeader() })
+	wait.For(t, "it to lead its own", func() bool { return lone.first.local.IsLeader() })
 	var problem api.Problem
-	message := api.Peers{Self: lone.local.directory.Message().Self}
+	message := api.Peers{Self: lone.first.local.directory.Message().Self}
 	if status := call(t, c.members[0], "POST", "/v1/peers", message, &problem); status != http.StatusConflict || problem.Code != api.CodeWrongCluster {
 		t.Fatalf("got %d %+v", status, problem)
 	}
-	if lone.Err() != nil || lone.local.State().Cluster != cluster || len(lone.members.Members()) != 1 || len(c.listed()) != 3 {
-		t.Fatalf("got %v in cluster %s with %d members beside %d", lone.Err(), lone.local.State().Cluster, len(lone.members.Members()), len(c.listed()))
+	if lone.Err() != nil || lone.first.local.State().Cluster != cluster || len(lone.first.members.Members()) != 1 || len(c.listed()) != 3 {
+		t.Fatalf("got %v in cluster %s with %d members beside %d", lone.Err(), lone.first.local.State().Cluster, len(lone.first.members.Members()), len(c.listed()))
 	}
 }

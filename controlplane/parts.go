@@ -1,61 +1,52 @@
 package controlplane
 
 import (
-	"context"
-	"fmt"
+	"log/slog"
 	"time"
 
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/internal/httpapi"
-	"github.com/stead-io/stead/controlplane/internal/webhooks"
-	"github.com/stead-io/stead/internal/control/fsm"
+	"github.com/stead-io/stead/controlplane/internal/issuer"
+	"github.com/stead-io/stead/controlplane/internal/peers"
+	"github.com/stead-io/stead/internal/reach"
 )
 
-// parts are those of a member that requests and the leader's tasks use. A new method goes to one of them, or to a new part.
-type parts struct {
-	local     *localReplica
-	proposer  *proposer
-	beats     *beats
-	members   *memberSet
-	roster    *rosterHolder
-	addresses *addressPromises
-	snapshots *snapshotSaver
-	webhooks  *webhooks.Webhooks
+// shared has the parts that a member has once, and that all services use.
+type shared struct {
+	memberConfig Config
+	memberLogger *slog.Logger
+	issuerConfig issuer.Config
+
+	members     *memberSet
+	roster      *rosterHolder
+	foreignCuts *foreignCuts
+	addresses   *addressPromises
+	snapshots   *snapshotSaver
+	monitor     *reach.Monitor // of the nodes that requests about keys and jobs wait for
 }
 
-func (m *Member) apiControl() httpapi.Control {
-	return httpapi.Control{
-		Replica: m.local, Proposer: m.proposer, Beats: m.beats, Links: m.beats, Roster: m.roster, Members: m.members, Addresses: m.addresses,
-		Health: health{name: m.config.Name, local: m.local, snapshots: m.snapshots, webhooks: m.webhooks},
+// connectParts makes the parts of the member. None of them runs yet.
+func (m *Member) connectParts(hasState bool) (err error) {
+	config, logger := m.config, m.logger
+	own := &localRaft{
+		id: m.identity.ID(), dataDir: config.DataDir, contactMax: config.electionMax(leaderContactMax), machine: newMachine(m.failToApply),
 	}
-}
-
-// health implements httpapi.Health.
-type health struct {
-	name      string
-	local     *localReplica
-	snapshots *snapshotSaver
-	webhooks  *webhooks.Webhooks
-}
-
-func (h health) Stats(now time.Time) httpapi.MemberStats { return h.local.Stats(now) }
-func (h health) Snapshots() api.SnapshotSchedule         { return h.snapshots.Snapshots() }
-
-func (h health) Alarms(now time.Time) []string {
-	warnings := h.webhooks.Alarms(now)
-	if failure := h.Snapshots().Trouble; failure != "" {
-		warnings = append(warnings, fmt.Sprintf("member %s cannot save snapshots: %s", h.name, failure))
+	own.directory = peers.OpenDirectory(config.DataDir, m.selfInfo(hasState), own.describe)
+	all := &shared{
+		memberConfig: config, memberLogger: logger, issuerConfig: m.issuer, roster: newRosterHolder(), foreignCuts: &foreignCuts{},
+		snapshots: newSnapshotSaver(config, own.Cluster, logger), monitor: reach.NewMonitor(func(string, error) {}),
 	}
-	return warnings
-}
-
-// leaderView is what the issuer of certificates and the check of owners need of the leader.
-type leaderView struct{ parts *parts }
-
-func (v leaderView) State() *fsm.State                 { return v.parts.local.State() }
-func (v leaderView) Proxies(now time.Time) []api.Proxy { return v.parts.beats.Proxies(now) }
-func (v leaderView) Roster() *api.Roster               { return v.parts.roster.Roster() }
-
-func (v leaderView) Propose(ctx context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
-	return v.parts.proposer.Propose(ctx, origin, command)
+	if m.first, err = newService(all, &localReplica{localRaft: own, stateCell: own.machine.first}); err != nil {
+		return err
+	}
+	all.members = &memberSet{
+		local: m.first.local, proposer: m.first.proposer, advertised: config.advertised(m.APIAddr()), deadAfter: config.MemberDeadAfter,
+		fail: m.fail, logger: logger,
+	}
+	all.addresses = newAddressPromises(own.id, all.members.Members, time.Now())
+	m.services = &serviceSet{first: m.first, openAPI: m.openAPI, fail: m.fail}
+	m.openAPI(m.first)
+	m.raft = &raftRunner{
+		config: config, identity: m.identity, local: m.first.local, listener: m.raftListener, fail: m.fail, failToApply: m.failToApply, logger: logger,
+		leadership: &leadership{service: m.first, services: m.services},
+	}
+	return nil
 }

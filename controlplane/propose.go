@@ -82,7 +82,7 @@ func (p *proposer) replicate(origin fsm.Origin, command fsm.Command) (fsm.Result
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	response, err := replica.Propose(entry)
+	response, err := replica.Propose(fsm.For(p.local.State(), entry))
 	if err != nil {
 		return fsm.Result{}, asProblem(err)
 	}

@@ -24,7 +24,7 @@ func newPlanned(t *testing.T, onDown api.OnDown) lone {
 	n1, n2 := registration("n1", 1), registration("n2", 2)
 	n1.OnDown, n2.OnDown = onDown, onDown
 	l.registerTogether(n1, n2)
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == 2 })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.first.local.State().Slots.Held()) == 2 })
 	return l
 }
 
@@ -54,7 +54,7 @@ func (l lone) diff(from, to any) api.RingDiff {
 func TestBadPlansChangeNothing(t *testing.T) {
 	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
-	before := l.local.State()
+	before := l.first.local.State()
 	f := func(path, body string, status int, code api.Code, field string, headers ...string) {
 		t.Helper()
 		problem, _ := post[api.Problem](l, status, path, body, headers...)
@@ -97,7 +97,7 @@ func TestBadPlansChangeNothing(t *testing.T) {
 	f(maintain, `{"for":"25h"}`, 400, api.CodeInvalid, "for")
 	f(maintain, `{"from":"1h"}`, 400, api.CodeInvalid, "from")
 	f("/v1/nodes/n9/maintenance", `{"for":"1m"}`, 404, api.CodeNodeUnknown, "")
-	if after := l.local.State(); after.Version() != before.Version() || after.History().NewestChange() != before.History().NewestChange() {
+	if after := l.first.local.State(); after.Version() != before.Version() || after.History().NewestChange() != before.History().NewestChange() {
 		t.Errorf("bad input changed the ring from %s to %s", before.Version(), after.Version())
 	}
 }
@@ -106,10 +106,10 @@ func TestBadPlansChangeNothing(t *testing.T) {
 func TestPlanApplyRollback(t *testing.T) {
 	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
-	first := l.local.State()
+	first := l.first.local.State()
 	body := `{"add":[{"id":"n9","address":"127.0.0.1:9","weight":2}],"drain":["n2"]%s}`
 	plan, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", fmt.Sprintf(body, ""))
-	if plan.Applied != nil || !plan.Changes || l.local.State().History().NewestChange() != first.History().NewestChange() {
+	if plan.Applied != nil || !plan.Changes || l.first.local.State().History().NewestChange() != first.History().NewestChange() {
 		t.Fatalf("a plan was applied: %+v", plan.Applied)
 	}
 	if plan.Moved != plan.Minimum || plan.Change != first.History().NewestChange() || plan.Modulo == nil {
@@ -122,8 +122,8 @@ func TestPlanApplyRollback(t *testing.T) {
 	}
 	post[api.Problem](l, 409, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d}`, first.History().NewestChange())) // n2 is drained
 	post[api.ChangeResponse](l, 200, "/v1/nodes/n2/undrain", "")
-	wait.For(t, "the plan of the undrain", func() bool { return len(l.local.State().History().Pending()) == 0 })
-	undrained := l.local.State().Version()
+	wait.For(t, "the plan of the undrain", func() bool { return len(l.first.local.State().History().Pending()) == 0 })
+	undrained := l.first.local.State().Version()
 	back, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"dry_run":true}`, first.History().NewestChange()))
 	undone, _ := post[api.RingPlan](l, 200, "/v1/ring/rollback", fmt.Sprintf(`{"change":%d,"expect":%q}`, first.History().NewestChange(), back.Digest))
 	if undone.Cause != fmt.Sprintf("rollback to change %d", first.History().NewestChange()) || undone.Note == "" {
@@ -145,9 +145,9 @@ func TestRepeatedPlanIsAppliedOnce(t *testing.T) {
 	l := newPlanned(t, api.OnDownWait)
 	body, key := `{"weights":{"n1":3},"apply":true}`, "Idempotency-Key: k1"
 	once, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", body, key)
-	newest := l.local.State().History().NewestChange()
+	newest := l.first.local.State().History().NewestChange()
 	again, response := post[api.RingPlan](l, 200, "/v1/ring/plan", body, key)
-	if response.Header.Get(api.HeaderReplayed) != "true" || l.local.State().History().NewestChange() != newest {
+	if response.Header.Get(api.HeaderReplayed) != "true" || l.first.local.State().History().NewestChange() != newest {
 		t.Errorf("it was not replayed: %v", response.Header)
 	}
 	if !reflect.DeepEqual(again.Applied, once.Applied) || !reflect.DeepEqual(again.Diff, once.Diff) || again.Cause != once.Cause || again.Change != once.Change {
@@ -162,14 +162,14 @@ func TestRepeatedPlanIsAppliedOnce(t *testing.T) {
 func TestPlanWithoutEffectIsNotApplied(t *testing.T) {
 	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
-	before := l.local.State()
+	before := l.first.local.State()
 	for _, body := range []string{`{"apply":true}`, `{"apply":true,"weights":{"n1":1}}`, `{"rebalance":true,"apply":true}`} {
 		plan, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", body)
 		if plan.Changes || plan.Applied != nil || plan.Moved != 0 || plan.Note != "nothing to change" {
 			t.Errorf("%s: got %+v", body, plan)
 		}
 	}
-	if l.local.State().History().NewestChange() != before.History().NewestChange() {
+	if l.first.local.State().History().NewestChange() != before.History().NewestChange() {
 		t.Error("a plan without effect made a change")
 	}
 }
@@ -180,10 +180,10 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	l := newPlanned(t, api.OnDownReset)
 	l.send("POST", "/v1/nodes", `{"id":"n3","address":"127.0.0.1:3","on_down":"reset","ttl":"500ms"}`)
 	wait.For(t, "slots on all nodes", func() bool {
-		_ = l.beats.Beat("n3", api.Beat{}, time.Now().Add(time.Hour)) // n3 must not be down before its maintenance begins
-		return len(l.local.State().Slots.Held()) == 3
+		_ = l.first.beats.Beat("n3", api.Beat{}, time.Now().Add(time.Hour)) // n3 must not be down before its maintenance begins
+		return len(l.first.local.State().Slots.Held()) == 3
 	})
-	held := func() int { return l.local.State().Slots.Held()[l.local.State().Nodes.Get("n3").Index] }
+	held := func() int { return l.first.local.State().Slots.Held()[l.first.local.State().Nodes.Get("n3").Index] }
 	before := held()
 	changed, _ := post[api.ChangeResponse](l, 200, "/v1/nodes/n3/maintenance", `{"for":"1h"}`)
 	if changed.Change == 0 {
@@ -194,16 +194,16 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	if err := json.Unmarshal(content, &shown); err != nil || shown.Maintenance == nil || time.Until(*shown.Maintenance) < 50*time.Minute {
 		t.Fatalf("got %s", content)
 	}
-	if problem := l.beats.Beat("n3", api.Beat{}, time.Now()); problem != nil {
+	if problem := l.first.beats.Beat("n3", api.Beat{}, time.Now()); problem != nil {
 		t.Fatal(problem)
 	}
-	wait.For(t, "the node to be down", func() bool { return l.local.State().Nodes.Get("n3").Status == api.NodeDown })
+	wait.For(t, "the node to be down", func() bool { return l.first.local.State().Nodes.Get("n3").Status == api.NodeDown })
 	wait.For(t, "the leader to plan for nodes that are down", func() bool {
-		leader := l.local.leading.Load()
+		leader := l.first.local.leading.Load()
 		return leader != nil && leader.trackers.leadingFor(time.Now()) > replanAfterElection
 	})
 	post[api.ChangeResponse](l, 200, "/v1/ring/rebalance", `{}`)
-	if held() != before || len(l.local.State().History().Pending()) == 0 {
+	if held() != before || len(l.first.local.State().History().Pending()) == 0 {
 		t.Fatalf("it has %d slots during its maintenance, and had %d before", held(), before)
 	}
 	post[api.ChangeResponse](l, 200, "/v1/nodes/n3/maintenance", `{"for":"0s"}`)

@@ -37,7 +37,7 @@ func TestReadersSeeNoKeys(t *testing.T) {
 		config.Tokens, config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = tokens, api.StateManaged, 1, api.SlotBitsMin
 	})
 	l.registerTogether(managed("n1", 1))
-	wait.For(t, "slots on the node", func() bool { return len(l.local.State().Slots.Held()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.first.local.State().Slots.Held()) == 1 })
 	post := func(path, body string) {
 		t.Helper()
 		if response, content := l.send("POST", path, strings.ReplaceAll(body, "KEY", key), "Authorization: "+operator); response.StatusCode != 200 {
@@ -45,20 +45,20 @@ func TestReadersSeeNoKeys(t *testing.T) {
 		}
 	}
 	post("/v1/ring/changes", `{"cause": "keys create KEY"}`)
-	created := l.local.State().History().NewestChange()
+	created := l.first.local.State().History().NewestChange()
 	post("/v1/ring/changes", fmt.Sprintf(`{"change": %d, "result": "failed: key KEY exists"}`, created))
 	post("/v1/ring/plan", `{"pin": [{"key": "KEY", "node": "n1"}], "apply": true}`)
 	for _, command := range []fsm.Command{
 		history.RecordKeyChange{Cause: "keys delete", Keys: key}, tenants.SuspendKey{Key: key, Reason: key + " has not paid"},
 		tenants.AddDomain{Host: key + ".test", Key: key},
 	} {
-		if _, err := l.proposer.Propose(t.Context(), fsm.By("test"), command); err != nil {
+		if _, err := l.first.proposer.Propose(t.Context(), fsm.By("test"), command); err != nil {
 			t.Fatal(err)
 		}
 	}
 	post("/v1/nodes/n1/beat", fmt.Sprintf(`{"session": %q, "unhealthy": "KEY is stuck", "store": {"damaged": "cannot read KEY"},
 		"files": {"kinds": [{"kind": "unmatched", "count": 1}], "examples": [{"kind": "unmatched", "path": "KEY.png"}]},
-		"alarms": {"dead": 1, "examples": [{"key": "KEY", "name": "KEY", "path": "/KEY", "status": "dead", "error": "KEY"}]}}`, l.local.State().Nodes.Get("n1").Session))
+		"alarms": {"dead": 1, "examples": [{"key": "KEY", "name": "KEY", "path": "/KEY", "status": "dead", "error": "KEY"}]}}`, l.first.local.State().Nodes.Get("n1").Session))
 
 	seen := make(map[string]bool) // by operators
 	for _, at := range httpapi.Endpoints() {

@@ -43,7 +43,7 @@ type Recovered struct {
 
 // Recover makes one member the only member of its cluster, for when the majority is permanently lost. The member must not
 // be running. Log entries that no majority had confirmed become committed, so the other members of the old cluster must
-// never run again. The state starts a new generation in the same step.
+// never run again. The state of each service starts a new generation in the same step.
 func Recover(config RecoverConfig) (done Recovered, err error) {
 	if !peers.HasIdentity(config.DataDir) || !consensus.HasDatabase(config.DataDir) {
 		return done, fmt.Errorf("cannot recover: %s is not the data directory of a member that has joined a cluster", config.DataDir)
@@ -91,8 +91,11 @@ func recoverAlone(config RecoverConfig, identity *peers.Identity, done *Recovere
 	if err := consensus.Recover(identity.ID(), config.DataDir, machine, config.Logger); err != nil {
 		return errors.Join(err, machine.broken)
 	}
-	before, after := machine.state.Load(), machine.recovered
-	done.Cluster, done.From, done.To, done.Waiting = after.Cluster, before.Version(), after.Version(), after.Slots.Recovering()
+	before, after := machine.first.State(), machine.recovered.First()
+	done.Cluster, done.From, done.To = after.Cluster, before.Version(), after.Version()
+	for _, service := range machine.recovered.All() {
+		done.Waiting += service.Slots.Recovering()
+	}
 	note, err := json.MarshalIndent(done, "", "\t")
 	if err != nil {
 		return err
@@ -107,18 +110,18 @@ func recoverAlone(config RecoverConfig, identity *peers.Identity, done *Recovere
 type recoveryMachine struct {
 	*stateMachine
 	start     fsm.GenerationStart
-	recovered *fsm.State // what Snapshot returned
+	recovered *fsm.Cluster // what Snapshot returned
 }
 
 // Snapshot implements consensus.StateMachine.
 func (m *recoveryMachine) Snapshot() func(io.Writer) error {
-	state := m.state.Load()
+	cluster := m.cluster.Load()
 	switch {
 	case m.broken != nil:
 		return m.stateMachine.Snapshot()
-	case state.Cluster == "":
+	case cluster.First().Cluster == "":
 		return func(io.Writer) error { return errors.New("the log was written before the cluster was founded") }
 	}
-	m.recovered = state.WithNewGeneration(state, m.start)
+	m.recovered = cluster.WithNewGeneration(m.start)
 	return m.recovered.Encode
 }

@@ -24,13 +24,13 @@ func TestRecover(t *testing.T) {
 	}
 	wait.For(t, "all to have both nodes", func() bool {
 		for _, member := range c.members {
-			if len(member.local.State().Slots.Held()) != 2 {
+			if len(member.first.local.State().Slots.Held()) != 2 {
 				return false
 			}
 		}
 		return true
 	})
-	before := c.leading().local.State()
+	before := c.leading().first.local.State()
 	config := RecoverConfig{DataDir: filepath.Join(c.dir, "c1"), Name: "c1", Actor: "ann", Logger: slog.New(slog.DiscardHandler)}
 	if _, err := Recover(config); !errors.Is(err, durable.ErrLocked) {
 		t.Errorf("while the member runs: %v", err)
@@ -60,8 +60,8 @@ func TestRecover(t *testing.T) {
 		t.Errorf("%s, %v", note, err)
 	}
 	alone := c.start(0)
-	wait.For(t, "the recovered member to lead", alone.local.IsLeader)
-	state := alone.local.State()
+	wait.For(t, "the recovered member to lead", alone.first.local.IsLeader)
+	state := alone.first.local.State()
 	change, problem := state.History().Change(before.History().NewestChange() + 1)
 	if problem != nil || change.Kind != "recover" || !change.Lossy || state.Generation != 2 || len(state.Slots.Held()) != 2 {
 		t.Fatalf("history says %+v, %v", change, problem)
@@ -88,7 +88,7 @@ func TestRecover(t *testing.T) {
 			t.Errorf("member %d of the old cluster is still running", i)
 		}
 	}
-	if alone.Err() != nil || !alone.local.IsLeader() {
+	if alone.Err() != nil || !alone.first.local.IsLeader() {
 		t.Errorf("the recovered member: %v", alone.Err())
 	}
 }

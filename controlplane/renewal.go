@@ -73,7 +73,7 @@ func (r *renewer) admit(ctx context.Context) transport.Admit {
 			since = r.lastRan // the whole cluster may have been off
 		}
 		switch {
-		case isRenewable(owner, expires.After(since), r.local.State(), r.members.Members()):
+		case isRenewable(owner, expires.After(since), r.local.Cluster(), r.members.Members()):
 			return nil
 		case !known:
 			return errBehind
@@ -84,20 +84,23 @@ func (r *renewer) admit(ctx context.Context) transport.Admit {
 
 // isRenewable reports whether the owner of a certificate is in the cluster. The cluster does not record proxies. So a proxy belongs to the
 // machine whose node or member has its name, and without one it must have a recent certificate.
-func isRenewable(owner transport.Identity, recent bool, state *fsm.State, members []api.Member) bool {
+func isRenewable(owner transport.Identity, recent bool, cluster *fsm.Cluster, members []api.Member) bool {
 	isMember := slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == owner.Name }) ||
-		slices.ContainsFunc(state.RequestedMembers, func(m fsm.RequestedMember) bool { return m.Name == owner.Name })
-	isNode := state.Nodes.Get(api.NodeID(owner.Name)) != nil
+		slices.ContainsFunc(cluster.First().RequestedMembers, func(m fsm.RequestedMember) bool { return m.Name == owner.Name })
+	inAny := func(holds func(*fsm.State) bool) bool { return slices.ContainsFunc(cluster.All(), holds) }
+	hasNode := func(id string) bool {
+		return inAny(func(s *fsm.State) bool { return owner.HoldsFor(s.Settings) && s.Nodes.Get(api.NodeID(id)) != nil })
+	}
 	switch owner.Role {
 	case transport.RoleMember:
 		return isMember
 	case transport.RoleNode:
-		return isNode
+		return hasNode(owner.Name)
 	case transport.RoleProxy:
-		return isMember || isNode || recent && !state.Nodes.WasRemoved(api.NodeID(owner.Name))
+		return isMember || hasNode(owner.Name) || recent && !inAny(func(s *fsm.State) bool { return s.Nodes.WasRemoved(api.NodeID(owner.Name)) })
 	case transport.RoleOperator:
 		machine, isRoot := strings.CutPrefix(owner.Name, "root@")
-		return isRoot && state.Nodes.Get(api.NodeID(machine)) != nil
+		return isRoot && hasNode(machine)
 	}
 	return false
 }

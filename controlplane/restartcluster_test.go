@@ -29,12 +29,12 @@ func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
 		found, err := os.ReadDir(filepath.Join(c.members[0].config.DataDir, "snapshots"))
 		return err == nil && len(found) > 0
 	})
-	earlier := c.members[0].local.State().Cluster
+	earlier := c.members[0].first.local.State().Cluster
 	c.stop(0)
 	if status, body := c.sendSnapshot(c.leading(), "?force=other-cluster", c.foreignSnapshot()); status != http.StatusOK {
 		t.Fatalf("%d %s", status, body)
 	}
-	restored := c.leading().local.State().Cluster
+	restored := c.leading().first.local.State().Cluster
 	c.stop(1)
 	c.stop(2)
 
@@ -46,12 +46,12 @@ func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
 		}
 	}
 	c.start(0)
-	wait.For(t, "the state of the Raft snapshot", func() bool { return c.members[0].local.State().Cluster == earlier })
+	wait.For(t, "the state of the Raft snapshot", func() bool { return c.members[0].first.local.State().Cluster == earlier })
 	f("/livez", 200)
 	f("/readyz", 503)
 	f("/v1/ring", 503)
 	f("/v1/ring?consistency=stale", 200)
-	if named := c.members[0].local.directory.Message().Self.Cluster; named != "" {
+	if named := c.members[0].first.local.directory.Message().Self.Cluster; named != "" {
 		t.Errorf("it tells other members that it belongs to %s", named)
 	}
 
@@ -76,7 +76,7 @@ func (c *cluster) foreignSnapshot() []byte {
 	config.Name, config.DataDir, config.Join, config.Expect = "x1", c.t.TempDir(), nil, 1
 	other := c.openWith(config)
 	defer func() { _ = other.Close(c.t.Context()) }()
-	wait.For(c.t, "the other cluster", other.local.IsLeader)
+	wait.For(c.t, "the other cluster", other.first.local.IsLeader)
 	_, snapshot := roundTrip(c.t, other, "GET", "/v1/snapshot", nil)
 	return snapshot
 }

@@ -26,7 +26,7 @@ func newRoomsCluster(t *testing.T) roomsCluster {
 		config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = api.StateHooks, 1, api.SlotBitsMin
 	})
 	l.registerTogether(roomsNode("n1", 1), roomsNode("n2", 2))
-	wait.For(t, "slots on both nodes", func() bool { return len(l.local.State().Slots.Held()) == 2 })
+	wait.For(t, "slots on both nodes", func() bool { return len(l.first.local.State().Slots.Held()) == 2 })
 	return roomsCluster{l}
 }
 
@@ -39,7 +39,7 @@ func (c roomsCluster) post(path, want string) {
 
 func (c roomsCluster) expectDrain(id api.NodeID, isDraining, isForRestart bool) {
 	c.t.Helper()
-	state := c.local.State()
+	state := c.first.local.State()
 	if draining, forRestart := state.Nodes.Get(id).Draining, planner.DrainsForRestart(state, id); draining != isDraining || forRestart != isForRestart {
 		c.t.Fatalf("%s: draining %v, for a restart %v", id, draining, forRestart)
 	}
@@ -47,7 +47,7 @@ func (c roomsCluster) expectDrain(id api.NodeID, isDraining, isForRestart bool) 
 
 // endLeases lets the leases of all drains run out, and returns when the leader has acted on that.
 func (c roomsCluster) endLeases() {
-	leases := &c.local.leading.Load().drains
+	leases := &c.first.local.leading.Load().drains
 	expire := func() bool {
 		leases.mu.Lock()
 		defer leases.mu.Unlock()
@@ -60,7 +60,7 @@ func (c roomsCluster) endLeases() {
 	wait.For(c.t, "the end of the lease", func() bool {
 		leases.mu.Lock()
 		defer leases.mu.Unlock()
-		return !c.local.State().Nodes.Get("n1").Draining || !leases.byNode["n1"].end.IsZero()
+		return !c.first.local.State().Nodes.Get("n1").Draining || !leases.byNode["n1"].end.IsZero()
 	})
 }
 
@@ -75,7 +75,7 @@ func TestLeaderEndsDrainOfAbandonedRestart(t *testing.T) {
 	c.endLeases()
 	c.expectDrain("n1", false, false)
 	wait.For(t, "no more moves", func() bool {
-		history := c.local.State().History()
+		history := c.first.local.State().History()
 		return len(history.Pending())+len(history.RunningChanges()) == 0
 	})
 }

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,34 +69,52 @@ func (h *rosterHolder) wakeLocked() {
 	h.changed = make(chan struct{})
 }
 
-// knownProxies is what a new leader starts with, from the last roster that it has received, even before its own start.
+// knownProxies is what a new leader starts with, from the last roster that it has received, even before its own start. The first service
+// keeps the marks of proxies that are cut off, until the others have had the time to find their own.
 func (l *leader) knownProxies() []api.RosterEntry {
-	if known := l.roster.Roster(); known != nil {
+	known := l.roster.Roster()
+	if known == nil {
+		return newRosterFile(l.config.DataDir, l.logger).load()
+	}
+	if !l.local.State().Settings.Added {
 		return known.Proxies
 	}
-	return newRosterFile(l.config.DataDir, l.logger).load()
+	unmarked := slices.Clone(known.Proxies)
+	for i := range unmarked {
+		unmarked[i].CutOff = ""
+	}
+	return unmarked
 }
 
-// publishRoster updates the roster if proxies came, went or moved, or an upgrade went on. A leader that has never received one
-// first waits until every proxy has had time to send a beat, so that no member drops a proxy that is alive.
-func (l *leader) publishRoster(now time.Time) {
-	known := l.roster.Roster()
-	if known == nil && l.trackers.leadingFor(now) < liveness.RosterRipeAfter {
+// followProxies notices that proxies came, went or moved. A leader that has never received a roster first waits until every proxy has had
+// time to send a beat, so that no member drops a proxy that is alive.
+func (l *leader) followProxies(now time.Time) {
+	if l.roster.Roster() == nil && l.trackers.leadingFor(now) < liveness.RosterRipeAfter {
 		return
 	}
-	next := api.Roster{Mark: api.RosterVersion{Term: l.term, Number: 1}, Upgrade: l.builds.forSuccessor(now)}
-	changed := known == nil || known.Mark.Term != l.term || !known.Upgrade.Equal(next.Upgrade)
+	var changed bool
 	l.trackers.use(func(_ *liveness.Tracker, proxies *liveness.Fleet) {
-		if changed = proxies.RosterChanged(now) || changed; changed {
-			next.Proxies = proxies.Roster(now)
+		if changed = proxies.RosterChanged(now) || l.proxies == nil; changed {
+			l.proxies = proxies.Roster(now)
 		}
 	})
-	if !changed || next.Proxies == nil {
-		return
+	if state := l.local.State(); !state.Settings.Added {
+		l.publishRoster(l.foreignCuts.takeChange() || changed, now)
+	} else if changed {
+		l.foreignCuts.set(state, l.proxies)
 	}
-	if known != nil && known.Mark.Term == l.term {
+}
+
+// publishRoster updates the roster if the proxies have changed, or an upgrade went on.
+func (l *leader) publishRoster(changed bool, now time.Time) {
+	known := l.roster.Roster()
+	next := api.Roster{Mark: api.RosterVersion{Term: l.term, Number: 1}, Upgrade: l.builds.forSuccessor(now)}
+	if isOwn := known != nil && known.Mark.Term == l.term; isOwn && !changed && known.Upgrade.Equal(next.Upgrade) {
+		return
+	} else if isOwn {
 		next.Mark.Number = known.Mark.Number + 1
 	}
+	next.Proxies = l.foreignCuts.addTo(l.proxies)
 	l.roster.UpdateRoster(next)
 	if known != nil {
 		l.logRoster(known.Proxies, next.Proxies)

@@ -24,7 +24,7 @@ func (c *cluster) beatProxies(count int) (stop func()) {
 		for {
 			if leader := c.leader(); leader != nil {
 				for i := range count {
-					_ = leader.beats.ProxyBeat(api.ProxyID(fmt.Sprintf("p%d", i+1)), proxyBeat(i, false), time.Now())
+					_ = leader.first.beats.ProxyBeat(api.ProxyID(fmt.Sprintf("p%d", i+1)), proxyBeat(i, false), time.Now())
 				}
 			}
 			select {
@@ -47,7 +47,7 @@ func proxyBeat(i int, leaving bool) api.ProxyBeat {
 // statuses describes a member's roster.
 func statuses(member *Member) string {
 	text := ""
-	if roster := member.roster.Roster(); roster != nil {
+	if roster := member.first.roster.Roster(); roster != nil {
 		for _, item := range roster.Proxies {
 			text += string(item.ID) + "=" + item.Status + " "
 		}
@@ -71,28 +71,28 @@ func TestRosterOnEveryMember(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t)
-	index := c.leading().local.State().Index
+	index := c.leading().first.local.State().Index
 	stop := c.beatProxies(2)
 	c.awaitRoster("p1=up p2=up ")
 	wait.For(t, "p3 to be up on every member", func() bool {
-		_ = c.leading().beats.ProxyBeat("p3", proxyBeat(2, false), time.Now()) // fails if leadership changes at the same time
+		_ = c.leading().first.beats.ProxyBeat("p3", proxyBeat(2, false), time.Now()) // fails if leadership changes at the same time
 		return c.hasRoster("p1=up p2=up p3=up ")
 	})
 	c.awaitRoster("p1=up p2=up p3=down ")
-	if now := c.leading().local.State().Index; now != index {
+	if now := c.leading().first.local.State().Index; now != index {
 		t.Errorf("the log grew from %d to %d, but beats and rosters must not be written to it", index, now)
 	}
 
 	follower := c.follower()
-	before := follower.roster.Roster().Mark
+	before := follower.first.roster.Roster().Mark
 	wait.For(t, "the new leader's roster", func() bool {
-		_ = c.leading().members.Transfer(string(follower.local.ID())) // fails if leadership changes at the same time
-		return follower.local.IsLeader() && follower.roster.Roster().Mark.Term > before.Term
+		_ = c.leading().first.members.Transfer(string(follower.first.local.ID())) // fails if leadership changes at the same time
+		return follower.first.local.IsLeader() && follower.first.roster.Roster().Mark.Term > before.Term
 	})
 	for deadline := time.Now().Add(2 * api.ProxyDownAfter); time.Now().Before(deadline); <-time.After(5 * time.Millisecond) {
 		for _, member := range c.members {
-			if got := len(member.roster.Roster().Proxies); got != 3 {
-				t.Fatalf("after a change of leader %s lists %d proxies: %s", member.local.ID(), got, statuses(member))
+			if got := len(member.first.roster.Roster().Proxies); got != 3 {
+				t.Fatalf("after a change of leader %s lists %d proxies: %s", member.first.local.ID(), got, statuses(member))
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func TestRosterOnEveryMember(t *testing.T) {
 		}
 		c.stop(i)
 	}
-	wait.For(t, "the leader's tasks to end", func() bool { return follower.local.leading.Load() == nil })
+	wait.For(t, "the leader's tasks to end", func() bool { return follower.first.local.leading.Load() == nil })
 	frozen := statuses(follower)
 	<-time.After(2 * api.ProxyDownAfter)
 	if got := statuses(follower); got != frozen {
@@ -134,7 +134,7 @@ func TestSilentProxyOutlastsTheMembers(t *testing.T) {
 
 func (c *cluster) follower() *Member {
 	for _, member := range c.members {
-		if member != nil && !member.local.IsLeader() {
+		if member != nil && !member.first.local.IsLeader() {
 			return member
 		}
 	}
@@ -168,7 +168,7 @@ func TestNameservers(t *testing.T) {
 func TestRosterEndpoint(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, nil)
-	if problem := l.beats.ProxyBeat("p1", proxyBeat(0, false), time.Now()); problem != nil {
+	if problem := l.first.beats.ProxyBeat("p1", proxyBeat(0, false), time.Now()); problem != nil {
 		t.Fatal(problem)
 	}
 	var roster api.Roster

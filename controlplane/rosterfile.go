@@ -11,12 +11,13 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/durable"
 )
 
 const rosterName = "proxies.json"
 
-// rosterFile lists the proxies in a member's data directory, in mode none. A proxy that is cut off goes on serving while all members
+// rosterFile lists the proxies in a member's data directory, if a service has mode none. A proxy that is cut off goes on serving while all members
 // restart, so drains must still know of it afterwards.
 type rosterFile struct {
 	path   string
@@ -63,11 +64,11 @@ func (f *rosterFile) save(roster []api.RosterEntry) {
 func (f *rosterFile) keep(ctx context.Context, holder *rosterHolder, local *localReplica) {
 	for {
 		changed, applied := holder.RosterChanged(), local.Changed()
-		mode := local.State().Settings.State
-		if roster := holder.Roster(); roster != nil && mode == api.StateNone {
+		needsFile := slices.ContainsFunc(local.Cluster().All(), func(s *fsm.State) bool { return s.Settings.State == api.StateNone })
+		if roster := holder.Roster(); roster != nil && needsFile {
 			f.save(roster.Proxies)
 		}
-		if mode != "" { // a member that starts can get a roster before its state
+		if needsFile && holder.Roster() != nil { // until then, the state may get a service that needs it
 			applied = nil
 		}
 		select {

@@ -64,7 +64,7 @@ func TestClusterWithCertificates(t *testing.T) {
 		}
 	}
 	wait.For(t, "n2 to be down and n1 to be up", func() bool { // a slow probe of n1 may fail
-		state := c.members[0].local.State()
+		state := c.members[0].first.local.State()
 		n1, n2 := state.Nodes.Get("n1"), state.Nodes.Get("n2")
 		return n1 != nil && n2 != nil && n1.Status == api.NodeUp && n2.Status == api.NodeDown
 	})

@@ -38,13 +38,13 @@ func firstNonEmpty(texts ...string) string {
 }
 
 // describe fills in the part of selfInfo that changes while the member runs.
-func (r *localReplica) describe(self *api.PeerInfo) {
+func (r *localRaft) describe(self *api.PeerInfo) {
 	replica := r.raft.Load()
 	if replica == nil {
 		return
 	}
 	known := r.KnowsCluster() // before State, which may change
-	state, committed := r.State(), replica.Committed()
+	state, committed := r.Cluster().First(), replica.Committed()
 	self.HasState, self.Applied = r.joined.Load(), state.Index
 	self.Generation = state.Generation
 	self.Disk = replica.Disk().Report(time.Now())

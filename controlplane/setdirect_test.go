@@ -22,7 +22,7 @@ func TestSetDirectOverHTTP(t *testing.T) {
 		if err := json.Unmarshal(text, &changed); err != nil || response.StatusCode != status || strings.Contains(changed.Note, "public address") != note {
 			t.Errorf("%s: %d %s", body, response.StatusCode, text)
 		}
-		if got := l.local.State().Settings.Direct; got != direct {
+		if got := l.first.local.State().Settings.Direct; got != direct {
 			t.Errorf("%s: the setting is %d, want %d", body, got, direct)
 		}
 	}
@@ -30,7 +30,7 @@ func TestSetDirectOverHTTP(t *testing.T) {
 	f(`{"direct":1000}`, http.StatusBadRequest, 8<<20, false)
 	f(`{"direct":0}`, http.StatusOK, 0, false)
 	registration := api.Registration{ID: "n1", Address: "127.0.0.1:1", PublicAddress: "n1.example:443", Lease: api.LeaseNone}
-	if _, err := l.proposer.Propose(t.Context(), fsm.By("test"), ringstate.Register{Registration: registration}); err != nil {
+	if _, err := l.first.proposer.Propose(t.Context(), fsm.By("test"), ringstate.Register{Registration: registration}); err != nil {
 		t.Fatal(err)
 	}
 	f(`{"direct":65536,"no_key":"any"}`, http.StatusOK, 1<<16, false)

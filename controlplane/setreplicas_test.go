@@ -19,26 +19,26 @@ func TestReplicasChangeOverHTTP(t *testing.T) {
 	})
 	l.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
 	wait.For(t, "slots on all nodes", func() bool {
-		return len(l.local.State().History().Pending()) == 0 && len(l.local.State().Slots.Held()) == 3
+		return len(l.first.local.State().History().Pending()) == 0 && len(l.first.local.State().Slots.Held()) == 3
 	})
 	f := func(method, path, body, key string, replicas int) (changed api.ChangeResponse) {
 		t.Helper()
 		response, first := l.send(method, path, body, "Idempotency-Key: "+key)
-		if err := json.Unmarshal(first, &changed); err != nil || response.StatusCode != http.StatusOK || changed.Change != l.local.State().History().NewestChange() {
+		if err := json.Unmarshal(first, &changed); err != nil || response.StatusCode != http.StatusOK || changed.Change != l.first.local.State().History().NewestChange() {
 			t.Fatalf("%s %s: %d %s", method, path, response.StatusCode, first)
 		}
 		again, repeated := l.send(method, path, body, "Idempotency-Key: "+key)
 		if again.Header.Get(api.HeaderReplayed) != "true" || string(repeated) != string(first) {
 			t.Errorf("%s %s, repeated: %d %s, first %s", method, path, again.StatusCode, repeated, first)
 		}
-		if got := l.local.State().Settings.Replicas; got != replicas {
+		if got := l.first.local.State().Settings.Replicas; got != replicas {
 			t.Errorf("%s %s: %d replicas, want %d", method, path, got, replicas)
 		}
 		return changed
 	}
 	raised := f("PATCH", "/v1/cluster", `{"replicas":3}`, "raise", 3)
 	f("POST", fmt.Sprintf("/v1/ring/changes/%d/cancel", raised.Change), "", "cancel", 2)
-	if change, problem := l.local.State().History().Change(raised.Change); problem != nil || change.Status != api.ChangeCancelled {
+	if change, problem := l.first.local.State().History().Change(raised.Change); problem != nil || change.Status != api.ChangeCancelled {
 		t.Errorf("the cancelled change is %+v, %v", change, problem)
 	}
 	response, body := l.send("PATCH", "/v1/cluster", `{"replicas":3,"min_in_sync":2}`)

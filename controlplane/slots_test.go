@@ -140,7 +140,7 @@ func TestDrainOverHTTP(t *testing.T) {
 	defer stop()
 	wait.For(t, "every slot to have its nodes", func() bool {
 		held, all := nodes.heldBy("n1")
-		return all == 256 && held > 0 && leader.local.State().Slots.InSync()[leader.local.State().Nodes.Get("n1").Index] == held
+		return all == 256 && held > 0 && leader.first.local.State().Slots.InSync()[leader.first.local.State().Nodes.Get("n1").Index] == held
 	})
 
 	changed, err := control.Drain(ctx, "n1")

@@ -13,13 +13,13 @@ import (
 	"github.com/stead-io/stead/internal/control/fsm"
 )
 
-// Restore replaces the state of the whole cluster with a snapshot's, in a new generation. This takes one entry in the log:
+// Restore replaces the state of the service with a snapshot's, in a new generation. This takes one entry in the log:
 // earlier entries no longer have an effect, later ones build on the restored state.
 func (p *proposer) Restore(ctx context.Context, actor string, from *fsm.State, force bool) (api.ChangeResponse, error) {
 	if err := p.local.Linearize(ctx); err != nil {
 		return api.ChangeResponse{}, err
 	}
-	if problem := p.local.State().CheckRestore(from, force); problem != nil { // checked first, because the entry is large
+	if problem := p.local.Cluster().CheckRestore(p.local.State(), from, force); problem != nil { // checked first, because the entry is large
 		return api.ChangeResponse{}, problem
 	}
 	command, err := fsm.NewRestore(from, force)
@@ -37,15 +37,23 @@ func (p *proposer) Restore(ctx context.Context, actor string, from *fsm.State, f
 // ReadSnapshot reads a whole snapshot, verifies it, and returns what it holds.
 func ReadSnapshot(source io.Reader) (api.SnapshotInfo, error) {
 	read := &snapshotReader{source: source, digest: sha256.New()}
-	state, err := fsm.DecodeState(read)
+	cluster, err := fsm.DecodeCluster(read)
 	if err != nil {
 		return api.SnapshotInfo{}, err
 	}
+	facts := describeSnapshot(cluster.First())
+	facts.Bytes, facts.Digest = read.bytes, hex.EncodeToString(read.digest.Sum(nil))
+	for _, service := range cluster.Added() {
+		facts.Added = append(facts.Added, describeSnapshot(service))
+	}
+	return facts, nil
+}
+
+func describeSnapshot(state *fsm.State) api.SnapshotInfo {
 	facts := api.SnapshotInfo{
-		Cluster: state.Cluster, Version: state.Version(), Index: state.Index, Level: state.Level,
+		Cluster: state.Cluster, Version: state.Version(), Index: state.Index, Level: state.Level, Routes: state.Routes,
 		Time: state.Time(), Settings: state.Settings, Nodes: len(state.Nodes.List()), Slots: state.Slots.Count(),
 		Recovering: state.Slots.Recovering(), Change: state.History().NewestChange(),
-		Bytes: read.bytes, Digest: hex.EncodeToString(read.digest.Sum(nil)),
 	}
 	facts.Settings.HashKey = ""
 	facts.Changes = state.Past().ChangeCount()
@@ -54,7 +62,7 @@ func ReadSnapshot(source io.Reader) (api.SnapshotInfo, error) {
 			facts.Unassigned++
 		}
 	}
-	return facts, nil
+	return facts
 }
 
 // snapshotReader counts the bytes of a snapshot, and hashes those after its first line, which holds the digest.

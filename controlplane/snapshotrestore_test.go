@@ -42,7 +42,7 @@ func (c *cluster) sendSnapshot(member *Member, query string, snapshot []byte) (s
 // knowLeader reports whether every member can forward requests to the leader.
 func knowLeader(c *cluster) bool {
 	for _, member := range c.members {
-		if _, known := member.local.LeaderURL(); !known && !member.local.IsLeader() {
+		if _, known := member.first.local.LeaderURL(); !known && !member.first.local.IsLeader() {
 			return false
 		}
 	}
@@ -76,7 +76,7 @@ func TestRestore(t *testing.T) {
 		c.send("POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 9000+i), nil)
 	}
 	wait.For(t, "all to know the leader", func() bool { return knowLeader(c) })
-	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().Slots.Held()) == 3 })
+	wait.For(t, "the ring", func() bool { return len(c.leading().first.local.State().Slots.Held()) == 3 })
 	response, snapshot := roundTrip(t, c.members[1], "GET", "/v1/snapshot", nil)
 	if response.StatusCode != http.StatusOK || response.Header.Get(api.HeaderGeneration) != "1" || response.Header.Get(api.HeaderVersion) == "" {
 		t.Fatalf("%d %v", response.StatusCode, response.Header)
@@ -89,8 +89,8 @@ func TestRestore(t *testing.T) {
 		t.Errorf("digest is %s", facts.Digest)
 	}
 	c.sendTo(c.member(0), "DELETE", "/v1/nodes/n2?force=lossy", nil, nil)
-	wait.For(t, "the removal of n2", func() bool { return len(c.leading().local.State().Slots.Held()) == 2 })
-	before := c.leading().local.State()
+	wait.For(t, "the removal of n2", func() bool { return len(c.leading().first.local.State().Slots.Held()) == 2 })
+	before := c.leading().first.local.State()
 	for i, member := range c.members { // one is the leader, the others forward the request
 		var changed api.ChangeResponse
 		status, body := c.sendSnapshot(member, "", snapshot)
@@ -103,12 +103,12 @@ func TestRestore(t *testing.T) {
 	}
 	for _, member := range c.members {
 		wait.For(t, "the restored state", func() bool {
-			state := member.local.State()
+			state := member.first.local.State()
 			return state.Generation >= 4 && state.Nodes.Get("n2") != nil && len(state.Slots.Held()) == 3
 		})
 	}
 	c.send("POST", "/v1/nodes", registration("n9", 9009), nil)
-	wait.For(t, "the next log entry", func() bool { return c.members[2].local.State().Nodes.Get("n9") != nil })
+	wait.For(t, "the next log entry", func() bool { return c.members[2].first.local.State().Nodes.Get("n9") != nil })
 }
 
 // TestRestoreWithoutAMajority: a leader without a majority does not restore a snapshot. When the other members are back, all
@@ -119,11 +119,11 @@ func TestRestoreWithoutAMajority(t *testing.T) {
 	c := newCluster(t)
 	c.send("POST", "/v1/nodes", registration("n1", 9001), nil)
 	leading := c.leading()
-	command, err := fsm.NewRestore(leading.local.State(), false)
+	command, err := fsm.NewRestore(leading.first.local.State(), false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := leading.local.State().Generation
+	before := leading.first.local.State().Generation
 	alone := slices.Index(c.members[:], leading)
 	others := slices.DeleteFunc([]int{0, 1, 2}, func(i int) bool { return i == alone })
 	var stopped sync.WaitGroup
@@ -131,10 +131,10 @@ func TestRestoreWithoutAMajority(t *testing.T) {
 		stopped.Go(func() { c.stop(i) })
 	}
 	stopped.Wait()
-	if _, err := leading.proposer.Propose(t.Context(), fsm.By("ann"), command); err == nil {
+	if _, err := leading.first.proposer.Propose(t.Context(), fsm.By("ann"), command); err == nil {
 		t.Fatal("restored without a majority")
 	}
-	if now := leading.local.State().Generation; now != before {
+	if now := leading.first.local.State().Generation; now != before {
 		t.Fatalf("the generation changed from %d to %d without a majority", before, now)
 	}
 	c.stop(alone)
@@ -143,9 +143,9 @@ func TestRestoreWithoutAMajority(t *testing.T) {
 	}
 	c.send("POST", "/v1/nodes", registration("n2", 9002), nil)
 	wait.For(t, "the same state on all members", func() bool {
-		first := c.members[0].local.State()
+		first := c.members[0].first.local.State()
 		return first.Nodes.Get("n2") != nil && !slices.ContainsFunc(c.members[:], func(member *Member) bool {
-			state := member.local.State()
+			state := member.first.local.State()
 			return state.Version() != first.Version() || state.History().NewestChange() != first.History().NewestChange()
 		})
 	})
@@ -157,7 +157,7 @@ func TestRestoreRefuses(t *testing.T) {
 	c := newCluster(t)
 	wait.For(t, "all to know the leader", func() bool { return knowLeader(c) })
 	c.send("POST", "/v1/nodes", registration("n1", 9001), nil)
-	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().Slots.Held()) == 1 })
+	wait.For(t, "the ring", func() bool { return len(c.leading().first.local.State().Slots.Held()) == 1 })
 	_, snapshot := roundTrip(t, c.leading(), "GET", "/v1/snapshot", nil)
 	foreign := func() []byte {
 		config := c.config(0)
@@ -167,14 +167,14 @@ func TestRestoreRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer other.Close(t.Context())
-		wait.For(t, "the other cluster", other.local.IsLeader)
+		wait.For(t, "the other cluster", other.first.local.IsLeader)
 		_, data := roundTrip(t, other, "GET", "/v1/snapshot", nil)
 		if status, body := c.sendSnapshot(other, "", snapshot); status != http.StatusOK {
 			t.Errorf("a new cluster refused the snapshot of another one: %d %s", status, body)
 		}
 		return data
 	}()
-	before := c.leading().local.State().Version()
+	before := c.leading().first.local.State().Version()
 	f := func(query string, body []byte, want api.Code) {
 		t.Helper()
 		for _, member := range c.members {
@@ -195,15 +195,15 @@ func TestRestoreRefuses(t *testing.T) {
 	f("?force=yes", snapshot, api.CodeInvalid)
 	f("?force=other-cluster&force=", snapshot, api.CodeInvalid)
 	for _, member := range c.members {
-		if status := announce(t, member, "PUT", "/v1/snapshot", 256<<20+1); status != http.StatusRequestEntityTooLarge {
+		if status := announce(t, member, "PUT", "/v1/snapshot", api.ServicesMax*256<<20+1); status != http.StatusRequestEntityTooLarge {
 			t.Errorf("a Content-Length over the limit: %d", status)
 		}
 	}
-	if now := c.leading().local.State().Version(); now != before {
+	if now := c.leading().first.local.State().Version(); now != before {
 		t.Errorf("the ring changed from %s to %s", before, now)
 	}
 	status, body := c.sendSnapshot(c.leading(), "?force=other-cluster", foreign)
-	if status != http.StatusOK || c.leading().local.State().Generation != 2 {
+	if status != http.StatusOK || c.leading().first.local.State().Generation != 2 {
 		t.Errorf("with force: %d %s", status, body)
 	}
 }
@@ -222,7 +222,7 @@ func TestReportsOverTheAPI(t *testing.T) {
 	if err != nil || registered.Report {
 		t.Fatalf("%+v, %v", registered, err)
 	}
-	wait.For(t, "the ring", func() bool { return len(c.leading().local.State().Slots.Held()) == 1 })
+	wait.For(t, "the ring", func() bool { return len(c.leading().first.local.State().Slots.Held()) == 1 })
 	view, err := control.Ring(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -257,7 +257,7 @@ func TestReportsOverTheAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.send("GET", "/v1/cluster", nil, &shown)
-	if state := c.leading().local.State(); shown.Recovering != 0 || state.Ring().InRecovery() || state.Ring().Table().Epochs[7] <= view.Table.Epochs[7] {
+	if state := c.leading().first.local.State(); shown.Recovering != 0 || state.Ring().InRecovery() || state.Ring().Table().Epochs[7] <= view.Table.Epochs[7] {
 		t.Errorf("after the report: %+v", shown)
 	}
 	if status := c.send("POST", "/v1/nodes/n1/report?session=x", nil, nil); status != http.StatusOK {
@@ -278,7 +278,9 @@ func TestScheduledSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer member.Close(context.WithoutCancel(t.Context()))
-	wait.For(t, "the first snapshot", func() bool { return member.local.IsLeader() && !member.snapshots.Snapshots().Saved.IsZero() })
+	wait.For(t, "the first snapshot", func() bool {
+		return member.first.local.IsLeader() && !member.first.snapshots.Snapshots().Saved.IsZero()
+	})
 	foreign := filepath.Join(config.SnapshotDir, "stead-00000000-1-1-20200101T000000Z.snapshot")
 	if err := os.WriteFile(foreign, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -287,11 +289,11 @@ func TestScheduledSnapshots(t *testing.T) {
 	for i := range 4 {
 		call(t, member, "POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 9000+i), nil)
 		now = now.Add(time.Minute)
-		state := member.local.State()
-		if saved, err := member.snapshots.save(state, now); err != nil || !saved {
+		state := member.services.Cluster()
+		if saved, err := member.first.snapshots.save(state, now); err != nil || !saved {
 			t.Fatalf("%v, %v", saved, err)
 		}
-		if saved, err := member.snapshots.save(state, now.Add(time.Second)); err != nil || saved {
+		if saved, err := member.first.snapshots.save(state, now.Add(time.Second)); err != nil || saved {
 			t.Fatalf("saved again though nothing changed: %v", err)
 		}
 	}
@@ -311,16 +313,16 @@ func TestScheduledSnapshots(t *testing.T) {
 	}
 	call(t, member, "POST", "/v1/nodes", registration("n9", 9009), nil)
 	past := now.Add(-25 * time.Hour) // the clock was wrong before, or is wrong now
-	if _, err := member.snapshots.save(member.local.State(), past); err != nil {
+	if _, err := member.first.snapshots.save(member.services.Cluster(), past); err != nil {
 		t.Fatal(err)
 	}
 	if kept, _ := filepath.Glob(filepath.Join(config.SnapshotDir, "*"+past.UTC().Format("T150405Z")+".snapshot")); len(kept) != 1 {
 		t.Errorf("the newest was removed: %v", kept)
 	}
-	member.snapshots.dir = filepath.Join(foreign, "no-directory")
-	restored := member.local.State().WithNewGeneration(member.local.State(), fsm.GenerationStart{Kind: "restore", Time: now})
-	member.snapshots.record(member.snapshots.save(restored, now))
-	if warnings := member.apiControl().Health.Alarms(now); len(warnings) != 1 || member.snapshots.Snapshots().Failures != 1 {
+	member.first.snapshots.dir = filepath.Join(foreign, "no-directory")
+	restored := member.services.Cluster().WithNewGeneration(fsm.GenerationStart{Kind: "restore", Time: now})
+	member.first.snapshots.record(member.first.snapshots.save(restored, now))
+	if warnings := member.first.apiControl().Health.Alarms(now); len(warnings) != 1 || member.first.snapshots.Snapshots().Failures != 1 {
 		t.Errorf("a directory that cannot be written: %v", warnings)
 	}
 }

@@ -31,16 +31,16 @@ type snapshotSaver struct {
 	dir      string
 	interval time.Duration
 	keep     int // number of files
-	state    func() *fsm.State
+	state    func() *fsm.Cluster
 	logger   *slog.Logger
 
-	last *fsm.State // the state that this process saved last
+	last *fsm.State // that of the first service, when this process saved last
 
 	mu     sync.Mutex
 	status api.SnapshotSchedule
 }
 
-func newSnapshotSaver(config Config, state func() *fsm.State, logger *slog.Logger) *snapshotSaver {
+func newSnapshotSaver(config Config, state func() *fsm.Cluster, logger *slog.Logger) *snapshotSaver {
 	return &snapshotSaver{
 		dir: config.SnapshotDir, interval: config.SnapshotEvery, keep: config.SnapshotKeep,
 		state: state, logger: logger, status: api.SnapshotSchedule{On: config.SnapshotDir != ""},
@@ -58,10 +58,10 @@ func (s *snapshotSaver) Snapshots() api.SnapshotSchedule {
 func (s *snapshotSaver) run(ctx context.Context) {
 	for {
 		wait := s.interval
-		if state := s.state(); state.Cluster == "" {
+		if cluster := s.state(); cluster.First().Cluster == "" {
 			wait = min(wait, unfoundedInterval)
 		} else {
-			s.record(s.save(state, time.Now()))
+			s.record(s.save(cluster, time.Now()))
 		}
 		timer := time.NewTimer(wait)
 		select {
@@ -91,7 +91,8 @@ func (s *snapshotSaver) record(saved bool, err error) {
 
 // save writes the state to a new file, unless it has not changed since the last one. After a crash the file is either
 // complete or missing.
-func (s *snapshotSaver) save(state *fsm.State, now time.Time) (saved bool, err error) {
+func (s *snapshotSaver) save(cluster *fsm.Cluster, now time.Time) (saved bool, err error) {
+	state := cluster.First() // its index rises with each change of any service
 	if s.last != nil && s.last.Index == state.Index && s.last.Generation == state.Generation {
 		return false, nil
 	}
@@ -99,7 +100,7 @@ func (s *snapshotSaver) save(state *fsm.State, now time.Time) (saved bool, err e
 		return false, fmt.Errorf("cannot create the snapshot directory: %w", err)
 	}
 	var encoded bytes.Buffer
-	if err := state.Encode(&encoded); err != nil {
+	if err := cluster.Encode(&encoded); err != nil {
 		return false, err
 	}
 	name := fmt.Sprintf("stead-%.8s-%d-%d-%s.snapshot", state.Cluster, state.Generation, state.Number, now.UTC().Format("20060102T150405Z"))

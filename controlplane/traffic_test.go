@@ -27,9 +27,9 @@ func TestTraffic(t *testing.T) {
 	const ann, bob = "Authorization: Bearer ann-0123456789abcdef", "Authorization: Bearer bob-0123456789abcdef"
 	l := newLone(t, func(c *Config) { c.Tokens = tokens })
 	l.registerTogether(lasting("n1", 1), lasting("n2", 2))
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == 2 })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.first.local.State().Slots.Held()) == 2 })
 	slot := api.Slot(17)
-	primary := l.local.State().Nodes.At(l.local.State().Slots.At(slot).Primary).Registration.ID
+	primary := l.first.local.State().Nodes.At(l.first.local.State().Slots.At(slot).Primary).Registration.ID
 	response, content := l.send("POST", "/v1/proxies/p1/beat", `{"address":"127.0.0.1:8080","version":{"generation":1,"number":1},"traffic":{"period":"10s","age":"3s",
 		"nodes":[{"node":"n1","requests":100,"errors":10,"latencies":"100:90"},{"node":"unknown","requests":100}],
 		"slots":[{"slot":17,"requests":100},{"slot":65535,"requests":100}],
@@ -81,10 +81,10 @@ func TestUnhealthyNodeIsNotSlow(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, nil)
 	l.registerTogether(lasting("n2", 2), api.Registration{ID: "n1", Address: "127.0.0.1:1"})
-	wait.For(t, "slots on all nodes", func() bool { return len(l.local.State().Slots.Held()) == 2 })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.first.local.State().Slots.Held()) == 2 })
 	wait.For(t, "the node to be down", func() bool {
 		l.send("POST", "/v1/nodes/n1/beat", `{"unhealthy":"the disk hangs"}`)
-		return l.local.State().Nodes.Get("n1").Status == api.NodeDown
+		return l.first.local.State().Nodes.Get("n1").Status == api.NodeDown
 	})
 	l.send("POST", "/v1/nodes/n1/beat", `{}`)
 	_, content := l.send("GET", "/v1/traffic?window=1m", "")

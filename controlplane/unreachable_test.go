@@ -90,7 +90,7 @@ func TestUnreachableLeaderHandsOver(t *testing.T) {
 	wait.For(t, "c1 to lead", func() bool {
 		leader := c.leading()
 		if leader != c.members[0] {
-			_ = leader.members.Transfer("c1") // it may not have caught up yet
+			_ = leader.first.members.Transfer("c1") // it may not have caught up yet
 		}
 		return leader == c.members[0]
 	})

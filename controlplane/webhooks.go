@@ -8,7 +8,7 @@ import (
 )
 
 // startWebhooks starts sending events. The function it returns stops that, and waits until no request is in progress.
-func (s *leadership) startWebhooks(ctx context.Context) (stop func()) {
+func (s *service) startWebhooks(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	s.webhooks.Resume()

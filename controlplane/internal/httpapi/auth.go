@@ -132,7 +132,7 @@ func forwardedCaller(r *http.Request, member transport.Identity) (transport.Iden
 	if err != nil || name == "" {
 		return member, api.NewProblem(api.CodeInvalid, "it is not a role and a name").InField(api.HeaderCaller)
 	}
-	return transport.Identity{Role: role, Name: name}, nil
+	return transport.NewIdentity(role, name), nil
 }
 
 func unauthenticated(detail string) *api.Problem {

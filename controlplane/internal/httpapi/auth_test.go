@@ -166,7 +166,7 @@ func TestEveryRouteMethodAndRole(t *testing.T) {
 		known[at], s.routes[i].at = true, anyMember
 		s.routes[i].handle = func(http.ResponseWriter, *http.Request) error { ran = at; return nil }
 	}
-	handler, wildcards := s.handler(), regexp.MustCompile(`{\w+}`)
+	handler, wildcards := s.ownHandler(), regexp.MustCompile(`{\w+}`)
 	f := func(method, path string, caller transport.Identity) {
 		t.Helper()
 		r, w := httptest.NewRequest(method, wildcards.ReplaceAllString(path, "n1"), nil), httptest.NewRecorder()

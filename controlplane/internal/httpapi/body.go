@@ -21,7 +21,9 @@ const (
 func bodyLimit(path string) int64 {
 	switch path {
 	case snapshotPath:
-		return snapshotMax
+		return snapshotMax * api.ServicesMax
+	case proxyBeatPath:
+		return proxyBeatMax
 	case readingPath:
 		return readingMax
 	case reportPath, slotReportPath:

@@ -21,6 +21,7 @@ type clusterRoutes struct {
 	beats    Beats
 	commands *commandWriter
 	plans    *planRoutes
+	services *serviceRoutes
 	links    Links
 	replace  planner.ReplaceTimes
 }
@@ -38,25 +39,18 @@ func (g *clusterRoutes) showCluster(w http.ResponseWriter, _ *http.Request) erro
 }
 
 func (g *clusterRoutes) cluster() api.Cluster {
-	state := g.replica.State()
+	state, first := g.replica.State(), g.services.server.first
 	cluster := api.Cluster{
 		Cluster: state.Cluster, Settings: state.Settings, Version: state.Version(),
 		Change: state.History().NewestChange(), Level: state.Level, Kinds: state.Nodes.Kinds(),
 		Leader: g.replica.Leader(), Term: g.replica.Term(), Members: g.members.Members(),
 		Time: time.Now().UTC(), APIHosts: state.Tenants().Domains().APIHosts(),
-		LevelHeld: fsm.IsLevelHeld(state), NextLevel: g.beats.NextLevel(),
+		LevelHeld: fsm.IsLevelHeld(first.replica.State()), NextLevel: first.control.Beats.NextLevel(),
+		Nodes: state.Nodes.CountByStatus(), Routes: state.Routes,
 	}
-	for _, node := range state.Nodes.List() {
-		switch node.Status {
-		case api.NodeUp:
-			cluster.Nodes.Up++
-		case api.NodeSuspect:
-			cluster.Nodes.Suspect++
-		case api.NodeDown:
-			cluster.Nodes.Down++
-		}
-		if node.Draining {
-			cluster.Nodes.Draining++
+	if all := g.services.server.services.Cluster().All(); len(all) > 1 {
+		for _, service := range all {
+			cluster.Services = append(cluster.Services, service.Settings.Service)
 		}
 	}
 	for slot := range state.Slots.Count() {
@@ -105,6 +99,9 @@ func (g *clusterRoutes) setCluster(w http.ResponseWriter, r *http.Request) error
 	if problem := decodeStrict(r, &patch); problem != nil {
 		return problem
 	}
+	if patch.Routes != nil {
+		return g.services.setRoutes(w, r, patch)
+	}
 	if patch.Kind != nil {
 		return g.setKind(w, r, patch)
 	}
@@ -113,6 +110,9 @@ func (g *clusterRoutes) setCluster(w http.ResponseWriter, r *http.Request) error
 		return problem
 	}
 	if patch.Keys != nil {
+		if len(patch.Keys) == 0 {
+			return api.NewProblem(api.CodeInvalid, "1 to %d key rules are needed, not 0", api.KeyRulesMax).InField("keys")
+		}
 		patch.Keys = api.StoredKeyRulesAt(g.replica.State().Level, patch.Keys, settings.Keys)
 		if _, problem := api.ParseKeyRules(patch.Keys); problem != nil {
 			return problem

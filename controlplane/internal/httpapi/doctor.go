@@ -90,7 +90,7 @@ type localMember struct {
 	replica  Replica
 	beats    Beats
 	auth     *authenticator
-	registry *prometheus.Registry
+	registry prometheus.Gatherer
 	hosts    *domainRoutes
 	// These functions return what the API would respond with.
 	cluster func() api.Cluster
@@ -222,6 +222,7 @@ var errNotAsked = errors.New("it was not asked")
 // remoteMember implements doctor.Asker for another member.
 type remoteMember struct {
 	base    string
+	prefix  func() string // of the service's paths
 	http    *http.Client
 	auth    *authenticator
 	cluster func() api.Cluster // as this member sees it
@@ -277,7 +278,7 @@ func (m remoteMember) Cluster(ctx context.Context) (cluster api.Cluster, err err
 func (m remoteMember) Metrics(ctx context.Context) ([]byte, error) { return m.get(ctx, "/metrics") }
 
 func (m remoteMember) get(ctx context.Context, path string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.base+path, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.base+m.prefix()+path, nil)
 	if err != nil {
 		return nil, err
 	}

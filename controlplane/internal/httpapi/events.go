@@ -84,7 +84,7 @@ func (g *feedRoutes) streamEvents(w http.ResponseWriter, r *http.Request) error 
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	stream := &eventStream{replica: g.replica, ring: g.ring, logger: g.logger, to: w, at: after, seesKeys: seesKeys(r)}
+	stream := &eventStream{label: g.label, replica: g.replica, ring: g.ring, logger: g.logger, to: w, at: after, seesKeys: seesKeys(r)}
 	stream.run(r.Context())
 	return nil
 }
@@ -113,6 +113,7 @@ func eventsAfter(r *http.Request, state *fsm.State) (api.EventID, *api.Problem) 
 type eventStream struct {
 	replica  Replica
 	ring     *fanout // says when this member is cut off, or is stopping
+	label    func() string
 	logger   *slog.Logger
 	to       http.ResponseWriter
 	at       api.EventID // the last event written
@@ -149,12 +150,14 @@ func (e *eventStream) catchUp(state *fsm.State) bool {
 	var text bytes.Buffer
 	if state.History().EventsGone(e.at) {
 		e.at = api.EventID{Generation: state.Generation}
-		e.append(&text, api.EventReset, api.Event{ID: e.at, Kind: api.EventReset, Cluster: state.Cluster, Oldest: state.History().OldestChange()})
+		e.append(&text, api.EventReset, api.Event{ID: e.at, Kind: api.EventReset, Cluster: state.Cluster, Service: e.label(), Oldest: state.History().OldestChange()})
 	}
 	past := state.Past()
 	for _, change := range state.History().Events(e.at) {
 		e.at = state.History().EventID(change)
-		e.append(&text, api.EventChange, past.Show(change, e.seesKeys))
+		shown := past.Show(change, e.seesKeys)
+		shown.Service = e.label()
+		e.append(&text, api.EventChange, shown)
 	}
 	return text.Len() == 0 || e.write(text.Bytes())
 }

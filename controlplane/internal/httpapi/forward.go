@@ -65,7 +65,7 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
 func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Client, base string, body io.Reader, size int64) error {
 	ctx, stop := f.withLeaderContext(r.Context())
 	defer stop()
-	request, err := http.NewRequestWithContext(ctx, r.Method, base+r.URL.RequestURI(), body)
+	request, err := http.NewRequestWithContext(ctx, r.Method, base+f.prefixFor(r)+r.URL.RequestURI(), body)
 	if err != nil {
 		return err
 	}
@@ -94,6 +94,15 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 	w.Header().Set(api.HeaderForwarded, string(f.replica.ID()))
 	relay(w, response, response.Body)
 	return nil
+}
+
+// prefixFor returns what comes before a request's path at the leader. Below api.ServicesLevel there is only one service, and the leader may
+// know no prefix.
+func (f *forwarder) prefixFor(r *http.Request) string {
+	if state := f.replica.State(); hasChosen(r) && state.Level >= api.ServicesLevel {
+		return api.ServicesPrefix + state.Settings.Service
+	}
+	return ""
 }
 
 // errOtherCluster means that a member of another cluster is now at the leader's address.

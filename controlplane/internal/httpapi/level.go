@@ -10,13 +10,14 @@ import (
 
 // setLevel answers a PATCH /v1/cluster with level. A raise ends a hold.
 func (g *clusterRoutes) setLevel(w http.ResponseWriter, r *http.Request, level int) error {
-	before := g.replica.State()
+	first := g.services.server.first // it has the level of all services
+	before := first.replica.State()
 	if problem := g.checkLevel(level); problem != nil {
 		return problem
 	}
-	result, err := g.commands.propose(w, r, fsm.Level{Level: level})
+	result, err := first.commands.propose(w, r, fsm.Level{Level: level})
 	if err == nil && level > before.Level && fsm.IsLevelHeld(before) {
-		_, err = g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.HoldLevel(g.replica.State(), false))
+		_, err = first.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.HoldLevel(first.replica.State(), false))
 	}
 	if err != nil {
 		return err
@@ -37,11 +38,12 @@ func (g *clusterRoutes) checkLevel(level int) *api.Problem {
 
 // holdLevel answers a PATCH /v1/cluster with hold_level.
 func (g *clusterRoutes) holdLevel(w http.ResponseWriter, r *http.Request, hold bool) error {
-	result, err := g.commands.propose(w, r, fsm.HoldLevel(g.replica.State(), hold))
+	first := g.services.server.first
+	result, err := first.commands.propose(w, r, fsm.HoldLevel(first.replica.State(), hold))
 	if err != nil {
 		return err
 	}
-	state := g.replica.State()
+	state := first.replica.State()
 	note := "the level rises by itself, a day after all processes have reported a build that supports a higher one"
 	if fsm.IsLevelHeld(state) {
 		note = fmt.Sprintf("the cluster stays at level %d until you raise it, or set level=auto", state.Level)

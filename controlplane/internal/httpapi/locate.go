@@ -16,6 +16,7 @@ import (
 // locateRoutes say where a key or a request goes.
 type locateRoutes struct {
 	replica Replica
+	server  *Server
 }
 
 func (g *locateRoutes) routes() []route {
@@ -88,12 +89,22 @@ func (g *locateRoutes) explainRequest(w http.ResponseWriter, r *http.Request) er
 	if err != nil {
 		return err
 	}
-	state := g.replica.State()
+	host, _ := domains.ParseHost(string(request.Host)) // other names are not listed
+	cluster := g.server.services.Cluster()
+	state, route, problem := cluster.Choose(request.Host, request.Target)
+	if hasChosen(r) && len(request.Host) == 0 { // the client has named the service in place of the host
+		state, route, problem = g.replica.State(), "", nil
+	}
+	if problem != nil {
+		return problem
+	}
+	if caller, isKnown := callerOf(r); isKnown && !caller.HoldsFor(state.Settings) {
+		return api.NewProblem(api.CodeForbidden, "the request goes to another service than that of %s", caller)
+	}
 	view, err := ring.NewView(state.Settings, state.Ring().Table())
 	if err != nil {
 		return err
 	}
-	host, _ := domains.ParseHost(string(request.Host)) // other names are not listed
 	hostKey := state.Tenants().Domains().KeyOf(host)
 	if hostKey != "" && !seesKeys(r) {
 		return api.NewProblem(api.CodeForbidden, "the host is listed for a key, which only operators see")
@@ -103,6 +114,7 @@ func (g *locateRoutes) explainRequest(w http.ResponseWriter, r *http.Request) er
 		return err
 	}
 	addPublicAddresses(&found.Location, state)
+	found.Service, found.Route = cluster.Label(state), route
 	return writeJSON(w, http.StatusOK, found)
 }
 

@@ -7,22 +7,29 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/processmetrics"
 )
 
-// metrics has its own registry, so that several members can run in one process.
-type metrics struct {
-	registry *prometheus.Registry
+// memberMetrics are those that a member has once. They have their own registry, so that several members can run in one process.
+type memberMetrics struct {
+	member   *prometheus.Registry
 	requests *prometheus.CounterVec
 	duration *prometheus.HistogramVec
+}
+
+// metrics are those of one service.
+type metrics struct {
+	*memberMetrics
+	registry *prometheus.Registry
 	verdicts *prometheus.CounterVec
 }
 
-func newMetrics(control Control, fanout, slots *fanout, certificateExpires func() time.Time) *metrics {
-	m := &metrics{
-		registry: processmetrics.NewRegistry(),
+func newMemberMetrics(control Control, others []prometheus.Collector) *memberMetrics {
+	m := &memberMetrics{
+		member: processmetrics.NewRegistry(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "stead_control_requests_total", Help: "Requests to the control API by route, method and status.",
 		}, []string{"route", "method", "status"}),
@@ -31,25 +38,47 @@ func newMetrics(control Control, fanout, slots *fanout, certificateExpires func(
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 		}, []string{"route", "status"}),
 	}
+	m.member.MustRegister(m.requests, m.duration, stateCollector{control: control, gauges: memberGauges}, floatingCollector{control}, contactCollector{control})
+	m.member.MustRegister(others...)
+	m.registerSnapshots(control)
+	return m
+}
+
+func (m *metrics) registerService(control Control, ring, slots *fanout, others []prometheus.Collector) {
+	m.registry = prometheus.NewRegistry()
 	m.verdicts = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "stead_control_proposals_total", Help: "Slot configurations that nodes proposed to this leader, by kind and result: accepted, or the reason for the refusal.",
 	}, []string{"kind", "verdict"})
 	for kind := range nodeKinds {
 		m.verdicts.WithLabelValues(kind.String(), proposalAccepted)
 	}
-	m.registry.MustRegister(m.requests, m.duration, m.verdicts, stateCollector{control, fanout, slots}, floatingCollector{control}, trafficCollector{control}, problemCollector{control})
-	m.registerSnapshots(control)
-	if certificateExpires != nil {
-		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "stead_certificate_expires_timestamp_seconds", Help: "When this process's certificate expires.",
-		}, func() float64 { return float64(certificateExpires().Unix()) }))
+	m.registry.MustRegister(m.verdicts, stateCollector{control, serviceGauges, ring, slots}, trafficCollector{control}, problemCollector{control})
+	m.registry.MustRegister(others...)
+}
+
+// alone returns the metrics of the member and of this service, as if there were no others.
+func (m *metrics) alone() prometheus.Gatherer { return prometheus.Gatherers{m.member, m.registry} }
+
+// showMetrics answers GET /metrics. With several services, each series of a service has its name in a label.
+func (s *Server) showMetrics(w http.ResponseWriter, r *http.Request) {
+	if problem := s.checkCaller(r); problem != nil {
+		writeProblem(w, problem)
+		return
 	}
-	return m
+	shown := s.metrics.alone()
+	if all := s.all(); len(all) > 1 && !hasChosen(r) {
+		labelled := prometheus.Gatherers{s.metrics.member}
+		for _, server := range all {
+			labelled = append(labelled, processmetrics.WithLabel(server.metrics.registry, "service", server.label()))
+		}
+		shown = labelled
+	}
+	promhttp.HandlerFor(shown, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 }
 
 // registerSnapshots adds the metrics of scheduled snapshots.
-func (m *metrics) registerSnapshots(control Control) {
-	m.registry.MustRegister(
+func (m *memberMetrics) registerSnapshots(control Control) {
+	m.member.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "stead_snapshot_saved_timestamp_seconds", Help: "When this member last saved a scheduled snapshot of the control plane; 0: not yet.",
 		}, func() float64 {

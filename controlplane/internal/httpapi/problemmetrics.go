@@ -50,12 +50,10 @@ type problemCollector struct{ control Control }
 func (problemCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- problemSeries
 	out <- strandedSeries
-	out <- memberAlive
 }
 
 // Collect implements prometheus.Collector.
 func (c problemCollector) Collect(out chan<- prometheus.Metric) {
-	c.collectMembers(out)
 	if !c.control.Replica.IsLeader() && !(c.control.Replica.HasLeaderContact() && c.control.Replica.CaughtUp()) {
 		return // what this member knows may be old
 	}
@@ -85,7 +83,11 @@ func (c problemCollector) Collect(out chan<- prometheus.Metric) {
 			export(transport.RoleNode, string(node.Registration.ID), problemUnhealthy)
 		}
 	}
-	c.collectProxies(now, func(id api.ProxyID, kind string) { export(transport.RoleProxy, string(id), kind) })
+	c.collectProxies(now, func(id api.ProxyID, kind string) {
+		if kind != problemDown || !state.Settings.Added { // the first service reports that for all
+			export(transport.RoleProxy, string(id), kind)
+		}
+	})
 	if anyDown {
 		collectStranded(out, state, now)
 	}
@@ -103,8 +105,14 @@ func (c problemCollector) linkProblem(node *ringstate.Node) string {
 	return problemBrokenLink
 }
 
-// collectMembers exports which other members this one has contact with. While a member is replaced, two have the same name.
-func (c problemCollector) collectMembers(out chan<- prometheus.Metric) {
+// contactCollector exports which other members this one has contact with.
+type contactCollector struct{ control Control }
+
+// Describe implements prometheus.Collector.
+func (contactCollector) Describe(out chan<- *prometheus.Desc) { out <- memberAlive }
+
+// Collect implements prometheus.Collector. While a member is replaced, two have the same name.
+func (c contactCollector) Collect(out chan<- prometheus.Metric) {
 	alive := make(map[string]bool)
 	for _, member := range c.control.Members.Members() {
 		if member.ID != c.control.Replica.ID() {

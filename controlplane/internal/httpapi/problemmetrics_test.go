@@ -39,10 +39,10 @@ func (c *troubledControl) Roster() *api.Roster {
 }
 
 // exported returns the series of a collector, such as `node n1 down=1`: the values of its labels, and its value.
-func exported(t *testing.T, collector prometheus.Collector) (series []string) {
+func exported(t *testing.T, collectors ...prometheus.Collector) (series []string) {
 	t.Helper()
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(collector)
+	registry.MustRegister(collectors...)
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func TestProblemsAreNamed(t *testing.T) {
 	control := &troubledControl{fakeControl: s.fakeControl}
 	f := func(want ...string) {
 		t.Helper()
-		if got := exported(t, problemCollector{controlOf(control)}); !slices.Equal(got, want) {
+		if got := exported(t, problemCollector{controlOf(control)}, contactCollector{controlOf(control)}); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

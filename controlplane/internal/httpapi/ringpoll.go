@@ -27,6 +27,7 @@ type feedRoutes struct {
 	slots       *fanout
 	members     *memberFeed
 	subscribers streamLimit
+	label       func() string // the name of the service in events
 	logger      *slog.Logger
 }
 

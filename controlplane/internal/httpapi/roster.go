@@ -139,23 +139,30 @@ func (f *rosterFollower) fetchCluster(ctx context.Context, base string) error {
 	if f.replica.KnowsCluster() {
 		return nil
 	}
+	header, err := f.forward.askReady(ctx, base)
+	if err == nil {
+		f.replica.SetLeaderCluster(api.ClusterID(header.Get(api.HeaderCluster)))
+	}
+	return err
+}
+
+// askReady returns the headers with which a member that is ready names its cluster and its log index.
+func (f *forwarder) askReady(ctx context.Context, base string) (http.Header, error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 	if err != nil {
-		return fmt.Errorf("cannot request the cluster's id: %w", err)
+		return nil, fmt.Errorf("cannot request the cluster's id: %w", err)
 	}
-	response, err := f.forward.http.Do(request)
+	response, err := f.http.Do(request)
 	if err != nil {
-		return fmt.Errorf("cannot request the cluster's id: %w", err)
+		return nil, fmt.Errorf("cannot request the cluster's id: %w", err)
 	}
 	defer response.Body.Close()
-	cluster := api.ClusterID(response.Header.Get(api.HeaderCluster))
-	if response.StatusCode != http.StatusOK || cluster == "" {
-		return fmt.Errorf("cannot get the cluster's id: %s responded with %d", base, response.StatusCode)
+	if response.StatusCode != http.StatusOK || response.Header.Get(api.HeaderCluster) == "" {
+		return nil, fmt.Errorf("cannot get the cluster's id: %s responded with %d", base, response.StatusCode)
 	}
-	f.replica.SetLeaderCluster(cluster)
-	return nil
+	return response.Header, nil
 }
 
 // fetchRoster polls once for a roster newer than the one known.

@@ -39,6 +39,7 @@ type routeGroup interface {
 func (s *Server) attachGroups(config Config) {
 	control, logger := config.Control, config.Logger
 	commands := &commandWriter{replica: control.Replica, proposer: control.Proposer, replace: config.Replace}
+	s.commands = commands
 	progress := &progressReporter{replica: control.Replica, beats: control.Beats, links: control.Links, replace: config.Replace}
 	informed, scheme := &informedNodes{}, &site.Scheme{}
 
@@ -48,10 +49,12 @@ func (s *Server) attachGroups(config Config) {
 	}
 	history := &historyRoutes{replica: control.Replica, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control.Replica, proposer: control.Proposer, beats: control.Beats, commands: commands}
-	proxies := &proxyRoutes{replica: control.Replica, beats: control.Beats, links: control.Links, addresses: control.Addresses, scheme: scheme, members: s.members}
+	proxies := &proxyRoutes{replica: control.Replica, beats: control.Beats, links: control.Links, addresses: control.Addresses, scheme: scheme, members: s.members, server: s}
+	s.proxies = proxies
+	services := &serviceRoutes{server: s}
 	cluster := &clusterRoutes{
 		replica: control.Replica, links: control.Links, members: control.Members, health: control.Health, beats: control.Beats,
-		commands: commands, plans: plans, replace: config.Replace,
+		commands: commands, plans: plans, replace: config.Replace, services: services,
 	}
 	owners := keyOwners{commands: commands, nodes: s.keyNodes}
 	hosts := &domainRoutes{replica: control.Replica, beats: control.Beats, roster: control.Roster, owners: owners, issuer: config.Issuer}
@@ -62,19 +65,19 @@ func (s *Server) attachGroups(config Config) {
 		examination: &examination{
 			members: control.Members,
 			local: localMember{
-				replica: control.Replica, beats: control.Beats, auth: s.auth, registry: s.metrics.registry,
+				replica: control.Replica, beats: control.Beats, auth: s.auth, registry: s.metrics.alone(),
 				cluster: cluster.cluster, nodes: nodes.nodes, proxies: proxies.proxies, changes: history.changes, archive: s.archive.status, hosts: hosts,
 			},
-			remote: remoteMember{http: config.HTTP, auth: s.auth, cluster: cluster.cluster},
+			remote: remoteMember{prefix: s.prefix, http: config.HTTP, auth: s.auth, cluster: cluster.cluster},
 		},
 	}, s.subscribers, logger)
 
 	for _, group := range []routeGroup{
 		nodes, history, plans, proxies, hosts, lives, cluster, s.overviews, s.auth,
-		&feedRoutes{replica: control.Replica, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
+		&feedRoutes{replica: control.Replica, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, label: s.label, logger: logger},
 		&sourceRoutes{replica: control.Replica, beats: control.Beats, commands: commands},
 		&purgeRoutes{replica: control.Replica, beats: control.Beats, commands: commands},
-		&locateRoutes{replica: control.Replica}, &pastRoutes{replica: control.Replica},
+		&locateRoutes{replica: control.Replica, server: s}, services, &pastRoutes{replica: control.Replica},
 		&slotRoutes{replica: control.Replica, links: control.Links, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control.Replica, commands: commands, informed: informed, owners: owners, logger: logger},
 		&limitRoutes{replica: control.Replica, owners: owners, informed: informed},
@@ -95,10 +98,10 @@ func (s *Server) attachGroups(config Config) {
 		&alarmRoutes{beats: control.Beats},
 		&loadRoutes{replica: control.Replica, beats: control.Beats},
 		&rosterRoutes{replica: control.Replica, roster: control.Roster},
-		&targetRoutes{replica: control.Replica, members: control.Members, roster: control.Roster},
+		&targetRoutes{services: s.services, members: control.Members, roster: control.Roster},
 		&commitCheckRoutes{commit: config.CheckCommit},
 		&memberRoutes{members: control.Members, feed: s.members},
-		&snapshotRoutes{replica: control.Replica, proposer: control.Proposer, commands: commands, decoders: make(chan struct{}, decodersMax)},
+		&snapshotRoutes{server: s, replica: control.Replica, proposer: control.Proposer, commands: commands, decoders: make(chan struct{}, decodersMax)},
 	} {
 		s.routes = append(s.routes, group.routes()...)
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
@@ -36,20 +35,22 @@ const (
 // Config configures the API.
 type Config struct {
 	Control Control
+	// Services has all services of the cluster. Nil means that this one is alone.
+	Services Services
+	// First is the API of the first service, if this one is for another. The two share what a member has only once.
+	First *Server
 	// HTTP is the client for requests to the leader.
 	HTTP *http.Client
 	// Security protects the connections to nodes, which the member asks about keys.
 	Security transport.Security
 	// Monitor finds the nodes that do not respond to the member. It may be nil.
 	Monitor *reach.Monitor
-	// Collectors export the metrics of the member's other parts.
-	Collectors []prometheus.Collector
+	// Collectors export the metrics of the service's other parts, and MemberCollectors those of the parts that belong to no service.
+	Collectors, MemberCollectors []prometheus.Collector
 	// Identified: clients have certificates, which the listener verifies. Tokens are accepted in addition. With neither, every
 	// client may do everything.
 	Identified bool
 	Tokens     *access.Tokens
-	// CertificateExpires returns when this member's certificate expires, for a metric. Nil if it has none, or if Collectors export it.
-	CertificateExpires func() time.Time
 	// Replace says how long a node must be down before others get its slots.
 	Replace planner.ReplaceTimes
 	// CheckCommit commits a log entry that changes nothing. It may be nil.
@@ -61,16 +62,24 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Server serves the control API. It authorizes each request and gets it to the right member; the groups in routes.go handle it.
+// Server serves the control API of one service. It authorizes each request and gets it to the right member; the groups in routes.go handle
+// it. The Server of the first service gets all requests, and passes on those for the others.
 type Server struct {
-	replica Replica
-	zone    string // in lower case, without a final dot
-	routes  []route
-	auth    *authenticator
-	forward *forwarder
-	metrics *metrics
-	logger  *slog.Logger
-	http    *http.Server
+	control  Control
+	replica  Replica
+	first    *Server // may be this one
+	services Services
+	handler  http.Handler
+	// The APIs of other services use these groups.
+	proxies  *proxyRoutes
+	commands *commandWriter
+	zone     string // in lower case, without a final dot
+	routes   []route
+	auth     *authenticator
+	forward  *forwarder
+	metrics  *metrics
+	logger   *slog.Logger
+	http     *http.Server
 
 	// These publish to the clients that wait, while Run is running.
 	ring        *fanout
@@ -89,26 +98,32 @@ type Server struct {
 func New(config Config) *Server {
 	control := config.Control
 	s := &Server{
-		replica: control.Replica,
+		control: control, replica: control.Replica, first: config.First, services: config.Services, logger: config.Logger,
 		zone:    strings.ToLower(strings.TrimSuffix(config.Zone, ".")),
 		auth:    &authenticator{identified: config.Identified, tokens: config.Tokens},
 		forward: &forwarder{replica: control.Replica, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
 		ring:    newFanout(control.Replica, ringFeed),
 		slots:   newFanout(control.Replica, slotFeed),
-		members: newMemberFeed(control.Replica, control.Members),
-		logger:  config.Logger,
+	}
+	if s.services == nil {
+		s.services = alone{control.Replica}
+	}
+	if s.first == nil {
+		s.first, s.members = s, newMemberFeed(control.Replica, control.Members)
+		s.metrics = &metrics{memberMetrics: newMemberMetrics(control, config.MemberCollectors)}
+		s.subscribers = newSubscribers(s.metrics.member)
+	} else {
+		s.members, s.metrics, s.subscribers = s.first.members, &metrics{memberMetrics: s.first.metrics.memberMetrics}, s.first.subscribers
 	}
 	s.roster = &rosterFollower{replica: control.Replica, members: control.Members, roster: control.Roster, forward: s.forward, logger: config.Logger}
 	s.keyNodes = newKeyNodes(control.Replica, config.Security, config.Monitor)
 	s.archive = &archiveRoutes{replica: control.Replica, proposer: control.Proposer, logger: config.Logger, drilled: make(chan struct{}, 1)}
 	s.pages = newPageGuard(s.auth, control.Members)
-	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
-	s.metrics.registry.MustRegister(config.Collectors...)
-	s.metrics.registry.MustRegister(archiveCollector{s.archive})
-	s.subscribers = newSubscribers(s.metrics.registry)
+	s.metrics.registerService(control, s.ring, s.slots, append(config.Collectors, archiveCollector{s.archive}))
 	s.attachGroups(config)
+	s.handler = s.ownHandler()
 	s.http = &http.Server{
-		Handler:           s.handler(),
+		Handler:           http.HandlerFunc(s.dispatch),
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		IdleTimeout:       idleTimeout,
@@ -125,7 +140,9 @@ func (s *Server) HTTP() *http.Server { return s.http }
 func (s *Server) Run(ctx context.Context) {
 	var publishing sync.WaitGroup
 	publishing.Go(func() { s.slots.run(ctx) })
-	publishing.Go(func() { s.members.run(ctx) })
+	if s.first == s {
+		publishing.Go(func() { s.members.run(ctx) })
+	}
 	publishing.Go(func() { s.overviews.run(ctx) })
 	publishing.Go(func() { s.archive.recordDrills(ctx) })
 	s.ring.run(ctx)
@@ -136,7 +153,7 @@ func (s *Server) Run(ctx context.Context) {
 // FollowRoster copies the leader's roster to this member until ctx ends. Without a leader the last one stays.
 func (s *Server) FollowRoster(ctx context.Context) { s.roster.run(ctx) }
 
-func (s *Server) handler() http.Handler {
+func (s *Server) ownHandler() http.Handler {
 	byPath := make(map[string]map[string]http.Handler)
 	for _, route := range s.routes {
 		if byPath[route.path] == nil {
@@ -151,7 +168,7 @@ func (s *Server) handler() http.Handler {
 	mux.Handle("/livez", probe(livez))
 	mux.Handle("/readyz", probe(s.readyz))
 	mux.Handle("/metrics", methodSwitch(map[string]http.Handler{
-		"GET": s.auth.wrap("/metrics", promhttp.HandlerFor(s.metrics.registry, promhttp.HandlerOpts{})),
+		"GET": s.auth.wrap("/metrics", http.HandlerFunc(s.showMetrics)),
 	}))
 	mux.Handle(console.Path, console.Handler())
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -219,7 +236,7 @@ func (s *Server) screen(next http.Handler) http.Handler {
 	})
 }
 
-// setHeaders adds the cluster, the log index and the leader to a response. The cluster is empty while it is not known.
+// setHeaders adds the cluster, the service, the log index and the leader to a response. The cluster is empty while it is not known.
 func (s *Server) setHeaders(header http.Header) {
 	known := s.replica.KnowsCluster() // before State, which may change
 	state := s.replica.State()
@@ -227,6 +244,7 @@ func (s *Server) setHeaders(header http.Header) {
 	if known {
 		header.Set(api.HeaderCluster, string(state.Cluster))
 	}
+	header.Set(api.HeaderService, s.label())
 	header.Set(api.HeaderIndex, strconv.FormatUint(state.Index, 10))
 	header.Set(api.HeaderLeader, string(s.replica.Leader()))
 }
@@ -323,6 +341,9 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 		return api.NewProblem(api.CodeNoLeader, "this member does not know the cluster yet: it is not founded, or the member has not caught up")
 	}
 	if problem := s.checkCluster(r); problem != nil { // this member may have learned its cluster since the request came
+		return problem
+	}
+	if problem := s.checkCaller(r); problem != nil && !withoutCluster {
 		return problem
 	}
 	r, err := confirmToken(s.replica, s.zone, Endpoint{route.method, route.path}, r)

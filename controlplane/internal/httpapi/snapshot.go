@@ -1,10 +1,12 @@
 package httpapi
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -22,7 +24,7 @@ const (
 	slotReportPath = "/v1/nodes/{id}/slots"
 
 	// snapshotMax is the maximum size of a snapshot to restore, in bytes: several times that of 2^16 slots with 32 MiB of history.
-	// Limit (cluster): a snapshot that is sent to the control API.
+	// Limit (cluster): the snapshot of one service that is sent to the control API.
 	snapshotMax = 256 << 20
 	// reportMax is the maximum size of a node's report, in bytes. 2^16 slots and 65,535 nodes fit.
 	// Limit (cluster): the report that a node sends after a restore.
@@ -63,6 +65,7 @@ func (f *forwarder) forwardStream(w http.ResponseWriter, r *http.Request, base s
 
 // snapshotRoutes save and restore snapshots of the control plane, and take the nodes' reports after a restore.
 type snapshotRoutes struct {
+	server   *Server
 	replica  Replica
 	proposer Proposer
 	commands *commandWriter
@@ -101,8 +104,12 @@ func (g *snapshotRoutes) saveSnapshot(w http.ResponseWriter, r *http.Request) er
 	}
 	defer release()
 	state := g.replica.State()
+	encode := state.Encode
+	if cluster := g.server.services.Cluster(); isAboutAll(r) {
+		state, encode = cluster.First(), cluster.Encode
+	}
 	var encoded bytes.Buffer
-	if err := state.Encode(&encoded); err != nil {
+	if err := encode(&encoded); err != nil {
 		return err
 	}
 	header := w.Header()
@@ -128,15 +135,17 @@ func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request)
 		return problem
 	}
 	defer release()
-	state, err := fsm.DecodeState(r.Body)
-	var tooLarge *http.MaxBytesError
+	from, problem := readSnapshot(r)
+	if problem != nil {
+		return problem
+	}
+	if len(from.Added()) > 0 && isAboutAll(r) && force != "new-cluster" {
+		return g.restoreAll(w, r, from, force != "")
+	}
+	state, problem := g.ownPart(from)
 	switch {
-	case errors.As(err, &tooLarge):
-		return api.NewProblem(api.CodeTooLarge, "the snapshot exceeds %d bytes", tooLarge.Limit)
-	case err != nil:
-		return api.NewProblem(api.CodeSnapshotDamaged, "%v", err).WithNext("check it with: stead snapshot inspect FILE")
-	case state.Level > api.LevelSupported:
-		return api.NewProblem(api.CodeUnsupported, "the snapshot is of level %d, this version supports %d", state.Level, api.LevelSupported)
+	case problem != nil:
+		return problem
 	case force == "new-cluster":
 		return g.rebuild(w, r, state)
 	}
@@ -147,6 +156,31 @@ func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request)
 	}
 	changed.Note = joinNotes(changed.Note, slotCountNote(before, state))
 	return writeJSON(w, http.StatusOK, changed)
+}
+
+// isAboutAll reports whether a request for a snapshot is about all services, and not only about the one whose API it uses.
+func isAboutAll(r *http.Request) bool {
+	return !hasChosen(r) && r.URL.Query().Get("scope") != "service"
+}
+
+// readSnapshot reads the body of a restore.
+func readSnapshot(r *http.Request) (*fsm.Cluster, *api.Problem) {
+	body := bufio.NewReader(r.Body)
+	var source io.Reader = body
+	if !fsm.HasSeveral(body) {
+		source = http.MaxBytesReader(nil, io.NopCloser(body), snapshotMax)
+	}
+	from, err := fsm.DecodeCluster(source)
+	if tooLarge, isTooLarge := errors.AsType[*http.MaxBytesError](err); isTooLarge {
+		return nil, api.NewProblem(api.CodeTooLarge, "the snapshot exceeds %d bytes", tooLarge.Limit)
+	}
+	if err != nil {
+		return nil, api.NewProblem(api.CodeSnapshotDamaged, "%v", err).WithNext("check it with: stead snapshot inspect FILE")
+	}
+	if level := from.First().Level; level > api.LevelSupported {
+		return nil, api.NewProblem(api.CodeUnsupported, "the snapshot is of level %d, this version supports %d", level, api.LevelSupported)
+	}
+	return from, nil
 }
 
 // rebuild answers PUT /v1/snapshot?force=new-cluster.

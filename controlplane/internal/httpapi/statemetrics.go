@@ -23,7 +23,8 @@ type MemberStats struct {
 // stateCollector exports the state of the member, the ring, the nodes and the proxies as metrics.
 type stateCollector struct {
 	control Control
-	fanout  *fanout // of the ring
+	gauges  []gauge
+	fanout  *fanout // of the ring; nil for memberGauges
 	slots   *fanout
 }
 
@@ -52,17 +53,20 @@ type stateSample struct {
 func (c stateCollector) read(now time.Time) stateSample {
 	r := stateSample{
 		MemberStats: c.control.Health.Stats(now), control: c.control, state: c.control.Replica.State(),
-		nodes: map[api.NodeStatus]int{}, proxies: c.control.Beats.Proxies(now), watchers: c.fanout.waiting.Load(), followers: c.slots.waiting.Load(),
+		nodes: map[api.NodeStatus]int{}, proxies: c.control.Beats.Proxies(now),
 		leads: c.control.Replica.IsLeader(), inTouch: c.control.Replica.HasLeaderContact(), following: c.control.Replica.CaughtUp(),
 	}
-	r.size, r.slots, r.standings = r.state.Size(), r.state.Slots.Held(), countSlotStates(r.state)
-	r.degraded = countDegraded(r.state)
 	for _, member := range c.control.Members.Members() {
 		if member.Voter {
 			r.voters++
 			r.alive += int(asNumber(member.Alive))
 		}
 	}
+	if c.fanout == nil {
+		return r
+	}
+	r.watchers, r.followers = c.fanout.waiting.Load(), c.slots.waiting.Load()
+	r.size, r.slots, r.standings, r.degraded = r.state.Size(), r.state.Slots.Held(), countSlotStates(r.state), countDegraded(r.state)
 	for _, node := range r.state.Nodes.List() {
 		r.nodes[node.Status]++
 		r.draining += int(asNumber(node.Draining))
@@ -162,8 +166,8 @@ func single[N int | int64 | uint64 | float64](name, help string, value func(stat
 	}
 }
 
-// gauges are ordered by subject: log, disk, history, ring, nodes, proxies.
-var gauges = []gauge{
+// memberGauges belong to no service. They are ordered by subject: log, disk, proxies.
+var memberGauges = []gauge{
 	single("stead_control_leader", "1 on the leader.", func(r stateSample) float64 { return asNumber(r.leads) }),
 	single("stead_control_in_touch", "1 while this member has contact with a leader.", func(r stateSample) float64 { return asNumber(r.inTouch) }),
 	single("stead_control_following", "1 while this member keeps up with the leader's log.", func(r stateSample) float64 { return asNumber(r.following) }),
@@ -179,6 +183,16 @@ var gauges = []gauge{
 	single("stead_control_log_bytes", "Size of the Raft log's file.", func(r stateSample) int64 { return r.LogBytes }),
 	single("stead_control_disk_free_bytes", "Free bytes on the disk with the data directory.", func(r stateSample) uint64 { return r.DiskFree }),
 	single("stead_control_disk_size_bytes", "Size of the disk with the data directory.", func(r stateSample) uint64 { return r.DiskSize }),
+	{
+		desc: prometheus.NewDesc("stead_proxies", "Proxies by status; only the leader knows.", []string{"status"}, nil),
+		values: map[string]func(stateSample) float64{
+			api.ProxyUp: proxiesThatAre(api.ProxyUp), api.ProxyDraining: proxiesThatAre(api.ProxyDraining), api.ProxyDown: proxiesThatAre(api.ProxyDown),
+		},
+	},
+}
+
+// serviceGauges are ordered by subject: history, ring, nodes, proxies.
+var serviceGauges = []gauge{
 	single("stead_control_changes_kept", "Changes in the ring's history.", func(r stateSample) int { return r.size.Changes }),
 	single("stead_control_versions_kept", "Ring versions in the history.", func(r stateSample) int { return r.size.Versions }),
 	single("stead_control_history_bytes", "Memory used by old ring versions.", func(r stateSample) int { return r.size.HistoryBytes }),
@@ -224,12 +238,6 @@ var gauges = []gauge{
 			string(api.NodeUp): nodesThatAre(api.NodeUp), string(api.NodeSuspect): nodesThatAre(api.NodeSuspect), string(api.NodeDown): nodesThatAre(api.NodeDown),
 		},
 	},
-	{
-		desc: prometheus.NewDesc("stead_proxies", "Proxies by status; only the leader knows.", []string{"status"}, nil),
-		values: map[string]func(stateSample) float64{
-			api.ProxyUp: proxiesThatAre(api.ProxyUp), api.ProxyDraining: proxiesThatAre(api.ProxyDraining), api.ProxyDown: proxiesThatAre(api.ProxyDown),
-		},
-	},
 }
 
 func slotsThatAre(standing api.SlotHealth) func(stateSample) float64 {
@@ -247,8 +255,8 @@ func proxiesThatAre(status string) func(stateSample) float64 {
 }
 
 // Describe implements prometheus.Collector.
-func (stateCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, gauge := range gauges {
+func (c stateCollector) Describe(out chan<- *prometheus.Desc) {
+	for _, gauge := range c.gauges {
 		out <- gauge.desc
 	}
 }
@@ -256,7 +264,7 @@ func (stateCollector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c stateCollector) Collect(out chan<- prometheus.Metric) {
 	sample := c.read(time.Now())
-	for _, gauge := range gauges {
+	for _, gauge := range c.gauges {
 		if gauge.value != nil {
 			out <- prometheus.MustNewConstMetric(gauge.desc, prometheus.GaugeValue, gauge.value(sample))
 		}

@@ -8,15 +8,16 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // targetRoutes tell Prometheus where the processes serve their metrics. Any member responds from what it knows, because metrics
 // matter most while there is no leader.
 type targetRoutes struct {
-	replica Replica
-	members Membership
-	roster  RosterHolder
+	services Services
+	members  Membership
+	roster   RosterHolder
 }
 
 func (g *targetRoutes) routes() []route {
@@ -34,24 +35,25 @@ func (g *targetRoutes) listTargets(w http.ResponseWriter, r *http.Request) error
 	if r.TLS != nil { // all processes of a cluster use TLS, or none
 		scheme = "https"
 	}
-	return writeJSON(w, http.StatusOK, targetGroups(scheme, g.members.Members(), roster.Proxies, g.replica.State().Nodes.List()))
+	return writeJSON(w, http.StatusOK, targetGroups(scheme, g.members.Members(), roster.Proxies, nodeTargets(scheme, g.services.Cluster())))
 }
 
 // target is a process that serves metrics.
 type target struct {
 	role     transport.Role
 	id, zone string
+	service  string // of a node, if there are several
 	metrics  url.URL
 	isDown   bool
 }
 
 // targetGroups lists the processes that Prometheus can reach. A process that is down stays listed, so that its metric "up" is 0. It
 // is left out once a running process has its address or its name, because the two would share their metrics.
-func targetGroups(scheme string, members []api.Member, proxies []api.RosterEntry, nodes []*ringstate.Node) []api.TargetGroup {
+func targetGroups(scheme string, members []api.Member, proxies []api.RosterEntry, nodes []target) []api.TargetGroup {
 	all := memberTargets(members)
 	// If members have other addresses, a loopback address leads to the scraper's own machine.
 	isOneMachine := !slices.ContainsFunc(all, func(member target) bool { return !api.IsLoopback(member.metrics.Host) })
-	all = slices.Concat(all, proxyTargets(scheme, proxies), nodeTargets(scheme, nodes))
+	all = slices.Concat(all, proxyTargets(scheme, proxies), nodes)
 
 	isTaken := make(map[string]bool)
 	for _, t := range all {
@@ -66,14 +68,14 @@ func targetGroups(scheme string, members []api.Member, proxies []api.RosterEntry
 		if isReachable && !isReplaced {
 			groups = append(groups, api.TargetGroup{
 				Targets: []string{t.metrics.Host},
-				Labels:  api.TargetLabels{Instance: t.id, Role: string(t.role), Zone: t.zone, Scheme: t.metrics.Scheme, Path: t.metrics.Path},
+				Labels:  api.TargetLabels{Instance: t.id, Role: string(t.role), Zone: t.zone, Service: t.service, Scheme: t.metrics.Scheme, Path: t.metrics.Path},
 			})
 		}
 	}
 	return groups
 }
 
-func (t target) name() string { return string(t.role) + " " + t.id }
+func (t target) name() string { return string(t.role) + " " + t.service + "/" + t.id }
 
 // memberTargets leaves out a member whose address this one has never learned.
 func memberTargets(members []api.Member) (targets []target) {
@@ -98,9 +100,16 @@ func proxyTargets(scheme string, proxies []api.RosterEntry) (targets []target) {
 	return targets
 }
 
-// nodeTargets has the nodes that have named their metrics, and those of the key-value store. At any other node's address, /metrics
+func nodeTargets(scheme string, cluster *fsm.Cluster) (targets []target) {
+	for _, service := range cluster.All() {
+		targets = append(targets, serviceTargets(scheme, cluster.Label(service), service.Nodes.List())...)
+	}
+	return targets
+}
+
+// serviceTargets has the nodes that have named their metrics, and those of the key-value store. At any other node's address, /metrics
 // is a path of the service.
-func nodeTargets(scheme string, nodes []*ringstate.Node) (targets []target) {
+func serviceTargets(scheme, service string, nodes []*ringstate.Node) (targets []target) {
 	for _, node := range nodes {
 		r := node.Registration
 		metrics, _ := r.MetricsURL() // an invalid entry names none
@@ -108,7 +117,9 @@ func nodeTargets(scheme string, nodes []*ringstate.Node) (targets []target) {
 			metrics = new(metricsAt(scheme, r.Address))
 		}
 		if metrics != nil {
-			targets = append(targets, target{role: transport.RoleNode, id: string(r.ID), zone: r.Zone, metrics: *metrics, isDown: node.Status == api.NodeDown})
+			targets = append(targets, target{
+				role: transport.RoleNode, id: string(r.ID), zone: r.Zone, service: service, metrics: *metrics, isDown: node.Status == api.NodeDown,
+			})
 		}
 	}
 	return targets

@@ -114,14 +114,16 @@ func (i *issuer) checkAlias(ctx context.Context, name string) verdict {
 func (c Config) marker() string { return "stead-" + c.Seal.ID() }
 
 // Challenges returns the TXT records for _acme-challenge in the members' zone.
-func (c Config) Challenges(state *fsm.State) []string {
+func (c Config) Challenges(services ...*fsm.State) []string {
 	if c.Zone == "" {
 		return nil
 	}
 	texts := []string{c.marker()}
-	for _, host := range state.Tenants().Domains().Hosts {
-		if host.Order.Challenge != "" {
-			texts = append(texts, host.Order.Challenge)
+	for _, state := range services {
+		for _, host := range state.Tenants().Domains().Hosts {
+			if host.Order.Challenge != "" {
+				texts = append(texts, host.Order.Challenge)
+			}
 		}
 	}
 	return texts

@@ -24,11 +24,12 @@ const responseMax = 16 << 10
 
 // delivery sends events to one receiver.
 type delivery struct {
-	target target
-	key    []byte
-	log    Log
-	http   *http.Client
-	logger *slog.Logger
+	target  target
+	key     []byte
+	log     Log
+	http    *http.Client
+	logger  *slog.Logger
+	service func() string // see Config
 
 	mu      sync.Mutex
 	at      api.EventID // the last event that the receiver accepted
@@ -110,7 +111,11 @@ func (d *delivery) nextEvent(state *fsm.State) (event api.Event, due bool) {
 		return api.Event{}, false
 	}
 	shown := state.Past().Show(changes[0], false)
-	return api.Event{ID: state.History().EventID(changes[0]), Kind: api.EventChange, Cluster: state.Cluster, Change: &shown}, true
+	event = api.Event{ID: state.History().EventID(changes[0]), Kind: api.EventChange, Cluster: state.Cluster, Change: &shown}
+	if d.service != nil {
+		event.Service = d.service()
+	}
+	return event, true
 }
 
 // deliver makes one attempt to send an event.

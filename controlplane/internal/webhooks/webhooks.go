@@ -42,9 +42,11 @@ type Config struct {
 	Key    []byte
 	Log    Log
 	Logger *slog.Logger
+	// Service returns the name that events have. It may be nil.
+	Service func() string
 }
 
-// Webhooks are the webhooks of a member. They send events while it leads.
+// Webhooks are the webhooks of one service on a member. They send events while it leads.
 type Webhooks struct {
 	log    Log
 	logger *slog.Logger
@@ -75,7 +77,7 @@ func newWebhooks(config Config, via http.RoundTripper) (*Webhooks, error) {
 	}
 	for _, target := range targets {
 		w.deliveries = append(w.deliveries, &delivery{
-			target: target, key: config.Key, log: config.Log, http: w.http,
+			target: target, key: config.Key, log: config.Log, http: w.http, service: config.Service,
 			logger: config.Logger.With("webhook", target.name()),
 		})
 	}
