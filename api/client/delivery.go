@@ -384,6 +384,9 @@ func (x *delivery) sendToProxy(problem *api.Problem) (*http.Response, error) {
 			base = x.transport.proxyURLs[i]
 		}
 		r.URL.Scheme, r.URL.Host = base.Scheme, base.Host
+		if service := x.transport.config.Service; service != "" {
+			r.Header.Set(api.HeaderService, service)
+		}
 		response, err := x.transport.logins.send(x.transport.proxies, r)
 		if err == nil || x.request.Context().Err() != nil {
 			return response, err

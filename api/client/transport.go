@@ -28,7 +28,7 @@ type TransportConfig struct {
 	// list of members. With Config.Service they are in its subdirectory services/NAME. Empty: they are not saved.
 	DataDir string
 	// Proxies are base URLs of proxies, such as http://10.0.0.1:8080. A request goes to one of them if its node cannot be reached from
-	// here, or if there is no ring. Empty: it fails.
+	// here, or if there is no ring. Empty: it fails. With Config.Service, the request's URL must match one of that service's routes.
 	Proxies []string
 	// FirstWait is how long NewTransport waits for the ring; 0: 2 s.
 	FirstWait time.Duration
@@ -80,7 +80,7 @@ type Transport struct {
 // nodeConnectionsMax is how many idle connections to one node are kept.
 const nodeConnectionsMax = 256
 
-// NewTransport returns a Transport. It fails if the ring's key rules are unknown to this version. Close it after use.
+// NewTransport returns a Transport. It fails if the ring's key rules are unknown to this version, or the service to the members. Close it after use.
 func NewTransport(config TransportConfig) (*Transport, error) {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
@@ -116,8 +116,9 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 	t.nodes, t.plain = newNodePools(config.Security, &t.conns), newNodePools(config.Security.ForNode(api.SchemePlain), &t.conns)
 	t.streams = newStreams(config.Security, &t.conns)
 	t.proxies.DisableCompression = true
+	first := &firstRing{Client: control}
 	t.routes, err = routing.Follow(context.Background(), routing.Config{
-		Control: control, Pin: WithCluster, DataDir: config.DataDir, FirstWait: config.FirstWait, Logger: config.Logger,
+		Control: first, Pin: WithCluster, DataDir: config.DataDir, FirstWait: config.FirstWait, Logger: config.Logger,
 		Fatal: func(err error) { config.Logger.Error("requests are routed by an old ring", "error", err) },
 	})
 	if err != nil {
@@ -130,11 +131,12 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 	watched, t.stopWatching = context.WithCancel(context.Background())
 	t.watch = newNodeWatch(t)
 	t.watching.Go(func() { t.watch.run(watched) })
+	if err := first.refusal(t); err != nil {
+		t.Close()
+		return nil, fmt.Errorf("cannot route requests: %w", err)
+	}
 	return t, nil
 }
-
-// settings returns those of the ring. Only a ring leads to a node.
-func (t *Transport) settings() api.Settings { return t.routes.Ring().View.Settings }
 
 // nodePools have the connections to nodes with the same security.
 type nodePools struct {

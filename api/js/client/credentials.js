@@ -5,6 +5,7 @@ const tls = require('node:tls')
 const { warn } = require('./warnings')
 
 /** @typedef {string | Buffer} PEM the content of a PEM file, or its name */
+/** @typedef {import('./ring').Settings} Settings */
 
 const checkInterval = 1000 // ms between two looks whether the files have changed
 
@@ -13,8 +14,12 @@ class Credentials {
   #checked = 0
   #files = ''
 
-  /** @param {{ca?: PEM, cert?: PEM, key?: PEM}} sources */
-  constructor(sources) {
+  /**
+   * @param {{ca?: PEM, cert?: PEM, key?: PEM}} sources
+   * @param {() => Settings | undefined} settings returns those of the service whose nodes the program connects to
+   */
+  constructor(sources, settings) {
+    this.settings = settings
     this.sources = sources
     this.#files = this.#state()
     this.context = this.#read()
@@ -27,7 +32,8 @@ class Credentials {
    */
   connect(options, role) {
     this.#refresh()
-    const checkServerIdentity = (/** @type {string} */ _host, /** @type {tls.PeerCertificate} */ { subject }) => checkRole(subject, role)
+    const checkServerIdentity = (/** @type {string} */ _host, /** @type {tls.PeerCertificate} */ { subject }) =>
+      checkRole(subject, role) ?? (role === 'node' ? checkService(subject, this.settings()) : undefined)
     return tls.connect({ ...options, secureContext: this.context, servername: '', rejectUnauthorized: true, checkServerIdentity })
   }
 
@@ -71,6 +77,17 @@ function checkRole(subject, role) {
   const roles = [subject.O].flat().filter((organization) => organization?.startsWith('stead-'))
   if (roles.length === 1 && roles[0] === `stead-${role}` && subject.CN) return undefined
   return new Error(`the certificate has another identity: ${roles.join(' ') || 'no role'} ${subject.CN} instead of stead-${role}`)
+}
+
+/**
+ * Returns an error unless the certificate of a node holds for a service. One that names no service holds for the first.
+ * @param {tls.Certificate} subject
+ * @param {Settings | undefined} settings
+ */
+function checkService(subject, settings) {
+  const units = [subject.OU].flat().filter((unit) => unit?.startsWith('stead-service-'))
+  const holds = units.length ? units.join() === `stead-service-${settings?.service}` : !settings?.added
+  return holds ? undefined : new Error(`the certificate of node ${subject.CN} is not for the service ${settings?.service}`)
 }
 
 module.exports = { Credentials }

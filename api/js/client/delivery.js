@@ -254,10 +254,13 @@ class Delivery {
    * @param {InstanceType<typeof Problem>} problem
    */
   async #sendToProxy(problem) {
+    const { service } = this.router // the proxy refuses the request if its routes choose another one
+    const { method, path, headers, body, signal } = this.request
+    const request = service ? { method, path, headers: { ...withoutOwn(headers), 'Stead-Service': service }, body, signal } : this.request
     for (let left = this.router.proxies.length; left > 0 && this.#hasBody; left--) {
       const { address, connections } = this.router.proxies[this.router.next() % this.router.proxies.length]
       try {
-        return await connections.send(address, this.request)
+        return await connections.send(address, request)
       } catch (error) {
         if (!(error instanceof ConnectionError) || error.isSent) throw error
       }

@@ -2,6 +2,7 @@
 const { EventEmitter } = require('node:events')
 const { setTimeout: sleep } = require('node:timers/promises')
 const { RefusedRing } = require('./keyrules')
+const { UnknownService } = require('./members')
 const { RingFile } = require('./ringfile')
 const { warn } = require('./warnings')
 
@@ -43,7 +44,7 @@ class Follower extends EventEmitter {
     this.file = dataDir ? new RingFile(dataDir) : undefined
   }
 
-  /** Returns when the control plane has responded, or has not for 2 s. It throws if its ring must not be used. */
+  /** Returns when the control plane has responded, or has not for 2 s. It throws if its ring must not be used, or it lacks the service. */
   async start() {
     this.ring = await this.file?.load()
     const started = new AbortController()
@@ -97,6 +98,7 @@ class Follower extends EventEmitter {
           if (this.#isStarted) warn(`${this.ring ? 'requests are routed by an old ring' : 'there is no ring'}: ${error.message}`)
           onRefused(error)
         }
+        if (error instanceof UnknownService && !this.ring) onRefused(error) // with a saved ring, the members may wait for a restore
         this.members.skip()
         const delay = Math.random() * Math.min(retryDelayMax, retryDelayMin * 2 ** failures++)
         await sleep(delay, undefined, { ref: false, signal }).catch(() => {})
@@ -125,6 +127,7 @@ class Follower extends EventEmitter {
    * @param {boolean} isFirst the control plane may still have the ring that was saved
    */
   async #accept(ring, isFirst) {
+    this.members.checkService(ring)
     const current = this.ring
     const own = current && !current.isEmpty ? current.cluster : undefined // a cluster without nodes can be replaced by another one
     if (own && own !== ring.cluster) {

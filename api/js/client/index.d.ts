@@ -1,11 +1,16 @@
 export interface ClientOptions {
   /** The members of the control plane: host:port, or base URLs. The client begins with these, and learns the present ones. */
   members: string[]
-  /** The directory for the last ring, with which a program can start while the control plane is away, and for the list of members. */
+  /** The service that gets the requests; by default the cluster's first one. */
+  service?: string
+  /**
+   * The directory for the last ring, with which a program can start while the control plane is away, and for the list of members. With
+   * service they are in its subdirectory services/NAME.
+   */
   dataDir?: string
   /**
    * Base URLs of proxies, such as http://10.0.0.1:8080. A request goes to one of them if its node cannot be reached from here, or if there
-   * is no ring.
+   * is no ring. With service, the request's URL must match one of that service's routes.
    */
   proxies?: string[]
   /**

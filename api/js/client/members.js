@@ -7,7 +7,7 @@ const { decodeRing } = require('./ring')
 
 /** @typedef {InstanceType<typeof import('./ring').Ring>} Ring */
 /** @typedef {InstanceType<typeof import('./connections').Connections>} Connections */
-/** @typedef {{status: number, type: string, cluster: string, body: Buffer}} MemberResponse */
+/** @typedef {{status: number, type: string, cluster: string, isOld: boolean, body: Buffer}} MemberResponse */
 
 const ringType = 'application/vnd.stead.ring'
 const deltaType = 'application/vnd.stead.ring-delta+json'
@@ -23,6 +23,12 @@ const nextMemberDelay = 300 // after which the next member is asked, too
 
 const responseMax = 64 << 20 // bytes
 
+/** Says that a member does not know the service. */
+class UnknownService extends Error {
+  /** @param {string} name */
+  constructor(name) { super(`the cluster has no service ${name}`) }
+}
+
 class Members {
   #preferred
   #other = 0 // distributes the requests of check
@@ -34,8 +40,10 @@ class Members {
    * @param {string[]} addresses host:port
    * @param {Connections} connections
    * @param {string} [dataDir] for the list of members
+   * @param {string} [service] '': the first one
    */
-  constructor(addresses, connections, dataDir) {
+  constructor(addresses, connections, dataDir, service = '') {
+    this.service = service
     this.list = new MemberList(addresses, dataDir)
     this.connections = connections
     this.#preferred = addresses[Math.floor(Math.random() * addresses.length)]
@@ -86,6 +94,32 @@ class Members {
   }
 
   /**
+   * Sends a request to the API of the service. A member from before services has only the paths of the first one, so checkService checks
+   * each ring.
+   * @param {string} member
+   * @param {string} path
+   * @param {Record<string, string>} headers
+   * @param {number} timeout ms
+   * @param {AbortSignal} [closed]
+   */
+  async #get(member, path, headers, timeout, closed) {
+    if (this.service) {
+      const response = await this.#send(member, `/services/${this.service}${path}`, headers, timeout, closed)
+      if (response.status !== 404 || !response.isOld) return response
+      closed?.throwIfAborted()
+    }
+    return this.#send(member, path, headers, timeout, closed)
+  }
+
+  /**
+   * Throws unless a ring is that of the service.
+   * @param {Ring} ring
+   */
+  checkService(ring) {
+    if (this.service && ring.settings.service !== this.service) throw new UnknownService(this.service)
+  }
+
+  /**
    * @param {string} member
    * @param {string} path
    * @param {Record<string, string>} headers
@@ -93,7 +127,7 @@ class Members {
    * @param {AbortSignal} [closed]
    * @returns {Promise<MemberResponse>}
    */
-  async #get(member, path, headers, timeout, closed) {
+  async #send(member, path, headers, timeout, closed) {
     const ended = new AbortController()
     const timer = setTimeout(() => ended.abort(new Error('the member did not respond in time')), timeout).unref()
     const close = () => ended.abort(closed?.reason)
@@ -110,7 +144,8 @@ class Members {
       if (cluster) this.#clusters.set(member, cluster)
       const members = String(response.headers['stead-members'] ?? '')
       if (members) this.#heard = { cluster, members }
-      return { status: response.statusCode ?? 0, type: (response.headers['content-type'] ?? '').split(';')[0], cluster, body: Buffer.concat(parts) }
+      const isOld = 'stead-cluster' in response.headers && !('stead-service' in response.headers)
+      return { status: response.statusCode ?? 0, type: (response.headers['content-type'] ?? '').split(';')[0], cluster, isOld, body: Buffer.concat(parts) }
     } finally {
       clearTimeout(timer)
       closed?.removeEventListener('abort', close)
@@ -202,6 +237,7 @@ class Members {
    */
   async #fetch(member, closed) {
     const response = await this.#get(member, '/v1/ring', { Accept: ringType, 'Stead-Members': this.list.header }, fetchTimeout, closed)
+    if (response.status === 404 && codeOf(response) === 'service_unknown') throw new UnknownService(this.service)
     if (response.status !== 200 || response.type !== ringType) throw failure(response)
     return decodeRing(response.body)
   }
@@ -247,4 +283,4 @@ function failure(response) {
   return new Error(code ? `the member responded with ${response.status} ${code}` : `the response has status ${response.status} and is not from a Stead control plane`)
 }
 
-module.exports = { Members }
+module.exports = { Members, UnknownService }

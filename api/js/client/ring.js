@@ -9,7 +9,9 @@ const { SipHash } = require('./siphash')
 /** @typedef {{slot: number, epoch: number, node: Node | undefined}} Place */
 /**
  * @typedef {object} Settings
- * @property {string[]} keys
+ * @property {string} service
+ * @property {boolean} [added] the service is not the first one
+ * @property {string[] | null} keys
  * @property {string} no_key
  * @property {number} slot_bits
  * @property {number} replicas
@@ -60,7 +62,7 @@ class Ring {
     if (!hashes.includes(settings.hash, 1)) throw new Error(`the ring has the hash ${settings.hash}, which this version does not know`)
     this.settings = settings
     this.table = table
-    this.rules = parseRules(settings.keys)
+    this.rules = parseRules(settings.keys ?? [])
     this.nodes = new Map(table.nodes.flatMap((node) => node ? [[node.id, node]] : []))
     this.up = /** @type {Node[]} */ (table.nodes.filter((node) => node?.status === 'up'))
     this.hasher = new SipHash(settings.hash_key)

@@ -1,4 +1,5 @@
 'use strict'
+const { join } = require('node:path')
 const { Connections } = require('./connections')
 const { Credentials } = require('./credentials')
 const { Delivery } = require('./delivery')
@@ -10,6 +11,8 @@ const { NodeWatch } = require('./nodewatch')
 /** @typedef {import('./index').ClientOptions} ClientOptions */
 /** @typedef {import('./ring').Node} Node */
 
+const servicePattern = /^[A-Za-z0-9][\w.-]{0,63}$/
+
 /** Sends requests to the nodes of a cluster: it is the proxy as a library. */
 class Router {
   /** @type {Map<string, InstanceType<typeof NodeClock>>} by the node's id */
@@ -17,9 +20,14 @@ class Router {
   #next = Math.floor(Math.random() * 1024)
 
   /** @param {ClientOptions} options */
-  constructor({ members, dataDir, proxies = [], ca, cert, key }) {
+  constructor({ members, service, dataDir, proxies = [], ca, cert, key }) {
+    this.service = service ?? ''
+    if (this.service !== '' && (typeof service !== 'string' || !servicePattern.test(service))) {
+      throw new TypeError(`service ${service} is not 1 to 64 of A-Z a-z 0-9 . _ -, beginning with a letter or digit`)
+    }
+    const ownDir = dataDir && service ? join(dataDir, 'services', service) : dataDir
     if (!ca && (cert || key)) throw new TypeError('cert and key need ca, the certificate of the cluster\'s CA')
-    const credentials = ca ? new Credentials({ ca, cert, key }) : undefined
+    const credentials = ca ? new Credentials({ ca, cert, key }, () => this.follower.ring?.settings) : undefined
     if (!Array.isArray(members) || !members.length) throw new TypeError('members must have the address of at least one member of the control plane')
     const addresses = members.map((member) => memberAddress(member, credentials ? 'https:' : 'http:'))
     this.control = new Connections('member', credentials)
@@ -30,7 +38,8 @@ class Router {
       return protocol === 'https:' ? { address: `${hostname}:${port || 443}`, connections: viaHTTPS } : { address: `${hostname}:${port || 80}`, connections: viaHTTP }
     })
     this.connections = [this.control, this.nodes, viaHTTP, viaHTTPS]
-    this.follower = new Follower(new Members(addresses, this.control, dataDir), dataDir)
+    /** @type {InstanceType<typeof Follower>} */
+    this.follower = new Follower(new Members(addresses, this.control, ownDir, this.service), ownDir)
     this.watch = new NodeWatch(this.follower, this.nodes)
   }
 

@@ -15,7 +15,7 @@ const der = (tag, ...parts) => {
 const sequence = (/** @type {Buffer[]} */ ...parts) => der(0x30, ...parts)
 const id = (/** @type {number[]} */ ...bytes) => der(0x06, bytes)
 /** @param {Record<string, string>} fields */
-const name = (fields) => sequence(...Object.entries(fields).map(([type, text]) => der(0x31, sequence(id(0x55, 4, type === 'O' ? 10 : 3), der(0x0c, text)))))
+const name = (fields) => sequence(...Object.entries(fields).map(([type, text]) => der(0x31, sequence(id(0x55, 4, { O: 10, OU: 11 }[type] ?? 3), der(0x0c, text)))))
 /** @param {number} years from now */
 const time = (years) => der(0x17, `${new Date(Date.now() + years * 365 * 864e5).toISOString().replace(/[-:T]|\..*/g, '').slice(2)}Z`)
 const pem = (/** @type {Buffer} */ content) => `-----BEGIN CERTIFICATE-----\n${content.toString('base64')}\n-----END CERTIFICATE-----\n`
@@ -40,7 +40,7 @@ function newAuthority() {
   }
   return {
     ca: make(issuer, keys.publicKey, isAuthority),
-    /** @param {{O: string, CN: string}} subject */
+    /** @param {{O: string, OU?: string, CN: string}} subject */
     issue(subject) {
       const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
       return { cert: make(subject, publicKey), key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })) }

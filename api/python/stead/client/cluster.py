@@ -2,10 +2,12 @@
 from __future__ import annotations
 
 import itertools
+import os
 import random
+import re
 import time
 import urllib.parse
-from typing import Sequence
+from typing import Any, Sequence
 
 from .follower import Follower
 from .members import Members
@@ -14,6 +16,8 @@ from .nodewatch import NodeWatch, host_port
 from .ring import Node, Ring
 from .ringfile import RingFile
 from .security import Security
+
+SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 
 
 class NodeClock:
@@ -46,18 +50,26 @@ class Cluster:
     """The ring, the clocks of the nodes, and the proxies."""
 
     def __init__(self, members: Sequence[str], data_dir: str | None, proxies: Sequence[str], ca: str | None, cert: str | None,
-                 key: str | None) -> None:
+                 key: str | None, service: str | None = None) -> None:
+        if service and not SERVICE.fullmatch(service):
+            raise ValueError(f"service {service!r} is not 1 to 64 of A-Z a-z 0-9 . _ -, beginning with a letter or digit")
+        if service and data_dir:
+            data_dir = os.path.join(data_dir, "services", service)
+        self.service = service or ""
         if (cert or key) and not (ca and cert and key):
             raise ValueError("a certificate needs all of ca, cert and key")
-        self.security = Security(ca, cert, key) if ca else None
+        self.security = Security(ca, cert, key, self._settings) if ca else None
         self.scheme = "https" if ca else "http"
         self.proxies = [read_proxy(proxy) for proxy in proxies]
         self.names = Names()
         self.watch = NodeWatch(self.security, self.names)
-        control = Members(members, self.security, self.names, data_dir)
+        control = Members(members, self.security, self.names, data_dir, self.service)
         self.follower = Follower(control, RingFile(data_dir) if data_dir else None, self.watch.follow)
         self._clocks: dict[str, NodeClock] = {}
         self._turn = itertools.count(random.randrange(1 << 16))
+
+    def _settings(self) -> dict[str, Any]:
+        return self.ring.settings if self.ring else {}
 
     @property
     def ring(self) -> Ring | None:

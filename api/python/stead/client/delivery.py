@@ -71,6 +71,7 @@ class Send(NamedTuple):
     base: str  # URL of the node or proxy
     headers: Mapping[str, str] | None = None  # see replace_own; None for proxies, which do that themselves
     response_headers: Mapping[str, str] = {}  # the same, for the response
+    proxy_headers: Mapping[str, str] = {}  # see replace_own; only for proxies, and empty if they are to get the request as it is
 
 
 @dataclass
@@ -281,11 +282,12 @@ class Delivery:
     def _ask_proxies(self, problem: Problem) -> Steps:
         """Sends the request to a proxy. Returns the problem if none can be reached."""
         proxies, first = self.cluster.proxies, self.cluster.turn()
+        headers = {"Stead-Service": self.cluster.service} if self.cluster.service else {}  # a proxy whose routes choose another one refuses
         for i in range(len(proxies)):
             if not self.body.is_replayable:
                 break
             try:
-                yield Send(proxies[(first + i) % len(proxies)])
+                yield Send(proxies[(first + i) % len(proxies)], proxy_headers=headers)
                 return None
             except Unreachable:
                 continue

@@ -9,7 +9,7 @@ import threading
 import time
 from typing import Callable
 
-from .members import MemberError, Members, Response
+from .members import MemberError, Members, Response, UnknownService
 from .ring import Ring, RingError, decode
 from .ringfile import RingFile
 
@@ -83,6 +83,8 @@ class Follower:
             except MemberError as error:
                 if isinstance(error, OtherCluster) and not error.ring.is_empty and self.members.agree_on(error.ring.cluster):
                     raise RingError(f"{error}: correct the members, or use another data_dir") from None
+                if isinstance(error, UnknownService) and not self._known:  # with a saved ring, the members may wait for a restore
+                    raise RingError(str(error)) from None
                 if left < DELAY_MIN:
                     return logger.warning("no ring from the control plane yet: %s", error)
             self.members.skip()
@@ -168,12 +170,16 @@ class Follower:
 
     def _fetch(self, timeout: float) -> None:
         response = self.members.get("/v1/ring", TYPE_RING, timeout)
+        if response.code == "service_unknown":
+            raise UnknownService(self.members.service)
         ring = read_ring(response)
         self._accept(ring)
         self.members.learn(response, ring.cluster)
 
     def _accept(self, ring: Ring) -> None:
         known = self._known
+        if self.members.service and ring.settings["service"] != self.members.service:
+            raise UnknownService(self.members.service)
         if known and ring.cluster != known.cluster and not known.is_empty:
             raise OtherCluster(ring, known)
         if known and ring.cluster == known.cluster and ring.version <= known.version:

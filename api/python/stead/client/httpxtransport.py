@@ -116,6 +116,8 @@ class BaseAttempts:
         if step.headers is not None:
             fields, _ = replace_own_fields(fields, step.headers)
             timeout = {**timeout, "connect": min(timeout.get("connect") or CONNECT_TIMEOUT, CONNECT_TIMEOUT)}
+        elif step.proxy_headers:
+            fields, _ = replace_own_fields(fields, step.proxy_headers)
         stream = Stream(self.body) if self.body.content is None else httpx.ByteStream(self.body.content)
         extensions = {**self.request.extensions, "timeout": timeout, "trace": self.trace(step.base.partition("://")[2])}
         request = httpx.Request(self.request.method, self.request.url, headers=fields, stream=stream, extensions=extensions)

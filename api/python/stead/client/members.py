@@ -26,6 +26,13 @@ class MemberError(Exception):
     """A member has not responded as it should. Another one may."""
 
 
+class UnknownService(MemberError):
+    """A member does not know the service."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(f"the cluster has no service {name}")
+
+
 @dataclass
 class Response:
     status: int
@@ -33,6 +40,7 @@ class Response:
     cluster: str  # that the member belongs to
     body: bytes
     members: str  # the list in Stead-Members
+    is_old: bool = False  # the member is from before services
 
     @property
     def code(self) -> str:
@@ -46,10 +54,11 @@ class Response:
 class Members:
     """The members. The preferred one gets the next request. Only one thread at a time may send requests."""
 
-    def __init__(self, addresses: Sequence[str], security: Security | None, names: Names, data_dir: str | None = None) -> None:
+    def __init__(self, addresses: Sequence[str], security: Security | None, names: Names, data_dir: str | None = None,
+                 service: str = "") -> None:
         if isinstance(addresses, str) or not addresses:
             raise ValueError("members must be a list of addresses, such as 10.0.0.1:7400")
-        self.security, self.names = security, names
+        self.security, self.names, self.service = security, names, service
         self.addresses = [read_address(address, "https" if security else "http") for address in addresses]
         self.list = MemberList(self.addresses, data_dir)
         self.preferred = random.randrange(len(addresses))
@@ -101,7 +110,7 @@ class Members:
     def _cluster_at(self, address: str, timeout: float) -> str:
         try:
             with contextlib.closing(self._connect(address, timeout)) as connection:
-                return exchange(connection, "/livez", {}).cluster
+                return self._exchange(connection, "/livez", {}).cluster
         except MemberError:
             return ""
 
@@ -128,6 +137,14 @@ class Members:
         headers = {"Accept": accept, "Stead-Members": self.list.header}
         if cluster:
             headers["Stead-Cluster"] = cluster
+        return self._exchange(connection, path, headers)
+
+    def _exchange(self, connection: http.client.HTTPConnection, path: str, headers: dict[str, Any]) -> Response:
+        """Sends a request to the API of the service. An old member has only the first one's paths, so the follower checks each ring."""
+        if self.service:
+            response = exchange(connection, f"/services/{self.service}{path}", headers)
+            if response.status != 404 or not response.is_old:
+                return response
         return exchange(connection, path, headers)
 
     def _connect(self, address: str, timeout: float) -> http.client.HTTPConnection:
@@ -160,7 +177,9 @@ def exchange(connection: http.client.HTTPConnection, path: str, headers: dict[st
     if len(body) > RESPONSE_MAX:
         raise MemberError(f"{connection.host}:{connection.port}: the response is longer than {RESPONSE_MAX} bytes")
     kind = response.headers.get_content_type()
-    return Response(response.status, kind, response.headers.get("Stead-Cluster", ""), body, response.headers.get("Stead-Members", ""))
+    is_old = "Stead-Cluster" in response.headers and "Stead-Service" not in response.headers
+    cluster, members = response.headers.get("Stead-Cluster", ""), response.headers.get("Stead-Members", "")
+    return Response(response.status, kind, cluster, body, members, is_old)
 
 
 def read_address(text: str, scheme: str) -> str:

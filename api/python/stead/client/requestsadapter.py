@@ -84,6 +84,8 @@ class Attempts:
             request.body = self.body_to_send()
         try:
             if step.headers is None:
+                if step.proxy_headers:
+                    replace_own(request.headers, step.proxy_headers)
                 response = self.adapter._proxies.send(request, True, (self.connect_timeout, self.read_timeout), **self.options).raw
             else:
                 replace_own(request.headers, step.headers)

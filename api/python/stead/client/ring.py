@@ -57,7 +57,7 @@ class Ring:
     def rules(self) -> list[KeyRule]:
         """The key rules. Raises RingError if this version cannot apply them."""
         try:
-            return parse_rules(self.settings["keys"])
+            return parse_rules(self.settings["keys"] or [])
         except ValueError as error:
             raise RingError(str(error)) from error
 

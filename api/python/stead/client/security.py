@@ -4,7 +4,7 @@ from __future__ import annotations
 import logging
 import os
 import ssl
-from typing import Any
+from typing import Any, Callable
 
 logger = logging.getLogger("stead.client")
 
@@ -14,9 +14,10 @@ ROLES = ("member", "proxy", "node", "operator", "reader", "client")
 class Security:
     """The program's certificate, and the cluster's CA. Their files can be replaced: refresh loads them again."""
 
-    def __init__(self, ca: str, cert: str | None, key: str | None) -> None:
+    def __init__(self, ca: str, cert: str | None, key: str | None, settings: Callable[[], dict[str, Any]] = dict) -> None:
+        """settings returns those of the service whose nodes the program connects to."""
         self.files = ca, cert, key
-        self.members, self.nodes = context_for("member"), context_for("node")
+        self.members, self.nodes = context_for("member", settings), context_for("node", settings)
         self._stamps = self._stat()
         self._load()
 
@@ -44,21 +45,26 @@ class Security:
                 context.load_cert_chain(cert, key)
 
 
-def context_for(role: str) -> ssl.SSLContext:
+def context_for(role: str, settings: Callable[[], dict[str, Any]]) -> ssl.SSLContext:
     """Returns a context for connections to processes of a role."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_3
     context.check_hostname = False  # addresses change: the identity is in the certificate's subject
 
+    def check(certificate: Any) -> None:
+        check_role(certificate, role)
+        if role == "node":
+            check_service(certificate, settings())
+
     class Socket(ssl.SSLSocket):
         def do_handshake(self, *arguments: Any) -> None:
             super().do_handshake(*arguments)
-            check_role(self.getpeercert(), role)
+            check(self.getpeercert())
 
     class Object(ssl.SSLObject):  # for asyncio
         def do_handshake(self) -> None:
             super().do_handshake()
-            check_role(self.getpeercert(), role)
+            check(self.getpeercert())
 
     context.sslsocket_class, context.sslobject_class = Socket, Object
     return context
@@ -71,3 +77,13 @@ def check_role(certificate: Any, expected: str) -> None:
     if roles != [expected]:
         found = " and ".join(roles) or "no role"
         raise ssl.SSLCertVerificationError(ssl.SSL_ERROR_SSL, f"the certificate is for {found}, not for a {expected}")
+
+
+def check_service(certificate: Any, settings: dict[str, Any]) -> None:
+    """Raises an error unless the certificate of a node holds for a service. One that names no service holds for the first."""
+    subject = [field for fields in certificate["subject"] for field in fields]
+    units = [value for name, value in subject if name == "organizationalUnitName" and value.startswith("stead-service-")]
+    service = settings.get("service")
+    holds = units == [f"stead-service-{service}"] if units else not settings.get("added")
+    if not holds:
+        raise ssl.SSLCertVerificationError(ssl.SSL_ERROR_SSL, f"the certificate of the node is not for the service {service}")

@@ -20,6 +20,9 @@ class Transport:
     the control plane is away. proxies are base URLs: a request goes to one of them if its node cannot be reached from here, or if there is
     no ring. ca, cert and key are PEM files of a cluster with TLS.
 
+    service is the service that gets the requests; by default the cluster's first one. Its ring is in services/NAME below data_dir. For a
+    proxy to accept a request, its URL must match one of that service's routes.
+
     It waits up to 2 s for the ring. It raises ValueError if an argument is not valid, or if this version cannot use the ring. The first
     request starts a thread that follows the ring, also in each child process. Make one transport for each process. It is safe for threads.
 
@@ -30,9 +33,9 @@ class Transport:
     """
 
     def __init__(self, members: Sequence[str], *, data_dir: str | None = None, proxies: Sequence[str] = (), ca: str | None = None,
-                 cert: str | None = None, key: str | None = None) -> None:
-        self._arguments = members, {"data_dir": data_dir, "proxies": proxies, "ca": ca, "cert": cert, "key": key}
-        self.cluster = Cluster(members, data_dir, proxies, ca, cert, key)
+                 cert: str | None = None, key: str | None = None, service: str | None = None) -> None:
+        self._arguments = members, {"data_dir": data_dir, "proxies": proxies, "ca": ca, "cert": cert, "key": key, "service": service}
+        self.cluster = Cluster(members, data_dir, proxies, ca, cert, key, service)
         self._open_pools()
         weakref.finalize(self, self.cluster.close)
         _transports.add(self)
