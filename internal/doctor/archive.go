@@ -67,6 +67,8 @@ func checkArchive(f *Facts, r *report) {
 		r.warn("stead archive status", "it is not known whether changes are archived: %v", f.ArchiveErr)
 	case status == nil:
 		r.ok("not known: there is no leader")
+	case status.Settings == nil && f.isUnused():
+		r.ok("none: the service has no nodes")
 	case status.Settings == nil && f.Cluster.Time.Sub(status.Backup) > backupAge:
 		// This is only advice, because every new cluster lacks both. The exit code stays 0.
 		r.add(OK, "stead archive enable URL, or stead backup",

@@ -29,6 +29,8 @@ type Finding struct {
 	Check string `json:"check"`
 	What  string `json:"what"`
 	Do    string `json:"do,omitempty"`
+	// Service is set by ExamineServices, unless the finding is about members or proxies.
+	Service string `json:"service,omitempty"`
 }
 
 // Worst returns the highest level of the findings.
@@ -82,8 +84,15 @@ func Examine(facts *Facts) []Finding {
 		reportSilence(facts, r)
 		return r.findings
 	}
-	var findings []Finding
+	return examine(facts, func(string) bool { return true })
+}
+
+// examine runs the checks whose names are wanted.
+func examine(facts *Facts, isWanted func(check string) bool) (findings []Finding) {
 	for _, check := range checks {
+		if !isWanted(check.name) {
+			continue
+		}
 		r := &report{check: check.name}
 		check.run(facts, r)
 		findings = append(findings, r.lines()...)
@@ -117,12 +126,12 @@ func (r *report) fail(do, format string, args ...any) { r.add(Fail, do, format, 
 func (r *report) ok(format string, args ...any) { r.fine = fmt.Sprintf(format, args...) }
 
 func (r *report) add(level Level, do, format string, args ...any) {
-	r.findings = append(r.findings, Finding{level, r.check, fmt.Sprintf(format, args...), do})
+	r.findings = append(r.findings, Finding{Level: level, Check: r.check, What: fmt.Sprintf(format, args...), Do: do})
 }
 
 func (r *report) lines() []Finding {
 	if len(r.findings) == 0 {
-		return []Finding{{OK, r.check, r.fine, ""}}
+		return []Finding{{Level: OK, Check: r.check, What: r.fine}}
 	}
 	return r.findings
 }

@@ -311,3 +311,12 @@ func TestWorst(t *testing.T) {
 	f(Warn, OK, Warn, OK)
 	f(Fail, Warn, Fail, OK)
 }
+
+// describeLines prints findings that have no service.
+func describeLines(findings []Finding) string {
+	var lines []string
+	for _, found := range findings {
+		lines = append(lines, fmt.Sprintf("{%v %s %s %s}", found.Level, found.Check, found.What, found.Do))
+	}
+	return fmt.Sprint(lines)
+}

@@ -12,6 +12,7 @@ type Facts struct {
 	Here    string       // the process or machine from which Gather sent its requests
 	Silence string       // if Cluster is nil: why no member responded
 	Unknown bool         // if Cluster is nil: a member has rejected the certificate or token
+	Refusal error        // if Cluster is nil: a member does not know the service
 	Cluster *api.Cluster // from the member that has applied the most log entries; nil if none responded
 	Members []Member
 	// Tunnels are the responses from first addresses that are no member's own, if members are out of reach. It is not known which
@@ -59,6 +60,8 @@ type Facts struct {
 	// MissingReleases are those that the nodes have found. MissingReleasesErr says why some keys were not checked.
 	MissingReleases    []MissingRelease
 	MissingReleasesErr error
+
+	isForwarded bool // see gatherer
 }
 
 // Member is a control-plane member.

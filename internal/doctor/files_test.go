@@ -18,7 +18,7 @@ func TestCheckFiles(t *testing.T) {
 		}
 		askFileNames(t.Context(), fakeAsker{fakeCluster: &fakeCluster{files: map[api.NodeID]*api.FileReport{"n2": files}}}, facts.Nodes)
 		r := &report{check: "files"}
-		if checkFiles(facts, r); fmt.Sprint(r.lines()) != want {
+		if checkFiles(facts, r); describeLines(r.lines()) != want {
 			t.Errorf("got  %v\nwant %s", r.lines(), want)
 		}
 	}

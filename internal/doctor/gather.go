@@ -80,6 +80,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 	facts := &Facts{Cluster: g.newest(), Here: cmp.Or(config.Here, "this machine"), NodesUnasked: config.Metrics == nil}
 	if facts.Cluster == nil {
 		facts.Silence, facts.Unknown = g.explainSilence()
+		facts.Refusal = g.unknownService()
 		return facts
 	}
 	g.cluster = facts.Cluster.Cluster
@@ -88,7 +89,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 	if config.MayBeOutside {
 		g.findOutOfReach(ctx, facts, began)
 	}
-	if g.isForwarded {
+	if facts.isForwarded = g.isForwarded; g.isForwarded {
 		ctx = forwarded(ctx)
 	}
 	cluster := *facts.Cluster
@@ -99,16 +100,10 @@ func Gather(ctx context.Context, config Config) *Facts {
 	var asking sync.WaitGroup // each of these may wait for processes that hang
 	if config.Metrics != nil {
 		asking.Go(func() { g.askProxies(ctx, facts) })
-		asking.Go(func() { g.askNodes(ctx, facts) })
-		asking.Go(func() { g.askDownNodes(ctx, facts) })
 	}
 	asking.Go(func() { g.askCommit(ctx, facts) })
-	asking.Go(func() { g.askMissingReleases(ctx, facts) })
-	asking.Go(func() { g.askBucket(ctx, facts) })
-	asking.Go(func() { g.askCertificates(ctx, facts) })
-	if config.Dial != nil {
-		asking.Go(func() { g.dialAll(ctx, facts) })
-	}
+	g.askAboutState(ctx, &asking, facts)
+	g.askAboutAddresses(ctx, &asking, facts)
 	asking.Wait()
 	g.awaitWrites(ctx, facts)
 	g.recheckLag(ctx, facts)
@@ -122,6 +117,24 @@ type gatherer struct {
 
 	mu    sync.Mutex
 	asked map[string]*Member // by base URL
+}
+
+// askAboutState begins to ask the nodes about themselves, their keys and the archive.
+func (g *gatherer) askAboutState(ctx context.Context, asking *sync.WaitGroup, facts *Facts) {
+	if g.Metrics != nil {
+		asking.Go(func() { g.askNodes(ctx, facts) })
+		asking.Go(func() { g.askDownNodes(ctx, facts) })
+	}
+	asking.Go(func() { g.askMissingReleases(ctx, facts) })
+	asking.Go(func() { g.askBucket(ctx, facts) })
+}
+
+// askAboutAddresses begins to connect to all processes in the facts, for their ports and certificates.
+func (g *gatherer) askAboutAddresses(ctx context.Context, asking *sync.WaitGroup, facts *Facts) {
+	asking.Go(func() { g.askCertificates(ctx, facts) })
+	if g.Dial != nil {
+		asking.Go(func() { g.dialAll(ctx, facts) })
+	}
 }
 
 // askMembers sends requests to the members that have not had one yet.
@@ -215,6 +228,16 @@ func (g *gatherer) explainSilence() (why string, unknown bool) {
 	}
 	slices.Sort(reasons)
 	return strings.Join(reasons, "; "), unknown
+}
+
+// unknownService returns the error of a member that does not know the service, or nil.
+func (g *gatherer) unknownService() error {
+	for _, member := range g.asked {
+		if api.CodeOf(member.Err) == api.CodeServiceUnknown {
+			return member.Err
+		}
+	}
+	return nil
 }
 
 // membersOf returns the members of the cluster with their responses.

@@ -22,7 +22,7 @@ func TestCheckKeys(t *testing.T) {
 			{Key: key, Status: status, Until: time.Unix(60, 0).UTC(), Offences: 1, Node: "n2", Reason: "the service has frozen"},
 		}}
 		r := &report{check: "keys"}
-		if checkKeys(facts, r); fmt.Sprint(r.lines()) != "[{warn keys "+want+"}]" {
+		if checkKeys(facts, r); describeLines(r.lines()) != "[{warn keys "+want+"}]" {
 			t.Errorf("got  %v\nwant %s", r.lines(), want)
 		}
 	}

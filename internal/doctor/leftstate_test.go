@@ -45,8 +45,8 @@ func TestLeftStateIsARemark(t *testing.T) {
 			t.Errorf("got %+v, want %+v", r.findings, want)
 		}
 	}
-	f(time.Hour, []int{2, 2, 2}, Finding{OK, "history", "change 5 (drain web1) has left state behind: that of 1 slot on web1, 1 slot on web2",
-		"to get it back: stead nodes undrain web1; then register web2 again; then stead ring rollback 1-4"})
+	f(time.Hour, []int{2, 2, 2}, Finding{Level: OK, Check: "history", What: "change 5 (drain web1) has left state behind: that of 1 slot on web1, 1 slot on web2",
+		Do: "to get it back: stead nodes undrain web1; then register web2 again; then stead ring rollback 1-4"})
 	f(time.Hour, []int{0, 1, 2})
 	f(25*time.Hour, []int{2, 2, 2})
 }

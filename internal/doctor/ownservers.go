@@ -16,6 +16,9 @@ func firstNodeAdvice(f *Facts) string {
 	if f.Cluster.Settings.State == api.StateNone {
 		return "register your server: " + nodeadvice.RegisterStatic(memberURL(f), nodeadvice.Example, "/")
 	}
+	if flag := serviceFlag(f); flag != "" {
+		return "start one with stead node" + flag + ", or stead sidecar" + flag
+	}
 	return "start one with stead node or stead sidecar; to register a server as it is, use a cluster of state none: stead dev --state none --nodes 0"
 }
 
@@ -42,7 +45,7 @@ func reportFailedCheck(f *Facts, r *report, node api.Node) {
 	}
 	failure, lacksTLS := strings.CutSuffix(node.FailedCheck, api.LacksTLS)
 	if lacksTLS {
-		do = tlsAdvice(node.ID, node.Address)
+		do = tlsAdvice(f, node.ID, node.Address)
 	}
 	if strings.HasSuffix(failure, api.OnlyLeaderIsCutOff) {
 		do = "repair the network or the firewall between the leader and " + node.Address
@@ -55,9 +58,9 @@ func reportFailedCheck(f *Facts, r *report, node api.Node) {
 }
 
 // tlsAdvice names both ways for a static node that has failed a handshake.
-func tlsAdvice(id api.NodeID, address string) string {
-	return fmt.Sprintf("the cluster has TLS: give the server a certificate (stead pki issue node %s), or register it again at %s (stead nodes sync --plain-http)",
-		id, api.NodeAddress(address, false, true))
+func tlsAdvice(f *Facts, id api.NodeID, address string) string {
+	return fmt.Sprintf("the cluster has TLS: give the server a certificate (stead pki issue node %s%s), or register it again at %s (stead nodes sync --plain-http)",
+		id, serviceFlag(f), api.NodeAddress(address, false, true))
 }
 
 // lacksCertificate reports whether a static node has shown the doctor no certificate.
@@ -110,12 +113,16 @@ func orTakeOut(f *Facts, node api.Node) string {
 	return ""
 }
 
-// memberURL returns the base URL of a member, one that has responded if there is any.
+// memberURL returns the base URL of the service's API at a member, one that has responded if there is any.
 func memberURL(f *Facts) string {
+	var prefix string
+	if f.Cluster.Settings.Added {
+		prefix = api.ServicesPrefix + f.Cluster.Settings.Service
+	}
 	for _, member := range f.Members {
 		if member.Err == nil && member.API != "" {
-			return member.API
+			return member.API + prefix
 		}
 	}
-	return "http://MEMBER"
+	return "http://MEMBER" + prefix
 }

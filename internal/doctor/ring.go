@@ -78,6 +78,10 @@ func checkRing(f *Facts, r *report) {
 		r.warn(notKnownHere, "the nodes are not known")
 		return
 	}
+	if f.isUnused() {
+		r.ok("it has no nodes and no routes; the other services have the work")
+		return
+	}
 	if len(f.Nodes.Nodes) == 0 {
 		r.warn(firstNodeAdvice(f), "there are no nodes")
 		return
@@ -338,7 +342,7 @@ func checkTroubles(f *Facts, r *report, proxy *api.Proxy) {
 		switch {
 		case !up:
 		case lacksCertificate(f, trouble.Node):
-			r.warn(tlsAdvice(trouble.Node, address), "requests of proxy %s to node %s fail, because the server shows no certificate of the cluster", proxy.ID, trouble.Node)
+			r.warn(tlsAdvice(f, trouble.Node, address), "requests of proxy %s to node %s fail, because the server shows no certificate of the cluster", proxy.ID, trouble.Node)
 		case trouble.GivenUp:
 			r.warn(fmt.Sprintf("check that the node listens at %s, and the network between the proxy and that address", address)+orDrain(f, trouble.Node),
 				"node %s is up, but proxy %s cannot connect to it, and rejects requests for it", trouble.Node, proxy.ID)

@@ -46,10 +46,14 @@ func (o *Flags) NodesConfig(s *Session) (config slotclient.Config, closeResolver
 		return slotclient.Config{}, nil, err
 	}
 	security, closeResolver = security.WithResolver()
-	return slotclient.Config{
-		Cluster: s.Client, Scheme: security.Scheme(), Actor: o.ActorName(), BeforeWrite: s.Record.begin, Monitor: o.Silent.monitor,
+	config = slotclient.Config{
+		Cluster: s.Client, Scheme: security.Scheme(), Actor: o.ActorName(), BeforeWrite: s.Record.begin,
 		Node: func(id api.NodeID) *http.Transport {
 			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
 		},
-	}, closeResolver, nil
+	}
+	if o.Silent != nil {
+		config.Monitor = o.Silent.monitor
+	}
+	return config, closeResolver, nil
 }

@@ -29,5 +29,16 @@ func NewSession(command *cobra.Command, members *client.Client, format string) *
 	return &Session{Client: members, Command: command, Out: out, Record: &Record{members: members, command: command, out: out}}
 }
 
+// ForService returns a session like s for another service, which only reads. The caller closes its client.
+func (s *Session) ForService(name string) (*Session, error) {
+	members, err := s.Client.ForService(name)
+	if err != nil {
+		return nil, err
+	}
+	other := *s
+	other.Client, other.Service = members, name
+	return &other, nil
+}
+
 // Context returns the command's context, which has the conditions for reads and writes.
 func (s *Session) Context() context.Context { return s.Command.Context() }

@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/cli/connection"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/exit"
 	"github.com/stead-io/stead/cmd/stead/internal/cli/output"
+	"github.com/stead-io/stead/cmd/stead/internal/cli/scope"
 	"github.com/stead-io/stead/internal/doctor"
 )
 
@@ -38,6 +39,9 @@ After an election, the doctor waits about 3 s for the new leader's reports. A su
 known". If --control names a tunnel or a balancer, a member that cannot be reached directly counts as up while the leader
 hears from it. With -o json, the subject "warnings" has the name "alarms". docs/reference/doctor.md explains all findings.
 
+The doctor checks all services, unless --service names one. With several, each finding about a service begins with its
+name, and the table leaves out most of a service's subjects that are in order.
+
 Exit codes: 0 no problem, 1 warnings, 2 requests fail or nothing can change.`,
 		Args: cobra.NoArgs,
 	}
@@ -53,18 +57,39 @@ type doctorReport struct {
 }
 
 func gatherAndCheck(o *connection.Flags, s *connection.Session, adapt exit.AdaptAdvice) error {
-	security, err := o.Security(connection.WarningsOf(s.Command))
+	o.Silent = nil // the findings name the processes that do not respond
+	findings, err := examineAll(o, s)
 	if err != nil {
 		return err
+	}
+	for i, finding := range findings {
+		if finding.Level > doctor.OK {
+			finding.Do = adapt(s.Command, finding.What, finding.Do)
+		}
+		hint := func(text string) string { return s.Out.Hint(scope.HintFor(s.Command, finding.Service, text)) }
+		findings[i].What, findings[i].Do = hint(finding.What), hint(finding.Do)
+	}
+	worst := doctor.Worst(findings)
+	err = s.Out.Print(doctorReport{worst, findings}, func(t *output.Table) { drawFindings(t, findings) })
+	if err == nil && worst > doctor.OK {
+		err = exit.Result(worst)
+	}
+	return err
+}
+
+// gather calls ask with the configuration for a session's service.
+func gather(ctx context.Context, o *connection.Flags, s *connection.Session, ask func(context.Context, doctor.Config) *doctor.Facts) (*doctor.Facts, error) {
+	security, err := o.SecurityForNodes(s)
+	if err != nil {
+		return nil, err
 	}
 	nodes, closeResolver, err := o.NodesConfig(s)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer closeResolver()
-	o.Silent, nodes.Monitor = nil, nil // the findings name the processes that do not respond
 	config := doctor.Config{
-		Ask:     func(address string) (doctor.Asker, error) { return o.Connect(s.Command, address) },
+		Ask:     func(address string) (doctor.Asker, error) { return o.ConnectTo(s.Command, s.Service, address) },
 		TLS:     security.TLS,
 		Metrics: metricsOver(security),
 		// To check whether a port is open, no certificate is needed.
@@ -78,26 +103,11 @@ func gatherAndCheck(o *connection.Flags, s *connection.Session, adapt exit.Adapt
 	for _, member := range o.Control {
 		base, err := client.BaseURL(member, o.TLS.Scheme())
 		if err != nil {
-			return exit.AsUsage(err)
+			return nil, exit.AsUsage(err)
 		}
 		config.Members = append(config.Members, base)
 	}
-	findings := doctor.Examine(doctor.Gather(client.WithConsistency(s.Context(), "stale"), config))
-	for i, finding := range findings {
-		if finding.Level > doctor.OK {
-			findings[i].Do = adapt(s.Command, finding.What, finding.Do)
-		}
-	}
-	worst := doctor.Worst(findings)
-	err = s.Out.Print(doctorReport{worst, findings}, func(t *output.Table) {
-		for _, finding := range findings {
-			t.Add(finding.Level, subjectOf(finding), output.DescribeFinding(finding))
-		}
-	})
-	if err == nil && worst > doctor.OK {
-		err = exit.Result(worst)
-	}
-	return err
+	return ask(ctx, config), nil
 }
 
 // metricsMax is the maximum size of a process's metrics in bytes. The rest is ignored.

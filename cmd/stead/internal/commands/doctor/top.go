@@ -39,7 +39,10 @@ the node's response began. The figures are about 3 s old, and start over after a
 
 Errors are requests that got a status of 500 or higher, or whose responses were cut short. Refusals for suspended keys do
 not count. Latency is accurate to within 7 %, and leaves out long-running requests and long uploads. The requests of
-direct clients are not included. docs/reference/doctor.md says when a node counts as failing or slow.`,
+direct clients are not included. docs/reference/doctor.md says when a node counts as failing or slow.
+
+The command shows all services, unless --service names one. With several, each has a row below "all", and nodes and slots
+are written as SERVICE/ID. A row that sums up the requests of several services has no latency.`,
 		Args: cobra.NoArgs,
 	}
 	flags := command.Flags()
@@ -57,39 +60,40 @@ func (f *topFlags) run(s *connection.Session) error {
 	if f.count < 0 {
 		return exit.Usage("--count must not be negative")
 	}
+	reader := &trafficReader{session: s, window: f.window, added: map[string]*connection.Session{}}
+	defer reader.close()
 	screen := output.NewLiveScreen(s.Out.Stdout())
 	if s.Out.JSON || !screen.IsTerminal() {
-		return f.repeat(s, max(f.count, 1), func(traffic api.Traffic, err error) error {
+		return repeat(reader, max(f.count, 1), func(traffic serviceTraffic, err error) error {
 			if err != nil {
 				return err
 			}
-			return s.Out.Print(traffic, func(t *output.Table) { t.Rows = topRows(&traffic, programRows(s), unlimited) })
+			return s.Out.Print(traffic, func(t *output.Table) { t.Rows = topRows(&traffic, unlimited) })
 		})
 	}
-	if _, err := s.Client.Traffic(s.Context(), f.window); err != nil { // an error that is there from the beginning ends the command
+	latest, err := reader.read()
+	if err != nil { // an error that is there from the beginning ends the command
 		return err
 	}
 	screen.Open()
 	defer screen.Close()
-	latest := api.Traffic{Window: api.Duration(f.window)}
-	return f.repeat(s, f.count, func(traffic api.Traffic, err error) error {
+	return repeat(reader, f.count, func(traffic serviceTraffic, err error) error {
 		failure := ""
 		if err == nil {
 			latest = traffic
 		} else {
-			failure = err.Error()
+			failure, _, _ = strings.Cut(err.Error(), "\n")
 		}
-		programs := programRows(s)
-		screen.Draw(func(lines int) []string { return topLines(&latest, programs, failure, lines) })
+		screen.Draw(func(lines int) []string { return topLines(&latest, failure, lines) })
 		return nil
 	})
 }
 
 // repeat gets the traffic every topInterval, count times or, if that is 0, until it is interrupted.
-func (f *topFlags) repeat(s *connection.Session, count int, show func(api.Traffic, error) error) error {
-	ctx := s.Context()
+func repeat(reader *trafficReader, count int, show func(serviceTraffic, error) error) error {
+	ctx := reader.session.Context()
 	return output.Repeat(ctx, topInterval, count, func() error {
-		traffic, err := s.Client.Traffic(ctx, f.window)
+		traffic, err := reader.read()
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -101,9 +105,9 @@ func (f *topFlags) repeat(s *connection.Session, count int, show func(api.Traffi
 const unlimited = 1 << 30
 
 // topLines returns what fits on a screen with a number of lines.
-func topLines(traffic *api.Traffic, programs [][]string, failure string, lines int) []string {
+func topLines(traffic *serviceTraffic, failure string, lines int) []string {
 	var text strings.Builder
-	t := output.Table{Rows: topRows(traffic, programs, lines)}
+	t := output.Table{Rows: topRows(traffic, lines)}
 	_ = t.Write(&text) // a strings.Builder returns no error
 	if failure != "" {
 		return append([]string{failure}, strings.Split(text.String(), "\n")...)
@@ -111,28 +115,24 @@ func topLines(traffic *api.Traffic, programs [][]string, failure string, lines i
 	return strings.Split(text.String(), "\n")
 }
 
-// topRows returns the summary, and a section each for nodes, programs if there are any, proxies and slots, which share the lines.
-func topRows(traffic *api.Traffic, programs [][]string, lines int) [][]string {
-	headings := 8 + 2*min(len(programs), 1)
-	room := divideLines(lines-headings, len(traffic.Nodes), len(traffic.Proxies), len(traffic.Slots), len(programs))
-	var nodes, proxies []topEntry
-	for _, node := range traffic.Nodes {
-		nodes = append(nodes, topEntry{string(node.ID), node.TrafficRates, node.Failing, node.Slow})
-	}
-	for _, proxy := range traffic.Proxies {
-		proxies = append(proxies, topEntry{string(proxy.ID), proxy.TrafficRates, "", proxy.Slow})
-	}
+// topRows returns the summary with its services, and a section each for nodes, programs if there are any, proxies and slots. They share the lines.
+func topRows(traffic *serviceTraffic, lines int) [][]string {
+	s := sectionsOf(traffic)
+	headings := 8 + 2*min(len(s.programs), 1)
+	room := divideLines(lines-headings, len(s.nodes), len(s.proxies), len(s.slots), len(s.programs), len(s.services))
 	section := func(name string) []string { return []string{name, "REQUESTS/S", "ERRORS/S", "P50", "P99"} }
-	rows := [][]string{section("LAST " + topWindow(traffic)), topEntry{"all", traffic.TrafficRates, "", ""}.row(), {""}, section("NODE")}
-	rows = append(rows, topEntries(nodes, room[0])...)
-	if len(programs) > 0 {
-		rows = append(append(rows, []string{""}, []string{"PROGRAMS ON", "AWAKE", "STARTS", "CRASHES", "MEMORY"}), programs[:room[3]]...)
+	rows := [][]string{section("LAST " + topWindow(&traffic.Traffic)), topEntry{"all", s.total, "", ""}.row()}
+	rows = append(rows, topEntries(s.services, room[4])...)
+	rows = append(rows, []string{""}, section("NODE"))
+	rows = append(rows, topEntries(s.nodes, room[0])...)
+	if len(s.programs) > 0 {
+		rows = append(append(rows, []string{""}, []string{"PROGRAMS ON", "AWAKE", "STARTS", "CRASHES", "MEMORY"}), s.programs[:room[3]]...)
 	}
 	rows = append(rows, []string{""}, section("PROXY"))
-	rows = append(rows, topEntries(proxies, room[1])...)
+	rows = append(rows, topEntries(s.proxies, room[1])...)
 	rows = append(rows, []string{""}, []string{"SLOT", "REQUESTS/S", "NODE", "KEYS"})
-	for _, slot := range traffic.Slots[:room[2]] {
-		rows = append(rows, []string{strconv.Itoa(int(slot.Slot)), formatRate(slot.Rate), string(slot.Node), keysOfSlot(traffic, slot.Slot)})
+	for _, slot := range s.slots[:room[2]] {
+		rows = append(rows, slot.row)
 	}
 	return rows
 }
