@@ -147,7 +147,7 @@ func otherRebuild(begun api.ArchiveRebuild) error {
 	}
 	return &Refusal{
 		"the cluster is being rebuilt from another archive, or to another moment",
-		"continue with " + command + ", or start members and nodes with empty directories",
+		"continue with " + command + ", or begin again with a new cluster or service, and empty nodes",
 	}
 }
 

@@ -3,7 +3,7 @@
 //
 // Each slot is consistent, but the slots are copied at different times. So the state of one key is consistent; that of several
 // keys may be from different times. A backup can be restored into any cluster in which the same keys have the same slots. It has
-// a snapshot of the control plane, with which an empty cluster can become such a one.
+// a snapshot of its service's part of the control plane, with which an empty cluster can become such a one.
 package backup
 
 import (
@@ -30,7 +30,7 @@ type Cluster interface {
 	Ring(context.Context) (*ring.View, error)
 	Nodes(context.Context) (api.NodeList, error)
 	Slots(context.Context) (api.SlotFeed, error)
-	Snapshot(context.Context) (io.ReadCloser, error)
+	ServiceSnapshot(context.Context) (io.ReadCloser, error)
 	Rebuild(ctx context.Context, snapshot io.ReadSeeker, size int64) (api.ChangeResponse, error)
 	RecreateSlots(context.Context) (api.ChangeResponse, error)
 }

@@ -62,9 +62,10 @@ func geometryOf(settings api.Settings) Geometry {
 	return Geometry{SlotBits: settings.SlotBits, Hash: settings.Hash, HashKey: hex.EncodeToString(digest[:])}
 }
 
-// fits reports whether a cluster has the backup's service, and the same slots for its keys.
+// fits reports whether a cluster has the backup's service, and the same slots for its keys. An added service keeps its name when it
+// takes the settings of a backup.
 func (m Manifest) fits(settings api.Settings) bool {
-	return m.Service == settings.Service && m.Geometry == geometryOf(settings)
+	return (m.Service == settings.Service || settings.Added) && m.Geometry == geometryOf(settings)
 }
 
 // numbers returns the numbers of all slots.

@@ -28,7 +28,7 @@ func (f *fakeNode) Slots(context.Context) (api.SlotFeed, error) {
 	return feed, nil
 }
 
-func (f *fakeNode) Snapshot(context.Context) (io.ReadCloser, error) {
+func (f *fakeNode) ServiceSnapshot(context.Context) (io.ReadCloser, error) {
 	entry, err := fsm.Encode(fsm.Header{}, fsm.Bootstrap{Cluster: f.view.Table.Cluster, Settings: f.view.Settings, Level: api.LevelSupported})
 	if err != nil {
 		return nil, err

@@ -79,7 +79,7 @@ func GiveUp(ctx context.Context, config Config, control Recoverer, survivors []a
 // awaitReports returns the control plane's state when it has all that the survivors know.
 func (r *archiveRun) awaitReports(ctx context.Context, survivors []api.NodeID) (state *fsm.State, err error) {
 	err = r.target.await(ctx, func(ctx context.Context) (*obstacle, error) {
-		body, err := r.config.Cluster.Snapshot(ctx)
+		body, err := r.config.Cluster.ServiceSnapshot(ctx)
 		if err != nil {
 			return nil, err
 		}

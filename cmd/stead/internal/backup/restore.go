@@ -30,6 +30,9 @@ type Refusal struct{ Reason, Next string }
 
 func (r *Refusal) Error() string { return r.Reason }
 
+// NeedsEmptyCluster reports whether the advice is to start the members with empty directories.
+func (r *Refusal) NeedsEmptyCluster() bool { return r.Next == startAgain || r.Next == emptyCluster }
+
 // restoreRun is a running restore of a backup.
 type restoreRun struct {
 	config   Config
@@ -108,7 +111,12 @@ func (r *restoreRun) prepare(ctx context.Context) (left []api.Slot, err error) {
 func misfit(manifest Manifest, view *ring.View) error {
 	const next = "check --control; if the backup's cluster is lost and this one is empty, add --new-cluster"
 	if manifest.Service != view.Settings.Service {
-		return &Refusal{fmt.Sprintf("the backup is of service %q, and the cluster is for %q", manifest.Service, view.Settings.Service), next}
+		reason := fmt.Sprintf("the backup is of service %q, and the cluster is for %q", manifest.Service, view.Settings.Service)
+		if view.Settings.Added {
+			reason = fmt.Sprintf("the backup is of service %q, not of %q", manifest.Service, view.Settings.Service)
+			return &Refusal{reason, "check --service; if the backup's service is lost and this one is empty, add --new-cluster"}
+		}
+		return &Refusal{reason, next}
 	}
 	return &Refusal{fmt.Sprintf("the backup is of cluster %s with 2^%d slots, and this cluster %s has 2^%d slots and another hash key: "+
 		"its keys would not be found", manifest.Cluster, manifest.Geometry.SlotBits, view.Table.Cluster, view.Settings.SlotBits), next}

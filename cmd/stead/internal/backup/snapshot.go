@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"slices"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -30,28 +31,36 @@ func (s snapshot) digest() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// readSnapshot verifies a snapshot, and that keys have the same slots in it as in a backup. It closes source.
+// readSnapshot verifies a snapshot, and that keys have the same slots in it as in a backup. Of several services, it returns only the backup's.
+// It closes source.
 func readSnapshot(source io.ReadCloser, manifest Manifest) (snapshot, error) {
 	content, err := io.ReadAll(io.LimitReader(source, snapshotSizeMax))
 	if err = errors.Join(err, source.Close()); err != nil {
 		return snapshot{}, err
 	}
-	state, err := fsm.DecodeState(bytes.NewReader(content))
+	cluster, err := fsm.DecodeCluster(bytes.NewReader(content))
 	if err != nil {
 		return snapshot{}, err
 	}
-	if !manifest.fits(state.Settings) {
-		return snapshot{}, fmt.Errorf("it is of cluster %s, which has another hash key than the backup of cluster %s", state.Cluster, manifest.Cluster)
+	i := slices.IndexFunc(cluster.All(), func(state *fsm.State) bool { return manifest.fits(state.Settings) })
+	if i < 0 {
+		return snapshot{}, fmt.Errorf("it is of cluster %s, which has another hash key than the backup of cluster %s", cluster.First().Cluster, manifest.Cluster)
 	}
-	return snapshot{content, state.Settings}, nil
+	state := cluster.All()[i]
+	if len(cluster.Added()) == 0 {
+		return snapshot{content, state.Settings}, nil
+	}
+	var alone bytes.Buffer
+	err = state.Encode(&alone)
+	return snapshot{alone.Bytes(), state.Settings}, err
 }
 
 // saveSnapshot adds the control plane's state to the backup. Without a leader it takes that of any member, because a backup is
 // needed most when members are lost.
 func (t *backupRun) saveSnapshot(ctx context.Context) error {
-	source, err := t.config.Cluster.Snapshot(ctx)
+	source, err := t.config.Cluster.ServiceSnapshot(ctx)
 	if api.CodeOf(err) == api.CodeNoLeader {
-		source, err = t.config.Cluster.Snapshot(client.WithConsistency(ctx, "stale"))
+		source, err = t.config.Cluster.ServiceSnapshot(client.WithConsistency(ctx, "stale"))
 	}
 	if err != nil {
 		return err

@@ -38,6 +38,12 @@ func serviceOf(command *cobra.Command) (service Service, has bool) {
 	return service, has
 }
 
+// HasSeveral reports whether the cluster of a command has several services.
+func HasSeveral(command *cobra.Command) bool {
+	service, has := serviceOf(command)
+	return has && service.Name() != ""
+}
+
 // Question returns a question to the user, which begins with the command's service if the cluster has several.
 func Question(command *cobra.Command, question string) string {
 	if service, has := serviceOf(command); has {

@@ -105,7 +105,7 @@ func (f *archiveRebuildFlags) rebuild(s *connection.Session, url string) error {
 	result.Rebuilt, err = backup.FromArchive(s.Context(), config, options)
 	line.End()
 	if refusal, isRefused := errors.AsType[*backup.Refusal](err); isRefused {
-		return exit.WithAdvice(err, refusal.Next)
+		return exit.WithAdvice(err, backups.AdviceOf(s, refusal))
 	} else if err != nil && exit.NextStep(err) == "" && errors.Is(err, backup.ErrIncomplete) {
 		return exit.WithAdvice(err, "to continue, run the command again")
 	} else if err != nil {
@@ -138,6 +138,9 @@ func (f *archiveRebuildFlags) options(s *connection.Session, url string, line *o
 		s.Out.Say("this command needs no key file: the nodes read the archive with theirs")
 	}
 	options.Confirm = func(survey archivefill.Survey, settings api.Settings, rebuild api.ArchiveRebuild) error {
+		if err := backups.CheckService(s, "archive", settings.Service); err != nil {
+			return err
+		}
 		describeSurvey(s.Out, survey, settings.Service, rebuild)
 		backups.WarnOfSlotCount(s, "archive", settings.SlotBits)
 		if !options.Wanted.At.IsZero() {

@@ -31,7 +31,7 @@ The directory has one file per slot, manifest.json with the epoch and the last l
 the control plane. That is all that stead restore --new-cluster needs. Keep it secret: it contains the cluster's hash key.
 
   NNNNN.state     the state of slot NNNNN, in the service's own format
-  snapshot        the control plane's state, as "stead snapshot save" writes it
+  snapshot        the service's part of the control plane's state
   manifest.json   layout (1), cluster, service, geometry, begun, finished, snapshot_sha256, and for each of the slots its epoch,
                   seq, bytes and sha256. A backup without "finished" is incomplete
 

@@ -1,7 +1,6 @@
 package backups
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -90,7 +89,7 @@ func (f *restoreFlags) restore(s *connection.Session, path string) error {
 	line.End()
 	s.Record.Result = "restored " + output.Plural(progress.Done-progress.Before, "slot")
 	if err != nil {
-		return restoreAdvice(s.Context(), err)
+		return restoreAdvice(s, err)
 	}
 	if progress.Before > 0 {
 		s.Out.Say("%s of these had been restored before", output.Plural(progress.Before, "slot"))
@@ -136,6 +135,9 @@ func (f *restoreFlags) confirm(s *connection.Session, path string) error {
 		}
 		return err
 	}
+	if err := CheckService(s, "backup", manifest.Service); err != nil {
+		return err
+	}
 	warning := stateWarning
 	if f.options.NewCluster && !f.options.Over {
 		warning = newClusterWarning
@@ -159,15 +161,15 @@ func (f *restoreFlags) confirm(s *connection.Session, path string) error {
 }
 
 // restoreAdvice adds to the error of a restore what to run next.
-func restoreAdvice(ctx context.Context, err error) error {
+func restoreAdvice(s *connection.Session, err error) error {
 	var refusal *backup.Refusal
 	switch {
 	case errors.As(err, &refusal):
-		return exit.WithAdvice(err, refusal.Next)
+		return exit.WithAdvice(err, AdviceOf(s, refusal))
 	case api.CodeOf(err) == api.CodeConflict:
 		return exit.WithAdvice(err, "to replace the existing state, add --replace")
 	}
-	return rerunHint(ctx, err)
+	return rerunHint(s.Context(), err)
 }
 
 // RestoreKeyAdvice is for those who look for the restore of a key in other commands.
