@@ -51,7 +51,7 @@ Some limits come from the design:
 - A request has one key. There are no transactions across keys.
 - One node serves all requests for a key, including reads.
 - A cluster keeps the number of slots with which it was founded. The default suits up to about 200 nodes.
-- A cluster runs one service. With ` + "`--per-key`" + `, it can run several programs.
+- A node belongs to one service. With ` + "`--per-key`" + `, it can run several programs.
 `
 
 // TestReferenceOfLimits: docs/reference/limits.md has the current limits.

@@ -93,9 +93,9 @@ var clusterOperations = []operation{
 	},
 	{
 		endpoint: "PATCH /v1/cluster", id: "setCluster", tag: clusterTag, write: true,
-		summary: "Change settings. Fixed settings may be included with their present value. Send replicas alone, and kind alone or with force.",
+		summary: "Change settings. Fixed settings may be included with their present value. Send replicas alone, routes alone, and kind alone or with force.",
 		body:    api.SettingsPatch{}, responses: responses{200: jsonOf(api.ChangeResponse{})},
-		codes: []api.Code{api.CodeSettingFixed, api.CodeSettingGuarded, api.CodeUnsupported},
+		codes: []api.Code{api.CodeSettingFixed, api.CodeSettingGuarded, api.CodeUnsupported, api.CodeConflict, api.CodeHostTaken},
 		requests: []apiRequest{
 			{body: `{"no_key":"any"}`, status: 200}, {body: `{"slot_bits":9}`, status: 409}, {body: `{"replicas":2}`, status: 400},
 			{body: `{"direct":8388608}`, status: 200}, {body: `{"direct":1024}`, status: 400}, {body: `{"direct":0}`, status: 200},
@@ -149,15 +149,15 @@ var clusterOperations = []operation{
 		requests: []apiRequest{{path: "/v1/nodes/n2?force=lossy", status: 200}, {path: "/v1/nodes/n2", status: 404}, {path: "/v1/nodes/n1?force=no", status: 400}},
 	},
 	{
-		endpoint: "GET /v1/snapshot", id: "saveSnapshot", tag: clusterTag, query: []string{"consistency"},
+		endpoint: "GET /v1/snapshot", id: "saveSnapshot", tag: clusterTag, query: []string{"consistency", "scope"},
 		summary:   "Save the control plane's whole state, including the hash key.",
 		responses: responses{200: {api.TypeSnapshot: nil}}, codes: []api.Code{api.CodeOverloaded},
-		requests: []apiRequest{{status: 200}, {path: "/v1/snapshot?consistency=stale", status: 200}},
+		requests: []apiRequest{{status: 200}, {path: "/v1/snapshot?consistency=stale&scope=service", status: 200}},
 	},
 	{
-		endpoint: "PUT /v1/snapshot", id: "restoreSnapshot", tag: clusterTag, query: []string{"other"}, data: api.TypeSnapshot,
+		endpoint: "PUT /v1/snapshot", id: "restoreSnapshot", tag: clusterTag, query: []string{"other", "scope"}, data: api.TypeSnapshot,
 		summary:   "Replace the whole state by a snapshot. This starts a new generation, in which slots wait for their nodes' reports.",
-		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeSnapshotDamaged, api.CodeWrongCluster, api.CodeConflict, api.CodeServiceMismatch, api.CodeUnsupported, api.CodeOverloaded},
+		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeSnapshotDamaged, api.CodeWrongCluster, api.CodeConflict, api.CodeServiceMismatch, api.CodeUnsupported, api.CodeOverloaded, api.CodeServiceUnknown, api.CodeHostTaken},
 		requests: []apiRequest{{body: "no snapshot", status: 400}, {path: "/v1/snapshot?force=new-cluster", body: "@/v1/snapshot", status: 409}, {body: "@/v1/snapshot", status: 200}},
 	},
 	{

@@ -80,7 +80,7 @@ func generate(t *testing.T) *document {
 		Info: info{
 			Title: "Stead control API", Version: "1", License: &named{"Apache-2.0"},
 			Summary: "The API of a Stead control plane. Every member serves it.",
-			Description: "Members forward writes to the leader. Unknown fields in a body are rejected by name, except in heartbeats. " +
+			Description: "These are the paths of the first service; each service has them below /services/NAME. Members forward writes to the leader. Unknown fields in a body are rejected by name, except in heartbeats. " +
 				"Members may take null, or an empty or zero optional value that a schema refuses, as left out. " +
 				"Repeated query parameters are rejected. Bodies have at most 1 MiB. Every error is a problem (RFC 9457) with a stable code.",
 		},
@@ -256,6 +256,7 @@ func sharedParameters() map[string]parameter {
 func responseHeaders() map[string]header {
 	return map[string]header{
 		api.HeaderCluster: {Description: "The cluster's id.", Schema: &schema{Type: "string"}},
+		api.HeaderService: {Description: "The service's name; empty if the cluster has only one.", Schema: &schema{Type: "string"}},
 		api.HeaderIndex:   {Description: "Index of the last log entry that the member has applied.", Schema: integerRange(0, integerMax)},
 		api.HeaderLeader:  {Description: "Id of the leader, as far as this member knows; empty if it knows none.", Schema: &schema{Type: "string"}},
 	}

@@ -71,7 +71,7 @@ var tags = []tag{
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(keyListOperations, keyProgramOperations, drillOperations, restoreOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, creationOperations, copyOperations, eraseOperations, limitOperations, domainOperations, tokenOperations, programOperations, rebuildOperations, archiveOperations, loadOperations)
+var operations = slices.Concat(keyListOperations, keyProgramOperations, drillOperations, restoreOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, creationOperations, copyOperations, eraseOperations, limitOperations, domainOperations, tokenOperations, programOperations, rebuildOperations, archiveOperations, loadOperations, serviceOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{
@@ -91,6 +91,7 @@ var parameters = map[string]parameter{
 	"busiest":     {Description: "Only so many nodes, and so many proxies: the failing ones, the slow ones, then the busiest; all by default.", Schema: integerRange(1, math.MaxInt64)},
 	"session":     {Description: "The node's session.", Schema: &schema{Type: "string"}},
 	"other":       {Name: "force", Description: "other-cluster accepts a snapshot of another cluster. new-cluster takes only its settings and history, and removes all nodes.", Schema: &schema{Type: "string", Enum: []string{"other-cluster", "new-cluster"}}},
+	"scope":       {Description: "service: only the first service. By default, a request without /services/NAME is about all services.", Schema: &schema{Type: "string", Enum: []string{"service"}}},
 	"from":        {Description: "A version (7 or 1-7), a time in RFC 3339, or a change (c3), which means the ring after that change.", Schema: &schema{Type: "string"}},
 	"to":          {Description: "As from; by default the present ring.", Schema: &schema{Type: "string"}},
 	"after":       {Description: "Wait for something newer than this: a ring version (1-7 or 7), the version of a roster, or the id of an event.", Schema: &schema{Type: "string", Pattern: `^([0-9]+-)?[0-9]+$`}},

@@ -121,7 +121,7 @@ var ringOperations = []operation{
 	{
 		endpoint: "POST /v1/ring/explain", id: "explainRequest", tag: ringTag, query: []string{"consistency"},
 		summary: "Show to which node a request of a client would go, and why. Changes nothing.",
-		body:    api.ExplainRequest{}, responses: responses{200: jsonOf(api.Explanation{})}, codes: []api.Code{api.CodeNoKey, api.CodeBadKey, api.CodeBadRequest},
+		body:    api.ExplainRequest{}, responses: responses{200: jsonOf(api.Explanation{})}, codes: []api.Code{api.CodeNoKey, api.CodeBadKey, api.CodeBadRequest, api.CodeNoRoute, api.CodeAmbiguousPath},
 		requests: []apiRequest{
 			{body: `{"target":"/x","headers":["X-Shard-Key: acme"]}`, status: 200},
 			{body: `{"method":"PUT","target":"/kv/acme","body":"{}"}`, status: 200},

@@ -63,11 +63,17 @@ func newAddService(asked api.ServiceAdd, level int) (command fsm.AddService, pro
 
 // remove answers DELETE /v1/services/{name}.
 func (g *serviceRoutes) remove(w http.ResponseWriter, r *http.Request) error {
+	if problem := decodeStrict(r, &struct{}{}); problem != nil {
+		return problem
+	}
 	return g.change(w, r, r.PathValue("name"), fsm.RemoveService{Name: r.PathValue("name")})
 }
 
 // free answers DELETE /v1/services/{name}/routes.
 func (g *serviceRoutes) free(w http.ResponseWriter, r *http.Request) error {
+	if problem := decodeStrict(r, &struct{}{}); problem != nil {
+		return problem
+	}
 	return g.change(w, r, r.PathValue("name"), fsm.FreeRoutes{Name: r.PathValue("name")})
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // snapshotSizeMax is the maximum size of a snapshot in bytes. It is verified in memory.
-const snapshotSizeMax = 256 << 20
+const snapshotSizeMax = api.ServicesMax * 256 << 20
 
 // Command returns stead snapshot.
 func Command() *cobra.Command {
@@ -24,7 +24,9 @@ func Command() *cobra.Command {
 		Use:   "snapshot",
 		Short: "Save, inspect and restore the control plane's state",
 		Long: `Save, inspect and restore the control plane's state: nodes, slots, settings and history. For the state of the
-service, use stead backup. Keep snapshots secret, because they contain the cluster's hash key.`,
+service, use stead backup. Keep snapshots secret, because they contain the cluster's hash key.
+
+A snapshot has all services of the cluster. With --service, "save" and "restore" take only that one.`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
@@ -82,6 +84,12 @@ func drawSnapshot(t *output.Table, facts api.SnapshotInfo) {
 	t.Add("nodes", facts.Nodes)
 	t.Add("slots", fmt.Sprintf("%d, %s each, %d unassigned, %d recovering", facts.Slots, output.Plural(settings.Replicas, "replica"), facts.Unassigned, facts.Recovering))
 	t.Add("changes", fmt.Sprintf("%d kept, the newest %d", facts.Changes, facts.Change))
+	if len(facts.Routes) > 0 {
+		t.Add("routes", strings.Join(facts.Routes, ", "))
+	}
+	for _, added := range facts.Added {
+		t.Add("service", fmt.Sprintf("%s (state %s): ring %s, %s", added.Settings.Service, added.Settings.State, added.Version, output.Plural(added.Nodes, "node")))
+	}
 	t.Add("size", output.Plural(int(facts.Bytes), "byte"))
 	t.Add("digest", facts.Digest+" OK")
 }
