@@ -95,7 +95,7 @@ var clusterOperations = []operation{
 		endpoint: "PATCH /v1/cluster", id: "setCluster", tag: clusterTag, write: true,
 		summary: "Change settings. Fixed settings may be included with their present value. Send replicas alone, routes alone, and kind alone or with force.",
 		body:    api.SettingsPatch{}, responses: responses{200: jsonOf(api.ChangeResponse{})},
-		codes: []api.Code{api.CodeSettingFixed, api.CodeSettingGuarded, api.CodeUnsupported, api.CodeConflict, api.CodeHostTaken},
+		codes: []api.Code{api.CodeSettingFixed, api.CodeSettingGuarded, api.CodeUnsupported, api.CodeConflict, api.CodeHostTaken, api.CodeProxiesBehind},
 		requests: []apiRequest{
 			{body: `{"no_key":"any"}`, status: 200}, {body: `{"slot_bits":9}`, status: 409}, {body: `{"replicas":2}`, status: 400},
 			{body: `{"direct":8388608}`, status: 200}, {body: `{"direct":1024}`, status: 400}, {body: `{"direct":0}`, status: 200},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/internal/control/fsm"
 )
 
@@ -124,7 +125,8 @@ func (s *Server) proveUnknown(ctx context.Context, name string) *api.Problem {
 // committedIndex returns the index of the last entry that the leader has applied.
 func (s *Server) committedIndex(ctx context.Context) (index uint64, isKnown bool) {
 	if s.replica.IsLeader() {
-		return s.replica.State().Index, s.replica.HasLeaderContact()
+		err := s.replica.Linearize(ctx)
+		return s.replica.State().Index, err == nil
 	}
 	base, isKnown := s.replica.LeaderURL()
 	if !isKnown {
@@ -136,6 +138,12 @@ func (s *Server) committedIndex(ctx context.Context) (index uint64, isKnown bool
 	}
 	index, err = strconv.ParseUint(header.Get(api.HeaderIndex), 10, 64)
 	return index, err == nil
+}
+
+// isFromNode reports whether the client is a node, which sees only its own service.
+func isFromNode(r *http.Request) bool {
+	caller, _ := callerOf(r)
+	return caller.Role == transport.RoleNode
 }
 
 // checkCaller refuses a node of another service.

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/tenants"
 	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // proxiesTimeout is how long a change waits for the proxies. It is shorter than a client's attempt, and the client repeats the request.
@@ -157,33 +158,41 @@ func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host, key 
 		}
 		response.Domain = g.survey().Describe(listed)[0]
 	}
-	var notes []string
-	if len(down) > 0 {
-		notes = append(notes, "these proxies are down or cut off, and learn of it when they return: "+api.Truncate(strings.Join(down, ", ")))
-	}
+	response.Note = noteOfDown(down)
 	if sources := g.table().RedirectingTo(host); len(sources) > 0 && g.table().Find(host) == nil && scopeOf(r) == nil {
-		notes = append(notes, "these hosts still redirect to it: "+api.Truncate(strings.Join(sources, ", ")))
+		response.Note = joinNotes(response.Note, "these hosts still redirect to it: "+api.Truncate(strings.Join(sources, ", ")))
 	}
-	response.Note = strings.Join(notes, "; ")
 	return writeJSON(w, http.StatusOK, response)
 }
 
 // awaitProxies waits until the proxies have the current table. It returns those that are down.
 func (g *domainRoutes) awaitProxies(ctx context.Context) (down []string, err error) {
+	revision := g.table().Revision
+	return awaitConfirmed(ctx, g.replica, func() (late, down []string) { return g.lacking(revision) })
+}
+
+// awaitConfirmed waits until no proxy that is up lacks a change. It returns those that are down.
+func awaitConfirmed(ctx context.Context, replica Replica, lacking func() (late, down []string)) (down []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, proxiesTimeout)
 	defer cancel()
-	for revision := g.table().Revision; ; {
-		late, down := g.lacking(revision)
-		if len(late) == 0 && g.replica.IsLeader() {
+	for {
+		late, down := lacking()
+		if len(late) == 0 && replica.IsLeader() {
 			return down, nil
 		}
-		select {
-		case <-time.After(proxiesPollInterval):
-		case <-ctx.Done():
+		if pace.Sleep(ctx, proxiesPollInterval) != nil {
 			return nil, api.NewProblem(api.CodeProxiesBehind, "the change is recorded, but these proxies have not confirmed it: %s",
 				api.Truncate(strings.Join(late, ", "))).WithNext("read their logs")
 		}
 	}
+}
+
+// noteOfDown names the proxies that could not confirm a change.
+func noteOfDown(down []string) string {
+	if len(down) == 0 {
+		return ""
+	}
+	return "these proxies are down or cut off, and learn of it when they return: " + api.Truncate(strings.Join(down, ", "))
 }
 
 // lacking returns the proxies without a revision.

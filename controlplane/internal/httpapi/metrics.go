@@ -66,7 +66,7 @@ func (s *Server) showMetrics(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	shown := s.metrics.alone()
-	if all := s.all(); len(all) > 1 && !hasChosen(r) {
+	if all := s.all(); len(all) > 1 && !hasChosen(r) && !isFromNode(r) {
 		labelled := prometheus.Gatherers{s.metrics.member}
 		for _, server := range all {
 			labelled = append(labelled, processmetrics.WithLabel(server.metrics.registry, "service", server.label()))

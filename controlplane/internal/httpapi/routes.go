@@ -98,7 +98,7 @@ func (s *Server) attachGroups(config Config) {
 		&alarmRoutes{beats: control.Beats},
 		&loadRoutes{replica: control.Replica, beats: control.Beats},
 		&rosterRoutes{replica: control.Replica, roster: control.Roster},
-		&targetRoutes{services: s.services, members: control.Members, roster: control.Roster},
+		&targetRoutes{replica: control.Replica, services: s.services, members: control.Members, roster: control.Roster},
 		&commitCheckRoutes{commit: config.CheckCommit},
 		&memberRoutes{members: control.Members, feed: s.members},
 		&snapshotRoutes{server: s, replica: control.Replica, proposer: control.Proposer, commands: commands, decoders: make(chan struct{}, decodersMax)},

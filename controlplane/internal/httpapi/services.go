@@ -1,16 +1,13 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"reflect"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/internal/control/fsm"
-	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/random"
 	"github.com/stead-io/stead/internal/routetable"
 )
@@ -80,11 +77,11 @@ func (g *serviceRoutes) free(w http.ResponseWriter, r *http.Request) error {
 // change proposes a command about the service with a name, and responds when the proxies know the result.
 func (g *serviceRoutes) change(w http.ResponseWriter, r *http.Request, name string, command fsm.Command) error {
 	before := g.server.services.Cluster().Find(name)
-	result, err := g.server.first.commands.propose(w, r, command)
+	result, err := g.propose(w, r, g.server.first, command)
 	if err != nil {
 		return err
 	}
-	changed := api.ServiceChanged{Service: api.Service{Name: name}, Note: joinNotes(result.Note, g.awaitProxies(r.Context()))}
+	changed := api.ServiceChanged{Service: api.Service{Name: name}, Note: result.Note}
 	for _, state := range []*fsm.State{before, g.server.services.Cluster().Find(name)} {
 		if state != nil {
 			changed.Service = state.Describe()
@@ -102,27 +99,22 @@ func (g *serviceRoutes) setRoutes(w http.ResponseWriter, r *http.Request, patch 
 	if problem != nil {
 		return problem
 	}
-	result, err := g.server.commands.propose(w, r, fsm.SetRoutes{Routes: routes})
+	result, err := g.propose(w, r, g.server, fsm.SetRoutes{Routes: routes})
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, api.ChangeResponse{Change: result.Change, Version: result.Version, Note: joinNotes(result.Note, g.awaitProxies(r.Context()))})
+	return writeJSON(w, http.StatusOK, api.ChangeResponse{Change: result.Change, Version: result.Version, Note: result.Note})
 }
 
-// awaitProxies waits until the proxies route by the present list, for at most proxiesTimeout. It returns a note about those that do not.
-func (g *serviceRoutes) awaitProxies(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, proxiesTimeout)
-	defer cancel()
-	for {
-		late, down := g.lacking()
-		if len(late) > 0 && pace.Sleep(ctx, proxiesPollInterval) == nil {
-			continue
-		}
-		if lacking := append(late, down...); len(lacking) > 0 {
-			return "these proxies have not confirmed it, and route as before until they hear of it: " + api.Truncate(strings.Join(lacking, ", "))
-		}
-		return ""
+// propose proposes a command for a service, and waits until the proxies route by the list that results.
+func (g *serviceRoutes) propose(w http.ResponseWriter, r *http.Request, service *Server, command fsm.Command) (fsm.Result, error) {
+	result, err := service.commands.propose(w, r, command)
+	if err != nil {
+		return result, err
 	}
+	down, err := awaitConfirmed(r.Context(), g.server.first.replica, g.lacking)
+	result.Note = joinNotes(result.Note, noteOfDown(down))
+	return result, err
 }
 
 func (g *serviceRoutes) lacking() (late, down []string) {

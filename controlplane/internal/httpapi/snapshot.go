@@ -104,7 +104,7 @@ func (g *snapshotRoutes) saveSnapshot(w http.ResponseWriter, r *http.Request) er
 	}
 	defer release()
 	state := g.replica.State()
-	encode := state.Encode
+	encode := state.Alone().Encode
 	if cluster := g.server.services.Cluster(); isAboutAll(r) {
 		state, encode = cluster.First(), cluster.Encode
 	}

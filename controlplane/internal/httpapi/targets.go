@@ -8,13 +8,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/internal/control/fsm"
 	"github.com/stead-io/stead/internal/control/fsm/ringstate"
 )
 
 // targetRoutes tell Prometheus where the processes serve their metrics. Any member responds from what it knows, because metrics
 // matter most while there is no leader.
 type targetRoutes struct {
+	replica  Replica
 	services Services
 	members  Membership
 	roster   RosterHolder
@@ -24,7 +24,7 @@ func (g *targetRoutes) routes() []route {
 	return []route{{"GET", "/v1/targets", anyMember, g.listTargets}}
 }
 
-// listTargets answers GET /v1/targets. After an error Prometheus keeps its last list, so an error is better than a list that lacks
+// listTargets answers GET /v1/targets, with the nodes of all services unless the path names one. After an error Prometheus keeps its last list, so an error is better than a list that lacks
 // the proxies.
 func (g *targetRoutes) listTargets(w http.ResponseWriter, r *http.Request) error {
 	roster := g.roster.Roster()
@@ -35,7 +35,14 @@ func (g *targetRoutes) listTargets(w http.ResponseWriter, r *http.Request) error
 	if r.TLS != nil { // all processes of a cluster use TLS, or none
 		scheme = "https"
 	}
-	return writeJSON(w, http.StatusOK, targetGroups(scheme, g.members.Members(), roster.Proxies, nodeTargets(scheme, g.services.Cluster())))
+	var nodes []target
+	cluster := g.services.Cluster()
+	for _, service := range cluster.All() {
+		if isOwn := service.Founded == g.replica.State().Founded; isOwn || !hasChosen(r) && !isFromNode(r) {
+			nodes = append(nodes, nodeTargets(scheme, cluster.Label(service), service.Nodes.List())...)
+		}
+	}
+	return writeJSON(w, http.StatusOK, targetGroups(scheme, g.members.Members(), roster.Proxies, nodes))
 }
 
 // target is a process that serves metrics.
@@ -100,16 +107,9 @@ func proxyTargets(scheme string, proxies []api.RosterEntry) (targets []target) {
 	return targets
 }
 
-func nodeTargets(scheme string, cluster *fsm.Cluster) (targets []target) {
-	for _, service := range cluster.All() {
-		targets = append(targets, serviceTargets(scheme, cluster.Label(service), service.Nodes.List())...)
-	}
-	return targets
-}
-
-// serviceTargets has the nodes that have named their metrics, and those of the key-value store. At any other node's address, /metrics
+// nodeTargets has the nodes that have named their metrics, and those of the key-value store. At any other node's address, /metrics
 // is a path of the service.
-func serviceTargets(scheme, service string, nodes []*ringstate.Node) (targets []target) {
+func nodeTargets(scheme, service string, nodes []*ringstate.Node) (targets []target) {
 	for _, node := range nodes {
 		r := node.Registration
 		metrics, _ := r.MetricsURL() // an invalid entry names none

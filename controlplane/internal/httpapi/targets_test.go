@@ -13,7 +13,7 @@ func TestTargetGroups(t *testing.T) {
 	f := func(name string, members []api.Member, proxies []api.RosterEntry, nodes []*ringstate.Node, want ...string) {
 		t.Helper()
 		var got []string
-		for _, group := range targetGroups("https", members, proxies, serviceTargets("https", "", nodes)) {
+		for _, group := range targetGroups("https", members, proxies, nodeTargets("https", "", nodes)) {
 			l := group.Labels
 			got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s://%s%s %s", l.Role, l.Instance, l.Scheme, group.Targets[0], l.Path, l.Zone)))
 		}

@@ -19,7 +19,7 @@ func (s *State) CheckArchivable() *api.Problem {
 // ForArchive returns the state without what a rebuild does not use and a node may not read: jobs, and the keys of erasures and changes.
 // Nodes know the hash key and the limits of keys anyway.
 func (s *State) ForArchive() *State {
-	lean := *s
+	lean := *s.Alone()
 	lean.history = s.history.ForArchive()
 	lean.results, lean.deliveries = resultList{}, nil
 	lean.Archives.Redact()

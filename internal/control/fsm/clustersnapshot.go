@@ -39,6 +39,14 @@ func (c *Cluster) Encode(w io.Writer) error {
 	return nil
 }
 
+// Alone returns the state without what the first service keeps for the others, as a backup or an archive has it.
+func (s *State) Alone() *State {
+	alone := *s
+	alone.removedServices = nil
+	alone.tenants.Domains.OmitRouteHosts()
+	return &alone
+}
+
 // HasSeveral reports whether the snapshot that a reader is about to read has several services.
 func HasSeveral(r *bufio.Reader) bool {
 	start, _ := r.Peek(len(servicesMagic)) // the next read gets the error again

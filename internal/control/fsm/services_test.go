@@ -188,6 +188,9 @@ func TestHostsOfServices(t *testing.T) {
 		t.Errorf("the hosts of routes are %v", got)
 	}
 	c.expect(api.CodeConflict, "", tenants.RemoveDomains{Host: "example.com"})
+	if hosts := c.First().ForArchive().Tenants().Domains().Hosts; len(hosts) > 0 {
+		t.Errorf("the first service's archive has %s", hosts[0].Host)
+	}
 
 	c.must("shop", tenants.AddDomain{Host: "customer.org", Key: "k"})
 	c.must("shop", tenants.AddDomain{Host: "*.agency.org", Key: "k"})

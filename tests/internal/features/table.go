@@ -56,6 +56,11 @@ var features = map[string]feature{
 		files:  "nodessync podrollouts targets",
 		source: "cmd/stead/internal/nodesync",
 	},
+	"several services": {
+		always: "TeamPage",
+		files:  "teampage",
+		source: "internal/routetable cmd/stead/internal/commands/services",
+	},
 	"security": {
 		always: "TLS Tokens PagesOnEveryRoute VisitorsOnEveryRoute",
 		files:  "security tokens tenanttoken ownroutes rotation renewal acme",

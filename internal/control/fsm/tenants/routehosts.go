@@ -36,6 +36,14 @@ func (d *Domains) RouteHosts() (hosts []string) {
 	return hosts
 }
 
+// OmitRouteHosts takes those hosts out of a copy of the table. A cluster that gets the copy lists the hosts of its own routes.
+func (d *Domains) OmitRouteHosts() {
+	if len(d.RouteHosts()) > 0 {
+		d.Hosts = slices.DeleteFunc(slices.Clone(d.Hosts), func(listed *Domain) bool { return listed.ForRoute })
+		d.collectChains(nil)
+	}
+}
+
 // IsListedByHand reports whether an operator or a token has listed a host, or has given it a key by its wildcard.
 func (d *Domains) IsListedByHand(host string) bool {
 	listed := d.Find(host)
