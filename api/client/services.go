@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"net/url"
 
@@ -10,8 +11,29 @@ import (
 
 // ForService returns a client for another service of the same cluster, which begins with the members that c uses now. An empty name
 // means the first service. Close the new client before c.
-func (c *Client) ForService(name string) (*Client, error) {
+func (c *Client) ForService(name string) (*Client, error) { return c.forService(name, c.config.Logger) }
+
+// FollowService is [Client.ForService] for a process that watches the ring of an added service. The new client learns the members as
+// after [Client.FollowMembers], and begins with all that c has learned.
+func (c *Client) FollowService(service api.Service, logger *slog.Logger) (*Client, error) {
+	other, err := c.forService(service.Name, logger)
+	if err != nil {
+		return nil, err
+	}
+	other.members.setCluster(service.Cluster)
+	other.members.expectListsOf(service.Cluster)
+	other.FollowMembers("")
+	other.follower.adopt(memberList{Cluster: service.Cluster, Members: c.members.listed().Members})
+	return other, nil
+}
+
+// ExpectRing says that the leader has a version of the ring. [Client.Watch] then leaves a member that does not send it soon. A client
+// that sends beats knows this from their responses.
+func (c *Client) ExpectRing(version api.Version) { c.latest.advance(version) }
+
+func (c *Client) forService(name string, logger *slog.Logger) (*Client, error) {
 	config := c.config
+	config.Logger = logger
 	config.Service, config.Members = name, nil
 	for _, member := range c.members.inUseFrom(0) {
 		config.Members = append(config.Members, c.members.url(member))
