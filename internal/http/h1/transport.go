@@ -39,6 +39,8 @@ type Transport struct {
 	ctx     context.Context // of all dialling
 	cancel  context.CancelFunc
 	cleaner sync.WaitGroup
+	used    chan struct{} // closed with the first pool
+	useOnce sync.Once
 
 	mu    sync.RWMutex
 	pools map[upstream.Target]*pool
@@ -47,7 +49,7 @@ type Transport struct {
 // New starts a transport.
 func New(config Config) *Transport {
 	ctx, cancel := context.WithCancel(context.Background())
-	t := &Transport{config: config, ctx: ctx, cancel: cancel, pools: make(map[upstream.Target]*pool)}
+	t := &Transport{config: config, ctx: ctx, cancel: cancel, used: make(chan struct{}), pools: make(map[upstream.Target]*pool)}
 	t.cleaner.Go(t.closeIdleLoop)
 	return t
 }
@@ -164,6 +166,7 @@ func (t *Transport) pool(to upstream.Target) *pool {
 	if p = t.pools[to]; p == nil {
 		p = newPool(to, t.config)
 		t.pools[to] = p
+		t.useOnce.Do(func() { close(t.used) })
 	}
 	return p
 }
@@ -180,6 +183,11 @@ func (t *Transport) allPools() []*pool {
 
 // closeIdleLoop closes connections that have been idle for too long, until the transport is closed.
 func (t *Transport) closeIdleLoop() {
+	select {
+	case <-t.used:
+	case <-t.ctx.Done():
+		return
+	}
 	ticker := time.NewTicker(t.config.IdleTimeout / 2)
 	defer ticker.Stop()
 	for {
