@@ -32,7 +32,8 @@ func (x *exchange) log(to *accesslog.Log, duration time.Duration) bool {
 		Time: x.client.started, Duration: duration, Client: x.client.forwarding.peer.Addr,
 		Status: x.response.status, Problem: x.response.problem, Cut: x.response.cutShort, Fault: x.response.fault,
 		In: x.client.conn.Received(), Out: x.response.sent, BodyOut: max(0, x.response.sent-int64(x.response.headLength)),
-		Node: string(x.route.node.ID), HasKey: x.route.headers.Key != nil, Slot: uint16(x.route.headers.Slot), RequestID: x.client.forwarding.id,
+		Service: x.client.to.service(),
+		Node:    string(x.route.node.ID), HasKey: x.route.headers.Key != nil, Slot: uint16(x.route.headers.Slot), RequestID: x.client.forwarding.id,
 		Retries: x.delivery.retries + x.delivery.request.Retries, Misdirected: x.delivery.misdirected,
 	}
 	out := x.response.out[:0] // the response has been sent: its buffer is free
@@ -50,7 +51,7 @@ func (x *exchange) log(to *accesslog.Log, duration time.Duration) bool {
 	return added
 }
 
-// appendTarget appends the request's target, with the key masked unless keys is true. Without a ring it appends "-",
+// appendTarget appends the request's target, with the key masked unless keys is true. Without the right ring it appends "-",
 // because the key rules are not known.
 func (r *route) appendTarget(dst []byte, keys bool) []byte {
 	ring := r.ring
@@ -60,7 +61,7 @@ func (r *route) appendTarget(dst []byte, keys bool) []byte {
 	switch {
 	case keys:
 		return append(dst, r.client.head.Target...)
-	case ring == nil:
+	case ring == nil || r.client.to.mayHaveOtherKey():
 		return append(dst, '-')
 	default:
 		return shardkey.AppendMasked(dst, r.client.head.Target, ring.Rules)

@@ -6,10 +6,10 @@ import (
 	"github.com/stead-io/stead/internal/shardkey"
 )
 
-// Admit decides whether a client that sent "Expect: 100-continue" should send its body: only if the request can be sent
-// to a node. If not, Admit responds to the request and returns false. Otherwise Serve follows, and admits it again.
-func (h *handler) Admit(conn *inbound.Conn) bool {
-	x := h.begin(conn)
+// admitBody decides whether a client that sent "Expect: 100-continue" should send its body: only if the request can be sent
+// to a node. If not, it responds to the request and returns false. Otherwise serve follows, and admits it again.
+func (h *handler) admitBody(conn *inbound.Conn, to dispatch) bool {
+	x := h.begin(conn, to)
 	defer x.end()
 	if h.isProbe(x.client.head) {
 		return true
@@ -27,6 +27,9 @@ func (h *handler) Admit(conn *inbound.Conn) bool {
 
 // admit checks the request's head and routes the request, unless its key is in the body.
 func (x *exchange) admit() *api.Problem {
+	if x.client.to.refusal != nil {
+		return x.client.to.refusal
+	}
 	if x.handler.forwarding.isLoop(&x.client.head.Head) {
 		return api.NewProblem(api.CodeLoop, "the request has passed through this proxy before, according to its Via header")
 	}

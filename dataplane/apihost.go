@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/internal/http/forwarded"
 	"github.com/stead-io/stead/internal/http/wire"
+	"github.com/stead-io/stead/internal/routetable"
 	"github.com/stead-io/stead/internal/tokens"
 )
 
@@ -34,7 +35,7 @@ func (l *listedHost) respondForAPI() bool {
 	if !l.isForAPI() {
 		return false
 	}
-	response, problem := l.handler.api.relay(l.client, l.handler.leader.control, l.handler.aborted)
+	response, problem := l.handler.api.relay(l.client)
 	l.response.added = "Cache-Control: no-store\r\n"
 	if problem != nil {
 		l.refuseForAPI(problem)
@@ -62,11 +63,17 @@ type apiRelay struct {
 	requests atomic.Int32 // in progress
 }
 
-// relay passes a request on to the members.
-func (a *apiRelay) relay(from *clientRequest, to control, aborted <-chan struct{}) (response client.RelayedResponse, problem *api.Problem) {
-	request, problem := from.admitForAPI()
+// relay passes a request on to the API of the service that its path names, or else of the one that lists the host.
+func (a *apiRelay) relay(from *clientRequest) (response client.RelayedResponse, problem *api.Problem) {
+	request, service, problem := from.admitForAPI()
 	if problem != nil {
 		return response, problem
+	}
+	to := from.to.dispatchTarget
+	if service != "" {
+		if to = from.handler.dispatcher.find(service); to == nil {
+			return response, api.NewProblem(api.CodeServiceUnknown, "the cluster has no service %s", api.Truncate(service))
+		}
 	}
 	key, problem := from.idempotencyKey()
 	if problem != nil {
@@ -79,9 +86,9 @@ func (a *apiRelay) relay(from *clientRequest, to control, aborted <-chan struct{
 	if a.requests.Add(1) > apiRequestsMax {
 		return response, api.NewProblem(api.CodeOverloaded, "this proxy has %d requests for the control API in progress", apiRequestsMax)
 	}
-	ctx, stop := untilAborted(aborted)
+	ctx, stop := untilAborted(to.handler.aborted)
 	defer stop()
-	response, err := to.Relay(client.WithIdempotencyKey(ctx, key), request)
+	response, err := to.handler.leader.control.Relay(client.WithIdempotencyKey(ctx, key), request)
 	if err == nil || errors.As(err, &problem) {
 		return response, problem
 	}
@@ -108,26 +115,28 @@ func untilAborted(aborted <-chan struct{}) (ctx context.Context, stop func()) {
 	}
 }
 
-// admitForAPI returns the request without its body. A member would take a request without a token for one of the proxy itself.
-func (c *clientRequest) admitForAPI() (request client.RelayedRequest, problem *api.Problem) {
+// admitForAPI returns the request without its body, and the service in its path. A member would take a request without a token for one
+// of the proxy itself.
+func (c *clientRequest) admitForAPI() (request client.RelayedRequest, service string, problem *api.Problem) {
 	if !c.conn.IsTLS() && !forwarded.ClientUsesTLS(&c.head.Head, c.forwarding.peer) {
-		return request, api.NewProblem(api.CodeForbidden, "this host serves only HTTPS").WithNext("if the request had a token, revoke it")
+		return request, "", api.NewProblem(api.CodeForbidden, "this host serves only HTTPS").WithNext("if the request had a token, revoke it")
 	}
 	path, query, _ := strings.Cut(string(c.head.Target), "?")
+	service, path = routetable.CutService(path)
 	request.Method, request.Path = string(c.head.Method), path
 	if !tokens.IsRoute(request.Method, path) {
-		return request, api.NewProblem(api.CodeNotFound, "this host serves only the routes of the role tenants")
+		return request, "", api.NewProblem(api.CodeNotFound, "this host serves only the routes of the role tenants")
 	}
 	var err error
 	if request.Query, err = url.ParseQuery(query); err != nil {
-		return request, api.NewProblem(api.CodeInvalid, "the query cannot be parsed: %v", err)
+		return request, "", api.NewProblem(api.CodeInvalid, "the query cannot be parsed: %v", err)
 	}
 	secret, isShown := tokens.FromHeader(strings.Join(c.fieldValues("Authorization"), ","))
 	if !isShown {
-		return request, api.NewProblem(api.CodeUnauthenticated, "a token of stead tokens create is required").WithNext("send the header Authorization: Bearer TOKEN")
+		return request, "", api.NewProblem(api.CodeUnauthenticated, "a token of stead tokens create is required").WithNext("send the header Authorization: Bearer TOKEN")
 	}
 	request.Token = secret
-	return request, nil
+	return request, service, nil
 }
 
 // idempotencyKey returns the request's key, or "". It refuses the conditions that the members would not get.

@@ -12,7 +12,8 @@ import (
 // there downNodes finds it. The request changes it only while the connection does not hold it, except for the atomic fields.
 type attempt struct {
 	placement
-	closer io.Closer // the transport's; nil: the request cannot be cancelled now
+	handler *handler  // of its service
+	closer  io.Closer // the transport's; nil: the request cannot be cancelled now
 
 	call *call // nil unless the request is a gRPC call
 
@@ -38,8 +39,8 @@ const (
 )
 
 // begin prepares the attempt for a request to a node.
-func (a *attempt) begin(at placement, call *call) {
-	a.placement, a.call, a.quietSince = at, call, time.Time{}
+func (a *attempt) begin(h *handler, at placement, call *call) {
+	a.handler, a.placement, a.call, a.quietSince = h, at, call, time.Time{}
 	if call != nil {
 		a.moving = movingCall{}
 	}

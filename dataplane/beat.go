@@ -41,11 +41,12 @@ func (t *beatTimeout) adapt(took time.Duration) {
 type beats struct {
 	id       api.ProxyID
 	control  control
-	describe func() api.ProxyBeat // returns a beat, except for its challenge and traffic
-	first    *service
+	describe func(api.ProxyBeat) api.ProxyBeat
+	services *services
 	logger   *slog.Logger
 
 	challenge atomic.Uint64 // of the last response
+	news      chan struct{} // holds a token if the next beat should not wait
 
 	mu      sync.Mutex // held while a beat is sent, so that the one that says "leaving" arrives last
 	timeout beatTimeout
@@ -53,7 +54,7 @@ type beats struct {
 
 func newBeats(p *Proxy) *beats {
 	return &beats{
-		id: p.settings.initial.ID, control: p.control, describe: p.describe, first: p.first, logger: p.logger,
+		id: p.settings.initial.ID, control: p.control, describe: p.describe, services: &p.services, logger: p.logger, news: make(chan struct{}, 1),
 	}
 }
 
@@ -83,10 +84,18 @@ func (b *beats) run(ctx context.Context) {
 		}
 		select {
 		case <-ticker.C:
-		case <-b.first.hosts.Revised():
+		case <-b.news:
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// hurry has the next beat sent at once, because the leader waits for it.
+func (b *beats) hurry() {
+	select {
+	case b.news <- struct{}{}:
+	default:
 	}
 }
 
@@ -103,33 +112,30 @@ func (b *beats) send(ctx context.Context) error {
 	defer b.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, b.timeout.next())
 	defer cancel()
-	beat := b.describe()
+	began, sent := time.Now(), b.services.current.Load()
+	beat := b.describe(sent.report(began))
 	beat.Challenge = new(b.challenge.Load())
-	began := time.Now()
-	beat.Traffic = b.first.traffic.Next(began)
 	response, err := b.control.ProxyBeat(ctx, b.id, beat)
+	b.timeout.adapt(time.Since(began))
 	if err == nil {
 		b.challenge.Store(response.Challenge)
-		b.first.hear(response, beat.Version, began)
+		sent.hear(response, beat, began)
+		b.services.hear(response.Routes)
 	}
-	b.timeout.adapt(time.Since(began))
-	if code := api.CodeOf(err); err == nil || code == api.CodeInvalid || code == api.CodeTooLarge { // a refused report must not stop later beats
-		b.first.traffic.Received()
+	if code := api.CodeOf(err); code == api.CodeInvalid || code == api.CodeTooLarge { // a refused report must not stop later beats
+		for _, s := range sent.all {
+			s.traffic.Received()
+		}
 	}
 	return err
 }
 
-// describe returns what the proxy says of itself in a beat.
-func (p *Proxy) describe() api.ProxyBeat {
+// describe adds what the proxy says of itself to the reports about its services.
+func (p *Proxy) describe(beat api.ProxyBeat) api.ProxyBeat {
 	config := p.settings.current()
-	beat := api.ProxyBeat{
-		Address:  p.ports.advertised(config),
-		Admin:    p.ports.adminAdvertised(config),
-		Leaving:  p.leaving.Load(),
-		Scheme:   p.ports.clientScheme(config),
-		Entrance: p.ports.entrance(config),
-		Level:    api.LevelSupported,
-	}.With(p.first.describe())
+	beat.Address, beat.Admin = p.ports.advertised(config), p.ports.adminAdvertised(config)
+	beat.Scheme, beat.Entrance = p.ports.clientScheme(config), p.ports.entrance(config)
+	beat.Leaving, beat.Level = p.leaving.Load(), api.LevelSupported
 	if certificate := p.settings.initial.Security.TLS; certificate != nil {
 		beat.Certificate = api.CertificateValidity(certificate.Validity())
 	}

@@ -18,9 +18,10 @@ func TestDistantBeats(t *testing.T) {
 			fake.beatTime = beatTime
 			log := &recordedLog{level: slog.LevelWarn}
 			proxy := beating(t, fake, slog.New(log))
+			log.take() // there is no ring
 			stopped := make(chan struct{})
 			ctx, cancel := context.WithCancel(t.Context())
-			go func() { defer close(stopped); newBeats(proxy).run(ctx) }()
+			go func() { defer close(stopped); proxy.beats.run(ctx) }()
 			time.Sleep(time.Minute)
 			cancel()
 			<-stopped
@@ -42,7 +43,7 @@ func TestChallengeIsRepeatedAtOnce(t *testing.T) {
 		fake := newFakeControl(nil)
 		fake.orders.Challenge = 42
 		proxy := beating(t, fake, discard)
-		go newBeats(proxy).run(t.Context())
+		go proxy.beats.run(t.Context())
 		synctest.Wait()
 		beats := fake.received()
 		if len(beats) != 2 || *beats[0].Challenge != 0 || *beats[1].Challenge != 42 {
@@ -55,11 +56,9 @@ func TestChallengeIsRepeatedAtOnce(t *testing.T) {
 func beating(t *testing.T, fake *fakeControl, logger *slog.Logger) *Proxy {
 	t.Helper()
 	proxy := &Proxy{settings: settings{initial: NewConfig()}, control: fake, logger: logger}
-	proxy.shared = newShared(proxy)
-	var err error
-	if proxy.first, err = openService(proxy.shared, serviceConfig{control: fake, logger: discard}); err != nil {
+	if err := proxy.openServices(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(proxy.first.close)
+	t.Cleanup(proxy.services.close)
 	return proxy
 }

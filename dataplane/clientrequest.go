@@ -17,6 +17,7 @@ type clientRequest struct {
 
 	conn       *inbound.Conn
 	head       *wire.Request
+	to         dispatch
 	started    time.Time
 	forwarding forwardingInfo
 	protocols  []string         // the client offers to upgrade to
@@ -26,6 +27,7 @@ type clientRequest struct {
 
 func (c *clientRequest) end() {
 	c.conn, c.head, c.protocols, c.returned, c.isRouted = nil, nil, nil, nil, false
+	c.to = dispatch{}
 }
 
 // hasHead reports whether the request's head could be parsed.

@@ -81,14 +81,14 @@ type Config struct {
 	IsBehindBalancer bool
 	// AdminListen is host:port for health checks, metrics, and the ring that the proxy routes by.
 	AdminListen string
-	// DataDir is the directory for the last ring, from which the proxy can start without the control plane. Empty: it
+	// DataDir is the directory for the last rings and routes, from which the proxy can start without the control plane. Empty: it
 	// cannot.
 	DataDir string
 	// Control lists members of the control plane as host:port or base URL. One that can be reached is enough: the proxy
 	// learns the others, and keeps them in DataDir.
 	Control []string
-	// KeyRules are the key rules that the cluster must have: with others the proxy does not start, or keeps its current
-	// ring. Empty: any.
+	// KeyRules are the key rules that the first service must have. With others the proxy does not start, or fails. If there are more
+	// services, it refuses only the requests of the first. Empty: any.
 	KeyRules []string
 	// FloatingAddresses are addresses that one of several proxies has at a time, each with the prefix length of its subnet. The control
 	// plane leases them.

@@ -27,7 +27,7 @@ func (c *clientRequest) recognizeReturn() (added string) {
 		return ""
 	}
 	ring := c.handler.routes.Ring()
-	if ring == nil {
+	if ring == nil || c.to.refusal != nil {
 		return ""
 	}
 	token, target, found := linktoken.CutReturn(ring.View.Settings.HashKey, string(c.head.Target))

@@ -2,9 +2,7 @@ package dataplane
 
 import (
 	"bytes"
-	"crypto/tls"
 	"net/http"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
@@ -13,19 +11,9 @@ import (
 	"github.com/stead-io/stead/internal/http/wire"
 )
 
-// certificateOf returns the certificate of a listed host, or nil.
-func (p *Proxy) certificateOf(name string) (*tls.Certificate, error) {
-	if table := p.first.hosts.Table(); table != nil {
-		if host := table.Find([]byte(name)).Certified(time.Now()); host != nil {
-			return host.Open()
-		}
-	}
-	return nil, nil
-}
-
 // certifiedNames returns the names in the certificate that a client gets for a name.
 func (p *Proxy) certifiedNames(name string) []string {
-	return transport.CertificatesByName(p.certificateOf, p.settings.initial.SecurityClients.Certificate).Names(name)
+	return transport.CertificatesByName(p.dispatcher.certificateOf, p.settings.initial.SecurityClients.Certificate).Names(name)
 }
 
 // listedHost is what the table of hosts says of a request's host. For some hosts, it responds in place of a node.
@@ -35,19 +23,20 @@ type listedHost struct {
 	response *responseWriter
 
 	table *hosttable.Table // nil if the proxy has none yet
-	match hosttable.Match
+	match hosttable.Match  // in the table of the request's service. Those of all services count for certificates: see dispatch
 }
 
 // find looks up the request's host, once: all attempts of a request have the same key.
 func (l *listedHost) find() {
-	if l.table = l.handler.hosts.Table(); l.table != nil {
+	l.table = l.handler.hosts.Table()
+	if l.table != nil && l.client.to.isChosen {
 		l.match = l.table.Find(l.client.head.Host)
 	}
 }
 
 // respondForHost reports whether the proxy itself has responded to a request for a listed host.
 func (x *exchange) respondForHost() bool {
-	if x.host.match == (hosttable.Match{}) {
+	if x.client.to.listed == (hosttable.Match{}) && x.host.match == (hosttable.Match{}) {
 		return false
 	}
 	if !x.host.respond() {
@@ -65,11 +54,11 @@ func (l *listedHost) respond() bool {
 // respondToChallenge proves to a CA that the cluster serves a host.
 func (l *listedHost) respondToChallenge() bool {
 	token, isChallenge := bytes.CutPrefix(l.client.head.Target, []byte(domains.ChallengePath))
-	host := l.match.Exact
+	host := l.client.to.listed.Exact
 	if !isChallenge || host == nil || !host.IsOrdered || l.handler.seal == nil {
 		return false
 	}
-	if response := l.handler.seal.ForAccount(l.table.Account).ChallengeResponse(string(token)); response != "" {
+	if response := l.handler.seal.ForAccount(l.client.to.listed.Account).ChallengeResponse(string(token)); response != "" {
 		l.response.writeOwn(http.StatusOK, "application/octet-stream", 0, []byte(response))
 	} else {
 		l.response.respondWithProblem(api.NewProblem(api.CodeNotFound, "this is not the token of a challenge"))
@@ -82,7 +71,7 @@ func (l *listedHost) respondToChallenge() bool {
 func (l *listedHost) refuseOtherName() bool {
 	name := l.client.conn.ServerName()
 	if name == "" || l.client.forwarding.peer.Trusted || wire.EqualFold(hosttable.Name(l.client.head.Host), name) ||
-		l.match.Certified(l.client.started) == nil || hosttable.Covers(l.client.conn.CertifiedNames(), l.client.head.Host) {
+		l.client.to.listed.Certified(l.client.started) == nil || hosttable.Covers(l.client.conn.CertifiedNames(), l.client.head.Host) {
 		return false
 	}
 	l.response.respondWithProblem(api.NewProblem(api.CodeWrongHost, "this connection was opened for another host than the request names"))

@@ -32,11 +32,11 @@ func (p *Proxy) close(ctx context.Context) error {
 	} else {
 		err = p.drain(ctx)
 	}
-	p.abort()
 	p.stopTasks()
+	p.abort()
 	p.admin.Close(ctx)
 	p.tasks.Wait()
-	p.first.close()
+	p.services.close()
 	p.control.Close()
 	p.closeResolver()
 	p.closeTracer(ctx)
@@ -88,11 +88,13 @@ func (p *Proxy) endBeforeDeadline(ctx context.Context) (stop func()) {
 	}
 	left := time.Until(deadline)
 	timer := time.AfterFunc(max(left-closeLeadTime, left/2), func() {
-		p.first.endAllCalls()
-		p.first.tunnels.closeAll()
+		for _, s := range p.services.all() {
+			s.endAllCalls()
+			s.tunnels.closeAll()
+		}
 	})
 	return func() { timer.Stop() }
 }
 
 // abort ends all requests and tunnels in flight.
-func (p *Proxy) abort() { p.first.abort() }
+func (p *Proxy) abort() { p.services.abort() }

@@ -37,9 +37,9 @@ func newExchange(h *handler) *exchange {
 }
 
 // begin prepares the exchange for the current request of a connection.
-func (x *exchange) begin(conn *inbound.Conn) {
+func (x *exchange) begin(conn *inbound.Conn, to dispatch) {
 	c := &x.client
-	c.conn, c.head, c.started = conn, conn.Head(), time.Now()
+	c.conn, c.head, c.to, c.started = conn, conn.Head(), to, time.Now()
 	c.initForwarding()
 	x.response.begin(x.handler, c)
 	if c.hasHead() {

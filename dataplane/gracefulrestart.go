@@ -32,7 +32,7 @@ func (p *Predecessor) close() {
 }
 
 // ListenerFiles returns copies of the listening sockets for a process that replaces this one, and stops writing the
-// ring to disk. FinishRestart or AbortRestart must follow.
+// rings and routes to disk. FinishRestart or AbortRestart must follow.
 func (p *Proxy) ListenerFiles() (clients, admin *os.File, err error) {
 	if clients, err = transport.ListenerFile(p.ports.clients); err != nil {
 		return nil, nil, err
@@ -41,7 +41,7 @@ func (p *Proxy) ListenerFiles() (clients, admin *os.File, err error) {
 		_ = clients.Close()
 		return nil, nil, err
 	}
-	p.first.releaseDisk()
+	p.services.releaseDisk()
 	return clients, admin, nil
 }
 
@@ -59,7 +59,7 @@ func listenerFile(optional net.Listener) (*os.File, error) {
 }
 
 // AbortRestart continues as before ListenerFiles, because the other process could not start.
-func (p *Proxy) AbortRestart() { p.first.reclaimDisk() }
+func (p *Proxy) AbortRestart() { p.services.reclaimDisk() }
 
 // FinishRestart is called when the other process serves the copied sockets. This proxy stops its beats, which the other
 // one now sends with the same id. Close then accepts no more connections, and waits for those that it has. Its
@@ -68,7 +68,9 @@ func (p *Proxy) FinishRestart() {
 	p.replaced.Store(true)
 	p.floating.leave()
 	p.stopTasks()
-	p.first.stopReports()
+	for _, s := range p.services.all() {
+		s.stopReports()
+	}
 }
 
 // closeAfterRestart drains a proxy that was replaced. It closes the admin port at once, because the other process

@@ -62,7 +62,7 @@ func (w *responseWriter) withStatus(response upstream.Response) upstream.Respons
 	if !hasTrailers || head.Status != http.StatusOK || !isNativeGRPC(otherField(&head.Head, "content-type")) {
 		return response
 	}
-	return &callResponse{Response: response, writer: w, messages: grpcwire.NewHolder(w.handler.streamBudget)}
+	return &callResponse{Response: response, writer: w, messages: grpcwire.NewHolder(w.handler.streamShare)}
 }
 
 // Ready implements upstream.Response.

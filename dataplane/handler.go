@@ -24,13 +24,14 @@ const streamsHeldMax = 256 << 20
 // shared is what the requests of all services use.
 type shared struct {
 	// The proxy owns these.
-	settings *settings
-	ports    *ports
-	poller   *poller.Poller
-	seal     *domains.Seal // nil without Config.SealKey
-	access   *accessLog
-	tracer   *tracing.Tracer // nil: off
-	ready    func() *api.Problem
+	settings   *settings
+	ports      *ports
+	poller     *poller.Poller
+	seal       *domains.Seal // nil without Config.SealKey
+	access     *accessLog
+	tracer     *tracing.Tracer // nil: off
+	ready      func() *api.Problem
+	dispatcher *dispatcher
 
 	forwarding   forwardingPolicy
 	bodyBudget   *upstream.Budget // for long bodies that are buffered for retries
@@ -43,13 +44,14 @@ func newShared(p *Proxy) *shared {
 	config := &p.settings.initial
 	return &shared{
 		settings: &p.settings, ports: &p.ports, poller: p.poller, seal: p.seal, access: &p.access, tracer: p.tracer, ready: p.Ready,
+		dispatcher: &p.dispatcher,
 
 		forwarding: newForwardingPolicy(config.Trail),
 		bodyBudget: upstream.NewBudget(config.BodiesHeld), streamBudget: upstream.NewBudget(streamsHeldMax), pipes: socket.NewPipePool(),
 	}
 }
 
-// handler serves the requests for one service; it implements inbound.Handler. It owns what only requests use.
+// handler serves the requests for one service. It owns what only requests use.
 type handler struct {
 	*shared
 
@@ -65,39 +67,40 @@ type handler struct {
 	traffic    *traffic.Reporter
 	aborted    <-chan struct{}
 
-	sticky       *stickyPolicy
-	caches       caches.Chooser
-	nextNode     atomic.Uint64 // distributes requests without a key among the nodes
-	eventStreams atomic.Int64  // that end when their slots move
-	calls        atomic.Int64  // of gRPC, in flight
-	exchanges    sync.Pool     // of *exchange
+	isNew                  bool             // see serviceConfig
+	bodyShare, streamShare *upstream.Budget // of the shared budgets
+	held                   atomic.Int64     // requests and tunnels; see dispatcher.enter
+	sticky                 *stickyPolicy
+	caches                 caches.Chooser
+	nextNode               atomic.Uint64 // distributes requests without a key among the nodes
+	eventStreams           atomic.Int64  // that end when their slots move
+	calls                  atomic.Int64  // of gRPC, in flight
+	exchanges              sync.Pool     // of *exchange
 }
 
 // newHandler is called when the service has all other parts that requests use.
-func newHandler(with *shared, s *service) *handler {
+func newHandler(with *shared, s *service, config serviceConfig) *handler {
 	h := &handler{
 		shared: with, logger: s.logger, routes: s.routes, hosts: s.hosts, transports: s.transports, health: &s.health, leader: s.leader,
 		tunnels: s.tunnels, metrics: s.metrics, traffic: s.traffic, aborted: s.aborted,
 
-		sticky: newStickyPolicy(with.settings.initial.StickyCookie),
+		isNew: config.isNew, bodyShare: with.bodyBudget.Share(), streamShare: with.streamBudget.Share(),
+		sticky: newStickyPolicy(with.settings.initial.StickyCookie.of(config.added.Name)),
 	}
 	h.exchanges.New = func() any { return newExchange(h) }
 	return h
 }
 
 // begin returns an exchange for the current request of a connection. The caller ends it.
-func (h *handler) begin(conn *inbound.Conn) *exchange {
+func (h *handler) begin(conn *inbound.Conn, to dispatch) *exchange {
 	x := h.exchanges.Get().(*exchange)
-	x.begin(conn)
+	x.begin(conn, to)
 	return x
 }
 
-var _ inbound.Handler = (*handler)(nil)
-
-// Serve handles a request. If the connection is upgraded to another protocol, Serve returns when that has ended. Serve,
-// Admit and Refuse are called by the server for clients; see inbound.Handler.
-func (h *handler) Serve(conn *inbound.Conn) {
-	upgraded := h.handle(conn)
+// serve handles a request. If the connection is upgraded to another protocol, serve returns when that has ended.
+func (h *handler) serve(conn *inbound.Conn, to dispatch) {
+	upgraded := h.handle(conn, to)
 	if upgraded == nil {
 		return
 	}
@@ -108,10 +111,10 @@ func (h *handler) Serve(conn *inbound.Conn) {
 }
 
 // handle responds to a request. It returns nil unless the connection was upgraded.
-func (h *handler) handle(conn *inbound.Conn) *upgradedConn {
+func (h *handler) handle(conn *inbound.Conn, to dispatch) *upgradedConn {
 	h.metrics.inFlight.Add(1)
 	defer h.metrics.inFlight.Add(-1)
-	x := h.begin(conn)
+	x := h.begin(conn, to)
 	defer x.end()
 	if h.isProbe(x.client.head) {
 		x.respondToProbe()
@@ -138,9 +141,9 @@ func (h *handler) handle(conn *inbound.Conn) *upgradedConn {
 	return x.upgraded
 }
 
-// Refuse responds to a request that could not be read; conn.Fault says why.
-func (h *handler) Refuse(conn *inbound.Conn) {
-	x := h.begin(conn)
+// refuse responds to a request that could not be read; conn.Fault says why.
+func (h *handler) refuse(conn *inbound.Conn, to dispatch) {
+	x := h.begin(conn, to)
 	defer x.end()
 	x.response.respondWithProblem(x.client.unreadable(conn.Fault()))
 	x.record()

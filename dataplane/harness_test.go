@@ -107,7 +107,7 @@ func (c *fakeControl) publish(view *ring.View) {
 func (c *fakeControl) Ring(context.Context) (*ring.View, error) {
 	view, _ := c.current()
 	if view == nil {
-		return nil, errors.New("no member responds")
+		return nil, errNoMember
 	}
 	return view, nil
 }

@@ -16,7 +16,7 @@ func (l *listedHost) redirectToHTTPS() bool {
 	if l.isForAPI() { // a client that followed the redirect would go on sending its token unencrypted
 		return false
 	}
-	if l.handler.ports.https == nil || l.client.conn.IsTLS() || !l.match.HasCertificate() ||
+	if l.handler.ports.https == nil || l.client.conn.IsTLS() || !l.client.to.listed.HasCertificate() ||
 		forwarded.ClientUsesTLS(&l.client.head.Head, forwarded.Peer{Trusted: true}) || !bytes.HasPrefix(l.client.head.Target, []byte{'/'}) {
 		return false
 	}

@@ -22,6 +22,7 @@ type hotPathCase struct {
 	size    int // of the response's body, in bytes
 	edit    func(*Config)
 	direct  int64 // setting of the cluster
+	added   int   // services besides the first. The last one gets the request
 }
 
 const typicalFields = "Host: example.com\r\nUser-Agent: test/1.0\r\nAccept: */*\r\nX-Shard-Key: tenant-1234\r\n"
@@ -40,6 +41,8 @@ func hotPathCases() (all []hotPathCase) {
 		f("GET", get, 64, plain)
 		f("GET that may be direct", get, 64, plain)
 		all[len(all)-1].direct = directSize
+		f("GET among 50 services", get, 64, plain)
+		all[len(all)-1].added = 49
 		f("GET of 64 KiB", get, 64<<10, plain)
 		f("PUT", "PUT /some/path HTTP/1.1\r\n"+typicalFields+"Content-Length: 512\r\n\r\n"+strings.Repeat("x", 512), 64, plain)
 		f("GET, logged", get, 64, func(c *Config) { c.AccessLog.Format, c.AccessLog.Output = accesslog.JSON, io.Discard })
@@ -62,8 +65,7 @@ type hotPath struct {
 // open starts a proxy and sends requests until its pools are filled.
 func (l hotPathCase) open(t testing.TB) *hotPath {
 	t.Helper()
-	view := directRing(t, startHotPathNode(t, l.size), func(s *api.Settings) { s.Direct = l.direct })
-	proxy, _ := start(t, view, l.edit)
+	proxy := startWith(t, l.control(t), l.edit)
 	conn, err := net.Dial("tcp", proxy.Addr())
 	if err != nil {
 		t.Fatal(err)
@@ -73,12 +75,27 @@ func (l hotPathCase) open(t testing.TB) *hotPath {
 	p.response = p.sendFirst(l.size)
 	wait.For(t, "a request over stead-mux", func() bool {
 		p.send()
-		return proxy.first.transports.mux == nil || p.muxed() > 0
+		return p.transports().mux == nil || p.muxed() > 0
 	})
 	for range 100 {
 		p.send()
 	}
 	return p
+}
+
+func (l hotPathCase) control(t testing.TB) control {
+	t.Helper()
+	address := startHotPathNode(t, l.size)
+	if l.added == 0 {
+		return newFakeControl(directRing(t, address, func(s *api.Settings) { s.Direct = l.direct }))
+	}
+	return manyServices(t, l.added, up("n1", address))
+}
+
+// transports returns those of the service that gets the request.
+func (p *hotPath) transports() *transports {
+	all := p.proxy.services.all()
+	return all[len(all)-1].transports
 }
 
 // sendFirst sends a request and returns the response, whose head may have any length.
@@ -113,10 +130,10 @@ func (p *hotPath) send() {
 
 // muxed returns how many requests were sent over stead-mux.
 func (p *hotPath) muxed() uint64 {
-	if p.proxy.first.transports.mux == nil {
+	if p.transports().mux == nil {
 		return 0
 	}
-	return p.proxy.first.transports.mux.Stats.Requests.Load()
+	return p.transports().mux.Stats.Requests.Load()
 }
 
 // startHotPathNode starts a node that responds to all requests with size bytes. It speaks HTTP/1.1 and stead-mux.

@@ -30,7 +30,7 @@ var proxyProblems = []api.Code{
 	api.CodeNoKey, api.CodeBadKey, api.CodeBadRequest, api.CodeHeaderTooLarge, api.CodeTooLarge, api.CodeUpgrade, api.CodeConnect,
 	api.CodeNoRing, api.CodeSlotUnassigned, api.CodeSlotMoving, api.CodeOwnerDown, api.CodeOwnerFailed, api.CodeOwnerTimeout,
 	api.CodeDraining, api.CodeTooSlow, api.CodeTooManyConnections, api.CodeClientGone, api.CodeOverloaded, api.CodeLoop,
-	api.CodeOutcomeUnknown,
+	api.CodeOutcomeUnknown, api.CodeNoRoute, api.CodeAmbiguousPath,
 }
 
 // statusClasses are label values by the first digit of a status.

@@ -28,7 +28,7 @@ func (p *Proxy) listen() (opened ports, err error) {
 	wrappers, security := config.Trail.connWrappers(p), config.SecurityClients
 	security.Poller = p.poller
 	if p.seal != nil {
-		security.Certificate = transport.CertificatesByName(p.certificateOf, security.Certificate)
+		security.Certificate = transport.CertificatesByName(p.dispatcher.certificateOf, security.Certificate)
 	}
 	if config.HTTPSListen != "" {
 		if opened.https, err = listenOn(security, config.HTTPSListen, inherited.HTTPS, transport.ClientPolicy{}, wrappers...); err != nil {

@@ -22,16 +22,6 @@ import (
 	"github.com/stead-io/stead/internal/routing"
 )
 
-// control is the part of the control plane's API that a proxy uses.
-type control interface {
-	routing.Control
-	ProxyBeat(context.Context, api.ProxyID, api.ProxyBeat) (api.ProxyBeatResponse, error)
-	PassCaches(context.Context, api.ProxyID, api.PassedCaches) (api.PassedCachesResponse, error)
-	DomainUpdate(context.Context, api.ProxyID, api.Version) (api.DomainUpdate, error)
-	Relay(context.Context, client.RelayedRequest) (client.RelayedResponse, error)
-	Close()
-}
-
 // Proxy is a running proxy. It starts and stops its parts.
 //
 // docs/reference/http.md describes how it forwards requests. In rarer cases, it behaves as follows:
@@ -74,8 +64,10 @@ type Proxy struct {
 	floating *floatingAddresses // nil: there are none
 
 	shared        *shared
-	first         *service
-	closeResolver func() // stops looking up the nodes' names
+	dispatcher    dispatcher
+	services      services
+	first         *service // of services
+	closeResolver func()   // stops looking up the nodes' names
 	beats         *beats
 
 	metrics        *proxyMetrics
@@ -95,8 +87,8 @@ type Proxy struct {
 	failure error
 }
 
-// Open starts a proxy. It returns once the proxy serves clients, even if it has no ring yet. It fails if the cluster's
-// ring does not have the configured key rules.
+// Open starts a proxy. It returns once the proxy serves clients, even if it has no ring yet. It fails if the ring of the cluster's
+// only service does not have the configured key rules.
 func Open(config Config) (*Proxy, error) {
 	if err := config.Validate(); err != nil {
 		return nil, fmt.Errorf("cannot open proxy: %w", err)
@@ -111,7 +103,7 @@ func Open(config Config) (*Proxy, error) {
 		return nil, fmt.Errorf("cannot open proxy: %w", err)
 	}
 	members.FollowMembers(config.DataDir)
-	return open(config, members)
+	return open(config, memberClient{members})
 }
 
 func open(config Config, members control) (*Proxy, error) {
@@ -160,7 +152,6 @@ func (p *Proxy) start() (err error) {
 	if p.ports, err = p.listen(); err != nil {
 		return err
 	}
-	p.shared = newShared(p)
 	if err = p.openServices(); err != nil {
 		return errors.Join(err, p.ports.close())
 	}
@@ -171,24 +162,28 @@ func (p *Proxy) start() (err error) {
 // openServices gets the rings, and checks that the proxy can serve by them.
 func (p *Proxy) openServices() (err error) {
 	config := &p.settings.initial
-	p.first, err = openService(p.shared, serviceConfig{control: p.control, dataDir: config.DataDir, keyRules: config.KeyRules, fatal: p.fail, logger: p.logger})
-	if err != nil {
+	p.shared, p.beats = newShared(p), newBeats(p)
+	p.dispatcher.shared = p.shared
+	p.services = services{
+		shared: p.shared, control: p.control, logger: p.logger, disk: serviceDisk{dir: config.DataDir}, hasNews: p.beats.hurry, stale: make(chan struct{}, 1),
+	}
+	if err := p.services.open(p.fail); err != nil {
 		return err
 	}
+	p.first = p.services.first
 	if config.Predecessor != nil && p.Ready() != nil {
 		err = errNoRing
 	} else if err = p.checkTCP(); err == nil {
 		p.floating, err = openFloating(config)
 	}
 	if err != nil {
-		p.first.close()
+		p.services.close()
 	}
 	return err
 }
 
 // serve starts the parts that cannot fail.
 func (p *Proxy) serve() {
-	p.beats = newBeats(p)
 	p.settings.status.setLoaded(p.settings.initial.Origin)
 	p.checkOpenFiles(p.settings.initial.Connections)
 	p.server = inbound.ServeAll(p.ports.forClients(), p.inbound(&p.settings.initial))
@@ -203,9 +198,10 @@ func (p *Proxy) serve() {
 	}
 }
 
-// Ready returns why no clients should be sent to this proxy now, or nil. The admin port's /readyz responds with the same.
+// Ready returns why no clients should be sent to this proxy now, or nil. The admin port's /readyz responds with the same. One
+// service that it can serve is enough.
 func (p *Proxy) Ready() *api.Problem {
-	lack := p.first.lack()
+	lack := p.dispatcher.lack()
 	switch cutOff := p.first.links.cutOff(); {
 	case p.leaving.Load():
 		return api.NewProblem(api.CodeDraining, "this proxy is leaving")
@@ -222,18 +218,31 @@ func (p *Proxy) Ready() *api.Problem {
 func (p *Proxy) adminConfig() admin.Config {
 	config := &p.settings.initial
 	return admin.Config{
-		Ring: p.first.routes.Ring, Ready: p.Ready, Settings: func() any { return p.settings.status.show() }, Metrics: p.metrics.handler(),
+		Ring: p.ringOf, Ready: p.Ready, Settings: func() any { return p.settings.status.show() }, Metrics: p.metrics.handler(),
 		Consent: p.floating.consent, Pages: pageguard.At(config.AdminListen, config.Advertise), Logger: p.logger,
 		RequestTimeout: config.HeadTimeout, ResponseTimeout: config.StreamTimeout, IdleTimeout: config.IdleTimeout,
 	}
+}
+
+// ringOf returns the ring of a service for the admin port. An empty name means the first service.
+func (p *Proxy) ringOf(name string) (*routing.Ring, *api.Problem) {
+	target := p.dispatcher.find(name)
+	if target == nil {
+		return nil, api.NewProblem(api.CodeServiceUnknown, "this proxy knows no service %s", api.Truncate(name))
+	}
+	if ring := target.handler.routes.Ring(); ring != nil {
+		return ring, nil
+	}
+	return nil, noRing()
 }
 
 // startTasks starts the beats, and the tasks of the services.
 func (p *Proxy) startTasks() {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stopTasks = cancel
+	p.services.start(p.server)
 	p.tasks.Go(func() { p.beats.run(ctx) })
-	p.first.start(p.server)
+	p.tasks.Go(func() { p.services.follow(ctx) })
 }
 
 // ID returns the id by which the control plane knows the proxy.

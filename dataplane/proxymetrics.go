@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/internal/processmetrics"
@@ -14,12 +15,12 @@ import (
 // proxyMetrics are the metrics that belong to no service.
 type proxyMetrics struct {
 	registry
-	first          *service
+	services       *services
 	floatingGained atomic.Uint64
 }
 
 func newProxyMetrics(p *Proxy) *proxyMetrics {
-	m := &proxyMetrics{registry: registry{processmetrics.NewRegistry()}, first: p.first}
+	m := &proxyMetrics{registry: registry{processmetrics.NewRegistry()}, services: &p.services}
 	m.registerConfig(p)
 	m.registerCertificates(p)
 	m.registerClients(p.server, p.settings.initial.SecurityClients.Encrypted() || p.ports.https != nil)
@@ -39,7 +40,20 @@ func newProxyMetrics(p *Proxy) *proxyMetrics {
 
 // handler serves these metrics, and those of the services.
 func (m *proxyMetrics) handler() http.Handler {
-	return promhttp.HandlerFor(prometheus.Gatherers{m.Registry, m.first.metrics.Registry}, promhttp.HandlerOpts{Registry: m.Registry})
+	return promhttp.HandlerFor(prometheus.GathererFunc(m.gather), promhttp.HandlerOpts{Registry: m.Registry})
+}
+
+// gather names the service in its series if there are several.
+func (m *proxyMetrics) gather() ([]*dto.MetricFamily, error) {
+	all, current := prometheus.Gatherers{m.Registry}, m.services.current.Load()
+	for i, running := range current.all {
+		var own prometheus.Gatherer = running.metrics.Registry
+		if len(current.all) > 1 {
+			own = processmetrics.WithLabel(own, "service", current.list.Services[i].Name)
+		}
+		all = append(all, own)
+	}
+	return all.Gather()
 }
 
 func (m *proxyMetrics) registerConfig(p *Proxy) {

@@ -8,9 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/dataplane/internal/inbound"
-	"github.com/stead-io/stead/internal/http/wire"
 )
 
 // Origin says where a configuration came from. The proxy only shows it.
@@ -138,23 +136,8 @@ func (p *Proxy) inbound(config *Config) inbound.Config {
 	return inbound.Config{
 		HeadMax: config.HeadMax, BodyMax: config.BodyMax, HeadTimeout: config.HeadTimeout, IdleTimeout: config.IdleTimeout,
 		StreamTimeout: config.StreamTimeout, RateMin: config.RateMin, Connections: config.Connections,
-		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.allowedTrailer,
+		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.dispatcher.allowsTrailer,
 		StreamsMax: config.HTTP2Streams, StreamBudget: p.shared.streamBudget,
-		CertifiedNames: p.certifiedNames, Handler: p.first.handler, Logger: p.logger,
+		CertifiedNames: p.certifiedNames, Handler: &p.dispatcher, Logger: p.logger,
 	}
-}
-
-// allowedTrailer reports whether a request may have a trailer of this name. Key headers are not allowed: a node that merges
-// trailers into the headers would find another key than the proxy.
-func (p *Proxy) allowedTrailer(name []byte) bool {
-	ring := p.first.routes.Ring()
-	if ring == nil {
-		return true
-	}
-	for i := range ring.Rules {
-		if rule := &ring.Rules[i]; rule.Source == api.KeyFromHeader && wire.SameName(name, rule.Name) {
-			return false
-		}
-	}
-	return true
 }

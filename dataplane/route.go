@@ -33,11 +33,11 @@ func (r *route) end() {
 
 // find finds key, slot and node by the current ring.
 func (r *route) find() *api.Problem {
-	r.ring = r.handler.routes.Ring()
-	if r.ring == nil {
-		return noRing()
+	ring, problem := r.client.to.ring()
+	if problem != nil {
+		return problem
 	}
-	r.client.isRouted = true
+	r.ring, r.client.isRouted = ring, true
 	if r.host.table == nil {
 		return noHosts()
 	}

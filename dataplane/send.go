@@ -122,7 +122,7 @@ func (d *delivery) attempt(to upstream.Target) (upstream.Response, error) {
 
 // send sends the request to a node and returns when the head of its response has arrived.
 func (d *delivery) send(to upstream.Target) (response upstream.Response, err error) {
-	d.response.attempt.begin(d.route.placement(to), d.response.call)
+	d.response.attempt.begin(d.handler, d.route.placement(to), d.response.call)
 	if len(d.client.protocols) > 0 && !d.route.overH2C() {
 		response, err = d.handler.transports.h1.Upgrade(to, &d.request, d.client.protocols)
 	} else {
@@ -158,7 +158,7 @@ func (d *delivery) prepareBody() *api.Problem {
 			source, totalMax = d.followMessages(source, config.BodyMax)
 		}
 		d.body.Reset(source, d.client.head.Length, totalMax)
-		d.body.SetBudget(d.handler.bodyBudget)
+		d.body.SetBudget(d.handler.bodyShare)
 		d.request.Body = &d.body
 		if problem := d.readBody(); problem != nil {
 			return problem

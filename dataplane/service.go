@@ -19,6 +19,7 @@ import (
 // It starts and stops these parts.
 type service struct {
 	settings *settings
+	added    api.Service // only name and id count; empty for the first service
 	logger   *slog.Logger
 	control  control
 	leader   *leader
@@ -43,41 +44,51 @@ type service struct {
 
 // serviceConfig is what differs between the services of a proxy.
 type serviceConfig struct {
-	control  control
-	dataDir  string      // empty: nothing is saved
-	keyRules []string    // see Config.KeyRules
-	fatal    func(error) // see routing.Config
-	logger   *slog.Logger
+	control control
+	logger  *slog.Logger
+	dataDir string // empty: nothing is saved
+	// ring has the fields of the ring's follower that only the first service sets.
+	ring routing.Config
+	// added is empty for the first service.
+	added api.Service
+	// isRestored says that the saved list has the service.
+	isRestored bool
+	// isNew says that an earlier list of the proxy lacks the service. It had no hosts then, so the proxy can route others' requests
+	// without its table.
+	isNew bool
+	// hasNews is called when a beat should be sent at once.
+	hasNews func()
 }
 
-// openService gets the service's first ring and its first table of hosts. It waits for each at most Config.FirstWait.
-func openService(with *shared, config serviceConfig) (*service, error) {
-	initial := &with.settings.initial
-	routes, err := routing.Follow(context.Background(), routing.Config{
-		Control: config.control, Pin: client.WithCluster, DataDir: config.dataDir, KeyRules: config.keyRules,
-		FirstWait: initial.FirstWait, Fatal: config.fatal, Logger: config.logger,
-	})
+// openService gets the service's first ring and its first table of hosts. It waits for each at most Config.FirstWait, and only until the
+// context ends. Only the first service can fail.
+func openService(ctx context.Context, with *shared, config serviceConfig) (*service, error) {
+	initial, follow := &with.settings.initial, config.ring
+	follow.Control, follow.Pin, follow.Cluster = config.control, client.WithCluster, config.added.Cluster
+	follow.DataDir, follow.FirstWait, follow.Logger = config.dataDir, initial.FirstWait, config.logger
+	routes, err := routing.Follow(ctx, follow)
 	if err != nil {
 		return nil, err
 	}
 	s := &service{
-		settings: with.settings, logger: config.logger, control: config.control, leader: &leader{id: initial.ID, control: config.control},
-		routes: routes, tunnels: newTunnels(initial.OnMove), transports: newTransports(with.settings, with.poller), links: newLinkChecks(),
+		settings: with.settings, logger: config.logger, control: config.control, leader: newLeader(initial.ID, config.control), added: config.added,
+		routes: routes, tunnels: newTunnels(initial.OnMove), transports: newTransports(with.settings, with.poller, routes), links: newLinkChecks(),
 		stopTasks: func() {}, aborted: make(chan struct{}),
 	}
-	s.hosts = s.openHosts(with, config.dataDir)
+	s.hosts = s.openHosts(ctx, with, config)
 	s.health.logger, s.health.routes = s.logger, routes
 	s.metrics = newMetrics(s)
 	s.traffic = traffic.NewReporter(s.metrics.nodes.traffic, time.Now())
-	s.handler = newHandler(with, s)
+	s.handler = newHandler(with, s, config)
 	return s, nil
 }
 
-func (s *service) openHosts(with *shared, dataDir string) *hosttable.Follower {
-	ctx, cancel := context.WithTimeout(context.Background(), s.settings.initial.FirstWait)
+func (s *service) openHosts(ctx context.Context, with *shared, config serviceConfig) *hosttable.Follower {
+	ctx, cancel := context.WithTimeout(ctx, s.settings.initial.FirstWait)
 	defer cancel()
 	return hosttable.Open(ctx, hosttable.Config{
-		Routes: s.routes, DataDir: dataDir, Seal: with.seal, HTTPS: with.ports.https != nil, Logger: s.logger,
+		Routes: s.routes, DataDir: config.dataDir, Seal: with.seal, HTTPS: with.ports.https != nil, Logger: s.logger,
+		IsRestored: config.isRestored || s.routes.Restored() != nil, Changed: with.dispatcher.updateHosts, Revised: config.hasNews,
 		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
 			return s.control.DomainUpdate(ctx, s.settings.initial.ID, has)
 		},
@@ -117,25 +128,13 @@ func (s *service) watchRings(ctx context.Context, watchers ...func(*routing.Ring
 	}
 }
 
-// eachAttempt calls a function for each request that is at a node. During a call, the request does not change its attempt.
+// eachAttempt calls a function for each request of the service that is at a node. During a call, the request does not change its attempt.
 func (s *service) eachAttempt(do func(*attempt)) {
 	s.server.EachCloser(func(closer io.Closer) {
-		if a, ok := closer.(*attempt); ok {
+		if a, ok := closer.(*attempt); ok && a.handler == s.handler {
 			do(a)
 		}
 	})
-}
-
-// lack returns why the service can route no request, or nil.
-func (s *service) lack() *api.Problem {
-	switch {
-	case s.routes.Ring() == nil:
-		return noRing()
-	case s.hosts.Table() == nil:
-		return noHosts()
-	default:
-		return nil
-	}
 }
 
 // releaseDisk leaves the service's files to another process.
@@ -165,4 +164,7 @@ func (s *service) close() {
 	s.stopTasks()
 	s.tasks.Wait()
 	s.routes.Close()
+	if s.added.Name != "" {
+		s.control.Close()
+	}
 }

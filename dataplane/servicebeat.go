@@ -11,13 +11,39 @@ import (
 	"github.com/stead-io/stead/internal/routing"
 )
 
-// describe returns what a beat says about the service, except for its traffic.
-func (s *service) describe() api.ServiceBeat {
-	s.health.breakers.sweep(time.Now())
+// report returns what a beat says about the services.
+func (l *lineup) report(now time.Time) (beat api.ProxyBeat) {
+	beat = api.ProxyBeat{Routes: l.list.Digest}.With(l.all[0].describe(now))
+	beat.Services = make(map[string]api.ServiceBeat, len(l.all)-1)
+	for _, s := range l.all[1:] {
+		beat.Services[s.added.Name] = s.describe(now)
+	}
+	if l.cluster() == "" { // the proxy routes nothing yet
+		beat.Version = api.Version{}
+	}
+	return beat
+}
+
+// hear passes on the response to a beat that began at some time.
+func (l *lineup) hear(response api.ProxyBeatResponse, sent api.ProxyBeat, began time.Time) {
+	l.all[0].hear(response, sent.Version, began)
+	for _, s := range l.all[1:] {
+		if orders, isTaken := response.Services[s.added.Name]; isTaken {
+			s.control.ExpectRing(orders.Version)
+			s.hear(api.ProxyBeatResponse{Version: orders.Version, Domains: orders.Domains, Check: orders.Check}, sent.Services[s.added.Name].Version, began)
+		}
+	}
+}
+
+// describe returns what a beat says about the service.
+func (s *service) describe(now time.Time) api.ServiceBeat {
+	s.health.breakers.sweep(now)
 	beat := api.ServiceBeat{
+		Cluster:  s.added.Cluster,
 		Nack:     s.routes.Nack(),
 		Domains:  s.hosts.Report(),
-		Troubles: s.health.errors.recent(time.Now(), s.health.breakers.openNodes()),
+		Troubles: s.health.errors.recent(now, s.health.breakers.openNodes()),
+		Traffic:  s.traffic.Next(now),
 		Checks:   s.links.results.Load(),
 	}
 	if ring := s.routes.Ring(); ring != nil && s.hosts.Table() != nil {
@@ -49,10 +75,12 @@ func (s *service) inFlightAtLeaving(current *routing.Ring) (requests map[api.Nod
 
 // hear takes the response to a beat that began at some time, and had the version of a ring.
 func (s *service) hear(response api.ProxyBeatResponse, sent api.Version, began time.Time) {
+	s.traffic.Received()
 	s.hosts.Hear(response.Domains)
 	s.links.hear(response, time.Now())
 	if response.Version == sent {
 		s.leader.ringConfirmed.Store(&began)
+		s.leader.lapsed.Reset(silenceMax - time.Since(began))
 	}
 }
 
@@ -62,6 +90,11 @@ type leader struct {
 	control control
 
 	ringConfirmed atomic.Pointer[time.Time] // when the last beat began whose response named the proxy's own ring
+	lapsed        *time.Timer               // fires when isRingCurrent becomes false
+}
+
+func newLeader(id api.ProxyID, members control) *leader {
+	return &leader{id: id, control: members, lapsed: time.NewTimer(silenceMax)}
 }
 
 // isRingCurrent reports whether the leader has lately confirmed that there is no newer ring.

@@ -60,6 +60,7 @@ func TestStartingEndsBeforeDeadline(t *testing.T) {
 	}
 	x := newExchange(proxy.first.handler)
 	x.client.started, x.delivery.deadline = time.Now().Add(-time.Hour), time.Now().Add(time.Minute)
+	x.client.to = proxy.dispatcher.choose(nil, nil)
 	state := x.newRetryState()
 	if problem := state.retryStarting(response); problem == nil || problem.Code != api.CodeSlotMoving {
 		t.Errorf("got %v", problem)

@@ -31,7 +31,7 @@ const (
 // StickyCookie configures the cookie with the key of a client that sent none, in clusters with no-key=sticky. All proxies
 // need the same.
 type StickyCookie struct {
-	// Name of the cookie. Clients that have it under another name get a new key.
+	// Name of the cookie. Clients that have it under another name get a new key. That of an added service is Name-SERVICE.
 	Name string
 	// SameSite is SameSiteLax, SameSiteStrict or SameSiteNone: whether browsers send the cookie with requests that other
 	// sites cause. SameSiteNone needs Secure.
@@ -46,6 +46,14 @@ type StickyCookie struct {
 
 func newStickyCookie() StickyCookie {
 	return StickyCookie{Name: api.KeyCookie, SameSite: SameSiteLax, Secure: SecureAuto}
+}
+
+// of returns the cookie of an added service, or c for an empty name. Services on one host would otherwise share their clients' keys.
+func (c StickyCookie) of(added string) StickyCookie {
+	if added != "" {
+		c.Name += "-" + added
+	}
+	return c
 }
 
 // cookieNameMax is the length of the longest name, in bytes.

@@ -88,7 +88,7 @@ func (c *tcpClient) tell(problem *api.Problem) {
 	}
 	alert := tlshello.InternalError
 	switch problem.Code {
-	case api.CodeNoKey, api.CodeBadKey:
+	case api.CodeNoKey, api.CodeBadKey, api.CodeNoRoute:
 		alert = tlshello.UnrecognizedName
 	case api.CodeBadRequest, api.CodeHeaderTooLarge:
 		alert = tlshello.DecodeError

@@ -26,6 +26,8 @@ const (
 // TCPConfig configures a port whose connections the proxy passes to nodes unchanged, whatever their protocol. The cluster must have the
 // mode none. The connections are tunnels. Config.HeadMax and Config.HeadTimeout limit a TLS hello.
 //
+//   - With several services, a connection goes where a request for its server name and the path / would. With TCPKeyClientIP it has no
+//     name. Only the service that gets it must have the mode none.
 //   - With TCPKeyServerName, the hosts of stead domains apply too. If a hello has no name, or the name has no key, the cluster's no-key
 //     decides. With reject, the client gets the alert unrecognized_name. With sticky, its address is the key.
 //   - TCPKeyClientIP also suits STARTTLS, and servers that speak first. With it, an address other than loopback needs --insecure-clients.

@@ -17,6 +17,7 @@ type tcpConn struct {
 	client  tcpClient
 	started time.Time
 
+	chosen   dispatch
 	to       destination
 	deadline time.Time // for finding a node that accepts the connection
 	retries  int
@@ -24,7 +25,7 @@ type tcpConn struct {
 
 // connect connects to the key's node. Nothing is sent before that has succeeded, so it can try again as for any request.
 func (c *tcpConn) connect() (net.Conn, *api.Problem) {
-	c.deadline = time.Now().Add(c.port.handler.settings.current().Deadline)
+	c.deadline = time.Now().Add(c.to.handler.settings.current().Deadline)
 	retry := redial{to: &c.to, sender: c, deadline: &c.deadline}
 	problem := c.reroute()
 	for problem == nil {
@@ -40,8 +41,8 @@ func (c *tcpConn) connect() (net.Conn, *api.Problem) {
 		problem = retry.retryConnect()
 		if problem == nil {
 			c.retries++
-			c.port.handler.metrics.retries.Add(1)
-			c.port.handler.metrics.nodes.of(to.Node).retries.Add(1)
+			c.to.handler.metrics.retries.Add(1)
+			c.to.handler.metrics.nodes.of(to.Node).retries.Add(1)
 		}
 	}
 	return nil, problem
@@ -49,10 +50,14 @@ func (c *tcpConn) connect() (net.Conn, *api.Problem) {
 
 // reroute finds key, slot and node by the current ring.
 func (c *tcpConn) reroute() *api.Problem {
-	c.to.ring = c.port.handler.routes.Ring()
-	if c.to.ring == nil {
-		return noRing()
+	if c.chosen.refusal != nil {
+		return c.chosen.refusal
 	}
+	ring, problem := c.chosen.ring()
+	if problem != nil {
+		return problem
+	}
+	c.to.ring = ring
 	if !allowsTCP(c.to.ring) {
 		return api.NewProblem(api.CodeForbidden, tcpNeedsModeNone)
 	}
@@ -70,7 +75,7 @@ func (c *tcpConn) findKey() ([]byte, *api.Problem) {
 	if c.port.config.Key == TCPKeyClientIP {
 		return c.addressKey(), nil
 	}
-	hosts := c.port.handler.hosts.Table()
+	hosts := c.to.handler.hosts.Table()
 	if hosts == nil {
 		return nil, noHosts()
 	}
@@ -96,7 +101,7 @@ func (c *tcpConn) addressKey() []byte { return c.client.ends.Source.Addr().Appen
 
 // dial makes one attempt to connect, and records the outcome.
 func (c *tcpConn) dial(to upstream.Target) (net.Conn, error) {
-	h := c.port.handler
+	h := c.to.handler
 	limit := time.Until(c.deadline)
 	if shorter := c.to.cache.dialTimeout(); shorter > 0 {
 		limit = min(limit, shorter)
@@ -117,7 +122,7 @@ func (c *tcpConn) dial(to upstream.Target) (net.Conn, error) {
 
 // runTunnel passes bytes until the connection has ended.
 func (c *tcpConn) runTunnel(node net.Conn) {
-	h, metrics := c.port.handler, c.port.handler.metrics.tcp
+	h, metrics := c.to.handler, c.to.handler.metrics.tcp
 	c.count(nil)
 	passing := &upgradedConn{
 		Tunnel: tunnel.New(tunnel.Config{

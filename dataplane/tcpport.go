@@ -8,14 +8,17 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/dataplane/internal/inbound"
 	"github.com/stead-io/stead/internal/http/socket"
 	"github.com/stead-io/stead/internal/routing"
 )
 
-// tcpPort serves the connections of Config.TCP: it finds each one's key, connects to the node, and runs a tunnel between the two.
+// tcpPort serves the connections of Config.TCP: it finds each one's service and key, connects to the node, and runs a tunnel between the two.
 type tcpPort struct {
-	handler *handler
-	config  TCPConfig
+	settings   *settings
+	dispatcher *dispatcher
+	server     *inbound.Server
+	config     TCPConfig
 }
 
 // serveTCP begins to serve Config.TCP, if there is such a port.
@@ -23,10 +26,11 @@ func (p *Proxy) serveTCP() {
 	if p.ports.tcp == nil {
 		return
 	}
-	port := &tcpPort{handler: p.first.handler, config: p.settings.initial.TCP}
+	port := &tcpPort{settings: &p.settings, dispatcher: &p.dispatcher, server: p.server, config: p.settings.initial.TCP}
 	p.server.ServeRaw(p.ports.tcp, port.serve)
 	p.logger.Info("proxy is serving TCP", "address", p.TCPAddr(), "key", port.config.Key)
-	if port.config.Key == TCPKeyServerName && p.Ready() == nil && p.first.hosts.Table().IsEmpty() && !hasKeysForNames(p.first.routes.Ring()) {
+	isSingle := p.Ready() == nil && !p.services.isSeveral()
+	if port.config.Key == TCPKeyServerName && isSingle && p.first.hosts.Table().IsEmpty() && !hasKeysForNames(p.first.routes.Ring()) {
 		p.logger.Warn("no server name has a key, so the proxy refuses all TCP connections: " +
 			"give the cluster a key rule such as host:{key}.example.com, or list hosts with stead domains add")
 	}
@@ -38,10 +42,10 @@ func hasKeysForNames(ring *routing.Ring) bool {
 	return ring.View.Settings.NoKey != api.NoKeyReject || slices.ContainsFunc(ring.Rules, isOnHost)
 }
 
-// checkTCP returns an error if the proxy has a TCP port, and the ring is known not to allow one.
+// checkTCP returns an error if the proxy has a TCP port, and its only service's ring is known not to allow one.
 func (p *Proxy) checkTCP() error {
 	ring := p.first.routes.Ring()
-	if p.ports.tcp == nil || ring == nil || allowsTCP(ring) {
+	if p.ports.tcp == nil || ring == nil || allowsTCP(ring) || p.services.isSeveral() {
 		return nil
 	}
 	return errors.New(tcpNeedsModeNone)
@@ -55,17 +59,21 @@ func allowsTCP(ring *routing.Ring) bool { return ring.View.Settings.State == api
 // serve implements inbound.RawHandler.
 func (p *tcpPort) serve(conn net.Conn, refusal error) {
 	c := &tcpConn{port: p, client: newTCPClient(conn), started: time.Now()}
-	c.to.handler = p.handler
 	if refusal == nil {
-		refusal = c.client.readOpening(p.config.Key == TCPKeyServerName, p.handler.settings.current())
+		refusal = c.client.readOpening(p.config.Key == TCPKeyServerName, p.settings.current())
 	}
 	if refusal == io.EOF {
 		return // a balancer has checked that the port is open
 	}
 	socket.ResetOnClose(conn) // a client that gets no node must not take the end for an empty response
+	c.chosen = p.dispatcher.choose(c.client.serverName, nil)
+	c.to.handler = c.chosen.handler
 	if refusal != nil {
-		c.refuse(openingProblem(refusal))
-		return
+		c.chosen.isChosen, c.chosen.refusal = false, openingProblem(refusal)
+	}
+	if c.chosen.service() != "" {
+		defer p.dispatcher.leave(c.chosen)
+		c.chosen.refusal = p.dispatcher.enter(c.chosen, p.server)
 	}
 	node, problem := c.connect()
 	if problem != nil {

@@ -36,9 +36,9 @@ func newTCPMetrics(m registry) *tcpMetrics {
 func (c *tcpConn) count(problem *api.Problem) {
 	outcome := traffic.Served
 	if problem == nil {
-		c.port.handler.metrics.tcp.passed.Inc()
+		c.to.handler.metrics.tcp.passed.Inc()
 	} else {
-		c.port.handler.metrics.tcp.connections.WithLabelValues(string(problem.Code)).Inc()
+		c.to.handler.metrics.tcp.connections.WithLabelValues(string(problem.Code)).Inc()
 		outcome = outcomeOf(problem.Code)
 	}
 	c.to.countTraffic(nil, outcome)
@@ -55,13 +55,14 @@ func (c *tcpConn) logProblem(problem *api.Problem) {
 
 // log completes an entry, and writes it to the access log. The server name is the target; like any key, it is hidden by default.
 func (c *tcpConn) log(entry accesslog.Entry) {
-	c.port.handler.access.write(entry.Status, func(to *accesslog.Log) bool {
+	c.to.handler.access.write(entry.Status, func(to *accesslog.Log) bool {
 		entry.Time, entry.Duration, entry.Client = c.started, time.Since(c.started), c.client.ends.Source.Addr()
 		entry.TCP, entry.Method, entry.Target = true, []byte(http.MethodConnect), []byte("-")
 		if to.Keys() && len(c.client.serverName) > 0 {
 			entry.Target = c.client.serverName
 		}
 		entry.Node, entry.HasKey, entry.Slot, entry.Retries = string(c.to.node.ID), c.to.headers.Key != nil, uint16(c.to.headers.Slot), c.retries
+		entry.Service = c.chosen.service()
 		return to.Add(to.Append(nil, &entry))
 	})
 }

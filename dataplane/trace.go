@@ -137,7 +137,7 @@ func (d *delivery) failureName(err error) string {
 }
 
 func (r *route) forTrace() tracing.Route {
-	return tracing.Route{Node: r.node.ID, HasKey: r.headers.Key != nil, Slot: r.headers.Slot, Epoch: r.headers.Epoch}
+	return tracing.Route{Service: r.client.to.service(), Node: r.node.ID, HasKey: r.headers.Key != nil, Slot: r.headers.Slot, Epoch: r.headers.Epoch}
 }
 
 // exportSpans exports the spans of a request that has ended.
@@ -169,7 +169,7 @@ func (x *exchange) maskedURL() (host, path string) {
 	if ring == nil {
 		ring = x.handler.routes.Ring()
 	}
-	if ring == nil {
+	if ring == nil || x.client.to.mayHaveOtherKey() {
 		return "", ""
 	}
 	out := x.route.appendTarget(x.response.out[:0], false) // the response has been sent: its buffer is free

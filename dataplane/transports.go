@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/internal/routing"
 )
 
-// transports owns the proxy's connections to nodes.
+// transports owns the connections to the nodes of a service.
 type transports struct {
 	settings *settings
 	security transport.Security
@@ -31,9 +31,9 @@ type transports struct {
 	endTCPDials context.CancelFunc
 }
 
-func newTransports(settings *settings, poller transport.Poller) *transports {
+func newTransports(settings *settings, poller transport.Poller, routes *routing.Follower) *transports {
 	config := &settings.initial
-	t := &transports{settings: settings, security: config.Security}
+	t := &transports{settings: settings, security: config.Security.ForService(func() api.Settings { return routes.Ring().View.Settings })}
 	t.security.Poller = poller
 	t.tcpDials, t.endTCPDials = context.WithCancel(context.Background())
 	t.h1 = h1.New(h1.Config{Dial: t.dialNode, IdleMax: config.UpstreamIdleMax, IdleTimeout: config.UpstreamIdle})

@@ -19,6 +19,8 @@ var (
 	ErrUnknownRules = errors.New("this proxy does not know the key rules")
 )
 
+func isOfRules(err error) bool { return errors.Is(err, ErrOtherRules) || errors.Is(err, ErrUnknownRules) }
+
 // Control is the part of the control plane that rings come from.
 type Control interface {
 	// Ring returns the current ring.
@@ -40,7 +42,15 @@ type Config struct {
 	FirstWait time.Duration
 	// Fatal is called when the control plane has key rules that this proxy cannot apply. With the old rules it would look
 	// for state under other keys than the other proxies.
-	Fatal  func(error)
+	Fatal func(error)
+	// IsOneOfSeveral reports whether the process also routes by other rings. Key rules then neither fail Follow nor call Fatal: see
+	// RingHolder.IsOutdated. Nil: it does not.
+	IsOneOfSeveral func() bool
+	// Cluster is the only cluster whose rings are applied. Follow then never fails. Empty: it is that of the first ring with nodes.
+	Cluster api.ClusterID
+	// MaySave reports whether a ring of a cluster may be saved yet. If not, Save tries again. Nil: all may.
+	MaySave func(api.ClusterID) bool
+
 	Logger *slog.Logger
 }
 
@@ -51,7 +61,7 @@ type Follower struct {
 	disk   *diskCache // nil without a DataDir
 	cancel context.CancelFunc
 
-	hasRestored bool
+	restored *ring.View
 
 	watching, saving sync.WaitGroup
 
@@ -64,16 +74,21 @@ type Follower struct {
 // ring on disk.
 func Follow(ctx context.Context, config Config) (*Follower, error) {
 	f := &Follower{RingHolder: newRingHolder(config.KeyRules), config: config}
+	f.cluster = config.Cluster
 	var diskErr error
 	if config.DataDir != "" {
 		f.disk = &diskCache{dir: config.DataDir}
 		diskErr = f.restore()
 	}
-	if err := f.initialFetch(ctx); err != nil {
+	err := f.initialFetch(ctx)
+	if err == nil && f.Ring() == nil {
+		err = diskErr
+	}
+	if err != nil && !f.outlasts(err) {
 		return nil, err
 	}
-	if diskErr != nil && f.Ring() == nil {
-		return nil, diskErr
+	if err != nil {
+		config.Logger.Error("refusing a ring", "error", err)
 	}
 	ctx, f.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	f.watching.Go(func() { f.watch(ctx) })
@@ -83,8 +98,14 @@ func Follow(ctx context.Context, config Config) (*Follower, error) {
 	return f, nil
 }
 
-// HasRestored reports whether Follow has found a ring on disk.
-func (f *Follower) HasRestored() bool { return f.hasRestored }
+// outlasts reports whether the follower goes on after it has refused a ring.
+func (f *Follower) outlasts(refusal error) bool {
+	isOneOfSeveral := func() bool { return f.config.IsOneOfSeveral != nil && f.config.IsOneOfSeveral() }
+	return f.config.Cluster != "" || isOfRules(refusal) && isOneOfSeveral()
+}
+
+// Restored returns the ring that Follow has found on disk, or nil.
+func (f *Follower) Restored() *ring.View { return f.restored }
 
 // Close stops following. The current ring stays, also on disk.
 func (f *Follower) Close() {
@@ -108,7 +129,7 @@ func (f *Follower) restore() error {
 	if err := f.update(view, time.Now()); err != nil {
 		return fmt.Errorf("cannot start with the ring in %s: %w", f.disk.path(), err)
 	}
-	f.hasRestored = true
+	f.restored = view
 	f.config.Logger.Info("routing by the ring on disk", "version", view.Table.Version.String())
 	return nil
 }
@@ -150,7 +171,7 @@ func (f *Follower) watch(ctx context.Context) {
 	_ = f.config.Control.Watch(ctx, have, func(view *ring.View) {
 		if err := f.update(view, time.Now()); err != nil {
 			f.config.Logger.Error("refusing a ring", "version", view.Table.Version.String(), "error", err)
-			if errors.Is(err, ErrOtherRules) || errors.Is(err, ErrUnknownRules) {
+			if isOfRules(err) && !f.outlasts(err) {
 				f.config.Fatal(err)
 			}
 			return
@@ -180,12 +201,13 @@ func (f *Follower) ReleaseDisk() { f.setReleased(true) }
 // ReclaimDisk undoes ReleaseDisk. It must not be called after Close.
 func (f *Follower) ReclaimDisk() {
 	f.setReleased(false)
-	if f.Ring() == nil {
-		return
-	}
-	select {
-	case f.changed <- struct{}{}:
-	default:
+	f.Save()
+}
+
+// Save has the current ring saved soon. It must not be called after Close.
+func (f *Follower) Save() {
+	if f.Ring() != nil {
+		f.markUnsaved()
 	}
 }
 
@@ -198,10 +220,11 @@ func (f *Follower) setReleased(released bool) {
 func (f *Follower) save() {
 	f.diskMu.Lock()
 	defer f.diskMu.Unlock()
-	if f.released {
+	view := f.Ring().View
+	if f.released || f.config.MaySave != nil && !f.config.MaySave(view.Table.Cluster) {
 		return
 	}
-	if err := f.disk.store(f.Ring().View); err != nil {
+	if err := f.disk.store(view); err != nil {
 		f.config.Logger.Error("cannot save the ring", "file", f.disk.path(), "error", err)
 	}
 }

@@ -7,6 +7,7 @@
 package routing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -53,9 +54,12 @@ type RingHolder struct {
 	ready   chan struct{} // closed with the first ring
 	changed chan struct{} // has a value while a change waits to be saved
 
+	isOutdated atomic.Bool
+
 	mu      sync.Mutex    // serializes changes
 	nack    string        // why the newest ring was refused; empty if it was not
 	cluster api.ClusterID // the only one whose rings are applied; empty until a ring has nodes
+	offered api.ClusterID // of the newest ring
 }
 
 func newRingHolder(expected []string) *RingHolder {
@@ -75,11 +79,25 @@ func (h *RingHolder) Nack() string {
 	return h.nack
 }
 
+// IsOutdated reports whether the newest ring was refused because of its key rules. With the current ring, a request could get another key
+// than at the other proxies.
+func (h *RingHolder) IsOutdated() bool { return h.isOutdated.Load() }
+
+// Cluster returns the cluster whose rings the holder follows, even if it has refused their key rules. It is empty before the first ring.
+func (h *RingHolder) Cluster() api.ClusterID {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return cmp.Or(h.cluster, h.offered)
+}
+
 // update applies a ring if it is newer. If the ring is refused, update returns an error and the current ring stays.
 func (h *RingHolder) update(view *ring.View, now time.Time) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	err := h.apply(view, now)
+	if err == nil || isOfRules(err) {
+		h.isOutdated.Store(err != nil)
+	}
 	h.nack = ""
 	if err != nil {
 		h.nack = err.Error()
@@ -91,6 +109,7 @@ func (h *RingHolder) apply(view *ring.View, now time.Time) error {
 	if h.cluster != "" && h.cluster != view.Table.Cluster {
 		return fmt.Errorf("%w: this proxy belongs to %s, but the ring is from %s", ErrOtherCluster, h.cluster, view.Table.Cluster)
 	}
+	h.offered = view.Table.Cluster
 	if !view.Table.IsEmpty() {
 		h.cluster = view.Table.Cluster
 	}
@@ -104,16 +123,20 @@ func (h *RingHolder) apply(view *ring.View, now time.Time) error {
 	}
 	next.Since = now
 	h.current.Store(next)
-	select {
-	case h.changed <- struct{}{}:
-	default:
-	}
+	h.markUnsaved()
 	if old != nil {
 		close(old.superseded)
 	} else {
 		close(h.ready)
 	}
 	return nil
+}
+
+func (h *RingHolder) markUnsaved() {
+	select {
+	case h.changed <- struct{}{}:
+	default:
+	}
 }
 
 // isNews reports whether a ring replaces the current one, which may have the same version and lack a setting: an earlier version of

@@ -23,6 +23,7 @@ import (
 //	fault             what was wrong with the node's response
 //	octets_in         the bytes of the request, with its head and framing as in HTTP/1.1
 //	octets_out        the same of the response
+//	service           the service that got the request, if the cluster has several
 //	slot, node        the key's slot, and the last node that the proxy chose
 //	retries           how often the proxy sent the request again
 //	moved             how many nodes responded with 421
@@ -49,6 +50,7 @@ type Entry struct {
 	// response.
 	In, Out, BodyOut int64
 
+	Service   string
 	Node      string
 	HasKey    bool // and therefore a slot
 	Slot      uint16
@@ -94,6 +96,7 @@ func (e *Entry) appendJSON(dst []byte) []byte {
 	dst = appendNumber(dst, "octets_out", e.Out)
 	dst = append(dst, `,"duration_seconds":`...)
 	dst = strconv.AppendFloat(dst, e.Duration.Seconds(), 'f', 6, 64)
+	dst = appendText(dst, "service", e.Service)
 	if e.HasKey {
 		dst = appendNumber(dst, "slot", int64(e.Slot))
 	}
@@ -124,7 +127,7 @@ func appendText[T string | []byte](dst []byte, name string, value T) []byte {
 	return append(appendEscaped(dst, value, `\u00`), '"')
 }
 
-// appendCombined appends a line in the format that Apache and nginx call combined.
+// appendCombined appends a line in the format that Apache and nginx call combined. The name of a service is one more field at its end.
 func (e *Entry) appendCombined(dst []byte, keys bool) []byte {
 	if e.Client.IsValid() {
 		dst = e.Client.AppendTo(dst)
@@ -153,6 +156,9 @@ func (e *Entry) appendCombined(dst []byte, keys bool) []byte {
 	}
 	dst = appendQuoted(dst, referer)
 	dst = appendQuoted(dst, e.UserAgent)
+	if e.Service != "" {
+		dst = append(append(append(dst, ` "`...), e.Service...), '"')
+	}
 	return append(dst, '\n')
 }
 

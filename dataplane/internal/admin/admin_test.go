@@ -33,7 +33,10 @@ func TestMain(m *testing.M) {
 func serve(t *testing.T, listener net.Listener, size int, edit func(*Config)) *Server {
 	t.Helper()
 	config := Config{
-		Ring: func() *routing.Ring { return nil }, Ready: func() *api.Problem { return api.NewProblem(api.CodeNoRing, "there is no ring yet") }, Settings: func() any { return []string{"a"} },
+		Ring: func(string) (*routing.Ring, *api.Problem) {
+			return nil, api.NewProblem(api.CodeNoRing, "this proxy has no ring yet")
+		},
+		Ready: func() *api.Problem { return api.NewProblem(api.CodeNoRing, "there is no ring yet") }, Settings: func() any { return []string{"a"} },
 		Metrics:        http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, strings.Repeat("m", size)) }),
 		RequestTimeout: time.Hour, ResponseTimeout: time.Hour, IdleTimeout: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/routetable"
 )
 
 // consentPath is where another proxy asks whether it may keep a floating address while the control plane is away.
@@ -61,7 +62,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		s.serveConsent(ctx)
 		return
 	}
-	path := string(ctx.Path())
+	_, path := cutService(string(ctx.Path()))
 	route, known := s.routes[path]
 	isProbe := path == "/readyz" || path == "/livez" // HAProxy checks with OPTIONS
 	isRead := ctx.IsGet() || ctx.IsHead() || ctx.IsOptions() && isProbe
@@ -70,6 +71,14 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	route(ctx)
+}
+
+// cutService splits /services/NAME from the paths that each service has. It returns any other path whole.
+func cutService(whole string) (service, path string) {
+	if service, path = routetable.CutService(whole); path == "/v1/ring" || path == "/v1/route" {
+		return service, path
+	}
+	return "", whole
 }
 
 // checkPage returns why a request may be that of another site's page, or nil.
@@ -104,9 +113,10 @@ func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
 
 // serveRoute serves GET /v1/route?key= or ?key_hex=: which node a request with that key would go to now.
 func (s *Server) serveRoute(ctx *fasthttp.RequestCtx) {
-	ring := s.config.Ring()
-	if ring == nil {
-		writeNoRing(ctx)
+	service, _ := cutService(string(ctx.Path()))
+	ring, problem := s.config.Ring(service)
+	if problem != nil {
+		writeProblem(ctx, problem)
 		return
 	}
 	query, _ := url.ParseQuery(string(ctx.URI().QueryString()))
@@ -120,17 +130,14 @@ func (s *Server) serveRoute(ctx *fasthttp.RequestCtx) {
 
 // serveRing serves GET /v1/ring: the ring that the proxy routes by.
 func (s *Server) serveRing(ctx *fasthttp.RequestCtx) {
-	ring := s.config.Ring()
-	if ring == nil {
-		writeNoRing(ctx)
+	service, _ := cutService(string(ctx.Path()))
+	ring, problem := s.config.Ring(service)
+	if problem != nil {
+		writeProblem(ctx, problem)
 		return
 	}
 	ctx.Response.Header.Set(fasthttp.HeaderETag, ring.Version().ETag())
 	writeJSON(ctx, ring.View.JSON())
-}
-
-func writeNoRing(ctx *fasthttp.RequestCtx) {
-	writeProblem(ctx, api.NewProblem(api.CodeNoRing, "this proxy has no ring yet"))
 }
 
 func writeJSON(ctx *fasthttp.RequestCtx, response any) {

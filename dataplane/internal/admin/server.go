@@ -32,8 +32,8 @@ const (
 
 // Config of a Server. All fields must be set.
 type Config struct {
-	// Ring returns the ring that the proxy routes by, nil before the first.
-	Ring func() *routing.Ring
+	// Ring returns the ring that the proxy routes a service by, or why there is none. An empty name means the first service.
+	Ring func(service string) (*routing.Ring, *api.Problem)
 	// Ready returns why no clients should be sent to this proxy now, or nil.
 	Ready func() *api.Problem
 	// Settings returns what GET /v1/config shows, as JSON.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/internal/http/upstream"
 )
 
 // Stream presents a request in HTTP/2 as an HTTP/1.1 connection: Read returns the request, and Write accepts the
@@ -54,6 +56,15 @@ func newStream(c *conn, b *block) *Stream {
 
 // Fault returns why the request is invalid, a wire.SyntaxError or ErrHeadTooLarge, or nil. After a fault Read returns no data.
 func (s *Stream) Fault() error { return s.fault }
+
+// SetBudget makes the stream's window grow from another budget than Config.Budget. It does nothing if the window has grown already.
+func (s *Stream) SetBudget(budget *upstream.Budget) {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	if s.inflow.size == windowStream {
+		s.inflow.budget = budget
+	}
+}
 
 // ContentType returns the request's Content-Type, or "". It is known also after a Fault.
 func (s *Stream) ContentType() string { return s.contentType }

@@ -28,6 +28,13 @@ type Config struct {
 	Seal    *domains.Seal     // nil: the proxy serves no certificates
 	HTTPS   bool              // see api.ProxyDomains
 	Logger  *slog.Logger
+
+	// IsRestored says that an earlier process has saved its table in DataDir. If there is no file, that table was empty.
+	IsRestored bool
+	// Changed is called when Run has another table, before Report names it.
+	Changed func()
+	// Revised is called when Report has another revision. The leader waits for the beat that names it.
+	Revised func()
 }
 
 // Follower keeps a Table up to date.
@@ -36,7 +43,6 @@ type Follower struct {
 	table    atomic.Pointer[Table]
 	reported atomic.Pointer[api.ProxyDomains]
 	heard    chan api.Version // from the leader
-	revised  chan struct{}    // has one after reported has got another revision
 
 	diskMu   sync.Mutex // held during a write
 	saved    *Table
@@ -45,8 +51,8 @@ type Follower struct {
 
 // Open starts with the table on disk, and asks the control plane once, until the context ends.
 func Open(ctx context.Context, config Config) *Follower {
-	f := &Follower{config: config, heard: make(chan api.Version, 1), revised: make(chan struct{}, 1)}
-	if config.Routes.HasRestored() {
+	f := &Follower{config: config, heard: make(chan api.Version, 1)}
+	if config.IsRestored {
 		f.restore()
 	}
 	_ = f.fetch(ctx, api.Version{}) // Run tries again, and logs
@@ -56,7 +62,7 @@ func Open(ctx context.Context, config Config) *Follower {
 
 // restore reads the table that belongs to the ring on disk.
 func (f *Follower) restore() {
-	table := &Table{cluster: f.cluster()}
+	table := &Table{cluster: f.config.Routes.Cluster()}
 	update, err := load(f.config.DataDir)
 	if err == nil && update.Cluster == table.cluster {
 		table, err = f.apply(table, update)
@@ -74,9 +80,6 @@ func (f *Follower) Table() *Table { return f.table.Load() }
 
 // Report returns what a beat says. It names a revision only after the attempt to save it.
 func (f *Follower) Report() *api.ProxyDomains { return f.reported.Load() }
-
-// Revised gets a value when Report has another revision. The leader waits for the beat that names it.
-func (f *Follower) Revised() <-chan struct{} { return f.revised }
 
 // Hear takes the revision from the response to a beat.
 func (f *Follower) Hear(revision api.Version) {
@@ -106,7 +109,7 @@ func (f *Follower) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		err := errors.Join(f.fetch(ctx, leaders), f.save())
+		err := errors.Join(f.update(ctx, leaders), f.save())
 		if err != nil && !hasFailed && ctx.Err() == nil {
 			f.config.Logger.Warn("cannot update the table of hosts", "error", err)
 		}
@@ -114,16 +117,18 @@ func (f *Follower) Run(ctx context.Context) {
 	}
 }
 
-func (f *Follower) cluster() api.ClusterID {
-	if ring := f.config.Routes.Ring(); ring != nil {
-		return ring.View.Table.Cluster
+func (f *Follower) update(ctx context.Context, leaders api.Version) error {
+	before := f.Table()
+	err := f.fetch(ctx, leaders)
+	if f.Table() != before {
+		f.config.Changed()
 	}
-	return ""
+	return err
 }
 
 // fetch asks any member. That one may lag, so an earlier revision counts only if it is the leader's.
 func (f *Follower) fetch(ctx context.Context, leaders api.Version) error {
-	cluster, table := f.cluster(), f.Table()
+	cluster, table := f.config.Routes.Cluster(), f.Table()
 	if cluster == "" {
 		return nil
 	}
@@ -169,10 +174,7 @@ func (f *Follower) save() (err error) {
 	report := &api.ProxyDomains{Revision: cmp.Or(table, new(Table)).revision, Seal: f.config.Seal.ID(), HTTPS: f.config.HTTPS, Redirects: true, API: true}
 	before := f.reported.Swap(report)
 	if before != nil && before.Revision != report.Revision {
-		select {
-		case f.revised <- struct{}{}:
-		default:
-		}
+		f.config.Revised()
 	}
 	return err
 }

@@ -21,8 +21,7 @@ type Table struct {
 	cluster  api.ClusterID
 	revision api.Version
 	hosts    map[string]*Host
-	// Account is the number of the cluster's ACME account.
-	Account int
+	account  int // the number of the cluster's ACME account
 }
 
 // Host is a listed host.
@@ -34,17 +33,28 @@ type Host struct {
 	chain [][]byte
 }
 
-// Match is what a table has for a name. Both fields may be nil.
-type Match struct{ Exact, Wildcard *Host }
+// Match is what a table has for a name. Both hosts may be nil.
+type Match struct {
+	Exact, Wildcard *Host
+	// Account is the number of the ACME account that orders the certificate of Exact.
+	Account int
+}
 
 // Find looks up a name as a client sends it: in any case, perhaps with a final dot and a port. It allocates nothing.
 func (t *Table) Find(sent []byte) (match Match) {
-	if len(t.hosts) == 0 {
-		return match
+	if match.Exact, match.Wildcard = find(t.hosts, sent); match.Exact != nil {
+		match.Account = t.account
+	}
+	return match
+}
+
+func find[T any](hosts map[string]T, sent []byte) (exact, wildcard T) {
+	if len(hosts) == 0 {
+		return exact, wildcard
 	}
 	var buffer [domains.HostMax]byte
 	if sent = Name(sent); len(sent) > len(buffer) {
-		return match
+		return exact, wildcard
 	}
 	name := buffer[:len(sent)]
 	for i, c := range sent {
@@ -53,12 +63,12 @@ func (t *Table) Find(sent []byte) (match Match) {
 		}
 		name[i] = c
 	}
-	match.Exact = t.hosts[string(name)]
+	exact = hosts[string(name)]
 	if dot := bytes.IndexByte(name, '.'); dot > 0 {
 		name[dot-1] = '*'
-		match.Wildcard = t.hosts[string(name[dot-1:])]
+		wildcard = hosts[string(name[dot-1:])]
 	}
-	return match
+	return exact, wildcard
 }
 
 // IsEmpty reports whether no host is listed.
@@ -112,7 +122,7 @@ func (m Match) Certified(now time.Time) (expired *Host) {
 
 // with returns the table after an update.
 func (t *Table) with(update api.DomainUpdate, seal *domains.Seal) (*Table, error) {
-	next := &Table{cluster: update.Cluster, revision: update.Revision, hosts: make(map[string]*Host, len(t.hosts)), Account: update.Account}
+	next := &Table{cluster: update.Cluster, revision: update.Revision, hosts: make(map[string]*Host, len(t.hosts)), account: update.Account}
 	if !update.IsWhole {
 		maps.Copy(next.hosts, t.hosts)
 	}
@@ -143,7 +153,7 @@ func (t *Table) with(update api.DomainUpdate, seal *domains.Seal) (*Table, error
 
 // whole returns the update that makes this table from any other.
 func (t *Table) whole() api.DomainUpdate {
-	update := api.DomainUpdate{Cluster: t.cluster, Revision: t.revision, IsWhole: true, Chains: map[string][][]byte{}, Account: t.Account}
+	update := api.DomainUpdate{Cluster: t.cluster, Revision: t.revision, IsWhole: true, Chains: map[string][][]byte{}, Account: t.account}
 	for _, host := range t.hosts {
 		if update.Changed = append(update.Changed, host.DomainRecord); host.chain != nil {
 			update.Chains[host.Certificate.Chain] = host.chain

@@ -26,6 +26,16 @@ func (s *Server) addConn(conn net.Conn) *Conn {
 	return c
 }
 
+// Free returns how many more connections, or requests in HTTP/2, Config.Connections allows.
+func (s *Server) Free() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(0, s.currentConfig().Connections-len(s.conns)-s.http2.extraStreams)
+}
+
+// Server returns the server that has accepted the connection.
+func (c *Conn) Server() *Server { return c.server }
+
 // prefixIPv6 is the length, in bits, of the IPv6 prefix that usually belongs to one client.
 const prefixIPv6 = 64
 

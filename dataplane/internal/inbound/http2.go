@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/dataplane/internal/h2"
+	"github.com/stead-io/stead/internal/http/upstream"
 )
 
 // StreamsLimit is the highest value of Config.StreamsMax.
@@ -36,6 +37,13 @@ func (c *Conn) StreamType() string {
 		return stream.ContentType()
 	}
 	return ""
+}
+
+// SetStreamBudget gives an upload in HTTP/2 another budget than Config.StreamBudget. Call it before the body is read.
+func (c *Conn) SetStreamBudget(budget *upstream.Budget) {
+	if stream, ok := c.Conn.(*h2.Stream); ok && c.head.Length != 0 {
+		stream.SetBudget(budget)
+	}
 }
 
 // speaksH2 reports whether HTTP/2 was negotiated.

@@ -20,6 +20,7 @@ import (
 // Spans follow the semantic conventions for HTTP, and also have these attributes:
 //
 //	service.instance.id                  the proxy's id
+//	stead.service                        the service that got the request, if the cluster has several
 //	stead.node, stead.slot, stead.epoch  where the request was sent
 //	stead.request_id                     X-Request-Id
 //	stead.problem                        the error code, if the proxy generated the response
@@ -53,10 +54,11 @@ type Request struct {
 
 // Route is where a request is sent.
 type Route struct {
-	Node   api.NodeID
-	HasKey bool // and therefore a slot and an epoch
-	Slot   api.Slot
-	Epoch  api.Epoch
+	Service string
+	Node    api.NodeID
+	HasKey  bool // and therefore a slot and an epoch
+	Slot    api.Slot
+	Epoch   api.Epoch
 }
 
 // Attempt is one attempt to send a request to a node.
@@ -92,6 +94,7 @@ func ValidUTF8(data []byte) string {
 
 // Attributes that OpenTelemetry does not define.
 const (
+	keyService   = "stead.service"
 	keyNode      = "stead.node"
 	keySlot      = "stead.slot"
 	keyEpoch     = "stead.epoch"
@@ -132,6 +135,7 @@ func (a *attributes) anyNumber(key string, value int64) {
 }
 
 func (a *attributes) route(at Route) {
+	a.text(keyService, at.Service)
 	a.text(keyNode, string(at.Node))
 	if at.HasKey {
 		a.anyNumber(keySlot, int64(at.Slot))
