@@ -81,6 +81,9 @@ func (c *Cluster) TLSArgs(role transport.Role, name string) []string {
 // Environment has the variables with which commands reach the cluster as an operator.
 func (c *Cluster) Environment() []string {
 	variables := []string{"STEAD_CONTROL=" + c.APIs[0] + "," + c.APIs[len(c.APIs)-1]}
+	if c.service != "" {
+		variables = append(variables, "STEAD_SERVICE="+c.service)
+	}
 	if c.options.TLS {
 		files := c.Files(transport.RoleOperator, operatorName)
 		variables = append(variables, "STEAD_TLS_CERT="+files.Cert, "STEAD_TLS_KEY="+files.Key, "STEAD_TLS_CA="+files.CA)

@@ -67,6 +67,8 @@ type Cluster struct {
 	binary  string
 	options Options
 	issued  map[transport.Identity]transport.Files
+	// service is the name of an added service, or "" for the first one. nodesDir has the data directories of its nodes.
+	service, nodesDir string
 	// nodeProcesses has the processes of Nodes, RunNode and Adopt.
 	nodeProcesses map[api.NodeID]*Process
 
@@ -83,6 +85,7 @@ func Start(t testing.TB, options Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: cmp.Or(options.Dir, t.TempDir()), binary: options.Binary, options: options,
 		issued: make(map[transport.Identity]transport.Files), nodeProcesses: make(map[api.NodeID]*Process)}
+	c.nodesDir = c.dir
 	if options.Dir == "" {
 		t.Cleanup(func() { _ = safedir.RemoveAll(c.dir) }) // the files of releases are read-only
 	}
@@ -177,7 +180,10 @@ func (c *Cluster) AddMember(name string, extra ...string) *Process {
 // Connect replaces the client by one with the current addresses of the members.
 func (c *Cluster) Connect() {
 	c.t.Helper()
-	made, err := client.New(client.Config{Members: c.APIs, Actor: "test", Security: c.Security(transport.RoleOperator, operatorName), Token: func() string { return c.options.Token }})
+	made, err := client.New(client.Config{
+		Members: c.APIs, Service: c.service, Actor: "test",
+		Security: c.Security(transport.RoleOperator, operatorName), Token: func() string { return c.options.Token },
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -204,8 +210,8 @@ func (c *Cluster) AddNode(extra ...string) *Process {
 	i := len(c.Nodes)
 	name, address := fmt.Sprintf("n%d", i+1), FreeAddress(c.t)
 	args := []string{"node", "--id", name, "--listen", address,
-		"--data-dir", filepath.Join(c.dir, name), "--control", strings.Join(c.APIs, ",")}
-	args = append(args, c.TLSArgs(transport.RoleNode, name)...)
+		"--data-dir", filepath.Join(c.nodesDir, name), "--control", strings.Join(c.APIs, ",")}
+	args = append(args, c.serviceArgs(name)...)
 	args = append(append(args, c.options.NodeArgs...), extra...)
 	node := c.RunNode(c.t, name, c.binary, args...)
 	c.Nodes, c.NodeAddrs = append(c.Nodes, node), append(c.NodeAddrs, address)

@@ -164,7 +164,7 @@ func (r *round) checkMembers(ctx context.Context) error {
 		if !member.runs() {
 			continue
 		}
-		if err := r.checkRing(ctx, transport.RoleMember, r.c.APIs[i], "/v1/cluster?consistency=stale"); err != nil {
+		if err := r.checkRing(ctx, transport.RoleMember, r.c.APIs[i], r.c.servicePath("/v1/cluster?consistency=stale")); err != nil {
 			return fmt.Errorf("member %s: %w", member.Name, err)
 		}
 	}
@@ -186,7 +186,7 @@ func (r *round) checkProxies(ctx context.Context) error {
 		}) {
 			return fmt.Errorf("proxy %s has not told the leader that it has ring %s", proxy.Name, r.cluster.Version)
 		}
-		if err := r.checkRing(ctx, transport.RoleProxy, r.c.AdminAddrs[i], "/v1/ring"); err != nil {
+		if err := r.checkRing(ctx, transport.RoleProxy, r.c.AdminAddrs[i], r.c.servicePath("/v1/ring")); err != nil {
 			return fmt.Errorf("proxy %s: %w", proxy.Name, err)
 		}
 	}
@@ -273,7 +273,7 @@ func (c *Cluster) get(ctx context.Context, role transport.Role, address, path st
 	if role == transport.RoleMember && c.options.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.options.Token)
 	}
-	via := c.Security(transport.RoleOperator, operatorName).Transport(transport.Identity{Role: role})
+	via := c.Security(transport.RoleOperator, operatorName).ForService(c.serviceSettings).Transport(transport.Identity{Role: role})
 	via.DisableKeepAlives = true
 	response, err := via.RoundTrip(request)
 	if err != nil {
