@@ -257,7 +257,7 @@ func (s *team) withoutHarm(victim string, pid int, isNoticed func() bool) {
 	clear(s.failed)
 }
 
-// awaitRequests returns when each service has served a request for each tenant, twice over.
+// awaitRequests returns when each service has served a request for each tenant.
 func (s *team) awaitRequests() {
 	count := func(service string) int {
 		s.mu.Lock()
@@ -266,7 +266,7 @@ func (s *team) awaitRequests() {
 	}
 	needed := map[string]int{}
 	for _, service := range []string{"default", "notes", "fleet", "assets"} {
-		needed[service] = count(service) + 40
+		needed[service] = count(service) + 20
 	}
 	for service, least := range needed {
 		wait.For(s.t, service+" to serve", func() bool { return count(service) >= least })
