@@ -5,11 +5,12 @@ CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 FUZZTIME ?= 60s
 MUTANT_TIME ?= 4m
 ORDINARY_TIME ?= 4m
+SERVICES_TIME ?= 10m
 SOAK_TIME ?= 30m
 TWIN_TIME ?= 5m
 
 .PHONY: images undo debian-kernel bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
-.PHONY: twin-mutants audit-mutants damage damage-mutants fuzz soak
+.PHONY: chaos-services twin-mutants audit-mutants damage damage-mutants fuzz soak
 
 # .ci/tools installs rclone there if Debian's is too old.
 ordinary images undo test-install: export PATH := $(CURDIR)/bin/rclone/only:$(PATH)
@@ -84,6 +85,10 @@ chaos: build ## a cluster under load, faults and moves, every operation checked:
 	@echo "log: $(CHAOS_FOLDER)/log"; touch $(CHAOS_FOLDER)/log; \
 	setsid bin/chaos.test -test.run '^TestChaos$$' -test.v -test.timeout 0 >>$(CHAOS_FOLDER)/log 2>&1 </dev/null & \
 	tail -n 0 -f --pid=$$! $(CHAOS_FOLDER)/log; wait $$!
+
+chaos-services: ## two services with the same keys and ids of nodes, under faults and restores, while a third comes and goes: SERVICES_TIME (10m)
+	@cd tests/e2e && go test -tags e2e -vet=off -count=1 -v -timeout 0 -run '^TestServicesUnderFaults$$' \
+		-services-time $(SERVICES_TIME) -faults-seed $(or $(SERVICES_SEED),0)
 
 chaos-mutants: ## chaos with nodes or members whose protocol is broken, MUTANT_TIME (4m) each: says which of them it found out
 	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants)}; do \

@@ -1,11 +1,11 @@
 package chaos
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +25,9 @@ const (
 
 // Operations sends puts, conditional puts, deletes and reads to a key-value store, and records them with their results.
 type Operations struct {
+	// Host, if set, chooses one of several services. Each value then begins with it, and a read of another value is invalid.
+	Host string
+
 	recorder *history.Recorder
 	http     *http.Client
 	// counted is called with the name of each result.
@@ -90,16 +93,25 @@ type reply struct {
 // send sends an operation. For a conditional put, tag is the ETag of the expected value.
 func (l *Operations) send(ctx context.Context, o history.Operation, tag, proxy string) reply {
 	method := map[history.Kind]string{history.Get: "GET", history.Put: "PUT", history.Swap: "PUT", history.Delete: "DELETE"}[o.Kind]
-	request, err := http.NewRequestWithContext(ctx, method, proxy+"/kv/"+o.Key, bytes.NewReader([]byte(o.Value)))
+	request, err := http.NewRequestWithContext(ctx, method, proxy+"/kv/"+o.Key, strings.NewReader(l.stored(o.Value)))
 	if err != nil {
 		return reply{outcome: outcomeInvalid, name: err.Error()}
 	}
+	request.Host = l.Host
 	if o.Kind == history.Swap && o.Expect == "" {
 		request.Header.Set("If-None-Match", "*")
 	} else if o.Kind == history.Swap {
 		request.Header.Set("If-Match", tag)
 	}
 	return l.exchange(request, o.Kind)
+}
+
+// stored returns a value as the service stores it.
+func (l *Operations) stored(value string) string {
+	if value == "" {
+		return ""
+	}
+	return l.Host + value
 }
 
 // exchange sends a request.
@@ -123,7 +135,11 @@ func (l *Operations) exchange(request *http.Request, kind history.Kind) reply {
 		got.response.Tag = response.Header.Get("ETag")
 	}
 	if success && kind == history.Get {
-		got.response.Value = string(body)
+		value, isOwn := strings.CutPrefix(string(body), l.Host)
+		if !isOwn {
+			return reply{outcome: outcomeInvalid, name: "another service's value " + value}
+		}
+		got.response.Value = value
 	}
 	return got
 }

@@ -25,17 +25,28 @@ var unknowns = map[api.Code]bool{
 	api.CodeStorageFailed: true, api.CodeInternal: true,
 }
 
+// Names of results.
+const (
+	resultSuccess  = "success"
+	resultNotFound = "not found"
+)
+
+// IsAnswer reports whether the name of a result is that of a request that has not failed.
+func IsAnswer(name string) bool {
+	return name == resultSuccess || name == resultNotFound || name == string(api.CodePrecondition)
+}
+
 // classify returns the meaning of a response, and a name for it in the counts.
 func classify(status int, body []byte) (outcome, string) {
 	switch status {
 	case http.StatusOK, http.StatusCreated, http.StatusNoContent:
-		return outcomeAnswered, "success"
+		return outcomeAnswered, resultSuccess
 	}
 	var problem api.Problem
 	if json.Unmarshal(body, &problem) != nil || problem.Code == "" {
 		switch status {
 		case http.StatusNotFound:
-			return outcomeAnswered, "not found"
+			return outcomeAnswered, resultNotFound
 		case http.StatusPreconditionFailed:
 			return outcomeAnswered, string(api.CodePrecondition)
 		case http.StatusInsufficientStorage:
@@ -45,8 +56,8 @@ func classify(status int, body []byte) (outcome, string) {
 	}
 	name := string(problem.Code)
 	switch {
-	case status == http.StatusNotFound:
-		return outcomeAnswered, "not found"
+	case status == http.StatusNotFound && problem.Code != api.CodeNoRoute:
+		return outcomeAnswered, resultNotFound
 	case problem.Code == api.CodePrecondition:
 		return outcomeAnswered, name
 	case unknowns[problem.Code]:

@@ -40,6 +40,7 @@ func TestClassify(t *testing.T) {
 	f(0, api.CodeOwnerTimeout, outcomeUnknown)
 	f(0, api.CodeStorageFailed, outcomeUnknown)
 	f(0, api.CodeNoKey, outcomeInvalid)
+	f(0, api.CodeNoRoute, outcomeInvalid)
 	f(http.StatusTeapot, "", outcomeInvalid)
 }
 

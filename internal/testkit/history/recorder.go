@@ -90,9 +90,18 @@ func (r *Recorder) Key(lane int) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.lanes[lane] == nil || r.lanes[lane].retired {
-		r.lanes[lane] = r.newKey(fmt.Sprintf("k%d-%d", lane, len(r.keys)))
+		r.lanes[lane] = r.newKey(r.nextName(lane))
 	}
 	return r.lanes[lane].name
+}
+
+// nextName returns a lane's first unused name. All recorders have the same names, whichever of their lanes are faster.
+func (r *Recorder) nextName(lane int) string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprintf("k%d-%d", lane, i); r.keys[name] == nil {
+			return name
+		}
+	}
 }
 
 func (r *Recorder) newKey(name string) *key {

@@ -58,7 +58,7 @@ var features = map[string]feature{
 	},
 	"several services": {
 		always: "TeamPage",
-		files:  "teampage",
+		files:  "teampage servicesfaults servicesload",
 		source: "internal/routetable cmd/stead/internal/commands/services",
 	},
 	"security": {
